@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/wake"
 )
 
 // leaveTime is how long a client may take to leave its group. franz-go waits for an answer
@@ -41,6 +42,7 @@ func (h *Host) client(as []kgo.Opt, opts []kgo.Opt) (*kgo.Client, error) {
 	base := []kgo.Opt{
 		kgo.SeedBrokers(h.Brokers...), kgo.ClientID("moldau-" + h.def.Name), kgo.WithContext(life),
 		kgo.Dialer(h.clients.secured.dialer(h.Dial)), kgo.MetadataMinAge(250 * time.Millisecond), kgo.WithLogger(clientLog{h.Logger}),
+		wake.Fetches(),
 	}
 	client, err := kgo.NewClient(append(append(base, as...), opts...)...)
 	if err != nil {

@@ -42,6 +42,7 @@ func (b *balancer) IsCooperative() bool  { return true }
 
 func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32, generation int32) []byte {
 	b.pace.joining()
+	b.a.keepOnly(b.a.tasksOf(current))
 	meta := kmsg.NewConsumerMemberMetadata()
 	meta.Version, meta.Topics, meta.Generation = 3, topics, generation
 	for topic := range sortedKeys(current) {
@@ -64,13 +65,12 @@ func (b *balancer) ParseSyncAssignment(assignment []byte) (map[string][]int32, e
 			return nil, fmt.Errorf("the assignment of partitions: %w", err)
 		}
 	}
-	topics, tasks := map[string][]int32{}, map[string]bool{}
+	topics := map[string][]int32{}
 	for _, t := range a.Topics {
 		topics[t.Topic] = t.Partitions
-		for _, p := range t.Partitions {
-			tasks[b.a.taskOf(t.Topic, p)] = true
-		}
 	}
+	tasks := b.a.tasksOf(topics)
+	b.a.keepOnly(tasks)
 	b.a.ordered(o, tasks)
 	return topics, nil
 }

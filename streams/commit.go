@@ -160,45 +160,13 @@ func (s *session) endsOf(t *engine.Task) map[string]int64 {
 
 func (s *session) endTxn(ctx context.Context, offsets map[string]map[int32]engine.Offset) error {
 	s.inTxn = false
-	// The session commits what was polled; this makes it what was processed, with the
-	// times that operators have seen.
-	// What a task did since the last commit goes with its offsets or not at all: where
-	// the session does not know a partition any more, another instance may have it.
-	moved, noted := s.changed(offsets)
-	known := s.cl.CommittedOffsets()
 	ctx = kgo.PreTxnCommitFnContext(ctx, func(req *kmsg.TxnOffsetCommitRequest) error {
-		for _, at := range moved {
-			if _, ours := known[at.topic][at.partition]; !ours {
-				return errUndone
-			}
-			include(req, at) // its records may have waited in the task since before the last commit
+		// The request has the generation of the group by now. If the instance has joined without
+		// a task that worked, the group would take the commit although another one may have the task.
+		if len(s.a.lostTasks()) > 0 {
+			return errUndone
 		}
-		for _, at := range noted {
-			if _, ours := known[at.topic][at.partition]; ours {
-				include(req, at)
-			}
-		}
-		if len(req.Topics) == 0 { // timers alone wrote: the group still has to say that the tasks are ours
-			if len(offsets) == 0 {
-				s.unread(offsets)
-			}
-			for topic := range sortedKeys(offsets) {
-				for p := range sortedKeys(offsets[topic]) {
-					include(req, spot{topic: topic, partition: p})
-				}
-			}
-		}
-		for i := range req.Topics {
-			t := &req.Topics[i]
-			t.Partitions = slices.DeleteFunc(t.Partitions, func(p kmsg.TxnOffsetCommitRequestTopicPartition) bool {
-				_, ok := offsets[t.Topic][p.Partition]
-				return !ok
-			})
-			for j := range t.Partitions {
-				o := offsets[t.Topic][t.Partitions[j].Partition]
-				t.Partitions[j].Offset, t.Partitions[j].Metadata = o.Next, &o.Metadata
-			}
-		}
+		s.commitProcessed(req, offsets)
 		return nil
 	})
 	// An instance that was taken for dead waits here for news of its group, which wait
@@ -218,56 +186,59 @@ func (s *session) endTxn(ctx context.Context, offsets map[string]map[int32]engin
 	return nil
 }
 
-// include adds a partition to a request that lacks it.
-func include(req *kmsg.TxnOffsetCommitRequest, at spot) {
-	i := slices.IndexFunc(req.Topics, func(t kmsg.TxnOffsetCommitRequestTopic) bool { return t.Topic == at.topic })
-	if i < 0 {
-		t := kmsg.NewTxnOffsetCommitRequestTopic()
-		t.Topic = at.topic
-		i, req.Topics = len(req.Topics), append(req.Topics, t)
+// commitProcessed has a request commit what was processed, with the times that operators have
+// seen. The client made it of what was polled, and some of that may still wait in its task.
+func (s *session) commitProcessed(req *kmsg.TxnOffsetCommitRequest, offsets map[string]map[int32]engine.Offset) {
+	changed := s.changed(offsets)
+	if len(changed) == 0 { // timers alone wrote: the group still has to say that the tasks are ours
+		changed = s.inputs(offsets)
 	}
-	t := &req.Topics[i]
-	if !slices.ContainsFunc(t.Partitions, func(p kmsg.TxnOffsetCommitRequestTopicPartition) bool { return p.Partition == at.partition }) {
-		p := kmsg.NewTxnOffsetCommitRequestTopicPartition()
-		p.Partition = at.partition
-		t.Partitions = append(t.Partitions, p)
-	}
-}
-
-// unread adds the inputs of tasks that have had no record yet: they begin at the start.
-func (s *session) unread(offsets map[string]map[int32]engine.Offset) {
-	for _, t := range s.running() {
-		for _, in := range s.a.inputsOf(t.String()) {
-			if offsets[in.Topic] == nil {
-				offsets[in.Topic] = map[int32]engine.Offset{}
-			}
-			offsets[in.Topic][in.Partition] = in
+	req.Topics = nil
+	for _, o := range changed {
+		i := slices.IndexFunc(req.Topics, func(t kmsg.TxnOffsetCommitRequestTopic) bool { return t.Topic == o.Topic })
+		if i < 0 {
+			t := kmsg.NewTxnOffsetCommitRequestTopic()
+			t.Topic = o.Topic
+			i, req.Topics = len(req.Topics), append(req.Topics, t)
 		}
+		p := kmsg.NewTxnOffsetCommitRequestTopicPartition()
+		p.Partition, p.Offset, p.Metadata = o.Partition, o.Next, &o.Metadata
+		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
 	}
 }
 
-// changed returns the partitions of which records were processed since the last commit, and
-// those of which only the metadata is new, as when a timer has changed the state.
-func (s *session) changed(offsets map[string]map[int32]engine.Offset) (moved, noted []spot) {
+// inputs returns the offsets as a list. If no task has had a record yet, all inputs begin at the start.
+func (s *session) inputs(offsets map[string]map[int32]engine.Offset) (all []engine.Offset) {
+	if len(offsets) > 0 {
+		return listed(offsets)
+	}
+	for _, t := range s.running() {
+		all = append(all, s.a.inputsOf(t.String())...)
+	}
+	return all
+}
+
+// changed returns the offsets that have moved since the last commit, and those of which only the
+// metadata is new, as when a timer has changed the state.
+func (s *session) changed(offsets map[string]map[int32]engine.Offset) []engine.Offset {
 	s.a.mu.Lock()
 	defer s.a.mu.Unlock()
-	was := map[spot]engine.Offset{}
-	for _, t := range s.a.tasks { //det:ok a map again
+	was := map[engine.Offset]bool{}
+	for _, t := range s.a.tasks { //det:ok a set
 		for _, o := range t.offsets {
-			was[spot{topic: o.Topic, partition: o.Partition}] = o
+			was[o] = true
 		}
 	}
+	return slices.DeleteFunc(listed(offsets), func(o engine.Offset) bool { return was[o] })
+}
+
+func listed(offsets map[string]map[int32]engine.Offset) (all []engine.Offset) {
 	for topic := range sortedKeys(offsets) {
 		for p := range sortedKeys(offsets[topic]) {
-			switch at, now := (spot{topic: topic, partition: p}), offsets[topic][p]; {
-			case now.Next > max(0, was[at].Next):
-				moved = append(moved, at)
-			case now.Metadata != was[at].Metadata:
-				noted = append(noted, at)
-			}
+			all = append(all, offsets[topic][p])
 		}
 	}
-	return moved, noted
+	return all
 }
 
 func (s *session) commitOffsets(ctx context.Context, offsets map[string]map[int32]engine.Offset) error {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/wake"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
@@ -52,6 +53,7 @@ type task struct {
 	offsets []engine.Offset  // as of the last commit
 	ends    map[string]int64 // of the inputs, as the last fetch told
 	full    map[string]bool  // inputs that are not fetched, since too much of them waits
+	lost    bool             // the group may have given it to another instance since it came here
 }
 
 // ready is a task whose state was restored.
@@ -111,7 +113,7 @@ func (a *App) session(ctx context.Context) error {
 	options := a.cfg.options(
 		kgo.ConsumerGroup(a.plan().App), kgo.ConsumeTopics(topics...), kgo.Balancers(&balancer{a, &s.pace}), kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		kgo.KeepControlRecords(), kgo.RecordPartitioner(a.partitioner()), kgo.HeartbeatInterval(heartbeat), kgo.SessionTimeout(sessionTimeout), kgo.MetadataMinAge(metadataAge), kgo.RebalanceTimeout(endTimeout), kgo.ProducerLinger(linger),
+		wake.Fetches(), kgo.KeepControlRecords(), kgo.RecordPartitioner(a.partitioner()), kgo.HeartbeatInterval(heartbeat), kgo.SessionTimeout(sessionTimeout), kgo.MetadataMinAge(metadataAge), kgo.RebalanceTimeout(endTimeout), kgo.ProducerLinger(linger),
 		kgo.FetchMaxWait(min(max(a.cfg.CommitEvery, fetchWaitMin), fetchWaitMax)),
 		kgo.OnPartitionsCallbackBlocked(func(context.Context, *kgo.Client) { s.pace.hurry() }),
 		kgo.OnPartitionsAssigned(func(_ context.Context, cl *kgo.Client, added map[string][]int32) {
@@ -292,22 +294,6 @@ func (s *session) drop(name string) {
 	}
 }
 
-// dropOthers gives up tasks that the last assignment has not. Of several that take
-// tasks away, before the next transaction, the client tells only the first.
-func (s *session) dropOthers() {
-	s.a.mu.Lock()
-	var others []string
-	for name := range sortedKeys(s.a.tasks) {
-		if s.a.tasks[name].engine != nil && !s.a.ours[name] {
-			others = append(others, name)
-		}
-	}
-	s.a.mu.Unlock()
-	for _, name := range others {
-		s.drop(name)
-	}
-}
-
 // undo takes the tasks back to the last commit, after a transaction that came to
 // nothing because the group changed.
 func (s *session) undo() error {
@@ -418,7 +404,7 @@ func (s *session) admit(ctx context.Context) error {
 		return refused
 	}
 	if !s.worked {
-		s.dropOthers()
+		s.dropLost()
 	}
 	s.a.standBy(ctx, &s.wg)
 	if s.a.warmedUp() {

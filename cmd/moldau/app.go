@@ -20,6 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/wake"
 )
 
 const (
@@ -144,7 +146,7 @@ func (a *app) client(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) 
 	}
 	base := []kgo.Opt{
 		kgo.SeedBrokers(seeds...), kgo.ClientID("moldau"), kgo.Dialer(a.dials.dial), kgo.RequestTimeoutOverhead(a.patience()),
-		kgo.RetryTimeout(a.timeout), kgo.MetadataMinAge(100 * time.Millisecond),
+		kgo.RetryTimeout(a.timeout), kgo.MetadataMinAge(100 * time.Millisecond), wake.Fetches(),
 	}
 	client, err := kgo.NewClient(append(append(base, secured.login...), opts...)...)
 	if err != nil {

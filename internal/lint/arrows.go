@@ -45,7 +45,7 @@ var layers = [...][]string{
 	{"disk/vfs"},
 	{"clock"},
 	{"internal/inbox", "internal/ring", "internal/histogram", "internal/peer", "internal/firstrelease", "internal/simcore"},
-	{"internal/invariant", "internal/yield", "internal/life", "internal/guard", "internal/longlock", "internal/properties", "internal/jaas", "internal/gap"},
+	{"internal/invariant", "internal/yield", "internal/life", "internal/guard", "internal/longlock", "internal/properties", "internal/jaas", "internal/gap", "internal/wake"},
 	{"linearizability"}, // below everything: it may import nothing of ours
 }
 

@@ -1,0 +1,38 @@
+package wake
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// TestFetchesGoOn sets the offsets of a consumer many times in a row. On two processors, one
+// without the option stands still after some hundred rounds.
+func TestFetchesGoOn(t *testing.T) {
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cluster.Close()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.ConsumeTopics("t"), kgo.DefaultProduceTopic("t"), kgo.FetchMaxWait(10*time.Millisecond), Fetches())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := cl.ProduceSync(ctx, kgo.StringRecord("a")).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	for round, began := 0, time.Now(); time.Since(began) < 2*every; round++ {
+		if fetches := cl.PollFetches(ctx); fetches.NumRecords() == 0 {
+			t.Fatalf("round %d: %v", round, fetches.Err())
+		}
+		for range 20 {
+			cl.SetOffsets(map[string]map[int32]kgo.EpochOffset{"t": {0: {Epoch: -1, Offset: 0}}})
+		}
+	}
+}
