@@ -14,7 +14,7 @@ import (
 func (b *Broker) startCourier() {
 	set := b.cfg.Settings
 	b.courier = courier.New(courier.Config{
-		NodeID: set.NodeID, Network: b.toBrokers(), Listener: set.InterBroker, Timeout: set.RequestTimeout, Life: b.life,
+		NodeID: set.NodeID, Network: b.toBrokers(), Clock: b.cfg.Clock, Listener: set.InterBroker, Timeout: set.RequestTimeout, Life: b.life,
 		Image: func() *metaimage.Image { return b.manager.Load().Image() },
 		Inside: func(req kmsg.Request) kmsg.Response {
 			if h := b.inside.Load(); h != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/uplink"
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/life"
 	"github.com/moldau/moldau/net/transport"
 )
@@ -23,14 +24,18 @@ const (
 	connsMax = 8
 	// waitingMax requests wait for one broker. Beyond it they go unanswered.
 	waitingMax = 16 << 10
-	// dialTimeout bounds the opening of a connection.
+	// dialTimeout bounds the opening of a connection, and the check of one that was idle.
 	dialTimeout = time.Second
+	// idleTrusted is how long a connection may be idle and then be used without a check.
+	idleTrusted = 2 * time.Second
 )
 
-// Config of a Courier; all fields must be set but Life.
+// Config of a Courier; all fields must be set but Clock and Life.
 type Config struct {
 	NodeID  int32
 	Network transport.Network
+	// Clock tells how long a connection was idle; with nil, none is checked.
+	Clock clock.Clock
 	// Listener is the name of the listener between brokers (inter.broker.listener.name).
 	Listener string
 	// Timeout is how long an answer may take (request.timeout.ms).
@@ -64,8 +69,14 @@ type way struct{ to, key int32 }
 // line is what goes one way.
 type line struct {
 	waiting []errand
-	idle    []*uplink.Client
-	busy    int // goroutines at work for it
+	idle    []idler // the one that was used last at the end
+	busy    int     // goroutines at work for it
+}
+
+// idler is an open connection, and when its last answer came.
+type idler struct {
+	client *uplink.Client
+	since  clock.Mono
 }
 
 type errand struct {
@@ -109,7 +120,7 @@ const insideMax = 64
 func (c *Courier) work(to int32, l *line) {
 	defer c.wg.Done()
 	for {
-		e, client, ok := c.next(l)
+		e, ok := c.next(l)
 		if !ok {
 			return
 		}
@@ -117,10 +128,10 @@ func (c *Courier) work(to int32, l *line) {
 			e.answered(c.cfg.Inside(e.req))
 			continue
 		}
-		resp, client, err := c.carry(to, client, e.req)
+		resp, client, err := c.carry(to, c.reuse(l), e.req)
 		c.mu.Lock()
 		if err == nil {
-			l.idle = append(l.idle, client)
+			l.idle = append(l.idle, idler{client, c.now()})
 		} else if client != nil {
 			delete(c.conns, client.Conn())
 		}
@@ -132,21 +143,48 @@ func (c *Courier) work(to int32, l *line) {
 	}
 }
 
-// next takes the request that has waited longest, and a connection if one is open.
-func (c *Courier) next(l *line) (e errand, client *uplink.Client, ok bool) {
+// next takes the request that has waited longest.
+func (c *Courier) next(l *line) (e errand, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(l.waiting) == 0 {
 		l.busy--
-		return errand{}, nil, false
+		return errand{}, false
 	}
 	e = l.waiting[0]
 	l.waiting[0] = errand{}
 	l.waiting = l.waiting[1:]
-	if n := len(l.idle); n > 0 {
-		client, l.idle = l.idle[n-1], l.idle[:n-1]
+	return e, true
+}
+
+// reuse takes an open connection; nil if there is none. One that was idle for a while is checked
+// first: the network may have dropped it without a word, and a request on it would hold up a
+// transaction for the whole of its time limit.
+func (c *Courier) reuse(l *line) *uplink.Client {
+	c.mu.Lock()
+	n := len(l.idle)
+	if n == 0 {
+		c.mu.Unlock()
+		return nil
 	}
-	return e, client, true
+	last := l.idle[n-1]
+	l.idle = l.idle[:n-1]
+	c.mu.Unlock()
+	if c.now().Sub(last.since) <= idleTrusted {
+		return last.client
+	}
+	if _, err := last.client.RoundTrip(kmsg.NewPtrApiVersionsRequest(), dialTimeout); err != nil {
+		c.drop(last.client.Conn())
+		return nil
+	}
+	return last.client
+}
+
+func (c *Courier) now() clock.Mono {
+	if c.cfg.Clock == nil {
+		return 0
+	}
+	return c.cfg.Clock.Mono()
 }
 
 // carry sends one request and waits for its answer. A connection that was idle may have ended

@@ -1,0 +1,84 @@
+package courier
+
+import (
+	"bytes"
+	"encoding/binary"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/clock/manual"
+	"github.com/moldau/moldau/net/transport"
+)
+
+// peer is a network with one broker, which answers each request at once.
+type peer struct {
+	transport.Network
+	clock  *manual.Clock
+	dials  atomic.Int32
+	silent atomic.Int32 // so many of the first connections lose all that is sent
+}
+
+func (p *peer) Dial(string, time.Duration, <-chan struct{}) (transport.Conn, error) {
+	return &peerConn{peer: p, number: p.dials.Add(1)}, nil
+}
+
+type peerConn struct {
+	transport.Conn
+	peer    *peer
+	number  int32
+	limit   time.Duration
+	answers bytes.Buffer
+}
+
+func (c *peerConn) SetWriteTimeout(time.Duration) error  { return nil }
+func (c *peerConn) SetReadTimeout(d time.Duration) error { c.limit = d; return nil }
+func (c *peerConn) Close() error                         { return nil }
+
+// Write takes a whole request of version 0.
+func (c *peerConn) Write(frame []byte) (int, error) {
+	key, correlation := int16(binary.BigEndian.Uint16(frame[4:])), frame[8:12]
+	answer := kmsg.ResponseForKey(key).AppendTo(bytes.Clone(correlation))
+	c.answers.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(answer))), answer...))
+	return len(frame), nil
+}
+
+func (c *peerConn) Read(b []byte) (int, error) {
+	if c.number <= c.peer.silent.Load() {
+		c.peer.clock.Advance(c.limit)
+		return 0, transport.ErrTimeout
+	}
+	return c.answers.Read(b)
+}
+
+// TestSilentConnection: an idle connection that the network has dropped costs a request a second,
+// not its answer. One that still works is used again.
+func TestSilentConnection(t *testing.T) {
+	registered := metarecord.NewRegisterBroker()
+	registered.BrokerID, registered.EndPoints = 2, []metarecord.BrokerEndpoint{{Name: "IN", Host: "two", Port: 9092}}
+	image, _, err := metaimage.New("cluster").Apply([]metarecord.Record{registered}, 0, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &peer{clock: manual.New()}
+	c := New(Config{NodeID: 1, Network: p, Clock: p.clock, Listener: "IN", Timeout: 30 * time.Second, Image: func() *metaimage.Image { return image }})
+	defer c.Close()
+	sendAfterAPause := func(wantDials int32, wantTime time.Duration) {
+		t.Helper()
+		p.clock.Advance(idleTrusted + 1)
+		began, answered := p.clock.Mono(), make(chan kmsg.Response, 1)
+		c.Send(2, kmsg.NewPtrWriteTxnMarkersRequest(), func(resp kmsg.Response) { answered <- resp })
+		resp := <-answered
+		if took := p.clock.Mono().Sub(began); resp == nil || took != wantTime || p.dials.Load() != wantDials {
+			t.Fatalf("the answer %v after %s and %d connections, want one after %s and %d", resp, took, p.dials.Load(), wantTime, wantDials)
+		}
+	}
+	sendAfterAPause(1, 0)
+	sendAfterAPause(1, 0)
+	p.silent.Store(1)
+	sendAfterAPause(2, dialTimeout)
+}
