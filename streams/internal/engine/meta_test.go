@@ -1,0 +1,26 @@
+package engine
+
+import (
+	"fmt"
+	"testing"
+)
+
+// TestMetadataFits: notes go with an offset as long as a broker takes the text; the times always do.
+func TestMetadataFits(t *testing.T) {
+	clock, notes := int64(7), map[string]int64{}
+	kept := 0
+	for stores := 1; stores <= 200; stores++ {
+		notes[fmt.Sprintf("end:%022d", stores)] = int64(stores)
+		text := metadata(5, map[string]*int64{"window": &clock}, notes)
+		at, numbers := decodeMeta(text)
+		if len(text) > metadataLenMax || at != 5 || numbers["window"] != clock {
+			t.Fatalf("%d stores: %d bytes with the time %d and %v", stores, len(text), at, numbers)
+		}
+		if len(numbers) == stores+1 {
+			kept = stores
+		}
+	}
+	if kept < 70 {
+		t.Errorf("the ends of %d stores fit, the manual says some 70", kept)
+	}
+}
