@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +27,10 @@ const (
 	logWait = 100 * time.Millisecond
 	// leaderPause is the time before the leader of a changelog is looked up again.
 	leaderPause = 100 * time.Millisecond
-	committed   = 1 // the isolation level
+	// formerLeaderFor is how long a leader may deny an offset before the state that reaches it is
+	// built anew. One that was replaced and does not know it yet does that, too.
+	formerLeaderFor = 3 * time.Second
+	committed       = 1 // the isolation level
 )
 
 // changelogs reads the changelogs of a state, from where its stores are. It asks the
@@ -70,16 +74,30 @@ func (r *replica) changelogs() (*changelogs, error) {
 		return nil, err
 	}
 	x := &changelogs{r: r, cl: cl}
+	if r.sub == nil { // a global table goes on where it is: from the start, it would have old values again for a while
+		for _, l := range r.global {
+			*l = *newChangelog(l.spec, l.partition, l.applied)
+		}
+		x.logs = r.global
+		return x, nil
+	}
 	for _, spec := range r.specs {
-		first, last, from := r.partition, r.partition, r.stores[spec.Name].Offset()
-		if r.sub == nil { // a global table: all partitions, from the start
-			first, last, from = 0, r.a.counts()[spec.Topic]-1, 0
-		}
-		for p := first; p <= last; p++ {
-			x.logs = append(x.logs, &changelog{spec: spec, partition: p, leader: -1, next: from, applied: from, goal: -1})
-		}
+		x.logs = append(x.logs, newChangelog(spec, r.partition, r.stores[spec.Name].Offset()))
 	}
 	return x, nil
+}
+
+func newChangelog(spec *engine.StoreSpec, partition int32, from int64) *changelog {
+	return &changelog{spec: spec, partition: partition, leader: -1, next: from, applied: from, goal: -1}
+}
+
+// widen has a global table read all partitions that its topic has by now, each from its start.
+func (x *changelogs) widen() {
+	spec := x.r.specs[0]
+	for p := int32(len(x.logs)); p < x.r.a.counts()[spec.Topic]; p++ {
+		x.logs = append(x.logs, newChangelog(spec, p, 0))
+	}
+	x.r.global = x.logs
 }
 
 // left is the number of offsets up to the ends as they were at first. It is not known
@@ -95,6 +113,9 @@ func (x *changelogs) left() (n int64, known bool) {
 
 // read applies what the leaders have. Where they have nothing new, they wait for it.
 func (x *changelogs) read(ctx context.Context) error {
+	if x.r.sub == nil {
+		x.widen()
+	}
 	byLeader := map[int32][]*changelog{}
 	wait := logWait
 	for _, l := range x.logs {
@@ -150,7 +171,10 @@ func (x *changelogs) lookUp(ctx context.Context) error {
 		for _, p := range t.Partitions {
 			for _, l := range x.logs {
 				if l.spec.Topic == *t.Topic && l.partition == p.Partition {
-					l.leader, l.id = p.Leader, t.TopicID
+					if err := x.identify(l, t.TopicID); err != nil {
+						return err
+					}
+					l.leader = p.Leader
 				}
 			}
 		}
@@ -291,14 +315,48 @@ func (x *changelogs) begin(ctx context.Context, l *changelog) error {
 	if err != nil {
 		return x.lost(ctx, fmt.Errorf("find the start of %s-%d: %w", l.spec.Topic, l.partition, err), l)
 	}
+	start, _ := starts.Lookup(l.spec.Topic, l.partition)
+	if l.short.lasts(time.Now()); start.Offset < l.next && l.short.sum < formerLeaderFor {
+		return x.lost(ctx, nil, l)
+	}
+	// What was deleted may have removed keys.
+	return x.anew(l, start.Offset, "its changelog does not go on where it ends")
+}
+
+// anew empties a store, which then follows its changelog from an offset on. A global table has
+// one store for all partitions, and keeps it.
+func (x *changelogs) anew(l *changelog, from int64, why string) error {
 	if l.next > 0 && x.r.sub != nil {
-		// What was deleted may have removed keys, or the changelog is another one.
-		x.r.a.cfg.Logger.Warn("a state is built anew: its changelog does not go on where it ends", "store", l.spec.Name, "partition", l.partition, "offset", l.next)
+		x.r.a.cfg.Logger.Warn("a state is built anew: "+why, "store", l.spec.Name, "partition", l.partition, "offset", l.next)
 		if err := engine.Clear(x.r.stores[l.spec.Name]); err != nil {
 			return fmt.Errorf("empty the store %s: %w", l.spec.Name, err)
 		}
 	}
-	start, _ := starts.Lookup(l.spec.Topic, l.partition)
-	l.next, l.applied, l.gathered, l.gatheredBytes = start.Offset, start.Offset, nil, 0
+	l.next, l.applied, l.gathered, l.gatheredBytes, l.goal = from, from, nil, 0, -1
+	return nil
+}
+
+// topicIDKey is where a store keeps the id of its changelog. The keys of its data begin with 1 or more.
+const topicIDKey = "\x00topic"
+
+// identify takes the id of a changelog. If the store was filled from another topic of that name,
+// its offset says nothing about this one.
+func (x *changelogs) identify(l *changelog, id [16]byte) error {
+	if id == l.id || id == [16]byte{} { // brokers before Kafka 2.8 have no ids
+		return nil
+	}
+	if kv := x.r.stores[l.spec.Name]; x.r.sub != nil {
+		was, err := kv.Get([]byte(topicIDKey))
+		if err == nil && was != nil && !bytes.Equal(was, id[:]) {
+			err = x.anew(l, 0, "its changelog was deleted and made again")
+		}
+		if err == nil && !bytes.Equal(was, id[:]) {
+			err = kv.Apply([]engine.Entry{{Key: []byte(topicIDKey), Value: id[:]}}, kv.Offset())
+		}
+		if err != nil {
+			return fmt.Errorf("the store %s: %w", l.spec.Name, err)
+		}
+	}
+	l.id = id
 	return nil
 }

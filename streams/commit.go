@@ -14,6 +14,9 @@ import (
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
+// lateWarningEvery is how often the log tells of late records.
+const lateWarningEvery = time.Minute
+
 // settle has the client forget that partitions were taken away before the next
 // transaction: it would undo that. It also forgets what was polled since the last one.
 func (s *session) settle() error {
@@ -133,12 +136,18 @@ func (s *session) end(ctx context.Context) error {
 	s.purge(offsets)
 	s.trial.passed(offsets)
 	s.a.mu.Lock()
+	late := int64(0)
 	for _, t := range s.a.tasks { //det:ok each for itself
 		if t.engine != nil {
+			late += t.engine.Stats.Late - t.stats.Late
 			t.stats, t.offsets = t.engine.Stats, t.engine.Offsets()
 		}
 	}
 	s.a.mu.Unlock()
+	if late > 0 && time.Since(s.warned) >= lateWarningEvery {
+		s.warned = time.Now()
+		s.a.cfg.Logger.Warn("records came after their grace and are not in the results: see Grace and Late, and the metrics for how many", "in_this_commit", late)
+	}
 	for _, t := range tasks {
 		if err := t.Committed(s.endsOf(t)); err != nil {
 			return permanent{err}

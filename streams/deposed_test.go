@@ -1,57 +1,133 @@
 package streams_test
 
 import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/streams/internal/engine"
 )
 
+// formerLeader answers the next fetches of a changelog as a leader that was replaced while it was
+// still empty. It returns how many have come.
+func formerLeader(cluster *kfake.Cluster, changelog string, fetches int32) *atomic.Int32 {
+	id, asked := cluster.TopicInfo(changelog).TopicID, new(atomic.Int32)
+	cluster.ControlKey(int16(kmsg.Fetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		req := r.(*kmsg.FetchRequest)
+		if len(req.Topics) != 1 || req.Topics[0].TopicID != id || asked.Add(1) > fetches {
+			return nil, nil, false
+		}
+		p := kmsg.NewFetchResponseTopicPartition()
+		p.HighWatermark, p.LastStableOffset = 0, 0
+		if req.Topics[0].Partitions[0].FetchOffset > 0 {
+			p.ErrorCode = kerr.OffsetOutOfRange.Code
+		}
+		topic := kmsg.NewFetchResponseTopic()
+		topic.TopicID, topic.Partitions = id, append(topic.Partitions, p)
+		resp := req.ResponseKind().(*kmsg.FetchResponse)
+		resp.Topics = append(resp.Topics, topic)
+		return resp, nil, true
+	})
+	return asked
+}
+
 // TestChangelogOfAFormerLeader: a state is restored whole, although the first answers come
-// from a leader that was replaced, for which the changelog is still empty.
+// from a leader that was replaced. One that was kept here is not thrown away for them.
 func TestChangelogOfAFormerLeader(t *testing.T) {
-	for name, atLeastOnce := range map[string]bool{"exactly once": false, "at least once": true} {
+	kept := &folder{stores: map[string]*engine.Memory{}}
+	for name, config := range map[string]streams.Config{"exactly once": {}, "at least once": {AtLeastOnce: true}, "state kept": {Stores: kept.open}} {
 		t.Run(name, func(t *testing.T) {
 			cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "old-in", "old-out"))
 			if err != nil {
 				t.Fatal(err)
 			}
 			t.Cleanup(cluster.Close)
-			seeds := cluster.ListenAddrs()
+			var log strings.Builder
+			config.Brokers, config.Logger = cluster.ListenAddrs(), slog.New(slog.NewTextHandler(&log, nil))
 			countUpTo := func(from, to int) {
-				app, err := streams.NewApp(counting(t, "old"), streams.Config{Brokers: seeds, AtLeastOnce: atLeastOnce, Logger: logger(t)})
+				app, err := streams.NewApp(counting(t, "old"), config)
 				if err != nil {
 					t.Fatal(err)
 				}
-				send(t, seeds, "old-in", from, to)
+				send(t, config.Brokers, "old-in", from, to)
 				defer start(t, app)()
-				await(t, seeds, "old-out", wants(to))
+				await(t, config.Brokers, "old-out", wants(to))
 			}
 			countUpTo(0, 20)
-
-			changelog := cluster.TopicInfo("old-counts-changelog").TopicID
-			var asked atomic.Int32
-			cluster.ControlKey(int16(kmsg.Fetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
-				cluster.KeepControl()
-				req := r.(*kmsg.FetchRequest)
-				if len(req.Topics) != 1 || req.Topics[0].TopicID != changelog || asked.Add(1) > 3 {
-					return nil, nil, false
-				}
-				p := kmsg.NewFetchResponseTopicPartition()
-				p.HighWatermark, p.LastStableOffset = 0, 0
-				topic := kmsg.NewFetchResponseTopic()
-				topic.TopicID, topic.Partitions = changelog, append(topic.Partitions, p)
-				resp := req.ResponseKind().(*kmsg.FetchResponse)
-				resp.Topics = append(resp.Topics, topic)
-				return resp, nil, true
-			})
+			asked := formerLeader(cluster, "old-counts-changelog", 3)
 			countUpTo(20, 30)
 			if asked.Load() <= 3 {
 				t.Errorf("the changelog was asked for %d times", asked.Load())
 			}
+			if strings.Contains(log.String(), "built anew") {
+				t.Errorf("a good state was thrown away:\n%s", &log)
+			}
 		})
 	}
+}
+
+// TestChangelogThatWasLost: where the cluster has lost committed changes, the application ends
+// with the way out, and goes on once the offsets are committed without its promises.
+func TestChangelogThatWasLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, dialer := virtualCluster(t, "lost-in", "lost-out")
+		cl := virtualClient(t, cluster, dialer, "lost-out")
+		// countOne runs the application until it has counted one more record, or ends by itself.
+		countOne := func(value string) error {
+			if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "lost-in", Value: []byte(value)}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+			app, err := streams.NewApp(counting(t, "lost"), streams.Config{Brokers: cluster.ListenAddrs(), Client: []kgo.Opt{dialer}, Logger: logger(t)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+			ended := make(chan error)
+			go func() {
+				err := app.Run(ctx)
+				cancel()
+				ended <- err
+			}()
+			counted := cl.PollFetches(ctx).NumRecords() > 0
+			cancel()
+			if err := <-ended; err != nil || counted {
+				return err
+			}
+			return fmt.Errorf("%s was not counted", value)
+		}
+		if err := countOne("first"); err != nil {
+			t.Fatal(err)
+		}
+		formerLeader(cluster, "lost-counts-changelog", math.MaxInt32)
+		if err := countOne("second"); err == nil || !strings.Contains(err.Error(), "moldau group reset lost --all-topics --shift-by 0") {
+			t.Fatalf("the application ends with %v", err)
+		}
+		admin := kadm.NewClient(cl)
+		fetched, err := admin.FetchOffsets(t.Context(), "lost")
+		if err != nil {
+			t.Fatal(err)
+		}
+		var bare kadm.Offsets
+		fetched.Each(func(o kadm.OffsetResponse) { bare.AddOffset(o.Topic, o.Partition, o.At, -1) })
+		if err := admin.CommitAllOffsets(t.Context(), "lost", bare); err != nil {
+			t.Fatal(err)
+		}
+		if err := countOne("third"); err != nil {
+			t.Fatal(err)
+		}
+	})
 }

@@ -28,6 +28,7 @@ type replica struct {
 	specs    []*engine.StoreSpec
 	topicIDs map[string][16]byte // of the changelogs by store, as of the last restoration; a.mu guards it
 	followed *changelogs         // of who followed them last
+	global   []*changelog        // of a global table: how far each partition is read
 	behind   atomic.Int64        // records of the changelogs that are not applied yet
 	known    atomic.Bool         // whether behind says so
 	left     atomic.Int64        // when the task went elsewhere, or its state was found here

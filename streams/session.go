@@ -76,12 +76,13 @@ type session struct {
 	inTxn  bool
 	worked bool        // something is to be committed
 	shrunk atomic.Bool // partitions were taken away since the last transaction
-	grown  atomic.Bool // there are new topics that match a pattern
+	grown  atomic.Bool // there are new topics or partitions to read
 	commit time.Time
 	trial  trial
 	late   bool // records are left for which there was no time before the next commit
 	gaps   gaps
 	purged time.Time
+	warned time.Time       // of late records
 	fresh  map[string]bool // tasks of which nothing is committed here
 	pace   pace
 
@@ -153,9 +154,7 @@ func (a *App) session(ctx context.Context) error {
 	if s.txn != nil {
 		s.wg.Go(func() { _, _, _ = s.cl.ProducerID(work) }) // while the group is joined; the first transaction asks again
 	}
-	if a.built.Patterns() {
-		s.wg.Go(func() { s.watchTopics(work) })
-	}
+	s.wg.Go(func() { s.watchTopics(work) })
 	a.setState("joining")
 	err = s.loop(work)
 	if s.inTxn && s.txn != nil {
@@ -203,6 +202,10 @@ func (s *session) assigned(ctx context.Context, cl *kgo.Client, added map[string
 	fresh := map[string]bool{}
 	for topic := range sortedKeys(added) {
 		for _, p := range added[topic] {
+			if p >= s.a.counts()[topic] { // the leader of the group has heard of it first
+				s.grown.Store(true)
+				continue
+			}
 			name := s.a.taskOf(topic, p)
 			if name == "" || fresh[name] {
 				continue

@@ -96,6 +96,35 @@ func TestOldState(t *testing.T) {
 	}
 }
 
+// TestStateOfAnotherChangelog: a folder that was filled from a changelog which was deleted is not
+// used, also when the new changelog has grown past its offset.
+func TestStateOfAnotherChangelog(t *testing.T) {
+	id := fmt.Sprint("another-", time.Now().UnixNano())
+	seeds := brokers(t, 1, id+"-in", id+"-out")
+	count := func(kept *folder, from, to, want int) {
+		app, err := streams.NewApp(counting(t, id), streams.Config{Brokers: seeds, Stores: kept.open, Logger: logger(t)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		send(t, seeds, id+"-in", from, to)
+		defer start(t, app)()
+		await(t, seeds, id+"-out", wants(want))
+	}
+	first, second := &folder{stores: map[string]*engine.Memory{}}, &folder{stores: map[string]*engine.Memory{}}
+	count(first, 0, 70, 70)
+	cl, err := kgo.NewClient(kgo.SeedBrokers(seeds...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	if _, err := kadm.NewClient(cl).DeleteTopics(t.Context(), id+"-counts-changelog"); err != nil {
+		t.Fatal(err)
+	}
+	count(second, 0, 7, 7)
+	count(second, 7, 8, 8)
+	count(first, 8, 21, 21)
+}
+
 // TestOwnTopicsAreEmptied: what went through a topic of the application's own is deleted there.
 func TestOwnTopicsAreEmptied(t *testing.T) {
 	id := fmt.Sprint("own-", time.Now().UnixNano())

@@ -133,9 +133,9 @@ func (a *App) sinks(plan *engine.Plan, given, counts map[string]int32) error {
 }
 
 // errMoreTopics ends a session, so that the next one reads them.
-var errMoreTopics = errors.New("there are new topics that match a pattern")
+var errMoreTopics = errors.New("there are new topics or partitions to read")
 
-// newTopicsEvery is how often an application looks for topics that match a pattern.
+// newTopicsEvery is how often an application looks for new partitions, and for topics that match a pattern.
 const newTopicsEvery = 5 * time.Second
 
 // watchTopics tells when there are new ones to read.
@@ -152,11 +152,21 @@ func (s *session) watchTopics(ctx context.Context) {
 		if err != nil {
 			continue // the brokers are away: the session notices it, too
 		}
-		if !s.a.plan().Reads(s.a.built.Matched(given)) {
+		if !s.a.plan().Reads(s.a.built.Matched(given)) || s.a.outgrown(given) {
 			s.grown.Store(true)
 			return
 		}
 	}
+}
+
+// outgrown tells whether a topic that the application reads has more partitions than it knows of.
+func (a *App) outgrown(given map[string]int32) bool {
+	for topic, n := range a.counts() { //det:ok any of them
+		if given[topic] > n {
+			return true
+		}
+	}
+	return false
 }
 
 // changelogConfig is what Kafka Streams gives such a topic.
