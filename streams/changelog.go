@@ -336,7 +336,7 @@ func (x *changelogs) anew(l *changelog, from int64, why string) error {
 	return nil
 }
 
-// topicIDKey is where a store keeps the id of its changelog. The keys of its data begin with 1 or more.
+// topicIDKey is where a store keeps the id of its changelog. The keys of its data begin with a letter.
 const topicIDKey = "\x00topic"
 
 // identify takes the id of a changelog. If the store was filled from another topic of that name,

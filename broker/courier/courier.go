@@ -129,9 +129,10 @@ func (c *Courier) work(to int32, l *line) {
 			continue
 		}
 		resp, client, err := c.carry(to, c.reuse(l), e.req)
+		now := c.now()
 		c.mu.Lock()
 		if err == nil {
-			l.idle = append(l.idle, idler{client, c.now()})
+			l.idle = append(l.idle, idler{client, now})
 		} else if client != nil {
 			delete(c.conns, client.Conn())
 		}

@@ -12,10 +12,10 @@ import (
 // clocks are wrong against (the others take it from there). Connectors are edges, too: each is
 // the way to one kind of outside system.
 // streams runs in the programs of others, whose time and network it takes; what decides there
-// is streams/internal/engine.
+// is streams/internal/engine. internal/wake is a patch for franz-go, and keeps that library's time.
 var outside = []string{
 	"internal/simcore", "sim/overlay", "sim/engine", "sim/selftest", "sim/host", "sim/plant", "clock/sysclock", "net/tcp", "disk/osfs", "cmd", "tests", "tools", "bench", "internal/lint", "internal/peer", "streams",
-	"connect/connectors", "connect/sdk/sdktest",
+	"connect/connectors", "connect/sdk/sdktest", "internal/wake",
 }
 
 // anyName stands for everything in a package.
