@@ -66,8 +66,9 @@ type Journal struct {
 	Config
 	client *kgo.Client
 
-	writing longlock.Lock
-	claimed *kgo.Client // writes in transactions; nil: nobody can fence this journal
+	writing    longlock.Lock
+	claimed    *kgo.Client // writes in transactions; nil: nobody can fence this journal
+	committing bool        // the last transaction was to be committed
 
 	mu    sync.Mutex
 	next  map[int32]int64 // one past the last offset that was taken
@@ -123,7 +124,7 @@ func (j *Journal) Claim(ctx context.Context, id string) error {
 func (j *Journal) release() {
 	if j.claimed != nil {
 		j.CloseClient(j.claimed)
-		j.claimed = nil
+		j.claimed, j.committing = nil, false
 	}
 }
 
@@ -310,7 +311,7 @@ func (j *Journal) Write(ctx context.Context, entries ...Entry) error {
 	j.writing.Lock()
 	defer j.writing.Unlock()
 	err := j.produce(ctx, records)
-	if errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) || errors.Is(err, kerr.InvalidProducerIDMapping) {
+	if errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) || errors.Is(err, kerr.InvalidProducerIDMapping) || errors.Is(err, kerr.InvalidTxnState) {
 		err = ErrFenced
 	}
 	if err != nil {
@@ -329,8 +330,7 @@ func (j *Journal) produce(ctx context.Context, records []*kgo.Record) error {
 	if j.claimed == nil {
 		return j.client.ProduceSync(ctx, records...).FirstErr()
 	}
-	// The last one is still open where its caller left while it ended.
-	if err := j.claimed.EndTransaction(ctx, kgo.TryAbort); err != nil {
+	if err := j.endLast(ctx); err != nil {
 		return err
 	}
 	if err := j.claimed.BeginTransaction(); err != nil {
@@ -339,5 +339,20 @@ func (j *Journal) produce(ctx context.Context, records []*kgo.Record) error {
 	if err := j.claimed.ProduceSync(ctx, records...).FirstErr(); err != nil {
 		return errors.Join(err, j.claimed.EndTransaction(ctx, kgo.TryAbort))
 	}
+	j.committing = true
 	return j.claimed.EndTransaction(ctx, kgo.TryCommit)
+}
+
+// endLast ends the last transaction, which is still open if its caller left while it ended. A
+// commit that may have arrived can only be repeated; one that the cluster refuses is aborted.
+func (j *Journal) endLast(ctx context.Context) error {
+	var refused error
+	if j.committing {
+		refused = j.claimed.EndTransaction(ctx, kgo.TryCommit)
+	}
+	if err := j.claimed.EndTransaction(ctx, kgo.TryAbort); err != nil {
+		return errors.Join(refused, err)
+	}
+	j.committing = false
+	return nil
 }
