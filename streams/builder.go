@@ -23,13 +23,14 @@ type Builder struct {
 	types    map[string]string // of the keys and values of each store
 	topics   map[string]string // topic, or internal name: the line that took it
 	globals  []*engine.StoreSpec
-	together []engine.Together
+	meetings []meeting
+	own      map[string]bool // the stores that NewStore declared
 }
 
 // New begins a topology. The application's id is its consumer group, and the
 // beginning of the names of its own topics.
 func New(app string) *Builder {
-	b := &Builder{app: app, codecs: map[reflect.Type]any{}, stores: map[string]*engine.StoreSpec{}, types: map[string]string{}, topics: map[string]string{}}
+	b := &Builder{app: app, codecs: map[reflect.Type]any{}, stores: map[string]*engine.StoreSpec{}, types: map[string]string{}, topics: map[string]string{}, own: map[string]bool{}}
 	if !nameRule.MatchString(app) {
 		b.fail(&node{op: "New", where: where()}, "the application's id %q becomes part of topic names: use letters, digits, '.', '_' and '-'", app)
 	}
@@ -48,6 +49,9 @@ type node struct {
 	stores  []string
 	source  *engine.Source
 	sink    string
+	// beside is an operator that runs in the same part, although its records come here only by
+	// way of a topic.
+	beside *node
 }
 
 func (n *node) String() string { return n.op + " at " + n.where }
@@ -105,10 +109,7 @@ func (b *Builder) store(n *node, name string, kind engine.Kind, retentionMs int6
 	b.stores[name] = &engine.StoreSpec{
 		Name: name, Kind: kind, Topic: b.app + "-" + name + "-changelog", RetentionMs: retentionMs, Where: n.where,
 	}
-	n.stores = append(n.stores, name)
-	if topics := topicsOf(n); len(topics) > 1 { // merged topics: a key must have one task
-		b.together = append(b.together, engine.Together{Op: n.op, Where: n.where, Topics: topics, Unless: b.stores[name].Topic})
-	}
+	b.keeps(n, name)
 	return name
 }
 
@@ -140,7 +141,7 @@ func (b *Builder) Build() (*Topology, error) {
 	if len(b.errs) > 0 {
 		return nil, errors.Join(b.errs...)
 	}
-	plan := &engine.Plan{App: b.app, Globals: b.globals, Together: b.together}
+	plan := &engine.Plan{App: b.app, Globals: b.globals, Together: b.together()}
 	part := b.parts()
 	subs := map[int]*engine.Sub{}
 	for i, n := range b.nodes {
@@ -198,6 +199,15 @@ func (b *Builder) parts() func(int) int {
 			} else {
 				users[s] = i
 			}
+		}
+	}
+	// A part that reads a pattern gets more tasks when a topic with more partitions appears. A part
+	// with state cannot, so the two stay apart.
+	for i, n := range b.nodes {
+		if n.beside != nil && !slices.ContainsFunc(b.nodes, func(other *node) bool {
+			return other.source != nil && other.source.Match != nil && find(other.id) == find(n.beside.id)
+		}) {
+			join(i, n.beside.id)
 		}
 	}
 	return find

@@ -97,6 +97,7 @@ func JoinForeign[K, L, F, R, O any](l Table[K, L], r Table[F, R], name string, k
 		}
 	}}
 	keep.sink = answers
+	b.copartition(keep, r.p.n)
 	then(r.p, &port[K, change[O]]{n: keep}, func(task *engine.Task, _ func(rec[K, change[O]])) func(rec[F, change[R]]) {
 		store := task.Store(name + "-subscriptions")
 		return func(c rec[F, change[R]]) {
@@ -109,6 +110,7 @@ func JoinForeign[K, L, F, R, O any](l Table[K, L], r Table[F, R], name string, k
 
 	// Answers come back to the partition of the row that asked.
 	ask.sink = questions
+	b.copartition(n, l.p.n)
 	n.source = &engine.Source{Topic: answers, Internal: true, Open: func(task *engine.Task) func(*engine.Message) {
 		get, set := l.get(task), settle(task, q.p.open(task))
 		return func(m *engine.Message) {

@@ -194,33 +194,3 @@ func Cogroup[K, A any](part Grouped[K, Step[A]], others ...Grouped[K, Step[A]]) 
 func Steps[K, A any](init func() A, merge func(K, A, A) A) Fold[K, Step[A], A] {
 	return Fold[K, Step[A], A]{Init: init, Add: func(_ K, step Step[A], a A) A { return step(a) }, Merge: merge}
 }
-
-// copartition notes that an operator needs the topics behind it to have the same
-// number of partitions.
-func (b *Builder) copartition(n *node) {
-	if topics := topicsOf(n); len(topics) > 1 {
-		b.together = append(b.together, engine.Together{Op: n.op, Where: n.where, Topics: topics})
-	}
-}
-
-// topicsOf returns the topics from which records come to an operator within its task.
-func topicsOf(n *node) []string {
-	seen := map[*node]bool{}
-	var topics []string
-	var walk func(*node)
-	walk = func(n *node) {
-		if seen[n] {
-			return
-		}
-		seen[n] = true
-		if n.source != nil {
-			topics = append(topics, n.source.Topic)
-			return
-		}
-		for _, p := range n.parents {
-			walk(p)
-		}
-	}
-	walk(n)
-	return topics
-}

@@ -11,8 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"time"
-
-	"github.com/moldau/moldau/streams/internal/engine"
 )
 
 // Handler serves questions over HTTP:
@@ -109,7 +107,7 @@ func (a *App) serveKey(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if sub != nil {
-		task := taskName(sub, engine.PartitionOf(encoded, max(1, sub.Count(a.counts()))))
+		task := taskName(sub, spec.PartitionOf(encoded, a.counts()))
 		var rows []placedRow
 		err := errNotReady
 		for host, tasks := range a.others() { //det:ok one has it

@@ -27,7 +27,7 @@ type Named interface {
 
 func (s Store[K, V]) storeName() string { return s.name }
 
-// declare gives the store to an operator. Operators that name the same store share it.
+// declare gives the store to an operator. Operators of Process that name the same store share it.
 func (s Store[K, V]) declare(b *Builder, n *node) {
 	other := b.stores[s.name]
 	switch {
@@ -35,11 +35,14 @@ func (s Store[K, V]) declare(b *Builder, n *node) {
 		b.fail(n, "the store %q needs codecs for keys and values: give them to NewStore", s.name)
 	case other == nil:
 		b.store(n, s.name, engine.KeyValue, 0)
+		b.own[s.name] = true
 		shows(b, s.name, s.key, s.key, s.value)
-	case other.Kind != engine.KeyValue || b.types[s.name] != typesOf[K, V]():
-		b.fail(n, "the store %q was made at %s already, and not as a plain store with %s: give one of them another name", s.name, other.Where, typesOf[K, V]())
+	case !b.own[s.name]:
+		b.fail(n, "the store %q was made at %s already, by an operator that keeps its own state in it: give your store another name, and use JoinTable if you want to read a table", s.name, other.Where)
+	case b.types[s.name] != typesOf[K, V]():
+		b.fail(n, "the store %q was made at %s already, with %s: give one of them another name", s.name, other.Where, b.types[s.name])
 	default:
-		n.stores = append(n.stores, s.name)
+		b.keeps(n, s.name)
 	}
 }
 

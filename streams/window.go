@@ -125,7 +125,11 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 	s := g.g.placed(op, name)
 	b, w := s.b, g.w
 	n := b.node(op, name, s.p.n)
-	g.late.n.parents = append(g.late.n.parents, n) // late records come out of this part
+	late := g.late.n // late records come out of the aggregates, which may be behind a topic
+	if late.beside == nil {
+		late.beside, late.parents = g.g.s.p.n, nil
+	}
+	late.parents = append(late.parents, n)
 	if fold.Add == nil {
 		b.fail(n, "the Fold needs Add")
 	}

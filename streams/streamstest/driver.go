@@ -2,6 +2,7 @@ package streamstest
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -23,6 +24,7 @@ type Driver struct {
 	exactlyOnce bool
 	partitions  int32
 	topics      []string
+	sizes       map[string]int32 // of PartitionsOf
 	plant       bug
 }
 
@@ -44,6 +46,9 @@ type Option func(*Driver)
 // Partitions gives all topics that many partitions, instead of one.
 func Partitions(n int) Option { return func(d *Driver) { d.partitions = int32(n) } }
 
+// PartitionsOf gives one topic that the topology reads its own number of partitions.
+func PartitionsOf(topic string, n int) Option { return func(d *Driver) { d.sizes[topic] = int32(n) } }
+
 // Topics are there beside those that the topology names, for its patterns to match.
 func Topics(names ...string) Option { return func(d *Driver) { d.topics = names } }
 
@@ -60,7 +65,7 @@ func AtLeastOnce() Option { return func(d *Driver) { d.exactlyOnce = false } }
 // New returns a driver for a topology.
 func New(t testing.TB, topology *streams.Topology, options ...Option) *Driver {
 	t.Helper()
-	d := &Driver{t: t, plan: topology.Plan(), globals: map[string]engine.KV{}, exactlyOnce: true, partitions: 1}
+	d := &Driver{t: t, plan: topology.Plan(), globals: map[string]engine.KV{}, sizes: map[string]int32{}, exactlyOnce: true, partitions: 1}
 	for _, o := range options {
 		o(d)
 	}
@@ -73,6 +78,7 @@ func New(t testing.TB, topology *streams.Topology, options ...Option) *Driver {
 	for _, topic := range d.topics {
 		given[topic] = d.partitions
 	}
+	maps.Copy(given, d.sizes)
 	d.plan = d.plan.Matched(given)
 	counts, err := d.plan.Partitions(given)
 	if err != nil {

@@ -19,9 +19,10 @@ const (
 type StoreSpec struct {
 	Name        string
 	Kind        Kind
-	Topic       string // the changelog; none if the store is not logged
-	RetentionMs int64  // of the changelog of windows
-	Where       string // the line that made it
+	Topic       string   // the changelog; none if the store is not logged
+	RetentionMs int64    // of the changelog of windows
+	Where       string   // the line that made it
+	Inputs      []string // the topics whose records change the store
 	// Show decodes an entry of the changelog's form for people, Parse encodes a key
 	// that a person typed.
 	Show  func(key, value []byte) (k, v any, err error)

@@ -23,12 +23,32 @@ func (p *Plan) Partitions(given map[string]int32) (map[string]int32, error) {
 			}
 		}
 	}
-	for p.settle(counts) {
+	for p.align(counts, given) || p.settle(counts) {
 	}
 	return counts, p.together(counts, given)
 }
 
-// settle finds the number of one or more topics; it returns false when all are known.
+// align gives one topic of the application as many partitions as the topics that it must agree
+// with. The rest of its part may read topics with more. It returns false if it finds no such topic.
+func (p *Plan) align(counts, given map[string]int32) bool {
+	for _, t := range p.Together {
+		known := int32(0)
+		for _, topic := range t.Topics {
+			known = max(known, counts[topic])
+		}
+		for _, topic := range t.Topics {
+			ranOtherwise := given[t.Unless] > 0 && given[topic] > 0 && given[topic] != known
+			if known > 0 && counts[topic] == 0 && !ranOtherwise {
+				counts[topic] = known
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// settle gives one topic as many partitions as its part has tasks, or else the part that
+// writes it. It returns false when all are known.
 func (p *Plan) settle(counts map[string]int32) bool {
 	var open *Source
 	for _, sub := range p.Subs {
@@ -63,6 +83,16 @@ func (s *Sub) Count(counts map[string]int32) int32 {
 		n = max(n, counts[source.Topic])
 	}
 	return n
+}
+
+// PartitionOf returns the number of the task that has a key. The store's part may have more
+// tasks than the store's inputs have partitions.
+func (s *StoreSpec) PartitionOf(key []byte, counts map[string]int32) int32 {
+	n := int32(1)
+	for _, topic := range s.Inputs {
+		n = max(n, counts[topic])
+	}
+	return PartitionOf(key, n)
 }
 
 func (p *Plan) together(counts, given map[string]int32) error {
