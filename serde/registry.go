@@ -92,6 +92,15 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("schema registry: %s (%d)", e.Message, e.Code)
 }
 
+// ErrNoAnswer is found by errors.Is where no whole answer of a registry came: the connection failed,
+// the time ran out, or something else answered at its address.
+var ErrNoAnswer = errors.New("the schema registry does not answer")
+
+// noAnswer is ErrNoAnswer with the text of its cause.
+type noAnswer struct{ error }
+
+func (e noAnswer) Unwrap() []error { return []error{e.error, ErrNoAnswer} }
+
 // Codec returns the codec of a schema's id.
 func (r *Registry) Codec(ctx context.Context, id ID) (*Codec, error) {
 	r.mu.Lock()
@@ -269,13 +278,13 @@ func (r *Registry) do(ctx context.Context, method, path string, body, into any) 
 	}
 	response, err := r.config.HTTP.Do(request)
 	if err != nil {
-		return err
+		return noAnswer{err}
 	}
 	defer response.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(response.Body, answerBytesMax+1))
 	switch {
 	case err != nil:
-		return err
+		return noAnswer{err}
 	case len(b) > answerBytesMax:
 		return fmt.Errorf("%s %s: the answer has more than %d bytes", method, path, answerBytesMax)
 	case response.StatusCode != http.StatusOK:
@@ -286,7 +295,7 @@ func (r *Registry) do(ctx context.Context, method, path string, body, into any) 
 		return failure
 	}
 	if err := json.Unmarshal(b, into); err != nil {
-		return fmt.Errorf("%s %s is no schema registry: %w", method, r.config.URL+path, err)
+		return noAnswer{fmt.Errorf("%s %s is no schema registry: %w", method, r.config.URL+path, err)}
 	}
 	return nil
 }

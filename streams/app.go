@@ -92,9 +92,9 @@ type shape struct {
 func (a *App) plan() *engine.Plan       { return a.shape.Load().plan }
 func (a *App) counts() map[string]int32 { return a.shape.Load().counts }
 
-// Run processes until the context ends, which is no error. A lost connection or a
-// transaction that another instance ended is tried again; a failure that no handler
-// passes over, and a topology that does not fit its topics, end it.
+// Run processes until the context ends, which is no error. A lost connection, a
+// transaction that another instance ended and a Temporary error are tried again; a failure that
+// no handler passes over, and a topology that does not fit its topics, end it.
 func (a *App) Run(ctx context.Context) error {
 	err := a.run(ctx)
 	a.mu.Lock()

@@ -10,7 +10,7 @@ import (
 )
 
 // Codec turns keys or values into bytes and back. A record without a value never
-// reaches one.
+// reaches one. An error counts as the record's fault, unless Temporary or Fatal marks it.
 type Codec[T any] interface {
 	Encode(T) ([]byte, error)
 	Decode([]byte) (T, error)

@@ -52,7 +52,8 @@ type Config struct {
 	Advertise string
 	// HTTP asks other instances.
 	HTTP *http.Client
-	// OnFailure decides about records that fail; nil stops the application.
+	// OnFailure decides about records that fail; nil stops the application. It is not
+	// asked about errors that Temporary or Fatal marks.
 	// DeadLetters is the topic for its DeadLetter; the default is the application's id
 	// with -dead-letters behind it.
 	OnFailure   func(Failure) Decision

@@ -92,7 +92,8 @@ func (c *Context[K, V]) timer(f func(time.Time) error) func(now int64) {
 
 // Process puts an operator of your own behind a stream. make is called for each
 // partition; what it returns is called for each record. An error goes to the handler
-// of failures, and nothing of what the record did to stores and output remains.
+// of failures, and nothing of what the record did to stores and output remains. Mark
+// an error that is not the record's fault with Temporary or Fatal.
 func Process[K, V, K2, V2 any](s Stream[K, V], name string, make func(*Context[K2, V2]) func(Record[K, V]) error, stores ...Named) Stream[K2, V2] {
 	if len(stores) > 0 {
 		s = s.placed("Process", name, true)

@@ -199,6 +199,9 @@ type mistake struct {
 
 func parseKey(spec *engine.StoreSpec, text string) ([]byte, error) {
 	b, err := spec.Parse(text)
+	if engine.Blameless(err) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, mistake{http.StatusBadRequest, fmt.Errorf("the key %q: %w", text, err)}
 	}

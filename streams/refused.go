@@ -46,6 +46,7 @@ type trial struct {
 	last   spot
 	guilty map[spot]refusal
 	topics map[string]closedTopic
+	pause  time.Duration // after the last temporary failure, if nothing was committed since
 }
 
 // closedTopic is a topic that takes no record for now.
@@ -90,7 +91,7 @@ func (x *trial) did(t *engine.Task, n int) {
 
 // passed takes larger steps after a commit.
 func (x *trial) passed(offsets map[string]map[int32]engine.Offset) {
-	x.done = 0
+	x.done, x.pause = 0, 0
 	if x.limit *= 2; x.limit > pollLenMax {
 		x.limit = 0
 	}
@@ -140,15 +141,20 @@ func (s *session) refused(ctx context.Context, why refusal) error {
 		}
 		x.guilty[x.last], x.limit = why, 1
 	}
+	s.a.cfg.Logger.Info("work is done again, to find the record that is refused", "cause", why, "records", x.limit)
+	return s.abort(ctx)
+}
+
+// abort ends the transaction without effect, and takes the tasks back to the last commit.
+func (s *session) abort(ctx context.Context) error {
 	if s.txn != nil {
 		s.inTxn = false
 		if _, err := s.txn.End(ctx, kgo.TryAbort); err != nil {
-			return fmt.Errorf("after a refused record: %w", err)
+			return fmt.Errorf("abort the transaction: %w", err)
 		}
 	}
 	s.mu.Lock()
 	s.err = nil
 	s.mu.Unlock()
-	s.a.cfg.Logger.Info("work is done again, to find the record that is refused", "cause", why, "records", x.limit)
 	return s.undo()
 }

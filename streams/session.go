@@ -363,7 +363,11 @@ func (s *session) loop(ctx context.Context) error {
 		if len(errs) > 0 {
 			return errors.Join(errs...)
 		}
-		if err := s.process(fetches); err != nil {
+		err := s.process(fetches)
+		if engine.IsTemporary(err) {
+			err = s.retry(ctx, err)
+		}
+		if err != nil {
 			return err
 		}
 		s.passGaps(ctx)

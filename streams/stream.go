@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"errors"
 	"regexp"
 	"time"
 
@@ -51,11 +52,15 @@ func source[K, V any](b *Builder, n *node, s *engine.Source, key Codec[K], value
 	p := &port[K, V]{n: n}
 	if !s.Internal {
 		p.peek = func(m *engine.Message) (k K, v V) { // what cannot be decoded fails when it is processed
+			var keyErr, valueErr error
 			if m.Key != nil {
-				k, _ = key.Decode(m.Key)
+				k, keyErr = key.Decode(m.Key)
 			}
 			if m.Value != nil {
-				v, _ = value.Decode(m.Value)
+				v, valueErr = value.Decode(m.Value)
+			}
+			if err := errors.Join(keyErr, valueErr); err != nil {
+				panic(err)
 			}
 			return k, v
 		}
@@ -132,7 +137,11 @@ func (s Stream[K, V]) TimeBy(of func(K, V) time.Time) Stream[K, V] {
 	if n := s.p.n; s.p.peek != nil && n.source.TimeOf == nil {
 		n.source.TimeOf = func(m *engine.Message) (at int64) {
 			defer func() {
-				if recover() != nil {
+				r := recover()
+				if err, ok := r.(error); ok && engine.Blameless(err) {
+					panic(engine.Failure{Err: err}) // the record has a time, which is not known yet
+				}
+				if r != nil {
 					at = -1 // it is processed at once, and fails there
 				}
 			}()

@@ -3,6 +3,10 @@
 //
 //	registry, err := serde.NewRegistry(serde.Config{URL: "http://127.0.0.1:8081", HTTP: http.DefaultClient})
 //	orders := streams.From(b, "orders", streams.String{}, registered.Value[Order](registry, "orders"))
+//
+// While the registry is down, the application waits for it (streams.Temporary). If the registry refuses
+// the credentials, or has no schema to write with, Run ends (streams.Fatal). A record with an unknown
+// schema id, or one that does not fit its schema, goes to OnFailure.
 package registered
 
 import (
@@ -62,7 +66,7 @@ func (c *codec[T]) newest() (*serde.Registered, error) {
 	}
 	found, err := c.registry.Version(context.Background(), c.subject, -1) // its client has a timeout
 	if err != nil {
-		return nil, fmt.Errorf("the schema to write with: %w", err)
+		return nil, writeFailure(err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -79,7 +83,7 @@ func (c *codec[T]) Decode(b []byte) (v T, err error) {
 	}
 	from, err := c.registry.Codec(context.Background(), id)
 	if err != nil {
-		return v, fmt.Errorf("the schema of the record: %w", err)
+		return v, readFailure(id, err)
 	}
 	if t := reflect.TypeFor[T](); t.Kind() == reflect.Pointer { // such as a generated message of Protobuf
 		v = reflect.New(t.Elem()).Interface().(T)

@@ -28,6 +28,10 @@ type Driver struct {
 	plant       bug
 }
 
+// retriesMax is how often a record or timer is tried again, at once, after a streams.Temporary
+// error. Then the test fails with that error.
+const retriesMax = 100
+
 // bug is a mistake that tests make on purpose, to see that Faults finds it.
 type bug int
 
@@ -79,7 +83,9 @@ func New(t testing.TB, topology *streams.Topology, options ...Option) *Driver {
 		given[topic] = d.partitions
 	}
 	maps.Copy(given, d.sizes)
-	d.plan = d.plan.Matched(given)
+	plan := *d.plan.Matched(given)
+	plan.Retries = retriesMax
+	d.plan = &plan
 	counts, err := d.plan.Partitions(given)
 	if err != nil {
 		t.Fatal(err)

@@ -44,9 +44,9 @@ func (t *Task) Fail(stage string, err error) {
 	panic(Failure{Stage: stage, Op: t.At, Err: err})
 }
 
-// try runs f. If that fails, nothing is left of what it did to stores, clocks and output.
+// attempt runs f. If that fails, nothing is left of what it did to stores, clocks and output.
 // An error is one that no handler may pass over.
-func (t *Task) try(f func()) (failure *Failure, err error) {
+func (t *Task) attempt(f func()) (failure *Failure, err error) {
 	outputs, changes, mark := len(t.out), len(t.undo), len(t.wound)
 	for _, clock := range t.clocks {
 		t.wound = append(t.wound, *clock)
@@ -70,6 +70,8 @@ func (t *Task) try(f func()) (failure *Failure, err error) {
 			err = r.error
 		case Failure:
 			failure = &r
+		case error:
+			failure = &Failure{Stage: "process", Op: t.At, Err: fmt.Errorf("panic: %w", r)}
 		default:
 			failure = &Failure{Stage: "process", Op: t.At, Err: fmt.Errorf("panic: %v", r)}
 		}
@@ -94,7 +96,7 @@ func (t *Task) Release(held Message, f func()) {
 
 func (t *Task) decide(f Failure) error {
 	decision := Stop
-	if t.plan.OnFailure != nil {
+	if t.plan.OnFailure != nil && !Blameless(f.Err) {
 		decision = t.plan.OnFailure(f)
 	}
 	switch {

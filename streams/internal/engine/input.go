@@ -51,13 +51,25 @@ func (in *input) firstTime() int64 {
 	if in.timeOf == nil {
 		return in.first().Time
 	}
-	if !in.dueKnown {
-		in.due, in.dueKnown = -1, true // what has no time is out of the way at once
-		if m := in.first(); !m.Skip {
-			in.due = in.timeOf(m)
-		}
-	}
 	return in.due
+}
+
+// findTimes finds the times of the first records of sources that do not go by timestamps.
+func (t *Task) findTimes() error {
+	for _, in := range t.inputs {
+		if in.timeOf == nil || in.dueKnown || in.len() == 0 {
+			continue
+		}
+		in.due = -1 // what has no time is out of the way at once
+		if m := in.first(); !m.Skip {
+			t.At = in.name
+			if failure, _ := t.try(func() { in.due = in.timeOf(m) }); failure != nil { // it reads no store
+				return Failure{Stage: "decode", Op: in.name, Message: *m, Err: failure.Err}
+			}
+		}
+		in.dueKnown = true
+	}
+	return nil
 }
 
 // earliest returns the source of the next record, and nil if the task has to wait.

@@ -30,6 +30,9 @@ type Plan struct {
 	OnFailure func(Failure) Decision
 	// DeadLetters is the topic of records for which OnFailure says so.
 	DeadLetters string
+	// Retries is how often a task itself repeats, at once, what failed temporarily. It is for
+	// tests; an application pauses instead.
+	Retries int
 }
 
 // Sub is a part of a topology that is connected without a topic in between. Its
@@ -62,7 +65,7 @@ type Source struct {
 	Partitions int32
 	Open       func(*Task) func(*Message)
 	// TimeOf finds the time by which a task orders the record among those of its other
-	// sources; nil takes the timestamp.
+	// sources; nil takes the timestamp. It panics only with an error that is Blameless.
 	TimeOf func(*Message) int64
 }
 

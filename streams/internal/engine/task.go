@@ -132,6 +132,9 @@ func (t *Task) Emit(m Message) {
 // did.
 func (t *Task) Work(limit int) (int, error) {
 	for n := range limit {
+		if err := t.findTimes(); err != nil {
+			return n, err
+		}
 		in := t.earliest()
 		if in == nil {
 			return n, nil

@@ -1,0 +1,56 @@
+package registered
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/moldau/moldau/serde"
+	"github.com/moldau/moldau/serde/schema"
+	"github.com/moldau/moldau/streams"
+)
+
+// readFailure says who is to blame that the schema of a record was not found: the registry, the
+// settings, or else the record.
+func readFailure(id serde.ID, err error) error {
+	err = fmt.Errorf("the schema of the record: %w", err)
+	if marked := registryFailure(err); marked != nil {
+		return marked
+	}
+	// A registry has codes of its own, such as 40403, for what it does not know. An older one has no
+	// route for GUIDs, though, and any bytes that begin with 1 look like a GUID.
+	var answer *serde.Error
+	if errors.As(err, &answer) && answer.Code == answer.Status && id.GUID == (schema.GUID{}) {
+		return streams.Fatal(fmt.Errorf("%w; see that the URL in serde.Config is that of a schema registry", err))
+	}
+	return err
+}
+
+// writeFailure is for a subject whose schema was not found. That is never a record's fault.
+func writeFailure(err error) error {
+	err = fmt.Errorf("the schema to write with: %w", err)
+	if marked := registryFailure(err); marked != nil {
+		return marked
+	}
+	return streams.Fatal(fmt.Errorf("%w; register a schema under that subject before the application starts", err))
+}
+
+// registryFailure marks the errors that any request to the registry would get; it is nil for others.
+func registryFailure(err error) error {
+	var answer *serde.Error
+	var untrusted *tls.CertificateVerificationError
+	switch {
+	case errors.As(err, &untrusted):
+		return streams.Fatal(fmt.Errorf("%w; give the HTTP client in serde.Config the authority that signed the registry's certificate", err))
+	case errors.Is(err, serde.ErrNoAnswer):
+		return streams.Temporary(err)
+	case !errors.As(err, &answer):
+		return nil
+	case answer.Status == http.StatusUnauthorized || answer.Status == http.StatusForbidden:
+		return streams.Fatal(fmt.Errorf("%w; the registry refuses the application: check User, Password or Token in serde.Config, and what that user may read", err))
+	case answer.Status >= 500 || answer.Status == http.StatusRequestTimeout || answer.Status == http.StatusTooManyRequests:
+		return streams.Temporary(err)
+	}
+	return nil
+}
