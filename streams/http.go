@@ -8,8 +8,11 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
+	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -18,26 +21,29 @@ import (
 //	GET /                            a page that shows the application
 //	GET /status                      what the instance does, and where the others are; ?all=1 asks those, too
 //	GET /metrics                     the same in numbers, for Prometheus
-//	GET /stores/NAME/KEY             the value of a key, or its windows
+//	GET /stores/NAME/KEY             the value of a key, or its windows or versions
+//	GET /stores/NAME?key=KEY         the same, also for keys such as .. that clients remove from a path
 //	GET /stores/NAME?from=A&to=B     the entries of all instances with these keys, in their order
 //
-// Both take since, until and limit, as in Question; times are written like 2026-06-01T12:00:00Z.
+// These take since, until and limit, as in Question; times are written like 2026-06-01T12:00:00Z.
 // A key is written as text, or as JSON where it is no string. This instance passes a question
 // on to the ones that have the state; ?local=1 asks only for what is here. While a part of the
-// state is on its way, the status is 503.
+// state is on its way, the status is 503. A key or value that JSON cannot express, such as one
+// with NaN in it, comes as text.
 func (a *App) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", servePage)
 	mux.HandleFunc("GET /metrics", a.serveMetrics)
 	mux.HandleFunc("GET /status", a.serveStatus)
 	mux.HandleFunc("GET /stores/{store}", a.serveEntries)
-	mux.HandleFunc("GET /stores/{store}/{key}", a.serveKey)
+	mux.HandleFunc("GET /stores/{store}/{key...}", a.serveKey)
 	return mux
 }
 
 // question reads a request.
 func question(r *http.Request) (q Question, err error) {
 	q = Question{Store: r.PathValue("store"), Key: r.PathValue("key"), From: r.FormValue("from"), To: r.FormValue("to")}
+	q.Key = cmp.Or(q.Key, r.FormValue("key"))
 	if text := r.FormValue("limit"); text != "" {
 		if q.Limit, err = strconv.Atoi(text); err != nil || q.Limit < 1 || q.Limit > rowsMax {
 			return q, fmt.Errorf("limit is a number from 1 to %d", rowsMax)
@@ -54,6 +60,10 @@ func question(r *http.Request) (q Question, err error) {
 }
 
 func (a *App) serveEntries(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Query().Has("key") {
+		a.serveKey(w, r)
+		return
+	}
 	q, err := question(r)
 	if err != nil {
 		refuse(w, http.StatusBadRequest, err)
@@ -64,9 +74,10 @@ func (a *App) serveEntries(w http.ResponseWriter, r *http.Request) {
 	if err == nil && !a.runsAll(q.Store) {
 		err = errNotReady // the rows would look like all
 	}
-	if err == nil && r.FormValue("local") == "" {
+	_, sub := a.plan().Store(q.Store) // nil for a global table, of which all is here
+	if err == nil && sub != nil && r.FormValue("local") == "" {
 		for host := range sortedKeys(a.others()) {
-			more, e := a.ask(r, host)
+			more, e := a.ask(r, host, q)
 			rows, err = append(rows, more...), errors.Join(err, e)
 		}
 	}
@@ -96,6 +107,7 @@ func (a *App) serveKey(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusBadRequest, err)
 		return
 	}
+	q.EmptyKey = q.Key == ""
 	spec, sub := a.plan().Store(q.Store)
 	if spec == nil || spec.Parse == nil {
 		answerRows(w, r, nil, errNoStore(a, q.Store))
@@ -112,7 +124,7 @@ func (a *App) serveKey(w http.ResponseWriter, r *http.Request) {
 		err := errNotReady
 		for host, tasks := range a.others() { //det:ok one has it
 			if slices.Contains(tasks, task) && r.FormValue("local") == "" {
-				rows, err = a.ask(r, host)
+				rows, err = a.ask(r, host, q)
 			}
 		}
 		if err == nil || !a.has(task) { // a copy answers for an instance that does not
@@ -145,13 +157,21 @@ func (a *App) others() map[string][]string {
 }
 
 // ask gives a question on to another instance.
-func (a *App) ask(r *http.Request, host string) (rows []placedRow, err error) {
+func (a *App) ask(r *http.Request, host string, q Question) (rows []placedRow, err error) {
+	path := "/stores/" + segment(q.Store)
+	if q.single() { // in the path: an earlier release does not know ?key=
+		path += "/" + segment(q.Key)
+	}
 	form := r.URL.Query()
+	form.Del("key")
 	form.Set("local", "1")
 	form.Set("places", "1")
-	err = a.get(r, host, r.URL.EscapedPath()+"?"+form.Encode(), &rows)
+	err = a.get(r, host, path+"?"+form.Encode(), &rows)
 	return rows, err
 }
+
+// segment escapes a part of a path, with its dots: a server would resolve . and .. otherwise.
+func segment(s string) string { return strings.ReplaceAll(url.PathEscape(s), ".", "%2E") }
 
 // get asks another instance.
 func (a *App) get(r *http.Request, host, path string, answer any) error {
@@ -174,6 +194,9 @@ func (a *App) get(r *http.Request, host, path string, answer any) error {
 }
 
 func answerRows(w http.ResponseWriter, r *http.Request, rows []placedRow, err error) {
+	for i := range rows {
+		rows[i].Key, rows[i].Value = expressible(rows[i].Key), expressible(rows[i].Value)
+	}
 	var m mistake
 	switch {
 	case errors.As(err, &m):
@@ -185,6 +208,15 @@ func answerRows(w http.ResponseWriter, r *http.Request, rows []placedRow, err er
 	default:
 		reply(w, http.StatusOK, plainRows(rows))
 	}
+}
+
+// expressible returns v as JSON, and as text if JSON has no form for it.
+func expressible(v any) any {
+	b, err := json.Marshal(v)
+	if err != nil {
+		return fmt.Sprintf("%+v", reflect.Indirect(reflect.ValueOf(v)))
+	}
+	return json.RawMessage(b)
 }
 
 func refuse(w http.ResponseWriter, status int, err error) {

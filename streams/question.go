@@ -29,11 +29,18 @@ type Question struct {
 	// Key is one key, with its windows; From and To are those from From up to, but without,
 	// To, in the order of their bytes. Write them as text, or as JSON where they are no strings.
 	Key, From, To string
-	// Since and Until are when windows and sessions begin: from Since up to, but without, Until.
+	// Since and Until are when windows, sessions and the versions of a table with history begin:
+	// from Since up to, but without, Until.
 	Since, Until time.Time
 	// Limit is the number of entries at most, up to 10,000; 0 is 100, and all windows of a key.
+	// Of the versions of one key it keeps the newest: with Until, 1 gives the value of that time.
 	Limit int
+	// EmptyKey asks for the one key that is the empty string.
+	EmptyKey bool
 }
+
+// single tells whether the question is about one key.
+func (q Question) single() bool { return q.Key != "" || q.EmptyKey }
 
 // span is the part of a store that a question is about.
 type span struct {
@@ -41,6 +48,7 @@ type span struct {
 	length       int // of the keys in it; 0 is any
 	kind         engine.Kind
 	since, until int64
+	newest       bool // a limit keeps the last entries, not the first
 }
 
 func (q Question) span(spec *engine.StoreSpec) (s span, err error) {
@@ -63,9 +71,10 @@ func (q Question) span(spec *engine.StoreSpec) (s span, err error) {
 			*bound.at = append([]byte{'d'}, b...)
 		}
 	}
-	if q.Key == "" {
+	if !q.single() {
 		return s, nil
 	}
+	s.newest = spec.Kind == engine.Versioned
 	key, err := parseKey(spec, q.Key)
 	if err != nil {
 		return s, err
@@ -79,8 +88,11 @@ func (q Question) span(spec *engine.StoreSpec) (s span, err error) {
 }
 
 func (s span) has(key []byte) bool {
-	begin, windowed := s.kind.Begin(key)
-	return (s.length == 0 || len(key) == s.length) && (!windowed || s.since <= begin && begin < s.until)
+	begin, timed := s.kind.Begin(key)
+	if s.kind == engine.Versioned {
+		begin, timed = timeAt(key[len(key)-8:]), true
+	}
+	return (s.length == 0 || len(key) == s.length) && (!timed || s.since <= begin && begin < s.until)
 }
 
 // placedRow is a row with its key as the store has it, by which answers are merged.
@@ -122,7 +134,7 @@ func (a *App) local(q Question) (rows []placedRow, err error) {
 	limit := q.Limit
 	if limit <= 0 || limit > rowsMax {
 		limit = rowsMax
-		if q.Key == "" {
+		if !q.single() {
 			limit = rowsDefault
 		}
 	}
@@ -156,7 +168,7 @@ func (a *App) answering(q Question, sub *engine.Sub) (all []answerer) {
 	}
 	for name := range sortedKeys(a.copies) {
 		if r := a.copies[name]; r.sub == sub && r.stores != nil {
-			if t := a.tasks[name]; t != nil && t.engine != nil || t == nil && q.Key != "" && r.wanted && r.known.Load() {
+			if t := a.tasks[name]; t != nil && t.engine != nil || t == nil && q.single() && r.wanted && r.known.Load() {
 				all = append(all, answerer{r.stores[q.Store], r.behind.Load()})
 			}
 		}
@@ -164,7 +176,7 @@ func (a *App) answering(q Question, sub *engine.Sub) (all []answerer) {
 	return all
 }
 
-// read returns the first limit rows of a part of the store.
+// read returns up to limit rows of a part of the store.
 func (s answerer) read(spec *engine.StoreSpec, part span, limit int) (rows []placedRow, err error) {
 	const step = 256
 	for from := part.from; ; {
@@ -180,9 +192,11 @@ func (s answerer) read(spec *engine.StoreSpec, part span, limit int) (rows []pla
 			if err != nil {
 				return nil, err
 			}
-			if rows = append(rows, placedRow{Row{k, v, timeAt(e.Value), s.behind}, e.Key}); len(rows) == limit {
+			rows = append(rows, placedRow{Row{k, v, timeAt(e.Value), s.behind}, e.Key})
+			if len(rows) == limit && !part.newest {
 				return rows, nil
 			}
+			rows = rows[max(0, len(rows)-limit):]
 		}
 		if len(entries) < step {
 			return rows, nil
@@ -209,9 +223,13 @@ func parseKey(spec *engine.StoreSpec, text string) ([]byte, error) {
 }
 
 func errNoStore(a *App, name string) error {
-	var names []string
+	specs := slices.Clone(a.plan().Globals)
 	for _, sub := range a.plan().Subs {
-		for _, s := range sub.Stores {
+		specs = append(specs, sub.Stores...)
+	}
+	var names []string
+	for _, s := range specs {
+		if s.Show != nil {
 			names = append(names, s.Name)
 		}
 	}

@@ -9,9 +9,12 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/streams"
 )
@@ -117,6 +120,90 @@ func TestQuestionsBeforeTheStart(t *testing.T) {
 		app.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
 		if w.Code != http.StatusServiceUnavailable {
 			t.Errorf("%s: status %d: %s", path, w.Code, w.Body)
+		}
+	}
+}
+
+// TestOddQuestions asks both of two instances for keys that are hard to put in a path, for values that
+// JSON has no form for, for a global table and for versions.
+func TestOddQuestions(t *testing.T) {
+	t.Parallel()
+	id := fmt.Sprint("odd-", time.Now().UnixNano())
+	seeds := brokers(t, 2, id+"-in", id+"-global", id+"-history")
+	cl, err := kgo.NewClient(kgo.SeedBrokers(seeds...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	put := func(topic, key, value string, second int) {
+		r := &kgo.Record{Topic: id + topic, Key: []byte(key), Value: []byte(value), Timestamp: at(second)}
+		if err := cl.ProduceSync(t.Context(), r).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := map[string]string{
+		"numbers?from=x": "x=+Inf y=NaN z=1", "numbers/x": "x=+Inf", "numbers/": "=1", "numbers/%2F": "/=1", "numbers/a/b": "a/b=1", id + "-global": "k=v",
+		id + "-history/k": "k=0 k=1 k=2", id + "-history/k?limit=1": "k=2", id + "-history/k?since=" + at(1).UTC().Format(time.RFC3339): "k=1 k=2",
+		id + "-history/k?limit=1&until=" + at(2).UTC().Format(time.RFC3339): "k=1",
+	}
+	for _, key := range []string{"", "/", ".", "..", "a/b", "a//b", "?#&%2F", "z"} {
+		put("-in", key, "1", 0)
+		want["numbers?key="+url.QueryEscape(key)] = key + "=1"
+	}
+	put("-in", "x", "+Inf", 0)
+	put("-in", "y", "NaN", 0)
+	put("-global", "k", "v", 0)
+	for i := range 3 {
+		put("-history", "k", fmt.Sprint(i), i)
+	}
+	var apps []*streams.App
+	for range 2 {
+		b := streams.New(id)
+		streams.MapValues(streams.From(b, id+"-in", text{}, text{}), func(v string) float64 {
+			f, _ := strconv.ParseFloat(v, 64) // the values above are numbers
+			return f
+		}).ToTable("numbers")
+		streams.GlobalFrom(b, id+"-global", text{}, text{})
+		streams.HistoryFrom(b, id+"-history", text{}, text{}, time.Hour)
+		s := httptest.NewUnstartedServer(nil)
+		app, err := streams.NewApp(build(t, b), streams.Config{Brokers: seeds, Advertise: s.Listener.Addr().String()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.Config.Handler = app.Handler()
+		s.Start()
+		t.Cleanup(s.Close)
+		start(t, app)
+		apps = append(apps, app)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	eventually := func(what, want string, get func() string) {
+		for got := get(); got != want; got = get() { // tasks move, and queries see what is committed
+			select {
+			case <-ctx.Done():
+				t.Errorf("%s: got %s, want %s", what, got, want)
+				return
+			case <-time.After(5 * time.Millisecond):
+			}
+		}
+	}
+	for _, app := range apps {
+		eventually("instances", "2", func() string { return fmt.Sprint(len(app.Status().Hosts)) })
+		for question, rows := range want {
+			eventually(question, rows, func() string {
+				w := httptest.NewRecorder()
+				app.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/stores/"+question, nil))
+				var rows []streams.Row
+				if json.Unmarshal(w.Body.Bytes(), &rows) != nil {
+					return fmt.Sprint(w.Code, " ", w.Body)
+				}
+				var got []string
+				for _, r := range rows {
+					got = append(got, fmt.Sprint(r.Key, "=", r.Value))
+				}
+				return strings.Join(got, " ")
+			})
 		}
 	}
 }
