@@ -26,6 +26,7 @@ type App struct {
 	built       *engine.Plan // with patterns of topics
 	fingerprint string       // of the topics that are read, and of the stores
 	writes      string       // the same of the topics that are written
+	layouts     map[string]string
 	shape       atomic.Pointer[shape]
 
 	mu      sync.Mutex
@@ -70,7 +71,7 @@ func NewApp(t *Topology, cfg Config) (*App, error) {
 	}
 	slices.Sort(sinks)
 	a := &App{
-		cfg: cfg, built: &plan, fingerprint: digest(parts), writes: digest(sinks), tasks: map[string]*task{},
+		cfg: cfg, built: &plan, fingerprint: digest(parts), writes: digest(sinks), layouts: layouts(&plan), tasks: map[string]*task{},
 		copies: map[string]*replica{}, globals: map[string]engine.KV{}, state: "created",
 	}
 	a.shape.Store(&shape{plan: &plan, counts: map[string]int32{}})

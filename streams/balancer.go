@@ -20,10 +20,11 @@ type balancer struct {
 
 // hello is what an instance says of itself when it joins.
 type hello struct {
-	Address  string   `json:"address,omitempty"`
-	Warm     []string `json:"warm,omitempty"`
-	Topology string   `json:"topology"`
-	Writes   string   `json:"writes,omitempty"` // earlier releases do not tell it
+	Address  string            `json:"address,omitempty"`
+	Warm     []string          `json:"warm,omitempty"`
+	Topology string            `json:"topology"`
+	Writes   string            `json:"writes,omitempty"`  // earlier releases do not tell it
+	Layouts  map[string]string `json:"layouts,omitempty"` // nor these
 }
 
 // orders is what it is told beside its partitions.
@@ -50,7 +51,7 @@ func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32
 		p.Topic, p.Partitions = topic, current[topic]
 		meta.OwnedPartitions = append(meta.OwnedPartitions, p)
 	}
-	meta.UserData, _ = json.Marshal(hello{b.a.cfg.Advertise, b.a.warmTasks(), b.a.fingerprint, b.a.writes}) // strings alone: it cannot fail
+	meta.UserData, _ = json.Marshal(hello{b.a.cfg.Advertise, b.a.warmTasks(), b.a.fingerprint, b.a.writes, b.a.layouts}) // strings alone: it cannot fail
 	return meta.AppendTo(nil)
 }
 
@@ -83,11 +84,14 @@ func (b *balancer) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kgo.G
 // Balance is called at the instance that leads the group.
 func (b *balancer) Balance(c *kgo.ConsumerBalancer, _ map[string]int32) kgo.IntoSyncAssignment {
 	var members []member
-	addresses, strangers := map[string]string{}, map[string]bool{}
+	addresses, strangers := map[string]string{}, map[string]string{} // by member; of a stranger, how it differs
 	c.EachMember(func(m *kmsg.JoinGroupResponseMember, meta *kmsg.ConsumerMemberMetadata) {
 		var h hello
-		if json.Unmarshal(meta.UserData, &h) != nil || h.Topology != b.a.fingerprint || h.Writes != "" && h.Writes != b.a.writes {
-			strangers[m.MemberID] = true
+		if json.Unmarshal(meta.UserData, &h) != nil {
+			h = hello{}
+		}
+		if how := b.a.difference(h); how != "" {
+			strangers[m.MemberID] = how
 			return
 		}
 		one := member{id: m.MemberID, warm: h.Warm}
@@ -107,8 +111,8 @@ func (b *balancer) Balance(c *kgo.ConsumerBalancer, _ map[string]int32) kgo.Into
 	told := map[string]orders{}
 	hosts := map[string][]string{}
 	c.EachMember(func(m *kmsg.JoinGroupResponseMember, _ *kmsg.ConsumerMemberMetadata) {
-		if strangers[m.MemberID] {
-			told[m.MemberID] = orders{Error: fmt.Sprintf("instances with another topology run under the id %q: stop them first, or give this application an id of its own", b.a.plan().App)}
+		if how := strangers[m.MemberID]; how != "" {
+			told[m.MemberID] = orders{Error: fmt.Sprintf("instances with another topology run under the id %q (%s): stop them first, or give this application an id of its own", b.a.plan().App, how)}
 			return
 		}
 		for _, task := range active[m.MemberID] {
@@ -126,6 +130,17 @@ func (b *balancer) Balance(c *kgo.ConsumerBalancer, _ map[string]int32) kgo.Into
 		told[m.id] = orders{Standby: standby[m.id], Warmup: warmup[m.id], Hosts: hosts, Again: again}
 	}
 	return withOrders{plan, told}
+}
+
+// difference says why an instance cannot run beside this one; it is empty if it can.
+func (a *App) difference(h hello) string {
+	switch {
+	case h.Topology != a.fingerprint:
+		return "they read other topics or have other stores"
+	case h.Writes != "" && h.Writes != a.writes:
+		return "they write other topics"
+	}
+	return layoutDifference(a.layouts, h.Layouts)
 }
 
 // withOrders adds orders to a plan.

@@ -107,7 +107,7 @@ func (b *Builder) store(n *node, name string, kind engine.Kind, retentionMs int6
 		return name
 	}
 	b.stores[name] = &engine.StoreSpec{
-		Name: name, Kind: kind, Topic: b.app + "-" + name + "-changelog", RetentionMs: retentionMs, Where: n.where,
+		Name: name, Kind: kind, Topic: b.app + "-" + name + "-changelog", RetentionMs: retentionMs, Where: n.where, Layout: n.op,
 	}
 	b.keeps(n, name)
 	return name

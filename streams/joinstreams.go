@@ -26,6 +26,8 @@ func JoinStreams[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, w 
 		}
 	}
 	key, left, right := need(b, n, "keys", l.key), need(b, n, "left values", l.value), need(b, n, "right values", r.value)
+	b.holds(sides[0], formats(key, left))
+	b.holds(sides[1], formats(key, right))
 	p := &port[K, O]{n: n}
 	null := nullable[O]()
 	emit := func(out func(rec[K, O]), k K, at int64, o O, ok bool) {

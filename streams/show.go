@@ -13,6 +13,7 @@ import (
 func shows[T, K, V any](b *Builder, name string, typed Codec[T], key Codec[K], value Codec[V]) {
 	spec := b.stores[name]
 	b.types[name] = typesOf[K, V]()
+	b.holds(name, formats(key, value))
 	if spec == nil || typed == nil || key == nil || value == nil {
 		return
 	}

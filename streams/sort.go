@@ -16,6 +16,7 @@ func (s Stream[K, V]) Sort(name string, grace time.Duration) Stream[K, V] {
 	n := s.b.node("Sort", name, s.p.n)
 	s.b.store(n, name, engine.Window, grace.Milliseconds())
 	key, value := need(s.b, n, "keys", s.key), need(s.b, n, "values", s.value)
+	s.b.holds(name, formats(key, value))
 	from := s.p
 	s.p = &port[K, V]{n: n}
 	then(from, s.p, func(task *engine.Task, out func(rec[K, V])) func(rec[K, V]) {

@@ -50,7 +50,9 @@ func FromMatching[K, V any](b *Builder, pattern string, key Codec[K], value Code
 
 func source[K, V any](b *Builder, n *node, s *engine.Source, key Codec[K], value Codec[V], signed bool) Stream[K, V] {
 	p := &port[K, V]{n: n}
-	if !s.Internal {
+	if s.Internal {
+		s.Layout = formats(key, value)
+	} else {
 		p.peek = func(m *engine.Message) (k K, v V) { // what cannot be decoded fails when it is processed
 			var keyErr, valueErr error
 			if m.Key != nil {

@@ -146,6 +146,7 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 		b: b, p: &port[Windowed[K], change[A]]{n: n}, value: need(b, n, "aggregates", codec), stores: []string{name},
 		key: windowedCodec[K]{key: key, span: w.span, session: w.kind == kindSession},
 	}
+	b.holds(name, w.layout())
 	shows(b, name, key, t.key, t.value)
 	t.get = func(task *engine.Task) getter[Windowed[K], A] {
 		store := windowStore(task, t, w.kind, name)
@@ -154,6 +155,7 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 	value := s.value
 	if w.kind == kindSliding {
 		value = need(b, n, "values", s.value)
+		b.holds(name+"-buffer", formats(key, value))
 	}
 	then(s.p, t.p, func(task *engine.Task, out func(rec[Windowed[K], change[A]])) func(rec[K, V]) {
 		x := &windower[K, V, A]{

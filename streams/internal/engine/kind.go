@@ -23,6 +23,7 @@ type StoreSpec struct {
 	RetentionMs int64    // of the changelog of windows
 	Where       string   // the line that made it
 	Inputs      []string // the topics whose records change the store
+	Layout      string   // what its bytes mean, for instances to compare
 	// Show decodes an entry of the changelog's form for people, Parse encodes a key
 	// that a person typed.
 	Show  func(key, value []byte) (k, v any, err error)

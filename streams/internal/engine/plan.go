@@ -63,6 +63,7 @@ type Source struct {
 	// as many as the part has that writes them.
 	Internal   bool
 	Partitions int32
+	Layout     string // of an internal topic, as that of a store
 	Open       func(*Task) func(*Message)
 	// TimeOf finds the time by which a task orders the record among those of its other
 	// sources; nil takes the timestamp. It panics only with an error that is Blameless.

@@ -1,0 +1,98 @@
+package streams
+
+import (
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/moldau/moldau/streams/internal/engine"
+)
+
+// A layout says what the bytes in a store, or in a topic between two operators, mean. Instances compare
+// their layouts when they join the group. It leaves out what may change in a rolling restart: lines,
+// functions, operators without state, grace, and the names and fields of the user's types.
+//
+// NB: instances of different releases compare these texts, so their wording must not change.
+
+// layouts returns those of a topology, by the name of the topic that holds the bytes.
+func layouts(plan *engine.Plan) map[string]string {
+	all := map[string]string{}
+	for _, sub := range plan.Subs {
+		for _, s := range sub.Stores {
+			all[s.Topic] = s.Layout
+		}
+		for _, s := range sub.Sources {
+			if s.Layout != "" {
+				all[s.Topic] = s.Layout
+			}
+		}
+	}
+	return all
+}
+
+// layoutDifference names the first topic for which a new instance has another layout than this
+// one. It is empty if there is none, or if the new one is of a release that tells none.
+func layoutDifference(ours, theirs map[string]string) string {
+	for topic := range sortedKeys(ours) {
+		if other, ok := theirs[topic]; ok && other != ours[topic] {
+			return fmt.Sprintf("they use the topic %s for %q, this one for %q", topic, ours[topic], other)
+		}
+	}
+	return ""
+}
+
+// holds adds to the layout of a store.
+func (b *Builder) holds(store, what string) {
+	if spec := b.stores[store]; spec != nil {
+		spec.Layout += ", " + what
+	}
+}
+
+// layout is the part of the windows that their keys in a store depend on.
+func (w Windows) layout() string {
+	span := time.Duration(w.span) * time.Millisecond
+	switch w.kind {
+	case kindSliding:
+		return fmt.Sprint("sliding windows of ", span)
+	case kindSession:
+		return fmt.Sprint("sessions with a gap of ", span)
+	}
+	return fmt.Sprint("windows of ", span, " every ", time.Duration(w.advance)*time.Millisecond)
+}
+
+// formats is the layout of keys and values.
+func formats[K, V any](key Codec[K], value Codec[V]) string {
+	return fmt.Sprintf("keys %s, values %s", format(key), format(value))
+}
+
+// format names one of this package's codecs. Of another one, only the kind of its type is known.
+func format[T any](codec Codec[T]) string {
+	switch c := any(codec).(type) {
+	case String, Bytes, Int64, Int32, Float64, Bool:
+		return reflect.TypeOf(c).Name()
+	case JSON[T]:
+		return "JSON " + kindOf(reflect.TypeFor[T]())
+	case interface{ keyFormat() string }:
+		return "windowed " + c.keyFormat()
+	}
+	return "custom " + kindOf(reflect.TypeFor[T]())
+}
+
+func (c windowedCodec[K]) keyFormat() string { return format(c.key) }
+
+func kindOf(t reflect.Type) string {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	switch kind := t.Kind(); {
+	case kind == reflect.String:
+		return "string"
+	case kind == reflect.Bool:
+		return "bool"
+	case reflect.Int <= kind && kind <= reflect.Complex128:
+		return "number"
+	case kind == reflect.Slice || kind == reflect.Array:
+		return "list"
+	}
+	return "object"
+}
