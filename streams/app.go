@@ -28,6 +28,9 @@ type App struct {
 	writes      string       // the same of the topics that are written
 	layouts     map[string]string
 	shape       atomic.Pointer[shape]
+	// Only the goroutine of Run uses these two.
+	sizes   sizes
+	ownSize int32 // max.message.bytes for the topics that are made; 0 is the cluster's default
 
 	mu      sync.Mutex
 	tasks   map[string]*task // those that run here, or are about to
@@ -71,7 +74,8 @@ func NewApp(t *Topology, cfg Config) (*App, error) {
 	}
 	slices.Sort(sinks)
 	a := &App{
-		cfg: cfg, built: &plan, fingerprint: digest(parts), writes: digest(sinks), layouts: layouts(&plan), tasks: map[string]*task{},
+		cfg: cfg, built: &plan, fingerprint: digest(parts), writes: digest(sinks), layouts: layouts(&plan), sizes: sizes{},
+		tasks:  map[string]*task{},
 		copies: map[string]*replica{}, globals: map[string]engine.KV{}, state: "created",
 	}
 	a.shape.Store(&shape{plan: &plan, counts: map[string]int32{}})

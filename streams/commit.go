@@ -42,6 +42,7 @@ func (s *session) produce(messages []engine.Message) error {
 	records, logged, written := make([]kgo.Record, len(messages)), s.logged, s.written
 	for i := range messages {
 		m, r := &messages[i], &records[i]
+		s.fitLetter(m)
 		r.Topic, r.Partition, r.Key, r.Value, r.Timestamp = m.Topic, m.Partition, m.Key, m.Value, time.UnixMilli(m.Time)
 		for _, h := range m.Headers {
 			r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value})

@@ -18,13 +18,24 @@ type refusal struct {
 	cause error
 }
 
-func (r refusal) Error() string { return fmt.Sprintf("the topic %s refuses it: %v", r.topic, r.cause) }
+func (r refusal) Error() string {
+	text := fmt.Sprintf("the topic %s refuses it: %v", r.topic, r.cause)
+	if tooLarge(r.cause) {
+		text += "; raise " + maxMessageBytes + " of that topic, and allow the application DescribeConfigs on it"
+	}
+	return text
+}
+
 func (r refusal) Unwrap() error { return r.cause }
 
 // refuses tells whether an error is such an answer.
 func refuses(err error) bool {
-	return refusesAll(err) || errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) ||
+	return refusesAll(err) || tooLarge(err) ||
 		errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.InvalidTimestamp) || errors.Is(err, kerr.PolicyViolation)
+}
+
+func tooLarge(err error) bool {
+	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
 }
 
 // refusesAll tells whether any record for the topic would get it.
@@ -118,6 +129,11 @@ func (x *trial) judge() func(*engine.Message) *engine.Failure {
 // refused undoes what came since the last commit, and does it again in smaller steps, or
 // without the record that is to blame.
 func (s *session) refused(ctx context.Context, why refusal) error {
+	if tooLarge(why) {
+		if err := s.resized(ctx, why.topic); err != nil {
+			return err
+		}
+	}
 	x := &s.trial
 	_, before := x.guilty[x.last]
 	all := refusesAll(why)
@@ -134,7 +150,7 @@ func (s *session) refused(ctx context.Context, why refusal) error {
 	case x.done > 1 && !all:
 		x.limit = x.done / 2
 	case x.done == 0 || before: // nothing that could be left out: a timer's result, or the dead letter
-		return permanent{why}
+		return permanent{s.unwritable(why)}
 	default:
 		if x.guilty == nil {
 			x.guilty = map[spot]refusal{}
@@ -143,6 +159,18 @@ func (s *session) refused(ctx context.Context, why refusal) error {
 	}
 	s.a.cfg.Logger.Info("work is done again, to find the record that is refused", "cause", why, "records", x.limit)
 	return s.abort(ctx)
+}
+
+// unwritable describes a refused record that OnFailure cannot help with.
+func (s *session) unwritable(why refusal) error {
+	x := &s.trial
+	switch {
+	case why.topic != s.a.cfg.DeadLetters:
+		return fmt.Errorf("a timer's result, or state, cannot be written: %w", why)
+	case x.done == 1:
+		return fmt.Errorf("the dead letter for the record %s-%d at offset %d cannot be written (OnFailure may return Skip instead): %w", x.last.topic, x.last.partition, x.last.offset, why)
+	}
+	return fmt.Errorf("a dead letter cannot be written (OnFailure may return Skip instead): %w", why)
 }
 
 // abort ends the transaction without effect, and takes the tasks back to the last commit.

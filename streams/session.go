@@ -115,6 +115,7 @@ func (a *App) session(ctx context.Context) error {
 		kgo.ConsumerGroup(a.plan().App), kgo.ConsumeTopics(topics...), kgo.Balancers(&balancer{a, &s.pace}), kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		wake.Fetches(), kgo.KeepControlRecords(), kgo.RecordPartitioner(a.partitioner()), kgo.HeartbeatInterval(heartbeat), kgo.SessionTimeout(sessionTimeout), kgo.MetadataMinAge(metadataAge), kgo.RebalanceTimeout(endTimeout), kgo.ProducerLinger(linger),
+		kgo.ProducerBatchMaxBytesFn(maps.Clone(a.sizes).of),
 		kgo.FetchMaxWait(min(max(a.cfg.CommitEvery, fetchWaitMin), fetchWaitMax)),
 		kgo.OnPartitionsCallbackBlocked(func(context.Context, *kgo.Client) { s.pace.hurry() }),
 		kgo.OnPartitionsAssigned(func(_ context.Context, cl *kgo.Client, added map[string][]int32) {

@@ -42,6 +42,7 @@ func (a *App) prepare(ctx context.Context, adm *kadm.Client) error {
 		return err
 	}
 	a.reshape(&shape{plan, counts})
+	a.sizeInputs(ctx, adm)
 	for _, sub := range plan.Subs {
 		for _, s := range sub.Sources {
 			if s.Internal {
@@ -57,8 +58,11 @@ func (a *App) prepare(ctx context.Context, adm *kadm.Client) error {
 		}
 	}
 	if a.cfg.OnFailure != nil {
-		return a.create(ctx, adm, a.cfg.DeadLetters, 1, nil)
+		if err := a.create(ctx, adm, a.cfg.DeadLetters, 1, nil); err != nil {
+			return err
+		}
 	}
+	a.sizeOutputs(ctx, adm)
 	return nil
 }
 
@@ -188,12 +192,16 @@ func (a *App) create(ctx context.Context, adm *kadm.Client, topic string, partit
 	for k, v := range config { //det:ok a copy
 		values[k] = &v
 	}
+	if a.ownSize > 0 {
+		values[maxMessageBytes] = kadm.StringPtr(fmt.Sprint(a.ownSize))
+	}
 	r, err := adm.CreateTopic(ctx, partitions, a.cfg.Replication, values, topic)
 	if err == nil {
 		err = r.Err
 	}
 	if err == nil {
 		a.cfg.Logger.Info("topic created", "topic", topic, "partitions", partitions)
+		a.sizes[topic] = a.ownSize // other brokers may not know of the topic yet
 		return nil
 	}
 	if !errors.Is(err, kerr.TopicAlreadyExists) {

@@ -1,0 +1,151 @@
+package streams
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/streams/internal/engine"
+)
+
+const (
+	maxMessageBytes = "max.message.bytes"
+	// batchBytesDefault is Kafka's default for that setting. It stands for topics that were not asked, and
+	// for those whose settings the application may not read.
+	batchBytesDefault = 1_048_588
+	// The client takes limits within these bounds.
+	batchBytesMin, batchBytesMax = 512, 1 << 30
+	// batchOverheadBytes is more than a batch of one record takes beside key, value and headers.
+	batchOverheadBytes = 128
+	// causeBytesMax is what stays of the cause in a dead letter that is too large.
+	causeBytesMax = 512
+	// sizesTimeout bounds the question for the topics' limits.
+	sizesTimeout = 5 * time.Second
+)
+
+// sizes says, by topic, how large a batch may be.
+type sizes map[string]int32
+
+func (s sizes) of(topic string) int32 { return cmp.Or(s[topic], batchBytesDefault) }
+
+// learnSizes asks how large a batch the topics take. It returns the largest limit that one of
+// them has as a setting of its own and that is above the default, or else 0.
+func (a *App) learnSizes(ctx context.Context, adm *kadm.Client, topics ...string) (raised int32, err error) {
+	if len(topics) == 0 {
+		return 0, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, sizesTimeout)
+	defer cancel()
+	described, err := adm.DescribeTopicConfigs(ctx, topics...)
+	for _, topic := range described {
+		for _, c := range topic.Configs {
+			if n, err := strconv.Atoi(c.MaybeValue()); c.Key == maxMessageBytes && err == nil {
+				size := int32(min(max(n, batchBytesMin), batchBytesMax))
+				a.sizes[topic.Name] = size
+				if c.Source == kmsg.ConfigSourceDynamicTopicConfig && size > batchBytesDefault {
+					raised = max(raised, size)
+				}
+			}
+		}
+	}
+	return raised, err
+}
+
+// sizeInputs has the topics that the application makes take records as large as its inputs do.
+func (a *App) sizeInputs(ctx context.Context, adm *kadm.Client) {
+	var inputs []string
+	for _, sub := range a.plan().Subs {
+		for _, s := range sub.Sources {
+			if !s.Internal {
+				inputs = append(inputs, s.Topic)
+			}
+		}
+	}
+	a.ownSize, _ = a.learnSizes(ctx, adm, inputs...) // without an answer they get the cluster's default
+}
+
+// sizeOutputs learns the limits of the topics that the application writes.
+func (a *App) sizeOutputs(ctx context.Context, adm *kadm.Client) {
+	var outputs []string
+	for _, sub := range a.plan().Subs {
+		outputs = append(outputs, sub.Sinks...)
+		for _, s := range sub.Stores {
+			outputs = append(outputs, s.Topic)
+		}
+	}
+	if a.cfg.OnFailure != nil {
+		outputs = append(outputs, a.cfg.DeadLetters)
+	}
+	slices.Sort(outputs)
+	_, _ = a.learnSizes(ctx, adm, slices.Compact(outputs)...) // a session asks again, see resized
+}
+
+// resized asks for the limit of a topic after a record was too large. ToEach may have named the topic,
+// or its setting has changed. The client keeps the limits that it began with, so a new one ends the session.
+func (s *session) resized(ctx context.Context, topic string) error {
+	before := s.a.sizes.of(topic)
+	if _, err := s.a.learnSizes(ctx, kadm.NewClient(s.cl), topic); errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("ask for %s of the topic %s: %w", maxMessageBytes, topic, err)
+	}
+	if now := s.a.sizes.of(topic); now != before {
+		return fmt.Errorf("the topic %s takes batches of %d bytes, not %d", topic, now, before)
+	}
+	return nil
+}
+
+// fitLetter shortens a dead letter until its topic takes it. The headers that say where the record is stay.
+// Other records are left as they are.
+func (s *session) fitLetter(m *engine.Message) {
+	const prefix = "__streams.errors."
+	ours := func(h Header) bool { return strings.HasPrefix(h.Key, prefix) }
+	if m.Topic != s.a.cfg.DeadLetters || !slices.ContainsFunc(m.Headers, ours) {
+		return
+	}
+	limit := s.batchBytes(m.Topic)
+	var omitted []string
+	omit := func(part string, has bool, leaveOut func()) {
+		if has && letterBytes(m) > int(limit) {
+			leaveOut()
+			omitted = append(omitted, part)
+		}
+	}
+	m.Headers = slices.Clone(m.Headers)
+	for i, h := range m.Headers {
+		omit("message", h.Key == prefix+"message" && len(h.Value) > causeBytesMax, func() { m.Headers[i].Value = h.Value[:causeBytesMax] })
+	}
+	omit("value", m.Value != nil, func() { m.Value = nil })
+	omit("headers", slices.ContainsFunc(m.Headers, func(h Header) bool { return !ours(h) }), func() {
+		m.Headers = slices.DeleteFunc(m.Headers, func(h Header) bool { return !ours(h) })
+	})
+	omit("key", m.Key != nil, func() { m.Key = nil })
+	if len(omitted) > 0 {
+		m.Headers = append(m.Headers, Header{Key: prefix + "omitted", Value: []byte(strings.Join(omitted, ","))})
+	}
+}
+
+// letterBytes is at least the size of a batch with that record, and with a header about what was omitted.
+func letterBytes(m *engine.Message) int {
+	n := batchOverheadBytes + len("__streams.errors.omitted") + len("message,value,headers,key") + len(m.Key) + len(m.Value)
+	for _, h := range m.Headers {
+		n += len(h.Key) + len(h.Value) + 2*binary.MaxVarintLen32
+	}
+	return n
+}
+
+// batchBytes is the limit that the session's client has for a topic; Config.Client may set its own.
+func (s *session) batchBytes(topic string) int32 {
+	if of, ok := s.cl.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32); ok {
+		return of(topic)
+	}
+	return batchBytesDefault
+}
