@@ -51,12 +51,17 @@ func (c *cluster) any() *node {
 // seen is a partition as a node that runs shows it.
 func (c *cluster) seen(topic string) kmsg.MetadataResponseTopicPartition {
 	c.t.Helper()
+	return c.any().sees(topic)
+}
+
+// sees is a partition as this node shows it; others may know more already.
+func (n *node) sees(topic string) kmsg.MetadataResponseTopicPartition {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Version = 12
 	rt := kmsg.NewMetadataRequestTopic()
 	rt.Topic = &topic
 	req.Topics = append(req.Topics, rt)
-	cl := c.any().client()
+	cl := n.client()
 	defer cl.conn.Close()
 	resp := cl.ask(req).(*kmsg.MetadataResponse)
 	if len(resp.Topics[0].Partitions) != 1 {

@@ -26,7 +26,7 @@ func TestMinInsyncOfProperties(t *testing.T) {
 	c.createLedBy("t", []int32{2, 3})
 	c.append("t", "a")
 	c.stop(3)
-	c.await("a smaller ISR", func() bool { return len(c.seen("t").ISR) == 1 })
+	c.await("a smaller ISR", func() bool { return len(c.nodes[2].sees("t").ISR) == 1 })
 	cl := c.nodes[2].client()
 	defer cl.conn.Close()
 	if got := cl.produce("t", 0, -1, records(t, batch.CodecNone, "b")); kafka.ErrorCode(got.ErrorCode) != kafka.ErrNotEnoughReplicas {
