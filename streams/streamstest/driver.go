@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -158,6 +159,14 @@ func (d *Driver) replay() string {
 		return ""
 	}
 	return fmt.Sprintf(" (streamstest.Faults(%d))", d.seed)
+}
+
+// catchUp processes the records that Faults has left waiting.
+func (d *Driver) catchUp() {
+	d.t.Helper()
+	if d.rng != nil && slices.ContainsFunc(d.workers, func(w *worker) bool { return !w.idle() }) {
+		d.settle()
+	}
 }
 
 // settle processes all that is there.

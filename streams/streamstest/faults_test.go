@@ -98,3 +98,24 @@ func TestFaultsFindBugs(t *testing.T) {
 		})
 	}
 }
+
+// TestFaultsKeepGlobalUpdatesInOrder: a record does not see an update of a global table that was
+// sent after it.
+func TestFaultsKeepGlobalUpdatesInOrder(t *testing.T) {
+	number := streams.Int64{}
+	b := streams.New("app")
+	rates := streams.GlobalFrom(b, "rates", number, number)
+	streams.JoinGlobal(streams.From(b, "in", number, number), rates, func(_, _ int64) int64 { return 0 }, streams.Inner(func(_, rate int64) int64 { return rate })).To("out")
+	topology, err := b.Build()
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := New(t, topology, Partitions(2), Faults(1))
+	for i := range int64(3) {
+		Input(d, "rates", number, number).Send(0, 10+i, time.UnixMilli(i))
+		Input(d, "in", number, number).Send(i, 0, time.UnixMilli(i))
+	}
+	if got := fmt.Sprint(Latest(Output(d, "out", number, number))); got != "map[0:10 1:11 2:12]" {
+		t.Error(got)
+	}
+}

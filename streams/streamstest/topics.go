@@ -50,6 +50,7 @@ func (in In[K, V]) SendBytes(key, value []byte, at time.Time) {
 	in.d.t.Helper()
 	m := engine.Message{Topic: in.topic, Partition: -1, Key: key, Value: value, Time: at.UnixMilli(), Headers: in.headers}
 	if in.global {
+		in.d.catchUp() // the records that were sent before must not see this one
 		kv := in.d.globals[in.topic]
 		if err := engine.Restore(&engine.StoreSpec{}, kv, []engine.Message{m}, kv.Offset()+1); err != nil {
 			in.d.t.Fatal(err)
