@@ -35,16 +35,26 @@ func (s kept[K, V]) asOf(key []byte, at int64) (v V, when int64, ok bool) {
 }
 
 // remember adds a version, and drops those that are older than the history, but for
-// the one that was valid at its beginning.
-func (s kept[K, V]) remember(key []byte, value V, at int64, has bool) {
+// the one that was valid at its beginning. newest is the time of the key's newest version so far.
+func (s kept[K, V]) remember(key []byte, value V, at int64, has bool, newest int64) {
 	b := stamped(at, []byte{0})
 	if has {
 		b[8] = 1
 		b = append(b, encode(s.t, s.value, value)...)
 	}
 	s.s.Put(versionKey(key, at), b)
+	begin := max(0, s.t.StreamTime-s.historyMs)
+	if at < newest {
+		// Compaction keeps the last record of a key in the changelog. A commit writes versions
+		// in the order of their times, so writing the newest one again makes it the last.
+		again := versionKey(key, newest)
+		s.s.Put(again, s.s.Get(again))
+		if at < begin {
+			s.t.Stats.Late++
+		}
+	}
 	var before []byte
-	for k := range s.s.Range(versionKey(key, 0), versionKey(key, max(0, s.t.StreamTime-s.historyMs)+1)) {
+	for k := range s.s.Range(versionKey(key, 0), versionKey(key, begin+1)) {
 		if len(k) != len(key)+8 {
 			continue
 		}

@@ -39,7 +39,8 @@ func TableFrom[K, V any](b *Builder, topic string, key Codec[K], value Codec[V])
 
 // HistoryFrom is a TableFrom that remembers older values for a time. Joins with a
 // stream find the value as of the time of the stream's record, and an update that
-// comes late takes its place in the history.
+// comes late takes its place in the history. One that is older than the history and not the
+// newest of its key is counted as late; it is kept only if it was still valid when the history begins.
 func HistoryFrom[K, V any](b *Builder, topic string, key Codec[K], value Codec[V], history time.Duration) Table[K, V] {
 	return From(b, topic, key, value).toTable("HistoryFrom", topic, history.Milliseconds())
 }
@@ -112,7 +113,7 @@ func (s kept[K, V]) set(key K, value V, at int64, has bool) (c change[V], newest
 	if s.historyMs > 0 {
 		var was int64
 		c.old, was, c.had = s.asOf(k, latest)
-		s.remember(k, value, at, has)
+		s.remember(k, value, at, has, was)
 		return c, at >= was
 	}
 	c.old, _, c.had = s.read(s.s.Get(k))

@@ -84,6 +84,8 @@ func (x *windower[K, V, A]) windowsOf(s *engine.Store, key []byte, from, to int6
 
 func timeAt(b []byte) int64 { return int64(binary.BigEndian.Uint64(b)) }
 
+// slide adds a record to its sliding windows. It returns false if none of them is open: a
+// window exists only where a record of the key ends or begins one.
 func (x *windower[K, V, A]) slide(r rec[K, V]) bool {
 	d := x.w.span
 	left := max(0, r.time-d)
@@ -96,8 +98,10 @@ func (x *windower[K, V, A]) slide(r rec[K, V]) bool {
 	// behind itself if something comes there.
 	exists := map[int64]bool{}
 	x.windowsOf(x.store.s, key, left, r.time, func(full, _ []byte) { exists[timeAt(full[len(key):])] = true })
+	taken := x.open(left)
 	for start := range sortedKeys(exists) {
 		if x.open(start) {
+			taken = true
 			x.add(r, Windowed[K]{r.key, timeOf(start), timeOf(start + d)})
 		}
 	}
@@ -109,9 +113,11 @@ func (x *windower[K, V, A]) slide(r rec[K, V]) bool {
 		}
 		behind = behind || at > r.time
 	})
-	*x.sequence++
-	at := binary.BigEndian.AppendUint64(append([]byte(nil), key...), uint64(r.time))
-	x.buffer.Put(binary.BigEndian.AppendUint32(at, uint32(*x.sequence)), stamped(r.time, encode(x.task, x.value, r.value)))
+	if taken = taken || before >= 0 && x.open(before+1); taken {
+		*x.sequence++
+		at := binary.BigEndian.AppendUint64(append([]byte(nil), key...), uint64(r.time))
+		x.buffer.Put(binary.BigEndian.AppendUint32(at, uint32(*x.sequence)), stamped(r.time, encode(x.task, x.value, r.value)))
+	}
 	for _, need := range [...]struct {
 		start int64
 		is    bool
@@ -121,7 +127,7 @@ func (x *windower[K, V, A]) slide(r rec[K, V]) bool {
 			x.make(r.key, key, need.start)
 		}
 	}
-	return true
+	return taken
 }
 
 // make makes a sliding window of the records that are there.

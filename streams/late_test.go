@@ -1,0 +1,62 @@
+package streams_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/streams/streamstest"
+)
+
+// TestSlidingCountsOrCallsLate: each record is either in a sliding window or in Late.
+func TestSlidingCountsOrCallsLate(t *testing.T) {
+	for seed := range uint64(20) {
+		b := streams.New("app")
+		windows := streams.From(b, "in", text{}, number{}).Group().Windowed(streams.Sliding(10 * time.Second).Grace(time.Duration(seed%3) * time.Second))
+		streams.ReduceWindows(windows, "bits", func(a, b int64) int64 { return a | b }).To("out")
+		windows.Late().To("late")
+		d := streamstest.New(t, build(t, b))
+		rng := rand.New(rand.NewPCG(seed, 0))
+		for i := range 40 {
+			streamstest.Input(d, "in", text{}, number{}).Send(fmt.Sprint(rng.IntN(5)), 1<<i, at(2*i+rng.IntN(20)))
+		}
+		bits := func(topic string) (all int64) {
+			for _, r := range streamstest.Output(d, topic, streams.Bytes{}, number{}).Read() {
+				all |= r.Value
+			}
+			return all
+		}
+		if in, late := bits("out"), bits("late"); in^late != 1<<40-1 {
+			t.Fatalf("seed %d: in windows %040b, late %040b", seed, in, late)
+		}
+	}
+}
+
+// TestHistorySurvivesCompaction: compaction keeps the last record of each key in the changelog,
+// so that must be the newest version, in whatever order the updates come.
+func TestHistorySurvivesCompaction(t *testing.T) {
+	b := streams.New("app")
+	streams.HistoryFrom(b, "h", text{}, text{}, time.Hour)
+	d := streamstest.New(t, build(t, b))
+	in, changelog := streamstest.Input(d, "h", text{}, text{}), streamstest.Output(d, "app-h-changelog", text{}, text{})
+	const day = 24 * 60 * 60
+	in.Send("k", "newest", at(0))
+	in.Send("gone", "there", at(-20))
+	in.Delete("gone", at(0))
+	in.Send("old", "the only one", at(-day))
+	d.Restart()
+	for _, c := range []struct {
+		second int
+		late   int64
+	}{{-10, 0}, {-day, 2}, {-7 * day, 2}} {
+		in.Send("k", "older", at(c.second))
+		in.Send("gone", "older", at(c.second))
+		if late := d.Stats().Late; late != c.late {
+			t.Errorf("at second %d, %d updates count as late", c.second, late)
+		}
+		d.Restart()
+		expect(t, sortedText(streamstest.Latest(changelog)), "k=newest old=the only one")
+	}
+}
