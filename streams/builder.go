@@ -51,7 +51,8 @@ type node struct {
 	sink    string
 	// beside is an operator that runs in the same part, although its records come here only by
 	// way of a topic.
-	beside *node
+	beside  *node
+	watched bool // its port notes which record is on its way (see diamond.go)
 }
 
 func (n *node) String() string { return n.op + " at " + n.where }
@@ -84,6 +85,30 @@ func (b *Builder) fail(n *node, format string, args ...any) {
 	b.errs = append(b.errs, fmt.Errorf("%s: %s", n, fmt.Sprintf(format, args...)))
 }
 
+// function fails an operator that was given nil for a function.
+func (b *Builder) function(n *node, isNil bool) {
+	if isNil {
+		b.fail(n, "its function is nil")
+	}
+}
+
+var topicRule = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
+
+// topic fails an operator that reads or writes a topic whose name Kafka does not allow.
+func (b *Builder) topic(n *node, topic string) {
+	if !topicRule.MatchString(topic) || topic == "." || topic == ".." {
+		b.fail(n, "Kafka allows no topic with the name %q: use 1 to 249 letters, digits, '.', '_' and '-'", topic)
+	}
+}
+
+// ownTopic is topic for one that the application makes. Its id and the operator's name have
+// been checked each by itself.
+func (b *Builder) ownTopic(n *node, topic string) {
+	if len(topic) > 249 {
+		b.fail(n, "its topic %s would have a name of more than 249 characters: shorten the operator's name or the application's id", topic)
+	}
+}
+
 // behind tells whether records reach n through an operator of a kind, also by way of the
 // application's own topics.
 func (b *Builder) behind(n *node, op string, seen map[*node]bool) bool {
@@ -109,6 +134,7 @@ func (b *Builder) store(n *node, name string, kind engine.Kind, retentionMs int6
 	b.stores[name] = &engine.StoreSpec{
 		Name: name, Kind: kind, Topic: b.app + "-" + name + "-changelog", RetentionMs: retentionMs, Where: n.where, Layout: n.op,
 	}
+	b.ownTopic(n, b.stores[name].Topic)
 	b.keeps(n, name)
 	return name
 }
@@ -138,6 +164,7 @@ func (b *Builder) Build() (*Topology, error) {
 		return nil, errors.New("the topology is empty: begin with streams.From(b, topic, key, value)")
 	}
 	b.loops()
+	b.idleWindows()
 	if len(b.errs) > 0 {
 		return nil, errors.Join(b.errs...)
 	}
@@ -157,6 +184,7 @@ func (b *Builder) Build() (*Topology, error) {
 			info.From = append(info.From, fmt.Sprintf("%s-%d", p.op, p.id))
 		}
 		if n.source != nil {
+			n.source.Retimed = b.retimed(n)
 			sub.Sources = append(sub.Sources, n.source)
 			info.Topic = n.source.Topic
 		}

@@ -27,6 +27,9 @@ type (
 	Bool    struct{}
 )
 
+// Int writes an int as Int64 does.
+type Int struct{}
+
 // JSON is any Go type as JSON.
 type JSON[T any] struct{}
 
@@ -53,6 +56,18 @@ func (Int64) Decode(b []byte) (int64, error) {
 		return 0, sizeError("an int64", 8, b)
 	}
 	return int64(binary.BigEndian.Uint64(b)), nil
+}
+
+// Encode is Codec's.
+func (Int) Encode(n int) ([]byte, error) { return Int64{}.Encode(int64(n)) }
+
+// Decode is Codec's.
+func (Int) Decode(b []byte) (int, error) {
+	n, err := Int64{}.Decode(b)
+	if int64(int(n)) != n {
+		return 0, fmt.Errorf("%d is too large for an int on this machine: use int64", n)
+	}
+	return int(n), err
 }
 
 // Encode is Codec's.
@@ -163,7 +178,7 @@ func WindowKeys[K any](key Codec[K], size time.Duration) Codec[Windowed[K]] {
 }
 
 // Use makes a codec the one for its type wherever an operator gives a stream a new
-// type. Strings, numbers, bool and []byte need none.
+// type. string, int, int32, int64, float64, bool and []byte need none.
 func Use[T any](b *Builder, codec Codec[T]) { b.codecs[reflect.TypeFor[T]()] = codec }
 
 // codecFor returns a codec for T, or nil.
@@ -171,7 +186,7 @@ func codecFor[T any](b *Builder) Codec[T] {
 	if c, ok := b.codecs[reflect.TypeFor[T]()].(Codec[T]); ok {
 		return c
 	}
-	for _, c := range [...]any{String{}, Bytes{}, Int64{}, Int32{}, Float64{}, Bool{}} {
+	for _, c := range [...]any{String{}, Bytes{}, Int{}, Int64{}, Int32{}, Float64{}, Bool{}} {
 		if c, ok := c.(Codec[T]); ok {
 			return c
 		}
@@ -179,12 +194,32 @@ func codecFor[T any](b *Builder) Codec[T] {
 	return nil
 }
 
-// nullable returns what tells a nil pointer, slice or map, which is written as a
-// record without a value.
-func nullable[V any]() func(V) bool {
+// hasNil tells whether V is a pointer, slice, map or interface.
+func hasNil[V any]() bool {
 	switch reflect.TypeFor[V]().Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface:
+		return true
+	}
+	return false
+}
+
+// nullable returns a function that recognizes a nil pointer, slice or map, which is written as a
+// record without a value.
+func nullable[V any]() func(V) bool {
+	if hasNil[V]() {
 		return func(v V) bool { r := reflect.ValueOf(v); return !r.IsValid() || r.IsNil() }
 	}
 	return func(V) bool { return false }
+}
+
+// stillNoKey returns a function that tells whether Map handed a missing key back. A number is
+// always a key, because 0 may well have been computed.
+func stillNoKey[K, K2 any]() func(K2) bool {
+	switch t := reflect.TypeFor[K2](); {
+	case t != reflect.TypeFor[K]():
+		return func(K2) bool { return false }
+	case t.Kind() == reflect.String:
+		return func(k K2) bool { return reflect.ValueOf(k).String() == "" }
+	}
+	return nullable[K2]()
 }

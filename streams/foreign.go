@@ -22,15 +22,16 @@ func JoinForeign[K, L, F, R, O any](l Table[K, L], r Table[F, R], name string, k
 	b := l.b
 	ask := b.node("JoinForeign", name, l.p.n)
 	ask.stores = l.stores
+	b.function(ask, key == nil || !j.given)
 	if j.right {
 		b.fail(ask, "a join by foreign key has the keys of the left table: use Inner or Left")
 	}
-	n := b.node("JoinForeign", name)
+	n := b.node("JoinForeign", name, ask) // rows that need no answer come straight from there
 	n.stores = append([]string(nil), l.stores...)
 	b.store(n, name, engine.KeyValue, 0)
 	q := Table[K, O]{b: b, p: &port[K, change[O]]{n: n}, key: l.key, value: need[O](b, n, "results", nil), stores: []string{name}}
 	shows(b, name, q.key, q.key, q.value)
-	q.get = func(task *engine.Task) getter[K, O] { return q.keep(task, name, 0).get }
+	q = q.stored(func(task *engine.Task) getter[K, O] { return q.keep(task, name, 0).get })
 	leftValue, rightValue := need(b, n, "left values", l.value), need(b, n, "right values", r.value)
 	settle := func(task *engine.Task, out func(rec[K, change[O]])) func(k K, o O, ok bool, at int64) {
 		store := q.keep(task, name, 0)
@@ -41,6 +42,7 @@ func JoinForeign[K, L, F, R, O any](l Table[K, L], r Table[F, R], name string, k
 		}
 	}
 	questions, answers := b.app+"-"+name+"-subscription-registration-topic", b.app+"-"+name+"-subscription-response-topic"
+	b.ownTopic(ask, questions)
 
 	// The left side asks for what its rows name. A row that names nothing, or is
 	// deleted, needs no answer.

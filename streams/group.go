@@ -24,6 +24,7 @@ type Fold[K, V, A any] struct {
 	Merge func(K, A, A) A
 
 	first func(V) A // the aggregate of one value, instead of Add
+	isNil bool      // the function that Add wraps is nil
 }
 
 // add adds a value to an aggregate, or to none.
@@ -56,6 +57,7 @@ func GroupBy[K, V, K2 any](s Stream[K, V], key func(K, V) K2) Grouped[K2, V] {
 // old group.
 func GroupTable[K, V, K2, V2 any](t Table[K, V], f func(K, V) (K2, V2)) Grouped[K2, V2] {
 	p := &port[K2, V2]{n: t.b.node("GroupTable", "", t.p.n)}
+	t.b.function(p.n, f == nil)
 	then(t.p, p, func(_ *engine.Task, out func(rec[K2, V2])) func(rec[K, change[V]]) {
 		return func(r rec[K, change[V]]) {
 			if r.value.had {
@@ -92,6 +94,7 @@ func aggregate[K, V, A any](op string, g Grouped[K, V], name string, fold Fold[K
 	s := g.placed(op, name)
 	b := s.b
 	n := b.node(op, name, s.p.n)
+	b.function(n, fold.isNil)
 	if fold.Add == nil {
 		b.fail(n, "the Fold needs Add")
 	}
@@ -101,7 +104,7 @@ func aggregate[K, V, A any](op string, g Grouped[K, V], name string, fold Fold[K
 	b.store(n, name, engine.KeyValue, 0)
 	t := Table[K, A]{b: b, p: &port[K, change[A]]{n: n}, key: need(b, n, "keys", s.key), value: need(b, n, "aggregates", codec), stores: []string{name}}
 	shows(b, name, t.key, t.key, t.value)
-	t.get = func(task *engine.Task) getter[K, A] { return t.keep(task, name, 0).get }
+	t = t.stored(func(task *engine.Task) getter[K, A] { return t.keep(task, name, 0).get })
 	null := nullable[A]()
 	then(s.p, t.p, func(task *engine.Task, out func(rec[K, change[A]])) func(rec[K, V]) {
 		store := t.keep(task, name, 0)
@@ -144,6 +147,7 @@ func countFold[K, V any]() Fold[K, V, int64] {
 
 func reduceFold[K, V any](f func(V, V) V) Fold[K, V, V] {
 	return Fold[K, V, V]{
+		isNil: f == nil,
 		first: func(v V) V { return v },
 		Add:   func(_ K, v V, total V) V { return f(total, v) },
 		Merge: func(_ K, a, b V) V { return f(a, b) },
@@ -168,6 +172,7 @@ type Step[A any] func(A) A
 func Part[K, V, A any](g Grouped[K, V], name string, add func(K, V, A) A) Grouped[K, Step[A]] {
 	s := g.placed("Part", name)
 	p := &port[K, Step[A]]{n: s.b.node("Part", name, s.p.n)}
+	s.b.function(p.n, add == nil)
 	if g.table {
 		s.b.fail(p.n, "a table cannot be part of a co-group: its rows change; aggregate it and join the result")
 	}

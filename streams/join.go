@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"slices"
 	"time"
 
 	"github.com/moldau/moldau/streams/internal/engine"
@@ -10,21 +11,22 @@ import (
 type Joiner[L, R, O any] struct {
 	join        func(*L, *R) O
 	left, right bool // goes on without the other side
+	given       bool // its function is not nil
 }
 
 // Inner joins where both sides are there.
 func Inner[L, R, O any](f func(L, R) O) Joiner[L, R, O] {
-	return Joiner[L, R, O]{join: func(l *L, r *R) O { return f(*l, *r) }}
+	return Joiner[L, R, O]{join: func(l *L, r *R) O { return f(*l, *r) }, given: f != nil}
 }
 
 // Left keeps all of the left side; the right one is nil where there is none.
 func Left[L, R, O any](f func(L, *R) O) Joiner[L, R, O] {
-	return Joiner[L, R, O]{join: func(l *L, r *R) O { return f(*l, r) }, left: true}
+	return Joiner[L, R, O]{join: func(l *L, r *R) O { return f(*l, r) }, left: true, given: f != nil}
 }
 
 // Outer keeps all of both sides; one of them may be nil.
 func Outer[L, R, O any](f func(*L, *R) O) Joiner[L, R, O] {
-	return Joiner[L, R, O]{join: f, left: true, right: true}
+	return Joiner[L, R, O]{join: f, left: true, right: true, given: f != nil}
 }
 
 // of joins what is there; ok is false if that is not enough.
@@ -65,6 +67,10 @@ func JoinTable[K, L, R, O any](s Stream[K, L], name string, t Table[K, R], j Joi
 // record.
 func JoinGlobal[K, L, G, R, O any](s Stream[K, L], g Global[G, R], key func(K, L) G, j Joiner[L, R, O]) Stream[K, O] {
 	n := s.b.node("JoinGlobal", g.name, s.p.n)
+	s.b.function(n, key == nil)
+	if !slices.ContainsFunc(s.b.globals, func(spec *engine.StoreSpec) bool { return spec.Name == g.name }) {
+		s.b.fail(n, "its global table was not made with this Builder: use one streams.New for both")
+	}
 	if j.right {
 		s.b.fail(n, "a table has no end, so nothing can tell which of its rows no record will match: use Inner or Left")
 	}
@@ -84,6 +90,7 @@ func JoinGlobal[K, L, G, R, O any](s Stream[K, L], g Global[G, R], key func(K, L
 }
 
 func lookup[K, L, R, O any](s Stream[K, L], n *node, j Joiner[L, R, O], open func(*engine.Task) func(rec[K, L]) (R, bool)) Stream[K, O] {
+	s.b.function(n, !j.given)
 	p := &port[K, O]{n: n}
 	null := nullable[O]()
 	then(s.p, p, func(task *engine.Task, out func(rec[K, O])) func(rec[K, L]) {
@@ -106,16 +113,25 @@ func lookup[K, L, R, O any](s Stream[K, L], n *node, j Joiner[L, R, O], open fun
 func JoinTables[K, L, R, O any](l Table[K, L], r Table[K, R], j Joiner[L, R, O]) Table[K, O] {
 	n := l.b.node("JoinTables", "", l.p.n, r.p.n)
 	n.stores = append(append([]string(nil), l.stores...), r.stores...)
+	l.b.function(n, !j.given)
 	l.b.copartition(n)
-	q := Table[K, O]{b: l.b, p: &port[K, change[O]]{n: n}, key: l.key, stores: n.stores}
-	q.get = func(task *engine.Task) getter[K, O] {
-		left, right := l.get(task), r.get(task)
+	q := Table[K, O]{b: l.b, p: &port[K, change[O]]{n: n}, key: l.key, stores: n.stores, keepers: slices.Concat(l.keepers, r.keepers)}
+	q.read = func(task *engine.Task, p *past) getter[K, O] {
+		left, right := l.read(task, p), r.read(task, p)
 		return func(key K, at int64) (O, int64, bool) {
 			lv, lt, lok := left(key, at)
 			rv, rt, rok := right(key, at)
 			o, ok := j.of(lv, lok, rv, rok)
 			return o, max(lt, rt), ok
 		}
+	}
+	if feeds(l.keepers, r.p.n) || feeds(r.keepers, l.p.n) {
+		for _, keeper := range q.keepers {
+			keeper.watched = true
+		}
+		diamondSide(l, q)
+		diamondSide(r, q)
+		return q
 	}
 	send := func(out func(rec[K, change[O]]), key K, at int64, old O, had bool, now O, has bool) {
 		if had || has {

@@ -16,6 +16,7 @@ func JoinStreams[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, w 
 	if w.before < 0 || w.after < 0 {
 		b.fail(n, "the window of a join reaches back and ahead by durations that are not negative")
 	}
+	b.function(n, !j.given)
 	b.copartition(n)
 	retention := w.before + w.after + max(w.before, w.after) + w.grace
 	sides := [2]string{name + "-left", name + "-right"}

@@ -48,6 +48,9 @@ func (p *port[K, V]) open(t *engine.Task) func(rec[K, V]) {
 	if len(outs) == 1 {
 		f = outs[0]
 	}
+	if p.n.watched {
+		f = p.flight(t).watch(f)
+	}
 	t.Opened[p] = f
 	return f
 }

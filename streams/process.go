@@ -57,11 +57,16 @@ type Context[K, V any] struct {
 }
 
 // Send gives a record on, with the time of the one that is processed.
-func (c *Context[K, V]) Send(key K, value V) { c.SendAt(key, value, timeOf(c.at)) }
+func (c *Context[K, V]) Send(key K, value V) {
+	c.out(rec[K, V]{key: key, value: value, time: c.at, null: c.null(value)})
+}
 
-// SendAt gives a record on.
+// SendNull is Send for a record without a value, which deletes its key in a table.
+func (c *Context[K, V]) SendNull(key K) { c.out(rec[K, V]{key: key, time: c.at, null: true}) }
+
+// SendAt gives a record on with a time of your choice, which must not be before 1970.
 func (c *Context[K, V]) SendAt(key K, value V, at time.Time) {
-	c.out(rec[K, V]{key: key, value: value, time: at.UnixMilli(), null: c.null(value)})
+	c.out(rec[K, V]{key: key, value: value, time: checked(c.task, at.UnixMilli()), null: c.null(value)})
 }
 
 // Partition is the number of the partition that is processed.
@@ -99,7 +104,12 @@ func Process[K, V, K2, V2 any](s Stream[K, V], name string, make func(*Context[K
 		s = s.placed("Process", name, true)
 	}
 	n := s.b.node("Process", name, s.p.n)
+	s.b.function(n, make == nil)
 	for _, store := range stores {
+		if store == nil {
+			s.b.fail(n, "one of its stores is nil: make it with NewStore")
+			continue
+		}
 		store.declare(s.b, n)
 	}
 	p, retimed := &port[K2, V2]{n: n}, s.b.behind(n, "TimeBy", map[*node]bool{})

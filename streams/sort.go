@@ -14,6 +14,9 @@ import (
 func (s Stream[K, V]) Sort(name string, grace time.Duration) Stream[K, V] {
 	s = s.placed("Sort", name, false)
 	n := s.b.node("Sort", name, s.p.n)
+	if grace < 0 {
+		s.b.fail(n, "its grace is negative, so every record would be late")
+	}
 	s.b.store(n, name, engine.Window, grace.Milliseconds())
 	key, value := need(s.b, n, "keys", s.key), need(s.b, n, "values", s.value)
 	s.b.holds(name, formats(key, value))

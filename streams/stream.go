@@ -2,8 +2,8 @@ package streams
 
 import (
 	"errors"
+	"math"
 	"regexp"
-	"time"
 
 	"github.com/moldau/moldau/streams/internal/engine"
 )
@@ -24,8 +24,9 @@ func From[K, V any](b *Builder, topic string, key Codec[K], value Codec[V]) Stre
 	if other, taken := b.topics[topic]; taken {
 		b.fail(n, "the topic %q is read at %s already: use that stream twice", topic, other)
 	}
-	if topic == "" || key == nil || value == nil {
-		b.fail(n, "it needs a topic, and codecs for keys and values")
+	b.topic(n, topic)
+	if key == nil || value == nil {
+		b.fail(n, "it needs codecs for keys and values")
 	}
 	b.topics[topic] = n.where
 	return source(b, n, &engine.Source{Topic: topic}, key, value, false)
@@ -100,15 +101,18 @@ func (s Stream[K, V]) same(op string, make func(t *engine.Task, out func(rec[K, 
 	return s
 }
 
-// Filter keeps the records for which keep is true.
+// Filter keeps the records for which keep is true. For a record without a value, keep sees
+// the zero value.
 func (s Stream[K, V]) Filter(keep func(K, V) bool) Stream[K, V] {
-	return s.same("Filter", func(_ *engine.Task, out func(rec[K, V])) func(rec[K, V]) {
+	s = s.same("Filter", func(_ *engine.Task, out func(rec[K, V])) func(rec[K, V]) {
 		return func(r rec[K, V]) {
 			if keep(r.key, r.value) {
 				out(r)
 			}
 		}
 	})
+	s.b.function(s.p.n, keep == nil)
+	return s
 }
 
 // Present keeps the records that have a value.
@@ -122,42 +126,27 @@ func (s Stream[K, V]) Present() Stream[K, V] {
 	})
 }
 
+// Keyed keeps the records that have a key.
+func (s Stream[K, V]) Keyed() Stream[K, V] {
+	return s.same("Keyed", func(_ *engine.Task, out func(rec[K, V])) func(rec[K, V]) {
+		return func(r rec[K, V]) {
+			if !r.nokey {
+				out(r)
+			}
+		}
+	})
+}
+
 // Peek shows each record to see.
 func (s Stream[K, V]) Peek(see func(Record[K, V])) Stream[K, V] {
-	return s.same("Peek", func(t *engine.Task, out func(rec[K, V])) func(rec[K, V]) {
+	s = s.same("Peek", func(t *engine.Task, out func(rec[K, V])) func(rec[K, V]) {
 		return func(r rec[K, V]) {
 			see(r.public(t))
 			out(r)
 		}
 	})
-}
-
-// TimeBy takes the time of each record from the record, instead of the timestamp
-// that its producer gave it. Put it right behind From: then a task that reads several topics
-// also takes their records in the order of these times.
-func (s Stream[K, V]) TimeBy(of func(K, V) time.Time) Stream[K, V] {
-	if n := s.p.n; s.p.peek != nil && n.source.TimeOf == nil {
-		n.source.TimeOf = func(m *engine.Message) (at int64) {
-			defer func() {
-				r := recover()
-				if err, ok := r.(error); ok && engine.Blameless(err) {
-					panic(engine.Failure{Err: err}) // the record has a time, which is not known yet
-				}
-				if r != nil {
-					at = -1 // it is processed at once, and fails there
-				}
-			}()
-			return of(s.p.peek(m)).UnixMilli()
-		}
-	}
-	return s.same("TimeBy", func(t *engine.Task, out func(rec[K, V])) func(rec[K, V]) {
-		return func(r rec[K, V]) {
-			if r.time = of(r.key, r.value).UnixMilli(); r.time < 0 {
-				t.Fail("process", errBeforeEpoch)
-			}
-			out(r)
-		}
-	})
+	s.b.function(s.p.n, see == nil)
+	return s
 }
 
 // Merge puts the records of several streams into one.
@@ -192,6 +181,7 @@ func (s Stream[K, V]) Branch(conditions ...func(K, V) bool) []Stream[K, V] {
 				}
 			}
 		}))
+		s.b.function(streams[i].p.n, i < len(conditions) && conditions[i] == nil)
 	}
 	return streams
 }
@@ -204,43 +194,90 @@ func (s Stream[K, V]) With(key Codec[K], value Codec[V]) Stream[K, V] {
 
 // Map makes a record of each record. A nil pointer, slice or map is written as no
 // value.
+//
+// For a record without a value, f sees the zero value. If that is nil, f can tell and its
+// result counts. Otherwise only its key counts, and the record stays without a value. A record
+// without a key stays without one if f returns an empty string or nil of the same type as key.
 func Map[K, V, K2, V2 any](s Stream[K, V], f func(K, V) (K2, V2)) Stream[K2, V2] {
-	return FlatMap(s, func(k K, v V, yield func(K2, V2)) { yield(f(k, v)) })
+	return flatMap(s, f == nil, func(k K, v V, yield func(K2, V2)) { yield(f(k, v)) })
 }
 
-// FlatMap calls f for each record; f yields any number of records.
+// FlatMap calls f for each record; f yields any number of records. Missing values and keys
+// stay missing in all of them, as in Map.
 func FlatMap[K, V, K2, V2 any](s Stream[K, V], f func(k K, v V, yield func(K2, V2))) Stream[K2, V2] {
+	return flatMap(s, f == nil, f)
+}
+
+func flatMap[K, V, K2, V2 any](s Stream[K, V], isNil bool, f func(K, V, func(K2, V2))) Stream[K2, V2] {
 	p := &port[K2, V2]{n: s.b.node("Map", "", s.p.n)}
-	null := nullable[V2]()
+	s.b.function(p.n, isNil)
+	null, blind, still := nullable[V2](), !hasNil[V](), stillNoKey[K, K2]()
 	then(s.p, p, func(_ *engine.Task, out func(rec[K2, V2])) func(rec[K, V]) {
+		var from rec[K, V]
+		yield := func(k K2, v V2) {
+			next := rec[K2, V2]{key: k, time: from.time, nokey: from.nokey && still(k), null: true}
+			if !from.null || !blind {
+				next.value, next.null = v, null(v)
+			}
+			out(next)
+		}
 		return func(r rec[K, V]) {
-			f(r.key, r.value, func(k K2, v V2) { out(rec[K2, V2]{key: k, value: v, time: r.time, null: null(v)}) })
+			from = r
+			f(r.key, r.value, yield)
 		}
 	})
 	return Stream[K2, V2]{b: s.b, p: p, rekeyed: true}
 }
 
-// MapValues makes a new value of each value; keys stay, and with them the
-// partitions.
+// MapValues makes a new value of each value; keys stay, and with them the partitions.
+//
+// A record without a value stays one, and f is not called for it. The exception is a V that
+// can be nil: f then gets nil, and its result counts.
 func MapValues[K, V, V2 any](s Stream[K, V], f func(V) V2) Stream[K, V2] {
-	return FlatMapValues(s, func(v V, yield func(V2)) { yield(f(v)) })
-}
-
-// FlatMapValues calls f for each value; f yields any number of values.
-func FlatMapValues[K, V, V2 any](s Stream[K, V], f func(v V, yield func(V2))) Stream[K, V2] {
 	p := &port[K, V2]{n: s.b.node("MapValues", "", s.p.n)}
-	null := nullable[V2]()
+	s.b.function(p.n, f == nil)
+	null, blind := nullable[V2](), !hasNil[V]()
 	then(s.p, p, func(_ *engine.Task, out func(rec[K, V2])) func(rec[K, V]) {
 		return func(r rec[K, V]) {
-			f(r.value, func(v V2) { out(rec[K, V2]{key: r.key, value: v, time: r.time, nokey: r.nokey, null: null(v)}) })
+			next := rec[K, V2]{key: r.key, time: r.time, nokey: r.nokey, null: true}
+			if !r.null || !blind {
+				next.value = f(r.value)
+				next.null = null(next.value)
+			}
+			out(next)
 		}
 	})
 	return Stream[K, V2]{b: s.b, p: p, key: s.key, rekeyed: s.rekeyed}
 }
 
-// SelectKey gives each record a new key.
+// FlatMapValues calls f for each value; f yields any number of values. For a record without
+// a value, f sees the zero value; unless that is nil, all that f yields has no value either.
+func FlatMapValues[K, V, V2 any](s Stream[K, V], f func(v V, yield func(V2))) Stream[K, V2] {
+	p := &port[K, V2]{n: s.b.node("MapValues", "", s.p.n)}
+	s.b.function(p.n, f == nil)
+	null, blind := nullable[V2](), !hasNil[V]()
+	then(s.p, p, func(_ *engine.Task, out func(rec[K, V2])) func(rec[K, V]) {
+		var from rec[K, V]
+		yield := func(v V2) {
+			next := rec[K, V2]{key: from.key, time: from.time, nokey: from.nokey, null: true}
+			if !from.null || !blind {
+				next.value, next.null = v, null(v)
+			}
+			out(next)
+		}
+		return func(r rec[K, V]) {
+			from = r
+			f(r.value, yield)
+		}
+	})
+	return Stream[K, V2]{b: s.b, p: p, key: s.key, rekeyed: s.rekeyed}
+}
+
+// SelectKey gives each record a new key, also one that had none: Keyed drops those first. A record
+// without a value stays one.
 func SelectKey[K, V, K2 any](s Stream[K, V], f func(K, V) K2) Stream[K2, V] {
 	p := &port[K2, V]{n: s.b.node("SelectKey", "", s.p.n)}
+	s.b.function(p.n, f == nil)
 	then(s.p, p, func(_ *engine.Task, out func(rec[K2, V])) func(rec[K, V]) {
 		return func(r rec[K, V]) {
 			out(rec[K2, V]{key: f(r.key, r.value), value: r.value, time: r.time, null: r.null, remove: r.remove})
@@ -252,9 +289,7 @@ func SelectKey[K, V, K2 any](s Stream[K, V], f func(K, V) K2) Stream[K2, V] {
 // To writes the stream to a topic.
 func (s Stream[K, V]) To(topic string) {
 	n := s.b.node("To", topic, s.p.n)
-	if topic == "" {
-		s.b.fail(n, "it needs a topic")
-	}
+	s.b.topic(n, topic)
 	n.sink = topic
 	s.sink(n, func(K, V) string { return topic }, true)
 }
@@ -262,7 +297,9 @@ func (s Stream[K, V]) To(topic string) {
 // ToEach writes each record to the topic that of names. The topics must exist: a
 // record for one that does not is a failure.
 func (s Stream[K, V]) ToEach(of func(K, V) string) {
-	s.sink(s.b.node("ToEach", "", s.p.n), of, true)
+	n := s.b.node("ToEach", "", s.p.n)
+	s.b.function(n, of == nil)
+	s.sink(n, of, true)
 }
 
 // sink writes records to topics; those without a key only where that means
@@ -299,20 +336,24 @@ func (s Stream[K, V]) sink(n *node, topic func(K, V) string, nokeys bool) {
 // Repartition sends the stream through a topic of the application, by the hash of
 // its keys. partitions may be 0: as many as the topics that the stream comes from.
 func (s Stream[K, V]) Repartition(name string, partitions int) Stream[K, V] {
-	return s.spread("Repartition", name, int32(partitions), true)
+	return s.spread("Repartition", name, partitions, true)
 }
 
-func (s Stream[K, V]) spread(op, name string, partitions int32, nokeys bool) Stream[K, V] {
+func (s Stream[K, V]) spread(op, name string, partitions int, nokeys bool) Stream[K, V] {
 	n := s.b.node(op, name, s.p.n)
 	topic := s.b.app + "-" + name + "-repartition"
 	if other, taken := s.b.topics[topic]; taken || !nameRule.MatchString(name) {
 		s.b.fail(n, "the topic %s cannot be made: its name is taken at %q, or not allowed; give the operator another name", topic, other)
 	}
+	s.b.ownTopic(n, topic)
+	if partitions < 0 || partitions > math.MaxInt32 {
+		s.b.fail(n, "a topic cannot have %d partitions: give a positive number, or 0 for as many as its input has", partitions)
+	}
 	s.b.topics[topic] = n.where
 	s.key, s.value = need(s.b, n, "keys", s.key), need(s.b, n, "values", s.value)
 	n.sink = topic
 	s.sink(n, func(K, V) string { return topic }, nokeys)
-	return source(s.b, s.b.node(op, name), &engine.Source{Topic: topic, Internal: true, Partitions: partitions}, s.key, s.value, s.signed)
+	return source(s.b, s.b.node(op, name), &engine.Source{Topic: topic, Internal: true, Partitions: int32(partitions)}, s.key, s.value, s.signed)
 }
 
 // placed returns the stream with each record where its key belongs.

@@ -10,9 +10,8 @@ import (
 )
 
 var (
-	errBeforeEpoch = errors.New("the time of the record is before 1970")
-	errNoTopic     = errors.New("the function names no topic for this record: drop the record by Filter, or give it one")
-	errUnsigned    = errors.New("a change of a grouped table ends with 0 or 1")
+	errNoTopic  = errors.New("the function names no topic for this record: drop the record by Filter, or give it one")
+	errUnsigned = errors.New("a change of a grouped table ends with 0 or 1")
 )
 
 // latest asks a table for what it holds now.
@@ -23,13 +22,19 @@ type getter[K, V any] func(key K, at int64) (value V, time int64, ok bool)
 
 // Table is the latest value of each key.
 type Table[K, V any] struct {
-	b      *Builder
-	p      *port[K, change[V]]
-	key    Codec[K]
-	value  Codec[V]
-	stores []string // what get reads
-	get    func(*engine.Task) getter[K, V]
+	b       *Builder
+	p       *port[K, change[V]]
+	key     Codec[K]
+	value   Codec[V]
+	stores  []string // what read reads
+	keepers []*node  // the operators that write these stores
+	// read returns the table's getter for a task. With a past, it shows the table as it was before
+	// the changes that are on their way (see diamond.go).
+	read func(*engine.Task, *past) getter[K, V]
 }
+
+// get returns a getter for what the table holds now.
+func (t Table[K, V]) get(task *engine.Task) getter[K, V] { return t.read(task, nil) }
 
 // TableFrom reads a topic as a table: a record without a value deletes its key. Its
 // store has the name of the topic.
@@ -58,7 +63,7 @@ func (s Stream[K, V]) toTable(op, name string, historyMs int64) Table[K, V] {
 	s.b.store(n, name, kind, historyMs)
 	t := Table[K, V]{b: s.b, p: &port[K, change[V]]{n: n}, key: need(s.b, n, "keys", s.key), value: need(s.b, n, "values", s.value), stores: []string{name}}
 	shows(t.b, name, t.key, t.key, t.value)
-	t.get = func(task *engine.Task) getter[K, V] { return t.keep(task, name, historyMs).get }
+	t = t.stored(func(task *engine.Task) getter[K, V] { return t.keep(task, name, historyMs).get })
 	then(s.p, t.p, func(task *engine.Task, out func(rec[K, change[V]])) func(rec[K, V]) {
 		store := t.keep(task, name, historyMs)
 		return func(r rec[K, V]) {
@@ -138,8 +143,9 @@ func GlobalFrom[K, V any](b *Builder, topic string, key Codec[K], value Codec[V]
 	if other, taken := b.topics[topic]; taken {
 		b.fail(n, "the topic %q is read at %s already", topic, other)
 	}
-	if topic == "" || key == nil || value == nil {
-		b.fail(n, "it needs a topic, and codecs for keys and values")
+	b.topic(n, topic)
+	if key == nil || value == nil {
+		b.fail(n, "it needs codecs for keys and values")
 	}
 	b.topics[topic] = n.where
 	spec := &engine.StoreSpec{Name: topic, Topic: topic, Where: n.where}
@@ -150,9 +156,9 @@ func GlobalFrom[K, V any](b *Builder, topic string, key Codec[K], value Codec[V]
 
 // view puts a stateless operator behind a table.
 func view[K, V, V2 any](t Table[K, V], op string, value Codec[V2], f func(K, V) (V2, bool)) Table[K, V2] {
-	q := Table[K, V2]{b: t.b, p: &port[K, change[V2]]{n: t.b.node(op, "", t.p.n)}, key: t.key, value: value, stores: t.stores}
-	q.get = func(task *engine.Task) getter[K, V2] {
-		get := t.get(task)
+	q := Table[K, V2]{b: t.b, p: &port[K, change[V2]]{n: t.b.node(op, "", t.p.n)}, key: t.key, value: value, stores: t.stores, keepers: t.keepers}
+	q.read = func(task *engine.Task, p *past) getter[K, V2] {
+		get := t.read(task, p)
 		return func(key K, at int64) (v V2, when int64, ok bool) {
 			from, when, ok := get(key, at)
 			if ok {
@@ -180,12 +186,16 @@ func view[K, V, V2 any](t Table[K, V], op string, value Codec[V2], f func(K, V) 
 
 // Filter keeps the keys for whose values keep is true; others are deleted.
 func (t Table[K, V]) Filter(keep func(K, V) bool) Table[K, V] {
-	return view(t, "Filter", t.value, func(k K, v V) (V, bool) { return v, keep(k, v) })
+	q := view(t, "Filter", t.value, func(k K, v V) (V, bool) { return v, keep(k, v) })
+	t.b.function(q.p.n, keep == nil)
+	return q
 }
 
 // MapTable makes a new value of each value.
 func MapTable[K, V, V2 any](t Table[K, V], f func(V) V2) Table[K, V2] {
-	return view(t, "MapTable", nil, func(_ K, v V) (V2, bool) { return f(v), true })
+	q := view(t, "MapTable", nil, func(_ K, v V) (V2, bool) { return f(v), true })
+	t.b.function(q.p.n, f == nil)
+	return q
 }
 
 // ToStream is the stream of a table's changes; a deleted key comes without a value.

@@ -91,6 +91,9 @@ type WindowedGroup[K, V any] struct {
 // Windowed divides the group.
 func (g Grouped[K, V]) Windowed(w Windows) WindowedGroup[K, V] {
 	n := g.s.b.node("Windowed", "", g.s.p.n)
+	if w.err == "" && w.kind == kindHopping && w.advance == 0 {
+		w.err = "make the windows with Tumbling, Hopping, Sliding or Sessions"
+	}
 	if w.err != "" {
 		g.s.b.fail(n, "%s", w.err)
 	}
@@ -104,6 +107,17 @@ func (g Grouped[K, V]) Windowed(w Windows) WindowedGroup[K, V] {
 // counted as well.
 func (g WindowedGroup[K, V]) Late() Stream[K, V] {
 	return Stream[K, V]{b: g.g.s.b, p: g.late, key: g.g.s.key, value: g.g.s.value}
+}
+
+// idleWindows fails windows whose late records are used although nothing is aggregated in them.
+func (b *Builder) idleWindows() {
+	for _, n := range b.nodes {
+		for _, p := range n.parents {
+			if p.op == "Windowed" && p.beside == nil {
+				b.fail(p, "nothing is aggregated in these windows, so Late would never have a record: add CountWindows, ReduceWindows or AggregateWindows")
+			}
+		}
+	}
 }
 
 // CountWindows counts the records of each key and window.
@@ -130,6 +144,7 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 		late.beside, late.parents = g.g.s.p.n, nil
 	}
 	late.parents = append(late.parents, n)
+	b.function(n, fold.isNil)
 	if fold.Add == nil {
 		b.fail(n, "the Fold needs Add")
 	}
@@ -148,10 +163,7 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 	}
 	b.holds(name, w.layout())
 	shows(b, name, key, t.key, t.value)
-	t.get = func(task *engine.Task) getter[Windowed[K], A] {
-		store := windowStore(task, t, w.kind, name)
-		return store.get
-	}
+	t = t.stored(func(task *engine.Task) getter[Windowed[K], A] { return windowStore(task, t, w.kind, name).get })
 	value := s.value
 	if w.kind == kindSliding {
 		value = need(b, n, "values", s.value)

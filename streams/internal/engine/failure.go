@@ -102,6 +102,9 @@ func (t *Task) decide(f Failure) error {
 	switch {
 	case decision == DeadLetter && t.plan.DeadLetters != "":
 		m := f.Message
+		if !ValidTime(m.Time) {
+			m.Time = -1 // a broker might refuse the dead letter for its time
+		}
 		headers := append([]Header(nil), m.Headers...)
 		for _, h := range [...][2]string{
 			{"exception", fmt.Sprintf("%T", f.Err)}, {"message", f.Error()}, {"topic", m.Topic},

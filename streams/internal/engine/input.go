@@ -8,6 +8,7 @@ type input struct {
 	name     string // for failures
 	process  func(*Message)
 	timeOf   func(*Message) int64 // nil takes the timestamp
+	retimed  bool                 // see Source
 	queue    []Message
 	head     int   // the first record of queue that is not processed yet
 	bytes    int   // of the records from head on
@@ -46,12 +47,17 @@ func (in *input) pop() {
 	}
 }
 
-// firstTime returns the time by which the first record is ordered among the sources.
+// firstTime returns the time by which the first record is ordered among the sources. A record
+// without a valid time goes first, so that it holds up no others.
 func (in *input) firstTime() int64 {
-	if in.timeOf == nil {
-		return in.first().Time
+	at := in.first().Time
+	if in.timeOf != nil {
+		at = in.due
 	}
-	return in.due
+	if !ValidTime(at) {
+		return -1
+	}
+	return at
 }
 
 // findTimes finds the times of the first records of sources that do not go by timestamps.

@@ -68,6 +68,8 @@ type Source struct {
 	// TimeOf finds the time by which a task orders the record among those of its other
 	// sources; nil takes the timestamp. It panics only with an error that is Blameless.
 	TimeOf func(*Message) int64
+	// Retimed says that operators give each record another time, so its timestamp need not be valid.
+	Retimed bool
 }
 
 // Together is a group of topics that need the same number of partitions, because

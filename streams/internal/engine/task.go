@@ -5,7 +5,7 @@ import "fmt"
 // Stats counts what a task did since it was opened.
 type Stats struct {
 	Processed int64 // records
-	Late      int64 // records that came after their windows had closed
+	Late      int64 // records that came after their windows had closed, or are older than a table's history
 	Dropped   int64 // records that an operator has no use for, such as a group for one without a key
 	Failed    int64 // records that the handler passed over
 }
@@ -68,7 +68,7 @@ func Open(plan *Plan, sub *Sub, partition int32, offsets []Offset, stores, globa
 		}
 	}
 	for _, source := range sub.Sources {
-		in := &input{topic: source.Topic, name: "source " + source.Topic, next: -1, time: -1}
+		in := &input{topic: source.Topic, name: "source " + source.Topic, retimed: source.Retimed, next: -1, time: -1}
 		for _, o := range offsets {
 			if o.Topic != source.Topic || o.Next < 0 {
 				continue
@@ -153,13 +153,17 @@ func (t *Task) step(in *input, m *Message) error {
 		return nil
 	}
 	t.Now, t.At, t.last = *m, in.name, in
-	failure := t.unfit(m)
+	failure := t.unfit(in, m)
 	if failure == nil {
 		var err error
 		failure, err = t.try(func() {
-			t.StreamTime = max(t.StreamTime, m.Time)
+			at := m.Time
+			if !ValidTime(at) {
+				at = -1
+			}
+			t.StreamTime = max(t.StreamTime, at)
 			in.process(&t.Now)
-			in.time = max(in.time, m.Time)
+			in.time = max(in.time, at)
 		})
 		if err != nil {
 			return err
@@ -178,14 +182,14 @@ func (t *Task) step(in *input, m *Message) error {
 }
 
 // unfit returns the failure of a record that is not processed at all, and nil for others.
-func (t *Task) unfit(m *Message) *Failure {
+func (t *Task) unfit(in *input, m *Message) *Failure {
 	if t.Refused != nil {
 		if refused := t.Refused(m); refused != nil {
 			return refused
 		}
 	}
-	if m.Time < 0 {
-		return &Failure{Stage: "decode", Op: t.At, Err: fmt.Errorf("the timestamp is %d: the producer set none", m.Time)}
+	if !ValidTime(m.Time) && !in.retimed {
+		return &Failure{Stage: "decode", Op: t.At, Err: TimeError(m.Time)}
 	}
 	return nil
 }

@@ -1,0 +1,61 @@
+package streams_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/streams/streamstest"
+)
+
+// TestMissingValuesAndKeys sends a whole record, one without a value and one without a key
+// through each operator that takes records one by one.
+func TestMissingValuesAndKeys(t *testing.T) {
+	type stream = streams.Stream[string, int64]
+	for name, c := range map[string]struct {
+		op   func(stream) stream
+		want string
+	}{
+		"MapValues": {func(s stream) stream {
+			return streams.MapValues(s, func(v int64) int64 { return 60 / v })
+		}, "k=60@1 k=-@2 -=20@3"},
+		"FlatMapValues": {func(s stream) stream {
+			return streams.FlatMapValues(s, func(v int64, yield func(int64)) { yield(v + 5) })
+		}, "k=6@1 k=-@2 -=8@3"},
+		"Map that keeps the key": {func(s stream) stream {
+			return streams.Map(s, func(k string, v int64) (string, int64) { return k, v + 5 })
+		}, "k=6@1 k=-@2 -=8@3"},
+		"FlatMap that gives a key": {func(s stream) stream {
+			return streams.FlatMap(s, func(k string, v int64, yield func(string, int64)) { yield(k+"x", v+5) })
+		}, "kx=6@1 kx=-@2 x=8@3"},
+		"Map to the key 0": {func(s stream) stream {
+			zero := streams.Map(s, func(_ string, v int64) (int64, int64) { return 0, v })
+			return streams.SelectKey(zero.Keyed(), func(k, _ int64) string { return fmt.Sprint(k) })
+		}, "0=1@1 0=-@2 0=3@3"},
+		"a function that can see nil decides": {func(s stream) stream {
+			return streams.MapValues(streams.MapValues(s, func(v int64) *int64 { return &v }), func(v *int64) int64 {
+				if v == nil {
+					return -1
+				}
+				return *v
+			})
+		}, "k=1@1 k=-1@2 -=3@3"},
+		"Keyed": {stream.Keyed, "k=1@1 k=-@2"},
+		"Process": {func(s stream) stream {
+			return streams.Process(s.Keyed(), "p", func(c *streams.Context[string, int64]) func(streams.Record[string, int64]) error {
+				return func(r streams.Record[string, int64]) error { c.SendNull(r.Key); return nil }
+			})
+		}, "k=-@1 k=-@2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := streams.New("app")
+			c.op(streams.From(b, "in", text{}, number{})).To("out")
+			d := streamstest.New(t, build(t, b))
+			in := streamstest.Input(d, "in", text{}, number{})
+			in.Send("k", 1, at(1))
+			in.Delete("k", at(2))
+			in.SendBytes(nil, []byte{7: 3}, at(3))
+			expect(t, show(streamstest.Output(d, "out", text{}, number{}).Read()), c.want)
+		})
+	}
+}

@@ -1,0 +1,88 @@
+package streams
+
+import (
+	"slices"
+	"time"
+
+	"github.com/moldau/moldau/streams/internal/engine"
+)
+
+// TimeBy takes the time of each record from the record, instead of the timestamp
+// that its producer gave it. Put it right behind From: then a task that reads several topics
+// also takes their records in the order of these times.
+//
+// For a record without a value, of sees the zero value. If it then panics, or returns no time
+// after the beginning of 1970, the record keeps its timestamp.
+func (s Stream[K, V]) TimeBy(of func(K, V) time.Time) Stream[K, V] {
+	if n, peek := s.p.n, s.p.peek; peek != nil && n.source.TimeOf == nil {
+		n.source.TimeOf = func(m *engine.Message) (at int64) {
+			defer func() {
+				r := recover()
+				if err, ok := r.(error); ok && engine.Blameless(err) {
+					panic(engine.Failure{Err: err}) // the record has a time, which is not known yet
+				}
+				if r != nil {
+					at = -1 // it is processed at once, and fails there
+				}
+			}()
+			k, v := peek(m)
+			if m.Value == nil {
+				return timeOfNull(of, k, m.Time)
+			}
+			return of(k, v).UnixMilli()
+		}
+	}
+	s = s.same("TimeBy", func(t *engine.Task, out func(rec[K, V])) func(rec[K, V]) {
+		return func(r rec[K, V]) {
+			if r.null {
+				r.time = timeOfNull(of, r.key, r.time)
+			} else {
+				r.time = of(r.key, r.value).UnixMilli()
+			}
+			checked(t, r.time)
+			out(r)
+		}
+	})
+	s.b.function(s.p.n, of == nil)
+	return s
+}
+
+// timeOfNull returns the time of a record without a value: the one in its key, if of finds
+// one there, or else its timestamp.
+func timeOfNull[K, V any](of func(K, V) time.Time, key K, timestamp int64) (at int64) {
+	defer func() {
+		r := recover()
+		if err, ok := r.(error); ok && engine.Blameless(err) {
+			panic(err)
+		}
+		if r != nil || at <= 0 {
+			at = timestamp
+		}
+	}()
+	var none V
+	return of(key, none).UnixMilli()
+}
+
+// checked returns a time that a user's function chose, or fails the record.
+func checked(t *engine.Task, at int64) int64 {
+	if !engine.ValidTime(at) {
+		t.Fail("process", engine.TimeError(at))
+	}
+	return at
+}
+
+// retimed tells whether all records that leave n pass a TimeBy before anything depends on
+// their time.
+func (b *Builder) retimed(n *node) bool {
+	timeless := []string{"Filter", "Present", "Keyed", "Peek", "Branch", "Merge", "Map", "MapValues", "SelectKey"}
+	found := false
+	for _, next := range b.nodes {
+		if !slices.Contains(next.parents, n) {
+			continue
+		}
+		if found = next.op == "TimeBy" || slices.Contains(timeless, next.op) && b.retimed(next); !found {
+			break
+		}
+	}
+	return found
+}
