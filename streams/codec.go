@@ -211,15 +211,3 @@ func nullable[V any]() func(V) bool {
 	}
 	return func(V) bool { return false }
 }
-
-// stillNoKey returns a function that tells whether Map handed a missing key back. A number is
-// always a key, because 0 may well have been computed.
-func stillNoKey[K, K2 any]() func(K2) bool {
-	switch t := reflect.TypeFor[K2](); {
-	case t != reflect.TypeFor[K]():
-		return func(K2) bool { return false }
-	case t.Kind() == reflect.String:
-		return func(k K2) bool { return reflect.ValueOf(k).String() == "" }
-	}
-	return nullable[K2]()
-}

@@ -21,9 +21,9 @@
 //	Global   a whole copy      GlobalFrom, JoinGlobal
 //	Grouped  to be combined    Group, GroupBy, Windowed, Cogroup
 //
-// A record without a value stays one through Filter, Map, MapValues and To (see Map for
-// values that can be nil). In a table it deletes the key. Aggregates and joins pass over
-// records without key or value, and count them.
+// A record without a value stays one through Filter, SelectKey, MapPresent and To; functions
+// see the zero value. In a table it deletes the key. Aggregates and joins pass over records
+// without key or value, and count them.
 //
 // Package streamstest runs a topology in a test, without a broker and with faults.
 // Nothing here imports the broker or a service.

@@ -1,7 +1,6 @@
 package streams_test
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/moldau/moldau/streams"
@@ -16,24 +15,23 @@ func TestMissingValuesAndKeys(t *testing.T) {
 		op   func(stream) stream
 		want string
 	}{
-		"MapValues": {func(s stream) stream {
-			return streams.MapValues(s, func(v int64) int64 { return 60 / v })
+		"MapPresent": {func(s stream) stream {
+			return streams.MapPresent(s, func(v int64) int64 { return 60 / v })
 		}, "k=60@1 k=-@2 -=20@3"},
+		"MapValues": {func(s stream) stream {
+			return streams.MapValues(s, func(v int64) int64 { return v + 5 })
+		}, "k=6@1 k=5@2 -=8@3"},
 		"FlatMapValues": {func(s stream) stream {
 			return streams.FlatMapValues(s, func(v int64, yield func(int64)) { yield(v + 5) })
-		}, "k=6@1 k=-@2 -=8@3"},
-		"Map that keeps the key": {func(s stream) stream {
-			return streams.Map(s, func(k string, v int64) (string, int64) { return k, v + 5 })
-		}, "k=6@1 k=-@2 -=8@3"},
-		"FlatMap that gives a key": {func(s stream) stream {
+		}, "k=6@1 k=5@2 -=8@3"},
+		"FlatMap": {func(s stream) stream {
 			return streams.FlatMap(s, func(k string, v int64, yield func(string, int64)) { yield(k+"x", v+5) })
-		}, "kx=6@1 kx=-@2 x=8@3"},
-		"Map to the key 0": {func(s stream) stream {
-			zero := streams.Map(s, func(_ string, v int64) (int64, int64) { return 0, v })
-			return streams.SelectKey(zero.Keyed(), func(k, _ int64) string { return fmt.Sprint(k) })
-		}, "0=1@1 0=-@2 0=3@3"},
+		}, "kx=6@1 kx=5@2 x=8@3"},
+		"SelectKey": {func(s stream) stream {
+			return streams.SelectKey(s, func(k string, _ int64) string { return k + "x" })
+		}, "kx=1@1 kx=-@2 x=3@3"},
 		"a function that can see nil decides": {func(s stream) stream {
-			return streams.MapValues(streams.MapValues(s, func(v int64) *int64 { return &v }), func(v *int64) int64 {
+			return streams.MapValues(streams.MapPresent(s, func(v int64) *int64 { return &v }), func(v *int64) int64 {
 				if v == nil {
 					return -1
 				}

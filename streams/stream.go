@@ -195,15 +195,13 @@ func (s Stream[K, V]) With(key Codec[K], value Codec[V]) Stream[K, V] {
 // Map makes a record of each record. A nil pointer, slice or map is written as no
 // value.
 //
-// For a record without a value, f sees the zero value. If that is nil, f can tell and its
-// result counts. Otherwise only its key counts, and the record stays without a value. A record
-// without a key stays without one if f returns an empty string or nil of the same type as key.
+// For a missing key or value, f sees the zero value, and what it returns counts. Keyed and Present
+// drop such records first; SelectKey and MapPresent keep a deletion a deletion.
 func Map[K, V, K2, V2 any](s Stream[K, V], f func(K, V) (K2, V2)) Stream[K2, V2] {
 	return flatMap(s, f == nil, func(k K, v V, yield func(K2, V2)) { yield(f(k, v)) })
 }
 
-// FlatMap calls f for each record; f yields any number of records. Missing values and keys
-// stay missing in all of them, as in Map.
+// FlatMap calls f for each record; f yields any number of records.
 func FlatMap[K, V, K2, V2 any](s Stream[K, V], f func(k K, v V, yield func(K2, V2))) Stream[K2, V2] {
 	return flatMap(s, f == nil, f)
 }
@@ -211,18 +209,12 @@ func FlatMap[K, V, K2, V2 any](s Stream[K, V], f func(k K, v V, yield func(K2, V
 func flatMap[K, V, K2, V2 any](s Stream[K, V], isNil bool, f func(K, V, func(K2, V2))) Stream[K2, V2] {
 	p := &port[K2, V2]{n: s.b.node("Map", "", s.p.n)}
 	s.b.function(p.n, isNil)
-	null, blind, still := nullable[V2](), !hasNil[V](), stillNoKey[K, K2]()
+	null := nullable[V2]()
 	then(s.p, p, func(_ *engine.Task, out func(rec[K2, V2])) func(rec[K, V]) {
-		var from rec[K, V]
-		yield := func(k K2, v V2) {
-			next := rec[K2, V2]{key: k, time: from.time, nokey: from.nokey && still(k), null: true}
-			if !from.null || !blind {
-				next.value, next.null = v, null(v)
-			}
-			out(next)
-		}
+		var at int64
+		yield := func(k K2, v V2) { out(rec[K2, V2]{key: k, value: v, time: at, null: null(v)}) }
 		return func(r rec[K, V]) {
-			from = r
+			at = r.time
 			f(r.key, r.value, yield)
 		}
 	})
@@ -231,16 +223,26 @@ func flatMap[K, V, K2, V2 any](s Stream[K, V], isNil bool, f func(K, V, func(K2,
 
 // MapValues makes a new value of each value; keys stay, and with them the partitions.
 //
-// A record without a value stays one, and f is not called for it. The exception is a V that
-// can be nil: f then gets nil, and its result counts.
+// For a record without a value, f sees the zero value, and what it returns counts: a deletion
+// becomes a value. If the stream has deletions that are to stay, use MapPresent.
 func MapValues[K, V, V2 any](s Stream[K, V], f func(V) V2) Stream[K, V2] {
-	p := &port[K, V2]{n: s.b.node("MapValues", "", s.p.n)}
+	return mapValues(s, "MapValues", f, false)
+}
+
+// MapPresent is MapValues for the records that have a value. The others go on without one,
+// so that they still delete their keys in a table.
+func MapPresent[K, V, V2 any](s Stream[K, V], f func(V) V2) Stream[K, V2] {
+	return mapValues(s, "MapPresent", f, true)
+}
+
+func mapValues[K, V, V2 any](s Stream[K, V], op string, f func(V) V2, keepDeletions bool) Stream[K, V2] {
+	p := &port[K, V2]{n: s.b.node(op, "", s.p.n)}
 	s.b.function(p.n, f == nil)
-	null, blind := nullable[V2](), !hasNil[V]()
+	null := nullable[V2]()
 	then(s.p, p, func(_ *engine.Task, out func(rec[K, V2])) func(rec[K, V]) {
 		return func(r rec[K, V]) {
 			next := rec[K, V2]{key: r.key, time: r.time, nokey: r.nokey, null: true}
-			if !r.null || !blind {
+			if !r.null || !keepDeletions {
 				next.value = f(r.value)
 				next.null = null(next.value)
 			}
@@ -250,20 +252,16 @@ func MapValues[K, V, V2 any](s Stream[K, V], f func(V) V2) Stream[K, V2] {
 	return Stream[K, V2]{b: s.b, p: p, key: s.key, rekeyed: s.rekeyed}
 }
 
-// FlatMapValues calls f for each value; f yields any number of values. For a record without
-// a value, f sees the zero value; unless that is nil, all that f yields has no value either.
+// FlatMapValues calls f for each value, and with the zero value for a record without one;
+// f yields any number of values.
 func FlatMapValues[K, V, V2 any](s Stream[K, V], f func(v V, yield func(V2))) Stream[K, V2] {
 	p := &port[K, V2]{n: s.b.node("MapValues", "", s.p.n)}
 	s.b.function(p.n, f == nil)
-	null, blind := nullable[V2](), !hasNil[V]()
+	null := nullable[V2]()
 	then(s.p, p, func(_ *engine.Task, out func(rec[K, V2])) func(rec[K, V]) {
 		var from rec[K, V]
 		yield := func(v V2) {
-			next := rec[K, V2]{key: from.key, time: from.time, nokey: from.nokey, null: true}
-			if !from.null || !blind {
-				next.value, next.null = v, null(v)
-			}
-			out(next)
+			out(rec[K, V2]{key: from.key, value: v, time: from.time, nokey: from.nokey, null: null(v)})
 		}
 		return func(r rec[K, V]) {
 			from = r
