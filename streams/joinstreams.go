@@ -18,12 +18,11 @@ func JoinStreams[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, w 
 	}
 	b.function(n, !j.given)
 	b.copartition(n)
-	retention := w.before + w.after + max(w.before, w.after) + w.grace
 	sides := [2]string{name + "-left", name + "-right"}
 	for i, outer := range [2]bool{j.left, j.right} {
-		b.store(n, sides[i], engine.Window, retention)
+		b.store(n, sides[i], engine.Window, 0)
 		if outer {
-			b.store(n, sides[i]+"-alone", engine.Window, retention)
+			b.store(n, sides[i]+"-alone", engine.Window, 0)
 		}
 	}
 	key, left, right := need(b, n, "keys", l.key), need(b, n, "left values", l.value), need(b, n, "right values", r.value)

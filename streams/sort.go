@@ -17,7 +17,7 @@ func (s Stream[K, V]) Sort(name string, grace time.Duration) Stream[K, V] {
 	if grace < 0 {
 		s.b.fail(n, "its grace is negative, so every record would be late")
 	}
-	s.b.store(n, name, engine.Window, grace.Milliseconds())
+	s.b.store(n, name, engine.Window, 0)
 	key, value := need(s.b, n, "keys", s.key), need(s.b, n, "values", s.value)
 	s.b.holds(name, formats(key, value))
 	from := s.p

@@ -18,7 +18,7 @@ import (
 // startTimeout is how long an application waits for its brokers when it starts.
 const startTimeout = 30 * time.Second
 
-// additionalRetentionMs is how much longer a changelog keeps windows than they last.
+// additionalRetentionMs is how much longer a changelog keeps old versions than their table does.
 const additionalRetentionMs = 24 * 60 * 60 * 1000
 
 // prepare finds the topics, counts their partitions, and makes those of the application.
@@ -173,14 +173,12 @@ func (a *App) outgrown(given map[string]int32) bool {
 	return false
 }
 
-// changelogConfig is what Kafka Streams gives such a topic.
+// changelogConfig has the settings of a changelog. Unlike in Kafka Streams, that of windows has no
+// retention time: a broker would delete windows that are still open, if their records are old or the
+// application stands still. The tasks delete each window in the changelog when it expires.
 func changelogConfig(spec *engine.StoreSpec) map[string]string {
 	config := map[string]string{"cleanup.policy": "compact"}
-	switch spec.Kind {
-	case engine.Window, engine.Session:
-		config["cleanup.policy"] = "compact,delete"
-		config["retention.ms"] = strconv.FormatInt(spec.RetentionMs+additionalRetentionMs, 10)
-	case engine.Versioned:
+	if spec.Kind == engine.Versioned {
 		config["min.compaction.lag.ms"] = strconv.FormatInt(spec.RetentionMs+additionalRetentionMs, 10)
 	}
 	return config

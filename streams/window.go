@@ -151,10 +151,9 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 	if w.kind == kindSession && fold.Merge == nil {
 		b.fail(n, "a late record can make one session of two: the Fold needs Merge")
 	}
-	retention := w.reach() + w.grace + w.keep
-	b.store(n, name, w.storeKind(), retention)
+	b.store(n, name, w.storeKind(), 0)
 	if w.kind == kindSliding {
-		b.store(n, name+"-buffer", engine.Window, retention+w.span)
+		b.store(n, name+"-buffer", engine.Window, 0)
 	}
 	key := need(b, n, "keys", s.key)
 	t := Table[Windowed[K], A]{

@@ -20,7 +20,7 @@ type StoreSpec struct {
 	Name        string
 	Kind        Kind
 	Topic       string   // the changelog; none if the store is not logged
-	RetentionMs int64    // of the changelog of windows
+	RetentionMs int64    // of the history of a Versioned store
 	Where       string   // the line that made it
 	Inputs      []string // the topics whose records change the store
 	Layout      string   // what its bytes mean, for instances to compare
