@@ -1,7 +1,11 @@
 package serde
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"reflect"
+	"strings"
 	"sync"
 
 	"github.com/moldau/moldau/serde/schema"
@@ -50,7 +54,41 @@ func (f *avroFormat) marshal(value any) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.Encode(value)
+	payload, err := s.Encode(value)
+	if missingField(err) {
+		return nil, marked{err, ErrMissingField}
+	}
+	return payload, err
+}
+
+// missingField tells whether a struct lacks a field of a record. Package avro has no value for that error.
+func missingField(err error) bool {
+	for ; err != nil; err = errors.Unwrap(err) {
+		if strings.HasPrefix(err.Error(), "missing field ") {
+			return true
+		}
+	}
+	return false
+}
+
+// sharesField tells whether into points to a struct that has any field of the schema's record.
+func (f *avroFormat) sharesField(into any) bool {
+	t := reflect.TypeOf(into)
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if t.Kind() != reflect.Struct {
+		return false
+	}
+	for _, field := range reflect.VisibleFields(t) {
+		name, _, _ := strings.Cut(field.Tag.Get("avro"), ",")
+		for _, other := range f.root.Fields {
+			if other.Name == cmp.Or(name, field.Name) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (f *avroFormat) unmarshal(payload []byte, into any) error {
@@ -59,6 +97,9 @@ func (f *avroFormat) unmarshal(payload []byte, into any) error {
 		return err
 	}
 	rest, err := s.Decode(payload, into)
+	if missingField(err) && f.sharesField(into) { // a later version; another record altogether would give an empty struct
+		rest, err = s.Decode(payload, into, avro.SkipUnknown())
+	}
 	if err == nil && len(rest) > 0 {
 		return fmt.Errorf("%d bytes are left after the value: it was written with another schema", len(rest))
 	}

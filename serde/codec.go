@@ -1,6 +1,7 @@
 package serde
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/moldau/moldau/serde/schema"
@@ -65,11 +66,24 @@ func (c *Codec) ToJSON(payload []byte) ([]byte, error) { return c.format.toJSON(
 // that does not fit the schema.
 func (c *Codec) FromJSON(text []byte) ([]byte, error) { return c.format.fromJSON(text) }
 
+// ErrMissingField is found by errors.Is where Marshal got a struct that lacks a field of an Avro
+// record, as one does that was written for an earlier version of the schema.
+var ErrMissingField = errors.New("the struct lacks a field of the schema")
+
+// marked is an error in which errors.Is also finds one of this package's.
+type marked struct {
+	error
+	kind error
+}
+
+func (e marked) Unwrap() []error { return []error{e.error, e.kind} }
+
 // Marshal returns the payload for a Go value. Of Avro that is a map, or a
 // struct whose fields have tags such as `avro:"name"`; of Protobuf a
 // proto.Message, generated or dynamic, of this schema; of JSON anything that
 // encoding/json writes.
 func (c *Codec) Marshal(value any) ([]byte, error) { return c.format.marshal(value) }
 
-// Unmarshal reads a payload into a pointer to such a value.
+// Unmarshal reads a payload into a pointer to such a value. Fields of an Avro record
+// that a struct lacks are passed over, unless it lacks all of them.
 func (c *Codec) Unmarshal(payload []byte, into any) error { return c.format.unmarshal(payload, into) }

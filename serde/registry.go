@@ -96,11 +96,6 @@ func (e *Error) Error() string {
 // the time ran out, or something else answered at its address.
 var ErrNoAnswer = errors.New("the schema registry does not answer")
 
-// noAnswer is ErrNoAnswer with the text of its cause.
-type noAnswer struct{ error }
-
-func (e noAnswer) Unwrap() []error { return []error{e.error, ErrNoAnswer} }
-
 // Codec returns the codec of a schema's id.
 func (r *Registry) Codec(ctx context.Context, id ID) (*Codec, error) {
 	r.mu.Lock()
@@ -278,13 +273,13 @@ func (r *Registry) do(ctx context.Context, method, path string, body, into any) 
 	}
 	response, err := r.config.HTTP.Do(request)
 	if err != nil {
-		return noAnswer{err}
+		return marked{err, ErrNoAnswer}
 	}
 	defer response.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(response.Body, answerBytesMax+1))
 	switch {
 	case err != nil:
-		return noAnswer{err}
+		return marked{err, ErrNoAnswer}
 	case len(b) > answerBytesMax:
 		return fmt.Errorf("%s %s: the answer has more than %d bytes", method, path, answerBytesMax)
 	case response.StatusCode != http.StatusOK:
@@ -295,7 +290,7 @@ func (r *Registry) do(ctx context.Context, method, path string, body, into any) 
 		return failure
 	}
 	if err := json.Unmarshal(b, into); err != nil {
-		return noAnswer{fmt.Errorf("%s %s is no schema registry: %w", method, r.config.URL+path, err)}
+		return marked{fmt.Errorf("%s %s is no schema registry: %w", method, r.config.URL+path, err), ErrNoAnswer}
 	}
 	return nil
 }

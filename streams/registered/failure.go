@@ -11,6 +11,9 @@ import (
 	"github.com/moldau/moldau/streams"
 )
 
+// versionNotFound is the registry's code for that.
+const versionNotFound = 40402
+
 // readFailure says who is to blame that the schema of a record was not found: the registry, the
 // settings, or else the record.
 func readFailure(id serde.ID, err error) error {

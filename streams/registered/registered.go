@@ -11,6 +11,7 @@ package registered
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"sync"
@@ -21,12 +22,14 @@ import (
 
 // Value is the codec for the values of a topic. Each record is read by the schema it
 // was written with; it is written with the newest one of the subject when the first
-// record is.
+// record is. A struct that lacks fields of that Avro schema is written with the newest
+// version that it has all fields of.
 func Value[T any](r *serde.Registry, topic string) streams.Codec[T] {
 	return Subject[T](r, topic+"-value")
 }
 
-// Key is the codec for the keys of a topic.
+// Key is the codec for the keys of a topic. The schema's id is a part of a key's bytes, so
+// after a new version of the subject and a restart, keys no longer find their state.
 func Key[T any](r *serde.Registry, topic string) streams.Codec[T] {
 	return Subject[T](r, topic+"-key")
 }
@@ -34,22 +37,45 @@ func Key[T any](r *serde.Registry, topic string) streams.Codec[T] {
 // Subject is a codec that writes with the schema of a subject. Give one to
 // streams.Use for state and topics in between, which have no subject of their own.
 func Subject[T any](r *serde.Registry, subject string) streams.Codec[T] {
-	return &codec[T]{registry: r, subject: subject}
+	return &codec[T]{registry: r, subject: subject, versions: map[int]*serde.Registered{}}
 }
 
 type codec[T any] struct {
 	registry *serde.Registry
 	subject  string
 
-	mu      sync.Mutex
-	written *serde.Registered // nil before the first record
+	mu       sync.Mutex
+	versions map[int]*serde.Registered // those that were asked for; nil is one that was deleted
 }
 
+// newest stands for the version that was the newest at the first record.
+const newest = -1
+
 func (c *codec[T]) Encode(v T) ([]byte, error) {
-	to, err := c.newest()
+	to, err := c.version(newest)
 	if err != nil {
 		return nil, err
 	}
+	b, err := c.write(to, v)
+	if !errors.Is(err, serde.ErrMissingField) {
+		return b, err
+	}
+	for n := to.Version - 1; n > 0; n-- { // somebody has added a field since the program was written
+		earlier, err := c.version(n)
+		if err != nil {
+			return nil, err
+		}
+		if earlier == nil {
+			continue
+		}
+		if b, err := c.write(earlier, v); !errors.Is(err, serde.ErrMissingField) {
+			return b, err
+		}
+	}
+	return nil, streams.Fatal(fmt.Errorf("%w; no earlier version fits either: add the field to the struct", err))
+}
+
+func (c *codec[T]) write(to *serde.Registered, v T) ([]byte, error) {
 	payload, err := to.Codec.Marshal(v)
 	if err != nil {
 		return nil, fmt.Errorf("subject %s, version %d: %w", c.subject, to.Version, err)
@@ -57,23 +83,25 @@ func (c *codec[T]) Encode(v T) ([]byte, error) {
 	return append(to.ID.Append(nil), payload...), nil
 }
 
-func (c *codec[T]) newest() (*serde.Registered, error) {
+// version returns a version of the subject, and nil for an earlier one that was deleted.
+func (c *codec[T]) version(n int) (*serde.Registered, error) {
 	c.mu.Lock()
-	known := c.written
+	known, ok := c.versions[n]
 	c.mu.Unlock()
-	if known != nil {
+	if ok {
 		return known, nil
 	}
-	found, err := c.registry.Version(context.Background(), c.subject, -1) // its client has a timeout
-	if err != nil {
+	found, err := c.registry.Version(context.Background(), c.subject, n) // its client has a timeout
+	var answer *serde.Error
+	if deleted := n != newest && errors.As(err, &answer) && answer.Code == versionNotFound; err != nil && !deleted {
 		return nil, writeFailure(err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.written == nil {
-		c.written = found // the first answer stays: keys with two ids would be two keys
+	if _, ok := c.versions[n]; !ok {
+		c.versions[n] = found // the first answer stays: keys with two ids would be two keys
 	}
-	return c.written, nil
+	return c.versions[n], nil
 }
 
 func (c *codec[T]) Decode(b []byte) (v T, err error) {

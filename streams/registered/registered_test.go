@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/streams/internal/engine"
 	"github.com/moldau/moldau/streams/registered"
 	"github.com/moldau/moldau/streams/streamstest"
 )
@@ -73,5 +75,41 @@ func TestMessages(t *testing.T) {
 	got, err := codec.Decode(b)
 	if err != nil || got.AsDuration() != 3*time.Second {
 		t.Errorf("%v, %v", got, err)
+	}
+}
+
+// TestAddedField: somebody registers a version with one more field. A program that does not know it goes on.
+func TestAddedField(t *testing.T) {
+	const fields = `{"type":"record","name":"Order","fields":[{"name":"product","type":"string"},{"name":"pieces","type":"long"}`
+	first := map[string]any{"version": 1, "id": 7, "schema": fields + `]}`}
+	third := map[string]any{"version": 3, "id": 9, "schema": fields + `,{"name":"note","type":["null","string"],"default":null}]}`}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		answer := map[string]map[string]any{"1": first, "7": first, "latest": third, "9": third}[path.Base(r.URL.Path)]
+		if answer == nil {
+			w.WriteHeader(http.StatusNotFound)
+			answer = map[string]any{"error_code": 40402, "message": "version not found"}
+		}
+		if err := json.NewEncoder(w).Encode(answer); err != nil {
+			t.Error(err)
+		}
+	}))
+	defer server.Close()
+	r, err := serde.NewRegistry(serde.Config{URL: server.URL, HTTP: server.Client()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	codec := registered.Value[order](r, "orders")
+	if b, err := codec.Encode(order{"tea", 2}); err != nil || string(b) != "\x00\x00\x00\x00\x07\x06tea\x04" {
+		t.Errorf("written as %q, %v", b, err)
+	}
+	if got, err := codec.Decode([]byte("\x00\x00\x00\x00\x09\x06tea\x04\x00")); err != nil || got != (order{"tea", 2}) {
+		t.Errorf("the new version is read as %v, %v", got, err)
+	}
+	other := registered.Value[struct{ Other int }](r, "orders")
+	if _, err := other.Decode([]byte("\x00\x00\x00\x00\x07\x06tea\x04")); err == nil {
+		t.Error("a record is read into a struct that has none of its fields")
+	}
+	if _, err := other.Encode(struct{ Other int }{}); !engine.Blameless(err) {
+		t.Errorf("a type that fits no version counts as a bad record: %v", err)
 	}
 }
