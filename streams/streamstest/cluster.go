@@ -66,6 +66,14 @@ func (c *cluster) append(messages []engine.Message) map[string]int64 {
 	return ends
 }
 
+// end returns the offset after the last message of a partition.
+func (c *cluster) end(topic string, n int32) int64 {
+	if parts := c.topic(topic).parts; int(n) < len(parts) {
+		return int64(len(parts[n]))
+	}
+	return 0
+}
+
 // from returns up to limit messages.
 func (c *cluster) from(topic string, n int32, offset int64, limit int) []engine.Message {
 	parts := c.topic(topic).parts

@@ -74,6 +74,7 @@ func (w *worker) feed(limit int) (int, error) {
 		batch := w.d.cluster.from(s.Topic, w.partition, w.fed[s.Topic], limit)
 		w.fed[s.Topic] += int64(len(batch))
 		n += len(batch)
+		w.task.Expect(s.Topic, w.d.cluster.end(s.Topic, w.partition)) // as an application does: no source runs ahead of another's backlog
 		if err := w.task.Add(batch...); err != nil {
 			return n, err
 		}
