@@ -97,6 +97,7 @@ type joint struct {
 	clock, sequence *int64
 	wait            int64 // a record is late if its time is that far behind
 	sides           [2]side
+	sweep           sweep
 }
 
 // side keeps the records of one stream that may find partners yet.
@@ -151,6 +152,9 @@ func (x *joint) add(i int, key []byte, at int64, value []byte, from, to int64, m
 
 // close forgets the records that no partner can come for.
 func (x *joint) close(before int64) {
+	if x.sweep.first(before, *x.clock) {
+		before = 0
+	}
 	for i := range x.sides {
 		s := &x.sides[i]
 		behind := s.reach + x.wait

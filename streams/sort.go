@@ -24,6 +24,7 @@ func (s Stream[K, V]) Sort(name string, grace time.Duration) Stream[K, V] {
 	s.p = &port[K, V]{n: n}
 	then(from, s.p, func(task *engine.Task, out func(rec[K, V])) func(rec[K, V]) {
 		store, clock, sequence, wait := task.Store(name), task.Clock(name), task.Clock(name+"-sequence"), grace.Milliseconds()
+		var swept sweep
 		return func(r rec[K, V]) {
 			if r.nokey {
 				task.Stats.Dropped++
@@ -42,6 +43,9 @@ func (s Stream[K, V]) Sort(name string, grace time.Duration) Stream[K, V] {
 				m.Value = encode(task, value, r.value)
 			}
 			store.Put(binary.BigEndian.AppendUint32(full, uint32(*sequence)), pack(m))
+			if *clock > before && swept.first(before, *clock) {
+				before = 0
+			}
 			now := task.Now
 			for full := range store.Until(before-wait, *clock-wait) {
 				held := unpack(store.Get(full))

@@ -15,10 +15,14 @@ type windower[K, V, A any] struct {
 	out   func(rec[Windowed[K], change[A]])
 	late  func(rec[K, V])
 	clock *int64 // the latest time that this operator saw
-	store kept[Windowed[K], A]
-	key   Codec[K]
-	value Codec[V]
-	null  func(A) bool
+	// closed is one more than the first time whose windows are open, and at most 0 if that is not known.
+	// It is committed with the clock, so that no window is skipped or opened again when the grace changes.
+	closed *int64
+	sweep  sweep
+	store  kept[Windowed[K], A]
+	key    Codec[K]
+	value  Codec[V]
+	null   func(A) bool
 	// Sliding windows are made when records show that they are needed, from the
 	// records that are there already.
 	buffer   *engine.Store
@@ -26,7 +30,9 @@ type windower[K, V, A any] struct {
 }
 
 // open tells whether a window takes records still, by the time in its key.
-func (x *windower[K, V, A]) open(at int64) bool { return at+x.w.reach()+x.w.grace > *x.clock }
+func (x *windower[K, V, A]) open(at int64) bool {
+	return at+1 >= *x.closed && at+x.w.reach()+x.w.grace > *x.clock
+}
 
 func (x *windower[K, V, A]) hop(r rec[K, V]) bool {
 	any := false
@@ -193,35 +199,50 @@ func (x *windower[K, V, A]) session(r rec[K, V]) bool {
 // held back, and forgets them when nobody needs them any more.
 func (x *windower[K, V, A]) close(before int64) {
 	reach := x.w.reach() + x.w.grace
-	passed := func(s *engine.Store, reach int64, f func(key []byte)) {
-		from, to := before-reach, *x.clock-reach
-		if x.w.kind == kindHopping { // most records pass no start of a window
-			from, to = floor(from, x.w.advance), floor(to, x.w.advance)
-		}
-		if from == to {
-			return
-		}
-		for key := range s.Until(from+1, to+1) {
-			f(key)
-		}
+	from, to := x.passed(before, reach), x.passed(*x.clock, reach)
+	if *x.closed > 0 {
+		from = *x.closed - 1
 	}
-	if x.w.onClose {
-		passed(x.store.s, reach, func(key []byte) {
+	*x.closed = max(from, to) + 1
+	if x.w.onClose && from < to {
+		for key := range x.store.s.Until(from, to) {
 			b := x.store.s.Get(key)
 			if b == nil {
-				return
+				continue
 			}
 			x.task.Release(engine.Message{Key: x.plain(key), Value: b[8:], Time: timeAt(b)}, func() {
 				a, at, _ := x.store.read(b)
 				w := decode(x.task, x.windowed(), x.plain(key))
 				x.out(rec[Windowed[K], change[A]]{key: w, value: change[A]{new: a, has: true}, time: at})
 			})
-		})
+		}
 	}
-	passed(x.store.s, reach+x.w.keep, func(key []byte) { x.store.s.Put(key, nil) })
+	all := x.sweep.first(before, *x.clock)
+	forget := func(s *engine.Store, reach int64) {
+		from, to := x.passed(before, reach), x.passed(*x.clock, reach)
+		if all {
+			from = 0
+		}
+		if from >= to {
+			return
+		}
+		for key := range s.Until(from, to) {
+			s.Put(key, nil)
+		}
+	}
+	forget(x.store.s, reach+x.w.keep)
 	if x.buffer != nil {
-		passed(x.buffer, reach+x.w.span+1, func(key []byte) { x.buffer.Put(key, nil) })
+		forget(x.buffer, reach+x.w.span+1)
 	}
+}
+
+// passed returns the first time that a clock has not left behind by reach.
+func (x *windower[K, V, A]) passed(clock, reach int64) int64 {
+	at := clock - reach
+	if x.w.kind == kindHopping { // most records pass no start of a window
+		at = floor(at, x.w.advance)
+	}
+	return max(0, at+1)
 }
 
 // floor returns the greatest multiple of step that is at most n.

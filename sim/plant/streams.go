@@ -12,7 +12,7 @@ func processors() []Plant {
 		{
 			Name: "windows-close-early", Scenario: "streams", By: by,
 			About: "a window takes no records in its last half second",
-			Edits: []Edit{{"streams/windower.go", "return at+x.w.reach()+x.w.grace > *x.clock }", "return at+x.w.reach()+x.w.grace-500 > *x.clock }"}},
+			Edits: []Edit{{"streams/windower.go", "at+x.w.reach()+x.w.grace > *x.clock\n", "at+x.w.reach()+x.w.grace-500 > *x.clock\n"}},
 		},
 		{
 			Name: "repartition-by-turns", Scenario: "streams", By: by,
