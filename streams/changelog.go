@@ -111,6 +111,14 @@ func (x *changelogs) left() (n int64, known bool) {
 	return n, known
 }
 
+// applied sums up the offsets that the stores have reached.
+func (x *changelogs) applied() (n int64) {
+	for _, l := range x.logs {
+		n += l.applied
+	}
+	return n
+}
+
 // read applies what the leaders have. Where they have nothing new, they wait for it.
 func (x *changelogs) read(ctx context.Context) error {
 	if x.r.sub == nil {

@@ -30,9 +30,6 @@ const (
 	freshFor = 20 * time.Hour
 	// noteEvery is how often an instance notes that its states are up to date.
 	noteEvery = 10 * time.Minute
-	// indexStore is where an instance remembers whose state it has. No store of an
-	// application's can have the name.
-	indexStore = "@tasks"
 )
 
 // warm tells whether the task could go on here at once. a.mu is held.
@@ -93,7 +90,7 @@ func (a *App) note() error {
 
 // recall opens the states that an earlier run left here, so that their tasks come back.
 func (a *App) recall(ctx context.Context, adm *kadm.Client) error {
-	index, err := a.cfg.Stores(a.plan().App, indexStore, 0)
+	index, err := a.cfg.Stores(a.plan().App, engine.IndexStore, 0)
 	if err != nil {
 		return fmt.Errorf("open the list of states: %w", err)
 	}
@@ -120,8 +117,9 @@ func (a *App) recall(ctx context.Context, adm *kadm.Client) error {
 		return nil
 	}
 	ends, err := adm.ListCommittedOffsets(ctx, topics...)
-	if err != nil {
-		return fmt.Errorf("find the ends of the changelogs: %w", err)
+	if err != nil { // as while a changelog has no leader; the tasks restore what they lack
+		a.cfg.Logger.Info("it is not known how recent the states here are", "cause", err)
+		return nil
 	}
 	a.mu.Lock()
 	for _, r := range a.copies { //det:ok each for itself

@@ -185,14 +185,14 @@ func (r *replica) restore(ctx context.Context, promises map[string]int64) error 
 }
 
 func (r *replica) catchUp(ctx context.Context, x *changelogs) error {
-	all, told := int64(-1), time.Now()
+	all, told, began := int64(-1), time.Now(), x.applied()
 	for {
 		if err := x.read(ctx); err != nil {
 			return err
 		}
 		left, known := x.left()
 		if known && all < 0 {
-			all = left
+			all = left + max(0, x.applied()-began)
 		}
 		if known && left == 0 {
 			break

@@ -24,6 +24,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/bloom"
 
 	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/streams/internal/engine"
 )
 
 const (
@@ -48,12 +49,18 @@ func In(dir string) func(app, store string, partition int32) (streams.KV, error)
 		if err := os.MkdirAll(path, 0o755); err != nil {
 			return nil, err
 		}
-		return open(path)
+		s, err := open(path)
+		if err != nil {
+			return nil, err
+		}
+		s.synced = store == engine.IndexStore
+		return s, nil
 	}
 }
 
 type kv struct {
 	path   string
+	synced bool // each Apply is durable; other stores get from their changelogs what a kill takes
 	offset atomic.Int64
 	read   atomic.Bool // somebody has read a key since the store was opened
 	loaded int         // tables that were written while compactions wait; only the writer uses it
@@ -167,6 +174,9 @@ func (s *kv) Apply(changes []streams.Entry, offset int64) error {
 		return err
 	}
 	s.offset.Store(offset)
+	if s.synced {
+		return s.with(func(db *pebble.DB) error { return db.LogData(nil, pebble.Sync) })
+	}
 	return nil
 }
 

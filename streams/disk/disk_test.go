@@ -2,6 +2,7 @@ package disk_test
 
 import (
 	"fmt"
+	"os"
 	"reflect"
 	"testing"
 
@@ -104,5 +105,30 @@ func TestLargeChanges(t *testing.T) {
 	}
 	if err := kv.Close(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// TestIndexOutlivesAKill copies the files of the list of states while it is open, as a kill leaves
+// them. Without its entry, a state would be built anew.
+func TestIndexOutlivesAKill(t *testing.T) {
+	running, left := t.TempDir(), t.TempDir()
+	index, err := disk.In(running)("app", engine.IndexStore, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer index.Close()
+	if err := index.Apply([]streams.Entry{{Key: []byte("0_0"), Value: []byte{1}}}, 0); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.CopyFS(left, os.DirFS(running)); err != nil {
+		t.Fatal(err)
+	}
+	after, err := disk.In(left)("app", engine.IndexStore, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer after.Close()
+	if value, err := after.Get([]byte("0_0")); err != nil || value == nil {
+		t.Errorf("the entry is %v: %v", value, err)
 	}
 }

@@ -2,6 +2,10 @@ package engine
 
 import "sync"
 
+// IndexStore is where an instance remembers whose state it has, and since when. No store of an
+// application's can have the name. A state without an entry there is built anew.
+const IndexStore = "@tasks"
+
 // KV keeps the committed state of one store of one partition. One task writes;
 // queries may read at any time. What it returns nobody changes.
 type KV interface {
