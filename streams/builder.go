@@ -144,8 +144,11 @@ func need[T any](b *Builder, n *node, what string, codec Codec[T]) Codec[T] {
 	if codec == nil {
 		codec = codecFor[T](b)
 	}
-	if codec == nil {
-		t := reflect.TypeFor[T]()
+	switch t := reflect.TypeFor[T](); {
+	case codec != nil:
+	case t.Kind() == reflect.Func:
+		b.fail(n, "its %s are functions, as the steps of a co-group are, and cannot be stored or written: for sliding windows or late records, map the streams to one type and Merge them instead", what)
+	default:
 		b.fail(n, "no codec for its %s of type %s: add streams.Use(b, streams.JSON[%s]{}) before it, or another codec", what, t, t)
 	}
 	return codec

@@ -43,7 +43,8 @@ func (s kept[K, V]) remember(key []byte, value V, at int64, has bool, newest int
 		b = append(b, encode(s.t, s.value, value)...)
 	}
 	s.s.Put(versionKey(key, at), b)
-	begin := max(0, s.t.StreamTime-s.historyMs)
+	*s.clock = max(*s.clock, at, newest)
+	begin := max(0, *s.clock-s.historyMs)
 	if at < newest {
 		// Compaction keeps the last record of a key in the changelog. A commit writes versions
 		// in the order of their times, so writing the newest one again makes it the last.

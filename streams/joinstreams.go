@@ -40,7 +40,7 @@ func JoinStreams[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, w 
 		if x, ok := task.Opened[n]; ok {
 			return x.(*joint)
 		}
-		x := &joint{task: task, clock: task.Clock(name), sequence: task.Clock(name + "-sequence"), wait: max(w.before, w.after) + w.grace}
+		x := &joint{task: task, clock: task.Clock(name), closed: task.Clock(name + "/closed"), sequence: task.Clock(name + "-sequence"), wait: max(w.before, w.after) + w.grace}
 		task.Opened[n] = x
 		reaches := [2]int64{w.after, w.before}
 		for i := range x.sides {
@@ -95,7 +95,8 @@ func JoinStreams[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, w 
 type joint struct {
 	task            *engine.Task
 	clock, sequence *int64
-	wait            int64 // a record is late if its time is that far behind
+	closed          *int64 // earlier times are late, also if the grace has become longer since
+	wait            int64  // a record is late if its time is that far behind
 	sides           [2]side
 	sweep           sweep
 }
@@ -121,7 +122,7 @@ func (x *joint) add(i int, key []byte, at int64, value []byte, from, to int64, m
 	own, other := &x.sides[i], &x.sides[1-i]
 	before := *x.clock
 	*x.clock = max(before, at)
-	if at+x.wait < *x.clock {
+	if *x.closed = max(*x.closed, *x.clock-x.wait); at < *x.closed {
 		x.task.Stats.Late++
 		return
 	}

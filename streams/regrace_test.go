@@ -41,6 +41,9 @@ func TestAnotherGrace(t *testing.T) {
 					cluster, dialer := virtualCluster(t, "in", "other", "out")
 					cl := virtualClient(t, cluster, dialer, "out")
 					for i, seconds := range [][]int{{0, 10, 20, 30}, {40, 1000}} {
+						if i > 0 && graces[1] > graces[0] {
+							seconds = append([]int{5}, seconds...) // its time had closed before the restart
+						}
 						for _, s := range seconds {
 							r := &kgo.Record{Topic: "in", Key: []byte("k"), Value: fmt.Append(nil, s), Timestamp: at(s)}
 							if err := cl.ProduceSync(t.Context(), r).FirstErr(); err != nil {

@@ -314,6 +314,7 @@ func (s *session) undo() error {
 			return permanent{err}
 		}
 		again.Stats = t.stats
+		again.Inherit(t.engine)
 		again.Refused, again.Closed = s.trial.judge(), s.trial.closed()
 		t.engine = again
 		for _, in := range s.a.inputsOf(name) {

@@ -25,6 +25,7 @@ func (s Stream[K, V]) Sort(name string, grace time.Duration) Stream[K, V] {
 	then(from, s.p, func(task *engine.Task, out func(rec[K, V])) func(rec[K, V]) {
 		store, clock, sequence, wait := task.Store(name), task.Clock(name), task.Clock(name+"-sequence"), grace.Milliseconds()
 		var swept sweep
+		closed := task.Clock(name + "/closed") // earlier times were passed on, maybe under a shorter grace
 		return func(r rec[K, V]) {
 			if r.nokey {
 				task.Stats.Dropped++
@@ -32,7 +33,7 @@ func (s Stream[K, V]) Sort(name string, grace time.Duration) Stream[K, V] {
 			}
 			before := *clock
 			*clock = max(before, r.time)
-			if r.time+wait < *clock {
+			if *closed = max(*closed, *clock-wait); r.time < *closed {
 				task.Stats.Late++
 				return
 			}

@@ -86,10 +86,15 @@ type kept[K, V any] struct {
 	key       func(K) []byte
 	value     Codec[V]
 	historyMs int64
+	clock     *int64 // of a history: the latest time of an update
 }
 
 func (t Table[K, V]) keep(task *engine.Task, name string, historyMs int64) kept[K, V] {
-	return kept[K, V]{task, task.Store(name), func(k K) []byte { return encode(task, t.key, k) }, t.value, historyMs}
+	k := kept[K, V]{t: task, s: task.Store(name), key: func(k K) []byte { return encode(task, t.key, k) }, value: t.value, historyMs: historyMs}
+	if historyMs > 0 {
+		k.clock = task.Clock(name)
+	}
+	return k
 }
 
 func (s kept[K, V]) get(key K, at int64) (V, int64, bool) {

@@ -163,7 +163,7 @@ func (x *windower[K, V, A]) session(r rec[K, V]) bool {
 	var parts []part
 	x.windowsOf(x.store.s, key, r.time-x.w.span, *x.clock, func(full, value []byte) {
 		from, to := timeAt(full[len(key)+8:]), timeAt(full[len(key):])
-		if from > r.time+x.w.span || x.w.onClose && !x.open(to) { // a final result is final
+		if from > r.time+x.w.span || !x.open(to) { // a closed session stays as it is, also while it is kept for queries
 			return
 		}
 		a, when, _ := x.store.read(value)

@@ -77,7 +77,9 @@ func Open(plan *Plan, sub *Sub, partition int32, offsets []Offset, stores, globa
 			in.next, in.time = o.Next, at
 			t.StreamTime = max(t.StreamTime, at)
 			for name, at := range times {
-				t.old[name] = max(at, t.old[name])
+				if other, ok := t.old[name]; !ok || other < at {
+					t.old[name] = at
+				}
 			}
 		}
 		t.inputs = append(t.inputs, in)
@@ -246,6 +248,9 @@ func (t *Task) Offsets() []Offset {
 // Committed says that all of the last Flush is durable, and the offsets committed;
 // changelogs holds the next offset of each changelog.
 func (t *Task) Committed(changelogs map[string]int64) error {
+	for _, x := range t.timers {
+		x.kept = x.next
+	}
 	for _, spec := range t.Sub.Stores {
 		if err := t.stores[spec.Name].committed(changelogs[spec.Topic]); err != nil {
 			return fmt.Errorf("task %s, store %s: %w", t, spec.Name, err)

@@ -5,6 +5,7 @@ type timer struct {
 	clock *int64
 	every int64
 	next  int64 // when it is due; negative until the clock has a time
+	kept  int64 // next as of the last commit
 	at    string
 	do    func(now int64)
 }
@@ -12,7 +13,7 @@ type timer struct {
 // Every calls do whenever a clock of the task has passed a multiple of ms. The steps are
 // the same whenever the task was opened, so a crash neither adds a call nor drops one.
 func (t *Task) Every(ms int64, clock *int64, do func(now int64)) {
-	x := &timer{clock: clock, every: max(1, ms), next: -1, at: t.At, do: do}
+	x := &timer{clock: clock, every: max(1, ms), next: -1, kept: -1, at: t.At, do: do}
 	if *clock >= 0 {
 		x.schedule(0, *clock)
 	}
@@ -21,7 +22,7 @@ func (t *Task) Every(ms int64, clock *int64, do func(now int64)) {
 
 // EveryWall calls do every ms of the caller's time, counted from the first Tick.
 func (t *Task) EveryWall(ms int64, do func(now int64)) {
-	t.timers = append(t.timers, &timer{clock: &t.Wall, every: max(1, ms), next: -1, at: t.At, do: do})
+	t.timers = append(t.timers, &timer{clock: &t.Wall, every: max(1, ms), next: -1, kept: -1, at: t.At, do: do})
 }
 
 // schedule makes the timer due at its first step after now; the steps begin at origin.
@@ -43,6 +44,16 @@ func (t *Task) Resume(began, now int64) {
 	}
 }
 
+// Inherit takes over when the timers of the caller's time were due at the last commit of a task
+// whose work is undone. Otherwise each undoing would put them off by a whole step.
+func (t *Task) Inherit(undone *Task) {
+	for i, x := range t.timers[:min(len(t.timers), len(undone.timers))] {
+		if was := undone.timers[i]; x.clock == &t.Wall && was.clock == &undone.Wall {
+			x.next, x.kept = was.kept, was.kept
+		}
+	}
+}
+
 // fire calls the timers that are due: those of the caller's time, or the others.
 func (t *Task) fire(wall bool) error {
 	for _, x := range t.timers {
@@ -52,6 +63,7 @@ func (t *Task) fire(wall bool) error {
 			continue
 		case x.next < 0 && wall:
 			x.schedule(now, now)
+			x.kept = x.next
 			continue
 		case x.next < 0:
 			x.schedule(0, now)
@@ -67,6 +79,9 @@ func (t *Task) fire(wall bool) error {
 		}
 		if err != nil {
 			return err
+		}
+		if wall && len(t.out)+t.Dirty() == 0 { // nothing is to commit, so nothing can be undone
+			x.kept = x.next
 		}
 	}
 	return nil

@@ -1,0 +1,92 @@
+package streams_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/streams/streamstest"
+)
+
+// TestWallTimerKeepsItsTurn: a timer that fails temporarily is called again at once, and the
+// calls after that are not put off.
+func TestWallTimerKeepsItsTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, dialer := virtualCluster(t, "in", "out")
+		var calls []time.Duration
+		began := time.Now()
+		b := streams.New("turns")
+		streams.Process(streams.From(b, "in", text{}, text{}), "p", func(c *streams.Context[string, string]) func(streams.Record[string, string]) error {
+			c.EveryWall(10*time.Second, func(now time.Time) error {
+				if calls = append(calls, now.Sub(began).Round(5*time.Second)); len(calls) == 1 {
+					return streams.Temporary(errors.New("the database is away"))
+				}
+				return nil
+			})
+			return func(streams.Record[string, string]) error { return nil }
+		}).To("out")
+		app, err := streams.NewApp(build(t, b), streams.Config{Brokers: cluster.ListenAddrs(), Client: []kgo.Opt{dialer}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		stop := start(t, app)
+		<-time.After(25 * time.Second) // virtual
+		stop()
+		if want := []time.Duration{10 * time.Second, 10 * time.Second, 20 * time.Second}; !slices.Equal(calls, want) {
+			t.Errorf("the timer was called after %v, want %v", calls, want)
+		}
+	})
+}
+
+// TestRestartAddsNoCall: the clock of an operator that has had no record has no time after a restart either.
+func TestRestartAddsNoCall(t *testing.T) {
+	b := streams.New("app")
+	in := streams.From(b, "in", text{}, number{}).TimeBy(secondsInValue).Filter(func(_ string, v int64) bool { return v > 0 })
+	streams.Process(in, "p", func(c *streams.Context[string, string]) func(streams.Record[string, int64]) error {
+		c.Every(time.Hour, func(time.Time) error { c.Send("tick", ""); return nil })
+		return func(streams.Record[string, int64]) error { return nil }
+	}).To("out")
+	d := streamstest.New(t, build(t, b))
+	input := streamstest.Input(d, "in", text{}, number{})
+	input.Send("k", 0, at(0))
+	d.Restart()
+	input.Send("k", 5, at(5))
+	expect(t, show(streamstest.Output(d, "out", text{}, text{}).Read()), "")
+}
+
+// TestHistoryHasItsOwnClock: the timestamps of another topic, here of records that were sent hours
+// after their events, do not shorten a history.
+func TestHistoryHasItsOwnClock(t *testing.T) {
+	b := streams.New("app")
+	streams.JoinTable(streams.From(b, "in", text{}, number{}).TimeBy(secondsInValue), "j", streams.HistoryFrom(b, "prices", text{}, text{}, time.Hour),
+		streams.Inner(func(_ int64, price string) string { return price })).To("out")
+	d := streamstest.New(t, build(t, b))
+	in, prices := streamstest.Input(d, "in", text{}, number{}), streamstest.Input(d, "prices", text{}, text{})
+	prices.Send("k", "old", at(0))
+	in.Send("k", 5, at(7205))
+	prices.Send("k", "new", at(20))
+	in.Send("k", 15, at(7215))
+	expect(t, show(streamstest.Output(d, "out", text{}, text{}).Read()), "k=old@5 k=old@15")
+}
+
+// TestKeepChangesNoSession: a session that is closed, but kept for queries, takes no more records.
+func TestKeepChangesNoSession(t *testing.T) {
+	results := func(keep time.Duration) string {
+		b := streams.New("app")
+		sessions := streams.CountWindows(streams.From(b, "in", text{}, text{}).Group().Windowed(streams.Sessions(10*time.Second).Keep(keep)), "s")
+		streams.SelectKey(sessions.ToStream(), func(w streams.Windowed[string], _ int64) string { return fmt.Sprint(w.Key, w.Start.Sub(at(0))) }).To("out")
+		d := streamstest.New(t, build(t, b))
+		in := streamstest.Input(d, "in", text{}, text{})
+		in.Send("k", "v", at(0))
+		in.Send("other", "v", at(15))
+		in.Send("k", "v", at(8))
+		return show(streamstest.Output(d, "out", text{}, number{}).Read())
+	}
+	expect(t, results(time.Hour), results(0))
+}
