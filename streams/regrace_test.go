@@ -30,6 +30,10 @@ func TestAnotherGrace(t *testing.T) {
 		"kept for long": windows(streams.Tumbling(time.Second).Keep(time.Hour)),
 		"sessions":      windows(streams.Sessions(time.Second)),
 		"sort":          func(_ *streams.Builder, in stream, grace time.Duration) { in.Sort("s", grace).To("out") },
+		"windows that tell each update": func(_ *streams.Builder, in stream, grace time.Duration) {
+			last := streams.ReduceWindows(in.Group().Windowed(streams.Tumbling(time.Second).Grace(grace)), "w", func(_, v string) string { return v })
+			last.ToStream().Filter(func(_ streams.Windowed[string], v string) bool { return v != "1000" }).To("out")
+		},
 		"left join": func(b *streams.Builder, in stream, grace time.Duration) {
 			streams.JoinStreams(in, streams.From(b, "other", text{}, text{}), "j", streams.Within(time.Second).Grace(grace),
 				streams.Left(func(l string, _ *string) string { return l })).To("out")
