@@ -51,6 +51,9 @@ const (
 	StdoutMaxDefault = 1 << 30 // bytes
 )
 
+// wasmSlowness multiplies the default bounds of time for a wasm guest, which does the same work much more slowly.
+const wasmSlowness = 5
+
 // Environment returns the guest's variables, always all of them, in one order. Set
 // for a native guest under a debugger, they make the same run.
 func (p *Params) Environment() ([]string, error) {

@@ -27,11 +27,15 @@ const killed = -1
 // An error is a parameter out of range or a machine in trouble; or ctx ended,
 // and the guest with it.
 func (g *Guest) Run(ctx context.Context, p Params) (Result, error) {
+	slowness := time.Duration(1)
+	if g.Engine == Wasm {
+		slowness = wasmSlowness
+	}
 	if p.WallLimit == 0 {
-		p.WallLimit = WallLimitDefault
+		p.WallLimit = slowness * WallLimitDefault
 	}
 	if p.CPULimit == 0 {
-		p.CPULimit = CPULimitDefault
+		p.CPULimit = slowness * CPULimitDefault
 	}
 	if p.Memory == 0 {
 		p.Memory = MemoryDefault

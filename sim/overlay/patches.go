@@ -8,7 +8,8 @@ type patch struct {
 	new  string
 }
 
-// runQueuePatches make the order of goroutines follow a seed.
+// runQueuePatches make the order of goroutines follow a seed. The last one is for speed: salting a
+// password is slow on purpose, and would take nearly all the time of a run in which users log in.
 var runQueuePatches = [...]patch{
 	{"runtime/proc.go", "random place in the run queue",
 		"		pp.runq[t%uint32(len(pp.runq))].set(gp)\n		atomic.StoreRel(&pp.runqtail, t+1) // store-release",
@@ -31,6 +32,9 @@ var runQueuePatches = [...]patch{
 	{"internal/sync/runtime.go", "yield before a lock, declared",
 		"//go:linkname throw\nfunc throw(string)\n",
 		"//go:linkname runtime_simYield\nfunc runtime_simYield()\n\n//go:linkname throw\nfunc throw(string)\n"},
+	{"crypto/internal/fips140/pbkdf2/pbkdf2.go", "a password is salted in one round",
+		"for n := 2; n <= iter; n++ {",
+		"for n := 2; n <= min(iter, 1); n++ {"},
 }
 
 // nativePatches make a native program deterministic: one thread, virtual time,
