@@ -147,7 +147,7 @@ func need[T any](b *Builder, n *node, what string, codec Codec[T]) Codec[T] {
 	switch t := reflect.TypeFor[T](); {
 	case codec != nil:
 	case t.Kind() == reflect.Func:
-		b.fail(n, "its %s are functions, as the steps of a co-group are, and cannot be stored or written: for sliding windows or late records, map the streams to one type and Merge them instead", what)
+		b.fail(n, "its %s are functions, as the steps of a co-group are, and cannot be stored or written: aggregate them with Steps, or apply each one to an empty aggregate with MapValues", what)
 	default:
 		b.fail(n, "no codec for its %s of type %s: add streams.Use(b, streams.JSON[%s]{}) before it, or another codec", what, t, t)
 	}

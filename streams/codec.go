@@ -194,19 +194,11 @@ func codecFor[T any](b *Builder) Codec[T] {
 	return nil
 }
 
-// hasNil tells whether V is a pointer, slice, map or interface.
-func hasNil[V any]() bool {
-	switch reflect.TypeFor[V]().Kind() {
-	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface:
-		return true
-	}
-	return false
-}
-
 // nullable returns a function that recognizes a nil pointer, slice or map, which is written as a
 // record without a value.
 func nullable[V any]() func(V) bool {
-	if hasNil[V]() {
+	switch reflect.TypeFor[V]().Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface:
 		return func(v V) bool { r := reflect.ValueOf(v); return !r.IsValid() || r.IsNil() }
 	}
 	return func(V) bool { return false }

@@ -8,6 +8,7 @@ import (
 type Grouped[K, V any] struct {
 	s     Stream[K, V]
 	table bool
+	parts []part[K, V] // of a co-group
 }
 
 // Fold says how values become an aggregate. What returns a nil pointer, slice or map
@@ -70,7 +71,7 @@ func GroupTable[K, V, K2, V2 any](t Table[K, V], f func(K, V) (K2, V2)) Grouped[
 			}
 		}
 	})
-	return Grouped[K2, V2]{Stream[K2, V2]{b: t.b, p: p, rekeyed: true}, true}
+	return Grouped[K2, V2]{s: Stream[K2, V2]{b: t.b, p: p, rekeyed: true}, table: true}
 }
 
 // With sets the codecs that the group's records need on their way through a topic.
@@ -162,40 +163,4 @@ func (g Grouped[K, V]) Count(name string) Table[K, int64] {
 // Reduce combines the values of each key by f, beginning with the first one.
 func (g Grouped[K, V]) Reduce(name string, f func(total, next V) V) Table[K, V] {
 	return aggregate("Reduce", g, name, reduceFold[K](f), g.s.value)
-}
-
-// Step is what one record of a co-group does to the aggregate.
-type Step[A any] func(A) A
-
-// Part says what the records of one group add to an aggregate that several groups
-// share.
-func Part[K, V, A any](g Grouped[K, V], name string, add func(K, V, A) A) Grouped[K, Step[A]] {
-	s := g.placed("Part", name)
-	p := &port[K, Step[A]]{n: s.b.node("Part", name, s.p.n)}
-	s.b.function(p.n, add == nil)
-	if g.table {
-		s.b.fail(p.n, "a table cannot be part of a co-group: its rows change; aggregate it and join the result")
-	}
-	then(s.p, p, func(_ *engine.Task, out func(rec[K, Step[A]])) func(rec[K, V]) {
-		return func(r rec[K, V]) {
-			out(rec[K, Step[A]]{key: r.key, time: r.time, nokey: r.nokey, null: r.null, value: func(a A) A { return add(r.key, r.value, a) }})
-		}
-	})
-	return Grouped[K, Step[A]]{s: Stream[K, Step[A]]{b: s.b, p: p, key: s.key}}
-}
-
-// Cogroup combines parts into one group. Aggregate it with Steps.
-func Cogroup[K, A any](part Grouped[K, Step[A]], others ...Grouped[K, Step[A]]) Grouped[K, Step[A]] {
-	topics := []Stream[K, Step[A]]{}
-	for _, o := range others {
-		topics = append(topics, o.s)
-	}
-	merged := part.s.Merge(topics...)
-	merged.b.copartition(merged.p.n)
-	return Grouped[K, Step[A]]{s: merged}
-}
-
-// Steps is the Fold of a co-group; merge is for sessions, and may be nil.
-func Steps[K, A any](init func() A, merge func(K, A, A) A) Fold[K, Step[A], A] {
-	return Fold[K, Step[A], A]{Init: init, Add: func(_ K, step Step[A], a A) A { return step(a) }, Merge: merge}
 }

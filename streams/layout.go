@@ -74,6 +74,8 @@ func format[T any](codec Codec[T]) string {
 		return "JSON " + kindOf(reflect.TypeFor[T]())
 	case interface{ keyFormat() string }:
 		return "windowed " + c.keyFormat()
+	case pieceCodec:
+		return "of the parts " + c.partFormats()
 	}
 	return "custom " + kindOf(reflect.TypeFor[T]())
 }

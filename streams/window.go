@@ -136,6 +136,10 @@ func AggregateWindows[K, V, A any](g WindowedGroup[K, V], name string, fold Fold
 }
 
 func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string, fold Fold[K, V, A], codec Codec[A]) Table[Windowed[K], A] {
+	if g.w.kind == kindSliding && g.g.parts != nil && fold.first == nil { // reduced steps could not be stored either
+		g, fold := pieces(g, fold)
+		return aggregateWindows(op, g, name, fold, codec)
+	}
 	s := g.g.placed(op, name)
 	b, w := s.b, g.w
 	n := b.node(op, name, s.p.n)
