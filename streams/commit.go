@@ -91,6 +91,8 @@ func (s *session) logged(r *kgo.Record, err error) {
 func (s *session) end(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), endTimeout) // half a commit is worse than a late end
 	defer cancel()
+	s.ending.Lock()
+	defer s.ending.Unlock()
 	defer context.AfterFunc(s.cl.Context(), cancel)() // the client may have ended, by a context of the user's
 	tasks := s.running()
 	for _, t := range tasks {
@@ -181,9 +183,15 @@ func (s *session) endTxn(ctx context.Context, offsets map[string]map[int32]engin
 	})
 	// An instance that was taken for dead waits here for news of its group, which wait
 	// for its own permission.
-	stuck := time.AfterFunc(stuckTimeout, s.cl.AllowRebalance)
-	defer stuck.Stop()
+	allowed := make(chan struct{})
+	stuck := time.AfterFunc(stuckTimeout, func() {
+		s.cl.AllowRebalance()
+		close(allowed)
+	})
 	committed, err := s.txn.End(ctx, kgo.TryCommit)
+	if !stuck.Stop() {
+		<-allowed // or the permission might count for the next poll
+	}
 	if errors.Is(err, errUndone) {
 		return err
 	}

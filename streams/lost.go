@@ -14,6 +14,20 @@ func (a *App) keepOnly(names map[string]bool) {
 	}
 }
 
+// lose marks a task that runs as lost, and drops any other at once.
+func (s *session) lose(name string) {
+	s.a.mu.Lock()
+	t := s.a.tasks[name]
+	if t != nil {
+		t.lost = true
+	}
+	runs := t != nil && t.engine != nil
+	s.a.mu.Unlock()
+	if !runs {
+		s.drop(name)
+	}
+}
+
 // lostTasks names the lost tasks that still run.
 func (a *App) lostTasks() (names []string) {
 	a.mu.Lock()

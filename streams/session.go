@@ -23,7 +23,9 @@ const (
 	pollLenMax    = 10_000
 	dirtyBytesMax = 64 << 20
 	endTimeout    = 30 * time.Second
-	stuckTimeout  = 2 * time.Second
+	// stuckTimeout is how long a commit keeps the group waiting. An instance that was taken for dead
+	// holds up the readers of its results for that time, since its transaction is open.
+	stuckTimeout = 250 * time.Millisecond
 	// metadataAge lets the first records to a new topic go after that time, instead of 5 s.
 	metadataAge = 250 * time.Millisecond
 	// transactionLinger lets records gather into batches. Readers see them only after the
@@ -85,6 +87,8 @@ type session struct {
 	warned time.Time       // of late records
 	fresh  map[string]bool // tasks of which nothing is committed here
 	pace   pace
+	// ending is held during a commit. The group need not wait for a slow one, but the tasks stay until it is over.
+	ending sync.Mutex
 
 	mu   sync.Mutex
 	ends map[string]map[int32]int64 // of changelogs, as they were produced
@@ -200,6 +204,8 @@ func (s *session) release() {
 // there, so that other tasks go on.
 func (s *session) assigned(ctx context.Context, cl *kgo.Client, added map[string][]int32) {
 	cl.PauseFetchPartitions(added)
+	s.ending.Lock()
+	defer s.ending.Unlock()
 	fresh := map[string]bool{}
 	for topic := range sortedKeys(added) {
 		for _, p := range added[topic] {
@@ -269,17 +275,21 @@ func (s *session) open(ctx context.Context, t *task) (*engine.Task, []engine.Off
 	return e, offsets, nil
 }
 
-// revoked gives tasks up. Nothing of theirs is uncommitted: rebalances wait for that.
+// revoked gives tasks up. Nothing of theirs is uncommitted, unless a commit is under way: then the loop gives them
+// up behind it. This must not wait for the commit, since the client does not let that end meanwhile.
 func (s *session) revoked(gone map[string][]int32) {
 	if len(gone) > 0 {
 		s.shrunk.Store(true)
 	} else { // a new round begins
 		s.pace.joining()
 	}
-	for topic, partitions := range gone { //det:ok each for itself
-		for _, p := range partitions {
-			s.drop(s.a.taskOf(topic, p))
-		}
+	giveUp := s.lose
+	if s.ending.TryLock() {
+		defer s.ending.Unlock()
+		giveUp = s.drop
+	}
+	for name := range sortedKeys(s.a.tasksOf(gone)) {
+		giveUp(name)
 	}
 }
 
