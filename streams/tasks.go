@@ -1,0 +1,264 @@
+package streams
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/streams/internal/engine"
+)
+
+// task is one that this instance was given.
+type task struct {
+	name    string
+	replica *replica
+	engine  *engine.Task // nil until its state is restored
+	cancel  context.CancelFunc
+	stats   engine.Stats     // as of the last commit
+	offsets []engine.Offset  // as of the last commit
+	ends    map[string]int64 // of the inputs, as the last fetch told
+	full    map[string]bool  // inputs that are not fetched, since too much of them waits
+	lost    bool             // the group may have given it to another instance since it came here
+}
+
+// ready is a task whose state was restored.
+type ready struct {
+	t       *task
+	task    *engine.Task
+	offsets []engine.Offset
+	err     error
+}
+
+// release lets go of the tasks' states, and waits for the session's goroutines. It does not
+// wait first: one of them may need a state that a task holds, running or ready to run.
+func (s *session) release() {
+	a := s.a
+	a.mu.Lock()
+	tasks := a.tasks
+	a.tasks = map[string]*task{}
+	a.mu.Unlock()
+	for _, t := range tasks { //det:ok each for itself
+		if t.engine != nil {
+			t.replica.mu.Unlock()
+		}
+	}
+	go func() {
+		s.wg.Wait()
+		close(s.ready)
+	}()
+	for r := range s.ready {
+		if r.task != nil {
+			r.t.replica.mu.Unlock()
+		}
+	}
+}
+
+// assigned opens the tasks of new partitions. They are paused until the state is
+// there, so that other tasks go on.
+func (s *session) assigned(ctx context.Context, cl *kgo.Client, added map[string][]int32) {
+	cl.PauseFetchPartitions(added)
+	s.ending.Lock()
+	defer s.ending.Unlock()
+	fresh := map[string]bool{}
+	for topic := range sortedKeys(added) {
+		for _, p := range added[topic] {
+			if p >= s.a.counts()[topic] { // the leader of the group has heard of it first
+				s.grown.Store(true)
+				continue
+			}
+			name := s.a.taskOf(topic, p)
+			if name == "" || fresh[name] {
+				continue
+			}
+			fresh[name] = true
+			s.drop(name) // it was elsewhere meanwhile: the session tells only the first of several losses
+			restoring, cancel := context.WithCancel(ctx)
+			t := &task{name: name, replica: s.a.copyOf(name), cancel: cancel, ends: map[string]int64{}, full: map[string]bool{}}
+			s.a.mu.Lock()
+			s.a.tasks[name] = t
+			s.a.mu.Unlock()
+			t.replica.letGo()
+			s.wg.Go(func() {
+				select {
+				case <-s.made:
+				case <-ctx.Done():
+					return
+				}
+				t.replica.mu.Lock() // who follows the changelog lets go when the task is ours
+				opened, offsets, err := s.open(restoring, t)
+				if err != nil {
+					t.replica.mu.Unlock()
+				}
+				select {
+				case s.ready <- ready{t, opened, offsets, err}:
+					s.pace.hurry()
+				case <-ctx.Done():
+					if err == nil {
+						t.replica.mu.Unlock()
+					}
+				}
+			})
+		}
+	}
+}
+
+func (s *session) open(ctx context.Context, t *task) (*engine.Task, []engine.Offset, error) {
+	if err := t.replica.open(); err != nil {
+		return nil, nil, permanent{err}
+	}
+	offsets, ends, err := s.positions(ctx, s.a.inputsOf(t.name))
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := t.replica.restore(ctx, engine.Notes(offsets)); err != nil {
+		return nil, nil, err
+	}
+	s.a.mu.Lock()
+	for _, end := range ends {
+		t.ends[end.Topic] = end.Next
+	}
+	s.a.mu.Unlock()
+	e, err := engine.Open(s.a.plan(), t.replica.sub, t.replica.partition, offsets, t.replica.stores, s.a.globals)
+	if err != nil {
+		return nil, nil, permanent{err}
+	}
+	for _, end := range ends {
+		e.Expect(end.Topic, end.Next)
+	}
+	return e, offsets, nil
+}
+
+// revoked gives tasks up. Nothing of theirs is uncommitted, unless a commit is under way: then the loop gives them
+// up behind it. This must not wait for the commit, since the client does not let that end meanwhile.
+func (s *session) revoked(gone map[string][]int32) {
+	if len(gone) > 0 {
+		s.shrunk.Store(true)
+	} else { // a new round begins
+		s.pace.joining()
+	}
+	giveUp := s.lose
+	if s.ending.TryLock() {
+		defer s.ending.Unlock()
+		giveUp = s.drop
+	}
+	for name := range sortedKeys(s.a.tasksOf(gone)) {
+		giveUp(name)
+	}
+}
+
+func (s *session) drop(name string) {
+	s.a.mu.Lock()
+	t := s.a.tasks[name]
+	delete(s.a.tasks, name)
+	s.a.mu.Unlock()
+	if t == nil {
+		return
+	}
+	t.cancel()
+	if t.engine != nil {
+		t.replica.left.Store(time.Now().UnixMilli())
+		t.replica.mu.Unlock()
+	}
+}
+
+// undo takes the tasks back to the last commit, after a transaction that came to
+// nothing because the group changed.
+func (s *session) undo() error {
+	s.a.mu.Lock()
+	defer s.a.mu.Unlock()
+	from := map[string]map[int32]kgo.EpochOffset{}
+	for name := range sortedKeys(s.a.tasks) {
+		t := s.a.tasks[name]
+		if t.engine == nil {
+			continue
+		}
+		again, err := engine.Open(s.a.plan(), t.replica.sub, t.replica.partition, t.offsets, t.replica.stores, s.a.globals)
+		if err != nil {
+			return permanent{err}
+		}
+		again.Stats = t.stats
+		again.Inherit(t.engine)
+		again.Refused, again.Closed = s.trial.judge(), s.trial.closed()
+		t.engine = again
+		for _, in := range s.a.inputsOf(name) {
+			again.Expect(in.Topic, t.ends[in.Topic])
+			for _, o := range t.offsets {
+				if o.Topic == in.Topic {
+					in.Next = max(0, o.Next)
+				}
+			}
+			if from[in.Topic] == nil {
+				from[in.Topic] = map[int32]kgo.EpochOffset{}
+			}
+			from[in.Topic][in.Partition] = kgo.EpochOffset{Epoch: -1, Offset: in.Next}
+		}
+	}
+	s.cl.SetOffsets(from)
+	s.worked, s.late, s.trial.done = false, false, 0
+	return nil
+}
+
+// admit takes tasks in whose state was restored.
+func (s *session) admit(ctx context.Context) error {
+	s.a.mu.Lock()
+	refused := s.a.refused
+	s.a.mu.Unlock()
+	if refused != nil {
+		return refused
+	}
+	if !s.worked {
+		s.dropLost()
+	}
+	s.a.standBy(ctx, &s.wg)
+	if s.a.warmedUp() {
+		s.cl.ForceRebalance()
+	}
+	if err := errors.Join(s.a.forget(), s.a.note()); err != nil {
+		return err
+	}
+	for {
+		select {
+		case r := <-s.ready:
+			s.a.mu.Lock()
+			ours := s.a.tasks[r.t.name] == r.t
+			if ours && r.err == nil {
+				r.t.engine, r.t.offsets = r.task, r.offsets
+				r.task.Closed = s.trial.closed()
+				s.fresh[r.t.name] = true
+			}
+			s.a.mu.Unlock()
+			switch {
+			case !ours && r.err == nil:
+				r.t.replica.mu.Unlock() // it was taken away meanwhile
+			case ours && r.err != nil:
+				return fmt.Errorf("open task %s: %w", r.t.name, r.err)
+			case ours:
+				partitions := map[string][]int32{}
+				for _, in := range s.a.inputsOf(r.t.name) {
+					partitions[in.Topic] = append(partitions[in.Topic], in.Partition)
+				}
+				s.cl.ResumeFetchPartitions(partitions)
+				s.a.setState("running")
+				s.a.cfg.Logger.Info("task runs", "task", r.t.name)
+			}
+		default:
+			return nil
+		}
+	}
+}
+
+// running returns the tasks that process, in the order of their names.
+func (s *session) running() []*engine.Task {
+	s.a.mu.Lock()
+	defer s.a.mu.Unlock()
+	var tasks []*engine.Task
+	for name := range sortedKeys(s.a.tasks) {
+		if t := s.a.tasks[name]; t.engine != nil {
+			tasks = append(tasks, t.engine)
+		}
+	}
+	return tasks
+}

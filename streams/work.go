@@ -1,0 +1,122 @@
+package streams
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/streams/internal/engine"
+)
+
+func (s *session) process(fetches kgo.Fetches) error {
+	tasks := s.running()
+	byName := map[string]*engine.Task{}
+	for _, t := range tasks {
+		byName[t.String()] = t
+	}
+	var err error
+	fetches.EachPartition(func(f kgo.FetchTopicPartition) {
+		if len(f.Records) == 0 || err != nil {
+			return
+		}
+		t := byName[s.a.taskOf(f.Topic, f.Partition)]
+		if t == nil {
+			err = fmt.Errorf("records of %s-%d came before their task was open", f.Topic, f.Partition)
+			return
+		}
+		t.Expect(f.Topic, f.LastStableOffset)
+		for i := 0; i < len(f.Records) && err == nil; i++ {
+			err = t.Add(message(f.Records[i]))
+		}
+	})
+	if err != nil {
+		return err
+	}
+	s.reached(fetches)
+	began := time.Now()
+	if s.worked {
+		began = s.commit
+	}
+	now := time.Now().UnixMilli()
+	limit := s.trial.most()
+	s.late = false
+	for _, t := range tasks {
+		n, err := s.work(t, limit, began.Add(s.a.cfg.CommitEvery))
+		limit -= n
+		s.trial.did(t, n)
+		if err == nil {
+			err = t.Tick(now)
+		}
+		if err != nil {
+			return err
+		}
+		out := t.Output()
+		if n+len(out)+t.Dirty() == 0 {
+			continue
+		}
+		if !s.worked {
+			s.worked, s.commit = true, began
+		}
+		if s.fresh[t.String()] { // it stood still before
+			delete(s.fresh, t.String())
+			s.pace.hurry()
+		}
+		if err := s.produce(out); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// work has a task process what it has, up to limit records, but not for longer than until
+// the next commit: a transaction that takes too long is aborted by its coordinator.
+func (s *session) work(t *engine.Task, limit int, until time.Time) (n int, err error) {
+	for step, began := 1, time.Now(); n < limit; {
+		most := min(step, limit-n)
+		did, err := t.Work(most)
+		n += did
+		if err != nil || did < most {
+			return n, err
+		}
+		now := time.Now()
+		if !now.Before(until) {
+			s.late = true
+			return n, nil
+		}
+		if now.Sub(began) < time.Millisecond {
+			step *= 2
+		} else {
+			step = max(1, step/2)
+		}
+		began = now
+	}
+	return n, nil
+}
+
+// pollMost is how many records the next poll may bring: next to none while some are left.
+func (s *session) pollMost() int {
+	if s.late {
+		return 1
+	}
+	return pollLenMax
+}
+
+// reached notes the ends of the inputs, for the lag.
+func (s *session) reached(fetches kgo.Fetches) {
+	s.a.mu.Lock()
+	defer s.a.mu.Unlock()
+	fetches.EachPartition(func(f kgo.FetchTopicPartition) {
+		if t := s.a.tasks[s.a.taskOf(f.Topic, f.Partition)]; t != nil {
+			t.ends[f.Topic] = max(t.ends[f.Topic], f.LastStableOffset)
+		}
+	})
+}
+
+func (s *session) dirty() int {
+	n := 0
+	for _, t := range s.running() {
+		n += t.Dirty()
+	}
+	return n
+}
