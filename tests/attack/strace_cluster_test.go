@@ -116,6 +116,9 @@ func (l *replicatedLoad) run() error {
 		}
 		if len(led) == 0 {
 			refused = errors.New("it leads nothing")
+			if err := l.electPreferred(); err != nil {
+				return err
+			}
 			continue
 		}
 		if len(l.acked)%3 > 0 { // every third goes to all, so that the journal is used
@@ -132,6 +135,15 @@ func (l *replicatedLoad) run() error {
 		}
 	}
 	return nil
+}
+
+// electPreferred gives all partitions back to their first leaders. On a busy machine a traced node
+// may be slow enough to be fenced, and it would lead nothing for minutes afterwards.
+func (l *replicatedLoad) electPreferred() error {
+	req := kmsg.NewPtrElectLeadersRequest()
+	req.Version, req.TimeoutMillis = 1, 1000
+	_, err := l.w.ask(req)
+	return err
 }
 
 func (l *replicatedLoad) request(partitions []int32, text string) *kmsg.ProduceRequest {
