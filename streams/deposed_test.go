@@ -131,3 +131,46 @@ func TestChangelogThatWasLost(t *testing.T) {
 		}
 	})
 }
+
+// TestStartWithoutTheEndsOfChangelogs: an instance that has state starts, although no leader tells it how recent that is.
+func TestStartWithoutTheEndsOfChangelogs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, dialer := virtualCluster(t, "ends-in", "ends-out")
+		cl := virtualClient(t, cluster, dialer, "ends-out")
+		kept := &folder{stores: map[string]*engine.Memory{}}
+		countOne := func(want int64) {
+			if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "ends-in", Value: []byte("v")}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+			app, err := streams.NewApp(counting(t, "ends"), streams.Config{Brokers: cluster.ListenAddrs(), Client: []kgo.Opt{dialer}, Stores: kept.open, Logger: logger(t)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer start(t, app)()
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+			defer cancel()
+			counts := cl.PollFetches(ctx).Records()
+			if len(counts) != 1 {
+				t.Fatalf("%d counts came, and the one for record %d is wanted", len(counts), want)
+			}
+			if n, err := (number{}).Decode(counts[0].Value); err != nil || n != want {
+				t.Errorf("the count is %d, %v; want %d", n, err, want)
+			}
+		}
+		countOne(1)
+		var asked atomic.Bool
+		cluster.ControlKey(int16(kmsg.ListOffsets), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			cluster.KeepControl()
+			req := r.(*kmsg.ListOffsetsRequest)
+			if len(req.Topics) != 1 || req.Topics[0].Topic != "ends-counts-changelog" {
+				return nil, nil, false
+			}
+			asked.Store(true)
+			return nil, kerr.LeaderNotAvailable, true // the broker hangs up
+		})
+		countOne(2)
+		if !asked.Load() {
+			t.Error("the instance did not ask for the end of its changelog")
+		}
+	})
+}

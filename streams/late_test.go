@@ -1,10 +1,16 @@
 package streams_test
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/streams"
 	"github.com/moldau/moldau/streams/streamstest"
@@ -59,4 +65,34 @@ func TestHistorySurvivesCompaction(t *testing.T) {
 		d.Restart()
 		expect(t, sortedText(streamstest.Latest(changelog)), "k=newest old=the only one")
 	}
+}
+
+// TestLateRecordsAreLogged: the log tells of late records, also if the program does not use Late.
+func TestLateRecordsAreLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, dialer := virtualCluster(t, "in", "out")
+		cl := virtualClient(t, cluster, dialer, "out")
+		b := streams.New("app")
+		streams.CountWindows(streams.From(b, "in", text{}, text{}).Group().Windowed(streams.Tumbling(time.Second)), "counts").To("out")
+		var log strings.Builder
+		app, err := streams.NewApp(build(t, b), streams.Config{Brokers: cluster.ListenAddrs(), Client: []kgo.Opt{dialer}, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, second := range []int{10, 1, 20} {
+			if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "in", Key: []byte("k"), Value: []byte("v"), Timestamp: at(second)}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		stop := start(t, app)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		for counted := 0; counted < 2 && ctx.Err() == nil; {
+			counted += cl.PollFetches(ctx).NumRecords()
+		}
+		stop()
+		if !strings.Contains(log.String(), "records came after their grace") || !strings.Contains(log.String(), "in_this_commit=1") {
+			t.Errorf("the log does not tell of one late record:\n%s", &log)
+		}
+	})
 }
