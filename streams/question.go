@@ -179,6 +179,7 @@ func (a *App) answering(q Question, sub *engine.Sub) (all []answerer) {
 // read returns up to limit rows of a part of the store.
 func (s answerer) read(spec *engine.StoreSpec, part span, limit int) (rows []placedRow, err error) {
 	const step = 256
+	versions := keptVersions{kv: s.kv, historyMs: spec.RetentionMs}
 	for from := part.from; ; {
 		entries, err := s.kv.Range(from, part.to, step)
 		if err != nil {
@@ -187,6 +188,13 @@ func (s answerer) read(spec *engine.StoreSpec, part span, limit int) (rows []pla
 		for _, e := range entries {
 			if !part.has(e.Key) {
 				continue
+			}
+			if spec.Kind == engine.Versioned {
+				if kept, err := versions.has(e.Key); err != nil {
+					return nil, err
+				} else if !kept {
+					continue
+				}
 			}
 			k, v, err := spec.Show(e.Key[1:], e.Value[8:])
 			if err != nil {

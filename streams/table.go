@@ -44,8 +44,9 @@ func TableFrom[K, V any](b *Builder, topic string, key Codec[K], value Codec[V])
 
 // HistoryFrom is a TableFrom that remembers older values for a time. Joins with a
 // stream find the value as of the time of the stream's record, and an update that
-// comes late takes its place in the history. One that is older than the history and not the
-// newest of its key is counted as late; it is kept only if it was still valid when the history begins.
+// comes late takes its place in the history. The history reaches back from the latest update in the
+// partition. A record that is older than that finds a value only if that value is still the newest of
+// its key. An update that is older than that and not the newest of its key is counted as late.
 func HistoryFrom[K, V any](b *Builder, topic string, key Codec[K], value Codec[V], history time.Duration) Table[K, V] {
 	return From(b, topic, key, value).toTable("HistoryFrom", topic, history.Milliseconds())
 }
