@@ -62,6 +62,9 @@ type changelog struct {
 // changelogs begins to read. Whoever followed the changelogs last left off where the
 // stores are, and with connections that are open.
 func (r *replica) changelogs() (*changelogs, error) {
+	if err := r.finishEmptying(); err != nil {
+		return nil, err
+	}
 	if x := r.followed; x != nil {
 		r.followed = nil
 		for _, l := range x.logs {
@@ -85,6 +88,29 @@ func (r *replica) changelogs() (*changelogs, error) {
 		x.logs = append(x.logs, newChangelog(spec, r.partition, r.stores[spec.Name].Offset()))
 	}
 	return x, nil
+}
+
+// finishEmptying empties the stores that have no offset. They have data only if a write failed
+// while they were emptied.
+func (r *replica) finishEmptying() error {
+	for i, spec := range r.specs {
+		kv := r.stores[spec.Name]
+		if r.sub == nil || kv.Offset() > 0 {
+			continue
+		}
+		if err := engine.Clear(kv); err != nil {
+			return fmt.Errorf("empty the store %s: %w", spec.Name, err)
+		}
+		if r.followed != nil {
+			r.followed.logs[i].rewind(0)
+		}
+	}
+	return nil
+}
+
+// rewind has an empty store follow its changelog from an offset on.
+func (l *changelog) rewind(from int64) {
+	l.next, l.applied, l.gathered, l.gatheredBytes, l.goal = from, from, nil, 0, -1
 }
 
 func newChangelog(spec *engine.StoreSpec, partition int32, from int64) *changelog {
@@ -340,7 +366,7 @@ func (x *changelogs) anew(l *changelog, from int64, why string) error {
 			return fmt.Errorf("empty the store %s: %w", l.spec.Name, err)
 		}
 	}
-	l.next, l.applied, l.gathered, l.gatheredBytes, l.goal = from, from, nil, 0, -1
+	l.rewind(from)
 	return nil
 }
 

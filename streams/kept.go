@@ -74,12 +74,22 @@ func (a *App) note() error {
 	}
 	a.noted = time.Now()
 	var names []string
+	var stores []engine.KV
 	for name := range sortedKeys(a.copies) {
 		if r := a.copies[name]; len(r.specs) > 0 && r.stores != nil && (a.tasks[name] != nil || r.follower != nil) {
 			names = append(names, name)
+			for _, spec := range r.specs {
+				stores = append(stores, r.stores[spec.Name])
+			}
 		}
 	}
 	a.mu.Unlock()
+	for _, kv := range stores {
+		// A crash must not leave a state that is older than its note says.
+		if err := engine.Sync(kv); err != nil {
+			return fmt.Errorf("sync a store: %w", err)
+		}
+	}
 	for _, name := range names {
 		if err := a.remember(name, true); err != nil {
 			return err

@@ -64,19 +64,26 @@ func (r *replica) open() error {
 	return r.a.remember(r.name, true)
 }
 
-// renew empties stores that were left here too long ago for their changelogs to tell all since.
+// renew empties stores that were left here too long ago for their changelogs to tell all since,
+// and those that an earlier run had begun to empty.
 func (r *replica) renew(stores map[string]engine.KV) error {
 	old, err := r.a.outdated(r.name)
-	if err != nil || !old {
+	if err != nil {
 		return err
 	}
 	for _, spec := range r.specs {
 		kv := stores[spec.Name]
-		if kv.Offset() == 0 {
-			continue
+		if kv.Offset() > 0 {
+			if !old {
+				continue
+			}
+			r.a.cfg.Logger.Info("a state is built anew: nobody kept it up to date for long", "task", r.name, "store", spec.Name)
 		}
-		r.a.cfg.Logger.Info("a state is built anew: nobody kept it up to date for long", "task", r.name, "store", spec.Name)
-		if err := engine.Clear(kv); err != nil {
+		if err = engine.Clear(kv); err == nil && old {
+			// The state is noted as recent next, so a power cut must not bring the old one back.
+			err = engine.Sync(kv)
+		}
+		if err != nil {
 			return fmt.Errorf("empty the store %s of task %s: %w", spec.Name, r.name, err)
 		}
 	}

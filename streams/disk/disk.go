@@ -175,9 +175,14 @@ func (s *kv) Apply(changes []streams.Entry, offset int64) error {
 	}
 	s.offset.Store(offset)
 	if s.synced {
-		return s.with(func(db *pebble.DB) error { return db.LogData(nil, pebble.Sync) })
+		return s.Sync()
 	}
 	return nil
+}
+
+// Sync promises that no kill or power cut takes what was applied so far.
+func (s *kv) Sync() error {
+	return s.with(func(db *pebble.DB) error { return db.LogData(nil, pebble.Sync) })
 }
 
 // batch writes changes and the offset through Pebble's log.

@@ -108,27 +108,34 @@ func TestLargeChanges(t *testing.T) {
 	}
 }
 
-// TestIndexOutlivesAKill copies the files of the list of states while it is open, as a kill leaves
-// them. Without its entry, a state would be built anew.
-func TestIndexOutlivesAKill(t *testing.T) {
-	running, left := t.TempDir(), t.TempDir()
-	index, err := disk.In(running)("app", engine.IndexStore, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer index.Close()
-	if err := index.Apply([]streams.Entry{{Key: []byte("0_0"), Value: []byte{1}}}, 0); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.CopyFS(left, os.DirFS(running)); err != nil {
-		t.Fatal(err)
-	}
-	after, err := disk.In(left)("app", engine.IndexStore, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer after.Close()
-	if value, err := after.Get([]byte("0_0")); err != nil || value == nil {
-		t.Errorf("the entry is %v: %v", value, err)
+// TestSyncedWritesOutliveAKill copies the files of a store while it is open, as a kill leaves them.
+// The list of states syncs each write by itself: without its entry, a state would be built anew.
+func TestSyncedWritesOutliveAKill(t *testing.T) {
+	for _, name := range []string{engine.IndexStore, "counts"} {
+		running, left := t.TempDir(), t.TempDir()
+		kv, err := disk.In(running)("app", name, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer kv.Close()
+		if err := kv.Apply([]streams.Entry{{Key: []byte("0_0"), Value: []byte{1}}}, 0); err != nil {
+			t.Fatal(err)
+		}
+		if name != engine.IndexStore {
+			if err := engine.Sync(kv); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := os.CopyFS(left, os.DirFS(running)); err != nil {
+			t.Fatal(err)
+		}
+		after, err := disk.In(left)("app", name, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer after.Close()
+		if value, err := after.Get([]byte("0_0")); err != nil || value == nil {
+			t.Errorf("the entry of %s is %v: %v", name, value, err)
+		}
 	}
 }

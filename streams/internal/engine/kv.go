@@ -8,6 +8,10 @@ const IndexStore = "@tasks"
 
 // KV keeps the committed state of one store of one partition. One task writes;
 // queries may read at any time. What it returns nobody changes.
+//
+// A crash may take a store's last writes, but never an earlier one without the later ones. A store
+// that can lose writes should also have a method Sync() error, which makes them durable and may be
+// called at any time.
 type KV interface {
 	// Get returns the value of key, and nil if there is none.
 	Get(key []byte) ([]byte, error)

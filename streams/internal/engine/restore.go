@@ -33,10 +33,12 @@ func Restore(spec *StoreSpec, base KV, messages []Message, next int64) error {
 	return base.Apply(changes, next)
 }
 
-// Clear removes all data of a store.
+// Clear removes all data of a store. Its first write sets the offset to 0, so a store with that
+// offset and with data is one whose emptying was cut short: clear it again before you use it.
 func Clear(kv KV) error {
-	for {
-		entries, err := kv.Range([]byte{1}, nil, 10_000) // what a store notes for itself lies before
+	const step = 10_000
+	for from := []byte{1}; ; { // what a store notes for itself lies before
+		entries, err := kv.Range(from, nil, step)
 		if err != nil {
 			return err
 		}
@@ -44,10 +46,18 @@ func Clear(kv KV) error {
 			return nil
 		}
 		for i := range entries {
-			entries[i].Value = nil
+			from, entries[i].Value = entries[i].Key, nil
 		}
 		if err := kv.Apply(entries, 0); err != nil {
 			return err
 		}
 	}
+}
+
+// Sync makes all writes to a store durable, if the store has a method for that.
+func Sync(kv KV) error {
+	if s, ok := kv.(interface{ Sync() error }); ok {
+		return s.Sync()
+	}
+	return nil
 }

@@ -1,0 +1,197 @@
+package streams_test
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/streams/internal/engine"
+)
+
+var errStruck = errors.New("the machine is down")
+
+// machine has a store and the list of states, and fails all writes from a chosen one on.
+type machine struct {
+	mu           sync.Mutex
+	writesLeft   int  // negative is no limit
+	recovers     bool // only one write fails, and the instance runs on
+	down         chan struct{}
+	store, index *fragile
+}
+
+// fragile is a store whose writes are safe from a power cut only after Sync.
+type fragile struct {
+	*engine.Memory
+	m        *machine
+	durable  *engine.Memory
+	unsynced []func(*engine.Memory) error
+}
+
+func newMachine() *machine {
+	m := &machine{writesLeft: -1, down: make(chan struct{})}
+	m.store = &fragile{Memory: engine.NewMemory(), m: m, durable: engine.NewMemory()}
+	m.index = &fragile{Memory: engine.NewMemory(), m: m, durable: engine.NewMemory()}
+	return m
+}
+
+func (m *machine) open(_, store string, _ int32) (streams.KV, error) {
+	if store == engine.IndexStore {
+		return m.index, nil
+	}
+	return m.store, nil
+}
+
+// write does f unless the machine is down.
+func (m *machine) write(f func() error) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.writesLeft == 0 {
+		if m.recovers {
+			m.writesLeft = -1
+		}
+		return errStruck
+	}
+	if m.writesLeft--; m.writesLeft == 0 && !m.recovers {
+		close(m.down)
+	}
+	return f()
+}
+
+// Range gives few entries at once to Clear, so that a small store takes several writes to empty.
+func (f *fragile) Range(from, to []byte, limit int) ([]streams.Entry, error) {
+	if to == nil {
+		limit = min(limit, 3)
+	}
+	return f.Memory.Range(from, to, limit)
+}
+
+func (f *fragile) Apply(changes []streams.Entry, offset int64) error {
+	return f.m.write(func() error {
+		f.unsynced = append(f.unsynced, func(kv *engine.Memory) error { return kv.Apply(changes, offset) })
+		return f.Memory.Apply(changes, offset)
+	})
+}
+
+func (f *fragile) Sync() error {
+	return f.m.write(func() (err error) {
+		for _, apply := range f.unsynced {
+			err = errors.Join(err, apply(f.durable))
+		}
+		f.unsynced = nil
+		return err
+	})
+}
+
+// cutPower drops what was not synced. The list of states syncs each write, so it loses nothing.
+func (m *machine) cutPower() {
+	m.store = &fragile{Memory: m.store.durable, m: m, durable: engine.NewMemory()}
+}
+
+// TestStruckWhileEmptied stops an instance after each write with which it empties a store. The next
+// run must not find any of the old keys.
+func TestStruckWhileEmptied(t *testing.T) {
+	for _, why := range []string{"changelog deleted", "left for days"} {
+		for _, how := range []string{"kill", "power cut", "one write fails"} {
+			for writes, struck := 1, true; struck; writes++ {
+				struck = false
+				t.Run(fmt.Sprint(why, ", ", how, ", writes ", writes), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) { struck = strikeWhileEmptied(t, why == "changelog deleted", how, writes) })
+				})
+			}
+		}
+	}
+}
+
+// strikeWhileEmptied tells whether the instance came as far as that many writes.
+func strikeWhileEmptied(t *testing.T, deleted bool, how string, writes int) (struck bool) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	cluster, dialer := virtualCluster(t, "in")
+	cl, m := virtualClient(t, cluster, dialer, "in"), newMachine()
+	run := func(down <-chan struct{}) error {
+		b := streams.New("app")
+		streams.TableFrom(b, "in", text{}, text{})
+		app, err := streams.NewApp(build(t, b), streams.Config{Brokers: cluster.ListenAddrs(), Client: []kgo.Opt{dialer}, Stores: m.open})
+		must(err)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second) // of the bubble's clock
+		defer cancel()
+		go func() {
+			select {
+			case <-down:
+				cancel()
+			case <-ctx.Done():
+			}
+		}()
+		return app.Run(ctx)
+	}
+	must(cl.ProduceSync(t.Context(), &kgo.Record{Topic: "in", Key: []byte("logged"), Value: []byte("v")}).FirstErr())
+	must(run(nil))
+	for i := range 8 { // keys that the changelog does not have
+		must(m.store.Apply([]streams.Entry{{Key: fmt.Append(nil, "dstale", i), Value: make([]byte, 8)}}, m.store.Offset()))
+	}
+	must(m.store.Sync())
+	want := `["dlogged"]`
+	if deleted {
+		_, err := kadm.NewClient(cl).DeleteTopic(t.Context(), "app-in-changelog")
+		must(err)
+		want = "[]"
+	} else {
+		then := binary.BigEndian.AppendUint64([]byte{1}, uint64(time.Now().Add(-48*time.Hour).UnixMilli()))
+		must(m.index.Apply([]streams.Entry{{Key: []byte("0_0"), Value: then}}, 0))
+	}
+
+	m.writesLeft, m.recovers = writes, how == "one write fails"
+	err := run(m.down)
+	if struck = m.writesLeft <= 0; !struck {
+		must(err)
+	}
+	if m.writesLeft = -1; how == "power cut" {
+		m.cutPower()
+	}
+	must(run(nil))
+	entries, err := m.store.Memory.Range([]byte{1}, nil, 100)
+	must(err)
+	var keys []string
+	for _, e := range entries {
+		keys = append(keys, string(e.Key))
+	}
+	expect(t, fmt.Sprintf("%q", keys), want)
+	return struck
+}
+
+// TestNotedStateIsDurable: an instance notes now and then that its state is recent. After a power cut the state
+// must be as recent as that, or it may lack deletions that its changelog has forgotten.
+func TestNotedStateIsDurable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, dialer := virtualCluster(t, "in")
+		cl, m := virtualClient(t, cluster, dialer, "in"), newMachine()
+		b := streams.New("app")
+		streams.TableFrom(b, "in", text{}, text{})
+		app, err := streams.NewApp(build(t, b), streams.Config{Brokers: cluster.ListenAddrs(), Client: []kgo.Opt{dialer}, Stores: m.open})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "in", Key: []byte("k"), Value: []byte("v")}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		stop := start(t, app)
+		<-time.After(11 * time.Minute) // of the bubble's clock
+		stop()
+		if m.store.durable.Offset() == 0 {
+			t.Error("a power cut would take all of the state")
+		}
+	})
+}
