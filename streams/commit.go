@@ -47,11 +47,16 @@ func (s *session) produce(messages []engine.Message) error {
 		for _, h := range m.Headers {
 			r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value})
 		}
+		done := written
 		if m.Partition >= 0 { // only records of changelogs name theirs
-			s.cl.Produce(context.Background(), r, logged)
-		} else {
-			s.cl.Produce(context.Background(), r, written)
+			done = logged
 		}
+		if s.trial.limit > 0 {
+			if done = s.trace(m, done); done == nil {
+				return nil
+			}
+		}
+		s.cl.Produce(context.Background(), r, done)
 	}
 	return nil
 }
@@ -61,13 +66,19 @@ func (s *session) written(r *kgo.Record, err error) {
 	if err == nil {
 		return
 	}
+	if refuses(err) {
+		s.fail(refusal{r.Topic, err})
+	} else {
+		s.fail(fmt.Errorf("write to %s: %w", r.Topic, err))
+	}
+}
+
+// fail keeps an error for the commit, unless there was one before.
+func (s *session) fail(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.err == nil {
-		s.err = fmt.Errorf("write to %s: %w", r.Topic, err)
-		if refuses(err) {
-			s.err = refusal{r.Topic, err}
-		}
+		s.err = err
 	}
 }
 
@@ -95,17 +106,7 @@ func (s *session) end(ctx context.Context) error {
 	defer s.ending.Unlock()
 	defer context.AfterFunc(s.cl.Context(), cancel)() // the client may have ended, by a context of the user's
 	tasks := s.running()
-	for _, t := range tasks {
-		if err := s.produce(t.Flush()); err != nil {
-			return err
-		}
-	}
-	if err := s.cl.Flush(ctx); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	err := s.err
-	s.mu.Unlock()
+	after, err := s.write(ctx, tasks)
 	var no refusal
 	if errors.As(err, &no) {
 		return s.refused(ctx, no)
@@ -132,6 +133,9 @@ func (s *session) end(ctx context.Context) error {
 		s.a.cfg.Logger.Info("work is done again", "cause", err)
 		return s.undo()
 	}
+	if err == nil && len(after) > 0 {
+		err = s.writeAll(ctx, after)
+	}
 	if err != nil {
 		return err
 	}
@@ -157,6 +161,45 @@ func (s *session) end(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// write makes the tasks' output and changes durable, and returns those that must wait until the offsets are committed.
+func (s *session) write(ctx context.Context, tasks []*engine.Task) (after []engine.Message, err error) {
+	if s.txn != nil {
+		for _, t := range tasks {
+			if err := s.produce(t.Flush()); err != nil {
+				return nil, err
+			}
+		}
+		return nil, s.await(ctx)
+	}
+	var stages engine.Stages
+	for _, t := range tasks {
+		t.Stage(&stages)
+	}
+	for _, stage := range stages.Before {
+		if err := s.writeAll(ctx, stage); err != nil {
+			return nil, err
+		}
+	}
+	return stages.After, nil
+}
+
+func (s *session) writeAll(ctx context.Context, messages []engine.Message) error {
+	if err := s.produce(messages); err != nil {
+		return err
+	}
+	return s.await(ctx)
+}
+
+// await waits for the answers to all that was produced, and returns the first error among them.
+func (s *session) await(ctx context.Context) error {
+	if err := s.cl.Flush(ctx); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.err
 }
 
 // endsOf returns, by topic, the offset after the last record that s has written to each changelog of a task.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -50,12 +52,15 @@ const closedFor = 30 * time.Second
 // trial finds the record whose results the cluster refuses. An answer is for a batch,
 // and that may hold the results of many records. So the work since the last commit is
 // done again with half as many records in a commit, until the one that is refused has
-// a single one in it.
+// a single one in it. That record may have released held records and timers, too. Then the
+// batches are cut in halves, until the results that are refused have one cause.
 type trial struct {
 	limit  int // records in a commit; 0 is no limit
 	done   int // records since the last commit
 	last   spot
-	guilty map[spot]refusal
+	sent   int   // messages since the last commit, while there is a limit
+	cuts   []int // before these messages, all earlier ones are awaited
+	guilty map[culprit]verdict
 	topics map[string]closedTopic
 	pause  time.Duration // after the last temporary failure, if nothing was committed since
 }
@@ -86,6 +91,69 @@ type spot struct {
 	offset    int64
 }
 
+// culprit is a record by its spot, or another cause.
+type culprit struct {
+	spot  spot
+	cause engine.Cause
+}
+
+func culpritOf(at spot, cause engine.Cause) culprit {
+	if cause == engine.ByRecord {
+		return culprit{spot: at}
+	}
+	return culprit{cause: cause}
+}
+
+// verdict holds until the record is committed during which it was found.
+type verdict struct {
+	why    refusal
+	during spot
+}
+
+// suspect is the n-th message since the last commit.
+type suspect struct {
+	n     int
+	cause engine.Cause
+}
+
+// trace returns the function for the answer to a message of a trial. It is nil if an earlier one has
+// failed before a cut: then nothing more is to be sent.
+func (s *session) trace(m *engine.Message, done func(*kgo.Record, error)) func(*kgo.Record, error) {
+	x := &s.trial
+	if slices.Contains(x.cuts, x.sent) {
+		ctx, cancel := context.WithTimeout(context.Background(), endTimeout)
+		defer cancel()
+		if err := s.await(ctx); err != nil {
+			s.fail(err)
+			return nil
+		}
+	}
+	one := suspect{x.sent, m.Cause()}
+	x.sent++
+	return func(r *kgo.Record, err error) {
+		if refuses(err) {
+			s.mu.Lock()
+			s.suspects = append(s.suspects, one)
+			s.mu.Unlock()
+		}
+		done(r, err)
+	}
+}
+
+// blame returns the cause of the messages that were refused. If they have several, it
+// adds a cut between them and returns false.
+func (x *trial) blame(suspects []suspect) (engine.Cause, bool) {
+	if len(suspects) == 0 {
+		return engine.ByRecord, true
+	}
+	slices.SortFunc(suspects, func(a, b suspect) int { return a.n - b.n })
+	suspects = slices.CompactFunc(suspects, func(a, b suspect) bool { return a.cause == b.cause })
+	if len(suspects) > 1 {
+		x.cuts = append(x.cuts, suspects[len(suspects)/2].n)
+	}
+	return suspects[0].cause, len(suspects) == 1
+}
+
 func (x *trial) most() int {
 	if x.limit > 0 {
 		return x.limit
@@ -102,25 +170,28 @@ func (x *trial) did(t *engine.Task, n int) {
 
 // passed takes larger steps after a commit.
 func (x *trial) passed(offsets map[string]map[int32]engine.Offset) {
-	x.done, x.pause = 0, 0
+	x.done, x.sent, x.pause = 0, 0, 0
 	if x.limit *= 2; x.limit > pollLenMax {
-		x.limit = 0
+		x.limit, x.cuts = 0, nil
 	}
-	for at := range x.guilty { //det:ok each for itself
-		if offsets[at.topic][at.partition].Next > at.offset {
-			delete(x.guilty, at)
-		}
-	}
+	maps.DeleteFunc(x.guilty, func(_ culprit, v verdict) bool {
+		return offsets[v.during.topic][v.during.partition].Next > v.during.offset
+	})
+}
+
+// attend tells a task what the trial has found.
+func (x *trial) attend(t *engine.Task) {
+	t.Traced, t.Refused, t.Closed = x.limit > 0 || len(x.guilty) > 0, x.judge(), x.closed()
 }
 
 // judge tells tasks which records were found guilty; nil is none.
-func (x *trial) judge() func(*engine.Message) *engine.Failure {
+func (x *trial) judge() func(*engine.Message, engine.Cause) *engine.Failure {
 	if len(x.guilty) == 0 {
 		return nil
 	}
-	return func(m *engine.Message) *engine.Failure {
-		if why, ok := x.guilty[spot{m.Topic, m.Partition, m.Offset}]; ok {
-			return &engine.Failure{Stage: "write", Op: "To " + why.topic, Err: why}
+	return func(m *engine.Message, cause engine.Cause) *engine.Failure {
+		if v, ok := x.guilty[culpritOf(spot{m.Topic, m.Partition, m.Offset}, cause)]; ok {
+			return &engine.Failure{Stage: "write", Op: "To " + v.why.topic, Err: v.why}
 		}
 		return nil
 	}
@@ -135,30 +206,47 @@ func (s *session) refused(ctx context.Context, why refusal) error {
 		}
 	}
 	x := &s.trial
-	_, before := x.guilty[x.last]
-	all := refusesAll(why)
-	if all {
-		closed := x.closed()
-		before = closed != nil && closed(why.topic) != nil
+	s.mu.Lock()
+	suspects := s.suspects
+	s.mu.Unlock()
+	if !x.narrow(why, suspects) {
+		return permanent{s.unwritable(why)}
 	}
-	switch {
-	case all && !before:
+	s.a.cfg.Logger.Info("work is done again, to find the record that is refused", "cause", why, "records", x.limit)
+	return s.abort(ctx)
+}
+
+// narrow takes one step towards the cause of a refusal. It returns false if nothing can be left out,
+// as with the result of a timer of the wall clock, or a dead letter.
+func (x *trial) narrow(why refusal, suspects []suspect) bool {
+	if closed := x.closed(); refusesAll(why) && (closed == nil || closed(why.topic) == nil) {
 		if x.topics == nil {
 			x.topics = map[string]closedTopic{}
 		}
 		x.topics[why.topic] = closedTopic{why, time.Now().Add(closedFor)}
-	case x.done > 1 && !all:
-		x.limit = x.done / 2
-	case x.done == 0 || before: // nothing that could be left out: a timer's result, or the dead letter
-		return permanent{s.unwritable(why)}
-	default:
-		if x.guilty == nil {
-			x.guilty = map[spot]refusal{}
-		}
-		x.guilty[x.last], x.limit = why, 1
+		return true
 	}
-	s.a.cfg.Logger.Info("work is done again, to find the record that is refused", "cause", why, "records", x.limit)
-	return s.abort(ctx)
+	if refusesAll(why) || x.done == 0 {
+		return false
+	}
+	if x.done > 1 || x.limit == 0 {
+		x.limit = max(1, x.done/2)
+		return true
+	}
+	x.limit = 1
+	cause, found := x.blame(suspects)
+	if !found {
+		return true
+	}
+	who := culpritOf(x.last, cause)
+	if _, before := x.guilty[who]; before || cause == engine.ByWallTimer {
+		return false
+	}
+	if x.guilty == nil {
+		x.guilty = map[culprit]verdict{}
+	}
+	x.guilty[who], x.cuts = verdict{why, x.last}, nil
+	return true
 }
 
 // unwritable describes a refused record that OnFailure cannot help with.
@@ -182,7 +270,7 @@ func (s *session) abort(ctx context.Context) error {
 		}
 	}
 	s.mu.Lock()
-	s.err = nil
+	s.err, s.suspects = nil, nil
 	s.mu.Unlock()
 	return s.undo()
 }

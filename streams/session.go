@@ -72,6 +72,8 @@ type session struct {
 	mu   sync.Mutex
 	ends map[string]map[int32]int64 // of changelogs, as they were produced
 	err  error                      // the first record that could not be produced
+	// suspects are the messages of a trial that were refused, some perhaps only for sharing a batch.
+	suspects []suspect
 }
 
 // transactionTimeout is longer than a transaction lasts. It is also how long readers may have

@@ -181,7 +181,6 @@ func (s *session) undo() error {
 		}
 		again.Stats = t.stats
 		again.Inherit(t.engine)
-		again.Refused, again.Closed = s.trial.judge(), s.trial.closed()
 		t.engine = again
 		for _, in := range s.a.inputsOf(name) {
 			again.Expect(in.Topic, t.ends[in.Topic])
@@ -197,7 +196,7 @@ func (s *session) undo() error {
 		}
 	}
 	s.cl.SetOffsets(from)
-	s.worked, s.late, s.trial.done = false, false, 0
+	s.worked, s.late, s.trial.done, s.trial.sent = false, false, 0, 0
 	return nil
 }
 
@@ -226,7 +225,6 @@ func (s *session) admit(ctx context.Context) error {
 			ours := s.a.tasks[r.t.name] == r.t
 			if ours && r.err == nil {
 				r.t.engine, r.t.offsets = r.task, r.offsets
-				r.task.Closed = s.trial.closed()
 				s.fresh[r.t.name] = true
 			}
 			s.a.mu.Unlock()

@@ -188,7 +188,7 @@ func (x *windower[K, V, A]) session(r rec[K, V]) bool {
 			c.old, c.had = p.a, true
 			continue
 		}
-		x.store.s.Put(p.full, nil)
+		x.store.s.Expire(p.full)
 		x.tell(p.w, change[A]{old: p.a, had: true}, at)
 	}
 	x.set(w, x.store.key(w), c, at)
@@ -227,7 +227,7 @@ func (x *windower[K, V, A]) close(before int64) {
 			return
 		}
 		for key := range s.Until(from, to) {
-			s.Put(key, nil)
+			s.Expire(key)
 		}
 	}
 	forget(x.store.s, reach+x.w.keep)

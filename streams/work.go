@@ -42,6 +42,7 @@ func (s *session) process(fetches kgo.Fetches) error {
 	limit := s.trial.most()
 	s.late = false
 	for _, t := range tasks {
+		s.trial.attend(t)
 		n, err := s.work(t, limit, began.Add(s.a.cfg.CommitEvery))
 		limit -= n
 		s.trial.did(t, n)

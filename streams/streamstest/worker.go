@@ -1,6 +1,9 @@
 package streamstest
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
@@ -101,7 +104,8 @@ func (w *worker) commit(stop int) error {
 		w.task = nil // another one has taken over: the transaction is refused
 		return nil
 	}
-	out, offsets := w.task.Flush(), w.task.Offsets()
+	out, after := w.flush()
+	offsets := w.task.Offsets()
 	if stop == 1 || d.exactlyOnce && (stop == 2 || stop == 3) && d.plant != offsetsFirst {
 		w.task = nil
 		return nil
@@ -129,5 +133,16 @@ func (w *worker) commit(stop int) error {
 		w.task = nil
 		return nil
 	}
+	maps.Copy(ends, c.append(after))
 	return w.task.Committed(ends)
+}
+
+// flush returns what is written before the offsets are committed, and what afterwards.
+func (w *worker) flush() (before, after []engine.Message) {
+	if w.d.exactlyOnce {
+		return w.task.Flush(), nil
+	}
+	var stages engine.Stages
+	w.task.Stage(&stages)
+	return slices.Concat(stages.Before[:]...), stages.After
 }

@@ -83,8 +83,10 @@ func (t *Task) attempt(f func()) (failure *Failure, err error) {
 // Release runs f, which passes on a record that an operator held back. If f fails, the
 // handler decides about that record, and the one that is processed goes on.
 func (t *Task) Release(held Message, f func()) {
-	at := t.At
-	failure, err := t.try(f)
+	at, cause := t.At, t.cause
+	t.cause = t.heldCause(&held)
+	defer func() { t.cause = cause }()
+	failure, err := t.tryCaused(f)
 	t.At = at
 	if failure != nil {
 		held.Topic, held.Partition, held.Offset = t.Now.Topic, t.Partition, -1
@@ -112,7 +114,7 @@ func (t *Task) decide(f Failure) error {
 		} {
 			headers = append(headers, Header{"__streams.errors." + h[0], []byte(h[1])})
 		}
-		t.out = append(t.out, Message{Topic: t.plan.DeadLetters, Partition: -1, Key: m.Key, Value: m.Value, Time: m.Time, Headers: headers})
+		t.out = append(t.out, Message{Topic: t.plan.DeadLetters, Partition: -1, Key: m.Key, Value: m.Value, Time: m.Time, Headers: headers, cause: t.cause})
 	case decision == Skip:
 	default:
 		return f
@@ -127,6 +129,10 @@ type undo struct {
 	cell    *cell
 	value   []byte
 	changed bool
+	cause   Cause
 }
 
-func (u undo) back() { u.store.set(u.cell, u.value, u.changed) }
+func (u undo) back() {
+	u.store.set(u.cell, u.value, u.changed)
+	u.cell.cause, u.cell.expired = u.cause, false
+}

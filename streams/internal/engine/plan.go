@@ -18,6 +18,7 @@ type Message struct {
 	Time      int64 // milliseconds since 1970
 	Headers   []Header
 	Skip      bool // nothing to process, such as the end of a transaction: its offset counts
+	cause     Cause
 }
 
 // Plan is a topology that was built.

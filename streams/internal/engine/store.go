@@ -22,6 +22,8 @@ type cell struct {
 	kept    bool   // it is in Store.cells
 	changed bool   // since the last commit
 	listed  bool   // it is in Store.touched, also if the change was undone
+	expired bool   // its last change was Expire
+	cause   Cause  // of its last change
 }
 
 func (c *cell) key() []byte { return c.local[1:] }
@@ -101,8 +103,15 @@ func (s *Store) Put(key, value []byte) {
 		s.touched = append(s.touched, c)
 		s.dirty += c.bytes()
 	}
-	s.task.undo = append(s.task.undo, undo{s, c, c.value, c.changed})
+	s.task.undo = append(s.task.undo, undo{s, c, c.value, c.changed, c.cause})
 	s.set(c, value, true)
+	c.cause, c.expired = s.task.cause, false
+}
+
+// Expire deletes a key that is needed if the work since the last commit is done again (see Stages).
+func (s *Store) Expire(key []byte) {
+	s.Put(key, nil)
+	s.last.expired = true
 }
 
 func (s *Store) set(c *cell, value []byte, changed bool) {
@@ -132,7 +141,7 @@ func (s *Store) changes(out []Message, partition int32) []Message {
 		return out
 	}
 	for _, c := range s.changed() {
-		m := Message{Topic: s.Spec.Topic, Partition: partition, Key: c.key(), Time: s.task.StreamTime}
+		m := Message{Topic: s.Spec.Topic, Partition: partition, Key: c.key(), Time: s.task.StreamTime, cause: c.cause}
 		if c.value != nil {
 			m.Time, m.Value = int64(binary.BigEndian.Uint64(c.value)), c.value[8:]
 		}

@@ -30,9 +30,11 @@ type Task struct {
 	At               string      // the operator that works, for failures
 	Opened           map[any]any // what operators share among themselves
 	Now              Message     // the record that is processed
-	// Refused tells the failure of a record whose results the cluster did not take when
-	// it was processed before; nil is none.
-	Refused func(*Message) *Failure
+	// Refused tells the failure of a record, or of another cause, whose results the cluster did
+	// not take when it was processed before; nil is none.
+	Refused func(*Message, Cause) *Failure
+	// Traced has the task note the Cause of each message.
+	Traced bool
 	// Closed tells why the cluster takes nothing for a topic; nil is that it does.
 	Closed  func(topic string) error
 	plan    *Plan
@@ -48,6 +50,7 @@ type Task struct {
 	undo    []undo  // of the record that is processed
 	wound   []int64 // the clocks as they were at each mark
 	last    *input  // the source of the last record
+	cause   Cause   // of the work at hand
 }
 
 // Open returns a task. offsets are those it committed before, stores and globals
@@ -127,6 +130,7 @@ func (t *Task) Emit(m Message) {
 			t.Fail("write", err)
 		}
 	}
+	m.cause = t.cause
 	t.out = append(t.out, m)
 }
 
@@ -186,7 +190,7 @@ func (t *Task) step(in *input, m *Message) error {
 // unfit returns the failure of a record that is not processed at all, and nil for others.
 func (t *Task) unfit(in *input, m *Message) *Failure {
 	if t.Refused != nil {
-		if refused := t.Refused(m); refused != nil {
+		if refused := t.Refused(m, ByRecord); refused != nil {
 			return refused
 		}
 	}

@@ -56,7 +56,7 @@ func (t *Task) Inherit(undone *Task) {
 
 // fire calls the timers that are due: those of the caller's time, or the others.
 func (t *Task) fire(wall bool) error {
-	for _, x := range t.timers {
+	for i, x := range t.timers {
 		now := *x.clock
 		switch {
 		case (x.clock == &t.Wall) != wall || now < max(0, x.next):
@@ -71,13 +71,14 @@ func (t *Task) fire(wall bool) error {
 		}
 		x.schedule(x.next, now)
 		t.At, t.Now = x.at, Message{Topic: "punctuation", Partition: t.Partition, Time: now}
-		failure, err := t.try(func() { x.do(now) })
+		t.cause = t.timerCause(i, wall, now)
+		failure, err := t.tryCaused(func() { x.do(now) })
 		t.undo = t.undo[:0]
 		if failure != nil {
 			failure.Message = t.Now
 			err = t.decide(*failure)
 		}
-		if err != nil {
+		if t.cause = ByRecord; err != nil {
 			return err
 		}
 		if wall && len(t.out)+t.Dirty() == 0 { // nothing is to commit, so nothing can be undone

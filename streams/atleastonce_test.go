@@ -1,0 +1,105 @@
+package streams_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/streams"
+	"github.com/moldau/moldau/streams/streamstest"
+)
+
+// TestAtLeastOnceLosesNothing: each record is a bit, so results are the same if it counts twice, and differ if it is lost.
+func TestAtLeastOnceLosesNothing(t *testing.T) {
+	or := func(a, b int64) int64 { return a | b }
+	windows := func(w streams.Windows) func(streams.Stream[string, int64]) {
+		return func(in streams.Stream[string, int64]) {
+			streams.ReduceWindows(in.Group().Windowed(w), "bits", or).To("out")
+		}
+	}
+	for name, program := range map[string]func(streams.Stream[string, int64]){
+		"tumbling": windows(streams.Tumbling(5 * time.Second)),
+		"on close": windows(streams.Tumbling(5 * time.Second).OnClose()),
+		"hopping":  windows(streams.Hopping(6*time.Second, 2*time.Second)),
+		"sliding":  windows(streams.Sliding(4 * time.Second)),
+		"sessions": windows(streams.Sessions(3 * time.Second).OnClose()),
+		"sorted": func(in streams.Stream[string, int64]) {
+			in.Sort("sorted", 5*time.Second).Group().Reduce("bits", or).To("out")
+		},
+	} {
+		run := func(options ...streamstest.Option) map[string]int64 {
+			b := streams.New("app")
+			program(streams.From(b, "in", text{}, number{}))
+			d := streamstest.New(t, build(t, b), options...)
+			in := streamstest.Input(d, "in", text{}, number{})
+			for i := range 60 {
+				in.Send(fmt.Sprint("k", i%2), 1<<i, at(i+i/10*5))
+			}
+			return streamstest.Latest(streamstest.Output(d, "out", text{}, number{}))
+		}
+		want := run()
+		for seed := range uint64(100) {
+			got := run(streamstest.AtLeastOnce(), streamstest.Faults(seed))
+			maps.DeleteFunc(got, func(key string, _ int64) bool { return want[key] == 0 }) // a part of a session may come again
+			if !maps.Equal(got, want) || len(want) == 0 {
+				t.Errorf("%s, seed %d:\ngot  %.900q\nwant %.900q", name, seed, sortedText(got), sortedText(want))
+				break
+			}
+		}
+	}
+}
+
+// TestAtLeastOnceAfterAFailedCommit: a record closes a window, and then its commit fails. When the
+// application runs again, the window has all its records and its result comes.
+func TestAtLeastOnceAfterAFailedCommit(t *testing.T) {
+	for _, step := range []kmsg.Key{kmsg.Produce, kmsg.OffsetCommit} {
+		t.Run(step.Name(), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster, dialer := virtualCluster(t, "in", "out")
+				cl := virtualClient(t, cluster, dialer, "out")
+				var failing atomic.Bool
+				refuseBatches(cluster, "out", func([]byte) bool { return failing.Load() && step == kmsg.Produce })
+				cluster.ControlKey(int16(kmsg.OffsetCommit), func(kmsg.Request) (kmsg.Response, error, bool) {
+					cluster.KeepControl()
+					return nil, kerr.BrokerNotAvailable, failing.Load() && step == kmsg.OffsetCommit
+				})
+				run := func(seconds ...int) {
+					for _, second := range seconds {
+						if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "in", Key: []byte("k"), Value: fmt.Append(nil, second), Timestamp: at(second)}).FirstErr(); err != nil {
+							t.Fatal(err)
+						}
+					}
+					b := streams.New("app")
+					windows := streams.From(b, "in", text{}, text{}).Group().Windowed(streams.Tumbling(10 * time.Second).OnClose())
+					streams.ReduceWindows(windows, "joined", func(a, b string) string { return a + b }).To("out")
+					app, err := streams.NewApp(build(t, b), streams.Config{Brokers: cluster.ListenAddrs(), Client: []kgo.Opt{dialer}, AtLeastOnce: true})
+					if err != nil {
+						t.Fatal(err)
+					}
+					ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+					defer cancel()
+					if err := app.Run(ctx); err != nil && !failing.Load() {
+						t.Fatal(err)
+					}
+				}
+				run(1, 2)
+				failing.Store(true)
+				run(20)
+				failing.Store(false)
+				drain(t, cl)
+				run()
+				if results := drain(t, cl); len(results) != 1 || string(results[0].Value) != "12" {
+					t.Errorf("the results after the restart are %q, want one with the value 12", texts(results))
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,143 @@
+package streams_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/streams"
+)
+
+// refuseBatches has the cluster refuse those batches for a topic that bad chooses. What shares their request is sent again.
+func refuseBatches(cluster *kfake.Cluster, topic string, bad func(batch []byte) bool) {
+	id := cluster.TopicInfo(topic).TopicID
+	cluster.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		req := r.(*kmsg.ProduceRequest)
+		resp, refused := req.ResponseKind().(*kmsg.ProduceResponse), false
+		for _, rt := range req.Topics {
+			answer := kmsg.ProduceResponseTopic{Topic: rt.Topic, TopicID: rt.TopicID}
+			for _, rp := range rt.Partitions {
+				p := kmsg.NewProduceResponseTopicPartition()
+				p.Partition, p.ErrorCode = rp.Partition, kerr.NotEnoughReplicas.Code
+				if (rt.Topic == topic || rt.TopicID == id) && bad(rp.Records) {
+					p.ErrorCode, refused = kerr.InvalidRecord.Code, true
+				}
+				answer.Partitions = append(answer.Partitions, p)
+			}
+			resp.Topics = append(resp.Topics, answer)
+		}
+		return resp, nil, refused
+	})
+}
+
+// drain returns what a client of a virtual cluster reads until nothing comes for a minute.
+func drain(t *testing.T, cl *kgo.Client) (all []*kgo.Record) {
+	for {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		records := cl.PollFetches(ctx).Records()
+		cancel()
+		if len(records) == 0 {
+			return all
+		}
+		all = append(all, records...)
+	}
+}
+
+func texts(records []*kgo.Record) (all []string) {
+	for _, r := range records {
+		all = append(all, string(r.Value))
+	}
+	return all
+}
+
+// TestRefusedResultOfAHeldRecord: when the cluster refuses what a held record or a timer gives, that alone
+// fails. The record that released it, and all that was released with it, have their results.
+func TestRefusedResultOfAHeldRecord(t *testing.T) {
+	type stream = streams.Stream[string, string]
+	holds := map[string]func(stream) stream{
+		"Sort": func(in stream) stream { return in.Sort("held", 10*time.Second) },
+		"OnClose": func(in stream) stream {
+			last := streams.ReduceWindows(in.Group().Windowed(streams.Tumbling(10*time.Second).OnClose()), "held", func(_, v string) string { return v })
+			return streams.SelectKey(last.ToStream(), func(w streams.Windowed[string], _ string) string { return w.Key })
+		},
+		"timer": func(in stream) stream {
+			return streams.Process(in, "timed", func(c *streams.Context[string, string]) func(streams.Record[string, string]) error {
+				c.Every(20*time.Second, func(now time.Time) error {
+					if now.Before(at(40)) {
+						c.Send("k", "bad")
+					}
+					return nil
+				})
+				return func(r streams.Record[string, string]) error {
+					if r.Value != "bad" && r.Value != "end" {
+						c.Send(r.Key, r.Value)
+					}
+					return nil
+				}
+			})
+		},
+	}
+	for name, hold := range holds {
+		for _, why := range []string{"too large", "invalid"} {
+			t.Run(name+", "+why, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { refusedResult(t, hold, why) })
+			})
+		}
+	}
+}
+
+func refusedResult(t *testing.T, hold func(streams.Stream[string, string]) streams.Stream[string, string], why string) {
+	cluster, dialer := virtualCluster(t, "in", "out")
+	cl := virtualClient(t, cluster, dialer, "out")
+	refuseBatches(cluster, "out", func(batch []byte) bool { return why == "invalid" && bytes.Contains(batch, []byte("bad")) })
+	b := streams.New("app")
+	results := streams.MapValues(hold(streams.From(b, "in", text{}, text{})), func(v string) string {
+		if v == "bad" && why != "invalid" {
+			return strings.Repeat("x", 2<<20)
+		}
+		return v
+	})
+	results.To("out")
+	var failures []streams.Failure
+	app, err := streams.NewApp(build(t, b), streams.Config{
+		Brokers: cluster.ListenAddrs(), Client: []kgo.Opt{dialer, kgo.ProducerBatchCompression(kgo.NoCompression())}, Logger: logger(t),
+		OnFailure: func(f streams.Failure) streams.Decision {
+			failures = append(failures, f)
+			return streams.Skip
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var want []string
+	for i, second := range []int{1, 2, 3, 4, 5, 6, 7, 30, 60} {
+		value := map[int]string{4: "bad", 60: "end"}[second]
+		if value == "" {
+			value = fmt.Sprint("v", i)
+			want = append(want, value)
+		}
+		if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "in", Key: fmt.Append(nil, i), Value: []byte(value), Timestamp: at(second)}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	stop := start(t, app)
+	got := texts(drain(t, cl))
+	stop()
+	if !slices.Equal(got, want) {
+		t.Errorf("the results are %.20q, want %q", got, want)
+	}
+	if len(failures) == 0 || slices.ContainsFunc(failures, func(f streams.Failure) bool { return f.Stage != "write" || f.Message.Offset > 0 }) {
+		t.Errorf("the failures are %v", failures)
+	}
+}
