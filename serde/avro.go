@@ -1,7 +1,6 @@
 package serde
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -16,8 +15,9 @@ import (
 // avroFormat writes JSON by the schema as it was parsed, and Go values through
 // package avro, which gets the schema with its references written out.
 type avroFormat struct {
-	root   *schema.AvroType
-	values func() (*avro.Schema, error)
+	root    *schema.AvroType
+	values  func() (*avro.Schema, error)
+	structs sync.Map // the []structField of each reflect.Type
 }
 
 func newAvroFormat(s *schema.AvroSchema) (*avroFormat, error) {
@@ -73,22 +73,8 @@ func missingField(err error) bool {
 
 // sharesField tells whether into points to a struct that has any field of the schema's record.
 func (f *avroFormat) sharesField(into any) bool {
-	t := reflect.TypeOf(into)
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	if t.Kind() != reflect.Struct {
-		return false
-	}
-	for _, field := range reflect.VisibleFields(t) {
-		name, _, _ := strings.Cut(field.Tag.Get("avro"), ",")
-		for _, other := range f.root.Fields {
-			if other.Name == cmp.Or(name, field.Name) {
-				return true
-			}
-		}
-	}
-	return false
+	t := pointedAt(reflect.TypeOf(into))
+	return t.Kind() == reflect.Struct && f.shared(f.root, t) > 0
 }
 
 func (f *avroFormat) unmarshal(payload []byte, into any) error {

@@ -3,6 +3,7 @@ package serde
 import (
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/moldau/moldau/serde/schema"
 )
@@ -83,6 +84,29 @@ func (e marked) Unwrap() []error { return []error{e.error, e.kind} }
 // proto.Message, generated or dynamic, of this schema; of JSON anything that
 // encoding/json writes.
 func (c *Codec) Marshal(value any) ([]byte, error) { return c.format.marshal(value) }
+
+// MarshalWithDefaults is Marshal, but writes the default of each Avro field that a struct lacks. The
+// error has ErrMissingField if such a field has no default, or if a struct lacks all fields of its record.
+func (c *Codec) MarshalWithDefaults(value any) ([]byte, error) {
+	payload, err := c.Marshal(value)
+	f, ok := c.format.(*avroFormat)
+	if !ok || !errors.Is(err, ErrMissingField) {
+		return payload, err
+	}
+	if value, err = f.asMaps(f.root, reflect.ValueOf(value), 0); err != nil {
+		return nil, err
+	}
+	return f.marshal(value)
+}
+
+// Fields tells which fields of a struct type an Avro schema has a place for, and which ones Marshal
+// drops. Nested fields have names such as "customer.town". For other kinds of schemas it returns nothing.
+func (c *Codec) Fields(t reflect.Type) (written, dropped []string) {
+	if f, ok := c.format.(*avroFormat); ok && t != nil {
+		return f.fields(t)
+	}
+	return nil, nil
+}
 
 // Unmarshal reads a payload into a pointer to such a value. Fields of an Avro record
 // that a struct lacks are passed over, unless it lacks all of them.
