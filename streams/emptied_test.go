@@ -161,7 +161,9 @@ func strikeWhileEmptied(t *testing.T, deleted bool, how string, writes int) (str
 	if m.writesLeft = -1; how == "power cut" {
 		m.cutPower()
 	}
-	must(run(nil))
+	if !m.recovers || err != nil { // an instance that ran on must be right without a restart
+		must(run(nil))
+	}
 	entries, err := m.store.Memory.Range([]byte{1}, nil, 100)
 	must(err)
 	var keys []string
