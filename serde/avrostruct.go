@@ -106,14 +106,19 @@ func (f *avroFormat) fields(t reflect.Type) (written, dropped []string) {
 		s *schema.AvroType
 		t reflect.Type
 	}
-	seen := map[pair]bool{}
+	// A type may be in several places, and in itself. Among many types that refer to each other, the paths are countless.
+	const placesMax = 64
+	inside, places := map[pair]bool{}, map[pair]int{}
 	var walk func(s *schema.AvroType, t reflect.Type, prefix string)
 	walk = func(s *schema.AvroType, t reflect.Type, prefix string) {
 		t = pointedAt(t)
-		if s = f.container(s, t); s == nil || seen[pair{s, t}] {
+		if s = f.container(s, t); s == nil || inside[pair{s, t}] || places[pair{s, t}] == placesMax {
 			return
 		}
-		if seen[pair{s, t}] = true; s.Kind != "record" {
+		places[pair{s, t}]++
+		inside[pair{s, t}] = true
+		defer delete(inside, pair{s, t})
+		if s.Kind != "record" {
 			walk(s.Items, t.Elem(), prefix)
 			return
 		}

@@ -101,6 +101,10 @@ func TestNoFieldIsDropped(t *testing.T) {
 		ByName map[string]reduced `avro:"byName"`
 		Next   *basket            `avro:"next"`
 	}
+	type twice struct {
+		First  reduced `avro:"first"`
+		Second reduced `avro:"second"`
+	}
 	nested := func(order string) string {
 		return record("Basket", `{"name":"one","type":["null","string",`+record("Other", shop)+`,`+order+`]}`,
 			`{"name":"list","type":{"type":"array","items":"O"}}`, `{"name":"byName","type":{"type":"map","values":"O"}}`, `{"name":"next","type":["null","Basket"]}`)
@@ -125,6 +129,11 @@ func TestNoFieldIsDropped(t *testing.T) {
 		"nested": {
 			written(t, basket{&tea, []reduced{tea}, map[string]reduced{"a": tea}, &basket{}}, nested(v1), nested(v3)),
 			`v2 {"one":{"O":` + whole + `},"list":[` + whole + `],"byName":{"a":` + whole + `},"next":{"Basket":{"one":null,"list":[],"byName":{},"next":null}}}`,
+		},
+		"one type in two places": {
+			written(t, twice{tea, tea}, record("Two", `{"name":"first","type":`+v1+`}`, `{"name":"second","type":"O"}`),
+				record("Two", `{"name":"first","type":`+v1+`}`, `{"name":"second","type":`+record("P", product, currency, discount)+`}`)),
+			`v2 {"first":{"product":"tea"},"second":` + whole + `}`,
 		},
 		"in unions": {
 			written(t, &optional{[]reduced{tea}, map[string]reduced{"null": tea}, time.UnixMilli(7), nil}, record("Optional",
