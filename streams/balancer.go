@@ -136,7 +136,7 @@ func (b *balancer) Balance(c *kgo.ConsumerBalancer, _ map[string]int32) kgo.Into
 func (a *App) difference(h hello) string {
 	switch {
 	case h.Topology != a.fingerprint:
-		return "they read other topics or have other stores"
+		return "they read other topics or have other stores, or declare them in another order"
 	case h.Writes != "" && h.Writes != a.writes:
 		return "they write other topics"
 	}
