@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -31,6 +32,13 @@ func TestAtLeastOnceLosesNothing(t *testing.T) {
 		"hopping":  windows(streams.Hopping(6*time.Second, 2*time.Second)),
 		"sliding":  windows(streams.Sliding(4 * time.Second)),
 		"sessions": windows(streams.Sessions(3 * time.Second).OnClose()),
+		"sorted into windows": func(in streams.Stream[string, int64]) {
+			windows(streams.Tumbling(10 * time.Second).OnClose())(in.Sort("sorted", 5*time.Second))
+		},
+		"joined into windows": func(in streams.Stream[string, int64]) {
+			some := in.Filter(func(_ string, v int64) bool { return v%7 == 1 })
+			windows(streams.Tumbling(10 * time.Second))(streams.JoinStreams(in, some, "joined", streams.Within(4*time.Second), streams.Inner(or)))
+		},
 		"sorted": func(in streams.Stream[string, int64]) {
 			in.Sort("sorted", 5*time.Second).Group().Reduce("bits", or).To("out")
 		},
@@ -101,5 +109,58 @@ func TestAtLeastOnceAfterAFailedCommit(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// TestEffectsBeforeCauses: a table that has an update does not pass it on again, so the stores behind it are written first.
+func TestEffectsBeforeCauses(t *testing.T) {
+	for seed := range uint64(100) {
+		b := streams.New("app")
+		active := streams.TableFrom(b, "users", text{}, text{}).Filter(func(_, v string) bool { return v == "active" }).ToStream().ToTable("active")
+		streams.JoinTable(streams.From(b, "asks", text{}, text{}), "known", active, streams.Inner(func(_, v string) string { return v })).To("out")
+		d := streamstest.New(t, build(t, b), streamstest.AtLeastOnce(), streamstest.Faults(seed))
+		users, asks := streamstest.Input(d, "users", text{}, text{}), streamstest.Input(d, "asks", text{}, text{})
+		for second, v := range []string{"active", "banned"} {
+			for i := range 20 {
+				users.Send(fmt.Sprint(i), v, at(second))
+			}
+			d.Stats() // all is processed
+		}
+		for i := range 20 {
+			asks.Send(fmt.Sprint(i), "?", at(2))
+		}
+		if left := streamstest.Output(d, "out", text{}, text{}).Read(); len(left) > 0 {
+			t.Fatalf("seed %d: still active are %s", seed, show(left))
+		}
+	}
+}
+
+// TestSortAtLeastOnce: whatever Sort passes on again, the last record of a key stays the last. And nothing stays in its store.
+func TestSortAtLeastOnce(t *testing.T) {
+	for seed := range uint64(100) {
+		b := streams.New("app")
+		streams.From(b, "in", text{}, number{}).Sort("sorted", 10*time.Second).To("out")
+		d := streamstest.New(t, build(t, b), streamstest.AtLeastOnce(), streamstest.Faults(seed))
+		in, want := streamstest.Input(d, "in", text{}, number{}), map[string]int64{}
+		for i := range 10 {
+			key := fmt.Sprint(i)
+			for _, second := range [][]int{{3, 1, 2}, {1, 2, 3}}[i%2] {
+				in.Send(key, int64(second), at(20*i+second))
+			}
+			want[key] = 3
+		}
+		in.Send("end", 0, at(1000))
+		if got := streamstest.Latest(streamstest.Output(d, "out", text{}, number{})); !maps.Equal(got, want) {
+			t.Fatalf("seed %d: the last records are %v", seed, got)
+		}
+		for i := range 4 { // a crash may take these deletions, too
+			in.Send("end", 0, at(2000+i))
+			d.Stats()
+		}
+		for key := range streamstest.Latest(streamstest.Output(d, "app-sorted-changelog", text{}, text{})) {
+			if !strings.HasPrefix(key, "end") {
+				t.Fatalf("seed %d: the store still has %q", seed, key)
+			}
+		}
 	}
 }

@@ -141,3 +141,40 @@ func refusedResult(t *testing.T, hold func(streams.Stream[string, string]) strea
 		t.Errorf("the failures are %v", failures)
 	}
 }
+
+// TestRefusedAmongEquals: of held records that change one key together, or are equal, only the one fails that the cluster refuses.
+func TestRefusedAmongEquals(t *testing.T) {
+	for name, c := range map[string]struct {
+		values []string
+		add    func(all, v string) string
+		want   string
+	}{
+		"state too large": {[]string{"a", "b", "c"}, func(all, v string) string { return all + strings.Replace(v, "b", strings.Repeat("x", 2<<20), 1) }, "[a ac]"},
+		"equal records":   {[]string{"x", "x", "x"}, func(all, v string) string { return strings.Replace(all+v, "xxx", "bad", 1) }, "[x xx]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster, dialer := virtualCluster(t, "in", "out")
+				cl := virtualClient(t, cluster, dialer, "out")
+				refuseBatches(cluster, "out", func(batch []byte) bool { return bytes.Contains(batch, []byte("bad")) })
+				b := streams.New("app")
+				all := streams.From(b, "in", text{}, text{}).Sort("held", time.Second).Group().Reduce("all", c.add)
+				streams.MapValues(all.ToStream(), func(v string) string { return v[:min(len(v), 3)] }).To("out")
+				app, err := streams.NewApp(build(t, b), streams.Config{
+					Brokers: cluster.ListenAddrs(), Client: []kgo.Opt{dialer, kgo.ProducerBatchCompression(kgo.NoCompression())}, Logger: logger(t),
+					OnFailure: func(streams.Failure) streams.Decision { return streams.Skip },
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+				for i, v := range append(c.values, "end") {
+					if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "in", Key: []byte("k"), Value: []byte(v), Timestamp: at(i / 3 * 10)}).FirstErr(); err != nil {
+						t.Fatal(err)
+					}
+				}
+				start(t, app)
+				expect(t, fmt.Sprint(texts(drain(t, cl))), c.want)
+			})
+		})
+	}
+}

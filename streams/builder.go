@@ -172,6 +172,7 @@ func (b *Builder) Build() (*Topology, error) {
 		return nil, errors.Join(b.errs...)
 	}
 	plan := &engine.Plan{App: b.app, Globals: b.globals, Together: b.together()}
+	b.setDepths()
 	part := b.parts()
 	subs := map[int]*engine.Sub{}
 	for i, n := range b.nodes {
@@ -202,6 +203,37 @@ func (b *Builder) Build() (*Topology, error) {
 		}
 	}
 	return &Topology{plan}, nil
+}
+
+// setDepths sets the Depth of each store.
+func (b *Builder) setDepths() {
+	kids, keepers, depths := map[*node][]*node{}, map[*node]int{}, map[*node]int{}
+	for _, n := range b.nodes {
+		for _, p := range n.parents {
+			kids[p] = append(kids[p], n)
+		}
+	}
+	stores := slices.DeleteFunc(slices.Clone(b.meetings), func(m meeting) bool { return m.store == nil })
+	for _, m := range stores {
+		for _, n := range m.nodes {
+			keepers[n] = 1
+		}
+	}
+	var depth func(n *node) int
+	depth = func(n *node) int {
+		if _, known := depths[n]; !known {
+			depths[n] = 0
+			for _, kid := range kids[n] {
+				depths[n] = max(depths[n], depth(kid)+keepers[kid])
+			}
+		}
+		return depths[n]
+	}
+	for _, m := range stores {
+		for _, n := range m.nodes {
+			m.store.Depth = max(m.store.Depth, depth(n))
+		}
+	}
 }
 
 // parts finds which operators belong together: neighbours, and those that share a

@@ -162,11 +162,11 @@ func (x *joint) close(before int64) {
 		for full := range s.store.Until(before-behind, *x.clock-behind) {
 			if s.alone != nil && s.alone.Get(full) != nil {
 				v := s.store.Get(full)
-				s.alone.Put(full, nil)
+				s.alone.Expire(full)
 				held := engine.Message{Key: full[:len(full)-12], Value: v[8:], Time: timeAt(v)}
 				x.task.Release(held, func() { s.end(held.Key, held.Time, held.Value) })
 			}
-			s.store.Put(full, nil)
+			s.store.Expire(full)
 		}
 	}
 }

@@ -65,19 +65,22 @@ type trial struct {
 	pause  time.Duration // after the last temporary failure, if nothing was committed since
 }
 
-// closedTopic is a topic that takes no record for now.
+// closedTopic is a topic that takes no record for now, or none that is too large. Tasks then
+// see at once which work is to blame, also where many records have changed one key of a store.
 type closedTopic struct {
 	why   refusal
+	bytes int // of key and value, from which on no record fits
 	until time.Time
 }
 
 // closed tells tasks which topics those are; nil is none.
-func (x *trial) closed() func(string) error {
+func (x *trial) closed() func(string, int) error {
+	maps.DeleteFunc(x.topics, func(_ string, c closedTopic) bool { return !time.Now().Before(c.until) })
 	if len(x.topics) == 0 {
 		return nil
 	}
-	return func(topic string) error {
-		if c, ok := x.topics[topic]; ok && time.Now().Before(c.until) {
+	return func(topic string, bytes int) error {
+		if c, ok := x.topics[topic]; ok && bytes >= c.bytes {
 			return c.why
 		}
 		return nil
@@ -209,7 +212,7 @@ func (s *session) refused(ctx context.Context, why refusal) error {
 	s.mu.Lock()
 	suspects := s.suspects
 	s.mu.Unlock()
-	if !x.narrow(why, suspects) {
+	if !x.narrow(why, int(s.batchBytes(why.topic)), suspects) {
 		return permanent{s.unwritable(why)}
 	}
 	s.a.cfg.Logger.Info("work is done again, to find the record that is refused", "cause", why, "records", x.limit)
@@ -218,12 +221,16 @@ func (s *session) refused(ctx context.Context, why refusal) error {
 
 // narrow takes one step towards the cause of a refusal. It returns false if nothing can be left out,
 // as with the result of a timer of the wall clock, or a dead letter.
-func (x *trial) narrow(why refusal, suspects []suspect) bool {
-	if closed := x.closed(); refusesAll(why) && (closed == nil || closed(why.topic) == nil) {
+func (x *trial) narrow(why refusal, batchBytes int, suspects []suspect) bool {
+	closed := closedTopic{why: why, until: time.Now().Add(closedFor)}
+	if tooLarge(why) {
+		closed.bytes = batchBytes - batchHeaderBytes // records just below that are found by halving
+	}
+	if was, known := x.topics[why.topic]; (refusesAll(why) || tooLarge(why)) && (!known || closed.bytes < was.bytes) {
 		if x.topics == nil {
 			x.topics = map[string]closedTopic{}
 		}
-		x.topics[why.topic] = closedTopic{why, time.Now().Add(closedFor)}
+		x.topics[why.topic] = closed
 		return true
 	}
 	if refusesAll(why) || x.done == 0 {

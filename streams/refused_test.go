@@ -81,13 +81,18 @@ func TestRefusedRecords(t *testing.T) {
 				}
 			}
 			var letters []string
-			for _, r := range read(t, seeds, 2, id+"-dead-letters") {
-				letters = append(letters, string(r.Key))
-				if text := fmt.Sprintf("%s", r.Headers); !strings.Contains(text, "refuses it") || !strings.Contains(text, id+"-in") {
-					t.Errorf("the cause is not in the headers %s", text)
+			for n := 2; len(letters) < 2; n++ {
+				letters = nil
+				for _, r := range read(t, seeds, n, id+"-dead-letters") {
+					letters = append(letters, string(r.Key))
+					if text := fmt.Sprintf("%s", r.Headers); !strings.Contains(text, "refuses it") || !strings.Contains(text, id+"-in") {
+						t.Errorf("the cause is not in the headers %s", text)
+					}
+				}
+				if slices.Sort(letters); atLeastOnce { // work that is done again repeats its dead letters, too
+					letters = slices.Compact(letters)
 				}
 			}
-			slices.Sort(letters)
 			mu.Lock()
 			defer mu.Unlock()
 			if fmt.Sprint(letters) != "[k33 k40]" || !stages["write"] {

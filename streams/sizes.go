@@ -25,6 +25,8 @@ const (
 	batchBytesDefault = 1_048_588
 	// The client takes limits within these bounds.
 	batchBytesMin, batchBytesMax = 512, 1 << 30
+	// batchHeaderBytes is what any batch takes before its records.
+	batchHeaderBytes = 61
 	// batchOverheadBytes is more than a batch of one record takes beside key, value and headers.
 	batchOverheadBytes = 128
 	// causeBytesMax is what stays of the cause in a dead letter that is too large.

@@ -31,27 +31,29 @@ func (s Stream[K, V]) Sort(name string, grace time.Duration) Stream[K, V] {
 				task.Stats.Dropped++
 				return
 			}
-			before := *clock
-			*clock = max(before, r.time)
-			if *closed = max(*closed, *clock-wait); r.time < *closed {
+			before := *closed
+			*clock = max(*clock, r.time)
+			if *closed = max(before, *clock-wait); r.time < *closed {
 				task.Stats.Late++
-				return
+			} else {
+				*sequence++
+				full := binary.BigEndian.AppendUint64(append([]byte(nil), encode(task, key, r.key)...), uint64(r.time))
+				m := engine.Message{Time: r.time, Headers: task.Now.Headers}
+				if !r.null {
+					m.Value = encode(task, value, r.value)
+				}
+				store.Put(binary.BigEndian.AppendUint32(full, uint32(*sequence)), pack(m))
 			}
-			*sequence++
-			full := binary.BigEndian.AppendUint64(append([]byte(nil), encode(task, key, r.key)...), uint64(r.time))
-			m := engine.Message{Time: r.time, Headers: task.Now.Headers}
-			if !r.null {
-				m.Value = encode(task, value, r.value)
-			}
-			store.Put(binary.BigEndian.AppendUint32(full, uint32(*sequence)), pack(m))
-			if *clock > before && swept.first(before, *clock) {
-				before = 0
+			if *closed > before && swept.first(before, *closed) {
+				for full := range store.Until(0, before) { // passed on before a crash, and not deleted any more
+					store.Expire(full)
+				}
 			}
 			now := task.Now
-			for full := range store.Until(before-wait, *clock-wait) {
+			for full := range store.Until(before, *closed) {
 				held := unpack(store.Get(full))
 				held.Key = full[:len(full)-12]
-				store.Put(full, nil)
+				store.Expire(full)
 				task.Now.Headers = held.Headers
 				task.Release(held, func() {
 					next := rec[K, V]{key: decode(task, key, held.Key), time: held.Time, null: held.Value == nil}

@@ -227,7 +227,7 @@ func (x *windower[K, V, A]) close(before int64) {
 			return
 		}
 		for key := range s.Until(from, to) {
-			s.Expire(key)
+			s.ExpireWindow(key)
 		}
 	}
 	forget(x.store.s, reach+x.w.keep)

@@ -144,5 +144,5 @@ func (w *worker) flush() (before, after []engine.Message) {
 	}
 	var stages engine.Stages
 	w.task.Stage(&stages)
-	return slices.Concat(stages.Before[:]...), stages.After
+	return slices.Concat(stages.Before...), stages.After
 }

@@ -26,7 +26,12 @@ func (t *Task) heldCause(held *Message) Cause {
 	if !t.Traced || t.cause == ByWallTimer {
 		return t.cause
 	}
-	return causeOf("held", t, t.At, held.Time, held.Key, held.Value)
+	if t.twins == nil {
+		t.twins = map[Cause]int{}
+	}
+	content := causeOf("held", t, t.At, held.Time, held.Key, held.Value)
+	t.twins[content]++
+	return causeOf(content, t.twins[content])
 }
 
 // timerCause names a call of the i-th timer.

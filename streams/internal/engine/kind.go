@@ -24,6 +24,7 @@ type StoreSpec struct {
 	Where       string   // the line that made it
 	Inputs      []string // the topics whose records change the store
 	Layout      string   // what its bytes mean, for instances to compare
+	Depth       int      // the most operators with state that a change of the store passes on its way through the task
 	// Show decodes an entry of the changelog's form for people, Parse encodes a key
 	// that a person typed.
 	Show  func(key, value []byte) (k, v any, err error)
@@ -85,4 +86,12 @@ func (k Kind) Begin(key []byte) (at int64, ok bool) {
 		return int64(binary.BigEndian.Uint64(key[len(key)-8:])), true
 	}
 	return 0, false
+}
+
+// unlogged is how many bytes of a key and its value are not in the changelog's key and value.
+func (k Kind) unlogged() int {
+	if k == Versioned {
+		return 8 + 8 + 1
+	}
+	return 8
 }

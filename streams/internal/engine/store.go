@@ -50,6 +50,7 @@ type Store struct {
 	dirty   int     // their bytes
 	ordered []*cell // the result of changed, until the next change
 	ranges  ranges
+	closed  []closedWindow // since the last commit
 }
 
 func openStore(spec *StoreSpec, base KV, task *Task) (*Store, error) {
@@ -94,6 +95,9 @@ func (s *Store) keep(c *cell) {
 
 // Put sets the value of key; nil deletes it. The store keeps the value.
 func (s *Store) Put(key, value []byte) {
+	if value != nil && s.task.Closed != nil {
+		s.task.admit(s.Spec.Topic, len(key)+len(value)-s.Spec.Kind.unlogged())
+	}
 	c := s.cell(key)
 	if !c.kept {
 		s.keep(c)
@@ -106,12 +110,6 @@ func (s *Store) Put(key, value []byte) {
 	s.task.undo = append(s.task.undo, undo{s, c, c.value, c.changed, c.cause})
 	s.set(c, value, true)
 	c.cause, c.expired = s.task.cause, false
-}
-
-// Expire deletes a key that is needed if the work since the last commit is done again (see Stages).
-func (s *Store) Expire(key []byte) {
-	s.Put(key, nil)
-	s.last.expired = true
 }
 
 func (s *Store) set(c *cell, value []byte, changed bool) {
@@ -188,6 +186,7 @@ func (s *Store) clean() {
 		}
 	}
 	clear(s.touched)
+	s.closed = nil
 	s.touched, s.ordered, s.last, s.dirty, s.ranges = s.touched[:0], nil, nil, 0, ranges{}
 	if s.cached > cacheBytesMax {
 		s.cells, s.cached, s.whole = map[string]*cell{}, 0, false

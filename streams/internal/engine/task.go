@@ -35,8 +35,8 @@ type Task struct {
 	Refused func(*Message, Cause) *Failure
 	// Traced has the task note the Cause of each message.
 	Traced bool
-	// Closed tells why the cluster takes nothing for a topic; nil is that it does.
-	Closed  func(topic string) error
+	// Closed tells why the cluster takes no record with that many bytes for a topic; nil is that it does.
+	Closed  func(topic string, bytes int) error
 	plan    *Plan
 	stores  map[string]*Store
 	globals map[string]KV
@@ -47,10 +47,11 @@ type Task struct {
 	clocks  []*int64 // StreamTime, and the values of times
 	timers  []*timer
 	out     []Message
-	undo    []undo  // of the record that is processed
-	wound   []int64 // the clocks as they were at each mark
-	last    *input  // the source of the last record
-	cause   Cause   // of the work at hand
+	undo    []undo        // of the record that is processed
+	wound   []int64       // the clocks as they were at each mark
+	last    *input        // the source of the last record
+	cause   Cause         // of the work at hand
+	twins   map[Cause]int // how often equal held records were passed on for this record
 }
 
 // Open returns a task. offsets are those it committed before, stores and globals
@@ -126,12 +127,17 @@ func (t *Task) Clock(name string) *int64 {
 // Emit hands out a message.
 func (t *Task) Emit(m Message) {
 	if t.Closed != nil {
-		if err := t.Closed(m.Topic); err != nil {
-			t.Fail("write", err)
-		}
+		t.admit(m.Topic, len(m.Key)+len(m.Value))
 	}
 	m.cause = t.cause
 	t.out = append(t.out, m)
+}
+
+// admit fails the work at hand if the cluster is known to refuse its record.
+func (t *Task) admit(topic string, bytes int) {
+	if err := t.Closed(topic, bytes); err != nil {
+		t.Fail("write", err)
+	}
 }
 
 // Work processes up to limit records, the earliest first, and returns how many it
@@ -158,7 +164,7 @@ func (t *Task) step(in *input, m *Message) error {
 		in.next = m.Offset + 1
 		return nil
 	}
-	t.Now, t.At, t.last = *m, in.name, in
+	t.Now, t.At, t.last, t.twins = *m, in.name, in, nil
 	failure := t.unfit(in, m)
 	if failure == nil {
 		var err error
