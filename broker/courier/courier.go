@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/bound"
 	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/yield"
 	"github.com/moldau/moldau/net/transport"
 )
 
@@ -127,7 +128,10 @@ func (c *Courier) work(to int32, l *queue) {
 			return
 		}
 		if to == c.cfg.NodeID {
-			e.done(c.cfg.Inside(e.req))
+			yield.Message(kmsg.NameForKey(e.req.Key()), "request")
+			resp := c.cfg.Inside(e.req)
+			yield.Message(kmsg.NameForKey(e.req.Key()), "response")
+			e.done(resp)
 			continue
 		}
 		resp, client, err := c.roundTrip(to, c.reuse(l), e.req)

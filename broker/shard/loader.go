@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/bound"
 	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/yield"
 )
 
 const (
@@ -204,6 +205,7 @@ func (l *loader) load(j loadJob) {
 func (l *loader) send(m *loadChunk) bool {
 	select {
 	case m.credit <- struct{}{}:
+		yield.Message("coordinator", "load")
 		return m.h.shard.in.Put(m)
 	case <-l.stop:
 		return false

@@ -8,3 +8,7 @@ package yield
 
 // Point marks one such place.
 func Point() {}
+
+// Message marks a message within a node, which the simulator may delay like a message on the network.
+// The caller must hold no lock. The name and the part, such as "request", identify the kind.
+func Message(name, part string) {}

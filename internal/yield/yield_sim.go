@@ -17,5 +17,15 @@ func Point() {
 	}
 }
 
+// Deliver, if not nil, is called for every message, and may block the goroutine.
+var Deliver func(kind string)
+
+// Message passes a message within a node to Deliver.
+func Message(name, part string) {
+	if Deliver != nil {
+		Deliver(name + " " + part)
+	}
+}
+
 //go:linkname point runtime.simYieldPoint
 func point()

@@ -27,7 +27,7 @@ func (r *run) planAim() {
 // attachAim connects the mechanisms to the world, before any node starts.
 func (r *run) attachAim() {
 	r.aimer.Attach(aim.Cluster{
-		World: r.world, Now: r.watch.Latest, Image: r.newestImage,
+		World: r.world, Now: r.watch.Latest, Image: r.newestImage, Evicts: r.plan.Evicts,
 		Controller: func() *world.Node { return r.world.Node(r.leads.controller()) },
 		Reassigns: func(topic string, partition int32, replicas []int32) {
 			for _, t := range r.topics {

@@ -37,7 +37,7 @@ func ParseOptions(text string) (c Changes, err error) {
 		case "faults":
 			c.Faults = strings.Split(value, ",")
 			_, err = changed(fault.Swarm{}, c.Faults, 1)
-		case "beliefs", "sleepers":
+		case "beliefs", "sleepers", "races":
 			err = c.Checks.set(key, value)
 		case "aim":
 			c.Aim, err = aim.Parse(value)
@@ -50,7 +50,7 @@ func ParseOptions(text string) (c Changes, err error) {
 		default:
 			var known bool
 			if known, err = c.Reduction.Set(key, value); !known {
-				err = fmt.Errorf("unknown key %q; valid options are faults=none,name,name:2s,-name, aim=hold,stall, without=rule,rule, bounds=none,all,name,name:3,-name, schedule=uniform:8, beliefs=none, sleepers=all, rounds=kill@3120.14, idle=c1,c2, nodes=1 and heal=all", key)
+				err = fmt.Errorf("unknown key %q; valid options are faults=none,name,name:2s,-name, aim=hold,stall, without=rule,rule, bounds=none,all,name,name:3,-name, schedule=uniform:8, beliefs=none, sleepers=all, races=all, rounds=kill@3120.14, idle=c1,c2, nodes=1 and heal=all", key)
 			}
 		}
 		if err != nil {

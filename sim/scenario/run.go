@@ -292,6 +292,7 @@ func (r *run) create() (err error) {
 func (r *run) work() error {
 	if r.plan.Clients != nil {
 		r.actors = r.plan.Clients(r.topics)
+		r.addRaces()
 		r.actors = append(r.actors, r.sleepers()...)
 	}
 	for i := range r.actors {

@@ -76,6 +76,8 @@ type Plan struct {
 	// Store, if not nil, is the object store of all nodes. The run injects its faults, and audits the
 	// objects of the tiered topics.
 	Store *world.Store
+	// Evicts allows aimed faults to move the replicas of any partition to other brokers.
+	Evicts bool
 	// Settle continues the run until the progress deadline after the heal, so the checkers can
 	// require that groups have converged.
 	Settle bool

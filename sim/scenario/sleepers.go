@@ -14,16 +14,21 @@ type Checks struct {
 	NoBeliefs bool
 	// Sleepers is "all" or "none". If it is empty, the seed decides.
 	Sleepers string
+	// Races is like Sleepers, for the producers that race with themselves.
+	Races string
 }
 
-// set applies the option beliefs or sleepers.
+// set applies the option beliefs, sleepers or races.
 func (c *Checks) set(key, value string) error {
 	if value != "all" && value != "none" {
 		return fmt.Errorf("invalid value %q for %s: must be all or none", value, key)
 	}
-	if key == "beliefs" {
+	switch key {
+	case "beliefs":
 		c.NoBeliefs = value == "none"
-	} else {
+	case "races":
+		c.Races = value
+	default:
 		c.Sleepers = value
 	}
 	return nil
@@ -31,11 +36,8 @@ func (c *Checks) set(key, value string) error {
 
 // sleepers returns additional clients that work briefly and then stay idle for seconds. Each copies the
 // topics of one of the plan's clients of the same kind, so it does nothing that the plan forbids.
-// Plans without random faults are directed scripts, and get none. Neither do scenarios that measure
-// time.
 func (r *run) sleepers() (added []workload.Actor) {
-	s := &r.o.Scenario
-	if r.o.Checks.Sleepers == "none" || !r.drewFaults || s.Resumes > 0 || s.Strikes > 0 || r.plan.Prompt > 0 {
+	if r.o.Checks.Sleepers == "none" || !r.takesExtras() {
 		return nil
 	}
 	draw := r.streams.Stream("sleepers")
@@ -52,6 +54,13 @@ func (r *run) sleepers() (added []workload.Actor) {
 		}
 	}
 	return added
+}
+
+// takesExtras reports whether the run may add to the behavior of the plan's clients. Plans without
+// random faults are directed scripts, and take no extras. Neither do scenarios that measure time.
+func (r *run) takesExtras() bool {
+	s := &r.o.Scenario
+	return r.drewFaults && s.Resumes == 0 && s.Strikes == 0 && r.plan.Prompt == 0
 }
 
 // sleeperLike draws a sleeping client of the same kind as an actor. It returns nil if there is none.

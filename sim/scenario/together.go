@@ -1,9 +1,12 @@
 package scenario
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
 )
@@ -17,7 +20,7 @@ func together() Scenario {
 		About: "transactions with offsets, idempotent producers and read_committed consumers share compacted topics whose tombstones and markers expire, " +
 			"while the coordinators' logs are compacted too, and leaders and coordinators fail",
 		Plan: func(d *Draw) Plan {
-			nodes := three.nodeConfigs(d.Rand)
+			nodes := OneOf(d.Rand, three, spare).nodeConfigs(d.Rand)
 			resettle := coordinated(d.Rand, nodes)
 			cleaning(d.Rand, nodes)
 			expire := OneOf(d.Rand, "0", "1500", "86400000") // for the coordinators' logs
@@ -36,15 +39,42 @@ func together() Scenario {
 			}
 			endings := make(chan workload.Ending)
 			return Plan{
-				Nodes: nodes, Topics: togetherTopics(d), Net: lan(d.Rand), Faults: faults, Resettle: resettle,
+				Nodes: nodes, Topics: togetherTopics(d), Net: lan(d.Rand), Faults: faults, Resettle: resettle, Evicts: len(nodes) == spare.nodes,
 				Clients: func(topics []*workload.Topic) []workload.Actor {
 					sharing := idempotent(d.Rand, topics[1:])
 					sharing.ValueBytes = min(sharing.ValueBytes, 256)
 					return append([]workload.Actor{sharing}, append(transactionClients(d.Rand, topics, endings), member(d.Rand, "plain", topics[:1]))...)
 				},
-				Script: func(s *Stage) { s.disruptEndings(endings) },
+				Script: func(s *Stage) {
+					if len(s.World.Nodes()) == spare.nodes {
+						defer s.spawn("move", (*Stage).replaceReplicas)()
+					}
+					s.disruptEndings(endings)
+				},
 			}
 		},
+	}
+}
+
+// spare has one broker more than a partition has replicas.
+var spare = shape{nodes: 4, voters: 3}
+
+// replaceReplicas reassigns one partition after another, including those of the coordinators. Each new
+// replica derives its state from a log that the cleaner has changed.
+func (s *Stage) replaceReplicas() {
+	operator := workload.NewOperator(s.Env("move"), clientTimeout)
+	defer operator.Close()
+	topics := slices.Clone(s.Topics[1:])
+	for _, name := range []string{kafka.OffsetsTopicName, kafka.TransactionsTopicName} {
+		topics = append(topics, s.Topics[1], &workload.Topic{Spec: workload.TopicSpec{Name: name}})
+	}
+	for s.next(s.between(500*time.Millisecond, 3*time.Second)) {
+		topic := OneOf(s.Rand, topics...)
+		partition, replicas := s.Rand.Int32N(max(1, topic.Partitions())), s.anyReplicas(spare.nodes-1)
+		s.World.Trace("inject", fmt.Sprintf("together: %s/%d moves to %v", topic.Spec.Name, partition, replicas))
+		if err := operator.Reassign(topic, partition, replicas); err != nil {
+			s.World.Trace("operator", err.Error())
+		}
 	}
 }
 

@@ -23,6 +23,7 @@ type client struct {
 	env      *Env
 	limit    time.Duration // timeout of a call
 	links    []*link       // at most one per node
+	parked   []*link       // open, but no longer used; see park
 	brokers  []kafkaBroker
 	leaders  map[part]leader
 	stale    bool       // the leaders must be refreshed
@@ -62,10 +63,10 @@ func newClient(env *Env, limit time.Duration) *client {
 
 // close closes all connections.
 func (c *client) close() {
-	for _, l := range c.links {
+	for _, l := range append(c.links, c.parked...) {
 		l.close(errGivenUp)
 	}
-	c.links = nil
+	c.links, c.parked = nil, nil
 }
 
 // link returns the connection to a node, or to any known node for anyNode. If there is no

@@ -43,9 +43,12 @@ func (a Jobs) transact(x *transactor) {
 		topic := a.Outputs[draw.IntN(len(a.Outputs))]
 		x.put(topic, draw.Int32N(max(1, topic.Partitions())), 1+draw.IntN(3))
 	}
-	if f := x.write(a.Outputs); f != stepOK {
+	switch f := x.write(a.Outputs); {
+	case f == stepOK:
+		x.end(x.env.calm() || draw.IntN(perMille) >= x.Aborts)
+	case f == stepAbort && x.race.tainted:
+		x.end(false)
+	default:
 		x.abandon(f)
-		return
 	}
-	x.end(x.env.calm() || draw.IntN(perMille) >= x.Aborts)
 }

@@ -53,6 +53,7 @@ type Transactions struct {
 	// epoch. If an EndTxn or offset commit gets no response, the producer starts over, because a
 	// late request is indistinguishable from one of the next transaction.
 	Shared bool
+	Races
 }
 
 // Ending describes a transaction that is about to end, and the nodes involved as its producer knows
@@ -83,6 +84,7 @@ type transactor struct {
 	// offsets holds the offset commits of the transaction. They remain open until the transaction
 	// ends.
 	offsets []*history.Op
+	race    racer
 }
 
 // txnLane is a transactional producer's state for one partition.
@@ -161,6 +163,7 @@ func (x *transactor) nextID() string {
 func (x *transactor) becomes(by int64, epoch int16) {
 	x.env.trace(fmt.Sprintf("%s is producer %d/%d", x.id, by, epoch))
 	x.by, x.epoch, x.lanes = by, epoch, nil
+	x.race.beginEpoch(x.id)
 }
 
 // reset starts a new incarnation. It discards all state, except sometimes the transactional ID.
@@ -206,6 +209,7 @@ func (x *transactor) step() stepResult {
 	if x.late != nil && x.env.Rand.IntN(lateOneIn) == 0 {
 		x.repeat()
 	}
+	x.echo()
 	if x.env.calm() {
 		return stepOK
 	}
@@ -250,6 +254,10 @@ func (x *transactor) roundTripAt(at *int32, req kmsg.Request, op *history.Op) km
 		return nil
 	}
 	op.Client, op.Node = x.env.Name, l.node
+	x.remember(l.node, req)
+	if x.draws(x.Impatience) {
+		return x.hurry(l, req, op)
+	}
 	call := x.client.record(l, req, op)
 	if call.err != nil {
 		*at = anyNode
@@ -286,7 +294,8 @@ func (x *transactor) classify(code int16) stepResult {
 // persist retries a step until it has a definite result or txnStepTimeout has passed.
 func (x *transactor) persist(try func() stepResult) stepResult {
 	for until := x.env.Clock.Mono().Add(txnStepTimeout); ; {
-		if f := try(); f != stepRetry {
+		x.race.inFlight = nil
+		if f := x.react(try()); f != stepRetry {
 			return f
 		}
 		if x.env.stopping() || x.env.Clock.Mono() >= until || x.errs() {
@@ -306,6 +315,9 @@ func (x *transactor) end(commit bool) bool {
 	if f == stepOK {
 		x.announce()
 		f = x.persist(func() stepResult { return x.tryEnd(commit) })
+	}
+	if f == stepOK && x.race.tainted {
+		x.renew()
 	}
 	switch {
 	case f == stepOK && commit:
@@ -391,11 +403,14 @@ func (x *transactor) write(topics []*Topic) stepResult {
 	if f := x.addPartitions(); f != stepOK {
 		return f
 	}
+	x.stray(topics)
 	return x.persist(func() stepResult {
 		if x.client.refresh(topics); x.client.stale {
 			return stepRetry // refresh the leaders first, because an offline node costs seconds
 		}
-		x.send()
+		if x.send(); x.draws(x.Impatience) {
+			x.hurryBatches()
+		}
 		return x.awaitAll()
 	})
 }
@@ -409,16 +424,21 @@ func (x *transactor) send() {
 			if link == nil {
 				return
 			}
-			b.op = &history.Op{
-				Client: x.env.Name, Node: link.node, Kind: history.KindProduce, Topic: l.topic.Text(), Partition: l.number,
-				Produce: &history.Produce{
-					Acks: -1, ProducerID: x.by, ProducerEpoch: x.epoch, BaseSequence: b.base, Txn: x.txn,
-					Bytes: int64(len(b.raw)), BaseOffset: history.Unknown, LogStart: history.Unknown, Records: b.records,
-				},
-			}
+			b.op = x.produceOp(b, link.node)
 			x.env.Recorder.Begin(b.op)
 			b.link, b.call = link, link.send(x.produce(b), x.client.limit)
 		}
+	}
+}
+
+// produceOp returns the operation for sending a batch to a node.
+func (x *transactor) produceOp(b *txnBatch, node int32) *history.Op {
+	return &history.Op{
+		Client: x.env.Name, Node: node, Kind: history.KindProduce, Topic: b.lane.topic.Text(), Partition: b.lane.number,
+		Produce: &history.Produce{
+			Acks: -1, ProducerID: x.by, ProducerEpoch: x.epoch, BaseSequence: b.base, Txn: x.txn,
+			Bytes: int64(len(b.raw)), BaseOffset: history.Unknown, LogStart: history.Unknown, Records: b.records,
+		},
 	}
 }
 
@@ -491,6 +511,7 @@ func (x *transactor) awaitOne(b *txnBatch, within time.Duration, behind bool) st
 	code := response.ErrorCode
 	if code == 0 {
 		b.op.Produce.BaseOffset, b.op.Produce.LogStart = response.BaseOffset, response.LogStartOffset
+		x.remember(b.link.node, b.call.req)
 	}
 	if kafka.ErrorCode(code) == kafka.ErrDuplicateSequenceNumber {
 		code = 0

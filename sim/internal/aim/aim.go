@@ -31,10 +31,11 @@ const (
 	Trigger                 // inject a fault just after an event
 	Stall                   // stall one goroutine of a node
 	Cling                   // keep clients on deposed nodes; package workload implements it
+	Dam                     // hold all messages of one kind while a role moves
 )
 
 // names holds the names of the mechanisms, in the order of their bits.
-var names = [...]string{"hold", "trigger", "stall", "cling"}
+var names = [...]string{"hold", "trigger", "stall", "cling", "dam"}
 
 // Draw draws the mechanisms of a run. Each is on in half of the runs.
 func Draw(draw *rand.Rand) Set { return Set(draw.IntN(1 << len(names))) }
@@ -64,8 +65,10 @@ type Cluster struct {
 	Image func() *metaimage.Image
 	// Controller returns the latest active controller, or nil.
 	Controller func() *world.Node
-	// Reassigns is called before a partition's replicas are reordered.
+	// Reassigns is called before a partition's replicas are reordered or replaced.
 	Reassigns func(topic string, partition int32, replicas []int32)
+	// Evicts allows rounds to move replicas to other brokers.
+	Evicts bool
 }
 
 // Aimer runs the mechanisms of one run. Create it with New.
@@ -77,6 +80,7 @@ type Aimer struct {
 	cuts    bool          // nodes may be partitioned
 
 	messages, events, points lottery
+	dams                     dams
 }
 
 // strikeNames lists the faults that rounds inject. A repeated name is drawn more often.
@@ -106,7 +110,7 @@ func New(set Set, allowed []string) *Aimer {
 	return a
 }
 
-// Has reports whether a mechanism is on.
+// Has reports whether any of the mechanisms is on.
 func (a *Aimer) Has(mechanism Set) bool { return a.set&mechanism != 0 }
 
 // Faults returns the faults that run the rounds. Holds and triggers have two each, so that one can
@@ -122,16 +126,19 @@ func (a *Aimer) Faults() (faults []fault.Fault) {
 	add(Trigger, "aim-trigger", 2*time.Second, a.trigger)
 	add(Trigger, "aim-trigger-2", 5*time.Second, a.trigger)
 	add(Stall, "aim-stall", time.Second, a.stall)
+	add(Dam, "aim-dam", time.Second, a.dam)
+	add(Dam, "aim-dam-2", 2*time.Second, a.dam)
 	return faults
 }
 
 // Attach starts to observe the cluster. It must be called before any node starts.
 func (a *Aimer) Attach(c Cluster) {
 	a.Cluster = c
-	a.messages.now, a.events.now, a.points.now = c.Now, c.Now, c.Now
+	a.messages.now, a.events.now, a.points.now, a.dams.lottery.now = c.Now, c.Now, c.Now, c.Now
 	a.points.crowd = 6
-	if a.Has(Hold) {
+	if a.Has(Hold | Dam) {
 		c.World.Fabric.SetTap(a.tap)
+		a.observeMessages()
 	}
 	if a.Has(Trigger) {
 		a.observeEvents()

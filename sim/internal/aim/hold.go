@@ -49,7 +49,7 @@ func (a *Aimer) hold(s *fault.Site) {
 
 // connection divides the bytes of a connection into messages, and offers them to the lottery.
 type connection struct {
-	lottery    *lottery
+	aimer      *Aimer
 	node, peer *world.Node // see moment
 	text       string
 	control    bool // the connection goes to a controller's listener
@@ -68,7 +68,7 @@ type request struct {
 // tap returns the Tap of a connection to a node.
 func (a *Aimer) tap(client, server, address string) simnet.Tap {
 	c := &connection{
-		lottery: &a.messages, node: a.host(server), peer: a.host(client), text: "(" + client + " calls " + server + ")",
+		aimer: a, node: a.host(server), peer: a.host(client), text: "(" + client + " calls " + server + ")",
 		control: strings.HasSuffix(address, ":"+strconv.Itoa(world.ControllerPort)),
 	}
 	if c.node == nil || c.control && c.peer == nil {
@@ -84,9 +84,9 @@ func (c *connection) written(w simnet.Written) {
 	}
 	switch {
 	case c.raft && w.Response:
-		c.offer(w, 0, "Raft response", 1)
+		c.offer(w, 0, "Raft response", 1, 0)
 	case c.raft:
-		c.offer(w, 0, "Raft request", 1)
+		c.offer(w, 0, "Raft request", 1, 0)
 	case w.Response:
 		c.responses.split(w.Data, responseHeadBytes, func(at int, head, frame []byte) { c.response(w, at, head, frame) })
 	default:
@@ -100,7 +100,7 @@ func (c *connection) request(w simnet.Written, at int, head []byte) {
 		c.pending = append(c.pending[max(0, len(c.pending)-pendingMax):], r)
 	}
 	if weight := c.weight(r.key); weight > 0 {
-		c.offer(w, at, c.name(r.key)+" request", weight)
+		c.offer(w, at, c.name(r.key)+" request", weight, damWeight(r.key, weight, c.control, c.peer == nil))
 	}
 }
 
@@ -118,17 +118,32 @@ func (c *connection) response(w simnet.Written, at int, head, frame []byte) {
 			content = fetched(r.version, frame)
 		}
 		if weight > 0 {
-			c.offer(w, at, c.name(r.key)+" response"+content, weight)
+			c.offer(w, at, c.name(r.key)+" response"+content, weight, damWeight(r.key, weight, c.control, c.peer == nil))
 		}
 		return
 	}
 }
 
-func (c *connection) offer(w simnet.Written, at int, name string, weight int) {
+func (c *connection) offer(w simnet.Written, at int, name string, weight, dam int) {
 	if !w.Held() {
-		c.lottery.offer(name, weight, func() moment {
+		c.aimer.offer(name, weight, dam, func() moment {
 			return moment{node: c.node, peer: c.peer, control: c.control, text: c.text, release: sync.OnceFunc(w.Hold(at))}
 		})
+	}
+}
+
+// offer offers a message to the holds and the dams, with a weight for each. It calls take at most
+// once.
+func (a *Aimer) offer(name string, hold, dam int, take func() moment) {
+	taken := false
+	if a.Has(Hold) {
+		a.messages.offer(name, hold, func() moment {
+			taken = true
+			return take()
+		})
+	}
+	if a.Has(Dam) && dam > 0 && !taken {
+		a.dams.offer(name, dam, take)
 	}
 }
 

@@ -42,6 +42,7 @@ func (a *Aimer) change(s *fault.Site, m moment) {
 		a.strike(s, m.peer)
 	case draw <= 1:
 		a.strike(s, m.node)
+	case a.evicts(s, m):
 	case draw > 2 && a.movesRoles():
 		a.move(s, m)
 	}

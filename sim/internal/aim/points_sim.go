@@ -62,6 +62,29 @@ func (a *Aimer) visit(n *world.Node, name string) {
 	}
 }
 
+// observeMessages offers the messages within nodes, and blocks the sender of each that a round takes.
+func (a *Aimer) observeMessages() {
+	yield.Deliver = func(kind string) {
+		n := a.process(mark.Process())
+		if n == nil {
+			return
+		}
+		var release func()
+		released := make(chan struct{})
+		a.offer(kind, weightMax, weightMax, func() moment {
+			release = sync.OnceFunc(func() { close(released) })
+			return moment{node: n, peer: n, text: "(within " + n.Host + ")", release: release}
+		})
+		if release != nil {
+			defer a.World.Timebase().AfterFunc(stallMax, release).Stop() // a graceful stop waits for the goroutine
+			select {
+			case <-released:
+			case <-n.Ended():
+			}
+		}
+	}
+}
+
 // pointWeight favors the workers that act on the state of a partition or a coordinator. It favors
 // the main loops of those workers most, because the rest of the node queues work for them, and a
 // coordinator's load, which otherwise takes no virtual time.
