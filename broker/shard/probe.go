@@ -35,6 +35,13 @@ func (h *Handle) observeStep(r *replica.Ready) {
 	h.observer.Step(state, ops, joining)
 }
 
+// observeTick reports what a leader's high watermark is waiting for after a tick.
+func (h *Handle) observeTick(now replica.Times) {
+	if followers, ok := h.machine.InspectFollowers(now); ok {
+		h.observer.Uncommitted(h.machine.MinISR(), followers)
+	}
+}
+
 // observeCoordinator reports that the replica's coordinator is between two steps.
 func (h *Handle) observeCoordinator(loaded bool) {
 	if h.observer != nil && h.coord.runtime.State() == coord.Active {
@@ -45,26 +52,11 @@ func (h *Handle) observeCoordinator(loaded bool) {
 // source implements probe.Source.
 type source struct{ h *Handle }
 
-func (s source) Producers() (list []probe.Producer) {
-	for _, e := range s.h.machine.Producers().Entries() {
-		p := probe.Producer{ID: e.ProducerID, Epoch: e.Epoch, CoordinatorEpoch: e.CoordinatorEpoch, OpenSince: e.FirstTxnOffset}
-		for _, b := range e.Earlier {
-			p.Batches = append(p.Batches, probe.Batch{First: b.LastOffset - int64(b.OffsetDelta), Last: b.LastOffset, LastSequence: b.LastSequence})
-		}
-		if e.LastOffset >= 0 {
-			p.Batches = append(p.Batches, probe.Batch{First: e.LastOffset - int64(e.OffsetDelta), Last: e.LastOffset, LastSequence: e.LastSequence})
-		}
-		list = append(list, p)
-	}
-	return list
+func (s source) Producers() []probe.Producer {
+	return replica.InspectProducers(s.h.machine.Producers().Entries())
 }
 
-func (s source) Epochs() (list []probe.Epoch) {
-	for _, e := range s.h.machine.Epochs() {
-		list = append(list, probe.Epoch{Epoch: e.Epoch, Start: e.Offset})
-	}
-	return list
-}
+func (s source) Epochs() []probe.Epoch { return replica.InspectEpochs(s.h.machine.Epochs()) }
 
 func (s source) Coordinator() probe.Coordinator {
 	if m, ok := s.h.coord.runtime.Machine().(probe.Inspector); ok {

@@ -257,6 +257,9 @@ func (s *Shard) tick() {
 		s.sweep++
 		h.machine.Tick(s.now, &s.ready)
 		s.execute(h)
+		if h.observer != nil {
+			h.observeTick(s.now)
+		}
 	}
 }
 

@@ -49,3 +49,21 @@ func (fsys *FS) call(c Call) error {
 	}
 	return hook(c)
 }
+
+// OnSync sets a hook that is called before each successful Sync of a file returns, with the data of
+// the writes that the Sync made durable. The hook runs with no lock held and must not modify the
+// data. Clones do not inherit it.
+func (fsys *FS) OnSync(hook func(name string, writes [][]byte)) {
+	fsys.mu.Lock()
+	defer fsys.mu.Unlock()
+	fsys.synced = hook
+}
+
+func writesOf(ops []fileOp) (writes [][]byte) {
+	for _, op := range ops {
+		if op.data != nil {
+			writes = append(writes, op.data)
+		}
+	}
+	return writes
+}

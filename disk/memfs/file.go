@@ -137,12 +137,17 @@ func (f *file) Sync() error {
 	}
 	err := f.fsys.call(Call{Op: OpSync, Name: f.name})
 	f.fsys.mu.Lock()
-	defer f.fsys.mu.Unlock()
 	if err != nil {
 		f.node.forgetOps()
+		f.fsys.mu.Unlock()
 		return pathError("sync", f.name, err)
 	}
+	ops, synced := f.node.ops, f.fsys.synced
 	f.node.sync()
+	f.fsys.mu.Unlock()
+	if synced != nil {
+		synced(f.name, writesOf(ops))
+	}
 	return nil
 }
 

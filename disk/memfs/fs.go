@@ -38,6 +38,7 @@ type FS struct {
 	used     int64  // pages taken by the contents of files
 	clock    clock.Clock
 	hook     func(Call) error
+	synced   func(name string, writes [][]byte)
 }
 
 // New returns an empty file system with practically unlimited capacity.

@@ -20,6 +20,8 @@ type Partition struct {
 type Observer interface {
 	// Step follows each step of the replica's state machine, before the step has any effect.
 	Step(s State, ops []Op, joining []int32)
+	// Uncommitted follows each tick of a leader that has durable records above its high watermark.
+	Uncommitted(minISR int, followers []Follower)
 	// Serving is called regularly while the replica's coordinator is active and between two of its
 	// steps. loaded is set in the first call after a load.
 	Serving(loaded bool)
@@ -57,6 +59,14 @@ type Marks struct {
 	// leader epoch of the batch below it, or -1.
 	Start, LastStable, HighWatermark, Durable, Written, Next int64
 	LastEpoch                                                int32
+}
+
+// Follower is a leader's knowledge of a follower.
+type Follower struct {
+	Node    int32
+	Durable int64 // or -1
+	// Joining reports that the follower is proposed for the ISR, or is about to be.
+	Joining, Doubted bool
 }
 
 // OpKind is the kind of an Op.

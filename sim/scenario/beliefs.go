@@ -19,11 +19,8 @@ const filesEvery = 1500 * time.Millisecond
 // newLedger returns the ledger that checks the nodes' beliefs and derived state.
 func (r *run) newLedger() *truth.Ledger {
 	return truth.New(truth.Config{
-		Sealed: r.plan.Secrets != nil,
-		Report: func(anomaly, text string) {
-			r.recorder.Trace("truth", anomaly+": "+text)
-			r.recorder.Event(history.Event{Kind: history.EventFalseBelief, Node: history.Unknown, Name: anomaly + ": " + text})
-		},
+		Sealed: r.plan.Secrets != nil, Report: r.falseBelief,
+		Moment: func(node int32, kind string) { r.trials.Offer(node, kind) },
 		MayHaveLost: func(p probe.Partition, synced bool) bool {
 			deleted := slices.ContainsFunc(r.recorder.Topics(), func(t *workload.Topic) bool { return t.ID == p.TopicID && t.Gone() })
 			return deleted || !r.losses.none(!synced) || r.newestImage().Topic(p.TopicID) == nil
@@ -31,11 +28,18 @@ func (r *run) newLedger() *truth.Ledger {
 	})
 }
 
+// falseBelief reports a violation to the checker beliefs.
+func (r *run) falseBelief(anomaly, text string) {
+	r.recorder.Trace("truth", anomaly+": "+text)
+	r.recorder.Event(history.Event{Kind: history.EventFalseBelief, Node: history.Unknown, Name: anomaly + ": " + text})
+}
+
 // observe returns the observer of a process, or nil if the option beliefs is off.
 func (r *run) observe(n *world.Node, process int, alive func() bool) probe.Open {
 	if r.o.Checks.NoBeliefs {
 		return nil
 	}
+	r.trials.Watch(n)
 	return r.ledger.Observe(truth.Process{Node: n.ID, Number: process, Alive: alive})
 }
 
@@ -55,8 +59,7 @@ func (r *run) noteCorruption(kind simfs.Kind, file string) {
 // checkFilesWhile compares the files of one node after another with the truth, until stop is closed.
 // It then checks all nodes.
 func (r *run) checkFilesWhile(stop <-chan struct{}) {
-	full := slices.Contains(r.plan.Faults.Names(), "disk-full") || slices.ContainsFunc(r.plan.Nodes, func(n world.NodeConfig) bool { return n.CapacityBytes > 0 })
-	nodes := r.world.Nodes()
+	full, nodes := r.mayFillDisks(), r.world.Nodes()
 	for i := 0; r.world.Sleep(filesEvery, stop); i++ {
 		n := nodes[i%len(nodes)]
 		r.ledger.CheckFiles(n.ID, n.Disk.Peek(), full)
@@ -64,4 +67,9 @@ func (r *run) checkFilesWhile(stop <-chan struct{}) {
 	for _, n := range nodes {
 		r.ledger.CheckFiles(n.ID, n.Disk.Peek(), full)
 	}
+}
+
+// mayFillDisks reports whether a disk may become full.
+func (r *run) mayFillDisks() bool {
+	return slices.Contains(r.plan.Faults.Names(), "disk-full") || slices.ContainsFunc(r.plan.Nodes, func(n world.NodeConfig) bool { return n.CapacityBytes > 0 })
 }

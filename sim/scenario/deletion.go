@@ -9,8 +9,9 @@ import (
 // recordsDeleted makes clients delete records while leaders change.
 func recordsDeleted() Scenario {
 	return Scenario{
-		Name:  "records-deleted",
-		About: "clients delete records of replicated topics while leaders fail and are isolated: the deletion also holds on the next leader",
+		Name:   "records-deleted",
+		Weight: 2,
+		About:  "clients delete records of replicated topics while leaders fail and are isolated: the deletion also holds on the next leader",
 		Plan: func(d *Draw) Plan {
 			p := calmCluster(d, func(s *Stage) {
 				s.repeat(func() {

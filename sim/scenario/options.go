@@ -37,7 +37,7 @@ func ParseOptions(text string) (c Changes, err error) {
 		case "faults":
 			c.Faults = strings.Split(value, ",")
 			_, err = changed(fault.Swarm{}, c.Faults, 1)
-		case "beliefs", "sleepers", "races":
+		case "beliefs", "trials", "sleepers", "races", "laggards":
 			err = c.Checks.set(key, value)
 		case "aim":
 			c.Aim, err = aim.Parse(value)
@@ -50,7 +50,7 @@ func ParseOptions(text string) (c Changes, err error) {
 		default:
 			var known bool
 			if known, err = c.Reduction.Set(key, value); !known {
-				err = fmt.Errorf("unknown key %q; valid options are faults=none,name,name:2s,-name, aim=hold,stall, without=rule,rule, bounds=none,all,name,name:3,-name, schedule=uniform:8, beliefs=none, sleepers=all, races=all, rounds=kill@3120.14, idle=c1,c2, nodes=1 and heal=all", key)
+				err = fmt.Errorf("unknown key %q; valid options are faults=none,name,name:2s,-name, aim=hold,stall, without=rule,rule, bounds=none,all,name,name:3,-name, schedule=uniform:8, beliefs=none, trials=all, sleepers=all, races=all, laggards=all, rounds=kill@3120.14, idle=c1,c2, nodes=1 and heal=all", key)
 			}
 		}
 		if err != nil {
@@ -58,4 +58,39 @@ func ParseOptions(text string) (c Changes, err error) {
 		}
 	}
 	return c, nil
+}
+
+// Checks holds the options of the additional checks and clients. Each string is "all" or "none". If it
+// is empty, the seed decides.
+type Checks struct {
+	// NoBeliefs turns off the comparison of the nodes' state with the truth.
+	NoBeliefs bool
+	// Trials selects the trial recoveries.
+	Trials string
+	// Sleepers selects the clients that stay idle for seconds.
+	Sleepers string
+	// Races selects the producers that race with themselves.
+	Races string
+	// Laggards selects the conditions that leave followers behind.
+	Laggards string
+}
+
+// set applies the option beliefs, trials, sleepers, races or laggards.
+func (c *Checks) set(key, value string) error {
+	if value != "all" && value != "none" {
+		return fmt.Errorf("invalid value %q for %s: must be all or none", value, key)
+	}
+	switch key {
+	case "beliefs":
+		c.NoBeliefs = value == "none"
+	case "trials":
+		c.Trials = value
+	case "sleepers":
+		c.Sleepers = value
+	case "races":
+		c.Races = value
+	case "laggards":
+		c.Laggards = value
+	}
+	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/sim/internal/aim"
 	"github.com/moldau/moldau/sim/internal/bounds"
 	"github.com/moldau/moldau/sim/internal/replay"
+	"github.com/moldau/moldau/sim/internal/trial"
 	"github.com/moldau/moldau/sim/internal/truth"
 	"github.com/moldau/moldau/sim/schedule"
 	"github.com/moldau/moldau/sim/workload"
@@ -112,6 +113,7 @@ type run struct {
 	leads    *leadership
 	doubts   *doubts
 	ledger   *truth.Ledger
+	trials   *trial.Trials // nil if they are off
 	aimer    *aim.Aimer
 	scanner  *workload.Scanner
 	raft     *workload.RaftScanner
@@ -214,6 +216,8 @@ func (r *run) build() (err error) {
 	})
 	r.world.Fabric.SetNormal(r.plan.Net)
 	r.attachAim()
+	r.attachTrials()
+	r.shortenLag()
 	speeds := r.streams.Stream("disk-speed")
 	if r.plan.Store != nil {
 		r.tiers = newTierAudit(r)
@@ -294,6 +298,7 @@ func (r *run) work() error {
 		r.actors = r.plan.Clients(r.topics)
 		r.addRaces()
 		r.actors = append(r.actors, r.sleepers()...)
+		r.actors = append(r.actors, r.trimmers()...)
 	}
 	for i := range r.actors {
 		r.hosts = append(r.hosts, fmt.Sprintf("c%d", i+1))
@@ -332,6 +337,7 @@ func (r *run) work() error {
 	})
 	var faults sync.WaitGroup
 	r.wg.Go(func() { r.checkFilesWhile(r.stop) })
+	r.wg.Go(func() { r.trials.Run(r.stop) })
 	if len(r.world.Nodes()) > 1 {
 		r.wg.Add(1)
 		go func() {
@@ -518,7 +524,9 @@ func (r *run) quiet() error {
 	if r.plan.Violations != nil {
 		r.leftovers = append(r.leftovers, r.plan.Violations()...)
 	}
+	r.ledger.Rest()
 	r.world.Sleep(quietFor, nil)
+	r.ledger.CheckRested()
 	return nil
 }
 
@@ -537,6 +545,7 @@ func (r *run) finish() error {
 	if err := r.stopAll(); err != nil {
 		return broken("clean stop: %w", err)
 	}
+	r.trials.Finish(r.losses.none(true))
 	if homes != nil {
 		r.reportReplicas(homes)
 		r.scan(homes)

@@ -8,32 +8,6 @@ import (
 	"github.com/moldau/moldau/sim/workload"
 )
 
-// Checks holds the options of the checks of beliefs and of the clients that sleep.
-type Checks struct {
-	// NoBeliefs turns off the comparison of the nodes' state with the truth.
-	NoBeliefs bool
-	// Sleepers is "all" or "none". If it is empty, the seed decides.
-	Sleepers string
-	// Races is like Sleepers, for the producers that race with themselves.
-	Races string
-}
-
-// set applies the option beliefs, sleepers or races.
-func (c *Checks) set(key, value string) error {
-	if value != "all" && value != "none" {
-		return fmt.Errorf("invalid value %q for %s: must be all or none", value, key)
-	}
-	switch key {
-	case "beliefs":
-		c.NoBeliefs = value == "none"
-	case "races":
-		c.Races = value
-	default:
-		c.Sleepers = value
-	}
-	return nil
-}
-
 // sleepers returns additional clients that work briefly and then stay idle for seconds. Each copies the
 // topics of one of the plan's clients of the same kind, so it does nothing that the plan forbids.
 func (r *run) sleepers() (added []workload.Actor) {

@@ -23,6 +23,8 @@ type Config struct {
 	// MayHaveLost reports whether the partition may legitimately have lost committed records, or no
 	// longer exists. synced is true if its durability is sync.
 	MayHaveLost func(p probe.Partition, synced bool) bool
+	// Moment, if not nil, is called when a power loss of the node would be an informative test.
+	Moment func(node int32, kind string)
 	// Sealed is true if batches may be encrypted. The checks that need records are then skipped.
 	Sealed bool
 }

@@ -44,6 +44,10 @@ type replica struct {
 	changed bool // since then
 	derived derivation
 
+	unsynced []written     // appends that are not below the durable end yet
+	rested   probe.Marks   // the state when the clients stopped
+	rejected map[int32]int // rejected fetch responses, by leader epoch
+
 	servings    int
 	coordinated coordination
 }
@@ -89,10 +93,11 @@ func (r *observer) Step(s probe.State, ops []probe.Op, joining []int32) {
 		r.cuts++
 	}
 	r.checkBeliefs(&before, joining)
+	r.checkDurable(&before, first)
 	r.changed = r.changed || len(ops) > 0 || s.Next != before.Next || s.Start != before.Start
 	if !s.Truncating && !s.Offline && (due || before.Truncating || s.LeaderEpoch != before.LeaderEpoch || s.Next < before.Next) {
 		r.steps, r.changed = 0, false
-		r.checkEpochs(r.source.Epochs())
+		r.checkEpochs(r.source.Epochs(), r.tip, s.Start)
 		r.checkProducers()
 	}
 }
@@ -166,6 +171,9 @@ func (r *replica) append(raw []byte) {
 		} else if !r.copy(h) {
 			cleaned = true
 		}
+		if len(rest) == 0 && r.state.Synced {
+			r.unsynced = append(r.unsynced, written{end: h.LastOffset() + 1, mark: [markBytes]byte(raw[checksumAt:])})
+		}
 		raw = rest
 	}
 	if cleaned && r.p.compacted {
@@ -209,11 +217,11 @@ func (r *replica) copy(h *records.Batch) (original bool) {
 	return b != nil && b.crc == h.CRC && b.base == h.BaseOffset
 }
 
-// checkEpochs compares the leader epoch cache with the path.
-func (r *replica) checkEpochs(cache []probe.Epoch) {
+// checkEpochs compares a leader epoch cache with the path from start to tip.
+func (r *replica) checkEpochs(cache []probe.Epoch, tip *batch, start int64) {
 	r.p.ledger.checks["epochs"]++
-	for b := r.tip; b != nil && b.end > r.state.Start; b = b.branch.parent {
-		for _, offset := range [...]int64{max(b.branch.batches[0].base, r.state.Start), b.end - 1} {
+	for b := tip; b != nil && b.end > start; b = b.branch.parent {
+		for _, offset := range [...]int64{max(b.branch.batches[0].base, start), b.end - 1} {
 			got := int32(-1)
 			for _, e := range cache {
 				if e.Start <= offset {

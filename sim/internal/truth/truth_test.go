@@ -20,6 +20,8 @@ type node struct {
 func (n *node) Producers() []probe.Producer { return n.producers }
 func (n *node) Epochs() []probe.Epoch       { return n.epochs }
 
+func (n *node) ledger() *Ledger { return n.observer.(*replica).p.ledger }
+
 func (n *node) step(ops ...probe.Op) { n.observer.Step(n.state, ops, nil) }
 
 // append appends one record of producer 7, without making it durable.
@@ -87,6 +89,30 @@ func TestAnomalies(t *testing.T) {
 		{"open-transaction", func(_ *testing.T, leader, _ *node) {
 			leader.producers[0].OpenSince = 0
 			leader.enter(1, false)
+		}},
+		{"durable-unwritten", func(_ *testing.T, _, follower *node) {
+			follower.state.Durable = 1
+			follower.step()
+		}},
+		{"durable-unsynced", func(_ *testing.T, leader, _ *node) {
+			leader.state.Synced = true
+			leader.enter(1, false)
+			leader.ledger().CheckRecovered(leader.ledger().Claims(1), nil)
+		}},
+		{"watermark-stalled", func(_ *testing.T, leader, _ *node) {
+			leader.observer.Uncommitted(1, []probe.Follower{{Node: 2, Durable: 1}, {Node: 3}})
+		}},
+		{"fetch-rejected", func(_ *testing.T, _, follower *node) {
+			for range 2 {
+				follower.ledger().Rejected(2, "t", 0, "")
+			}
+		}},
+		{"follower-behind", func(t *testing.T, leader, follower *node) {
+			follower.append(t, 0)
+			follower.sync()
+			leader.commit()
+			leader.ledger().Rest()
+			leader.ledger().CheckRested()
 		}},
 		{"epoch-cache", func(_ *testing.T, leader, _ *node) {
 			leader.epochs = []probe.Epoch{{Epoch: 1}}

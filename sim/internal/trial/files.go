@@ -1,0 +1,155 @@
+package trial
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/sim/records"
+)
+
+// This file reads Kafka's file formats without the broker's code.
+
+const (
+	fileBytesMax   = 64 << 20
+	maxTimestampAt = 35 // in a batch's header
+	countAt        = 57
+	offsetEntry    = 8
+	timeEntry      = 12
+)
+
+// checkpoint returns the offsets in one of Kafka's checkpoints, by the name of the partition's
+// directory. A missing file has none.
+func (c *dirCopy) checkpoint(file string) map[string]int64 {
+	offsets := map[string]int64{}
+	raw, _ := vfs.ReadFile(c.disk, path.Join(c.path, file), fileBytesMax)
+	for line := range strings.Lines(string(raw)) {
+		if f := strings.Fields(line); len(f) == 3 {
+			offsets[f[0]+"-"+f[1]], _ = strconv.ParseInt(f[2], 10, 64) // the comparison reports a 0
+		}
+	}
+	return offsets
+}
+
+// stored is a batch in a segment.
+type stored struct {
+	position, last int64
+	timestamp      int64 // the largest of the segment so far
+}
+
+// checkSegments checks that the segments of a log have valid batches for all offsets from start to
+// end. If indexes is set, it also compares the index files with those batches.
+func checkSegments(disk vfs.FS, dir string, start, end int64, indexes bool) error {
+	infos, err := disk.List(dir)
+	if err != nil {
+		return err
+	}
+	var bases []int64
+	for _, info := range infos {
+		if base, err := strconv.ParseInt(strings.TrimSuffix(info.Name, ".log"), 10, 64); err == nil {
+			bases = append(bases, base)
+		}
+	}
+	slices.Sort(bases)
+	for len(bases) > 1 && bases[1] <= start {
+		bases = bases[1:]
+	}
+	next := start
+	for i, base := range bases {
+		if base > next || i > 0 && base < next {
+			return fmt.Errorf("segment %d follows offset %d", base, next)
+		}
+		name := path.Join(dir, fmt.Sprintf("%020d", base))
+		var batches []stored
+		if batches, next, err = scan(disk, name+".log", base); err == nil && indexes {
+			err = errors.Join(checkOffsetIndex(disk, name+".index", base, batches), checkTimeIndex(disk, name+".timeindex", base, batches))
+		}
+		if err != nil {
+			return fmt.Errorf("segment %d: %w", base, err)
+		}
+	}
+	if next != end {
+		return fmt.Errorf("the segments end at offset %d, not %d", next, end)
+	}
+	return nil
+}
+
+// scan returns the batches of a segment and the offset after them.
+func scan(disk vfs.FS, file string, base int64) (batches []stored, next int64, err error) {
+	all, err := vfs.ReadFile(disk, file, fileBytesMax)
+	next, timestamp := base, int64(-1)
+	for raw := all; err == nil && len(raw) > 0; {
+		h, rest, err := records.Next(raw)
+		if err == nil {
+			err = h.Check()
+		}
+		if err != nil {
+			return nil, 0, fmt.Errorf("after offset %d: %w", next, err)
+		}
+		if h.BaseOffset != next {
+			return nil, 0, fmt.Errorf("a batch starts at offset %d, not %d", h.BaseOffset, next)
+		}
+		if binary.BigEndian.Uint32(raw[countAt:]) > 0 {
+			timestamp = max(timestamp, int64(binary.BigEndian.Uint64(raw[maxTimestampAt:])))
+		}
+		batches = append(batches, stored{int64(len(all) - len(raw)), h.LastOffset(), timestamp})
+		raw, next = rest, h.LastOffset()+1
+	}
+	return batches, next, err
+}
+
+// readIndex returns the contents of an index file. A missing file is empty.
+func readIndex(disk vfs.FS, file string, entryBytes int) ([]byte, error) {
+	raw, err := vfs.ReadFile(disk, file, fileBytesMax)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil
+	case len(raw)%entryBytes != 0:
+		return nil, fmt.Errorf("%s has a partial entry", path.Base(file))
+	}
+	return raw, err
+}
+
+// skipTo returns the batch that ends at an offset, and the batches after it.
+func skipTo(batches []stored, last int64) (b stored, rest []stored, ok bool) {
+	i := slices.IndexFunc(batches, func(b stored) bool { return b.last == last })
+	if i < 0 {
+		return b, nil, false
+	}
+	return batches[i], batches[i+1:], true
+}
+
+// checkOffsetIndex checks that the entries ascend, and that each has the position of its batch.
+func checkOffsetIndex(disk vfs.FS, file string, base int64, batches []stored) error {
+	raw, err := readIndex(disk, file, offsetEntry)
+	for e := range slices.Chunk(raw, offsetEntry) {
+		last, position := base+int64(binary.BigEndian.Uint32(e)), int64(binary.BigEndian.Uint32(e[4:]))
+		b, rest, ok := skipTo(batches, last)
+		if batches = rest; !ok || b.position != position {
+			return fmt.Errorf("the offset index has offset %d at position %d, which is no later batch", last, position)
+		}
+	}
+	return err
+}
+
+// checkTimeIndex checks that the entries ascend, and that each has the largest timestamp up to its
+// batch.
+func checkTimeIndex(disk vfs.FS, file string, base int64, batches []stored) error {
+	raw, err := readIndex(disk, file, timeEntry)
+	latest := int64(-1)
+	for e := range slices.Chunk(raw, timeEntry) {
+		timestamp, last := int64(binary.BigEndian.Uint64(e)), base+int64(binary.BigEndian.Uint32(e[8:]))
+		b, rest, ok := skipTo(batches, last)
+		if !ok || b.timestamp != timestamp || timestamp <= latest {
+			return fmt.Errorf("the time index has timestamp %d at offset %d after timestamp %d, but the batches have %d", timestamp, last, latest, b.timestamp)
+		}
+		batches, latest = rest, timestamp
+	}
+	return err
+}

@@ -1,0 +1,42 @@
+package scenario
+
+import (
+	"strings"
+
+	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/disk/simfs"
+	"github.com/moldau/moldau/sim/internal/trial"
+	"github.com/moldau/moldau/sim/world"
+)
+
+// attachTrials prepares the trial recoveries, and shows rejected fetch responses to the ledger. It is
+// called after attachAim and before any node starts.
+func (r *run) attachTrials() {
+	aimed := r.world.Emitted
+	r.world.Emitted = func(n *world.Node, e event.Event) {
+		if x, ok := e.(replica.AnswerRefused); ok {
+			r.ledger.Rejected(n.ID, x.Topic, x.Partition, x.Reason)
+		}
+		if aimed != nil {
+			aimed(n, e)
+		}
+	}
+	if r.o.Checks.NoBeliefs || r.o.Checks.Trials != "all" {
+		return
+	}
+	r.trials = trial.New(trial.Config{
+		World: r.world, Ledger: r.ledger, Rand: r.streams.Stream("trials"), Now: r.watch.Latest, LogDir: r.recoveryOf, Lossy: nothingSurvives{},
+		Sound: r.disksSound, Report: r.falseBelief, Full: r.mayFillDisks(), Sealed: r.plan.Secrets != nil,
+	})
+}
+
+// disksSound reports whether the disks have had no faults other than delays and missing space.
+func (r *run) disksSound() bool {
+	for _, m := range r.world.Marks.All() {
+		if kind, ok := strings.CutPrefix(m.Name, "disk."); ok && m.Fired > 0 && kind != simfs.Slow.String() && kind != "hang" && kind != "full" {
+			return false
+		}
+	}
+	return r.ledger.Intact() && r.losses.none(false)
+}
