@@ -18,7 +18,7 @@ import (
 // coordinator calls fail if the settings are invalid for it. fencedBelow returns
 // txn.Config.FencedBelow.
 func coordinatorKinds(set *config.Broker, tuning *Tuning, fencedBelow func() int64, fail func(error)) coord.Kinds {
-	return coord.Kinds{groupKind(set, fail), transactionKind(set, tuning, fencedBelow, fail), shareKind(&set.ShareCoordinator)}
+	return coord.Kinds{groupKind(set, tuning, fail), transactionKind(set, tuning, fencedBelow, fail), shareKind(&set.ShareCoordinator)}
 }
 
 // shareKind describes the share coordinators.
@@ -66,7 +66,7 @@ func transactionKind(set *config.Broker, tuning *Tuning, fencedBelow func() int6
 }
 
 // groupKind describes the group coordinators.
-func groupKind(set *config.Broker, fail func(error)) *coord.Kind {
+func groupKind(set *config.Broker, tuning *Tuning, fail func(error)) *coord.Kind {
 	compression := "producer"
 	if set.OffsetsTopicCompression > config.CompressionNone {
 		compression = [...]string{"", "gzip", "snappy", "lz4", "zstd"}[set.OffsetsTopicCompression]
@@ -76,16 +76,16 @@ func groupKind(set *config.Broker, fail func(error)) *coord.Kind {
 		ReplicationFactor: int16(max(set.OffsetsTopicReplicationFactor, 0)), FactorSetting: "offsets.topic.replication.factor",
 		Configs: internalConfigs(compression, set.OffsetsTopicSegmentBytes, kafka.DurabilitySync), Loses: "groups would lose their offsets",
 		LoadBytes: set.OffsetsLoadBytes, CommitTimeout: set.OffsetsCommitTimeout, Codec: batch.Codec(set.OffsetsTopicCompression),
-		New: func() coord.Machine { return newGroups(set, fail) }, Refuse: group.Refuse, Properties: set.Static,
+		New: func() coord.Machine { return newGroups(set, tuning, fail) }, Refuse: group.Refuse, Properties: set.Static,
 	}
 }
 
-func newGroups(set *config.Broker, fail func(error)) coord.Machine {
+func newGroups(set *config.Broker, tuning *Tuning, fail func(error)) coord.Machine {
 	m, err := group.New(group.Config{
 		NodeID:            set.NodeID,
 		SessionTimeoutMin: set.GroupMinSession, SessionTimeoutMax: set.GroupMaxSession,
 		InitialRebalanceDelay: set.GroupInitialRebalanceDelay, MaxSize: set.GroupMaxSize,
-		OffsetMetadataMaxBytes: set.OffsetMetadataMaxBytes, OffsetsRetention: set.OffsetsRetention,
+		OffsetMetadataMaxBytes: set.OffsetMetadataMaxBytes, OffsetsRetention: cmp.Or(tuning.OffsetsRetention, set.OffsetsRetention),
 		OffsetsRetentionCheckInterval: set.OffsetsRetentionCheck, Compression: batch.Codec(set.OffsetsTopicCompression),
 	})
 	if err != nil {

@@ -32,6 +32,8 @@ type Tuning struct {
 	MetadataTrailingBytes int64
 	// ProducerEpochLast sets txn.Config.EpochLast.
 	ProducerEpochLast int16
+	// OffsetsRetention replaces offsets.retention.minutes.
+	OffsetsRetention time.Duration
 	// BackupObjectBytes is the size of the objects of a backup.
 	BackupObjectBytes int
 	// GroupsEvery is the interval between measurements of consumer lag.

@@ -15,6 +15,7 @@ func (m *Machine) Inspect() probe.Coordinator {
 	for id, g := range m.groups { //det:ok fills maps
 		if x, ok := g.Group.(inspected); ok {
 			if members, ok := x.Membership(); ok {
+				members.Type = g.Listing().Type
 				groups[id] = members
 			}
 		}

@@ -109,6 +109,9 @@ func (c *Call) dispatch(s *Shard) {
 	if c.Marker != nil {
 		c.Handle.ended(c.Marker.ID)
 	}
+	if o := c.Handle.observer; o != nil && hc.runtime.State() == coord.Active {
+		o.Handling(c.Body)
+	}
 	hc.reply(hc.runtime.Handle(hc.times(s), hc.image(), coord.Request{
 		Token: hc.nextToken, Body: c.Body, ClientID: c.ClientID, ClientHost: c.ClientHost, Random: c.Random,
 		Caller: c.Caller, ProducerID: c.ProducerID, Txn: c.Txn, Marker: c.Marker,

@@ -64,3 +64,5 @@ func (s source) Coordinator() probe.Coordinator {
 	}
 	return probe.Coordinator{}
 }
+
+func (s source) Clock() (int64, bool) { return s.h.coord.shard.now.Wall, s.h.coord.Takes() }

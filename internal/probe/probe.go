@@ -25,6 +25,8 @@ type Observer interface {
 	// Serving is called regularly while the replica's coordinator is active and between two of its
 	// steps. loaded is set in the first call after a load.
 	Serving(loaded bool)
+	// Handling precedes each request that the replica's active coordinator handles.
+	Handling(req kmsg.Request)
 	// Responding precedes each response of the replica's coordinator.
 	Responding(req kmsg.Request, resp kmsg.Response)
 	// Close reports that the broker has closed the replica.
@@ -36,6 +38,9 @@ type Source interface {
 	Producers() []Producer
 	Epochs() []Epoch
 	Coordinator() Coordinator
+	// Clock returns the coordinator's wall time, and whether its timers run. They stop while its log
+	// rejects appends.
+	Clock() (wallMs int64, running bool)
 }
 
 // State is the state of a replica. Its slices are never modified.
@@ -114,21 +119,25 @@ type Inspector interface{ Inspect() Coordinator }
 // Coordinator is the state of a group coordinator or a transaction coordinator.
 type Coordinator struct {
 	Offsets      map[OffsetKey]Offset
-	Groups       map[string]Group // the consumer groups and the stable classic groups
+	Groups       map[string]Group // except the classic groups that are not stable
 	Transactions map[string]Transaction
 }
 
 // Group is the membership of a group.
 type Group struct {
-	Epoch   int32 // or the generation
+	Type    string // as in a ListGroups response
+	Epoch   int32  // or the generation
 	Members map[string]Member
 }
 
-// Member is a member of a group. A member of a classic group has only an Assignment.
+// Member is a member of a group. A member of a classic group has no epochs and no partitions.
 type Member struct {
+	Instance string
+	// Subscription is the metadata of a classic member, or else the sorted topics, joined by commas.
+	Subscription         string
 	Assignment           string
 	Epoch, PreviousEpoch int32
-	Assigned, Revoking   []Partition // without topic names
+	Assigned, Revoking   []Partition // without topic names; the Topic of a task is "role/subtopology"
 }
 
 // OffsetKey identifies an offset of a group.

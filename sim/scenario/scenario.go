@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/replay"
+	"github.com/moldau/moldau/sim/internal/truth"
 	"github.com/moldau/moldau/sim/secrets"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
@@ -90,6 +91,8 @@ type Plan struct {
 	// Prompt is the maximum response time under the plan's faults, including any wait that the
 	// client requested. Zero means no guarantee.
 	Prompt time.Duration
+
+	groups *truth.GroupRules // see truth.Config.Groups
 }
 
 // Stage gives a script access to the run.
@@ -142,7 +145,7 @@ func Clusters() []Scenario {
 		cluster(), seldom(), leaderIsolated(), controllerMinority(), splitBrain(), asymmetric(), slowFollower(), deafVoter(), syncStalls(), rollingKills(), powerLossAll(),
 		pauseLeader(), pauseController(), clockJumps(), topicDeletion(), uncleanAllowed(), uncleanForbidden(), diskLost(), bitRotOneReplica(),
 		restartBehind(), shorterLeads(), quickUnclean(), missedElection(), joinsBelow(), latestGoesBack(), emptiedBeforeJoin(), emptiedUnderItsName(), joinsUnconfirmed(), eligibleNoMore(), acknowledgesAlone(),
-		consumerGroups(), groupMigration(),
+		consumerGroups(), groupMigration(), groupLifecycles(),
 		lastStanding(), pausedMajority(), rottenLeads(),
 		directoryFails(), growth(), worlds(), replicasMove(), recordsDeleted(),
 		readsFormerLeader(), idleElections(), joinsWhileStopping(), voterLosesPower(), olderEntry(),

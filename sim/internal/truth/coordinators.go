@@ -33,6 +33,7 @@ type coordination struct {
 	tip *batch
 	probe.Coordinator
 	written map[probe.OffsetKey]int64 // the position of each pending offset's record
+	traits  map[string]traits         // by group
 }
 
 // advance moves the state to a tip. It continues from the previous call if possible.
@@ -42,7 +43,7 @@ func (c *coordination) advance(topic string, tip *batch) {
 		from = c.tip.end
 	} else {
 		c.Offsets, c.Transactions, c.written = map[probe.OffsetKey]probe.Offset{}, map[string]probe.Transaction{}, map[probe.OffsetKey]int64{}
-		c.Groups = map[string]probe.Group{}
+		c.Groups, c.traits = map[string]probe.Group{}, map[string]traits{}
 	}
 	for _, b := range tip.since(from) {
 		if b.marker != undecided {
@@ -67,7 +68,7 @@ func (c *coordination) applyOffset(b *batch, r *record) {
 	key, value, ok := offsetOf(r)
 	switch {
 	case !ok:
-		c.applyMembership(r)
+		c.applyMembership(b, r)
 	case r.tombstone:
 		c.supersede(key, r.offset)
 		delete(c.Offsets, key)
@@ -148,6 +149,7 @@ func (r *replica) readable() bool {
 // Serving implements probe.Observer. It compares the coordinator's memory with its log. Both include
 // the records that are not committed yet.
 func (r *observer) Serving(loaded bool) {
+	r.watchIdle(loaded)
 	if r.servings++; !loaded && (r.servings < servingsPerCheck || r.coordinated.tip == r.tip) || !r.Alive() {
 		return
 	}

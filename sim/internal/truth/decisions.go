@@ -32,6 +32,7 @@ func (r *replica) checkWrite(b *batch) {
 	if b.marker != undecided && b.first != nil && !p.mirrored {
 		r.checkMarker(b)
 	}
+	r.checkRemovals(b)
 	if p.Topic != transactionsTopic || !r.readable() {
 		return
 	}
@@ -123,6 +124,7 @@ func (r *replica) Responding(req kmsg.Request, resp kmsg.Response) {
 	if !r.Alive() || !r.readable() {
 		return
 	}
+	r.checkResponse(req, resp)
 	tip := r.tip.at(max(r.state.HighWatermark, p.commits[r.state.LeaderEpoch].end) - 1)
 	missing := missingOffset(tip, req, resp) + missingTransaction(tip, req, resp)
 	p.ledger.checks["responses"]++

@@ -5,7 +5,7 @@
 // batches of a partition form a tree, because leaders of different epochs may continue the same
 // prefix. A replica's log is the path from the root to one batch, its tip.
 //
-// The Ledger makes five kinds of checks:
+// The Ledger makes six kinds of checks:
 //
 //   - Beliefs (beliefs.go, decisions.go). When a node acts on what it believes about a peer, the
 //     peer must really have reached that state.
@@ -15,6 +15,8 @@
 //     the cleaner removed must have a reason.
 //   - Durability (durable.go). A recovery after a power loss must find what a replica counts as durable.
 //   - Progress (progress.go). A replica must not stay behind the state that the rules allow.
+//   - Groups (removals.go, responses.go). Each member and offset that a coordinator removes must have
+//     a cause, and each response must match the coordinator's state.
 //
 // This package runs in the guest, because a history of all states would be too large. It imports
 // none of the broker's code. See docs/adr/0069-truth.md.

@@ -2,6 +2,9 @@ package truth
 
 import (
 	"maps"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -9,57 +12,162 @@ import (
 	"github.com/moldau/moldau/internal/probe"
 )
 
-// The types of the records in the offsets topic that describe members, as in Kafka.
+// The types of groups.
 const (
-	recordClassicGroup = 2
-	recordGroupEpoch   = 3
-	recordMember       = 5
-	recordAssignment   = 8
+	classicGroup  = "classic"
+	consumerGroup = "consumer"
+	shareGroup    = "share"
+	streamsGroup  = "streams"
 )
 
-// applyMembership applies a record of a classic group or a consumer group. It ignores other records.
-func (c *coordination) applyMembership(r *record) {
-	key, value := kbin.Reader{Src: []byte(r.key)}, kbin.Reader{Src: r.value}
-	kind, id := key.Int16(), key.String()
-	g, known := c.Groups[id]
-	if !known {
-		g.Members = map[string]probe.Member{}
+// The types of the records in the offsets topic that describe groups and members, as in Kafka.
+const (
+	recordClassicGroup       = 2
+	recordConsumerGroup      = 3
+	recordConsumerMember     = 5
+	recordConsumerAssignment = 8
+	recordShareMember        = 10
+	recordShareGroup         = 11
+	recordShareAssignment    = 14
+	recordStreamsGroup       = 17
+	recordStreamsMember      = 19
+	recordStreamsAssignment  = 22
+	recordStreamsTopology    = 23
+)
+
+// traits holds the properties of a group that decide when its offsets expire.
+type traits struct {
+	protocolType string   // of a classic group
+	writtenMs    int64    // the time of a classic group's record
+	sources      []string // the source topics of a streams group's first subtopology
+}
+
+// groupKeyOf decodes the record type and the group of a record. key is positioned after them.
+func groupKeyOf(r *record) (kind int16, group string, key kbin.Reader) {
+	key.Src = []byte(r.key)
+	kind, group = key.Int16(), key.String()
+	return kind, group, key
+}
+
+// groupTypeOf returns the type of the group that a record type describes as a whole, or "".
+func groupTypeOf(kind int16) string {
+	switch kind {
+	case recordClassicGroup:
+		return classicGroup
+	case recordConsumerGroup:
+		return consumerGroup
+	case recordShareGroup:
+		return shareGroup
+	case recordStreamsGroup:
+		return streamsGroup
 	}
-	switch {
-	case (kind == recordMember || kind == recordAssignment) && r.tombstone:
-		delete(g.Members, key.String())
-		return
-	case kind == recordMember:
-		// The member's first assignment may be in a later batch, which a failover can remove.
-		member := key.String()
-		if _, joined := g.Members[member]; !joined {
-			g.Members[member] = probe.Member{PreviousEpoch: -1}
+	return ""
+}
+
+// applyMembership applies a record of a group or a member. It ignores other records.
+func (c *coordination) applyMembership(b *batch, r *record) {
+	kind, id, key := groupKeyOf(r)
+	value := kbin.Reader{Src: r.value}
+	value.Int16() // the version
+	switch typ := groupTypeOf(kind); {
+	case typ != "" && r.tombstone:
+		if c.Groups[id].Type == typ {
+			delete(c.Groups, id)
+			delete(c.traits, id)
 		}
-	case kind == recordAssignment:
-		value.Int16() // the version
-		m := probe.Member{Epoch: value.Int32(), PreviousEpoch: value.Int32()}
-		value.Int8() // the state
-		m.Assigned, m.Revoking = readPartitions(&value), readPartitions(&value)
-		g.Members[key.String()] = m
-	case kind != recordClassicGroup && kind != recordGroupEpoch:
-		return
-	case r.tombstone:
-		delete(c.Groups, id)
-		return
-	case kind == recordGroupEpoch:
-		value.Int16()
+	case typ == classicGroup:
+		c.applyClassic(id, b, r)
+	case typ != "":
+		g := c.group(id, typ)
 		g.Epoch = value.Int32()
-	default:
-		var v kmsg.GroupMetadataValue
-		if v.ReadFrom(r.value) != nil {
+		c.Groups[id] = g
+	case kind == recordStreamsTopology && !r.tombstone:
+		value.Int32()           // the topology epoch
+		value.CompactArrayLen() // the subtopologies
+		value.CompactString()   // the ID of the first
+		c.traits[id] = traits{sources: readStrings(&value)}
+	case kind == recordConsumerMember, kind == recordShareMember, kind == recordStreamsMember:
+		if r.tombstone {
+			delete(c.Groups[id].Members, key.String())
 			return
 		}
-		g = probe.Group{Epoch: v.Generation, Members: map[string]probe.Member{}}
-		for _, m := range v.Members {
-			g.Members[m.MemberID] = probe.Member{Assignment: string(m.Assignment)}
+		c.applyMember(kind, id, key.String(), &value)
+	case !r.tombstone && (kind == recordConsumerAssignment || kind == recordShareAssignment || kind == recordStreamsAssignment):
+		c.applyMember(kind, id, key.String(), &value)
+	}
+}
+
+// group returns the group with an ID and a type, which it creates if necessary.
+func (c *coordination) group(id, typ string) probe.Group {
+	if c.Groups[id].Type != typ {
+		c.Groups[id] = probe.Group{Type: typ, Epoch: 1, Members: map[string]probe.Member{}}
+	}
+	return c.Groups[id]
+}
+
+func (c *coordination) applyClassic(id string, b *batch, r *record) {
+	var v kmsg.GroupMetadataValue
+	if v.ReadFrom(r.value) != nil {
+		return
+	}
+	g := probe.Group{Type: classicGroup, Epoch: v.Generation, Members: map[string]probe.Member{}}
+	for _, m := range v.Members {
+		g.Members[m.MemberID] = probe.Member{Instance: text(m.InstanceID), Subscription: string(m.Subscription), Assignment: string(m.Assignment)}
+	}
+	c.Groups[id], c.traits[id] = g, traits{protocolType: v.ProtocolType, writtenMs: b.timestamp}
+}
+
+// applyMember applies the metadata or the assignment of a member.
+func (c *coordination) applyMember(kind int16, group, id string, value *kbin.Reader) {
+	typ, m := consumerGroup, probe.Member{PreviousEpoch: -1}
+	switch kind {
+	case recordShareMember, recordShareAssignment:
+		typ = shareGroup
+	case recordStreamsMember, recordStreamsAssignment:
+		typ, m.PreviousEpoch = streamsGroup, 0
+	}
+	members := c.group(group, typ).Members
+	if old, known := members[id]; known {
+		m = old
+	}
+	switch kind {
+	case recordStreamsMember:
+		m.Instance = text(value.CompactNullableString())
+	case recordConsumerMember:
+		m.Instance = text(value.CompactNullableString())
+		fallthrough
+	case recordShareMember:
+		value.CompactNullableString() // the rack
+		value.CompactString()         // the client ID
+		value.CompactString()         // the host
+		m.Subscription = strings.Join(readStrings(value), ",")
+	default:
+		m.Epoch, m.PreviousEpoch = value.Int32(), value.Int32()
+		value.Int8() // the state
+		switch typ {
+		case consumerGroup:
+			m.Assigned, m.Revoking = readPartitions(value), readPartitions(value)
+		case shareGroup:
+			m.Assigned = readPartitions(value)
+		default:
+			m.Assigned, m.Revoking = readTasks(value), readTasks(value)
 		}
 	}
-	c.Groups[id] = g
+	members[id] = m
+}
+
+func text(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}
+
+func readStrings(r *kbin.Reader) (list []string) {
+	for range r.CompactArrayLen() {
+		list = append(list, r.CompactString())
+	}
+	return list
 }
 
 // readPartitions decodes an array of topic IDs with partitions.
@@ -74,13 +182,45 @@ func readPartitions(r *kbin.Reader) (list []probe.Partition) {
 	return list
 }
 
+// readTasks decodes the arrays of active, standby and warm-up tasks.
+func readTasks(r *kbin.Reader) (list []probe.Partition) {
+	for role := range 3 {
+		for range r.CompactArrayLen() {
+			name := strconv.Itoa(role) + "/" + r.CompactString()
+			for range r.CompactArrayLen() {
+				list = append(list, probe.Partition{Topic: name, Index: r.Int32()})
+			}
+			kmsg.SkipTags(r)
+		}
+	}
+	return list
+}
+
+// subscribes reports whether the metadata of a member of a classic or consumer group names a topic.
+func subscribes(g probe.Group, topic string) bool {
+	for _, m := range g.Members { //det:ok any member decides
+		v := kmsg.ConsumerMemberMetadata{Topics: strings.Split(m.Subscription, ",")}
+		if g.Type == classicGroup && v.ReadFrom([]byte(m.Subscription)) != nil || slices.Contains(v.Topics, topic) {
+			return true
+		}
+	}
+	return false
+}
+
 // comparableGroups returns the groups in the log that the coordinator's groups must match. A classic
-// group leaves its logged generation during a rebalance, but a load must restore all members.
+// group leaves its logged generation during a rebalance, but a load must restore all members. A
+// deletion that a failover interrupted may leave the topology of a streams group, which then loads as
+// an empty group.
 func (c *coordination) comparableGroups(got map[string]probe.Group, loaded bool) map[string]probe.Group {
 	want := maps.Clone(c.Groups)
 	maps.DeleteFunc(want, func(id string, g probe.Group) bool {
 		_, described := got[id]
-		return !described && (!loaded || len(g.Members) == 0)
+		return !described && g.Type == classicGroup && (!loaded || len(g.Members) == 0)
 	})
+	for id, g := range got { //det:ok entries are independent
+		if _, logged := want[id]; !logged && g.Type == streamsGroup && len(g.Members) == 0 {
+			want[id] = g
+		}
+	}
 	return want
 }

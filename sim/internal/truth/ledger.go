@@ -27,6 +27,10 @@ type Config struct {
 	Moment func(node int32, kind string)
 	// Sealed is true if batches may be encrypted. The checks that need records are then skipped.
 	Sealed bool
+	// Groups, if not nil, enables the checks of removals and of the coordinators' responses.
+	Groups *GroupRules
+	// Deleted reports whether the topic with the given ID no longer exists. Groups requires it.
+	Deleted func(id [16]byte) bool
 }
 
 // Ledger holds the true history of a cluster's partitions. It is safe for concurrent use.

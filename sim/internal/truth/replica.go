@@ -50,6 +50,7 @@ type replica struct {
 
 	servings    int
 	coordinated coordination
+	tenure      *tenure // nil unless Config.Groups is set and the coordinator has loaded
 }
 
 // Observe returns the function that observes the replicas of a process.

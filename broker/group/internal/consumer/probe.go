@@ -1,6 +1,10 @@
 package consumer
 
-import "github.com/moldau/moldau/internal/probe"
+import (
+	"strings"
+
+	"github.com/moldau/moldau/internal/probe"
+)
 
 // Membership describes the group to a simulator.
 func (g *Group) Membership() (probe.Group, bool) {
@@ -12,7 +16,10 @@ func (g *Group) Membership() (probe.Group, bool) {
 	}
 	out := probe.Group{Epoch: g.epoch, Members: map[string]probe.Member{}}
 	for id, mb := range g.members { //det:ok fills a map
-		out.Members[id] = probe.Member{Epoch: mb.epoch, PreviousEpoch: mb.previousEpoch, Assigned: list(mb.assigned), Revoking: list(mb.revoking)}
+		out.Members[id] = probe.Member{
+			Instance: text(mb.instanceID), Subscription: strings.Join(mb.topics, ","),
+			Epoch: mb.epoch, PreviousEpoch: mb.previousEpoch, Assigned: list(mb.assigned), Revoking: list(mb.revoking),
+		}
 	}
 	return out, true
 }

@@ -1,0 +1,169 @@
+package truth
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/probe"
+)
+
+// This file compares a coordinator's responses to members with its state at the time of the request.
+// Serving compares that state with the log.
+
+// Kafka's error codes.
+const (
+	errCoordinatorNotAvailable = 15
+	errIllegalGeneration       = 22
+	errUnknownMemberID         = 25
+	errGroupIDNotFound         = 69
+	errFencedInstanceID        = 82
+	errGroupSubscribedToTopic  = 86
+	errUnstableOffsetCommit    = 88
+	errTransactionalIDNotFound = 105
+	errFencedMemberEpoch       = 110
+	errStaleMemberEpoch        = 113
+)
+
+// epochLeaveStatic is the epoch of a static member that has left and intends to return.
+const epochLeaveStatic = -2
+
+// handled is the state of a coordinator before a request.
+type handled struct {
+	probe.Coordinator
+	wallMs int64
+	next   int64 // the log end offset
+}
+
+// beat is a request of a member. typ is the type of group that the request requires, or "".
+type beat struct {
+	named
+	typ      string
+	instance *string
+	epoch    int32
+}
+
+// beatOf returns the member of a join or a heartbeat.
+func beatOf(req kmsg.Request) (b beat, ok bool) {
+	switch r := req.(type) {
+	case *kmsg.JoinGroupRequest:
+		return beat{named{r.Group, r.MemberID}, "", r.InstanceID, 0}, true
+	case *kmsg.HeartbeatRequest:
+		return beat{named{r.Group, r.MemberID}, "", r.InstanceID, r.Generation}, true
+	case *kmsg.ConsumerGroupHeartbeatRequest:
+		return beat{named{r.Group, r.MemberID}, consumerGroup, r.InstanceID, r.MemberEpoch}, true
+	case *kmsg.ShareGroupHeartbeatRequest:
+		return beat{named{r.GroupID, r.MemberID}, shareGroup, nil, r.MemberEpoch}, true
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		return beat{named{r.Group, r.MemberID}, streamsGroup, r.InstanceID, r.MemberEpoch}, true
+	}
+	return b, false
+}
+
+// Handling implements probe.Observer.
+func (r *observer) Handling(req kmsg.Request) {
+	t := r.tenure
+	if t == nil || !r.Alive() {
+		return
+	}
+	now, _ := r.source.Clock()
+	t.requests[req] = handled{r.source.Coordinator(), now, r.state.Next}
+	if b, ok := beatOf(req); ok {
+		t.idle, t.leaving[b.named] = 0, t.leaving[b.named] || b.epoch < 0
+		if b.epoch == 0 && b.instance != nil {
+			t.claimed[named{b.group, *b.instance}] = now
+		}
+	}
+	switch req := req.(type) {
+	case *kmsg.LeaveGroupRequest:
+		t.leaving[named{req.Group, req.MemberID}] = true
+		for _, m := range req.Members {
+			t.leaving[named{req.Group, m.MemberID}] = true
+		}
+	case *kmsg.DeleteGroupsRequest, *kmsg.OffsetDeleteRequest:
+		t.deletions = append(t.deletions, req)
+	}
+}
+
+// checkResponse checks a response against the state before its request.
+func (r *replica) checkResponse(req kmsg.Request, resp kmsg.Response) {
+	t := r.tenure
+	if t == nil {
+		return
+	}
+	h, ok := t.requests[req]
+	if !ok {
+		return
+	}
+	delete(t.requests, req)
+	var wrong string
+	switch resp := resp.(type) {
+	case *kmsg.HeartbeatResponse:
+		wrong = t.wrongBeat(&h, req, resp.ErrorCode, 0, 0)
+	case *kmsg.ConsumerGroupHeartbeatResponse:
+		wrong = t.wrongBeat(&h, req, resp.ErrorCode, resp.MemberEpoch, resp.HeartbeatIntervalMillis)
+	case *kmsg.ShareGroupHeartbeatResponse:
+		wrong = t.wrongBeat(&h, req, resp.ErrorCode, resp.MemberEpoch, resp.HeartbeatIntervalMillis)
+	case *kmsg.StreamsGroupHeartbeatResponse:
+		wrong = t.wrongBeat(&h, req, resp.ErrorCode, resp.MemberEpoch, resp.HeartbeatIntervalMillis)
+	case *kmsg.OffsetCommitResponse:
+		wrong = h.wrongCommit(req.(*kmsg.OffsetCommitRequest), resp)
+	default:
+		wrong = r.wrongAdmin(&h, req, resp)
+	}
+	if wrong != "" {
+		r.p.violation("wrong-response", "n%d responds to %s v%d: %s", r.Node, kmsg.NameForKey(req.Key()), req.GetVersion(), wrong)
+	}
+}
+
+// epochOf returns the current epoch or generation of a member, or 0 if there is no such member.
+func (h *handled) epochOf(who named) int32 {
+	g := h.Groups[who.group]
+	m, ok := g.Members[who.id]
+	if ok && g.Type == classicGroup {
+		return g.Epoch
+	}
+	return m.Epoch
+}
+
+// fences reports whether an error code means that the sender is not a current member.
+func fences(code int16) bool {
+	return slices.Contains([]int16{errIllegalGeneration, errUnknownMemberID, errGroupIDNotFound, errFencedInstanceID, errFencedMemberEpoch, errStaleMemberEpoch}, code)
+}
+
+// wrongBeat describes what is wrong with the response to a heartbeat, or returns "".
+func (t *tenure) wrongBeat(h *handled, req kmsg.Request, code int16, epoch, intervalMs int32) string {
+	b, _ := beatOf(req)
+	g, described := h.Groups[b.group]
+	current := b.epoch > 0 && h.epochOf(b.named) == b.epoch
+	if code != 0 || b.epoch < 0 {
+		if current && fences(code) {
+			return fmt.Sprintf("error %d fences the current member %q of group %q", code, b.id, b.group)
+		}
+		return ""
+	}
+	t.alive[b.named] = max(t.alive[b.named], h.wallMs)
+	switch repeated := b.typ != "" && g.Members[b.id].PreviousEpoch == b.epoch; {
+	case b.epoch > 0 && (described || b.typ != "") && !current && !repeated:
+		return fmt.Sprintf("accepts %q with epoch %d, but the group is %+v", b.id, b.epoch, g)
+	case b.typ != "" && (epoch < max(1, b.epoch) || intervalMs <= 0):
+		return fmt.Sprintf("%q with epoch %d gets epoch %d and an interval of %d ms", b.id, b.epoch, epoch, intervalMs)
+	}
+	return ""
+}
+
+// wrongCommit is like wrongBeat for a commit of offsets.
+func (h *handled) wrongCommit(req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) string {
+	g := h.Groups[req.Group]
+	_, member := g.Members[req.MemberID]
+	current := req.Generation > 0 && h.epochOf(named{req.Group, req.MemberID}) == req.Generation
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode == 0 && (g.Type == shareGroup || len(g.Members) > 0 && !member) || fences(p.ErrorCode) && current && g.Type != shareGroup {
+				return fmt.Sprintf("%q with epoch %d gets error %d, but the group is %+v", req.MemberID, req.Generation, p.ErrorCode, g)
+			}
+		}
+	}
+	return ""
+}

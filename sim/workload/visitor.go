@@ -1,0 +1,349 @@
+package workload
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/kafka"
+)
+
+// Protocol is a way to be a member of a group.
+type Protocol string
+
+// The protocols of a Visitor.
+const (
+	ProtocolClassic  Protocol = "classic"
+	ProtocolConnect  Protocol = "connect" // classic, but the members are not consumers
+	ProtocolConsumer Protocol = "consumer"
+	ProtocolShare    Protocol = "share"
+	ProtocolStreams  Protocol = "streams"
+)
+
+// Venue describes the groups that Visitors, a Committer and a Janitor share. These actors are not
+// recorded in the history, because the run checks their effects inside the coordinators. They stop
+// changing anything at Env.Calm.
+type Venue struct {
+	Groups []string
+	Topics []*Topic
+	// Transient is the name of a topic that the Janitor deletes and creates.
+	Transient string
+	// Session and Retention must equal the brokers' session timeouts and retention time for offsets.
+	Session, Retention time.Duration
+	Timeout            time.Duration
+}
+
+// rebalanceLong is a rebalance timeout that no run reaches.
+const rebalanceLong = int32(time.Hour / time.Millisecond)
+
+func pick[T any](draw *rand.Rand, list ...T) T { return list[draw.IntN(len(list))] }
+
+// attendee is a client of a Venue.
+type attendee struct {
+	Venue
+	*client
+	coordinators map[role]int32
+}
+
+func (v Venue) attend(env *Env) *attendee {
+	return &attendee{Venue: v, client: newClient(env, v.Timeout), coordinators: map[role]int32{}}
+}
+
+// active reports whether the actor may still change anything.
+func (a *attendee) active() bool { return !a.env.calm() && !a.env.stopping() }
+
+// upTo draws a duration below most.
+func (a *attendee) upTo(most time.Duration) time.Duration {
+	return time.Duration(a.env.Rand.Int64N(int64(most)))
+}
+
+// ask sends a request to the coordinator of a key, in a version from least to most. It returns nil if
+// there is no response.
+func (a *attendee) ask(kind int8, key string, req kmsg.Request, least, most int16) kmsg.Response {
+	r := role{kind: kind, key: key}
+	node, known := a.coordinators[r]
+	if !known {
+		if node, known = a.findCoordinatorOf(kind, key); !known {
+			return nil
+		}
+	}
+	delete(a.coordinators, r)
+	l := a.link(node)
+	if l == nil {
+		return nil
+	}
+	req.SetVersion(least + int16(a.env.Rand.IntN(int(most-least)+1)))
+	call := l.roundTripUntil(req, a.Timeout, a.env.Stop)
+	if call.err != nil {
+		a.failed(call.err)
+		return nil
+	}
+	a.succeeded()
+	a.coordinators[r] = node
+	return call.resp
+}
+
+// retriable reports whether an error code asks for a retry. It reports codes that no valid request
+// may receive as failures.
+func (a *attendee) retriable(code int16) bool {
+	switch kafka.ErrorCode(code) {
+	case kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable:
+		clear(a.coordinators)
+		return true
+	case kafka.ErrCoordinatorLoadInProgress, kafka.ErrConcurrentTransactions:
+		return true
+	case kafka.ErrInvalidRequest, kafka.ErrInvalidGroupID, kafka.ErrInvalidSessionTimeout:
+		a.env.Recorder.Fail(a.env.Name, "unexpected group error "+kafka.ErrorCode(code).Name())
+	}
+	return false
+}
+
+// anyTopic draws the name of a topic, which may be the transient topic.
+func (a *attendee) anyTopic() string {
+	if a.env.Rand.IntN(3) == 0 {
+		return a.Transient
+	}
+	return pick(a.env.Rand, a.Topics...).Spec.Name
+}
+
+// commit commits an offset in a version of at least least. Old versions may set a retention time.
+func (a *attendee) commit(group, member string, instance *string, epoch int32, least int16) {
+	req := kmsg.NewPtrOffsetCommitRequest()
+	req.Group, req.MemberID, req.InstanceID, req.Generation = group, member, instance, epoch
+	topic := a.anyTopic()
+	if topic == a.Transient {
+		least = max(least, commitEpoch) // the record of an offset with a retention time has no topic ID
+	} else if a.env.Rand.IntN(2) == 0 {
+		req.RetentionTimeMillis = 1 + a.upTo(a.Retention).Milliseconds()
+	}
+	req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{
+		{Partition: a.env.Rand.Int32N(2), Offset: a.env.Rand.Int64N(1 << 40), LeaderEpoch: -1, Metadata: &a.env.Name},
+	}}}
+	if resp, ok := a.ask(groupKind, group, req, least, commitByID-1).(*kmsg.OffsetCommitResponse); ok {
+		a.retriable(resp.Topics[0].Partitions[0].ErrorCode)
+	}
+}
+
+// Visitor is a member that joins groups for a few seconds at a time, commits a few offsets, and leaves
+// or dies. It often returns with the same protocol, so a static Visitor replaces its predecessor.
+type Visitor struct {
+	Venue
+	Protocols []Protocol
+	Static    bool
+}
+
+// visit is one membership of a Visitor.
+type visit struct {
+	*attendee
+	group    string
+	protocol Protocol
+	topics   []*Topic
+	instance *string
+	id       string
+	epoch    int32 // or the generation; 0 until the member has joined
+	owned    []kmsg.ConsumerGroupHeartbeatRequestTopic
+	tasks    [3][]kmsg.TaskIDs
+}
+
+// Run implements Actor.
+func (v Visitor) Run(env *Env) {
+	a := v.attend(env)
+	defer a.close()
+	var last visit
+	for n := 0; a.active(); n++ {
+		m := visit{attendee: a, group: last.group, protocol: last.protocol, topics: last.topics, id: fmt.Sprint(env.Name, "-", n)}
+		if n == 0 || env.Rand.IntN(3) == 0 {
+			m.group, m.protocol = pick(env.Rand, v.Groups...), pick(env.Rand, v.Protocols...)
+		}
+		if n == 0 || env.Rand.IntN(4) == 0 {
+			m.topics = pick(env.Rand, v.Topics, v.Topics[:1], v.Topics[1:])
+		}
+		if v.Static && m.protocol != ProtocolShare {
+			m.instance = &env.Name
+		}
+		if m.classic() {
+			m.id = ""
+		}
+		m.stay(a.upTo(2 * v.Retention))
+		last = m
+		a.pause(a.upTo(pick(env.Rand, 100*time.Millisecond, v.Retention, 2*v.Retention)))
+	}
+}
+
+func (m *visit) classic() bool { return m.protocol == ProtocolClassic || m.protocol == ProtocolConnect }
+
+// stay joins the group, and leaves it or dies after a while or after an error.
+func (m *visit) stay(d time.Duration) {
+	m.env.trace(fmt.Sprintf("visits group %s with the protocol %s", m.group, m.protocol))
+	commits := m.env.Rand.IntN(4)
+	for until := m.env.Clock.Mono().Add(d + time.Second); m.env.Clock.Mono() < until && m.active(); m.pause(m.upTo(m.Session / 4)) {
+		code := m.beat()
+		if code != 0 && !m.retriable(code) {
+			m.env.trace(fmt.Sprintf("member %q gets %s", m.id, kafka.ErrorCode(code).Name()))
+			return
+		}
+		if code == 0 && m.epoch > 0 && commits > 0 {
+			commits--
+			least := int16(commitByID - 1)
+			if m.classic() {
+				least = commitStatic
+			}
+			m.commit(m.group, m.id, m.instance, m.epoch, least)
+		}
+	}
+	switch {
+	case m.id == "" || m.env.Rand.IntN(4) == 0 || m.classic() && m.instance != nil && m.env.Rand.IntN(3) > 0:
+		m.env.trace(fmt.Sprintf("member %q dies", m.id))
+	case m.classic():
+		m.ask(groupKind, m.group, &kmsg.LeaveGroupRequest{Group: m.group, MemberID: m.id, Members: []kmsg.LeaveGroupRequestMember{{MemberID: m.id}}}, 0, 5)
+	default:
+		if m.epoch = -1; m.instance != nil {
+			m.epoch = pick[int32](m.env.Rand, -1, -2, -2)
+		}
+		m.beat()
+	}
+}
+
+// noResponse is the code of a request without a response.
+const noResponse = int16(kafka.ErrCoordinatorNotAvailable)
+
+// beat joins or sends a heartbeat, and returns the error code.
+func (m *visit) beat() int16 {
+	switch {
+	case m.classic() && m.epoch == 0:
+		return m.join()
+	case m.classic():
+		req := &kmsg.HeartbeatRequest{Group: m.group, MemberID: m.id, InstanceID: m.instance, Generation: m.epoch}
+		if resp, ok := m.ask(groupKind, m.group, req, staticMember, 4).(*kmsg.HeartbeatResponse); ok {
+			return m.rejoinAfter(resp.ErrorCode)
+		}
+		return noResponse
+	case m.protocol == ProtocolConsumer:
+		return m.beatConsumer()
+	case m.protocol == ProtocolShare:
+		return m.beatShare()
+	}
+	return m.beatStreams()
+}
+
+// rejoinAfter makes a classic member join again if the error code asks for that. It returns any other
+// code.
+func (m *visit) rejoinAfter(code int16) int16 {
+	switch kafka.ErrorCode(code) {
+	case kafka.ErrRebalanceInProgress, kafka.ErrIllegalGeneration, kafka.ErrMemberIDRequired:
+		m.epoch = 0
+		return 0
+	}
+	return code
+}
+
+// join joins and syncs with the classic protocol.
+func (m *visit) join() int16 {
+	kind, least := protocolType, int16(1)
+	if m.protocol == ProtocolConnect {
+		kind = string(ProtocolConnect)
+	}
+	if m.instance != nil {
+		least = 5
+	}
+	joined, ok := m.ask(groupKind, m.group, &kmsg.JoinGroupRequest{
+		Group: m.group, MemberID: m.id, InstanceID: m.instance, ProtocolType: kind,
+		SessionTimeoutMillis: int32(m.Session.Milliseconds()), RebalanceTimeoutMillis: rebalanceLong,
+		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: protocolName, Metadata: subscription(m.topics)}},
+	}, least, joinSkips).(*kmsg.JoinGroupResponse)
+	if !ok {
+		return noResponse
+	}
+	if joined.ErrorCode == 0 || kafka.ErrorCode(joined.ErrorCode) == kafka.ErrMemberIDRequired {
+		m.id = joined.MemberID
+	}
+	if joined.ErrorCode != 0 {
+		return m.rejoinAfter(joined.ErrorCode)
+	}
+	req := &kmsg.SyncGroupRequest{Group: m.group, MemberID: m.id, InstanceID: m.instance, Generation: joined.Generation, ProtocolType: &kind, Protocol: new(protocolName)}
+	if joined.LeaderID == m.id && !joined.SkipAssignment {
+		req.GroupAssignment, _ = plan(joined.Members, m.Topics) // the subscriptions are this package's own
+	}
+	synced, ok := m.ask(groupKind, m.group, req, staticMember, 5).(*kmsg.SyncGroupResponse)
+	if !ok {
+		return noResponse
+	}
+	if synced.ErrorCode == 0 {
+		m.epoch = joined.Generation
+	}
+	return m.rejoinAfter(synced.ErrorCode)
+}
+
+// names returns the subscription of a consumer or share member. A member that subscribes to all topics
+// includes the transient topic.
+func (m *visit) names() (list []string) {
+	for _, t := range m.topics {
+		list = append(list, t.Spec.Name)
+	}
+	if len(m.topics) == len(m.Topics) {
+		list = append(list, m.Transient)
+	}
+	return list
+}
+
+func (m *visit) beatConsumer() int16 {
+	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	req.Group, req.MemberID, req.InstanceID, req.MemberEpoch = m.group, m.id, m.instance, m.epoch
+	req.RebalanceTimeoutMillis, req.SubscribedTopicNames = rebalanceLong, m.names()
+	req.Topics = append([]kmsg.ConsumerGroupHeartbeatRequestTopic{}, m.owned...)
+	resp, ok := m.ask(groupKind, m.group, req, 0, 1).(*kmsg.ConsumerGroupHeartbeatResponse)
+	if !ok {
+		return noResponse
+	}
+	if resp.ErrorCode == 0 {
+		m.epoch = resp.MemberEpoch
+	}
+	if resp.Assignment != nil {
+		m.owned = nil
+		for _, t := range resp.Assignment.Topics {
+			m.owned = append(m.owned, kmsg.ConsumerGroupHeartbeatRequestTopic{TopicID: t.TopicID, Partitions: t.Partitions})
+		}
+	}
+	return resp.ErrorCode
+}
+
+func (m *visit) beatShare() int16 {
+	req := &kmsg.ShareGroupHeartbeatRequest{GroupID: m.group, MemberID: m.id, MemberEpoch: m.epoch}
+	if m.epoch == 0 {
+		req.SubscribedTopicNames = m.names()
+	}
+	resp, ok := m.ask(groupKind, m.group, req, 1, 1).(*kmsg.ShareGroupHeartbeatResponse)
+	if !ok {
+		return noResponse
+	}
+	if resp.ErrorCode == 0 {
+		m.epoch = resp.MemberEpoch
+	}
+	return resp.ErrorCode
+}
+
+func (m *visit) beatStreams() int16 {
+	req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
+	req.Group, req.MemberID, req.InstanceID, req.MemberEpoch = m.group, m.id, m.instance, m.epoch
+	if m.epoch == 0 {
+		req.RebalanceTimeoutMillis, req.ProcessID = rebalanceLong, &m.env.Name
+		req.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{
+			{SubtopologyID: statelessSubtopology, SourceTopics: []string{m.Topics[0].Spec.Name}},
+		}}
+	}
+	held := func(role int) []kmsg.TaskIDs { return append([]kmsg.TaskIDs{}, m.tasks[role]...) }
+	req.ActiveTasks, req.StandbyTasks, req.WarmupTasks = held(0), held(1), held(2)
+	resp, ok := m.ask(groupKind, m.group, req, 0, 1).(*kmsg.StreamsGroupHeartbeatResponse)
+	if !ok {
+		return noResponse
+	}
+	if resp.ErrorCode == 0 {
+		m.epoch = resp.MemberEpoch
+	}
+	if resp.ErrorCode == 0 && resp.ActiveTasks != nil {
+		m.tasks = [...][]kmsg.TaskIDs{resp.ActiveTasks, resp.StandbyTasks, resp.WarmupTasks}
+	}
+	return resp.ErrorCode
+}
