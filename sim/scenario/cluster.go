@@ -93,8 +93,9 @@ func clusterClients(draw *rand.Rand, topics []*workload.Topic) []workload.Actor 
 // cluster runs three combined nodes with process, network and clock faults.
 func cluster() Scenario {
 	return Scenario{
-		Name:  "cluster",
-		About: "three nodes, each a broker and a controller, with three replicas, random settings, and process, network and clock faults",
+		Name:   "cluster",
+		Weight: 3,
+		About:  "three nodes, each a broker and a controller, with three replicas, random settings, and process, network and clock faults",
 		Plan: func(d *Draw) Plan {
 			return Plan{
 				Nodes: three.nodeConfigs(d.Rand), Topics: replicated(d.Rand, 1+d.Rand.IntN(2), 3, OneOf(d.Rand, 2, 2, 1)),

@@ -81,8 +81,9 @@ func compaction() Scenario {
 // changes.
 func compactedReplicas() Scenario {
 	return Scenario{
-		Name:  "compacted-replicas",
-		About: "each replica compacts its own log while leaders fail: a returning replica resumes within a range that the leader has compacted",
+		Name:   "compacted-replicas",
+		Weight: 3,
+		About:  "each replica compacts its own log while leaders fail: a returning replica resumes within a range that the leader has compacted",
 		Plan: func(d *Draw) Plan {
 			nodes := three.nodeConfigs(d.Rand)
 			cleaning(d.Rand, nodes)

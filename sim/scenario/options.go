@@ -50,7 +50,7 @@ func ParseOptions(text string) (c Changes, err error) {
 		default:
 			var known bool
 			if known, err = c.Reduction.Set(key, value); !known {
-				err = fmt.Errorf("unknown key %q; valid options are faults=none,name,name:2s,-name, aim=hold,stall, without=rule,rule, bounds=none,all,name,name:3,-name, schedule=uniform:8, beliefs=none, trials=all, sleepers=all, races=all, laggards=all, rounds=kill@3120.14, idle=c1,c2, nodes=1 and heal=all", key)
+				err = fmt.Errorf("unknown key %q; valid options are faults=none,name,name:2s,-name, aim=hold,stall, without=rule,rule, bounds=none,all,name,name:3,-name, schedule=uniform:8, beliefs=none, trials=none, sleepers=all, races=all, laggards=all, rounds=kill@3120.14, idle=c1,c2, nodes=1 and heal=all", key)
 			}
 		}
 		if err != nil {

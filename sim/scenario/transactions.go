@@ -15,7 +15,7 @@ import (
 // producers that live for only one or two transactions.
 func transactions() Scenario {
 	return Scenario{
-		Name: "transactions", Weight: 4,
+		Name: "transactions", Weight: 6,
 		About: "group members, including zombies, consume, transform and produce in transactions, and other producers vanish, " +
 			"while coordinators and leaders fail during commits: each record takes effect exactly once, and no transaction stays open",
 		Plan: func(d *Draw) Plan {

@@ -22,7 +22,7 @@ func (r *run) attachTrials() {
 			aimed(n, e)
 		}
 	}
-	if r.o.Checks.NoBeliefs || r.o.Checks.Trials != "all" {
+	if r.o.Checks.NoBeliefs || r.o.Checks.Trials == "none" {
 		return
 	}
 	r.trials = trial.New(trial.Config{
