@@ -231,7 +231,7 @@ func (d *Dir) cutFiles(o *cutOp) error {
 		return err
 	}
 	s.journaledIn = 0
-	if err := s.index.Cut(d.cfg.FS, s, &info); err != nil {
+	if err := d.cutIndexes(s, &info); err != nil {
 		return err
 	}
 	if err := d.cutAborts(s, o.op.Offset); err != nil {
@@ -252,6 +252,16 @@ func (d *Dir) cutFiles(o *cutOp) error {
 	unlinked := (*segment).unlinked
 	t.syncing, t.unsynced = slices.DeleteFunc(t.syncing, unlinked), slices.DeleteFunc(t.unsynced, unlinked)
 	return d.cutEpochs(p, t.epochs.TruncateEnd(t.end))
+}
+
+// cutIndexes truncates a segment's indexes. The length of the time index is durable before freed offsets
+// are reused, because a search would trust the timestamps of removed batches and skip records. A search
+// detects a stale entry of the offset index.
+func (d *Dir) cutIndexes(s *segment, info *seglog.Segment) error {
+	if err := s.index.Cut(d.cfg.FS, s, info); err != nil {
+		return err
+	}
+	return durable.IgnoreMissing(d.disk.SyncNamed(s.Name(seglog.TimeIndexSuffix), durable.PromiseCutLength))
 }
 
 // cutEpochs replaces the leader epoch file and makes the partition directory's entries durable.

@@ -222,7 +222,7 @@ func (p *partition) rebuildIndex(seg *seglog.Segment, re *rebuiltIndex, active b
 	if err := p.shorten(seg.Base, seglog.IndexSuffix, int64(n)*seglog.IndexEntryLen); err != nil {
 		return err
 	}
-	if err := p.shorten(seg.Base, seglog.TimeIndexSuffix, int64(nt)*seglog.TimeEntryLen); err != nil {
+	if err := p.shortenTimes(seg.Base, int64(nt)*seglog.TimeEntryLen); err != nil {
 		return err
 	}
 	if active {
@@ -265,6 +265,16 @@ func (p *partition) shorten(base int64, suffix string, size int64) error {
 		return nil
 	}
 	return durable.TruncateTo(p.Disk.FS, p.Path+"/"+file, size)
+}
+
+// shortenTimes is like shorten for the time index. The new length is durable, because the removed
+// entries may describe lost batches whose offsets will be reused.
+func (p *partition) shortenTimes(base, size int64) error {
+	file := seglog.FileName(base, seglog.TimeIndexSuffix)
+	if err := p.shorten(base, seglog.TimeIndexSuffix, size); err != nil || p.names[file] <= size {
+		return err
+	}
+	return durable.IgnoreMissing(p.Disk.SyncNamed(p.Path+"/"+file, durable.PromiseRecovered))
 }
 
 // keepIndex counts the valid offset index entries below the start of the scan. last is the offset
