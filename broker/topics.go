@@ -61,7 +61,7 @@ func (b *Broker) topicConfig(img *metaimage.Image, topic string) shard.TopicConf
 		Replica: replica.Config{
 			Log: log, Durability: t.Durability, MinISR: t.MinInsync(replicas), FlushMessages: t.FlushMessages, FlushMs: max(t.FlushMs, 1),
 			RetentionCheck: b.cfg.Settings.RetentionCheck, LagMax: b.cfg.Settings.ReplicaLagMax, ArrivalMax: b.cfg.Settings.ReplicaLagMax / arrivalShare,
-			Tier: tierConfig(layers, &t), Out: b.cfg.Tuning.Out,
+			Tier: tierConfig(layers, &t), ProducerCheck: b.cfg.Tuning.ProducerCheck, Out: b.cfg.Tuning.Out,
 		},
 		Options: logdir.Options{
 			Durability:      t.Durability,

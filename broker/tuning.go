@@ -32,6 +32,8 @@ type Tuning struct {
 	MetadataTrailingBytes int64
 	// ProducerEpochLast sets txn.Config.EpochLast.
 	ProducerEpochLast int16
+	// ProducerCheck is the interval at which replicas look for expired producers.
+	ProducerCheck time.Duration
 	// OffsetsRetention replaces offsets.retention.minutes.
 	OffsetsRetention time.Duration
 	// BackupObjectBytes is the size of the objects of a backup.

@@ -275,7 +275,7 @@ var fatalCodes = []int16{47, 48, 49, 90}
 const concurrentTransactions = 51
 
 // fenced checks that a producer gets a fatal error only if another producer took over its
-// transactional ID or its transaction timed out.
+// transactional ID, that ID expired, or its transaction timed out.
 func (x *exactlyOnce) fenced() {
 	owner, inits := map[int64]*history.Op{}, map[string][]*history.Op{}
 	for _, op := range x.ops {
@@ -293,7 +293,7 @@ func (x *exactlyOnce) fenced() {
 	}
 	for _, op := range x.ops {
 		if op.Kind == history.KindInitProducerID && op.Producer != nil && op.Producer.Renewal && slices.Contains(fatalCodes, op.Code) &&
-			!x.byFormer(op) && !x.replaced(op, inits[op.Producer.TransactionalID]) {
+			!x.byFormer(op) && !x.replaced(op, inits[op.Producer.TransactionalID]) && !x.forgotten(op, inits[op.Producer.TransactionalID]) {
 			x.violation("fenced-for-nothing", []*history.Op{op}, "the coordinator rejected a recovering producer with code %d, although no other producer replaced it", op.Code)
 		}
 	}
@@ -308,7 +308,7 @@ func (x *exactlyOnce) fenced() {
 			if by == nil {
 				continue
 			}
-			if x.byFormer(op) {
+			if x.byFormer(op) || x.forgotten(op, inits[by.Producer.TransactionalID]) {
 				continue
 			}
 			if !x.replaced(op, inits[by.Producer.TransactionalID]) && !x.expired(op, t.began, inits[by.Producer.TransactionalID]) {
@@ -380,6 +380,19 @@ func (x *exactlyOnce) replaced(op *history.Op, inits []*history.Op) bool {
 	for i, init := range inits {
 		if i != own && init.Invoke <= op.Return && (own < 0 || !init.OK() || init.Return >= inits[own].Invoke) {
 			return true
+		}
+	}
+	return false
+}
+
+// forgotten reports whether the transactional ID may have expired after the operation's client
+// initialized it.
+func (x *exactlyOnce) forgotten(op *history.Op, inits []*history.Op) bool {
+	for _, init := range slices.Backward(inits) {
+		if init.Client == op.Client && init.OK() && init.Return <= op.Invoke {
+			return slices.ContainsFunc(x.events, func(e *history.Event) bool {
+				return e.Kind == history.EventIDExpired && e.Name == init.Producer.TransactionalID && init.Invoke <= e.At && e.At <= op.Return
+			})
 		}
 	}
 	return false

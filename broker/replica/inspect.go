@@ -19,8 +19,8 @@ func (r *Replica) Inspect() probe.State {
 			Next: next, LastEpoch: r.log.EpochBefore(next),
 		},
 		ISR: r.role.ISR, Replicas: r.role.Replicas, BrokerEpochs: r.role.BrokerEpochs, BrokerEpoch: r.role.BrokerEpoch,
-		ProducersMax: r.log.Producers().Max(),
-		Synced:       r.cfg.Durability != kafka.DurabilityOS, Tiered: r.tiered(), Mirrored: r.role.Mirror != nil,
+		Addable: r.role.Addable, ProducersMax: r.log.Producers().Max(),
+		Synced: r.cfg.Durability != kafka.DurabilityOS, Tiered: r.tiered(), Mirrored: r.role.Mirror != nil,
 	}
 }
 

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/moldau/moldau/broker/seglog"
@@ -29,7 +30,7 @@ func (r *Replica) Tick(now Times, ready *Ready) {
 		r.applyRetention(now, ready)
 	}
 	if now.Mono >= r.nextProducers {
-		r.nextProducers = now.Mono.Add(ProducerCheck)
+		r.nextProducers = now.Mono.Add(cmp.Or(r.cfg.ProducerCheck, ProducerCheck))
 		r.expireProducers(now, ready)
 	}
 	if now.Mono >= r.nextIdleCheck {
@@ -75,7 +76,7 @@ func (r *Replica) trimMemory() {
 func (r *Replica) schedule(now Times) {
 	r.ticking = true
 	r.nextRetention = now.Mono.Add(r.cfg.RetentionCheck)
-	r.nextProducers, r.producersNext = now.Mono.Add(ProducerCheck), r.log.Next()
+	r.nextProducers, r.producersNext = now.Mono.Add(cmp.Or(r.cfg.ProducerCheck, ProducerCheck)), r.log.Next()
 	r.nextIdleCheck = now.Mono.Add(idleAfter)
 }
 

@@ -24,6 +24,8 @@ type Config struct {
 	// RetentionCheck is the interval between retention checks (log.retention.check.interval.ms). 0
 	// means RetentionCheckDefault.
 	RetentionCheck time.Duration
+	// ProducerCheck replaces the constant ProducerCheck, unless it is 0.
+	ProducerCheck time.Duration
 	// FlushMessages and FlushMs are flush.messages and flush.ms. They apply with durability `os`. 0
 	// means never.
 	FlushMessages, FlushMs int64

@@ -48,6 +48,7 @@ type State struct {
 	Marks
 	ISR, Replicas []int32
 	BrokerEpochs  []int64 // of Replicas, according to the metadata
+	Addable       []bool  // whether the metadata shows each of Replicas as available
 	BrokerEpoch   int64   // of this process, or 0
 	ProducersMax  int
 	Dir           string // the log directory

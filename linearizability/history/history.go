@@ -130,6 +130,8 @@ const (
 	// EventFalseBelief reports that the state of a node differs from the truth. Name is as for
 	// EventTierBreach.
 	EventFalseBelief EventKind = "false-belief"
+	// EventIDExpired means that a coordinator has removed the idle transactional ID Name.
+	EventIDExpired   EventKind = "id-expired"
 	EventNetworkCut  EventKind = "network-cut"
 	EventNetworkHeal EventKind = "network-heal"
 	EventFault       EventKind = "fault" // any other fault; Name describes it

@@ -19,5 +19,15 @@ func beliefs() []Plant {
 			About: "the cleaner removes the last batch of an idle producer, so a replica that copies the log does not know the producer",
 			Edits: []Edit{{"broker/seglog/compact/filter.go", "\tif f.isLast(h) {\n", "\tif f.isLast(h) && h.IsTransactional() {\n"}},
 		},
+		{
+			Name: "open-id-expires", Scenario: "id-expiry", By: by,
+			About: "a transactional ID expires although its transaction is open",
+			Edits: []Edit{{"broker/txn/machine.go", "x == nil || x.state == Ongoing || x.state.ending() || x.updateMs", "x == nil || x.state.ending() || x.updateMs"}},
+		},
+		{
+			Name: "open-producer-expires", Scenario: "id-expiry", By: append(by, "liveness"),
+			About: "a partition forgets an idle producer although its transaction is open",
+			Edits: []Edit{{"broker/seglog/producers.go", "p.txnFirst < 0 && p.timestamp <= wall", "p.timestamp <= wall"}},
+		},
 	}
 }

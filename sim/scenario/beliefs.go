@@ -20,8 +20,12 @@ const filesEvery = 1500 * time.Millisecond
 func (r *run) newLedger() *truth.Ledger {
 	return truth.New(truth.Config{
 		Sealed: r.plan.Secrets != nil, Groups: r.plan.groups, Report: r.falseBelief,
-		Moment:  func(node int32, kind string) { r.trials.Offer(node, kind) },
-		Deleted: func(id [16]byte) bool { return r.newestImage().Topic(id) == nil },
+		Moment:       func(node int32, kind string) { r.trials.Offer(node, kind) },
+		Deleted:      func(id [16]byte) bool { return r.newestImage().Topic(id) == nil },
+		IDExpiration: r.plan.idExpiration,
+		Expired: func(id string) {
+			r.recorder.Event(history.Event{Kind: history.EventIDExpired, Node: history.Unknown, Name: id})
+		},
 		MayHaveLost: func(p probe.Partition, synced bool) bool {
 			deleted := slices.ContainsFunc(r.recorder.Topics(), func(t *workload.Topic) bool { return t.ID == p.TopicID && t.Gone() })
 			return deleted || !r.losses.none(!synced) || r.newestImage().Topic(p.TopicID) == nil

@@ -93,6 +93,8 @@ type Plan struct {
 	Prompt time.Duration
 
 	groups *truth.GroupRules // see truth.Config.Groups
+	// idExpiration is transactional.id.expiration.ms, if IDs expire during the run.
+	idExpiration time.Duration
 }
 
 // Stage gives a script access to the run.
@@ -161,7 +163,7 @@ func Clusters() []Scenario {
 		encrypted(),
 		selfRepair(),
 		tiered(), tieredTransactions(), tieredUnclean(),
-		together(),
+		together(), idExpiry(),
 	}
 }
 

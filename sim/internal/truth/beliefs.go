@@ -80,6 +80,9 @@ func (r *replica) lead(before *probe.State, joining []int32) {
 	}
 	for _, node := range joining {
 		p.ledger.checks["joins"]++
+		if i := slices.Index(s.Replicas, node); !slices.Contains(s.ISR, node) && (i < 0 || i < len(s.Addable) && !s.Addable[i]) {
+			p.violation("joins-while-fenced", "n%d proposes n%d for the ISR in epoch %d, although its metadata shows no available replica there", r.Node, node, s.LeaderEpoch)
+		}
 		if need := (prefix{r.tip, max(s.HighWatermark, r.epochStart())}); !p.hasReached(node, s, need, r.processOf(node)) {
 			p.violation("joins-without-log", "n%d proposes n%d for the ISR in epoch %d, but that incarnation never had its log up to offset %d durably", r.Node, node, s.LeaderEpoch, need.end)
 		}

@@ -37,14 +37,43 @@ func (r *replica) checkWrite(b *batch) {
 		return
 	}
 	for i := range b.records {
-		switch id, x, _ := transactionOf(&b.records[i]); {
+		switch id, x, ok := transactionOf(&b.records[i]); {
+		case !ok:
 		case x == nil:
+			r.checkExpiry(id, b)
 		case x.State == statePrepareCommit, x.State == statePrepareAbort:
 			d := decision{x.Producer, x.Epoch, outcomeOf(x)}
 			l.decisions[d] = append(l.decisions[d], located{p, b})
 		case x.State == stateCompleteCommit, x.State == stateCompleteAbort:
 			r.checkCompletion(id, x.Previous, b)
 		}
+	}
+}
+
+// checkExpiry checks that a coordinator removes only a transactional ID that has been idle for long
+// enough, and whose transaction has ended.
+func (r *replica) checkExpiry(id string, tombstone *batch) {
+	cfg := &r.p.ledger.cfg
+	if cfg.IDExpiration == 0 {
+		return
+	}
+	r.p.ledger.checks["expiries"]++
+	cfg.Expired(id)
+	last := findTransaction(tombstone.previous(), id, func(*probe.Transaction) bool { return true })
+	if last == nil {
+		return
+	}
+	var state int8
+	for i := range last.records {
+		if other, x, _ := transactionOf(&last.records[i]); other == id && x != nil {
+			state = x.State
+		}
+	}
+	switch idle := tombstone.timestamp - last.timestamp; {
+	case state == stateOngoing, state == statePrepareCommit, state == statePrepareAbort:
+		r.p.violation("id-removed", "n%d removes the transactional ID %q, whose transaction has not ended", r.Node, id)
+	case idle < cfg.IDExpiration.Milliseconds():
+		r.p.violation("id-removed", "n%d removes the transactional ID %q after only %d ms without a change", r.Node, id, idle)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/moldau/moldau/internal/probe"
 	"github.com/moldau/moldau/sim/records"
@@ -27,6 +28,10 @@ type Config struct {
 	Moment func(node int32, kind string)
 	// Sealed is true if batches may be encrypted. The checks that need records are then skipped.
 	Sealed bool
+	// IDExpiration is the idle time after which a transactional ID may expire, or 0 if none may. Expired
+	// is called when a coordinator appends the tombstone of an ID.
+	IDExpiration time.Duration
+	Expired      func(id string)
 	// Groups, if not nil, enables the checks of removals and of the coordinators' responses.
 	Groups *GroupRules
 	// Deleted reports whether the topic with the given ID no longer exists. Groups requires it.
