@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/broker/sasl"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // Every authenticated user may create delegation tokens, and every node holds them in memory. These
@@ -106,6 +107,7 @@ func (m *Machine) indexToken(token *metarecord.DelegationToken) []byte {
 func (m *Machine) removeToken(token *metarecord.DelegationToken) metarecord.Record {
 	if m.tokens.byHMAC != nil {
 		delete(m.tokens.byHMAC, sha256.Sum256(sasl.TokenHMAC(m.cfg.Tokens.Secret, token.TokenID)))
+		invariant.Expect(m.tokens.byRequester[token.Requester] > 0, "a removed token was not counted")
 		if m.tokens.byRequester[token.Requester]--; m.tokens.byRequester[token.Requester] == 0 {
 			delete(m.tokens.byRequester, token.Requester)
 		}

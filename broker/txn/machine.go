@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/mark"
 )
 
@@ -257,6 +258,7 @@ func (m *Machine) create(id string) *transaction {
 // become changes a transaction's state and adds its record to the outcome.
 func (m *Machine) become(x *transaction, s State) {
 	m.in[x.state]--
+	invariant.Expect(m.in[x.state] >= 0, "the count of transactions in a state is negative")
 	m.in[s]++
 	x.state, x.updateMs = s, m.now.Wall
 	m.out.Records = append(m.out.Records, recordOf(x))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/sim/workload"
 )
 
@@ -51,7 +52,7 @@ func (s *Stage) reconfigure() {
 		var err error
 		switch s.Rand.IntN(5) {
 		case 0:
-			err = operator.UpdateFeatures(s.Rand.IntN(2) == 0)
+			err = s.updateFeatures(operator)
 		case 1:
 			err = operator.ElectPreferred(topic)
 		default:
@@ -68,6 +69,19 @@ func (s *Stage) reconfigure() {
 			s.World.Trace("operator", err.Error())
 		}
 	}
+}
+
+// updateFeatures requests a metadata version, or disables a feature that no client uses.
+func (s *Stage) updateFeatures(operator *workload.Operator) error {
+	if s.Rand.IntN(2) == 0 {
+		return operator.UpdateFeatures(s.Rand.IntN(2) == 0)
+	}
+	feature := OneOf(s.Rand, metaimage.FeatureShareVersion, metaimage.FeatureStreamsVersion)
+	err := operator.DisableFeature(feature)
+	if err == nil {
+		s.expect(feature+" is disabled", func(img *metaimage.Image) bool { return img.Feature(feature) == 0 })
+	}
+	return err
 }
 
 // anyReplicas draws n brokers, the preferred leader first.

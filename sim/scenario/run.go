@@ -136,6 +136,7 @@ type run struct {
 	dead        []*world.Node      // nodes that were left dead during the heal, or nil
 	goroutines  int                // count before anything was started
 	leftovers   []history.Leftover // found by the script
+	expected    []expectation
 }
 
 // Run executes one run. Any error wraps ErrBroken.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
@@ -29,7 +30,18 @@ func (r *run) quiet() error {
 	r.ledger.Rest()
 	r.world.Sleep(quietFor, nil)
 	r.ledger.CheckRested()
+	for _, e := range r.expected {
+		if !e.holds(r.newestImage()) {
+			r.falseBelief("change-lost", "the controller has confirmed that "+e.what+", but the metadata differs")
+		}
+	}
 	return nil
+}
+
+// expectation is a condition on the final metadata.
+type expectation struct {
+	what  string
+	holds func(*metaimage.Image) bool
 }
 
 // finish reads all partitions, stops the nodes and counts leaked resources.

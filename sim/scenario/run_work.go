@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/replay"
@@ -121,6 +122,9 @@ func (r *run) stage(injector *fault.Injector, stop <-chan struct{}) *Stage {
 		World: r.world, Topics: r.topics, Clients: r.hosts, Stop: stop, Injector: injector,
 		DurableEnds: r.recordDurableEnds, rotted: r.rotted, schedule: r.schedule,
 		Leave: func(l history.Leftover) { r.leftovers = append(r.leftovers, l) },
+		expect: func(what string, holds func(*metaimage.Image) bool) {
+			r.expected = append(r.expected, expectation{what, holds})
+		},
 		Leader: func(t *workload.Topic, partition int32) *world.Node {
 			return r.world.Node(r.leads.leader(partitionKey{t.Spec.Name, partition}))
 		},

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/internal/simcore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/fault"
@@ -127,6 +128,8 @@ type Stage struct {
 	// Leave adds a leftover for the checkers to evaluate at the end.
 	Leave func(history.Leftover)
 
+	// expect requires that the metadata satisfies a condition when the clients have stopped.
+	expect   func(what string, holds func(*metaimage.Image) bool)
 	rotted   func(n *world.Node, f partitionKey) // see run.rotted
 	schedule *replay.Schedule
 	track    *replay.Track // the source of Rand

@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/sim/world"
 )
 
-// attachTrials prepares the trial recoveries, and shows rejected fetch responses to the ledger. It is
+// attachTrials prepares the trial recoveries, and checks the events of the nodes. It is
 // called after attachAim and before any node starts.
 func (r *run) attachTrials() {
 	aimed := r.world.Emitted
@@ -18,6 +18,7 @@ func (r *run) attachTrials() {
 		if x, ok := e.(replica.AnswerRefused); ok {
 			r.ledger.Rejected(n.ID, x.Topic, x.Partition, x.Reason)
 		}
+		r.checkAlarm(n, e)
 		if aimed != nil {
 			aimed(n, e)
 		}

@@ -210,20 +210,30 @@ func (o *Operator) UpdateFeatures(unknown bool) error {
 	if unknown {
 		update.MaxVersionLevel, update.UpgradeType, update.AllowDowngrade = 1, 2, true
 	}
+	if err = o.updateFeature(update); unknown && err == nil {
+		o.client.env.Recorder.Fail(o.client.env.Name, fmt.Sprintf("%s %d was accepted, but no node supports that version", metadataFeature, update.MaxVersionLevel))
+	}
+	return err
+}
+
+// DisableFeature downgrades a feature to the level 0.
+func (o *Operator) DisableFeature(name string) error {
+	return o.updateFeature(kmsg.UpdateFeaturesRequestFeatureUpdate{Feature: name, UpgradeType: 2, AllowDowngrade: true})
+}
+
+func (o *Operator) updateFeature(update kmsg.UpdateFeaturesRequestFeatureUpdate) error {
 	req := kmsg.NewPtrUpdateFeaturesRequest()
 	o.client.setVersion(req, anyVersion)
 	req.TimeoutMillis, req.FeatureUpdates = int32(o.client.limit.Milliseconds()), append(req.FeatureUpdates, update)
-	if response, err = o.roundTrip(req); err != nil {
+	response, err := o.roundTrip(req)
+	if err != nil {
 		return err
 	}
 	resp := response.(*kmsg.UpdateFeaturesResponse)
-	what := fmt.Sprintf("set %s to %d", metadataFeature, update.MaxVersionLevel)
+	what := fmt.Sprintf("set %s to %d", update.Feature, update.MaxVersionLevel)
 	err = codeError(what, resp.ErrorCode, resp.ErrorMessage)
 	for _, r := range resp.Results {
 		err = errors.Join(err, codeError(what, r.ErrorCode, r.ErrorMessage))
-	}
-	if unknown && err == nil {
-		o.client.env.Recorder.Fail(o.client.env.Name, what+": accepted, but no node supports that version")
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/life"
 )
 
@@ -261,6 +262,7 @@ func (c *committer) turn(marksDue bool) error {
 	}
 	c.mu.Lock()
 	c.backlog -= bytes
+	invariant.Expect(c.backlog >= 0, "the committer's backlog is negative")
 	for _, it := range c.turnOf {
 		c.retire(it)
 	}

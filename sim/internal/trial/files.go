@@ -68,7 +68,7 @@ func checkSegments(disk vfs.FS, dir string, start, end int64, indexes bool) erro
 		name := path.Join(dir, fmt.Sprintf("%020d", base))
 		var batches []stored
 		if batches, next, err = scan(disk, name+".log", base); err == nil && indexes {
-			err = errors.Join(checkOffsetIndex(disk, name+".index", base, batches), checkTimeIndex(disk, name+".timeindex", base, batches))
+			err = checkIndexes(disk, name, base, batches)
 		}
 		if err != nil {
 			return fmt.Errorf("segment %d: %w", base, err)
@@ -125,31 +125,52 @@ func skipTo(batches []stored, last int64) (b stored, rest []stored, ok bool) {
 	return batches[i], batches[i+1:], true
 }
 
-// checkOffsetIndex checks that the entries ascend, and that each has the position of its batch.
-func checkOffsetIndex(disk vfs.FS, file string, base int64, batches []stored) error {
+// checkIndexes checks the two indexes of a segment. The time index must have the largest timestamp up to
+// each entry of the offset index, because a truncation relies on that.
+func checkIndexes(disk vfs.FS, name string, base int64, batches []stored) error {
+	indexed, err := checkOffsetIndex(disk, name+".index", base, batches)
+	if err != nil {
+		return err
+	}
+	timestamps, err := checkTimeIndex(disk, name+".timeindex", base, batches)
+	if err != nil {
+		return err
+	}
+	for _, b := range indexed {
+		if b.timestamp >= 0 && !slices.Contains(timestamps, b.timestamp) {
+			return fmt.Errorf("the offset index has offset %d, but the time index is missing the timestamp %d", b.last, b.timestamp)
+		}
+	}
+	return nil
+}
+
+// checkOffsetIndex checks that the entries ascend, and that each has the position of its batch. It
+// returns those batches.
+func checkOffsetIndex(disk vfs.FS, file string, base int64, batches []stored) (indexed []stored, err error) {
 	raw, err := readIndex(disk, file, offsetEntry)
 	for e := range slices.Chunk(raw, offsetEntry) {
 		last, position := base+int64(binary.BigEndian.Uint32(e)), int64(binary.BigEndian.Uint32(e[4:]))
 		b, rest, ok := skipTo(batches, last)
-		if batches = rest; !ok || b.position != position {
-			return fmt.Errorf("the offset index has offset %d at position %d, which is no later batch", last, position)
+		if !ok || b.position != position {
+			return nil, fmt.Errorf("the offset index has offset %d at position %d, which is no later batch", last, position)
 		}
+		batches, indexed = rest, append(indexed, b)
 	}
-	return err
+	return indexed, err
 }
 
 // checkTimeIndex checks that the entries ascend, and that each has the largest timestamp up to its
-// batch.
-func checkTimeIndex(disk vfs.FS, file string, base int64, batches []stored) error {
+// batch. It returns the timestamps.
+func checkTimeIndex(disk vfs.FS, file string, base int64, batches []stored) (timestamps []int64, err error) {
 	raw, err := readIndex(disk, file, timeEntry)
 	latest := int64(-1)
 	for e := range slices.Chunk(raw, timeEntry) {
 		timestamp, last := int64(binary.BigEndian.Uint64(e)), base+int64(binary.BigEndian.Uint32(e[8:]))
 		b, rest, ok := skipTo(batches, last)
 		if !ok || b.timestamp != timestamp || timestamp <= latest {
-			return fmt.Errorf("the time index has timestamp %d at offset %d after timestamp %d, but the batches have %d", timestamp, last, latest, b.timestamp)
+			return nil, fmt.Errorf("the time index has timestamp %d at offset %d after timestamp %d, but the batches have %d", timestamp, last, latest, b.timestamp)
 		}
-		batches, latest = rest, timestamp
+		batches, latest, timestamps = rest, timestamp, append(timestamps, timestamp)
 	}
-	return err
+	return timestamps, err
 }

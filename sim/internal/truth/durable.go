@@ -135,7 +135,7 @@ func (l *Ledger) CheckRecovered(claims []Claim, logs map[probe.Partition]Recover
 // checkRecoveredState checks the state that recovery has derived from a log that ends with tip.
 func (r *replica) checkRecoveredState(log *Recovered, tip *batch) {
 	p := r.p
-	if log.Start > r.state.Start {
+	if log.Start > r.state.Start && !log.Damaged { // with durability os, a power loss may remove the first segment
 		p.violation("start-recovered", "a power loss now would raise the log start offset of n%d from %d to %d", r.Node, r.state.Start, log.Start)
 	}
 	if tip == nil && log.End > log.Start && !p.imported {

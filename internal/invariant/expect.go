@@ -1,0 +1,7 @@
+//go:build !moldau_sim
+
+package invariant
+
+// Expect is like Check in the simulator, and does nothing in production. Use it for a condition whose
+// failure is a bug that does not justify a crash, such as a wrong count.
+func Expect(holds bool, text string) {}
