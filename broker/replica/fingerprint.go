@@ -15,7 +15,7 @@ import (
 // of the next checks for retention, idle producers and rejected batches. It also omits state that
 // only speeds up reads or suppresses repeated disk-full events.
 func (r *Replica) AppendState(b []byte, now clock.Mono) []byte {
-	b = append(b, bits(r.offline, r.full, r.truncating, r.leading, r.isr.inFlight, r.isr.unsure, r.isr.renew, r.role.Recovering), byte(r.standing)|bits(r.startUnverified)<<4)
+	b = append(b, bits(r.offline, r.full, r.truncating, r.leading, r.isr.inFlight, r.isr.unsure, r.isr.renew, r.role.Recovering), byte(r.standing)|bits(r.startUnverified, r.outdated)<<4)
 	if r.offline {
 		return b[:len(b)-1]
 	}

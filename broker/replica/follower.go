@@ -100,6 +100,11 @@ func (r *Replica) Fetched(now Times, a Answer, ready *Ready) {
 	case a.Code != kafka.ErrNone:
 		a.Data.Release()
 		ready.Backoff = true
+	case r.outdated:
+		mark.Hit("replica.restart-outdated-copy")
+		a.Data.Release()
+		r.restart(now, a.LogStart, nil, ready)
+		r.startUnverified = a.LogStart > 0 // until the leader supplies the producers below the start
 	case r.startUnverified && a.LogStart < r.log.LogStart():
 		mark.Hit("replica.restart-below-own-start")
 		a.Data.Release()
@@ -258,7 +263,7 @@ func (r *Replica) truncate(to int64, ready *Ready) {
 // apply.
 func (r *Replica) restart(now Times, offset int64, producers []seglog.ProducerEntry, ready *Ready) {
 	ready.Events = append(ready.Events, LogRestarted{r.describeCut(offset)})
-	r.startUnverified = false
+	r.startUnverified, r.outdated = false, false
 	r.beginAt(now, offset, producers, ready)
 }
 

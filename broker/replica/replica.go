@@ -21,6 +21,9 @@ type Replica struct {
 	// an earlier leader's log did, and has no epoch that would reveal a divergence. The replica
 	// reports no position until the leader has returned its log start offset.
 	startUnverified bool
+	// outdated is set if the log may have records whose tombstones or markers the leader has removed;
+	// see mayMissRemovals. It implies startUnverified. The log restarts with the leader's next response.
+	outdated bool
 
 	role       Role
 	leading    bool

@@ -107,3 +107,44 @@ func TestRestartedLogKnowsProducers(t *testing.T) {
 		})
 	}
 }
+
+// TestNewReplicaDiscardsAnOldCompactedLog checks when a replica that a reassignment adds may continue
+// its log. The leader may have removed tombstones and markers that the log is missing.
+func TestNewReplicaDiscardsAnOldCompactedLog(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		change   func(*Role)
+		restarts bool
+	}{
+		{"the next image", func(r *Role) { r.PartitionEpoch = 3 }, false},
+		{"skipped images", func(r *Role) { r.PartitionEpoch = 4 }, true},
+		{"skipped images of one leader epoch", func(r *Role) { r.LeaderEpoch, r.PartitionEpoch = 2, 4 }, false},
+		{"a new leader", func(r *Role) { r.Leader, r.PartitionEpoch = 3, 3 }, true},
+		{"a topic without compaction", func(r *Role) { r.PartitionEpoch, r.CopiesCompacted = 9, false }, false},
+		{"a replica in the ISR", func(r *Role) { r.PartitionEpoch, r.ISR = 9, []int32{1, 2} }, false},
+		{"a replica in the ELR", func(r *Role) { r.PartitionEpoch, r.ELR = 9, []int32{2} }, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			cfg := testConfig()
+			cfg.NodeID = 2
+			f := New(cfg, seglog.State{
+				End: 5, HighWatermark: 5, Segments: []seglog.Segment{seglog.EmptySegment(0, 0)}, Epochs: []seglog.EpochStart{{Epoch: 1}},
+				Evidence: seglog.Evidence{Clean: true, LastEpoch: 1, End: 5},
+			})
+			var ready Ready
+			role := Role{Leader: 1, LeaderEpoch: 2, PartitionEpoch: 2, ISR: []int32{1, 3}, Replicas: []int32{1, 2, 3}, BrokerEpochs: []int64{10, 20, 30}, MinISR: 1}
+			f.Apply(Times{}, role, &ready)
+			role.CopiesCompacted, role.LeaderEpoch = true, 3
+			c.change(&role)
+			f.Apply(Times{}, role, &ready)
+			ask, _ := f.NextAsk()
+			if hidden := ask.Durable < 0; hidden != c.restarts {
+				t.Errorf("the replica reports the durable end %d", ask.Durable)
+			}
+			f.Fetched(Times{}, Answer{Ask: ask, HighWatermark: 9, Diverging: EpochEnd{Epoch: -1, Offset: -1}}, &ready)
+			if got := slices.ContainsFunc(ready.Ops, func(op seglog.Op) bool { return op.Kind == seglog.OpRestartAt && op.Offset == 0 }); got != c.restarts {
+				t.Errorf("the log restarts: %t, want %t", got, c.restarts)
+			}
+		})
+	}
+}

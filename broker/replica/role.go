@@ -18,6 +18,11 @@ func (r *Replica) Apply(now Times, role Role, ready *Ready) {
 	}
 	newEpoch := role.LeaderEpoch > r.role.LeaderEpoch
 	newPartition := newEpoch || role.PartitionEpoch > r.role.PartitionEpoch
+	// Removing a replica starts a leader epoch. No leader counts this log in a new epoch yet, so no
+	// proposal can add it to the ISR after it was discarded (rule L4).
+	if newEpoch && r.mayMissRemovals(&role) {
+		r.outdated, r.startUnverified = true, true
+	}
 	r.rootChanged(&role, ready)
 	r.role = role.clone()
 	if role.MinISR <= 0 {
@@ -26,6 +31,7 @@ func (r *Replica) Apply(now Times, role Role, ready *Ready) {
 	if newPartition {
 		r.isr = isrChange{attempt: r.isr.attempt} // earlier proposals are void (rule C2) or part of the image
 	}
+	r.outdated = r.outdated && !r.inISROrELR()
 	r.takeRole(now, newEpoch, ready)
 	if r.inISR(r.cfg.NodeID) && !slices.Contains(r.role.Doubted, r.cfg.NodeID) {
 		r.standing, r.startUnverified = seglog.Intact, false // added to the ISR, or elected
@@ -34,6 +40,16 @@ func (r *Replica) Apply(now Times, role Role, ready *Ready) {
 	r.followRoot(ready)
 	r.advance(now, ready)
 	r.propose(now, ready)
+}
+
+// mayMissRemovals reports whether the log of a new replica cannot be continued under the given role.
+// Cleaners keep tombstones and markers only for the replicas that a partition has. The log may be left
+// from an earlier assignment, whose end is in an image that this process has not seen. Or the log comes
+// from an earlier leader that had cleaned less than the new leader.
+func (r *Replica) mayMissRemovals(role *Role) bool {
+	self := r.cfg.NodeID
+	return role.CopiesCompacted && r.log.Next() > r.log.LogStart() && !slices.Contains(role.ISR, self) && !slices.Contains(role.ELR, self) &&
+		(role.PartitionEpoch > r.role.PartitionEpoch+1 || role.Leader != r.role.Leader)
 }
 
 // clone returns a copy that shares nothing with the image. Its slices are never modified, so clones

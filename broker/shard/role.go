@@ -16,6 +16,7 @@ func (m *Manager) role(img *metaimage.Image, topic string, p *metaimage.Partitio
 		Recovering: p.Recovery == metaimage.Recovering, BrokerEpoch: m.cfg.BrokerEpoch(),
 		Tiered: m.topic(img, topic).Settings.Tiered, Root: p.Root, Mirror: m.mirrorRole(img, topic, p.ID),
 	}
+	r.CopiesCompacted = slices.Contains(p.Adding, m.cfg.NodeID) && m.topic(img, topic).Settings.Compacted
 	r.BrokerEpochs, r.Addable = make([]int64, len(p.Replicas)), make([]bool, len(p.Replicas))
 	for i, id := range p.Replicas {
 		r.BrokerEpochs[i] = -1
