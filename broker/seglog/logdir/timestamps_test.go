@@ -57,3 +57,33 @@ func TestPowerLossKeepsTheTimeIndexTruncated(t *testing.T) {
 		}
 	}
 }
+
+// TestTruncationWithoutTheLastTimeEntries covers a power loss that keeps the offset index, but only the
+// first entry of the time index.
+func TestTruncationWithoutTheLastTimeEntries(t *testing.T) {
+	w := newWorld(t, memfs.New(), nil)
+	l := w.openWith(0, 0, 0)
+	defer func() { _ = w.d.Close(false, 0) }()
+	var largest int64
+	for i := range 12 {
+		switch i {
+		case 5:
+			w.clk.JumpWall(time.Minute)
+			largest = w.clk.Wall() + int64(i)
+		case 6:
+			w.clk.JumpWall(-time.Minute)
+		}
+		l.append(1, 50)
+	}
+	s := l.p.segments()[0]
+	if err := s.index.Flush(w.fs, s, true); err != nil {
+		t.Fatal(err)
+	}
+	if err := durable.TruncateTo(w.fs, s.Name(seglog.TimeIndexSuffix), seglog.TimeEntryLen); err != nil {
+		t.Fatal(err)
+	}
+	l.truncate(11)
+	if got := l.last.Last.MaxTimestamp; got != largest {
+		t.Errorf("the largest timestamp is %d, want %d", got, largest)
+	}
+}

@@ -72,10 +72,10 @@ func (r *Reader) Summarize(nowWall int64) (last seglog.Segment, next int64, err 
 	return last, r.next, r.countBelow(&last)
 }
 
-// IndexedPart describes the segment up to the batch of the last index entry, reading only a few
-// headers. The first timestamp comes from the first batch. The largest timestamp comes from the
-// time index, which gets its entries together with the offset index, and is checked against the
-// batch that the entry refers to. If there are no entries, the result is an empty segment.
+// IndexedPart describes the segment up to the last entry of the time index, reading only a few
+// headers. The first timestamp comes from the first batch. The largest timestamp comes from that
+// entry, and is checked against its batch. Later entries of the offset index prove nothing, because
+// a power loss may have removed their time entries. Without entries, the result is an empty segment.
 func (r *Reader) IndexedPart(nowWall int64) (seglog.Segment, error) {
 	info := seglog.EmptySegment(r.base, nowWall)
 	entry, err := r.indexedBelow(r.size - 1)
@@ -93,14 +93,17 @@ func (r *Reader) IndexedPart(nowWall int64) (seglog.Segment, error) {
 	if r.entry, err = r.indexed(latest.Offset); err != nil {
 		return info, err
 	}
-	_, head, err := r.find(r.entry.Position, latest.Offset)
+	entry = r.entry
+	_, head, err := r.find(entry.Position, latest.Offset)
 	if err != nil {
 		return info, err
 	}
 	if head.LastOffset() != latest.Offset || head.MaxTimestamp != latest.Timestamp {
 		return info, fmt.Errorf("%w: %s: no batch has the timestamp %d at offset %d", ErrCorrupt, r.f.Name(), latest.Timestamp, latest.Offset)
 	}
-	r.entry = entry
+	if r.entry = entry; entry.Position == 0 {
+		return info, nil
+	}
 	info.Size, info.FirstTimestamp = entry.Position, first.MaxTimestamp
 	info.MaxTimestamp, info.MaxTimestampOffset = latest.Timestamp, latest.Offset
 	return info, nil

@@ -94,8 +94,8 @@ func (x *Index) write(fsys vfs.FS, s Segment, final bool) error {
 	}
 	indexEnd, timeIndexEnd := int64(x.offsetsIn)*seglog.IndexEntryLen, int64(x.timesIn)*seglog.TimeEntryLen
 	x.mu.RUnlock()
-	// Write the time index first, because IndexedPart assumes that no time entry is missing up to
-	// an offset entry.
+	// Write the time index first, so that a crash of the process leaves no offset entry without its
+	// time entry.
 	if err := durable.AppendTo(fsys, s.Name(seglog.TimeIndexSuffix), timeIndex, timeIndexEnd, evenEmpty); err != nil {
 		return err
 	}
