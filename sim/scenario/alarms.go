@@ -11,7 +11,7 @@ import (
 // diskAlarms lists the events that ask an operator to repair a disk or a log.
 var diskAlarms = [...]string{
 	"journal-damaged", "damage-found", "no-good-copy", "log-directory-offline", "log-read-failed", "log-cleaning-failed",
-	"replica-offline", "replica-not-opened", "coordinator-load-failed", "metadata-snapshot-failed",
+	"replica-offline", "coordinator-load-failed", "metadata-snapshot-failed",
 }
 
 // checkAlarm reports a disk alarm in a run whose disks have kept all data. Such an alarm shows a

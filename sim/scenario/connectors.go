@@ -271,7 +271,11 @@ func (r *countReader) watch(ctx context.Context, on world.Seams) error {
 		}
 	}
 	for _, o := range r.sinks {
-		if err := o.sampleCommits(on.Life, client); err != nil {
+		err := o.sampleCommits(on.Life, client)
+		for try := 0; err != nil && try < 5 && on.Clock.Sleep(time.Second, on.Life.Done()); try++ { // a broker may just have failed
+			err = o.sampleCommits(on.Life, client)
+		}
+		if err != nil {
 			return fmt.Errorf("the last offsets of %s: %w", o.sink, err)
 		}
 	}

@@ -125,8 +125,8 @@ func skipTo(batches []stored, last int64) (b stored, rest []stored, ok bool) {
 	return batches[i], batches[i+1:], true
 }
 
-// checkIndexes checks the two indexes of a segment. The time index must have the largest timestamp up to
-// each entry of the offset index, because a truncation relies on that.
+// checkIndexes checks the two indexes of a segment. As in Kafka, the time index must have the largest
+// timestamp up to each entry of the offset index.
 func checkIndexes(disk vfs.FS, name string, base int64, batches []stored) error {
 	indexed, err := checkOffsetIndex(disk, name+".index", base, batches)
 	if err != nil {
