@@ -273,7 +273,8 @@ func (t *ProducerTable) Below(offset int64) []ProducerEntry {
 	c := t.Clone()
 	c.Truncate(offset)
 	for _, p := range t.producers { //det:ok entries are independent
-		if p.n == 0 && p.txnFirst < 0 { // only a marker, which may be below offset, gives its epoch
+		truncated := p.reopens != nil && p.marker >= offset
+		if p.n == 0 && p.txnFirst < 0 && !truncated { // only a marker, which may be below offset, gives its epoch
 			c.put(p)
 		}
 	}
