@@ -136,7 +136,10 @@ func (r *replica) checkMemberRemoval(who named, m probe.Member, now int64) {
 	r.p.ledger.checks["removed-members"]++
 	alive := max(t.loadedMs, t.alive[who])
 	replaced := m.Instance != "" && (m.Epoch == epochLeaveStatic || t.claimed[named{who.group, m.Instance}]+clockSlackMs >= alive)
-	if !t.leaving[who] && !replaced && now-alive+clockSlackMs < r.p.ledger.cfg.Groups.Session.Milliseconds() {
+	if replaced {
+		t.leaving[who] = true // a downgrade may log it again, until the next rebalance
+	}
+	if !t.leaving[who] && now-alive+clockSlackMs < r.p.ledger.cfg.Groups.Session.Milliseconds() {
 		r.p.violation("member-removed", "n%d removes member %q of group %q, whose session was renewed %d ms ago", r.Node, who.id, who.group, now-alive)
 	}
 }
