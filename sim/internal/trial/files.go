@@ -52,6 +52,9 @@ func checkSegments(disk vfs.FS, dir string, start, end int64, indexes bool) erro
 	}
 	var bases []int64
 	for _, info := range infos {
+		if strings.HasSuffix(info.Name, ".swap") {
+			return nil // the last rename of a cleaned segment is not synced, because recovery repeats it
+		}
 		if base, err := strconv.ParseInt(strings.TrimSuffix(info.Name, ".log"), 10, 64); err == nil {
 			bases = append(bases, base)
 		}
