@@ -45,6 +45,7 @@ type tenure struct {
 	alive     map[named]int64          // each member's latest successful heartbeat
 	leaving   map[named]bool
 	claimed   map[named]int64 // the latest join with each instance ID
+	issued    map[named]bool  // the member IDs that joins without an ID have received
 
 	log            coordination
 	servedMs, idle int64 // idle is the time without appends and requests of members
@@ -62,7 +63,7 @@ func (r *observer) watchIdle(loaded bool) {
 	p.ledger.mu.Lock()
 	defer p.ledger.mu.Unlock()
 	if loaded {
-		r.tenure = &tenure{loadedMs: now, servedMs: now, requests: map[kmsg.Request]handled{}, alive: map[named]int64{}, leaving: map[named]bool{}, claimed: map[named]int64{}}
+		r.tenure = &tenure{loadedMs: now, servedMs: now, requests: map[kmsg.Request]handled{}, alive: map[named]int64{}, leaving: map[named]bool{}, claimed: map[named]int64{}, issued: map[named]bool{}}
 	}
 	t := r.tenure
 	if t == nil || p.Topic != offsetsTopic || !r.readable() {

@@ -99,6 +99,8 @@ func (r *replica) checkResponse(req kmsg.Request, resp kmsg.Response) {
 	delete(t.requests, req)
 	var wrong string
 	switch resp := resp.(type) {
+	case *kmsg.JoinGroupResponse:
+		wrong = t.wrongJoin(req.(*kmsg.JoinGroupRequest), resp)
 	case *kmsg.HeartbeatResponse:
 		wrong = t.wrongBeat(&h, req, resp.ErrorCode, 0, 0)
 	case *kmsg.ConsumerGroupHeartbeatResponse:
@@ -150,6 +152,20 @@ func (t *tenure) wrongBeat(h *handled, req kmsg.Request, code int16, epoch, inte
 	case b.typ != "" && (epoch < max(1, b.epoch) || intervalMs <= 0):
 		return fmt.Sprintf("%q with epoch %d gets epoch %d and an interval of %d ms", b.id, b.epoch, epoch, intervalMs)
 	}
+	return ""
+}
+
+// wrongJoin is like wrongBeat for a join. A join without a member ID must receive a new ID, because
+// only the ID distinguishes a static member from its predecessor.
+func (t *tenure) wrongJoin(req *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse) string {
+	if req.MemberID != "" || resp.ErrorCode != 0 {
+		return ""
+	}
+	who := named{req.Group, resp.MemberID}
+	if t.issued[who] {
+		return fmt.Sprintf("issues the member ID %q of group %q twice", who.id, who.group)
+	}
+	t.issued[who] = true
 	return ""
 }
 
