@@ -44,6 +44,11 @@ type CleanResult struct {
 // exchanged stay exchanged. ErrCorrupt means that a segment is corrupt, and that segment is left
 // unchanged.
 func (v *CleanView) Clean(j *CleanJob) (r CleanResult, err error) {
+	defer func() {
+		if err != nil && v.p.deleted.Load() {
+			err = ErrChanged
+		}
+	}()
 	c := &cleaning{v: v, j: j, buf: make([]byte, bound.Of("cleaner.buffer-bytes", max(j.Buffer, cleanBufferMin), 64, 2048))}
 	if r.End, err = c.index(); err != nil {
 		return r, err

@@ -1,0 +1,42 @@
+package logdir
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/seglog/compact"
+	"github.com/moldau/moldau/disk/memfs"
+)
+
+// TestCleaningADeletedLogIsNoFailure checks that the cleaner has nothing to report if a reassignment
+// removes the log after the cleaner has chosen it.
+func TestCleaningADeletedLogIsNoFailure(t *testing.T) {
+	w := newWorld(t, memfs.New(), func(c *Config) { c.HandlesMax = 1 })
+	l := w.openWith(0, 0, 0)
+	defer func() { _ = w.d.Close(false, 0) }()
+	for i := range 40 {
+		l.put("k", fmt.Sprintf("%d%0200d", i, 0))
+	}
+	l.awaitDurable()
+	l.p.SetHighWatermark(l.log.Next())
+	views, err := w.d.CleanViews([]*Partition{l.p})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := w.d.Delete(l.p); err != nil {
+		t.Fatal(err)
+	}
+	if err := w.fs.RemoveAll(l.p.path()); err != nil { // as the background lane does later
+		t.Fatal(err)
+	}
+	v, c, now := views[0], cleanConfig(), w.clk.Wall()
+	_, err = v.Clean(&CleanJob{
+		Config: c, Plan: compact.Make(c, &compact.Log{Segments: v.Segments, Start: v.Start, Stable: v.Stable}, now), Now: now,
+		Keys: compact.NewKeys(1<<16, 0.9), Codecs: batch.NewCodecs(batch.Limits{}), Pace: func(int) error { return nil },
+	})
+	if !errors.Is(err, ErrChanged) {
+		t.Errorf("got %v, want ErrChanged", err)
+	}
+}
