@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
@@ -239,5 +240,46 @@ func TestEpochOfDeletedRecords(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// TestRestoredSegmentDoesNotHideLaterProducers covers a power loss that restores only the first of the
+// deleted segments, after a truncation has made the marks' resume point invalid.
+func TestRestoredSegmentDoesNotHideLaterProducers(t *testing.T) {
+	fsys := memfs.New()
+	w, l := fewSegments(t, fsys, false)
+	defer func() { _ = w.d.Close(false, 0) }()
+	for len(l.p.segments()) < 5 {
+		l.append(1, 100)
+	}
+	l.append(1, 100)
+	w.settle()
+	first := l.p.segments()[0].Name(seglog.LogSuffix)
+	data, err := vfs.ReadFile(fsys, first, 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.deleteClosed()
+	w.checkpoint(true)
+	w.drain()
+	l.truncate(l.log.Next() - 1)
+	cfg := w.cfg
+	clone := fsys.Clone()
+	for _, name := range l.logFiles(clone) { // the power loss also removes the unsynced snapshots
+		_ = clone.Remove(l.p.path() + "/" + strings.TrimSuffix(name, seglog.LogSuffix) + seglog.SnapshotSuffix)
+	}
+	if cfg.FS = clone; len(l.logFiles(clone)) != 1 {
+		t.Fatalf("the log has the files %v", l.logFiles(clone))
+	}
+	if err := durable.AppendTo(clone, first, data, 0, true); err != nil {
+		t.Fatal(err)
+	}
+	d, err := Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = d.Close(false, 0) }()
+	if got, want := len(d.Recovered()[0].State.Producers), len(l.log.Producers().Entries()); got != want {
+		t.Errorf("recovery finds %d of %d producers", got, want)
 	}
 }

@@ -54,7 +54,10 @@ func (p *partition) followBelow(to int64) error {
 		}
 		next := s.scanner.Next()
 		if s.cut == nil || n == scansMax-1 || n > 0 && sameCut(s.cut, before) {
-			p.producers, p.producersTo, p.epochBelow = s.producers.Entries(), next, s.scanner.LastEpoch()
+			// A power loss may restore only some of the removed files. The marks then know more.
+			if p.epochBelow = s.scanner.LastEpoch(); next >= min(to, p.producersTo) {
+				p.producers, p.producersTo = s.producers.Entries(), next
+			}
 			return nil
 		}
 		before = s.cut
