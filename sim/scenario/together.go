@@ -24,10 +24,11 @@ func together() Scenario {
 			resettle := coordinated(d.Rand, nodes)
 			cleaning(d.Rand, nodes)
 			expire := OneOf(d.Rand, "0", "1500", "86400000") // for the coordinators' logs
+			timeout := OneOf(d.Rand, "2000", "6000")         // with the first, a held marker arrives after its retry
 			for i := range nodes {
 				nodes[i].Own = append(nodes[i].Own,
 					config.Property{Name: "leader.imbalance.check.interval.seconds", Value: "1"},
-					config.Property{Name: "request.timeout.ms", Value: "6000"},
+					config.Property{Name: "request.timeout.ms", Value: timeout},
 					config.Property{Name: "log.cleaner.delete.retention.ms", Value: expire},
 					config.Property{Name: "log.cleaner.min.cleanable.ratio", Value: "0.1"},
 					config.Property{Name: "log.retention.check.interval.ms", Value: "1000"},

@@ -162,15 +162,19 @@ func (t *Trials) try(m moment) {
 }
 
 // Finish checks the disks of the nodes that have stopped cleanly at the end of a run. It compares the
-// index files too if no node has lost power.
+// index files too if no node has lost power. They need not be durable.
 func (t *Trials) Finish(powered bool) {
 	if t == nil {
 		return
 	}
 	for _, n := range t.cfg.World.Nodes() {
 		if c := t.copyOf(n, t.cfg.Lossy); t.applies(n) && stoppedCleanly(n) {
-			c.indexes = powered && !t.cfg.Full
-			if err := c.checkStopped(); err != nil {
+			err := c.checkStopped()
+			if err == nil && powered && !t.cfg.Full {
+				c.disk, c.indexes = n.Disk.Peek().Clone(), true
+				err = c.checkStopped()
+			}
+			if err != nil {
 				t.cfg.Report("clean-stop", fmt.Sprintf("%s: %v", n.Host, err))
 			}
 		}

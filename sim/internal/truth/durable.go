@@ -116,7 +116,8 @@ func (l *Ledger) CheckRecovered(claims []Claim, logs map[probe.Partition]Recover
 	for _, c := range claims {
 		r, p := c.r, c.r.p
 		log, found := logs[p.Partition]
-		if log.Damaged && r.state.Synced && !r.closed {
+		headless := c.durable.end == 0 && log.Start > 0 // a new log, of which only a later segment survives
+		if log.Damaged && r.state.Synced && !r.closed && !headless {
 			p.violation("damaged-by-power-loss", "a power loss now would make n%d classify its log as damaged, with offsets %d to %d", r.Node, log.Start, log.End)
 		}
 		if !c.stable || !r.stable() || r.cuts != c.cuts {
