@@ -13,22 +13,23 @@ import (
 // TestCleaningADeletedLogIsNoFailure checks that the cleaner has nothing to report if a reassignment
 // removes the log after the cleaner has chosen it.
 func TestCleaningADeletedLogIsNoFailure(t *testing.T) {
-	w := newWorld(t, memfs.New(), func(c *Config) { c.HandlesMax = 1 })
+	w := newWorld(t, memfs.New(), nil)
 	l := w.openWith(0, 0, 0)
 	defer func() { _ = w.d.Close(false, 0) }()
 	for i := range 40 {
 		l.put("k", fmt.Sprintf("%d%0200d", i, 0))
 	}
-	l.awaitDurable()
+	w.settle()
+	w.drain() // unpins the closed segments
 	l.p.SetHighWatermark(l.log.Next())
 	views, err := w.d.CleanViews([]*Partition{l.p})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := w.d.Delete(l.p); err != nil {
+	if _, err := views[0].Aborted(0, l.log.Next()); err != nil { // the segments remember that they have none
 		t.Fatal(err)
 	}
-	if err := w.fs.RemoveAll(l.p.path()); err != nil { // as the background lane does later
+	if err := w.d.Delete(l.p); err != nil {
 		t.Fatal(err)
 	}
 	v, c, now := views[0], cleanConfig(), w.clk.Wall()
