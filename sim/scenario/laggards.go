@@ -40,7 +40,7 @@ func (r *run) shortenLag() {
 // trimmers returns a client that deletes records of one topic, often up to the middle of a batch. It
 // returns none unless all clients of the plan tolerate deletions.
 func (r *run) trimmers() []workload.Actor {
-	if !r.mayLag("laggards/trim") || r.plan.Unrecorded != nil || r.plan.Store != nil || len(r.topics) == 0 {
+	if !r.mayLag("laggards/trim") || r.plan.Unrecorded != nil || r.plan.Store != nil || r.plan.keepsRecords || len(r.topics) == 0 {
 		return nil
 	}
 	for _, actor := range r.actors {

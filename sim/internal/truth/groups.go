@@ -39,6 +39,7 @@ const (
 type traits struct {
 	protocolType string   // of a classic group
 	writtenMs    int64    // the time of a classic group's record
+	sinceMs      int64    // the time of the group's last change of state, according to that record
 	sources      []string // the source topics of a streams group's first subtopology
 }
 
@@ -114,7 +115,7 @@ func (c *coordination) applyClassic(id string, b *batch, r *record) {
 	for _, m := range v.Members {
 		g.Members[m.MemberID] = probe.Member{Instance: text(m.InstanceID), Subscription: string(m.Subscription), Assignment: string(m.Assignment)}
 	}
-	c.Groups[id], c.traits[id] = g, traits{protocolType: v.ProtocolType, writtenMs: b.timestamp}
+	c.Groups[id], c.traits[id] = g, traits{protocolType: v.ProtocolType, writtenMs: b.timestamp, sinceMs: v.CurrentStateTimestamp}
 }
 
 // applyMember applies the metadata or the assignment of a member.

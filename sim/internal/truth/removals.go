@@ -116,6 +116,9 @@ func (r *replica) checkRemovals(b *batch) {
 	c.tip = b
 	// A migration removes all members and adds them again in one batch.
 	for _, group := range slices.Sorted(maps.Keys(before)) { //det:ok sorted
+		if g := c.Groups[group]; g.Type == classicGroup && len(g.Members) == 0 && len(before[group]) > 0 && c.traits[group].sinceMs < b.timestamp-clockSlackMs {
+			r.p.violation("empty-since", "n%d logs at %d that group %q has been empty since %d, so the next coordinator would expire its offsets early", r.Node, b.timestamp, group, c.traits[group].sinceMs)
+		}
 		for _, id := range slices.Sorted(maps.Keys(before[group])) { //det:ok sorted
 			old := before[group][id]
 			m, stays := c.Groups[group].Members[id]
