@@ -50,7 +50,7 @@ func secondFixes() []Plant {
 		},
 		{
 			// A group becomes empty long after its last commit, and its coordinator moves. The new
-			// coordinator expires the offsets at once instead of after offsets.retention.minutes.
+			// coordinator expires the offsets immediately instead of after offsets.retention.minutes.
 			Name:  "kafka-10401",
 			About: "a group's record omits when the group became empty, so the next coordinator expires its offsets early",
 			Edits: []Edit{{"broker/group/internal/classic/records.go", "CurrentStateTimestamp: g.stateSince,\n", "CurrentStateTimestamp: -1,\n"}},

@@ -44,10 +44,10 @@ func selfRepair() Scenario {
 				nodes[i].Own = append(nodes[i].Own, config.Property{Name: "moldau.scrub.interval.ms", Value: OneOf(d.Rand, "1000", "4000")})
 			}
 			return Plan{
+				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Faults: d.swarm(slices.Concat(networkFaults[:], []string{"disk-slow"})...),
 				keepsRecords: true, // brokers do not repair deleted batches, but the final scan reads them
-				Nodes:        nodes, Topics: topics, Net: lan(d.Rand), Faults: d.swarm(slices.Concat(networkFaults[:], []string{"disk-slow"})...),
-				Clients: func(topics []*workload.Topic) []workload.Actor { return clusterClients(d.Rand, topics) },
-				Script:  rotAndCrash,
+				Clients:      func(topics []*workload.Topic) []workload.Actor { return clusterClients(d.Rand, topics) },
+				Script:       rotAndCrash,
 			}
 		},
 	}

@@ -20,7 +20,7 @@ type node struct {
 func (n *node) Producers() []probe.Producer { return n.producers }
 func (n *node) Epochs() []probe.Epoch       { return n.epochs }
 
-func (n *node) ledger() *Ledger { return n.observer.(*replica).p.ledger }
+func (n *node) ledger() *Ledger { return n.observer.(*observer).replica.p.ledger }
 
 func (n *node) step(ops ...probe.Op) { n.observer.Step(n.state, ops, nil) }
 
