@@ -17,7 +17,7 @@ var diskAlarms = [...]string{
 // checkAlarm reports a disk alarm in a run whose disks have kept all data. Such an alarm shows a
 // failure that the replicas would otherwise hide from clients.
 func (r *run) checkAlarm(n *world.Node, e event.Event) {
-	if !slices.Contains(diskAlarms[:], e.Kind()) || r.o.Checks.NoBeliefs {
+	if !slices.Contains(diskAlarms[:], e.Kind()) {
 		return
 	}
 	// A script may damage disks without the injector, and a key service or an object store may fail.

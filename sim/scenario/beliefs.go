@@ -35,13 +35,17 @@ func (r *run) newLedger() *truth.Ledger {
 
 // falseBelief reports a violation to the checker beliefs.
 func (r *run) falseBelief(anomaly, text string) {
+	if r.o.Checks.NoBeliefs {
+		return
+	}
 	r.recorder.Trace("truth", anomaly+": "+text)
 	r.recorder.Event(history.Event{Kind: history.EventFalseBelief, Node: history.Unknown, Name: anomaly + ": " + text})
 }
 
-// observe returns the observer of a process, or nil if the option beliefs is off.
+// observe returns the observer of a process, or nil if the option beliefs is off. If transactional IDs
+// expire, the other checkers need the observer to record that.
 func (r *run) observe(n *world.Node, process int, alive func() bool) probe.Open {
-	if r.o.Checks.NoBeliefs {
+	if r.o.Checks.NoBeliefs && r.plan.idExpiration == 0 {
 		return nil
 	}
 	r.trials.Watch(n)

@@ -201,7 +201,9 @@ func (h *handled) wrongDescription(resp kmsg.Response) string {
 			for _, m := range g.Members {
 				got[m.MemberID] = summary(probe.Member{Instance: text(m.InstanceID), Epoch: m.MemberEpoch})
 			}
-			return h.wrongMembers(g.Group, consumerGroup, g.ErrorCode, g.Epoch, got)
+			if wrong := h.wrongMembers(g.Group, consumerGroup, g.ErrorCode, g.Epoch, got); wrong != "" {
+				return wrong
+			}
 		}
 	case *kmsg.ShareGroupDescribeResponse:
 		for _, g := range resp.Groups {
@@ -209,7 +211,9 @@ func (h *handled) wrongDescription(resp kmsg.Response) string {
 			for _, m := range g.Members {
 				got[m.MemberID] = summary(probe.Member{Epoch: m.MemberEpoch})
 			}
-			return h.wrongMembers(g.GroupID, shareGroup, g.ErrorCode, g.GroupEpoch, got)
+			if wrong := h.wrongMembers(g.GroupID, shareGroup, g.ErrorCode, g.GroupEpoch, got); wrong != "" {
+				return wrong
+			}
 		}
 	case *kmsg.StreamsGroupDescribeResponse:
 		for _, g := range resp.Groups {
@@ -217,7 +221,9 @@ func (h *handled) wrongDescription(resp kmsg.Response) string {
 			for _, m := range g.Members {
 				got[m.MemberID] = summary(probe.Member{Instance: text(m.InstanceID), Epoch: m.MemberEpoch})
 			}
-			return h.wrongMembers(g.Group, streamsGroup, g.ErrorCode, g.Epoch, got)
+			if wrong := h.wrongMembers(g.Group, streamsGroup, g.ErrorCode, g.Epoch, got); wrong != "" {
+				return wrong
+			}
 		}
 	}
 	return ""
