@@ -77,7 +77,7 @@ func checkSegments(disk vfs.FS, dir string, start, end int64, indexes bool) erro
 			return fmt.Errorf("segment %d: %w", base, err)
 		}
 	}
-	if next != end {
+	if next != end && start < end { // an empty log needs no segment, and may still have deleted ones
 		return fmt.Errorf("the segments end at offset %d, not %d", next, end)
 	}
 	return nil
