@@ -20,12 +20,12 @@ func beliefs() []Plant {
 			Edits: []Edit{{"broker/seglog/compact/filter.go", "\tif f.isLast(h) {\n", "\tif f.isLast(h) && h.IsTransactional() {\n"}},
 		},
 		{
-			Name: "open-id-expires", Scenario: "id-expiry", By: by,
+			Name: "open-id-expires", Scenario: "id-expiry", By: append(by, "liveness", "transactions"),
 			About: "a transactional ID expires although its transaction is open",
 			Edits: []Edit{{"broker/txn/machine.go", "x == nil || x.state == Ongoing || x.state.ending() || x.updateMs", "x == nil || x.state.ending() || x.updateMs"}},
 		},
 		{
-			Name: "open-producer-expires", Scenario: "id-expiry", By: append(by, "liveness"),
+			Name: "open-producer-expires", Scenario: "id-expiry", By: append(by, "liveness", "anomalies", "transactions"),
 			About: "a partition forgets an idle producer although its transaction is open",
 			Edits: []Edit{{"broker/seglog/producers.go", "p.txnFirst < 0 && p.timestamp <= wall", "p.timestamp <= wall"}},
 		},
