@@ -118,6 +118,26 @@ func (p *producer) remember(b ProducerBatch) {
 	p.timestamp = b.Timestamp
 }
 
+// truncate drops the state of the batches at or above offset, and reports whether there was any.
+func (p *producer) truncate(offset int64) (changed bool) {
+	left := p.n
+	for left > 0 && p.batches[left-1].LastOffset >= offset {
+		left--
+	}
+	if left < p.n {
+		p.keep(left)
+		changed = true
+	}
+	if p.txnFirst >= offset {
+		mark.Hit("log.transaction-start-truncated")
+		p.txnFirst, changed = -1, true
+	}
+	if p.reopens != nil && p.marker >= offset {
+		p.reopens, changed = nil, true
+	}
+	return changed
+}
+
 // keep evicts all but the n oldest batches.
 func (p *producer) keep(n int) {
 	batches := p.batches

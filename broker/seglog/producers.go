@@ -231,8 +231,9 @@ func (t *ProducerTable) makeRoom() []*producer {
 	return evicted
 }
 
-// Truncate drops the batches at or above offset. It removes a producer that has no batches left. As
-// after a deletion, that producer may continue at any sequence number.
+// Truncate drops the batches at or above offset. It removes a producer that loses all of its cached
+// batches. As after a deletion, that producer may continue at any sequence number. A producer of
+// which only a marker is known stays, because that marker may be below offset.
 func (t *ProducerTable) Truncate(offset int64) {
 	for _, x := range t.truncateTxns(offset) {
 		mark.Hit("log.marker-truncated")
@@ -240,24 +241,8 @@ func (t *ProducerTable) Truncate(offset int64) {
 		t.put(&p)
 		t.open = insertTxn(t.open, txn{producer: x.producer, first: x.first, last: -1, began: x.began})
 	}
-	for _, p := range t.producers { //det:ok entries are independent
-		left := p.n
-		for left > 0 && p.batches[left-1].LastOffset >= offset {
-			left--
-		}
-		if left < p.n {
-			p.keep(left)
-		}
-		if p.txnFirst >= offset {
-			mark.Hit("log.transaction-start-truncated")
-			p.txnFirst = -1
-		}
-		if p.marker >= offset {
-			p.reopens = nil
-		}
-	}
 	for id, p := range t.producers { //det:ok entries are independent
-		if p.n == 0 && p.txnFirst < 0 {
+		if p.truncate(offset) && p.n == 0 && p.txnFirst < 0 {
 			delete(t.producers, id)
 		}
 	}
@@ -272,13 +257,19 @@ func (t *ProducerTable) Below(offset int64) []ProducerEntry {
 	}
 	c := t.Clone()
 	c.Truncate(offset)
-	for _, p := range t.producers { //det:ok entries are independent
-		truncated := p.reopens != nil && p.marker >= offset
-		if p.n == 0 && p.txnFirst < 0 && !truncated { // only a marker, which may be below offset, gives its epoch
-			c.put(p)
+	return c.Entries()
+}
+
+// AdoptCoordinatorEpochs copies the coordinator epochs of the entries that have the same open
+// transaction as the table. A table that was rebuilt from batches needs it if the producer's previous
+// marker has been deleted, because an older coordinator could otherwise end the transaction.
+func (t *ProducerTable) AdoptCoordinatorEpochs(entries []ProducerEntry) {
+	for i := range entries {
+		e := &entries[i]
+		if p := t.producers[e.ProducerID]; p != nil && p.txnFirst >= 0 && p.txnFirst == e.FirstTxnOffset {
+			p.coordinatorEpoch = max(p.coordinatorEpoch, e.CoordinatorEpoch)
 		}
 	}
-	return c.Entries()
 }
 
 // Entries returns the complete state of all producers, ascending by id. A snapshot holds less: see

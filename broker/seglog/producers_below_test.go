@@ -15,3 +15,15 @@ func TestRestartForgetsATruncatedTransaction(t *testing.T) {
 		}
 	}
 }
+
+// TestTruncationKeepsAFence covers a producer whose only trace is the marker that has fenced it.
+func TestTruncationKeepsAFence(t *testing.T) {
+	table := NewProducerTable(0, nil)
+	table.Append(&Batch{ProducerID: 7, Transactional: true})
+	table.Append(&Batch{BaseOffset: 1, ProducerID: 7, ProducerEpoch: 1, BaseSequence: -1, Transactional: true, Control: true, Marker: MarkerAbort})
+	table.Append(&Batch{BaseOffset: 2, ProducerID: 8})
+	table.Truncate(2)
+	if c := table.Check(&Batch{ProducerID: 7, BaseSequence: 1, Transactional: true}, true); c.Verdict != InvalidEpoch {
+		t.Errorf("a batch of the fenced epoch has the result %+v", c)
+	}
+}

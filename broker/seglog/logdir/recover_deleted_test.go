@@ -1,7 +1,9 @@
 package logdir
 
 import (
+	"errors"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -281,5 +283,37 @@ func TestRestoredSegmentDoesNotHideLaterProducers(t *testing.T) {
 	defer func() { _ = d.Close(false, 0) }()
 	if got, want := len(d.Recovered()[0].State.Producers), len(l.log.Producers().Entries()); got != want {
 		t.Errorf("recovery finds %d of %d producers", got, want)
+	}
+}
+
+// TestCoordinatorEpochOfADeletedMarker loses power after a truncation has voided the resume point. The
+// first segment has no snapshot, so only the marks know the coordinator that wrote the deleted marker.
+func TestCoordinatorEpochOfADeletedMarker(t *testing.T) {
+	fsys := memfs.New()
+	w := newWorld(t, fsys, nil)
+	l := w.openWith(0, 0, 0)
+	defer func() { _ = w.d.Close(false, 0) }()
+	l.transact(seglog.MarkerAbort, "", "")
+	base := l.roll()
+	l.transact(seglog.NoMarker, "", "open")
+	l.append(1, 50)
+	w.settle()
+	l.deleteClosed()
+	w.checkpoint(true)
+	w.drain()
+	l.truncate(base + 1)
+	if err := errors.Join(fsys.Remove(l.p.path()+"/"+seglog.FileName(base, seglog.SnapshotSuffix)), fsys.SyncDir(l.p.path()), fsys.SyncDir("/")); err != nil {
+		t.Fatal(err)
+	}
+	cfg := w.cfg
+	cfg.FS = fsys.CrashClone(rand.New(rand.NewPCG(1, 9)))
+	d, err := Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = d.Close(false, 0) }()
+	got := d.Recovered()[0].State.Producers
+	if i := slices.IndexFunc(got, func(e seglog.ProducerEntry) bool { return e.FirstTxnOffset == base }); i < 0 || got[i].CoordinatorEpoch != 1 {
+		t.Errorf("the producers are %+v, want an open transaction with coordinator epoch 1", got)
 	}
 }

@@ -47,6 +47,7 @@ func (p *partition) repair(s *scanned) (seglog.State, error) {
 	}
 	if p.resume == nil { // the files may predate a restart, and then only the restart file lists the earlier producers
 		s.producers.Add(p.restartProducers(p.start))
+		s.producers.AdoptCoordinatorEpochs(p.producers)
 	}
 	if err := p.rebuildIndexes(s); err != nil {
 		return seglog.State{}, err
