@@ -130,7 +130,7 @@ func (d *Dir) finish(s *snap) error {
 		if err := d.disk.SyncNamed(seg.Name(seglog.LogSuffix), durable.PromiseCleanFiles); err != nil {
 			return err
 		}
-		for _, suffix := range []string{seglog.TimeIndexSuffix, seglog.IndexSuffix, seglog.TxnIndexSuffix} {
+		for _, suffix := range []string{seglog.IndexSuffix, seglog.TimeIndexSuffix, seglog.TxnIndexSuffix} {
 			if err := durable.IgnoreMissing(d.disk.SyncNamed(seg.Name(suffix), durable.PromiseCleanFiles)); err != nil {
 				return err
 			}

@@ -75,7 +75,7 @@ func (d *Dir) closeSegment(j *job) error {
 	if j.pin != nil {
 		err = j.pin.Sync() // rebuildable: the committer syncs the bytes that it acknowledges
 	}
-	for _, suffix := range []string{seglog.TimeIndexSuffix, seglog.IndexSuffix} { // in the order of the writes
+	for _, suffix := range []string{seglog.IndexSuffix, seglog.TimeIndexSuffix} {
 		err = cmp.Or(err, durable.IgnoreGoneOrFull(d.syncRebuildable(s.Name(suffix))))
 	}
 	return err

@@ -1,6 +1,7 @@
 package logdir
 
 import (
+	"errors"
 	"math"
 	"math/rand/v2"
 	"testing"
@@ -11,49 +12,80 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 )
 
-// TestPowerLossKeepsTheTimeIndexTruncated checks that the entries of truncated batches do not return.
-// Their early timestamps would make a search skip the records that have reused the offsets.
+// TestPowerLossKeepsTheTimeIndexTruncated checks that the entries of removed batches do not return.
+// Their early timestamps would make a search skip the records that have reused the offsets. Entries of
+// the offset index may return, and reads must detect them.
 func TestPowerLossKeepsTheTimeIndexTruncated(t *testing.T) {
 	const batches, kept = 12, 2
-	fsys := memfs.New()
-	w := newWorld(t, fsys, nil)
-	l := w.openWith(batches, 1, 50)
-	defer func() { _ = w.d.Close(false, 0) }()
-	s := l.p.segments()[0]
-	for _, err := range []error{
-		fsys.SyncDir("/"),
-		s.index.Flush(fsys, s, true),
-		w.d.disk.SyncNamed(s.Name(seglog.TimeIndexSuffix), durable.PromiseCleanFiles), // as the kernel's writeback does
-		w.d.disk.SyncNamed(s.Name(seglog.IndexSuffix), durable.PromiseCleanFiles),
+	for name, remove := range map[string]func(*testing.T, *testLog){
+		"by a truncation": func(_ *testing.T, l *testLog) { l.truncate(kept) },
+		"by recovery": func(t *testing.T, l *testLog) {
+			file, size := l.p.segments()[0].Name(seglog.LogSuffix), l.log.Segments()[0].Size
+			if err := errors.Join(l.w.d.Close(false, 0), durable.TruncateTo(l.w.fs, file, size/batches*kept)); err != nil {
+				t.Fatal(err)
+			}
+			l.w.reopen(t)
+		},
 	} {
-		if err != nil {
-			t.Fatal(err)
-		}
+		t.Run(name, func(t *testing.T) {
+			fsys := memfs.New()
+			w := newWorld(t, fsys, nil)
+			w.open()
+			defer func() { _ = w.d.Close(false, 0) }()
+			w.create(1, cachedOptions())
+			l := w.logs[0]
+			for range batches {
+				l.append(1, 50)
+			}
+			l.syncIndexes()
+			remove(t, l)
+			w.clk.Advance(time.Second)
+			since := w.clk.Wall()
+			for range batches - kept {
+				l.append(1, 57)
+			}
+			w.settle()
+			w.checkpoint(true) // recovery does not scan these batches
+			for seed := range uint64(10) {
+				l.checkSearches(fsys.CrashClone(rand.New(rand.NewPCG(seed, 9))), since, kept)
+			}
+		})
 	}
-	l.truncate(kept)
-	w.clk.Advance(time.Second)
-	since := w.clk.Wall()
-	for range batches - kept {
-		l.append(1, 50)
+}
+
+// syncIndexes makes the indexes of the first segment durable, as the kernel's writeback does.
+func (l *testLog) syncIndexes() {
+	l.w.t.Helper()
+	s, disk := l.p.segments()[0], l.w.d.disk
+	if err := errors.Join(
+		l.w.fs.SyncDir("/"), s.index.Flush(l.w.fs, s, true),
+		disk.SyncNamed(s.Name(seglog.TimeIndexSuffix), durable.PromiseCleanFiles), disk.SyncNamed(s.Name(seglog.IndexSuffix), durable.PromiseCleanFiles),
+		l.w.fs.SyncDir(l.p.path()),
+	); err != nil {
+		l.w.t.Fatal(err)
 	}
-	l.awaitDurable()
-	w.checkpoint(true) // recovery does not scan these batches
-	for seed := range uint64(10) {
-		cfg := w.cfg
-		cfg.FS, cfg.Clock = fsys.CrashClone(rand.New(rand.NewPCG(seed, 9))), w.clk
-		d, err := Open(cfg)
-		if err != nil {
-			t.Fatal(err)
-		}
-		p, _, err := d.Adopt(l.id, l.opt)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if found, err := p.OffsetForTimestamp(since, 0, math.MaxInt64); err != nil || found.Offset != kept {
-			t.Errorf("seed %d: found offset %d, %v; want %d", seed, found.Offset, err, kept)
-		}
-		if err := d.Close(false, 0); err != nil {
-			t.Fatal(err)
+}
+
+// checkSearches recovers a disk. It expects the timestamp at the offset want, and reads from each offset.
+func (l *testLog) checkSearches(disk *memfs.FS, timestamp, want int64) {
+	t, cfg := l.w.t, l.w.cfg
+	t.Helper()
+	cfg.FS, cfg.Clock = disk, l.w.clk
+	d, err := Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = d.Close(false, 0) }()
+	p, _, err := d.Adopt(l.id, l.opt)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if found, err := p.OffsetForTimestamp(timestamp, 0, math.MaxInt64); err != nil || found.Offset != want {
+		t.Errorf("found offset %d, %v; want %d", found.Offset, err, want)
+	}
+	for from := range l.log.Next() {
+		if err := l.verify(p, from, l.log.Next(), l.history); err != nil {
+			t.Errorf("read from offset %d: %v", from, err)
 		}
 	}
 }
