@@ -15,6 +15,7 @@ import (
 	login "github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
@@ -24,7 +25,7 @@ import (
 func acls() Scenario {
 	return Scenario{
 		Name: "rights", Libraries: true,
-		About: "users, ACLs and delegation tokens are created and deleted while nodes are killed: an acknowledged change applies on every node, and a denied write is never stored",
+		About: "users, ACLs and delegation tokens are created and deleted while nodes are killed: an acknowledged change applies on every broker in service, and a denied write is never stored",
 		Plan: func(d *Draw) Plan {
 			nodes := three.nodeConfigs(d.Rand)
 			for i := range nodes {
@@ -58,10 +59,11 @@ func loginListener(id int32) []config.Property {
 
 // changeACLs runs a client that changes users and ACLs until the run is over.
 func changeACLs(s *Stage) {
-	r := &aclChanger{}
+	r := &aclChanger{image: s.image, nodes: map[string]int32{}, fenced: map[string]bool{}}
 	for _, n := range s.World.Nodes() {
 		r.open = append(r.open, n.Address())
-		r.closed = append(r.closed, fmt.Sprintf("%s:%d", n.Host, loginPort))
+		at := fmt.Sprintf("%s:%d", n.Host, loginPort)
+		r.closed, r.nodes[at] = append(r.closed, at), n.ID
 	}
 	desk := s.World.AddHost("u1", r.run)
 	if err := desk.Start(); err != nil {
@@ -81,6 +83,12 @@ type aclChanger struct {
 	open, closed []string // addresses without and with authentication
 	on           world.Seams
 	seen, late   int64
+
+	// A change does not wait for a broker that is out of service. fenced holds the addresses of such
+	// brokers at the latest acknowledgement.
+	image  func() *metaimage.Image
+	nodes  map[string]int32 // by address with authentication
+	fenced map[string]bool
 
 	denied       map[string]bool // by record value
 	read, landed int64
@@ -231,6 +239,10 @@ func (r *aclChanger) readAll(admin *kadm.Client) error {
 func (r *aclChanger) until(ctx context.Context, change func(context.Context) error) (once bool) {
 	for once = true; ctx.Err() == nil; once = false {
 		if change(ctx) == nil {
+			img := r.image()
+			for _, at := range r.closed {
+				r.fenced[at] = !img.Broker(r.nodes[at]).Available()
+			}
 			return once
 		}
 		r.on.Clock.Sleep(100*time.Millisecond, ctx.Done())
@@ -256,9 +268,9 @@ func (r *aclChanger) holdsFor(ctx context.Context, user string, as sasl.Mechanis
 	}
 }
 
-// compare records a user's access on one node, unless the node did not respond.
+// compare records a user's access on one node, unless the node did not respond or was out of service.
 func (r *aclChanger) compare(user, at, got, want string) {
-	if got == "" {
+	if got == "" || r.fenced[at] {
 		return
 	}
 	if r.seen++; got != want {

@@ -36,14 +36,16 @@ func (d *doubts) withoutLeader(topic string, partitions []int32) {
 	}
 }
 
-// noteMarked treats the truncated partitions that still have a doubt mark as leaderless. Their leader
-// may be among the dead nodes, although no node has restarted to report that.
+// noteMarked treats the partitions that have no leader or a doubt mark as leaderless. They may wait
+// for the dead nodes, although no node has restarted to report that.
 func (d *doubts) noteMarked(img *metaimage.Image) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for f := range d.cut { //det:ok fills a map
-		if t := img.TopicByName(f.topic); t != nil && t.Partition(f.partition) != nil && len(t.Partition(f.partition).Doubtful) > 0 {
-			d.leaderless[f] = true
+	for name, t := range img.Topics() {
+		for _, p := range t.Partitions() {
+			if p.Leader == metaimage.NoLeader || len(p.Doubtful) > 0 {
+				d.leaderless[partitionKey{name, p.ID}] = true
+			}
 		}
 	}
 }

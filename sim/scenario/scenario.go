@@ -132,6 +132,7 @@ type Stage struct {
 
 	// expect requires that the metadata satisfies a condition when the clients have stopped.
 	expect   func(what string, holds func(*metaimage.Image) bool)
+	image    func() *metaimage.Image             // the most recent metadata that any node has
 	rotted   func(n *world.Node, f partitionKey) // see run.rotted
 	schedule *replay.Schedule
 	track    *replay.Track // the source of Rand
