@@ -375,6 +375,7 @@ func (w *worker) clean(x *candidate, now int64) {
 	c.cfg.Events.Emit(LogCleaned{
 		Topic: topic, Partition: partition, End: r.End, BytesRead: r.BytesRead, BytesKept: r.BytesKept,
 		RecordsRead: r.RecordsRead, RecordsKept: r.RecordsKept, TookMs: took.Milliseconds(),
+		Tail: x.tail, Away: x.log.Away, NowMs: now, DeleteRetentionMs: x.log.Config.DeleteRetention,
 	})
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -10,6 +10,11 @@ type LogCleaned struct {
 	BytesRead, BytesKept     int64
 	RecordsRead, RecordsKept int64
 	TookMs                   int64
+
+	// The following inputs of the cleaning are not logged. Tail is set if it covered only a segment that
+	// was rolled early, which may leave older records of a key below End. Away is the field of Log.
+	Tail, Away               bool
+	NowMs, DeleteRetentionMs int64
 }
 
 // Kind returns the name of the event.

@@ -21,6 +21,7 @@ const (
 	appendTimeBit = 0x08
 	txnBit        = 0x10
 	controlBit    = 0x20
+	horizonBit    = 0x40
 
 	commitMark = 1 // the type in the key of a commit marker, after the version
 )
@@ -58,6 +59,15 @@ type Record struct {
 
 // LastOffset returns the offset of the last record.
 func (b *Batch) LastOffset() int64 { return b.BaseOffset + int64(b.header.LastOffsetDelta) }
+
+// DeleteHorizon returns the wall time (ms) from which the cleaner may remove the batch's tombstones or
+// its marker. It returns -1 if the cleaner has not set that time.
+func (b *Batch) DeleteHorizon() int64 {
+	if b.header.Attributes&horizonBit == 0 {
+		return -1
+	}
+	return b.header.FirstTimestamp
+}
 
 // Sequence returns the sequence number n after base. It wraps from the maximum int32 to 0.
 func Sequence(base, n int32) int32 {

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/broker/cleaner"
+	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/internal/probe"
 	"github.com/moldau/moldau/linearizability/history"
@@ -50,6 +53,18 @@ func (r *run) observe(n *world.Node, process int, alive func() bool) probe.Open 
 	}
 	r.trials.Watch(n)
 	return r.ledger.Observe(truth.Process{Node: n.ID, Number: process, Alive: alive})
+}
+
+// checkEvent passes the events of a node that the ledger checks.
+func (r *run) checkEvent(n *world.Node, e event.Event) {
+	switch e := e.(type) {
+	case replica.AnswerRefused:
+		r.ledger.Rejected(n.ID, e.Topic, e.Partition, e.Reason)
+	case cleaner.LogCleaned:
+		r.ledger.Cleaned(n.ID, n.Disk.Peek(), truth.Pass{
+			Topic: e.Topic, Partition: e.Partition, End: e.End, Partial: e.Tail, NowMs: e.NowMs, DeleteRetentionMs: e.DeleteRetentionMs, Held: e.Away,
+		})
+	}
 }
 
 // noteCorruption excuses the partition whose file a fault has silently changed. A fault in a shared

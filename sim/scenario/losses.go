@@ -252,6 +252,8 @@ func (r *run) event(e history.Event) {
 		r.processEnded(e.Node)
 	case history.EventCrash:
 		r.processEnded(e.Node)
+	case history.EventClock:
+		r.ledger.ClockChanged(e.Node)
 	}
 	r.recorder.Event(e)
 }

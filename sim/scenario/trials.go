@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker/event"
-	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/sim/internal/trial"
 	"github.com/moldau/moldau/sim/world"
@@ -15,9 +14,7 @@ import (
 func (r *run) attachTrials() {
 	aimed := r.world.Emitted
 	r.world.Emitted = func(n *world.Node, e event.Event) {
-		if x, ok := e.(replica.AnswerRefused); ok {
-			r.ledger.Rejected(n.ID, x.Topic, x.Partition, x.Reason)
-		}
+		r.checkEvent(n, e)
 		r.checkAlarm(n, e)
 		if aimed != nil {
 			aimed(n, e)

@@ -15,12 +15,17 @@ type stored struct {
 	headers    map[*batch]bool // the batches that still have their producer and their last offset
 	// remains holds, by the first batch of a transaction, its first batch that the segments have.
 	remains map[*batch]*batch
+	// expiring holds the tombstones and markers by offset.
+	expiring map[int64]expiring
 }
 
 // readLog matches the batches of a replica's segments with the path below an offset. It fails if the
 // segments do not cover that range exactly once, as while files are renamed.
 func (r *replica) readLog(segments [][]byte, end int64) (*stored, bool) {
-	log := &stored{start: r.state.Start, end: r.state.Start, records: map[int64]bool{}, headers: map[*batch]bool{}, remains: map[*batch]*batch{}}
+	log := &stored{
+		start: r.state.Start, end: r.state.Start, records: map[int64]bool{}, headers: map[*batch]bool{},
+		remains: map[*batch]*batch{}, expiring: map[int64]expiring{},
+	}
 	for _, raw := range segments {
 		for len(raw) > 0 && log.end < end {
 			h, rest, err := records.Next(raw)
@@ -52,15 +57,17 @@ func (r *replica) readBatch(log *stored, h *records.Batch) bool {
 			r.Node, h.BaseOffset, h.LeaderEpoch, h.ProducerID, h.ProducerEpoch, b.branch.epoch, b.producer, b.producerEpoch)
 		return false
 	case b.crc == h.CRC:
-		log.records[b.base] = b.control
+		if b.control {
+			log.add(h, b.base, true)
+		}
 		for i := range b.records {
-			log.records[b.records[i].offset] = true
+			log.add(h, b.records[i].offset, b.records[i].tombstone)
 		}
 	case h.Check() != nil || r.p.ledger.reader.Read(h) != nil:
 		return false // other checkers report corruption
 	default:
 		for _, one := range h.Records {
-			log.records[h.BaseOffset+int64(one.Delta)] = true
+			log.add(h, h.BaseOffset+int64(one.Delta), h.Control || one.Value == nil)
 		}
 	}
 	if h.Transactional && !h.Control && b.first != nil && log.remains[b.first] == nil {
@@ -71,12 +78,26 @@ func (r *replica) readBatch(log *stored, h *records.Batch) bool {
 	return true
 }
 
+// add adds a record or a marker of the batch h.
+func (log *stored) add(h *records.Batch, offset int64, expires bool) {
+	log.records[offset] = true
+	if expires {
+		log.expiring[offset] = expiring{horizon: h.DeleteHorizon(), last: h.LastOffset()}
+	}
+}
+
+// comparable reports whether the ledger knows all records of a compacted log and their outcomes.
+func (r *replica) comparable(log *stored) bool {
+	p := r.p
+	return p.compacted && !p.opaque && p.committed.covers(prefix{r.tip, log.end}) && p.committed.tip != nil && p.unclean < 0
+}
+
 // checkCleaned checks the premises of compaction. A record may be missing only if it is aborted, if a
 // committed record has replaced it, or if it is a tombstone and no older record of its key is left. A
 // marker may be missing only if no batch of its transaction is left.
 func (r *replica) checkCleaned(log *stored) {
 	p := r.p
-	if !p.compacted || p.opaque || !p.committed.covers(prefix{r.tip, log.end}) || p.committed.tip == nil || p.unclean >= 0 {
+	if !r.comparable(log) {
 		return
 	}
 	p.ledger.checks["cleaned-logs"]++

@@ -11,8 +11,8 @@
 //     peer must really have reached that state.
 //   - Derived state (producers.go, coordinators.go). The state in memory must equal the state that
 //     this package derives from the path. Replicas with the same tip therefore agree.
-//   - Files (files.go, cleaned.go). Snapshots and indexes must match the path, and each record that
-//     the cleaner removed must have a reason.
+//   - Files (files.go, cleaned.go, passes.go). Snapshots and indexes must match the path. Each record
+//     that the cleaner has removed or kept must have a reason.
 //   - Durability (durable.go). A recovery after a power loss must find what a replica counts as durable.
 //   - Progress (progress.go). A replica must not stay behind the state that the rules allow.
 //   - Groups (removals.go, responses.go). Each member and offset that a coordinator removes must have

@@ -55,7 +55,9 @@ func (r *replica) stable() bool {
 	return !r.closed && !r.state.Truncating && !r.state.Offline && r.Alive()
 }
 
-func (r *replica) checkFiles(disk vfs.FS, full bool) {
+// withFiles reads the replica's files, and calls check with the lock if they have not changed. The
+// files are complete and committed below the offset end.
+func (r *replica) withFiles(disk vfs.FS, check func(f *files, end int64)) {
 	p, l := r.p, r.p.ledger
 	l.mu.Lock()
 	before, cuts, stable, logs := r.state, r.cuts, r.stable(), (p.compacted || p.transactional) && !l.cfg.Sealed && !p.mirrored
@@ -69,19 +71,21 @@ func (r *replica) checkFiles(disk vfs.FS, full bool) {
 	if !ok || !r.stable() || r.cuts != cuts || r.state.Dir != before.Dir || r.tip == nil || !r.tip.branch.whole {
 		return
 	}
-	l.checks["files"]++
-	end := min(before.HighWatermark, before.Written)
-	r.checkEpochsFile(string(f.epochs), end)
-	if f.snapshotAt <= end {
-		r.checkSnapshot(f.snapshot, f.snapshotAt)
-	}
-	if !logs {
-		return
-	}
-	if log, ok := r.readLog(f.segments, end); ok {
-		r.checkAborts(f.aborts, log, !full)
-		r.checkCleaned(log)
-	}
+	check(&f, min(before.HighWatermark, before.Written))
+}
+
+func (r *replica) checkFiles(disk vfs.FS, full bool) {
+	r.withFiles(disk, func(f *files, end int64) {
+		r.p.ledger.checks["files"]++
+		r.checkEpochsFile(string(f.epochs), end)
+		if f.snapshotAt <= end {
+			r.checkSnapshot(f.snapshot, f.snapshotAt)
+		}
+		if log, ok := r.readLog(f.segments, end); ok {
+			r.checkAborts(f.aborts, log, !full)
+			r.checkCleaned(log)
+		}
+	})
 }
 
 // readFiles reads a partition directory. It fails if the directory changes, or if the cleaner is

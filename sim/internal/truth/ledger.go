@@ -48,6 +48,7 @@ type Ledger struct {
 	reader     records.Reader
 	processes  map[registration]int // the process that had each broker epoch
 	corrupt    map[string]bool      // by the name of the partition; "" means all
+	jumps      map[int32]int        // of each node's clock
 	decisions  map[decision][]located
 	checks     map[string]int64
 }
@@ -60,7 +61,10 @@ type registration struct {
 
 // New returns an empty Ledger.
 func New(cfg Config) *Ledger {
-	return &Ledger{cfg: cfg, processes: map[registration]int{}, corrupt: map[string]bool{}, decisions: map[decision][]located{}, checks: map[string]int64{}}
+	return &Ledger{
+		cfg: cfg, processes: map[registration]int{}, corrupt: map[string]bool{}, jumps: map[int32]int{},
+		decisions: map[decision][]located{}, checks: map[string]int64{},
+	}
 }
 
 // Corrupted excuses all violations in the partition with the given directory name, because a fault

@@ -1,0 +1,134 @@
+package truth
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/moldau/moldau/disk/vfs"
+)
+
+// Pass describes a completed cleaning of one log.
+type Pass struct {
+	Topic     string
+	Partition int32
+	// End is the offset below which the log is clean, unless Partial is set.
+	End     int64
+	Partial bool
+	// NowMs is the wall time by which the pass has judged delete horizons.
+	NowMs, DeleteRetentionMs int64
+	// Held reports that nothing could expire, because a replica was out of sync.
+	Held bool
+}
+
+// cleaning is what a pass has left in a replica's log.
+type cleaning struct {
+	Pass
+	breaks   int // counts the replica's truncations and the jumps of its clock
+	expiring map[int64]expiring
+}
+
+// expiring is a stored tombstone or marker.
+type expiring struct {
+	horizon int64 // or -1
+	last    int64 // the last offset of its batch
+}
+
+// ClockChanged reports that a node's wall clock has jumped, so that the times of its earlier passes
+// prove nothing.
+func (l *Ledger) ClockChanged(node int32) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.jumps[node]++
+}
+
+// Cleaned compares a log after a pass with the log after the previous pass. The cleaner must not run
+// until it returns. Interrupted passes may have changed the log between the two.
+func (l *Ledger) Cleaned(node int32, disk vfs.FS, pass Pass) {
+	l.mu.Lock()
+	var r *replica
+	for _, p := range l.partitions {
+		if x := p.replicaOn(node); x != nil && !x.closed && p.Topic == pass.Topic && p.Index == pass.Partition {
+			r = x
+		}
+	}
+	l.mu.Unlock()
+	if r == nil {
+		return
+	}
+	r.withFiles(disk, func(f *files, end int64) {
+		log, ok := r.readLog(f.segments, end)
+		if !ok || !r.comparable(log) {
+			return
+		}
+		before := r.cleaned
+		r.cleaned = &cleaning{pass, r.cuts + l.jumps[node], log.expiring}
+		if before != nil && before.breaks == r.cleaned.breaks && before.DeleteRetentionMs == pass.DeleteRetentionMs {
+			l.checks["passes"]++
+			r.checkHorizons(log, before, &pass)
+			if !pass.Partial {
+				r.checkComplete(log, before, &pass)
+			}
+		}
+	})
+}
+
+// checkHorizons checks that tombstones and markers remain for delete.retention.ms after their first
+// cleaning, which gives consumers the time to read them.
+func (r *replica) checkHorizons(log *stored, before *cleaning, pass *Pass) {
+	earliest, latest := before.NowMs+pass.DeleteRetentionMs, pass.NowMs+pass.DeleteRetentionMs
+	if latest < pass.NowMs {
+		return // the retention is infinite
+	}
+	_, newest := r.p.survivors(log.start)
+	for _, offset := range slices.Sorted(maps.Keys(before.expiring)) {
+		from, to := earliest, latest
+		if h := before.expiring[offset].horizon; h >= 0 {
+			from, to = h, h
+		}
+		x, kept := log.expiring[offset]
+		switch {
+		case offset < log.start || offset >= log.end:
+		case kept && x.horizon != before.expiring[offset].horizon && (x.horizon < from || x.horizon > to):
+			r.p.violation("delete-horizon", "n%d has given offset %d the delete horizon %d, which is not from %d to %d", r.Node, offset, x.horizon, from, to)
+		case !kept && from > pass.NowMs && r.tip.at(offset).decides(offset, newest):
+			r.p.violation("delete-horizon", "n%d has removed offset %d at least %d ms before its delete horizon", r.Node, offset, from-pass.NowMs)
+		}
+	}
+}
+
+// decides reports whether the batch is a marker, or whether its record at offset is the newest of its key.
+func (b *batch) decides(offset int64, newest map[string]int64) bool {
+	return b.control || slices.ContainsFunc(b.records, func(one record) bool {
+		at, effective := newest[one.key]
+		return one.offset == offset && !one.keyless && effective && at == offset
+	})
+}
+
+// checkComplete checks that a pass has done its work. Below its end, no record is aborted or replaced,
+// each tombstone has a delete horizon, and no tombstone has outlived an earlier pass's horizon.
+func (r *replica) checkComplete(log *stored, before *cleaning, pass *Pass) {
+	p := r.p
+	outcomes, _ := p.survivors(log.start)
+	offsets := map[string]int64{}
+	for _, b := range log.path {
+		for _, one := range b.records {
+			if one.offset < log.start || one.offset >= pass.End || one.keyless || !log.records[one.offset] {
+				continue
+			}
+			older, replaced := offsets[one.key]
+			offsets[one.key] = one.offset
+			x, tombstone := log.expiring[one.offset]
+			was, seen := before.expiring[one.offset]
+			switch {
+			case b.first != nil && outcomes[b.first] == aborted:
+				p.violation("not-cleaned", "n%d has cleaned below offset %d, but keeps the aborted record at offset %d", r.Node, pass.End, one.offset)
+			case replaced:
+				p.violation("not-cleaned", "n%d has cleaned below offset %d, but keeps the key %q at offsets %d and %d", r.Node, pass.End, one.key, older, one.offset)
+			case tombstone && x.horizon < 0 && x.last < pass.End && pass.NowMs+pass.DeleteRetentionMs >= pass.NowMs:
+				p.violation("not-cleaned", "n%d has cleaned below offset %d, but the tombstone at offset %d has no delete horizon", r.Node, pass.End, one.offset)
+			case seen && was.horizon >= 0 && was.horizon <= pass.NowMs && !pass.Held:
+				p.violation("not-cleaned", "n%d has cleaned below offset %d, but keeps the expired tombstone at offset %d", r.Node, pass.End, one.offset)
+			}
+		}
+	}
+}
