@@ -140,8 +140,11 @@ func (r *replica) checkEpochsFile(text string, end int64) {
 			continue
 		}
 		b := r.tip.at(e.Start)
-		if b != nil && b.branch.epoch > e.Epoch && b.branch.batches[0] == b && r.p.mayHaveLost() {
-			continue // all records of the epoch were lost, and recovery replaces the entry
+		if b != nil && b.branch.epoch > e.Epoch && b.branch.batches[0] == b {
+			// Recovery replaces the entry of an epoch whose records were all lost or deleted.
+			if parent := b.branch.parent; r.p.mayHaveLost() || parent != nil && parent.branch.epoch == e.Epoch {
+				continue
+			}
 		}
 		if b != nil && b.branch.epoch != e.Epoch {
 			r.p.violation("epoch-file", "the file on n%d starts epoch %d at offset %d, which is of epoch %d", r.Node, e.Epoch, e.Start, b.branch.epoch)
