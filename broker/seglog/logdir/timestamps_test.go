@@ -39,6 +39,12 @@ func TestPowerLossKeepsTheTimeIndexTruncated(t *testing.T) {
 			}
 			l.syncIndexes()
 			remove(t, l)
+			times := l.p.segments()[0].Name(seglog.TimeIndexSuffix)
+			for seed := range uint64(10) {
+				if info, err := fsys.CrashClone(rand.New(rand.NewPCG(seed, 9))).Stat(times); err != nil || info.Size > kept*seglog.TimeEntryLen {
+					t.Fatalf("seed %d: the time index has %d bytes, %v", seed, info.Size, err)
+				}
+			}
 			w.clk.Advance(time.Second)
 			since := w.clk.Wall()
 			for range batches - kept {
