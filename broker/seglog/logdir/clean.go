@@ -45,7 +45,7 @@ type CleanResult struct {
 // unchanged.
 func (v *CleanView) Clean(j *CleanJob) (r CleanResult, err error) {
 	defer func() {
-		if err != nil && v.p.deleted.Load() { // any step may find the files missing
+		if err != nil && v.outdated() { // any step may find files missing or changed
 			err = ErrChanged
 		}
 	}()

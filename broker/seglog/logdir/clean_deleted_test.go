@@ -10,9 +10,18 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 )
 
-// TestCleaningADeletedLogIsNoFailure checks that the cleaner has nothing to report if a reassignment
-// removes the log after the cleaner has chosen it.
-func TestCleaningADeletedLogIsNoFailure(t *testing.T) {
+// TestCleaningARemovedLogIsNoFailure checks that the cleaner has nothing to report if the segments are
+// removed after it has chosen the log. A failure would stop compaction until the broker restarts.
+func TestCleaningARemovedLogIsNoFailure(t *testing.T) {
+	for name, remove := range map[string]func(*testLog){
+		"deleted":   func(l *testLog) { l.w.delete(l) },
+		"restarted": func(l *testLog) { l.restartAt(0) },
+	} {
+		t.Run(name, func(t *testing.T) { cleanAfter(t, remove) })
+	}
+}
+
+func cleanAfter(t *testing.T, remove func(*testLog)) {
 	w := newWorld(t, memfs.New(), nil)
 	l := w.openWith(0, 0, 0)
 	defer func() { _ = w.d.Close(false, 0) }()
@@ -29,9 +38,7 @@ func TestCleaningADeletedLogIsNoFailure(t *testing.T) {
 	if _, err := views[0].Aborted(0, l.log.Next()); err != nil { // the segments remember that they have none
 		t.Fatal(err)
 	}
-	if err := w.d.Delete(l.p); err != nil {
-		t.Fatal(err)
-	}
+	remove(l)
 	v, c, now := views[0], cleanConfig(), w.clk.Wall()
 	_, err = v.Clean(&CleanJob{
 		Config: c, Plan: compact.Make(c, &compact.Log{Segments: v.Segments, Start: v.Start, Stable: v.Stable}, now), Now: now,

@@ -71,7 +71,19 @@ func (v *CleanView) Producers() (entries []seglog.ProducerEntry, err error) {
 func (v *CleanView) Open(i int) (f vfs.File, release func(), err error) {
 	s := v.segs[i]
 	f, err = s.acquire(v.p.d.files)
-	return f, s.release, v.p.wrapRead(err)
+	return f, s.release, v.unlessChanged(i, v.p.wrapRead(err))
+}
+
+// outdated reports whether the log has been truncated, restarted or deleted since the view was taken.
+func (v *CleanView) outdated() bool { return v.p.cuts.Load() != v.Cuts || v.p.deleted.Load() }
+
+// unlessChanged replaces the error of a read with ErrChanged if the segment has since been
+// truncated or removed.
+func (v *CleanView) unlessChanged(i int, err error) error {
+	if err != nil && (v.outdated() || !slices.Contains(v.p.segments(), v.segs[i])) {
+		return ErrChanged
+	}
+	return err
 }
 
 // Aborted returns the aborted transactions that overlap [from, upTo).

@@ -83,15 +83,6 @@ func newResealing(v *CleanView, i int, j *CleanJob) *cleaning {
 	return &cleaning{v: v, j: j, buf: make([]byte, max(min(int64(j.Buffer), v.Segments[i].Size), batch.HeaderSize))}
 }
 
-// unlessChanged replaces the error of a read with ErrChanged if the segment has since been
-// truncated or removed.
-func (v *CleanView) unlessChanged(i int, err error) error {
-	if err != nil && (v.p.cuts.Load() != v.Cuts || v.p.deleted.Load() || !slices.Contains(v.p.segments(), v.segs[i])) {
-		return ErrChanged
-	}
-	return err
-}
-
 // Reseal replaces the closed segment i with a copy in which every batch is sealed with its topic's
 // newest key. It uses the job's Config.IndexInterval, Codecs, Buffer and Pace. It must not run
 // concurrently with Clean.
