@@ -23,7 +23,10 @@ type Pass struct {
 // cleaning is what a pass has left in a replica's log.
 type cleaning struct {
 	Pass
-	breaks   int // counts the replica's truncations and the jumps of its clock
+	cuts, jumps int
+	// steady reports that the clock has not jumped since the previous pass. NowMs may otherwise be a
+	// time before the jump.
+	steady   bool
 	expiring map[int64]expiring
 }
 
@@ -60,13 +63,14 @@ func (l *Ledger) Cleaned(node int32, disk vfs.FS, pass Pass) {
 		if !ok || !r.comparable(log) {
 			return
 		}
-		before := r.cleaned
-		r.cleaned = &cleaning{pass, r.cuts + l.jumps[node], log.expiring}
-		if before != nil && before.breaks == r.cleaned.breaks && before.DeleteRetentionMs == pass.DeleteRetentionMs {
+		before, jumps := r.cleaned, l.jumps[node]
+		steady := jumps == before.jumps
+		r.cleaned = cleaning{Pass: pass, cuts: r.cuts, jumps: jumps, steady: steady, expiring: log.expiring}
+		if steady && before.steady && before.cuts == r.cuts && before.DeleteRetentionMs == pass.DeleteRetentionMs {
 			l.checks["passes"]++
-			r.checkHorizons(log, before, &pass)
+			r.checkHorizons(log, &before, &pass)
 			if !pass.Partial {
-				r.checkComplete(log, before, &pass)
+				r.checkComplete(log, &before, &pass)
 			}
 		}
 	})

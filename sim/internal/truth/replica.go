@@ -43,7 +43,7 @@ type replica struct {
 	steps   int  // since the derived state was compared
 	changed bool // since then
 	derived derivation
-	cleaned *cleaning // after the latest pass, or nil
+	cleaned cleaning // after the latest pass
 
 	unsynced []written     // appends that are not below the durable end yet
 	rested   probe.Marks   // the state when the clients stopped
