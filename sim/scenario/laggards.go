@@ -44,8 +44,12 @@ func (r *run) trimmers() []workload.Actor {
 		return nil
 	}
 	for _, actor := range r.actors {
-		switch actor.(type) {
-		case workload.Producer, workload.Consumer, workload.Member, workload.Neighbour, workload.MetadataReader, workload.Sleeper:
+		switch actor := actor.(type) {
+		case workload.Consumer:
+			if actor.MinBytes > 1 && actor.MaxWait >= time.Second {
+				return nil // its position would be deleted during each fetch
+			}
+		case workload.Producer, workload.Member, workload.Neighbour, workload.MetadataReader, workload.Sleeper:
 		default:
 			return nil
 		}
