@@ -4,6 +4,7 @@ import (
 	"io"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -53,6 +54,28 @@ func TestWriteWithoutAcks(t *testing.T) {
 		}
 		if offset, err := producer.produce(); err != nil || offset != 300 {
 			t.Errorf("appended at %d: %v", offset, err)
+		}
+	})
+}
+
+// A consumer that polls without waiting must not stop the virtual clock. The fetch requests have no
+// maximum wait time.
+func TestBusyPollingAdvancesVirtualTime(t *testing.T) {
+	bubbles(t, 1, func(t *testing.T, c *simtest.Cluster) {
+		consumer := connect(t, c, 1, "c")
+		advances := func() bool {
+			began := time.Now()
+			_, err := consumer.fetch()
+			must(t, err)
+			return time.Now().After(began)
+		}
+		if !advances() {
+			t.Error("a fetch without records took no virtual time")
+		}
+		_, err := consumer.produce()
+		must(t, err)
+		if advances() {
+			t.Error("a fetch with records was delayed")
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,12 +20,15 @@ const (
 	frameBytesMax = 256 << 20
 	// inFlightMax is the maximum number of requests on one connection that await a response.
 	inFlightMax = 256
+	// emptyFetchDelay is the virtual time that an empty fetch takes if the broker responds immediately.
+	emptyFetchDelay = 10 * time.Millisecond
 )
 
 // exchange is a client's request to a broker, and later its response.
 type exchange struct {
 	node     *node
 	clientID string
+	sent     time.Time    // when the client sent the request
 	request  kmsg.Request // nil for the APIs that no incident inspects
 	frame    []byte       // the response; nil until it arrives
 }
@@ -54,7 +58,7 @@ func (c *Cluster) forwardRequests(ctx context.Context, client io.Reader, upstrea
 		if err != nil {
 			return
 		}
-		x := exchange{node: n}
+		x := exchange{node: n, sent: time.Now()}
 		x.clientID, x.request = decodeRequest(frame)
 		c.noteMember(&x)
 		if !c.intercept(x) {
@@ -85,13 +89,37 @@ func (c *Cluster) forwardResponses(ctx context.Context, client io.Writer, upstre
 		case <-ctx.Done():
 			return
 		}
-		if x.frame = frame; !c.intercept(x) {
+		if x.frame = frame; x.isBusyPoll() && c.sleep(emptyFetchDelay) != nil {
+			return
+		}
+		if !c.intercept(x) {
 			return
 		}
 		if _, err := client.Write(frame); err != nil {
 			return
 		}
 	}
+}
+
+// isBusyPoll reports whether x is a fetch that returned no records and took no time, which is
+// possible only in virtual time. A consumer repeats such a fetch immediately, so the virtual clock
+// would never advance. kafka-go does this if its MaxWait is one second.
+func (x *exchange) isBusyPoll() bool {
+	if _, ok := x.request.(*kmsg.FetchRequest); !ok || time.Since(x.sent) > 0 {
+		return false
+	}
+	response, ok := x.response().(*kmsg.FetchResponse)
+	if !ok {
+		return false
+	}
+	for _, topic := range response.Topics {
+		for _, p := range topic.Partitions {
+			if len(p.RecordBatches) > 0 {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // readFrame reads a message, including its length prefix.
