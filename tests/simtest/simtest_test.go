@@ -33,6 +33,8 @@ func must(t *testing.T, err error) {
 // TestServeUntilInterrupted uses the ready line, and gets the verdict from the exit status.
 func TestServeUntilInterrupted(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), node.Binary(t), "sim", "serve", "--incident", "none", "--settle", "1ms")
+	var log bytes.Buffer
+	cmd.Stderr = &log
 	stdout, err := cmd.StdoutPipe()
 	must(t, err)
 	must(t, cmd.Start())
@@ -52,6 +54,9 @@ func TestServeUntilInterrupted(t *testing.T) {
 	rest, _ := io.ReadAll(lines)
 	if err := cmd.Wait(); err != nil || !strings.HasPrefix(string(rest), "verdict=ok expected=1 ") {
 		t.Errorf("%v: %s", err, rest)
+	}
+	if !strings.Contains(log.String(), "interrupt again") {
+		t.Errorf("the log does not explain the wait for the verdict: %s", &log)
 	}
 }
 

@@ -25,8 +25,8 @@ type result struct {
 	simtest.Verdict
 }
 
-func judge(cluster *simtest.Cluster, timeout time.Duration, allow []simtest.Anomaly) result {
-	r := result{OK: true, Verdict: cluster.Verdict(timeout)}
+func judge(verdict simtest.Verdict, allow []simtest.Anomaly) result {
+	r := result{OK: true, Verdict: verdict}
 	if err := r.Err(allow...); err != nil {
 		r.OK, r.Error = false, err.Error()
 	}
@@ -61,7 +61,7 @@ func newHandler(cluster *simtest.Cluster, allow []simtest.Anomaly) http.Handler 
 			reject(w, err)
 			return
 		}
-		verdict, status := judge(cluster, timeout, slices.Concat(allow, more)), http.StatusOK
+		verdict, status := judge(cluster.Verdict(timeout), slices.Concat(allow, more)), http.StatusOK
 		if !verdict.OK {
 			status = http.StatusConflict // a client that ignores the body must still fail
 		}

@@ -197,11 +197,19 @@ func (o *options) serve(a *cli.App, allow []simtest.Anomaly, command []string) e
 		o.config.Logf("%s", ready)
 		commandErr = runCommand(ctx, a, command, "MOLDAU_BROKERS="+brokers, "MOLDAU_SIM="+url)
 	}
+	interrupted := ctx.Err() != nil
 	stopSignals() // a further signal ends the wait for the verdict
-	if commandErr != nil {
+	if _, exited := errors.AsType[*exec.ExitError](commandErr); commandErr != nil && (interrupted || !exited) {
 		return commandErr
 	}
-	return printVerdict(a, judge(cluster, 0, allow))
+	if interrupted {
+		o.config.Logf("waiting for running incidents and the settle time; interrupt again to exit without a verdict")
+	}
+	verdict := cluster.Verdict(0)
+	if commandErr != nil {
+		verdict.Inconclusive = append(verdict.Inconclusive, commandErr.Error())
+	}
+	return printVerdict(a, judge(verdict, allow))
 }
 
 // runCommand runs the application with additional environment variables.

@@ -111,6 +111,21 @@ func TestFailingCommandFails(t *testing.T) {
 	}
 }
 
+// The verdict often explains why the command failed.
+func TestFailingCommandGetsAVerdict(t *testing.T) {
+	status, stdout, stderr := serve("--incident", "lost-ack", "--format", "json", "--", "sh", "-c", "exit 3")
+	var r result
+	if err := json.Unmarshal([]byte(stdout), &r); err != nil || len(r.Log) != 1 || status != cli.ExitFail {
+		t.Errorf("exit %d, %v: %s", status, err, stdout)
+	}
+	if !strings.Contains(stderr, "exit status 3") || !strings.Contains(stderr, "lost-ack never started") {
+		t.Errorf("the error does not have both causes: %s", stderr)
+	}
+	if status, stdout, _ := serve("--", t.TempDir()); status != cli.ExitFail || stdout != "" {
+		t.Errorf("a command that cannot start: exit %d: %s", status, stdout)
+	}
+}
+
 func TestHelpListsEveryIncident(t *testing.T) {
 	_, help, _ := serve("--help")
 	for _, name := range incidentNames() {
