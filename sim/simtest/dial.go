@@ -51,7 +51,7 @@ func (c *Cluster) DialContext(ctx context.Context, network, address string) (net
 }
 
 // Dial is like [Cluster.DialContext] without a context. With Dial, a Cluster fits the field
-// Net.Proxy.Dialer of Sarama's configuration.
+// Net.Proxy.Dialer of Sarama's configuration. Sarama does not work in a synctest bubble.
 func (c *Cluster) Dial(network, address string) (net.Conn, error) {
 	return c.DialContext(c.ctx, network, address)
 }

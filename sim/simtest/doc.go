@@ -17,7 +17,7 @@
 // A cluster that starts inside a [testing/synctest] bubble uses the bubble's clock, so timeouts
 // take no real time. Build such tests with "-tags synctests" if they use franz-go. Without that
 // tag, franz-go can wait for a mutex during an incident. The bubble's clock then stops, and the
-// test hangs.
+// test hangs. Sarama always uses such mutexes, so test it outside a bubble.
 //
 // # Seeds
 //
