@@ -158,6 +158,7 @@ func TestTimelineOfAShrunkFailure(t *testing.T) {
 		}
 	}
 	b.click("svg .fault", "Fault ")
+	b.click("svg .fault", "is killed")
 	b.click("svg .down", "is down")
 	b.click(`[data-partition="t0/0"]`, "Leader of t0/0")
 	b.click("[data-client]", "Operation ")

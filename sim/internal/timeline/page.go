@@ -61,6 +61,9 @@ func (r *Run) WriteHTML(w io.Writer) error {
 		End: r.end(), ClientsEnd: r.clientsEnd(), Healed: r.lineAt("run", "healed"), Lanes: r.lanes(), Changes: r.changes(), Faults: r.faults(),
 		Partitions: r.partitions(), Violations: r.violations(), Steps: r.steps(),
 	}
+	for i, b := range d.Faults {
+		d.Faults[i].Effects = r.describeEffects(b, d.Changes)
+	}
 	focus := d.End
 	if len(d.Violations) > 0 {
 		focus = d.Violations[0].At

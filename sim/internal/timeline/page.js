@@ -3,7 +3,7 @@
 
 /** @typedef {{name: string, role: string}} Lane */
 /** @typedef {{at: number, host: string, state: string, text: string}} Change */
-/** @typedef {{from: number, to: number, name: string, text: string, about: string, hosts: string[]}} Fault */
+/** @typedef {{from: number, to: number, name: string, text: string, about: string, effects: string, hosts: string[]}} Fault */
 /** @typedef {[at: number, offset: number]} Point */
 /** @typedef {{name: string, involved: boolean, leaders: {at: number, host: string, epoch: number}[], watermarks: Point[], acked: Point[]}} Partition */
 /** @typedef {{id: number, client: string, host: string, from: number, to: number, ok: boolean, text: string}} Message */
@@ -172,8 +172,8 @@ function drawFaults(top) {
     let row = ends.findIndex((end) => end < f.from);
     if (row < 0) row = ends.length;
     ends[row] = f.to + whole / 200;
-    bar(f, { y: top + row * rowHeight + 2, height: rowHeight - 4, class: 'fault' }, f.text ? `${f.name}: ${f.text}` : f.name,
-      () => select(f.from, `Fault ${f.name}`, `${f.text}\nFrom ${seconds(f.from)} to ${seconds(f.to)}.\n${f.about}`.trim()));
+    bar(f, { y: top + row * rowHeight + 2, height: rowHeight - 4, class: 'fault' }, f.effects || (f.text ? `${f.name}: ${f.text}` : f.name),
+      () => select(f.from, `Fault ${f.name}`, `${f.text}\nFrom ${seconds(f.from)} to ${seconds(f.to)}.\n${f.about || f.effects}`.trim()));
   }
   return top + Math.max(ends.length, 1) * rowHeight;
 }

@@ -116,6 +116,8 @@ type band struct {
 	Text  string   `json:"text"`  // what the fault wrote to the trace
 	About string   `json:"about"` // describes the kind of fault
 	Hosts []string `json:"hosts"` // the words of Text that may name a lane
+	// Effects describes what happened during a round of a script. Only WriteHTML sets it.
+	Effects string `json:"effects"`
 
 	scripted bool
 }

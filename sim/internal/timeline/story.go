@@ -13,7 +13,7 @@ import (
 // step is one sentence of a story.
 type step struct {
 	At   int64  `json:"at"`
-	Kind string `json:"kind"` // note, fault, operation or violation
+	Kind string `json:"kind"` // note, fault, effect (of a fault), operation or violation
 	Text string `json:"text"`
 }
 
@@ -39,7 +39,7 @@ func (r *Run) steps() []step {
 	}
 	for _, c := range r.changes() {
 		if c.At > began && c.At <= until {
-			steps = append(steps, step{c.At, "note", c.Host + " " + c.Text + "."})
+			steps = append(steps, c.step())
 		}
 	}
 	if at := r.lineAt("run", "healed"); at > 0 && len(steps) > 1 {
@@ -72,6 +72,15 @@ func (r *Run) steps() []step {
 func byTime(steps []step) []step {
 	slices.SortStableFunc(steps, func(a, b step) int { return cmp.Compare(a.At, b.At) })
 	return steps
+}
+
+// step describes a change of a process.
+func (c change) step() step {
+	kind := "effect"
+	if c.State == "running" {
+		kind = "note"
+	}
+	return step{c.At, kind, c.Host + " " + c.Text + "."}
 }
 
 // sentence describes a fault.
@@ -136,9 +145,25 @@ func (r *Run) effects(b band) (steps []step) {
 		if from, to, ok := strings.Cut(victim, ">"); ok {
 			victim = "from " + from + " to " + to
 		}
-		seen, steps = append(seen, words[0]), append(steps, step{l.At, "note", fmt.Sprintf(effectTexts[words[0]], victim)})
+		seen, steps = append(seen, words[0]), append(steps, step{l.At, "effect", fmt.Sprintf(effectTexts[words[0]], victim)})
 	}
 	return steps
+}
+
+// describeEffects describes the effects and the stopped processes during a round of a script. It
+// returns "" for a named fault.
+func (r *Run) describeEffects(b band, changes []change) string {
+	steps := r.effects(b)
+	for _, c := range changes {
+		if b.scripted && c.State != "running" && c.At >= b.From && c.At <= b.To {
+			steps = append(steps, c.step())
+		}
+	}
+	var texts []string
+	for _, s := range byTime(steps) {
+		texts = append(texts, s.Text)
+	}
+	return strings.Join(texts, " ")
 }
 
 // partitionSteps returns the changes of the leaders, the ISRs and the logs of the partitions that

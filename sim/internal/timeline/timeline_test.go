@@ -72,6 +72,25 @@ func TestStoryOfAScript(t *testing.T) {
 	}
 }
 
+// The text of a script's round does not name the faults, so the page must show their effects.
+func TestPageShowsTheEffectsOfAScript(t *testing.T) {
+	r := lostWrite()
+	r.Record.Rounds[0].Track = replay.Script
+	r.Lines[2].Text = "cluster: n1 leads"
+	r.Lines = append(r.Lines, Line{2200 * ms, "fault", "net.partition n1>n2 write"})
+	_, d := render(t, r)
+	want := []string{"A network partition blocks traffic from n1 to n2.", "n1 loses power."}
+	var marked []string
+	for _, s := range d.Steps {
+		if s.Kind == "effect" {
+			marked = append(marked, s.Text)
+		}
+	}
+	if !slices.Equal(marked, want) || d.Faults[0].Effects != strings.Join(want, " ") {
+		t.Errorf("the story marks %q, and the band has %q", marked, d.Faults[0].Effects)
+	}
+}
+
 func TestFaultAfterTheOperationsOfTheViolation(t *testing.T) {
 	r := lostWrite()
 	r.Verdicts[0].Ops, r.Record.Rounds[0].At = []int64{1}, 1200*time.Millisecond
