@@ -112,6 +112,9 @@ const (
 	// means that Node has truncated its log as a follower.
 	EventLeads EventKind = "leads"
 	EventCut   EventKind = "log-cut"
+	// EventWatermark reports a changed high watermark of the leader Node, in Lead. It is sampled, so
+	// it serves only to explain a run.
+	EventWatermark EventKind = "watermark"
 	// EventVoted means that Node cast Vote in a controller election.
 	EventVoted EventKind = "voted"
 	// EventClientsEnd means that the clients of the healed mark start no more operations. The final

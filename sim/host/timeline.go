@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/sim/fault"
+	"github.com/moldau/moldau/sim/internal/aim"
 	"github.com/moldau/moldau/sim/internal/timeline"
 	"github.com/moldau/moldau/sim/plant"
 	"github.com/moldau/moldau/sim/scenario"
@@ -21,7 +22,7 @@ func (r *runner) timelineOf(o *outcome, t *trace) *timeline.Run {
 			if found, err := fault.Find(name); err == nil {
 				return found[0].About
 			}
-			return ""
+			return aim.Describe(name)
 		},
 	}
 	if s, err := scenario.Find(o.job.scenario); err == nil { // the guests of tests have other scenarios

@@ -93,6 +93,20 @@ func (r *run) checkFilesWhile(stop <-chan struct{}) {
 	}
 }
 
+// watermarksEvery is the interval at which the timeline gets the high watermarks.
+const watermarksEvery = 50 * time.Millisecond
+
+// recordWatermarks records the changes of the high watermarks until stop is closed.
+func (r *run) recordWatermarks(stop <-chan struct{}) {
+	for r.world.Sleep(watermarksEvery, stop) {
+		for _, w := range r.ledger.Watermarks() {
+			r.recorder.Event(history.Event{
+				Kind: history.EventWatermark, Node: w.Node, Partition: w.Index, Lead: &history.Lead{Topic: w.Topic, Epoch: w.Epoch, HighWatermark: w.Offset},
+			})
+		}
+	}
+}
+
 // mayFillDisks reports whether a disk may become full.
 func (r *run) mayFillDisks() bool {
 	return slices.Contains(r.plan.Faults.Names(), "disk-full") || slices.ContainsFunc(r.plan.Nodes, func(n world.NodeConfig) bool { return n.CapacityBytes > 0 })

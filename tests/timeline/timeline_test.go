@@ -150,7 +150,7 @@ func TestTimelineOfAShrunkFailure(t *testing.T) {
 	b := open(t)
 	b.load(page)
 	b.check(`document.querySelector('#details').textContent.includes('Violation of log-order') && document.querySelector('svg .flag')`)
-	b.check(`document.querySelector('svg .watermark, svg .acked') && !document.querySelector('svg .arrow')`)
+	b.check(`document.querySelector('svg .watermark') && document.querySelector('svg .acked') && !document.querySelector('svg .arrow')`)
 	if *pictureFlag != "" {
 		image, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
 		if err := errors.Join(err, savePicture(*pictureFlag, image)); err != nil {

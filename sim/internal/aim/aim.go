@@ -37,6 +37,17 @@ const (
 // names holds the names of the mechanisms, in the order of their bits.
 var names = [...]string{"hold", "trigger", "stall", "cling", "dam"}
 
+// descriptions explains the mechanisms that are faults.
+var descriptions = map[string]string{
+	"aim-hold":    "One message is held back, usually while a leader or a coordinator moves.",
+	"aim-trigger": "A role moves or a fault follows immediately after an event, such as an election.",
+	"aim-stall":   "One goroutine of a node stops for some time, while the cluster may change.",
+	"aim-dam":     "All messages of one kind are held back, and are then delivered in random order.",
+}
+
+// Describe explains the fault of a mechanism. It returns "" for any other fault.
+func Describe(fault string) string { return descriptions[strings.TrimSuffix(fault, "-2")] }
+
 // Draw draws the mechanisms of a run. Each is on in half of the runs.
 func Draw(draw *rand.Rand) Set { return Set(draw.IntN(1 << len(names))) }
 

@@ -96,7 +96,7 @@ type partition struct {
 	Leaders []leader `json:"leaders"`
 	// Involved is true if an operation of the first violation names the partition.
 	Involved bool `json:"involved"`
-	// Watermarks has the high watermarks in fetch responses. Acked has the end offsets of the
+	// Watermarks has the high watermarks of the leaders. Acked has the end offsets of the
 	// appends that were acknowledged with acks=all. A point is a time and an offset.
 	Watermarks [][2]int64 `json:"watermarks"`
 	Acked      [][2]int64 `json:"acked"`
@@ -118,10 +118,16 @@ const controllerName = "controller"
 func (r *Run) partitions() (all []*partition) {
 	byName := map[string]*partition{}
 	for _, e := range r.Events {
-		if e.Kind != history.EventLeads || e.Lead == nil {
+		if e.Lead == nil {
 			continue
 		}
 		name := fmt.Sprintf("%s/%d", e.Lead.Topic, e.Partition)
+		if p := byName[name]; p != nil && e.Kind == history.EventWatermark {
+			p.Watermarks = append(p.Watermarks, [2]int64{e.At, e.Lead.HighWatermark})
+		}
+		if e.Kind != history.EventLeads {
+			continue
+		}
 		if e.Lead.Topic == kafka.MetadataTopicName {
 			name = controllerName
 		}
@@ -138,11 +144,7 @@ func (r *Run) partitions() (all []*partition) {
 		if p != nil && involved[op.ID] {
 			p.Involved = true
 		}
-		switch {
-		case p == nil || !op.OK():
-		case op.Read != nil && !op.Read.Follower && op.Read.HighWatermark >= 0:
-			p.Watermarks = appendChange(p.Watermarks, op.Return, op.Read.HighWatermark)
-		case op.Produce != nil && op.Produce.Acks == -1 && op.Produce.BaseOffset >= 0:
+		if p != nil && op.OK() && op.Produce != nil && op.Produce.Acks == -1 && op.Produce.BaseOffset >= 0 {
 			p.Acked = appendChange(p.Acked, op.Return, op.Produce.BaseOffset+int64(len(op.Produce.Records)))
 		}
 	}

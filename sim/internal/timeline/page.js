@@ -209,7 +209,7 @@ function drawPartition(p, top, height) {
     bar(period, { y: top + 2, height: height - 4, class: 'host', style: hueOf(l.host), 'data-partition': p.name }, '', (at) => {
       const mark = p.watermarks.findLast(([time]) => time <= at);
       select(at, `Leader of ${p.name}`, `${l.host} leads in epoch ${l.epoch} from ${seconds(l.at)}.` +
-        (mark ? `\nThe latest fetch response has the high watermark ${mark[1]}.` : ''), l.host);
+        (mark ? `\nThe high watermark is ${mark[1]}.` : ''), l.host);
     });
     if (visible(period.from, period.to)) label(near(period.from) + 5, top + rowHeight / 2, l.host, '', near(period.to) - near(period.from) - 6);
   });

@@ -30,13 +30,16 @@ func lostWrite() *Run {
 			{0, "n1", "start of process 1"}, {0, "n2", "start of process 1"}, {2200 * ms, "inject", "power: n1 for 1.23456789s"},
 			{2200 * ms, "n1", "end of process 1: power loss"}, {4000 * ms, "n1", "start of process 2"},
 		},
-		Events: []history.Event{leads(500*ms, 1, 0), leads(3000*ms, 2, 1)},
+		Events: []history.Event{
+			leads(500*ms, 1, 0), leads(3000*ms, 2, 1),
+			{Kind: history.EventWatermark, At: 3200 * ms, Node: 2, Lead: &history.Lead{Topic: "t0", Epoch: 1, HighWatermark: 4}},
+		},
 		Ops: []history.Op{
 			{
 				ID: 1, Client: "c1", Node: 1, Kind: history.KindProduce, Invoke: 2100 * ms, Return: 2150 * ms, Outcome: history.OutcomeOK, Topic: "ID",
 				Produce: &history.Produce{Acks: -1, BaseOffset: 4, Records: history.Records{{}, {}}},
 			},
-			{ID: 2, Client: "c2", Node: 2, Kind: history.KindFetch, Invoke: 3100 * ms, Return: 3200 * ms, Outcome: history.OutcomeOK, Topic: "ID", Read: &history.Read{HighWatermark: 4}},
+			{ID: 2, Client: "c2", Node: 2, Kind: history.KindFetch, Invoke: 3100 * ms, Return: 3200 * ms, Outcome: history.OutcomeOK, Topic: "ID", Read: &history.Read{}},
 			{ID: 3, Client: "scan", Node: 2, Kind: history.KindScan, Invoke: 5000 * ms, Return: 5000 * ms},
 		},
 	}
