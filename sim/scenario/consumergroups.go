@@ -11,7 +11,7 @@ import (
 // consumerGroups runs a group whose members all use the consumer protocol.
 func consumerGroups() Scenario {
 	return Scenario{
-		Name:  "consumer-groups",
+		Name: "consumer-groups", Weight: 2,
 		About: "members of a consumer group leave, die and pause while partitions are added and the coordinator moves: no partition has two owners, and each has one after the heal",
 		Plan:  func(d *Draw) Plan { return rebalancing(d, 0, 3+d.Rand.IntN(3)) },
 	}

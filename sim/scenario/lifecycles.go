@@ -17,7 +17,7 @@ import (
 // in which offsets expire, so the checkers of the history need no excuse for a missing offset.
 func groupLifecycles() Scenario {
 	return Scenario{
-		Name: "group-lifecycles", Weight: 8,
+		Name: "group-lifecycles", Weight: 14,
 		About: "static and dynamic members of all protocols share a few group IDs, offsets expire within seconds, and an admin client deletes groups, offsets and a topic, " +
 			"while coordinators move: each removal has a cause, each response is true, and unused groups expire",
 		Plan: func(d *Draw) Plan {
@@ -87,7 +87,7 @@ func lifecycleProperties(draw *rand.Rand, session time.Duration) (list []config.
 // groups are often empty. Each run uses a subset of the protocols.
 func lifecycleClients(draw *rand.Rand, rules *truth.GroupRules, topics []*workload.Topic) []workload.Actor {
 	venue := workload.Venue{
-		Groups: []string{"a", "b", "c", "d", "e", "f"}[:3+draw.IntN(4)], Topics: topics, Transient: rules.Transient,
+		Groups: []string{"a", "b", "c", "d", "e", "f"}[:2+draw.IntN(5)], Topics: topics, Transient: rules.Transient,
 		Session: rules.Session, Retention: rules.Retention, Timeout: clientTimeout,
 	}
 	protocols := []workload.Protocol{workload.ProtocolClassic}

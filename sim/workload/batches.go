@@ -132,7 +132,7 @@ func (m *batchMaker) fill(n, valueBytes int, b records.Batch) ([]byte, []history
 		}
 		if m.last = k; k > 0 || m.keyed {
 			at := len(m.bytes)
-			m.bytes = strconv.AppendInt(append(m.bytes, 'k'), int64(k), 10)
+			m.bytes = m.appendKey(m.bytes, k)
 			one.Key = m.bytes[at:]
 		}
 		if deletes {
@@ -151,6 +151,20 @@ func (m *batchMaker) fill(n, valueBytes int, b records.Batch) ([]byte, []history
 	}
 	raw, err := m.writer.Write(&b)
 	return raw, sent, err
+}
+
+// unusualKeys are the first keys of a compacted topic. They equal the keys of transaction markers, or
+// differ only in their length or in their last byte.
+var unusualKeys = [...]string{
+	"\x00\x00\x00\x00", "\x00\x00\x00\x01", "\x00", "a key that is longer than a hash: 0", "a key that is longer than a hash: 1",
+}
+
+// appendKey appends the key with the number k.
+func (m *batchMaker) appendKey(b []byte, k int) []byte {
+	if m.keyed && k < len(unusualKeys) {
+		return append(b, unusualKeys[k]...)
+	}
+	return strconv.AppendInt(append(b, 'k'), int64(k), 10)
 }
 
 // errCorrupt indicates a received batch that no client can have written.

@@ -127,7 +127,8 @@ func (a *attendee) commit(group, member string, instance *string, epoch int32, l
 }
 
 // Visitor is a member that joins groups for a few seconds at a time, commits a few offsets, and leaves
-// or dies. It often returns with the same protocol, so a static Visitor replaces its predecessor.
+// or dies. It often returns with the same protocol, so a static Visitor replaces its predecessor. It may
+// change its subscription, revoke partitions late, and hesitate or die between a join and its sync.
 type Visitor struct {
 	Venue
 	Protocols []Protocol
@@ -143,8 +144,10 @@ type visit struct {
 	instance *string
 	id       string
 	epoch    int32 // or the generation; 0 until the member has joined
-	owned    []kmsg.ConsumerGroupHeartbeatRequestTopic
-	tasks    [3][]kmsg.TaskIDs
+	// A member of a consumer group reports owned until it has applied the assignment target.
+	owned, target []kmsg.ConsumerGroupHeartbeatRequestTopic
+	tasks         [3][]kmsg.TaskIDs
+	crashed       bool // between a join and its sync
 }
 
 // Run implements Actor.
@@ -158,7 +161,7 @@ func (v Visitor) Run(env *Env) {
 			m.group, m.protocol = pick(env.Rand, v.Groups...), pick(env.Rand, v.Protocols...)
 		}
 		if n == 0 || env.Rand.IntN(4) == 0 {
-			m.topics = pick(env.Rand, v.Topics, v.Topics[:1], v.Topics[1:])
+			m.subscribe()
 		}
 		if v.Static && m.protocol != ProtocolShare {
 			m.instance = &env.Name
@@ -167,19 +170,32 @@ func (v Visitor) Run(env *Env) {
 			m.id = ""
 		}
 		m.stay(a.upTo(2 * v.Retention))
-		last = m
-		a.pause(a.upTo(pick(env.Rand, 100*time.Millisecond, v.Retention, 2*v.Retention)))
+		if last = m; !m.crashed {
+			a.pause(a.upTo(pick(env.Rand, 100*time.Millisecond, v.Retention, 2*v.Retention)))
+		}
 	}
 }
+
+// subscribe draws a subscription.
+func (m *visit) subscribe() { m.topics = pick(m.env.Rand, m.Topics, m.Topics[:1], m.Topics[1:]) }
 
 func (m *visit) classic() bool { return m.protocol == ProtocolClassic || m.protocol == ProtocolConnect }
 
 // stay joins the group, and leaves it or dies after a while or after an error.
 func (m *visit) stay(d time.Duration) {
 	m.env.trace(fmt.Sprintf("visits group %s with the protocol %s", m.group, m.protocol))
-	commits := m.env.Rand.IntN(4)
+	commits, restless := m.env.Rand.IntN(4), m.env.Rand.IntN(3) == 0
 	for until := m.env.Clock.Mono().Add(d + time.Second); m.env.Clock.Mono() < until && m.active(); m.pause(m.upTo(m.Session / 4)) {
+		if restless && m.epoch > 0 && m.env.Rand.IntN(2) == 0 {
+			if m.subscribe(); m.classic() {
+				m.epoch = 0
+			}
+		}
 		code := m.beat()
+		if m.crashed {
+			m.env.trace(fmt.Sprintf("member %q dies before its sync", m.id))
+			return
+		}
 		if code != 0 && !m.retriable(code) {
 			m.env.trace(fmt.Sprintf("member %q gets %s", m.id, kafka.ErrorCode(code).Name()))
 			return
@@ -262,6 +278,12 @@ func (m *visit) join() int16 {
 	if joined.ErrorCode != 0 {
 		return m.rejoinAfter(joined.ErrorCode)
 	}
+	if m.crashed = m.instance != nil && m.env.Rand.IntN(5) == 0; m.crashed {
+		return 0
+	}
+	if m.env.Rand.IntN(2) == 0 {
+		m.pause(m.upTo(m.Session / 8))
+	}
 	req := &kmsg.SyncGroupRequest{Group: m.group, MemberID: m.id, InstanceID: m.instance, Generation: joined.Generation, ProtocolType: &kind, Protocol: new(protocolName)}
 	if joined.LeaderID == m.id && !joined.SkipAssignment {
 		req.GroupAssignment, _ = plan(joined.Members, m.Topics) // the subscriptions are this package's own
@@ -292,6 +314,9 @@ func (m *visit) beatConsumer() int16 {
 	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	req.Group, req.MemberID, req.InstanceID, req.MemberEpoch = m.group, m.id, m.instance, m.epoch
 	req.RebalanceTimeoutMillis, req.SubscribedTopicNames = rebalanceLong, m.names()
+	if m.env.Rand.IntN(2) == 0 {
+		m.owned = m.target
+	}
 	req.Topics = append([]kmsg.ConsumerGroupHeartbeatRequestTopic{}, m.owned...)
 	resp, ok := m.ask(groupKind, m.group, req, 0, 1).(*kmsg.ConsumerGroupHeartbeatResponse)
 	if !ok {
@@ -301,9 +326,9 @@ func (m *visit) beatConsumer() int16 {
 		m.epoch = resp.MemberEpoch
 	}
 	if resp.Assignment != nil {
-		m.owned = nil
+		m.target = nil
 		for _, t := range resp.Assignment.Topics {
-			m.owned = append(m.owned, kmsg.ConsumerGroupHeartbeatRequestTopic{TopicID: t.TopicID, Partitions: t.Partitions})
+			m.target = append(m.target, kmsg.ConsumerGroupHeartbeatRequestTopic{TopicID: t.TopicID, Partitions: t.Partitions})
 		}
 	}
 	return resp.ErrorCode

@@ -23,6 +23,9 @@ type reach struct {
 // checkBeliefs checks the decisions of a step, and records the replica's progress for its peers.
 func (r *replica) checkBeliefs(before *probe.State, joining []int32) {
 	s := &r.state
+	if order := []int64{s.Start, s.HighWatermark, s.Next}; !s.Truncating && !s.Offline && !slices.IsSorted(order) {
+		r.p.violation("offset-order", "n%d has the log start offset %d, the high watermark %d and the log end offset %d", r.Node, s.Start, s.HighWatermark, s.Next)
+	}
 	if !s.Leading {
 		r.follow(before)
 	} else {

@@ -15,8 +15,8 @@
 //     that the cleaner has removed or kept must have a reason.
 //   - Durability (durable.go). A recovery after a power loss must find what a replica counts as durable.
 //   - Progress (progress.go). A replica must not stay behind the state that the rules allow.
-//   - Groups (removals.go, responses.go). Each member and offset that a coordinator removes must have
-//     a cause, and each response must match the coordinator's state.
+//   - Groups (ownership.go, removals.go, responses.go). No partition may have two owners. Each member
+//     and offset that a coordinator removes must have a cause, and each response must match its state.
 //
 // This package runs in the guest, because a history of all states would be too large. It imports
 // none of the broker's code. See docs/adr/0069-truth.md.

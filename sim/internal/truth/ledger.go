@@ -105,7 +105,8 @@ type partition struct {
 	unclean   int32             // the epoch of the latest unclean election, or -1
 	startMax  int64             // the highest log start offset of any leader
 	reached   map[following][]reach
-	sampled   Watermark // the latest result of Watermarks
+	groups    coordination // at the latest batch that changed a group
+	sampled   Watermark    // the latest result of Watermarks
 
 	allowances
 }

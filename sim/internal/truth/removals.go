@@ -47,6 +47,8 @@ type tenure struct {
 	claimed   map[named]int64 // the latest join with each instance ID
 	issued    map[named]bool  // the member IDs that joins without an ID have received
 
+	generations map[string]*generation // the latest of each classic group
+
 	log            coordination
 	servedMs, idle int64 // idle is the time without appends and requests of members
 }
@@ -63,7 +65,10 @@ func (r *observer) watchIdle(loaded bool) {
 	p.ledger.mu.Lock()
 	defer p.ledger.mu.Unlock()
 	if loaded {
-		r.tenure = &tenure{loadedMs: now, servedMs: now, requests: map[kmsg.Request]handled{}, alive: map[named]int64{}, leaving: map[named]bool{}, claimed: map[named]int64{}, issued: map[named]bool{}}
+		r.tenure = &tenure{
+			loadedMs: now, servedMs: now, requests: map[kmsg.Request]handled{}, alive: map[named]int64{}, leaving: map[named]bool{},
+			claimed: map[named]int64{}, issued: map[named]bool{}, generations: map[string]*generation{},
+		}
 	}
 	t := r.tenure
 	if t == nil || p.Topic != offsetsTopic || !r.readable() {

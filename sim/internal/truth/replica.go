@@ -201,6 +201,7 @@ func (r *replica) write(h *records.Batch, raw []byte) {
 	r.tip, p.batches[position{h.LeaderEpoch, b.end}] = b, b
 	p.transactional = p.transactional || h.Transactional
 	r.checkWrite(b)
+	r.checkGroups(b)
 }
 
 // copy records a batch that a follower appends. It reports whether the batch is unchanged since a

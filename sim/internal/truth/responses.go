@@ -81,6 +81,8 @@ func (r *observer) Handling(req kmsg.Request) {
 		for _, m := range req.Members {
 			t.leaving[named{req.Group, m.MemberID}] = true
 		}
+	case *kmsg.SyncGroupRequest:
+		t.noteAssignment(req)
 	case *kmsg.DeleteGroupsRequest, *kmsg.OffsetDeleteRequest:
 		t.deletions = append(t.deletions, req)
 	}
@@ -100,7 +102,10 @@ func (r *replica) checkResponse(req kmsg.Request, resp kmsg.Response) {
 	var wrong string
 	switch resp := resp.(type) {
 	case *kmsg.JoinGroupResponse:
+		t.noteLeader(req.(*kmsg.JoinGroupRequest).Group, resp)
 		wrong = t.wrongJoin(req.(*kmsg.JoinGroupRequest), resp)
+	case *kmsg.SyncGroupResponse:
+		wrong = t.wrongSync(&h, req.(*kmsg.SyncGroupRequest), resp)
 	case *kmsg.HeartbeatResponse:
 		wrong = t.wrongBeat(&h, req, resp.ErrorCode, 0, 0)
 	case *kmsg.ConsumerGroupHeartbeatResponse:
