@@ -96,6 +96,9 @@ func (p *producer) lastSequence() int32 {
 	return p.batches[p.n-1].LastSequence
 }
 
+// settled reports whether the producer has no open transaction, and none that a truncation could reopen.
+func (p *producer) settled() bool { return p.txnFirst < 0 && p.reopens == nil }
+
 // setEpoch starts a new producer epoch, which resets the sequence.
 func (p *producer) setEpoch(epoch int16) {
 	if p.epoch != epoch {

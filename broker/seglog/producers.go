@@ -194,14 +194,14 @@ func (t *ProducerTable) apply(b *Batch) (aborted AbortedTxn, ok bool, evicted []
 	return aborted, false, evicted
 }
 
-// Expire removes the producers that have no open transaction and whose last append is below the
+// Expire removes the producers whose transactions are settled and whose last append is below the
 // offset end and has a timestamp of wall (ms) or older. It returns their number. Timestamps come
 // from the records, so only the offset shows that a producer of old records, such as a mirror, is
 // still active.
 func (t *ProducerTable) Expire(wall, end int64) int {
 	before := len(t.producers)
 	for id, p := range t.producers { //det:ok entries are independent
-		if p.txnFirst < 0 && p.timestamp <= wall && p.lastOffset() < end {
+		if p.settled() && p.timestamp <= wall && p.lastOffset() < end {
 			mark.Hit("log.producer-expired")
 			delete(t.producers, id)
 		}
@@ -210,14 +210,14 @@ func (t *ProducerTable) Expire(wall, end int64) int {
 }
 
 // makeRoom evicts an eighth of a full table. It chooses the producers that appended least recently
-// and have no open transaction.
+// and whose transactions are settled.
 func (t *ProducerTable) makeRoom() []*producer {
 	if len(t.producers) < t.max {
 		return nil
 	}
 	idle := make([]*producer, 0, len(t.producers))
 	for _, p := range t.producers { //det:ok sorted below
-		if p.txnFirst < 0 {
+		if p.settled() {
 			idle = append(idle, p)
 		}
 	}

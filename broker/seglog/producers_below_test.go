@@ -1,6 +1,9 @@
 package seglog
 
-import "testing"
+import (
+	"math"
+	"testing"
+)
 
 // TestRestartForgetsATruncatedTransaction covers a marker that starts a new epoch, so that its producer
 // has no cached batch.
@@ -25,5 +28,23 @@ func TestTruncationKeepsAFence(t *testing.T) {
 	table.Truncate(2)
 	if c := table.Check(&Batch{ProducerID: 7, BaseSequence: 1, Transactional: true}, true); c.Verdict != InvalidEpoch {
 		t.Errorf("a batch of the fenced epoch has the result %+v", c)
+	}
+}
+
+// TestProducerOfAnUncommittedMarkerStays covers a replica that is cut off for longer than its producers
+// take to expire, restarts, and then truncates a marker.
+func TestProducerOfAnUncommittedMarkerStays(t *testing.T) {
+	table := NewProducerTable(0, nil)
+	table.Append(&Batch{ProducerID: 7, Transactional: true})
+	table.HighWatermark(1)
+	table.Append(&Batch{BaseOffset: 1, ProducerID: 7, BaseSequence: -1, Transactional: true, Control: true, Marker: MarkerAbort})
+	table.Expire(math.MaxInt64, 2)
+	restarted := NewProducerTable(0, table.Entries())
+	restarted.Truncate(1)
+	if got := restarted.FirstUnstable(); got != 0 {
+		t.Errorf("the first unstable offset is %d, want 0", got)
+	}
+	if table.HighWatermark(2); table.Expire(math.MaxInt64, 2) != 1 {
+		t.Error("the producer does not expire after its marker is committed")
 	}
 }

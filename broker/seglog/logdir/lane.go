@@ -164,7 +164,7 @@ func (l *lane) partition(p *Partition) {
 		case seglog.OpResume:
 			l.resume(p, op.Offset)
 		case seglog.OpExpire:
-			if t.producers != nil && t.producers.Expire(op.Wall, op.Offset) > 0 {
+			if t.expire(op.Wall, op.Offset, p.hw.Load()) {
 				l.change(p)
 			}
 		}

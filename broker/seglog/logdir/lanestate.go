@@ -96,3 +96,12 @@ func (t *laneState) takeProducer(h *batch.Header, bytes []byte) (seglog.AbortedT
 	txn, ok := t.producers.Append(&b)
 	return txn, ok, nil
 }
+
+// expire applies an OpExpire at the high watermark hw, and reports whether it removed a producer.
+func (t *laneState) expire(wall, end, hw int64) bool {
+	if t.producers == nil {
+		return false
+	}
+	t.producers.HighWatermark(hw)
+	return t.producers.Expire(wall, end) > 0
+}
