@@ -65,4 +65,7 @@ func (s source) Coordinator() probe.Coordinator {
 	return probe.Coordinator{}
 }
 
-func (s source) Clock() (int64, bool) { return s.h.coord.shard.now.Wall, s.h.coord.Takes() }
+func (s source) Clock() (wallMs, timersMs int64, running bool) {
+	now := s.h.coord.shard.now
+	return now.Wall, now.Mono.Sub(0).Milliseconds(), s.h.coord.Takes()
+}

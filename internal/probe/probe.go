@@ -38,9 +38,9 @@ type Source interface {
 	Producers() []Producer
 	Epochs() []Epoch
 	Coordinator() Coordinator
-	// Clock returns the coordinator's wall time, and whether its timers run. They stop while its log
-	// rejects appends.
-	Clock() (wallMs int64, running bool)
+	// Clock returns the coordinator's wall time, the time of its timers, and whether they run. They stop
+	// while its log rejects appends.
+	Clock() (wallMs, timersMs int64, running bool)
 }
 
 // State is the state of a replica. Its slices are never modified.

@@ -37,7 +37,7 @@ func beliefs() []Plant {
 		{
 			Name: "open-producer-expires", Scenario: "id-expiry", By: append(by, "liveness", "anomalies", "transactions"),
 			About: "a partition forgets an idle producer although its transaction is open",
-			Edits: []Edit{{"broker/seglog/producers.go", "p.txnFirst < 0 && p.timestamp <= wall", "p.timestamp <= wall"}},
+			Edits: []Edit{{"broker/seglog/producers.go", "p.settled() && p.timestamp <= wall", "p.timestamp <= wall"}},
 		},
 	}
 }

@@ -23,6 +23,8 @@ const (
 	disksEvery = 10
 	// tidyMax is the time after the final reads within which all uploads and deletions must be done.
 	tidyMax = 60 * time.Second
+	// uploadsWithin is the duration of a run that must upload something. A shorter run may fill no segment.
+	uploadsWithin = 20 * time.Second
 )
 
 // tierAudit compares the roots in the nodes' metadata with the object store and the disks.
@@ -57,7 +59,9 @@ func newTierAudit(r *run) *tierAudit {
 		defer a.mu.Unlock()
 		a.written[name] = data
 	}
-	r.recorder.Event(history.Event{Kind: history.EventPromised, Node: history.Unknown, Name: string(history.EventTierAudited)})
+	if r.o.Duration >= uploadsWithin {
+		r.recorder.Event(history.Event{Kind: history.EventPromised, Node: history.Unknown, Name: string(history.EventTierAudited)})
+	}
 	return a
 }
 

@@ -37,9 +37,10 @@ const (
 // named identifies a member or an instance ID of a group.
 type named struct{ group, id string }
 
-// tenure holds what a coordinator has received since its load. Times are by its wall clock.
+// tenure holds what a coordinator has received since its load. Times are by the clock of its timers.
 type tenure struct {
 	loadedMs  int64
+	appendMs  int64                    // the time of the latest append
 	requests  map[kmsg.Request]handled // without a response
 	deletions []kmsg.Request           // that have not succeeded, and may still be running
 	alive     map[named]int64          // each member's latest successful heartbeat
@@ -61,7 +62,7 @@ func (r *observer) watchIdle(loaded bool) {
 	if rules == nil || !r.Alive() {
 		return
 	}
-	now, running := r.source.Clock()
+	_, now, running := r.source.Clock()
 	p.ledger.mu.Lock()
 	defer p.ledger.mu.Unlock()
 	if loaded {
@@ -130,7 +131,7 @@ func (r *replica) checkRemovals(b *batch) {
 			// A downgrade logs a departed static member without its instance ID, until the next rebalance.
 			departed := stays && old.Instance != "" && m.Instance == ""
 			if !stays || departed {
-				r.checkMemberRemoval(named{group, id}, old, b.timestamp)
+				r.checkMemberRemoval(named{group, id}, old)
 			}
 			if departed {
 				t.leaving[named{group, id}] = true
@@ -140,8 +141,8 @@ func (r *replica) checkRemovals(b *batch) {
 }
 
 // checkMemberRemoval checks that a member has left, was replaced, or was silent for its session timeout.
-func (r *replica) checkMemberRemoval(who named, m probe.Member, now int64) {
-	t := r.tenure
+func (r *replica) checkMemberRemoval(who named, m probe.Member) {
+	t, now := r.tenure, r.tenure.appendMs
 	r.p.ledger.checks["removed-members"]++
 	alive := max(t.loadedMs, t.alive[who])
 	replaced := m.Instance != "" && (m.Epoch == epochLeaveStatic || t.claimed[named{who.group, m.Instance}]+clockSlackMs >= alive)

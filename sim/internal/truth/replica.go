@@ -144,6 +144,9 @@ func (r *replica) open() {
 func (r *observer) apply(op probe.Op, hw int64) {
 	switch op.Kind {
 	case probe.Append:
+		if r.tenure != nil {
+			_, r.tenure.appendMs, _ = r.source.Clock()
+		}
 		r.append(op.Batches)
 	case probe.Truncate:
 		r.checkTruncation(op.Offset)

@@ -32,8 +32,8 @@ const epochLeaveStatic = -2
 // handled is the state of a coordinator before a request.
 type handled struct {
 	probe.Coordinator
-	wallMs int64
-	next   int64 // the log end offset
+	wallMs, timersMs int64
+	next             int64 // the log end offset
 }
 
 // beat is a request of a member. typ is the type of group that the request requires, or "".
@@ -67,8 +67,8 @@ func (r *observer) Handling(req kmsg.Request) {
 	if t == nil || !r.Alive() {
 		return
 	}
-	now, _ := r.source.Clock()
-	t.requests[req] = handled{r.source.Coordinator(), now, r.state.Next}
+	wall, now, _ := r.source.Clock()
+	t.requests[req] = handled{r.source.Coordinator(), wall, now, r.state.Next}
 	if b, ok := beatOf(req); ok {
 		t.idle, t.leaving[b.named] = 0, t.leaving[b.named] || b.epoch < 0
 		if b.epoch == 0 && b.instance != nil {
@@ -150,7 +150,7 @@ func (t *tenure) wrongBeat(h *handled, req kmsg.Request, code int16, epoch, inte
 		}
 		return ""
 	}
-	t.alive[b.named] = max(t.alive[b.named], h.wallMs)
+	t.alive[b.named] = max(t.alive[b.named], h.timersMs)
 	switch repeated := b.typ != "" && g.Members[b.id].PreviousEpoch == b.epoch; {
 	case b.epoch > 0 && (described || b.typ != "") && !current && !repeated:
 		return fmt.Sprintf("accepts %q with epoch %d, but the group is %+v", b.id, b.epoch, g)
