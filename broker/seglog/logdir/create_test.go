@@ -2,6 +2,7 @@ package logdir
 
 import (
 	"errors"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -89,5 +90,45 @@ func TestCheckpointsOfAFormerTopic(t *testing.T) {
 		if err := w.d.Close(true, 0); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// TestKillWhileAFormerPartitionIsCreated covers a replica that moves away and back. The marks still list
+// its former log, which proves nothing about the new partition.metadata.
+func TestKillWhileAFormerPartitionIsCreated(t *testing.T) {
+	fsys := memfs.New()
+	w := newWorld(t, fsys, nil)
+	l := w.openWith(1, 1, 50)
+	defer func() { _ = w.d.Close(false, 0) }()
+	w.checkpoint(true)
+	dir := l.p.path()
+	w.delete(l)
+	killed := fsys.Clone()
+	if err := errors.Join(killed.SyncDir("/"), killed.MkdirAll(dir)); err != nil {
+		t.Fatal(err)
+	}
+	f, err := killed.Create(dir + "/" + seglog.PartitionMetadataFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = f.WriteAt(seglog.EncodePartitionMetadata(l.id.Topic), 0)
+	if err := errors.Join(err, f.Close()); err != nil {
+		t.Fatal(err)
+	}
+	recovers := func(disk *memfs.FS) {
+		cfg := w.cfg
+		cfg.FS = disk
+		d, err := Open(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = d.Close(false, 0) }()
+		if logs := d.Recovered(); len(logs) != 1 || logs[0].Err != nil {
+			t.Fatalf("recovery finds %+v", logs)
+		}
+	}
+	recovers(killed)
+	for seed := range uint64(10) {
+		recovers(killed.CrashClone(rand.New(rand.NewPCG(seed, 9))))
 	}
 }

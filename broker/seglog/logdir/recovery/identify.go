@@ -47,7 +47,9 @@ func (p *partition) creationInterrupted(b []byte) bool {
 // its sync failed, the file is readable now but may not survive a power loss. The directory's own
 // entry is synced at the end of recovery.
 func (p *partition) syncMetadata() error {
-	if p.Clean || p.Marks[p.id] != nil {
+	// The marks may describe a former log of the partition, whose deletion is in the journal.
+	recreated := len(p.names) == 1 && len(p.Journal.Items[p.id]) > 0
+	if p.Clean || p.Marks[p.id] != nil && !recreated {
 		return nil
 	}
 	f, err := p.Disk.FS.Open(p.Path + "/" + seglog.PartitionMetadataFile)
