@@ -38,3 +38,25 @@ func TestRoleOfALeader(t *testing.T) {
 		t.Error("a follower without its log directory may join ISR")
 	}
 }
+
+// TestRoleOfANewReplica checks that only a replica that a reassignment adds to a compacted topic may
+// discard its log.
+func TestRoleOfANewReplica(t *testing.T) {
+	w := newWorld(t, memfs.New(), 1)
+	defer w.close()
+	configure := w.manager.cfg.Topic
+	w.manager.cfg.Topic = func(img *metaimage.Image, topic string) TopicConfig {
+		c := configure(img, topic)
+		c.Settings.Compacted = topic == "compacted"
+		return c
+	}
+	for _, c := range []struct {
+		topic  string
+		adding int32
+		want   bool
+	}{{"compacted", testNode, true}, {"compacted", testNode + 1, false}, {"plain", testNode, false}} {
+		if r := w.manager.role(w.img, c.topic, &metaimage.Partition{Adding: []int32{c.adding}}); r.CopiesCompacted != c.want {
+			t.Errorf("%+v: CopiesCompacted is %t", c, r.CopiesCompacted)
+		}
+	}
+}

@@ -25,11 +25,6 @@ func beliefs() []Plant {
 			Edits: []Edit{{"broker/seglog/compact/filter.go", "!f.rules.Tail && cleaned && f.rules.past(horizon)", "f.rules.Tail && f.rules.End < 0 && cleaned && f.rules.past(horizon)"}},
 		},
 		{
-			Name: "returning-replica-continues", Scenario: "together", By: append(by, "liveness", "log-order", "transactions"),
-			About: "a compacted partition that moves back to a former broker continues its old log, which has missed tombstones and markers",
-			Edits: []Edit{{"broker/shard/role.go", "r.CopiesCompacted = slices", "r.CopiesCompacted = r.Recovering && slices"}},
-		},
-		{
 			Name: "open-id-expires", Scenario: "id-expiry", By: append(by, "liveness", "transactions"),
 			About: "a transactional ID expires although its transaction is open",
 			Edits: []Edit{{"broker/txn/machine.go", "x == nil || x.state == Ongoing || x.state.ending() || x.updateMs", "x == nil || x.state.ending() || x.updateMs"}},
