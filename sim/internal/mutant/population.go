@@ -49,13 +49,20 @@ func (f *finder) excludedStatement(s ast.Stmt) bool {
 	case *ast.IncDecStmt:
 		return isMetric(s.X)
 	case *ast.AssignStmt:
-		return !slices.ContainsFunc(s.Lhs, func(e ast.Expr) bool { return !isMetric(e) })
+		return raisesItself(s) || !slices.ContainsFunc(s.Lhs, func(e ast.Expr) bool { return !isMetric(e) })
 	case *ast.BlockStmt:
 		return len(s.List) > 0 && !slices.ContainsFunc(s.List, func(s ast.Stmt) bool { return !f.excludedStatement(s) })
 	case *ast.IfStmt:
 		return f.excludedStatement(s.Body) && (s.Else == nil || f.excludedStatement(s.Else))
 	}
 	return false
+}
+
+// raisesItself reports whether a statement has the form x = bound.Raise(name, x, ...), which does nothing
+// in production.
+func raisesItself(s *ast.AssignStmt) bool {
+	call, ok := s.Rhs[0].(*ast.CallExpr)
+	return ok && types.ExprString(call.Fun) == "bound.Raise" && types.ExprString(call.Args[1]) == types.ExprString(s.Lhs[0])
 }
 
 // excludedCall reports whether a call and its arguments are outside the population.
