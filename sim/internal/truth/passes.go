@@ -64,6 +64,9 @@ func (l *Ledger) Cleaned(node int32, disk vfs.FS, pass Pass) {
 			return
 		}
 		before, jumps := r.cleaned, l.jumps[node]
+		if before.cuts == r.cuts {
+			r.checkPassEnd(pass.End)
+		}
 		steady := jumps == before.jumps
 		r.cleaned = cleaning{Pass: pass, cuts: r.cuts, jumps: jumps, steady: steady, expiring: log.expiring}
 		if steady && before.steady && before.cuts == r.cuts && before.DeleteRetentionMs == pass.DeleteRetentionMs {
@@ -74,6 +77,24 @@ func (l *Ledger) Cleaned(node int32, disk vfs.FS, pass Pass) {
 			}
 		}
 	})
+}
+
+// checkPassEnd checks that a pass has stayed below the last stable offset. Later records may still be
+// truncated or aborted, so they must not replace earlier records.
+func (r *replica) checkPassEnd(end int64) {
+	p := r.p
+	if p.mayHaveLost() || !p.derivable(r.Node, r.tip) {
+		return
+	}
+	stable := p.committed.end
+	for _, first := range r.tip.open {
+		if first.base >= max(p.restarted, r.state.Start) {
+			stable = min(stable, first.base)
+		}
+	}
+	if end > max(stable, r.state.Start) {
+		p.violation("cleaned-unstable", "n%d has cleaned up to offset %d, but the last stable offset is %d", r.Node, end, stable)
+	}
 }
 
 // checkHorizons checks that tombstones and markers remain for delete.retention.ms after their first
