@@ -136,6 +136,27 @@ func TestRegexMatchesWholeNamesThatTheCallerMayDescribe(t *testing.T) {
 	w.want(w.beat("a", 4, nil, matching(strings.Repeat(".{1000}", 1000))), "INVALID_REGULAR_EXPRESSION")
 }
 
+// TestRegexRefreshWritesOnlyChanges checks that the periodic refresh of a regular expression writes
+// no records while the expression matches the same topics.
+func TestRegexRefreshWritesOnlyChanges(t *testing.T) {
+	w := newWorld(t, "group.consumer.session.timeout.ms=2000000000", "group.consumer.max.session.timeout.ms=2000000000")
+	epoch := w.beat("a", 0, nil, matching("t.*")).MemberEpoch
+	w.want(w.beat("a", epoch, nil, matching("t.*")), "2 t[0 1 2 3]")
+	refresh := func() (batches int) {
+		before := len(w.batches)
+		w.pass(w.settings.Consumer.RegexRefreshInterval)
+		w.beat("a", 2, all, matching("t.*"))
+		return len(w.batches) - before
+	}
+	if n := refresh(); n != 0 {
+		t.Errorf("a refresh without changes wrote %d batches", n)
+	}
+	w.topics["tb"] = 1 // the coordinator is not notified, so only a refresh finds this topic
+	if refresh() == 0 {
+		t.Error("a refresh did not record the new topic")
+	}
+}
+
 func TestOffsetsAreRetainedFromWhenTheGroupBecameEmpty(t *testing.T) {
 	w := newWorld(t, "group.consumer.session.timeout.ms=2000000000", "group.consumer.max.session.timeout.ms=2000000000")
 	w.beat("a", 0, nil)
