@@ -156,6 +156,24 @@ func TestRemovalKeepsPendingOffset(t *testing.T) {
 	})
 }
 
+// TestRecreatedTopicKeepsOffsetDuringTransaction checks that the cleanup of a deleted topic keeps the
+// committed offset of a new topic with the same name. An open transaction has an offset without a
+// topic ID for the same partition, as in a log that an older Kafka version wrote.
+func TestRecreatedTopicKeepsOffsetDuringTransaction(t *testing.T) {
+	w := newTxnWorld()
+	recreated := testTopic{topicID(7), 8}
+	w.topics["t"] = recreated
+	w.commitOffset(5)
+	w.topics["t"] = testTopic{partitions: 8} // the next offset is stored without a topic ID
+	w.commitIn(9, 500)
+	w.topics["t"] = recreated
+	w.rt.Deleted([]coord.DeletedTopic{{Name: "t", ID: topicID(1)}})
+	w.settle()
+	w.check(t, 5)
+	w.end(9)
+	w.check(t, 500)
+}
+
 // TestDeletePendingOffset checks that an offset that exists only in an open transaction is deleted
 // like any other offset and does not reappear when the transaction commits.
 func TestDeletePendingOffset(t *testing.T) {
