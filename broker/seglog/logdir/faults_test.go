@@ -282,6 +282,30 @@ func TestWriteError(t *testing.T) {
 	}
 }
 
+// TestStandingWriteError checks that an I/O error while recording a standing takes the log directory
+// offline. A full disk only fails the call.
+func TestStandingWriteError(t *testing.T) {
+	for _, c := range []struct{ cause, want error }{{errDisk, ErrOffline}, {vfs.ErrNoSpace, nil}} {
+		fsys := memfs.New()
+		w := newWorld(t, fsys, nil)
+		w.open()
+		w.create(1, syncOptions())
+		fsys.OnCall(func(call memfs.Call) error {
+			if call.Op == memfs.OpWrite && strings.Contains(call.Name, seglog.StandingFile) {
+				return c.cause
+			}
+			return nil
+		})
+		if err := w.logs[0].p.SetStanding(seglog.Doubtful); !errors.Is(err, c.cause) {
+			t.Errorf("SetStanding returned %v, want %v", err, c.cause)
+		}
+		if err := w.d.Err(); !errors.Is(err, c.want) {
+			t.Errorf("%v: the log directory's error is %v, want %v", c.cause, err, c.want)
+		}
+		_ = w.d.Close(false, 0) // fails if the log directory is offline
+	}
+}
+
 // rot corrupts bytes of a file.
 func rot(t *testing.T, fsys vfs.FS, name string, at int64) {
 	t.Helper()
@@ -359,6 +383,37 @@ func TestRotOfACommitsHead(t *testing.T) {
 		if st := states[l.id]; standing(st) != seglog.Doubtful || st.Evidence.SyncedThrough != 3 {
 			t.Errorf("%s: %+v", l.topic, st.Evidence) // the marks of the following commit still apply
 		}
+	}
+}
+
+// TestStalePageInTheJournal replaces the header of the last commit with a valid header from an
+// earlier use of the block, as after a lost write. The commit may have listed any partition, so all
+// partitions become doubtful.
+func TestStalePageInTheJournal(t *testing.T) {
+	const name, at = testRoot + "/moldau.journal-0001", 3 * journal.PageBytes
+	w := filled(t)
+	raw, err := vfs.ReadFile(w.fs, name, 1<<30)
+	if err != nil {
+		t.Fatal(err)
+	}
+	last, err := journal.ParseHead(raw[at:], at)
+	if err != nil || last.Kind != journal.KindCommit {
+		t.Fatalf("header %+v, error %v", last, err)
+	}
+	stale := journal.Head{Kind: journal.KindBlank, Generation: last.Generation - 1, Position: at}
+	page := make([]byte, journal.PageBytes)
+	stale.Put(page)
+	if err := durable.AppendTo(w.fs, name, page, at, true); err != nil {
+		t.Fatal(err)
+	}
+	n, states := reopen(t, w)
+	for _, l := range w.logs {
+		if st := states[l.id]; standing(st) != seglog.Doubtful {
+			t.Errorf("%s is %s: %+v", l.topic, standing(st), st.Evidence)
+		}
+	}
+	if err := n.d.Close(false, 0); err != nil {
+		t.Fatal(err)
 	}
 }
 
