@@ -262,6 +262,32 @@ func TestShareDeadLettersWait(t *testing.T) {
 	}
 }
 
+// A record that is deleted while it waits for the dead-letter topic gets a dead letter without a
+// copy. The following records are still copied.
+func TestShareDeadLettersOfDeletedRecords(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, memfs.New(), shareProperties()...)
+	defer n.stop()
+	c := n.queue("errors.deadletterqueue.topic.name=dlq.t", "errors.deadletterqueue.copy.record.enable=true")
+	c.createTopic("dlq.t", 1)
+	c.enqueue(withHeader(t, "", ""))
+	m := c.joinShare("g", "a", "t")
+	m.await("0-1#1")
+	m.ack(acks(0, 1, ackReject))
+	c.roundTrip(&kmsg.DeleteRecordsRequest{TimeoutMillis: 10_000, Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: 1}}}}})
+	allow := groupConfigs("dlq.t", "errors.deadletterqueue.group.enable=true")
+	allow.Resources[0].ResourceType = kmsg.ConfigResourceTypeTopic
+	c.roundTrip(allow)
+	c.eventually("the end of the queue", func() bool { start, _ := m.progress(); return start == 2 })
+	want := []string{
+		"= topic:t partition:0 offset:0 group:g delivery.count:1 message:Offset rejected by client.",
+		"k1=v1 topic:t partition:0 offset:1 group:g delivery.count:1 message:Offset rejected by client.",
+	}
+	if got := c.deadLetters(); !slices.Equal(got, want) {
+		t.Errorf("dead letters:\n%s", strings.Join(got, "\n"))
+	}
+}
+
 func TestShareGroupDeletionRemovesState(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, memfs.New(), shareProperties()...)
