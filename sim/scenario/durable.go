@@ -45,6 +45,7 @@ type inSync struct {
 	topic  *workload.Topic
 	number int32
 	leader int32
+	epoch  int32 // of the leader
 }
 
 // durableEnds records the log end offsets that a power loss would leave on the node's in-sync
@@ -64,8 +65,8 @@ func (r *run) durableEnds(n *world.Node) error {
 	newest := r.newestImage()
 	for _, h := range held {
 		id := kafka.TopicPartition{Topic: h.topic.ID, Partition: h.number}
-		if p := newest.Partition(id); p == nil || !p.HasReplica(n.ID) {
-			continue // the replica was removed, but its leader does not know yet
+		if p := newest.Partition(id); p == nil || !p.HasReplica(n.ID) || p.LeaderEpoch > h.epoch && slices.Contains(p.Adding, n.ID) && !p.InISR(n.ID) {
+			continue // the replica was removed, and may be returning, but its leader does not know yet
 		}
 		op := &history.Op{
 			Client: "power", Node: n.ID, Kind: history.KindDurableEnd, Topic: h.topic.Text(), Partition: h.number,
@@ -101,7 +102,7 @@ func (r *run) heldInSync(n *world.Node) (held []inSync) {
 				}
 				member := p.InISR(n.ID) || joined(t, number, p.LeaderEpoch) || leader.AsksFor(n, t.Spec.Name, number, p.PartitionEpoch)
 				if member && !r.losses.isAffected(n.ID, partitionKey{t.Spec.Name, number}) {
-					held = append(held, inSync{t, number, leader.ID})
+					held = append(held, inSync{t, number, leader.ID, p.LeaderEpoch})
 				}
 			}
 		}

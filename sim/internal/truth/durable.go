@@ -143,7 +143,7 @@ func (r *replica) checkRecoveredState(log *Recovered, tip *batch) {
 		p.violation("unknown-batch", "a power loss now would leave the log of n%d at offset %d in epoch %d, where no leader ended a batch", r.Node, log.End, log.LastEpoch)
 	}
 	r.checkEpochs(log.Epochs, tip, log.Start)
-	if p.derivable(r.Node, tip) && !log.Damaged {
+	if p.derivable(r.Node, tip) && !log.Damaged && (r.state.Synced || log.Start == 0) { // see allowUnsynced
 		p.compareProducers(fmt.Sprintf("n%d after a power loss now", r.Node), tip, new(derivation).at(tip), log.Producers, cachedBatches)
 	}
 }
