@@ -160,7 +160,7 @@ func (h *Herder) joined(g membership.Generation) error {
 	h.mu.Lock()
 	h.rebalance = &r
 	h.claimed = h.claimed && r.isLeader
-	for _, t := range slices.Concat(r.Tasks, r.Revoked) {
+	for _, t := range r.Tasks { // a revoked task is still owned, unless it was released during the join
 		h.owned[t] = true
 	}
 	h.mu.Unlock()
@@ -291,17 +291,24 @@ func (h *Herder) reconcile(r *rebalance) {
 	if len(r.Revoked) == 0 {
 		return
 	}
+	h.release(r)
+	h.member.Rejoin() // so that the revoked tasks are reassigned
+}
+
+// release lets other workers run the tasks that a rebalance has revoked. They must have stopped.
+func (h *Herder) release(r *rebalance) {
 	h.mu.Lock()
+	defer h.mu.Unlock()
 	for _, id := range r.Revoked {
-		delete(h.owned, id)
+		if h.rebalance == nil || !slices.Contains(h.rebalance.Tasks, id) {
+			delete(h.owned, id)
+		}
 	}
 	if h.rebalance == r { // handle each revocation only once
 		after := *r
 		after.Revoked = nil
 		h.rebalance = &after
 	}
-	h.mu.Unlock()
-	h.member.Rejoin() // so that the revoked tasks are reassigned
 }
 
 // generateAllTasks runs on the leader. It generates the tasks of all connectors that have changed.
