@@ -111,6 +111,10 @@ func (x *exactlyOnce) findVisible(p *partition) {
 		return
 	}
 	x.visible[p] = found
+	// Each replica compacts on its own, so a leader change between the final reads may restore a record.
+	moved := slices.ContainsFunc(p.reads, func(op *history.Op) bool {
+		return op.Kind == history.KindFetch && op.Read.Final && op.OK() && op.Node != by.Node
+	})
 	for i := range p.final.records {
 		record := &p.final.records[i]
 		a := x.appends[record.Value]
@@ -119,6 +123,7 @@ func (x *exactlyOnce) findVisible(p *partition) {
 		case found[record.Offset]:
 			t := x.get(a.first.Produce.Txn)
 			t.seen, t.seenBy = a.first, by
+		case moved && x.compacted(p, a, record.Offset, by.Return):
 		default:
 			t := x.get(a.first.Produce.Txn)
 			t.hidden, t.hiddenBy = a.first, by
