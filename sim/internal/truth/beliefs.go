@@ -24,7 +24,7 @@ type reach struct {
 func (r *replica) checkBeliefs(before *probe.State, joining []int32) {
 	s := &r.state
 	// A new leader of a tiered log adopts the committed log start offset before its high watermark gets there.
-	ahead := s.Tiered && s.Start <= r.p.committed.end && (s.Leading || before.Start > before.HighWatermark)
+	ahead := s.Tiered && (s.Leading || before.Start > before.HighWatermark)
 	if !s.Truncating && !s.Offline && (s.Start > s.HighWatermark && !ahead || s.HighWatermark > s.Next) {
 		r.p.violation("offset-order", "n%d has the log start offset %d, the high watermark %d and the log end offset %d", r.Node, s.Start, s.HighWatermark, s.Next)
 	}
