@@ -31,7 +31,7 @@ type partition struct {
 	remote       string
 	topicID      [16]byte
 	leader       link.Leader
-	placed       bool           // Progress is valid in this session
+	placed       bool           // Progress is valid, so fetching can start
 	dirty        bool           // the next commit must store Change
 	cursor       batches.Cursor // where the next fetch starts; ahead of Progress during a write
 	limit        int            // the batch size that the target accepts, or zero
