@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,6 +20,21 @@ const (
 	operationsTopic   = 1<<3 | 1<<4 | 1<<5 | 1<<6 | 1<<7 | 1<<8 | 1<<10 | 1<<11
 	operationsCluster = 1<<5 | 1<<7 | 1<<8 | 1<<9 | 1<<10 | 1<<11 | 1<<12
 )
+
+// errStopping closes a connection that requests metadata from a stopping broker, so that the client
+// asks another broker. A stopping broker no longer follows the metadata log, and a slow disk can
+// keep its connections open for a long time.
+var errStopping = errors.New("the broker is stopping")
+
+// stopping reports whether the shutdown has begun.
+func (h *Handler) stopping() bool {
+	select {
+	case <-h.cfg.Stop:
+		return true
+	default:
+		return false
+	}
+}
 
 // metadata handles Metadata (key 3), which returns brokers, topics and leaders.
 //

@@ -13,6 +13,7 @@ import (
 const (
 	keyProduce     = 0
 	keyFetch       = 1
+	keyMetadata    = 3
 	keyAPIVersions = 18
 )
 
