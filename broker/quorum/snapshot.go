@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/mark"
 )
@@ -34,7 +35,7 @@ func (l *loop) snapshotEnded(err error) {
 	l.snapshotAt = l.cfg.Clock.Mono()
 	if err != nil {
 		l.snapshotNext = l.cfg.Clock.Mono().Add(snapshotRetry)
-		if !errors.Is(err, raft.ErrNothingNewToSnapshot) && !errors.Is(err, raft.ErrRaftShutdown) {
+		if !errors.Is(err, raft.ErrNothingNewToSnapshot) && !errors.Is(err, raft.ErrRaftShutdown) && !raftmeta.Superseded(err) {
 			mark.Hit("quorum.snapshot-failed")
 			l.cfg.Events.Emit(SnapshotFailed{Err: err})
 		}

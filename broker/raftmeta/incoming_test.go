@@ -272,7 +272,7 @@ func TestConcurrentSnapshots(t *testing.T) {
 	if err := newer.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := older.Close(); !errors.Is(err, errOlderSnapshot) {
+	if err := older.Close(); !errors.Is(err, errOlderSnapshot) || !Superseded(errors.New("failed to close snapshot: "+err.Error())) {
 		t.Fatalf("the older snapshot: %v", err)
 	}
 	metas, err := st.Snapshots.List()

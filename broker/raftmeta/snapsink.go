@@ -3,6 +3,7 @@ package raftmeta
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/raft"
 
@@ -100,6 +101,12 @@ func (k *snapshotSink) Cancel() error {
 // errOlderSnapshot means that a snapshot with more entries finished first. The Raft log may already
 // start after that snapshot.
 var errOlderSnapshot = errors.New("a newer snapshot exists")
+
+// Superseded reports whether Raft gave up a snapshot because a newer one, usually the leader's,
+// finished first. Raft keeps only the text of the store's error.
+func Superseded(err error) bool {
+	return err != nil && strings.HasSuffix(err.Error(), errOlderSnapshot.Error())
+}
 
 // Close makes the snapshot durable, makes it the newest one, and removes older snapshots. It fails
 // if a newer snapshot exists.

@@ -3,10 +3,8 @@ package scenario
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/moldau/moldau/broker/event"
-	"github.com/moldau/moldau/broker/quorum"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -21,9 +19,6 @@ var diskAlarms = [...]string{
 func (r *run) checkAlarm(n *world.Node, e event.Event) {
 	if !slices.Contains(diskAlarms[:], e.Kind()) {
 		return
-	}
-	if x, ok := e.(quorum.SnapshotFailed); ok && strings.Contains(x.Err.Error(), "a newer snapshot exists") {
-		return // the leader's snapshot arrived first; Raft does not wrap the error
 	}
 	// A script may damage disks without the injector, and a key service or an object store may fail.
 	if p := &r.plan; !r.drewFaults || p.CopiesLostMax > 0 || p.Secrets != nil || p.Store != nil {
