@@ -2,6 +2,7 @@ package clients
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"testing"
@@ -33,14 +34,26 @@ func within(t *testing.T) context.Context {
 	return ctx
 }
 
+// createTopic creates a topic and waits until the leaders serve its partitions. As in Kafka, a leader
+// can learn of a topic after the broker that answered, and until then it drops records with acks=0.
 func createTopic(t *testing.T, n *node.Node, name string, partitions int32) {
 	t.Helper()
-	resp, err := kadm.NewClient(franz(t, n)).CreateTopic(within(t), partitions, -1, nil, name)
+	admin, ctx := kadm.NewClient(franz(t, n)), within(t)
+	resp, err := admin.CreateTopic(ctx, partitions, -1, nil, name)
 	if err == nil {
 		err = resp.Err
 	}
 	if err != nil {
 		t.Fatalf("create %s: %v", name, err)
+	}
+	for {
+		ends, err := admin.ListEndOffsets(ctx, name)
+		if err = cmp.Or(err, ends.Error()); err == nil && len(ends[name]) == int(partitions) {
+			return
+		}
+		if ctx.Err() != nil {
+			t.Fatalf("the leaders do not serve %s: %v", name, err)
+		}
 	}
 }
 
