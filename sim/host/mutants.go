@@ -157,7 +157,10 @@ func (r *mutantRunner) measure(ctx context.Context, files map[string][]byte, out
 	fmt.Fprintln(out, "results:", path)
 	search := mutant.Search{
 		Journal: journal, Scenarios: scenario.Names(), Baseline: o.mutants.baseline, Budget: o.mutants.budget,
-		Together: o.mutants.together, Workers: o.jobs, Run: r.runMutants, Log: out,
+		Together: o.mutants.together, Workers: o.jobs, Run: r.runMutants, Log: out, Weights: make(map[string]int),
+	}
+	for _, s := range scenario.All() {
+		search.Weights[s.Name] = s.Weight
 	}
 	if o.named {
 		search.Scenarios = nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -26,10 +27,13 @@ const (
 type Search struct {
 	Journal   *Journal
 	Scenarios []string
-	Baseline  int           // number of runs of each scenario without active mutants
-	Budget    time.Duration // CPU time per mutant
-	Together  int           // maximum number of mutants that are active in one run
-	Workers   int
+	// Weights holds the scenarios' weights in a sweep. The default is 1. A heavier scenario has more
+	// kinds of runs, so it gets more baseline runs and more of each budget.
+	Weights  map[string]int
+	Baseline int           // number of runs without active mutants of a scenario with weight 1
+	Budget   time.Duration // CPU time per mutant
+	Together int           // maximum number of mutants that are active in one run
+	Workers  int
 	// Run runs and checks a job. A limit of zero selects the default CPU limit. Calls with different
 	// workers are concurrent.
 	Run func(ctx context.Context, worker int, job Job, active []int, limit time.Duration) (*Run, error)
@@ -63,9 +67,16 @@ func (s *Search) Do(ctx context.Context) error {
 }
 
 func (s *Search) runBaseline(ctx context.Context) error {
-	jobs := make(chan Job, s.Baseline*len(s.Scenarios))
-	for i := range cap(jobs) {
-		job := Job{Scenario: s.Scenarios[i%len(s.Scenarios)], Seed: uint64(i + 1)}
+	var names []string
+	for range s.Baseline {
+		names = append(names, s.Scenarios...)
+	}
+	for _, name := range s.Scenarios {
+		names = append(names, slices.Repeat([]string{name}, int(float64(s.Baseline)*s.emphasis(name))-s.Baseline)...)
+	}
+	jobs := make(chan Job, len(names))
+	for i, name := range names {
+		job := Job{Scenario: name, Seed: uint64(i + 1)}
 		if !slices.ContainsFunc(s.Journal.baseline, func(r *Run) bool { return r.Job == job }) {
 			jobs <- job
 		}
@@ -80,6 +91,12 @@ func (s *Search) runBaseline(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// emphasis returns the factor by which the search prefers a scenario. It is the square root of the
+// weight, so that the few heavy scenarios do not displace all others.
+func (s *Search) emphasis(scenario string) float64 {
+	return math.Sqrt(float64(max(1, s.Weights[scenario])))
 }
 
 // control runs a job without mutants, and adds the run to the baseline.
@@ -215,12 +232,15 @@ func (s *Search) groupMax(m *state, scenario string) int {
 }
 
 // share returns the fraction of a mutant's budget that a scenario deserves. It is proportional to
-// the scenario's mean infection level. The scenario of an unattributed failure gets half.
+// the scenario's mean infection level and to its emphasis. The scenario of an unattributed failure
+// gets half.
 func (s *Search) share(m *state, scenario string) float64 {
 	if scenario == m.suspectIn && m.levels[scenario] > 0 {
 		return 0.5
 	}
-	weight := func(name string) float64 { return float64(m.levels[name]) / float64(s.Journal.scenarios[name].runs) }
+	weight := func(name string) float64 {
+		return s.emphasis(name) * float64(m.levels[name]) / float64(s.Journal.scenarios[name].runs)
+	}
 	sum := 0.0
 	for _, name := range sortedKeys(m.levels) {
 		sum += weight(name)

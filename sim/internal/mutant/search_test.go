@@ -60,6 +60,25 @@ func report(t *testing.T, j *Journal) string {
 	return strings.Join(strings.Fields(b.String()), " ")
 }
 
+// A scenario with nine times the weight gets three times the baseline runs and the budget.
+func TestSearchPrefersHeavyScenarios(t *testing.T) {
+	j := openJournal(t, filepath.Join(t.TempDir(), "journal"), fakeMutants[harmless:harmless+1])
+	s := fakeSearch(j)
+	s.Weights, s.Budget = map[string]int{"b": 9}, 42*time.Second
+	s.Run = func(_ context.Context, _ int, job Job, active []int, _ time.Duration) (*Run, error) {
+		return &Run{Job: job, Active: active, CPU: time.Second, Infected: Infections{0: 1}}, nil
+	}
+	if err := s.Do(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if got := len(j.baseline); got != 3+9 {
+		t.Errorf("%d baseline runs, want 12", got)
+	}
+	if a, b := j.states[0].spent["a"], j.states[0].spent["b"]; b < 5*a/2 || b > 7*a/2 {
+		t.Errorf("the scenarios got %s and %s of the budget", a, b)
+	}
+}
+
 func TestSearch(t *testing.T) {
 	j := openJournal(t, filepath.Join(t.TempDir(), "journal"), fakeMutants)
 	s := fakeSearch(j)
