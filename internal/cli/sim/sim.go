@@ -132,6 +132,12 @@ func (o *options) parse() ([]simtest.Anomaly, error) {
 	if o.config.Settle <= 0 {
 		return nil, cli.Usagef("invalid value %q for --settle: must be positive", o.config.Settle)
 	}
+	for _, f := range [][2]string{{"listen", o.config.Listen}, {"http", o.http}} {
+		_, port, _ := net.SplitHostPort(f[1]) // an error leaves port empty
+		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+			return nil, cli.Usagef("invalid value %q for --%s: must be host:port", f[1], f[0])
+		}
+	}
 	o.config.Topics, o.config.Properties = map[string]int{}, map[string]string{}
 	for _, text := range o.topics {
 		name, count, found := strings.Cut(text, ":")

@@ -86,6 +86,8 @@ func TestUsageErrors(t *testing.T) {
 		"--set x":         "must be name=value",
 		"--allow all":     "unknown anomaly",
 		"--settle 0s":     "must be positive",
+		"--listen 9092":   "must be host:port",
+		"--http :x":       "must be host:port",
 		"app":             "put -- before the command",
 	} {
 		if status, _, stderr := serve(strings.Fields(line)...); status != cli.ExitUsage || !strings.Contains(stderr, want) {
