@@ -48,3 +48,17 @@ func TestProducerOfAnUncommittedMarkerStays(t *testing.T) {
 		t.Error("the producer does not expire after its marker is committed")
 	}
 }
+
+// TestFullTableKeepsTheProducerOfAnUncommittedMarker is like TestProducerOfAnUncommittedMarkerStays,
+// but a new producer needs room.
+func TestFullTableKeepsTheProducerOfAnUncommittedMarker(t *testing.T) {
+	table := NewProducerTable(2, nil)
+	table.Append(&Batch{ProducerID: 7, Transactional: true})
+	table.HighWatermark(1)
+	table.Append(&Batch{BaseOffset: 1, ProducerID: 7, BaseSequence: -1, Transactional: true, Control: true, Marker: MarkerAbort})
+	table.Append(&Batch{BaseOffset: 2, ProducerID: 8})
+	table.Append(&Batch{BaseOffset: 3, ProducerID: 9})
+	if got := table.Entries(); len(got) != 2 || got[0].ProducerID != 7 || got[1].ProducerID != 9 {
+		t.Errorf("the table holds %+v, want the producers 7 and 9", got)
+	}
+}
