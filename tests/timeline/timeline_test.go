@@ -147,6 +147,8 @@ func TestTimelineOfAShrunkFailure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// Show the replay command as it is with the default output directory.
+	page = regexp.MustCompile(`FILE=\S*/plants/`).ReplaceAll(page, []byte("FILE=out/sim/plants/"))
 	b := open(t)
 	b.load(page)
 	b.check(`document.querySelector('#details').textContent.includes('Violation of log-order') && document.querySelector('svg .flag')`)
