@@ -68,6 +68,28 @@ func vote(peer *raftmeta.Transport, deposed, end <-chan struct{}) {
 	}
 }
 
+// TestLaterImageDoesNotActivate checks that a node does not become the active controller if its broker
+// has already fetched records from the next leader, although Raft has not heard of that leader yet.
+func TestLaterImageDoesNotActivate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _, _ := startWithPeer(t, func(*Config) {})
+		defer n.q.Kill()
+		n.register()
+		synctest.Wait()
+		img := n.holder.Load()
+		later, _, err := img.Apply([]record{metarecord.NewNoOp()}, img.Offset()+1, img.Epoch()+1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.holder.Publish(later)
+		late := newLoop(n.q)
+		late.handled = n.q.cfg.Store.Log.LastCommand()
+		if late.leadershipChanged(true); late.activeTerm != 0 {
+			t.Errorf("the controller became active in term %d, with an image of term %d", late.activeTerm, later.Epoch())
+		}
+	})
+}
+
 // TestStaleNotificationDoesNotActivate checks that a loop that handles a won election only after its
 // node was deposed does not become the active controller in the term of the next leader.
 func TestStaleNotificationDoesNotActivate(t *testing.T) {

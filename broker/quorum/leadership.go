@@ -80,6 +80,9 @@ func (l *loop) maybeActivate() {
 	if state := l.raft().State(); state == raft.Follower || state == raft.Candidate || l.raft().CurrentTerm() != term {
 		return // this node was deposed, so the term may be another voter's; Raft reports the next win
 	}
+	if img.Epoch() > int32(term) {
+		return // the broker has fetched from a later leader, which Raft has not heard of yet
+	}
 	if term == l.activeTerm {
 		l.raftStale = true
 		return
