@@ -245,6 +245,33 @@ func TestEpochOfDeletedRecords(t *testing.T) {
 	}
 }
 
+// TestEpochOfDeletedRecordsWithAnOldEpochFile covers a leader epoch file that lacks the epoch of the last
+// deleted records. The file is not synced, so a power loss may leave it in that state.
+func TestEpochOfDeletedRecordsWithAnOldEpochFile(t *testing.T) {
+	fsys := memfs.New()
+	w, l := fewSegments(t, fsys, false)
+	old := l.log.Epochs().Entries()
+	l.epoch = 5
+	l.append(1, 100)
+	w.d.Submit([]Order{{P: l.p, Op: l.log.Roll(w.clk.Wall())}})
+	l.deleteClosed()
+	files := durable.Files{FS: fsys}
+	if err := errors.Join(w.d.Close(false, 0), files.ReplaceEpochs(l.p.path(), old)); err != nil {
+		t.Fatal(err)
+	}
+	for start := range 3 {
+		next, states := reopen(t, w)
+		w = next
+		if st := states[l.id]; st.End != st.LogStart || st.Evidence.LastEpoch != 5 {
+			t.Errorf("start %d: log from %d to %d; evidence %+v", start+1, st.LogStart, st.End, st.Evidence)
+		}
+		w.checkpoint(true)
+		if err := w.d.Close(false, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // TestRestoredSegmentDoesNotHideLaterProducers covers a power loss that restores only the first of the
 // deleted segments, after a truncation has made the marks' resume point invalid.
 func TestRestoredSegmentDoesNotHideLaterProducers(t *testing.T) {

@@ -127,6 +127,10 @@ func (l *Ledger) CheckRecovered(claims []Claim, logs map[probe.Partition]Recover
 		if r.state.Synced && c.durable.end > r.state.Start && !(prefix{tip, log.End}).covers(c.durable) {
 			p.violation("durable-unsynced", "n%d counts its log as durable up to offset %d, but a power loss now would leave it at offset %d of epoch %d", r.Node, c.durable.end, log.End, log.LastEpoch)
 		}
+		if last := c.durable.tip.at(log.End - 1); r.state.Synced && last != nil && c.durable.end == log.End && log.Start == log.End &&
+			log.LastEpoch >= 0 && log.LastEpoch < last.branch.epoch {
+			p.violation("deleted-epoch", "the deleted records of n%d end at offset %d in epoch %d, but a power loss now would make it report epoch %d", r.Node, log.End, last.branch.epoch, log.LastEpoch)
+		}
 		if found {
 			r.checkRecoveredState(&log, tip)
 		}

@@ -99,6 +99,16 @@ func TestAnomalies(t *testing.T) {
 			leader.enter(1, false)
 			leader.ledger().CheckRecovered(leader.ledger().Claims(1), nil)
 		}},
+		{"deleted-epoch", func(t *testing.T, leader, _ *node) {
+			leader.enter(1, true)
+			leader.append(t, 1)
+			leader.state.Synced, leader.state.ISR = true, []int32{1}
+			leader.sync()
+			leader.commit()
+			leader.state.Start = 2
+			leader.enter(2, false)
+			leader.ledger().CheckRecovered(leader.ledger().Claims(1), map[probe.Partition]Recovered{{Topic: "t"}: {Start: 2, End: 2}})
+		}},
 		{"watermark-stalled", func(_ *testing.T, leader, _ *node) {
 			leader.observer.Uncommitted(1, []probe.Follower{{Node: 2, Durable: 1}, {Node: 3}})
 		}},

@@ -23,7 +23,8 @@ func (p *partition) repair(s *scanned) (seglog.State, error) {
 	switch {
 	case restart:
 		epochs, lastEpoch = nil, -1
-	case lastEpoch < 0 && end > 0:
+	case lastEpoch < 0 && end > 0,
+		lastEpoch < p.epochBelow && end == s.segments[0].Base: // the leader epoch file is outdated
 		epochs, lastEpoch = p.deletedEpoch(s)
 	}
 	evidence := seglog.Evidence{
