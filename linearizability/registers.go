@@ -35,6 +35,7 @@ func checkRegisters(r *run) {
 		if r.options.StaleConfigs || r.nodes > 1 { // each node follows the controller at its own pace and has caught up by the end
 			r.writtenOnly(reg)
 			reg.ops = slices.DeleteFunc(reg.ops, func(a access) bool { return !a.write && !a.op.Config.Final })
+			r.addFirstAttempts(reg)
 		}
 		r.search(reg, unknownFirst, nil)
 	}
@@ -52,6 +53,23 @@ func checkRegisters(r *run) {
 	for _, p := range r.parts {
 		r.crossCheck(p)
 	}
+}
+
+// addFirstAttempts adds a write with an unknown outcome for each successful write during which the
+// active controller changed. As in Kafka, a broker forwards such a request again, and its first
+// attempt may still arrive later.
+func (r *run) addFirstAttempts(reg *register) {
+	var ops []access
+	for _, a := range reg.ops {
+		ops = append(ops, a)
+		if a.write && !a.maybe && slices.ContainsFunc(r.events, func(e *history.Event) bool {
+			return e.Kind == history.EventOffice && a.op.Invoke <= e.At && e.At <= a.op.Return
+		}) {
+			a.maybe, a.returnsBy = true, never
+			ops = append(ops, a)
+		}
+	}
+	reg.ops = ops
 }
 
 // topicLives reports whether an operation finished before its topic could have been deleted. A
