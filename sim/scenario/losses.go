@@ -92,6 +92,12 @@ func (l *losses) rot(c replicaKey) {
 	}
 }
 
+func (l *losses) anyRotten() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.rotten) > 0
+}
+
 func (l *losses) takeRotten() (list []replicaKey) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -42,8 +42,8 @@ func majority(nodes int) int { return nodes/2 + 1 }
 
 // quorumSuffices reports whether any majority of the nodes must make progress. That requires at
 // least three nodes, all of which are voters and replicate every partition. All committed data must
-// be on a majority, and no replica may have lost any. No availability guarantee that depends on the
-// other nodes may be in effect.
+// be on a majority, and no replica may have lost any. The repair of a rotten replica may need all
+// nodes. No availability guarantee that depends on the other nodes may be in effect.
 func (r *run) quorumSuffices() bool {
 	nodes := len(r.plan.Nodes)
 	if nodes < 3 || nodes%2 == 0 || r.recorder.Now() < r.promised {
@@ -59,7 +59,7 @@ func (r *run) quorumSuffices() bool {
 			return false
 		}
 	}
-	return r.losses.none(r.anyOS())
+	return r.losses.none(r.anyOS()) && !r.losses.anyRotten()
 }
 
 // anyOS reports whether a power loss may destroy records of any topic.
