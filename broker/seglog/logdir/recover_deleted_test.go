@@ -272,6 +272,46 @@ func TestEpochOfDeletedRecordsWithAnOldEpochFile(t *testing.T) {
 	}
 }
 
+// TestJournalDoesNotRecreateADeletedSegment loses power after all records were deleted. The file of the
+// empty segment is lost, and the journal still has the last batch of the removed segment, but not its first.
+func TestJournalDoesNotRecreateADeletedSegment(t *testing.T) {
+	fsys := memfs.New()
+	w, l := fewSegments(t, fsys, true)
+	defer func() { _ = w.d.Close(false, 0) }()
+	l.roll()
+	l.append(1, 100)
+	w.settle()
+	w.checkpoint(true)
+	l.epoch = 5
+	l.append(1, 100)
+	w.settle()
+	w.checkpoint(false)
+	end := l.roll()
+	l.deleteClosed()
+	w.drain()
+	clone := fsys.Clone()
+	for _, name := range l.logFiles(clone) {
+		if err := clone.Remove(l.p.path() + "/" + name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cfg := w.cfg
+	cfg.FS = clone
+	for start := range 2 {
+		d, err := Open(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		st := d.Recovered()[0].State
+		if len(st.Segments) != 1 || st.Segments[0].Base != end || st.End != end || st.Evidence.LastEpoch != 5 || standing(st) != seglog.Intact {
+			t.Errorf("start %d: want an empty log at offset %d after epoch 5, got %+v", start+1, end, st)
+		}
+		if err := errors.Join(w.guarantees()[0].producersKnown(st.Producers), d.Close(false, 0)); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 // TestRestoredSegmentDoesNotHideLaterProducers covers a power loss that restores only the first of the
 // deleted segments, after a truncation has made the marks' resume point invalid.
 func TestRestoredSegmentDoesNotHideLaterProducers(t *testing.T) {

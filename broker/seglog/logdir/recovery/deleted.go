@@ -17,6 +17,19 @@ import (
 // the files to the background lane, because otherwise a crash before the marks are written would
 // leave nothing to read.
 
+// restoreEmptySegment adds the empty segment that follows a log's deleted records, if a power loss
+// has left neither its file nor that of the segment before it. The journal may have only the last
+// batches of that earlier segment, so it must not become the active one.
+func (p *partition) restoreEmptySegment() {
+	if len(p.entries) == 0 {
+		return
+	}
+	last := &p.entries[len(p.entries)-1]
+	if i, _ := p.file(last.Segment); i == len(p.files) && last.Last+1 == p.start && last.Segment < p.start {
+		p.files = append(p.files, File{Base: p.start})
+	}
+}
+
 // dropBelowStart detaches the segments that are entirely below the log start offset.
 func (p *partition) dropBelowStart() error {
 	n := 0

@@ -203,6 +203,7 @@ func (p *partition) fold() {
 			p.synced = it.Offset
 		}
 	}
+	p.restoreEmptySegment()
 	p.skipDeleted()
 	p.touched = p.Journal.All || p.Journal.Touched[p.id]
 }
