@@ -43,7 +43,7 @@ func (r *run) leaks() {
 			}
 			switch event.Kind {
 			case history.EventCleanStop:
-				r.violation("left-behind", nil, "node %d leaked %d %s at its clean shutdown at %s, but only %d are allowed", event.Node, left.Count, left.What, seconds(event.At), left.Allowed)
+				r.violation("left-behind", nil, "%s: found %d, but only %d are allowed (counted when node %d shut down at %s)", left.What, left.Count, left.Allowed, event.Node, seconds(event.At))
 			case history.EventOutlived:
 				r.violation("outlived", nil, "node %d: %d %s of process %s still exist at %s, long after it exited, but only %d are allowed", event.Node, left.Count, left.What, event.Name, seconds(event.At), left.Allowed)
 			}
