@@ -211,6 +211,11 @@ func (r *mutantRunner) runMutants(ctx context.Context, worker int, j mutant.Job,
 	}
 	crashed := x.broken != ""
 	r.check(x)
+	if len(active) == 0 && x.status() != exitOK { // no mutant is to blame, so this is a finding
+		if err := r.saveFailure(x); err != nil {
+			return nil, err
+		}
+	}
 	// The host cannot tell which of the concurrent checks used its CPU time. The sum is exact.
 	now := int64(ownCPU())
 	run := &mutant.Run{Job: j, Active: active, CPU: x.result.CPU + time.Duration(max(0, now-r.charged.Swap(now)))}
