@@ -21,3 +21,72 @@ func TestAbortWaitsForThePreviousTransaction(t *testing.T) {
 		t.Errorf("the abort did not wait: %s", kafka.ErrorCode(resp.ErrorCode).Name())
 	}
 }
+
+// TestEndWithSharedEpoch checks EndTxn before version 5 in each state, against Kafka's
+// TransactionCoordinator. CONCURRENT_TRANSACTIONS is returned after the hold timeout.
+func TestEndWithSharedEpoch(t *testing.T) {
+	w := newWorld(1)
+	later := w.t
+	later.Mono = later.Mono.Add(holdTimeout)
+	for state, want := range map[State]struct{ commit, abort kafka.ErrorCode }{
+		Empty:          {kafka.ErrInvalidTxnState, kafka.ErrInvalidTxnState},
+		Ongoing:        {kafka.ErrNone, kafka.ErrNone},
+		PrepareCommit:  {kafka.ErrConcurrentTransactions, kafka.ErrInvalidTxnState},
+		PrepareAbort:   {kafka.ErrInvalidTxnState, kafka.ErrConcurrentTransactions},
+		CompleteCommit: {kafka.ErrNone, kafka.ErrInvalidTxnState},
+		CompleteAbort:  {kafka.ErrInvalidTxnState, kafka.ErrNone},
+	} {
+		for commit, want := range map[bool]kafka.ErrorCode{true: want.commit, false: want.abort} {
+			m, by := inState(t, state)
+			req := endRequest(by, commit)
+			req.Version = 4
+			out := m.Handle(w.t, w, coord.Request{Body: req})
+			if want == kafka.ErrConcurrentTransactions {
+				out = m.Tick(later, w)
+			}
+			got := codeOf(append(out.Immediate, out.Replies...)[0].Response)
+			if epoch := m.txns["x"].epoch; got != want || epoch != by.Epoch || (len(out.Sends) > 0) != (state == Ongoing) {
+				t.Errorf("%s, commit %t: %s, epoch %d, %d marker requests; want %s, epoch %d", state, commit, got.Name(), epoch, len(out.Sends), want.Name(), by.Epoch)
+			}
+		}
+	}
+}
+
+// TestEndInLastEpoch checks that a commit in the last epoch returns a new producer ID with epoch 0
+// (KIP-890). A retry gets the same ID, even from a new coordinator.
+func TestEndInLastEpoch(t *testing.T) {
+	a := newDriver(t, 1)
+	a.begin()
+	by := a.begin()
+	a.write(by)
+	if got := codeOf(a.handle(a.world, endRequest(by, true)).Immediate[0].Response); got != kafka.ErrCoordinatorLoadInProgress {
+		t.Errorf("without an unused producer ID: %s", got.Name())
+	}
+	next := a.commit(by)
+	if next.ID == by.ID || next.Epoch != 0 {
+		t.Errorf("%+v continues as %+v", by, next)
+	}
+	a.load(1)
+	if again := a.commit(by); again != next {
+		t.Errorf("the retry got %+v, want %+v", again, next)
+	}
+	a.write(next)
+	if got := codeOf(a.request(endRequest(by, true))); got == kafka.ErrNone {
+		t.Error("the previous producer ID committed the next transaction")
+	}
+	a.wantState("after a delayed retry", Ongoing)
+}
+
+// TestTimeoutInLastEpoch checks that an abort after a timeout does not return the epoch that is
+// reserved for fencing.
+func TestTimeoutInLastEpoch(t *testing.T) {
+	a := newDriver(t, 1)
+	a.begin()
+	by := a.begin()
+	a.write(by)
+	a.world.t.Mono = a.world.t.Mono.Add(millis(int64(initRequest().TransactionTimeoutMillis)))
+	a.confirm(a.m.Tick(a.world.t, a.world).Sends[0])
+	if got := codeOf(a.request(endRequest(by, false))); got != kafka.ErrProducerFenced {
+		t.Errorf("got %s, want PRODUCER_FENCED", got.Name())
+	}
+}

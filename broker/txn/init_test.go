@@ -17,6 +17,8 @@ type driver struct {
 	world  *world
 	log    []coord.Record
 	nextID int64
+	// fencedBelow is Config.FencedBelow from the next load on.
+	fencedBelow int64
 }
 
 func newDriver(t *testing.T, epochLast int16) *driver {
@@ -29,7 +31,7 @@ func newDriver(t *testing.T, epochLast int16) *driver {
 func (a *driver) load(epochLast int16) {
 	a.t.Helper()
 	cfg := DefaultConfig()
-	cfg.EpochLast = epochLast
+	cfg.EpochLast, cfg.FencedBelow = epochLast, a.fencedBelow
 	m, err := New(cfg)
 	if err != nil {
 		a.t.Fatal(err)
@@ -145,5 +147,39 @@ func TestRenewalAfterExpiry(t *testing.T) {
 	by := coord.Producer{ID: 3, Epoch: 4}
 	if next := a.renew(by, kafka.ErrNone); a.renew(by, kafka.ErrNone) != next {
 		t.Error("the retry got a different producer ID")
+	}
+}
+
+// TestRestoreFencesProducers checks that a restored cluster immediately aborts the open transaction
+// of a producer of the source cluster, and rejects that producer. A new producer gets a new ID.
+func TestRestoreFencesProducers(t *testing.T) {
+	a := newDriver(t, 10)
+	by := a.begin()
+	a.write(by)
+	a.fencedBelow = by.ID + 1
+	a.load(10)
+	for _, req := range []kmsg.Request{renewRequest(by), addRequest(by), endRequest(by, true)} {
+		if got := codeOf(a.request(req)); got != kafka.ErrProducerFenced {
+			t.Errorf("%T: %s, want PRODUCER_FENCED", req, got.Name())
+		}
+	}
+	a.confirm(a.m.Tick(a.world.t, a.world).Sends[0])
+	a.wantState("after the first tick", CompleteAbort)
+	if next := a.begin(); next.ID < a.fencedBelow || next.Epoch != 0 {
+		t.Errorf("the new producer is %+v", next)
+	}
+}
+
+// TestInitWithoutProducerID checks that InitProducerId is retriable if it needs a new producer ID
+// and the broker has none.
+func TestInitWithoutProducerID(t *testing.T) {
+	a := newDriver(t, 1)
+	for _, when := range []string{"new transactional ID", "last epoch"} {
+		out := a.handle(a.world, initRequest())
+		if got := codeOf(out.Immediate[0].Response); got != kafka.ErrCoordinatorLoadInProgress || len(out.Records) > 0 {
+			t.Errorf("%s: %s with %d records", when, got.Name(), len(out.Records))
+		}
+		a.begin()
+		a.begin()
 	}
 }
