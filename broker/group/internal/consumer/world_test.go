@@ -136,9 +136,11 @@ func (w *world) apply(out coord.Outcome) {
 }
 
 // send handles a request at its highest version. It returns nil if the response is not ready.
-func (w *world) send(body kmsg.Request) kmsg.Response {
+func (w *world) send(body kmsg.Request) kmsg.Response { return w.sendVersion(body.MaxVersion(), body) }
+
+func (w *world) sendVersion(version int16, body kmsg.Request) kmsg.Response {
 	w.token++
-	body.SetVersion(body.MaxVersion())
+	body.SetVersion(version)
 	req := coord.Request{Token: w.token, Body: body, ClientID: "c", Caller: w.caller}
 	binary.BigEndian.PutUint64(req.Random[:], uint64(w.token))
 	w.apply(w.machine.Handle(w.now, w, req))

@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 )
 
-// world is a group coordinator in a fake cluster. The cluster has one topic with one partition.
+// world is a group coordinator in a fake cluster. The cluster has one topic, "t".
 type world struct {
 	t        *testing.T
 	machine  *group.Machine
@@ -25,25 +25,48 @@ type world struct {
 	token    coord.Token
 	replies  map[coord.Token]kmsg.Response
 	sends    []coord.Send // requests that wait for a share coordinator
+	log      []coord.Record
+	// partitions is the number of partitions of "t", or 0 after its deletion.
+	partitions int
 }
 
 func newWorld(t *testing.T) *world {
-	machine, err := group.New(group.DefaultConfig())
-	if err != nil {
-		t.Fatal(err)
-	}
 	w := &world{
-		t: t, machine: machine, now: coord.Times{Wall: 1e12}, replies: map[coord.Token]kmsg.Response{},
+		t: t, partitions: 1, now: coord.Times{Wall: 1e12}, replies: map[coord.Token]kmsg.Response{},
 		settings: config.ResolveGroup(config.Layers{Static: config.Map{}}),
 	}
-	machine.SetMaxMessageBytes(1 << 20)
-	machine.Loaded(w.now, w)
+	w.load(nil)
 	return w
 }
 
-func (w *world) Name(kafka.UUID) (string, bool)     { return "t", true }
-func (w *world) ID(string) (kafka.UUID, bool)       { return kafka.UUID{1}, true }
-func (w *world) Partitions(string) int              { return 1 }
+// load replaces the coordinator with a new coordinator that has loaded the log.
+func (w *world) load(log []coord.Record) {
+	w.t.Helper()
+	machine, err := group.New(group.DefaultConfig())
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	machine.SetMaxMessageBytes(1 << 20)
+	for i, rec := range log {
+		if err := machine.Replay(rec, int64(i)); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+	w.machine, w.log, w.sends = machine, slices.Clone(log), nil
+	machine.Loaded(w.now, w)
+}
+
+// pass advances the clocks and fires the timers that are due.
+func (w *world) pass(d time.Duration) {
+	w.now.Wall, w.now.Mono = w.now.Wall+d.Milliseconds(), w.now.Mono.Add(d)
+	w.apply(w.machine.Tick(w.now, w))
+}
+
+func (w *world) Name(kafka.UUID) (string, bool) { return "t", w.partitions > 0 }
+func (w *world) ID(name string) (kafka.UUID, bool) {
+	return kafka.UUID{name[0]}, w.Partitions(name) > 0
+}
+func (w *world) Partitions(name string) int         { return map[string]int{"t": w.partitions}[name] }
 func (w *world) Keeps(string, string) int32         { return 0 }
 func (w *world) Leader(string, int32) int32         { return 0 }
 func (w *world) Racks(string, int32) []string       { return nil }
@@ -53,7 +76,7 @@ func (w *world) Feature(string) int16               { return 1 }
 func (w *world) TopicNames() iter.Seq[string]       { return slices.Values([]string{"t"}) }
 
 func (w *world) apply(out coord.Outcome) {
-	w.sends = append(w.sends, out.Sends...)
+	w.sends, w.log = append(w.sends, out.Sends...), append(w.log, out.Records...)
 	for _, r := range slices.Concat(out.Immediate, out.Replies) {
 		w.replies[r.Token] = r.Response
 	}
@@ -67,16 +90,19 @@ func (w *world) send(body kmsg.Request) coord.Token {
 	return w.token
 }
 
-// respond completes the oldest request to the share coordinators with the given code.
-func (w *world) respond(code kafka.ErrorCode) {
+// respond completes the oldest request to the share coordinators with the given code. It returns the
+// operations of that request.
+func (w *world) respond(code kafka.ErrorCode) []state.Op {
 	w.t.Helper()
 	if len(w.sends) == 0 {
 		w.t.Fatal("no request waits for a share coordinator")
 	}
 	send := w.sends[0]
 	w.sends = w.sends[1:]
-	results := slices.Repeat([]state.Result{{Code: code}}, len(send.Body.(*state.Calls).Ops))
+	ops := send.Body.(*state.Calls).Ops
+	results := slices.Repeat([]state.Result{{Code: code}}, len(ops))
 	w.apply(w.machine.Answered(w.now, w, send.ID, &state.Replies{Results: results}))
+	return ops
 }
 
 // beat sends a heartbeat for a member of the group "g" that subscribes to "t".

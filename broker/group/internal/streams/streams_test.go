@@ -28,12 +28,13 @@ type cluster struct {
 	coord.Cluster
 	topics   map[string]int
 	settings config.Group
+	version  int16 // streams.version
 }
 
 func (c *cluster) ID(name string) (kafka.UUID, bool)  { return kafka.UUID{name[0]}, c.topics[name] > 0 }
 func (c *cluster) Partitions(name string) int         { return c.topics[name] }
 func (c *cluster) Racks(string, int32) []string       { return nil }
-func (c *cluster) Feature(string) int16               { return 1 }
+func (c *cluster) Feature(string) int16               { return c.version }
 func (c *cluster) Level() metaimage.Level             { return metaimage.LevelNewest }
 func (c *cluster) GroupSettings(string) *config.Group { return &c.settings }
 
@@ -48,7 +49,7 @@ type world struct {
 
 func newWorld(t testing.TB, properties config.Map) *world {
 	w := &world{t: t, now: coord.Times{Wall: 1}, cluster: &cluster{
-		topics: map[string]int{"in": 3, "log": 3},
+		topics: map[string]int{"in": 3, "log": 3}, version: 1,
 		settings: config.ResolveGroup(config.Layers{Group: properties, Static: config.Map{
 			"group.streams.initial.rebalance.delay.ms": "0", "group.streams.assignment.interval.ms": "0",
 		}}),

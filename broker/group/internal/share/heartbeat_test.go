@@ -1,0 +1,87 @@
+package share_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/coord"
+	"github.com/moldau/moldau/broker/internal/share/state"
+	"github.com/moldau/moldau/broker/kafka"
+)
+
+// TestRejectedHeartbeats checks Kafka's error codes for invalid heartbeats, which write no records.
+func TestRejectedHeartbeats(t *testing.T) {
+	w := newWorld(t)
+	w.commit("classic")
+	epoch, topics, records := w.beat("a", 0).MemberEpoch, []string{"t"}, len(w.log)
+	w.settings.Share.MaxSize = 1
+	for want, requests := range map[kafka.ErrorCode][]kmsg.ShareGroupHeartbeatRequest{
+		kafka.ErrInvalidRequest: {
+			{GroupID: "h", MemberID: " ", SubscribedTopicNames: topics},
+			{GroupID: " ", MemberID: "a", SubscribedTopicNames: topics},
+			{GroupID: "h", MemberID: "a", SubscribedTopicNames: topics, RackID: new("")},
+			{GroupID: "h", MemberID: "a", SubscribedTopicNames: []string{}},
+			{GroupID: "h", MemberID: "a", SubscribedTopicNames: []string{strings.Repeat("t", 1<<20)}},
+			{GroupID: "g", MemberID: "a", MemberEpoch: -2},
+		},
+		kafka.ErrGroupIDNotFound: {
+			{GroupID: "h", MemberID: "a", MemberEpoch: 1},
+			{GroupID: "h", MemberID: "a", MemberEpoch: -1},
+			{GroupID: "classic", MemberID: "a", SubscribedTopicNames: topics},
+		},
+		kafka.ErrGroupMaxSizeReached: {{GroupID: "g", MemberID: "b", SubscribedTopicNames: topics}},
+		kafka.ErrUnknownMemberID:     {{GroupID: "g", MemberID: "b", MemberEpoch: -1}},
+		kafka.ErrFencedMemberEpoch:   {{GroupID: "g", MemberID: "a", MemberEpoch: epoch + 1}},
+	} {
+		for i := range requests {
+			got := kafka.ErrorCode(w.replies[w.send(&requests[i])].(*kmsg.ShareGroupHeartbeatResponse).ErrorCode)
+			if got != want || len(w.log) != records {
+				t.Fatalf("request %d for %s: %s with %d records", i, want.Name(), got.Name(), len(w.log)-records)
+			}
+		}
+	}
+}
+
+// TestTopicChanges checks that a partition is assigned only after its initialization has succeeded.
+// A partition that is added to a topic starts at offset 0, and a deleted topic is unassigned.
+func TestTopicChanges(t *testing.T) {
+	w := newWorld(t)
+	w.settings.Share.AssignmentInterval = 0
+	var epoch int32
+	wantAssigned := func(want int) {
+		t.Helper()
+		resp, got := w.beat("a", epoch), 0
+		for _, topic := range resp.Assignment.TopicPartitions {
+			got += len(topic.Partitions)
+		}
+		if epoch = resp.MemberEpoch; got != want {
+			t.Fatalf("%d partitions are assigned, want %d", got, want)
+		}
+	}
+	wantAssigned(0)
+	w.respond(kafka.ErrCoordinatorNotAvailable)
+	if wantAssigned(0); len(w.sends) > 0 {
+		t.Fatal("the initialization is repeated without a backoff")
+	}
+	w.pass(time.Second)
+	wantAssigned(0)
+	if ops := w.respond(kafka.ErrNone); ops[0].Start != state.None {
+		t.Errorf("a new topic starts at %d instead of share.auto.offset.reset", ops[0].Start)
+	}
+	wantAssigned(1)
+
+	w.partitions = 2
+	w.machine.Changed([]string{"t"})
+	wantAssigned(1)
+	if ops := w.respond(kafka.ErrNone); len(ops) != 1 || ops[0].Key.Partition != 1 || ops[0].Start != 0 {
+		t.Errorf("operations for the added partition: %+v", ops)
+	}
+	wantAssigned(2)
+
+	w.partitions = 0
+	w.machine.Deleted([]coord.DeletedTopic{{Name: "t", ID: kafka.UUID{'t'}}})
+	wantAssigned(0)
+}
