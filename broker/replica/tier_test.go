@@ -1,0 +1,110 @@
+package replica
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/seglog"
+)
+
+// tieredReplica returns broker 1's replica of a tiered partition. Its disk has the committed offsets
+// 10 to 29 of epoch 3 in two segments.
+func tieredReplica(leader int32, root *metarecord.Root) (*Replica, *Ready) {
+	segments := []seglog.Segment{seglog.EmptySegment(10, 0), seglog.EmptySegment(20, 0)}
+	segments[0].Size, segments[1].Size = 1000, 1000
+	cfg := testConfig()
+	cfg.Tier = TierConfig{LocalRetentionMs: -1, LocalRetentionBytes: -1}
+	r := New(cfg, seglog.State{
+		LogStart: 10, End: 30, HighWatermark: 30, Segments: segments, Epochs: []seglog.EpochStart{{Epoch: 3, Offset: 10}},
+		Evidence: seglog.Evidence{Clean: true, LastEpoch: 3, End: 30},
+	})
+	ready := &Ready{}
+	r.Apply(Times{}, Role{
+		Leader: leader, LeaderEpoch: 5, PartitionEpoch: 5, ISR: []int32{leader}, Replicas: []int32{1, 2},
+		BrokerEpochs: []int64{10, 20}, MinISR: 1, Tiered: true, Root: root,
+	}, ready)
+	return r, ready
+}
+
+// rootTo returns a root with the offsets from 2 to end. Epoch 1 lasts until offset 6, where the given
+// epoch starts.
+func rootTo(end int64, epoch int32) *metarecord.Root {
+	return &metarecord.Root{Tiered: true, Start: 2, End: end, Epochs: []metarecord.RootEpoch{{Epoch: 1}, {Epoch: epoch, Offset: 6}}}
+}
+
+// TestFetchBelowLocalStart checks which offsets are read from the object store. A follower whose
+// metadata is behind returns a retriable error for offsets that it finds in neither tier.
+func TestFetchBelowLocalStart(t *testing.T) {
+	for _, c := range []struct {
+		leader          int32
+		rootEnd, offset int64
+		code            kafka.ErrorCode
+		remote          bool
+	}{
+		{1, 20, 1, kafka.ErrOffsetOutOfRange, false},
+		{1, 20, 2, kafka.ErrNone, true},
+		{1, 20, 10, kafka.ErrNone, false},
+		{2, 8, 7, kafka.ErrNone, true},
+		{2, 8, 8, kafka.ErrOffsetNotAvailable, false},
+	} {
+		r, _ := tieredReplica(c.leader, rootTo(c.rootEnd, 3))
+		a := r.Fetch(Fetch{Offset: c.offset, CurrentLeaderEpoch: 5, LastFetchedEpoch: NoEpoch, MaxBytes: 100})
+		if a.Code != c.code || (a.Remote != nil) != c.remote || c.remote && (a.Plan.From != c.offset || a.Plan.UpTo != c.rootEnd) {
+			t.Errorf("%+v: %s, remote %t, plan %+v", c, a.Code.Name(), a.Remote != nil, a.Plan)
+		}
+	}
+}
+
+// TestTieredOffsets checks the special timestamps of KIP-405, KIP-1005 and KIP-1023, and that leader
+// epochs that exist only in the object store are known.
+func TestTieredOffsets(t *testing.T) {
+	r, _ := tieredReplica(1, rootTo(20, 3))
+	for timestamp, want := range map[int64]EpochEnd{
+		TimestampEarliest:              {Offset: 2, Epoch: 1},
+		TimestampEarliestLocal:         {Offset: 10, Epoch: 3},
+		TimestampLatestTiered:          {Offset: 19, Epoch: 3},
+		TimestampEarliestPendingUpload: {Offset: 20, Epoch: 3},
+	} {
+		if a := r.ListOffset(ListOffset{Timestamp: timestamp, CurrentLeaderEpoch: NoEpoch}); (EpochEnd{a.Code, a.LeaderEpoch, a.Offset}) != want {
+			t.Errorf("timestamp %d: got %+v, want %+v", timestamp, a, want)
+		}
+	}
+	if got := r.EpochEnd(NoEpoch, 2); got != (EpochEnd{Epoch: 1, Offset: 6}) {
+		t.Errorf("the end of epoch 2 is %+v, want the end of epoch 1 at offset 6", got)
+	}
+}
+
+// TestFreeSpace checks that a replica removes only segments that are completely in the object store
+// (rule T2), and none if its log contradicts the root.
+func TestFreeSpace(t *testing.T) {
+	for _, c := range []struct {
+		root       *metarecord.Root
+		localStart int64
+	}{{rootTo(19, 3), 10}, {rootTo(20, 3), 20}, {rootTo(20, 4), 10}} {
+		r, ready := tieredReplica(2, c.root)
+		r.FreeSpace(ready)
+		if s := r.Status(); s.LocalStart != c.localStart || s.LogStart != 2 {
+			t.Errorf("root %+v: local start %d and log start %d, want %d and 2", c.root, s.LocalStart, s.LogStart, c.localStart)
+		}
+	}
+}
+
+// TestElectedReplicaRestartsAtRoot checks that a replica does not lead if its log ends below the
+// root's end or has another epoch there (rule T3). It restarts its log only for the current root.
+func TestElectedReplicaRestartsAtRoot(t *testing.T) {
+	for root, restarts := range map[*metarecord.Root]bool{rootTo(30, 3): false, rootTo(31, 3): true, rootTo(20, 4): true} {
+		r, ready := tieredReplica(1, root)
+		if s := r.TierState(Times{}); s.Leading == restarts || s.AwaitsRestart != restarts {
+			t.Errorf("root %+v: leading %t, awaits a restart %t", root, s.Leading, s.AwaitsRestart)
+		}
+		for _, offered := range []*metarecord.Root{rootTo(25, 3), root} {
+			ready.Reset()
+			r.RestartAtRoot(Times{}, offered, nil, ready)
+			if got := slices.ContainsFunc(ready.Ops, func(op seglog.Op) bool { return op.Kind == seglog.OpRestartAt }); got != (restarts && offered == root) {
+				t.Errorf("root %+v, offered %+v: restarted %t", root, offered, got)
+			}
+		}
+	}
+}
