@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/clock/manual"
 )
@@ -68,6 +69,48 @@ func TestDebtAccumulates(t *testing.T) {
 		p.limit(rate)
 		if err := p.take(2); err != nil || p.free.Sub(before) != time.Duration(2e9/rate) {
 			t.Errorf("buffer %d added a debt of %s: %v", i, p.free.Sub(before), err)
+		}
+	}
+}
+
+// busyClock is a clock that advances on every reading. It counts sleeps instead of blocking.
+type busyClock struct {
+	clock.Clock
+	now    clock.Mono
+	sleeps int
+}
+
+func (c *busyClock) Mono() clock.Mono {
+	c.now = c.now.Add(time.Millisecond)
+	return c.now
+}
+
+func (c *busyClock) Sleep(time.Duration, <-chan struct{}) bool {
+	c.sleeps++
+	return true
+}
+
+// TestWorkerYieldsToProducers checks that a worker rests only while producers append. Bytes that
+// were appended before the cleaning started must not count as a backlog that prevents the rests.
+func TestWorkerYieldsToProducers(t *testing.T) {
+	for _, growth := range []uint64{0, 1} {
+		s := newHarness(t, 1)
+		l := s.logs[0]
+		l.put("k", 1000)
+		l.put("k", 1000)
+		s.dir.Submit([]logdir.Order{{P: l.p, Op: l.log.Roll(s.clk.Wall())}})
+		l.put("k", 1000)
+		clk, appended := &busyClock{Clock: s.clk}, uint64(1<<40)
+		s.cleaner.cfg.Clock = clk
+		s.cleaner.cfg.Appended = func() uint64 {
+			appended += growth
+			return appended
+		}
+		if !s.cleaner.round(&s.set) {
+			t.Fatal("the log was not cleaned")
+		}
+		if (clk.sleeps > 0) != (growth > 0) {
+			t.Errorf("%d bytes appended per buffer: the worker rested %d times", growth, clk.sleeps)
 		}
 	}
 }

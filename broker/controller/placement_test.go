@@ -124,3 +124,16 @@ func TestPlacementIsAsEvenAsKafkas(t *testing.T) {
 		t.Fatal(lines.Err())
 	}
 }
+
+// TestPlacementOnFencedBrokers checks that a fenced broker receives at most one replica of a
+// partition, even if its rack has the fewest replicas.
+func TestPlacementOnFencedBrokers(t *testing.T) {
+	sizes := []int{0, 3, 1}
+	for seed := range uint64(5) {
+		brokers, in := clusterOf(sizes)
+		got := placed(t, placerOf(brokers[:1], brokers[1:], &rng{seed}), sizes, in, 3, 4)
+		if want := []int{3, 3, 3, 3}; !slices.Equal(got.replicas, want) {
+			t.Errorf("seed %d: the brokers have %v replicas, want %v", seed, got.replicas, want)
+		}
+	}
+}

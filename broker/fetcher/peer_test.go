@@ -216,3 +216,19 @@ func TestMovedReplicaFollowsItsNewDirectory(t *testing.T) {
 		t.Errorf("%d replicas are due", len(p.due))
 	}
 }
+
+// TestBackoffDelaysTheNextFetch checks that a replica is not requested again until its backoff has
+// ended.
+func TestBackoffDelaysTheNextFetch(t *testing.T) {
+	epoch := int64(9)
+	p := linkedPeer(t, &epoch)
+	p.applyMove(&shard.Move{Handle: handle(1, 0), Ready: true, Ask: askAt(0), Backoff: true})
+	wait := p.resumePaused(time.Hour)
+	if wait < backoffMin || wait > backoffMin*5/4 || len(p.due) != 0 {
+		t.Fatalf("during the backoff: next check in %v, %d replicas are due", wait, len(p.due))
+	}
+	p.now = p.now.Add(wait)
+	if p.resumePaused(time.Hour); len(p.paused) != 0 || len(p.due) != 1 {
+		t.Errorf("after the backoff: %d replicas are paused, %d are due", len(p.paused), len(p.due))
+	}
+}

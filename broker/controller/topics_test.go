@@ -1,0 +1,79 @@
+package controller
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/internal/tenant"
+)
+
+// activeWith returns an active controller whose log contains the given records.
+func activeWith(t *testing.T, cfg Config, records ...metarecord.Record) *Machine {
+	t.Helper()
+	version := &metarecord.FeatureLevel{Name: metaimage.FeatureMetadataVersion, FeatureLevel: 30}
+	img, _, err := metaimage.New("c").Apply(append([]metarecord.Record{version}, records...), 0, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := New(cfg)
+	m.Activate(img, img.Offset()+1, 2, Times{})
+	return m
+}
+
+// TestTopicDeletionDisabled checks that no topic is deleted if delete.topic.enable is false. As in
+// Kafka, requests before version 3 fail with INVALID_REQUEST.
+func TestTopicDeletionDisabled(t *testing.T) {
+	cfg, name := testConfig(), "orders"
+	cfg.DeleteTopics = false
+	for version, want := range map[int16]kafka.ErrorCode{2: kafka.ErrInvalidRequest, 3: kafka.ErrTopicDeletionDisabled} {
+		m := activeWith(t, cfg, &metarecord.Topic{Name: name, TopicID: kafka.UUID{1}})
+		d := m.Handle(Times{}, &kmsg.DeleteTopicsRequest{Version: version, TopicNames: []string{name}})
+		topics := d.Reply.(*kmsg.DeleteTopicsResponse).Topics
+		if len(topics) != 1 || kafka.ErrorCode(topics[0].ErrorCode) != want || len(d.Records) != 0 {
+			t.Errorf("version %d: got %+v and %d records, want %s and no records", version, topics, len(d.Records), want.Name())
+		}
+	}
+}
+
+// retentionTable is a ConfigValidator that describes the retention configs of a topic.
+type retentionTable struct{ table }
+
+func (r retentionTable) DescribeTopic(s TopicSettings) []DescribedSetting {
+	ms, cleanup := r.get(s, "retention.ms", "500"), r.get(s, "cleanup.policy", "delete")
+	return []DescribedSetting{{Name: "retention.ms", Value: &ms}, {Name: "cleanup.policy", Value: &cleanup}}
+}
+
+// TestRetentionPolicy checks that the topic policy applies to a config change only if the change
+// affects the retention. Topics that are only compacted are exempt.
+func TestRetentionPolicy(t *testing.T) {
+	config := func(typ metaimage.ResourceType, resource, name, value string) metarecord.Record {
+		return &metarecord.Config{ResourceType: int8(typ), ResourceName: resource, Name: name, Value: &value}
+	}
+	cfg := testConfig()
+	cfg.Configs = retentionTable{}
+	for _, c := range []struct {
+		name, value string
+		want        kafka.ErrorCode
+	}{
+		{"retention.ms", "100", kafka.ErrNone},
+		{"retention.ms", "101", kafka.ErrPolicyViolation},
+		{"retention.ms", "-1", kafka.ErrPolicyViolation},
+		{"cleanup.policy", "compact", kafka.ErrNone},
+		{configUnclean, "true", kafka.ErrNone}, // the retention already exceeds the limit
+	} {
+		m := activeWith(t, cfg, &metarecord.Topic{Name: "orders", TopicID: kafka.UUID{1}},
+			config(metaimage.ResourceTenant, "", tenant.TopicRetentionMax, "100"))
+		d := m.Handle(Times{}, &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "orders",
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: c.name, Value: &c.value}},
+		}}})
+		got := kafka.ErrorCode(d.Reply.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode)
+		if got != c.want || (len(d.Records) > 0) != (c.want == kafka.ErrNone) {
+			t.Errorf("%s=%s: got %s and %d records, want %s", c.name, c.value, got.Name(), len(d.Records), c.want.Name())
+		}
+	}
+}
