@@ -248,12 +248,26 @@ func TestEpochOfDeletedRecords(t *testing.T) {
 // TestEpochOfDeletedRecordsWithAnOldEpochFile covers a leader epoch file that lacks the epoch of the last
 // deleted records. The file is not synced, so a power loss may leave it in that state.
 func TestEpochOfDeletedRecordsWithAnOldEpochFile(t *testing.T) {
+	t.Run("segments", func(t *testing.T) { oldEpochFile(t, false) })
+	t.Run("marks of an empty log", func(t *testing.T) { oldEpochFile(t, true) })
+}
+
+// oldEpochFile deletes all records and restores an old leader epoch file. If marked is set, the marks are
+// written after the log start offset has moved, but before the roll.
+func oldEpochFile(t *testing.T, marked bool) {
 	fsys := memfs.New()
 	w, l := fewSegments(t, fsys, false)
 	old := l.log.Epochs().Entries()
 	l.epoch = 5
 	l.append(1, 100)
-	w.d.Submit([]Order{{P: l.p, Op: l.log.Roll(w.clk.Wall())}})
+	if end := l.log.Next(); marked {
+		w.settle()
+		l.log.SetLogStart(end)
+		w.d.Submit([]Order{{P: l.p, Op: seglog.Op{Kind: seglog.OpLogStart, Offset: end}}})
+		w.await(func() bool { return l.startDone >= end })
+		w.checkpoint(true)
+	}
+	l.roll()
 	l.deleteClosed()
 	files := durable.Files{FS: fsys}
 	if err := errors.Join(w.d.Close(false, 0), files.ReplaceEpochs(l.p.path(), old)); err != nil {

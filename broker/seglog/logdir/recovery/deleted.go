@@ -68,7 +68,7 @@ func (p *partition) followBelow(to int64) error {
 		next := s.scanner.Next()
 		if s.cut == nil || n == scansMax-1 || n > 0 && sameCut(s.cut, before) {
 			// A power loss may restore only some of the removed files. The marks then know more.
-			if p.epochBelow = s.scanner.LastEpoch(); next >= min(to, p.producersTo) {
+			if p.epochBelow = max(p.epochBelow, s.scanner.LastEpoch()); next >= min(to, p.producersTo) {
 				p.producers, p.producersTo = s.producers.Entries(), next
 			}
 			return nil

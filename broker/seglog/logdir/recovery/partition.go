@@ -132,6 +132,9 @@ func (p *partition) run() (seglog.State, error) {
 		return seglog.State{}, err
 	}
 	p.fold()
+	if x := p.resume; x != nil && x.End == p.start { // the resume point may be dropped below
+		p.epochBelow = seglog.NewEpochCache(x.Epochs).Latest().Epoch
+	}
 	if p.recorded == seglog.Damaged {
 		p.dropResume() // the corruption may be below the resume point
 	}
