@@ -145,6 +145,9 @@ func (r *Request) Slot() *Slot {
 		c.finished = make(chan struct{})
 		c.srv.wg.Add(1)
 		go c.writeLoop()
+		if c.ended { // the node was abandoned, so nothing else would wake the writer
+			c.wakeWriter()
+		}
 	}
 	c.mu.Unlock()
 	return s
