@@ -18,6 +18,10 @@ import (
 // its directory is recorded.
 const placementRetryAfter = 100 * time.Millisecond
 
+// placementTimeout limits one attempt. A controller that loses power leaves the connection silent,
+// and may be active again before this broker notices a change.
+const placementTimeout = 5 * time.Second
+
 // placementsPerRequest is the maximum number of replicas in one request.
 const placementsPerRequest = 10_000
 
@@ -140,7 +144,7 @@ func (b *Broker) sendPlacements(list []placement) error {
 		topic := &dir.Topics[len(dir.Topics)-1]
 		topic.Partitions = append(topic.Partitions, part)
 	}
-	resp, err := b.uplink.Forward(req, b.cfg.Settings.RequestTimeout)
+	resp, err := b.uplink.Forward(req, min(placementTimeout, b.cfg.Settings.RequestTimeout))
 	if err != nil {
 		return err
 	}
