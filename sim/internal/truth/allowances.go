@@ -109,7 +109,11 @@ func (p *partition) allowWithout(tip *batch, offset int64) {
 // allowExpiry allows forgetting the producers that have been idle since an offset and a time.
 func (r *replica) allowExpiry(offset, wallMs int64) {
 	for id, x := range r.derived.at(r.tip) { //det:ok fills a map
-		if x.latest.timestamp <= wallMs && (len(x.batches) == 0 || x.batches[len(x.batches)-1].end <= offset) || r.p.compacted || r.p.forgotten[id] > 0 {
+		latest := x.latest
+		if n := len(x.batches); n > 0 && r.p.shortened[id] {
+			latest = x.batches[n-1] // a truncation restores the time of the last cached batch, not that of a later marker
+		}
+		if min(x.latest.timestamp, latest.timestamp) <= wallMs && (len(x.batches) == 0 || x.batches[len(x.batches)-1].end <= offset) || r.p.compacted || r.p.forgotten[id] > 0 {
 			r.p.allowForgetting(id)
 		}
 	}
