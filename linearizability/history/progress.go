@@ -17,6 +17,8 @@ func (p *Progress) Take(op *Op) {
 		p.triedAppend = max(p.triedAppend, op.Invoke+1)
 	case op.Kind == KindFetch, op.Kind == KindPoll:
 		p.triedRead = max(p.triedRead, op.Invoke+1)
+	case op.Kind == KindAssign && op.OK() && len(op.Group.Partitions) == 0:
+		p.triedAppend = 0 // a member without input has nothing to append
 	case op.Kind == KindLeaveGroup:
 		p.triedRead = 0 // a client that has left its group has nothing to read
 	}
