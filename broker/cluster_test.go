@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -23,6 +24,7 @@ import (
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/net/memnet"
+	"github.com/moldau/moldau/net/transport"
 )
 
 // cluster is a set of nodes on one in-memory network, each with its own disk.
@@ -42,6 +44,8 @@ type cluster struct {
 	// masters holds the master keys of the nodes that have one.
 	masters map[int32]broker.MasterKey
 	restore *broker.Restore
+	// nodeNet, if not nil, is the nodes' view of net.
+	nodeNet transport.Network
 }
 
 func newCluster(t *testing.T) *cluster {
@@ -85,7 +89,7 @@ func (c *cluster) begin(id int32, properties ...config.Property) *node {
 	n := &node{t: c.t, net: c.net, fs: fsys, events: newTestLog(c.t), ended: make(chan error, 1)}
 	n.broker, err = broker.New(broker.Config{
 		Restore:  c.restore,
-		Settings: settings, FS: n.fs, Network: c.net, Clock: clk, Entropy: manual.NewEntropy(c.seed + 1000*uint64(uint32(id))),
+		Settings: settings, FS: n.fs, Network: cmp.Or[transport.Network](c.nodeNet, c.net), Clock: clk, Entropy: manual.NewEntropy(c.seed + 1000*uint64(uint32(id))),
 		Events: n.events, Shards: 1, Tuning: c.tuning, Store: c.store, MasterKey: c.masters[id],
 	})
 	if err != nil {
