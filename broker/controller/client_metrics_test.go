@@ -6,6 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/internal/telemetry"
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metaimage"
 )
 
 // TestSubscriptionListEdits checks APPEND and SUBTRACT on the metrics list of a client metrics
@@ -27,4 +29,32 @@ func TestSubscriptionListEdits(t *testing.T) {
 			t.Errorf("%v %q on %q: got %q, want %q", c.op, c.operand, c.current, *got, c.want)
 		}
 	}
+}
+
+// TestSubscriptionValidation checks the error codes for the configs of a subscription.
+func TestSubscriptionValidation(t *testing.T) {
+	r := metaimage.Resource{Type: metaimage.ResourceClientMetrics, Name: "all"}
+	for edit, want := range map[string]kafka.ErrorCode{
+		"metrics=org.apache.kafka.": kafka.ErrNone,
+		"interval.ms=100":           kafka.ErrNone,
+		"interval.ms=3600000":       kafka.ErrNone,
+		"match=client_id=app.*":     kafka.ErrNone,
+		"unknown=1":                 kafka.ErrInvalidRequest,
+		"interval.ms=99":            kafka.ErrInvalidRequest,
+		"interval.ms=3600001":       kafka.ErrInvalidRequest,
+		"interval.ms=soon":          kafka.ErrInvalidConfig,
+		"interval.ms+=100":          kafka.ErrInvalidConfig,
+		"match=client_id":           kafka.ErrInvalidConfig,
+		"match=unknown=a":           kafka.ErrInvalidConfig,
+		"match=client_id=(":         kafka.ErrInvalidConfig,
+	} {
+		t.Run(edit, func(t *testing.T) {
+			f := newFixture(t)
+			if f.alter(want, r, edit); want == kafka.ErrNone {
+				f.checkConfigs(r, edit)
+			}
+		})
+	}
+	newFixture(t).alter(kafka.ErrInvalidRequest, metaimage.Resource{Type: r.Type}, "interval.ms=100")
+	newFixtureAt(t, metaimage.LevelGroupProtocols-1).alter(kafka.ErrUnsupportedVersion, r, "interval.ms=100")
 }

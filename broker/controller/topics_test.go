@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -75,5 +76,74 @@ func TestRetentionPolicy(t *testing.T) {
 		if got != c.want || (len(d.Records) > 0) != (c.want == kafka.ErrNone) {
 			t.Errorf("%s=%s: got %s and %d records, want %s", c.name, c.value, got.Name(), len(d.Records), c.want.Name())
 		}
+	}
+}
+
+// TestDeleteTopicTargets checks how a request may identify a topic. A topic that is listed twice
+// gets one error and is not deleted.
+func TestDeleteTopicTargets(t *testing.T) {
+	type targets = []kmsg.DeleteTopicsRequestTopic
+	name := kmsg.StringPtr("orders")
+	for _, c := range []struct {
+		name    string
+		targets targets
+		want    kafka.ErrorCode
+	}{
+		{"name", targets{{Topic: name}}, kafka.ErrNone},
+		{"ID", targets{{TopicID: ordersID}}, kafka.ErrNone},
+		{"unknown name", targets{{Topic: kmsg.StringPtr("absent")}}, kafka.ErrUnknownTopicOrPartition},
+		{"unknown ID", targets{{TopicID: kafka.UUID{2}}}, kafka.ErrUnknownTopicID},
+		{"neither name nor ID", targets{{}}, kafka.ErrInvalidRequest},
+		{"name and ID", targets{{Topic: name, TopicID: ordersID}}, kafka.ErrInvalidRequest},
+		{"name twice", targets{{Topic: name}, {Topic: name}}, kafka.ErrInvalidRequest},
+		{"ID twice", targets{{TopicID: ordersID}, {TopicID: ordersID}}, kafka.ErrInvalidRequest},
+		{"name, then ID", targets{{Topic: name}, {TopicID: ordersID}}, kafka.ErrInvalidRequest},
+		{"ID, then name", targets{{TopicID: ordersID}, {Topic: name}}, kafka.ErrInvalidRequest},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := newFixture(t, ordersTopic(healthyPartition())...)
+			d := f.Handle(f.now, &kmsg.DeleteTopicsRequest{Version: 6, Topics: c.targets})
+			results := d.Reply.(*kmsg.DeleteTopicsResponse).Topics
+			if len(results) != 1 {
+				t.Fatalf("got %+v, want one result", results)
+			}
+			res := results[0]
+			f.check(d, res.ErrorCode, res.ErrorMessage, c.want)
+			if c.want == kafka.ErrNone && (f.Image().Topic(ordersID) != nil || res.Topic == nil || *res.Topic != *name || res.TopicID != ordersID) {
+				t.Errorf("got %+v, want the name and ID of a deleted topic", res)
+			}
+		})
+	}
+}
+
+// TestCreatePartitionsWithAssignment adds partitions to a topic with one partition and two replicas.
+// Brokers 4 and 5 are fenced.
+func TestCreatePartitionsWithAssignment(t *testing.T) {
+	const invalid = kafka.ErrInvalidReplicaAssignment
+	for _, c := range []struct {
+		name        string
+		count       int32
+		assignments [][]int32
+		want        kafka.ErrorCode
+	}{
+		{"valid", 3, [][]int32{{3, 2}, {4, 1}}, kafka.ErrNone},
+		{"too few assignments", 3, [][]int32{{1, 2}}, invalid},
+		{"too many assignments", 2, [][]int32{{1, 2}, {2, 3}}, invalid},
+		{"other replication factor", 2, [][]int32{{1}}, invalid},
+		{"unknown broker", 3, [][]int32{{1, 2}, {1, 9}}, invalid},
+		{"only fenced brokers", 3, [][]int32{{1, 2}, {4, 5}}, invalid},
+		{"no increase", 1, [][]int32{{1, 2}}, kafka.ErrInvalidPartitions},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			f := newFixture(t, append(ordersTopic(partitionRecord(1, []int32{1, 2}, []int32{1, 2})), brokerRecord(5, true))...)
+			if f.grow(c.want, "orders", c.count, c.assignments...); c.want != kafka.ErrNone {
+				return
+			}
+			for i, want := range c.assignments {
+				if got := f.orders(int32(i + 1)).Replicas; !slices.Equal(got, want) {
+					t.Errorf("partition %d has the replicas %v, want %v", i+1, got, want)
+				}
+			}
+		})
 	}
 }
