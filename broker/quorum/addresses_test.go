@@ -1,8 +1,10 @@
 package quorum
 
 import (
+	"maps"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -31,4 +33,39 @@ func TestMovedSinceTheSnapshot(t *testing.T) {
 	if err := n.q.Stop(); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// TestExpectedAddress checks that only a voter with peers has an address that it must listen on.
+// The address is the one in its newest registration.
+func TestExpectedAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t)
+		n := c.nodes[1]
+		check := func(self raftmeta.Peer, want string) {
+			t.Helper()
+			if got, err := Expected(n.q.cfg.Store, n.id.ClusterID, self); err != nil || got != want {
+				t.Errorf("%s: got %q, %v, want %q", self, got, err, want)
+			}
+		}
+		check(n.q.cfg.self(), "")
+		c.start(2)
+		c.change(1, addVoterRequest(2, directoryOf(2)), kafka.ErrNone)
+		check(n.q.cfg.self(), "n1:9093")
+		for _, host := range []string{"old", "new"} {
+			req := c.nodes[2].q.Registration()
+			req.Listeners[0].Host = host
+			c.change(1, req, kafka.ErrNone)
+		}
+		check(c.nodes[2].q.cfg.self(), "new:9093")
+		check(raftmeta.Peer{Node: 2, Directory: directoryOf(8)}, "")
+	})
+}
+
+func TestPeers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		got, want := startCluster(t, 2, 3).nodes[2].q.Peers(), map[int32][]string{1: {"n1:9093"}, 3: {"n3:9093"}}
+		if !maps.EqualFunc(got, want, slices.Equal) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	})
 }

@@ -79,8 +79,12 @@ func startWithPeer(t *testing.T, change func(*Config)) (*node, *raftmeta.Transpo
 	return n, peer, raftmeta.ServerID(self.Node, self.Directory)
 }
 
-// acceptRaft passes a listener's connections to a transport.
-func acceptRaft(ln transport.Listener, to *raftmeta.Transport) {
+type raftAcceptor interface {
+	AcceptRaft(conn transport.Conn, first []byte) error
+}
+
+// acceptRaft passes a listener's connections to a transport or a Quorum.
+func acceptRaft(ln transport.Listener, to raftAcceptor) {
 	for {
 		conn, err := ln.Accept()
 		if err != nil {
