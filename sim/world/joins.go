@@ -32,7 +32,8 @@ func (j *joins) proposed(e replica.ISRProposed) {
 	j.of[e.Source] = now
 }
 
-func (j *joins) rejected(of replica.Source) {
+// forget discards the proposals for a partition.
+func (j *joins) forget(of replica.Source) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	delete(j.of, of)

@@ -90,6 +90,7 @@ func (s sink) forward(e event.Event) {
 		if cfg.Granted != nil {
 			cfg.Granted(s.node, s.process.metadata(), e.Topic, e.Partition)
 		}
+		s.process.joins.forget(e.Source) // a recreated topic reuses the name and the partition epochs
 		s.lead(history.EventLeads, e.Partition, history.Lead{Topic: e.Topic, Epoch: e.Epoch, End: e.Start, Damaged: e.Standing == seglog.Damaged})
 	case replica.LeadEnded:
 		if cfg.Leads != nil {
@@ -98,7 +99,7 @@ func (s sink) forward(e event.Event) {
 	case replica.ISRProposed:
 		s.process.joins.proposed(e)
 	case replica.ISRRefused:
-		s.process.joins.rejected(e.Source)
+		s.process.joins.forget(e.Source)
 	case replica.LogTruncated:
 		s.lead(history.EventCut, e.Partition, history.Lead{Topic: e.Topic, Epoch: e.Epoch, End: e.To, HighWatermark: e.HighWatermark})
 	case replica.LogRestarted:
