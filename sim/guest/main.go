@@ -4,15 +4,14 @@
 //
 //	SIM_SEED SIM_SCENARIO SIM_DURATION_MS SIM_EVENTS_MAX SIM_READS_MAX SIM_OPTIONS
 //
-// Standard output consists of JSON lines: the history, the trace, a "record" line that lists the
-// injected faults, and a final "done" line. Exit status 0 means that the run completed. Status 3
-// means that the run is broken. Standard error then has the reason, and the stacks of all
-// goroutines if a budget was exceeded. Status 2 means that the runtime ended the process because of
-// a panic or a deadlock.
+// Standard output consists of JSON lines: the history, the trace, the "record" and "round" lines
+// that list the injected faults, and a final "done" line. Exit status 0 means that the run
+// completed. Status 3 means that the run is broken. Standard error then has the reason, and the
+// stacks of all goroutines if a budget was exceeded. Status 2 means that the runtime ended the
+// process because of a panic or a deadlock.
 package main
 
 import (
-	"bufio"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,29 +25,19 @@ import (
 // exitBroken is the exit status of a broken run.
 const exitBroken = 3
 
-// outBytes is the size of the standard output buffer.
-const outBytes = 256 << 10
-
 func main() {
 	options, err := parse(os.Getenv)
 	if err != nil {
 		abort(err.Error())
 	}
-	out := bufio.NewWriterSize(os.Stdout, outBytes)
-	options.Out = out
-	var once sync.Once // other goroutines may exceed the budget while this is printed
+	options.Out, options.Rounds = os.Stdout, os.Stdout // not buffered, so that a panic loses nothing
+	var once sync.Once                                 // other goroutines may exceed the budget while this is printed
 	options.Abort = func(reason string) {
-		once.Do(func() {
-			_ = out.Flush() // partial output helps with diagnosis
-			abort(reason + "\n\n" + stacks())
-		})
+		once.Do(func() { abort(reason + "\n\n" + stacks()) })
 	}
 	done, err := scenario.Run(options)
-	if lines := json.NewEncoder(out); err == nil {
+	if lines := json.NewEncoder(os.Stdout); err == nil {
 		err = errors.Join(lines.Encode(map[string]any{"record": done.Record}), lines.Encode(map[string]any{"done": done}))
-	}
-	if flushErr := out.Flush(); err == nil {
-		err = flushErr
 	}
 	if err != nil {
 		abort(err.Error())

@@ -56,6 +56,11 @@ func (r *outcome) status() int {
 	return exitOK
 }
 
+// shrinkable reports whether the run has a violation or a panic that a smaller run can repeat.
+func (r *outcome) shrinkable() bool {
+	return r.status() == exitViolation || r.report.Verdict().Checker == panicChecker
+}
+
 // verdict returns the verdict field of the run's summary line.
 func (r *outcome) verdict() string {
 	if r.broken != "" {
@@ -239,9 +244,12 @@ func both(out, second *outcome) (*outcome, error) {
 	return out, nil
 }
 
-// check runs the checkers on a run, unless the run is broken.
+// check runs the checkers on a run, unless the run is broken. A panic is the verdict of its run.
 func (r *runner) check(out *outcome) {
 	if out.broken != "" {
+		if v, ok := panicVerdict(out.result.Stderr); ok && !out.differs {
+			out.report.Verdicts = []linearizability.Verdict{v}
+		}
 		return
 	}
 	h, err := out.output.load()

@@ -87,6 +87,11 @@ func TestBudgets(t *testing.T) {
 		if status := host(t.Context(), args, &out, &errs); status != c.status {
 			t.Errorf("%s: status %d, want %d\n%s", c.args, status, c.status, errs.String())
 		}
+		if c.status == exitBroken { // the guest ended without flushing anything
+			if trace, err := os.ReadFile(filepath.Join(dir, "late-repeat-1", traceFile)); !bytes.Contains(trace, []byte("faults: ")) {
+				t.Errorf("%s: the saved trace is %q, %v", c.args, trace, err)
+			}
+		}
 		for _, words := range c.message {
 			if !strings.Contains(out.String(), words) {
 				t.Errorf("%s: want %q in\n%s", c.args, words, out.String())

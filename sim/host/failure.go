@@ -264,7 +264,7 @@ func readTrace(path string) (*trace, error) {
 
 // takeHistory stores a history line. Operations and events are also added to the trace.
 func (t *trace) takeHistory(line []byte) {
-	if bytes.HasPrefix(line, donePrefix) || bytes.HasPrefix(line, recordPrefix) {
+	if bytes.HasPrefix(line, donePrefix) || bytes.HasPrefix(line, recordPrefix) || bytes.HasPrefix(line, roundPrefix) {
 		return
 	}
 	t.history = append(append(t.history, line...), '\n')

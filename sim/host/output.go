@@ -9,6 +9,7 @@ import (
 	"hash/fnv"
 	"io"
 	"os"
+	"time"
 
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/replay"
@@ -17,7 +18,8 @@ import (
 
 // output is the parsed output of a guest.
 type output struct {
-	hash    string // hash of all lines except the record, which describes the other lines
+	hash    string // hash of all lines except the record and its rounds, which describe the other lines
+	ops     int    // number of operations in the history
 	record  replay.Record
 	done    *scenario.Done
 	history []byte // the unmodified history lines
@@ -30,16 +32,29 @@ var (
 	tracePrefix  = []byte(`{"trace":`)
 	donePrefix   = []byte(`{"done":`)
 	recordPrefix = []byte(`{"record":`)
+	roundPrefix  = []byte(`{"round":`)
+	opPrefix     = []byte(`{"op":`)
 )
 
 // readOutput reads a guest's standard output from a file.
 func readOutput(path string) (*output, error) {
 	o, sum := &output{}, fnv.New64a()
+	var lastTrace []byte
 	err := eachLine(path, func(line []byte) error {
 		if bytes.HasPrefix(line, recordPrefix) {
 			return json.Unmarshal(line, &struct {
 				Record *replay.Record `json:"record"`
 			}{&o.record})
+		}
+		if bytes.HasPrefix(line, roundPrefix) {
+			var l struct {
+				Round replay.Round `json:"round"`
+			}
+			if err := json.Unmarshal(line, &l); err != nil {
+				return err
+			}
+			o.record.Apply(l.Round)
+			return nil
 		}
 		_, _ = sum.Write(line)
 		_, _ = sum.Write([]byte{'\n'})
@@ -47,6 +62,7 @@ func readOutput(path string) (*output, error) {
 		case o.done != nil:
 			return errors.New("lines after the last")
 		case bytes.HasPrefix(line, tracePrefix):
+			lastTrace = append(lastTrace[:0], line...)
 		case bytes.HasPrefix(line, donePrefix):
 			var d struct {
 				Done *scenario.Done `json:"done"`
@@ -56,11 +72,21 @@ func readOutput(path string) (*output, error) {
 			}
 			o.done = d.Done
 		default:
+			if bytes.HasPrefix(line, opPrefix) {
+				o.ops++
+			}
 			o.history = append(append(o.history, line...), '\n')
 		}
 		return nil
 	})
 	o.hash = fmt.Sprintf("%016x", sum.Sum64())
+	var last struct {
+		Trace struct {
+			T time.Duration `json:"t"`
+		} `json:"trace"`
+	}
+	_ = json.Unmarshal(lastTrace, &last) // a run may end before its first trace line
+	o.record.Finish(last.Trace.T)
 	return o, err
 }
 

@@ -33,7 +33,7 @@ func (r *runner) batch(ctx context.Context, jobs []job, keepGoing bool, out io.W
 		fmt.Fprintln(out, o.line())
 		t.add(o)
 		if o.status() != exitOK {
-			if r.o.shrink && o.status() == exitViolation { // the story replaces the long report
+			if r.o.shrink && o.shrinkable() { // the story replaces the long report
 				violations = append(violations, o)
 				fmt.Fprintln(out, "saved in", r.failureDir(o))
 			} else {

@@ -57,7 +57,7 @@ func (r *runner) shrink(ctx context.Context, failed *outcome, out io.Writer) (sh
 	s := &shrinker{r: r, failed: failed, options: options}
 	f := shrink.Failure{Case: shrink.Case{Duration: failed.job.duration, Reduction: reduction}, Record: failed.output.record}
 	if failed.report.Verdict().Checker != livenessChecker { // a smaller cluster may legitimately be unavailable
-		f.Nodes = failed.output.done.Nodes
+		f.Nodes = failed.output.record.Nodes
 	}
 	fmt.Fprintf(out, "shrinking seed %d of %s\n", failed.job.seed, failed.job.scenario)
 	limit := cmp.Or(r.o.limit, shrinkLimitDefault)
@@ -164,8 +164,8 @@ func (s *shrinker) save(ctx context.Context, j job, out io.Writer) (faults int, 
 		return 0, err
 	}
 	fmt.Fprintf(out, "%sfaults %d → %d, operations %d → %d, clients %d → %d, nodes %d → %d, duration %s → %s\n", story,
-		s.failed.faults, o.faults, before.done.Ops, o.output.done.Ops, len(before.record.Clients), len(o.output.record.Clients),
-		before.done.Nodes, o.output.done.Nodes, s.failed.job.duration, j.duration)
+		s.failed.faults, o.faults, before.ops, o.output.ops, len(before.record.Clients), len(o.output.record.Clients),
+		before.record.Nodes, o.output.record.Nodes, s.failed.job.duration, j.duration)
 	fmt.Fprintf(out, "timeline: %s\nreplay: %s\n", filepath.Join(dir, timelineFile), run.Replay)
 	return o.faults, nil
 }

@@ -91,12 +91,14 @@ func (r *run) startSchedule(stop <-chan struct{}) {
 		now = r.watch.Now // such a run differs from the seed's own run anyway
 	}
 	began := now()
-	r.record.Began = began.Sub(r.origin)
+	r.record.Began, r.record.Clients, r.record.Nodes = began.Sub(r.origin), r.running(), len(r.plan.Nodes)
 	r.schedule = &replay.Schedule{
 		Now:       func() time.Duration { return now().Sub(began) },
 		Sleep:     func(d time.Duration) bool { return r.world.Sleep(d, stop) },
 		Reduction: r.o.Reduction,
+		Journal:   r.o.Rounds,
 	}
+	r.schedule.Start(r.record)
 }
 
 // play gives the stage its own track and random stream.

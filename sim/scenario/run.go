@@ -51,6 +51,8 @@ type Options struct {
 	Abort func(reason string)
 	// Out receives the history and the trace.
 	Out io.Writer
+	// Rounds, if not nil, receives the journal of the faults, in concurrent writes of whole lines.
+	Rounds io.Writer
 	// Faults changes the swarm. A name adds a fault, a name with a leading '-' removes it, and
 	// "none" removes all faults that were drawn.
 	Faults []string
@@ -159,7 +161,7 @@ func Run(o Options) (Done, error) {
 		err = broken("%w", closeErr)
 	}
 	if err == nil {
-		r.record.Rounds, r.record.Clients = r.schedule.Rounds(), r.running()
+		r.record.Rounds = r.schedule.Rounds()
 		err = r.checkFailures()
 	}
 	return r.done(), err

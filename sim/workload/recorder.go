@@ -101,7 +101,7 @@ func (r *Recorder) Trace(lane, what string) {
 	b = append(b, "}}\n"...)
 	r.line = b
 	_, err := r.buffer.Write(b)
-	r.keep(err)
+	r.endLine(err)
 }
 
 // appendText appends s as a JSON string.
@@ -128,6 +128,13 @@ func (r *Recorder) keep(err error) {
 	}
 }
 
+// endLine takes the result of writing a line. It flushes the line, so that a panic does not lose it.
+// The caller holds the lock.
+func (r *Recorder) endLine(err error) {
+	r.keep(err)
+	r.keep(r.buffer.Flush())
+}
+
 // Event writes a fault or a mark. A time of 0 means the current time.
 func (r *Recorder) Event(e history.Event) {
 	r.mu.Lock()
@@ -139,7 +146,7 @@ func (r *Recorder) Event(e history.Event) {
 		e.At = r.Now()
 	}
 	r.noteDamage(&e)
-	r.keep(r.writer.Event(e))
+	r.endLine(r.writer.Event(e))
 }
 
 // Fail records a protocol violation that the history cannot express, such as an undecodable or
@@ -307,7 +314,7 @@ func (r *Recorder) End(op *history.Op, outcome history.Outcome, code int16, at i
 		r.progress[op.Client] = new(history.Progress)
 	}
 	r.progress[op.Client].Take(op)
-	r.keep(r.writer.Op(op))
+	r.endLine(r.writer.Op(op))
 }
 
 // Drop discards an operation that did not take place.

@@ -1,7 +1,9 @@
 package replay
 
 import (
+	"encoding/json"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -70,5 +72,44 @@ func TestSplit(t *testing.T) {
 		if _, _, err := Split(text); err == nil || !strings.Contains(err.Error(), "must be") {
 			t.Errorf("%s: %v", text, err)
 		}
+	}
+}
+
+// The journal gives the same record as a completed run, and ends a round that was in progress.
+func TestJournal(t *testing.T) {
+	var journal strings.Builder
+	var now time.Duration
+	s := &Schedule{Journal: &journal, Now: func() time.Duration { return now }, Sleep: func(d time.Duration) bool {
+		now += d
+		return true
+	}}
+	want := Record{Began: time.Second, Clients: []string{"c1", "c2"}, Nodes: 3}
+	s.Start(want)
+	kill, script := s.Track("kill", stream), s.Track(Script, stream)
+	for range 2 {
+		kill.Next(time.Second)
+		kill.Hits("n2")
+		kill.Rand.Uint64()
+		script.Next(0)
+		now += time.Second
+	}
+	want.Rounds = s.Rounds()
+	want.Rounds[2].End, want.Rounds[3].End = now, now
+
+	var got Record
+	for text := range strings.Lines(journal.String()) {
+		line := struct {
+			Record *Record
+			Round  *Round
+		}{Record: &got}
+		if err := json.Unmarshal([]byte(text), &line); err != nil {
+			t.Fatal(err)
+		}
+		if line.Round != nil {
+			got.Apply(*line.Round)
+		}
+	}
+	if got.Finish(want.Began + now); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -10,6 +10,7 @@ package replay
 
 import (
 	"cmp"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -36,12 +37,13 @@ type Round struct {
 // Scripted reports whether the round belongs to a script.
 func (r Round) Scripted() bool { return r.Track == Script || strings.HasPrefix(r.Track, Script+"/") }
 
-// Record describes the parts of a completed run that a Reduction can remove.
+// Record describes the parts of a run that a Reduction can remove.
 type Record struct {
 	// Began is the start of the clients, relative to the start of the history.
 	Began   time.Duration `json:"began"`
 	Rounds  []Round       `json:"rounds"`
 	Clients []string      `json:"clients"`
+	Nodes   int           `json:"nodes"`
 	// LeftDead lists the nodes that stayed down after the heal.
 	LeftDead []string `json:"leftDead"`
 }
@@ -54,6 +56,8 @@ type Schedule struct {
 	Sleep func(d time.Duration) bool
 	// Reduction selects the rounds.
 	Reduction Reduction
+	// Journal, if not nil, receives a line whenever a round changes. See Record.Apply.
+	Journal io.Writer
 
 	newest atomic.Pointer[Track]
 }
@@ -109,6 +113,7 @@ func (t *Track) Next(wait time.Duration) bool {
 	if t.playing {
 		current := &t.played[len(t.played)-1]
 		current.End, t.playing = max(current.At, now), false
+		t.journal()
 	}
 	if s.Reduction.Fixed {
 		if len(t.pending) == 0 {
@@ -125,11 +130,15 @@ func (t *Track) Next(wait time.Duration) bool {
 	}
 	at := max(s.Now(), now+wait) // Now may lag behind the clock
 	t.played, t.playing = append(t.played, Round{Track: t.name, At: at, End: at, Draws: t.source.draws}), true
+	t.journal()
 	return true
 }
 
 // Hits records the node that the current round affects.
-func (t *Track) Hits(host string) { t.played[len(t.played)-1].Node = host }
+func (t *Track) Hits(host string) {
+	t.played[len(t.played)-1].Node = host
+	t.journal()
+}
 
 // source is a rand.Source that knows its position in a stream.
 type source struct {
