@@ -23,6 +23,7 @@ import (
 type harness struct {
 	t       *testing.T
 	clk     *manual.Clock
+	fsys    *memfs.FS
 	dir     *logdir.Dir
 	logs    []*testLog
 	cleaner *Cleaner
@@ -66,7 +67,7 @@ func newHarness(t *testing.T, logs int) *harness {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.dir = dir
+	s.fsys, s.dir = fsys, dir
 	t.Cleanup(func() { _ = dir.Close(false, 0) })
 	for i := range logs {
 		l := &testLog{s: s, log: seglog.NewLog(seglog.DefaultConfig(), logdir.EmptyState(s.clk.Wall()))}
