@@ -51,6 +51,7 @@ func TestRejectedHeartbeats(t *testing.T) {
 		"source pattern":        {joins, func(h *heartbeat) { h.Group, h.Topology.Subtopologies[0].SourceTopicRegex = "h", []string{"i.*"} }, kafka.ErrInvalidRequest},
 		"other topology":        {joins, func(h *heartbeat) { h.Topology.Subtopologies[0].SubtopologyID = "1" }, kafka.ErrInvalidRequest},
 		"sized changelog":       {joins, func(h *heartbeat) { h.Topology.Subtopologies[0].StateChangelogTopics[0].NumPartitions = 3 }, kafka.ErrStreamsInvalidTopology},
+		"no input topics":       {joins, func(h *heartbeat) { h.Group, h.Topology.Subtopologies[0].SourceTopics = "h", nil }, kafka.ErrStreamsInvalidTopology},
 		"instance in use":       {joins, func(h *heartbeat) { h.InstanceID = new("static") }, kafka.ErrUnreleasedInstanceID},
 		"static leave":          {stays, func(h *heartbeat) { h.MemberEpoch = -2 }, kafka.ErrInvalidRequest},
 		"invalid epoch":         {stays, func(h *heartbeat) { h.MemberEpoch = -3 }, kafka.ErrInvalidRequest},
