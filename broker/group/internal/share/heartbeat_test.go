@@ -1,6 +1,7 @@
 package share_test
 
 import (
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -84,4 +85,51 @@ func TestTopicChanges(t *testing.T) {
 	w.partitions = 0
 	w.machine.Deleted([]coord.DeletedTopic{{Name: "t", ID: kafka.UUID{'t'}}})
 	wantAssigned(0)
+}
+
+// TestGroupCounts checks the number of share groups in each state, also after a load.
+func TestGroupCounts(t *testing.T) {
+	w := newWorld(t)
+	for _, step := range []struct {
+		do   func()
+		want map[string]int
+	}{
+		{func() { w.beat("a", 0); w.beat("b", 0) }, map[string]int{"share/Stable": 1}},
+		{func() { w.respond(kafka.ErrNone); w.beat("a", -1) }, map[string]int{"share/Stable": 1}},
+		{func() { w.load(w.log) }, map[string]int{"share/Stable": 1}},
+		{func() { w.beat("b", -1) }, map[string]int{"share/Empty": 1}},
+		{func() { w.load(w.log) }, map[string]int{"share/Empty": 1}},
+		{func() { w.send(&kmsg.DeleteGroupsRequest{Groups: []string{"g"}}); w.respond(kafka.ErrNone) }, map[string]int{}},
+		{func() { w.load(w.log) }, map[string]int{}},
+	} {
+		step.do()
+		got := map[string]int{}
+		for _, c := range w.machine.Census() {
+			if c.N != 0 {
+				got[c.What] = c.N
+			}
+		}
+		if !maps.Equal(got, step.want) {
+			t.Fatalf("after %d records: %v, want %v", len(w.log), got, step.want)
+		}
+	}
+}
+
+// TestTooManyPartitions checks that a group creates no partition state that it cannot record.
+func TestTooManyPartitions(t *testing.T) {
+	w := newWorld(t)
+	w.machine.SetMaxMessageBytes(1000)
+	w.partitions = 1000
+	resp := w.beat("a", 0)
+	if len(w.sends) > 0 || len(resp.Assignment.TopicPartitions) > 0 {
+		t.Fatalf("%d requests to the share coordinators, assignment %+v", len(w.sends), resp.Assignment)
+	}
+	w.machine.SetMaxMessageBytes(1 << 20)
+	for range 2 {
+		w.pass(30 * time.Second)
+		resp = w.beat("a", resp.MemberEpoch)
+	}
+	if ops := w.respond(kafka.ErrNone); len(ops) != w.partitions {
+		t.Errorf("with a higher limit, %d partitions are initialized", len(ops))
+	}
 }
