@@ -2,6 +2,8 @@ package group
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -223,5 +225,63 @@ func TestNewestOfTwoTransactions(t *testing.T) {
 			w.end(order[1])
 			w.check(t, 7)
 		})
+	}
+}
+
+// TestTxnCommitValidation checks Kafka's error codes for TxnOffsetCommit (KIP-447). The group "g" is
+// waiting for the assignment of its static member, which does not block a transactional commit. Only
+// an accepted offset is written, as a part of the transaction.
+func TestTxnCommitValidation(t *testing.T) {
+	type request = kmsg.TxnOffsetCommitRequest
+	for name, c := range map[string]struct {
+		change func(*request)
+		want   kafka.ErrorCode
+	}{
+		"member":                   {func(*request) {}, kafka.ErrNone},
+		"no member":                {func(r *request) { r.MemberID, r.Generation = "", -1 }, kafka.ErrNone},
+		"version without a member": {func(r *request) { r.Version, r.MemberID = 2, "other" }, kafka.ErrNone},
+		"unknown member":           {func(r *request) { r.MemberID = "other" }, kafka.ErrUnknownMemberID},
+		"fenced instance":          {func(r *request) { r.MemberID, r.InstanceID = "other", new("i") }, kafka.ErrFencedInstanceID},
+		"other generation":         {func(r *request) { r.Generation = 2 }, kafka.ErrIllegalGeneration},
+		"unknown group":            {func(r *request) { r.Version, r.Group = 5, "h" }, kafka.ErrIllegalGeneration},
+		"unknown group, version 6": {func(r *request) { r.Version, r.Group = 6, "h" }, kafka.ErrGroupIDNotFound},
+		"unknown partition":        {func(r *request) { r.Topics[0].Partitions[0].Partition = 8 }, kafka.ErrUnknownTopicOrPartition},
+		"topic ID":                 {func(r *request) { r.Version, r.Topics[0].Topic = 6, "" }, kafka.ErrNone},
+		"unknown topic ID":         {func(r *request) { r.Version, r.Topics[0].TopicID = 6, topicID(9) }, kafka.ErrUnknownTopicID},
+		"large metadata":           {func(r *request) { r.Topics[0].Partitions[0].Metadata = new(strings.Repeat("m", 4097)) }, kafka.ErrOffsetMetadataTooLarge},
+	} {
+		w := newWorld(testConfig())
+		must(w.command("join inst=i"))
+		r := &request{Version: 3, Group: "g", MemberID: long("i#1"), Generation: 1, Topics: []kmsg.TxnOffsetCommitRequestTopic{
+			{Topic: "t", TopicID: topicID(1), Partitions: make([]kmsg.TxnOffsetCommitRequestTopicPartition, 1)},
+		}}
+		c.change(r)
+		out := w.m().Handle(w.t, w.topics, coord.Request{Body: r, Txn: &coord.Producer{ID: 9}})
+		resp := slices.Concat(out.Immediate, out.Replies)[0].Response.(*kmsg.TxnOffsetCommitResponse)
+		got, accepted := kafka.ErrorCode(resp.Topics[0].Partitions[0].ErrorCode), c.want == kafka.ErrNone
+		if got != c.want || (len(out.Records) == 1) != accepted || (out.Txn != nil) != accepted || (len(out.Replies) == 1) != accepted {
+			t.Errorf("%s: %s with the outcome %+v, want %s", name, got.Name(), out, c.want.Name())
+		}
+	}
+}
+
+// TestMarkerEndsTransaction checks that a marker applies or discards the latest pending offset of its
+// producer only. The response waits for the marker to be committed.
+func TestMarkerEndsTransaction(t *testing.T) {
+	for commit, want := range map[bool]int64{true: 7, false: 5} {
+		w := newTxnWorld()
+		w.commitOffset(5)
+		w.commitIn(1, 6)
+		w.commitIn(1, 7)
+		w.commitIn(2, 8)
+		marker := coord.Marker{Producer: coord.Producer{ID: 1, Epoch: 1}, Commit: commit}
+		out := w.m().Handle(w.t, w.topics, coord.Request{Body: &kmsg.WriteTxnMarkersRequest{}, Marker: &marker})
+		if out.Marker != &marker || len(out.Replies) != 1 || len(out.Records) > 0 {
+			t.Errorf("commit=%t: %+v", commit, out)
+		}
+		w.ends[len(w.log)] = []coord.Marker{marker}
+		w.check(t, want)
+		w.end(2)
+		w.check(t, 8)
 	}
 }
