@@ -3,6 +3,7 @@ package recovery
 import (
 	"slices"
 
+	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
@@ -18,14 +19,18 @@ import (
 // leave nothing to read.
 
 // restoreEmptySegment adds the empty segment that follows a log's deleted records, if a power loss
-// has left neither its file nor that of the segment before it. The journal may have only the last
-// batches of that earlier segment, so it must not become the active one.
+// has left no file for the last segment in the marks and the journal. The journal may have only the
+// last batches of that segment, and the power loss may have restored the file of an earlier
+// segment. Neither may become the active segment.
 func (p *partition) restoreEmptySegment() {
-	if len(p.entries) == 0 {
-		return
+	base, end := int64(-1), int64(-1)
+	if x := p.resume; x != nil {
+		base, end = x.Last().Base, x.End
 	}
-	last := &p.entries[len(p.entries)-1]
-	if i, _ := p.file(last.Segment); i == len(p.files) && last.Last+1 == p.start && last.Segment < p.start {
+	if n := len(p.entries); n > 0 && p.entries[n-1].Last >= end {
+		base, end = p.entries[n-1].Segment, p.entries[n-1].Last+1
+	}
+	if i, _ := p.file(base); i == len(p.files) && end == p.start {
 		p.files = append(p.files, File{Base: p.start})
 	}
 }
@@ -153,7 +158,7 @@ func (s *scanned) orphans(first seglog.Segment, entries []journal.Item) {
 	re := &rebuiltIndex{base: base}
 	for i := range entries {
 		if err == nil {
-			_, s.cut = s.step(entries[i].Data, re)
+			_, s.cut = s.step(batchesFrom(entries[i].Data, s.scanner.Next()), re)
 		}
 		if err != nil || s.cut != nil {
 			break
@@ -161,6 +166,18 @@ func (s *scanned) orphans(first seglog.Segment, entries []journal.Item) {
 	}
 	if err != nil {
 		s.cut, _ = isCut(err)
+	}
+}
+
+// batchesFrom skips the batches of a journal entry that end below offset. Entries may overlap,
+// because recovery commits the batches that it cannot prove durable again.
+func batchesFrom(data []byte, offset int64) []byte {
+	for {
+		h, _, rest, err := batch.Next(data)
+		if err != nil || h.LastOffset() >= offset {
+			return data
+		}
+		data = rest
 	}
 }
 

@@ -36,6 +36,9 @@ type partition struct {
 	start       int64 // log start
 	entries     []journal.Item
 	touched     bool
+	// restarted is set if the journal shows that the log restarted at its log start offset. If a crash
+	// interrupted the restart, the leader epoch file still describes the old log.
+	restarted bool
 
 	// below lists the segments that are entirely below the log start offset. orphans holds the
 	// journal entries of such segments that have no file.
@@ -191,16 +194,21 @@ func (p *partition) fold() {
 	} else if p.NoMarks {
 		p.synced, p.start = p.Points[n], p.Starts[n]
 	}
+	emptiedIn := uint64(0) // the last commit that truncated the log to zero
 	for _, it := range p.Journal.Items[p.id] {
 		switch it.Kind {
 		case journal.ItemEntry:
 			p.entries = append(p.entries, it)
 		case journal.ItemCut:
 			p.entries = voidAbove(p.entries, it.Offset)
+			if it.Offset == 0 {
+				emptiedIn = it.Sequence
+			}
 			if it.Sequence > asOf {
 				p.cutResume(it.Offset)
 			}
 		case journal.ItemLogStart:
+			p.restarted = it.Sequence == emptiedIn || p.restarted && it.Offset == p.start
 			p.start = it.Offset
 		case journal.ItemMark:
 			p.synced = it.Offset

@@ -21,7 +21,7 @@ func (p *partition) repair(s *scanned) (seglog.State, error) {
 	end = max(end, p.start) // records below the log start offset are deleted
 	epochs, lastEpoch := s.scanner.Epochs(), s.scanner.LastEpoch()
 	switch {
-	case restart:
+	case restart, p.restarted && end == s.segments[0].Base:
 		epochs, lastEpoch = nil, -1
 	case lastEpoch < 0 && end > 0,
 		lastEpoch < p.epochBelow && end == s.segments[0].Base: // the leader epoch file is outdated
@@ -174,7 +174,7 @@ func (p *partition) restart(s *scanned) error {
 // because that entry would contradict later batches.
 func (p *partition) repairEpochs(epochs []seglog.EpochStart) error {
 	for _, e := range p.hadEpoch {
-		if !slices.Contains(epochs, e) && e.Offset > p.start {
+		if !slices.Contains(epochs, e) && (e.Offset > p.start || p.restarted) {
 			p.entriesChanged, p.changed = true, true // F3, for a truncation by recovery: the directory is synced
 			return p.Disk.ReplaceEpochs(p.Path, epochs)
 		}
