@@ -79,6 +79,8 @@ type Cleaner struct {
 // logState is the cleaner's state for one log.
 type logState struct {
 	failed error // why the log cannot be cleaned
+	// failedStart is the log start offset at the last failure that waits for no timer.
+	failedStart int64
 	// repairs is the log's count of repairs. A repair may remove the cause of a failure.
 	repairs int64
 	// again is when to retry after a full disk or a missing key, or 0 for never.
@@ -292,6 +294,9 @@ func (c *Cleaner) candidate(l Log, v *logdir.CleanView, now int64) *candidate {
 	if n := l.Partition.Repairs(); n != k.repairs {
 		k.repairs, k.failed = n, nil
 	}
+	if k.again == 0 && v.Start > k.failedStart {
+		k.failed = nil // the unreadable records may have been deleted
+	}
 	x := &candidate{log: l, state: k, view: v, deadMin: cmp.Or(c.cfg.DeadBytesMin, deadBytesMin)}
 	x.plan = compact.Make(l.Config, &compact.Log{Segments: v.Segments, Start: v.Start, Stable: v.Stable, Cleaned: v.Cleaned}, now)
 	x.planEarly(now)
@@ -366,7 +371,7 @@ func (w *worker) clean(x *candidate, now int64) {
 		}
 		return
 	case err != nil:
-		x.state.failed, x.state.again = err, 0
+		x.state.failed, x.state.again, x.state.failedStart = err, 0, x.view.Start
 		c.cfg.Events.Emit(CleaningFailed{Topic: topic, Partition: partition, Err: err})
 		return
 	}

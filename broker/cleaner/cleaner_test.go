@@ -174,6 +174,24 @@ func TestCorruptLogIsSkipped(t *testing.T) {
 	}
 }
 
+// A log that could not be cleaned is cleaned again after its unreadable records are deleted.
+func TestCleaningResumesAfterDeleteRecords(t *testing.T) {
+	s := newHarness(t, 1)
+	j, l := s.journal(), s.logs[0]
+	l.segment("aaab")
+	s.damage("t0", l.bytes()-2)
+	s.round()
+	j.want("log-cleaning-failed t0")
+	l.segment("aaab")
+	l.log.SetLogStart(4)
+	s.dir.Submit([]logdir.Order{{P: l.p, Op: seglog.Op{Kind: seglog.OpLogStart, Offset: 4}}, {P: l.p, Op: l.log.Delete([]int64{0})}})
+	s.rounds()
+	j.want("log-cleaned t0")
+	if n := s.cleaner.Stats().Uncleanable; n != 0 {
+		t.Errorf("%d logs are uncleanable", n)
+	}
+}
+
 // damage overwrites one byte in the first segment of a topic.
 func (s *harness) damage(topic string, at int64) {
 	f, err := s.fsys.Open("/data/" + topic + "-0/00000000000000000000.log")

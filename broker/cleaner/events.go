@@ -32,7 +32,8 @@ func (e LogCleaned) Attrs() []slog.Attr {
 	}
 }
 
-// CleaningFailed reports that a log cannot be compacted until the broker restarts.
+// CleaningFailed reports that a log cannot be compacted until the log is repaired, its start offset
+// advances or the broker restarts.
 type CleaningFailed struct {
 	Topic     string
 	Partition int32

@@ -644,10 +644,10 @@ func retentionEvents() []Event {
 		{
 			Name:  "log-cleaning-failed",
 			Level: "ERROR",
-			Meaning: "A log cannot be compacted, for example because it is corrupt. The log cleaner skips it until the node " +
-				"restarts.",
+			Meaning: "A log cannot be compacted, for example because it is corrupt. The log cleaner skips it until it is " +
+				"repaired, its start offset advances or the node restarts.",
 			Attrs:  []Attr{{Key: "topic"}, {Key: "partition"}, {Key: "error"}},
-			Action: "Fix the cause in `error` and restart the node. The log keeps growing until then.",
+			Action: "Delete the unreadable records, or fix the cause in `error` and restart the node. The log keeps growing until then.",
 		},
 	}
 }
