@@ -170,11 +170,16 @@ func (l *loop) handle(r request) {
 		r.reply(controller.NotController(r.req))
 		return
 	}
-	if d.After < l.feed.next {
+	w := waiting{after: d.After, req: r.req, resp: d.Reply, reply: r.reply}
+	switch {
+	case d.After >= l.feed.next:
+		l.leadership.waiting = append(l.leadership.waiting, w)
+	case waitsForBrokers(r.req): // it may repeat a change that has not reached all brokers
+		l.leadership.propagating = append(l.leadership.propagating, w)
+		l.releasePropagated()
+	default:
 		r.reply(d.Reply)
-		return
 	}
-	l.leadership.waiting = append(l.leadership.waiting, waiting{after: d.After, req: r.req, resp: d.Reply, reply: r.reply})
 }
 
 // confirm commits a no-op record and then completes the unconfirmed fetches. A controller can lose

@@ -58,6 +58,26 @@ func TestSecurityChangesWaitForBrokers(t *testing.T) {
 	}
 }
 
+// TestRepeatedSecurityChangeWaitsForBrokers checks that a retry, which writes no record, waits for
+// the brokers like the original request.
+func TestRepeatedSecurityChangeWaitsForBrokers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := startCluster(t).nodes[1]
+		n.serveAs(1)
+		n.send(createACL("new"))
+		synctest.Wait()
+		retry := n.send(createACL("new"))
+		if synctest.Wait(); len(retry) != 0 {
+			t.Fatal("the retry was acknowledged before the broker had the ACL")
+		}
+		n.fetchAs(1, n.holder.Load().Offset()+1)
+		later := n.send(createACL("new"))
+		if synctest.Wait(); len(retry) != 1 || len(later) != 1 {
+			t.Fatal("a retry was not acknowledged after the broker had the ACL")
+		}
+	})
+}
+
 // TestFencedBrokerDoesNotDelaySecurityChanges checks that a broker that stops fetching delays the
 // response only until its session expires.
 func TestFencedBrokerDoesNotDelaySecurityChanges(t *testing.T) {
