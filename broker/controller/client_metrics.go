@@ -45,11 +45,15 @@ func editedSubscription(e configEdit, current *string) (*string, *apiError) {
 	return &value, checkValueSize(value)
 }
 
-// editedList removes the operands from a list or, if appends is set, moves them to its end.
+// editedList removes the operands from a list or, if appends is set, appends the missing ones.
 func editedList(list, operands []string, appends bool) []string {
-	list = slices.DeleteFunc(list, func(element string) bool { return slices.Contains(operands, element) })
-	if appends {
-		list = append(list, operands...)
+	if !appends {
+		return slices.DeleteFunc(list, func(element string) bool { return slices.Contains(operands, element) })
+	}
+	for _, operand := range operands {
+		if !slices.Contains(list, operand) {
+			list = append(list, operand)
+		}
 	}
 	return list
 }

@@ -18,7 +18,7 @@ func TestSubscriptionListEdits(t *testing.T) {
 		current, operand, want string
 	}{
 		{kmsg.IncrementalAlterConfigOpAppend, "a", "b,c", "a,b,c"},
-		{kmsg.IncrementalAlterConfigOpAppend, "a,b", "b", "a,b"},
+		{kmsg.IncrementalAlterConfigOpAppend, "a,b", "a,c,c", "a,b,c"},
 		{kmsg.IncrementalAlterConfigOpSubtract, "a,b,c", "b,d", "a,c"},
 	} {
 		got, rejected := editedSubscription(configEdit{name: telemetry.ConfigMetrics, op: c.op, value: &c.operand}, &c.current)

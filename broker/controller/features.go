@@ -89,6 +89,8 @@ func (m *Machine) checkFeatureUpdate(req *kmsg.UpdateFeaturesRequest, u *kmsg.Up
 		return invalid("Not all nodes of the cluster support this feature. Upgrade the nodes that run an older version.")
 	case level < now && !downgrade:
 		return invalid("Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.")
+	case level > now && downgrade:
+		return invalid("Can't downgrade to a newer version.")
 	case level < now && u.Feature == metaimage.FeatureMetadataVersion:
 		return kafka.ErrInvalidUpdateVersion, fmt.Sprintf("Unsupported metadata.version downgrade from %d to %d. Refusing to perform the requested downgrade because it might delete metadata information.", now, level)
 	}

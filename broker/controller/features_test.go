@@ -29,6 +29,7 @@ func TestUpdateFeatures(t *testing.T) {
 		{"two features", kmsg.UpdateFeaturesRequest{Version: 2}, updates{update(share, 2, 1), update(txn, 1, 1)}, kafka.ErrNone, 2, 1},
 		{"validate only", kmsg.UpdateFeaturesRequest{Version: 2, ValidateOnly: true}, updates{update(share, 2, 1)}, kafka.ErrNone, 1, 0},
 		{"unsafe downgrade", kmsg.UpdateFeaturesRequest{Version: 1}, updates{update(share, 0, 3)}, kafka.ErrNone, 0, 0},
+		{"downgrade to a higher level", kmsg.UpdateFeaturesRequest{Version: 1}, updates{update(share, 2, 2)}, invalid, 1, 0},
 		{"unsupported by a broker", kmsg.UpdateFeaturesRequest{Version: 2}, updates{update(share, 2, 1), update(txn, 2, 1)}, invalid, 1, 0},
 		{"unknown feature", kmsg.UpdateFeaturesRequest{Version: 2}, updates{update("unknown", 1, 1), update(share, 2, 1)}, invalid, 1, 0},
 		{"negative level", kmsg.UpdateFeaturesRequest{Version: 2}, updates{update(share, -1, 2)}, invalid, 1, 0},

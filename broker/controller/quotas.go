@@ -32,10 +32,16 @@ func (m *Machine) alterClientQuotas(req *kmsg.AlterClientQuotasRequest) ([]metar
 		}
 		slices.SortFunc(entity, func(a, b metarecord.QuotaEntity) int { return strings.Compare(a.EntityType, b.EntityType) })
 		text := checkQuotaEntity(entity)
+		keys := make(map[string]bool)
 		for _, op := range e.Ops {
-			if text == "" && !op.Remove {
+			switch {
+			case text != "":
+			case keys[op.Key]:
+				text = "Duplicate quota key " + op.Key
+			case !op.Remove:
 				text = checkQuota(entity, op.Key, op.Value)
 			}
+			keys[op.Key] = true
 		}
 		if text != "" {
 			res.ErrorCode, res.ErrorMessage = int16(kafka.ErrInvalidRequest), &text

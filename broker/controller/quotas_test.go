@@ -124,3 +124,11 @@ func TestQuotaChanges(t *testing.T) {
 		t.Errorf("got %v and stored %q, want %q", kafka.ErrorCode(results[0].ErrorCode), f.storedQuotas(), want)
 	}
 }
+
+func TestQuotaKeyGivenTwice(t *testing.T) {
+	f := newFixture(t)
+	results := f.alterQuotas(false, quotaEntry("user=bob", quotaOp{Key: "producer_byte_rate", Remove: true}, quotaOp{Key: "producer_byte_rate", Value: 10}))
+	if code := kafka.ErrorCode(results[0].ErrorCode); code != kafka.ErrInvalidRequest || len(f.storedQuotas()) > 0 {
+		t.Errorf("got %v and stored %q, want INVALID_REQUEST and nothing", code, f.storedQuotas())
+	}
+}

@@ -37,7 +37,8 @@ type scramChange struct {
 }
 
 // alterScramCredentials sets and removes SCRAM credentials (KIP-554). It stores only the keys that
-// verify a password. The password cannot be derived from them.
+// verify a password. The password cannot be derived from them. The changes of one user succeed or
+// fail together, because clients read one result for each user.
 func (m *Machine) alterScramCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest) ([]metarecord.Record, kmsg.Response) {
 	if len(req.Deletions)+len(req.Upsertions) > aclChangesMax {
 		return nil, ErrorReply(req, kafka.ErrInvalidRequest, "A request may contain at most 1,000 credentials.")
@@ -50,24 +51,20 @@ func (m *Machine) alterScramCredentials(req *kmsg.AlterUserSCRAMCredentialsReque
 	for _, u := range req.Upsertions {
 		seen[scramChange{u.Name, u.Mechanism}]++
 	}
-	var records []metarecord.Record
-	result := func(user string, code kafka.ErrorCode, text string) bool {
-		res := kmsg.NewAlterUserSCRAMCredentialsResponseResult()
-		res.User, res.ErrorCode, res.ErrorMessage = user, int16(code), textOrNil(text)
-		reply.Results = append(reply.Results, res)
-		return code == kafka.ErrNone
+	failed := make(map[string]apiError) // the first error of each user
+	fail := func(user string, code kafka.ErrorCode, text string) {
+		if _, earlier := failed[user]; !earlier && code != kafka.ErrNone {
+			failed[user] = apiError{code, text}
+		}
 	}
 	for _, d := range req.Deletions {
 		code, text := m.checkScram(d.Name, d.Mechanism, seen)
 		if code == kafka.ErrNone && m.img.Scram(d.Name, d.Mechanism) == nil {
 			code, text = kafka.ErrResourceNotFound, "Attempt to delete a user credential that does not exist"
 		}
-		if result(d.Name, code, text) {
-			records = append(records, &metarecord.RemoveUserScramCredential{Name: d.Name, Mechanism: d.Mechanism})
-		}
+		fail(d.Name, code, text)
 	}
-	for i := range req.Upsertions {
-		u := &req.Upsertions[i]
+	for _, u := range req.Upsertions {
 		code, text := m.checkScram(u.Name, u.Mechanism, seen)
 		switch {
 		case code != kafka.ErrNone:
@@ -76,7 +73,22 @@ func (m *Machine) alterScramCredentials(req *kmsg.AlterUserSCRAMCredentialsReque
 		case u.Iterations > scramIterationsMax:
 			code, text = kafka.ErrUnacceptableCredential, "Too many iterations"
 		}
-		if result(u.Name, code, text) {
+		fail(u.Name, code, text)
+	}
+	var records []metarecord.Record
+	succeeds := func(user string) bool {
+		res, err := kmsg.NewAlterUserSCRAMCredentialsResponseResult(), failed[user]
+		res.User, res.ErrorCode, res.ErrorMessage = user, int16(err.code), textOrNil(err.message)
+		reply.Results = append(reply.Results, res)
+		return err.code == kafka.ErrNone
+	}
+	for _, d := range req.Deletions {
+		if succeeds(d.Name) {
+			records = append(records, &metarecord.RemoveUserScramCredential{Name: d.Name, Mechanism: d.Mechanism})
+		}
+	}
+	for i := range req.Upsertions {
+		if u := &req.Upsertions[i]; succeeds(u.Name) {
 			records = append(records, scramCredential(u))
 		}
 	}

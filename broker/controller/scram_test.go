@@ -57,6 +57,9 @@ func TestAlterScramCredentials(t *testing.T) {
 		{"set twice", nil, slices.Repeat(set("bob", 1, 4096), 2), results{"bob": kafka.ErrDuplicateResource}, unchanged},
 		{"delete twice", slices.Repeat(remove("alice", 1), 2), nil, results{"alice": kafka.ErrDuplicateResource}, unchanged},
 		{"delete and set", remove("alice", 1), set("alice", 1, 4096), results{"alice": kafka.ErrDuplicateResource}, unchanged},
+		{"change mechanism", remove("alice", 1), set("alice", 2, 4096), results{"alice": kafka.ErrNone}, []string{"alice/2/4096"}},
+		{"invalid replacement", remove("alice", 1), set("alice", 2, 1), results{"alice": kafka.ErrUnacceptableCredential}, unchanged},
+		{"invalid deletion", remove("alice", 2), set("alice", 1, 4096), results{"alice": kafka.ErrResourceNotFound}, unchanged},
 		{
 			"users are independent", remove("carol", 1), set("bob", 1, 4096),
 			results{"carol": kafka.ErrResourceNotFound, "bob": kafka.ErrNone}, []string{existing, "bob/1/4096"},
@@ -67,6 +70,9 @@ func TestAlterScramCredentials(t *testing.T) {
 			d := f.Handle(f.now, &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: c.deletions, Upsertions: c.upsertions})
 			got := results{}
 			for _, r := range d.Reply.(*kmsg.AlterUserSCRAMCredentialsResponse).Results {
+				if code, earlier := got[r.User]; earlier && code != kafka.ErrorCode(r.ErrorCode) {
+					t.Errorf("%s has the results %v and %v", r.User, code, kafka.ErrorCode(r.ErrorCode))
+				}
 				got[r.User] = kafka.ErrorCode(r.ErrorCode)
 			}
 			if !maps.Equal(got, c.want) {

@@ -173,7 +173,7 @@ type Machine interface {
 	// code in every error field of the response.
 	Refuse(req kmsg.Request, code kafka.ErrorCode) kmsg.Response
 	// Census returns counts of the objects that the Machine holds, for metrics. Every call returns
-	// the same names in the same order. The cost does not depend on the counts.
+	// the same names in the same order. It runs on the state machine's goroutine, so it must be cheap.
 	Census() []Count
 }
 
