@@ -35,7 +35,7 @@ func (l *loop) snapshotEnded(err error) {
 	l.snapshotAt = l.cfg.Clock.Mono()
 	if err != nil {
 		l.snapshotNext = l.cfg.Clock.Mono().Add(snapshotRetry)
-		if !errors.Is(err, raft.ErrNothingNewToSnapshot) && !errors.Is(err, raft.ErrRaftShutdown) && !raftmeta.Superseded(err) {
+		if !errors.Is(err, raft.ErrNothingNewToSnapshot) && !errors.Is(err, raft.ErrRaftShutdown) && !raftmeta.Superseded(err) && !raftmeta.Postponed(err) {
 			mark.Hit("quorum.snapshot-failed")
 			l.cfg.Events.Emit(SnapshotFailed{Err: err})
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"strings"
 
 	"github.com/hashicorp/raft"
 
@@ -140,6 +141,12 @@ func ApplyMissing(img *metaimage.Image, b metarecord.Batch) (*metaimage.Image, e
 
 // ErrInTransaction means that no snapshot can be taken because a metadata transaction is open.
 var ErrInTransaction = errors.New("a metadata transaction is open")
+
+// Postponed reports whether Raft did not start a snapshot because of ErrInTransaction. Raft keeps
+// only the text of that error.
+func Postponed(err error) bool {
+	return err != nil && strings.HasSuffix(err.Error(), ErrInTransaction.Error())
+}
 
 // Snapshot captures the published image, which may be ahead of Raft's index.
 func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
