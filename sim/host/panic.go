@@ -8,7 +8,7 @@ import (
 )
 
 // panicChecker is the checker of the verdict that describes a panic.
-const panicChecker = "panic"
+const panicChecker = "no-panic"
 
 // panicVerdict describes the panic in a guest's standard error, if there is one. The anomaly is the
 // function that panicked. It identifies the panic across runs, whose messages may differ.

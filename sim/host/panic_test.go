@@ -9,9 +9,9 @@ func TestPanicVerdict(t *testing.T) {
 	)
 	for _, c := range []struct{ name, stderr, want string }{
 		{"invariant", "panic: epoch 7 (old)\n\ngoroutine 5 [running]:\nexample.com/m/internal/invariant.Check(...)\n\tinvariant.go:17\n" + caller + other,
-			"violation:panic replica.(*Replica).cut: epoch 7 (old)"},
+			"violation:no-panic replica.(*Replica).cut: epoch 7 (old)"},
 		{"runtime error after other output", "a warning\npanic: nil pointer\n[signal SIGSEGV]\n\ngoroutine 5 [running]:\npanic({0x1, 0x2})\n\tpanic.go:1\nruntime.panicmem(...)\n\tpanic.go:2\n" + caller,
-			"violation:panic replica.(*Replica).cut: nil pointer"},
+			"violation:no-panic replica.(*Replica).cut: nil pointer"},
 		{"deadlock", "fatal error: all goroutines are asleep - deadlock!\n" + other, ""},
 		{"abort", "more than 300 events, and no panic: none\n" + other, ""},
 	} {
