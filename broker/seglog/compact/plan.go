@@ -28,8 +28,8 @@ type Log struct {
 
 // Plan is the part of a log that can be cleaned now.
 type Plan struct {
-	// From is the first dirty offset. To is the first uncleanable offset, which is always a
-	// segment's base offset.
+	// From is the first dirty offset. To is the first uncleanable offset. It is a segment's base
+	// offset, or equals From if no segment is dirty.
 	From, To int64
 	// Clean is the size of the closed segments below From. Dirty is the size of those between From
 	// and To.

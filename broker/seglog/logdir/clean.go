@@ -70,7 +70,10 @@ func (v *CleanView) Clean(j *CleanJob) (r CleanResult, err error) {
 		return r, nil // the transaction has records below the tail, so its entry must stay until the whole log is cleaned
 	}
 	f := compact.NewFilter(rules, j.Codecs)
-	for _, g := range compact.Groups(j.Config, v.Segments[first:], r.End) {
+	// A plan without dirty segments may end inside a segment. That segment must stay unchanged, because
+	// rules.Aborted omits its later transactions.
+	end := min(r.End, v.Segments[max(0, segmentAt(v.segs, j.Plan.To))].Base)
+	for _, g := range compact.Groups(j.Config, v.Segments[first:], end) {
 		exchanged, err := c.group(f, compact.Group{First: first + g.First, Last: first + g.Last})
 		r.Stats = f.Stats()
 		if err != nil {

@@ -39,7 +39,7 @@ func TestEarlierDeletedSegmentIsRestored(t *testing.T) {
 	l.epoch = 5
 	l.append(1, 100)
 	w.settle()
-	s.setStart(l.log.Next())
+	l.setStart(l.log.Next())
 	w.checkpoint(true)
 	clone := s.fs.Clone()
 	s.removeFiles(clone, l.logFiles(clone)[1:])
@@ -63,7 +63,7 @@ func TestDeletedSegmentWithRepeatedJournalEntries(t *testing.T) {
 	w.drain()
 	l.append(2, 100)
 	w.settle()
-	s.setStart(l.log.Next())
+	l.setStart(l.log.Next())
 	clone := s.fs.Clone()
 	s.removeFiles(clone, l.logFiles(clone))
 	s.check("after the power loss", clone, s.model(), s.model())
@@ -200,10 +200,10 @@ func (s *sequence) operate() string {
 	live := slices.DeleteFunc(slices.Clone(l.history), func(b batchAt) bool { return b.first < l.log.LogStart() })
 	switch k := s.rng.IntN(20); {
 	case k < 4 && len(live) > 0:
-		s.setStart(l.log.Next())
+		l.setStart(l.log.Next())
 		return "delete all records"
 	case k < 5 && len(live) > 0:
-		s.setStart(live[s.rng.IntN(len(live))].last + 1)
+		l.setStart(live[s.rng.IntN(len(live))].last + 1)
 		return "delete records"
 	case k < 6 && len(live) > 0:
 		l.truncate(live[s.rng.IntN(len(live))].first)
@@ -212,16 +212,7 @@ func (s *sequence) operate() string {
 		l.restartAt(l.log.Next() + int64(s.rng.IntN(2)))
 		return "restart the log"
 	case k >= 7 && k < 11:
-		if segments := l.log.Segments(); segments[len(segments)-1].Size > 0 {
-			l.roll()
-			s.setStart(l.log.LogStart())
-			l.log.Written(l.log.Next())
-		}
-		if bases := l.log.BelowStart().Bases; len(bases) > 0 {
-			w.d.Submit([]Order{{P: l.p, Op: l.log.Delete(bases)}})
-			s.setStart(l.log.LogStart())
-		}
-		w.drain()
+		l.rollAndDelete()
 		return "roll and delete segments"
 	case k >= 11 && k < 14:
 		w.checkpoint(k == 11)
@@ -234,9 +225,23 @@ func (s *sequence) operate() string {
 	return "append"
 }
 
+// rollAndDelete closes the active segment and deletes the segments below the log start offset.
+func (l *testLog) rollAndDelete() {
+	if segments := l.log.Segments(); segments[len(segments)-1].Size > 0 {
+		l.roll()
+		l.setStart(l.log.LogStart())
+		l.log.Written(l.log.Next())
+	}
+	if bases := l.log.BelowStart().Bases; len(bases) > 0 {
+		l.w.d.Submit([]Order{{P: l.p, Op: l.log.Delete(bases)}})
+		l.setStart(l.log.LogStart())
+	}
+	l.w.drain()
+}
+
 // setStart submits a log start offset and waits until it is durable.
-func (s *sequence) setStart(offset int64) {
-	w, l := s.w, s.l
+func (l *testLog) setStart(offset int64) {
+	w := l.w
 	l.log.SetLogStart(offset)
 	w.mu.Lock()
 	l.startDone = -1
