@@ -371,6 +371,27 @@ func TestLostMarkerStaysForgotten(t *testing.T) {
 	}
 }
 
+// TestTruncatedMarkerStaysForgottenAfterAKill truncates an abort marker and kills the process before it
+// syncs the transaction index. The transaction then commits. A later power loss must not restore the
+// index entry, which would hide the committed record.
+func TestTruncatedMarkerStaysForgottenAfterAKill(t *testing.T) {
+	s := newSequence(t, 0)
+	s.l.abort()
+	s.w.settle()
+	s.w.checkpoint(true)
+	s.l.truncate(1)
+	w, _ := reopenClone(t, s.w)
+	l := w.logs[0]
+	l.transact(seglog.MarkerCommit, "", "")
+	w.settle()
+	w.checkpoint(true) // recovery no longer reads the marker
+	for seed := range uint64(20) {
+		if list, err := l.afterPowerLoss(seed); err != nil || len(list) > 0 {
+			t.Fatalf("seed %d: aborted transactions are %v, want none: %v", seed, list, err)
+		}
+	}
+}
+
 // TestOldAbortsAreRebuilt covers earlier releases, which left the index entries of truncated
 // markers. The first startup after them rebuilds the indexes of all segments. A log with a corrupt
 // closed segment is left unchanged.

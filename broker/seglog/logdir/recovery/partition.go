@@ -39,6 +39,9 @@ type partition struct {
 	// restarted is set if the journal shows that the log restarted at its log start offset. If a crash
 	// interrupted the restart, the leader epoch file still describes the old log.
 	restarted bool
+	// truncated is set if the journal has a truncation of the log. The new length of a transaction index
+	// may then exist only in the page cache.
+	truncated bool
 
 	// below lists the segments that are entirely below the log start offset. orphans holds the
 	// journal entries of such segments that have no file.
@@ -201,6 +204,7 @@ func (p *partition) fold() {
 			p.entries = append(p.entries, it)
 		case journal.ItemCut:
 			p.entries = voidAbove(p.entries, it.Offset)
+			p.truncated = true
 			if it.Offset == 0 {
 				emptiedIn = it.Sequence
 			}
@@ -243,9 +247,10 @@ func (p *partition) dropResume() {
 	}
 }
 
-// cutResume discards a resume point above offset, to which the log was truncated.
+// cutResume discards a resume point above offset, to which the log was truncated. A restart truncates
+// the log to zero, and also invalidates the resume point of a log that was empty.
 func (p *partition) cutResume(offset int64) {
-	if p.resume != nil && p.resume.End > offset {
+	if p.resume != nil && (p.resume.End > offset || offset == 0) {
 		p.dropResume()
 	}
 	if p.producersTo > offset {

@@ -339,7 +339,7 @@ func (p *partition) rebuildTxnIndex(seg *seglog.Segment, re *rebuiltIndex) error
 	if err := durable.AppendTo(&p.Disk.Reserve, p.Path+"/"+file, buf, int64(n)*seglog.TxnEntryLen, false); err != nil {
 		return err
 	}
-	if len(buf) == 0 && p.names[file] <= int64(n)*seglog.TxnEntryLen {
+	if len(buf) == 0 && p.names[file] <= int64(n)*seglog.TxnEntryLen && !p.truncated {
 		return nil // the file is unchanged
 	}
 	return cmp.Or(p.Disk.SyncNamed(p.Path+"/"+file, durable.PromiseAborts), p.Disk.SyncDir(p.Path, durable.PromiseAbortsEntry))

@@ -112,6 +112,11 @@ func (p *partition) scan() (*scanned, error) {
 				s.headless = true
 			}
 		}
+		if len(files) > 0 && files[0].Base < p.start && p.restarted && p.claimed <= p.start {
+			// A crash interrupted the restart. Some old segments may be missing, so a scan of the others
+			// would find outdated producers.
+			s.remnants, files = true, nil
+		}
 		if len(files) == 0 {
 			files = []File{{Base: p.start}}
 		}
