@@ -51,12 +51,13 @@ type testLog struct {
 	last             seglog.Done // the last Truncated completion
 	startDone        int64
 	failed           *seglog.Done
-	history          []batchAt // the log as submitted, ascending
-	ordered          int64     // log end offset as submitted
-	busy             int       // other operations in flight
-	limit            int64     // upper bound of D during a truncation; otherwise -1
-	since            int64     // end offset after the last truncation, which may drop producers
-	from             int64     // highest log start offset requested since the last truncation
+	exchanges        []seglog.Done // Exchanged completions
+	history          []batchAt     // the log as submitted, ascending
+	ordered          int64         // log end offset as submitted
+	busy             int           // other operations in flight
+	limit            int64         // upper bound of D during a truncation; otherwise -1
+	since            int64         // end offset after the last truncation, which may drop producers
+	from             int64         // highest log start offset requested since the last truncation
 	deleted          bool
 	begun            []seglog.ProducerEntry // producers below the start of a restarted log
 }
@@ -178,6 +179,8 @@ func (w *world) DiskDone(list []Completion) {
 			l.last = d
 		case seglog.LogStarted:
 			l.startDone = d.UpTo
+		case seglog.Exchanged:
+			l.exchanges = append(l.exchanges, d)
 		case seglog.Failed:
 			l.failed = &d
 		}
