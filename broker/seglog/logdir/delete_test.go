@@ -287,6 +287,27 @@ func TestStrayKeepsRecords(t *testing.T) {
 }
 
 // list returns the entries of a directory.
+// TestStrayKeepsItsStanding checks that a late request to clear a standing does not change the
+// directory of a detached partition.
+func TestStrayKeepsItsStanding(t *testing.T) {
+	w := newWorld(t, memfs.New(), nil)
+	l := w.openWith(1, 1, 50)
+	defer func() { _ = w.d.Close(false, 0) }()
+	if err := l.p.SetStanding(seglog.Doubtful); err != nil {
+		t.Fatal(err)
+	}
+	path, err := w.d.MarkStray(l.p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := l.p.SetStanding(seglog.Intact); !errors.Is(err, ErrNotFound) {
+		t.Errorf("SetStanding returned %v, want ErrNotFound", err)
+	}
+	if _, err := w.fs.Stat(path + "/" + seglog.StandingFile); err != nil {
+		t.Error(err)
+	}
+}
+
 func list(t *testing.T, fsys vfs.FS, folder string) []vfs.Info {
 	t.Helper()
 	infos, err := fsys.List(folder)

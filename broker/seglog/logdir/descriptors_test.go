@@ -1,6 +1,7 @@
 package logdir
 
 import (
+	"errors"
 	"runtime"
 	"slices"
 	"testing"
@@ -98,6 +99,22 @@ func (w *world) advanceUntil(so func() bool) {
 	for !so() {
 		w.clk.Advance(filesRetry)
 		runtime.Gosched()
+	}
+}
+
+// TestNoFilesForAnIndex checks that a read fails if no descriptor is left for the offset index. A read
+// ignores other errors of the index, and scans the segment instead.
+func TestNoFilesForAnIndex(t *testing.T) {
+	w, faults := faultyWorld(t)
+	l := w.openWith(12, 1, 300)
+	defer func() { _ = w.d.Close(false, 0) }()
+	w.drain()
+	for _, c := range []struct{ cause, want error }{{vfs.ErrNoFiles, vfs.ErrNoFiles}, {errDisk, nil}} {
+		remove := faults.Add(faultfs.Rule{Ops: []faultfs.Op{faultfs.OpOpen}, Pattern: l.p.path() + "/*" + seglog.IndexSuffix, Err: c.cause})
+		if err := l.verify(l.p, 3, 4, l.history); !errors.Is(err, c.want) {
+			t.Errorf("%v: the read returned %v, want %v", c.cause, err, c.want)
+		}
+		remove()
 	}
 }
 

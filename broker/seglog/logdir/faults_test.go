@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/broker/seglog/logdir/recovery"
+	"github.com/moldau/moldau/disk/faultfs"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
 )
@@ -279,6 +280,23 @@ func TestWriteError(t *testing.T) {
 	}
 	if err := w.d.Close(true, 0); err == nil {
 		t.Error("a clean stop of a lost directory")
+	}
+}
+
+// TestTruncationError checks that the replica is notified if an I/O error stops its truncation.
+func TestTruncationError(t *testing.T) {
+	w, faults := faultyWorld(t)
+	l := w.openWith(3, 1, 50)
+	defer func() { _ = w.d.Close(false, 0) }()
+	faults.Add(faultfs.Rule{Ops: []faultfs.Op{faultfs.OpTruncate}, Pattern: l.p.path() + "/*", Err: errDisk})
+	w.d.Submit([]Order{{P: l.p, Op: seglog.Op{Kind: seglog.OpTruncate, Offset: 1}}})
+	if err := w.d.lane.call(func(*lane) {}); err != nil {
+		t.Fatal(err)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if l.failed == nil || l.failed.Class != seglog.ClassOffline || l.truncated > 0 {
+		t.Errorf("the failure is %+v, and %d truncations completed", l.failed, l.truncated)
 	}
 }
 

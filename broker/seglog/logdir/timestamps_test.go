@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/disk/vfs"
 )
 
 // TestPowerLossKeepsTheTimeIndexTruncated checks that the entries of removed batches do not return.
@@ -56,6 +57,34 @@ func TestPowerLossKeepsTheTimeIndexTruncated(t *testing.T) {
 				l.checkSearches(fsys.CrashClone(rand.New(rand.NewPCG(seed, 9))), since, kept)
 			}
 		})
+	}
+}
+
+// TestRecoveryRebuildsTheIndexesOfAClosedSegment removes both indexes of a segment that the marks do not
+// cover. The rebuilt time index must be valid, and searches must find every timestamp.
+func TestRecoveryRebuildsTheIndexesOfAClosedSegment(t *testing.T) {
+	s := newSequence(t, 0)
+	l, cfg := s.l, testLogConfig()
+	cfg.SegmentBytes = 1 << 20
+	l.log.SetConfig(cfg)
+	for range 8 {
+		l.append(1, 3000)
+	}
+	closed := l.roll()
+	l.append(1, 100)
+	s.w.settle()
+	s.w.drain()
+	s.removeFiles(s.fs, []string{seglog.FileName(0, seglog.IndexSuffix), seglog.FileName(0, seglog.TimeIndexSuffix)})
+	w, _ := reopenClone(t, s.w)
+	p := w.logs[0].p
+	times, err := vfs.ReadFile(w.fs, p.segments()[0].Name(seglog.TimeIndexSuffix), durable.SmallFileMax)
+	if n, _ := seglog.CheckTimeIndex(times, 0, closed); err != nil || n < 2 || n*seglog.TimeEntryLen != len(times) {
+		t.Errorf("the time index has %d valid entries in %d bytes: %v", n, len(times), err)
+	}
+	for offset := range closed {
+		if found, err := p.OffsetForTimestamp(w.clk.Wall()+offset, 0, math.MaxInt64); err != nil || found.Offset != offset {
+			t.Errorf("found offset %d, %v; want %d", found.Offset, err, offset)
+		}
 	}
 }
 
