@@ -461,6 +461,7 @@ func (b *Broker) follow() {
 	b.encryption.keeper.Apply(img)
 	b.manager.Load().Apply(img)
 	b.fetcher.Apply(img)
+	b.courier.Apply(img)
 	b.tier.Apply(img)
 	b.watchLed(old, img)
 	if was := old.Broker(me.BrokerID); !me.Fenced && (was == nil || was.Fenced) && b.running() == nil {

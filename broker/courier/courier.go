@@ -60,7 +60,8 @@ type Courier struct {
 	mu     sync.Mutex
 	closed bool
 	queues map[route]*queue
-	conns  map[transport.Conn]struct{}
+	conns  map[transport.Conn]int32 // the broker of each connection
+	image  *metaimage.Image         // of the last call to Apply
 
 	removeOnEnd func()
 }
@@ -89,7 +90,7 @@ type call struct {
 
 // New returns a Courier.
 func New(cfg Config) *Courier {
-	c := &Courier{cfg: cfg, stop: make(chan struct{}), queues: make(map[route]*queue), conns: make(map[transport.Conn]struct{})}
+	c := &Courier{cfg: cfg, stop: make(chan struct{}), queues: make(map[route]*queue), conns: make(map[transport.Conn]int32)}
 	c.removeOnEnd = cfg.Life.OnEnd(func() { c.end() })
 	return c
 }
@@ -223,7 +224,7 @@ func (c *Courier) dial(to int32) (*uplink.Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("dial broker %d: %w", to, err)
 	}
-	if !c.track(conn) {
+	if !c.track(conn, to) {
 		_ = conn.Close() // the node is stopping
 		return nil, transport.ErrClosed
 	}
@@ -231,11 +232,11 @@ func (c *Courier) dial(to int32) (*uplink.Client, error) {
 }
 
 // track registers an open connection. It returns false if the Courier is closed.
-func (c *Courier) track(conn transport.Conn) bool {
+func (c *Courier) track(conn transport.Conn, to int32) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.closed {
-		c.conns[conn] = struct{}{}
+		c.conns[conn] = to
 	}
 	return !c.closed
 }
@@ -245,6 +246,28 @@ func (c *Courier) drop(conn transport.Conn) {
 	delete(c.conns, conn)
 	c.mu.Unlock()
 	_ = conn.Close() // the connection has no pending requests
+}
+
+// Apply closes the connections to the brokers that img fences. A broker that has lost power never
+// responds, and its requests would block their transactions for the full timeout.
+func (c *Courier) Apply(img *metaimage.Image) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	before := c.image
+	c.image = img
+	if before == nil || c.closed {
+		return
+	}
+	for conn, to := range c.conns { //det:ok the connections are independent
+		if inService(before, to) && !inService(img, to) {
+			c.wg.Go(func() { _ = conn.Close() }) // unblocks its reader
+		}
+	}
+}
+
+func inService(img *metaimage.Image, id int32) bool {
+	b := img.Broker(id)
+	return b != nil && !b.Fenced
 }
 
 // Close closes all connections and waits for the requests in flight to finish.

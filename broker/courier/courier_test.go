@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,6 +13,8 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/clock/manual"
+	"github.com/moldau/moldau/clock/sysclock"
+	"github.com/moldau/moldau/net/memnet"
 	"github.com/moldau/moldau/net/transport"
 )
 
@@ -81,4 +84,42 @@ func TestSilentConnection(t *testing.T) {
 	sendAfterAPause(1, 0)
 	p.silent.Store(1)
 	sendAfterAPause(2, dialTimeout)
+}
+
+// A request to a broker that never responds fails as soon as that broker is fenced.
+func TestFencedBrokerEndsItsRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		imageOf := func(fenced bool) *metaimage.Image {
+			b := metarecord.NewRegisterBroker()
+			b.BrokerID, b.Fenced, b.EndPoints = 2, fenced, []metarecord.BrokerEndpoint{{Name: "IN", Host: "two", Port: 9092}}
+			image, _, err := metaimage.New("cluster").Apply([]metarecord.Record{b}, 0, 1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return image
+		}
+		network, serving := memnet.New(sysclock.New()), imageOf(false)
+		silent, err := network.Listen("two:9092")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer silent.Close()
+		c := New(Config{NodeID: 1, Network: network, Listener: "IN", Timeout: time.Hour, Image: func() *metaimage.Image { return serving }})
+		defer c.Close()
+		c.Apply(serving)
+		done := make(chan kmsg.Response, 1)
+		c.Send(2, kmsg.NewPtrWriteTxnMarkersRequest(), func(resp kmsg.Response) { done <- resp })
+		conn, err := silent.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		for _, fenced := range []bool{false, true} {
+			synctest.Wait()
+			c.Apply(imageOf(fenced))
+			if synctest.Wait(); (len(done) == 1) != fenced {
+				t.Fatalf("fenced=%t: %d requests have ended", fenced, len(done))
+			}
+		}
+	})
 }
