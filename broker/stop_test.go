@@ -32,6 +32,12 @@ func (h *heldCleaner) Emit(e event.Event) {
 // A stopping broker no longer follows the metadata log. While it waits for its cleaner, it closes a
 // connection that requests metadata, and does not answer with outdated leaders.
 func TestStoppingBrokerServesNoMetadata(t *testing.T) {
+	for _, req := range []kmsg.Request{kmsg.NewPtrMetadataRequest(), kmsg.NewPtrDescribeConfigsRequest()} {
+		t.Run(kmsg.NameForKey(req.Key()), func(t *testing.T) { checkStoppingBrokerRejects(t, req) })
+	}
+}
+
+func checkStoppingBrokerRejects(t *testing.T, req kmsg.Request) {
 	cleaner := &heldCleaner{held: make(chan struct{}), released: make(chan struct{})}
 	n, err := launch(t, memfs.New(), 7, cleaner, config.Property{Name: "log.cleaner.backoff.ms", Value: "0"})
 	if err != nil {
@@ -56,7 +62,7 @@ func TestStoppingBrokerServesNoMetadata(t *testing.T) {
 	n.cancel()
 	for time.Now().Before(deadline) {
 		var size [4]byte
-		c.sendOnly(kmsg.NewPtrMetadataRequest())
+		c.sendOnly(req)
 		if _, err := io.ReadFull(c.conn, size[:]); err != nil {
 			return
 		}
@@ -64,5 +70,5 @@ func TestStoppingBrokerServesNoMetadata(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	t.Error("the stopping broker still answers Metadata requests")
+	t.Error("the stopping broker still responds")
 }

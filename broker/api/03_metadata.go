@@ -26,6 +26,14 @@ const (
 // keep its connections open for a long time.
 var errStopping = errors.New("the broker is stopping")
 
+// describesMetadata reports whether a request only reads the broker's metadata image. DescribeCluster
+// is exempt, because brokers identify a controller with it.
+func describesMetadata(key int16) bool {
+	return slices.Contains([]kmsg.Key{
+		kmsg.Metadata, kmsg.DescribeConfigs, kmsg.DescribeACLs, kmsg.DescribeClientQuotas, kmsg.DescribeUserSCRAMCredentials, kmsg.DescribeTopicPartitions,
+	}, kmsg.Key(key))
+}
+
 // stopping reports whether the shutdown has begun.
 func (h *Handler) stopping() bool {
 	select {

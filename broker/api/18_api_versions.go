@@ -13,7 +13,6 @@ import (
 const (
 	keyProduce     = 0
 	keyFetch       = 1
-	keyMetadata    = 3
 	keyAPIVersions = 18
 )
 

@@ -163,7 +163,7 @@ func (h *Handler) Serve(req *server.Request) (server.Body, bool, error) {
 	if req.Key == kafka.KeyDurableReport && !req.Conn.Unproven {
 		return nil, false, h.durableReport(req)
 	}
-	if req.Key == keyMetadata && h.stopping() {
+	if describesMetadata(req.Key) && h.stopping() {
 		return nil, false, errStopping
 	}
 	rule := h.rules.find(req.Key, req.Version)
