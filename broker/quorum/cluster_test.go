@@ -92,7 +92,7 @@ func (c *cluster) serve(id int32, n *node) {
 
 // settle advances the virtual time until elections and replication have finished.
 func (c *cluster) settle() {
-	time.Sleep(3 * time.Second)
+	time.Sleep(3 * time.Second) // virtual time, in which Raft's timers fire
 	synctest.Wait()
 }
 

@@ -117,7 +117,7 @@ func TestDescribeObservers(t *testing.T) {
 		n.fetchAs(6, end)
 		lagging := replicaState{ReplicaID: 6, LogEndOffset: end, LastFetchTimestamp: time.Now().UnixMilli(), LastCaughtUpTimestamp: first}
 		check(replicaState{ReplicaID: 5, LogEndOffset: end - 1, LastFetchTimestamp: first, LastCaughtUpTimestamp: -1}, lagging)
-		time.Sleep(time.Minute + time.Second)
+		time.Sleep(time.Minute + time.Second) // virtual time, until the first observer expires
 		check(lagging)
 	})
 }
