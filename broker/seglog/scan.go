@@ -21,6 +21,7 @@ type Scanner struct {
 	epoch   int32      // of the last batch, -1 before the first
 	next    int64
 	segment Segment
+	cleaned bool // the cleaner has removed records from a scanned batch
 }
 
 // ScanConfig describes the starting point of a scan.
@@ -34,6 +35,9 @@ type ScanConfig struct {
 	// Producers is the producer table as of Next, which the scan updates. If it is nil, the scan
 	// does not track producers.
 	Producers *ProducerTable
+	// Whole is set if the log has no batches below Next. Producers may then list transactions as
+	// open whose markers the cleaner has since removed.
+	Whole bool
 }
 
 // Scanned is the result of scanning one valid batch.
@@ -122,8 +126,20 @@ func (s *Scanner) Step(chunk []byte) (Scanned, int, error) {
 	if err != nil {
 		return Scanned{}, 0, s.cut(CutHeader, "%v", err)
 	}
+	if !s.cleaned && h.Count <= h.LastOffsetDelta && s.validate(&d) == nil {
+		s.reachCleaned()
+	}
 	scanned, err := s.Batch(&d)
 	return scanned, len(b), err
+}
+
+// reachCleaned handles the first batch with removed records. The cleaner stays below the last stable
+// offset, so all transactions that started before this batch have ended. Their markers follow, unless
+// none of their batches is left.
+func (s *Scanner) reachCleaned() {
+	if s.cleaned = true; s.cfg.Whole && s.cfg.Producers != nil {
+		s.cfg.Producers.endDeleted(s.cfg.Next)
+	}
 }
 
 // Torn returns the error for a file that ends within the batch at Next.

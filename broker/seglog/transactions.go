@@ -63,6 +63,18 @@ func (t *ProducerTable) end(p *producer, b *Batch) (aborted AbortedTxn, ok bool)
 	return AbortedTxn{ProducerID: p.id, FirstOffset: ended.first, LastOffset: ended.last, LastStableOffset: stable}, true
 }
 
+// endDeleted ends the open transactions that have no batch at or above offset, without a marker.
+func (t *ProducerTable) endDeleted(offset int64) {
+	t.open = slices.DeleteFunc(slices.Clone(t.open), func(x txn) bool {
+		p := t.producers[x.producer]
+		if p.lastOffset() >= offset {
+			return false
+		}
+		p.txnFirst = -1
+		return true
+	})
+}
+
 // Begins reports whether a batch would be the first of a transaction.
 func (t *ProducerTable) Begins(b *Batch) bool {
 	p := t.producers[b.ProducerID]

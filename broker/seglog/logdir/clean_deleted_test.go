@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/compact"
 	"github.com/moldau/moldau/disk/memfs"
 )
@@ -46,5 +48,44 @@ func cleanAfter(t *testing.T, remove func(*testLog)) {
 	})
 	if !errors.Is(err, ErrChanged) {
 		t.Errorf("got %v, want ErrChanged", err)
+	}
+}
+
+// TestTransactionWithDeletedStartAndExpiredMarker recovers a log from its first segment, whose
+// producer snapshot lists a transaction as open. The transaction's records are deleted. It must stay
+// open only if it has not ended.
+func TestTransactionWithDeletedStartAndExpiredMarker(t *testing.T) {
+	for marker, want := range map[seglog.Marker]int64{seglog.MarkerCommit: -1, seglog.MarkerAbort: -1, seglog.NoMarker: 0} {
+		s := newSequence(t, 0)
+		w, l := s.w, s.l
+		l.epoch = 1
+		l.transact(seglog.NoMarker, "k", "v")
+		l.roll()
+		if marker != seglog.NoMarker {
+			l.transact(marker, "", "")
+		}
+		l.put("a", "b")
+		l.put("a", "c")
+		l.roll()
+		l.put("c", "d")
+		w.settle()
+		l.setStart(1)
+		l.rollAndDelete()
+		l.put("c", "d")
+		l.put("e", "f")
+		w.settle()
+		for range 3 {
+			if _, err := l.clean(l.log.Next() - 1); err != nil {
+				t.Fatal(err)
+			}
+			w.clk.Advance(2 * time.Second)
+			w.drain()
+		}
+		w.checkpoint(true)
+		l.cut(seglog.Op{Kind: seglog.OpTruncate, Offset: l.log.Next() - 1}, l.log.Next()-1) // this voids the resume point
+		_, states := reopenClone(t, w)
+		if got := states[l.id].Producers; len(got) != 1 || got[0].FirstTxnOffset != want {
+			t.Errorf("marker %d: recovered the producers %+v, want one with the first transactional offset %d", marker, got, want)
+		}
 	}
 }

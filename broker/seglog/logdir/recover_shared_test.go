@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/buffer"
@@ -145,8 +146,11 @@ func (s *sharedSequence) commit(l *testLog, offset int64) {
 	l.log.Producers().HighWatermark(m.committed)
 }
 
-// compact commits all records of l and cleans its closed segments.
+// compact commits all records of l and cleans its closed segments. The markers that an earlier
+// compaction has left without records expire.
 func (s *sharedSequence) compact(l *testLog) {
+	s.w.clk.Advance(time.Duration(cleanConfig().DeleteRetention) * time.Millisecond)
+	s.w.drain()
 	s.commit(l, l.log.Next())
 	s.logs[l.key].cleaned = l.log.Next()
 	if _, err := l.clean(l.log.Next()); err != nil {

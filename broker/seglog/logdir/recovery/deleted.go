@@ -94,7 +94,7 @@ func (p *partition) scanBelow(to int64) (*scanned, error) {
 		s.producers = seglog.NewProducerTable(0, x.Producers)
 	} else {
 		first = seglog.EmptySegment(p.lowest(), p.Clock.Wall())
-		cfg.Next = first.Base
+		cfg.Next, cfg.Whole = first.Base, true
 		s.producers = seglog.NewProducerTable(0, p.producersAt(first.Base))
 	}
 	cfg.Producers = s.producers

@@ -121,7 +121,7 @@ func (p *partition) scan() (*scanned, error) {
 			files = []File{{Base: p.start}}
 		}
 		first = seglog.EmptySegment(files[0].Base, p.Clock.Wall())
-		cfg.Next = first.Base
+		cfg.Next, cfg.Whole = first.Base, true
 		cfg.Epochs = p.hadEpoch
 		s.producers = seglog.NewProducerTable(0, p.producersAt(first.Base))
 	}
