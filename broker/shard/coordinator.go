@@ -19,7 +19,9 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/mark"
 )
 
 // hostedCoordinator is the coordinator of an internal partition. It runs on the partition's
@@ -31,14 +33,15 @@ type hostedCoordinator struct {
 	groups  *groupconfig.Cache
 	loader  *loader
 
-	epoch     int32         // leader epoch under which it appends, -1 when idle
-	load      atomic.Uint64 // counts loads; the loader abandons all but the latest
-	upTo      int64         // where the latest load ends
-	damaged   bool          // the log cannot be loaded in this incarnation
-	pause     time.Duration // backoff before the next load after a failure
-	loadAt    clock.Mono    // when the backoff ends
-	took      time.Duration // duration of the latest successful load
-	writeAt   clock.Mono    // nothing is appended before this time
+	epoch     int32            // leader epoch under which it appends, -1 when idle
+	load      atomic.Uint64    // counts loads; the loader abandons all but the latest
+	upTo      int64            // where the latest load ends
+	started   logdir.ReadStart // of the latest load
+	damaged   bool             // the log cannot be loaded in this incarnation
+	pause     time.Duration    // backoff before the next load after a failure
+	loadAt    clock.Mono       // when the backoff ends
+	took      time.Duration    // duration of the latest successful load
+	writeAt   clock.Mono       // nothing is appended before this time
 	calls     map[coord.Token]*Call
 	nextToken coord.Token
 	// appended holds the tokens of unacknowledged appends. If one of them fails, the runtime fails.
@@ -314,7 +317,7 @@ func (hc *hostedCoordinator) begin(s *Shard, h *Handle) {
 	if !st.Leader {
 		return
 	}
-	hc.upTo = st.Next
+	hc.upTo, hc.started = st.Next, h.Partition().StartRead()
 	hc.reply(hc.runtime.Begin(st.LogStart))
 	hc.loader.start(loadJob{h: h, load: hc.load.Add(1), from: st.LogStart, upTo: st.Next})
 }
@@ -366,6 +369,10 @@ func (m *loadChunk) on(s *Shard) {
 		if errors.Is(m.err, errUnreadable) && hc.pause == loadPauseMax && p != nil && len(p.ISR) > max(1, m.h.machine.MinISR()) {
 			m.h.reportUnreadable(m.err) // the other replicas can serve the groups and accept their writes
 		}
+	case m.last && m.h.Partition().ExpiredSince(hc.started):
+		// Nothing is appended during a load, so the cleaner soon has nothing left to remove.
+		mark.Hit("coord.load-repeated-after-expiry")
+		hc.begin(s, m.h)
 	case m.last:
 		hc.pause, hc.took, hc.damaged = 0, m.took, false
 		hc.runtime.Loaded(hc.times(s), hc.image(), m.end, m.h.machine.HighWatermark())

@@ -173,10 +173,13 @@ func (writer) Refuse(r kmsg.Request, code kafka.ErrorCode) kmsg.Response {
 }
 
 // writes adds a partition with a writer coordinator and waits until the coordinator is active.
-func (w *world) writes() *Handle {
+func (w *world) writes() *Handle { return w.hosts(func() coord.Machine { return writer{} }) }
+
+// hosts adds a partition with a coordinator and waits until the coordinator is active.
+func (w *world) hosts(machine func() coord.Machine) *Handle {
 	w.manager.cfg.Coordinators = nil
 	for _, topic := range []string{kafka.OffsetsTopicName, "a", "b"} {
-		w.manager.cfg.Coordinators = append(w.manager.cfg.Coordinators, kindOf(topic, func() coord.Machine { return writer{} }))
+		w.manager.cfg.Coordinators = append(w.manager.cfg.Coordinators, kindOf(topic, machine))
 	}
 	topic, r := metarecord.NewTopic(), metarecord.NewPartition()
 	topic.Name, topic.TopicID = kafka.OffsetsTopicName, topicID(0)

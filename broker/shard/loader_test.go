@@ -1,12 +1,19 @@
 package shard
 
 import (
+	"maps"
+	"math"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/buffer"
+	"github.com/moldau/moldau/broker/coord"
+	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/compact"
 	"github.com/moldau/moldau/broker/seglog/logdir"
@@ -61,17 +68,8 @@ func TestLogIsCleanedWhileItLoads(t *testing.T) {
 	for range 3 {
 		read()
 	}
-	views, err := w.dir.CleanViews([]*logdir.Partition{h.Partition()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	v, config := &views[0], &compact.Config{On: true, SegmentBytes: 1 << 20, IndexBytes: 1 << 20, IndexInterval: 4096}
-	r, err := v.Clean(&logdir.CleanJob{
-		Config: config, Plan: compact.Make(config, &compact.Log{Segments: v.Segments, Stable: v.Stable}, 0),
-		Keys: compact.NewKeys(1<<16, 0.9), Codecs: codecs, Pace: func(int) error { return nil },
-	})
-	if err != nil || r.RecordsKept != 3 {
-		t.Fatalf("cleaned: %+v, %v", r, err)
+	if r := cleanAt(t, w, h, 0); r.RecordsKept != 3 {
+		t.Fatalf("cleaned: %+v", r)
 	}
 	for at < j.upTo {
 		read()
@@ -79,6 +77,88 @@ func TestLogIsCleanedWhileItLoads(t *testing.T) {
 	if want := []int64{0, 1, 2, 4, 5, 6}; !slices.Equal(loaded, want) {
 		t.Errorf("batches at %v are loaded, want %v", loaded, want)
 	}
+}
+
+// keySet is a coordinator state machine that stores the group of each heartbeat as a key, or deletes
+// it if the generation is negative.
+type keySet struct {
+	writer
+	keys     map[string]bool
+	replayed func()
+	loaded   chan<- []string
+}
+
+func (keySet) Handle(_ coord.Times, _ coord.Topics, r coord.Request) coord.Outcome {
+	req := r.Body.(*kmsg.HeartbeatRequest)
+	record := coord.Record{Key: []byte(req.Group), Value: []byte("v")}
+	if req.Generation < 0 {
+		record.Value = nil
+	}
+	return coord.Outcome{Records: []coord.Record{record}, Replies: []coord.Reply{{Token: r.Token, Response: req.ResponseKind()}}}
+}
+
+func (m keySet) Replay(r coord.Record, _ int64) error {
+	if m.keys[string(r.Key)] = true; r.Value == nil {
+		delete(m.keys, string(r.Key))
+	}
+	m.replayed()
+	return nil
+}
+
+func (m keySet) Loaded(coord.Times, coord.Topics) { m.loaded <- slices.Sorted(maps.Keys(m.keys)) }
+
+// TestTombstoneExpiresDuringLoad removes a tombstone after a load has replayed the record that it
+// deletes. The record must not be in the loaded state.
+func TestTombstoneExpiresDuringLoad(t *testing.T) {
+	w := newWorld(t, memfs.New(), 1)
+	defer w.close()
+	loaded, paused, resume := make(chan []string, 1), make(chan struct{}), make(chan struct{})
+	pause := sync.OnceFunc(func() { close(paused); <-resume })
+	h := w.hosts(func() coord.Machine { return keySet{keys: map[string]bool{}, replayed: pause, loaded: loaded} })
+	<-loaded
+	h.coord.kind.LoadBytes = 1
+	write := func(key string, generation int32) {
+		<-(&Call{Handle: h, Body: &kmsg.HeartbeatRequest{Group: key, Generation: generation}}).Start()
+	}
+	want := []string{"a", "b", "c", "d", "e"} // more than the loader reads ahead
+	write("deleted", 0)
+	for _, key := range want {
+		write(key, 0)
+	}
+	write("deleted", -1)
+	h.CloseActive()
+	write("a", 0)
+	for _, leader := range []int32{-1, testNode} {
+		change := metarecord.NewPartitionChange()
+		change.PartitionID, change.TopicID, change.Leader = 0, topicID(0), leader
+		w.apply(change)
+	}
+	<-paused
+	for now := range int64(2) { // the first cleaning sets the delete horizon
+		cleanAt(t, w, h, now)
+	}
+	close(resume)
+	if got := <-loaded; !slices.Equal(got, want) {
+		t.Errorf("loaded the keys %v, want %v", got, want)
+	}
+}
+
+// cleanAt cleans the closed segments of h at the wall time now. Tombstones expire at once.
+func cleanAt(t *testing.T, w *world, h *Handle, now int64) logdir.CleanResult {
+	t.Helper()
+	views, err := w.dir.CleanViews([]*logdir.Partition{h.Partition()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	v, config := &views[0], &compact.Config{On: true, SegmentBytes: 1 << 20, IndexBytes: 1 << 20, IndexInterval: 4096}
+	r, err := v.Clean(&logdir.CleanJob{
+		Config: config, Plan: compact.Make(config, &compact.Log{Segments: v.Segments, Stable: v.Stable}, math.MaxInt64/2), Now: now,
+		Keys: compact.NewKeys(1<<16, 0.9), Codecs: batch.NewCodecs(batch.Limits{}), Pace: func(int) error { return nil },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
 }
 
 // TestLoadResumesInCleanedBatch covers a log that is cleaned while its coordinator loads. The next

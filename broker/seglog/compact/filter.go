@@ -34,6 +34,8 @@ type Stats struct {
 	// Tombstones is the size of the retained tombstones. They are retained until Horizon (wall ms)
 	// at the latest.
 	Tombstones, Horizon int64
+	// Expired is the number of tombstones and markers that were removed after their delete horizon.
+	Expired int64
 }
 
 // horizon returns the delete horizon for batches that are cleaned for the first time. It returns -1
@@ -205,6 +207,7 @@ func (f *Filter) keeps(r *batch.Record) bool {
 	}
 	if horizon, cleaned := f.now.DeleteHorizon(); !f.rules.Tail && cleaned && f.rules.past(horizon) {
 		mark.Hit("cleaner.tombstone-expired")
+		f.stats.Expired++
 		return false
 	}
 	f.deletes += r.Size
@@ -229,6 +232,7 @@ func (f *Filter) control(h batch.Header, b []byte) error {
 		f.copy(&h, b)
 	case over && (h.Count == 0 || cleaned && f.rules.past(horizon)):
 		mark.Hit("cleaner.marker-expired")
+		f.stats.Expired += int64(h.Count)
 		f.drop(&h)
 	case over && !cleaned && h.LastOffset() < f.rules.End && f.rules.horizon() >= 0:
 		if err := f.chosen.Choose(h, b[batch.HeaderSize:], func(*batch.Record) bool { return true }); err != nil {

@@ -152,6 +152,7 @@ func (c *cleaning) group(f *compact.Filter, g compact.Group) (exchanged bool, er
 	if err != nil {
 		return false, err
 	}
+	expired := f.Stats().Expired
 	f.Begin(c.v.Segments[g.First].Base)
 	for i := g.First; i < g.Last && err == nil; i++ {
 		err = c.plainBatches(i, func(h batch.Header, b []byte) error {
@@ -167,6 +168,7 @@ func (c *cleaning) group(f *compact.Filter, g compact.Group) (exchanged bool, er
 	if err != nil || g.Last == g.First+1 && !f.Changed() {
 		return false, errors.Join(err, out.Abandon())
 	}
+	out.expires = f.Stats().Expired > expired
 	return true, c.v.Exchange(g.First, g.Last, out)
 }
 

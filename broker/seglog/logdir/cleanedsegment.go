@@ -23,6 +23,7 @@ type Cleaned struct {
 	times    []byte
 	aborted  []byte
 	unsynced int64
+	expires  bool // it omits expired tombstones or markers
 }
 
 const (

@@ -55,7 +55,7 @@ func (v *CleanView) Exchange(first, last int, c *Cleaned) error {
 		}
 		return errors.Join(err, c.Abandon())
 	}
-	x := exchange{p: p, base: c.base, replaced: v.segs[first:last]}
+	x := exchange{p: p, base: c.base, replaced: v.segs[first:last], expires: c.expires}
 	for _, s := range x.replaced { // readers that use the old segment list keep reading the old files
 		if _, held := s.acquire(d.cfg.FS); held == nil {
 			defer s.release()
@@ -169,7 +169,9 @@ func (l *lane) publishExchanged(x *exchange, info *seglog.Segment, next int64) {
 	s.size.Store(info.Size)
 	s.index.Written(info)
 	s.entryDurable.Store(true)
-	p.swaps.Add(1)
+	if swaps := p.swaps.Add(1); x.expires {
+		p.expired.Store(swaps)
+	}
 	p.publish(slices.Concat(segs[:at], []*segment{s}, segs[at+len(x.replaced):]))
 	p.swaps.Add(1)
 	t.infos = slices.Concat(t.infos[:at], []seglog.Segment{*info}, t.infos[at+len(x.replaced):])
@@ -179,6 +181,19 @@ func (l *lane) publishExchanged(x *exchange, info *seglog.Segment, next int64) {
 	l.change(p)
 	last := *info
 	l.addCompletion(p, seglog.Done{Kind: seglog.Exchanged, UpTo: next, Last: &last})
+}
+
+// ReadStart identifies the time at which a reader starts to read a log.
+type ReadStart int64
+
+// StartRead returns the argument for ExpiredSince.
+func (p *Partition) StartRead() ReadStart { return ReadStart(p.current().swaps.Load()) }
+
+// ExpiredSince reports whether the cleaner has removed tombstones or transaction markers since start.
+// The reader may then have seen a record and missed its tombstone or marker.
+func (p *Partition) ExpiredSince(start ReadStart) bool {
+	expired := p.current().expired.Load()
+	return expired > 0 && expired >= int64(start)
 }
 
 // resumeAfterExchange executes the operations that an exchange held back.
@@ -196,6 +211,7 @@ type exchange struct {
 	p        *Partition
 	base     int64
 	replaced []*segment
+	expires  bool // see Cleaned
 }
 
 // errNotBegun means that the files are unchanged.

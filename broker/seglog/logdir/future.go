@@ -235,6 +235,7 @@ func (f *Future) arrive(v *logView) *Partition {
 	p.lane.used, p.lane.rejecting = true, v.rejecting
 	p.cuts.Store(old.cuts.Load())
 	p.swaps.Store(old.swaps.Load())
+	p.expired.Store(old.expired.Load())
 	p.cleaned.Store(old.cleaned.Load())
 	p.obsolete.Store(true) // until the move is committed
 	for i, s := range p.segments() {

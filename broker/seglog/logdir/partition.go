@@ -27,6 +27,7 @@ type Partition struct {
 	cleaned atomic.Int64 // compacted up to here
 	cuts    atomic.Int64 // incremented when a truncation starts, and again when the files are truncated
 	swaps   atomic.Int64 // incremented before and after a cleaned segment is published
+	expired atomic.Int64 // swaps during the last exchange that removed tombstones or markers, or 0
 	ends    readEnds
 	unread  atomic.Pointer[[]unreadablePosition]
 	deleted atomic.Bool
