@@ -39,6 +39,7 @@ type losses struct {
 	rotten   []replicaKey           // the replicas have corrupt data that the brokers must repair
 	reported map[partitionKey]int64 // when the last election was reported to the checkers
 	gaveUp   map[int32]bool         // nodes on which a directory has ever gone offline
+	killed   bool                   // a process was killed
 }
 
 func newLosses() *losses {
@@ -50,6 +51,13 @@ func (l *losses) powerLoss(node int32, at int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.power[node] = at
+}
+
+// kill records that a process was killed.
+func (l *losses) kill() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.killed = true
 }
 
 // lose records that replicas were lost, temporarily or permanently.
@@ -133,12 +141,12 @@ func (l *losses) explains(f partitionKey, least int, os bool, nodes []*world.Nod
 	return affected >= least
 }
 
-// none reports whether no replica has lost data. os is true if a power loss destroys unsynced
-// records.
+// none reports whether no replica has lost data, or has to assume so. os is true if a power loss
+// destroys unsynced records. A restarted broker cannot tell a kill from a power loss.
 func (l *losses) none(os bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.lost)+len(l.damaged)+len(l.gaveUp) == 0 && (!os || len(l.power) == 0)
+	return len(l.lost)+len(l.damaged)+len(l.gaveUp) == 0 && (!os || len(l.power) == 0 && !l.killed)
 }
 
 // markReported records that an election was reported to the checkers.
@@ -257,6 +265,7 @@ func (r *run) event(e history.Event) {
 		r.losses.powerLoss(e.Node, r.recorder.Now())
 		r.processEnded(e.Node)
 	case history.EventCrash:
+		r.losses.kill()
 		r.processEnded(e.Node)
 	case history.EventClock:
 		r.ledger.ClockChanged(e.Node)

@@ -96,7 +96,7 @@ func (r *observer) watchIdle(loaded bool) {
 // checkRemovals checks a batch that a group coordinator appends.
 func (r *replica) checkRemovals(b *batch) {
 	t := r.tenure
-	if t == nil || r.p.Topic != offsetsTopic || !r.readable() {
+	if t == nil || r.p.Topic != offsetsTopic || !r.Alive() || !r.readable() {
 		return
 	}
 	t.idle = 0
