@@ -84,7 +84,7 @@ func findInPackage(fset *token.FileSet, imports types.Importer, importPath strin
 	f := &finder{info: info, equals: map[string]int{}}
 	for _, file := range files {
 		f.file = fset.File(file.Pos())
-		if !ast.IsGenerated(file) && !slices.Contains(excludedFiles, path.Base(f.file.Name())) {
+		if !ast.IsGenerated(file) && !excludedFile(path.Base(f.file.Name())) {
 			f.findInFile(file, sources[f.file.Name()])
 		}
 	}

@@ -33,6 +33,11 @@ var (
 	metricFields = []string{"stats", "counts", "counters", "totals"}
 )
 
+// excludedFile reports whether a file is one of the excludedFiles, or contains audits, which are assertions.
+func excludedFile(name string) bool {
+	return slices.Contains(excludedFiles, name) || name == "audit.go" || strings.HasPrefix(name, "audit_")
+}
+
 // excludedFunction reports whether a function only describes, logs or computes metrics.
 func (f *finder) excludedFunction(d *ast.FuncDecl) bool {
 	signature := f.info.Defs[d.Name].(*types.Func).Signature().String()
@@ -53,7 +58,8 @@ func (f *finder) excludedStatement(s ast.Stmt) bool {
 	case *ast.BlockStmt:
 		return len(s.List) > 0 && !slices.ContainsFunc(s.List, func(s ast.Stmt) bool { return !f.excludedStatement(s) })
 	case *ast.IfStmt:
-		return f.excludedStatement(s.Body) && (s.Else == nil || f.excludedStatement(s.Else))
+		audits := types.ExprString(s.Cond) == "invariant.Enabled"
+		return (audits || f.excludedStatement(s.Body)) && (s.Else == nil || f.excludedStatement(s.Else))
 	}
 	return false
 }
