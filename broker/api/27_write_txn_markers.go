@@ -42,7 +42,9 @@ func (h *Handler) writeMarkers(req *server.Request, r *kmsg.WriteTxnMarkersReque
 			topic.Topic, topic.Partitions = t.Topic, make([]kmsg.WriteTxnMarkersResponseMarkerTopicPartition, len(t.Partitions))
 			for j, p := range t.Partitions {
 				topic.Partitions[j].Partition = p
-				w.write(img.TopicByName(t.Topic), &marker, &topic.Partitions[j])
+				one := marker
+				one.Attempt = kafka.MarkerAttemptOf(&t, j)
+				w.write(img.TopicByName(t.Topic), &one, &topic.Partitions[j])
 			}
 			out.Topics = append(out.Topics, topic)
 		}
@@ -95,7 +97,7 @@ func (w *markerWrites) write(t *metaimage.Topic, m *coord.Marker, out *kmsg.Writ
 		one.done <- kafka.ErrUnknownServerError
 		return
 	}
-	part := shard.ProducePart{Handle: hd, Batch: seglog.BatchOf(&header), Data: buffer.Own(raw)}
+	part := shard.ProducePart{Handle: hd, Batch: seglog.BatchOf(&header), Data: buffer.Own(raw), Attempt: m.Attempt}
 	part.Batch.EndsTransaction(m.Commit, m.CoordinatorEpoch, m.Version)
 	p := &shard.Produce{Acks: replica.AcksAll, Timeout: w.h.cfg.Settings.RequestTimeout, Coordinator: true, Parts: []shard.ProducePart{part}, Done: one}
 	p.Send()

@@ -67,6 +67,8 @@ type Marker struct {
 	// Version is the transaction.version with which the marker was written. From version 2, each
 	// transaction has its own epoch.
 	Version int8
+	// Attempt is not stored in the log.
+	Attempt kafka.MarkerAttempt
 }
 
 // Send is a request to another broker. The response is delivered through Answered.

@@ -35,6 +35,9 @@ type Batch struct {
 	// lower than the marker's epoch (KIP-890). It is known only for a marker that is about to be
 	// appended.
 	OwnEpoch bool
+	// Attempt orders the requests with which a coordinator epoch writes markers, or is 0. It is also known
+	// only for a marker that is about to be appended.
+	Attempt int64
 }
 
 // EndsTransaction turns b into a transaction marker written under the given transaction.version.

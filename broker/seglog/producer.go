@@ -25,6 +25,7 @@ type producer struct {
 	id               int64
 	epoch            int16
 	coordinatorEpoch int32     // -1 before the first marker
+	attempt          int64     // Batch.Attempt of the last marker; only in the leader's memory
 	timestamp        int64     // of the last append, ms
 	txnFirst         int64     // first offset of the open transaction, -1 for none
 	marker           int64     // offset of the last marker, while that marker can still be truncated

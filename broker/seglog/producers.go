@@ -31,7 +31,7 @@ const (
 	// InvalidTxn means that the batch is outside the producer's open transaction
 	// (INVALID_TXN_STATE).
 	InvalidTxn
-	// CoordinatorFenced means that the marker comes from an older coordinator
+	// CoordinatorFenced means that the marker comes from an older coordinator or attempt
 	// (TRANSACTION_COORDINATOR_FENCED).
 	CoordinatorFenced
 )
@@ -138,6 +138,9 @@ func (t *ProducerTable) Check(b *Batch, client bool) Check {
 	case b.ProducerEpoch < p.epoch, b.OwnEpoch && b.ProducerEpoch == p.epoch && p.txnFirst >= 0:
 		c.Verdict = InvalidEpoch // the second case is a late marker from before the open transaction
 	case b.Marker != NoMarker && b.CoordinatorEpoch < p.coordinatorEpoch:
+		c.Verdict = CoordinatorFenced
+	case b.Attempt != 0 && b.Attempt < p.attempt && b.CoordinatorEpoch == p.coordinatorEpoch:
+		mark.Hit("log.marker-overtaken-by-its-retry")
 		c.Verdict = CoordinatorFenced
 	case b.Control:
 	case client && !p.inSequence(b):

@@ -39,7 +39,7 @@ func (t *ProducerTable) end(p *producer, b *Batch) (aborted AbortedTxn, ok bool)
 	before := *p
 	before.reopens = nil
 	p.setEpoch(b.ProducerEpoch)
-	p.timestamp, p.coordinatorEpoch = b.MaxTimestamp, b.CoordinatorEpoch
+	p.timestamp, p.coordinatorEpoch, p.attempt = b.MaxTimestamp, b.CoordinatorEpoch, b.Attempt
 	if p.txnFirst < 0 {
 		return aborted, false
 	}

@@ -47,6 +47,7 @@ type hostedCoordinator struct {
 	// appended holds the tokens of unacknowledged appends. If one of them fails, the runtime fails.
 	appended map[uint64]struct{}
 	appends  uint64 // number of appends so far
+	attempt  int64  // number of the latest kafka.MarkerAttempt
 	shard    *Shard
 	handle   *Handle
 	maxBytes int // the topic's max.message.bytes
@@ -138,6 +139,9 @@ func newHostedCoordinator(s *Shard, h *Handle, kind *coord.Kind, image func() *m
 // send sends a state machine's request to a broker and passes the response back.
 func (hc *hostedCoordinator) send(r coord.Send) {
 	load, s := hc.load.Load(), hc.shard
+	if req, ok := r.Body.(*kmsg.WriteTxnMarkersRequest); ok {
+		hc.numberAttempt(req)
+	}
 	s.send(r.To, r.Body, func(resp kmsg.Response) {
 		s.in.Offer(&sendResult{h: hc.handle, load: load, id: r.ID, resp: resp})
 	})
@@ -204,7 +208,11 @@ func (hc *hostedCoordinator) TakesOf(by coord.Producer, marker *coord.Marker) ka
 	p := hc.newProduce()
 	p.Batch = seglog.Batch{ProducerID: by.ID, ProducerEpoch: by.Epoch, BaseSequence: batch.NoSequence, Transactional: true}
 	if marker != nil {
+		if marker.Attempt.Number != 0 && marker.Attempt.LeaderEpoch != hc.epoch {
+			return kafka.ErrNotLeaderOrFollower
+		}
 		p.Batch.EndsTransaction(marker.Commit, marker.CoordinatorEpoch, marker.Version)
+		p.Batch.Attempt = marker.Attempt.Number
 	}
 	return hc.handle.machine.Refuses(&p)
 }
@@ -235,6 +243,7 @@ func (hc *hostedCoordinator) Append(t coord.Times, b coord.Batch) (int64, error)
 	hc.appended[token] = struct{}{}
 	if b.Marker != nil {
 		p.Batch.EndsTransaction(b.Marker.Commit, b.Marker.CoordinatorEpoch, b.Marker.Version)
+		p.Batch.Attempt = b.Marker.Attempt.Number
 	}
 	h.machine.Produce(s.now, p, &s.ready)
 	for _, a := range s.ready.Acks {

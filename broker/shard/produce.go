@@ -44,6 +44,8 @@ type ProducePart struct {
 	Late   bool // see replica.Produce
 	// Mirror is set instead of Batch for the operation of a mirror.
 	Mirror *replica.MirrorOp
+	// Attempt may be set for a transaction marker.
+	Attempt kafka.MarkerAttempt
 
 	token      uint64 // set while the part waits for its ack
 	finished   bool
@@ -127,11 +129,12 @@ func (p *Produce) step(s *Shard, i int) {
 	}
 	if part.Batch.Marker != seglog.NoMarker {
 		h.ended(part.Batch.ProducerID)
+		part.Batch.Attempt = part.Attempt.Number
 	}
 	part.Seal()
 	part.Late = part.Late || part.sealErr != nil
 	h.machine.Produce(s.now, replica.Produce{
-		Batch: part.Batch, Data: part.Data, Acks: p.Acks, Token: token, LeaderEpoch: replica.NoEpoch, Late: part.Late, Coordinator: p.Coordinator,
+		Batch: part.Batch, Data: part.Data, Acks: p.Acks, Token: token, LeaderEpoch: leaderEpochOf(part.Attempt), Late: part.Late, Coordinator: p.Coordinator,
 		OwnEpoch: p.Admission != nil && p.Admission.Adds, Mirror: part.Mirror,
 	}, &s.ready)
 	part.Data = buffer.Slice{}
