@@ -12,7 +12,7 @@ func aimed() []Plant {
 		{
 			Name: "load-ends-at-high-watermark", Scenario: "cluster", By: []string{"beliefs", "registers", "groups"},
 			About: "a new coordinator loads its log only up to the high watermark that it had as a follower",
-			Edits: []Edit{{"broker/shard/coordinator.go", "\thc.upTo = st.Next\n", "\tst.Next = st.HighWatermark\n\thc.upTo = st.Next\n"}},
+			Edits: []Edit{{"broker/shard/coordinator.go", "\thc.upTo, hc.started =", "\tst.Next = st.HighWatermark\n\thc.upTo, hc.started ="}},
 		},
 		{
 			Name: "follower-serves-old-epochs", Scenario: "cluster", By: []string{"log-order", "lookups", "retention", "beliefs"},

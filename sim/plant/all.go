@@ -47,7 +47,7 @@ func single() []Plant {
 			Name: "truncation-too-far", Scenario: "recovery", By: []string{"log-order"},
 			About: "recovery truncates the last valid batch together with a torn one",
 			Edits: []Edit{
-				{"broker/seglog/scan.go", "\tsegment Segment\n}", "\tsegment Segment\n\tbefore  *Scanner\n}"},
+				{"broker/seglog/scan.go", "\tsegment Segment\n", "\tsegment Segment\n\tbefore  *Scanner\n"},
 				{"broker/seglog/scan.go", "\tr := Scanned{Batch: *b}\n", "\tbefore := *s\n\ts.before = &before\n\tr := Scanned{Batch: *b}\n"},
 				{"broker/seglog/scan.go", ") *CutError {\n\treturn &CutError{\n", ") *CutError {\n\tif s.before != nil {\n\t\t*s = *s.before\n\t}\n\treturn &CutError{\n"},
 			},
