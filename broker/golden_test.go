@@ -207,6 +207,8 @@ type session struct {
 	barriers   int // number of topics that applied has created
 	vars       map[string]string
 	ids        map[string]kafka.UUID
+	// observe, if not nil, receives each recorded exchange.
+	observe func(what string, req kmsg.Request, resp kmsg.Response)
 }
 
 // do records an exchange.
@@ -223,6 +225,9 @@ func (s *session) do(what string, req kmsg.Request) kmsg.Response {
 	resp := s.c.roundTrip(req)
 	s.applied(req.Key())
 	checkTags(s.t, resp)
+	if s.observe != nil {
+		s.observe(what, req, resp)
+	}
 	if *peerKafka != "" {
 		s.printResponse(resp)
 		return resp

@@ -161,6 +161,7 @@ func Clusters() []Scenario {
 		dirMovesReplicated(),
 		streamsGroups(),
 		sqlServers(),
+		blunders(),
 		balancers(),
 		mirrorMakers(),
 		mirrored(),

@@ -1,0 +1,48 @@
+package scenario
+
+import (
+	"slices"
+	"time"
+
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/internal/rejections"
+	"github.com/moldau/moldau/sim/workload"
+)
+
+// blunders sends invalid requests, which no other client does.
+func blunders() Scenario {
+	return Scenario{
+		Name: "invalid-requests", Weight: 2,
+		About: "invalid requests of all types and many versions go to all nodes while roles move: each receives its specified error, or the node reports that it is unavailable",
+		Plan: func(d *Draw) Plan {
+			nodes := three.nodeConfigs(d.Rand)
+			resettle := coordinated(d.Rand, nodes)
+			for i := range nodes {
+				nodes[i].Own = append(nodes[i].Own,
+					config.Property{Name: "auto.create.topics.enable", Value: "false"},
+					config.Property{Name: "share.coordinator.state.topic.num.partitions", Value: "1"},
+				)
+			}
+			topics := replicated(d.Rand, 2, 3, 2)
+			topics[1] = workload.TopicSpec{
+				Name: rejections.Topic, Partitions: rejections.Partitions, Durability: topics[0].Durability, RetentionMs: -1, RetentionBytes: -1, Replicas: 3, MinInsync: 2,
+			}
+			return Plan{
+				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Resettle: resettle,
+				Faults: d.swarm(slices.Concat(processFaults[:], networkFaults[:])...),
+				Clients: func(topics []*workload.Topic) []workload.Actor {
+					producer := idempotent(d.Rand, topics[:1])
+					producer.Every = 500 * time.Millisecond
+					return []workload.Actor{producer}
+				},
+				Unrecorded: func([]*workload.Topic) (actors []workload.Actor) {
+					const parts = 6
+					for i := range parts {
+						actors = append(actors, workload.Blunderer{Part: i, Parts: parts, Every: 20 * time.Millisecond, Timeout: time.Second})
+					}
+					return actors
+				},
+			}
+		},
+	}
+}
