@@ -95,9 +95,13 @@ func rejectedByCluster(t *testing.T, cases []rejections.Case) []rejections.Case 
 	first.createTopic(rejections.Topic, rejections.Partitions)
 	for kind, key := range []string{"g", "x", "g:AAAAAAAAAAAAAAAAAAAAAQ:0"} {
 		find := &kmsg.FindCoordinatorRequest{Version: 6, CoordinatorKeys: []string{key}, CoordinatorType: int8(kind)}
-		c.await("a coordinator", func() bool { return first.roundTrip(find).(*kmsg.FindCoordinatorResponse).Coordinators[0].ErrorCode == 0 })
+		c.await("a coordinator", func() bool {
+			return first.roundTrip(find).(*kmsg.FindCoordinatorResponse).Coordinators[0].ErrorCode == 0
+		})
 	}
-	c.await("the topic", func() bool { return c.nodes[2].client().hasTopic(rejections.Topic) && c.nodes[3].client().hasTopic(rejections.Topic) })
+	c.await("the topic", func() bool {
+		return c.nodes[2].client().hasTopic(rejections.Topic) && c.nodes[3].client().hasTopic(rejections.Topic)
+	})
 	return slices.DeleteFunc(cases, func(x rejections.Case) bool {
 		exact := false
 		for id := int32(1); id <= 3; id++ {

@@ -3,10 +3,10 @@
 //
 // The requests and codes come from the golden scripts of package broker, which are compared with Apache
 // Kafka. They are rejected by any cluster of three nodes that has the empty topic Topic, and none of the
-// other resources that they name.
+// other resources that they name. To select them again, run
+//
+//	go test ./broker -run TestRewriteRejections -rewrite
 package rejections
-
-//go:generate go test ../../broker -run TestRewriteRejections -rewrite
 
 import (
 	_ "embed"
