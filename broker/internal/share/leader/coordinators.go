@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 const (
@@ -113,6 +114,9 @@ func (s *Service) attempt(ops []state.Op, indexes []int, results []state.Result,
 	}
 	for _, wait := range waits {
 		wait()
+	}
+	if invariant.Enabled {
+		auditAttempt(ops, indexes, results)
 	}
 }
 

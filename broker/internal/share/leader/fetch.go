@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/life"
 )
 
@@ -83,6 +84,9 @@ func (s *Service) Fetch(ss *Session, r *Fetch) (results []Fetched) {
 		if known := pt.entry.known.Swap(pt.Code == kafka.ErrNone); !known || pt.Code != kafka.ErrNone || pt.Extent != nil {
 			results = append(results, pt.Fetched)
 		}
+	}
+	if invariant.Enabled {
+		f.auditResults(results)
 	}
 	return results
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 const (
@@ -90,6 +91,9 @@ func (p *partition) changeAt(set *settings, now window.Now, f func(*window.Windo
 	}
 	p.window.Tick(&set.rules, now)
 	f(p.window, now)
+	if invariant.Enabled {
+		p.auditWindow()
+	}
 	p.totals.add(Totals{Counts: p.window.TakeCounts()})
 	before := p.wantFrom
 	p.wantFrom = math.MaxInt64
@@ -166,6 +170,9 @@ func (p *partition) needed() bool {
 	p.mu.Lock()
 	busy := len(p.sessions) > 0 || p.window != nil && (p.next != nil || p.storing || p.forwarding || p.window.Version() != p.stored)
 	needed := busy && !p.dropped
+	if invariant.Enabled {
+		p.auditIdle(needed)
+	}
 	p.mu.Unlock()
 	if !needed {
 		p.s.drop(p, kafka.ErrNone, "")

@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/share/window"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // Special epochs of a share session.
@@ -62,6 +63,9 @@ func (s *Service) Begin(r *Request) (*Session, kafka.ErrorCode) {
 	limit := s.settingsOf(r.Group).MaxShareSessions
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if invariant.Enabled {
+		defer s.audit()
+	}
 	key := member{r.Group, r.Member}
 	ss := s.sessions[key]
 	switch {
@@ -125,6 +129,9 @@ func (s *Service) End(ss *Session) {
 // end releases the records while it holds s.mu. The member's next session could otherwise acquire
 // records first and lose them.
 func (s *Service) end(ss *Session, set *settings, now window.Now) {
+	if invariant.Enabled {
+		defer s.audit()
+	}
 	if ss.closed.Swap(true) {
 		return
 	}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"maps"
 	"math"
 	"slices"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // CensusPartitions is the name of the share partition count in a Census.
@@ -54,6 +56,9 @@ func (m *Machine) Handle(t coord.Times, topics coord.Topics, req coord.Request) 
 	}
 	op := &c.Op
 	old := m.states[op.Key]
+	if invariant.Enabled {
+		defer m.auditHandle(op, old, topics, &out)
+	}
 	if reply.Result = validate(op, old, topics); reply.Result.Code != kafka.ErrNone {
 		reply.Result.Complete = None
 		return out
@@ -193,6 +198,9 @@ func (m *Machine) Deadline() (clock.Mono, bool) { return 0, m.sweep }
 func (m *Machine) Tick(_ coord.Times, topics coord.Topics) (out coord.Outcome) {
 	if !m.sweep {
 		return out
+	}
+	if invariant.Enabled {
+		defer m.auditTick(maps.Clone(m.states), topics, &out)
 	}
 	var deleted []Key
 	for k := range m.states { //det:ok sorted below

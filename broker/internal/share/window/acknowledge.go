@@ -6,6 +6,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // Acknowledgement types of the protocol.
@@ -44,6 +45,9 @@ func ValidAcks(acks []Ack, typeMax int8) bool {
 // Acknowledge applies all of a member's valid acknowledgements, or none. As in Kafka, it ignores
 // offsets below the start offset.
 func (w *Window) Acknowledge(member string, acks []Ack, rules *Rules, now Now) (code kafka.ErrorCode, message string) {
+	if invariant.Enabled {
+		defer w.auditAcknowledge(w.clone(), member, acks, rules, now, &code)
+	}
 	for i, a := range acks {
 		if i > 0 && a.First == acks[i-1].Last && a.First >= w.start {
 			return kafka.ErrInvalidRecordState, "The offset cannot be acknowledged. The offset is not acquired."
@@ -151,6 +155,9 @@ func (r *Rules) backoff(count int16) time.Duration {
 // ReleaseAll releases the records of a member whose session has ended. No backoff applies, because
 // the member did not report a failure.
 func (w *Window) ReleaseAll(member string, rules *Rules) {
+	if invariant.Enabled {
+		defer w.auditReleaseAll(w.clone(), member, rules)
+	}
 	for i := range w.runs {
 		if r := &w.runs[i]; r.state == state.Acquired && r.member == member {
 			w.release(r, rules, 0, 0)
@@ -161,6 +168,9 @@ func (w *Window) ReleaseAll(member string, rules *Rules) {
 
 // Tick ends the locks and delays that are due, and reports whether there were any.
 func (w *Window) Tick(rules *Rules, now Now) (changed bool) {
+	if invariant.Enabled {
+		defer w.auditTick(w.clone(), rules, now)
+	}
 	for i := range w.runs {
 		r := &w.runs[i]
 		if r.state == state.Acquired && r.until <= now.Mono {
@@ -209,6 +219,9 @@ func (w *Window) DeadLetters() (list []DeadLetter) {
 
 // Archived completes the dead letters within a range.
 func (w *Window) Archived(within Range) {
+	if invariant.Enabled {
+		defer w.auditArchived(w.clone(), within)
+	}
 	w.update(within, func(r *run) {
 		if r.state == state.Archiving {
 			r.status = status{state: state.Archived, count: r.count}

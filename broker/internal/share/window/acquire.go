@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/mark"
 )
 
@@ -67,6 +68,9 @@ func (w *Window) room(rules *Rules) int64 {
 // Wanted appends the ranges from which up to maxRecords records can be acquired, in offset order.
 // The last range may extend beyond the end of the log.
 func (w *Window) Wanted(list []Range, maxRecords int64, rules *Rules) []Range {
+	if invariant.Enabled {
+		defer func(from int, maxRecords int64) { w.auditWanted(list[from:], maxRecords, rules) }(len(list), maxRecords)
+	}
 	for i := 0; i < len(w.runs) && maxRecords > 0; i++ {
 		if r := &w.runs[i]; r.ready() {
 			n := min(r.size(), maxRecords)
@@ -80,7 +84,10 @@ func (w *Window) Wanted(list []Range, maxRecords int64, rules *Rules) []Range {
 }
 
 // Acquire locks available records among those that were found, and returns them in offset order.
-func (w *Window) Acquire(d Demand, f *Found, rules *Rules, now Now) []Acquired {
+func (w *Window) Acquire(d Demand, f *Found, rules *Rules, now Now) (out []Acquired) {
+	if invariant.Enabled {
+		defer w.auditAcquire(w.clone(), d, f, rules, now, &out)
+	}
 	if len(f.Batches) == 0 || d.MaxRecords <= 0 {
 		return nil
 	}
@@ -193,6 +200,9 @@ func (a *acquisition) throttle(r *run) {
 
 // Undo reverts an acquisition whose records were not sent to the member.
 func (w *Window) Undo(member string, list []Acquired) {
+	if invariant.Enabled {
+		defer w.auditUndo(w.clone(), member, list)
+	}
 	for _, a := range list {
 		w.update(a.Range, func(r *run) {
 			if r.state == state.Acquired && r.member == member && r.count == a.Count {

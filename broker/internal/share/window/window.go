@@ -30,6 +30,7 @@ import (
 
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // RunsMax is the number of runs at which a window with parked records stops growing.
@@ -138,6 +139,9 @@ func New(s state.Snapshot, rules *Rules, now Now) *Window {
 		w.runs = append(w.runs, r)
 	}
 	w.tidy()
+	if invariant.Enabled {
+		w.auditLoaded(s, rules, now)
+	}
 	return w
 }
 
@@ -190,12 +194,18 @@ func (w *Window) Snapshot(now Now) state.Snapshot {
 		}
 	}
 	s.Complete = int32(min(complete, math.MaxInt32))
+	if invariant.Enabled {
+		w.auditSnapshot(&s, now)
+	}
 	return s
 }
 
 // Skip moves the start offset to logStart, because the records below it were deleted. It returns
 // the number of offsets whose delivery was not complete.
 func (w *Window) Skip(logStart int64) (skipped int64) {
+	if invariant.Enabled {
+		defer w.auditSkip(w.clone(), logStart, &skipped)
+	}
 	if logStart <= w.start {
 		return 0
 	}
