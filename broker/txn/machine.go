@@ -33,6 +33,8 @@ type Machine struct {
 	now    coord.Times
 	topics coord.Topics
 	out    coord.Outcome
+
+	auditor auditor // used only by the simulator
 }
 
 var (
@@ -69,6 +71,9 @@ func (m *Machine) begin(t coord.Times, topics coord.Topics) {
 }
 
 func (m *Machine) end() coord.Outcome {
+	if invariant.Enabled {
+		m.auditStep()
+	}
 	out := m.out
 	m.out, m.topics = coord.Outcome{}, nil
 	return out
@@ -83,6 +88,9 @@ func (m *Machine) Handle(t coord.Times, topics coord.Topics, req coord.Request) 
 
 // dispatch handles a new or held request within the current call.
 func (m *Machine) dispatch(req *coord.Request) {
+	if invariant.Enabled {
+		defer m.auditRequest(req)()
+	}
 	switch r := req.Body.(type) {
 	case *kmsg.InitProducerIDRequest:
 		m.handleInit(req, r)
@@ -122,6 +130,9 @@ func (m *Machine) Loaded(t coord.Times, topics coord.Topics) {
 		m.arm(x, t)
 	}
 	m.sweepAt = t.Mono.Add(m.cfg.ExpirationCheck)
+	if invariant.Enabled {
+		m.auditLoaded()
+	}
 	m.end()
 }
 
@@ -148,6 +159,9 @@ func (m *Machine) arm(x *transaction, t coord.Times) {
 // Tick implements coord.Machine.
 func (m *Machine) Tick(t coord.Times, topics coord.Topics) coord.Outcome {
 	m.begin(t, topics)
+	if invariant.Enabled {
+		defer m.auditTick()()
+	}
 	for n := 0; n < bound.Of("txn.wakes", wakesPerTickMax, 1, 2) && len(m.wakes) > 0 && m.wakes[0].wakeAt <= t.Mono && m.hasRoom(); n++ {
 		m.fire(m.wakes[0])
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/mark"
 )
 
@@ -99,6 +100,9 @@ func (m *Machine) markers(x *transaction, list []partition) *kmsg.WriteTxnMarker
 
 // Answered implements coord.Sender.
 func (m *Machine) Answered(t coord.Times, topics coord.Topics, id uint64, resp kmsg.Response) coord.Outcome {
+	if invariant.Enabled {
+		defer m.auditAnswered(id, resp)()
+	}
 	m.begin(t, topics)
 	s, known := m.sends[id]
 	delete(m.sends, id)
