@@ -28,6 +28,7 @@ type link struct {
 	broker      int64 // the broker epoch under which the session started
 	correlation int32 // of the last request
 	outstanding int
+	audited     map[kafka.TopicPartition]replica.Ask // the session; used only by the simulator
 
 	mu      sync.Mutex
 	conn    transport.Conn

@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/bound"
 	"github.com/moldau/moldau/internal/inbox"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // peerInboxLen is the length at which Put would block. Senders use Offer, which ignores the limit;
@@ -110,6 +111,9 @@ func (p *peer) run() {
 			m.on(p)
 		}
 		next := p.act()
+		if invariant.Enabled {
+			p.audit(next)
+		}
 		if len(items) > 0 {
 			continue // more messages may have arrived
 		}
@@ -254,6 +258,9 @@ type moves struct{ list []shard.Move }
 func (m *moves) on(p *peer) {
 	for i := range m.list {
 		p.applyMove(&m.list[i])
+		if invariant.Enabled {
+			p.auditMove(&m.list[i])
+		}
 	}
 }
 
@@ -425,6 +432,9 @@ type responsePart struct {
 }
 
 func (m *response) on(p *peer) {
+	if invariant.Enabled {
+		defer p.auditResponse(m)
+	}
 	if p.link != m.l {
 		// The shards still receive the responses of an abandoned connection.
 		m.l = nil

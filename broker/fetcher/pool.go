@@ -2,12 +2,14 @@ package fetcher
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/mark"
 )
 
@@ -20,6 +22,8 @@ type pool struct {
 	cache  buffer.Kept
 	inUse  int64 // bytes of responses, not the capacity of their buffers
 	pinned map[*logdir.Dir]pinned
+
+	everFull atomic.Bool // a log directory has been full; used only by the simulator
 }
 
 // pinned accounts for the responses that have a part waiting in one log directory.
@@ -50,6 +54,9 @@ func (p *pool) share(frame *buffer.Frame, dir *logdir.Dir) *share {
 	d.bytes += int64(len(s.data.Bytes))
 	d.full = d.full || d.bytes > bound.Of[int64]("fetcher.pinned-bytes", pinnedBytesMax, 512, 16384)
 	p.pinned[dir] = d
+	if invariant.Enabled {
+		p.everFull.CompareAndSwap(false, d.full)
+	}
 	return s
 }
 

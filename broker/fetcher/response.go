@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/mark"
 )
 
@@ -37,6 +38,9 @@ func (l *link) dispatch(r request, body []byte) error {
 	if err := t.parse(r.correlation); err != nil {
 		t.drop()
 		return err
+	}
+	if invariant.Enabled {
+		t.audit(body)
 	}
 	l.p.in.Offer(&response{l: l, session: t.session, parts: t.parts}) // the peer must see the response before the shards report their next requests
 	for _, f := range t.sends {

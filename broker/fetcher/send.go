@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/mark"
 )
 
@@ -164,6 +165,9 @@ func (p *peer) appendFetch(l *link, brokerEpoch int64, asks []sentFetch) []byte 
 
 // send writes a request that expects a response.
 func (p *peer) send(l *link, frame []byte, r request) {
+	if invariant.Enabled {
+		p.auditRequest(l, frame, r)
+	}
 	p.body = frame
 	l.correlation++
 	r.correlation = l.correlation
