@@ -7,6 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/internal/bound"
 	"github.com/moldau/moldau/internal/guard"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // deleteWait is a DeleteRecords request that waits until the log start offset is durable.
@@ -26,6 +27,9 @@ type deletion struct {
 // The Ack follows when the log start offset is durable on the whole ISR and the ISR has its minimum
 // size (rule L7). The Ack's LogStart is the low watermark.
 func (r *Replica) DeleteRecords(offset int64, token uint64, ready *Ready) {
+	if invariant.Enabled {
+		defer r.auditStep(r.view(ready), 1, ready)
+	}
 	if code := r.checkRole(NoEpoch, true); code != kafka.ErrNone {
 		r.reject(token, code, fmt.Sprintf("broker %d is not the leader of the partition", r.cfg.NodeID), ready)
 		return

@@ -11,6 +11,9 @@ import (
 
 // Done applies a completion from the disk worker.
 func (r *Replica) Done(now Times, d seglog.Done, ready *Ready) {
+	if invariant.Enabled {
+		defer r.auditStep(r.view(ready), 0, ready)
+	}
 	if r.offline {
 		return
 	}

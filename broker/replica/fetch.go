@@ -2,13 +2,17 @@ package replica
 
 import (
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // Fetch returns what a consumer may read now. For an offset between the high watermark and LEO, a
 // leader returns no records and a follower (KIP-392) returns OFFSET_NOT_AVAILABLE. For an offset
 // beyond LEO, both return OFFSET_OUT_OF_RANGE (rule L6). A consumer that sends no leader epoch may
 // take a follower for the leader and reset its position, so it gets NOT_LEADER_OR_FOLLOWER instead.
-func (r *Replica) Fetch(f Fetch) FetchAnswer {
+func (r *Replica) Fetch(f Fetch) (answer FetchAnswer) {
+	if invariant.Enabled {
+		defer r.auditFetch(f, &answer)
+	}
 	if code := r.checkRole(f.CurrentLeaderEpoch, f.LeaderOnly || r.role.Leader < 0); code != kafka.ErrNone {
 		return fetchError(code)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/internal/guard"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/mark"
 )
 
@@ -85,6 +86,9 @@ func (r *Replica) reportable() (durable, start int64) {
 // Fetched applies a fetch response. It drops the response unless the replica would send the same
 // request now, with the same incarnation, leader epoch, log end offset and last epoch (rule F2).
 func (r *Replica) Fetched(now Times, a Answer, ready *Ready) {
+	if invariant.Enabled {
+		defer r.auditStep(r.view(ready), 0, ready)
+	}
 	ask, ok := r.NextAsk()
 	if !ok || !r.current(&ask, &a.Ask) {
 		mark.Hit("replica.stale-fetch-response")

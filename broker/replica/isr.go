@@ -6,6 +6,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/guard"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/mark"
 )
 
@@ -33,6 +34,9 @@ type isrChange struct {
 // that have caught up, removes replicas that lag and clears doubt marks. After an accepted proposal
 // it waits for the metadata image.
 func (r *Replica) propose(now Times, ready *Ready) {
+	if invariant.Enabled {
+		defer r.auditProposals(r.isr, now, ready)
+	}
 	s := &r.isr
 	if !r.leading || len(r.role.BrokerEpochs) == 0 || s.inFlight || s.begins > r.role.PartitionEpoch || now.Mono < s.retryAt {
 		return
@@ -131,6 +135,10 @@ func (r *Replica) mayJoin(f *follower) bool {
 // ProposalDone applies the controller's response to a Proposal. An accepted change takes effect
 // only with the metadata image that contains it.
 func (r *Replica) ProposalDone(now Times, d ProposalResult, ready *Ready) {
+	if invariant.Enabled {
+		defer r.auditStep(r.view(ready), 0, ready)
+		defer r.auditProposalDone(r.isr, now, d)
+	}
 	s := &r.isr
 	if !r.leading || !s.inFlight || d.Attempt != s.attempt {
 		return

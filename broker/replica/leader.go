@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/guard"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // follower is the leader's state for one follower. All of it comes from positions that the follower
@@ -75,6 +76,9 @@ func (r *Replica) has(broker int32, offset int64) bool {
 // point at which the follower's log diverges. It records the follower's position according to rule
 // L4.
 func (r *Replica) FollowerFetch(now Times, p Position, f Fetch, ready *Ready) FetchAnswer {
+	if invariant.Enabled {
+		defer r.auditStep(r.view(ready), 0, ready)
+	}
 	epoch := p.LeaderEpoch
 	if r.cfg.Out.Out(guard.L4LeaderEpoch) {
 		epoch = NoEpoch
@@ -133,6 +137,9 @@ func (r *Replica) toFollower(f *Fetch, bare bool) FetchAnswer {
 // DurableReport records a position that a follower reports between fetches. The follower's D is
 // accepted only if the batch below it is in this log (rule L4).
 func (r *Replica) DurableReport(now Times, p Position, ready *Ready) {
+	if invariant.Enabled {
+		defer r.auditStep(r.view(ready), 0, ready)
+	}
 	if !r.leading || r.follower(p.Broker) == nil || p.LeaderEpoch != r.role.LeaderEpoch && !r.cfg.Out.Out(guard.L4LeaderEpoch) {
 		return
 	}
@@ -160,6 +167,9 @@ func (r *Replica) onLog(offset int64, epoch int32) bool {
 // recordPosition records a follower position that is on this log.
 func (r *Replica) recordPosition(now Times, p *Position, ready *Ready) {
 	f := r.follower(p.Broker)
+	if invariant.Enabled {
+		defer r.auditPosition(*f, *p, now)
+	}
 	switch {
 	case p.LeaderEpoch != r.role.LeaderEpoch && !r.cfg.Out.Out(guard.L4LeaderEpoch),
 		(p.BrokerEpoch != f.epoch || f.epoch < 0) && !r.cfg.Out.Out(guard.L4BrokerEpoch):

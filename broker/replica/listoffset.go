@@ -6,12 +6,16 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/internal/guard"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // ListOffset returns the offset for a timestamp, or the search that finds it. Only the leader
 // serves requests other than debug requests. A leader does not know the latest offset until the
 // high watermark reaches the start of its epoch (rule L6, KIP-207).
-func (r *Replica) ListOffset(q ListOffset) ListOffsetAnswer {
+func (r *Replica) ListOffset(q ListOffset) (answer ListOffsetAnswer) {
+	if invariant.Enabled {
+		defer r.auditListOffset(q, &answer)
+	}
 	none := ListOffsetAnswer{Offset: -1, Timestamp: -1, LeaderEpoch: NoEpoch}
 	if none.Code = r.checkRole(q.CurrentLeaderEpoch, !q.Debug); none.Code != kafka.ErrNone {
 		return none

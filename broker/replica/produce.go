@@ -6,6 +6,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/mark"
 )
 
@@ -19,6 +20,9 @@ import (
 // prevent an append do not affect duplicates: an error would imply that the records are not in the
 // log, and the producer might write them again.
 func (r *Replica) Produce(now Times, p Produce, ready *Ready) {
+	if invariant.Enabled {
+		defer r.auditStep(r.view(ready), p.results(), ready)
+	}
 	if p.Mirror != nil || r.readOnly() || p.Batch.ResetsProducers() {
 		r.produceMirrored(now, &p, ready)
 		return

@@ -7,12 +7,16 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/internal/guard"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/mark"
 )
 
 // Apply applies the role from a metadata image. It ignores a role that is older than the current
 // one, and a role from an image in which this broker is a different incarnation (rule L1).
 func (r *Replica) Apply(now Times, role Role, ready *Ready) {
+	if invariant.Enabled {
+		defer r.auditStep(r.view(ready), 0, ready)
+	}
 	if role.LeaderEpoch < r.role.LeaderEpoch || role.PartitionEpoch < r.role.PartitionEpoch || r.offline || r.foreign(&role) {
 		return
 	}

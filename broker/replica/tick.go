@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // idleAfter is how long a log must go without appends before the replica drops the positions of
@@ -14,6 +15,10 @@ const idleAfter = time.Minute
 // Tick performs timed work: retention, producer expiration, and retrying appends after the disk was
 // full. It is cheap when nothing is due.
 func (r *Replica) Tick(now Times, ready *Ready) {
+	if invariant.Enabled {
+		defer r.auditStep(r.view(ready), 0, ready)
+		defer r.auditTick(now)
+	}
 	if r.offline {
 		return
 	}
@@ -104,6 +109,9 @@ func (r *Replica) applyRetention(now Times, ready *Ready) {
 
 // CloseActive closes the active segment, now or with the next append, so that it can be compacted.
 func (r *Replica) CloseActive(now Times, ready *Ready) {
+	if invariant.Enabled {
+		defer r.auditStep(r.view(ready), 0, ready)
+	}
 	segments := r.log.Segments()
 	switch {
 	case r.offline || r.full || r.truncating || segments[len(segments)-1].Size == 0:

@@ -7,6 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // This file applies the rules T2 to T4 of the replication contract. For a tiered partition, the
@@ -85,6 +86,9 @@ func (r *Replica) expiredLocally(now Times) seglog.Expiry {
 // FreeSpace removes the closed segments that are in the object store, regardless of the local
 // retention.
 func (r *Replica) FreeSpace(ready *Ready) {
+	if invariant.Enabled {
+		defer r.auditStep(r.view(ready), 0, ready)
+	}
 	root := r.tieredRoot()
 	if root == nil || r.offline || r.full || r.truncating || r.startUnverified || !r.holdsRoot(root) {
 		return
@@ -112,6 +116,9 @@ func (r *Replica) behindTier() bool {
 // RestartAtRoot restarts the log of an elected replica at the end of root, if the replica is still
 // waiting for that. producers is the producer state there.
 func (r *Replica) RestartAtRoot(now Times, root *metarecord.Root, producers []seglog.ProducerEntry, ready *Ready) {
+	if invariant.Enabled {
+		defer r.auditStep(r.view(ready), 0, ready)
+	}
 	if r.awaitsTier() && root == r.role.Root && !r.full && r.log.Outstanding() == 0 {
 		r.restart(now, root.Next(), producers, ready)
 	}
