@@ -166,7 +166,7 @@ func Clusters() []Scenario {
 		mirrorMakers(),
 		mirrored(),
 		backups(),
-		shares(),
+		shares(), queues(),
 		encrypted(),
 		selfRepair(),
 		tiered(), tieredTransactions(), tieredUnclean(),
