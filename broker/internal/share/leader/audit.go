@@ -50,7 +50,7 @@ func (p *partition) auditWindow() {
 	invariant.Expect(p.stored <= p.window.Version() && !p.dropped, "share partition: the window is behind the stored state")
 }
 
-// auditIdle checks that a partition that is unloaded for lack of use has nothing left to store. The caller
+// auditIdle checks that a partition that is unloaded while idle has nothing left to store. The caller
 // holds p.mu.
 func (p *partition) auditIdle(needed bool) {
 	if needed || p.dropped {
