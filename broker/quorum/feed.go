@@ -4,6 +4,7 @@ import (
 	"sort"
 
 	"github.com/moldau/moldau/broker/raftmeta"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // feed holds the recent committed batches for observers. An observer that fetches an earlier offset
@@ -44,6 +45,9 @@ func (f *feed) trim(end, trailing int64) {
 	f.sinceSnap = 0
 	for i := len(f.batches) - 1; i >= 0 && f.batches[i].NextOffset > end; i-- {
 		f.sinceSnap += int64(len(f.batches[i].Batch))
+	}
+	if invariant.Enabled {
+		f.auditTrim(end, trailing, n)
 	}
 }
 

@@ -290,6 +290,9 @@ func (l *loop) committed(a applied) {
 	}
 	l.release()
 	l.wakeFetches()
+	if invariant.Enabled {
+		l.auditCommit()
+	}
 	l.maybeActivate()
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/controller"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/clock/middle"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // loop is the state of the controller role. One goroutine owns it.
@@ -42,6 +43,8 @@ type loop struct {
 
 	stop     *stopping
 	stopTill clock.Mono
+
+	audit audit
 }
 
 func newLoop(q *Quorum) *loop {
@@ -92,6 +95,9 @@ func (l *loop) run() {
 			l.receive(m)
 		}
 		l.work()
+		if invariant.Enabled {
+			l.auditQueues()
+		}
 		next := l.tick()
 		l.restartRaft()
 		l.timer.Reset(next)
@@ -163,6 +169,9 @@ func (l *loop) work() {
 }
 
 func (l *loop) serve(r request) {
+	if invariant.Enabled {
+		defer l.auditRequest(&r)()
+	}
 	switch req := r.req.(type) {
 	case *kmsg.FetchRequest:
 		l.fetch(req, r.reply)
@@ -216,6 +225,9 @@ func (l *loop) tick() time.Duration {
 	next = min(next, l.expireFetches(t.Mono))
 	l.confirm()
 	l.maybeSnapshot(t.Mono)
+	if invariant.Enabled {
+		l.auditTick(t.Mono, next)
+	}
 	return max(next, time.Millisecond)
 }
 
@@ -301,5 +313,8 @@ func (l *loop) stopped() bool {
 		p.reply(unavailable(p.req))
 	}
 	l.restartRaft()
+	if invariant.Enabled {
+		l.auditStop()
+	}
 	return true
 }

@@ -144,6 +144,7 @@ func All() []Scenario {
 		mixed(), idempotentRetries(), groups(), retention(), diskFull(), recovery(), journalPower(), configs(), twoDirs(), churn(),
 		lateRepeat(), silentMember(), committedOutside(), rollPower(), syncErrorOnce(), clocks(), journalHang(), attrition(), beyond(), compaction(),
 		dirMoves(),
+		controllerDecisions(),
 	}, Clusters()...)
 }
 
@@ -171,6 +172,7 @@ func Clusters() []Scenario {
 		selfRepair(),
 		tiered(), tieredTransactions(), tieredUnclean(),
 		together(), idExpiry(),
+		quorumChanges(),
 	}
 }
 

@@ -1,0 +1,111 @@
+package ctlmodel
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/controller"
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metaimage"
+)
+
+const featureUpdatesMax = 64
+
+// protocolFeatures lists the features that select client protocols.
+var protocolFeatures = []string{metaimage.FeatureGroupVersion, metaimage.FeatureShareVersion, metaimage.FeatureStreamsVersion, metaimage.FeatureTransactionVersion}
+
+type featureUpdate = kmsg.UpdateFeaturesRequestFeatureUpdate
+
+func featureFact(name string) fact { return fact{kind: "feature", name: name} }
+
+func (w *world) feature(name string) int16 {
+	level, _ := w.facts[featureFact(name)].(int16)
+	return level
+}
+
+// updateFeatures changes feature levels. All updates succeed or none does (KIP-584, KIP-1022).
+func (w *world) updateFeatures() {
+	defer w.verify()
+	req := &kmsg.UpdateFeaturesRequest{Version: pick[int16](w, 0, 1, 2)}
+	req.ValidateOnly = req.Version > 0 && w.oneIn(5)
+	req.FeatureUpdates = padded(w, several(w, func() featureUpdate {
+		f := pick(w, w.cfg.Supported...)
+		u := featureUpdate{Feature: mostly(w, f.Name, "unknown"), MaxVersionLevel: mostly(w, pick(w, f.Min, f.Max), f.Min-1, f.Max+1)}
+		down := (u.MaxVersionLevel < w.feature(f.Name)) != w.oneIn(6)
+		if req.Version == 0 {
+			u.AllowDowngrade = down
+		} else {
+			u.UpgradeType = mostly(w, 1+int8(number(down))*pick[int8](w, 1, 2), 0, 4)
+		}
+		return u
+	}), featureUpdatesMax)
+	items := names(req.FeatureUpdates, func(u featureUpdate) string { return u.Feature })
+	var found causes
+	for i, u := range req.FeatureUpdates {
+		if found == nil { // the response has the first error
+			found = when(slices.Index(items, u.Feature) < i, kafka.ErrInvalidRequest).or(!w.mayUpdate(req.Version, u), kafka.ErrInvalidUpdateVersion)
+		}
+	}
+	if len(items) > featureUpdatesMax {
+		found = causes{kafka.ErrInvalidRequest}
+	}
+	reply := w.request(req, found)
+	if reply == nil {
+		codes(w.last().reply, nil)
+		return
+	}
+	if req.Version < 2 && slices.Max(codes(reply, items)) != 0 {
+		failf("an accepted update has an error")
+	}
+	for _, u := range req.FeatureUpdates {
+		if req.ValidateOnly {
+			break
+		}
+		if w.facts[featureFact(u.Feature)] = u.MaxVersionLevel; u.MaxVersionLevel == 0 {
+			delete(w.facts, featureFact(u.Feature))
+		}
+	}
+}
+
+func (w *world) mayUpdate(version int16, u featureUpdate) bool {
+	level, now, down := u.MaxVersionLevel, w.feature(u.Feature), u.AllowDowngrade || u.UpgradeType > 1
+	switch {
+	case version > 0 && (u.UpgradeType < 1 || u.UpgradeType > 3):
+	case !slices.ContainsFunc(w.cfg.Supported, func(f controller.FeatureRange) bool { return f.Name == u.Feature && f.Min <= level && level <= f.Max }):
+	case w.level < metaimage.LevelGroupProtocols && slices.Contains(protocolFeatures, u.Feature):
+	case level < now && (!down || u.Feature == metaimage.FeatureMetadataVersion), level > now && down:
+	case u.Feature == metaimage.FeatureGroupVersion && w.brokersWith(func(b *broker) bool { return b.groupVersionMax < level }) != 0:
+	default:
+		return true
+	}
+	return false
+}
+
+// raiseLevel checks that the cluster level rises to the highest one that all brokers and voters support.
+func (w *world) raiseLevel() {
+	voters, level := pick(w, nil, []int32{0}, []int32{0, 1}), metaimage.LevelNewest
+	if w.registered() == 0 {
+		voters = []int32{0}
+	}
+	for _, id := range w.registered().list() {
+		level = min(level, w.brokers[id].level)
+	}
+	for _, id := range voters {
+		c, _ := w.facts[controllerFact(id)].(controllerRegistration)
+		level = min(level, c.level)
+	}
+	records := w.active.RaiseLevel(voters)
+	if len(records) == 0 && level <= w.level {
+		return
+	}
+	w.record("raise the cluster level", nil, records)
+	w.wroteNothing(level <= w.level)
+	for _, f := range w.cfg.Supported {
+		if f.Name == metaimage.FeatureMetadataVersion || level >= metaimage.LevelGroupProtocols && slices.Contains(protocolFeatures, f.Name) {
+			w.facts[featureFact(f.Name)] = f.Max
+		}
+	}
+	w.level = level
+	w.verify()
+}
