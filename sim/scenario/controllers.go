@@ -75,7 +75,9 @@ func quorumChanges() Scenario {
 }
 
 func (s *Stage) changeVoters(controllers []workload.Controller) {
-	v := workload.NewVoterChanger(s.Env("voters"), controllers)
+	env := s.Env("voters")
+	env.Stop = nil // the last round restores all voters, because one node may stay offline after the heal
+	v := workload.NewVoterChanger(env, controllers)
 	defer v.Close()
 	for s.next(s.between(100*time.Millisecond, time.Second)) {
 		nodes, active := slices.Clone(s.World.Nodes()), s.Controller()
@@ -104,6 +106,7 @@ func (s *Stage) changeVoters(controllers []workload.Controller) {
 func (s *Stage) removeNeededVoter(v *workload.VoterChanger, standbys []*world.Node) {
 	s.World.Fabric.Isolate(standbys[0].Host)
 	defer s.World.Fabric.Rejoin(standbys[0].Host)
-	s.World.Sleep(time.Second, s.Stop)
-	v.RemoveNeeded(standbys[1].ID)
+	if s.World.Sleep(time.Second, s.Stop) {
+		v.RemoveNeeded(standbys[1].ID)
+	}
 }
