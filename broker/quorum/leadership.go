@@ -290,9 +290,6 @@ func (l *loop) committed(a applied) {
 	}
 	l.release()
 	l.wakeFetches()
-	if invariant.Enabled {
-		l.auditCommit()
-	}
 	l.maybeActivate()
 }
 

@@ -114,6 +114,9 @@ func (l *loop) receive(m message) {
 	case applied:
 		if m.generation == l.inst.Load().generation {
 			l.committed(m)
+			if invariant.Enabled {
+				l.auditCommit()
+			}
 		}
 	case restored:
 		if m.generation == l.inst.Load().generation {

@@ -33,7 +33,6 @@ var (
 	topicConfigs  = []string{minInsync, minInsync, unclean, retention, cleanup, tiered, untiering, durability, low, high, comment}
 	mirrorConfigs = []string{mirrorapi.StateConfig, mirrorapi.SourceConfig, mirrorapi.EndsConfig, mirrorapi.RewindConfig}
 	errInvalid    = errors.New("invalid config")
-	errFixed      = &controller.ConfigError{Code: kafka.ErrInvalidRequest, Message: "fixed config"}
 )
 
 // table is a small property table, with one property for each kind of validation.
@@ -55,6 +54,10 @@ func check(invalid bool, err error) error {
 	return nil
 }
 
+func checkFixed(fixed bool) error {
+	return check(fixed, &controller.ConfigError{Code: kafka.ErrInvalidRequest, Message: "fixed config"})
+}
+
 func checkRange(layers ...controller.Settings) error {
 	return check(resolve(low, "1", layers...) > resolve(high, "2", layers...), errInvalid)
 }
@@ -64,11 +67,11 @@ func (table) ValidateGroup(_, value string) error { return check(value == invali
 func (table) ValidateBroker(_, value string, _ bool) error {
 	return check(value == invalidValue, errInvalid)
 }
-func (table) ValidateTopicChange(name string) error { return check(name == durability, errFixed) }
+func (table) ValidateTopicChange(name string) error { return checkFixed(name == durability) }
 
 // ValidateBrokerChange allows a comment only on a single broker.
 func (table) ValidateBrokerChange(name string, all bool) error {
-	return check(name == durability || name == comment && all, errFixed)
+	return checkFixed(name == durability || name == comment && all)
 }
 
 func (table) ValidateTopicSet(s controller.TopicSettings) error { return checkRange(s.Topic) }
