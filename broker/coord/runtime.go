@@ -214,6 +214,9 @@ func (r *Runtime) machineTimes(t Times) Times {
 
 // Handle processes one request.
 func (r *Runtime) Handle(t Times, topics Topics, req Request) []Reply {
+	if invariant.Enabled {
+		defer r.audit()
+	}
 	r.ready = r.ready[:0]
 	now := r.machineTimes(t)
 	if code := r.rejectCode(req.Body); code != kafka.ErrNone {
@@ -290,6 +293,9 @@ func (r *Runtime) Changed(topics []string) {
 // Tick fires the timers that are due. Call it at Deadline, and also periodically before then,
 // because the Runtime notices that the log has closed or reopened only when it is called.
 func (r *Runtime) Tick(t Times, topics Topics) []Reply {
+	if invariant.Enabled {
+		defer r.auditTick(t)
+	}
 	r.ready = r.ready[:0]
 	if r.state == Active {
 		now := r.machineTimes(t)
@@ -330,6 +336,9 @@ func (r *Runtime) Committed(hw int64) []Reply {
 	}
 	r.ready = r.ready[:0]
 	r.release()
+	if invariant.Enabled {
+		r.audit()
+	}
 	return r.ready
 }
 

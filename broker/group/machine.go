@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // timersPerTickMax is the maximum number of timers that one Tick fires.
@@ -37,6 +38,8 @@ type Machine struct {
 	offsets    int    // number of committed offsets
 	unknown    uint64 // records of unsupported types found during the load
 	unreadable uint64 // records that could not be decoded
+
+	audit *auditor // nil outside the simulator
 }
 
 var (
@@ -99,6 +102,9 @@ func (m *Machine) Census() (out []coord.Count) {
 // response is UNSUPPORTED_VERSION.
 func (m *Machine) Handle(t coord.Times, topics coord.Topics, req coord.Request) coord.Outcome {
 	m.step.Begin(t, topics)
+	if invariant.Enabled {
+		m.auditStep(&req)
+	}
 	for _, typ := range m.types {
 		if typ.Handle(&req) {
 			return m.step.End()
@@ -137,12 +143,18 @@ func (m *Machine) Writes(req kmsg.Request) bool {
 // Answered implements coord.Sender.
 func (m *Machine) Answered(t coord.Times, topics coord.Topics, id uint64, resp kmsg.Response) coord.Outcome {
 	m.step.Begin(t, topics)
+	if invariant.Enabled {
+		m.auditStep(nil)
+	}
 	m.step.Received(id, resp)
 	return m.step.End()
 }
 
 // Changed implements coord.Watcher.
 func (m *Machine) Changed(topics []string) {
+	if invariant.Enabled {
+		m.auditChanged(topics)
+	}
 	for _, t := range m.types {
 		t.TopicsChanged(topics)
 	}
@@ -150,6 +162,9 @@ func (m *Machine) Changed(topics []string) {
 
 // Deleted schedules the removal of the offsets of deleted topics.
 func (m *Machine) Deleted(deleted []coord.DeletedTopic) {
+	if invariant.Enabled {
+		m.auditor().deleted = append(m.auditor().deleted, deleted...)
+	}
 	names := make([]string, len(deleted))
 	for i, topic := range deleted {
 		names[i] = topic.Name
@@ -163,6 +178,9 @@ func (m *Machine) Deleted(deleted []coord.DeletedTopic) {
 // Loaded starts a new session for every member.
 func (m *Machine) Loaded(t coord.Times, topics coord.Topics) {
 	m.step.Begin(t, topics)
+	if invariant.Enabled {
+		m.step.Audit = m.auditLoaded
+	}
 	for _, id := range m.groupIDs() {
 		m.groups[id].Loaded()
 	}
@@ -173,6 +191,9 @@ func (m *Machine) Loaded(t coord.Times, topics coord.Topics) {
 // Tick fires the timers that are due and continues the jobs that did not fit into earlier outcomes.
 func (m *Machine) Tick(t coord.Times, topics coord.Topics) coord.Outcome {
 	m.step.Begin(t, topics)
+	if invariant.Enabled {
+		m.auditTick()
+	}
 	for n := 0; n < bound.Of("group.timers", timersPerTickMax, 1, 2) && m.step.HasRoom(m.step.BatchBytes()/2); n++ {
 		due := m.step.Timers.Due(t.Mono)
 		if due == nil {

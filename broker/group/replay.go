@@ -6,12 +6,16 @@ import (
 
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // Replay applies one record from the log. It counts and skips records of unknown types.
 // If a record cannot be decoded, Replay counts it, returns an error and
 // leaves the state unchanged.
 func (m *Machine) Replay(rec coord.Record, offset int64) error {
+	if invariant.Enabled {
+		m.auditReplay(nil, rec)
+	}
 	known, err := m.replay(rec)
 	if err != nil {
 		m.unreadable++

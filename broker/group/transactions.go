@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/mark"
 )
 
@@ -111,6 +112,9 @@ func (m *Machine) ReplayIn(txn coord.Producer, rec coord.Record, offset int64) e
 	if len(rec.Key) < 2 || rec.Value == nil || int16(binary.BigEndian.Uint16(rec.Key)) > keyOffset {
 		return m.Replay(rec, offset)
 	}
+	if invariant.Enabled {
+		m.auditReplay(&txn, rec)
+	}
 	k, err := decodeOffsetKey(rec.Key[2:])
 	if err == nil {
 		var c committed
@@ -130,7 +134,12 @@ func (m *Machine) ReplayIn(txn coord.Producer, rec coord.Record, offset int64) e
 }
 
 // ReplayMarker implements coord.Transactor.
-func (m *Machine) ReplayMarker(marker coord.Marker, _ int64) { m.completeTxn(marker.ID, marker.Commit) }
+func (m *Machine) ReplayMarker(marker coord.Marker, _ int64) {
+	if invariant.Enabled {
+		m.auditor().loaded.completeTxn(marker.ID, marker.Commit)
+	}
+	m.completeTxn(marker.ID, marker.Commit)
+}
 
 // addTxnOffset stores a pending offset until the producer's transaction ends.
 func (m *Machine) addTxnOffset(g *group, producer int64, topic string, partition int32, c committed) {

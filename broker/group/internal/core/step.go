@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/mark"
 )
 
@@ -29,6 +30,8 @@ type Step struct {
 	Out coord.Outcome
 
 	Timers TimerQueue
+	// Audit, if not nil, checks the current call at its end. Only the simulator sets it.
+	Audit func()
 
 	size  int // size in bytes of the last batch of Out.Records, uncompressed
 	start int // index of the first record of the last batch
@@ -47,6 +50,11 @@ func (s *Step) Begin(t coord.Times, topics coord.Topics) {
 
 // End returns the outcome of the call.
 func (s *Step) End() coord.Outcome {
+	if invariant.Enabled {
+		if s.Audit != nil {
+			s.Audit()
+		}
+	}
 	out := s.Out
 	s.Out, s.Cluster = coord.Outcome{}, nil
 	return out

@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/group/internal/streams/sticky"
 	"github.com/moldau/moldau/broker/group/internal/streams/task"
 	"github.com/moldau/moldau/broker/group/internal/streams/topology"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // batchBytesPerTask is the room that a batch needs for each task if one member has all tasks.
@@ -96,6 +97,9 @@ func (g *group) assign() map[string]task.Assignment {
 		for _, tag := range m.tags {
 			members[i].Tags[tag.key] = tag.value
 		}
+	}
+	if invariant.Enabled {
+		g.auditAssignorInput(members, subtopologies)
 	}
 	cfg := g.settings()
 	next := make(map[string]task.Assignment, len(ids))

@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/group/internal/streams/task"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 // Member describes a member of the group.
@@ -107,6 +108,9 @@ func Assign(members []Member, subtopologies []Subtopology, cfg Config) []task.As
 	out := make([]task.Assignment, len(members))
 	for i, m := range a.members {
 		out[i] = task.NewAssignment(m.out)
+	}
+	if invariant.Enabled {
+		a.audit(members, subtopologies, out)
 	}
 	return out
 }
