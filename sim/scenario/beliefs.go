@@ -26,6 +26,7 @@ func (r *run) newLedger() *truth.Ledger {
 		Moment:       func(node int32, kind string) { r.trials.Offer(node, kind) },
 		Deleted:      func(id [16]byte) bool { return r.newestImage().Topic(id) == nil },
 		IDExpiration: r.plan.idExpiration,
+		GroupSizeMax: r.plan.groupSizeMax,
 		Expired: func(id string) {
 			r.recorder.Event(history.Event{Kind: history.EventIDExpired, Node: history.Unknown, Name: id})
 		},

@@ -98,6 +98,7 @@ type Plan struct {
 	keepsRecords bool
 	// idExpiration is transactional.id.expiration.ms, if IDs expire during the run.
 	idExpiration time.Duration
+	groupSizeMax int // see truth.Config.GroupSizeMax
 }
 
 // Stage gives a script access to the run.
@@ -154,7 +155,7 @@ func Clusters() []Scenario {
 		cluster(), seldom(), leaderIsolated(), controllerMinority(), splitBrain(), asymmetric(), slowFollower(), deafVoter(), syncStalls(), rollingKills(), powerLossAll(),
 		pauseLeader(), pauseController(), clockJumps(), topicDeletion(), uncleanAllowed(), uncleanForbidden(), diskLost(), bitRotOneReplica(),
 		restartBehind(), shorterLeads(), quickUnclean(), missedElection(), joinsBelow(), latestGoesBack(), emptiedBeforeJoin(), emptiedUnderItsName(), joinsUnconfirmed(), eligibleNoMore(), acknowledgesAlone(),
-		consumerGroups(), groupMigration(), groupLifecycles(),
+		consumerGroups(), groupMigration(), groupLifecycles(), groupProtocols(),
 		lastStanding(), pausedMajority(), rottenLeads(),
 		directoryFails(), growth(), worlds(), replicasMove(), recordsDeleted(),
 		readsFormerLeader(), idleElections(), joinsWhileStopping(), voterLosesPower(), olderEntry(),

@@ -165,7 +165,7 @@ func (r *observer) Serving(loaded bool) {
 	got := r.source.Coordinator()
 	want := &r.coordinated
 	for _, text := range slices.Concat(
-		differences(got.Offsets, want.Offsets), differences(got.Groups, want.comparableGroups(got.Groups, loaded)), differences(got.Transactions, want.Transactions),
+		differences(got.Offsets, want.Offsets), differences(got.Groups, want.comparableGroups(got.Groups, loaded, p.ledger.cfg.GroupSizeMax)), differences(got.Transactions, want.Transactions),
 	) {
 		p.violation("coordinator-state", "at offset %d, the coordinator on n%d (just loaded: %t) %s", r.state.Next, r.Node, loaded, text)
 	}

@@ -209,14 +209,14 @@ func subscribes(g probe.Group, topic string) bool {
 }
 
 // comparableGroups returns the groups in the log that the coordinator's groups must match. A classic
-// group leaves its logged generation during a rebalance, but a load must restore all members. A
-// deletion that a failover interrupted may leave the topology of a streams group, which then loads as
-// an empty group.
-func (c *coordination) comparableGroups(got map[string]probe.Group, loaded bool) map[string]probe.Group {
+// group leaves its logged generation during a rebalance, but a load must restore all members, unless the
+// group is larger than sizeMax. A deletion that a failover interrupted may leave the topology of a
+// streams group, which then loads as an empty group.
+func (c *coordination) comparableGroups(got map[string]probe.Group, loaded bool, sizeMax int) map[string]probe.Group {
 	want := maps.Clone(c.Groups)
 	maps.DeleteFunc(want, func(id string, g probe.Group) bool {
 		_, described := got[id]
-		return !described && g.Type == classicGroup && (!loaded || len(g.Members) == 0)
+		return !described && g.Type == classicGroup && (!loaded || len(g.Members) == 0 || sizeMax > 0 && len(g.Members) > sizeMax)
 	})
 	for id, g := range got { //det:ok entries are independent
 		if _, logged := want[id]; !logged && g.Type == streamsGroup && len(g.Members) == 0 {

@@ -31,6 +31,8 @@ type Config struct {
 	// IDExpiration is the idle time after which a transactional ID may expire, or 0 if none may. Expired
 	// is called when a coordinator appends the tombstone of an ID.
 	IDExpiration time.Duration
+	// GroupSizeMax is group.max.size, or 0 if no group reaches it.
+	GroupSizeMax int
 	Expired      func(id string)
 	// Groups, if not nil, enables the checks of removals and of the coordinators' responses.
 	Groups *GroupRules

@@ -1,0 +1,205 @@
+package workload
+
+import (
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// RandomAdmin changes the topics, the configuration and the offsets of the groups of RandomMembers, and describes and
+// deletes the groups. The audits of the coordinator check each response.
+type RandomAdmin struct {
+	Venue
+	// Names lists the topics that the client creates and extends. It deletes all but the first of them.
+	Names []string
+	Every time.Duration // mean time between requests
+}
+
+// Run implements Actor.
+func (r RandomAdmin) Run(env *Env) {
+	c := &roamer{attendee: r.attend(env), member: RandomMember{Names: r.Names}}
+	defer c.close()
+	for _, name := range r.Names {
+		c.createAny(name)
+	}
+	for ; c.active(); c.pause(c.upTo(2 * r.Every)) {
+		group := pick(env.Rand, r.Groups...)
+		switch draw := env.Rand.IntN(40); {
+		case draw < 1:
+			c.changeTopic(pick(env.Rand, r.Names...))
+			c.learnTopics()
+		case draw < 2:
+			c.configureAny(group)
+		case draw < 3:
+			c.commitAnyInTransaction(c.anyCommit(group, "", nil, -1, r.Names))
+		case draw < 9:
+			c.ask(groupKind, group, c.anyCommit(group, "", nil, pick[int32](env.Rand, -1, -1, -1, 0), r.Names), 2, commitByID)
+		case draw < 16:
+			c.fetchAny(group, nil, -1)
+		case draw < 28:
+			c.deleteAny(group)
+		default:
+			c.describeAny(group)
+		}
+		if c.oneIn(16) {
+			clear(c.coordinators) // most responses are not examined for a moved coordinator
+		}
+	}
+}
+
+func (c *roamer) createAny(name string) {
+	c.ask(groupKind, c.Groups[0], &kmsg.CreateTopicsRequest{TimeoutMillis: 1000, Topics: []kmsg.CreateTopicsRequestTopic{
+		{Topic: name, NumPartitions: 1 + c.env.Rand.Int32N(4), ReplicationFactor: pick[int16](c.env.Rand, 1, 1, 2)},
+	}}, createTopicDefaults, createTopicID)
+}
+
+// changeTopic creates, extends or deletes a topic. A deleted topic often returns immediately.
+func (c *roamer) changeTopic(name string) {
+	switch n := int32(len(c.known[name].Partitions)); {
+	case n == 0:
+		c.createAny(name)
+	case n < 5 && c.oneIn(2):
+		c.ask(groupKind, c.Groups[0], &kmsg.CreatePartitionsRequest{TimeoutMillis: 1000, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: name, Count: n + 1}}}, 0, 3)
+	case name != c.member.Names[0]:
+		c.ask(groupKind, c.Groups[0], &kmsg.DeleteTopicsRequest{TopicNames: []string{name}, TimeoutMillis: 1000}, 1, deleteTopicByID-1)
+		if !c.oneIn(3) {
+			c.createAny(name)
+		}
+	}
+}
+
+func (c *roamer) configureAny(group string) {
+	draw := c.env.Rand
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}
+	for _, choice := range [][]string{
+		{"streams.num.standby.replicas", "0", "1", "1", "2"}, {"streams.num.warmup.replicas", "0", "1", "2", "2"}, {"streams.rack.aware.assignment.tags", "", "zone", "zone,cell"},
+		{"streams.assignment.interval.ms", "0", "150"}, {"consumer.assignment.interval.ms", "0", "150"}, {"share.assignment.interval.ms", "0", "150"},
+	} {
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: choice[0], Value: new(pick(draw, choice[1:]...))})
+	}
+	c.ask(groupKind, group, &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}, 1, 1)
+}
+
+// anyPartitions draws one or two partitions of a topic, which rarely do not exist.
+func (c *roamer) anyPartitions(name string) (list []int32) {
+	n := int32(len(c.known[name].Partitions))
+	for range 1 + c.env.Rand.IntN(2) {
+		if list = append(list, c.env.Rand.Int32N(max(n, 1))); c.oneIn(12) {
+			list[0] = pick(c.env.Rand, -1, n)
+		}
+	}
+	return list
+}
+
+// MetadataMax is the value of offset.metadata.max.bytes around which RandomMembers and RandomAdmins draw metadata.
+const MetadataMax = 8
+
+func (c *roamer) anyCommit(group, member string, instance *string, epoch int32, names []string) *kmsg.OffsetCommitRequest {
+	draw := c.env.Rand
+	req := &kmsg.OffsetCommitRequest{Group: group, MemberID: member, InstanceID: instance, Generation: epoch, RetentionTimeMillis: pick[int64](draw, -1, 0, 500)}
+	for _, name := range c.someOf(names) {
+		t := kmsg.OffsetCommitRequestTopic{Topic: name, TopicID: c.known[name].TopicID}
+		for _, p := range c.anyPartitions(name) {
+			metadata := pick(draw, nil, new(""), new("m"), new(strings.Repeat("é", MetadataMax)), new(strings.Repeat("m", MetadataMax-1)+"𝄞"))
+			t.Partitions = append(t.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: p, Offset: draw.Int64N(1 << 40), LeaderEpoch: draw.Int32N(4) - 1, Metadata: metadata})
+		}
+		req.Topics = append(req.Topics, t)
+	}
+	return req
+}
+
+// commitAnyInTransaction commits the offsets of plain in a transaction. It fetches and deletes offsets while they are pending.
+func (c *roamer) commitAnyInTransaction(plain *kmsg.OffsetCommitRequest) {
+	id, group := c.env.Name, plain.Group
+	p, ok := c.ask(txnKind, id, &kmsg.InitProducerIDRequest{TransactionalID: &id, TransactionTimeoutMillis: 1000, ProducerID: -1, ProducerEpoch: -1}, 0, 4).(*kmsg.InitProducerIDResponse)
+	if !ok || c.retriable(p.ErrorCode) || p.ErrorCode != 0 {
+		return
+	}
+	c.ask(txnKind, id, &kmsg.AddOffsetsToTxnRequest{TransactionalID: id, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Group: group}, 0, 3)
+	req := &kmsg.TxnOffsetCommitRequest{
+		TransactionalID: id, Group: group, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Generation: plain.Generation, MemberID: plain.MemberID, InstanceID: plain.InstanceID,
+	}
+	for _, t := range plain.Topics {
+		one := kmsg.TxnOffsetCommitRequestTopic{Topic: t.Topic}
+		for _, o := range t.Partitions {
+			one.Partitions = append(one.Partitions, kmsg.TxnOffsetCommitRequestTopicPartition{Partition: o.Partition, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata})
+		}
+		req.Topics = append(req.Topics, one)
+	}
+	if c.oneIn(2) {
+		c.ask(groupKind, group, plain, 9, 9)
+	}
+	c.ask(groupKind, group, req, pick[int16](c.env.Rand, 0, 3), offsetsAdd-1)
+	for range 2 {
+		c.fetchAny(group, nil, -1)
+	}
+	switch c.env.Rand.IntN(6) {
+	case 0:
+		c.deleteAny(group)
+	case 1:
+		c.ask(groupKind, group, plain, 9, 9)
+	}
+	if !c.oneIn(5) {
+		c.ask(txnKind, id, &kmsg.EndTxnRequest{TransactionalID: id, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: !c.oneIn(4)}, 0, endBumps-1)
+	}
+}
+
+func (c *roamer) fetchAny(group string, member *string, epoch int32) {
+	req := &kmsg.OffsetFetchRequest{Group: group, RequireStable: !c.oneIn(3), Groups: []kmsg.OffsetFetchRequestGroup{{Group: group, MemberID: member, MemberEpoch: epoch}}}
+	least := int16(2)
+	if c.oneIn(2) {
+		least = 1
+		for _, name := range c.someOf(c.member.Names) {
+			partitions := []int32{0, 1, 2, 3}
+			req.Topics = append(req.Topics, kmsg.OffsetFetchRequestTopic{Topic: name, Partitions: partitions})
+			req.Groups[0].Topics = append(req.Groups[0].Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: name, TopicID: c.known[name].TopicID, Partitions: partitions})
+		}
+	}
+	if member != nil || c.oneIn(2) {
+		least = 7
+	}
+	c.ask(groupKind, group, req, least, offsetFetchByID)
+}
+
+// deleteAny deletes a group or some of its offsets, or sets the offsets of a share group.
+func (c *roamer) deleteAny(group string) {
+	draw, name := c.env.Rand, pick(c.env.Rand, c.member.Names...)
+	switch share := strings.HasPrefix(group, "share") || c.oneIn(30); {
+	case c.oneIn(4):
+		c.ask(groupKind, group, &kmsg.DeleteGroupsRequest{Groups: []string{group}}, 0, 2)
+	case share && c.oneIn(2):
+		c.ask(groupKind, group, &kmsg.DeleteShareGroupOffsetsRequest{GroupID: group, Topics: []kmsg.DeleteShareGroupOffsetsRequestTopic{{Topic: name}}}, 0, 0)
+	case share && strings.HasPrefix(group, "share"):
+		t := kmsg.AlterShareGroupOffsetsRequestTopic{Topic: name}
+		for _, p := range c.anyPartitions(name) {
+			t.Partitions = append(t.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: p, StartOffset: draw.Int64N(6) - 2})
+		}
+		c.ask(groupKind, group, &kmsg.AlterShareGroupOffsetsRequest{GroupID: group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{t}}, 0, 0)
+	default:
+		t := kmsg.OffsetDeleteRequestTopic{Topic: name}
+		for _, p := range c.anyPartitions(name) {
+			t.Partitions = append(t.Partitions, kmsg.OffsetDeleteRequestTopicPartition{Partition: p})
+		}
+		c.ask(groupKind, group, &kmsg.OffsetDeleteRequest{Group: group, Topics: []kmsg.OffsetDeleteRequestTopic{t}}, 0, 0)
+	}
+}
+
+// describeAny describes a group with the requests of all group types, or lists groups.
+func (c *roamer) describeAny(group string) {
+	groups := []string{group}
+	if c.oneIn(3) {
+		states := []string{"stable", "Empty", "NotReady", "not_ready", " Reconciling", "Assigning", "PreparingRebalance"}
+		c.ask(groupKind, group, &kmsg.ListGroupsRequest{
+			StatesFilter: pick(c.env.Rand, nil, c.someOf(states)), TypesFilter: pick(c.env.Rand, nil, c.someOf([]string{"Classic", "consumer", "share", "streams"})),
+		}, 4, 5)
+		return
+	}
+	c.ask(groupKind, group, &kmsg.DescribeGroupsRequest{Groups: groups}, 4, 6)
+	c.ask(groupKind, group, &kmsg.ConsumerGroupDescribeRequest{Groups: groups}, 0, 1)
+	c.ask(groupKind, group, &kmsg.StreamsGroupDescribeRequest{Groups: groups, IncludeTopologyDescription: c.oneIn(2)}, 0, 1)
+	if strings.HasPrefix(group, "share") || c.oneIn(4) {
+		c.ask(groupKind, group, &kmsg.ShareGroupDescribeRequest{GroupIDs: groups}, 1, 1)
+		c.ask(groupKind, group, &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}}, 0, 1)
+	}
+}
