@@ -106,8 +106,26 @@ func (p *pool) audit() {
 	invariant.Expect(p.inUse >= 0 && p.cache.Size() <= p.cachedBytesMax(), "fetcher: the memory accounts are wrong")
 }
 
-// auditMove checks that the peer has adopted the state of a replica.
-func (p *peer) auditMove(m *shard.Move) {
+// auditMove returns the check of a Move. A new position ends a backoff. Any other change must not cause a
+// request.
+func (p *peer) auditMove(m *shard.Move) func() {
+	x := p.byKey[m.Handle]
+	if x == nil || m.Gone || m.Backoff || x.dir.dir != m.Handle.Dir() {
+		return func() { p.auditAdopted(m) }
+	}
+	armed, pausing, ask := x.armed, x.pausing, x.ask
+	ask.Leader, ask.Durable, ask.DurableEpoch, ask.HighWatermark = m.Ask.Leader, m.Ask.Durable, m.Ask.DurableEpoch, m.Ask.HighWatermark
+	return func() {
+		if p.auditAdopted(m); m.Ready && ask != m.Ask {
+			invariant.Expect(!x.armed && x.tries == 0 && !x.failed.Load(), "fetcher: a new position waits for the old request")
+		} else {
+			invariant.Expect(x.armed == armed && (x.pausing || !pausing) || x.dir.full, "fetcher: the same request is repeated too early")
+		}
+	}
+}
+
+// auditAdopted checks that the peer has adopted the state of a replica.
+func (p *peer) auditAdopted(m *shard.Move) {
 	x := p.byKey[m.Handle]
 	if invariant.Expect(m.Gone == (x == nil), "fetcher: a replica was not added or removed"); m.Gone {
 		return

@@ -258,13 +258,13 @@ type moves struct{ list []shard.Move }
 func (m *moves) on(p *peer) {
 	for i := range m.list {
 		p.applyMove(&m.list[i])
-		if invariant.Enabled {
-			p.auditMove(&m.list[i])
-		}
 	}
 }
 
 func (p *peer) applyMove(m *shard.Move) {
+	if invariant.Enabled {
+		defer p.auditMove(m)()
+	}
 	x := p.byKey[m.Handle]
 	if m.Gone {
 		if x != nil {
