@@ -55,6 +55,19 @@ func (w *world) alterTenant() {
 	w.sendEdits(false, r)
 }
 
+// exhaustTenant uses about half of a tenant's burst to create a large topic, and the rest to delete it.
+func (w *world) exhaustTenant() {
+	const name, attemptsMax = "x-a-large", 20
+	if w.owner(name) == nil || !w.cfg.DeleteTopics || !w.oneIn(4) {
+		return
+	}
+	w.sendTopics(newTopic{Topic: name, NumPartitions: tenantBurst/2 + w.draw.Int32N(20), ReplicationFactor: -1})
+	for i := 0; i < attemptsMax && w.topic(name) != nil; i++ {
+		w.deleteTopics()
+	}
+	w.createTopics()
+}
+
 // parseTenant returns nil for a tenant without properties.
 func parseTenant(name string, configs settings) (*tenant.Tenant, error) {
 	if len(configs) == 0 {

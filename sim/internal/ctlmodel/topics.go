@@ -71,14 +71,18 @@ func (w *world) drawTopic() newTopic {
 	return t
 }
 
-// createTopics creates topics. Each succeeds or fails on its own.
 func (w *world) createTopics() {
 	if len(w.partitions) > partitionsEnough {
 		w.deleteTopics()
 		return
 	}
+	w.sendTopics(several(w, w.drawTopic)...)
+}
+
+// sendTopics creates topics. Each succeeds or fails on its own.
+func (w *world) sendTopics(list ...newTopic) {
 	defer w.verify()
-	req := &kmsg.CreateTopicsRequest{Version: pick[int16](w, 5, 6, 7), ValidateOnly: w.oneIn(8), Topics: several(w, w.drawTopic)}
+	req := &kmsg.CreateTopicsRequest{Version: pick[int16](w, 5, 6, 7), ValidateOnly: w.oneIn(8), Topics: list}
 	items, total := names(req.Topics, func(t newTopic) string { return t.Topic }), 0
 	for _, t := range req.Topics {
 		total += cmp.Or(len(t.ReplicaAssignment), max(int(t.NumPartitions), 1))

@@ -130,7 +130,7 @@ func (w *world) drawActions() []func() {
 		{w.disturb, w.assignDirs, w.handOver, w.unregisterBroker, w.registerWrongly, w.failOver},
 		{w.reassign, w.reassign, w.listReassignments, w.alterPartition, w.alterPartition},
 		{w.createTopics, w.createPartitions, w.deleteTopics, w.limitMutations},
-		{w.alterConfigs, w.alterConfigs, w.alterConfigs, w.alterTenant},
+		{w.alterConfigs, w.alterConfigs, w.alterConfigs, w.alterTenant, w.exhaustTenant},
 		{w.alterMirror, w.propose, w.propose, w.alterTiering},
 		{w.createACLs, w.deleteACLs, w.alterCredentials, w.alterQuotas, w.createToken, w.changeToken, w.changeToken},
 		{w.updateFeatures, w.registerController, w.unregisterController, w.allocateProducerIDs},
