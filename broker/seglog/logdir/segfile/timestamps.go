@@ -144,7 +144,7 @@ func (h *headers) latest(from, floor, start, upTo int64) (TimestampOffset, error
 		if head.BaseOffset >= upTo {
 			break
 		}
-		if head.MaxTimestamp > floor && head.LastOffset() >= start {
+		if head.MaxTimestamp > floor && head.LastOffset() >= start && head.Count > 0 { // an emptied batch keeps its timestamp
 			if head.BaseOffset >= start && head.LastOffset() < upTo {
 				top, position, floor = head, at, head.MaxTimestamp
 			} else if part, err := h.latestRecord(at, &head, start, upTo); err != nil {
