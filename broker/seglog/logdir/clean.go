@@ -136,7 +136,7 @@ func (c *cleaning) index() (int64, error) {
 		if c.v.Segments[i+1].Base <= p.From {
 			continue
 		}
-		if c.v.Segments[i].Base >= p.To || x.Full() {
+		if c.v.Segments[i+1].Base > p.To || x.Full() { // a plan without dirty segments may end inside a segment
 			break
 		}
 		if err := c.plainBatches(i, x.Batch); err != nil {
