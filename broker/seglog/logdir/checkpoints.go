@@ -12,7 +12,7 @@ import (
 // old log start offset and lose all records below it.
 
 // writeWatermarks rewrites the high watermark checkpoint. Recovery uses this file to find the
-// entries of deleted logs, so those entries are first removed from the log start offset checkpoint.
+// entries of deleted logs, so those entries are first removed from the other checkpoints.
 func (b *background) writeWatermarks() error {
 	d := b.d
 	d.mu.Lock()
@@ -20,6 +20,10 @@ func (b *background) writeWatermarks() error {
 	d.mu.Unlock()
 	if len(former) > 0 {
 		d.startsChanged.Store(true)
+		d.cleanedChanged.Store(true)
+		if err := b.writeCleaned(); err != nil {
+			return err
+		}
 	}
 	if err := b.writeStarts(); err != nil {
 		return err

@@ -41,7 +41,7 @@ func (d *Dir) removeCleanedOffsets() error {
 	}
 	// This sync guarantees that no crash restores a checkpoint that covers the offsets written
 	// next.
-	return d.cfg.FS.SyncDir(d.cfg.Path)
+	return d.disk.Insist(func() error { return d.cfg.FS.SyncDir(d.cfg.Path) })
 }
 
 // writeCleaned rewrites the cleaner checkpoint if it has changed. Without the checkpoint a log is

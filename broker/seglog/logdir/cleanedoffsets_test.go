@@ -1,6 +1,7 @@
 package logdir
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -87,4 +88,42 @@ func cleanedAfterACut(t *testing.T, byRecovery bool, wrap func(vfs.FS) vfs.FS) (
 		t.Fatal(err)
 	}
 	return most
+}
+
+// TestDeletedLogLeavesTheCleanerCheckpoint creates a log with the name of a deleted log, after the high
+// watermark checkpoint has forgotten that name. The new log must not count as compacted.
+func TestDeletedLogLeavesTheCleanerCheckpoint(t *testing.T) {
+	w := newWorld(t, memfs.New(), nil)
+	l := w.openWith(3, 1, 50)
+	defer func() { _ = w.d.Close(false, 0) }()
+	l.p.setCleaned(2, 0)
+	save := func() error { return w.d.background.call(w.d.background.writeCheckpoints) }
+	if err := errors.Join(save(), w.d.Delete(l.p), save()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := w.d.Create([]Spec{{Topic: l.topic, ID: l.id}}); err != nil {
+		t.Fatal(err)
+	}
+	if b, err := vfs.ReadFile(w.fs, testRoot+"/"+seglog.CleanerFile, 100); err != nil || string(b) != "0\n0\n" {
+		t.Errorf("the checkpoint has %q, %v", b, err)
+	}
+}
+
+// TestLoweringTheCleanedOffsetWaitsForADescriptor fails one sync of the log directory with EMFILE.
+func TestLoweringTheCleanedOffsetWaitsForADescriptor(t *testing.T) {
+	fsys := memfs.New()
+	w := newWorld(t, fsys, nil)
+	l := w.openWith(3, 1, 50)
+	defer func() { _ = w.d.Close(false, 0) }()
+	l.p.setCleaned(2, 0)
+	failure := vfs.ErrNoFiles
+	fsys.OnCall(func(c memfs.Call) (err error) {
+		if c.Op == memfs.OpSyncDir {
+			err, failure = failure, nil
+		}
+		return err
+	})
+	if err := l.p.lowerCleaned(0); err != nil {
+		t.Error(err)
+	}
 }

@@ -25,7 +25,7 @@ const filesRetry = 100 * time.Millisecond
 // files.
 func (d *Dir) retryOnNoFiles(waits bool, call func() error) error {
 	err := call()
-	for again := true; again && errors.Is(err, vfs.ErrNoFiles); again = waits && d.pause(filesRetry) {
+	for again := true; again && errors.Is(err, vfs.ErrNoFiles); again = waits && err != nil && d.pause(filesRetry) {
 		if d.noFiles.noteFailure(d.cfg.Clock.Mono()) {
 			d.cfg.Events.Emit(NoFiles{Dir: d.cfg.Path, Err: err})
 		}
