@@ -103,6 +103,7 @@ func (s *segment) knownHoles() []Hole {
 
 // setHoles replaces the segment's holes. The caller is the append lane, or runs while the lane waits.
 func (s *segment) setHoles(holes []Hole) {
+	s.p.ends.clear() // a read may have trusted a corrupt length
 	if len(holes) == 0 {
 		s.holes.Store(nil)
 		return

@@ -46,6 +46,9 @@ func (d *Dir) MarkStray(p *Partition) (path string, err error) {
 	defer leave()
 	for _, s := range p.segments() { // the journal will no longer vouch for these segments
 		if err := durable.IgnoreMissing(d.syncSegment(s, durable.PromiseSegment, durable.PromiseSegmentEntry)); err != nil {
+			if !errors.Is(err, vfs.ErrNoSpace) {
+				d.fail(err)
+			}
 			return "", fmt.Errorf("mark %s-%d as stray: %w", p.topic, p.id.Partition, err)
 		}
 	}

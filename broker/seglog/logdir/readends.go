@@ -33,6 +33,13 @@ func (r *readEnds) note(e *Extent) {
 	}
 }
 
+// clear forgets all positions.
+func (r *readEnds) clear() {
+	for i := range r {
+		r[i].Store(nil)
+	}
+}
+
 // find returns the position in s at which a read from offset starts, if an earlier read ended
 // there.
 func (r *readEnds) find(s *segment, offset, cuts int64) seglog.Position {

@@ -92,6 +92,9 @@ func (p *partition) scan() (*scanned, error) {
 	if p.resume != nil && !p.resumable(s) {
 		p.dropResume()
 	}
+	if p.rereadErr != nil {
+		return s, p.rereadErr
+	}
 	cfg := seglog.ScanConfig{IndexInterval: indexIntervalDefault, EpochsFrom: p.start}
 	var first seglog.Segment
 	if x := p.resume; x != nil {

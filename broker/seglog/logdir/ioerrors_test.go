@@ -1,0 +1,134 @@
+package logdir
+
+import (
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/disk/vfs"
+)
+
+var errOnce = errors.New("a single I/O error")
+
+// failFirstLogSync fails the next sync of a .log file, and closes the returned channel.
+func failFirstLogSync(fsys *memfs.FS, then func(memfs.Call)) <-chan struct{} {
+	var done atomic.Bool
+	failed := make(chan struct{})
+	fsys.OnCall(func(c memfs.Call) error {
+		if c.Op == memfs.OpSync && strings.HasSuffix(c.Name, seglog.LogSuffix) && !done.Swap(true) {
+			close(failed)
+			return errOnce
+		}
+		then(c)
+		return nil
+	})
+	return failed
+}
+
+// TestFailedSyncOfAClosedSegmentIsNotRetried forces a sync while the background lane has seen a sync of
+// the same file fail, but has not yet taken the log directory offline.
+func TestFailedSyncOfAClosedSegmentIsNotRetried(t *testing.T) {
+	fsys := memfs.New()
+	w := newWorld(t, fsys, nil)
+	w.open()
+	w.create(1, cachedOptions())
+	l, hold := w.logs[0], make(chan struct{})
+	failed := failFirstLogSync(fsys, func(c memfs.Call) {
+		if c.Op == memfs.OpSync && strings.HasSuffix(c.Name, seglog.IndexSuffix) {
+			<-hold
+		}
+	})
+	for len(l.p.segments()) < 2 {
+		l.append(1, 150)
+	}
+	<-failed
+	w.d.Submit([]Order{{P: l.p, Op: seglog.Op{Kind: seglog.OpSync}}})
+	l.awaitDurable()
+	close(hold)
+	_ = w.d.Close(false, 0)
+	if l.durable > 0 {
+		t.Errorf("the log is durable up to %d", l.durable)
+	}
+}
+
+func TestFailedSyncOfAStrayTakesTheDirectoryOffline(t *testing.T) {
+	fsys := memfs.New()
+	w := newWorld(t, fsys, nil)
+	l := w.openWith(1, 1, 50)
+	defer func() { _ = w.d.Close(false, 0) }()
+	failFirstLogSync(fsys, func(memfs.Call) {})
+	if _, err := w.d.MarkStray(l.p); !errors.Is(err, errOnce) || w.d.Err() == nil {
+		t.Errorf("MarkStray returns %v, and the log directory has the error %v", err, w.d.Err())
+	}
+}
+
+// flakyFS fails the first attempt to read one file.
+type flakyFS struct {
+	vfs.FS
+	name   string
+	failed atomic.Bool
+}
+
+func (f *flakyFS) OpenRead(name string) (vfs.File, error) {
+	if name == f.name && !f.failed.Swap(true) {
+		return nil, errOnce
+	}
+	return f.FS.OpenRead(name)
+}
+
+// TestRecoveryCannotReadAnExchangedSegment replaces a segment with a larger one, as the cleaner does when
+// it adds delete horizons. Recovery must not continue with the old size from the marks.
+func TestRecoveryCannotReadAnExchangedSegment(t *testing.T) {
+	fsys := &flakyFS{FS: memfs.New()}
+	w := newWorld(t, fsys, nil)
+	l := w.openWith(1, 1, 150)
+	for len(l.p.segments()) < 2 {
+		l.append(1, 150)
+	}
+	segments, dir := l.log.Segments(), l.p.path()
+	larger := l.encode(int(segments[1].Base), int(segments[0].Size))
+	batch.SetBaseOffset(larger, 0)
+	batch.SetLeaderEpoch(larger, l.epoch)
+	if err := errors.Join(w.d.Close(true, 0), vfs.ReplaceFile(fsys, dir, seglog.FileName(0, seglog.LogSuffix), larger)); err != nil {
+		t.Fatal(err)
+	}
+	fsys.name = dir + "/" + seglog.FileName(0, seglog.LogSuffix)
+	d, err := Open(w.cfg)
+	if err == nil {
+		t.Errorf("recovery continues with %+v for a file of %d bytes", d.Recovered()[0].State.Segments[0], len(larger))
+		_ = d.Close(false, 0)
+	}
+}
+
+// TestReadAfterACorruptLength reads the batch after a hole. An earlier read has trusted the corrupt
+// length, and has cached a wrong position for that batch.
+func TestReadAfterACorruptLength(t *testing.T) {
+	fsys := memfs.New()
+	w := newWorld(t, fsys, nil)
+	l := w.openWith(3, 1, 50)
+	for len(l.p.segments()) < 2 {
+		l.append(1, 150)
+	}
+	defer func() { _ = w.d.Close(false, 0) }()
+	f, err := fsys.Open(l.p.segments()[0].Name(seglog.LogSuffix))
+	if err != nil {
+		t.Fatal(err)
+	}
+	length := []byte{0}
+	_, _ = f.ReadAt(length, 11)
+	f.(memfs.Damager).Damage([]byte{length[0] + 1}, 11)
+	v, err := l.p.View()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := v.Batches(0, 1); !errors.Is(err, ErrCorrupt) {
+		t.Fatalf("the read of the hole returns %v", err)
+	}
+	if _, err := v.Batches(1, 1); err != nil {
+		t.Error(err)
+	}
+}
