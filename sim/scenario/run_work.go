@@ -122,7 +122,8 @@ func (r *run) stage(injector *fault.Injector, stop <-chan struct{}) *Stage {
 	s := &Stage{
 		World: r.world, Topics: r.topics, Clients: r.hosts, Stop: stop, Injector: injector,
 		DurableEnds: r.recordDurableEnds, image: r.newestImage, rotted: r.rotted, schedule: r.schedule,
-		Leave: func(l history.Leftover) { r.leftovers = append(r.leftovers, l) },
+		engine: func(seed uint64, episodes int) { r.exerciseEngine(seed, episodes, stop) },
+		Leave:  func(l history.Leftover) { r.leftovers = append(r.leftovers, l) },
 		expect: func(what string, holds func(*metaimage.Image) bool) {
 			r.expected = append(r.expected, expectation{what, holds})
 		},

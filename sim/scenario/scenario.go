@@ -135,6 +135,7 @@ type Stage struct {
 	expect   func(what string, holds func(*metaimage.Image) bool)
 	image    func() *metaimage.Image             // the most recent metadata that any node has
 	rotted   func(n *world.Node, f partitionKey) // see run.rotted
+	engine   func(seed uint64, episodes int)     // see run.exerciseEngine
 	schedule *replay.Schedule
 	track    *replay.Track // the source of Rand
 }
@@ -146,6 +147,7 @@ func All() []Scenario {
 		lateRepeat(), silentMember(), committedOutside(), rollPower(), syncErrorOnce(), clocks(), journalHang(), attrition(), beyond(), compaction(),
 		dirMoves(),
 		controllerDecisions(),
+		storageEngine(),
 	}, Clusters()...)
 }
 

@@ -43,9 +43,9 @@ type stored struct {
 	timestamp      int64 // the largest of the segment so far
 }
 
-// checkSegments checks that the segments of a log have valid batches for all offsets from start to
+// CheckSegments checks that the segments of a log have valid batches for all offsets from start to
 // end. If indexes is set, it also compares the index files with those batches.
-func checkSegments(disk vfs.FS, dir string, start, end int64, indexes bool) error {
+func CheckSegments(disk vfs.FS, dir string, start, end int64, indexes bool) error {
 	infos, err := disk.List(dir)
 	if err != nil {
 		return err

@@ -93,7 +93,7 @@ func (c *dirCopy) checkStopped() error {
 		case known && !sameLog(&before, st):
 			err = fmt.Errorf("a clean restart changes the log from %+v to %+v", before, *st)
 		case !c.cfg.Sealed:
-			err = checkSegments(files, path.Join(c.path, name), st.LogStart, st.End, c.indexes)
+			err = CheckSegments(files, path.Join(c.path, name), st.LogStart, st.End, c.indexes)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)

@@ -1,0 +1,277 @@
+package logmodel
+
+import (
+	"bytes"
+	"encoding/binary"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/seglog/logdir/recovery"
+	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/disk/vfs"
+)
+
+// fork returns a copy of the episode with a new process on an image. Its log directories are not open yet.
+func (e *episode) fork(image *memfs.FS) *episode {
+	c := &episode{shared: e.shared, settings: e.settings}
+	for _, l := range e.logs {
+		l = l.clone()
+		l.forgetful = l.forgetful || e.short
+		c.logs = append(c.logs, l)
+	}
+	c.start(image)
+	return c
+}
+
+// succeed runs f, which no fault may interrupt.
+func (e *episode) succeed(f func()) {
+	x, interrupted := e.attempt(f)
+	e.require(!interrupted, "a call fails without a fault: %v", x.err)
+}
+
+// damageCopy damages the files of a copy of the disk, and recovers the copy.
+func (e *episode) damageCopy(l *log) {
+	e.flush(l)
+	batches, at := e.verify(l), slices.Index(e.logs, l)
+	e.disk.arm(noFault)
+	e.checkAlive()
+	if injected, _ := e.disk.state(); injected.fault == ioError {
+		return
+	}
+	how := oneOf(e.rand, kill, powerLoss)
+	e.note("on a copy after a %s:", how)
+	defer e.note("back on the original")
+	c := e.fork(e.disk.imageOf(how))
+	c.settings.faultEvery = 1 << 30
+	defer c.abandon()
+	c.succeed(func() {
+		l, state := c.logs[at], crash{power: how == powerLoss}
+		if c.rand.IntN(4) == 0 {
+			c.damageJournal(state)
+			return
+		}
+		if c.rand.IntN(2) == 0 {
+			c.openDirs()
+			if c.adoptAll(state); !slices.Contains(c.logs, l) {
+				return
+			}
+			batches = c.scan(l)
+			var image *memfs.FS
+			image, state = c.shutDown()
+			c.start(image)
+		}
+		oneOf(c.rand, c.damageHints, c.damageHints, c.forceScan, c.damageMarks, c.damageSegment, c.damageFolder)(l, batches, state)
+	})
+}
+
+// replace changes a file of a process that has not started. A nil content removes the file.
+func (e *episode) replace(name string, content []byte) {
+	e.note("replace %s with %d bytes, or remove it: %t", name, len(content), content == nil)
+	if content == nil {
+		e.must(e.disk.FS.RemoveAll(name))
+		e.must(e.disk.FS.SyncDir(path.Dir(name)))
+		return
+	}
+	e.must(vfs.ReplaceFile(e.disk.FS, path.Dir(name), path.Base(name), content))
+}
+
+// garble removes a file, shortens it, or fills it with random bytes.
+func (e *episode) garble(name string) {
+	raw := e.readFile(name)
+	noise := make([]byte, len(raw))
+	for i := range noise {
+		noise[i] = byte(e.rand.Uint32())
+	}
+	half := append([]byte{}, raw[:len(raw)/2]...)
+	switch {
+	case strings.HasSuffix(name, seglog.TimeIndexSuffix): // no checksum could expose a wrong timestamp
+		noise = half
+	case strings.HasSuffix(name, "checkpoint"): // or a number that lost its last digits
+		half = half[:min(len(half), 3)]
+	}
+	e.replace(name, oneOf(e.rand, nil, []byte{}, half, noise))
+}
+
+// recoverTwice recovers the damaged copy, appends to it, and recovers it again.
+func (e *episode) recoverTwice(c crash) {
+	e.openDirs()
+	e.adoptAll(c)
+	e.createLogs()
+	e.appendBurst(e.logs[0])
+	e.reboot(nil)
+}
+
+// damageHints damages files that recovery can rebuild or ignore.
+func (e *episode) damageHints(l *log, _ []stored, c crash) {
+	names := []string{e.folder(l) + "/" + seglog.LeaderEpochFile}
+	for _, file := range []string{seglog.HighWatermarkFile, seglog.LogStartFile, seglog.RecoveryPointFile, seglog.CleanerFile} {
+		names = append(names, e.settings.paths[l.dir]+"/"+file)
+	}
+	for _, info := range e.list(e.folder(l)) {
+		if slices.Contains([]string{seglog.IndexSuffix, seglog.TimeIndexSuffix, seglog.SnapshotSuffix}, path.Ext(info.Name)) {
+			names = append(names, e.folder(l)+"/"+info.Name)
+		}
+	}
+	for range 1 + e.rand.IntN(len(names)) {
+		e.garble(oneOf(e.rand, names...))
+	}
+	for _, l := range e.logs {
+		l.hwSaved, l.cleanedSaved, l.rough = 0, 0, true
+	}
+	e.openDirs()
+	e.adoptAll(c)
+}
+
+// forceScan records that a log is damaged, so that recovery reads all its batches.
+func (e *episode) forceScan(l *log, _ []stored, c crash) {
+	e.replace(e.folder(l)+"/"+seglog.StandingFile, oneOf(e.rand, []byte("version: 0\nstanding: damaged\n"), []byte("noise")))
+	l.rough, c.clean = true, false
+	e.openDirs()
+	e.require(found(e.dirs[l.dir], l.id).State.Evidence.Recorded == seglog.Damaged, "%v does not stay damaged", l)
+	e.adoptAll(c)
+	e.require(len(e.readFile(e.folder(l)+"/"+seglog.StandingFile)) == 0, "the standing of %v is not cleared", l)
+	e.reboot(nil)
+}
+
+// damageMarks removes the marks after a clean shutdown, which leaves a Kafka log directory, or corrupts them.
+func (e *episode) damageMarks(l *log, _ []stored, c crash) {
+	if !c.clean {
+		e.recoverTwice(c)
+		return
+	}
+	name, corrupt := e.settings.paths[l.dir]+"/moldau.marks", e.rand.IntN(2) == 0
+	if raw := e.readFile(name); corrupt {
+		e.flip(e.disk.FS, name, e.between(8, int64(len(raw)-1)))
+	} else {
+		e.replace(name, nil)
+	}
+	for _, l := range e.logs {
+		l.forgetful = true
+	}
+	e.openDirs()
+	standing := seglog.Classify(kafka.DurabilitySync, found(e.dirs[l.dir], l.id).State.Evidence)
+	e.require(corrupt == (standing == seglog.Doubtful), "%v is %s, and the marks are corrupt: %t", l, standing, corrupt)
+	e.adoptAll(crash{})
+	e.reboot(nil)
+}
+
+// damageSegment corrupts or removes synced batches. Recovery must keep the earlier batches, save the
+// later ones, and classify the log as damaged until the broker clears that.
+func (e *episode) damageSegment(l *log, batches []stored, c crash) {
+	batches = slices.DeleteFunc(batches, func(b stored) bool { return b.BaseOffset <= max(l.start, l.indexed) })
+	if !c.clean || len(batches) == 0 {
+		e.recoverTwice(c)
+		return
+	}
+	b, tail := oneOf(e.rand, batches...), last(batches)
+	name := e.fileName(l, b.segment, seglog.LogSuffix)
+	if e.rand.IntN(2) == 0 {
+		e.replace(name, e.readFile(name)[:b.position+e.between(0, int64(len(b.raw)-1))])
+	} else {
+		e.flip(e.disk.FS, name, b.position+e.rand.Int64N(oneOf(e.rand, 17, int64(len(b.raw)))))
+		e.replace(e.folder(l)+"/"+seglog.StandingFile, seglog.EncodeStanding(seglog.Damaged))
+	}
+	for range 2 {
+		e.openDirs()
+		st := found(e.dirs[l.dir], l.id).State
+		if st.End > b.BaseOffset && st.Evidence.LastEpoch > tail.LeaderEpoch {
+			return // only the controller knows that nobody granted a corrupt epoch
+		}
+		e.require(st.End == b.BaseOffset || st.End == b.end && st.Evidence.LastEpoch > b.LeaderEpoch, "%v has damage at offset %d, and is recovered as %+v", l, b.BaseOffset, st)
+		e.require(seglog.Classify(kafka.DurabilitySync, st.Evidence) == seglog.Damaged, "%v has lost synced records silently: %+v", l, st.Evidence)
+		if tail.segment > b.segment {
+			e.checkSaved(l, tail.raw)
+		}
+		image, _ := e.stop(powerLoss)
+		e.start(image)
+	}
+}
+
+// checkSaved checks that a truncated batch is saved for the operator, and that an event reports it.
+func (e *episode) checkSaved(l *log, raw []byte) {
+	saved := slices.ContainsFunc(e.list(e.folder(l)), func(info vfs.Info) bool {
+		return strings.HasPrefix(info.Name, "moldau.damaged-") && bytes.Contains(e.readFile(e.folder(l)+"/"+info.Name), raw)
+	})
+	e.require(saved, "%v has not saved its truncated batches", l)
+}
+
+// damageFolder removes the directory of a log or its topic ID. The log must stay lost until it is created again.
+func (e *episode) damageFolder(l *log, batches []stored, c crash) {
+	if len(batches) == 0 {
+		return
+	}
+	removed := e.rand.IntN(2) == 0
+	if removed {
+		e.replace(e.folder(l), nil)
+	} else {
+		e.garble(e.folder(l) + "/" + seglog.PartitionMetadataFile)
+	}
+	for range 2 {
+		e.openDirs()
+		dir := e.dirs[l.dir]
+		known := c.clean || l.marked == l.end()
+		if !dir.Lost(l.topic, l.id) && !known {
+			return
+		}
+		e.require(dir.Lost(l.topic, l.id) && found(dir, l.id) == nil, "%v does not count as lost", l)
+		e.require(dir.LostEnd(l.id) <= l.end() && (dir.LostEnd(l.id) == l.end() || !known), "%v has lost the offsets up to %d, not %d", l, l.end(), dir.LostEnd(l.id))
+		if e.rand.IntN(2) == 0 {
+			e.recreateLost(l, !removed && c.clean, last(batches).raw)
+			return
+		}
+		image, _ := e.stop(powerLoss)
+		e.start(image)
+	}
+}
+
+// recreateLost creates a lost log again, which must be empty after a crash.
+func (e *episode) recreateLost(l *log, saves bool, raw []byte) {
+	_, err := e.dirs[l.dir].Create([]logdir.Spec{{Topic: l.topic, ID: l.id}})
+	if e.must(err); saves {
+		e.checkSaved(l, raw)
+	}
+	e.require(!e.dirs[l.dir].Lost(l.topic, l.id), "%v stays lost after its creation", l)
+	image, _ := e.stop(powerLoss)
+	e.start(image)
+	e.openDirs()
+	r := found(e.dirs[l.dir], l.id)
+	e.require(r != nil && r.State.End == 0 && !e.dirs[l.dir].Lost(l.topic, l.id), "%v is recovered as %+v after its creation", l, r)
+}
+
+// damageJournal corrupts a commit. Each log must then be complete, or doubtful.
+func (e *episode) damageJournal(c crash) {
+	type commit struct {
+		file           string
+		position, size int64
+	}
+	var commits []commit
+	root := oneOf(e.rand, e.settings.paths...)
+	for _, info := range e.list(root) {
+		if name := root + "/" + info.Name; strings.HasPrefix(info.Name, "moldau.journal-") {
+			raw := e.readFile(name)
+			for at := 0; at+48 <= len(raw); at += 4096 { // see journal/format.go
+				if h := raw[at:]; bytes.HasPrefix(h, []byte("MOLJ\x00\x01\x00\x01")) {
+					commits = append(commits, commit{name, int64(at), 48 + 20*int64(binary.BigEndian.Uint32(h[28:])) + int64(binary.BigEndian.Uint32(h[36:]))})
+				}
+			}
+		}
+	}
+	if len(commits) == 0 {
+		return
+	}
+	x := oneOf(e.rand, commits...)
+	e.flip(e.disk.FS, x.file, x.position+e.rand.Int64N(min(x.size, oneOf(e.rand, 48, 68, x.size))))
+	e.openDirs()
+	reported := len(emitted[recovery.JournalDamaged](e.process)) > 0
+	for _, l := range e.logs {
+		r := found(e.dirs[l.dir], l.id)
+		e.require(r != nil, "recovery does not find %v", l)
+		e.require(reported || !r.State.Evidence.CommitTouched, "no event reports the commit that makes %v doubtful", l)
+		l.corrupt, l.marked = seglog.Classify(kafka.DurabilitySync, r.State.Evidence) != seglog.Intact, 0
+	}
+	e.adoptAll(c)
+}

@@ -1,0 +1,348 @@
+package logmodel
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"math/rand/v2"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/disk/vfs"
+)
+
+// fault is a kind of injected fault.
+type fault string
+
+const (
+	noFault   fault = ""
+	kill      fault = "kill"
+	powerLoss fault = "power loss"
+	ioError   fault = "I/O error"
+	diskFull  fault = "full disk"
+	noFiles   fault = "descriptor shortage"
+)
+
+// call is a kind of file system call.
+type call string
+
+const (
+	callOpen    call = "open"
+	callList    call = "list"
+	callRead    call = "read"
+	callCreate  call = "create"
+	callWrite   call = "write"
+	callChange  call = "change" // a truncation, a rename or a removal
+	callSync    call = "sync"
+	callSyncDir call = "syncdir"
+)
+
+func (c call) mutates() bool { return c != callOpen && c != callList && c != callRead }
+
+func (c call) needsDescriptor() bool {
+	return c == callOpen || c == callList || c == callCreate || c == callSyncDir
+}
+
+// affects reports whether a fault that starts at the call c makes a difference.
+func (f fault) affects(c call) bool {
+	switch f {
+	case kill, powerLoss:
+		return c.mutates()
+	case diskFull:
+		return c == callWrite
+	case noFiles:
+		return c.needsDescriptor()
+	}
+	return f == ioError
+}
+
+var (
+	errInjected = errors.New("injected I/O error")
+	errDead     = errors.New("the process has died")
+)
+
+// site identifies a fault at a call stack.
+type site struct {
+	fault fault
+	stack [6]uintptr
+}
+
+// injection describes a fault that was injected.
+type injection struct {
+	fault fault
+	call  call
+	name  string
+}
+
+// disk is the file system of one process. It injects at most one fault for each call of arm.
+type disk struct {
+	*memfs.FS
+	clock clock.Clock
+	slow  bool
+	wake  func()
+	open  atomic.Int64 // files and locks
+
+	mu       sync.Mutex
+	rand     *rand.Rand
+	hits     map[site]int // shared by all disks of a run
+	armed    fault
+	injected injection  // the latest
+	until    clock.Mono // the end of a shortage of space or descriptors, or 0
+	image    *memfs.FS  // the contents after a crash
+}
+
+func (d *disk) arm(f fault) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.until == 0 && d.injected.fault != ioError {
+		d.armed = f
+	}
+}
+
+// state returns the latest fault, and the image if the process has crashed.
+func (d *disk) state() (injection, *memfs.FS) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.injected, d.image
+}
+
+// crash ends the process, unless it has crashed already. All later calls fail.
+func (d *disk) crash(f fault) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.crashLocked(f)
+}
+
+func (d *disk) crashLocked(f fault) {
+	if d.image == nil {
+		d.image, d.injected = d.imageAfter(f), injection{fault: f}
+		d.wake()
+	}
+}
+
+// nothingSurvives is a random source with which memfs loses all unsynced data.
+type nothingSurvives struct{}
+
+func (nothingSurvives) Uint64() uint64 { return 1 << 32 }
+
+// imageOf returns what a crash would leave now. The process continues.
+func (d *disk) imageOf(f fault) *memfs.FS {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.imageAfter(f)
+}
+
+// imageAfter is imageOf with the lock held.
+func (d *disk) imageAfter(f fault) (image *memfs.FS) {
+	switch {
+	case f != powerLoss:
+		image = d.Clone()
+	case d.rand.IntN(2) == 0:
+		image = d.CrashClone(rand.New(nothingSurvives{}))
+	default:
+		image = d.CrashClone(d.rand)
+	}
+	image.SetCapacity(math.MaxInt64)
+	return image
+}
+
+// relieve ends a shortage whose time is over, and reports whether a shortage continues.
+func (d *disk) relieve() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.until != 0 && d.clock.Mono() >= d.until {
+		d.until = 0
+		d.SetCapacity(math.MaxInt64)
+	}
+	return d.until != 0
+}
+
+// before delays a call, and returns the error with which it fails.
+func (d *disk) before(c call, name string) error {
+	d.relieve()
+	if pause := d.latency(c); pause > 0 {
+		d.clock.Sleep(pause, nil)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.image == nil && d.armed.affects(c) && d.chooses() {
+		if err := d.inject(injection{d.armed, c, name}); err != nil {
+			return err
+		}
+	}
+	switch {
+	case d.image != nil:
+		return errDead
+	case d.until != 0 && d.injected.fault == noFiles && c.needsDescriptor():
+		return vfs.ErrNoFiles
+	}
+	return nil
+}
+
+func (d *disk) latency(c call) time.Duration {
+	if !d.slow || c != callSync && c != callSyncDir {
+		return 0
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return time.Duration(d.rand.IntN(2000)) * time.Microsecond
+}
+
+// chooses decides whether the armed fault hits the current call. Each hit makes further hits at the same
+// call stack less likely.
+func (d *disk) chooses() bool {
+	s := site{fault: d.armed}
+	runtime.Callers(4, s.stack[:])
+	if d.rand.IntN(6<<min(4*d.hits[s], 12)) > 0 {
+		return false
+	}
+	d.hits[s]++
+	return true
+}
+
+func (d *disk) inject(x injection) error {
+	d.armed = noFault
+	switch x.fault {
+	case kill, powerLoss:
+		d.crashLocked(x.fault)
+	case diskFull:
+		u, _ := d.Usage("/") // memfs never fails
+		d.SetCapacity(u.Total - u.Free + int64(d.rand.IntN(2))*4096)
+		fallthrough
+	case noFiles:
+		d.until = d.clock.Mono().Add(time.Duration(1+d.rand.IntN(400)) * time.Millisecond)
+	}
+	if d.injected = x; x.fault == ioError {
+		return errInjected
+	}
+	return nil
+}
+
+func (x injection) String() string { return fmt.Sprintf("%s at %s %s", x.fault, x.call, x.name) }
+
+// mayBeIgnored reports whether the broker may continue silently after an I/O error. That is true for
+// reads of the files that are only hints, and of segments, which a search may read again without the index.
+func (x injection) mayBeIgnored() bool {
+	for _, suffix := range []string{".log", "moldau.corrupt", ".index", ".timeindex", ".snapshot", "offset-checkpoint"} {
+		if strings.HasSuffix(x.name, suffix) {
+			return !x.call.mutates()
+		}
+	}
+	return !x.call.mutates() && strings.Contains(x.name, "/moldau.producers")
+}
+
+func (d *disk) openFile(c call, name string, open func(string) (vfs.File, error)) (vfs.File, error) {
+	if err := d.before(c, name); err != nil {
+		return nil, err
+	}
+	f, err := open(name)
+	if err != nil {
+		return nil, err
+	}
+	d.open.Add(1)
+	return &file{File: f, d: d}, nil
+}
+
+// run makes a call unless a fault prevents it.
+func (d *disk) run(c call, name string, f func(string) error) error {
+	if err := d.before(c, name); err != nil {
+		return err
+	}
+	return f(name)
+}
+
+func (d *disk) Create(name string) (vfs.File, error) {
+	return d.openFile(callCreate, name, d.FS.Create)
+}
+func (d *disk) Open(name string) (vfs.File, error) { return d.openFile(callOpen, name, d.FS.Open) }
+func (d *disk) OpenRead(name string) (vfs.File, error) {
+	return d.openFile(callOpen, name, d.FS.OpenRead)
+}
+func (d *disk) Remove(name string) error    { return d.run(callChange, name, d.FS.Remove) }
+func (d *disk) RemoveAll(name string) error { return d.run(callChange, name, d.FS.RemoveAll) }
+func (d *disk) MkdirAll(name string) error  { return d.run(callChange, name, d.FS.MkdirAll) }
+func (d *disk) SyncDir(name string) error   { return d.run(callSyncDir, name, d.FS.SyncDir) }
+
+func (d *disk) Rename(from, to string) error {
+	return d.run(callChange, from, func(string) error { return d.FS.Rename(from, to) })
+}
+
+func (d *disk) List(name string) ([]vfs.Info, error) {
+	if err := d.before(callList, name); err != nil {
+		return nil, err
+	}
+	return d.FS.List(name)
+}
+
+func (d *disk) Lock(name string) (io.Closer, error) {
+	held, err := d.FS.Lock(name)
+	if err != nil {
+		return nil, err
+	}
+	d.open.Add(1)
+	return lock{held, d}, nil
+}
+
+type lock struct {
+	io.Closer
+	d *disk
+}
+
+func (l lock) Close() error {
+	l.d.open.Add(-1)
+	return l.Closer.Close()
+}
+
+// file is an open file of a disk.
+type file struct {
+	vfs.File
+	d *disk
+}
+
+func (f *file) ReadAt(b []byte, at int64) (int, error) {
+	if err := f.d.before(callRead, f.Name()); err != nil {
+		return 0, err
+	}
+	return f.File.ReadAt(b, at)
+}
+
+func (f *file) WriteAt(b []byte, at int64) (int, error) {
+	if err := f.d.before(callWrite, f.Name()); err != nil {
+		return 0, err
+	}
+	return f.File.WriteAt(b, at)
+}
+
+func (f *file) WriteVecAt(b [][]byte, at int64) (int64, error) {
+	if err := f.d.before(callWrite, f.Name()); err != nil {
+		return 0, err
+	}
+	return f.File.WriteVecAt(b, at)
+}
+
+func (f *file) Truncate(size int64) error {
+	if err := f.d.before(callChange, f.Name()); err != nil {
+		return err
+	}
+	return f.File.Truncate(size)
+}
+
+// Sync drops the unsynced data if it fails, as Linux does.
+func (f *file) Sync() error {
+	if err := f.d.before(callSync, f.Name()); err != nil {
+		f.File.(memfs.Damager).DropDirty()
+		return err
+	}
+	return f.File.Sync()
+}
+
+func (f *file) Close() error {
+	f.d.open.Add(-1)
+	return f.File.Close()
+}
