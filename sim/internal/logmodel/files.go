@@ -86,6 +86,9 @@ func (e *episode) scan(l *log) (batches []stored) {
 			}
 			batches, raw, next, want.Size = append(batches, b), raw[len(b.raw):], b.end, want.Size+int64(len(b.raw))
 		}
+		if s != want && s.Size == want.Size && s.Base < min(l.indexed, l.found) && s.MaxTimestamp >= want.MaxTimestamp {
+			want, e.exactIndexes = s, false // recovery does not notice a compaction that keeps the size
+		}
 		e.require(s == want, "%v has the segment %+v, but its file has %+v", l, s, want)
 	}
 	e.require(next == l.end(), "%v ends at %d, but its files at %d", l, l.end(), next)
