@@ -527,7 +527,7 @@ func (d *Dir) syncSegment(s *segment, bytes, entry durable.Promise) error {
 	if err != nil {
 		return err
 	}
-	err = s.sync(func() error { return d.disk.Sync(f, bytes) })
+	err = s.syncs.do(func() error { return d.disk.Sync(f, bytes) })
 	s.release()
 	if err == nil && !s.entryDurable.Load() {
 		if err = d.disk.SyncDir(s.p.path(), entry); err == nil {

@@ -73,7 +73,7 @@ func (d *Dir) closeSegment(j *job) error {
 	}
 	var err error
 	if j.pin != nil {
-		err = s.sync(j.pin.Sync) // rebuildable: the committer syncs the bytes that it acknowledges
+		err = s.syncs.do(j.pin.Sync) // rebuildable: the committer syncs the bytes that it acknowledges
 	}
 	for _, suffix := range []string{seglog.IndexSuffix, seglog.TimeIndexSuffix} {
 		err = cmp.Or(err, durable.IgnoreGoneOrFull(d.syncRebuildable(s.Name(suffix))))

@@ -8,7 +8,6 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/handles"
 	"github.com/moldau/moldau/broker/seglog/logdir/segfile"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/longlock"
 )
 
 // segment represents the files of one segment. Readers find it in the partition's published list,
@@ -46,11 +45,9 @@ type segment struct {
 	journaledIn uint64
 	listedIn    uint64 // the block whose segment list includes this segment
 
-	syncMu  longlock.Lock // held during a sync of .log
-	syncErr error         // of the first failed sync; guarded by syncMu
-
 	index  segfile.Index
 	handle handles.Handle // of .log
+	syncs  fileSyncs      // of .log
 }
 
 // States of a segment's transaction index. A reader that finds no file may set abortsNone, unless
@@ -96,17 +93,6 @@ func (s *segment) reader(fsys vfs.FS, f vfs.File, size int64) segfile.Reader {
 	r := segfile.NewReader(fsys, s, &s.index, f, size)
 	r.Avoid(s.holes.Load())
 	return r
-}
-
-// sync calls a function that syncs .log, unless an earlier sync has failed. The committer and the
-// background lane share a descriptor, on which the kernel reports lost data to only one sync (K2).
-func (s *segment) sync(call func() error) error {
-	s.syncMu.Lock()
-	defer s.syncMu.Unlock()
-	if s.syncErr == nil {
-		s.syncErr = call()
-	}
-	return s.syncErr
 }
 
 // flushIndexes writes the index entries that wait in memory: see segfile.Index.Flush.
