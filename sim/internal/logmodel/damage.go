@@ -179,7 +179,7 @@ func (e *episode) damageSegment(l *log, batches []stored, c crash) {
 		e.openDirs()
 		st := found(e.dirs[l.dir], l.id).State
 		if st.End > b.BaseOffset && st.Evidence.LastEpoch > tail.LeaderEpoch {
-			return // only the controller knows that nobody granted a corrupt epoch
+			return // only the controller knows that it never granted a corrupt epoch
 		}
 		e.require(st.End == b.BaseOffset || st.End == b.end && st.Evidence.LastEpoch > b.LeaderEpoch, "%v has damage at offset %d, and is recovered as %+v", l, b.BaseOffset, st)
 		e.require(seglog.Classify(kafka.DurabilitySync, st.Evidence) == seglog.Damaged, "%v has lost synced records silently: %+v", l, st.Evidence)

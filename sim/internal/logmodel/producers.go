@@ -129,7 +129,7 @@ func (p *producer) matches(x *seglog.ProducerEntry, rough bool) bool {
 	return true
 }
 
-// checkVerdicts checks how the log would answer retries and invalid batches of a producer (KIP-98).
+// checkVerdicts checks how the log would respond to retries and invalid batches of a producer (KIP-98).
 func (e *episode) checkVerdicts(l *log, p *producer) {
 	expect := func(b seglog.Batch, verdicts ...seglog.Verdict) seglog.Check {
 		c := l.machine.Producers().Check(&b, !b.Control)
@@ -184,9 +184,8 @@ func (e *episode) expireProducers(l *log) {
 			l.vague[p.id], removed = true, append(removed, p.id)
 		}
 	}
-	if len(removed) > 0 && !l.rough {
-		v, err := l.part.View()
-		e.must(err)
+	v, err := l.part.View() // waits for the operation, which must not see a later high watermark
+	if e.must(err); len(removed) > 0 && !l.rough {
 		held, err := v.Producers()
 		e.must(err)
 		e.require(len(held) == len(entries), "%v: the disk worker has %d producers after their expiry, not %d", l, len(held), len(entries))
