@@ -132,3 +132,41 @@ func TestReadAfterACorruptLength(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestRecoveryRemovesIndexesWithoutASegment leaves the transaction index of a lost segment. A later
+// segment with the same base offset must not inherit its aborted transactions.
+func TestRecoveryRemovesIndexesWithoutASegment(t *testing.T) {
+	w := newWorld(t, memfs.New(), nil)
+	l := w.openWith(3, 1, 50)
+	dir, name := l.p.path(), seglog.FileName(3, seglog.TxnIndexSuffix)
+	entry := seglog.AppendTxnEntry(nil, seglog.AbortedTxn{ProducerID: 7, LastOffset: 3, LastStableOffset: 4})
+	if err := errors.Join(w.d.Close(false, 0), vfs.ReplaceFile(w.fs, dir, name, entry)); err != nil {
+		t.Fatal(err)
+	}
+	w.open()
+	defer func() { _ = w.d.Close(false, 0) }()
+	if _, err := w.fs.Stat(dir + "/" + name); err == nil {
+		t.Error("the transaction index remains")
+	}
+}
+
+// TestDeletionWaitsForADescriptor fails the sync of a deleted directory's new name with EMFILE. Its files
+// must not be removed before that name is durable.
+func TestDeletionWaitsForADescriptor(t *testing.T) {
+	fsys := memfs.New()
+	w := newWorld(t, fsys, nil)
+	l := w.openWith(3, 1, 50)
+	defer func() { _ = w.d.Close(false, 0) }()
+	var failure error
+	fsys.OnCall(func(c memfs.Call) (err error) {
+		if strings.HasSuffix(c.NewName, seglog.DeletedFolderSuffix) {
+			failure = vfs.ErrNoFiles
+		} else if c.Op == memfs.OpSyncDir {
+			err, failure = failure, nil
+		}
+		return err
+	})
+	if err := w.d.Delete(l.p); err != nil {
+		t.Error(err)
+	}
+}

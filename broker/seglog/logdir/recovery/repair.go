@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/moldau/moldau/broker/kafka"
@@ -53,7 +54,7 @@ func (p *partition) repair(s *scanned) (seglog.State, error) {
 	if err := p.rebuildIndexes(s); err != nil {
 		return seglog.State{}, err
 	}
-	if err := p.removeStraySnapshots(end); err != nil {
+	if err := cmp.Or(p.removeStraySnapshots(end), p.removeStrayIndexes(end)); err != nil {
 		return seglog.State{}, err
 	}
 	if err := p.repairEpochs(epochs); err != nil {
@@ -141,6 +142,23 @@ func (p *partition) removeStraySnapshots(end int64) error {
 		_, found := p.file(at)
 		return !found && at != end && !slices.ContainsFunc(p.below, func(f File) bool { return f.Base == at })
 	})
+}
+
+// removeStrayIndexes removes the indexes that a crash has left of segments at or above the log end
+// offset. A new segment with the same base offset would inherit their entries.
+func (p *partition) removeStrayIndexes(end int64) error {
+	for _, file := range slices.Sorted(maps.Keys(p.names)) {
+		base, suffix, ok := seglog.ParseFileName(file)
+		index := suffix == seglog.IndexSuffix || suffix == seglog.TimeIndexSuffix || suffix == seglog.TxnIndexSuffix
+		if _, found := p.file(base); !ok || !index || found || base < end {
+			continue
+		}
+		if err := durable.IgnoreMissing(p.Disk.FS.Remove(p.Path + "/" + file)); err != nil {
+			return err
+		}
+		p.entriesChanged = true
+	}
+	return nil
 }
 
 func (p *partition) removeSnapshots(which func(at int64) bool) error {
