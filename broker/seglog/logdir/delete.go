@@ -115,7 +115,7 @@ func (c *committer) remove(parts []*Partition) (out []*Partition, err error) {
 		err = cmp.Or(err, failed)
 	}
 	if len(out) > 0 {
-		err = cmp.Or(err, c.d.disk.Insist(func() error { return c.d.cfg.FS.SyncDir(c.d.cfg.Path) })) // rebuildable: a directory that reappears is deleted again
+		err = cmp.Or(err, c.d.syncRoot()) // a directory that reappears under its old name must be complete
 	}
 	return out, err
 }

@@ -153,6 +153,19 @@ func TestRecoveryRemovesIndexesWithoutASegment(t *testing.T) {
 // TestDeletionWaitsForADescriptor fails the sync of a deleted directory's new name with EMFILE. Its files
 // must not be removed before that name is durable.
 func TestDeletionWaitsForADescriptor(t *testing.T) {
+	if err, _ := deleteWithFailedSync(t, vfs.ErrNoFiles); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestFailedSyncOfADeletionTakesTheDirectoryOffline(t *testing.T) {
+	if _, offline := deleteWithFailedSync(t, errOnce); offline == nil {
+		t.Error("the log directory is online")
+	}
+}
+
+// deleteWithFailedSync returns the errors of Delete and of the log directory.
+func deleteWithFailedSync(t *testing.T, injected error) (deletion, offline error) {
 	fsys := memfs.New()
 	w := newWorld(t, fsys, nil)
 	l := w.openWith(3, 1, 50)
@@ -160,13 +173,11 @@ func TestDeletionWaitsForADescriptor(t *testing.T) {
 	var failure error
 	fsys.OnCall(func(c memfs.Call) (err error) {
 		if strings.HasSuffix(c.NewName, seglog.DeletedFolderSuffix) {
-			failure = vfs.ErrNoFiles
+			failure = injected
 		} else if c.Op == memfs.OpSyncDir {
 			err, failure = failure, nil
 		}
 		return err
 	})
-	if err := w.d.Delete(l.p); err != nil {
-		t.Error(err)
-	}
+	return w.d.Delete(l.p), w.d.Err()
 }
