@@ -19,8 +19,8 @@ import (
 // and the published image change concurrently, so a check that depends on them applies only if they are the
 // same before and after.
 
-// auditedFetchBytes is a size that no bound on a fetch response is below.
-const auditedFetchBytes = 1024
+// auditedFetchSize is a size that no bound on a fetch response is below.
+const auditedFetchSize = 1024
 
 func auditCode(what string, got int16, want kafka.ErrorCode) {
 	invariant.Check(got == int16(want), "%s has the error code %d instead of %d", what, got, want)
@@ -120,7 +120,7 @@ func (f *feed) auditRead(p *kmsg.FetchRequestTopicPartition, got *kmsg.FetchResp
 	rest, size := got.RecordBatches, 0
 	for i, b := range f.batches[first:] {
 		if size += len(b.Batch); len(rest) == 0 {
-			invariant.Check(i > 0 && size > min(limit, auditedFetchBytes), "a fetch at offset %d omits a batch that fits", p.FetchOffset)
+			invariant.Check(i > 0 && size > min(limit, auditedFetchSize), "a fetch at offset %d omits a batch that fits", p.FetchOffset)
 			break
 		}
 		invariant.Check(bytes.HasPrefix(rest, b.Batch) && (i == 0 || size <= limit), "a fetch at offset %d has wrong batches or too many", p.FetchOffset)

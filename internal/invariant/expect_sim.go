@@ -3,7 +3,10 @@
 package invariant
 
 // Enabled guards audits.
-const Enabled = true
+var Enabled = true
+
+// DisableAudits turns the audits off. It must be called before a node starts.
+func DisableAudits() { Enabled = false }
 
 // Expect panics with a Violation if holds is false.
 func Expect(holds bool, text string) {

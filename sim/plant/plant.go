@@ -41,9 +41,14 @@ func (p *Plant) Tags() []string {
 	return nil
 }
 
-// Options returns the guest options for the plant, appended to others.
+// Options returns the guest options for the plant, appended to others. A plant that tests checkers
+// runs without audits, which could stop the node before a checker sees the bug.
 func (p *Plant) Options(others string) string {
-	if len(p.Without) == 0 {
+	switch {
+	case len(p.Without) > 0: // this also turns the audits off
+	case len(p.By) > 0:
+		return strings.TrimSpace(others + " audits=none")
+	default:
 		return others
 	}
 	names := make([]string, len(p.Without))

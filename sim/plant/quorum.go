@@ -14,7 +14,6 @@ func quorum() []Plant {
 				{"broker/quorum/leadership.go", "\to.proposals = append(o.proposals, proposal{base: o.next, batch: batch})\n", "\to.proposals = append(o.proposals, proposal{base: o.next, batch: batch})\n\tl.feed.append(raftmeta.Applied{Epoch: o.epoch, BaseOffset: o.next, NextOffset: o.next + int64(len(records)), Batch: batch})\n"},
 				{"broker/quorum/leadership.go", "\t\tinvariant.Check(e.BaseOffset == l.feed.next, \"committed entry has offset %d, expected %d\", e.BaseOffset, l.feed.next)\n\t\tl.feed.append(e)\n", "\t\tif e.BaseOffset == l.feed.next {\n\t\t\tl.feed.append(e)\n\t\t}\n"},
 				{"broker/quorum/leadership.go", "\t\"github.com/moldau/moldau/internal/invariant\"\n", ""},
-				withoutAudits(),
 			},
 		},
 		{
@@ -121,9 +120,4 @@ func quorum() []Plant {
 			Edits: []Edit{{"broker/controller/reassign.go", "\tc.replicas, c.dirs = merged, dirs\n", "\tc.replicas, c.dirs = merged, dirs\n\tfor _, b := range target {\n\t\tc.isr = with(c.isr, b)\n\t}\n"}},
 		},
 	}
-}
-
-// withoutAudits disables the broker's audits, so that a checker sees a bug at which they would stop the node.
-func withoutAudits() Edit {
-	return Edit{"internal/invariant/expect_sim.go", "const Enabled = true", "const Enabled = false"}
 }

@@ -116,12 +116,12 @@ func replicated() []Plant {
 		{
 			Name: "rules-reach-some", Scenario: "rights", By: []string{"liveness"},
 			About: "a change of ACLs or passwords is acknowledged before all brokers have it",
-			Edits: []Edit{{"broker/quorum/propagation.go", "if w.after < least {", "if least >= 0 {"}, withoutAudits()},
+			Edits: []Edit{{"broker/quorum/propagation.go", "if w.after < least {", "if least >= 0 {"}},
 		},
 		{
 			Name: "token-revoked-on-some", Scenario: "rights", By: []string{"liveness"},
 			About: "the revocation of a delegation token is acknowledged before all brokers have it",
-			Edits: []Edit{{"broker/quorum/propagation.go", ", *kmsg.ExpireDelegationTokenRequest:", ":"}, withoutAudits()},
+			Edits: []Edit{{"broker/quorum/propagation.go", ", *kmsg.ExpireDelegationTokenRequest:", ":"}},
 		},
 		{
 			Name: "rules-of-the-served-image", Scenario: "rights", By: []string{"liveness"},

@@ -12,7 +12,7 @@ import (
 // blunders sends invalid requests, which no other client does.
 func blunders() Scenario {
 	return Scenario{
-		Name: "invalid-requests", Weight: 2,
+		Name: "invalid-requests",
 		About: "invalid requests of all types and many versions go to all nodes while roles move: each receives its specified error, or the node reports that it is unavailable",
 		Plan: func(d *Draw) Plan {
 			nodes := three.nodeConfigs(d.Rand)

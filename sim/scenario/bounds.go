@@ -27,6 +27,9 @@ func (r *run) setBounds() {
 
 // addReached adds the hits of rare states to marks.
 func (r *run) addReached(marks map[string]int64) {
+	if r.plan.modelOnly {
+		return
+	}
 	for name, hits := range r.reached { //det:ok entries are independent
 		marks[StatePrefix+name] = hits
 	}

@@ -20,12 +20,12 @@ const (
 // controllerDecisions runs package ctlmodel. The run's only node takes no part in that.
 func controllerDecisions() Scenario {
 	return Scenario{
-		Name: "controller-decisions", Weight: 4,
+		Name: "controller-decisions", Weight: 2,
 		About: "simulated brokers and admin clients send thousands of valid, stale and invalid requests to two controller state machines that change roles: " +
 			"each response and each change of the metadata matches a model",
 		Plan: func(d *Draw) Plan {
 			return Plan{
-				Nodes: shape{nodes: 1, voters: 1}.nodeConfigs(d.Rand), Topics: replicated(d.Rand, 1, 1, 1), Script: (*Stage).runModels,
+				Nodes: shape{nodes: 1, voters: 1}.nodeConfigs(d.Rand), Topics: replicated(d.Rand, 1, 1, 1), Script: (*Stage).runModels, modelOnly: true,
 				Clients: func(topics []*workload.Topic) []workload.Actor { return slowProducer(d, topics) },
 			}
 		},
@@ -55,7 +55,7 @@ func (s *Stage) runModels() {
 // quorumChanges changes the voters between failovers.
 func quorumChanges() Scenario {
 	return Scenario{
-		Name: "quorum-changes", Weight: 2,
+		Name: "quorum-changes",
 		About: "an operator removes and adds voters while the active controller fails, and a client sends arbitrary fetches and descriptions to all controllers: " +
 			"each response matches the log and the voters",
 		Plan: func(d *Draw) Plan {

@@ -37,7 +37,7 @@ func ParseOptions(text string) (c Changes, err error) {
 		case "faults":
 			c.Faults = strings.Split(value, ",")
 			_, err = changed(fault.Swarm{}, c.Faults, 1)
-		case "beliefs", "trials", "sleepers", "races", "laggards":
+		case "beliefs", "audits", "trials", "sleepers", "races", "laggards":
 			err = c.Checks.set(key, value)
 		case "aim":
 			c.Aim, err = aim.Parse(value)
@@ -50,7 +50,7 @@ func ParseOptions(text string) (c Changes, err error) {
 		default:
 			var known bool
 			if known, err = c.Reduction.Set(key, value); !known {
-				err = fmt.Errorf("unknown key %q; valid options are faults=none,name,name:2s,-name, aim=hold,stall, without=rule,rule, bounds=none,all,name,name:3,-name, schedule=uniform:8, beliefs=none, trials=none, sleepers=all, races=all, laggards=all, rounds=kill@3120.14, idle=c1,c2, nodes=1 and heal=all", key)
+				err = fmt.Errorf("unknown key %q; valid options are faults=none,name,name:2s,-name, aim=hold,stall, without=rule,rule, bounds=none,all,name,name:3,-name, schedule=uniform:8, beliefs=none, audits=none, trials=none, sleepers=all, races=all, laggards=all, rounds=kill@3120.14, idle=c1,c2, nodes=1 and heal=all", key)
 			}
 		}
 		if err != nil {
@@ -65,6 +65,8 @@ func ParseOptions(text string) (c Changes, err error) {
 type Checks struct {
 	// NoBeliefs turns off the comparison of the nodes' state with the truth.
 	NoBeliefs bool
+	// NoAudits turns off the audits in the broker.
+	NoAudits bool
 	// Trials selects the trial recoveries.
 	Trials string
 	// Sleepers selects the clients that stay idle for seconds.
@@ -75,7 +77,7 @@ type Checks struct {
 	Laggards string
 }
 
-// set applies the option beliefs, trials, sleepers, races or laggards.
+// set applies the option beliefs, audits, trials, sleepers, races or laggards.
 func (c *Checks) set(key, value string) error {
 	if value != "all" && value != "none" {
 		return fmt.Errorf("invalid value %q for %s: must be all or none", value, key)
@@ -83,6 +85,8 @@ func (c *Checks) set(key, value string) error {
 	switch key {
 	case "beliefs":
 		c.NoBeliefs = value == "none"
+	case "audits":
+		c.NoAudits = value == "none"
 	case "trials":
 		c.Trials = value
 	case "sleepers":

@@ -12,7 +12,7 @@ import (
 // response and its time.
 func queues() Scenario {
 	return Scenario{
-		Name: "queues", Weight: 6,
+		Name: "queues", Weight: 3,
 		About: "share groups use dead letters, delays, backoffs, renewals, transactions, deleted records and all offset resets: " +
 			"each response matches a model of KIP-932, and none is early or late",
 		Plan: func(d *Draw) Plan {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/clock/simclock"
 	"github.com/moldau/moldau/internal/guard"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/simcore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/fault"
@@ -150,6 +151,9 @@ func Run(o Options) (Done, error) {
 		r.o.Goroutines = runtime.NumGoroutine
 	}
 	r.goroutines = r.o.Goroutines()
+	if o.Checks.NoAudits || o.Without != 0 { // audits assume all replication rules
+		invariant.DisableAudits()
+	}
 	if err := r.build(); err != nil {
 		return Done{}, err
 	}

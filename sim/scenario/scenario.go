@@ -94,6 +94,8 @@ type Plan struct {
 	Prompt time.Duration
 
 	groups *truth.GroupRules // see truth.Config.Groups
+	// modelOnly is set if the run drives state machines outside its nodes. Its rare states do not count.
+	modelOnly bool
 	// keepsRecords is set if no client may be added that deletes records.
 	keepsRecords bool
 	// idExpiration is transactional.id.expiration.ms, if IDs expire during the run.
