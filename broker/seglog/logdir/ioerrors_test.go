@@ -2,6 +2,8 @@ package logdir
 
 import (
 	"errors"
+	"math"
+	"math/rand/v2"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -180,4 +182,51 @@ func deleteWithFailedSync(t *testing.T, injected error) (deletion, offline error
 		return err
 	})
 	return w.d.Delete(l.p), w.d.Err()
+}
+
+// TestFailedAppendDoesNotReturn loses power after a failed append and a later roll. Remains of that append
+// would make recovery drop the acknowledged records of the next segment.
+func TestFailedAppendDoesNotReturn(t *testing.T) {
+	t.Run("partial write", func(t *testing.T) { testFailedAppend(t, false) })
+	t.Run("new segment", func(t *testing.T) { testFailedAppend(t, true) })
+}
+
+func testFailedAppend(t *testing.T, rolls bool) {
+	fsys := memfs.New()
+	w := newWorld(t, fsys, func(c *Config) { c.DirectFilesMax = -1 })
+	l := w.openWith(1, 1, 50)
+	defer func() { _ = w.d.Close(false, 0) }()
+	cfg := testLogConfig()
+	if !rolls {
+		cfg.SegmentBytes = 1 << 20
+	}
+	l.log.SetConfig(cfg)
+	_ = fsys.SyncDir("/")
+	u, _ := fsys.Usage(testRoot)
+	fsys.SetCapacity(u.Total - u.Free)
+	l.append(1, 70_000)
+	if l.failed == nil {
+		t.Fatal("the append succeeds")
+	}
+	l.log.Void(l.failed.UpTo)
+	l.failed = nil
+	fsys.SetCapacity(math.MaxInt64)
+	w.d.Submit([]Order{{P: l.p, Op: seglog.Op{Kind: seglog.OpResume, Offset: 1}}})
+	hold := make(chan struct{})
+	defer close(hold)
+	w.d.background.put(job{kind: jobCall, result: make(chan error, 1), call: func() error { <-hold; return nil }})
+	if rolls {
+		l.append(1, 50)
+	}
+	l.log.CloseActive()
+	l.append(1, 50)
+	l.awaitDurable()
+	for seed := range uint64(30) {
+		crashed := newWorld(t, fsys.CrashClone(rand.New(rand.NewPCG(seed, 0))), nil)
+		crashed.open()
+		if end := crashed.d.Recovered()[0].State.End; end != l.log.Next() {
+			t.Errorf("seed %d: the log ends at %d", seed, end)
+		}
+		_ = crashed.d.Close(false, 0)
+	}
 }

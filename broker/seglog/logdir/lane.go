@@ -393,7 +393,15 @@ func (l *lane) cutBack(p *Partition) error {
 	if s.pin == nil {
 		return nil // the file was never opened, so nothing was written
 	}
-	return s.pin.Truncate(p.lane.active().Size)
+	size, err := s.pin.Size()
+	if err != nil || size == p.lane.active().Size {
+		return err
+	}
+	if err := s.pin.Truncate(p.lane.active().Size); err != nil {
+		return err
+	}
+	// This sync guarantees that the remains do not return after a roll. Recovery would end the log there.
+	return s.syncs.do(s.pin.Sync)
 }
 
 // resume accepts appends again. The state machine continues at offset.

@@ -24,6 +24,14 @@ func (l *lane) undoSegment(s *segment) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+	if err == nil {
+		// This sync guarantees that the file does not return after the previous segment has grown past its
+		// base offset. Recovery would end the log there.
+		err = l.d.disk.Insist(func() error { return l.d.cfg.FS.SyncDir(s.p.path()) })
+	}
+	if err != nil {
+		l.d.fail(err)
+	}
 	return err
 }
 
