@@ -239,7 +239,7 @@ func (e *episode) recreateLost(l *log, saves bool, raw []byte) {
 	e.start(image)
 	e.openDirs()
 	r := found(e.dirs[l.dir], l.id)
-	e.require(r != nil && r.State.End == 0 && !e.dirs[l.dir].Lost(l.topic, l.id), "%v is recovered as %+v after its creation", l, r)
+	e.require(r != nil && r.State.End == r.State.LogStart && !e.dirs[l.dir].Lost(l.topic, l.id), "%v is recovered as %+v after its creation", l, r)
 }
 
 // damageJournal corrupts a commit. Each log must then be complete, or doubtful.
