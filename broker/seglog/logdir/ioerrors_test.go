@@ -221,7 +221,7 @@ func testFailedAppend(t *testing.T, rolls bool) {
 	l.log.CloseActive()
 	l.append(1, 50)
 	l.awaitDurable()
-	for seed := range uint64(30) {
+	for seed := range uint64(100) {
 		crashed := newWorld(t, fsys.CrashClone(rand.New(rand.NewPCG(seed, 0))), nil)
 		crashed.open()
 		if end := crashed.d.Recovered()[0].State.End; end != l.log.Next() {
