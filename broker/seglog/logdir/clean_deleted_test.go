@@ -89,3 +89,32 @@ func TestTransactionWithDeletedStartAndExpiredMarker(t *testing.T) {
 		}
 	}
 }
+
+// TestMarkerInARemovedSegment recovers a log whose marks list a transaction as open. The segment with its
+// marker was removed before the marks were written, as on a full disk, and no snapshot was written.
+func TestMarkerInARemovedSegment(t *testing.T) {
+	s := newSequence(t, 0)
+	w, l := s.w, s.l
+	l.epoch = 1
+	l.transact(seglog.NoMarker, "k", "v")
+	w.settle()
+	w.checkpoint(true)
+	l.transact(seglog.MarkerCommit, "", "")
+	l.roll()
+	l.put("a", "b")
+	w.settle()
+	w.drain()
+	l.setStart(2)
+	clone := s.fs.Clone()
+	s.removeFiles(clone, []string{seglog.FileName(0, seglog.LogSuffix), seglog.FileName(2, seglog.SnapshotSuffix)})
+	cfg := w.cfg
+	cfg.FS = clone
+	d, err := Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = d.Close(false, 0) }()
+	if got := d.Recovered()[0].State.Producers; len(got) != 1 || got[0].FirstTxnOffset != -1 {
+		t.Errorf("recovered the producers %+v, want one without an open transaction", got)
+	}
+}

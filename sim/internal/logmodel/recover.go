@@ -56,7 +56,7 @@ func (e *episode) adoptAll(c crash) {
 			e.forget(l)
 		case r == nil:
 			e.require(false, "recovery does not find %v", l)
-		case c.power && l.unaccountable(&r.State), l.forgetful && hasDeletedTransaction(&r.State):
+		case c.power && l.unaccountable(&r.State):
 			e.forget(l)
 		default:
 			e.checkRecovered(l, &r.State, c)
@@ -77,12 +77,6 @@ func (e *episode) adoptAll(c crash) {
 func (l *log) unaccountable(st *seglog.State) bool {
 	headless := l.durable == l.origin && st.LogStart > max(l.start, l.restartAt) // only a later segment of a new log survives
 	return headless || l.haunted && st.End > l.durable
-}
-
-// hasDeletedTransaction reports whether a transaction is open below the log start offset. On a full disk,
-// segments are removed before the marks record that their transactions have ended.
-func hasDeletedTransaction(st *seglog.State) bool {
-	return slices.ContainsFunc(st.Producers, func(p seglog.ProducerEntry) bool { return p.FirstTxnOffset >= 0 && p.FirstTxnOffset < st.LogStart })
 }
 
 // checkRecovered checks that recovery has found everything that was acknowledged.

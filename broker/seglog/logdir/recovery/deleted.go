@@ -196,7 +196,13 @@ func (p *partition) producersAt(base int64) []seglog.ProducerEntry {
 	if p.producersTo > base {
 		return seglog.ProducersBelow(p.producers, base)
 	}
-	return p.producers
+	// On a full disk, deleted segments are removed before the marks are written. They may have had the marker
+	// of any transaction. If a transaction is still open, its next batch opens it again.
+	entries := slices.Clone(p.producers)
+	for i := range entries {
+		entries[i].FirstTxnOffset = -1
+	}
+	return entries
 }
 
 // snapshotAt reads the producer snapshot at base. ok reports whether a valid snapshot exists.
