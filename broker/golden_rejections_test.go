@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/rejections"
+	"github.com/moldau/moldau/sim/rejections"
 )
 
 // notForRejections lists the requests whose outcome depends on the connection or on the nodes, and
@@ -51,7 +51,7 @@ func TestRewriteRejections(t *testing.T) {
 	for _, c := range cases {
 		text.WriteString(c.Line())
 	}
-	writeGolden(t, "../internal/rejections/requests.txt", text.String())
+	writeGolden(t, "../sim/rejections/requests.txt", text.String())
 }
 
 // rejectedIn returns the requests of a golden script in which every item is rejected. Of consecutive

@@ -67,7 +67,6 @@ var layers = [...][]string{
 	{"internal/backupapi"},
 	{"internal/repairapi"},
 	{"internal/mirrorapi"},
-	{"internal/rejections"},
 	{"acl", "audit"}, // the broker and the services share the authorization logic
 	{"internal/encryption"},
 	{"broker/kafka"},

@@ -56,8 +56,9 @@ func (k *Keys) Capacity() int64 { return int64(k.fill * float64(k.slotsMax)) }
 
 // Len returns the number of keys.
 `},
-				{"broker/seglog/logdir/clean.go", "\t\tif err := c.plainBatches(i, x.Batch); err != nil {\n", `		if n := c.v.Segments[i+1].Base - c.v.Segments[i].Base; n > c.j.Keys.Capacity() {
-			return 0, fmt.Errorf("segment has %d records, but the key map holds only %d", n, c.j.Keys.Capacity())
+				{"broker/seglog/logdir/clean.go", "\t\tif err := c.plainBatches(i, x.Batch); err != nil {\n", `		most := any(c.j.Keys).(interface{ Capacity() int64 }).Capacity()
+		if n := c.v.Segments[i+1].Base - c.v.Segments[i].Base; n > most {
+			return 0, fmt.Errorf("segment has %d records, but the key map holds only %d", n, most)
 		}
 		if err := c.plainBatches(i, x.Batch); err != nil {
 `},

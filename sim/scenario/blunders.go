@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/internal/rejections"
+	"github.com/moldau/moldau/sim/rejections"
 	"github.com/moldau/moldau/sim/workload"
 )
 
 // blunders sends invalid requests, which no other client does.
 func blunders() Scenario {
 	return Scenario{
-		Name: "invalid-requests",
+		Name:  "invalid-requests",
 		About: "invalid requests of all types and many versions go to all nodes while roles move: each receives its specified error, or the node reports that it is unavailable",
 		Plan: func(d *Draw) Plan {
 			nodes := three.nodeConfigs(d.Rand)

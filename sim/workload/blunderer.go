@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/moldau/moldau/internal/rejections"
+	"github.com/moldau/moldau/sim/rejections"
 )
 
 // Blunderer sends the invalid requests of package rejections to all nodes, whether or not they are

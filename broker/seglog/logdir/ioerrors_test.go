@@ -2,6 +2,7 @@ package logdir
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/disk/vfs/vfstest"
 )
 
 var errOnce = errors.New("a single I/O error")
@@ -187,13 +189,20 @@ func deleteWithFailedSync(t *testing.T, injected error) (deletion, offline error
 // TestFailedAppendDoesNotReturn loses power after a failed append and a later roll. Remains of that append
 // would make recovery drop the acknowledged records of the next segment.
 func TestFailedAppendDoesNotReturn(t *testing.T) {
-	t.Run("partial write", func(t *testing.T) { testFailedAppend(t, false) })
-	t.Run("new segment", func(t *testing.T) { testFailedAppend(t, true) })
+	t.Run("partial write", func(t *testing.T) {
+		if err := afterFailedAppend(t, false, func(f vfs.FS) vfs.FS { return f }); err != nil {
+			t.Error(err)
+		}
+	})
+	t.Run("new segment", func(t *testing.T) {
+		requireSync(t, vfstest.Place("logdir.(*lane).undoSegment SyncDir"), func(wrap func(vfs.FS) vfs.FS) error { return afterFailedAppend(t, true, wrap) })
+	})
 }
 
-func testFailedAppend(t *testing.T, rolls bool) {
+func afterFailedAppend(t *testing.T, rolls bool, wrap func(vfs.FS) vfs.FS) error {
 	fsys := memfs.New()
 	w := newWorld(t, fsys, func(c *Config) { c.DirectFilesMax = -1 })
+	w.cfg.FS = wrap(fsys)
 	l := w.openWith(1, 1, 50)
 	defer func() { _ = w.d.Close(false, 0) }()
 	cfg := testLogConfig()
@@ -224,9 +233,11 @@ func testFailedAppend(t *testing.T, rolls bool) {
 	for seed := range uint64(100) {
 		crashed := newWorld(t, fsys.CrashClone(rand.New(rand.NewPCG(seed, 0))), nil)
 		crashed.open()
-		if end := crashed.d.Recovered()[0].State.End; end != l.log.Next() {
-			t.Errorf("seed %d: the log ends at %d", seed, end)
-		}
+		end := crashed.d.Recovered()[0].State.End
 		_ = crashed.d.Close(false, 0)
+		if end != l.log.Next() {
+			return fmt.Errorf("seed %d: the log ends at %d", seed, end)
+		}
 	}
+	return nil
 }

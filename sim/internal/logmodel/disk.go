@@ -154,9 +154,10 @@ func (d *disk) imageAfter(f fault) (image *memfs.FS) {
 
 // relieve ends a shortage whose time is over, and reports whether a shortage continues.
 func (d *disk) relieve() bool {
+	now := d.clock.Mono()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.until != 0 && d.clock.Mono() >= d.until {
+	if d.until != 0 && now >= d.until {
 		d.until = 0
 		d.SetCapacity(math.MaxInt64)
 	}
@@ -169,10 +170,11 @@ func (d *disk) before(c call, name string) error {
 	if pause := d.latency(c); pause > 0 {
 		d.clock.Sleep(pause, nil)
 	}
+	now := d.clock.Mono()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.image == nil && d.armed.affects(c) && d.chooses() {
-		if err := d.inject(injection{d.armed, c, name}); err != nil {
+		if err := d.inject(injection{d.armed, c, name}, now); err != nil {
 			return err
 		}
 	}
@@ -206,7 +208,7 @@ func (d *disk) chooses() bool {
 	return true
 }
 
-func (d *disk) inject(x injection) error {
+func (d *disk) inject(x injection, now clock.Mono) error {
 	d.armed = noFault
 	switch x.fault {
 	case kill, powerLoss:
@@ -216,7 +218,7 @@ func (d *disk) inject(x injection) error {
 		d.SetCapacity(u.Total - u.Free + int64(d.rand.IntN(2))*4096)
 		fallthrough
 	case noFiles:
-		d.until = d.clock.Mono().Add(time.Duration(1+d.rand.IntN(400)) * time.Millisecond)
+		d.until = now.Add(time.Duration(1+d.rand.IntN(400)) * time.Millisecond)
 	}
 	if d.injected = x; x.fault == ioError {
 		return errInjected
