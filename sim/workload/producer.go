@@ -461,6 +461,9 @@ func (p *producer) rejected(b *outBatch, e kafka.ErrorCode, node int32) {
 			Name: fmt.Sprintf("sequence %d of producer %d/%d with %s", b.base, b.id, b.epoch, e.Name()),
 		})
 	}
+	if e == kafka.ErrRecordListTooLarge && p.env.calm() { // otherwise no batch may ever fit into a tiny segment
+		p.ValueBytes = min(p.ValueBytes, max(p.ValueBytes/2, 16))
+	}
 	p.drop(b)
 	if p.Idempotent {
 		p.renew()
