@@ -77,6 +77,11 @@ func TestPatchNeedsItsSync(t *testing.T) {
 	})
 }
 
+// TestUndoneSegmentNeedsItsSync checks that the new segment of a failed append does not return.
+func TestUndoneSegmentNeedsItsSync(t *testing.T) {
+	requireSync(t, vfstest.Place("logdir.(*lane).undoSegment SyncDir"), func(wrap func(vfs.FS) vfs.FS) error { return afterFailedAppend(t, true, wrap) })
+}
+
 // commitMove moves a new log from a log directory on source to another disk, up to and including
 // Commit. It calls beforeCommit when the copy is complete, and returns the log's ID.
 func commitMove(t *testing.T, source vfs.FS, beforeCommit func()) kafka.TopicPartition {
