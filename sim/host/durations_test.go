@@ -1,13 +1,14 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"testing"
 	"time"
 )
 
 func TestSweepsGiveEveryScenarioSeveralDurations(t *testing.T) {
-	o, err := parseOptions([]string{"-scenario", "all", "-spread", "-seeds", "1-500"}, io.Discard)
+	o, err := parseOptions([]string{"-scenario", "all", "-spread", "-seeds", fmt.Sprint("1-", ciSeeds)}, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
