@@ -32,7 +32,7 @@ const rejectionLineMax = 600
 // TestRewriteRejections generates the cases of package rejections.
 func TestRewriteRejections(t *testing.T) {
 	if !*rewrite {
-		t.Skip("runs with -rewrite only")
+		t.Skip("generates sim/rejections/requests.txt, so it needs -rewrite; the scenario invalid-requests checks the cases")
 	}
 	n := goldenNode(t)
 	ranges := advertised(n.client())
