@@ -263,13 +263,7 @@ func (v *CleanView) onLane(i int, fn func() error) error {
 
 // saveMarks writes marks that cover everything that has been written.
 func (d *Dir) saveMarks() error {
-	return d.background.call(func() error {
-		err := d.background.checkpoint(wantMarks | wantSync)
-		if err != nil {
-			d.fail(err)
-		}
-		return err
-	})
+	return d.background.call(func() error { return d.background.checkpoint(wantMarks | wantSync) })
 }
 
 // saveCorrupt records which segments have holes, so that the next start scrubs them before it serves

@@ -103,7 +103,6 @@ func (b *background) evictFromJournal(segs []*segment, next int64) error {
 		wants |= wantJournal
 	}
 	if err := b.checkpoint(wants); err != nil {
-		b.d.fail(err)
 		return err
 	}
 	if b.unsynced != nil || b.inJournal(segs, false) || !b.marks.Closes(p.id, next, p.cuts.Load()) {

@@ -136,7 +136,6 @@ func (b *background) forgetDeleted() error {
 		return err
 	}
 	if err := b.checkpoint(wantJournal | wantMarks); err != nil {
-		b.d.fail(err)
 		return err
 	}
 	if b.noSpace || b.unsynced != nil {

@@ -235,3 +235,46 @@ func afterFailedAppend(t *testing.T, rolls bool, wrap func(vfs.FS) vfs.FS) error
 	}
 	return nil
 }
+
+// TestFailedCheckpointKeepsTheJournal fails a checkpoint after it has taken the snapshots of two logs. Only
+// the journal and the second snapshot have the second log's start offset.
+func TestFailedCheckpointKeepsTheJournal(t *testing.T) {
+	const start = 3
+	fsys := memfs.New()
+	w := newWorld(t, fsys, nil)
+	w.open()
+	w.create(2, syncOptions())
+	first, second := w.logs[0], w.logs[1]
+	config := first.log.Config()
+	config.SegmentBytes, config.IndexIntervalBytes = 1<<20, 1
+	first.log.SetConfig(config)
+	w.checkpoint(true)
+	b := w.d.background
+	err := b.call(func() error { // no other checkpoint runs during this call
+		for range indexFlushMin + 1 {
+			first.append(1, 1)
+			first.awaitDurable()
+		}
+		second.append(2*start, 10)
+		second.awaitDurable()
+		second.log.SetLogStart(start)
+		w.d.Submit([]Order{{P: second.p, Op: seglog.Op{Kind: seglog.OpLogStart, Offset: start}}})
+		w.await(func() bool { return second.startDone == start })
+		fsys.OnCall(func(c memfs.Call) error {
+			if strings.HasSuffix(c.Name, seglog.IndexSuffix) {
+				return errOnce
+			}
+			return nil
+		})
+		ended := w.d.committer.call(func(c *committer) error { c.j.end(); return nil })
+		return errors.Join(ended, b.checkpoint(wantJournal|wantMarks))
+	})
+	if !errors.Is(err, errOnce) || w.d.Err() == nil {
+		t.Errorf("the checkpoint returns %v, and the log directory has the error %v", err, w.d.Err())
+	}
+	_ = w.d.Close(false, 0)
+	fsys.OnCall(nil)
+	if _, states := reopen(t, w); states[second.id].LogStart != start {
+		t.Errorf("the log starts at %d, not at %d", states[second.id].LogStart, start)
+	}
+}

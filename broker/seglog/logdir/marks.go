@@ -110,8 +110,16 @@ func (l *lane) call(fn func(*lane)) error {
 //
 // The old journal that recovery left (unsynced) is treated like blocks that are older than all
 // others.
-func (b *background) checkpoint(wants uint32) error {
+//
+// An error takes the log directory offline. The append lane provides each snapshot only once, so a
+// later checkpoint would free the blocks without recording their state.
+func (b *background) checkpoint(wants uint32) (err error) {
 	d, recycle := b.d, wants&wantJournal != 0
+	defer func() {
+		if err != nil {
+			d.fail(err)
+		}
+	}()
 	var blocks []*block
 	usedUp := false
 	if recycle {
@@ -165,7 +173,9 @@ func (b *background) checkpoint(wants uint32) error {
 	if err := d.committer.call(func(*committer) error { return nil }); err != nil {
 		return b.ignoreStopped(err)
 	}
-	b.merge(snaps)
+	if err := b.merge(snaps); err != nil {
+		return err
+	}
 	if wants&(wantJournal|wantMarks) == 0 {
 		return nil
 	}
@@ -370,7 +380,7 @@ func (d *Dir) syncAborts(s *snap) error {
 }
 
 // merge stores the snapshots in the table and writes accumulated index entries.
-func (b *background) merge(snaps []snap) {
+func (b *background) merge(snaps []snap) error {
 	for i := range snaps {
 		s := &snaps[i]
 		if s.p.deleted.Load() {
@@ -378,10 +388,10 @@ func (b *background) merge(snaps []snap) {
 		}
 		b.takeSnapshot(s)
 		if err := b.d.lazyFiles(s); err != nil {
-			b.d.fail(err)
-			return
+			return err
 		}
 	}
+	return nil
 }
 
 // indexFlushMin is the number of waiting index entries at which a checkpoint writes them.

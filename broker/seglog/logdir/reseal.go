@@ -125,9 +125,6 @@ func (d *Dir) EraseJournal() error {
 		if err != nil {
 			return err
 		}
-		if err = d.background.checkpoint(wantJournal | wantMarks | wantSync); err != nil {
-			d.fail(err)
-		}
-		return err
+		return d.background.checkpoint(wantJournal | wantMarks | wantSync)
 	})
 }
