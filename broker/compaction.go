@@ -2,6 +2,7 @@ package broker
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/moldau/moldau/broker/cleaner"
@@ -15,16 +16,7 @@ import (
 func (b *Broker) startCleaner() {
 	b.cleaner.Store(cleaner.Start(cleaner.Config{
 		Clock: b.cfg.Clock, Events: b.cfg.Events, Life: b.life, Logs: b.compacted, DeadBytesMin: b.cfg.Tuning.DeadBytesMin,
-		Settings: func() cleaner.Settings {
-			c := config.ResolveCleaner(b.layers(b.manager.Load().Image(), ""))
-			if !c.Enabled {
-				c.Threads = 0
-			}
-			return cleaner.Settings{
-				Threads: c.Threads, Backoff: bound.Of("cleaner.backoff-ns", c.Backoff, 200*time.Millisecond, 3*time.Second), KeysBytes: c.DedupeBytes, KeysFill: c.LoadFactor,
-				BufferBytes: c.BufferBytes, BytesPerSecond: c.BytesPerSecond,
-			}
-		},
+		Settings: b.cleanerSettings(),
 		Appended: func() (n uint64) {
 			for _, d := range b.dirs {
 				n += d.AppendedBytes()
@@ -33,6 +25,32 @@ func (b *Broker) startCleaner() {
 		},
 		Wall: func() (int64, bool) { return b.uplink.Time(b.cfg.Clock.Wall(), b.cfg.Clock.Mono()) },
 	}))
+}
+
+// cleanerSettings returns a function that provides the cleaner's current settings. The cleaner calls
+// it for each batch, so it resolves the configuration only once per image.
+func (b *Broker) cleanerSettings() func() cleaner.Settings {
+	type resolved struct {
+		image    *metaimage.Image
+		settings cleaner.Settings
+	}
+	var cache atomic.Pointer[resolved]
+	return func() cleaner.Settings {
+		img := b.manager.Load().Image()
+		if r := cache.Load(); r != nil && r.image == img {
+			return r.settings
+		}
+		c := config.ResolveCleaner(b.layers(img, ""))
+		if !c.Enabled {
+			c.Threads = 0
+		}
+		settings := cleaner.Settings{
+			Threads: c.Threads, Backoff: bound.Of("cleaner.backoff-ns", c.Backoff, 200*time.Millisecond, 3*time.Second), KeysBytes: c.DedupeBytes, KeysFill: c.LoadFactor,
+			BufferBytes: c.BufferBytes, BytesPerSecond: c.BytesPerSecond,
+		}
+		cache.Store(&resolved{img, settings})
+		return settings
+	}
 }
 
 // compacted returns the logs that may be compacted. It returns none until all nodes support
