@@ -123,6 +123,8 @@ func (r *run) sessionPart(op *history.Op, previous history.SessionPart, current,
 	switch {
 	case current.Code == notLeader && r.fetchFailed(notLeader, previous.TopicPartition, op.Session.Since, op.Session.Until):
 		// The broker briefly lost leadership and regained it in a new epoch.
+	case current.Code == offsetOutOfRange && after.Code != 0 && !steady:
+		// The log start offset may have passed the position, and a later error hides that.
 	case current.Code != before.Code && current.Code != after.Code:
 		r.violation("session-differs", []*history.Op{op}, "%s returned error %d, but its shadow fetches returned %d and %d", name, current.Code, before.Code, after.Code)
 	case !steady || before.Code != 0:
@@ -134,6 +136,9 @@ func (r *run) sessionPart(op *history.Op, previous history.SessionPart, current,
 		r.violation("session-differs", []*history.Op{op}, "%s returned records from offset %d, but its shadow fetches returned records from offset %d", name, current.First, before.First)
 	}
 }
+
+// offsetOutOfRange is Kafka's OFFSET_OUT_OF_RANGE.
+const offsetOutOfRange = 1
 
 // storageError is Kafka's KAFKA_STORAGE_ERROR.
 const storageError = 56
