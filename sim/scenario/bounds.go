@@ -14,11 +14,11 @@ const StatePrefix = "state."
 func (r *run) setBounds() {
 	s := &r.o.Scenario
 	cfg := bounds.Config{
-		Option: r.o.Bounds, Streams: r.streams.Sub("bounds"), Trace: func(what string) { r.trace("run", what) },
+		Option: r.o.Bounds, Kept: r.plan.keptBounds, Streams: r.streams.Sub("bounds"), Trace: func(what string) { r.trace("run", what) },
 		Exempt: r.plan.FullSize || s.Resumes > 0 || s.Strikes > 0 || r.plan.Prompt > 0, // tiny bounds slow a node down
 	}
 	if s.Libraries {
-		cfg.Kept = []string{"session.consumer-epoch"} // a real client's session starts at epoch 1
+		cfg.Kept = append(cfg.Kept, "session.consumer-epoch") // a real client's session starts at epoch 1
 	}
 	bound.Set(bounds.New(cfg))
 	r.reached = map[string]int64{}

@@ -45,6 +45,8 @@ func groupProtocols() Scenario {
 				Unrecorded: func(topics []*workload.Topic) []workload.Actor {
 					return protocolClients(d.Rand, workload.Venue{Topics: topics, Session: session, Timeout: 2 * time.Second})
 				},
+				// With a tiny key map, the cleaner would copy a thousand records for every three new ones.
+				keptBounds: []string{"cleaner.key-slots"},
 				Script: func(s *Stage) {
 					for s.next(s.between(5*time.Second, 20*time.Second)) {
 						if n := s.Leader(&workload.Topic{Spec: workload.TopicSpec{Name: kafka.OffsetsTopicName}}, 0); n != nil {

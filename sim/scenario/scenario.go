@@ -86,6 +86,8 @@ type Plan struct {
 	// FullSize keeps the production values of all bounds and counters. A plan sets it if its script
 	// depends on timing, or calls Stage.Available or Stage.Kept.
 	FullSize bool
+	// keptBounds names single bounds that keep their production values.
+	keptBounds []string
 	// HeededMax is the maximum error of any wall clock that a node acts on. Zero means no
 	// guarantee.
 	HeededMax time.Duration
