@@ -125,8 +125,8 @@ func (b *builder) goOutput(args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), err
 }
 
-// plainEnv prevents the caller's environment from affecting the build.
-var plainEnv = []string{"CGO_ENABLED=0", "GOFLAGS=", "GOWORK=off"}
+// plainEnv prevents the caller's environment from affecting the build. GOGC makes the compiler faster.
+var plainEnv = []string{"CGO_ENABLED=0", "GOFLAGS=", "GOWORK=off", "GOGC=400"}
 
 // write writes an overlay once and returns its JSON file.
 func (b *builder) write(o *overlay.Overlay) (string, error) {
