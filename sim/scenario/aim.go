@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/sim/internal/aim"
+	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -22,6 +23,9 @@ func (r *run) planAim() {
 	}
 	r.aimer = aim.New(set, r.plan.Faults.Allowed)
 	r.plan.Faults = r.plan.Faults.With(r.aimer.Faults()...)
+	if slices.ContainsFunc(r.plan.Topics, func(t workload.TopicSpec) bool { return t.Transactional }) {
+		r.plan.Faults = r.plan.Faults.With(r.aimer.TransactionFaults()...)
+	}
 }
 
 // attachAim connects the mechanisms to the world, before any node starts.

@@ -43,6 +43,9 @@ var descriptions = map[string]string{
 	"aim-trigger": "A role moves or a fault follows immediately after an event, such as an election.",
 	"aim-stall":   "One goroutine of a node stops for some time, while the cluster may change.",
 	"aim-dam":     "All messages of one kind are held back, and are then delivered in random order.",
+
+	"aim-verifications": "The responses of transaction coordinators to partition leaders are held back.",
+	"aim-markers":       "Transaction markers or their responses are held back while a coordinator or a replica moves.",
 }
 
 // Describe explains the fault of a mechanism. It returns "" for any other fault.

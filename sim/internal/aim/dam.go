@@ -79,7 +79,8 @@ type dams struct {
 // dam holds the messages of one kind.
 type dam struct {
 	kind string
-	held []func() // their release functions
+	held []func()     // their release functions
+	seen func(moment) // see watch; may be nil
 }
 
 // open places a dam for the kind of a held message.
@@ -106,7 +107,11 @@ func (ds *dams) offer(kind string, weight int, take func() moment) {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
 	if i := slices.IndexFunc(ds.list, func(d *dam) bool { return d.kind == kind }); i >= 0 {
-		ds.list[i].held = append(ds.list[i].held, take().release)
+		d, m := ds.list[i], take()
+		if d.held = append(d.held, m.release); d.seen != nil {
+			d.seen(m)
+			d.seen = nil
+		}
 		return
 	}
 	ds.lottery.offer(kind, weight, take)
