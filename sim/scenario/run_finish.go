@@ -47,6 +47,7 @@ type expectation struct {
 // finish reads all partitions, stops the nodes and counts leaked resources.
 func (r *run) finish() error {
 	workload.FinalReads(r.env(adminName, nil), nil, finalMax, r.replaceReported)
+	r.awaitCompletions()
 	var homes map[replicaKey]bool
 	if len(r.world.Nodes()) > 1 {
 		homes = r.assignments()
