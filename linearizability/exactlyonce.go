@@ -274,8 +274,9 @@ func (x *exactlyOnce) closed() {
 }
 
 // fatalCodes are the errors that are fatal for a transactional producer: INVALID_PRODUCER_EPOCH,
-// INVALID_TXN_STATE, INVALID_PRODUCER_ID_MAPPING and PRODUCER_FENCED.
-var fatalCodes = []int16{47, 48, 49, 90}
+// INVALID_TXN_STATE, INVALID_PRODUCER_ID_MAPPING and PRODUCER_FENCED. Newer versions receive
+// TRANSACTION_ABORTABLE instead of INVALID_TXN_STATE.
+var fatalCodes = []int16{47, 48, 49, 90, 120}
 
 const concurrentTransactions = 51
 

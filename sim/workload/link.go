@@ -219,6 +219,7 @@ func (l *link) readOne(from *bufio.Reader) error {
 	if err != nil {
 		return l.fail(fmt.Errorf("%s sent an invalid %s v%d response: %w", l.addr, kmsg.NameForKey(c.req.Key()), c.req.GetVersion(), err))
 	}
+	l.checkCodes(resp)
 	l.waiting = l.waiting[1:]
 	c.resp, c.at = resp, at
 	close(c.done)
