@@ -46,6 +46,7 @@ func together() Scenario {
 					sharing.ValueBytes = min(sharing.ValueBytes, 256)
 					return append([]workload.Actor{sharing}, append(transactionClients(d.Rand, topics, endings), member(d.Rand, "plain", topics[:1]))...)
 				},
+				Unrecorded: func(topics []*workload.Topic) []workload.Actor { return probingClients(d.Rand, topics[1:]) },
 				Script: func(s *Stage) {
 					if len(s.World.Nodes()) == spare.nodes {
 						defer s.spawn("move", (*Stage).replaceReplicas)()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
@@ -35,10 +36,14 @@ func transactions() Scenario {
 			if d.Rand.IntN(2) == 0 { // few other faults, so that they do not disturb the script
 				faults.Faults = d.swarm("net-delay", "net-lost-replies", "disk-slow").Faults
 			}
+			if d.Rand.IntN(2) == 0 { // appends of batches, markers and decisions fail
+				faults = faults.With(named("disk-full")...)
+			}
 			endings := make(chan workload.Ending)
 			return Plan{
 				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Faults: faults, Resettle: resettle,
-				Clients: func(topics []*workload.Topic) []workload.Actor { return transactionClients(d.Rand, topics, endings) },
+				Clients:    func(topics []*workload.Topic) []workload.Actor { return transactionClients(d.Rand, topics, endings) },
+				Unrecorded: func(topics []*workload.Topic) []workload.Actor { return probingClients(d.Rand, topics[1:]) },
 				Script: func(s *Stage) {
 					if last := s.Topics[len(s.Topics)-1]; int(last.Spec.Replicas) < len(nodes) {
 						defer s.spawn("move", func(s *Stage) { s.moveSlowly(last) })()
@@ -99,6 +104,21 @@ func transactionClients(draw *rand.Rand, topics []*workload.Topic, endings chan<
 				Aborts: OneOf(draw, 50, 300), Lapses: OneOf(draw, 10, 60), Despairs: OneOf(draw, 200, 800), Shared: draw.IntN(4) == 0,
 			},
 		})
+	}
+	return clients
+}
+
+// probingClients draws the clients that send requests which a correct producer rarely sends. Like
+// audits, they could fail a run before a checker sees a planted bug, so they run only with the audits.
+func probingClients(draw *rand.Rand, outputs []*workload.Topic) (clients []workload.Actor) {
+	if !invariant.Enabled {
+		return nil
+	}
+	if draw.IntN(3) > 0 {
+		clients = append(clients, workload.Prober{Every: OneOf(draw, 30*time.Millisecond, 150*time.Millisecond), Timeout: clientTimeout})
+	}
+	if draw.IntN(3) == 0 {
+		clients = append(clients, workload.Fumbler{ID: "fumbled", Topics: outputs, Timeout: clientTimeout})
 	}
 	return clients
 }

@@ -1,0 +1,120 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/linearizability/history"
+)
+
+// This file has the probes that change nothing.
+
+// describeProducer checks and returns the leader's state of the producer. It returns nil if there is no
+// valid response.
+func (p *prober) describeProducer() *kmsg.DescribeProducersResponseTopicPartitionActiveProducer {
+	state, wrong := p.describeOnce()
+	if wrong == "" {
+		return state
+	}
+	// Followers respond too, and a reassignment may have replaced the broker's replica with an empty one.
+	if got := p.produce(p.last().link, p.topic, p.last().raw); got != nil && got[0].ErrorCode == 0 {
+		if _, wrong = p.describeOnce(); wrong != "" {
+			p.fail("%s", wrong)
+		}
+	}
+	return nil
+}
+
+// describeOnce returns a broker's state of the producer, or describes why that state is wrong.
+func (p *prober) describeOnce() (state *kmsg.DescribeProducersResponseTopicPartitionActiveProducer, wrong string) {
+	req := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: p.topic.Spec.Name, Partitions: []int32{0}}}}
+	resp, ok := p.call(p.last().link, req).(*kmsg.DescribeProducersResponse)
+	if !ok || resp.Topics[0].Partitions[0].ErrorCode != 0 {
+		return nil, ""
+	}
+	start, sequence := int64(-1), p.next().BaseSequence-1
+	if p.id != nil {
+		start = p.batches[p.open].offset
+	}
+	all := resp.Topics[0].Partitions[0].ActiveProducers
+	for i, x := range all {
+		if x.ProducerID == p.by && x.ProducerEpoch == int32(p.epoch) && x.LastSequence == sequence && x.CurrentTxnStartOffset == start &&
+			x.LastTimestamp >= 0 && (p.marker == nil || x.CoordinatorEpoch >= 0) {
+			return &all[i], ""
+		}
+	}
+	return nil, fmt.Sprintf("the last sequence is %d and the transaction starts at offset %d, but DescribeProducers returns %+v", sequence, start, all)
+}
+
+// listCommitted checks that a read_committed lookup does not pass the start of the open transaction.
+func (p *prober) listCommitted() {
+	const latest, largest = -1, -3
+	first, timestamp := p.batches[p.open].offset, pick[int64](p.env.Rand, latest, largest)
+	req := &kmsg.ListOffsetsRequest{Version: listMaxTimestamp, ReplicaID: -1, IsolationLevel: 1, Topics: []kmsg.ListOffsetsRequestTopic{{
+		Topic: p.topic.Spec.Name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: timestamp}},
+	}}}
+	if timestamp == latest {
+		req.Version = p.version(listCommitted, listLatestTiered)
+	}
+	if resp, ok := p.call(p.last().link, req).(*kmsg.ListOffsetsResponse); ok {
+		if got := resp.Topics[0].Partitions[0]; got.ErrorCode == 0 && (got.Offset > first || got.Offset == first && timestamp != latest) {
+			p.fail("a read_committed lookup of the timestamp %d returns offset %d, but a transaction is open at offset %d", timestamp, got.Offset, first)
+		}
+	}
+}
+
+// readCommitted fetches recent batches from any replica. Exactly the committed batches must be visible.
+func (p *prober) readCommitted() {
+	recent := p.log[max(0, len(p.log)-12):]
+	from := kmsg.NewFetchRequestTopicPartition()
+	from.FetchOffset, from.PartitionMaxBytes = pick(p.env.Rand, recent...).offset+p.env.Rand.Int64N(probedRecords), pick[int32](p.env.Rand, 1, 400, 1<<20)
+	req := kmsg.NewPtrFetchRequest()
+	req.Version, req.IsolationLevel, req.SessionEpoch = p.version(fetchRack, fetchByID), 1, -1
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: p.topic.Spec.Name, TopicID: p.topic.ID, Partitions: []kmsg.FetchRequestTopicPartition{from}}}
+	l := p.anyBroker()
+	resp, ok := p.call(l, req).(*kmsg.FetchResponse)
+	if !ok {
+		return
+	}
+	got := partitionResponse(resp, &cursor{topic: p.topic})
+	if got == nil || got.ErrorCode != 0 {
+		return
+	}
+	p.reader.aborted = got.AbortedTransactions
+	visible, end, err := p.reader.read(got.RecordBatches, from.FetchOffset)
+	if err != nil || end > max(got.LastStableOffset, 0) {
+		p.fail("%s returns records up to offset %d with the last stable offset %d (error: %v)", l.addr, end, got.LastStableOffset, err)
+	}
+	for _, b := range recent {
+		last := b.offset + probedRecords - 1
+		seen := slices.ContainsFunc(visible, func(r history.Record) bool { return r.Offset == last })
+		if o := b.outcome; from.FetchOffset <= last && last < end && (!o.ending || seen && !o.mayCommit || !seen && o.committed) {
+			p.fail("%s returns offset %d to a read_committed fetch from offset %d (visible: %t), but its transaction is %+v", l.addr, last, from.FetchOffset, seen, *o)
+		}
+	}
+}
+
+// verifySeveral verifies two transactions with one request, as Kafka's leaders do. The first is unknown,
+// and the second names a partition that it does not have. The coordinator's audits check the details.
+func (p *prober) verifySeveral() {
+	own := kmsg.AddPartitionsToTxnRequestTransaction{
+		TransactionalID: *p.id, ProducerID: p.by, ProducerEpoch: p.epoch, VerifyOnly: true,
+		Topics: []kmsg.AddPartitionsToTxnRequestTransactionTopic{{Topic: p.topic.Spec.Name, Partitions: []int32{0, 2}}},
+	}
+	other := own
+	other.TransactionalID = "missing"
+	req := &kmsg.AddPartitionsToTxnRequest{Transactions: []kmsg.AddPartitionsToTxnRequestTransaction{other, own}}
+	resp, ok := p.ask(txnKind, *p.id, req, addMost+1, addMost+2).(*kmsg.AddPartitionsToTxnResponse)
+	if !ok {
+		return
+	}
+	if len(resp.Transactions) != 2 || resp.Transactions[1].TransactionalID != *p.id {
+		p.fail("the AddPartitionsToTxn response does not match the request")
+		return
+	}
+	p.expect("the verification of an unknown transactional ID", resp.Transactions[0].Topics[0].Partitions[0].ErrorCode, kafka.ErrInvalidProducerIDMapping)
+	p.expect("the verification of a partition that was not added", resp.Transactions[1].Topics[0].Partitions[1].ErrorCode, unverifiedCodes...)
+}

@@ -1,0 +1,60 @@
+package workload
+
+import (
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// This file deletes a Prober's topics and records while transactions are open.
+
+// create creates a topic that the history does not know. It returns nil unless the topic is visible.
+func (p *prober) create(name string, partitions int32) *Topic {
+	p.call(p.link(anyNode), &kmsg.CreateTopicsRequest{Version: createTopicID, TimeoutMillis: int32(p.Timeout.Milliseconds()), Topics: []kmsg.CreateTopicsRequestTopic{{
+		Topic: name, NumPartitions: partitions, ReplicationFactor: 3,
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: durabilitySetting, Value: new("sync")}, {Name: "min.insync.replicas", Value: new("2")}},
+	}}})
+	resp, ok := p.call(p.link(anyNode), &kmsg.MetadataRequest{Version: metadataByID, Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}).(*kmsg.MetadataResponse)
+	if !ok || len(resp.Topics) != 1 || resp.Topics[0].ErrorCode != 0 {
+		return nil
+	}
+	t := &Topic{Spec: TopicSpec{Name: name}, ID: resp.Topics[0].TopicID}
+	p.learn(resp, []*Topic{t})
+	return t
+}
+
+// remove deletes a topic, which may be nil.
+func (p *prober) remove(t *Topic) {
+	if t != nil {
+		p.call(p.link(anyNode), &kmsg.DeleteTopicsRequest{
+			Version: deleteTopicByID, TimeoutMillis: int32(p.Timeout.Milliseconds()), Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: t.ID}},
+		})
+	}
+}
+
+// loseTopic writes to a new topic in the open transaction, and deletes that topic. The transaction must
+// still complete. loseTopic sometimes recreates the topic and returns it.
+func (p *prober) loseTopic() *Topic {
+	t := p.create(fmt.Sprint("deleted-", p.env.Recorder.NewValue()), 1)
+	if t == nil {
+		return nil
+	}
+	if first := p.next(); p.add(t) {
+		first.BaseSequence = 0
+		_, l := p.lead(t, 0)
+		p.produce(l, t, p.encode(first))
+	}
+	if p.remove(t); p.unsure || p.env.Rand.IntN(3) > 0 {
+		return nil
+	}
+	return p.create(t.Spec.Name, 1)
+}
+
+// deleteRecords deletes some or all records of the producer.
+func (p *prober) deleteRecords() {
+	p.unsure = true
+	p.call(p.last().link, &kmsg.DeleteRecordsRequest{TimeoutMillis: 100, Topics: []kmsg.DeleteRecordsRequestTopic{{
+		Topic:      p.topic.Spec.Name,
+		Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: pick(p.env.Rand, p.batches...).offset + p.env.Rand.Int64N(probedRecords+1)}},
+	}}})
+}
