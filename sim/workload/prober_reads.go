@@ -66,22 +66,32 @@ func (p *prober) listCommitted() {
 	}
 }
 
-// readCommitted fetches recent batches from any replica. Exactly the committed batches must be visible.
+// readCommitted fetches recent batches from any replica, with requests that open, continue and close a
+// fetch session.
 func (p *prober) readCommitted() {
+	l, req := p.anyBroker(), kmsg.NewPtrFetchRequest()
+	req.Version, req.IsolationLevel = p.version(fetchRack, fetchByID), 1
+	for _, req.SessionEpoch = range []int32{0, 1, -1} {
+		if req.SessionID = p.readOnce(l, req); req.SessionID == 0 {
+			return
+		}
+	}
+}
+
+// readOnce fetches from a recent offset. Exactly the committed batches must be visible. It returns the
+// session ID, or 0.
+func (p *prober) readOnce(l *link, req *kmsg.FetchRequest) int32 {
 	recent := p.log[max(0, len(p.log)-12):]
 	from := kmsg.NewFetchRequestTopicPartition()
 	from.FetchOffset, from.PartitionMaxBytes = pick(p.env.Rand, recent...).offset+p.env.Rand.Int64N(probedRecords), pick[int32](p.env.Rand, 1, 400, 1<<20)
-	req := kmsg.NewPtrFetchRequest()
-	req.Version, req.IsolationLevel, req.SessionEpoch = p.version(fetchRack, fetchByID), 1, -1
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: p.topic.Spec.Name, TopicID: p.topic.ID, Partitions: []kmsg.FetchRequestTopicPartition{from}}}
-	l := p.anyBroker()
 	resp, ok := p.call(l, req).(*kmsg.FetchResponse)
 	if !ok {
-		return
+		return 0
 	}
 	got := partitionResponse(resp, &cursor{topic: p.topic})
 	if got == nil || got.ErrorCode != 0 {
-		return
+		return resp.SessionID
 	}
 	p.reader.aborted = got.AbortedTransactions
 	visible, end, err := p.reader.read(got.RecordBatches, from.FetchOffset)
@@ -95,6 +105,7 @@ func (p *prober) readCommitted() {
 			p.fail("%s returns offset %d to a read_committed fetch from offset %d (visible: %t), but its transaction is %+v", l.addr, last, from.FetchOffset, seen, *o)
 		}
 	}
+	return resp.SessionID
 }
 
 // verifySeveral verifies two transactions with one request, as Kafka's leaders do. The first is unknown,

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -23,9 +24,10 @@ func (p *prober) create(name string, partitions int32) *Topic {
 	return t
 }
 
-// remove deletes a topic, which may be nil.
+// remove deletes a topic, which may be nil. It first waits until the run has seen the topic in the
+// metadata, because the checkers must know that a name was reused.
 func (p *prober) remove(t *Topic) {
-	if t != nil {
+	if t != nil && p.env.Clock.Sleep(200*time.Millisecond, p.env.Stop) && p.active() {
 		p.call(p.link(anyNode), &kmsg.DeleteTopicsRequest{
 			Version: deleteTopicByID, TimeoutMillis: int32(p.Timeout.Milliseconds()), Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: t.ID}},
 		})
@@ -44,7 +46,7 @@ func (p *prober) loseTopic() *Topic {
 		_, l := p.lead(t, 0)
 		p.produce(l, t, p.encode(first))
 	}
-	if p.remove(t); p.unsure || p.env.Rand.IntN(3) > 0 {
+	if p.remove(t); p.unsure || !p.active() || p.env.Rand.IntN(3) > 0 {
 		return nil
 	}
 	return p.create(t.Spec.Name, 1)
