@@ -20,12 +20,9 @@ type Expiry struct {
 
 // Expired applies retention at the wall time nowWall. It returns whole segments, oldest first, that
 // end at or below the high watermark hw and that are below the log start offset, exceed the size
-// limit or exceed the time limit. It returns nothing for a log that is only compacted. Without a
-// cleanup policy it returns only segments below the log start offset.
+// limit or exceed the time limit. Unless the cleanup policy includes delete, it returns only
+// segments below the log start offset.
 func (l *Log) Expired(nowWall, hw int64) Expiry {
-	if l.cfg.Compact && !l.cfg.Delete {
-		return Expiry{LogStart: l.logStart}
-	}
 	if !l.cfg.Delete {
 		return l.expired(nowWall, hw, -1, -1)
 	}

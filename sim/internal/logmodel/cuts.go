@@ -69,7 +69,7 @@ func (e *episode) applyRetention(l *log) {
 	want := 0
 	if c.Delete {
 		want = l.deletable(l.stable(), c.RetentionMs, c.RetentionBytes, now)
-	} else if !c.Compact {
+	} else {
 		want = l.deletable(l.stable(), -1, -1, now)
 	}
 	e.deleteSegments(l, l.machine.Expired(now, l.stable()), want)
