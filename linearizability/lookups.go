@@ -30,7 +30,7 @@ type lookups struct {
 	p        *partition
 	records  []history.Record // records that any client read, sorted by offset
 	low      int              // index of the first record that was never below a log start offset
-	greatest []int64          // greatest[i] is the highest timestamp in records[low:low+i+1]
+	greatest []int64          // greatest[i] is the highest timestamp of the permanent records in records[low:low+i+1]
 }
 
 func newLookups(r *run, p *partition) *lookups {
@@ -52,10 +52,23 @@ func newLookups(r *run, p *partition) *lookups {
 	l.low = l.from(start)
 	greatest := int64(-1 << 62)
 	for _, record := range l.records[l.low:] {
-		greatest = max(greatest, record.TimestampMs)
+		if l.permanent(&record) {
+			greatest = max(greatest, record.TimestampMs)
+		}
 		l.greatest = append(l.greatest, greatest)
 	}
 	return l
+}
+
+// permanent reports whether no replica can have compacted a record away.
+func (l *lookups) permanent(record *history.Record) bool {
+	a := l.appends[record.Value]
+	return !l.p.topic.Sparse || a != nil && !l.compacted(l.p, a, record.Offset, l.h.End)
+}
+
+// hidden reports whether an open transaction may have hidden committed offsets from a lookup.
+func (l *lookups) hidden(result *history.ListOffsets) bool {
+	return l.p.topic.Sparse && result.Committed
 }
 
 // from returns the index of the first record at or after an offset.
@@ -123,11 +136,8 @@ func (l *lookups) check() {
 func (l *lookups) byTime(op *history.Op, committed int64) {
 	result := op.ListOffsets
 	first := l.firstSince(result.Target)
-	if l.p.topic.Sparse {
-		first = nil // it may have been compacted away
-	}
 	if result.Offset < 0 {
-		if first != nil && first.Offset < committed {
+		if first != nil && first.Offset < committed && !l.hidden(result) {
 			l.violation("time-missed", []*history.Op{op}, "%s: the lookup of timestamp %d found nothing, but offset %d already existed with timestamp %d", l.p, result.Target, first.Offset, first.TimestampMs)
 		}
 		return
@@ -160,7 +170,7 @@ func (l *lookups) newest(op *history.Op, committed int64) {
 	if result.Offset >= 0 {
 		l.found(op)
 	}
-	if i <= 0 || l.p.topic.Sparse {
+	if i <= 0 || l.hidden(result) || l.greatest[i-1] < 0 {
 		return
 	}
 	if greatest := l.greatest[i-1]; result.Offset < 0 || result.TimestampMs < greatest {

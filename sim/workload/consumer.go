@@ -104,7 +104,7 @@ func (c *consumer) lookUp(at *cursor) {
 			c.fetcher.epochEnd(at, c.env.Rand.Int32N(known.epoch+1))
 		}
 	default:
-		offset, ok := c.fetcher.listOffset(at, c.env.Clock.Wall()-c.env.Rand.Int64N(lookbackMs))
+		offset, ok := c.fetcher.listOffset(at, c.env.Clock.Wall()-c.env.Rand.Int64N(pick[int64](c.env.Rand, timesBackMs, 3*timesBackMs, lookbackMs)))
 		if ok && offset >= 0 && c.env.Rand.IntN(4) == 0 {
 			c.fetcher.seek(at, offset)
 		}
