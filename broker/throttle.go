@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/quota"
+	"github.com/moldau/moldau/internal/invariant"
 )
 
 const (
@@ -41,8 +42,11 @@ func (b *Broker) unthrottledLag() time.Duration {
 }
 
 // rateFor returns the rate limit of a partition for a follower, or 0 if it is not throttled.
-func (t *throttle) rateFor(id kafka.TopicPartition, follower int32) float64 {
+func (t *throttle) rateFor(id kafka.TopicPartition, follower int32) (limit float64) {
 	img := t.b.manager.Load().Image()
+	if invariant.Enabled {
+		defer t.auditRate(img, id, follower, &limit)
+	}
 	r := t.last.Load()
 	if !r.Is(img) {
 		rate := config.ResolveThrottle(t.b.layers(img, ""), t.side.RateSetting())

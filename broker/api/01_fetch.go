@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/life"
 )
 
@@ -122,6 +123,9 @@ func (h *Handler) fetch(req *server.Request) (server.Body, bool, error) {
 	c.begin()
 	if !c.gather(req) {
 		return nil, false, errConnectionGone
+	}
+	if invariant.Enabled {
+		c.auditRedirects()
 	}
 	body := c.respond()
 	if payer.limits != nil || member != nil {
@@ -253,6 +257,9 @@ func (c *fetchCall) gather(req *server.Request) bool {
 				break
 			}
 			left = min(left, contentionCheck)
+		}
+		if invariant.Enabled && !loading {
+			c.auditWait()
 		}
 		c.req.release()
 		req.Release()

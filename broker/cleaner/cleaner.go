@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/life"
 	"github.com/moldau/moldau/internal/longlock"
 	"github.com/moldau/moldau/internal/mark"
@@ -96,6 +97,7 @@ type logState struct {
 	// overdue holds the base offset and roll time (wall ms) of the last segment that was rolled for
 	// max.compaction.lag.ms.
 	overdue struct{ base, at int64 }
+	audited auditedPass
 }
 
 // waits reports whether cleaning of the log is suspended.
@@ -375,12 +377,15 @@ func (w *worker) clean(x *candidate, now int64) {
 		c.cfg.Events.Emit(CleaningFailed{Topic: topic, Partition: partition, Err: err})
 		return
 	}
+	if invariant.Enabled {
+		x.auditPass(&r, now)
+	}
 	x.state.failed, x.done = nil, true
 	x.cleaned(&r, now)
 	c.cfg.Events.Emit(LogCleaned{
 		Topic: topic, Partition: partition, End: r.End, BytesRead: r.BytesRead, BytesKept: r.BytesKept,
 		RecordsRead: r.RecordsRead, RecordsKept: r.RecordsKept, TookMs: took.Milliseconds(),
-		Tail: x.tail, Away: x.log.Away, NowMs: now, DeleteRetentionMs: x.log.Config.DeleteRetention,
+		TopicID: x.log.Partition.ID().Topic, Tail: x.tail, Away: x.log.Away, NowMs: now, DeleteRetentionMs: x.log.Config.DeleteRetention,
 	})
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -15,6 +15,7 @@ type LogCleaned struct {
 	// was rolled early, which may leave older records of a key below End. Away is the field of Log.
 	Tail, Away               bool
 	NowMs, DeleteRetentionMs int64
+	TopicID                  [16]byte
 }
 
 // Kind returns the name of the event.

@@ -18,6 +18,7 @@ type stepView struct {
 	durable, startDurable int64
 	waiting               int
 	asks, offline         bool
+	truncating            bool
 	ops, acks, events     int // already in the Ready
 	proposals             int
 }
@@ -25,7 +26,7 @@ type stepView struct {
 func (r *Replica) view(ready *Ready) stepView {
 	_, asks := r.NextAsk()
 	return stepView{
-		Marks: r.Marks(), durable: r.durable, startDurable: r.startDurable, waiting: r.waiting(), asks: asks, offline: r.offline,
+		Marks: r.Marks(), durable: r.durable, startDurable: r.startDurable, waiting: r.waiting(), asks: asks, offline: r.offline, truncating: r.truncating,
 		ops: len(ready.Ops), acks: len(ready.Acks), events: len(ready.Events), proposals: len(ready.Proposals),
 	}
 }
@@ -56,6 +57,7 @@ func (r *Replica) auditStep(was stepView, requests int, ready *Ready) {
 		return
 	}
 	invariant.Expect(r.hw <= r.leo && r.durable <= r.leo && (r.truncating || r.leo <= r.log.Next() && r.startDurable <= r.log.LogStart()), "replica: the offsets are out of order")
+	invariant.Expect(r.hw >= was.HighWatermark || r.truncating || was.truncating, "replica: the high watermark falls without a truncation")
 	invariant.Expect(r.leading == (r.role.Leader == r.cfg.NodeID) || !r.leading && (r.truncating || r.role.Root != nil || r.role.Mirror != nil), "replica: the role is not taken")
 	invariant.Expect(!r.outdated || r.startUnverified || r.inISR(r.cfg.NodeID), "replica: an outdated log reports its position")
 	if r.leading {
@@ -240,4 +242,17 @@ func (r *Replica) auditPosition(was follower, p Position, now Times) {
 	invariant.Expect(f.durable == max(was.durable, p.Durable) && f.logStart == max(was.logStart, p.LogStart) && (f.leo == p.LEO || p.LEO < 0 && f.leo == was.leo), "replica: a position was not recorded")
 	invariant.Expect(f.caughtUp == caughtUp && (f.target == math.MaxInt64) == (f.durable == r.leo) && (f.target == was.target || f.durable == r.leo || f.targetAt == now.Mono),
 		"replica: the lag of a follower is measured wrongly")
+}
+
+// AuditApplied checks that the replica has the role and the configuration of the latest metadata image.
+// Only the simulator calls it.
+func (r *Replica) AuditApplied(role *Role, cfg *Config) {
+	invariant.Expect(r.cfg.Log == cfg.Log && r.log.Config() == cfg.Log && r.cfg.FlushMs == cfg.FlushMs && r.cfg.FlushMessages == cfg.FlushMessages, "replica: the configuration is outdated")
+	if r.offline || r.foreign(role) {
+		return
+	}
+	has := &r.role
+	invariant.Expect(has.Leader == role.Leader && has.LeaderEpoch == role.LeaderEpoch && has.PartitionEpoch == role.PartitionEpoch && has.Recovering == role.Recovering &&
+		slices.Equal(has.ISR, role.ISR) && slices.Equal(has.Replicas, role.Replicas), "replica: the role is outdated")
+	invariant.Expect(slices.Equal(has.BrokerEpochs, role.BrokerEpochs) && slices.Equal(has.Addable, role.Addable), "replica: the state of the other brokers is outdated")
 }

@@ -71,7 +71,7 @@ func (r *Replica) auditListOffset(q ListOffset, a *ListOffsetAnswer) {
 	var ok bool
 	switch uploaded := root != nil && !root.Empty(); {
 	case q.Timestamp == TimestampLatest:
-		ok = settled && a.Code == kafka.ErrNone && a.Offset == end || !settled && a.Code == kafka.ErrOffsetNotAvailable
+		ok = settled && a.Code == kafka.ErrNone && a.Offset == end && a.LeaderEpoch == r.role.LeaderEpoch || !settled && a.Code == kafka.ErrOffsetNotAvailable
 	case q.Timestamp == TimestampEarliest, q.Timestamp == TimestampEarliestPendingUpload && !uploaded && r.tiered():
 		ok = a.Offset == r.logStart()
 	case q.Timestamp == TimestampEarliestLocal:

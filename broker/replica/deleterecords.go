@@ -29,6 +29,7 @@ type deletion struct {
 func (r *Replica) DeleteRecords(offset int64, token uint64, ready *Ready) {
 	if invariant.Enabled {
 		defer r.auditStep(r.view(ready), 1, ready)
+		defer r.auditDeletion(offset, r.log.LogStart())
 	}
 	if code := r.checkRole(NoEpoch, true); code != kafka.ErrNone {
 		r.reject(token, code, fmt.Sprintf("broker %d is not the leader of the partition", r.cfg.NodeID), ready)

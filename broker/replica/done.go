@@ -13,6 +13,7 @@ import (
 func (r *Replica) Done(now Times, d seglog.Done, ready *Ready) {
 	if invariant.Enabled {
 		defer r.auditStep(r.view(ready), 0, ready)
+		defer r.auditGrowth(r.leo, now)
 	}
 	if r.offline {
 		return

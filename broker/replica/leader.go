@@ -75,9 +75,10 @@ func (r *Replica) has(broker int32, offset int64) bool {
 // FollowerFetch serves a follower's fetch. It returns what may be read up to LEO (rule L2), or the
 // point at which the follower's log diverges. It records the follower's position according to rule
 // L4.
-func (r *Replica) FollowerFetch(now Times, p Position, f Fetch, ready *Ready) FetchAnswer {
+func (r *Replica) FollowerFetch(now Times, p Position, f Fetch, ready *Ready) (answer FetchAnswer) {
 	if invariant.Enabled {
 		defer r.auditStep(r.view(ready), 0, ready)
+		defer r.auditFollowerFetch(p, f, &answer)
 	}
 	epoch := p.LeaderEpoch
 	if r.cfg.Out.Out(guard.L4LeaderEpoch) {

@@ -22,6 +22,7 @@ import (
 func (r *Replica) Produce(now Times, p Produce, ready *Ready) {
 	if invariant.Enabled {
 		defer r.auditStep(r.view(ready), p.results(), ready)
+		defer r.auditAppend(p.Acks, r.log.Next())
 	}
 	if p.Mirror != nil || r.readOnly() || p.Batch.ResetsProducers() {
 		r.produceMirrored(now, &p, ready)

@@ -16,6 +16,7 @@ import (
 func (r *Replica) Apply(now Times, role Role, ready *Ready) {
 	if invariant.Enabled {
 		defer r.auditStep(r.view(ready), 0, ready)
+		defer r.auditRoleChange(r.role, slices.Clone(r.followers), r.isr, now)
 	}
 	if role.LeaderEpoch < r.role.LeaderEpoch || role.PartitionEpoch < r.role.PartitionEpoch || r.offline || r.foreign(&role) {
 		return

@@ -6,6 +6,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/yield"
 )
 
@@ -24,6 +25,9 @@ func (m *Manager) Apply(img *metaimage.Image) {
 	m.countPlaced()
 	m.applyBrokers(img, &d)
 	m.applyConfigs(img, d.Configs)
+	if invariant.Enabled {
+		m.auditImage(img, &d)
+	}
 	if old.Empty() {
 		m.reportStrays(img)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/probe"
 )
 
@@ -93,6 +94,9 @@ func (m *closeReplica) on(s *Shard) {
 	h := m.h
 	if h.closed {
 		return
+	}
+	if invariant.Enabled {
+		defer auditWoken(h.watchers.list)
 	}
 	h.closed = true
 	delete(s.byKey, h.key)

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/bound"
 	"github.com/moldau/moldau/internal/inbox"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/life"
 	"github.com/moldau/moldau/internal/probe"
 )
@@ -120,7 +121,13 @@ func (s *Shard) run() {
 			s.timer.Reset(tickEvery)
 			s.tick()
 		}
+		if invariant.Enabled {
+			s.auditClosed()
+		}
 		s.endTurn()
+		if invariant.Enabled {
+			s.auditTurn()
+		}
 	}
 }
 
