@@ -82,5 +82,20 @@ func compaction() []Plant {
 			About: "a returning follower cannot resume in the middle of a batch that its leader has cleaned",
 			Edits: []Edit{{"broker/seglog/follows.go", "if b.BaseOffset >= l.next ||", "if b.BaseOffset >= 0 ||"}},
 		},
+		{
+			Name: "idle-segment-not-compacted", Scenario: "compaction", By: []string{"beliefs"},
+			About: "the active segment of an idle log is not rolled for max.compaction.lag.ms",
+			Edits: []Edit{{"broker/cleaner/earlyroll.go", "x.active().Base || x.overdue(now) {", "x.active().Base {"}},
+		},
+		{
+			Name: "empty-value-is-tombstone", Scenario: "compaction", By: []string{"beliefs"},
+			About: "the cleaner removes a record with an empty value like a tombstone",
+			Edits: []Edit{{"broker/seglog/compact/filter.go", "if r.Value != nil {", "if len(r.Value) > 0 {"}},
+		},
+		{
+			Name: "cleaner-drops-codec", Scenario: "compaction", By: []string{"beliefs"},
+			About: "the cleaner writes the remaining records of a compressed batch without compression",
+			Edits: []Edit{{"broker/batch/selection.go", "shift := int64(0)", "shift := int64(0)\n\th.Attributes &^= 7"}},
+		},
 	}
 }

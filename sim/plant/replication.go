@@ -53,5 +53,10 @@ func replication() []Plant {
 				{"broker/controller/change.go", "\tc.left = nil\n\tfor _, b := range c.isr {\n\t\tc.elr = without(c.elr, b)\n\t}\n", "\tc.left = nil\n"},
 			},
 		},
+		{
+			Name: "old-fetch-from-follower", Scenario: "cluster", By: []string{"beliefs"},
+			About: "a follower serves consumers whose Fetch version predates follower reads",
+			Edits: []Edit{{"broker/api/01_fetch.go", "LeaderOnly: c.req.version < 11", "LeaderOnly: false"}},
+		},
 	}
 }

@@ -60,6 +60,15 @@ type Record struct {
 // LastOffset returns the offset of the last record.
 func (b *Batch) LastOffset() int64 { return b.BaseOffset + int64(b.header.LastOffsetDelta) }
 
+// Empty reports whether the batch has no records.
+func (b *Batch) Empty() bool { return b.header.NumRecords == 0 }
+
+// MaxTimestamp returns the largest timestamp according to the header.
+func (b *Batch) MaxTimestamp() int64 { return b.header.MaxTimestamp }
+
+// AppendTime reports whether the timestamp type is LogAppendTime.
+func (b *Batch) AppendTime() bool { return b.header.Attributes&appendTimeBit != 0 }
+
 // DeleteHorizon returns the wall time (ms) from which the cleaner may remove the batch's tombstones or
 // its marker. It returns -1 if the cleaner has not set that time.
 func (b *Batch) DeleteHorizon() int64 {

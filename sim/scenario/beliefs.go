@@ -22,7 +22,7 @@ const filesEvery = 1500 * time.Millisecond
 // newLedger returns the ledger that checks the nodes' beliefs and derived state.
 func (r *run) newLedger() *truth.Ledger {
 	return truth.New(truth.Config{
-		Sealed: r.plan.Secrets != nil, Groups: r.plan.groups, Report: r.falseBelief,
+		Sealed: r.plan.Secrets != nil, Groups: r.plan.groups, Report: r.falseBelief, CompactedLater: workload.ScratchTopic,
 		Moment:       func(node int32, kind string) { r.trials.Offer(node, kind) },
 		Deleted:      func(id [16]byte) bool { return r.newestImage().Topic(id) == nil },
 		IDExpiration: r.plan.idExpiration,
@@ -63,7 +63,7 @@ func (r *run) checkEvent(n *world.Node, e event.Event) {
 		r.ledger.Rejected(n.ID, e.Topic, e.Partition, e.Reason)
 	case cleaner.LogCleaned:
 		r.ledger.Cleaned(n.ID, n.Disk.Peek(), truth.Pass{
-			Topic: e.Topic, Partition: e.Partition, End: e.End, Partial: e.Tail, NowMs: e.NowMs, DeleteRetentionMs: e.DeleteRetentionMs, Held: e.Away,
+			TopicID: e.TopicID, Partition: e.Partition, End: e.End, Partial: e.Tail, NowMs: e.NowMs, DeleteRetentionMs: e.DeleteRetentionMs, Held: e.Away,
 		})
 	}
 }
@@ -84,13 +84,13 @@ func (r *run) noteCorruption(kind simfs.Kind, file string) {
 // checkFilesWhile compares the files of one node after another with the truth, until stop is closed.
 // It then checks all nodes.
 func (r *run) checkFilesWhile(stop <-chan struct{}) {
-	full, nodes := r.mayFillDisks(), r.world.Nodes()
+	nodes := r.world.Nodes()
 	for i := 0; r.world.Sleep(filesEvery, stop); i++ {
 		n := nodes[i%len(nodes)]
-		r.ledger.CheckFiles(n.ID, n.Disk.Peek(), full)
+		r.ledger.CheckFiles(n.ID, n.Disk.Peek(), r.mayFillDisks())
 	}
 	for _, n := range nodes {
-		r.ledger.CheckFiles(n.ID, n.Disk.Peek(), full)
+		r.ledger.CheckFiles(n.ID, n.Disk.Peek(), r.mayFillDisks())
 	}
 }
 
@@ -110,5 +110,10 @@ func (r *run) recordWatermarks(stop <-chan struct{}) {
 
 // mayFillDisks reports whether a disk may become full.
 func (r *run) mayFillDisks() bool {
+	for _, m := range r.world.Marks.All() {
+		if m.Name == "disk.full" && m.Fired > 0 { // an aimed fault need not be one of the plan's
+			return true
+		}
+	}
 	return slices.Contains(r.plan.Faults.Names(), "disk-full") || slices.ContainsFunc(r.plan.Nodes, func(n world.NodeConfig) bool { return n.CapacityBytes > 0 })
 }

@@ -31,7 +31,7 @@ func (r *run) shortenLag() {
 	lag := config.Property{Name: "replica.lag.time.max.ms", Value: "1000"}
 	r.trace("run", lag.Name+"="+lag.Value)
 	for i := range r.plan.Nodes {
-		if n := &r.plan.Nodes[i]; !slices.ContainsFunc(n.Own, func(p config.Property) bool { return p.Name == lag.Name }) {
+		if n := &r.plan.Nodes[i]; !hasProperty(n.Own, lag.Name) {
 			n.Own = append(slices.Clip(n.Own), lag)
 		}
 	}

@@ -134,6 +134,7 @@ type run struct {
 	wg               sync.WaitGroup
 
 	drewFaults  bool               // the scenario's own plan has random faults
+	scratch     bool               // the run has the scratch topic
 	inspections int                // of the disks by Plan.Secrets
 	promised    int64              // end of the latest guarantee that was announced to the checkers
 	dead        []*world.Node      // nodes that were left dead during the heal, or nil
@@ -224,6 +225,7 @@ func (r *run) build() (err error) {
 	r.attachAim()
 	r.attachTrials()
 	r.shortenLag()
+	r.planScratch()
 	speeds := r.streams.Stream("disk-speed")
 	if r.plan.Store != nil {
 		r.tiers = newTierAudit(r)

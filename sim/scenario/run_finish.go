@@ -30,6 +30,7 @@ func (r *run) quiet() error {
 	r.ledger.Rest()
 	r.world.Sleep(quietFor, nil)
 	r.ledger.CheckRested()
+	r.checkBacklog()
 	for _, e := range r.expected {
 		if !e.holds(r.newestImage()) {
 			r.falseBelief("change-lost", "the controller has confirmed that "+e.what+", but the metadata differs")

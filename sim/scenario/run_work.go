@@ -62,6 +62,9 @@ func (r *run) work() error {
 			actors, hosts = append(actors, actor), append(hosts, fmt.Sprintf("u%d", i+1))
 		}
 	}
+	for _, actor := range r.scratchClients() {
+		actors, hosts = append(actors, actor), append(hosts, fmt.Sprintf("u%d", len(hosts)-len(r.hosts)+1))
+	}
 	for i, actor := range actors {
 		env := r.env(hosts[i], r.stop)
 		if r.idle(hosts[i]) {

@@ -63,9 +63,14 @@ func (r *replica) readBatch(log *stored, h *records.Batch) bool {
 		for i := range b.records {
 			log.add(h, b.records[i].offset, b.records[i].tombstone)
 		}
-	case h.Check() != nil || r.p.ledger.reader.Read(h) != nil:
+	case h.Check() != nil:
 		return false // other checkers report corruption
 	default:
+		if err := r.p.ledger.reader.Read(h); err != nil {
+			r.p.violation("rewritten-batch", "n%d stores an invalid batch: %v", r.Node, err)
+			return false
+		}
+		r.checkRewritten(b, h)
 		for _, one := range h.Records {
 			log.add(h, h.BaseOffset+int64(one.Delta), h.Control || one.Value == nil)
 		}
@@ -159,7 +164,9 @@ func (p *partition) survivors(from int64) (outcomes map[*batch]outcome, newest m
 		}
 		if b.first == nil || outcomes[b.first] == committed {
 			for i := range b.records {
-				newest[b.records[i].key] = max(newest[b.records[i].key], b.records[i].offset)
+				if one := &b.records[i]; !one.keyless {
+					newest[one.key] = max(newest[one.key], one.offset)
+				}
 			}
 		}
 	}

@@ -28,6 +28,8 @@ type Config struct {
 	Moment func(node int32, kind string)
 	// Sealed is true if batches may be encrypted. The checks that need records are then skipped.
 	Sealed bool
+	// CompactedLater names a topic whose cleanup policy may change to compact.
+	CompactedLater string
 	// IDExpiration is the idle time after which a transactional ID may expire, or 0 if none may. Expired
 	// is called when a coordinator appends the tombstone of an ID.
 	IDExpiration time.Duration
@@ -132,7 +134,7 @@ func (l *Ledger) partition(id probe.Partition) *partition {
 		leaders: map[int32]*prefix{}, commits: map[int32]prefix{}, unclean: -1, reached: map[following][]reach{},
 		allowances: allowances{forgotten: map[int64]int64{}, shortened: map[int64]bool{}, settled: map[int32]int64{}, producersMax: math.MaxInt},
 	}
-	p.newest.PartitionEpoch = -1
+	p.newest.PartitionEpoch, p.compacted = -1, id.Topic == l.cfg.CompactedLater
 	l.partitions = append(l.partitions, p)
 	return p
 }

@@ -9,7 +9,7 @@ import (
 
 // Pass describes a completed cleaning of one log.
 type Pass struct {
-	Topic     string
+	TopicID   [16]byte
 	Partition int32
 	// End is the offset below which the log is clean, unless Partial is set.
 	End     int64
@@ -28,6 +28,7 @@ type cleaning struct {
 	// time before the jump.
 	steady   bool
 	expiring map[int64]expiring
+	remains  map[*batch]*batch // as in stored
 }
 
 // expiring is a stored tombstone or marker.
@@ -50,7 +51,7 @@ func (l *Ledger) Cleaned(node int32, disk vfs.FS, pass Pass) {
 	l.mu.Lock()
 	var r *replica
 	for _, p := range l.partitions {
-		if x := p.replicaOn(node); x != nil && !x.closed && p.Topic == pass.Topic && p.Index == pass.Partition {
+		if x := p.replicaOn(node); x != nil && !x.closed && p.TopicID == pass.TopicID && p.Index == pass.Partition {
 			r = x
 		}
 	}
@@ -68,12 +69,13 @@ func (l *Ledger) Cleaned(node int32, disk vfs.FS, pass Pass) {
 			r.checkPassEnd(pass.End)
 		}
 		steady := jumps == before.jumps
-		r.cleaned = cleaning{Pass: pass, cuts: r.cuts, jumps: jumps, steady: steady, expiring: log.expiring}
+		r.cleaned = cleaning{Pass: pass, cuts: r.cuts, jumps: jumps, steady: steady, expiring: log.expiring, remains: log.remains}
 		if steady && before.steady && before.cuts == r.cuts && before.DeleteRetentionMs == pass.DeleteRetentionMs {
 			l.checks["passes"]++
 			r.checkHorizons(log, &before, &pass)
 			if !pass.Partial {
 				r.checkComplete(log, &before, &pass)
+				r.checkMarkersExpire(log, &before, &pass)
 			}
 		}
 	})
@@ -129,6 +131,20 @@ func (b *batch) decides(offset int64, newest map[string]int64) bool {
 	})
 }
 
+// checkMarkersExpire checks that a marker is treated like a tombstone once its transaction has no batch left.
+func (r *replica) checkMarkersExpire(log *stored, before *cleaning, pass *Pass) {
+	for _, b := range log.path {
+		was, seen := before.expiring[b.base]
+		x, kept := log.expiring[b.base]
+		switch {
+		case b.marker == undecided || !seen || !kept || b.end > pass.End:
+		case b.first != nil && (b.first.base < log.start || before.remains[b.first] != nil):
+		case x.horizon < 0 && pass.NowMs+pass.DeleteRetentionMs >= pass.NowMs, was.horizon >= 0 && was.horizon <= pass.NowMs && !pass.Held:
+			r.p.violation("not-cleaned", "n%d has cleaned below offset %d, but the marker at offset %d does not expire", r.Node, pass.End, b.base)
+		}
+	}
+}
+
 // checkComplete checks that a pass has done its work. Below its end, no record is aborted or replaced,
 // each tombstone has a delete horizon, and no tombstone has outlived an earlier pass's horizon.
 func (r *replica) checkComplete(log *stored, before *cleaning, pass *Pass) {
@@ -137,7 +153,7 @@ func (r *replica) checkComplete(log *stored, before *cleaning, pass *Pass) {
 	offsets := map[string]int64{}
 	for _, b := range log.path {
 		for _, one := range b.records {
-			if one.offset < log.start || one.offset >= pass.End || one.keyless || !log.records[one.offset] {
+			if one.offset < log.start || one.offset >= pass.End || !log.records[one.offset] {
 				continue
 			}
 			older, replaced := offsets[one.key]
@@ -147,6 +163,8 @@ func (r *replica) checkComplete(log *stored, before *cleaning, pass *Pass) {
 			switch {
 			case b.first != nil && outcomes[b.first] == aborted:
 				p.violation("not-cleaned", "n%d has cleaned below offset %d, but keeps the aborted record at offset %d", r.Node, pass.End, one.offset)
+			case one.keyless:
+				p.violation("not-cleaned", "n%d has cleaned below offset %d, but keeps the record without a key at offset %d", r.Node, pass.End, one.offset)
 			case replaced:
 				p.violation("not-cleaned", "n%d has cleaned below offset %d, but keeps the key %q at offsets %d and %d", r.Node, pass.End, one.key, older, one.offset)
 			case tombstone && x.horizon < 0 && x.last < pass.End && pass.NowMs+pass.DeleteRetentionMs >= pass.NowMs:

@@ -26,6 +26,7 @@ type batch struct {
 	serial    int64 // ascends with the time of the append, over all partitions
 	crc       uint32
 	branch    *branch
+	format    format
 
 	producer         int64
 	producerEpoch    int16
@@ -50,6 +51,7 @@ type record struct {
 	key       string
 	keyless   bool
 	tombstone bool
+	digest    uint32
 	value     []byte
 }
 
@@ -128,7 +130,7 @@ const maxTimestampAt = 35
 func newBatch(h *records.Batch, raw []byte) *batch {
 	return &batch{
 		base: h.BaseOffset, end: h.LastOffset() + 1, crc: h.CRC, control: h.Control, timestamp: int64(binary.BigEndian.Uint64(raw[maxTimestampAt:])),
-		producer: h.ProducerID, producerEpoch: h.ProducerEpoch, lastSequence: lastSequence(h),
+		producer: h.ProducerID, producerEpoch: h.ProducerEpoch, lastSequence: lastSequence(h), format: formatOf(h),
 	}
 }
 
@@ -143,7 +145,7 @@ func lastSequence(h *records.Batch) int32 {
 func (b *batch) take(h *records.Batch, values bool) {
 	for _, r := range h.Records {
 		if !h.Control {
-			one := record{offset: b.base + int64(r.Delta), key: string(r.Key), keyless: r.Key == nil, tombstone: r.Value == nil}
+			one := record{offset: b.base + int64(r.Delta), key: string(r.Key), keyless: r.Key == nil, tombstone: r.Value == nil, digest: digest(&r)}
 			if values {
 				one.value = bytes.Clone(r.Value)
 			}
