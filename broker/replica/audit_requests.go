@@ -36,7 +36,7 @@ func (r *Replica) auditFollowerFetch(p Position, f Fetch, a *FetchAnswer) {
 	case a.Code != kafka.ErrNone, a.Diverging.Epoch >= 0:
 		ok = a.Available == 0
 	default:
-		ok = f.Offset <= r.leo && (a.Available > 0) == (f.Offset < r.leo) && a.HighWatermark == r.hw && a.LogStart == r.log.LogStart()
+		ok = f.Offset <= r.log.Next() && (a.Available > 0) == (f.Offset < r.leo) && a.HighWatermark == r.hw && a.LogStart == r.log.LogStart()
 	}
 	invariant.Expect(ok, "replica: a follower's fetch has a wrong result")
 }
