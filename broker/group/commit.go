@@ -1,6 +1,7 @@
 package group
 
 import (
+	"math"
 	"strings"
 	"unicode/utf16"
 
@@ -110,7 +111,7 @@ func (m *Machine) checkCommit(r *kmsg.OffsetCommitRequest, c core.Commit, names 
 func (m *Machine) commit(g *group, r *kmsg.OffsetCommitRequest, names []string, resp *kmsg.OffsetCommitResponse) kafka.ErrorCode {
 	expires := int64(-1)
 	if r.Version >= 2 && r.Version <= 4 && r.RetentionTimeMillis >= 0 {
-		expires = m.step.Now.Wall + r.RetentionTimeMillis
+		expires = m.step.Now.Wall + min(r.RetentionTimeMillis, math.MaxInt64-max(m.step.Now.Wall, 0))
 	}
 	most := coord.PlainBytesMax(m.step.MaxMessageBytes)
 	buf := make([]byte, 0, min(commitSizeHint(r), most))
