@@ -145,6 +145,16 @@ func (g *Group) requireRejoin(mb *member) kafka.ErrorCode {
 	return kafka.ErrRebalanceInProgress
 }
 
+// dropClassicDeadlines stops waiting for the JoinGroup and the SyncGroup of a member that switches to
+// the consumer protocol. The member must still finish its revocation.
+func (g *Group) dropClassicDeadlines(mb *member, rebalanceTimeout int32) {
+	mb.syncDeadline.Stop()
+	mb.deadline.Stop()
+	if mb.phase == phaseUnrevoked {
+		g.m.After(&mb.deadline, core.Millis(rebalanceTimeout))
+	}
+}
+
 // handleSync handles SyncGroup.
 func (g *Group) handleSync(req *coord.Request, r *kmsg.SyncGroupRequest) {
 	resp := kmsg.NewPtrSyncGroupResponse()

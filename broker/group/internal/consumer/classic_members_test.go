@@ -160,3 +160,14 @@ func TestLeaveBeforeVersion3(t *testing.T) {
 		w.wantCode("leave", w.sendVersion(2, &kmsg.LeaveGroupRequest{Group: "g", MemberID: classic}).(*kmsg.LeaveGroupResponse).ErrorCode, want)
 	}
 }
+
+// TestMemberKeepsItsIDAcrossProtocols checks that a classic member that switches to the consumer
+// protocol is not removed for its missing SyncGroup.
+func TestMemberKeepsItsIDAcrossProtocols(t *testing.T) {
+	w := newWorld(t)
+	w.beat("a", 0, nil)
+	w.join("b", func(r *join) { r.RebalanceTimeoutMillis = 1000 })
+	epoch := w.beat("b", 0, nil).MemberEpoch
+	w.pass(2 * time.Second)
+	w.wantCode("heartbeat", w.beat("b", epoch, nil).ErrorCode, kafka.ErrNone)
+}

@@ -100,6 +100,9 @@ func (m *Type) heartbeat(req *coord.Request, r *heartbeat, resp *kmsg.ConsumerGr
 		create()
 	}
 	mb, before := u.member, u.member.assigned
+	if mb.classic != nil {
+		g.dropClassicDeadlines(mb, u.profile.rebalanceTimeout)
+	}
 	resubscribed := g.apply(&u)
 	g.touch(mb)
 	g.resolveIfDue(mb, req.Caller)
