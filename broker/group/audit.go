@@ -68,6 +68,9 @@ func (m *Machine) auditStep(req *coord.Request) {
 			checks = append(checks, t.(core.AuditedType).AuditStep(ids[i], req))
 		}
 	}
+	for i := 0; req == nil && i < len(ids); i++ {
+		checks = append(checks, m.auditExpiry(ids[i]))
+	}
 	m.step.Audit = func() {
 		m.step.Audit = nil
 		resp := m.auditReplies(req)
@@ -83,6 +86,7 @@ func (m *Machine) auditStep(req *coord.Request) {
 		for _, id := range ids {
 			m.auditGroup(id)
 		}
+		m.auditBatches()
 		m.auditRecords(ids, req)
 		m.auditDeletedTopics(req)
 		if a.steps++; a.steps%auditEvery == 0 && (len(m.groups) <= auditedGroups || a.steps%(auditEvery*len(m.groups)) == 0) {
@@ -160,6 +164,15 @@ func exposesLog(resp kmsg.Response) bool {
 		return true
 	}
 	return false
+}
+
+// auditBatches requires that the log accepts each batch of a step. A rejected batch would unload all groups.
+func (m *Machine) auditBatches() {
+	out, from := &m.step.Out, 0
+	for _, to := range append(slices.Clip(out.Splits), len(out.Records)) {
+		invariant.Check(coord.Fits(out.Records[from:to], m.step.BatchBytes(), m.cfg.Compression), "a batch of a group exceeds max.message.bytes")
+		from = to
+	}
 }
 
 func (m *Machine) auditGroup(id string) {

@@ -3,6 +3,7 @@ package group
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"unicode/utf16"
@@ -64,6 +65,16 @@ func (o offsetModel) pending(topic string, partition int32) bool {
 	return false
 }
 
+// recreated reports whether a partition has an offset of another topic with the name of a deleted topic.
+func (o offsetModel) recreated(of offsetSlot, deleted kafka.UUID) bool {
+	for slot, state := range o { //det:ok any offset decides
+		if slot.topic == of.topic && slot.partition == of.partition && state.topicID != deleted && !state.topicID.IsZero() {
+			return true
+		}
+	}
+	return false
+}
+
 func (o offsetModel) remove(topic string, partition int32) {
 	maps.DeleteFunc(o, func(slot offsetSlot, _ offsetState) bool { return slot.topic == topic && slot.partition == partition })
 }
@@ -99,8 +110,8 @@ func (m *Machine) auditDeletedTopics(req *coord.Request) {
 	for i := 0; req == nil && !m.step.HasJobs() && i < len(a.deleted); i++ {
 		for _, id := range m.groupIDs() {
 			offsets := m.offsetsOf(id)
-			for slot, o := range offsets { //det:ok only checks
-				left := o.topicID == a.deleted[i].ID && !offsets.pending(slot.topic, slot.partition)
+			for slot := range offsets { //det:ok only checks
+				left := slot.topic == a.deleted[i].Name && !offsets.recreated(slot, a.deleted[i].ID)
 				core.Require(id, !left, "the offsets of a deleted topic are removed")
 			}
 		}
@@ -216,8 +227,9 @@ func (m *Machine) auditCommit(r *kmsg.OffsetCommitRequest, c core.Commit, produc
 		}
 	}
 	if size > min(m.step.MaxMessageBytes, core.StringMax) {
-		return nil // the result depends on the encoding
+		return m.auditLargeCommit(r.Group, before, after)
 	}
+	checkSession := m.auditCommitSession(r.Group, v.Members[c.MemberID], c, rejected)
 	for i := 0; rejected != kafka.ErrNone && i < len(want); i++ {
 		if after = before; want[i].code == kafka.ErrNone || want[i].code == kafka.ErrOffsetMetadataTooLarge {
 			want[i].code = rejected
@@ -227,6 +239,36 @@ func (m *Machine) auditCommit(r *kmsg.OffsetCommitRequest, c core.Commit, produc
 		core.Want(r.Group, "the result of a commit", resultsOf(resp), want)
 		core.Want(r.Group, "the set of offsets after a commit", m.offsetsOf(r.Group), after)
 		core.Require(r.Group, len(m.step.Out.Records) == 0 || len(m.step.Out.Replies) == 1, "a commit waits for its records")
+		checkSession()
+	}
+}
+
+// auditLargeCommit checks a commit whose result depends on the size of its records. The commit must be atomic.
+func (m *Machine) auditLargeCommit(id string, before, after offsetModel) func(kmsg.Response) {
+	return func(resp kmsg.Response) {
+		want := before
+		for _, result := range resultsOf(resp) {
+			core.Require(id, result.code != kafka.ErrMessageTooLarge && result.code != kafka.ErrUnknownServerError, "a commit that is too large has its own error")
+			if result.code == kafka.ErrNone {
+				want = after
+			}
+		}
+		core.Want(id, "the set of offsets after a large commit", m.offsetsOf(id), want)
+	}
+}
+
+// auditCommitSession requires that a commit counts as a heartbeat of a classic member, unless the group rejects it.
+func (m *Machine) auditCommitSession(id string, mb core.MemberView, c core.Commit, rejected kafka.ErrorCode) func() {
+	if mb.Session == nil {
+		return func() {}
+	}
+	old := *mb.Session
+	return func() {
+		if rejected != kafka.ErrNone {
+			core.WantUnmoved(id, "the session after a rejected commit", mb.Session, &old)
+		} else if len(m.step.Out.Records) > 0 && !c.Transactional {
+			m.step.WantDeadline(id, "the session after a commit", mb.Session, mb.SessionTimeout)
+		}
 	}
 }
 
@@ -236,7 +278,9 @@ func (m *Machine) offsetToCommit(r *kmsg.OffsetCommitRequest, topic string, p km
 		o.leaderEpoch = p.LeaderEpoch
 	}
 	if r.Version >= 2 && r.Version < 5 && r.RetentionTimeMillis >= 0 {
-		o.expires = o.commitTime + r.RetentionTimeMillis
+		if o.expires = o.commitTime + r.RetentionTimeMillis; o.expires < o.commitTime {
+			o.expires = math.MaxInt64
+		}
 	} else {
 		o.topicID, _ = m.step.Cluster.ID(topic)
 	}

@@ -12,9 +12,11 @@ import (
 // auditRejection requires that a client would find the error if the coordinator had rejected req. resp is the actual
 // response, whose topics and groups the rejection must cover.
 func (m *Machine) auditRejection(req kmsg.Request, resp kmsg.Response) {
-	const code = int64(kafka.ErrNotCoordinator)
+	causes := [...]kafka.ErrorCode{kafka.ErrNotCoordinator, kafka.ErrCoordinatorLoadInProgress, kafka.ErrCoordinatorNotAvailable}
+	cause := causes[m.audit.steps/auditEvery%len(causes)]
+	code := int64(clientCode(req, cause))
 	fields, _ := countErrors(reflect.ValueOf(resp), code)
-	_, got := countErrors(reflect.ValueOf(m.Refuse(req, kafka.ErrNotCoordinator)), code)
+	_, got := countErrors(reflect.ValueOf(m.Refuse(req, cause)), code)
 	want := min(fields, 1)
 	switch r := req.(type) {
 	case *kmsg.OffsetCommitRequest, *kmsg.TxnOffsetCommitRequest, *kmsg.WriteTxnMarkersRequest, *kmsg.DeleteGroupsRequest, *kmsg.DescribeGroupsRequest:
@@ -26,7 +28,20 @@ func (m *Machine) auditRejection(req kmsg.Request, resp kmsg.Response) {
 			want = fields
 		}
 	}
-	invariant.Check(got == want, "the rejection of %T has %d errors, want %d", req, got, want)
+	invariant.Check(got == want, "the rejection of %T with %s has %d matching errors, want %d", req, cause.Name(), got, want)
+}
+
+// clientCode returns the error that Kafka sends for a cause. It differs where Java consumers treat the cause as fatal.
+func clientCode(req kmsg.Request, cause kafka.ErrorCode) kafka.ErrorCode {
+	switch key := kmsg.Key(req.Key()); {
+	case key == kmsg.Heartbeat && cause == kafka.ErrCoordinatorLoadInProgress:
+		return kafka.ErrNone
+	case key == kmsg.SyncGroup && cause == kafka.ErrCoordinatorLoadInProgress:
+		return kafka.ErrRebalanceInProgress
+	case key == kmsg.OffsetFetch && cause == kafka.ErrCoordinatorNotAvailable:
+		return kafka.ErrNotCoordinator
+	}
+	return cause
 }
 
 // countErrors returns the number of error fields in a response, and the number of those that have the given code.

@@ -77,12 +77,19 @@ func (m *Machine) auditLoaded() {
 	a := m.auditor()
 	m.step.Audit = nil
 	for _, id := range slices.Sorted(maps.Keys(a.latest)) { //det:ok sorted
-		m.auditGroup(id)
+		m.auditLoadedGroup(id)
 		want, _ := a.loaded.stored(id)
 		got, _ := m.compacted(id).stored(id)
 		a.torn[id] = !core.Alike(got, want) || len(a.latest[id]) > 0 && a.mixed(id)
 	}
 	m.auditShared()
+}
+
+func (m *Machine) auditLoadedGroup(id string) {
+	m.auditGroup(id)
+	if g, ok := m.step.Groups.Find(id).(core.LoadAuditor); ok {
+		g.AuditLoad()
+	}
 }
 
 // mixed reports whether the log has records of a group that do not belong to its current type.
@@ -174,7 +181,8 @@ func (m *Machine) auditCompacted(id string, want []any) {
 	core.Want(id, "the state after a load of the compacted log", got, want)
 	if g := fresh.groups[id]; g != nil {
 		fresh.step.Begin(m.step.Now, m.step.Cluster)
+		fresh.classic.Config.MaxSize = 1 + m.audit.steps%4 // the next coordinator may have another group.max.size
 		g.Loaded()
-		fresh.auditGroup(id)
+		fresh.auditLoadedGroup(id)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/group/internal/core"
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/internal/invariant"
 )
 
@@ -37,10 +38,14 @@ func (g *Group) View() core.View {
 		Timers: slices.AppendSeq([]*core.Timer{&g.phase}, maps.Values(g.pending)), //det:ok used as a set
 	}
 	for _, mb := range g.members {
-		v.Members[mb.id], v.Timers = core.MemberView{InstanceID: mb.instanceID, Epoch: g.generation, Classic: true}, append(v.Timers, &mb.session)
+		v.Members[mb.id] = core.MemberView{InstanceID: mb.instanceID, Epoch: g.generation, Classic: true, Session: &mb.session, SessionTimeout: core.Millis(mb.sessionTimeout)}
+		v.Timers = append(v.Timers, &mb.session)
 		if mb.join != nil || mb.sync != nil {
 			v.Waiting++
 		}
+	}
+	if g.state == Empty && g.protocolType != "" {
+		v.EmptySince = g.stateSince
 	}
 	topics, known := g.decodedTopics()
 	v.Topics, v.TopicsUnknown = topics, !known
@@ -53,11 +58,14 @@ func (g *Group) decodedTopics() (topics []string, known bool) {
 		return nil, false
 	}
 	for _, mb := range g.members {
-		var s kmsg.ConsumerMemberMetadata
-		if s.ReadFrom(mb.metadata(*g.protocol)) != nil || s.Version < 0 || len(s.Topics) == 0 {
+		r := kafka.NewReader(mb.metadata(*g.protocol)) // all versions, including future ones, start with the topics
+		version, n := r.Int16(), r.Int32()
+		for ; n > 0 && !r.Bad(); n-- {
+			topics = append(topics, string(r.Take(int(r.Int16()))))
+		}
+		if r.Bad() || version < 0 || n < 0 {
 			return nil, false
 		}
-		topics = append(topics, s.Topics...)
 	}
 	slices.Sort(topics)
 	return slices.Compact(topics), true
@@ -93,6 +101,8 @@ func (g *Group) AuditState() {
 	core.Require(g.id, len(g.members) > 0 || g.leader == "" && g.state != Stable && g.state != CompletingRebalance, "a generation has members")
 	if topics, known := g.decodedTopics(); known {
 		core.Want(g.id, "the subscription", []any{g.subscribed != nil, slices.Sorted(maps.Keys(g.subscribed))}, []any{true, topics}) //det:ok sorted
+	} else if g.state != PreparingRebalance {
+		core.Require(g.id, g.SubscribedTo("") == (g.protocolType == "consumer"), "consumers with unreadable subscriptions may use any topic")
 	}
 }
 

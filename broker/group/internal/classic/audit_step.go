@@ -2,7 +2,6 @@ package classic
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,7 +25,10 @@ func (m *Type) AuditStep(id string, req *coord.Request) func(kmsg.Response) {
 	}
 	if g != nil {
 		t.Group = *g
-		t.members, t.byID, t.pending = nil, map[string]*member{}, maps.Clone(g.pending)
+		t.members, t.byID, t.pending = nil, map[string]*member{}, map[string]*core.Timer{}
+		for id, timer := range g.pending { //det:ok fills a map
+			t.pending[id] = new(*timer)
+		}
 		for _, mb := range g.members {
 			t.byID[mb.id] = new(*mb)
 			t.members = append(t.members, t.byID[mb.id])
@@ -38,10 +40,14 @@ func (m *Type) AuditStep(id string, req *coord.Request) func(kmsg.Response) {
 	if check == nil {
 		return nil
 	}
+	body := cmp.Or(req, &coord.Request{}).Body
+	sender := t.renewer(body)
 	return func(resp kmsg.Response) {
 		check(resp)
 		if g := m.find(id); g != nil {
 			t.checkPhases(g, req == nil)
+			t.checkDeadlines(g, sender)
+			t.checkBystanders(g, body, sender)
 		}
 	}
 }
@@ -50,12 +56,20 @@ func (t *transition) checkOf(req *coord.Request) func(kmsg.Response) {
 	if req == nil {
 		return func(kmsg.Response) { t.checkTimeouts() }
 	}
-	if t.id == "" || t.m.MaxMessageBytes < 1<<16 || t.m.MemberBytes > 1<<14 {
+	size := 0
+	for _, mb := range t.members {
+		size += mb.bytes() + len(mb.assignment)
+	}
+	if t.id == "" || t.m.MaxMessageBytes < 1<<16 || size > 1<<14 || t.m.MemberBytes > MemberBytesMax/2 {
 		return nil // the request is invalid, or may exceed a limit
 	}
 	switch r := req.Body.(type) {
 	case *kmsg.JoinGroupRequest:
-		return func(resp kmsg.Response) { t.checkJoin(req, r, resp) }
+		asked := *r
+		if r.Version == 0 { // KIP-62
+			asked.RebalanceTimeoutMillis = r.SessionTimeoutMillis
+		}
+		return func(resp kmsg.Response) { t.checkJoin(req, &asked, resp) }
 	case *kmsg.SyncGroupRequest:
 		asked := *r
 		return func(resp kmsg.Response) { t.checkSync(&asked, resp) }
@@ -107,6 +121,13 @@ func (t *transition) checkPhases(g *Group, tick bool) {
 		core.Want(t.id, "the rest of the initial delay", []any{g.newMemberAdded, g.initialRemaining}, []any{false, max(core.Millis(longest)-t.m.Config.InitialRebalanceDelay, 0)})
 	case g.state == PreparingRebalance && t.state != PreparingRebalance && !tick:
 		t.m.WantDeadline(t.id, "the join phase", &g.phase, core.Millis(longest))
+	case g.state == Empty && t.state != Empty:
+		core.Want(t.id, "the time at which the group became empty", g.stateSince, t.m.Now.Wall)
+	case g.state == Empty && g.protocolType != "":
+		core.Want(t.id, "the time at which the group became empty", g.stateSince, t.stateSince)
+	}
+	if g.state == PreparingRebalance && g.generation == t.generation {
+		core.Want(t.id, "the subscription during a rebalance", g.subscribed, t.subscribed)
 	}
 	core.Require(t.id, g.generation >= t.generation || g.protocolType == "", "the generation does not fall")
 	core.Require(t.id, g.state == t.state || g.state == PreparingRebalance || g.state == Stable || g.generation != t.generation, "the join phase ends with a new generation")
@@ -130,7 +151,7 @@ func (g *Group) allSupport(name string) bool {
 // checkTimeouts requires a timeout for each removal and for each end of a phase.
 func (t *transition) checkTimeouts() {
 	g, phaseOver, removed := t.m.find(t.id), t.m.Expired(&t.phase), false
-	if slices.ContainsFunc(t.members, func(mb *member) bool { return mb.rebalanceTimeout <= 0 }) {
+	if t.hasInstantPhases() {
 		return
 	}
 	for _, mb := range t.members {
@@ -193,11 +214,15 @@ func (t *transition) checkJoin(req *coord.Request, r *kmsg.JoinGroupRequest, res
 	if session := core.Millis(r.SessionTimeoutMillis); session < t.m.Config.SessionTimeoutMin || session > t.m.Config.SessionTimeoutMax {
 		want = kafka.ErrInvalidSessionTimeout
 	}
+	if got != kafka.ErrNone {
+		core.Want(t.id, "a rejected join", []any{resp.Generation, resp.LeaderID, len(resp.Members)}, []any{-1, "", 0})
+	}
 	switch core.Want(t.id, "the result of a join", got, want); got {
 	case kafka.ErrNone:
 		t.checkAccepted(g, req, r, resp)
 	case kafka.ErrGroupMaxSizeReached:
 		t.wantMembers("", r.MemberID)
+		core.Want(t.id, "the member ID for a full group", resp.MemberID, "")
 		core.Require(t.id, g.pending[r.MemberID] == nil, "a rejected member ID is dropped")
 	case kafka.ErrMemberIDRequired:
 		core.Require(t.id, g.pending[resp.MemberID] != nil, "a new member ID is pending")
@@ -265,10 +290,13 @@ func (t *transition) checkHeartbeat(r *kmsg.HeartbeatRequest, resp *kmsg.Heartbe
 }
 
 func (t *transition) checkSync(r *kmsg.SyncGroupRequest, response kmsg.Response) {
-	if len(r.AppendTo(nil)) > 1<<14 {
+	resp, _ := response.(*kmsg.SyncGroupResponse)
+	if resp != nil && resp.ErrorCode == int16(kafka.ErrUnknownServerError) && len(r.AppendTo(nil)) > 1<<14 {
+		assigned := slices.ContainsFunc(t.m.find(t.id).members, func(mb *member) bool { return len(mb.assignment) > 0 })
+		core.Require(t.id, !assigned && len(t.m.Out.Records) == 0, "an assignment that is too large is discarded")
+		t.wantRebalance(true)
 		return
 	}
-	resp, _ := response.(*kmsg.SyncGroupResponse)
 	want := t.memberCode(r.MemberID, r.InstanceID, r.Generation)
 	other := r.ProtocolType != nil && *r.ProtocolType != t.protocolType || r.Protocol != nil && t.protocol != nil && *r.Protocol != *t.protocol
 	switch {

@@ -50,7 +50,7 @@ func (g *Group) View() core.View {
 		}
 	}
 	if len(g.members) == 0 {
-		v.State = "Empty"
+		v.State, v.EmptySince = "Empty", g.target.ComputedAt
 	} else if g.epoch > g.target.Epoch {
 		v.State = "Assigning"
 	}
@@ -128,6 +128,7 @@ func (g *Group) auditMember(mb *member) {
 	}
 	if mb.classic == nil {
 		core.Want(g.id, "the existence of a deadline for a revocation", mb.deadline.Armed(), len(mb.revoking) > 0)
+		core.Require(g.id, !mb.syncDeadline.Armed(), "only a classic member must sync")
 	}
 }
 

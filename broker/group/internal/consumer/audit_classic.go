@@ -52,6 +52,10 @@ func classicProfileOf(old profile, from classic.Member) (profile, kmsg.ConsumerM
 
 // upgrade turns the state before the step into the consumer group that the classic group must become.
 func (t *transition) upgrade() {
+	core.Want(t.id, "the number of requests that an upgrade fails", len(t.m.Out.Immediate), t.view.Waiting)
+	for _, reply := range t.m.Out.Immediate {
+		core.Want(t.id, "the error of a request that an upgrade fails", classic.ErrorOf(reply.Response), kafka.ErrRebalanceInProgress)
+	}
 	if t.epoch, t.target.Epoch = t.generation, t.generation; t.generation == 0 {
 		t.epoch, t.target.Epoch = 2, 1
 	}
@@ -72,6 +76,9 @@ func (t *transition) upgrade() {
 func (t *transition) checkDowngraded(except string) {
 	g := t.m.Groups.Find(t.id).(*classic.Group)
 	core.Require(t.id, g.Generation() >= t.epoch, "the epoch becomes the generation")
+	for _, mb := range g.View().Members { //det:ok only checks
+		t.m.WantDeadline(t.id, "the session after a downgrade", mb.Session, mb.SessionTimeout)
+	}
 	for _, got := range g.Members() {
 		if mb := t.members[got.ID]; got.ID != except {
 			core.Want(t.id, "a member after a downgrade",
@@ -174,6 +181,8 @@ func (t *transition) checkSync(r *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupRes
 		want = t.checkRejoin(mb)
 	default:
 		core.Want(t.id, "a sync", []any{t.partitionsIn(resp.MemberAssignment), resp.Protocol, mb.syncDeadline.Armed()}, []any{mb.assigned.partitions().Existing(t.m.Cluster), r.Protocol, false})
+		assignment, subscription := kafka.NewReader(resp.MemberAssignment), kafka.NewReader(mb.classic.protocols[0].Metadata)
+		core.Want(t.id, "the version of an assignment", assignment.Int16(), min(max(subscription.Int16(), 0), 3))
 		t.m.WantDeadline(t.id, "the session", &mb.session, core.Millis(mb.classic.sessionTimeout))
 	}
 	core.Want(t.id, "the result of a sync", resp.ErrorCode, want)
@@ -183,6 +192,7 @@ func (t *transition) checkClassicHeartbeat(r *kmsg.HeartbeatRequest, resp *kmsg.
 	want := t.classicCode(r.MemberID, r.InstanceID, r.Generation)
 	if mb := t.m.find(t.id).members[r.MemberID]; want == kafka.ErrNone {
 		t.m.WantDeadline(t.id, "the session", &mb.session, core.Millis(mb.classic.sessionTimeout))
+		core.WantUnmoved(t.id, "the sync", &mb.syncDeadline, &t.members[mb.id].syncDeadline)
 		blocked := slices.ContainsFunc(t.target.Members[mb.id], func(p modern.Partition) bool { return t.heldByOther(mb.id, p) })
 		outdated := t.target.Epoch < t.epoch && t.target.Rested(t.m.Step, t.settings().AssignmentInterval) || t.hash != modern.FreshHash(t.m.Cluster, t.allTopics())
 		if outdated || mb.epoch < t.target.Epoch || mb.phase == phaseUnrevoked || mb.phase == phaseUnreleased && !blocked {

@@ -37,6 +37,17 @@ func (m *Type) AuditStep(id string, req *coord.Request) func(kmsg.Response) {
 	if old, ok := m.Groups.Find(id).(*classic.Group); ok {
 		t.upgraded, t.generation = old.Members(), old.Generation()
 	}
+	check := t.checkOf(req)
+	if check == nil {
+		return nil
+	}
+	return func(resp kmsg.Response) {
+		check(resp)
+		t.checkDeadlines(renewer(req, resp))
+	}
+}
+
+func (t *transition) checkOf(req *coord.Request) func(kmsg.Response) {
 	if req == nil {
 		return func(kmsg.Response) { t.checkTimeouts() }
 	}
@@ -127,6 +138,7 @@ func (t *transition) checkRemoved(ids ...string) {
 		return
 	}
 	core.Require(t.id, g.epoch > t.epoch && (len(staying) > 0 || g.target.Epoch == g.epoch && len(g.target.Members) == 0), "a removal starts an epoch")
+	core.Require(t.id, len(staying) > 0 || g.target.ComputedAt == t.m.Now.Wall, "an empty group knows when it became empty")
 	t.checkPatternsUsed(g)
 }
 
@@ -240,6 +252,8 @@ func (t *transition) checkAccepted(req *coord.Request, r *heartbeat, resp *kmsg.
 	t.m.WantDeadline(t.id, "the session", &mb.session, t.settings().SessionTimeout)
 	if len(mb.revoking) > 0 && !core.Alike(mb.progress, old.progress) {
 		t.m.WantDeadline(t.id, "a revocation", &mb.deadline, core.Millis(mb.rebalanceTimeout))
+	} else if len(mb.revoking) > 0 && replaced == "" && old.classic == nil {
+		core.WantUnmoved(t.id, "a revocation", &mb.deadline, &old.deadline)
 	}
 	if p := g.patterns[mb.regex]; p != nil && !p.resolving && p.compiled != nil {
 		core.Require(t.id, p.resolved && (!p.outdated || t.m.Now.Mono.Sub(p.resolvedAt) < resolveIntervalMin), "a heartbeat resolves an outdated regular expression")

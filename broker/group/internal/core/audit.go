@@ -30,6 +30,9 @@ type AuditedGroup interface {
 	View() View
 }
 
+// LoadAuditor is a Group that checks its timers directly after a load.
+type LoadAuditor interface{ AuditLoad() }
+
 // View is the state of a group that the rules of all group types depend on.
 type View struct {
 	Listing
@@ -38,6 +41,8 @@ type View struct {
 	Topics        []string
 	TopicsUnknown bool
 	Timers        []*Timer
+	// EmptySince is the wall time in ms at which a classic or consumer group lost its last member, or at most 0.
+	EmptySince int64
 	// Waiting is the number of requests that the group holds. It is unknown if Busy is set.
 	Waiting int
 	Busy    bool
@@ -48,6 +53,9 @@ type MemberView struct {
 	InstanceID *string
 	Epoch      int32
 	Classic    bool
+	// Session is the timer that a commit restarts with SessionTimeout. It is nil outside a classic group.
+	Session        *Timer
+	SessionTimeout time.Duration
 	// Since returns the epoch since which the member owns a partition. It is nil in a classic group.
 	Since func(topic string, partition int32) (epoch int32, owns bool)
 }
@@ -100,6 +108,13 @@ func Require(group string, holds bool, rule string) {
 func (s *Step) WantDeadline(group, what string, t *Timer, d time.Duration) {
 	Require(group, t.armed, what+" has a deadline")
 	Want(group, what, t.at.Sub(s.Now.Mono), d)
+}
+
+// WantUnmoved reports a violation unless t has the deadline of its earlier copy old.
+func WantUnmoved(group, what string, t, old *Timer) {
+	if t.armed != old.armed || t.armed && t.at != old.at {
+		Require(group, false, what+" keeps its deadline")
+	}
 }
 
 // Expired reports whether t is due in the current step.
