@@ -172,6 +172,9 @@ func (r *Runtime) SetMaxMessageBytes(n int) {
 // start offset. Any existing state machine is dropped first.
 func (r *Runtime) Begin(start int64) []Reply {
 	invariant.Check(!r.appending, "Begin called during an append")
+	if invariant.Enabled {
+		defer r.auditDropped(kafka.ErrNotCoordinator)()
+	}
 	r.ready = r.ready[:0]
 	r.drop(kafka.ErrNotCoordinator)
 	r.machine = r.cfg.New()
@@ -213,9 +216,9 @@ func (r *Runtime) machineTimes(t Times) Times {
 }
 
 // Handle processes one request.
-func (r *Runtime) Handle(t Times, topics Topics, req Request) []Reply {
+func (r *Runtime) Handle(t Times, topics Topics, req Request) (replies []Reply) {
 	if invariant.Enabled {
-		defer r.audit()
+		defer r.auditHandled(r.state, req, &replies)
 	}
 	r.ready = r.ready[:0]
 	now := r.machineTimes(t)
@@ -358,6 +361,9 @@ func (r *Runtime) release() {
 
 // expire fails the replies that have timed out. The first reply in the queue is the oldest.
 func (r *Runtime) expire(now clock.Mono) {
+	if invariant.Enabled {
+		defer r.auditTimedOut(now)()
+	}
 	for r.waitingFrom < len(r.waiting) && r.waiting[r.waitingFrom].until <= now {
 		reply := r.next()
 		mark.Hit("coord.commit-timed-out")
@@ -404,6 +410,9 @@ func (r *Runtime) Fail(err error) []Reply {
 // its pending requests fail with NOT_COORDINATOR.
 func (r *Runtime) Unload() []Reply {
 	invariant.Check(!r.appending, "Unload called during an append")
+	if invariant.Enabled {
+		defer r.auditDropped(kafka.ErrNotCoordinator)()
+	}
 	r.ready = r.ready[:0]
 	r.drop(kafka.ErrNotCoordinator)
 	r.state, r.err = Idle, nil
@@ -412,6 +421,9 @@ func (r *Runtime) Unload() []Reply {
 
 // apply executes an Outcome of the state machine.
 func (r *Runtime) apply(t Times, out Outcome) {
+	if invariant.Enabled {
+		defer r.auditBarrier(out)
+	}
 	for _, ev := range out.Events {
 		r.cfg.Events.Emit(ev)
 	}
@@ -472,6 +484,9 @@ func (r *Runtime) respond(reply Reply) {
 
 // fail drops the state machine until the log is reloaded.
 func (r *Runtime) fail(err error) {
+	if invariant.Enabled {
+		defer r.auditDropped(kafka.ErrCoordinatorNotAvailable)()
+	}
 	if r.state == Idle || r.state == Failed {
 		return
 	}
