@@ -24,19 +24,23 @@ func groupProtocols() Scenario {
 			resettle := coordinated(d.Rand, nodes)
 			sizeMax := OneOf(d.Rand, 2, 3, 100)
 			properties := protocolProperties(d.Rand, session, sizeMax)
+			partitions := OneOf[int32](d.Rand, 1, 1, 4) // with four, some broker has two coordinators
+			adjust := func(set world.Settings) world.Settings {
+				i := slices.IndexFunc(set.Properties, func(p config.Property) bool { return p.Name == "offsets.topic.num.partitions" })
+				set.Properties[i].Value, set.Tuning.OffsetsRetention = fmt.Sprint(partitions), retention
+				return set
+			}
 			for i := range nodes {
 				nodes[i].Own = append(append(nodes[i].Own, properties...), config.Property{Name: "broker.rack", Value: fmt.Sprint("r", i)})
-				nodes[i].Settings.Tuning.OffsetsRetention = retention
+				nodes[i].Settings = adjust(nodes[i].Settings)
 			}
 			topics := replicated(d.Rand, 1, 3, 2)
 			topics[0].Partitions = int32(3 + d.Rand.IntN(4))
+			faults := d.swarm("net-delay", "net-lost-replies", "disk-slow", "disk-full")
+			fills := slices.Contains(faults.Names(), "disk-full")
 			return Plan{
-				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Faults: d.swarm("net-delay", "net-lost-replies", "disk-slow"), groupSizeMax: sizeMax,
-				Resettle: func(draw *rand.Rand) world.Settings {
-					set := resettle(draw)
-					set.Tuning.OffsetsRetention = retention
-					return set
-				},
+				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Faults: faults, groupSizeMax: sizeMax,
+				Resettle: func(draw *rand.Rand) world.Settings { return adjust(resettle(draw)) },
 				Clients: func(topics []*workload.Topic) []workload.Actor {
 					producer := idempotent(d.Rand, topics)
 					producer.Every, producer.ValueBytes = time.Second, 16
@@ -48,9 +52,15 @@ func groupProtocols() Scenario {
 				// With a tiny key map, the cleaner would copy a thousand records for every three new ones.
 				keptBounds: []string{"cleaner.key-slots"},
 				Script: func(s *Stage) {
-					for s.next(s.between(5*time.Second, 20*time.Second)) {
-						if n := s.Leader(&workload.Topic{Spec: workload.TopicSpec{Name: kafka.OffsetsTopicName}}, 0); n != nil {
+					for s.next(s.between(2*time.Second, 6*time.Second)) {
+						switch n := s.Leader(&workload.Topic{Spec: workload.TopicSpec{Name: kafka.OffsetsTopicName}}, s.Rand.Int32N(partitions)); {
+						case n == nil:
+						case s.Rand.IntN(3) == 0:
 							s.disruptSoon(n)
+						case fills: // an append fails after the coordinator has changed its state
+							n.Disk.Fill(0)
+							s.sleepAbout(session)
+							n.Disk.Relieve()
 						}
 					}
 				},
@@ -84,7 +94,9 @@ func protocolProperties(draw *rand.Rand, session time.Duration, sizeMax int) (li
 	add("group.streams.task.offset.interval.ms", 100, 300)
 	add("group.streams.rack.aware.assignment.tags", "", "zone", "zone,cell")
 	add("offset.metadata.max.bytes", workload.MetadataMax)
-	add("offsets.retention.check.interval.ms", 500, 2000)
+	add("offsets.retention.check.interval.ms", 200, 500, 2000)
+	add("offsets.commit.timeout.ms", 200, 5000)
+	add("message.max.bytes", workload.MessageMax)
 	add("share.coordinator.state.topic.num.partitions", 1)
 	add("share.coordinator.state.topic.replication.factor", 3)
 	return list
@@ -92,7 +104,8 @@ func protocolProperties(draw *rand.Rand, session time.Duration, sizeMax int) (li
 
 // protocolClients gives each protocol a crowded group. The other groups are often empty, or change their type.
 func protocolClients(draw *rand.Rand, venue workload.Venue) []workload.Actor {
-	all := []string{"classic", "mixed", "consumer", "share", "share-idle", "streams", "spare", "spare"}
+	const mixed = workload.Migrating
+	all := []string{"classic", mixed, "consumer", "share", "share-idle", "streams", "spare", "spare"}
 	names, salt := []string{"x0", "x1", "x2"}, draw.Uint64()>>1
 	venue.Groups = all
 	actors := []workload.Actor{workload.RandomAdmin{Venue: venue, Names: names, Every: 20 * time.Millisecond}}
@@ -104,9 +117,10 @@ func protocolClients(draw *rand.Rand, venue workload.Venue) []workload.Actor {
 		}, n)...)
 	}
 	add(3, workload.ProtocolClassic, "classic")
-	add(3, workload.ProtocolClassic, "mixed", "mixed", "mixed", "classic")
-	add(1, workload.ProtocolConsumer, "mixed")
-	add(4, workload.ProtocolConsumer, "consumer", "consumer", "consumer", "consumer", "mixed")
+	add(1, workload.ProtocolClassic, "classic", "spare")
+	add(3, workload.ProtocolClassic, mixed, mixed, mixed, "classic")
+	add(1, workload.ProtocolConsumer, mixed)
+	add(4, workload.ProtocolConsumer, "consumer", "consumer", "consumer", "consumer", mixed)
 	add(3, workload.ProtocolShare, "share", "share", "share", "share", "share-idle")
 	add(4, workload.ProtocolStreams, "streams")
 	add(1, workload.ProtocolStreams, workload.ShortLived, workload.ShortLived, "spare")

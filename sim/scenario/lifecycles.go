@@ -76,6 +76,7 @@ func lifecycleProperties(draw *rand.Rand, session time.Duration) (list []config.
 	add("group.min.session.timeout.ms", ms)
 	add("group.streams.initial.rebalance.delay.ms", OneOf(draw, "0", "500"))
 	add("offsets.retention.check.interval.ms", OneOf(draw, "200", "500"))
+	add("offsets.topic.compression.codec", OneOf(draw, "0", "0", "2"))
 	add("share.coordinator.state.topic.num.partitions", "1")
 	add("share.coordinator.state.topic.replication.factor", "3")
 	add("leader.imbalance.check.interval.seconds", "1")

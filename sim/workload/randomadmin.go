@@ -1,6 +1,9 @@
 package workload
 
 import (
+	"fmt"
+	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,6 +28,9 @@ func (r RandomAdmin) Run(env *Env) {
 	}
 	for ; c.active(); c.pause(c.upTo(2 * r.Every)) {
 		group := pick(env.Rand, r.Groups...)
+		if c.oneIn(12) {
+			group = pick(env.Rand, "", "offsets-only")
+		}
 		switch draw := env.Rand.IntN(40); {
 		case draw < 1:
 			c.changeTopic(pick(env.Rand, r.Names...))
@@ -33,8 +39,10 @@ func (r RandomAdmin) Run(env *Env) {
 			c.configureAny(group)
 		case draw < 3:
 			c.commitAnyInTransaction(c.anyCommit(group, "", nil, -1, r.Names))
-		case draw < 9:
-			c.ask(groupKind, group, c.anyCommit(group, "", nil, pick[int32](env.Rand, -1, -1, -1, 0), r.Names), 2, commitByID)
+		case draw < 5: // the group probably has nothing but the pending offsets
+			c.commitAnyInTransaction(c.anyCommit(fmt.Sprint("pending", env.Rand.IntN(6)), "", nil, -1, r.Names))
+		case draw < 10:
+			c.commitAny(group)
 		case draw < 16:
 			c.fetchAny(group, nil, -1)
 		case draw < 28:
@@ -95,18 +103,42 @@ func (c *roamer) anyPartitions(name string) (list []int32) {
 // MetadataMax is the value of offset.metadata.max.bytes around which RandomMembers and RandomAdmins draw metadata.
 const MetadataMax = 8
 
+// MessageMax is the value of message.max.bytes, which a few requests of RandomMembers and RandomAdmins exceed.
+const MessageMax = 128 << 10
+
 func (c *roamer) anyCommit(group, member string, instance *string, epoch int32, names []string) *kmsg.OffsetCommitRequest {
 	draw := c.env.Rand
-	req := &kmsg.OffsetCommitRequest{Group: group, MemberID: member, InstanceID: instance, Generation: epoch, RetentionTimeMillis: pick[int64](draw, -1, 0, 500)}
+	req := &kmsg.OffsetCommitRequest{Group: group, MemberID: member, InstanceID: instance, Generation: epoch, RetentionTimeMillis: pick[int64](draw, -1, -1, 0, 500, 3000, 1<<32, math.MaxInt64)}
 	for _, name := range c.someOf(names) {
 		t := kmsg.OffsetCommitRequestTopic{Topic: name, TopicID: c.known[name].TopicID}
 		for _, p := range c.anyPartitions(name) {
 			metadata := pick(draw, nil, new(""), new("m"), new(strings.Repeat("é", MetadataMax)), new(strings.Repeat("m", MetadataMax-1)+"𝄞"))
-			t.Partitions = append(t.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: p, Offset: draw.Int64N(1 << 40), LeaderEpoch: draw.Int32N(4) - 1, Metadata: metadata})
+			offset := draw.Int64N(1 << 40)
+			if c.oneIn(12) {
+				offset = pick[int64](draw, -1, 0)
+			}
+			t.Partitions = append(t.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: p, Offset: offset, LeaderEpoch: draw.Int32N(4) - 1, Metadata: metadata})
 		}
 		req.Topics = append(req.Topics, t)
 	}
 	return req
+}
+
+// commitAny commits offsets without being a member. A few commits do not fit into a batch.
+func (c *roamer) commitAny(group string) {
+	req := c.anyCommit(group, "", nil, pick[int32](c.env.Rand, -1, -1, -1, 0), c.member.Names)
+	if c.oneIn(12) {
+		req.Topics[0].Partitions = slices.Repeat(req.Topics[0].Partitions[:1], MessageMax/40)
+	}
+	c.ask(groupKind, group, req, 2, commitByID)
+}
+
+// withOther returns a list with group, and sometimes with another group, which may have another coordinator.
+func (c *roamer) withOther(group string) []string {
+	if c.oneIn(4) {
+		return slices.Compact([]string{group, pick(c.env.Rand, c.Groups...)})
+	}
+	return []string{group}
 }
 
 // commitAnyInTransaction commits the offsets of plain in a transaction. It fetches and deletes offsets while they are pending.
@@ -116,32 +148,53 @@ func (c *roamer) commitAnyInTransaction(plain *kmsg.OffsetCommitRequest) {
 	if !ok || c.retriable(p.ErrorCode) || p.ErrorCode != 0 {
 		return
 	}
-	c.ask(txnKind, id, &kmsg.AddOffsetsToTxnRequest{TransactionalID: id, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Group: group}, 0, 3)
+	commits, ends := [2]int16{pick[int16](c.env.Rand, 0, 3), offsetsAdd - 1}, [2]int16{0, endBumps - 1}
+	if c.oneIn(3) { // the commit adds its partition to the transaction (KIP-890)
+		commits, ends = [2]int16{offsetsAdd, offsetsAdd + 1}, [2]int16{endBumps, endBumps}
+	} else if !c.oneIn(8) {
+		c.ask(txnKind, id, &kmsg.AddOffsetsToTxnRequest{TransactionalID: id, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Group: group}, 0, 3)
+	}
 	req := &kmsg.TxnOffsetCommitRequest{
 		TransactionalID: id, Group: group, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Generation: plain.Generation, MemberID: plain.MemberID, InstanceID: plain.InstanceID,
 	}
 	for _, t := range plain.Topics {
-		one := kmsg.TxnOffsetCommitRequestTopic{Topic: t.Topic}
+		one := kmsg.TxnOffsetCommitRequestTopic{Topic: t.Topic, TopicID: t.TopicID}
 		for _, o := range t.Partitions {
 			one.Partitions = append(one.Partitions, kmsg.TxnOffsetCommitRequestTopicPartition{Partition: o.Partition, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata})
 		}
 		req.Topics = append(req.Topics, one)
 	}
-	if c.oneIn(2) {
+	if c.oneIn(3) {
 		c.ask(groupKind, group, plain, 9, 9)
 	}
-	c.ask(groupKind, group, req, pick[int16](c.env.Rand, 0, 3), offsetsAdd-1)
+	c.ask(groupKind, group, req, commits[0], commits[1])
 	for range 2 {
 		c.fetchAny(group, nil, -1)
 	}
 	switch c.env.Rand.IntN(6) {
-	case 0:
-		c.deleteAny(group)
-	case 1:
+	case 0, 1:
+		c.deletePending(plain)
+	case 2:
+		c.pause(c.upTo(c.Session))
+	case 3:
 		c.ask(groupKind, group, plain, 9, 9)
 	}
 	if !c.oneIn(5) {
-		c.ask(txnKind, id, &kmsg.EndTxnRequest{TransactionalID: id, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: !c.oneIn(4)}, 0, endBumps-1)
+		c.ask(txnKind, id, &kmsg.EndTxnRequest{TransactionalID: id, ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, Commit: !c.oneIn(4)}, ends[0], ends[1])
+	}
+}
+
+// deletePending deletes the first offset of a commit, its group or its topic.
+func (c *roamer) deletePending(commit *kmsg.OffsetCommitRequest) {
+	switch group, t := commit.Group, commit.Topics[0]; {
+	case commit.MemberID == "" && c.oneIn(2):
+		c.ask(groupKind, group, &kmsg.DeleteGroupsRequest{Groups: []string{group}}, 0, 2)
+	case c.oneIn(3) && slices.Contains(c.member.Names, t.Topic):
+		c.changeTopic(t.Topic)
+	default:
+		c.ask(groupKind, group, &kmsg.OffsetDeleteRequest{Group: group, Topics: []kmsg.OffsetDeleteRequestTopic{
+			{Topic: t.Topic, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: t.Partitions[0].Partition}}},
+		}}, 0, 0)
 	}
 }
 
@@ -156,6 +209,12 @@ func (c *roamer) fetchAny(group string, member *string, epoch int32) {
 			req.Groups[0].Topics = append(req.Groups[0].Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: name, TopicID: c.known[name].TopicID, Partitions: partitions})
 		}
 	}
+	if c.oneIn(12) { // unlike null, an empty list selects no offsets
+		req.Topics, req.Groups[0].Topics = []kmsg.OffsetFetchRequestTopic{}, []kmsg.OffsetFetchRequestGroupTopic{}
+	}
+	for _, other := range c.withOther(group)[1:] {
+		req.Groups = append(req.Groups, kmsg.OffsetFetchRequestGroup{Group: other, MemberEpoch: -1})
+	}
 	if member != nil || c.oneIn(2) {
 		least = 7
 	}
@@ -167,7 +226,7 @@ func (c *roamer) deleteAny(group string) {
 	draw, name := c.env.Rand, pick(c.env.Rand, c.member.Names...)
 	switch share := strings.HasPrefix(group, "share") || c.oneIn(30); {
 	case c.oneIn(4):
-		c.ask(groupKind, group, &kmsg.DeleteGroupsRequest{Groups: []string{group}}, 0, 2)
+		c.ask(groupKind, group, &kmsg.DeleteGroupsRequest{Groups: c.withOther(group)}, 0, 2)
 	case share && c.oneIn(2):
 		c.ask(groupKind, group, &kmsg.DeleteShareGroupOffsetsRequest{GroupID: group, Topics: []kmsg.DeleteShareGroupOffsetsRequestTopic{{Topic: name}}}, 0, 0)
 	case share && strings.HasPrefix(group, "share"):
@@ -187,7 +246,7 @@ func (c *roamer) deleteAny(group string) {
 
 // describeAny describes a group with the requests of all group types, or lists groups.
 func (c *roamer) describeAny(group string) {
-	groups := []string{group}
+	groups := c.withOther(group)
 	if c.oneIn(3) {
 		states := []string{"stable", "Empty", "NotReady", "not_ready", " Reconciling", "Assigning", "PreparingRebalance"}
 		c.ask(groupKind, group, &kmsg.ListGroupsRequest{
@@ -195,7 +254,7 @@ func (c *roamer) describeAny(group string) {
 		}, 4, 5)
 		return
 	}
-	c.ask(groupKind, group, &kmsg.DescribeGroupsRequest{Groups: groups}, 4, 6)
+	c.ask(groupKind, group, &kmsg.DescribeGroupsRequest{Groups: groups}, pick[int16](c.env.Rand, 0, 5), 6)
 	c.ask(groupKind, group, &kmsg.ConsumerGroupDescribeRequest{Groups: groups}, 0, 1)
 	c.ask(groupKind, group, &kmsg.StreamsGroupDescribeRequest{Groups: groups, IncludeTopologyDescription: c.oneIn(2)}, 0, 1)
 	if strings.HasPrefix(group, "share") || c.oneIn(4) {

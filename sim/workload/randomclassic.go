@@ -8,24 +8,32 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 )
 
+// embeddedFuture is a version of the embedded consumer protocol that does not exist yet.
+const embeddedFuture = 4
+
 // classicStint is a membership of a RandomMember with the classic protocol.
 type classicStint struct {
 	*stint
 	kind      string
 	assignors []string
 	version   int16 // of the embedded protocol
+	opaque    bool  // the metadata is not a valid subscription
 	owned     []kmsg.ConsumerMemberMetadataOwnedPartition
 	joined    *kmsg.JoinGroupResponse // until the member has synced
 	slow      int                     // the member rejoins or syncs in one of this many steps
 }
 
 func newClassicStint(m *stint) *classicStint {
-	c := &classicStint{stint: m, kind: protocolType, version: int16(m.env.Rand.IntN(4)), slow: pick(m.env.Rand, 1, 1, 1, 1, 2, 20)}
-	c.assignors = pick(m.env.Rand, []string{"a"}, []string{"a", "b"}, []string{"a", "b"}, []string{"b", "a"}, []string{"c", "b", "b", "a"}, []string{"b"})
-	if m.oneIn(12) {
+	c := &classicStint{stint: m, kind: protocolType, version: int16(m.env.Rand.IntN(embeddedFuture + 1)), slow: pick(m.env.Rand, 1, 1, 1, 1, 2, 20)}
+	c.changeAssignors()
+	if c.opaque = m.oneIn(12); m.oneIn(12) {
 		c.kind = string(ProtocolConnect)
 	}
 	return c
+}
+
+func (m *classicStint) changeAssignors() {
+	m.assignors = pick(m.env.Rand, []string{"a"}, []string{"a", "b"}, []string{"a", "b"}, []string{"b", "a"}, []string{"c", "b", "b", "a"}, []string{"b"})
 }
 
 func (m *classicStint) beat() int16 {
@@ -38,7 +46,7 @@ func (m *classicStint) beat() int16 {
 		return m.sync()
 	}
 	req := &kmsg.HeartbeatRequest{Group: m.group, MemberID: m.id, InstanceID: m.sentInstance(), Generation: m.sentEpoch()}
-	resp, ok := m.ask(groupKind, m.group, req, 2, 4).(*kmsg.HeartbeatResponse)
+	resp, ok := m.ask(groupKind, m.group, req, pick[int16](m.env.Rand, 0, staticMember), 4).(*kmsg.HeartbeatResponse)
 	switch {
 	case !ok:
 		return noResponse
@@ -60,22 +68,49 @@ func (m *classicStint) leave() int16 {
 	return 0
 }
 
-func (m *classicStint) join() int16 {
+// joinRequest draws a join. A few joins have no protocols, or more metadata than a record can hold.
+func (m *classicStint) joinRequest() *kmsg.JoinGroupRequest {
+	if m.oneIn(16) {
+		m.changeAssignors()
+	}
+	oversized := m.id == "" && m.instance != nil && m.oneIn(16)
 	s := kmsg.ConsumerMemberMetadata{Version: m.version, Topics: m.names, Rack: m.rack, OwnedPartitions: m.owned}
 	req := &kmsg.JoinGroupRequest{
 		Group: m.group, MemberID: m.id, InstanceID: m.instance, ProtocolType: m.kind,
 		SessionTimeoutMillis: int32(m.Session.Milliseconds()) + pick[int32](m.env.Rand, 0, 100), RebalanceTimeoutMillis: pick[int32](m.env.Rand, 200, 300, 400, 900),
 	}
 	for _, name := range m.assignors {
-		s.UserData = []byte(name)
-		req.Protocols = append(req.Protocols, kmsg.JoinGroupRequestProtocol{Name: name, Metadata: s.AppendTo(nil)})
+		if s.UserData = []byte(name); oversized {
+			s.UserData = make([]byte, MessageMax)
+		}
+		metadata := s.AppendTo(nil)
+		if m.opaque {
+			metadata = metadata[:m.version] // ends before the topics
+		} else if m.version == embeddedFuture {
+			metadata = append(metadata, "field"...)
+		}
+		req.Protocols = append(req.Protocols, kmsg.JoinGroupRequestProtocol{Name: name, Metadata: metadata})
 	}
-	least := int16(0)
+	switch m.env.Rand.IntN(60) {
+	case 0:
+		req.Protocols = nil
+	case 1:
+		req.ProtocolType = ""
+	case 2:
+		req.InstanceID = pick(m.env.Rand, nil, new("i0"))
+	}
+	return req
+}
+
+func (m *classicStint) join() int16 {
+	req, least := m.joinRequest(), int16(0)
 	if m.instance != nil {
 		least = 5
 	}
 	if m.oneIn(12) {
-		m.abandon(req, least)
+		if m.abandon(req, least); m.oneIn(2) {
+			return m.moveOn()
+		}
 	}
 	resp, ok := m.ask(groupKind, m.group, req, least, joinSkips).(*kmsg.JoinGroupResponse)
 	switch {
@@ -84,7 +119,8 @@ func (m *classicStint) join() int16 {
 	case resp.ErrorCode == 0:
 		m.id, m.joined, m.previous, m.epoch = resp.MemberID, resp, resp.Generation-1, max(resp.Generation, 1)
 	case resp.ErrorCode == int16(kafka.ErrMemberIDRequired):
-		if m.id = resp.MemberID; m.oneIn(10) {
+		if m.id = resp.MemberID; m.oneIn(4) {
+			m.pause(m.upTo(m.Session / 2))
 			m.epoch = pick[int32](m.env.Rand, -1, -2)
 			m.leave()
 			return int16(kafka.ErrUnknownMemberID)
@@ -104,16 +140,38 @@ func (m *classicStint) abandon(req kmsg.Request, version int16) {
 	}
 }
 
+// moveOn continues while an abandoned request may be waiting. The member restarts, leaves, or takes its next step.
+func (m *classicStint) moveOn() int16 {
+	switch {
+	case m.instance != nil && !m.oneIn(3):
+		m.id, m.epoch = "", 0
+		return m.join()
+	case m.oneIn(3):
+		m.epoch = -1
+		m.leave()
+		return int16(kafka.ErrUnknownMemberID)
+	}
+	return 0
+}
+
 func (m *classicStint) sync() int16 {
 	req := &kmsg.SyncGroupRequest{Group: m.group, MemberID: m.id, InstanceID: m.sentInstance(), Generation: m.sentEpoch(), ProtocolType: &m.kind, Protocol: m.joined.Protocol}
 	if m.oneIn(20) {
 		req.ProtocolType, req.Protocol = pick(m.env.Rand, &m.kind, nil, new("other")), pick(m.env.Rand, req.Protocol, nil, new("c"))
 	}
 	req.GroupAssignment = m.assign(m.joined.Members)
-	if m.oneIn(12) {
-		m.abandon(req, staticMember)
+	switch m.env.Rand.IntN(24) { // followers do this too
+	case 0:
+		req.GroupAssignment = []kmsg.SyncGroupRequestGroupAssignment{{MemberID: m.id, MemberAssignment: make([]byte, MessageMax)}}
+	case 1, 2:
+		req.GroupAssignment = append(req.GroupAssignment, kmsg.SyncGroupRequestGroupAssignment{MemberID: pick(m.env.Rand, m.id, "unknown"), MemberAssignment: []byte("?")})
 	}
-	resp, ok := m.ask(groupKind, m.group, req, 2, 5).(*kmsg.SyncGroupResponse)
+	if m.oneIn(12) || m.joined.LeaderID != m.id && m.oneIn(2) {
+		if m.abandon(req, staticMember); m.oneIn(2) {
+			return m.moveOn()
+		}
+	}
+	resp, ok := m.ask(groupKind, m.group, req, pick[int16](m.env.Rand, 0, staticMember), 5).(*kmsg.SyncGroupResponse)
 	if !ok {
 		return noResponse
 	}
@@ -146,7 +204,7 @@ func (m *classicStint) assign(members []kmsg.JoinGroupResponseMember) (out []kms
 		if m.oneIn(20) {
 			a.UserData = []byte("custom")
 		}
-		if len(a.Topics) > 0 {
+		if a.Version = m.version; len(a.Topics) > 0 {
 			out = append(out, kmsg.SyncGroupRequestGroupAssignment{MemberID: members[i].MemberID, MemberAssignment: a.AppendTo(nil)})
 		}
 	}

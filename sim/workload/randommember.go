@@ -25,6 +25,10 @@ type RandomMember struct {
 	Every time.Duration // mean time between requests
 }
 
+// Migrating is the group in which static RandomMembers switch between the classic and the consumer protocol when they
+// restart.
+const Migrating = "mixed"
+
 // roamer is the client of a RandomMember.
 type roamer struct {
 	*attendee
@@ -35,6 +39,7 @@ type roamer struct {
 // stint is one membership of a RandomMember.
 type stint struct {
 	*roamer
+	protocol       Protocol
 	group, id      string
 	instance, rack *string
 	epoch          int32 // or the generation; 0 until the member has joined
@@ -58,6 +63,9 @@ func (r RandomMember) Run(env *Env) {
 		m = c.nextStint(m, fmt.Sprint(env.Name, "-", n))
 		m.run()
 		c.pause(c.upTo(pick(env.Rand, r.Every, r.Every, r.Session)))
+		if c.oneIn(4) && c.active() {
+			m.actAsZombie()
+		}
 	}
 }
 
@@ -99,7 +107,14 @@ func (c *roamer) nextStint(last *stint, id string) *stint {
 	if c.oneIn(8) && last.id != "" {
 		m.id = last.id
 	}
-	switch c.member.Protocol {
+	if m.protocol = c.member.Protocol; m.group == Migrating && m.instance != nil && m.instance == last.instance {
+		if last.protocol == ProtocolConsumer {
+			m.protocol = ProtocolClassic
+		} else if last.protocol == ProtocolClassic && c.oneIn(2) {
+			m.protocol = ProtocolConsumer
+		}
+	}
+	switch m.protocol {
 	case ProtocolConsumer:
 		m.step = newConsumerStint(m).beat
 	case ProtocolShare:
@@ -117,6 +132,9 @@ func (m *stint) subscribe() {
 	period := uint64(m.env.Clock.Mono().Sub(0)/(3*time.Second)) + m.member.Salt
 	if m.names, m.rack = m.member.Names, nil; period%2 == 0 {
 		m.names = m.someOf(m.member.Names)
+	}
+	if (m.member.Protocol == ProtocolClassic || m.member.Protocol == ProtocolConsumer) && m.oneIn(16) {
+		m.names = pick(m.env.Rand, []string{}, []string{"missing"})
 	}
 	if period/2%3 > 0 {
 		m.rack = new(pick(m.env.Rand, "r0", "r1", "r2"))
@@ -151,6 +169,13 @@ func (m *stint) run() {
 		}
 		m.step()
 	}
+}
+
+// actAsZombie continues a membership that has ended. Its group may have been deleted, or may have another type.
+func (m *stint) actAsZombie() {
+	m.epoch = max(m.epoch, m.previous+1, 1)
+	m.useOffsets()
+	m.step()
 }
 
 // sentEpoch returns the member's epoch, or rarely another one.
@@ -266,8 +291,8 @@ func (m *stint) useOffsets() {
 	case m.oneIn(4):
 		m.fetchAny(m.group, pick(m.env.Rand, &m.id, &m.id, &m.id, nil), epoch)
 	case m.oneIn(12):
-		m.commitAnyInTransaction(m.anyCommit(m.group, m.id, m.instance, epoch, topics))
+		m.commitAnyInTransaction(m.anyCommit(m.group, pick(m.env.Rand, m.id, m.id, m.id, ""), m.sentInstance(), epoch, topics))
 	default:
-		m.ask(groupKind, m.group, m.anyCommit(m.group, m.id, m.sentInstance(), epoch, topics), pick[int16](m.env.Rand, 6, 9, 9), commitByID)
+		m.ask(groupKind, m.group, m.anyCommit(m.group, m.id, m.sentInstance(), epoch, topics), pick[int16](m.env.Rand, 2, 7, 9, 9), commitByID)
 	}
 }

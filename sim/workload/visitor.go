@@ -82,6 +82,7 @@ func (a *attendee) ask(kind int8, key string, req kmsg.Request, least, most int1
 	}
 	a.succeeded()
 	a.coordinators[r] = node
+	a.checkGroupResponse(req, call.resp)
 	return call.resp
 }
 
@@ -129,6 +130,7 @@ func (a *attendee) commit(group, member string, instance *string, epoch int32, l
 // Visitor is a member that joins groups for a few seconds at a time, commits a few offsets, and leaves
 // or dies. It often returns with the same protocol, so a static Visitor replaces its predecessor. It may
 // change its subscription, revoke partitions late, and hesitate or die between a join and its sync.
+// It may also abandon a new member ID, and commit long after its membership has ended.
 type Visitor struct {
 	Venue
 	Protocols []Protocol
@@ -147,7 +149,7 @@ type visit struct {
 	// A member of a consumer group reports owned until it has applied the assignment target.
 	owned, target []kmsg.ConsumerGroupHeartbeatRequestTopic
 	tasks         [3][]kmsg.TaskIDs
-	crashed       bool // between a join and its sync
+	crashed       bool // before its sync
 }
 
 // Run implements Actor.
@@ -172,6 +174,9 @@ func (v Visitor) Run(env *Env) {
 		m.stay(a.upTo(2 * v.Retention))
 		if last = m; !m.crashed {
 			a.pause(a.upTo(pick(env.Rand, 100*time.Millisecond, v.Retention, 2*v.Retention)))
+		}
+		if a.oneIn(4) && a.active() {
+			a.commit(m.group, m.id, nil, max(m.epoch, 1), commitStatic)
 		}
 	}
 }
@@ -274,6 +279,9 @@ func (m *visit) join() int16 {
 	}
 	if joined.ErrorCode == 0 || kafka.ErrorCode(joined.ErrorCode) == kafka.ErrMemberIDRequired {
 		m.id = joined.MemberID
+	}
+	if kafka.ErrorCode(joined.ErrorCode) == kafka.ErrMemberIDRequired && m.oneIn(6) {
+		m.crashed = true
 	}
 	if joined.ErrorCode != 0 {
 		return m.rejoinAfter(joined.ErrorCode)

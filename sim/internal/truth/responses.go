@@ -119,9 +119,25 @@ func (r *replica) checkResponse(req kmsg.Request, resp kmsg.Response) {
 	default:
 		wrong = r.wrongAdmin(&h, req, resp)
 	}
+	if committed := max(r.state.HighWatermark, r.p.commits[r.state.LeaderEpoch].end); exposesLog(resp) && committed < h.next {
+		wrong = fmt.Sprintf("it reflects the log up to offset %d, but the high watermark is %d", h.next, committed)
+	}
 	if wrong != "" {
 		r.p.violation("wrong-response", "n%d responds to %s v%d: %s", r.Node, kmsg.NameForKey(req.Key()), req.GetVersion(), wrong)
 	}
+}
+
+// exposesLog reports whether a response has offsets or an assignment, which a failover must not undo.
+func exposesLog(resp kmsg.Response) bool {
+	switch r := resp.(type) {
+	case *kmsg.SyncGroupResponse:
+		return r.ErrorCode == 0
+	case *kmsg.ConsumerGroupHeartbeatResponse:
+		return r.ErrorCode == 0
+	case *kmsg.OffsetFetchResponse:
+		return len(r.Groups) > 0 && len(r.Groups[0].Topics) > 0
+	}
+	return false
 }
 
 // epochOf returns the current epoch or generation of a member, or 0 if there is no such member.
