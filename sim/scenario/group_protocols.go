@@ -16,7 +16,7 @@ import (
 func groupProtocols() Scenario {
 	const session, retention = 600 * time.Millisecond, 1500 * time.Millisecond
 	return Scenario{
-		Name: "group-protocols", Weight: 5,
+		Name: "group-protocols", Weight: 7,
 		About: "members of all group protocols change their subscriptions, racks and topologies, lose responses and send stale epochs, " +
 			"while topics and group configurations change: each step of a coordinator follows its protocol, and a load reproduces its state",
 		Plan: func(d *Draw) Plan {

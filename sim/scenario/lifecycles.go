@@ -17,7 +17,7 @@ import (
 // in which offsets expire, so the checkers of the history need no excuse for a missing offset.
 func groupLifecycles() Scenario {
 	return Scenario{
-		Name: "group-lifecycles", Weight: 12,
+		Name: "group-lifecycles", Weight: 10,
 		About: "static and dynamic members of all protocols share a few group IDs, offsets expire within seconds, and an admin client deletes groups, offsets and a topic, " +
 			"while coordinators move: each removal has a cause, each response is true, and unused groups expire",
 		Plan: func(d *Draw) Plan {
