@@ -87,7 +87,7 @@ func (x *candidate) overdue(now int64) bool {
 	if !x.log.Config.Overdue(a, now) {
 		return false
 	}
-	if last.at <= now-x.log.Config.LagMax {
+	if last.at <= now-x.log.Config.LagMax || last.at > now { // the wall clock may have moved back
 		last.base, last.at = a.Base, now
 	}
 	return last.base == a.Base

@@ -416,3 +416,20 @@ func TestPausesIfTheLogChanged(t *testing.T) {
 		t.Error("the next round starts without a pause")
 	}
 }
+
+func TestOverdueRollAfterTheClockMovesBack(t *testing.T) {
+	const lag, now, jump = 1000, 10_000, 3_600_000
+	x := &candidate{
+		log: Log{Config: &compact.Config{LagMax: lag}}, state: &logState{},
+		view: &logdir.CleanView{Segments: []seglog.Segment{{Size: 1}}},
+	}
+	for i, step := range []struct {
+		now  int64
+		roll bool
+	}{{now + jump, true}, {now, true}, {now + lag - 1, false}, {now + lag, true}} {
+		x.active().Base++
+		if got := x.overdue(step.now); got != step.roll {
+			t.Errorf("step %d: roll is %t, want %t", i, got, step.roll)
+		}
+	}
+}
