@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/invariant"
 	"github.com/moldau/moldau/internal/mark"
 )
 
@@ -226,6 +227,7 @@ func (hc *hostedCoordinator) Append(t coord.Times, b coord.Batch) (int64, error)
 	s, h := hc.shard, hc.handle
 	s.encoder.Codec = hc.kind.Codec
 	raw, err := s.encoder.Encode(t, b, max(hc.maxBytes, coord.BatchBytesMin))
+	invariant.Expect(err == nil, "a coordinator's batch exceeds the size limit")
 	if err != nil {
 		return 0, err
 	}

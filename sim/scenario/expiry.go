@@ -53,7 +53,13 @@ func idExpiry() Scenario {
 					return set
 				},
 				Clients: func(topics []*workload.Topic) []workload.Actor { return expiryClients(d.Rand, topics, endings) },
-				Script:  func(s *Stage) { s.disruptEndings(endings) },
+				Unrecorded: func([]*workload.Topic) []workload.Actor {
+					if d.Rand.IntN(3) == 0 {
+						return nil
+					}
+					return []workload.Actor{workload.LongIDs{Timeout: clientTimeout}}
+				},
+				Script: func(s *Stage) { s.disruptEndings(endings) },
 			}
 		},
 	}
@@ -67,6 +73,7 @@ func expiryProperties(draw *rand.Rand, expiration time.Duration) []config.Proper
 		{Name: "log.cleaner.delete.retention.ms", Value: OneOf(draw, "1500", "86400000")}, // for the coordinators' logs
 		{Name: "leader.imbalance.check.interval.seconds", Value: "1"},
 		{Name: "request.timeout.ms", Value: "6000"},
+		{Name: "message.max.bytes", Value: fmt.Sprint(workload.MessageMax)},
 	}
 }
 

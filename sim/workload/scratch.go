@@ -15,6 +15,9 @@ import (
 // ScratchTopic is the name of the topic that a Scratch actor owns.
 const ScratchTopic = "scratch"
 
+// largeValueBytes exceeds the defaults of message.max.bytes and replica.fetch.max.bytes.
+const largeValueBytes = 1100 << 10
+
 // Scratch is an actor that changes one topic in ways that the history cannot express. It switches the
 // cleanup policy, writes unusual records, deletes records, throttles and reassigns replicas, and recreates
 // the topic. Its requests are not recorded, so only the audits and the checker beliefs check their effects.
@@ -27,6 +30,7 @@ type Scratch struct {
 func (a Scratch) Run(env *Env) {
 	s := &scratch{Operator: NewOperator(env, a.Timeout), env: env, switches: env.Rand.IntN(3) > 0, keys: pick(env.Rand, 4, 40)}
 	defer s.Close()
+	s.large = env.Rand.IntN(4) == 0
 	changes := []func(){s.alterTopic, s.alterTopic}
 	for _, change := range []func(){s.alterTopic, s.alterBrokers, s.reassign, s.reassign, s.elect, s.deleteRecords, s.deleteRecords, s.deleteTopic} {
 		if env.Rand.IntN(3) > 0 {
@@ -55,6 +59,10 @@ type scratch struct {
 	// switches is set if the cleanup policy sometimes excludes compaction. Tombstones then never expire,
 	// because a new replica is protected from missing them only while the topic is compacted.
 	switches bool
+	// large is set if the topic allows batches above the brokers' default limits, and is not throttled.
+	large bool
+	// hasLarge is set once such a batch is acknowledged. More of them would slow the run down.
+	hasLarge bool
 	topic    *kmsg.MetadataResponseTopic // nil if the metadata is stale
 	ends     [2]int64                    // the latest known log end offset of each partition
 }
@@ -67,7 +75,10 @@ func (s *scratch) settings() map[string]string {
 		policies = append(policies, "delete")
 	}
 	throttled := []string{"", "*", "*", "0:1,0:2,1:3", "0:3,0:4,1:1"}
-	return map[string]string{
+	if s.large {
+		throttled = []string{""}
+	}
+	settings := map[string]string{
 		"cleanup.policy":            pick(draw, policies...),
 		"min.cleanable.dirty.ratio": pick(draw, "0", "0.3", "1"),
 		"min.compaction.lag.ms":     pick(draw, "0", "0", "1000"),
@@ -82,6 +93,11 @@ func (s *scratch) settings() map[string]string {
 		"leader.replication.throttled.replicas":   pick(draw, throttled...),
 		"follower.replication.throttled.replicas": pick(draw, throttled...),
 	}
+	if s.large && !s.hasLarge {
+		limit := fmt.Sprint(2 * largeValueBytes)
+		settings["max.message.bytes"], settings["internal.segment.bytes"], settings[codecSetting] = limit, limit, "producer"
+	}
+	return settings
 }
 
 // findOrCreate refreshes the topic's metadata, and creates the topic if it is missing.
@@ -217,6 +233,7 @@ func (s *scratch) produce() {
 	}
 	if result := &resp.Topics[0].Partitions[0]; kafka.ErrorCode(result.ErrorCode) == kafka.ErrNone {
 		s.ends[p.Partition] = result.BaseOffset + int64(len(b.Records))
+		s.hasLarge = s.hasLarge || len(raw) > largeValueBytes
 	} else if s.client.moved(result.ErrorCode) {
 		s.topic = nil
 	}
@@ -240,6 +257,9 @@ func (s *scratch) batch() *records.Batch {
 			one.TimestampMs = -1
 		}
 		b.Records = append(b.Records, one)
+	}
+	if s.large && !s.hasLarge && draw.IntN(4) == 0 {
+		b.Codec, b.Records[0].Value = records.None, make([]byte, largeValueBytes)
 	}
 	return b
 }

@@ -1,0 +1,36 @@
+package workload
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// LongIDs is an actor that initializes producers with very long transactional IDs, starts some of their
+// transactions, and exits. The records of their timeouts and of their expiry do not fit into MessageMax.
+type LongIDs struct {
+	Timeout time.Duration
+}
+
+// Run implements Actor.
+func (l LongIDs) Run(env *Env) {
+	const ids, idBytes = 16, 32_000
+	a := Venue{Timeout: l.Timeout}.attend(env)
+	defer a.close()
+	starts := env.Rand.IntN(2) == 0
+	for n := 0; n < ids && a.active(); {
+		id := fmt.Sprint(n, strings.Repeat("-", idBytes))
+		req := &kmsg.InitProducerIDRequest{TransactionalID: &id, TransactionTimeoutMillis: 1000, ProducerID: -1, ProducerEpoch: -1}
+		resp, ok := a.ask(txnKind, id, req, 2, 5).(*kmsg.InitProducerIDResponse)
+		if !ok || resp.ErrorCode != 0 {
+			clear(a.coordinators)
+			a.pause(time.Second)
+			continue
+		}
+		if n++; starts {
+			a.ask(txnKind, id, &kmsg.AddOffsetsToTxnRequest{TransactionalID: id, ProducerID: resp.ProducerID, ProducerEpoch: resp.ProducerEpoch, Group: "long-ids"}, 0, 4)
+		}
+	}
+}
