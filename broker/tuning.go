@@ -14,7 +14,7 @@ import (
 // Tuning is meant for simulations, whose runs are too short to reach limits chosen for production
 // loads.
 type Tuning struct {
-	// SegmentBytesMax caps segment.bytes of every topic.
+	// SegmentBytesMax caps segment.bytes of every topic. It does not cap internal.segment.bytes.
 	SegmentBytesMax int64
 	// DeadBytesMin sets cleaner.Config.DeadBytesMin.
 	DeadBytesMin int64
@@ -60,8 +60,11 @@ func (t *Tuning) disk(c logdir.Config) logdir.Config {
 }
 
 // topic applies the tuning to a topic's configuration.
-func (t *Tuning) topic(c config.Topic) config.Topic {
-	if t.SegmentBytesMax > 0 {
+func (t *Tuning) topic(layers config.Layers, c config.Topic) config.Topic {
+	if t.SegmentBytesMax <= 0 || layers.Topic == nil {
+		return c
+	}
+	if _, overridden := layers.Topic.Get("internal.segment.bytes"); !overridden {
 		c.SegmentBytes = min(c.SegmentBytes, t.SegmentBytesMax)
 	}
 	return c
