@@ -129,7 +129,7 @@ func (p *prober) repeatMarker() {
 		return
 	}
 	state := p.describeProducer()
-	if state == nil {
+	if state == nil || state.CoordinatorEpoch < 0 { // a truncation of all its cached batches removes a producer
 		return
 	}
 	m, want := *p.marker, kafka.ErrInvalidProducerEpoch

@@ -41,8 +41,7 @@ func (p *prober) describeOnce() (state *kmsg.DescribeProducersResponseTopicParti
 	}
 	all := resp.Topics[0].Partitions[0].ActiveProducers
 	for i, x := range all {
-		if x.ProducerID == p.by && x.ProducerEpoch == int32(p.epoch) && x.LastSequence == sequence && x.CurrentTxnStartOffset == start &&
-			x.LastTimestamp >= 0 && (p.marker == nil || x.CoordinatorEpoch >= 0) {
+		if x.ProducerID == p.by && x.ProducerEpoch == int32(p.epoch) && x.LastSequence == sequence && x.CurrentTxnStartOffset == start && x.LastTimestamp >= 0 {
 			return &all[i], ""
 		}
 	}

@@ -159,7 +159,8 @@ func fences(code int16) bool {
 func (t *tenure) wrongBeat(h *handled, req kmsg.Request, code int16, epoch, intervalMs int32) string {
 	b, _ := beatOf(req)
 	g, described := h.Groups[b.group]
-	current := b.epoch > 0 && h.epochOf(b.named) == b.epoch
+	// The record of a downgraded group lists the departed member, which used another protocol.
+	current := b.epoch > 0 && h.epochOf(b.named) == b.epoch && (b.typ == "" || b.typ == g.Type)
 	if code != 0 || b.epoch < 0 {
 		if current && fences(code) {
 			return fmt.Sprintf("error %d fences the current member %q of group %q", code, b.id, b.group)
