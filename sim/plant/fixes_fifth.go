@@ -91,17 +91,9 @@ func fifthFixes() []Plant {
 			// A compacted topic allows larger batches than the broker's default. After one such batch, the log
 			// is never compacted again.
 			Name:  "kafka-4019",
-			About: "the cleaner's buffer grows only to the broker's message.max.bytes instead of the topic's limit",
+			About: "the cleaner's buffer grows only to the default message.max.bytes instead of the topic's limit",
 			Edits: []Edit{
-				{"broker/config/cleaner.go", "type Cleaner struct {\n", "type Cleaner struct {\n\tBufferMax int\n"},
-				{"broker/config/cleaner.go", "\treturn Cleaner{\n", "\treturn Cleaner{\n\t\tBufferMax: int(l.effective(table.byBroker[\"message.max.bytes\"]).Value.Int),\n"},
-				{"broker/compaction.go", "BufferBytes: c.BufferBytes,", "BufferBytes: c.BufferBytes, BufferMax: c.BufferMax,"},
-				{"broker/cleaner/cleaner.go", "type Settings struct {\n", "type Settings struct {\n\tBufferMax int\n"},
-				{"broker/cleaner/cleaner.go", "type worker struct {\n", "type worker struct {\n\tbufferMax int\n"},
-				{"broker/cleaner/cleaner.go", "backoff: set.Backoff,", "backoff: set.Backoff, bufferMax: set.BufferMax,"},
-				{"broker/cleaner/cleaner.go", "Buffer: w.buffer,", "Buffer: w.buffer, BufferMax: w.bufferMax,"},
-				{"broker/seglog/logdir/clean.go", "\tBuffer int\n", "\tBuffer, BufferMax int\n"},
-				{"broker/seglog/logdir/clean.go", "\t\t\tif err := show(h, b); err != nil {\n", `			if c.j.BufferMax > 0 && len(b) > max(c.j.Buffer, c.j.BufferMax) {
+				{"broker/seglog/logdir/clean.go", "\t\t\tif err := show(h, b); err != nil {\n", `			if len(b) > max(c.j.Buffer, 1048588) {
 				return fmt.Errorf("a batch of %d bytes does not fit into the buffer", len(b))
 			}
 			if err := show(h, b); err != nil {
