@@ -278,3 +278,30 @@ func TestFailedCheckpointKeepsTheJournal(t *testing.T) {
 		t.Errorf("the log starts at %d, not at %d", states[second.id].LogStart, start)
 	}
 }
+
+// TestReadOfALoweredBaseOffset corrupts the base offset of the last batch, which then still contains
+// the offset of the read.
+func TestReadOfALoweredBaseOffset(t *testing.T) {
+	fsys := memfs.New()
+	w := newWorld(t, fsys, nil)
+	l := w.openWith(1, 3, 150)
+	defer func() { _ = w.d.Close(false, 0) }()
+	position := l.log.Size()
+	l.append(3, 150)
+	l.awaitDurable()
+	f, err := fsys.Open(l.p.segments()[0].Name(seglog.LogSuffix))
+	if err != nil {
+		t.Fatal(err)
+	}
+	v, err := l.p.View()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := v.Batches(1, 1); err != nil { // caches the position of the next batch
+		t.Errorf("the read within the intact batch returns %v", err)
+	}
+	f.(memfs.Damager).Damage([]byte{1}, position+7)
+	if _, err := v.Batches(3, 1); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("the read of the corrupt batch returns %v", err)
+	}
+}
