@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -39,8 +40,8 @@ type partition struct {
 	// restarted is set if the journal shows that the log restarted at its log start offset. If a crash
 	// interrupted the restart, the leader epoch file still describes the old log.
 	restarted bool
-	// truncated is set if the journal has a truncation of the log. The new length of a transaction index
-	// may then exist only in the page cache.
+	// truncated is set if the journal has a truncation of the log. The new length of a segment or of a
+	// transaction index may then exist only in the page cache.
 	truncated bool
 
 	// below lists the segments that are entirely below the log start offset. orphans holds the
@@ -58,7 +59,7 @@ type partition struct {
 
 	dirty          []string // .log files to sync
 	entriesChanged bool     // directory entries changed
-	changed        bool     // recovery truncated the log: F3
+	changed        bool     // the log has a truncation to sync: F3
 	forget         bool     // marks or journal refer to bytes that the log no longer has
 	tail           Tail
 	waiting        WaitingEntries
@@ -85,8 +86,22 @@ func (r *Root) Recover(f Folder) (Log, error) {
 	if err != nil {
 		err = fmt.Errorf("partition %s-%d: %w", f.Topic, f.Partition, err)
 	}
+	p.markTruncated()
 	out.Left = p.left(out.State.End)
 	return out, err
+}
+
+// markTruncated requires a sync of the active segment after a truncation (rule F3), because the previous
+// process may have ended before its own sync.
+func (p *partition) markTruncated() {
+	if !p.truncated || len(p.files) == 0 {
+		return
+	}
+	p.changed = true
+	file := seglog.FileName(p.files[len(p.files)-1].Base, seglog.LogSuffix)
+	if _, err := p.Disk.FS.Stat(p.Path + "/" + file); !errors.Is(err, fs.ErrNotExist) { // an empty segment may have no file
+		p.markDirty(file)
+	}
 }
 
 // left returns the partition's data that must be made durable.
