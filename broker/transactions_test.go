@@ -186,5 +186,7 @@ func TestNodeThatIsCutOffEndsNoProducer(t *testing.T) {
 		c.stop(id)
 	}
 	c.await("NOT_LEADER_OR_FOLLOWER", func() bool { return write(5) == kafka.ErrNotLeaderOrFollower })
-	c.await("NOT_COORDINATOR", func() bool { return cl.commitTransaction(later) == kafka.ErrNotCoordinator })
+	// The coordinator is unavailable if the controller has shrunk the ISR while the second node stopped.
+	redirects := []kafka.ErrorCode{kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable}
+	c.await("a redirection by the coordinator", func() bool { return slices.Contains(redirects, cl.commitTransaction(later)) })
 }
