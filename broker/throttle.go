@@ -43,7 +43,7 @@ func (b *Broker) unthrottledLag() time.Duration {
 
 // rateFor returns the rate limit of a partition for a follower, or 0 if it is not throttled.
 func (t *throttle) rateFor(id kafka.TopicPartition, follower int32) (limit float64) {
-	img := t.b.manager.Load().Image()
+	img := t.b.manager.Load().NextImage() // a new replica fetches before its image is published
 	if invariant.Enabled {
 		defer t.auditRate(img, id, follower, &limit)
 	}

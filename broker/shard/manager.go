@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"slices"
@@ -76,6 +77,10 @@ func (m *Manager) Image() *metaimage.Image {
 	yield.Point()
 	return m.image.Load()
 }
+
+// NextImage returns the image that is being applied, or else the latest applied image. Replicas take
+// their roles from it before Image returns it.
+func (m *Manager) NextImage() *metaimage.Image { return cmp.Or(m.next.Load(), m.image.Load()) }
 
 // Shards returns the number of shards.
 func (m *Manager) Shards() int { return len(m.shards) }
