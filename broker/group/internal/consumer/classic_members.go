@@ -150,7 +150,7 @@ func (g *Group) requireRejoin(mb *member) kafka.ErrorCode {
 func (g *Group) dropClassicDeadlines(mb *member, rebalanceTimeout int32) {
 	mb.syncDeadline.Stop()
 	mb.deadline.Stop()
-	if mb.phase == phaseUnrevoked {
+	if len(mb.revoking) > 0 {
 		g.m.After(&mb.deadline, core.Millis(rebalanceTimeout))
 	}
 }

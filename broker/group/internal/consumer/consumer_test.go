@@ -84,6 +84,25 @@ func TestStaticMemberKeepsItsPartitionsForOneSession(t *testing.T) {
 	w.wantListed("consumer Empty")
 }
 
+// TestReplacementHasNothingToRevoke replaces a static member that left during a revocation. The next
+// coordinator finds the replacement, but not its reconciliation.
+func TestReplacementHasNothingToRevoke(t *testing.T) {
+	w := newWorld(t)
+	hasty := func(r *heartbeat) { r.RebalanceTimeoutMillis = 1000 }
+	w.beat("a", 0, nil, static, hasty)
+	w.beat("b", 0, nil)
+	w.beat("a", 2, all, static, hasty)
+	w.beat("a", -2, nil, static)
+	w.beat("c", 0, nil, static, hasty)
+	records := slices.Concat(w.batches...)
+	w.batches = append(w.batches[:0], records[:len(records)-1])
+	w.reload()
+	w.pass(2 * time.Second)
+	if members := w.describe().Members; len(members) != 2 {
+		t.Errorf("the group has the members %+v", members)
+	}
+}
+
 func TestFullGroup(t *testing.T) {
 	w := newWorld(t, "group.consumer.max.size=1")
 	w.beat("a", 0, nil, static)

@@ -23,7 +23,7 @@ func (g *Group) Loaded() {
 		mb := g.members[id]
 		g.add(mb)
 		g.touch(mb)
-		if mb.phase == phaseUnrevoked && mb.epoch != modern.EpochLeaveStatic {
+		if len(mb.revoking) > 0 && mb.epoch != modern.EpochLeaveStatic {
 			g.m.After(&mb.deadline, core.Millis(mb.rebalanceTimeout))
 		}
 	}
