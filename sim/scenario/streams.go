@@ -40,9 +40,10 @@ func processors() Scenario {
 const (
 	inputPartitions = 2
 	windowSize      = 2 * time.Second
-	// countsTimeout is the time without new results after which the counts are final. It exceeds
-	// the transaction timeout and the group's session timeout.
-	countsTimeout = time.Minute
+	// countsTimeout is the time without new results after which the counts are final. An instance waits
+	// a minute for the JoinGroup response of a coordinator that has lost power. A rebalance and a commit
+	// of each subtopology follow.
+	countsTimeout = 2 * time.Minute
 	// pauseMax is the longest pause of an instance, twice the group's session timeout.
 	pauseMax = 20 * time.Second
 )
