@@ -117,6 +117,11 @@ func (c *Cleaned) finish() (seglog.Segment, error) {
 	err := d.disk.Sync(c.file, durable.PromiseCleaned) // P1: after the exchange the retained records exist only here
 	err = cmp.Or(err, c.file.Close())
 	c.file = nil
+	if err == nil {
+		// This sync guarantees that the last rename of an earlier exchange is durable. Otherwise recovery
+		// would repeat that exchange with the incomplete indexes of this segment.
+		err = d.disk.SyncDir(c.p.path(), durable.PromiseCleaned)
+	}
 	for suffix, b := range map[string][]byte{seglog.IndexSuffix: c.index, seglog.TimeIndexSuffix: c.times, seglog.TxnIndexSuffix: c.aborted} { //det:ok separate files
 		// A transaction index that has lost all its entries is replaced by an empty file, so that recovery can
 		// repeat the steps of the exchange.
