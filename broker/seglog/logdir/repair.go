@@ -39,7 +39,7 @@ func (v *CleanView) batches(from int64, maxBytes int) ([]byte, error) {
 		defer e.Release()
 		b := make([]byte, e.Len)
 		n, failed := e.File.ReadAt(b, e.Off)
-		if b = v.Valid(b[:n], from); len(b) > 0 && !v.overlapsPrevious(b, from, e) {
+		if b = v.Valid(b[:n], from); len(b) > 0 {
 			return b, nil
 		}
 		err = cmp.Or(failed, io.ErrUnexpectedEOF)
@@ -49,22 +49,6 @@ func (v *CleanView) batches(from int64, maxBytes int) ([]byte, error) {
 	}
 	// A short or unreadable file may also be a hole.
 	return nil, v.p.wrapRead(errors.Join(fmt.Errorf("%w: no valid batch contains offset %d", ErrCorrupt, from), err))
-}
-
-// overlapsPrevious reports whether the first batch, which a read at from has found in e, claims an
-// offset of an earlier batch. No checksum covers a base offset, and a read that starts at a cached
-// position does not see the previous batch.
-func (v *CleanView) overlapsPrevious(batches []byte, from int64, e *Extent) bool {
-	h, err := batch.ParseHeader(batches)
-	if err != nil || h.BaseOffset == from {
-		return false
-	}
-	other, err := v.p.Read(seglog.ReadPlan{From: h.BaseOffset, UpTo: v.End, MaxBytes: 1, AtLeastOne: true, Start: seglog.Unknown(), End: seglog.Unknown()})
-	if other == nil {
-		return errors.Is(err, ErrCorrupt)
-	}
-	defer other.Release()
-	return other.Off != e.Off
 }
 
 // Valid returns the longest prefix of batches that can stand in this log at the offset from. The

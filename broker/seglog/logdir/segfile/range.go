@@ -87,7 +87,10 @@ func (r *Reader) beyond(e *Range, plan *seglog.ReadPlan) error {
 func (r *Reader) begin(e *Range, plan *seglog.ReadPlan) (batch.Header, error) {
 	if plan.Start.Segment == r.base && plan.From >= r.base {
 		e.Off = plan.Start.Byte
-		return r.known(e, plan.From)
+		// No checksum covers a base offset. Only a search can verify one that is below plan.From.
+		if head, err := r.known(e, plan.From); err != nil || head.Length == 0 || head.BaseOffset == plan.From {
+			return head, err
+		}
 	}
 	var entry seglog.IndexEntry
 	if plan.From > r.base {
