@@ -63,7 +63,13 @@ func TestInterruptedRestartReopensNoTransaction(t *testing.T) {
 // reopenClone recovers the state that a kill would leave. The running log directory is not affected.
 func reopenClone(t *testing.T, w *world) (*world, map[kafka.TopicPartition]seglog.State) {
 	t.Helper()
-	clone := &world{fs: w.fs.(*memfs.FS).Clone(), clk: w.clk, cfg: w.cfg, logs: w.logs}
+	return reopenOn(t, w, w.fs.(*memfs.FS).Clone())
+}
+
+// reopenOn recovers a copy of the world's disk.
+func reopenOn(t *testing.T, w *world, image *memfs.FS) (*world, map[kafka.TopicPartition]seglog.State) {
+	t.Helper()
+	clone := &world{fs: image, clk: w.clk, cfg: w.cfg, logs: w.logs}
 	clone.cfg.FS = clone.fs
 	return reopen(t, clone)
 }

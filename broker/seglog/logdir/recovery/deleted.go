@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/moldau/moldau/broker/batch"
@@ -21,7 +22,8 @@ import (
 // restoreEmptySegment adds the empty segment that follows a log's deleted records, if a power loss
 // has left no file for the last segment in the marks and the journal. The journal may have only the
 // last batches of that segment, and the power loss may have restored the file of an earlier
-// segment. Neither may become the active segment.
+// segment. Neither may become the active segment. A later segment that was never synced may not
+// become the first segment either, because the log would lose its producers and its leader epoch.
 func (p *partition) restoreEmptySegment() {
 	base, end := int64(-1), int64(-1)
 	if x := p.resume; x != nil {
@@ -30,8 +32,10 @@ func (p *partition) restoreEmptySegment() {
 	if n := len(p.entries); n > 0 && p.entries[n-1].Last >= end {
 		base, end = p.entries[n-1].Segment, p.entries[n-1].Last+1
 	}
-	if i, _ := p.file(base); i == len(p.files) && end == p.start {
-		p.files = append(p.files, File{Base: p.start})
+	i, _ := p.file(base)
+	onlyUnsynced := i < len(p.files) && p.files[i].Base > p.start && p.start > 0 && p.synced <= p.start
+	if end == p.start && (i == len(p.files) || onlyUnsynced) {
+		p.files = slices.Insert(p.files, i, File{Base: p.start})
 	}
 }
 
@@ -46,7 +50,14 @@ func (p *partition) dropBelowStart() error {
 	if len(p.files) == 0 || x != nil && x.Last().Base >= p.files[0].Base || x == nil && n+len(p.orphans) == 0 {
 		return nil
 	}
-	err := p.followBelow(p.files[0].Base)
+	to := p.files[0].Base
+	err := p.followBelow(p.below, p.orphans, to)
+	if err == nil && x == nil && p.producersTo < to {
+		// The oldest segments may be incomplete, because the marks had their producers.
+		if files, orphans := p.belowFrom(p.producersTo); len(files)+len(orphans) < n+len(p.orphans) {
+			err = p.followBelow(files, orphans, to)
+		}
+	}
 	for _, f := range p.below {
 		p.skipSync(seglog.FileName(f.Base, seglog.LogSuffix))
 	}
@@ -56,6 +67,18 @@ func (p *partition) dropBelowStart() error {
 	return err
 }
 
+// belowFrom returns the files and the orphans from the last file that starts at or below offset.
+func (p *partition) belowFrom(offset int64) (files []File, orphans []journal.Item) {
+	files, orphans = p.below, p.orphans
+	for len(files) > 1 && files[1].Base <= offset {
+		files = files[1:]
+	}
+	for len(files) > 0 && files[0].Base <= offset && len(orphans) > 0 && orphans[0].Segment < files[0].Base {
+		orphans = orphans[1:]
+	}
+	return files, orphans
+}
+
 // skipSync removes a .log file from the list of files to sync.
 func (p *partition) skipSync(file string) {
 	p.dirty = slices.DeleteFunc(p.dirty, func(d string) bool { return d == file })
@@ -63,10 +86,10 @@ func (p *partition) skipSync(file string) {
 
 // followBelow finds the producers that wrote to the log below the offset to, where its first
 // segment starts. Like verifiedScan, it rereads data that appears corrupt.
-func (p *partition) followBelow(to int64) error {
+func (p *partition) followBelow(files []File, orphans []journal.Item, to int64) error {
 	var before *seglog.CutError
 	for n := range scansMax {
-		s, err := p.scanBelow(to)
+		s, err := p.scanBelow(files, orphans, to)
 		if err != nil {
 			return err
 		}
@@ -85,7 +108,7 @@ func (p *partition) followBelow(to int64) error {
 
 // scanBelow scans the segments below the log start offset, starting at the resume point or at the
 // first of them.
-func (p *partition) scanBelow(to int64) (*scanned, error) {
+func (p *partition) scanBelow(files []File, orphans []journal.Item, to int64) (*scanned, error) {
 	s := &scanned{}
 	var first seglog.Segment
 	cfg := seglog.ScanConfig{IndexInterval: indexIntervalDefault}
@@ -93,13 +116,12 @@ func (p *partition) scanBelow(to int64) (*scanned, error) {
 		first, cfg.Next, cfg.Epochs = *x.Last(), x.End, x.Epochs
 		s.producers = seglog.NewProducerTable(0, x.Producers)
 	} else {
-		first = seglog.EmptySegment(p.lowest(), p.Clock.Wall())
+		first = seglog.EmptySegment(lowest(files, orphans), p.Clock.Wall())
 		cfg.Next, cfg.Whole = first.Base, true
 		s.producers = seglog.NewProducerTable(0, p.producersAt(first.Base))
 	}
 	cfg.Producers = s.producers
 	s.scanner = seglog.NewScanner(cfg)
-	files, orphans := p.below, p.orphans
 	for s.cut == nil && s.scanner.Next() < to && len(files)+len(orphans) > 0 {
 		if len(orphans) == 0 || len(files) > 0 && files[0].Base <= orphans[0].Segment {
 			f := files[0]
@@ -137,15 +159,15 @@ func (p *partition) deletedEpoch(s *scanned) ([]seglog.EpochStart, int32) {
 	return []seglog.EpochStart{{Epoch: epoch, Offset: s.scanner.Next()}}, epoch
 }
 
-// lowest returns the base offset of the first segment below the log start offset.
-func (p *partition) lowest() int64 {
+// lowest returns the base offset of the first segment that has a file or an orphan.
+func lowest(files []File, orphans []journal.Item) int64 {
 	switch {
-	case len(p.orphans) == 0:
-		return p.below[0].Base
-	case len(p.below) == 0:
-		return p.orphans[0].Segment
+	case len(orphans) == 0:
+		return files[0].Base
+	case len(files) == 0:
+		return orphans[0].Segment
 	}
-	return min(p.below[0].Base, p.orphans[0].Segment)
+	return min(files[0].Base, orphans[0].Segment)
 }
 
 // orphans scans the journal's entries of a segment that has no file.
@@ -227,7 +249,7 @@ func (p *partition) restartProducers(base int64) []seglog.ProducerEntry {
 		return nil
 	}
 	b, err := vfs.ReadFile(p.Disk.FS, p.Path+"/"+seglog.RestartProducersFile(base), size)
-	if err != nil {
+	if p.readErr = cmp.Or(p.readErr, err); err != nil {
 		return nil
 	}
 	entries, err := seglog.DecodeProducers(b)

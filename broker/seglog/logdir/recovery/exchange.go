@@ -131,13 +131,13 @@ func (p *partition) exchanged() bool {
 func (p *partition) reread(f File, next int64) (seglog.Segment, bool) {
 	s := &scanned{scanner: seglog.NewScanner(seglog.ScanConfig{Next: f.Base, IndexInterval: indexIntervalDefault, Epochs: p.resume.Epochs, EpochsFrom: p.start})}
 	done, err := p.scanSegment(s, f, seglog.EmptySegment(f.Base, p.Clock.Wall()))
-	if p.rereadErr = cmp.Or(p.rereadErr, err); err != nil || done || s.cut != nil || s.scanner.Next() != next {
+	if p.readErr = cmp.Or(p.readErr, err); err != nil || done || s.cut != nil || s.scanner.Next() != next {
 		return seglog.Segment{}, false
 	}
 	seg := s.scanner.Segment()
 	s.rebuilt[0].next = next // keep the cleaner's durable indexes, the only record of which transactions were aborted
 	if err := p.rebuildIndex(&seg, s.rebuilt[0], false); err != nil {
-		p.rereadErr = cmp.Or(p.rereadErr, err)
+		p.readErr = cmp.Or(p.readErr, err)
 		return seg, false
 	}
 	return seg, true

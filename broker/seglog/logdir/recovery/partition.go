@@ -50,8 +50,9 @@ type partition struct {
 	orphans []journal.Item
 	// epochBelow is the leader epoch of the last batch in those segments, or -1 if it is unknown.
 	epochBelow int32
-	// rereadErr is the first file system error of reread. The marks then have an outdated segment.
-	rereadErr error
+	// readErr is the first file system error of reread or restartProducers. Recovery must then fail,
+	// because it would continue with an outdated segment or without some producers.
+	readErr error
 
 	// proved is the offset up to which the marks and the journal prove the log durable. claimed is
 	// the highest offset that anything in them reaches.

@@ -51,6 +51,9 @@ func (p *partition) repair(s *scanned) (seglog.State, error) {
 		s.producers.Add(p.restartProducers(p.start))
 		s.producers.AdoptCoordinatorEpochs(p.producers)
 	}
+	if p.readErr != nil {
+		return seglog.State{}, p.readErr
+	}
 	if err := p.rebuildIndexes(s); err != nil {
 		return seglog.State{}, err
 	}
@@ -266,16 +269,21 @@ func (p *partition) appendEntries(base int64, n int, offsets []seglog.IndexEntry
 	for _, e := range offsets {
 		buf = seglog.AppendIndexEntry(buf, base, e)
 	}
-	file := p.Path + "/" + seglog.FileName(base, seglog.IndexSuffix)
-	if err := durable.AppendTo(&p.Disk.Reserve, file, buf, int64(n)*seglog.IndexEntryLen, true); err != nil {
+	if err := p.extend(seglog.FileName(base, seglog.IndexSuffix), buf, int64(n)*seglog.IndexEntryLen); err != nil {
 		return err
 	}
 	buf = buf[:0]
 	for _, e := range times {
 		buf = seglog.AppendTimeEntry(buf, base, e)
 	}
-	file = p.Path + "/" + seglog.FileName(base, seglog.TimeIndexSuffix)
-	return durable.AppendTo(&p.Disk.Reserve, file, buf, int64(nt)*seglog.TimeEntryLen, true)
+	return p.extend(seglog.FileName(base, seglog.TimeIndexSuffix), buf, int64(nt)*seglog.TimeEntryLen)
+}
+
+// extend appends b to an index file of the given size. It records the new size, because a second scan
+// may rebuild the index again.
+func (p *partition) extend(file string, b []byte, size int64) error {
+	p.names[file] = size + int64(len(b))
+	return durable.AppendTo(&p.Disk.Reserve, p.Path+"/"+file, b, size, true)
 }
 
 // shorten truncates an index file to size if it is longer.

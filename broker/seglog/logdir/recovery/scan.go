@@ -92,8 +92,8 @@ func (p *partition) scan() (*scanned, error) {
 	if p.resume != nil && !p.resumable(s) {
 		p.dropResume()
 	}
-	if p.rereadErr != nil {
-		return s, p.rereadErr
+	if p.readErr != nil {
+		return s, p.readErr
 	}
 	cfg := seglog.ScanConfig{IndexInterval: indexIntervalDefault, EpochsFrom: p.start}
 	var first seglog.Segment
