@@ -2,6 +2,7 @@ package logdir
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/moldau/moldau/broker/seglog"
 )
@@ -10,6 +11,17 @@ import (
 // by id. A deleted log's entries must therefore be removed before a new topic with that name gets a
 // log. Otherwise, after a crash, the new log would inherit the old high watermark, or inherit the
 // old log start offset and lose all records below it.
+
+// encodeCheckpoint encodes the first entry of each partition, because a repeated entry makes the whole file
+// invalid. CutUngranted opens a log before it is adopted, so a log can be both open and not adopted.
+func encodeCheckpoint(entries []seglog.OffsetEntry) []byte {
+	seen := make(map[seglog.PartitionName]bool, len(entries))
+	return seglog.EncodeOffsets(slices.DeleteFunc(entries, func(e seglog.OffsetEntry) (repeated bool) {
+		name := seglog.PartitionName{Topic: e.Topic, Partition: e.Partition}
+		repeated, seen[name] = seen[name], true
+		return repeated
+	}))
+}
 
 // writeWatermarks rewrites the high watermark checkpoint. Recovery uses this file to find the
 // entries of deleted logs, so those entries are first removed from the other checkpoints.

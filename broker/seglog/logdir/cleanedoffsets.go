@@ -60,7 +60,7 @@ func (b *background) writeCleaned() error {
 		}
 	}
 	for _, r := range d.unadopted() {
-		if end := d.cleaned[seglog.PartitionName{Topic: r.Topic, Partition: r.ID.Partition}]; end > 0 {
+		if end := d.cleaned[seglog.PartitionName{Topic: r.Topic, Partition: r.ID.Partition}]; end > 0 && d.partition(r.ID) == nil {
 			entries = append(entries, seglog.OffsetEntry{Topic: r.Topic, Partition: r.ID.Partition, Offset: end})
 		}
 	}

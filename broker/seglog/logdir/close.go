@@ -186,11 +186,7 @@ func (b *background) writeKafkaCheckpoints() error {
 }
 
 func (b *background) writeOffsets(name string, offset func(*Partition) int64) error {
-	parts := b.d.partitions()
-	entries := make([]seglog.OffsetEntry, len(parts))
-	for i, p := range parts {
-		entries[i] = seglog.OffsetEntry{Topic: p.topic, Partition: p.id.Partition, Offset: offset(p)}
-	}
+	var entries []seglog.OffsetEntry
 	for _, r := range b.d.unadopted() {
 		e := seglog.OffsetEntry{Topic: r.Topic, Partition: r.ID.Partition, Offset: r.State.End}
 		switch name {
@@ -201,8 +197,11 @@ func (b *background) writeOffsets(name string, offset func(*Partition) int64) er
 		}
 		entries = append(entries, e)
 	}
+	for _, p := range b.d.partitions() {
+		entries = append(entries, seglog.OffsetEntry{Topic: p.topic, Partition: p.id.Partition, Offset: offset(p)})
+	}
 	// At a clean shutdown .kafka_cleanshutdown vouches for this file. Otherwise it is rebuildable.
-	err := b.d.disk.ReplaceFile(b.d.cfg.Path, name, seglog.EncodeOffsets(entries), durable.PromiseCleanFiles, durable.PromiseCleanFiles)
+	err := b.d.disk.ReplaceFile(b.d.cfg.Path, name, encodeCheckpoint(entries), durable.PromiseCleanFiles, durable.PromiseCleanFiles)
 	if err != nil {
 		return fmt.Errorf("checkpoint: %w", err)
 	}

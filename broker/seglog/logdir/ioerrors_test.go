@@ -301,7 +301,29 @@ func TestReadOfALoweredBaseOffset(t *testing.T) {
 		t.Errorf("the read within the intact batch returns %v", err)
 	}
 	f.(memfs.Damager).Damage([]byte{1}, position+7)
+	fetch := seglog.ReadPlan{From: 3, UpTo: 6, MaxBytes: 1 << 20, Start: l.log.StartOf(3), End: l.log.EndOf(6)}
+	if _, err := l.p.Read(fetch); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("the fetch of the corrupt batch returns %v", err)
+	}
 	if _, err := v.Batches(3, 1); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("the read of the corrupt batch returns %v", err)
+	}
+}
+
+func TestFullDiskLeavesNoPartialSnapshot(t *testing.T) {
+	s := newSequence(t, 0)
+	s.fs.OnCall(func(c memfs.Call) error {
+		if c.Op == memfs.OpWrite && strings.HasSuffix(c.Name, seglog.SnapshotSuffix) {
+			return vfs.ErrNoSpace
+		}
+		return nil
+	})
+	s.l.append(1, 100)
+	base := s.l.roll()
+	s.l.append(1, 100)
+	s.w.settle()
+	s.w.drain()
+	if info, err := s.fs.Stat(s.l.p.path() + "/" + seglog.FileName(base, seglog.SnapshotSuffix)); err == nil {
+		t.Errorf("a snapshot of %d bytes remains", info.Size)
 	}
 }

@@ -1,12 +1,14 @@
 package logdir
 
 import (
+	"errors"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/disk/vfs"
 )
 
 // TestRecoverySyncsATruncatedSegment kills a process after a truncation. Recovery cannot know whether the
@@ -31,5 +33,49 @@ func TestRecoverySyncsATruncatedSegment(t *testing.T) {
 	})
 	if reopen(t, w); !synced.Load() {
 		t.Error("recovery has not synced the truncated segment")
+	}
+}
+
+// TestCheckpointListsATruncatedLogOnce writes a checkpoint between CutUngranted and Adopt.
+func TestCheckpointListsATruncatedLogOnce(t *testing.T) {
+	s := newSequence(t, 0)
+	s.l.append(1, 100)
+	s.l.epoch = 9
+	s.l.append(1, 100)
+	s.w.settle()
+	cfg := s.w.cfg
+	cfg.FS = s.fs.Clone()
+	d, err := Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = d.Close(false, 0) }()
+	if err := errors.Join(d.CutUngranted(s.l.id, 8), d.background.call(d.background.writeWatermarks)); err != nil {
+		t.Fatal(err)
+	}
+	raw, _ := vfs.ReadFile(cfg.FS, cfg.Path+"/"+seglog.HighWatermarkFile, 1<<10)
+	if entries, err := seglog.ParseOffsets(raw); err != nil || len(entries) != 1 {
+		t.Errorf("the checkpoint is %q: %v", raw, err)
+	}
+}
+
+// TestTruncationDuringABackgroundSync checks that the next background sync reports the remaining records.
+func TestTruncationDuringABackgroundSync(t *testing.T) {
+	w := newWorld(t, memfs.New(), nil)
+	w.open()
+	defer func() { _ = w.d.Close(false, 0) }()
+	w.create(1, cachedOptions())
+	l := w.logs[0]
+	l.append(1, 100)
+	l.append(1, 100)
+	l.awaitWritten()
+	if err := w.d.lane.call(func(l *lane) { l.snapshots(wantSync) }); err != nil {
+		t.Fatal(err)
+	}
+	l.truncate(1)
+	w.checkpoint(false)
+	var durable int64
+	if err := w.d.committer.call(func(*committer) error { durable = l.p.commit.durable; return nil }); err != nil || durable != 1 {
+		t.Errorf("the log is durable up to %d, not 1: %v", durable, err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
+	"github.com/moldau/moldau/disk/vfs"
 )
 
 // newSegment returns the in-memory state of an empty segment.
@@ -97,14 +98,18 @@ func (d *Dir) unpin(s *segment) {
 	}
 }
 
-// writeRebuildable writes a file that can be rebuilt, without a sync.
+// writeRebuildable writes a file that can be rebuilt, without a sync. It leaves no partial file on a full
+// disk.
 func (d *Dir) writeRebuildable(name string, data []byte) error {
 	f, err := d.files.Create(name)
 	if err != nil {
 		return err
 	}
 	_, err = f.WriteAt(data, 0)
-	return cmp.Or(err, f.Close())
+	if err = cmp.Or(err, f.Close()); errors.Is(err, vfs.ErrNoSpace) {
+		return cmp.Or(d.cfg.FS.Remove(name), err)
+	}
+	return err
 }
 
 // syncRebuildable syncs a file on which no guarantee depends.

@@ -251,6 +251,9 @@ func (d *Dir) cutFiles(o *cutOp) error {
 	}
 	unlinked := (*segment).unlinked
 	t.syncing, t.unsynced = slices.DeleteFunc(t.syncing, unlinked), slices.DeleteFunc(t.unsynced, unlinked)
+	for _, s := range t.syncing { // a background sync reports nothing for a log that was truncated in the meantime
+		t.unsynced = addSegment(t.unsynced, s)
+	}
 	return d.cutEpochs(p, t.epochs.TruncateEnd(t.end))
 }
 
