@@ -53,7 +53,7 @@ func (e *episode) clean(l *log) {
 	after := e.verify(l)
 	e.require(result.Expired == 0 || l.part.ExpiredSince(reader), "%v: a reader does not learn that tombstones have expired", l)
 	if !j.Tail {
-		e.checkCleaned(l, j, after, result.End)
+		e.checkCleaned(l, j, before, after, result.End)
 	}
 }
 
@@ -94,18 +94,26 @@ func (l *log) newest(below int64) map[string]int64 {
 	return newest
 }
 
+// offsets returns the offsets of the records and markers in batches.
+func offsets(batches []stored) map[int64]bool {
+	present := map[int64]bool{}
+	for _, b := range batches {
+		for _, r := range b.Records {
+			present[b.offset(&r)] = true
+		}
+	}
+	return present
+}
+
 // checkRecords checks that each missing record and marker has a reason, and that the last batch of each
 // producer remains.
 func (e *episode) checkRecords(l *log, batches []stored) {
 	if l.indexed <= l.start {
 		return // scan has compared all bytes
 	}
-	present, ends := map[int64]bool{}, map[int64]int64{}
+	present, ends := offsets(batches), map[int64]int64{}
 	for _, b := range batches {
 		ends[b.end] = b.ProducerID
-		for _, r := range b.Records {
-			present[b.offset(&r)] = true
-		}
 	}
 	_, of := l.transactions()
 	newest, remains, values := l.newest(l.indexed), map[*transaction]bool{}, map[string]bool{}
@@ -132,17 +140,18 @@ func (e *episode) checkRecords(l *log, batches []stored) {
 }
 
 // checkCleaned checks that a compaction up to the offset end has done its work.
-func (e *episode) checkCleaned(l *log, j *logdir.CleanJob, batches []stored, end int64) {
+func (e *episode) checkCleaned(l *log, j *logdir.CleanJob, before, after []stored, end int64) {
 	if j.Plan.Dirty == 0 {
 		return
 	}
 	e.require(end > j.Plan.From && end <= j.Plan.To, "%v: the compaction of %+v ends at %d", l, j.Plan, end)
 	_, of := l.transactions()
-	newest := l.newest(end)
-	for _, b := range batches {
+	// A compaction of the tail may have removed a key's newest record below end.
+	newest, seen := l.newest(end), offsets(before)
+	for _, b := range after {
 		for _, r := range b.Records {
 			if offset := b.offset(&r); offset >= l.start && b.end <= end && !b.Control {
-				stale := of[l.from(offset)[0]].aborted() || newest[string(r.Key)] > offset
+				stale := of[l.from(offset)[0]].aborted() || newest[string(r.Key)] > offset && seen[newest[string(r.Key)]]
 				e.require(!stale, "%v is compacted up to %d, but keeps the record at offset %d", l, end, offset)
 				waits := b.horizon >= 0 && (j.Away || b.horizon > j.Now || !l.expired[offset])
 				e.require(r.Value != nil || waits, "%v is compacted up to %d, but the tombstone at offset %d has the delete horizon %d", l, end, offset, b.horizon)

@@ -163,7 +163,9 @@ func (e *episode) damageMarks(l *log, _ []stored, c crash) {
 // later ones, and classify the log as damaged until the broker clears that.
 func (e *episode) damageSegment(l *log, batches []stored, c crash) {
 	batches = slices.DeleteFunc(batches, func(b stored) bool { return b.BaseOffset <= max(l.start, l.indexed) })
-	if !c.clean || len(batches) == 0 {
+	// Recovery repeats an exchange whose last rename was not durable, which would undo the damage.
+	swaps := slices.ContainsFunc(e.list(e.folder(l)), func(f vfs.Info) bool { return strings.HasSuffix(f.Name, seglog.SwapSuffix) })
+	if !c.clean || len(batches) == 0 || swaps {
 		e.recoverTwice(c)
 		return
 	}

@@ -236,7 +236,7 @@ func (x injection) mayBeIgnored() bool {
 			return !x.call.mutates()
 		}
 	}
-	return !x.call.mutates() && strings.Contains(x.name, "/moldau.producers")
+	return false
 }
 
 func (d *disk) openFile(c call, name string, open func(string) (vfs.File, error)) (vfs.File, error) {

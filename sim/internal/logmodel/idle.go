@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/disk/vfs"
 )
@@ -26,7 +27,7 @@ func (e *episode) wait(d time.Duration) bool {
 // pause waits until the marks must be in the journal.
 func (e *episode) pause(l *log) {
 	e.note("pause")
-	if durable := l.durable; e.wait(markDelay) && durable > l.found {
+	if durable := l.durable; e.wait(markDelay) && durable > l.found && l.options.Durability == kafka.DurabilitySync {
 		l.marked = max(l.marked, durable)
 	}
 }

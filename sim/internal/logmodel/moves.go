@@ -5,6 +5,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/disk/vfs"
 )
 
 // move moves a log to the other log directory while the log changes, or cancels such a move.
@@ -90,6 +91,10 @@ func (e *episode) locate(l *log) {
 func (e *episode) forgetSource(l *log) {
 	source := e.dirs[1-l.dir]
 	source.ForgetLost([]kafka.TopicPartition{l.id})
-	e.await("the removal of a departure marker", func() bool { _, moved := source.MovedTo(l.id); return !moved })
+	stays := func() bool { _, moved := source.MovedTo(l.id); return moved }
+	if e.checkAlive(); e.short && stays() {
+		e.must(vfs.ErrNoSpace) // the old log may stay until the next process
+	}
+	e.await("the removal of a departure marker", func() bool { return !stays() })
 	l.moving = false
 }
