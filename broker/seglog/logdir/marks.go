@@ -147,7 +147,7 @@ func (b *background) checkpoint(wants uint32) (err error) {
 		old = nil
 	}
 	if len(snaps) == 0 && len(blocks) == 0 && old == nil && !b.marks.Changed && !usedUp {
-		return nil
+		return b.renameDetached(false) // another job may have written the marks
 	}
 	// The jobs that close segments rolled before the snapshot were queued before the snapshot.
 	b.workSegments()

@@ -77,3 +77,27 @@ func TestRecoveryCannotReadTheProducersOfARestart(t *testing.T) {
 		t.Errorf("recovery returns %v", err)
 	}
 }
+
+// TestDeletedSegmentIsRemovedWithoutNewMarks writes the marks outside a checkpoint, while a deleted
+// segment waits for them.
+func TestDeletedSegmentIsRemovedWithoutNewMarks(t *testing.T) {
+	s := newSequence(t, 0)
+	w, l := s.w, s.l
+	l.append(1, 100)
+	w.settle()
+	l.setStart(l.log.Next())
+	l.rollAndDelete()
+	b := w.d.background
+	err := b.call(func() error {
+		var snaps []snap
+		err := w.d.lane.call(func(l *lane) { snaps, _ = l.snapshots(wantMarks) })
+		return errors.Join(err, b.merge(snaps), b.writeMarks())
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.checkpoint(false)
+	if _, err := s.fs.Stat(l.p.path() + "/" + seglog.FileName(0, seglog.LogSuffix)); err == nil {
+		t.Error("the deleted segment keeps its file")
+	}
+}
