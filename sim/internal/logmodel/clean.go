@@ -45,6 +45,7 @@ func (e *episode) clean(l *log) {
 	reader := l.part.StartRead()
 	result, err := v.Clean(j)
 	if e.checkAlive(); e.short && errors.Is(err, vfs.ErrNoSpace) {
+		e.verify(l) // some segments may have been exchanged
 		return
 	}
 	if e.must(err); !j.Tail {

@@ -75,7 +75,7 @@ func (e *episode) adoptAll(c crash) {
 
 // unaccountable reports whether a power loss may have left a log that the model cannot describe.
 func (l *log) unaccountable(st *seglog.State) bool {
-	headless := l.durable == l.origin && st.LogStart > max(l.start, l.restartAt) // only a later segment of a new log survives
+	headless := l.durable == l.origin && st.LogStart > l.start && st.LogStart != l.restartAt // only a later segment of a new log survives
 	return headless || l.haunted && st.End > l.durable
 }
 
@@ -88,6 +88,9 @@ func (e *episode) checkRecovered(l *log, st *seglog.State, c crash) {
 	}
 	if injected, _ := e.disk.state(); injected.fault != noFault { // an unreadable checkpoint counts as empty
 		l.hwSaved, l.cleanedSaved = 0, 0
+	}
+	if x.Recorded == seglog.Damaged { // recovery has rebuilt the indexes with the default interval
+		e.exactIndexes = false
 	}
 	least, marked := l.written, l.marked
 	if c.power {
