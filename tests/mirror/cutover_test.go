@@ -34,7 +34,7 @@ func TestCutover(t *testing.T) {
 	eventually(t, func() error { return same(strings.HasPrefix(from.read("table", 0), "0:"), false) })
 	aborted := from.begin("aborted")
 	write(t, aborted, "orders", 0, "aborted")
-	must(t, aborted.EndTransaction(t.Context(), kgo.TryAbort))
+	from.end(aborted, kgo.TryAbort)
 	from.commit("billing", "orders", 0, 3)
 	from.commit("local", "orders", 0, 3)
 
@@ -66,7 +66,7 @@ func TestCutover(t *testing.T) {
 	}
 	awaitCopies(t, from, to, "orders")
 	contains(t, rejected(t, "promote", from, to, "--wait", "0s"), "has an open transaction")
-	must(t, open.EndTransaction(t.Context(), kgo.TryCommit))
+	from.end(open, kgo.TryCommit)
 	eventually(t, func() error {
 		return errors.Join(same(to.config("orders", "segment.ms"), "604800000"), same(to.ends("orders"), []int64{7, 3, 2}),
 			same(to.status().Lag, mirrorinfo.Lag{State: mirrorinfo.Following}))
@@ -109,7 +109,7 @@ func TestFailoverAndFailback(t *testing.T) {
 	all := runMirror(t, primary, standby)
 	awaitCopies(t, primary, standby, "orders", "payments", "table")
 	stop(t, all)
-	must(t, torn.EndTransaction(t.Context(), kgo.TryCommit))
+	primary.end(torn, kgo.TryCommit)
 	primary.write("orders", 0, "lost")
 	primary.write("table", 0, "k=lost")
 	primary.commit("billing", "orders", 0, 4)

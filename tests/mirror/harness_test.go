@@ -166,6 +166,16 @@ func (c *cluster) begin(id string) *kgo.Client {
 	return client
 }
 
+// end ends a transaction and waits for its markers, which are written after the response.
+func (c *cluster) end(client *kgo.Client, how kgo.TransactionEndTry) {
+	c.t.Helper()
+	must(c.t, client.EndTransaction(c.t.Context(), how))
+	eventually(c.t, func() error {
+		ending, err := c.ListTransactions(c.t.Context(), nil, []string{"PrepareCommit", "PrepareAbort"})
+		return errors.Join(err, same(len(ending), 0))
+	})
+}
+
 func (c *cluster) offsets(list func(context.Context, ...string) (kadm.ListedOffsets, error), topic string) (offsets []int64) {
 	listed, _ := list(c.t.Context(), topic) // a failure gives a result that callers do not expect
 	for p := range int32(len(listed[topic])) {

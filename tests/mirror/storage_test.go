@@ -46,7 +46,7 @@ func TestTieringAndRestore(t *testing.T) {
 	stop(t, instance)
 	must(t, errors.Join(to.node.Stop(), os.RemoveAll(to.node.Data)))
 
-	must(t, open.EndTransaction(t.Context(), kgo.TryCommit))
+	from.end(open, kgo.TryCommit)
 	to = connect(t, node.Start(t, options(t, "", "", []string{"--restore=" + backups[len("moldau.store.url="):], store()})).Kafka)
 	instance = runMirror(t, from, to)
 	awaitCopies(t, from, to, "orders")

@@ -120,6 +120,13 @@ func (s *site) transact(records []*kgo.Record, end kgo.TransactionEndTry) {
 	s.check(client.BeginTransaction())
 	s.check(client.ProduceSync(s.Context(), records...).FirstErr())
 	s.check(client.EndTransaction(s.Context(), end))
+	eventually(s.T, func() error { // the markers are written after the response
+		ending, err := s.admin.ListTransactions(s.Context(), nil, []string{"PrepareCommit", "PrepareAbort"})
+		if _, ok := ending["writer"]; ok {
+			return errors.New("the transaction is not complete")
+		}
+		return err
+	})
 }
 
 // read returns the committed records of a partition from an offset to the last stable offset.
