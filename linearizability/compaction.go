@@ -72,10 +72,16 @@ func (c *logOrder) revived() {
 	if !c.p.topic.Compacted {
 		return
 	}
+	visible := map[uint64]bool{} // proves a commit whose response was lost
+	for _, op := range c.p.reads {
+		for i := 0; op.Read.Committed && i < len(op.Read.Records); i++ {
+			visible[op.Read.Records[i].Value] = true
+		}
+	}
 	newest := map[string]*history.Record{} // per key, in the final log
 	for i := range c.p.final.records {
 		r := &c.p.final.records[i]
-		if b := c.appends[r.Value]; b != nil && !c.maybeAborted(b) {
+		if b := c.appends[r.Value]; b != nil && (visible[r.Value] || !c.maybeAborted(b)) {
 			newest[r.Key] = r
 		}
 	}
