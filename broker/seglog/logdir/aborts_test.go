@@ -233,22 +233,7 @@ func (l *testLog) afterPowerLoss(seed uint64) ([]seglog.AbortedTxn, error) {
 // TestCleanedSegmentKeepsAbortedTransactions covers marks that describe a segment as it was before
 // cleaning. Recovery rereads the segment and keeps the transaction index that the cleaner wrote.
 func TestCleanedSegmentKeepsAbortedTransactions(t *testing.T) {
-	w := newWorld(t, memfs.New(), nil)
-	w.open()
-	if err := w.fs.SyncDir("/"); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = w.d.Close(false, 0) }()
-	w.create(1, syncOptions())
-	l := w.logs[0]
-	l.abort()
-	l.put("k", "old", "k", "new")
-	l.roll()
-	l.put("last", "v")
-	l.awaitDurable()
-	if r, err := l.clean(l.log.Next()); err != nil || r.Exchanges != 1 {
-		t.Fatalf("%+v: %v", r, err)
-	}
+	l := cleanedOnce(t).l
 	want, err := l.p.AbortedTransactions(0, l.log.Next())
 	if err != nil || len(want) != 1 {
 		t.Fatalf("cleaned, aborted transactions are %v: %v", want, err)
