@@ -172,7 +172,7 @@ func (s *script) body(op *history.Op, a args) {
 	case history.KindEpochEnd:
 		op.EpochEnd = &history.EpochEnd{Asked: int32(a.num("asked", 0)), Epoch: int32(a.num("ep", -1)), EndOffset: a.num("to", -1)}
 	case history.KindCommitOffset, history.KindFetchOffset:
-		op.Offset = &history.Offset{Group: "g", Member: a.str("m"), Generation: int32(a.num("gen", -1)), Value: a.num("off", -1), Metadata: a.str("meta"), CoordinatorEpoch: int32(a.num("ce", -1)), Replaced: a.has("replaced"), Txn: a.str("txn"), From: a.num("from", 0)}
+		op.Offset = &history.Offset{Group: "g", Member: a.str("m"), Generation: int32(a.num("gen", -1)), Value: a.num("off", -1), Metadata: a.str("meta"), CoordinatorEpoch: int32(a.num("ce", -1)), Replaced: a.has("replaced"), Stable: a.has("stable"), Txn: a.str("txn"), From: a.num("from", 0)}
 	case history.KindAssign, history.KindLeaveGroup, history.KindDeleteGroup:
 		op.Group = &history.Group{Group: "g", Member: a.str("m"), Generation: int32(a.num("gen", 1)), Consumer: a.has("consumer")}
 		if a.has("sub") {

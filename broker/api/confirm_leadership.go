@@ -5,6 +5,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/server"
 )
 
 // Some errors are fatal to a producer: OUT_OF_ORDER_SEQUENCE_NUMBER from a partition leader, and
@@ -13,6 +14,7 @@ import (
 // because it missed the producer's writes to the new leader. Before it returns such an error, the
 // broker therefore checks with the active controller that it is still the leader. If it is not, or
 // if no controller responds, the broker returns an error that makes the client look up the leader.
+// OffsetFetch uses the same check.
 
 // confirmations holds the responses that wait for a leadership check. All responses that arrive
 // during one check share the next check. The gate limits the number of Produce requests in the
@@ -69,6 +71,28 @@ func (h *Handler) ConfirmLeadership(stop <-chan struct{}) {
 		for _, then := range waiting {
 			then(current)
 		}
+	}
+}
+
+// stillLeads checks with the controller whether this broker has led a partition continuously since
+// an image.
+func (h *Handler) stillLeads(req *server.Request, id kafka.TopicPartition, since *metaimage.Image) bool {
+	return !replaceable(since, id) || h.ledThroughout(id, since, h.currentImage(req))
+}
+
+// currentImage waits for metadata that is at least as recent as this call. It returns nil if no
+// controller responds. req may be nil.
+func (h *Handler) currentImage(req *server.Request) *metaimage.Image {
+	if req != nil {
+		defer req.Waited(req.Now())
+	}
+	result := make(chan *metaimage.Image, 1)
+	h.confirmations.add(func(current *metaimage.Image) { result <- current })
+	select {
+	case current := <-result:
+		return current
+	case <-h.cfg.Life.Over():
+		return nil
 	}
 }
 

@@ -80,12 +80,16 @@ func (h *Handler) start(req *server.Request, body kmsg.Request, hd *shard.Handle
 	if hd == nil {
 		return nil
 	}
+	return h.groupCall(req, body, hd).Start()
+}
+
+// groupCall returns the call that passes body to a coordinator.
+func (h *Handler) groupCall(req *server.Request, body kmsg.Request, hd *shard.Handle) *shard.Call {
 	may := h.accessFor(req)
-	c := &shard.Call{
+	return &shard.Call{
 		Handle: hd, Body: body, ClientID: string(req.ClientID), ClientHost: "/" + req.Conn.Host,
 		Random: kafka.NewUUID(h.cfg.Entropy), Caller: coord.Caller{Caller: may.who, Authorizer: may.by},
 	}
-	return c.Start()
 }
 
 // await waits for a coordinator's response. It returns NOT_COORDINATOR if there is no coordinator,
@@ -171,31 +175,6 @@ func (h *Handler) deleteGroups(req *server.Request, r *kmsg.DeleteGroupsRequest)
 		one := *r
 		one.Groups = []string{id}
 		part, _ := h.callGroup(req, &one, id).(*kmsg.DeleteGroupsResponse)
-		if part == nil {
-			return nil
-		}
-		resp.Groups = append(resp.Groups, part.Groups...)
-	}
-	return resp
-}
-
-// offsetFetch handles OffsetFetch (key 9). From v8, a request can cover several groups (KIP-709).
-func (h *Handler) offsetFetch(req *server.Request, r *kmsg.OffsetFetchRequest) kmsg.Response {
-	dedupeOffsets(r)
-	if r.Version < 8 {
-		return h.callGroup(req, r, r.Group)
-	}
-	resp := kmsg.NewPtrOffsetFetchResponse()
-	bodies := make([]*kmsg.OffsetFetchRequest, len(r.Groups))
-	replies := make([]<-chan kmsg.Response, len(r.Groups))
-	for i, g := range r.Groups {
-		one := *r
-		one.Groups = []kmsg.OffsetFetchRequestGroup{g}
-		bodies[i] = &one
-		replies[i] = h.start(req, &one, h.coordinatorOf(g.Group))
-	}
-	for i, a := range replies {
-		part, _ := h.await(req, a, bodies[i]).(*kmsg.OffsetFetchResponse)
 		if part == nil {
 			return nil
 		}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/broker/shard"
 )
@@ -83,25 +82,6 @@ func fatalToProducer(resp kmsg.Response) bool {
 		return true
 	}
 	return false
-}
-
-// stillLeads checks with the controller whether this broker has led a partition continuously since
-// an image.
-func (h *Handler) stillLeads(req *server.Request, id kafka.TopicPartition, since *metaimage.Image) bool {
-	if !replaceable(since, id) {
-		return true
-	}
-	if req != nil {
-		defer req.Waited(req.Now())
-	}
-	leads := make(chan bool, 1)
-	h.confirmations.add(func(current *metaimage.Image) { leads <- h.ledThroughout(id, since, current) })
-	select {
-	case yes := <-leads:
-		return yes
-	case <-h.cfg.Life.Over():
-		return false
-	}
 }
 
 // awaitCall waits for a coordinator's response. It returns nil if the connection closes or the node

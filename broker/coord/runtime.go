@@ -222,7 +222,7 @@ func (r *Runtime) Handle(t Times, topics Topics, req Request) (replies []Reply) 
 	}
 	r.ready = r.ready[:0]
 	now := r.machineTimes(t)
-	if code := r.rejectCode(req.Body); code != kafka.ErrNone {
+	if code := r.rejectCode(&req); code != kafka.ErrNone {
 		return append(r.ready, Reply{req.Token, r.anyMachine().Refuse(req.Body, code)})
 	}
 	if req.Txn != nil || req.Marker != nil {
@@ -250,13 +250,13 @@ func (r *Runtime) checkTxn(req *Request) kafka.ErrorCode {
 }
 
 // rejectCode returns the error with which req must currently be rejected, or ErrNone.
-func (r *Runtime) rejectCode(req kmsg.Request) kafka.ErrorCode {
+func (r *Runtime) rejectCode(req *Request) kafka.ErrorCode {
 	switch {
 	case r.state == Idle:
 		return kafka.ErrNotCoordinator
 	case r.state == Loading:
 		return kafka.ErrCoordinatorLoadInProgress
-	case r.state == Failed, len(r.requests) >= repliesWaitingMax, r.closed && r.machine.Writes(req):
+	case r.state == Failed, len(r.requests) >= repliesWaitingMax, r.closed && (req.Unconfirmed || r.machine.Writes(req.Body)):
 		return kafka.ErrCoordinatorNotAvailable
 	}
 	return kafka.ErrNone

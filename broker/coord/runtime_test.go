@@ -256,6 +256,10 @@ func TestClosedLog(t *testing.T) {
 	if got := f.handle(2, Outcome{Immediate: []Reply{{2, newResponse()}}}); len(got) != 1 || code(got[0]) != kafka.ErrNone {
 		t.Fatalf("a read: %v", got)
 	}
+	unconfirmed := Request{Token: 2, Body: kmsg.NewPtrHeartbeatRequest(), Unconfirmed: true}
+	if got := f.rt.Handle(Times{}, nil, unconfirmed); len(got) != 1 || code(got[0]) != kafka.ErrCoordinatorNotAvailable {
+		t.Fatalf("an unconfirmed read: %v", got)
+	}
 	machine.reads = false
 	write := Outcome{Records: records(1), Replies: []Reply{{1, newResponse()}}}
 	if got := f.handle(3, write); len(got) != 1 || got[0].Token != 3 || code(got[0]) != kafka.ErrCoordinatorNotAvailable {

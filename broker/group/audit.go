@@ -74,7 +74,7 @@ func (m *Machine) auditStep(req *coord.Request) {
 	m.step.Audit = func() {
 		m.step.Audit = nil
 		resp := m.auditReplies(req)
-		invariant.Check(req == nil || m.Writes(req.Body) || len(m.step.Out.Records) == 0, "a read-only group request writes records")
+		invariant.Check(req == nil || req.Unconfirmed || m.Writes(req.Body) || len(m.step.Out.Records) == 0, "a read-only group request writes records")
 		if resp != nil && a.steps%auditEvery == 2 {
 			m.auditRejection(req.Body, resp)
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/mark"
 )
 
 // handleFetch handles OffsetFetch (key 9), versions 1 to 10. Version 2 adds fetching all offsets of
@@ -24,6 +25,10 @@ func (m *Machine) handleFetch(req *coord.Request, r *kmsg.OffsetFetchRequest) {
 		for i := range r.Groups {
 			resp.Groups = append(resp.Groups, m.fetchGroup(&r.Groups[i], r.Version, r.RequireStable))
 		}
+	}
+	if req.Unconfirmed {
+		mark.Hit("group.fetch-unconfirmed")
+		m.step.Record(offsetTombstone("", "", 0)) // no topic has an empty name, so this deletes nothing
 	}
 	m.step.ReplyCommitted(req, resp)
 }

@@ -61,10 +61,11 @@ type Call struct {
 	ClientID, ClientHost string
 	Random               kafka.UUID
 	// See coord.Request.
-	Caller     coord.Caller
-	ProducerID int64
-	Txn        *coord.Producer
-	Marker     *coord.Marker
+	Caller      coord.Caller
+	ProducerID  int64
+	Txn         *coord.Producer
+	Marker      *coord.Marker
+	Unconfirmed bool
 	// Admission identifies the transaction of Txn. See Produce for this field and for
 	// KnowsAbortable.
 	Admission      *Admission
@@ -119,7 +120,7 @@ func (c *Call) dispatch(s *Shard) {
 	}
 	hc.reply(hc.runtime.Handle(hc.times(s), hc.image(), coord.Request{
 		Token: hc.nextToken, Body: c.Body, ClientID: c.ClientID, ClientHost: c.ClientHost, Random: c.Random,
-		Caller: c.Caller, ProducerID: c.ProducerID, Txn: c.Txn, Marker: c.Marker,
+		Caller: c.Caller, ProducerID: c.ProducerID, Txn: c.Txn, Marker: c.Marker, Unconfirmed: c.Unconfirmed,
 	}))
 }
 

@@ -189,6 +189,8 @@ type Offset struct {
 	CoordinatorEpoch int32  `json:"coordinatorEpoch"` // may be Unknown
 	// Replaced is true if the responding coordinator had already been replaced and did not know it.
 	Replaced bool `json:"replaced,omitzero"`
+	// Stable is true for a fetch that set require_stable.
+	Stable bool `json:"stable,omitzero"`
 	// Txn is the transaction that a commit belongs to. The commit is in flight until the
 	// transaction ends. The transaction's output was computed from the input records in [From,
 	// Value).

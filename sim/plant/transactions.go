@@ -123,6 +123,11 @@ func around(by []string) []Plant {
 			Edits: []Edit{{group + "transactions.go", "\tif g == nil {\n\t\treturn true\n\t}\n\tfor i := range g.openTxns {", "\tif g == nil || len(g.openTxns) > 0 {\n\t\treturn true\n\t}\n\tfor i := range g.openTxns {"}},
 		},
 		{
+			Name: "stale-offsets-are-stable", Scenario: "transactions", By: append(by, "groups"),
+			About: "a replaced group coordinator returns its stale offsets as stable",
+			Edits: []Edit{{"broker/api/09_offset_fetch.go", "= r.RequireStable &&", "= r.Version < 0 &&"}},
+		},
+		{
 			Name: "aborted-offsets-count", Scenario: "transactions", By: append(by, "groups", "registers"),
 			About: "the offsets of an aborted transaction take effect",
 			Edits: []Edit{{group + "transactions.go", "\t\t\tif commit {\n", "\t\t\tif commit || len(offsets) > 0 {\n"}},

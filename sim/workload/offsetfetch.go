@@ -79,7 +79,9 @@ func (m *member) offsetFetchRequest(about []*offsetQuery, node int32) *kmsg.Offs
 		group := kmsg.NewOffsetFetchRequestGroup()
 		group.Group = q.of.Group
 		for _, at := range q.cursors {
-			q.ops = append(q.ops, q.of.offsetOp(history.KindFetchOffset, at, node, travel))
+			op := q.of.offsetOp(history.KindFetchOffset, at, node, travel)
+			op.Offset.Stable = req.RequireStable && req.Version >= offsetFetchStable
+			q.ops = append(q.ops, op)
 			if q.all {
 				continue
 			}
