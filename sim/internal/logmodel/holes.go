@@ -94,6 +94,9 @@ func (e *episode) checkAround(l *log, v *logdir.CleanView, batches []stored, hol
 		from := e.between(max(b.BaseOffset, l.start), b.end-1)
 		got, _, err := read(l.part, seglog.ReadPlan{From: from, UpTo: l.end(), MaxBytes: math.MaxInt32, Start: seglog.Unknown(), End: seglog.Unknown()})
 		verified, failure := v.Batches(from, math.MaxInt32)
+		if errors.Is(failure, logdir.ErrOffline) { // a fault has hit a background task
+			e.must(failure)
+		}
 		inHole := new(logdir.HoleError)
 		ok := want == nil && errors.As(err, &inHole) && inHole.Hole == hole && errors.As(failure, &inHole) || want != nil && err == nil && failure == nil
 		e.require(ok && bytes.Equal(got, want) && bytes.Equal(verified, want), "%v: a read at %d near %+v returns %d of %d bytes: %v, %v", l, from, hole, len(got), len(want), err, failure)
