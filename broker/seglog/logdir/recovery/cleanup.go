@@ -63,7 +63,7 @@ func (r *run) removeLeftovers(list []vfs.Info) error {
 			}
 		case isDeleted(info):
 			r.out.Deleted = append(r.out.Deleted, path)
-		case !info.Dir && strings.HasSuffix(info.Name, durable.TmpSuffix):
+		case !info.Dir && strings.HasSuffix(info.Name, durable.TmpSuffix) && info.Name != repairingFile:
 			if err := r.Disk.FS.Remove(path); err != nil {
 				return err
 			}

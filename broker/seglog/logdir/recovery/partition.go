@@ -40,8 +40,8 @@ type partition struct {
 	// restarted is set if the journal shows that the log restarted at its log start offset. If a crash
 	// interrupted the restart, the leader epoch file still describes the old log.
 	restarted bool
-	// truncated is set if the journal has a truncation of the log. The new length of a segment or of a
-	// transaction index may then exist only in the page cache.
+	// truncated is set if the journal has a truncation of the log, or if a recovery was interrupted. The
+	// new length of a segment or of an index may then exist only in the page cache.
 	truncated bool
 
 	// below lists the segments that are entirely below the log start offset. orphans holds the
@@ -69,7 +69,7 @@ type partition struct {
 // Recover recovers the partition in f without syncing its log. It fails only with file system
 // errors.
 func (r *Root) Recover(f Folder) (Log, error) {
-	p := &partition{Root: r, Folder: f, producersTo: -1, epochBelow: -1}
+	p := &partition{Root: r, Folder: f, producersTo: -1, epochBelow: -1, truncated: r.interrupted}
 	out := Log{Topic: f.Topic, ID: kafka.TopicPartition{Partition: f.Partition}}
 	if err := p.list(); err != nil {
 		return out, err
@@ -92,13 +92,15 @@ func (r *Root) Recover(f Folder) (Log, error) {
 	return out, err
 }
 
-// markTruncated requires a sync of the active segment after a truncation (rule F3), because the previous
-// process may have ended before its own sync.
+// markTruncated requires a sync of the active segment and the directory after a truncation (rule F3),
+// because the previous process may have ended before its own sync.
 func (p *partition) markTruncated() {
-	if !p.truncated || len(p.files) == 0 {
+	if !p.truncated {
 		return
 	}
-	p.changed = true
+	if p.changed, p.entriesChanged = true, true; len(p.files) == 0 {
+		return
+	}
 	file := seglog.FileName(p.files[len(p.files)-1].Base, seglog.LogSuffix)
 	if _, err := p.Disk.FS.Stat(p.Path + "/" + file); !errors.Is(err, fs.ErrNotExist) { // an empty segment may have no file
 		p.markDirty(file)

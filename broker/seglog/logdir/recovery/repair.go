@@ -299,7 +299,7 @@ func (p *partition) shorten(base int64, suffix string, size int64) error {
 // entries may describe lost batches whose offsets will be reused.
 func (p *partition) shortenTimes(base, size int64) error {
 	file := seglog.FileName(base, seglog.TimeIndexSuffix)
-	if err := p.shorten(base, seglog.TimeIndexSuffix, size); err != nil || p.names[file] <= size {
+	if err := p.shorten(base, seglog.TimeIndexSuffix, size); err != nil || p.names[file] <= size && !p.truncated {
 		return err
 	}
 	return durable.IgnoreMissing(p.Disk.SyncNamed(p.Path+"/"+file, durable.PromiseRecovered))

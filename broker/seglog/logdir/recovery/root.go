@@ -39,6 +39,8 @@ type Root struct {
 	// Kafka wrote the log directory.
 	StartsUnknown bool
 	Journal       *journal.Replay
+	// interrupted is set if the previous recovery may have left unsynced repairs in any log.
+	interrupted bool
 
 	// Kafka's checkpoints.
 	HighWatermarks, Starts, Points, Cleaned map[seglog.PartitionName]int64

@@ -48,7 +48,13 @@ func Run(cfg Config) (*Result, error) {
 	if err := r.removeBlank(); err != nil {
 		return nil, err
 	}
+	if err := r.beginRepairs(list); err != nil {
+		return nil, err
+	}
 	if r.out.Logs, err = r.partitions(r.partitionDirs(list)); err != nil {
+		return nil, err
+	}
+	if err := r.endRepairs(); err != nil {
 		return nil, err
 	}
 	if err := r.lowerCleaned(); err != nil {
@@ -67,6 +73,9 @@ func Run(cfg Config) (*Result, error) {
 
 // partitions recovers every partition directory and makes the logs durable.
 func (r *run) partitions(folders []Folder) ([]Log, error) {
+	if err := r.syncLastCut(); err != nil {
+		return nil, err
+	}
 	r.sequence = r.Journal.Sequence
 	r.cfg.Worker.ContinueJournal(r.Journal.Generation, r.Journal.Sequence, newestBlock(r.Journal.Files))
 	later := false

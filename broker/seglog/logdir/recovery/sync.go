@@ -1,12 +1,14 @@
 package recovery
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
+	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 )
 
 // A recovered log must be durable before its end counts as D. After a kill, thousands of partitions
@@ -25,6 +27,19 @@ import (
 // oldBlocksMax is the number of old blocks that may be kept, as a multiple of Config.BlocksMax. A
 // process that dies soon after each startup leaves more of them every time.
 const oldBlocksMax = 2
+
+// syncLastCut syncs the journal's last commit if it truncates a log. Recovery may remove that log's
+// files, which would look like corruption if a power loss then undid the commit.
+func (r *run) syncLastCut() error {
+	isLastCut := func(it journal.Item) bool { return it.Kind == journal.ItemCut && it.Sequence == r.Journal.Sequence }
+	at := &r.Journal.Last
+	for _, items := range r.Journal.Items { //det:ok any item decides
+		if at.Size > 0 && slices.ContainsFunc(items, isLastCut) {
+			return cmp.Or(r.Disk.Rewrite(at.File, at.Position, at.Size), r.Disk.SyncNamed(at.File, durable.PromiseReplayed))
+		}
+	}
+	return nil
+}
 
 // prepareJournal syncs the old journal and creates the first block of the new journal while the
 // partitions are being recovered. It reports whether the segment syncs may be deferred.
