@@ -1,8 +1,6 @@
 package api
 
 import (
-	"sync"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/metaimage"
@@ -18,14 +16,20 @@ import (
 func (h *Handler) offsetFetch(req *server.Request, r *kmsg.OffsetFetchRequest) kmsg.Response {
 	dedupeOffsets(r)
 	before := h.cfg.Manager.Image()
-	current := sync.OnceValue(func() *metaimage.Image { return h.currentImage(req) })
+	var current *metaimage.Image
+	checked := false
 	start := func(body kmsg.Request, groupID string) <-chan kmsg.Response {
 		hd := h.coordinatorOf(groupID)
 		if hd == nil {
 			return nil
 		}
 		call := h.groupCall(req, body, hd)
-		call.Unconfirmed = r.RequireStable && replaceable(before, hd.ID) && !h.ledThroughout(hd.ID, before, current())
+		if r.RequireStable && replaceable(before, hd.ID) {
+			if !checked {
+				current, checked = h.currentImage(req), true
+			}
+			call.Unconfirmed = !h.ledThroughout(hd.ID, before, current)
+		}
 		return call.Start()
 	}
 	if r.Version < 8 {
