@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/moldau/moldau/broker/seglog"
@@ -13,20 +14,33 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 )
 
-// killedBeforeSync runs do, and returns the disk that a kill leaves before the first sync of a file
-// whose name contains name.
-func killedBeforeSync(t *testing.T, fsys *memfs.FS, name string, do func()) (killed *memfs.FS) {
+// killedBefore runs do, and returns the disk that a kill leaves before the first call that matches.
+func killedBefore(t *testing.T, fsys *memfs.FS, matches func(memfs.Call) bool, do func()) (killed *memfs.FS) {
 	t.Helper()
 	var once sync.Once
 	fsys.OnCall(func(c memfs.Call) error {
-		if c.Op == memfs.OpSync && strings.Contains(c.Name, name) {
+		if matches(c) {
 			once.Do(func() { killed = fsys.Clone() })
 		}
 		return nil
 	})
 	do()
-	once.Do(func() { t.Fatalf("%s was not synced", name) })
+	once.Do(func() { t.Fatal("no call matches") })
 	return killed
+}
+
+// callOn matches the calls of one kind on files whose names contain name.
+func callOn(op memfs.Op, name string) func(memfs.Call) bool {
+	return func(c memfs.Call) bool { return c.Op == op && strings.Contains(c.Name, name) }
+}
+
+// dirSyncAfter matches the syncs of a directory after the first call that matches first.
+func dirSyncAfter(dir string, first func(memfs.Call) bool) func(memfs.Call) bool {
+	var seen atomic.Bool
+	return func(c memfs.Call) bool {
+		seen.CompareAndSwap(false, first(c))
+		return seen.Load() && callOn(memfs.OpSyncDir, dir)(c)
+	}
 }
 
 // TestRepairOfAKilledRecoveryIsSynced kills a recovery that has truncated a torn write. The next recovery
@@ -46,7 +60,7 @@ func TestRepairOfAKilledRecoveryIsSynced(t *testing.T) {
 			if err := errors.Join(err, durable.AppendTo(s.fs, name, torn, intact.Size, false), s.w.d.disk.SyncNamed(name, durable.PromiseRecovered)); err != nil {
 				t.Fatal(err)
 			}
-			killed := killedBeforeSync(t, s.fs, name, func() { reopen(t, s.w) })
+			killed := killedBefore(t, s.fs, callOn(memfs.OpSync, name), func() { reopen(t, s.w) })
 			reopenOn(t, s.w, killed)
 			for seed := range uint64(20) {
 				if got, err := killed.CrashClone(rand.New(rand.NewPCG(seed, 1))).Stat(name); err != nil || got.Size != intact.Size {
@@ -65,7 +79,7 @@ func TestRecoverySyncsARestartBeforeItRemovesFiles(t *testing.T) {
 	s.w.settle()
 	s.w.checkpoint(true)
 	name := s.l.p.segments()[0].Name(seglog.LogSuffix)
-	killed := killedBeforeSync(t, s.fs, journal.FilePrefix, func() { s.l.restartAt(100) })
+	killed := killedBefore(t, s.fs, callOn(memfs.OpSync, journal.FilePrefix), func() { s.l.restartAt(100) })
 	failure := errors.New("injected I/O error")
 	killed.OnCall(func(c memfs.Call) error {
 		if c.Op == memfs.OpSync && strings.Contains(c.Name, journal.FilePrefix) {
@@ -80,5 +94,30 @@ func TestRecoverySyncsARestartBeforeItRemovesFiles(t *testing.T) {
 	}
 	if _, err := killed.Stat(name); err != nil {
 		t.Error(err)
+	}
+}
+
+// TestRecoverySyncsASwapBeforeItRemovesFiles kills the cleaner before the name of a merged segment is
+// durable, and loses power after recovery has removed the old segments.
+func TestRecoverySyncsASwapBeforeItRemovesFiles(t *testing.T) {
+	s := newSequence(t, 0)
+	l := s.l
+	l.put("a", "old", "b", "v")
+	l.roll()
+	l.put("a", "new", "c", "v")
+	l.roll()
+	l.put("last", "v")
+	l.awaitDurable()
+	killed := killedBefore(t, s.fs, dirSyncAfter(l.p.path(), callOn(memfs.OpRename, seglog.LogSuffix)), func() {
+		if _, err := l.clean(l.log.Next()); err != nil {
+			t.Fatal(err)
+		}
+	})
+	during := killedBefore(t, killed, dirSyncAfter(l.p.path(), callOn(memfs.OpRemove, seglog.LogSuffix)), func() { reopenOn(t, s.w, killed) })
+	for seed := range uint64(40) {
+		_, states := reopenOn(t, s.w, during.CrashClone(rand.New(rand.NewPCG(seed, 1))))
+		if st := states[l.id]; st.End != l.log.Next() || standing(st) == seglog.Damaged {
+			t.Fatalf("seed %d: the log is %s and ends at %d, want %d", seed, standing(st), st.End, l.log.Next())
+		}
 	}
 }

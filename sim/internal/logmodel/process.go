@@ -2,6 +2,7 @@ package logmodel
 
 import (
 	"errors"
+	"io/fs"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -215,7 +216,7 @@ func (e *episode) checkReported(injected injection, err error) {
 	if injected.mayBeIgnored() || err != nil && !mustFail {
 		return
 	}
-	if _, err := e.disk.Stat(injected.name); err != nil && injected.call == callSync && strings.HasSuffix(injected.name, seglog.LogSuffix) {
+	if _, err := e.disk.Stat(injected.name); errors.Is(err, fs.ErrNotExist) && injected.call == callSync && strings.HasSuffix(injected.name, seglog.LogSuffix) {
 		return // the segment was removed during the sync
 	}
 	for i := 0; i < 10 && len(emitted[logdir.DirectoryOffline](e.process)) == 0; i++ {

@@ -82,6 +82,10 @@ func (p *partition) endExchange(infos []vfs.Info, base int64, swap vfs.Info) err
 			gone = append(gone, b)
 		}
 	}
+	// After a kill the name of swap may not be durable yet, and swap is about to become the only copy.
+	if err := p.Disk.SyncDir(p.Path, durable.PromiseSwap); err != nil {
+		return err
+	}
 	p.entriesChanged = true
 	return p.Disk.FinishExchange(p.Path, base, gone)
 }

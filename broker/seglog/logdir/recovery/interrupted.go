@@ -22,7 +22,9 @@ func (r *run) beginRepairs(list []vfs.Info) error {
 	}
 	f, err := r.Disk.Reserve.Create(r.Dir + "/" + repairingFile)
 	if err != nil {
-		return durable.IgnoreGoneOrFull(err) // the node must start to free space
+		// The node must start to free space. The previous recovery may have run without the file too.
+		r.interrupted = true
+		return durable.IgnoreGoneOrFull(err)
 	}
 	return f.Close()
 }

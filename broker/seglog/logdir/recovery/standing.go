@@ -15,6 +15,9 @@ func (p *partition) readStanding() error {
 	if err == nil {
 		p.recorded, err = seglog.DecodeStanding(b)
 	}
+	if err == nil && p.interrupted { // the file must be durable before the log is truncated
+		err = p.Disk.SyncDir(p.Path, durable.PromiseStandingEntry)
+	}
 	return err
 }
 
