@@ -27,25 +27,25 @@ func (c *client) stableOffset(version int16) (int64, kafka.ErrorCode) {
 	return resp.Groups[0].Topics[0].Partitions[0].Offset, kafka.ErrNone
 }
 
-// A coordinator returns stable offsets if the controller or its followers confirm that it still
-// leads. Without either, a successor may have newer offsets.
-func TestStableOffsetsNeedConfirmedLeadership(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t)
-	defer c.stopAll()
+// replicatedCoordinator starts controller 1 and two brokers, both of which must be in sync for a commit. It
+// commits offset 7, and returns a client of the coordinator and the ID of the other broker.
+func (c *cluster) replicatedCoordinator(announced bool) (cl *client, follower int32) {
+	c.t.Helper()
+	least := config.Property{Name: "min.insync.replicas", Value: "2"}
 	voter := config.Property{Name: "controller.quorum.voters", Value: "1@" + controllerAddress(1)}
 	session := config.Property{Name: "broker.session.timeout.ms", Value: "600000"}
-	c.begin(1, voter, session, config.Property{Name: "process.roles", Value: "controller"}, config.Property{Name: "listeners", Value: "CONTROLLER://n1:9093"})
+	c.begin(1, voter, session, least, config.Property{Name: "process.roles", Value: "controller"}, config.Property{Name: "listeners", Value: "CONTROLLER://n1:9093"})
 	brokers := []int32{2, 3}
 	for _, id := range brokers {
-		c.begin(id, voter, session, unannounced, config.Property{Name: "process.roles", Value: "broker"},
+		c.begin(id, voter, session, least, config.Property{Name: "controlled.shutdown.enable", Value: fmt.Sprint(announced)},
+			config.Property{Name: "process.roles", Value: "broker"},
 			config.Property{Name: "broker.heartbeat.interval.ms", Value: "60000"}, // clients stay connected without a controller
 			config.Property{Name: "listeners", Value: fmt.Sprintf("PLAINTEXT://n%d:9092", id)},
 			config.Property{Name: "offsets.topic.num.partitions", Value: "1"},
 			config.Property{Name: "offsets.topic.replication.factor", Value: "2"},
 			config.Property{Name: "offsets.commit.timeout.ms", Value: "500"}).awaitReady()
 	}
-	cl := c.nodes[2].client()
+	cl = c.nodes[2].client()
 	cl.createTopicRF("t", 2)
 	cl.findCoordinator(testGroup)
 	c.await("a commit", func() bool {
@@ -53,22 +53,57 @@ func TestStableOffsetsNeedConfirmedLeadership(t *testing.T) {
 		cl = c.nodes[brokers[0]].client()
 		return cl.commit(testGroup, "t", 0, 7) == kafka.ErrNone
 	})
-	served := func() bool { offset, _ := cl.stableOffset(8); return offset == 7 }
-	c.await("a stable offset without a write", func() bool {
-		end := cl.groupsEnd(0)
-		return served() && cl.groupsEnd(0) == end
-	})
+	return cl, brokers[1]
+}
 
+// wantNoStableOffset requires an error after which all clients retry.
+func (c *client) wantNoStableOffset() {
+	c.t.Helper()
+	for _, version := range []int16{7, 8} {
+		if offset, code := c.stableOffset(version); code != kafka.ErrCoordinatorLoadInProgress {
+			c.t.Errorf("version %d: an isolated coordinator returned offset %d and %s", version, offset, code.Name())
+		}
+	}
+}
+
+// A coordinator returns stable offsets if its followers confirm that it still leads. Otherwise a
+// successor may have newer offsets.
+func TestStableOffsetsNeedConfirmedLeadership(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	defer c.stopAll()
+	cl, follower := c.replicatedCoordinator(false)
+	served := func() bool { offset, _ := cl.stableOffset(8); return offset == 7 }
+	end := cl.groupsEnd(0)
+	if c.await("a stable offset", served); cl.groupsEnd(0) == end {
+		t.Error("the coordinator has not committed a record")
+	}
 	c.stop(1)
 	c.await("a stable offset without a controller", served)
-
-	c.stop(brokers[1])
+	c.stop(follower)
 	if offset, err := cl.committed(testGroup, "t", 0); offset != 7 {
 		t.Errorf("without require_stable: got offset %d and error %v, want 7", offset, err)
 	}
-	for _, version := range []int16{7, 8} {
-		if offset, code := cl.stableOffset(version); code != kafka.ErrNotCoordinator {
-			t.Errorf("version %d: an isolated coordinator returned offset %d and %s", version, offset, code.Name())
-		}
+	cl.wantNoStableOffset()
+}
+
+// With too few in-sync replicas, the controller confirms the leadership.
+func TestStableOffsetsWithoutAppends(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	defer c.stopAll()
+	cl, follower := c.replicatedCoordinator(true)
+	c.stop(follower)
+	c.await("a smaller ISR", func() bool {
+		req := &kmsg.MetadataRequest{Version: 9, Topics: []kmsg.MetadataRequestTopic{{Topic: new("__consumer_offsets")}}}
+		return len(cl.roundTrip(req).(*kmsg.MetadataResponse).Topics[0].Partitions[0].ISR) == 1
+	})
+	if code := cl.commit(testGroup, "t", 0, 8); code != kafka.ErrCoordinatorNotAvailable {
+		t.Fatalf("a commit returned %s", code.Name())
 	}
+	for _, version := range []int16{7, 8} {
+		c.await("a stable offset", func() bool { offset, _ := cl.stableOffset(version); return offset == 7 })
+	}
+	c.stop(1)
+	cl.wantNoStableOffset()
 }

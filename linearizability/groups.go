@@ -257,7 +257,7 @@ func (g *groupCheck) committedOf(part history.TopicPartition, ops []*history.Op)
 			g.violation("uncommitted-offset", []*history.Op{op}, "group %s: offset %d of %s was fetched but never committed", g.name, op.Offset.Value, g.index.name(part))
 			return
 		}
-		newest := g.newestFor(op, acked)
+		newest := newestFor(op, acked)
 		if newest == nil || slices.ContainsFunc(forgets, func(at int64) bool { return at >= newest.Invoke && at <= op.Return }) {
 			return
 		}
@@ -270,9 +270,9 @@ func (g *groupCheck) committedOf(part history.TopicPartition, ops []*history.Op)
 
 // newestFor returns the latest acknowledged write that a fetch must reflect. As in Kafka, a
 // coordinator that is unaware of its replacement knows only its own writes and those of earlier
-// coordinators. It must not return them as stable offsets, unless a replaced controller misleads it.
-func (g *groupCheck) newestFor(fetch *history.Op, acked []*history.Op) *history.Op {
-	current := !fetch.Offset.Replaced || fetch.Offset.Stable && !g.mayBeMisled(fetch.Node, fetch.Return)
+// coordinators. It must not return them as stable offsets.
+func newestFor(fetch *history.Op, acked []*history.Op) *history.Op {
+	current := !fetch.Offset.Replaced || fetch.Offset.Stable
 	for _, w := range slices.Backward(acked) {
 		if current || w.Offset != nil && w.Offset.CoordinatorEpoch >= 0 && w.Offset.CoordinatorEpoch <= fetch.Offset.CoordinatorEpoch {
 			return w

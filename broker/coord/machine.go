@@ -51,9 +51,8 @@ type Request struct {
 	// Marker, if set, ends a transaction in the partition. As with Txn, the Runtime has already
 	// checked that the log would accept it.
 	Marker *Marker
-	// Unconfirmed marks a read that must be current, on a broker whose leadership the controller has
-	// not confirmed. The Machine must reply together with a record, which a replaced leader cannot
-	// commit.
+	// Unconfirmed marks a read that must be current, although the broker may have been replaced. The
+	// Machine must reply together with a record, which a replaced leader cannot commit.
 	Unconfirmed bool
 }
 

@@ -31,7 +31,7 @@ func (m *Machine) auditRejection(req kmsg.Request, resp kmsg.Response) {
 	invariant.Check(got == want, "the rejection of %T with %s has %d matching errors, want %d", req, cause.Name(), got, want)
 }
 
-// clientCode returns the error that Kafka sends for a cause. It differs where Java consumers treat the cause as fatal.
+// clientCode returns the error that a client gets for a cause. It differs where Java consumers treat the cause as fatal.
 func clientCode(req kmsg.Request, cause kafka.ErrorCode) kafka.ErrorCode {
 	switch key := kmsg.Key(req.Key()); {
 	case key == kmsg.Heartbeat && cause == kafka.ErrCoordinatorLoadInProgress:
@@ -39,7 +39,7 @@ func clientCode(req kmsg.Request, cause kafka.ErrorCode) kafka.ErrorCode {
 	case key == kmsg.SyncGroup && cause == kafka.ErrCoordinatorLoadInProgress:
 		return kafka.ErrRebalanceInProgress
 	case key == kmsg.OffsetFetch && cause == kafka.ErrCoordinatorNotAvailable:
-		return kafka.ErrNotCoordinator
+		return kafka.ErrCoordinatorLoadInProgress
 	}
 	return cause
 }

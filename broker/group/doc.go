@@ -91,8 +91,7 @@
 //
 // The coordinator deliberately differs from Kafka as follows:
 //
-//   - A fetch of stable offsets writes a record if the controller has not confirmed the
-//     coordinator's leadership (ADR 0072).
+//   - A fetch of stable offsets writes a record to confirm the leadership (ADR 0072).
 //   - A rejected first join does not create the group.
 //   - A request that is superseded by a newer request from the same member gets a response
 //     (REBALANCE_IN_PROGRESS). The SyncGroup of a removed member also gets a response.

@@ -5,7 +5,6 @@ import (
 
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/mark"
 )
 
 // handleFetch handles OffsetFetch (key 9), versions 1 to 10. Version 2 adds fetching all offsets of
@@ -27,7 +26,6 @@ func (m *Machine) handleFetch(req *coord.Request, r *kmsg.OffsetFetchRequest) {
 		}
 	}
 	if req.Unconfirmed {
-		mark.Hit("group.fetch-unconfirmed")
 		m.step.Record(offsetTombstone("", "", 0)) // no topic has an empty name, so this deletes nothing
 	}
 	m.step.ReplyCommitted(req, resp)

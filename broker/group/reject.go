@@ -87,10 +87,11 @@ func rejectMarkers(req *kmsg.WriteTxnMarkersRequest, code kafka.ErrorCode) *kmsg
 
 // rejectFetch sets code in the field that the request version defines: per group from version 8, at
 // the top level from version 2, and per partition in version 1. It never returns
-// COORDINATOR_NOT_AVAILABLE, which Java consumers before 3.9 treat as fatal.
+// COORDINATOR_NOT_AVAILABLE, which Java consumers before 3.9 treat as fatal. Kafka returns
+// NOT_COORDINATOR instead, but librdkafka does not retry after that error unless the coordinator moves.
 func rejectFetch(req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse, code kafka.ErrorCode) {
 	if code == kafka.ErrCoordinatorNotAvailable {
-		code = kafka.ErrNotCoordinator
+		code = kafka.ErrCoordinatorLoadInProgress
 	}
 	if req.Version >= 8 {
 		for i := range req.Groups {

@@ -125,7 +125,7 @@ func around(by []string) []Plant {
 		{
 			Name: "stale-offsets-are-stable", Scenario: "transactions", By: append(by, "groups"),
 			About: "a replaced group coordinator returns its stale offsets as stable",
-			Edits: []Edit{{"broker/api/09_offset_fetch.go", "if r.RequireStable &&", "if r.Version < 0 &&"}},
+			Edits: []Edit{{"broker/api/09_offset_fetch.go", "= r.RequireStable &&", "= r.Version < 0 &&"}},
 		},
 		{
 			Name: "aborted-offsets-count", Scenario: "transactions", By: append(by, "groups", "registers"),
