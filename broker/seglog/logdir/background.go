@@ -3,6 +3,7 @@ package logdir
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -33,7 +34,7 @@ type background struct {
 	removals   []removal
 	removing   chan error         // receives the result of the running removal; nil if there is none
 	unsynced   *recovery.Unsynced // work left by recovery; nil once it is done
-	later      []job              // deferred calls
+	pending    []job              // taken from the inbox, but not yet started
 	noSpace    bool               // the last checkpoint ran out of disk space
 
 	deletionsForgotten uint64 // the number of deletions that the journal no longer mentions
@@ -132,8 +133,8 @@ func (b *background) loop() {
 		}
 		// Drain the inbox, because it wakes this goroutine only once after it is closed.
 		for jobs, open = b.in.Take(jobs); len(jobs) > 0; jobs, open = b.in.Take(jobs) {
-			b.work(jobs)
-			b.workLater()
+			b.pending = jobs
+			b.workPending()
 		}
 		if !open {
 			return
@@ -146,7 +147,7 @@ func (b *background) loop() {
 				b.d.lane.in.Offer(laneMsg{call: (*lane).retryWaiting})
 			}
 		}
-		b.workLater()
+		b.workPending()
 	}
 }
 
@@ -172,54 +173,53 @@ func (b *background) prepare() (woken bool) {
 	return woken
 }
 
-// workLater runs the calls that workSegments deferred.
-func (b *background) workLater() {
-	for len(b.later) > 0 {
-		later := b.later
-		b.later = nil
-		b.work(later)
+// workPending runs the pending jobs in order.
+func (b *background) workPending() {
+	for len(b.pending) > 0 {
+		j := &b.pending[0]
+		b.pending = b.pending[1:]
+		b.work(j)
 	}
 }
 
-// workSegments runs the queued segment and partition jobs in the middle of other work. It defers
-// calls until that work is done.
+// workSegments runs all segment and partition jobs that were queued so far, in the middle of other
+// work. Calls stay pending until that work is done.
 func (b *background) workSegments() {
-	jobs, _ := b.in.Take(nil)
+	queued, _ := b.in.Take(nil)
+	jobs := slices.Concat(b.pending, queued)
+	b.pending = nil
 	for i := range jobs {
 		if jobs[i].kind == jobCall {
-			b.later = append(b.later, jobs[i])
+			b.pending = append(b.pending, jobs[i])
 		} else {
-			b.work(jobs[i : i+1])
+			b.work(&jobs[i])
 		}
 	}
 }
 
-// work runs jobs in order.
-func (b *background) work(jobs []job) {
-	for i := range jobs {
-		j := &jobs[i]
-		var err error
-		switch j.kind {
-		case jobCloseSegment:
-			err = b.unlessFailed(func() error { return b.d.closeSegment(j) })
-			if j.pin != nil {
-				j.segment.release()
-			}
-		case jobDetachedSegment:
-			b.detached = append(b.detached, j.segment)
-			if !b.marks.Changed {
-				err = b.unlessFailed(func() error { return b.renameDetached(false) })
-			}
-		case jobRemoveDir:
-			b.removeLater(j.p, j.stays)
-		case jobForget:
-			b.marks.Remove(j.id)
-		case jobCall:
-			j.result <- j.call()
+// work runs one job.
+func (b *background) work(j *job) {
+	var err error
+	switch j.kind {
+	case jobCloseSegment:
+		err = b.unlessFailed(func() error { return b.d.closeSegment(j) })
+		if j.pin != nil {
+			j.segment.release()
 		}
-		if err != nil {
-			b.d.fail(err)
+	case jobDetachedSegment:
+		b.detached = append(b.detached, j.segment)
+		if !b.marks.Changed {
+			err = b.unlessFailed(func() error { return b.renameDetached(false) })
 		}
+	case jobRemoveDir:
+		b.removeLater(j.p, j.stays)
+	case jobForget:
+		b.marks.Remove(j.id)
+	case jobCall:
+		j.result <- j.call()
+	}
+	if err != nil {
+		b.d.fail(err)
 	}
 }
 

@@ -71,6 +71,8 @@ func (d *Dir) detachPartitions(parts []*Partition, stays bool, take func(*commit
 		}
 		for _, p := range out {
 			l.releaseFiles(p)
+			// This must precede the lane's next snapshot, whose checkpoint may recycle the deletion's commit.
+			d.background.put(job{kind: jobForget, id: p.id})
 		}
 	})
 	if err != nil {
@@ -79,7 +81,6 @@ func (d *Dir) detachPartitions(parts []*Partition, stays bool, take func(*commit
 	d.unregister(out)
 	d.noteStaleCheckpoints(out)
 	for _, p := range out {
-		d.background.put(job{kind: jobForget, id: p.id})
 		d.background.put(job{kind: jobRemoveDir, p: p, stays: stays})
 	}
 	return result

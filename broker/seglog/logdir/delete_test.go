@@ -316,3 +316,33 @@ func list(t *testing.T, fsys vfs.FS, folder string) []vfs.Info {
 	}
 	return infos
 }
+
+// TestCheckpointForgetsALogThatWasDeletedAfterItWasQueued recycles the commit of a deletion. The marks
+// must then omit the log, or it counts as lost, and a new log of the partition counts as damaged.
+func TestCheckpointForgetsALogThatWasDeletedAfterItWasQueued(t *testing.T) {
+	s := newSequence(t, 2)
+	s.l.append(1, 100)
+	s.w.settle()
+	s.w.checkpoint(true)
+	d, cfg, done := s.w.d, s.w.cfg, make(chan error, 1)
+	recycle := func() error {
+		err := errors.Join(d.committer.call(func(c *committer) error { c.j.end(); return nil }), d.background.checkpoint(wantJournal))
+		cfg.FS = s.fs.Clone()
+		return err
+	}
+	err := d.background.call(func() error { // the lane takes the next jobs together
+		d.background.put(job{kind: jobCall, call: recycle, result: done})
+		return d.Delete(s.l.p)
+	})
+	if err := errors.Join(err, <-done); err != nil {
+		t.Fatal(err)
+	}
+	recovered, err := Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = recovered.Close(false, 0) }()
+	if recovered.Lost(s.l.topic, s.l.id) {
+		t.Error("the deleted log counts as lost")
+	}
+}
