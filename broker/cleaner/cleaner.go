@@ -384,7 +384,7 @@ func (w *worker) clean(x *candidate, now int64) {
 	x.cleaned(&r, now)
 	c.cfg.Events.Emit(LogCleaned{
 		Topic: topic, Partition: partition, End: r.End, BytesRead: r.BytesRead, BytesKept: r.BytesKept,
-		RecordsRead: r.RecordsRead, RecordsKept: r.RecordsKept, TookMs: took.Milliseconds(),
+		RecordsRead: r.RecordsRead, RecordsKept: r.RecordsKept, TookMs: took.Milliseconds(), Dir: x.log.Partition.Dir().Path(),
 		TopicID: x.log.Partition.ID().Topic, Tail: x.tail, Away: x.log.Away, NowMs: now, DeleteRetentionMs: x.log.Config.DeleteRetention,
 	})
 	c.mu.Lock()

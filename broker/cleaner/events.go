@@ -16,6 +16,7 @@ type LogCleaned struct {
 	Tail, Away               bool
 	NowMs, DeleteRetentionMs int64
 	TopicID                  [16]byte
+	Dir                      string // the log directory
 }
 
 // Kind returns the name of the event.

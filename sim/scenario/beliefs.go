@@ -63,7 +63,7 @@ func (r *run) checkEvent(n *world.Node, e event.Event) {
 		r.ledger.Rejected(n.ID, e.Topic, e.Partition, e.Reason)
 	case cleaner.LogCleaned:
 		r.ledger.Cleaned(n.ID, n.Disk.Peek(), truth.Pass{
-			TopicID: e.TopicID, Partition: e.Partition, End: e.End, Partial: e.Tail, NowMs: e.NowMs, DeleteRetentionMs: e.DeleteRetentionMs, Held: e.Away,
+			TopicID: e.TopicID, Partition: e.Partition, Dir: e.Dir, End: e.End, Partial: e.Tail, NowMs: e.NowMs, DeleteRetentionMs: e.DeleteRetentionMs, Held: e.Away,
 		})
 	}
 }

@@ -11,6 +11,8 @@ import (
 type Pass struct {
 	TopicID   [16]byte
 	Partition int32
+	// Dir is the log directory. After a move, the ledger learns it only with the replica's next step.
+	Dir string
 	// End is the offset below which the log is clean, unless Partial is set.
 	End     int64
 	Partial bool
@@ -61,7 +63,7 @@ func (l *Ledger) Cleaned(node int32, disk vfs.FS, pass Pass) {
 	}
 	r.withFiles(disk, func(f *files, end int64) {
 		log, ok := r.readLog(f.segments, end)
-		if !ok || !r.comparable(log) {
+		if !ok || !r.comparable(log) || r.state.Dir != pass.Dir {
 			return
 		}
 		before, jumps := r.cleaned, l.jumps[node]
