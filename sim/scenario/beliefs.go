@@ -3,6 +3,7 @@ package scenario
 import (
 	"path"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/moldau/moldau/broker/cleaner"
@@ -65,6 +66,19 @@ func (r *run) checkEvent(n *world.Node, e event.Event) {
 		r.ledger.Cleaned(n.ID, n.Disk.Peek(), truth.Pass{
 			TopicID: e.TopicID, Partition: e.Partition, Dir: e.Dir, End: e.End, Partial: e.Tail, NowMs: e.NowMs, DeleteRetentionMs: e.DeleteRetentionMs, Held: e.Away,
 		})
+	}
+}
+
+// cleanerPauses returns a function that makes a cleaner sleep after many passes. With a tiny key map and an
+// instant disk, it may run a thousand checked passes in a row, but the guest collects garbage only while all
+// goroutines sleep.
+func (r *run) cleanerPauses() func(event.Event) {
+	const every, pause = 256, 50 * time.Millisecond
+	var passes atomic.Int64
+	return func(e event.Event) {
+		if _, cleaned := e.(cleaner.LogCleaned); cleaned && passes.Add(1)%every == 0 {
+			r.world.Sleep(pause, nil)
+		}
 	}
 }
 

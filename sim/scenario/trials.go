@@ -12,13 +12,14 @@ import (
 // attachTrials prepares the trial recoveries, and checks the events of the nodes. It is
 // called after attachAim and before any node starts.
 func (r *run) attachTrials() {
-	aimed := r.world.Emitted
+	aimed, pause := r.world.Emitted, r.cleanerPauses()
 	r.world.Emitted = func(n *world.Node, e event.Event) {
 		r.checkEvent(n, e)
 		r.checkAlarm(n, e)
 		if aimed != nil {
 			aimed(n, e)
 		}
+		pause(e)
 	}
 	if r.o.Checks.NoBeliefs || r.o.Checks.Trials == "none" {
 		return
