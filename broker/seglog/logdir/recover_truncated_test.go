@@ -38,11 +38,13 @@ func TestRecoverySyncsATruncatedSegment(t *testing.T) {
 
 // TestCheckpointListsATruncatedLogOnce writes a checkpoint between CutUngranted and Adopt.
 func TestCheckpointListsATruncatedLogOnce(t *testing.T) {
-	s := newSequence(t, 0)
-	s.l.append(1, 100)
+	s := cleanedOnce(t)
 	s.l.epoch = 9
 	s.l.append(1, 100)
 	s.w.settle()
+	if err := s.w.d.background.call(s.w.d.background.writeCleaned); err != nil {
+		t.Fatal(err)
+	}
 	cfg := s.w.cfg
 	cfg.FS = s.fs.Clone()
 	d, err := Open(cfg)
@@ -50,12 +52,18 @@ func TestCheckpointListsATruncatedLogOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = d.Close(false, 0) }()
-	if err := errors.Join(d.CutUngranted(s.l.id, 8), d.background.call(d.background.writeWatermarks)); err != nil {
+	writeBoth := func() error {
+		d.cleanedChanged.Store(true)
+		return errors.Join(d.background.writeWatermarks(), d.background.writeCleaned())
+	}
+	if err := errors.Join(d.CutUngranted(s.l.id, 8), d.background.call(writeBoth)); err != nil {
 		t.Fatal(err)
 	}
-	raw, _ := vfs.ReadFile(cfg.FS, cfg.Path+"/"+seglog.HighWatermarkFile, 1<<10)
-	if entries, err := seglog.ParseOffsets(raw); err != nil || len(entries) != 1 {
-		t.Errorf("the checkpoint is %q: %v", raw, err)
+	for _, file := range []string{seglog.HighWatermarkFile, seglog.CleanerFile} {
+		raw, _ := vfs.ReadFile(cfg.FS, cfg.Path+"/"+file, 1<<10)
+		if entries, err := seglog.ParseOffsets(raw); err != nil || len(entries) != 1 {
+			t.Errorf("%s is %q: %v", file, raw, err)
+		}
 	}
 }
 
