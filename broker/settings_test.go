@@ -63,7 +63,7 @@ func TestCommitTimeout(t *testing.T) {
 		t.Errorf("a commit to a disk that hangs: %s", code)
 	}
 	fetch := &kmsg.OffsetFetchRequest{Version: 7, Group: "g"} // its response would include that commit
-	if code := kafka.ErrorCode(c.roundTrip(fetch).(*kmsg.OffsetFetchResponse).ErrorCode); code != kafka.ErrNotCoordinator {
+	if code := kafka.ErrorCode(c.roundTrip(fetch).(*kmsg.OffsetFetchResponse).ErrorCode); code != kafka.ErrCoordinatorLoadInProgress {
 		t.Errorf("a look at commits that are not durable: %s", code)
 	}
 	remove()

@@ -87,6 +87,11 @@ the partition. These errors are ´OUT_OF_ORDER_SEQUENCE_NUMBER´ and, from a coo
 second, the broker returns ´NOT_LEADER_OR_FOLLOWER´ or ´NOT_COORDINATOR´, and the client retries. A Kafka broker that has lost
 leadership rejects the producer based on stale state.
 
+**Stable offsets.** Java and librdkafka consumers fetch their offsets with ´require_stable´. If ´__consumer_offsets´ is replicated, the
+coordinator first [proves that it still leads](../adr/0072-stable-offsets.md) by committing a tombstone with an empty group and topic. If
+its log rejects appends, it checks with the controller instead. If both fail, it returns ´COORDINATOR_LOAD_IN_PROGRESS´, and the client
+retries.
+
 **Producer state.** Every replica retains a producer's state for ´producer.id.expiration.ms´. If a replica was offline while the
 producer's records were deleted, it gets the state from the leader. In Kafka, such a replica treats a retried batch as new when it
 becomes the leader.
