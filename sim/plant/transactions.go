@@ -123,7 +123,7 @@ func around(by []string) []Plant {
 			Edits: []Edit{{group + "transactions.go", "\tif g == nil {\n\t\treturn true\n\t}\n\tfor i := range g.openTxns {", "\tif g == nil || len(g.openTxns) > 0 {\n\t\treturn true\n\t}\n\tfor i := range g.openTxns {"}},
 		},
 		{
-			Name: "stale-offsets-are-stable", Scenario: "transactions", By: append(by, "groups"),
+			Name: "stale-offsets-are-stable", Scenario: "committed-outside", By: []string{"groups"},
 			About: "a replaced group coordinator returns its stale offsets as stable",
 			Edits: []Edit{{"broker/api/09_offset_fetch.go", "= r.RequireStable &&", "= r.Version < 0 &&"}},
 		},

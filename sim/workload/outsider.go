@@ -26,6 +26,9 @@ type Outsider struct {
 	Groups  []string      // the groups may also have members
 	Every   time.Duration // mean time between steps
 	Timeout time.Duration
+	// Node, if positive, makes it only fetch offsets until the heal, and always from that node, which may be a
+	// replaced coordinator.
+	Node int32
 }
 
 // Run implements Actor.
@@ -61,6 +64,11 @@ type outsider struct {
 
 func (o *outsider) step() {
 	at := o.perGroup[o.env.Rand.IntN(len(o.perGroup))]
+	if o.Node > 0 && o.client.groupLogs > 0 && !o.env.calm() { // the history needs the coordinator's epoch
+		at.coordinator = o.Node
+		o.read(at)
+		return
+	}
 	if at.coordinator == anyNode && !at.findCoordinator() {
 		return
 	}
