@@ -220,8 +220,14 @@ func TestTierFreesANearlyFullDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.disks[1].SetCapacity((usage.Total - usage.Free) * 11 / 10)
-	w.awaitOffset(replica.TimestampEarliestLocal, 60)
+	w.eventually("the removal of the uploaded segments", func() bool {
+		now, err := w.disks[1].Usage("data") // the usage drops if the journal abandons a new block
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.disks[1].SetCapacity((now.Total - now.Free) * 11 / 10)
+		return w.lookUp(0, replica.TimestampEarliestLocal).Offset == 60
+	})
 	w.disks[1].SetCapacity(usage.Total)
 	w.wantRecords(0, 65)
 }
