@@ -197,13 +197,25 @@ func TestRun(t *testing.T) {
 			for path, want := range map[string]string{
 				"/status?all=1": other.Listener.Addr().String(), "/metrics": fmt.Sprintf("moldau_streams_running{application=%q} 1\n", id), "/": "<title>",
 			} {
-				if got := body(t, front.URL+path); !strings.Contains(got, want) {
-					t.Errorf("%s does not contain %s:\n%s", path, want, got)
-				}
+				awaitBody(t, front.URL+path, want) // the second instance may still be joining
 			}
 			stop()
 			send(t, seeds, id+"-in", 500, 700)
 			await(t, seeds, id+"-out", wants(700))
 		})
+	}
+}
+
+// awaitBody requests url until the response contains want.
+func awaitBody(t *testing.T, url, want string) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); ; {
+		got := body(t, url)
+		if strings.Contains(got, want) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("%s does not contain %s:\n%s", url, want, got)
+		}
 	}
 }
