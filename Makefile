@@ -10,7 +10,7 @@ PACKAGES := ./... ./bench/... ./tests/...
 AREAS := $(shell awk '/^[a-z]/ { print $$1 }' .ci/suites)
 TARGETS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 # The packages that have files with the build tag "explore".
-EXPLORED := ./internal/guard ./broker/replica ./sim/explore
+EXPLORED := ./internal/simhook/guard ./broker/replica ./sim/explore
 FUZZTIME ?= 10s
 BENCH ?= .
 ARGS ?=

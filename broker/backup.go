@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/backup"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/observe"
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 func (b *Broker) backupSettings() config.Backup { return config.ResolveBackup(b.cfg.Settings.Layers()) }

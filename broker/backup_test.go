@@ -19,7 +19,7 @@ import (
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/object/simstore"
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 func TestRestoreBringsBackRecordsAndMetadata(t *testing.T) {

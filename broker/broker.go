@@ -35,7 +35,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/life"
 	"github.com/moldau/moldau/net/memnet"
 	"github.com/moldau/moldau/net/tlsnet"
 	"github.com/moldau/moldau/net/transport"

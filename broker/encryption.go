@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/raftmeta"
-	"github.com/moldau/moldau/internal/encryption"
+	"github.com/moldau/moldau/internal/protocol/encryption"
 )
 
 // MasterKey wraps and unwraps the keys that encrypt a node's data. Its methods may be called

@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/encryption"
+	"github.com/moldau/moldau/internal/protocol/encryption"
 )
 
 // planted is the text that must reach no disk.

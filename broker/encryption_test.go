@@ -15,7 +15,7 @@ import (
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/encryption"
+	"github.com/moldau/moldau/internal/protocol/encryption"
 )
 
 // Producers, coordinators, the cleaner, dead letters and the metadata write only ciphertext, and

@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/osfs"
-	"github.com/moldau/moldau/internal/firstrelease"
+	"github.com/moldau/moldau/internal/testkit/firstrelease"
 )
 
 // fiveForGroups is the setting with which the first release's directory was created. my-group maps

@@ -18,7 +18,7 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 const (

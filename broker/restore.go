@@ -18,7 +18,7 @@ import (
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/disk/object"
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 // Restore selects the backup from which a new cluster is built. All nodes of that cluster need it

@@ -9,7 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/object/simstore"
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 // A restore that continues with another store must copy the tiered objects of its finished

@@ -22,7 +22,7 @@ import (
 	"github.com/moldau/moldau/broker/sasl"
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/tlshost"
+	"github.com/moldau/moldau/internal/security/tlshost"
 	"github.com/moldau/moldau/net/tlsnet"
 	"github.com/moldau/moldau/net/transport"
 )

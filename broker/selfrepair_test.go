@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/disk/object/simstore"
-	"github.com/moldau/moldau/internal/repairapi"
+	"github.com/moldau/moldau/internal/protocol/repairapi"
 )
 
 // A leader that finds corruption in a fetch returns a retriable error, hands over its leadership, and

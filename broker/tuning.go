@@ -6,8 +6,8 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/seglog/logdir"
-	"github.com/moldau/moldau/internal/guard"
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/guard"
+	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 // Tuning overrides internal parameters that have no property. A zero field keeps the default.

@@ -19,7 +19,7 @@ import (
 
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/connect"
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/service"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/connect/worker"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // examplesEnv names a checkout of the repository debezium/debezium-examples.

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/fakes"
-	"github.com/moldau/moldau/internal/fakes/fakesalesforce"
-	"github.com/moldau/moldau/internal/fakes/fakeservicenow"
+	"github.com/moldau/moldau/internal/testkit/fakes"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakesalesforce"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakeservicenow"
 )
 
 // TestBusinessSystems copies Salesforce contacts and ServiceNow incidents through topics, using the

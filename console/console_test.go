@@ -14,7 +14,7 @@ import (
 
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/console"
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/service"
 )
 

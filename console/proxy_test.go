@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 )
 
 // send sends a request as a reverse proxy would, and does not follow redirects. Each header has the

@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/console/api"
 	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/service"
 )

@@ -1,7 +1,7 @@
 package mirror
 
 import (
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/mirror/internal/mm2"
 	"github.com/moldau/moldau/service"
 )

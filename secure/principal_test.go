@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // DN must match Java exactly. Otherwise a Deny ACL that was written for Kafka would not apply.

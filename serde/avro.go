@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/moldau/moldau/internal/avrobin"
+	"github.com/moldau/moldau/internal/codec/avrobin"
 	"github.com/moldau/moldau/serde/schema"
 	"github.com/moldau/moldau/serde/schema/tree"
 	"github.com/twmb/avro"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/moldau/moldau/internal/logical"
+	"github.com/moldau/moldau/internal/codec/logical"
 	"github.com/moldau/moldau/serde/schema"
 	"github.com/moldau/moldau/serde/schema/tree"
 )

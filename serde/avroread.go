@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"github.com/moldau/moldau/internal/avrobin"
+	"github.com/moldau/moldau/internal/codec/avrobin"
 	"github.com/moldau/moldau/serde/schema"
 	"github.com/moldau/moldau/serde/schema/tree"
 )

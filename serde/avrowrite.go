@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/moldau/moldau/internal/avrobin"
-	"github.com/moldau/moldau/internal/logical"
+	"github.com/moldau/moldau/internal/codec/avrobin"
+	"github.com/moldau/moldau/internal/codec/logical"
 	"github.com/moldau/moldau/serde/schema"
 	"github.com/moldau/moldau/serde/schema/tree"
 )

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/dynamicpb"
 
-	"github.com/moldau/moldau/internal/logical"
+	"github.com/moldau/moldau/internal/codec/logical"
 	"github.com/moldau/moldau/serde/schema/tree"
 )
 

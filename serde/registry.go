@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 	"github.com/moldau/moldau/serde/schema"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/internal/permission"
+	"github.com/moldau/moldau/internal/protocol/permission"
 )
 
 // requirement is a permission on a named resource that a request requires.

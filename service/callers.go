@@ -17,7 +17,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
 	"github.com/moldau/moldau/secure"
 	"github.com/moldau/moldau/secure/oauth"
 )

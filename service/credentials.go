@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 	"github.com/moldau/moldau/secure"
 	"github.com/moldau/moldau/secure/oauth"
 )

@@ -25,7 +25,7 @@
 //     start --with NAME`.
 //  4. Assign the directory a layer in internal/lint and describe it in docs/ARCHITECTURE.md.
 //
-// Use internal/membership to elect a leader and internal/statetopic to read state from a compacted
+// Use internal/kafkaclient/membership to elect a leader and internal/kafkaclient/statetopic to read state from a compacted
 // topic.
 //
 // # Rules for services

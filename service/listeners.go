@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 )
 
 // address is one entry of the listeners setting. The name of an unnamed listener is its scheme.

@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/moldau/moldau/internal/jaas"
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/security/jaas"
 )
 
 const (

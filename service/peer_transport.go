@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/moldau/moldau/internal/tlshost"
+	"github.com/moldau/moldau/internal/security/tlshost"
 	"github.com/moldau/moldau/secure"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"github.com/moldau/moldau/internal/tlshost"
+	"github.com/moldau/moldau/internal/security/tlshost"
 	"github.com/moldau/moldau/secure"
 	"github.com/moldau/moldau/secure/client"
 )

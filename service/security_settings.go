@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/internal/properties"
-	"github.com/moldau/moldau/internal/providers"
+	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/security/providers"
 )
 
 // A security setting is enforced, or the service does not start. This file classifies the names

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock/sysclock"
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/secure"
 	"github.com/moldau/moldau/service"
 )

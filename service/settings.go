@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/properties"
-	"github.com/moldau/moldau/internal/providers"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/security/providers"
 )
 
 // Kind is the type of a setting.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 )
 
 func TestLoad(t *testing.T) {

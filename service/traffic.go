@@ -13,7 +13,7 @@ import (
 
 	"github.com/moldau/moldau/audit"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 )
 
 // traffic records metrics and log lines for requests. Metric labels are the service's route

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // silence is how long the test waits to confirm that nothing arrives. Packets that are not dropped

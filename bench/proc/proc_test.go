@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/bench/proc"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // machine is a fake /proc.

@@ -13,8 +13,8 @@ import (
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/life"
 )
 
 const (

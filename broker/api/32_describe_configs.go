@@ -9,8 +9,8 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/server"
-	"github.com/moldau/moldau/internal/encryption"
-	"github.com/moldau/moldau/internal/tenant"
+	"github.com/moldau/moldau/internal/protocol/encryption"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
 // describeConfigs handles DescribeConfigs (key 32, KIP-133). v1 adds synonyms (KIP-226), and v3

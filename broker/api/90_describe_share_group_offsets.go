@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/broker/shard"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/life"
 )
 
 type (

@@ -8,8 +8,8 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/encryption"
-	"github.com/moldau/moldau/internal/tenant"
+	"github.com/moldau/moldau/internal/protocol/encryption"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
 // changed returns the topics, ACLs, users and quotas that a request changed, for requests that one

@@ -2,7 +2,7 @@ package api
 
 import (
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // This file checks when a consumer's fetch waits and where it is redirected. Only the simulator runs the audits.

@@ -8,7 +8,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/group"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/tenant"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
 // This file authorizes the requests that need more than one operation on the cluster.

@@ -6,7 +6,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/server"
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 // backup handles a DescribeCluster request that carries a backup request. It returns nil for any

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/permission"
+	"github.com/moldau/moldau/internal/protocol/permission"
 )
 
 //go:generate go test -run TestDocsAreCurrent . -write-docs

@@ -10,8 +10,8 @@ import (
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/life"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // gather queries the shards for newly requested and changed partitions until there is something to

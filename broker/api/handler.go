@@ -21,9 +21,9 @@ import (
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/backupapi"
-	"github.com/moldau/moldau/internal/life"
-	"github.com/moldau/moldau/internal/repairapi"
+	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/repairapi"
 )
 
 // Controllers is the broker's client for the active controller.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/encryption"
+	"github.com/moldau/moldau/internal/protocol/encryption"
 )
 
 // Encryption manages the cluster's keys for clients. Moldau's command "moldau keys" uses it.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/server"
-	"github.com/moldau/moldau/internal/encryption"
+	"github.com/moldau/moldau/internal/protocol/encryption"
 )
 
 // loggers are the logger names that Kafka's logging configuration and operators' scripts use. They

@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/broker/shard"
-	"github.com/moldau/moldau/internal/mirrorapi"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // mirrorTag reads the tagged fields of a partition, and returns the operation of a mirror, or nil.

@@ -6,7 +6,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/server"
-	"github.com/moldau/moldau/internal/repairapi"
+	"github.com/moldau/moldau/internal/protocol/repairapi"
 )
 
 // repair handles a DescribeCluster request that carries a repair request. It returns nil for any

@@ -5,7 +5,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/server"
-	"github.com/moldau/moldau/internal/permission"
+	"github.com/moldau/moldau/internal/protocol/permission"
 )
 
 // rule describes how listeners handle one API key. A request without a rule is
@@ -86,7 +86,7 @@ func waiting[R kmsg.Request](method func(*Handler, *server.Request, R) kmsg.Resp
 // rules returns the table of supported requests. The versions are those of Kafka 4.4,
 // and every listed version is implemented.
 //
-// To support another key, add a row here, add its permissions to internal/permission,
+// To support another key, add a row here, add its permissions to internal/protocol/permission,
 // and put its method in a new file. TestEveryKeyHasARule fails if the permissions are missing.
 func rules() []rule {
 	var none versions

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/internal/permission"
+	"github.com/moldau/moldau/internal/protocol/permission"
 )
 
 // checkRule returns an error if a row of the table is incomplete.
@@ -20,7 +20,7 @@ func checkRule(r rule) error {
 	case r.broker.served != (r.serve != nil):
 		return fmt.Errorf("it must have both broker versions and a handler, or neither")
 	case !known:
-		return fmt.Errorf("it has no row in internal/permission")
+		return fmt.Errorf("it has no row in internal/protocol/permission")
 	case r.authorize == nil && len(list) > 0 && (len(list) > 1 || list[0].Resource != acl.Cluster):
 		return fmt.Errorf("it has no authorization function")
 	}

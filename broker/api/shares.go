@@ -18,7 +18,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/broker/shard"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/life"
 )
 
 // This file connects the Handler to the service for share consumers (KIP-932).

@@ -9,7 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/tenancy"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/internal/tenant"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
 // describeTenant returns the stored properties of a tenant, and its usage as read-only properties.

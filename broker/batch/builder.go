@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // Producer identifies an idempotent or transactional producer and its sequence number.

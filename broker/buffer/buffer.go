@@ -10,7 +10,7 @@ package buffer
 import (
 	"sync/atomic"
 
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // Frame is the memory of one request. Create it with NewFrame.

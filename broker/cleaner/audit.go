@@ -2,7 +2,7 @@ package cleaner
 
 import (
 	"github.com/moldau/moldau/broker/seglog/logdir"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // This file checks the cleaner's choice of logs and its progress. Only the simulator runs the audits.

@@ -14,10 +14,10 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/life"
-	"github.com/moldau/moldau/internal/longlock"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/base/longlock"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // Log is one compacted log of this broker.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // Broker is the typed and validated static configuration of a node. Load creates it.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 )
 
 // ordered returns the pairs of properties in which Kafka requires the first not to exceed the

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 )
 
 // Description is a property as it appears in a DescribeConfigs response.

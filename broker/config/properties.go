@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 )
 
 // Property is one name and value from the node's configuration.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/jaas"
+	"github.com/moldau/moldau/internal/security/jaas"
 )
 
 // TLS reports whether the listener encrypts connections.

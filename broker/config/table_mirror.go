@@ -3,7 +3,7 @@ package config
 import (
 	"strings"
 
-	"github.com/moldau/moldau/internal/mirrorapi"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // mirrorEntries returns the properties of mirror topics. They are described only if they are set.

@@ -8,8 +8,8 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/internal/guard"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/guard"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // alterPartition handles a leader's request to change the ISR (KIP-497, 704, 841, 903). Version 3

@@ -2,8 +2,8 @@ package controller
 
 import (
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/bound"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // fits reports whether the records fit in one batch.

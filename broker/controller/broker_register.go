@@ -8,7 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/internal/guard"
+	"github.com/moldau/moldau/internal/simhook/guard"
 )
 
 // Limits on a registration.

@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/guard"
+	"github.com/moldau/moldau/internal/simhook/guard"
 )
 
 // Config configures a Machine. Fields are required unless noted otherwise.

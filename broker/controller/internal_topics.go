@@ -6,7 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // raiseChangesMax is the maximum number of partitions that get more replicas in one check. The rest

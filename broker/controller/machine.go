@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/quota"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // Times is the current time on the monotonic clock and the wall clock.

@@ -6,7 +6,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/internal/mirrorapi"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // mirrorSettings holds a topic's properties for mirroring (ADR 0051).

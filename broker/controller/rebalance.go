@@ -5,7 +5,7 @@ import (
 
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // rebalanceChangesMax is the maximum number of leaderships that one check moves. The rest wait for

@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/internal/tenant"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
 // tenantsMax is the maximum number of tenants. Each adds to the brokers' usage reports.

@@ -15,8 +15,8 @@ import (
 	"github.com/moldau/moldau/broker/quota"
 	"github.com/moldau/moldau/broker/sasl"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // Every authenticated user may create delegation tokens, and every node holds them in memory. These

@@ -9,7 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/tenancy"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/quota"
-	"github.com/moldau/moldau/internal/tenant"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
 // This file enforces topic policies and the tenants' limits on partitions. A rule is checked when

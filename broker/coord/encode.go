@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/broker/batch"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // encoderKeepMax is the size in bytes of the largest batch whose buffer an Encoder reuses.

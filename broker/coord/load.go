@@ -6,7 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/moldau/moldau/broker/batch"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // ReplayBatch passes the records of one batch to the state machine during a load. body holds the

@@ -15,9 +15,9 @@ import (
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/uplink"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/life"
-	"github.com/moldau/moldau/internal/yield"
+	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/simhook/bound"
+	"github.com/moldau/moldau/internal/simhook/yield"
 	"github.com/moldau/moldau/net/transport"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/life"
 	"github.com/moldau/moldau/net/transport"
 )
 

@@ -16,9 +16,9 @@ import (
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/inbox"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/inbox"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // peerInboxLen is the length at which Put would block. Senders use Offer, which ignores the limit;

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/bound"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // fetchVersion is the version of Fetch that followers send.

@@ -1,6 +1,6 @@
 package group
 
-import "github.com/moldau/moldau/internal/probe"
+import "github.com/moldau/moldau/internal/simhook/probe"
 
 // inspected is a group that can describe its members.
 type inspected interface{ Membership() (probe.Group, bool) }

@@ -7,8 +7,8 @@ import (
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/bound"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // job is work that may span several outcomes, because each outcome is limited to one batch. All

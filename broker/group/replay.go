@@ -6,7 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // Replay applies one record from the log. It counts and skips records of unknown types.

@@ -110,7 +110,7 @@ func TestKafkaFiles(t *testing.T) {
 var rewrite = flag.Bool("rewrite", false, "rewrite testdata/every-table.checkpoint")
 
 // A checkpoint with data in every table matches the golden file byte for byte. Apache Kafka's own
-// decoder reads that file in tests/kafkajvm.
+// decoder reads that file in tests/framework/kafkajvm.
 func TestCheckpointGolden(t *testing.T) {
 	const golden = "testdata/every-table.checkpoint"
 	got := checkpointOf(t, sample(t))

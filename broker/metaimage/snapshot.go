@@ -4,7 +4,7 @@ import (
 	"iter"
 
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // Records yields the records that build this image from an empty one, in a fixed order: features,

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/broker/batch"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // A checkpoint file is a snapshot in the form of a log:

@@ -15,7 +15,7 @@ import (
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // The generated file must be up to date with the schema.

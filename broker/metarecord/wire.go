@@ -7,7 +7,7 @@ import (
 	"math"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // ErrTooNew means that this binary does not support a record, version or file format. The reader

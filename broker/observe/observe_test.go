@@ -20,7 +20,7 @@ import (
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/clock/manual"
 	"github.com/moldau/moldau/clock/sysclock"
-	"github.com/moldau/moldau/internal/histogram"
+	"github.com/moldau/moldau/internal/base/histogram"
 	"github.com/moldau/moldau/net/memnet"
 	"github.com/moldau/moldau/net/transport"
 )

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/histogram"
+	"github.com/moldau/moldau/internal/base/histogram"
 )
 
 // quantiles are the quantiles that the JMX exporter reports for Kafka's histograms. The labels use

@@ -1,6 +1,6 @@
 package observe
 
-import "github.com/moldau/moldau/internal/histogram"
+import "github.com/moldau/moldau/internal/base/histogram"
 
 // Source provides a node's metrics.
 type Source interface {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // audit is the state of the simulator's audits. The loop's decisions do not depend on it.

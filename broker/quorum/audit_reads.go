@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/raftmeta"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // This file audits the responses to fetches and descriptions (KIP-595, KIP-630, KIP-836, KIP-919). Raft

@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage/published"
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/life"
 	"github.com/moldau/moldau/net/transport"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sort"
 
 	"github.com/moldau/moldau/broker/raftmeta"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // feed holds the recent committed batches for observers. An observer that fetches an earlier offset

@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/raftmeta"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // fetchSnapshot reads a chunk of the newest checkpoint file (KIP-630). It uses no loop state and

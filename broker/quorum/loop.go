@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/controller"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/clock/middle"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // loop is the state of the controller role. One goroutine owns it.

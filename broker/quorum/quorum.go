@@ -14,8 +14,8 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/quota"
 	"github.com/moldau/moldau/broker/raftmeta"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/inbox"
+	"github.com/moldau/moldau/internal/base/inbox"
+	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/net/transport"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // maybeSnapshot starts a snapshot when enough bytes have been committed since the last one, or when

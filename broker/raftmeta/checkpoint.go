@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // checkpointBytesMax is the maximum size of a checkpoint that is read into memory.

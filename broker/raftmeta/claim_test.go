@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock/simclock"
 	"github.com/moldau/moldau/clock/sysclock"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/net/transport"
 )
 

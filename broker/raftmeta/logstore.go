@@ -11,8 +11,8 @@ import (
 
 	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // LogStore stores the Raft log in append-only segments. Reads may run concurrently with one writer.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // snapshotSink writes a snapshot to a temporary file. Close makes it the newest snapshot.

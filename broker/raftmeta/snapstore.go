@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
 )
 
 // In Raft's snapshot stream, also on the wire, a prefix with the snapshot id precedes the

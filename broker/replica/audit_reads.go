@@ -2,7 +2,7 @@ package replica
 
 import (
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // This file checks the responses to readers against KIP-207, KIP-320, KIP-392 and KIP-595.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // This file checks the effects of requests and role changes on a leader.

@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/guard"
+	"github.com/moldau/moldau/internal/simhook/guard"
 	"pgregory.net/rapid"
 )
 

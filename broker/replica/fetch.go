@@ -2,7 +2,7 @@ package replica
 
 import (
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // Fetch returns what a consumer may read now. For an offset between the high watermark and LEO, a

@@ -7,9 +7,9 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/guard"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/guard"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // follow starts a leader epoch in which another broker, or no broker, leads.

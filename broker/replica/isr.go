@@ -5,9 +5,9 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/guard"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/guard"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // isrChange is the state of a pending ISR change. A new partition epoch resets it, because the

@@ -5,8 +5,8 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/guard"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/guard"
 )
 
 // ListOffset returns the offset for a timestamp, or the search that finds it. Only the leader

@@ -7,8 +7,8 @@ import (
 	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/mirrorapi"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // This file implements mirror topics (ADR 0051). Copied batches get this cluster's leader epochs, so

@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/mirrorapi"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // copyAt returns an OpAppend with one record of an open transaction of the source cluster.

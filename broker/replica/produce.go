@@ -5,9 +5,9 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/bound"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // Produce appends a batch or rejects it with an Ack. With acks=1, the Ack follows when the batch is

@@ -6,9 +6,9 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/guard"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/ring"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/ring"
+	"github.com/moldau/moldau/internal/simhook/guard"
 )
 
 // Replica is the state machine of one partition on one broker. One shard owns it.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // idleAfter is how long a log must go without appends before the replica drops the positions of

@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // This file applies the rules T2 to T4 of the replication contract. For a tiered partition, the

@@ -2,7 +2,7 @@ package replica
 
 import (
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/ring"
+	"github.com/moldau/moldau/internal/base/ring"
 )
 
 // wait is a produce request that is appended but not yet acknowledged.

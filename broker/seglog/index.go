@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // A segment's index files consist of fixed-length big-endian entries. Offsets are relative to the

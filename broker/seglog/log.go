@@ -6,9 +6,9 @@ import (
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/buffer"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/mark"
-	"github.com/moldau/moldau/internal/ring"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/ring"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // OutstandingMax is the maximum number of batches per log that have offsets but are not yet

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // producerBatchesMax is the number of batches cached per producer. An idempotent producer may have

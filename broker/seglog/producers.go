@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // ProducersMax is the maximum number of producer ids that one partition tracks. At the limit, an

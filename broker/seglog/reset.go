@@ -1,6 +1,6 @@
 package seglog
 
-import "github.com/moldau/moldau/internal/mirrorapi"
+import "github.com/moldau/moldau/internal/protocol/mirrorapi"
 
 // ResetsProducers reports whether b is the marker that separates the producers of two clusters, which
 // use the same IDs (ADR 0051).

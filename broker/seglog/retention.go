@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // Expiry lists the segments that retention may delete.

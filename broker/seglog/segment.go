@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/moldau/moldau/broker/batch"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // EmptySegment returns an empty segment at base, created at the wall time nowWall (ms).

@@ -3,8 +3,8 @@ package seglog
 import (
 	"sort"
 
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/ring"
+	"github.com/moldau/moldau/internal/base/ring"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // tailLenMax is the number of recent batches whose positions are cached, so that readers at the end

@@ -12,8 +12,8 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/yield"
+	"github.com/moldau/moldau/internal/simhook/bound"
+	"github.com/moldau/moldau/internal/simhook/yield"
 	"github.com/moldau/moldau/net/transport"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/net/transport"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/histogram"
+	"github.com/moldau/moldau/internal/base/histogram"
 )
 
 // Stats holds a server's statistics. Connections and BudgetUsed are gauges, and the other numbers

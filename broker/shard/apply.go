@@ -6,8 +6,8 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/seglog/logdir"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/yield"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // Apply applies a newer image. It returns when the replicas that the image assigns to a directory

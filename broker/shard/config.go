@@ -13,8 +13,8 @@ import (
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/life"
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 // TopicConfig is the part of a topic's configuration that applies to its replicas.

@@ -21,8 +21,8 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // hostedCoordinator is the coordinator of an internal partition. It runs on the partition's

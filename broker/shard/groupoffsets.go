@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/coord"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/life"
 )
 
 // groupOffsets requests the committed offsets of one coordinator, so that no single turn copies the

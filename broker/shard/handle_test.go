@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/clock/manual"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/life"
 )
 
 // TestStatusesSendsAllQueriesFirst checks that Statuses waits for one turn per shard rather than

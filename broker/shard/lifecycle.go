@@ -5,8 +5,8 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/replica"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 // open adds a replica to its shard.

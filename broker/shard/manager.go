@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/yield"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // Manager opens, moves and closes this broker's replicas according to the metadata image. Only one

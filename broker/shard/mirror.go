@@ -8,7 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/replica"
-	"github.com/moldau/moldau/internal/mirrorapi"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // mirrorRole returns the mirror properties of a partition, or nil if its topic has never been a mirror

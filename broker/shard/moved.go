@@ -6,7 +6,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/seglog/logdir"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/life"
 )
 
 // moved reports whether the metadata has moved an open replica out of its log directory. This is

@@ -4,7 +4,7 @@ import (
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 // This file describes replicas and coordinators to the observer of a simulation. See Config.Probe.

@@ -13,11 +13,11 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/inbox"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/life"
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/base/inbox"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/simhook/bound"
+	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/life"
 )
 
 // tierQuery requests the tier states of the replicas of one shard.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // ownEpochFrom is the first EndTxn version in which each transaction has its own epoch. The

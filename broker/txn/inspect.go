@@ -3,7 +3,7 @@ package txn
 import (
 	"strconv"
 
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 // Inspect describes the transactional IDs to a simulator.

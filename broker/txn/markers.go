@@ -7,8 +7,8 @@ import (
 
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // sent is an in-flight request with one transaction's markers for the partitions of one broker.

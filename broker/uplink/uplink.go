@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/clock/middle"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/inbox"
+	"github.com/moldau/moldau/internal/base/inbox"
+	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/net/transport"
 )
 

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 const (

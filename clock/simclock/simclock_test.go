@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/clock/clocktest"
 	"github.com/moldau/moldau/clock/simclock"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

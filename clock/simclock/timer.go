@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 // timer implements clock.Timer. It is set while it is in its clock's list. The Machine's mutex

@@ -1,8 +1,8 @@
 // Command moldau runs a Moldau node and its services. It is also a command-line
 // client for any cluster that supports the Kafka protocol.
 //
-// This package only assembles the commands. Package internal/cli implements
-// them, on top of internal/admin and internal/node. The tests in this package
+// This package only assembles the commands. Package cmd/internal/cli implements
+// them, on top of internal/admin and cmd/internal/node. The tests in this package
 // run whole command lines.
 //
 // The exit status is 0 on success, 1 on failure and 2 for an invalid command

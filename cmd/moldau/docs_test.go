@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/moldau/moldau/internal/cli"
+	"github.com/moldau/moldau/internal/clikit"
 )
 
 var writeDocs = flag.Bool("write-docs", false, "regenerate docs/reference/cli.md")
@@ -68,7 +68,7 @@ func TestExamplesParse(t *testing.T) {
 // fullTree returns the root command, including the commands that cobra adds. The
 // environment is empty, so that flag defaults are the same on every host.
 func fullTree() *cobra.Command {
-	root := rootCommand(cli.New(nil, io.Discard, io.Discard, func(string) string { return "" }))
+	root := rootCommand(clikit.New(nil, io.Discard, io.Discard, func(string) string { return "" }))
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	return root

@@ -6,41 +6,41 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/internal/cli"
-	"github.com/moldau/moldau/internal/cli/acl"
-	"github.com/moldau/moldau/internal/cli/apply"
-	"github.com/moldau/moldau/internal/cli/audit"
-	"github.com/moldau/moldau/internal/cli/backup"
-	"github.com/moldau/moldau/internal/cli/broker"
-	"github.com/moldau/moldau/internal/cli/cert"
-	"github.com/moldau/moldau/internal/cli/cluster"
-	"github.com/moldau/moldau/internal/cli/config"
-	"github.com/moldau/moldau/internal/cli/connector"
-	"github.com/moldau/moldau/internal/cli/consume"
-	"github.com/moldau/moldau/internal/cli/contexts"
-	"github.com/moldau/moldau/internal/cli/convert"
-	"github.com/moldau/moldau/internal/cli/dump"
-	"github.com/moldau/moldau/internal/cli/group"
-	"github.com/moldau/moldau/internal/cli/kafkatools"
-	"github.com/moldau/moldau/internal/cli/kafkatools/tool"
-	"github.com/moldau/moldau/internal/cli/keys"
-	"github.com/moldau/moldau/internal/cli/mirror"
-	"github.com/moldau/moldau/internal/cli/monitoring"
-	"github.com/moldau/moldau/internal/cli/produce"
-	"github.com/moldau/moldau/internal/cli/quota"
-	"github.com/moldau/moldau/internal/cli/schema"
-	"github.com/moldau/moldau/internal/cli/serve"
-	"github.com/moldau/moldau/internal/cli/sim"
-	"github.com/moldau/moldau/internal/cli/sql"
-	"github.com/moldau/moldau/internal/cli/start"
-	"github.com/moldau/moldau/internal/cli/streams"
-	"github.com/moldau/moldau/internal/cli/tenant"
-	"github.com/moldau/moldau/internal/cli/token"
-	"github.com/moldau/moldau/internal/cli/topic"
-	"github.com/moldau/moldau/internal/cli/txn"
-	"github.com/moldau/moldau/internal/cli/user"
-	"github.com/moldau/moldau/internal/cli/version"
-	"github.com/moldau/moldau/internal/node/startgc"
+	"github.com/moldau/moldau/cmd/internal/cli/acl"
+	"github.com/moldau/moldau/cmd/internal/cli/apply"
+	"github.com/moldau/moldau/cmd/internal/cli/audit"
+	"github.com/moldau/moldau/cmd/internal/cli/backup"
+	"github.com/moldau/moldau/cmd/internal/cli/broker"
+	"github.com/moldau/moldau/cmd/internal/cli/cert"
+	"github.com/moldau/moldau/cmd/internal/cli/cluster"
+	"github.com/moldau/moldau/cmd/internal/cli/config"
+	"github.com/moldau/moldau/cmd/internal/cli/connector"
+	"github.com/moldau/moldau/cmd/internal/cli/consume"
+	"github.com/moldau/moldau/cmd/internal/cli/contexts"
+	"github.com/moldau/moldau/cmd/internal/cli/convert"
+	"github.com/moldau/moldau/cmd/internal/cli/dump"
+	"github.com/moldau/moldau/cmd/internal/cli/group"
+	"github.com/moldau/moldau/cmd/internal/cli/kafkatools"
+	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
+	"github.com/moldau/moldau/cmd/internal/cli/keys"
+	"github.com/moldau/moldau/cmd/internal/cli/mirror"
+	"github.com/moldau/moldau/cmd/internal/cli/monitoring"
+	"github.com/moldau/moldau/cmd/internal/cli/produce"
+	"github.com/moldau/moldau/cmd/internal/cli/quota"
+	"github.com/moldau/moldau/cmd/internal/cli/schema"
+	"github.com/moldau/moldau/cmd/internal/cli/serve"
+	"github.com/moldau/moldau/cmd/internal/cli/sim"
+	"github.com/moldau/moldau/cmd/internal/cli/sql"
+	"github.com/moldau/moldau/cmd/internal/cli/start"
+	"github.com/moldau/moldau/cmd/internal/cli/streams"
+	"github.com/moldau/moldau/cmd/internal/cli/tenant"
+	"github.com/moldau/moldau/cmd/internal/cli/token"
+	"github.com/moldau/moldau/cmd/internal/cli/topic"
+	"github.com/moldau/moldau/cmd/internal/cli/txn"
+	"github.com/moldau/moldau/cmd/internal/cli/user"
+	"github.com/moldau/moldau/cmd/internal/cli/version"
+	"github.com/moldau/moldau/cmd/internal/node/startgc"
+	"github.com/moldau/moldau/internal/clikit"
 )
 
 func main() {
@@ -62,7 +62,7 @@ func run(args []string, in io.Reader, out, errs io.Writer, getenv func(string) s
 			return t.Main(tool.Call{Args: args[1:], In: in, Out: out, Err: errs, Getenv: getenv, Moldau: moldau})
 		}
 	}
-	a := cli.New(in, out, errs, getenv)
+	a := clikit.New(in, out, errs, getenv)
 	if startsNode(args) { // building the other commands would take a twentieth of the startup time
 		root := emptyRoot()
 		root.AddCommand(start.Command(a, services()))
@@ -87,7 +87,7 @@ The client commands work with any cluster that supports the Kafka protocol.`,
 }
 
 // rootCommand returns the root command with all subcommands.
-func rootCommand(a *cli.App) *cobra.Command {
+func rootCommand(a *clikit.App) *cobra.Command {
 	root := emptyRoot()
 	add := func(id, title string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: id, Title: title + ":"})
@@ -110,7 +110,7 @@ func rootCommand(a *cli.App) *cobra.Command {
 }
 
 // serviceCommands returns one command for each service.
-func serviceCommands(a *cli.App) (commands []*cobra.Command) {
+func serviceCommands(a *clikit.App) (commands []*cobra.Command) {
 	for _, def := range services() {
 		c := serve.Command(a, &def)
 		switch def.Name {

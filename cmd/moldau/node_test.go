@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/internal/cli"
+	"github.com/moldau/moldau/internal/clikit"
 )
 
 // startedNode is a node that the start command runs in this process.
@@ -67,7 +67,7 @@ func (n *startedNode) stop() {
 	if err := syscall.Kill(syscall.Getpid(), syscall.SIGTERM); err != nil {
 		n.t.Fatal(err)
 	}
-	if status := <-n.ended; status != cli.ExitOK {
+	if status := <-n.ended; status != clikit.ExitOK {
 		n.t.Errorf("status %d after SIGTERM: %s", status, n.errs)
 	}
 	<-n.rest
@@ -180,7 +180,7 @@ func TestAddressIsTaken(t *testing.T) {
 		addresses := map[string]string{"--listen": "127.0.0.1:0", "--controller-listen": "127.0.0.1:0", "--http": "127.0.0.1:0"}
 		addresses[flag] = n.kafka
 		args := []string{"start", "--data", filepath.Join(t.TempDir(), "data"), "--set", "moldau.log.level=error"}
-		for _, name := range cli.SortedKeys(addresses) {
+		for _, name := range clikit.SortedKeys(addresses) {
 			args = append(args, name, addresses[name])
 		}
 		got := invoke(nil, "", args...)

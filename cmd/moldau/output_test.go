@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/moldau/moldau/internal/cli"
+	"github.com/moldau/moldau/internal/clikit"
 )
 
 // fullDisk is an output on which every write fails.
@@ -28,7 +28,7 @@ func TestOutputThatCannotBeWritten(t *testing.T) {
 	} {
 		var errs bytes.Buffer
 		status := run(strings.Fields(line), strings.NewReader("a\n"), fullDisk{}, &errs, brokers)
-		if status != cli.ExitFail || !strings.HasSuffix(errs.String(), "write the output: no space left on device\n") {
+		if status != clikit.ExitFail || !strings.HasSuffix(errs.String(), "write the output: no space left on device\n") {
 			t.Errorf("%s: exit %d, %s", line, status, errs.String())
 		}
 	}

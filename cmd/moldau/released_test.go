@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/internal/cli"
+	"github.com/moldau/moldau/internal/clikit"
 )
 
 // Scripts for the first release still work: all of its commands, flags and Moldau-specific
@@ -23,7 +23,7 @@ func TestFirstReleaseScripts(t *testing.T) {
 		"cluster status", "cluster nodes", "cluster quorum", "cluster quorum add 1", "cluster quorum remove 1", "cluster quorum replace 1",
 		"dump f --skip-records --decoder auto", "version -b b --brokers b --format json --timeout 1s",
 	} {
-		root := rootCommand(cli.New(nil, io.Discard, io.Discard, func(string) string { return "" }))
+		root := rootCommand(clikit.New(nil, io.Discard, io.Discard, func(string) string { return "" }))
 		command, rest, err := root.Find(split(line))
 		if err == nil {
 			err = command.ParseFlags(rest)

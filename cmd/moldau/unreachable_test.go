@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/cli"
+	"github.com/moldau/moldau/internal/clikit"
 )
 
 // closedPort returns an address without a listener.
@@ -114,7 +114,7 @@ func TestConsumeReportsStalledBroker(t *testing.T) {
 	defer writer.Close()
 	errs := &closeOnWrite{output: reader}
 	status := run([]string{"consume", "t", "-b", address, "--timeout", "1s"}, strings.NewReader(""), writer, errs, func(string) string { return "" })
-	if want := "moldau: no response from " + address + "; waiting\n"; status != cli.ExitOK || errs.String() != want {
+	if want := "moldau: no response from " + address + "; waiting\n"; status != clikit.ExitOK || errs.String() != want {
 		t.Errorf("status %d, got %s", status, errs.String())
 	}
 }

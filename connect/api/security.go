@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 	"github.com/moldau/moldau/service"
 )
 

@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/avrobin"
+	"github.com/moldau/moldau/internal/codec/avrobin"
 	"github.com/moldau/moldau/serde/schema"
 )
 

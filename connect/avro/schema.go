@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/logical"
+	"github.com/moldau/moldau/internal/codec/logical"
 )
 
 // The name and namespace that Confluent's converter gives to unnamed records.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/avrobin"
+	"github.com/moldau/moldau/internal/codec/avrobin"
 	"github.com/moldau/moldau/serde/schema"
 	"github.com/moldau/moldau/serde/schema/tree"
 )

@@ -22,7 +22,7 @@ import (
 
 	"github.com/moldau/moldau/connect/command"
 	"github.com/moldau/moldau/connect/connectors/file"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 const (

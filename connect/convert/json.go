@@ -11,7 +11,7 @@ import (
 	"strconv"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/logical"
+	"github.com/moldau/moldau/internal/codec/logical"
 )
 
 // schemasMax is the maximum number of schemas that a converter caches. The cache is cleared when it

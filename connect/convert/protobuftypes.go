@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/logical"
+	"github.com/moldau/moldau/internal/codec/logical"
 )
 
 // scalarMessage describes a bundled Protobuf message that becomes one Connect value instead of a

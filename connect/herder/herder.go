@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/connect/journal"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
-	"github.com/moldau/moldau/internal/membership"
+	"github.com/moldau/moldau/internal/kafkaclient/membership"
 )
 
 // Config configures a Herder.

@@ -2,7 +2,7 @@
 // offsets and statuses. It passes each record to a function in partition order, and callers can
 // wait until all earlier records have been read.
 //
-// This package does not keep the state; its caller does. Package internal/statetopic implements the
+// This package does not keep the state; its caller does. Package internal/kafkaclient/statetopic implements the
 // reading.
 package journal
 
@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/longlock"
-	"github.com/moldau/moldau/internal/statetopic"
+	"github.com/moldau/moldau/internal/base/longlock"
+	"github.com/moldau/moldau/internal/kafkaclient/statetopic"
 )
 
 // ErrFenced reports that a write had no effect because another process has claimed the topic. It

@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/moldau/moldau/internal/logical"
+	"github.com/moldau/moldau/internal/codec/logical"
 )
 
 // valueDepthMax is the maximum nesting depth of a value.

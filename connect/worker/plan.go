@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/connect/convert"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/transform"
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 )
 
 // Connectors lists the connectors that a worker can run.

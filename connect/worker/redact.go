@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 )
 
 // redactor holds the secrets that must not appear in messages.

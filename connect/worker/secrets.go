@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 )
 
 // Secrets resolves ${file:path:key}, ${dir:path:key} and ${env:NAME} references in configurations.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
 )
 
 const (

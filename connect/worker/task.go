@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/connect/convert"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/transform"
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
 )
 
 // task is one run of a task, from its start until it stops or fails.

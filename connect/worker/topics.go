@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/compression"
+	"github.com/moldau/moldau/internal/kafkaclient/compression"
 )
 
 const defaultGroup = "default"

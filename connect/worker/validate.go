@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/timeout"
+	"github.com/moldau/moldau/internal/base/timeout"
 )
 
 // checkTime is the timeout for each validation step that contacts a server.

@@ -16,7 +16,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/connect/journal"
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/timeout"
+	"github.com/moldau/moldau/internal/base/timeout"
 )
 
 // State is the state of a connector or task, named as in Kafka Connect.

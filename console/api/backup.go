@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 const (

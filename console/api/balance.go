@@ -5,10 +5,10 @@ import (
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/balance"
-	"github.com/moldau/moldau/internal/clusterload"
-	replicamoves "github.com/moldau/moldau/internal/moves"
-	"github.com/moldau/moldau/internal/moves/executor"
-	"github.com/moldau/moldau/internal/timeout"
+	"github.com/moldau/moldau/internal/balance/clusterload"
+	replicamoves "github.com/moldau/moldau/internal/balance/moves"
+	"github.com/moldau/moldau/internal/balance/moves/executor"
+	"github.com/moldau/moldau/internal/base/timeout"
 )
 
 const (

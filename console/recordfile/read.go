@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
-	"github.com/moldau/moldau/internal/textenc"
+	"github.com/moldau/moldau/internal/codec/textenc"
 )
 
 // recordsMax is the maximum number of records in a file. All records are held in memory before the

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/moldau/moldau/internal/logical"
+	"github.com/moldau/moldau/internal/codec/logical"
 )
 
 // compareExactly distinguishes numbers that are equal as floats, such as 19-digit IDs and decimals.

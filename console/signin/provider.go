@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 	"github.com/moldau/moldau/secure/oauth"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
 )
 
 const (

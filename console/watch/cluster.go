@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/groupinfo"
-	"github.com/moldau/moldau/internal/tierinfo"
+	"github.com/moldau/moldau/internal/admin/groupinfo"
+	"github.com/moldau/moldau/internal/admin/tierinfo"
 )
 
 // sizes holds the sizes reported by the log directories.

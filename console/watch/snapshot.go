@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/internal/groupinfo"
-	"github.com/moldau/moldau/internal/tierinfo"
+	"github.com/moldau/moldau/internal/admin/groupinfo"
+	"github.com/moldau/moldau/internal/admin/tierinfo"
 )
 
 // Later is the placeholder for a number that has not been computed yet.

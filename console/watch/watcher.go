@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/groupinfo"
+	"github.com/moldau/moldau/internal/admin/groupinfo"
 )
 
 const (

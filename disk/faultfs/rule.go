@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // Op is a kind of call.

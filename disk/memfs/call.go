@@ -1,6 +1,6 @@
 package memfs
 
-import "github.com/moldau/moldau/internal/yield"
+import "github.com/moldau/moldau/internal/simhook/yield"
 
 // Op is a kind of mutating call.
 type Op string

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/yield"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // file is an open file.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/moldau/moldau/disk/osfs"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // lockProgram takes a Java file lock as Kafka does, prints the result, and holds the lock until its

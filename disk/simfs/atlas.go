@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // Damage is a byte range of a file that differs from what was last written to it. With kind Gone it

@@ -8,7 +8,7 @@ import (
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/disk/vfs/vfstest"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

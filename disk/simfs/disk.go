@@ -12,8 +12,8 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/memfs"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 // ErrIO is the error of a failing disk (EIO).

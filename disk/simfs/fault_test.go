@@ -15,7 +15,7 @@ import (
 
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 // node is a disk with one incarnation on it.

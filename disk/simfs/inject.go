@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 // fits reports whether match selects name. A nil match selects all names.

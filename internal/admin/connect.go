@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/wake"
+	"github.com/moldau/moldau/internal/kafkaclient/wake"
 	"github.com/moldau/moldau/secure"
 	"github.com/moldau/moldau/secure/client"
 )

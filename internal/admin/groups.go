@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/groupinfo"
+	"github.com/moldau/moldau/internal/admin/groupinfo"
 )
 
 // ErrGroupNotEmpty matches the error for an operation that requires a group without members.

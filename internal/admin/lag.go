@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/moldau/moldau/internal/groupinfo"
+	"github.com/moldau/moldau/internal/admin/groupinfo"
 )
 
 // positions returns a group's offsets. It adds an offset of -1 for each assigned partition without an

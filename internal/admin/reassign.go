@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/moves"
+	"github.com/moldau/moldau/internal/balance/moves"
 )
 
 // Placement returns the brokers in service and the replicas of all partitions,

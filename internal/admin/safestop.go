@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/moves"
-	"github.com/moldau/moldau/internal/safestop"
+	"github.com/moldau/moldau/internal/admin/safestop"
+	"github.com/moldau/moldau/internal/balance/moves"
 )
 
 // voterLagMaxMs is how long ago a voter may last have had the whole metadata log.

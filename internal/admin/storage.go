@@ -3,7 +3,7 @@ package admin
 import (
 	"context"
 
-	"github.com/moldau/moldau/internal/tierinfo"
+	"github.com/moldau/moldau/internal/admin/tierinfo"
 )
 
 // Storage is the state of tiered storage.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/tenant"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
 var (

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/tlshost"
+	"github.com/moldau/moldau/internal/security/tlshost"
 )
 
 // tracker records which brokers are unreachable and which do not respond. After the first response,

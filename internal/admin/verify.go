@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/moldau/moldau/internal/repairapi"
+	"github.com/moldau/moldau/internal/protocol/repairapi"
 )
 
 // The states of a verified replica.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/moldau/moldau/internal/moves"
+	"github.com/moldau/moldau/internal/balance/moves"
 )
 
 // Dir is a log directory of a broker.

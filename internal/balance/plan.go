@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/moves"
+	"github.com/moldau/moldau/internal/balance/moves"
 )
 
 // Goal is a property that a plan tries to establish.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/declare/resource"
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 )
 
 const (

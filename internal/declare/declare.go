@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/balance/moves"
 	"github.com/moldau/moldau/internal/declare/resource"
-	"github.com/moldau/moldau/internal/moves"
 )
 
 // ErrNoSecret matches the error of Options.Secrets for a source that does not exist.

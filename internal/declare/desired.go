@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/declare/resource"
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 )
 
 // desired is the state that resources describe, with resolved secrets.

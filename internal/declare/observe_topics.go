@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/moves"
+	"github.com/moldau/moldau/internal/balance/moves"
 )
 
 // topicState is the observed state of a topic.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/declare/resource"
-	"github.com/moldau/moldau/internal/tenant"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
 func (p *planner) planConfigs() {

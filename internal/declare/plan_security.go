@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/declare/resource"
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 )
 
 func (p *planner) planUsers() {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/declare/resource"
-	"github.com/moldau/moldau/internal/mirrorapi"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 func (p *planner) planTopics() {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/internal/mirrorapi"
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
+	"github.com/moldau/moldau/internal/security/redact"
 )
 
 // comparison defines how the properties of a kind of object are compared.

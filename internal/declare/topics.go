@@ -14,9 +14,9 @@ import (
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/balance"
-	"github.com/moldau/moldau/internal/clusterload"
-	"github.com/moldau/moldau/internal/moves"
-	"github.com/moldau/moldau/internal/moves/executor"
+	"github.com/moldau/moldau/internal/balance/clusterload"
+	"github.com/moldau/moldau/internal/balance/moves"
+	"github.com/moldau/moldau/internal/balance/moves/executor"
 )
 
 // The limits of one CreateTopics request. Kafka's controller accepts 10,000 records per request.

@@ -9,21 +9,21 @@ import (
 // directIOAllowed lists the packages that may use the real clock, network and disk:
 //   - the real implementations, the binary, and test helpers;
 //   - the parts of the simulator that run outside the guest, and its self-test;
-//   - internal/simcore, whose ProcessTime is the reference for all simulated clocks;
+//   - internal/simhook/simcore, whose ProcessTime is the reference for all simulated clocks;
 //   - connectors, each of which talks to one kind of external system;
 //   - streams, which runs in users' programs (its logic is in streams/internal/engine);
-//   - the connection of internal/kerberos to the operating system, and its test KDC;
-//   - internal/masterkey, which reads key files and calls key servers for the injected master key;
-//   - internal/wake, a workaround for franz-go that uses that library's clock.
+//   - the connection of internal/security/kerberos to the operating system, and its test KDC;
+//   - internal/security/masterkey, which reads key files and calls key servers for the injected master key;
+//   - internal/kafkaclient/wake, a workaround for franz-go that uses that library's clock.
 var directIOAllowed = []string{
-	"internal/simcore", "sim/overlay", "sim/engine", "sim/selftest", "sim/host", "sim/plant", "sim/internal/mutant", "sim/internal/inventory", "clock/sysclock", "net/tcp", "disk/osfs", "disk/object/s3store", "cmd", "tests", "tools", "bench", "internal/lint", "internal/peer", "streams",
-	"connect/connectors", "connect/sdk/sdktest", "internal/wake",
+	"internal/simhook/simcore", "sim/overlay", "sim/engine", "sim/selftest", "sim/host", "sim/plant", "sim/internal/mutant", "sim/internal/inventory", "clock/sysclock", "net/tcp", "disk/osfs", "disk/object/s3store", "cmd", "tests", "tools", "bench", "internal/lint", "internal/testkit/peer", "streams",
+	"connect/connectors", "connect/sdk/sdktest", "internal/kafkaclient/wake",
 	// Like streams, these use the runtime's time and randomness, which the simulator replaces.
 	"sql/internal/engine", "sql/internal/rest", "sql/internal/function", "sql/internal/wasm",
 	"sql/internal/ksqltest", "sql/internal/sqltest", // test harnesses
-	"internal/admin", "internal/declare", "internal/cli", "internal/node",
-	"internal/kerberos/system", "internal/kerberos/kdctest", "internal/masterkey",
-	"internal/fakes",            // servers that tests start
+	"internal/admin", "internal/declare", "cmd/internal/cli", "cmd/internal/node",
+	"internal/security/kerberos/system", "internal/security/kerberos/kdctest", "internal/security/masterkey",
+	"internal/testkit/fakes",    // servers that tests start
 	"sql/shell", "sql/examples", // command-line clients
 	"sim/simtest", // runs in users' tests, on the clock of the process or of a synctest bubble
 }

@@ -48,7 +48,7 @@ func guestOnly(file *ast.File) bool {
 
 // initAllowed is the one package that may have an init function. Its purpose is to run before the
 // initializers of libraries.
-const initAllowed = ModulePath + "/internal/node/startgc"
+const initAllowed = ModulePath + "/cmd/internal/node/startgc"
 
 // globals checks one variable declaration.
 func (s *Source) globals(pkg *Package, decl *ast.GenDecl, changed map[string]string) (findings []Finding) {

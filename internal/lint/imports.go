@@ -12,25 +12,25 @@ import (
 // This table is policy. If it rejects an import, move the code or pass the dependency in from
 // above. A change to the table changes the architecture and needs an ADR in docs/adr.
 var layers = [...][]string{
-	{"cmd", "tests", "bench", "tools", "internal/lint", "internal/logevents"},
+	{"cmd", "tests", "bench", "tools", "internal/lint", "cmd/internal/logevents"},
 	{"connect/command"}, // the main function of users' own Connect workers
-	{"internal/cli"},
-	{"internal/node"},
+	{"cmd/internal/cli"},
+	{"cmd/internal/node"},
 	{"sim"},
 	{"deploy"},
 	{"registry", "connect", "console", "sql", "mirror", "balancer"}, // services: clients of a cluster that never import each other
 	{"streams", "connect/sdk"},                                      // libraries for users, which services may import
 	{"service"},
 	{"internal/declare"},
-	{"internal/clusterload"},
+	{"internal/balance/clusterload"},
 	{"internal/balance"},
-	{"internal/moves/executor"},
-	{"serde", "internal/admin", "internal/membership", "internal/statetopic"},
-	{"internal/groupinfo", "internal/tierinfo"},
+	{"internal/balance/moves/executor"},
+	{"serde", "internal/admin", "internal/kafkaclient/membership", "internal/kafkaclient/statetopic"},
+	{"internal/admin/groupinfo", "internal/admin/tierinfo"},
 	{"internal/mirroring"},
-	{"internal/mirrorinfo"},
+	{"internal/mirroring/mirrorinfo"},
 	{"secure"}, // TLS and SASL configuration for the binary and the services; the broker receives the result
-	{"internal/kerberos", "internal/masterkey"},
+	{"internal/security/kerberos", "internal/security/masterkey"},
 	{"broker"}, // only this package, which assembles a node, and not its subpackages
 	{"broker/quorum/quorumtest"},
 	{"broker/internal/convert"},
@@ -63,24 +63,24 @@ var layers = [...][]string{
 	{"net/simnet", "clock/simclock", "disk/osfs", "disk/memfs", "disk/faultfs", "disk/vfs/vfstest", "net/tcp", "net/memnet", "net/tlsnet", "net/transport/transporttest", "clock/sysclock", "clock/manual", "clock/clocktest"},
 	{"broker/event"},
 	{"broker/buffer"},
-	{"internal/permission", "internal/tenant"},
-	{"internal/backupapi"},
-	{"internal/repairapi"},
-	{"internal/mirrorapi"},
+	{"internal/protocol/permission", "internal/protocol/tenant"},
+	{"internal/protocol/backupapi"},
+	{"internal/protocol/repairapi"},
+	{"internal/protocol/mirrorapi"},
 	{"acl", "audit"}, // the broker and the services share the authorization logic
-	{"internal/encryption"},
+	{"internal/protocol/encryption"},
 	{"broker/kafka"},
 	{"net/transport"},
 	{"disk/vfs", "disk/object"},
-	{"internal/timeout"},
+	{"internal/base/timeout"},
 	{"clock"},
-	{"internal/inbox", "internal/ring", "internal/histogram", "internal/peer", "internal/firstrelease", "internal/simcore"},
-	{"internal/fakes"}, // fakes of hosted services, for tests
-	{"internal/providers", "internal/tlshost", "internal/redact"},
-	{"internal/invariant", "internal/yield", "internal/mark", "internal/bound", "internal/life", "internal/guard", "internal/longlock", "internal/properties", "internal/jaas", "internal/gap", "internal/wake", "internal/compression"},
-	{"internal/moves", "internal/safestop", "internal/probe"},
-	{"internal/logical"},
-	{"internal/textenc", "internal/avrobin"},
+	{"internal/base/inbox", "internal/base/ring", "internal/base/histogram", "internal/testkit/peer", "internal/testkit/firstrelease", "internal/simhook/simcore"},
+	{"internal/testkit/fakes"}, // fakes of hosted services, for tests
+	{"internal/security/providers", "internal/security/tlshost", "internal/security/redact"},
+	{"internal/base/invariant", "internal/simhook/yield", "internal/simhook/mark", "internal/simhook/bound", "internal/base/life", "internal/simhook/guard", "internal/base/longlock", "internal/java/properties", "internal/security/jaas", "internal/kafkaclient/gap", "internal/kafkaclient/wake", "internal/kafkaclient/compression"},
+	{"internal/balance/moves", "internal/admin/safestop", "internal/simhook/probe"},
+	{"internal/codec/logical"},
+	{"internal/codec/textenc", "internal/codec/avrobin"},
 	{"linearizability"}, // the lowest layer: it may import no other package of this module
 }
 
@@ -112,7 +112,7 @@ var forbiddenImports = [...]importRule{
 		"the program that embeds the broker chooses the real disk, network and clock; importing them here would bypass the simulator"},
 	{[]string{"broker"}, doubles,
 		"test doubles must not be linked into the binary"},
-	{[]string{"broker"}, []string{"internal/peer", "internal/lint", "internal/simcore"},
+	{[]string{"broker"}, []string{"internal/testkit/peer", "internal/lint", "internal/simhook/simcore"},
 		"test helpers must not be linked into the binary"},
 	{stateMachines, []string{"broker/api", "broker/server"},
 		"a state machine must not depend on requests or connections, because it is model-checked and simulated without them"},
@@ -122,7 +122,7 @@ var forbiddenImports = [...]importRule{
 		"a state machine returns the data to write, and learns from an event when it is durable"},
 	{purePackages, []string{"disk/vfs", "net/transport"},
 		"a pure package must not depend on files or connections"},
-	{purePackages, []string{"internal/inbox", "internal/yield", "internal/longlock", "internal/life", "internal/histogram"},
+	{purePackages, []string{"internal/base/inbox", "internal/simhook/yield", "internal/base/longlock", "internal/base/life", "internal/base/histogram"},
 		"a pure package has a single caller and needs no queues, locks or concurrent counters"},
 	{[]string{"broker/replica"}, []string{"broker/controller", "broker/group", "broker/coord"},
 		"state machines interact only through the shard and through records, so that each can be tested alone"},
@@ -196,7 +196,7 @@ func covered(relPath string, roots []string) bool {
 	_, name := layerOf(relPath)
 	for _, root := range roots {
 		whole := root == "broker" || root == "net" || root == "disk" || root == "clock" || root == "internal" || root == "sim"
-		if root == "internal" && (name == "internal/cli" || name == "internal/node") {
+		if root == "internal" && (name == "cmd/internal/cli" || name == "cmd/internal/node") {
 			continue // these are parts of the binary, not low-level helpers
 		}
 		if name == root || (whole && within(relPath, root)) {

@@ -10,12 +10,12 @@ import (
 
 // lockCheckExempt lists the packages that may hold a mutex across a blocking call. None of their
 // code runs inside a broker or in simulated time.
-var lockCheckExempt = []string{"cmd", "internal/admin", "internal/cli", "internal/node", "tests", "tools", "bench", "sim/engine", "sim/explore", "sim/host", "sim/internal/mutant", "sim/selftest", "streams"}
+var lockCheckExempt = []string{"cmd", "internal/admin", "cmd/internal/cli", "cmd/internal/node", "tests", "tools", "bench", "sim/engine", "sim/explore", "sim/host", "sim/internal/mutant", "sim/selftest", "streams"}
 
 // Locks finds blocking operations that run while a sync.Mutex, RWMutex or Once is held. These are
 // calls to the clock, network or disk interfaces, and channel receives. They block every other user
 // of the mutex. In a testing/synctest bubble they deadlock, because time does not advance while a
-// goroutine waits for a mutex. Use internal/longlock where a lock must be held across such a call.
+// goroutine waits for a mutex. Use internal/base/longlock where a lock must be held across such a call.
 //
 // The check follows calls to the repository's functions. It does not follow function values, or a
 // mutex that one function locks and another unlocks.

@@ -21,7 +21,7 @@ func TestHeavyTestsBelongToASuite(t *testing.T) {
 	heavy := regexp.MustCompile(`\bpeer\.Heavy(Enabled)?\(|\bkafkajvm\.[A-Z]`)
 	found := 0
 	err = fs.WalkDir(tree, ".", func(name string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.IsDir() && slices.Contains([]string{".git", "bin", "out", "dist", "internal/peer"}, name) {
+		if err == nil && entry.IsDir() && slices.Contains([]string{".git", "bin", "out", "dist", "internal/testkit/peer"}, name) {
 			return fs.SkipDir
 		}
 		if err != nil || !strings.HasSuffix(name, "_test.go") {

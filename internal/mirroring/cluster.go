@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/mirrorapi"
-	"github.com/moldau/moldau/internal/mirrorinfo"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // Cluster is a connection to a source or a target.

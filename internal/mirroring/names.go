@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"regexp"
 
-	"github.com/moldau/moldau/internal/mirrorinfo"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 )
 
 // Matcher returns a function that reports whether a whole name matches the value of a setting,

@@ -9,8 +9,8 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/yield"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/yield"
 	"github.com/moldau/moldau/net/transport"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/net/simnet"
 	"github.com/moldau/moldau/net/transport"
 	"github.com/moldau/moldau/net/transport/transporttest"

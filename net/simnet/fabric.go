@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 // instant is a time on the time base, in nanoseconds since the fabric was created.

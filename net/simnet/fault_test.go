@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/disk/memfs"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/net/simnet"
 	"github.com/moldau/moldau/net/transport"
 )

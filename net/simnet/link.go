@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/net/transport"
 )
 

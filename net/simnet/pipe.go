@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 const (

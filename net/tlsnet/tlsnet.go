@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
 	"github.com/moldau/moldau/net/transport"
 )
 

@@ -3,7 +3,7 @@ package api
 import (
 	"bytes"
 
-	"github.com/moldau/moldau/internal/textenc"
+	"github.com/moldau/moldau/internal/codec/textenc"
 )
 
 // inUTF8 converts a UTF-8 or UTF-16 JSON body to UTF-8 without a byte-order mark. Like Confluent's

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/moldau/moldau/internal/jaas"
+	"github.com/moldau/moldau/internal/security/jaas"
 	"github.com/moldau/moldau/secure"
 	tokensource "github.com/moldau/moldau/secure/oauth"
 )

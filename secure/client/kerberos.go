@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"github.com/moldau/moldau/internal/kerberos"
-	"github.com/moldau/moldau/internal/kerberos/system"
+	"github.com/moldau/moldau/internal/security/kerberos"
+	"github.com/moldau/moldau/internal/security/kerberos/system"
 )
 
 // gssapi is the SASL mechanism for Kerberos.

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/longlock"
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/base/longlock"
+	"github.com/moldau/moldau/internal/security/redact"
 )
 
 // Credentials requests tokens with the OAuth client credentials grant.

@@ -17,7 +17,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
 )
 
 // Config configures token validation.

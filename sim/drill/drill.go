@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/object/simstore"
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/net/memnet"
 	"github.com/moldau/moldau/sim/world"
 )

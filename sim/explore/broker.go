@@ -12,8 +12,8 @@ import (
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/guard"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/guard"
 )
 
 // Brokers is the number of brokers. Each has a replica of the only partition.

@@ -14,8 +14,8 @@ import (
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/guard"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/guard"
 )
 
 // control is the committed metadata. Every step rebuilds the controller's state machine from it, so

@@ -8,8 +8,8 @@ import (
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/guard"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/guard"
 )
 
 // entry is a batch of one record. It holds the leader epoch of the append and a value that is

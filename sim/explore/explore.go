@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // Heal selects the states that are healed to check that the cluster recovers from them.

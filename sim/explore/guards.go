@@ -2,7 +2,7 @@ package explore
 
 import (
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/guard"
+	"github.com/moldau/moldau/internal/simhook/guard"
 )
 
 // Guarded pairs a rule with a world in which disabling the rule causes a violation.

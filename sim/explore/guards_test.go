@@ -5,7 +5,7 @@ package explore
 import (
 	"testing"
 
-	"github.com/moldau/moldau/internal/guard"
+	"github.com/moldau/moldau/internal/simhook/guard"
 )
 
 // TestGuards checks that disabling a rule violates the contract, for the rules that need only a

@@ -6,7 +6,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // move takes a step. It updates the affected parts and the spent budgets.

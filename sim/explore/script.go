@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // parseStep parses the format of step.String.

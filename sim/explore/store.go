@@ -1,6 +1,6 @@
 package explore
 
-import "github.com/moldau/moldau/internal/invariant"
+import "github.com/moldau/moldau/internal/base/invariant"
 
 // state is one state of a world: the numbers of its parts and the spent budgets.
 type state struct {

@@ -2,7 +2,7 @@ package explore
 
 import (
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/guard"
+	"github.com/moldau/moldau/internal/simhook/guard"
 )
 
 // World defines which events may happen and how often. Initially A is the leader in epoch 1 and all

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 // Limits of process faults.

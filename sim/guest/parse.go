@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/guard"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/guard"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/sim/scenario"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/guard"
+	"github.com/moldau/moldau/internal/simhook/guard"
 	"github.com/moldau/moldau/sim/explore"
 	"github.com/moldau/moldau/sim/explore/transactions"
 )

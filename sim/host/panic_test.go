@@ -8,7 +8,7 @@ func TestPanicVerdict(t *testing.T) {
 		other  = "\ngoroutine 1 [select]:\nmain.main()\n\tmain.go:1\n"
 	)
 	for _, c := range []struct{ name, stderr, want string }{
-		{"invariant", "panic: epoch 7 (old)\n\ngoroutine 5 [running]:\nexample.com/m/internal/invariant.Check(...)\n\tinvariant.go:17\n" + caller + other,
+		{"invariant", "panic: epoch 7 (old)\n\ngoroutine 5 [running]:\nexample.com/m/internal/base/invariant.Check(...)\n\tinvariant.go:17\n" + caller + other,
 			"violation:no-panic replica.(*Replica).cut: epoch 7 (old)"},
 		{"runtime error after other output", "a warning\npanic: nil pointer\n[signal SIGSEGV]\n\ngoroutine 5 [running]:\npanic({0x1, 0x2})\n\tpanic.go:1\nruntime.panicmem(...)\n\tpanic.go:2\n" + caller,
 			"violation:no-panic replica.(*Replica).cut: nil pointer"},

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/sim/engine"
 )
 

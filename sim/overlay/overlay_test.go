@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // here returns the toolchain that runs the tests.

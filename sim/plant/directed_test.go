@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 func TestDirectedPlantsFitTheSource(t *testing.T) {

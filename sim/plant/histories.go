@@ -1,6 +1,6 @@
 package plant
 
-import "github.com/moldau/moldau/internal/guard"
+import "github.com/moldau/moldau/internal/simhook/guard"
 
 // Histories returns the bugs that real systems have had, each with the scenario that reproduces it.
 // Each plant disables the rules or removes the code that prevents the bug.

@@ -1,6 +1,6 @@
 package plant
 
-import "github.com/moldau/moldau/internal/guard"
+import "github.com/moldau/moldau/internal/simhook/guard"
 
 // quorum returns the cluster bugs that Histories does not cover, in the controller quorum, in data
 // transfer between nodes, and in failover.
@@ -13,7 +13,7 @@ func quorum() []Plant {
 			Edits: []Edit{
 				{"broker/quorum/leadership.go", "\to.proposals = append(o.proposals, proposal{base: o.next, batch: batch})\n", "\to.proposals = append(o.proposals, proposal{base: o.next, batch: batch})\n\tl.feed.append(raftmeta.Applied{Epoch: o.epoch, BaseOffset: o.next, NextOffset: o.next + int64(len(records)), Batch: batch})\n"},
 				{"broker/quorum/leadership.go", "\t\tinvariant.Check(e.BaseOffset == l.feed.next, \"committed entry has offset %d, expected %d\", e.BaseOffset, l.feed.next)\n\t\tl.feed.append(e)\n", "\t\tif e.BaseOffset == l.feed.next {\n\t\t\tl.feed.append(e)\n\t\t}\n"},
-				{"broker/quorum/leadership.go", "\t\"github.com/moldau/moldau/internal/invariant\"\n", ""},
+				{"broker/quorum/leadership.go", "\t\"github.com/moldau/moldau/internal/base/invariant\"\n", ""},
 			},
 		},
 		{

@@ -1,6 +1,6 @@
 package plant
 
-import "github.com/moldau/moldau/internal/guard"
+import "github.com/moldau/moldau/internal/simhook/guard"
 
 // replication returns the bugs that the replication checker must detect before any record is lost.
 // They show in partition metadata, in operations on logs, and on disks.

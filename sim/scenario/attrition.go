@@ -7,7 +7,7 @@ import (
 	"weak"
 
 	"github.com/moldau/moldau/disk/memfs"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"

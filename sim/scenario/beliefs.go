@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/disk/simfs"
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/truth"
 	"github.com/moldau/moldau/sim/workload"

@@ -1,8 +1,8 @@
 package scenario
 
 import (
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/bound"
+	"github.com/moldau/moldau/internal/simhook/mark"
 	"github.com/moldau/moldau/sim/internal/bounds"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/records"

@@ -18,7 +18,7 @@ import (
 	"github.com/moldau/moldau/connect/distributed"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sim/workload"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/encryption"
+	"github.com/moldau/moldau/internal/protocol/encryption"
 	"github.com/moldau/moldau/sim/secrets"
 	"github.com/moldau/moldau/sim/world"
 )

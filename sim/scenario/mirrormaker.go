@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/mirror"
 	"github.com/moldau/moldau/service"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/moldau/moldau/internal/guard"
+	"github.com/moldau/moldau/internal/simhook/guard"
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/aim"
 	"github.com/moldau/moldau/sim/internal/bounds"

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock/simclock"
-	"github.com/moldau/moldau/internal/guard"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/guard"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/aim"

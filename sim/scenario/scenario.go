@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/replay"

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sim/fault"

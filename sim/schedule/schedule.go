@@ -14,7 +14,7 @@ import (
 
 // Policy is a scheduling policy. The zero value is the default.
 type Policy struct {
-	// YieldOneIn is the inverse probability that a lock or a yield point (internal/yield) yields
+	// YieldOneIn is the inverse probability that a lock or a yield point (internal/simhook/yield) yields
 	// the CPU. Zero means 8.
 	YieldOneIn uint32
 	// ChangeOneIn, if positive, enables priorities. Each new goroutine gets a random priority, and

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/moldau/moldau/internal/yield"
+	"github.com/moldau/moldau/internal/simhook/yield"
 	"github.com/moldau/moldau/sim/schedule"
 )
 

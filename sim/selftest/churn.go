@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 // Size of the churn.

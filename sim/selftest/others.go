@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 // others holds the failure modes and the workloads for the determinism tests.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/sim/engine"
 	"github.com/moldau/moldau/sim/overlay"
 )

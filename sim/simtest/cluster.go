@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/net/simnet"
 )
 

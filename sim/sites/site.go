@@ -16,8 +16,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/mirroring"
-	"github.com/moldau/moldau/internal/properties"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/mirror"
 	"github.com/moldau/moldau/service"

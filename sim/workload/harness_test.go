@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/clock/simclock"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/net/memnet"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
 )

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/records"
 	"github.com/moldau/moldau/sim/workload"

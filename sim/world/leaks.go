@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/mark"
 	"github.com/moldau/moldau/linearizability/history"
 )
 

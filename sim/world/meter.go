@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 // Meter is a Timebase that wraps another and counts clock reads and timers. The counts detect a run

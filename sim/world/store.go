@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/object/simstore"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 // The calls to the object store, for traps.

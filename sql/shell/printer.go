@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
 	"github.com/moldau/moldau/sql/internal/display"
 	"github.com/moldau/moldau/sql/internal/entity"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/moldau/moldau/registry/compat"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/tests/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
 )
 
 // pairs is the number of schema pairs to compare.

@@ -15,7 +15,7 @@ import (
 	"github.com/moldau/moldau/connect/avro"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"
-	"github.com/moldau/moldau/tests/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
 )
 
 var record = flag.Bool("record", false, "record the output of the Java programs in testdata")

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/tests/kafkajvm"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // python returns an interpreter that has Cruise Control's client. It installs the client once.

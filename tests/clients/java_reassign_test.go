@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/tests/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
 )
 
 // Kafka's tool reassigns a partition among three nodes, verifies the reassignment, and finds

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/tests/kafkajvm"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // awaitInSync waits until all replicas of topics are in sync.

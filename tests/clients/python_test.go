@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/tests/confluent"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 func TestConfluentKafkaEveryCodecAndGroups(t *testing.T) {

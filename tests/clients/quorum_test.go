@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/tests/kafkajvm"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // quorumView is the output of `moldau cluster quorum --format json`.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/tests/kafkajvm"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/tests/confluent"
-	"github.com/moldau/moldau/tests/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
 )
 
 // others holds the Java and librdkafka client programs.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/moldau/moldau/linearizability"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // recorder keeps the history of a run. Its methods may be called concurrently.

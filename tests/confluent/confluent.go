@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // Python returns the path of an interpreter with confluent-kafka, or skips the test.

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // JavaScript returns a Node.js command that runs script with the Schema Registry client available.

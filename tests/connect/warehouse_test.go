@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/fakes"
-	"github.com/moldau/moldau/internal/fakes/fakebigquery"
-	"github.com/moldau/moldau/internal/fakes/fakeredshift"
-	"github.com/moldau/moldau/internal/fakes/fakesnowflake"
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/internal/testkit/fakes"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakebigquery"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakeredshift"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakesnowflake"
+	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // TestMySQLToWarehouses runs the connector files of docs/how-to/load-a-warehouse.md in a worker

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const prefix = "/kafka"

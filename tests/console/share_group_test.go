@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // The console shows a share group, and resets and deletes its offsets. The consume command explains

@@ -23,9 +23,9 @@ import (
 	"github.com/moldau/moldau/console/api"
 	"github.com/moldau/moldau/console/records"
 	"github.com/moldau/moldau/console/watch"
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/tests/kafkajvm"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const quickCleaner = "log.cleaner.backoff.ms=100"

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/tests/kafkajvm"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // waitTimeout limits every wait. It is not a performance assertion.

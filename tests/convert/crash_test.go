@@ -15,8 +15,8 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/object/storeurl"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/masterkey"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/security/masterkey"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // TestDownloadAndDecryptionResume loses power at every file system call of an export that downloads

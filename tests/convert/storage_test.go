@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/tests/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
 )
 
 // storagePaths returns the master key file and the directory of the object store.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // work is what package initializers allocate. A thousand allocations take about 0.25 ms.
@@ -56,7 +56,7 @@ func TestInitializers(t *testing.T) {
 		if limit := cmp.Or(heavyPackages[name], packageLimit); w.exceeds(limit) {
 			t.Errorf("the initializers of %s allocate %v, but the limit is %v", name, w, limit)
 		}
-		if strings.HasSuffix(name, "/internal/node/startgc") {
+		if strings.HasSuffix(name, "/cmd/internal/node/startgc") {
 			beforeGCSetting = total
 		}
 		total = work{total.bytes + w.bytes, total.allocations + w.allocations}

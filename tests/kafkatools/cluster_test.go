@@ -18,8 +18,8 @@ import (
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/admin/adminclient"
 	"github.com/moldau/moldau/secure"
-	"github.com/moldau/moldau/tests/kafkajvm"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // timeout limits each wait. It is generous, because a busy host must not fail a test.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/cli/kafkatools"
-	"github.com/moldau/moldau/tests/kafkajvm"
+	"github.com/moldau/moldau/cmd/internal/cli/kafkatools"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
 )
 
 var rewrite = flag.Bool("rewrite", false, "record the results on Moldau that match those of Kafka's tools")

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/cli/kafkatools"
-	"github.com/moldau/moldau/internal/cli/kafkatools/tool"
-	"github.com/moldau/moldau/tests/kafkajvm"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/cmd/internal/cli/kafkatools"
+	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // A runner runs a tool. The first word is the tool's name.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/tests/kafkajvm"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const clusterID = "MkU3OEVBNTcwNTJENDM2Qg"

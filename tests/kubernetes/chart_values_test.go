@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 const chartServices = `services: {registry: {enabled: true, replicas: 2}, connect: {enabled: true}, console: {enabled: true}, sql: {enabled: true},

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // release is the commit of the latest release.

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/moves"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/internal/balance/moves"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const (

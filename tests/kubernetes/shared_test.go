@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // shared is the cluster of this process.

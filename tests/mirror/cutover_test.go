@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/mirrorinfo"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 )
 
 // Two instances copy to an encrypted cluster. Everything follows, and the clients continue there.

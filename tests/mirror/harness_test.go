@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/mirrorinfo"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const waitTimeout = 5 * time.Minute

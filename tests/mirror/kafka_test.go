@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/tests/kafkajvm"
+	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
 )
 
 // payments writes the input of Totals.java, and computes the true totals.

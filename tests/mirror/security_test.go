@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/moldau/moldau/clock/sysclock"
-	"github.com/moldau/moldau/internal/mirrorapi"
 	"github.com/moldau/moldau/internal/mirroring"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 func as(user string) kgo.Opt {

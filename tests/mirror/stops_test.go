@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/mirrorinfo"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // While the mirror is down, the source loses records in every way. Each partition stops, and nothing

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/mirrorinfo"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // awaitExactCheckpoints commits offsets of partition 0 in a, and requires that a consumer of b reads the

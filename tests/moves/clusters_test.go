@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/moldau/moldau/tests/kafkajvm"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // cluster starts and stops brokers that have two log directories each.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // TestGuards runs the commands where a wrong result would harm the cluster. Nodes 1 and 2 are

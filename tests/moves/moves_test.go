@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 func TestMoldau(t *testing.T) {

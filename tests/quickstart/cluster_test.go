@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // cluster is a running `make cluster` and its output.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // waitTimeout limits every wait, allowing for a busy host.

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/tests/framework/node"
 	"github.com/moldau/moldau/tests/hostile"
-	"github.com/moldau/moldau/tests/node"
 )
 
 const (

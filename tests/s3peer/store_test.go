@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/object/objecttest"
 	"github.com/moldau/moldau/disk/object/storeurl"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 func open(t *testing.T, url string) object.Store {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/tests/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
 )
 
 // draw returns a random element.

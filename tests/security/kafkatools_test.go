@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/kerberos/kdctest"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/internal/security/kerberos/kdctest"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // Kafka's tools authenticate with Kerberos through a JAAS line, and through the files that KAFKA_OPTS

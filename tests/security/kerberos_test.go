@@ -12,9 +12,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/moldau/moldau/internal/kerberos/kdctest"
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/internal/security/kerberos/kdctest"
+	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // pageBlocks returns the code blocks of a how-to page, with the replacements applied.

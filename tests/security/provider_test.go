@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/peer"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // oauthServer is the npm package and version of the OAuth provider.

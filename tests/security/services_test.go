@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // waitTimeout limits the wait for an asynchronous event.

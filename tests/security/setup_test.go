@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // setUp returns the code blocks of an example configuration in docs/how-to/secure-a-cluster.md.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // planted is part of every secret that a stack has.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const waitTimeout = 3 * time.Minute

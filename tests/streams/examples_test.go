@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // timeout is generous, so that a busy host does not fail the test.

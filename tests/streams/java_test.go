@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/tests/kafkajvm"
+	"github.com/moldau/moldau/tests/framework/kafkajvm"
 )
 
 var (

@@ -18,7 +18,7 @@ import (
 
 	"github.com/moldau/moldau/streams"
 	"github.com/moldau/moldau/streams/disk"
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // instanceEnv is the environment variable that passes the brokers to an instance process.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 var (

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const release = "dc31c2af"

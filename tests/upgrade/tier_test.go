@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/tests/node"
+	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // TestReleasedDataCanBeTiered moves a log of the release to an object store, and reads it from there

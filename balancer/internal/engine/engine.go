@@ -15,10 +15,10 @@ import (
 	"github.com/moldau/moldau/balancer/internal/policy"
 	"github.com/moldau/moldau/balancer/internal/store"
 	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/membership"
-	"github.com/moldau/moldau/internal/moves"
-	"github.com/moldau/moldau/internal/moves/executor"
-	"github.com/moldau/moldau/internal/timeout"
+	"github.com/moldau/moldau/internal/balance/moves"
+	"github.com/moldau/moldau/internal/balance/moves/executor"
+	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/internal/kafkaclient/membership"
 	"github.com/moldau/moldau/service"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/balance"
-	"github.com/moldau/moldau/internal/moves"
+	"github.com/moldau/moldau/internal/balance/moves"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/balancer/internal/engine"
 	"github.com/moldau/moldau/balancer/internal/policy"
 	"github.com/moldau/moldau/internal/balance"
-	"github.com/moldau/moldau/internal/moves"
+	"github.com/moldau/moldau/internal/balance/moves"
 )
 
 // object is a JSON object.

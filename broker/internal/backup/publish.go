@@ -14,7 +14,7 @@ import (
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 // missingMax is the maximum number of partitions that a partial cut lists by name.

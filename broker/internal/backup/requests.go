@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 // The requests between brokers.

@@ -21,8 +21,8 @@ import (
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
-	"github.com/moldau/moldau/internal/backupapi"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 const (

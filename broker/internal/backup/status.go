@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 // view is the part of the coordinator's state that requests and metrics use.

@@ -9,7 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/keystate"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/internal/encryption"
+	"github.com/moldau/moldau/internal/protocol/encryption"
 )
 
 // Rejection is the reason why a change is not possible.

@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // The keys of the entries, and their prefixes.

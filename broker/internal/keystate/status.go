@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/internal/encryption"
+	"github.com/moldau/moldau/internal/protocol/encryption"
 )
 
 // Status describes the cluster's keys. configured and stores report whether the describing node has

@@ -10,8 +10,8 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/repairapi"
+	"github.com/moldau/moldau/internal/protocol/repairapi"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // patchBytesMax is the size of the largest hole that is filled in place, and thus in memory.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
-	"github.com/moldau/moldau/internal/repairapi"
+	"github.com/moldau/moldau/internal/protocol/repairapi"
 )
 
 // Replica identifies the replica that an event is about.

@@ -9,8 +9,8 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/repairapi"
+	"github.com/moldau/moldau/internal/protocol/repairapi"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/repairapi"
+	"github.com/moldau/moldau/internal/protocol/repairapi"
 )
 
 const (

@@ -20,7 +20,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/compact"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/encryption"
+	"github.com/moldau/moldau/internal/protocol/encryption"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // Sizes of XAES-256-GCM (https://c2sp.org/XAES-256-GCM), in bytes.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/quota"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/tenant"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/tenant"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
 // Set holds the tenants and the topic policies of one metadata image. It is immutable.

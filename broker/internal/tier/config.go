@@ -15,7 +15,7 @@ import (
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/life"
 )
 
 // Config configures a Service. All fields are required unless noted otherwise.

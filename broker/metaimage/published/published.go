@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/internal/yield"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // Holder holds the current image. It is safe for concurrent use.

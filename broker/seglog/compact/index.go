@@ -5,7 +5,7 @@ import (
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // Index finds the newest record of each key in the dirty part of a log. The caller passes it the

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // Config holds a topic's compaction settings. Times are in ms.

@@ -6,7 +6,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/moldau/moldau/disk/memfs"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/life"
 )
 
 // TestAbandonedDirectory checks that the workers of a dead node exit, whatever they are waiting

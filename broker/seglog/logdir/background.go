@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/recovery"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/inbox"
+	"github.com/moldau/moldau/internal/base/inbox"
 )
 
 // background is the lane for work that no client waits for: closing and removing segments, syncing the files of

@@ -12,9 +12,9 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // committer makes appends durable. It is one goroutine that works in turns. A turn takes everything

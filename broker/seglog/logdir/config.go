@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/life"
 )
 
 // Config configures a Dir. The first four fields are required. The other fields take their defaults

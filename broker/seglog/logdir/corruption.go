@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/seglog/logdir/segfile"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
 )
 
 // This file finds and isolates corrupt bytes. A run of such bytes is a hole. No read returns a byte

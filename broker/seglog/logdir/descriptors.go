@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/life"
 )
 
 // files wraps the log directory's file system so that running out of file descriptors does not take

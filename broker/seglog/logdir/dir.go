@@ -16,8 +16,8 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/broker/seglog/logdir/segfile"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/longlock"
-	"github.com/moldau/moldau/internal/yield"
+	"github.com/moldau/moldau/internal/base/longlock"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // Dir is one log directory of a broker. Its methods may be called concurrently.

@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 // TestRecoveryReadsAgainBeforeItCuts checks that a transient bit flip in a read of correct data

@@ -8,8 +8,8 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/inbox"
+	"github.com/moldau/moldau/internal/base/inbox"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // laneMsg is a message to the append lane. It holds either the operations of one shard turn, or a

@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/broker/seglog/logdir/recovery"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // snap is a snapshot of a partition's state, which the append lane takes between two turns.

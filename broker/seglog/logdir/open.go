@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/handles"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/broker/seglog/logdir/recovery"
-	"github.com/moldau/moldau/internal/inbox"
+	"github.com/moldau/moldau/internal/base/inbox"
 )
 
 // lockFile is Kafka's lock file, so the lock also excludes Kafka processes.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/longlock"
-	"github.com/moldau/moldau/internal/yield"
+	"github.com/moldau/moldau/internal/base/longlock"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // Partition represents the files of one partition. Its read methods may be called from any

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // The sync of a growing file has a high fixed cost, because the file system must allocate blocks

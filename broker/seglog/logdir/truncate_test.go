@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/simfs"
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 // TestCutOfADamagedLog checks that if corruption hides the truncation point, only that log goes out

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
-	"github.com/moldau/moldau/internal/textenc"
+	"github.com/moldau/moldau/internal/codec/textenc"
 )
 
 // encoding is the text encoding of a file. The zero value is UTF-8.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/httprules"
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 	"github.com/moldau/moldau/secure/oauth"
 )
 

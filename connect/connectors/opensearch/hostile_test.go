@@ -15,7 +15,7 @@ import (
 	"github.com/moldau/moldau/connect/connectors/opensearch"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // index is a server with the versioning rules and the limits of the bulk API.

@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/connect/connectors/opensearch"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 func get(t *testing.T, url string) string {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // clause is a clause of PostgreSQL's manual. Validation rejects it with a remedy, or the topic of

@@ -17,7 +17,7 @@ import (
 	"github.com/moldau/moldau/connect/connectors/postgres"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // eachVersion runs a test against the installed PostgreSQL. As a heavy test, it also runs against

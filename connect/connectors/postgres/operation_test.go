@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // TestOperation checks restarts, server settings and gauges.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/moldau/moldau/connect/avro"
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/avrobin"
+	"github.com/moldau/moldau/internal/codec/avrobin"
 	"github.com/moldau/moldau/serde/schema"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/moldau/moldau/connect/connectors/saas"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/fakes"
-	"github.com/moldau/moldau/internal/fakes/fakesalesforce"
-	"github.com/moldau/moldau/internal/fakes/fakeservicenow"
+	"github.com/moldau/moldau/internal/testkit/fakes"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakesalesforce"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakeservicenow"
 )
 
 // service is a real service or a fake.

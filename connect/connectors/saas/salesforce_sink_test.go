@@ -10,8 +10,8 @@ import (
 	"github.com/moldau/moldau/connect/connectors/saas"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/fakes"
-	"github.com/moldau/moldau/internal/fakes/fakesalesforce"
+	"github.com/moldau/moldau/internal/testkit/fakes"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakesalesforce"
 )
 
 func upsertConfig(f *fakesalesforce.Server, properties ...string) map[string]string {

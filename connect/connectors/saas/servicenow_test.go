@@ -11,8 +11,8 @@ import (
 	"github.com/moldau/moldau/connect/connectors/saas"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/fakes"
-	"github.com/moldau/moldau/internal/fakes/fakeservicenow"
+	"github.com/moldau/moldau/internal/testkit/fakes"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakeservicenow"
 )
 
 func incidents(t *testing.T, f *fakeservicenow.Server, properties ...string) *sdktest.Bench {

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/logical"
+	"github.com/moldau/moldau/internal/codec/logical"
 )
 
 // decimalOf converts a number or its text to a decimal. A float becomes the shortest decimal that

@@ -14,10 +14,10 @@ import (
 	"github.com/moldau/moldau/connect/connectors/warehouse"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/fakes"
-	"github.com/moldau/moldau/internal/fakes/fakebigquery"
-	"github.com/moldau/moldau/internal/fakes/fakeredshift"
-	"github.com/moldau/moldau/internal/fakes/fakesnowflake"
+	"github.com/moldau/moldau/internal/testkit/fakes"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakebigquery"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakeredshift"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakesnowflake"
 )
 
 // service is a connector and the warehouse to which it writes.

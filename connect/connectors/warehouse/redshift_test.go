@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/moldau/moldau/internal/fakes/fakeredshift"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakeredshift"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 func TestRedshift(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/fakes"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/fakes"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 const snowflakeSchema = `CREATE TABLE IF NOT EXISTS "DB"."PUBLIC".`

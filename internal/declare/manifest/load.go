@@ -16,7 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/internal/declare/resource"
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 )
 
 // fileBytesMax limits the size of one file.

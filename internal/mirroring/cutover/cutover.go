@@ -12,8 +12,8 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/mirrorapi"
 	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // Operator performs the operations. Failover does not use Source.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/internal/mirrorapi"
 	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // Promotion is the result of Promote or Failover.

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/mirrorapi"
 	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // Reversal is the result of Reverse.

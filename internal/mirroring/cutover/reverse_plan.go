@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/moldau/moldau/internal/mirrorapi"
 	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // plan describes how one topic is reversed. Its slices are indexed by the partitions of to.

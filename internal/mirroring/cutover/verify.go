@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/mirrorapi"
 	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // Comparison is the result of Verify for one partition.

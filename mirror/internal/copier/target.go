@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/moldau/moldau/internal/mirrorapi"
 	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // call returns an operation on the partition's mirror topic.

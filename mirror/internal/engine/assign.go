@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/moldau/moldau/internal/mirrorapi"
-	"github.com/moldau/moldau/internal/mirrorinfo"
 	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/mirror/internal/copier"
 	"github.com/moldau/moldau/mirror/internal/follow"
 )

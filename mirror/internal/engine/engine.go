@@ -15,7 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/membership"
+	"github.com/moldau/moldau/internal/kafkaclient/membership"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/mirror/internal/copier"
 	"github.com/moldau/moldau/mirror/internal/follow"

@@ -3,7 +3,7 @@ package engine
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/moldau/moldau/internal/mirrorinfo"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 )
 
 // collector exposes the status of an instance's partitions.

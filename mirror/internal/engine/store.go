@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/mirrorinfo"
 	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/mirror/internal/setting"
 	"github.com/moldau/moldau/service"
 )

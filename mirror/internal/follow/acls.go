@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/mirrorapi"
-	"github.com/moldau/moldau/internal/mirrorinfo"
 	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // rule is an ACL. It is stored as JSON, with the numbers of Kafka's protocol.

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/mirrorapi"
 	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/mirror/internal/setting"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/mirror/internal/mm2/config"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 	"github.com/moldau/moldau/mirror/internal/mm2/state"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 )
 
 func TestLagIsNeverUnderstated(t *testing.T) {

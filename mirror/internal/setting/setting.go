@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/moldau/moldau/internal/mirrorinfo"
 	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/service"
 )
 

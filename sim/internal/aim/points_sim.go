@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/moldau/moldau/internal/mark"
-	"github.com/moldau/moldau/internal/yield"
+	"github.com/moldau/moldau/internal/simhook/mark"
+	"github.com/moldau/moldau/internal/simhook/yield"
 	"github.com/moldau/moldau/sim/world"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/replica"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/mark"
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/world"
 )

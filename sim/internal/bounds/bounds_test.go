@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"github.com/moldau/moldau/internal/simcore"
+	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
 func chooser(t *testing.T, seed uint64, option string, cfg Config) *Chooser {

@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/internal/mirrorapi"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // This file has the rules of tiered storage (ADR 0041) and of mirror topics (ADR 0051).

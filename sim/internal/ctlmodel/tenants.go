@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/quota"
-	"github.com/moldau/moldau/internal/tenant"
+	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/disk/memfs"
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/sim/internal/truth"
 	"github.com/moldau/moldau/sim/world"
 )

@@ -3,7 +3,7 @@ package truth
 import (
 	"slices"
 
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 // allowances records where the producer state of a partition may legitimately be incomplete. Most

@@ -3,7 +3,7 @@ package truth
 import (
 	"slices"
 
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 // This file checks what replicas believe about each other. A message describes the past, so a belief

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 // Kafka's file formats.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/sim/records"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 // This file checks that the members of a group share its work correctly. Clients notice a second owner

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 // cachedBatches is the number of batches per producer whose retries a broker must recognize.

@@ -3,7 +3,7 @@ package truth
 import (
 	"slices"
 
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 // This file checks that replicas make the progress that the rules allow. Clients rarely notice such a

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 // This file checks that a group coordinator removes members, offsets and groups only with a cause, and

@@ -3,7 +3,7 @@ package truth
 import (
 	"slices"
 
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/sim/records"
 )
 

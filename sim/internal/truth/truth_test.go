@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/sim/records"
 )
 

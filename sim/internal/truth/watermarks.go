@@ -1,6 +1,6 @@
 package truth
 
-import "github.com/moldau/moldau/internal/probe"
+import "github.com/moldau/moldau/internal/simhook/probe"
 
 // Watermark is the high watermark of a leader.
 type Watermark struct {

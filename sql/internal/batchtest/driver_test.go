@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/exec"
 	"github.com/moldau/moldau/sql/internal/function"

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/compression"
+	"github.com/moldau/moldau/internal/kafkaclient/compression"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/entity"
 	"github.com/moldau/moldau/sql/internal/exec"

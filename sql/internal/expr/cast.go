@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/internal/java/timefmt"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/function"
-	"github.com/moldau/moldau/sql/internal/function/timefmt"
 	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
 	"github.com/moldau/moldau/sql/internal/types"

@@ -1,9 +1,9 @@
 package expr
 
 import (
+	"github.com/moldau/moldau/internal/java/timefmt"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/function"
-	"github.com/moldau/moldau/sql/internal/function/timefmt"
 	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
 	"github.com/moldau/moldau/sql/internal/types"

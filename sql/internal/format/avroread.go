@@ -3,7 +3,7 @@ package format
 import (
 	"fmt"
 
-	"github.com/moldau/moldau/internal/avrobin"
+	"github.com/moldau/moldau/internal/codec/avrobin"
 	"github.com/moldau/moldau/serde/schema"
 	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/types"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/moldau/moldau/internal/avrobin"
+	"github.com/moldau/moldau/internal/codec/avrobin"
 	"github.com/moldau/moldau/serde/schema"
 	"github.com/moldau/moldau/serde/schema/tree"
 	"github.com/moldau/moldau/sql/internal/row"

@@ -10,7 +10,7 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/moldau/moldau/internal/logical"
+	"github.com/moldau/moldau/internal/codec/logical"
 	"github.com/moldau/moldau/serde/schema"
 	"github.com/moldau/moldau/sql/internal/types"
 )

@@ -3,7 +3,7 @@ package function
 import (
 	"errors"
 
-	"github.com/moldau/moldau/sql/internal/function/regex"
+	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/sql/internal/row"
 )
 

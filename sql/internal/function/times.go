@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/moldau/moldau/sql/internal/function/timefmt"
+	"github.com/moldau/moldau/internal/java/timefmt"
 	"github.com/moldau/moldau/sql/internal/row"
 )
 

@@ -10,7 +10,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/moldau/moldau/internal/textenc"
+	"github.com/moldau/moldau/internal/codec/textenc"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
 )

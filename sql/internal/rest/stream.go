@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
 )

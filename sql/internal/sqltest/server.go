@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/clock/sysclock"
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sql"
 	"github.com/moldau/moldau/sql/internal/engine"

@@ -23,7 +23,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/redact"
+	"github.com/moldau/moldau/internal/security/redact"
 	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sql/internal/setting"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // Stored implements core.AuditedGroup. The log has no rebalances, and only the metadata of the selected protocol.

@@ -1,6 +1,6 @@
 package classic
 
-import "github.com/moldau/moldau/internal/probe"
+import "github.com/moldau/moldau/internal/simhook/probe"
 
 // Membership describes the group to a simulator. It returns false unless the group is stable, because
 // the log has only stable generations.

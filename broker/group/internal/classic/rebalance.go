@@ -5,8 +5,8 @@ import (
 
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/simhook/bound"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // newMemberJoinTimeout is how long a new member may wait for the end of the join phase before it is

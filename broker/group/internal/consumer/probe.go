@@ -3,7 +3,7 @@ package consumer
 import (
 	"strings"
 
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 // Membership describes the group to a simulator.

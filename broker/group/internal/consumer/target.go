@@ -9,7 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/group/internal/consumer/assign"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/group/internal/modern"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // topicsHash returns the hash of the subscribed topics.

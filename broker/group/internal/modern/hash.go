@@ -5,7 +5,7 @@ import (
 
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group/internal/codec"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // TopicHashes caches a hash of each subscribed topic's ID, name, partition count and racks. A group

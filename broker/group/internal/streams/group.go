@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/group/internal/streams/topology"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // The states of a group.

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"github.com/moldau/moldau/broker/group/internal/streams/task"
-	"github.com/moldau/moldau/internal/probe"
+	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 // Membership describes the group to a simulator.

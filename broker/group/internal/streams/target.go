@@ -9,7 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/group/internal/streams/sticky"
 	"github.com/moldau/moldau/broker/group/internal/streams/task"
 	"github.com/moldau/moldau/broker/group/internal/streams/topology"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // batchBytesPerTask is the room that a batch needs for each task if one member has all tasks.

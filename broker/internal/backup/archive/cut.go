@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/disk/object"
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 // Cut is a stored cut.

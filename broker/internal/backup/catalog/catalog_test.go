@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/seglog"
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 func extent(from, to int64, epoch int32) Extent {

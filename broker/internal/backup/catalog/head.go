@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/internal/backupapi"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 // Head describes a cut. The object of its restore point holds the Head's Ref.

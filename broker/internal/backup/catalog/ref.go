@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 // ErrCorrupt means that stored bytes fail their checksum or cannot be decoded.

@@ -3,7 +3,7 @@ package restore
 import (
 	"log/slog"
 
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 // Progress reports how much of its part of a backup a node has downloaded.

@@ -2,7 +2,7 @@ package restore
 
 import (
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/internal/mirrorapi"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // mirrored reports whether a topic is a mirror topic. Its source or its promotion ends its open

@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 // producerIDJump is the distance to the first producer ID of the restored cluster. The source

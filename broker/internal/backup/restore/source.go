@@ -15,7 +15,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/backup/archive"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
-	"github.com/moldau/moldau/internal/backupapi"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 // storeAttempts is the number of attempts of a store request, which last about half a minute.

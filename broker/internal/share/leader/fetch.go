@@ -10,8 +10,8 @@ import (
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/life"
 )
 
 // stalledPause is the pause after a round in which the log had data but nothing changed.

@@ -34,7 +34,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/life"
+	"github.com/moldau/moldau/internal/base/life"
 )
 
 // Host is the part of a broker that a Service uses. Its methods may block, except for Send.

@@ -9,7 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/share/window"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // Special epochs of a share session.

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/internal/share/state"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/invariant"
-	"github.com/moldau/moldau/internal/mark"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/bound"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // Demand is the part of a ShareFetch request that limits an acquisition.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/internal/share/state"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // documentedRoom returns the number of new offsets that share.partition.max.record.locks allows.

@@ -30,7 +30,7 @@ import (
 
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // RunsMax is the number of runs at which a window with parked records stops growing.

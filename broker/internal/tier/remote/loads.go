@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 const (

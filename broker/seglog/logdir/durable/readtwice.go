@@ -8,7 +8,7 @@ import (
 	"io"
 
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // steadyReadsMax is the maximum number of reads made to get two that agree.

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
 )
 
 // Reserve is the file system for the small writes that a log directory needs even on a full disk.

@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/broker/seglog/logdir/segfile"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // Root holds the partition state from the files at the root of a log directory. Create it with New

@@ -7,8 +7,8 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/bound"
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // Index is a segment's offset index and time index. It consists of the entries in the two files and

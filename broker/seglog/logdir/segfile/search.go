@@ -8,7 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/bound"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // indexed returns the last offset index entry at or below offset. If there is none it returns the

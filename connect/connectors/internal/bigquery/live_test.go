@@ -10,7 +10,7 @@ import (
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/connectors/internal/livetest"
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/fakes/fakebigquery"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakebigquery"
 )
 
 func warehouse(t *testing.T, config map[string]string) (livetest.Warehouse, *api) {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
 	"github.com/moldau/moldau/secure/oauth"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/avrobin"
+	"github.com/moldau/moldau/internal/codec/avrobin"
 )
 
 // object is a JSON object.

@@ -22,7 +22,7 @@ import (
 	"github.com/moldau/moldau/connect/connectors/internal/conntest"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // lake is a REST catalog, an S3 server and the Python readers.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/avro/ocf"
 
-	"github.com/moldau/moldau/internal/avrobin"
+	"github.com/moldau/moldau/internal/codec/avrobin"
 )
 
 // dataFile describes a stored Parquet file.

@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // TestServer runs the tests that can share one replica set. Each test has its own database.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/tcpclient"
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/longlock"
+	"github.com/moldau/moldau/internal/base/longlock"
 )
 
 const (

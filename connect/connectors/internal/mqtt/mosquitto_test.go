@@ -11,7 +11,7 @@ import (
 	"github.com/moldau/moldau/connect/connectors/internal/conntest"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 type broker struct {

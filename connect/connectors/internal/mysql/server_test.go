@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/secure"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // testKilled checks that a hundred crashes during the snapshot, transactions, DDL and an incremental

@@ -7,8 +7,8 @@ import (
 	"github.com/moldau/moldau/connect/connectors/internal/livetest"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
-	"github.com/moldau/moldau/internal/fakes/fakeredshift"
-	"github.com/moldau/moldau/internal/peer"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakeredshift"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 func exercise(t *testing.T, config map[string]string) {

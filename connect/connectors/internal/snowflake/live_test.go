@@ -24,8 +24,8 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/livetest"
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/fakes"
-	"github.com/moldau/moldau/internal/fakes/fakesnowflake"
+	"github.com/moldau/moldau/internal/testkit/fakes"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakesnowflake"
 )
 
 func warehouse(t *testing.T, config map[string]string) (livetest.Warehouse, *api) {

@@ -7,8 +7,8 @@ import (
 	quantity "k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/moldau/moldau/internal/balance/moves"
 	"github.com/moldau/moldau/internal/declare/resource"
-	"github.com/moldau/moldau/internal/moves"
 )
 
 // ClusterSpec is the desired state of a cluster.

@@ -13,8 +13,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/moves"
-	"github.com/moldau/moldau/internal/safestop"
+	"github.com/moldau/moldau/internal/admin/safestop"
+	"github.com/moldau/moldau/internal/balance/moves"
 
 	"github.com/moldau/moldau/deploy/operator/internal/decide"
 	"github.com/moldau/moldau/deploy/operator/internal/render"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/internal/safestop"
+	"github.com/moldau/moldau/internal/admin/safestop"
 )
 
 const both = Broker | Controller

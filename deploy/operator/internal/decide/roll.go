@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/moldau/moldau/internal/safestop"
+	"github.com/moldau/moldau/internal/admin/safestop"
 )
 
 // roll restarts the outdated pods, one at a time.

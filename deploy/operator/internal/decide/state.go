@@ -3,7 +3,7 @@ package decide
 import (
 	"slices"
 
-	"github.com/moldau/moldau/internal/safestop"
+	"github.com/moldau/moldau/internal/admin/safestop"
 )
 
 // Roles is a set of the roles in process.roles.

@@ -11,7 +11,7 @@ import (
 	_ "github.com/moldau/moldau/clock/sysclock" // want "would bypass the simulator"
 	_ "github.com/moldau/moldau/disk/memfs"     // want "test doubles"
 	_ "github.com/moldau/moldau/disk/vfs"       // want "must not depend on files"
-	_ "github.com/moldau/moldau/internal/inbox" // want "has a single caller"
-	_ "github.com/moldau/moldau/internal/peer"  // want "test helpers"
+	_ "github.com/moldau/moldau/internal/base/inbox" // want "has a single caller"
+	_ "github.com/moldau/moldau/internal/testkit/peer"  // want "test helpers"
 	_ "github.com/moldau/moldau/net/transport"  // want "must not depend on files"
 )

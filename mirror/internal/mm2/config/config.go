@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 )
 
 // BandwidthMin is the lowest bandwidth limit, in bytes per second. At this rate a batch of 1 MiB

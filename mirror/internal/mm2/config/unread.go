@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/internal/properties"
+	"github.com/moldau/moldau/internal/java/properties"
 )
 
 // sortUnread turns each property that nothing has read into an error, a warning or an element of

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/group/internal/streams/task"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // outcome describes one task in the arguments and in the result of Assign. Members are indexes, or -1.

@@ -13,7 +13,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/group/internal/streams/task"
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // Member describes a member of the group.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/invariant"
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 func require(holds bool, rule string) {

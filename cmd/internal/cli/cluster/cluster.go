@@ -1,0 +1,134 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/clikit"
+)
+
+// Command returns the cluster command.
+func Command(a *clikit.App) *cobra.Command {
+	c := &cobra.Command{Use: "cluster", Short: "Show cluster status and manage the metadata quorum", Args: cobra.NoArgs, RunE: show(a, printStatus)}
+	c.AddCommand(
+		safeToStopCommand(a),
+		&cobra.Command{Use: "status", Short: "Show a summary of the cluster's health", Args: cobra.NoArgs, RunE: show(a, printStatus)},
+		&cobra.Command{Use: "nodes", Short: "List nodes with their roles", Args: cobra.NoArgs, RunE: show(a, printNodes)},
+		rebalanceCommand(a),
+		quorumCommand(a),
+	)
+	return c
+}
+
+// show returns a command function that describes the cluster. With --format
+// json, every such command prints the whole description.
+func show(a *clikit.App, print func(*clikit.App, *admin.Cluster) error) func(*cobra.Command, []string) error {
+	return func(*cobra.Command, []string) error {
+		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
+			cluster, err := client.DescribeCluster(ctx, admin.ClusterOptions{Exposed: config.Exposed})
+			return a.Print(cluster, err, func() error { return print(a, cluster) })
+		})
+	}
+}
+
+func printStatus(a *clikit.App, cluster *admin.Cluster) error {
+	a.Printlnf("cluster %s", cluster.ClusterID)
+	printControllers(a, cluster)
+	printLevel(a, cluster)
+	live := 0
+	for _, b := range cluster.Brokers {
+		if !b.Fenced {
+			live++
+		}
+	}
+	p := cluster.Partitions
+	a.Printlnf("%d of %d brokers in service", live, len(cluster.Brokers))
+	a.Printlnf("%d partitions of %d topics: %d under-replicated, %d without a leader", p.All, p.Topics, p.UnderReplicated, p.WithoutLeader)
+	for _, b := range cluster.Brokers {
+		if len(b.Exposed) > 0 {
+			a.Printlnf("warning: broker %d accepts unauthenticated connections from the network: %s", b.ID, strings.Join(b.Exposed, ", "))
+		}
+	}
+	for _, s := range cluster.Services {
+		role := ""
+		if s.Leader {
+			role = " (leader)"
+		}
+		a.Printlnf("service %s at %s%s", s.Kind, clikit.Printable(cmp.Or(s.URL, "an unknown address")), role)
+	}
+	return printNodes(a, cluster)
+}
+
+func printControllers(a *clikit.App, cluster *admin.Cluster) {
+	switch q := cluster.Quorum; {
+	case errors.Is(cluster.QuorumErr, admin.ErrQuorumDenied):
+		a.Printlnf("controllers: %v", cluster.QuorumErr)
+	case q == nil:
+		a.Printlnf("controllers: %v; the following is the last state known to one broker", cluster.QuorumErr)
+	default:
+		a.Printlnf("controller %d is active in epoch %d, voters %s", q.LeaderID, q.LeaderEpoch, admin.JoinIDs(q.VoterIDs()))
+		for i := range q.Voters {
+			if v := &q.Voters[i]; v.ReplicaID != q.LeaderID && q.Emptied(v) {
+				a.Printlnf("node %d cannot vote because its directory was emptied; to restore its vote, run: moldau cluster quorum replace %d", v.ReplicaID, v.ReplicaID)
+			}
+		}
+	}
+}
+
+// printLevel prints the cluster's feature levels, and explains a level that is
+// lower than this binary supports.
+func printLevel(a *clikit.App, cluster *admin.Cluster) {
+	if cluster.MetadataVersion == nil || cluster.Level == nil { // Kafka and Moldau's first release report no level
+		return
+	}
+	a.Printlnf("metadata.version %d, level %d", *cluster.MetadataVersion, *cluster.Level)
+	if metaimage.Level(*cluster.Level) < metaimage.LevelNewest {
+		a.Printlnf("level %d is enabled when all brokers and voters run this version of moldau or later", metaimage.LevelNewest)
+	}
+}
+
+// nodeRow is a row in the table of nodes.
+type nodeRow struct{ address, rack, broker, controller, controllerAddress string }
+
+func printNodes(a *clikit.App, cluster *admin.Cluster) error {
+	nodes := map[int32]nodeRow{}
+	for _, b := range cluster.Brokers {
+		row := nodeRow{address: net.JoinHostPort(b.Host, clikit.Itoa(b.Port)), broker: "in service"}
+		if b.Rack != nil {
+			row.rack = *b.Rack
+		}
+		if b.Fenced {
+			row.broker = "fenced"
+		}
+		nodes[b.ID] = row
+	}
+	if q := cluster.Quorum; q != nil {
+		for _, v := range q.Voters {
+			row := nodes[v.ReplicaID]
+			row.controller, row.controllerAddress = "voter", v.Endpoint
+			switch {
+			case v.ReplicaID == q.LeaderID:
+				row.controller = "active"
+			case q.Emptied(&v):
+				row.controller = "emptied"
+			}
+			nodes[v.ReplicaID] = row
+		}
+	}
+	var rows [][]string
+	for _, id := range slices.Sorted(maps.Keys(nodes)) {
+		n := nodes[id]
+		rows = append(rows, []string{clikit.Itoa(id), n.address, n.rack, n.broker, n.controller, n.controllerAddress})
+	}
+	return a.Table([]string{"NODE", "ADDRESS", "RACK", "BROKER", "CONTROLLER", "CONTROLLER-ADDRESS"}, rows)
+}

@@ -1,0 +1,167 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/moldau/moldau/clock/sysclock"
+	"github.com/moldau/moldau/cmd/internal/node/services"
+	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/mirroring/cutover"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/service"
+)
+
+// clusterFlags select the clusters and the topics of a command.
+type clusterFlags struct {
+	app                  *clikit.App
+	def                  *service.Definition
+	command              *cobra.Command
+	from, config, topics string
+	needsSource          bool
+	// The properties of the file, for the source without their prefix.
+	source, target map[string]string
+}
+
+func newClusterFlags(a *clikit.App, def *service.Definition, c *cobra.Command, needsSource bool) *clusterFlags {
+	f := &clusterFlags{app: a, def: def, command: c, needsSource: needsSource, source: map[string]string{}, target: map[string]string{}}
+	if needsSource {
+		c.Flags().StringVar(&f.from, "from", "", "bootstrap servers of the source")
+	}
+	c.Flags().String("to", "", "bootstrap servers of the target; the same as --brokers")
+	c.Flags().StringVar(&f.config, "config", "", "properties file of the mirror, for the addresses, the credentials and the topics")
+	c.Flags().StringVar(&f.topics, "topics", "", "regular expression for the topics (default all mirror topics)")
+	return f
+}
+
+func (f *clusterFlags) load() error {
+	given, err := services.ReadProperties(f.config)
+	if err == nil {
+		given, err = services.Resolve(given)
+	}
+	if err == nil {
+		_, _, err = service.Load(f.def, given) // the service logs the warnings
+	}
+	for _, p := range given {
+		if name, ok := strings.CutPrefix(p.Name, f.def.Remotes[0]); ok {
+			f.source[name] = strings.TrimSpace(p.Value)
+		} else {
+			f.target[name] = strings.TrimSpace(p.Value)
+		}
+	}
+	if f.from = cmp.Or(f.from, f.source["bootstrap.servers"]); err == nil && f.needsSource && f.from == "" {
+		return clikit.Usagef("no source cluster given: use --from or --config")
+	}
+	return cmp.Or(err, applyTo(f.command))
+}
+
+// selection returns the function that selects topics. --topics replaces the selection in the file.
+func (f *clusterFlags) selection() (func(string) bool, error) {
+	if f.topics != "" {
+		match, err := mirroring.TopicMatcher("--topics", f.topics)
+		if err != nil {
+			return nil, clikit.Usagef("%v", err)
+		}
+		return match, nil
+	}
+	match, err := include("topics", cmp.Or(f.target["topics"], ".*"), f.target["topics.exclude"])
+	schemas, given := f.target["schemas.topic"]
+	if !given {
+		schemas = "_schemas"
+	}
+	return func(name string) bool { return match(name) || name == schemas }, err
+}
+
+func include(setting, pattern, except string) (func(string) bool, error) {
+	match, err := mirroring.Matcher(setting, pattern)
+	excluded, invalid := mirroring.Matcher(setting+".exclude", except)
+	return func(name string) bool { return match(name) && !excluded(name) }, cmp.Or(err, invalid)
+}
+
+// with connects to the clusters and calls run. Only an interrupt cancels its context.
+func (f *clusterFlags) with(run func(context.Context, *cutover.Operator) error) (err error) {
+	if err := f.load(); err != nil {
+		return err
+	}
+	ctx, stop := clikit.Interruptible()
+	defer stop()
+	o := &cutover.Operator{Entropy: sysclock.Entropy{}}
+	if o.Topics, err = f.selection(); err != nil {
+		return err
+	}
+	if o.Target, err = f.dialTarget(ctx); err != nil {
+		return err
+	}
+	defer o.Target.Client.Close()
+	if f.needsSource {
+		if o.Source, err = f.dial(ctx, f.from, f.source); err != nil {
+			return fmt.Errorf("source: %w", err)
+		}
+		defer o.Source.Client.Close()
+	}
+	return run(ctx, o)
+}
+
+// dialTarget uses the file's connection, unless the command line selects a cluster or credentials.
+func (f *clusterFlags) dialTarget(ctx context.Context) (*mirroring.Cluster, error) {
+	flags, brokers := f.command.Flags(), f.target["bootstrap.servers"]
+	if flags.Changed("brokers") || brokers == "" {
+		brokers = f.app.Brokers
+	}
+	own := flags.Changed("user") || flags.Changed("command-config") || f.app.ContextFlagGiven()
+	if !own && (f.target["security.protocol"] != "" || brokers != f.app.Brokers) {
+		return f.dial(ctx, brokers, f.target)
+	}
+	if brokers != f.app.Brokers && !f.app.ContextFlagGiven() {
+		if err := flags.Set("brokers", brokers); err != nil {
+			return nil, err
+		}
+	}
+	client, err := f.app.Dial(ctx)
+	return &mirroring.Cluster{Client: client, Clock: sysclock.New(), Timeout: f.app.Timeout}, err
+}
+
+func (f *clusterFlags) dial(ctx context.Context, brokers string, properties map[string]string) (*mirroring.Cluster, error) {
+	seeds, err := admin.ParseSeeds(brokers)
+	if err != nil {
+		return nil, clikit.Usagef("%v", err)
+	}
+	connector, err := admin.NewConnector(admin.Config{Seeds: seeds, Timeout: f.app.Timeout, Properties: properties})
+	if err != nil {
+		return nil, err
+	}
+	client, err := connector.Dial(ctx)
+	return &mirroring.Cluster{Client: client, Clock: sysclock.New(), Timeout: f.app.Timeout}, err
+}
+
+// groups returns the function that selects groups: that of the file, or else that of the mirrors which
+// have reported the selected topics.
+func (f *clusterFlags) groups(ctx context.Context, o *cutover.Operator) (func(string) bool, error) {
+	if f.config != "" {
+		return include("groups", cmp.Or(f.target["groups"], ".*"), f.target["groups.exclude"])
+	}
+	all, err := mirrorinfo.Read(ctx, o.Target.Client, o.Target.Clock.Wall())
+	var patterns []mirrorinfo.Groups
+	for _, s := range all {
+		if slices.ContainsFunc(s.Topics, func(t mirrorinfo.TopicStatus) bool { return t.State != mirrorinfo.Promoted && o.Topics(t.Topic) }) {
+			patterns = append(patterns, s.Groups)
+		}
+	}
+	switch patterns = slices.Compact(patterns); {
+	case err != nil:
+		return nil, err
+	case len(patterns) > 1:
+		return nil, errors.New("the mirrors of these topics copy different groups: select one mirror with --config or --topics")
+	case len(patterns) == 0:
+		return func(string) bool { return true }, nil
+	}
+	return include("groups", patterns[0].Include, patterns[0].Exclude)
+}

@@ -1,0 +1,114 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/mirroring/cutover"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/service"
+)
+
+func statusCommand(a *clikit.App, def *service.Definition) *cobra.Command {
+	var partitions bool
+	c := &cobra.Command{
+		Use: "status", Short: "Show the state and the lag of mirrors", Args: cobra.NoArgs,
+		Long: `Show the state and the lag of the mirrors that write to a cluster.
+
+The command reads the reports that the mirrors store in the target every second, so it
+also works while the source or the mirror is down. LAG is the number of offsets that
+the source was last known to be ahead. SECONDS is the time since the target last had
+everything that the source had.`,
+		Example: "  moldau mirror status --to moldau:9092\n  moldau mirror status --topics orders --partitions",
+	}
+	f := newClusterFlags(a, def, c, false)
+	c.Flags().String("from", "", "not used; accepted so that all commands take the same flags")
+	c.Flags().Lookup("from").Hidden = true
+	c.Flags().BoolVar(&partitions, "partitions", false, "show each partition")
+	c.RunE = func(*cobra.Command, []string) error {
+		return f.with(func(ctx context.Context, o *cutover.Operator) error {
+			all, err := mirrorinfo.Read(ctx, o.Target.Client, o.Target.Clock.Wall())
+			for i := range all {
+				all[i].Topics = slices.DeleteFunc(all[i].Topics, func(t mirrorinfo.TopicStatus) bool { return !o.Topics(t.Topic) })
+			}
+			return a.Print(all, err, func() error { return printStatus(a, all, partitions) })
+		})
+	}
+	return c
+}
+
+func printStatus(a *clikit.App, all []mirrorinfo.Status, partitions bool) error {
+	if len(all) == 0 {
+		a.Printlnf("no mirror has written to this cluster")
+	}
+	for i := range all {
+		s := &all[i]
+		headings, rows := []string{"TOPIC", "PARTITIONS", "STATE", "LAG", "SECONDS"}, topicRows(s)
+		if partitions {
+			headings, rows = []string{"TOPIC", "PARTITION", "STATE", "SOURCE-END", "TARGET-END", "LAG", "SECONDS"}, partitionRows(s)
+		}
+		if err := a.Table(headings, rows); err != nil {
+			return err
+		}
+		for _, line := range slices.Concat(reasons(s), s.Problems) {
+			a.Printlnf("%s", clikit.Printable(line))
+		}
+		a.Printlnf("%s", clikit.Printable(fmt.Sprintf("mirror %s from %s: %s, %s, lag of %s and %s s",
+			s.Name, s.Source, s.State, clikit.Count(len(s.Instances), "instance"), clikit.Count(int(s.Records), "record"), seconds(s.Ms))))
+	}
+	return nil
+}
+
+func seconds(ms int64) string { return strings.TrimSuffix(fmt.Sprintf("%.1f", float64(ms)/1000), ".0") }
+
+func topicRows(s *mirrorinfo.Status) (rows [][]string) {
+	for _, t := range s.Topics {
+		rows = append(rows, []string{t.Topic, clikit.Itoa(len(t.Partitions)), string(t.State), clikit.Itoa(t.Records), seconds(t.Ms)})
+	}
+	return rows
+}
+
+func partitionRows(s *mirrorinfo.Status) (rows [][]string) {
+	offset := func(o int64) string {
+		if o < 0 {
+			return ""
+		}
+		return clikit.Itoa(o)
+	}
+	for _, t := range s.Topics {
+		for _, p := range t.Partitions {
+			rows = append(rows, []string{t.Topic, clikit.Itoa(p.Partition), string(p.State), offset(p.SourceEnd), offset(p.TargetEnd), clikit.Itoa(p.Records), seconds(p.Ms)})
+		}
+	}
+	return rows
+}
+
+// reasons returns one line for each distinct reason why partitions do not follow.
+func reasons(s *mirrorinfo.Status) (lines []string) {
+	var order []string
+	affected := map[string][]string{}
+	for _, t := range s.Topics {
+		for _, p := range t.Partitions {
+			if p.Reason == "" {
+				continue
+			}
+			if affected[p.Reason] == nil {
+				order = append(order, p.Reason)
+			}
+			affected[p.Reason] = append(affected[p.Reason], fmt.Sprintf("%s-%d", t.Topic, p.Partition))
+		}
+	}
+	for _, reason := range order {
+		subject := affected[reason][0]
+		if n := len(affected[reason]) - 1; n > 0 {
+			subject += " and " + clikit.Count(n, "other partition")
+		}
+		lines = append(lines, subject+": "+reason)
+	}
+	return lines
+}

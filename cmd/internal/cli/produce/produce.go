@@ -1,0 +1,258 @@
+package produce
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/cmd/internal/cli/schema"
+	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/kafkaclient/compression"
+)
+
+// producer holds the flags of the produce command, and converts lines to records.
+type producer struct {
+	topic        string
+	keySeparator string
+	headers      []string
+	codec        string
+	acks         string
+	partition    int32
+	null         string
+	nulls        bool           // --null was given, possibly as an empty string
+	batchBytes   *atomic.Int32  // the client library's maximum batch size
+	compressor   kgo.Compressor // nil for no compression
+	rejections   *rejections
+	separated    bool // at least one line contained the separator
+	encoding     schema.Encoding
+
+	encodeValue, encodeKey schema.Encoder // nil to write the bytes unchanged
+}
+
+// Command returns the produce command.
+func Command(a *clikit.App) *cobra.Command {
+	p := producer{rejections: newRejections(), batchBytes: new(atomic.Int32)}
+	p.batchBytes.Store(messageBytesDefault)
+	c := &cobra.Command{
+		Use: "produce TOPIC", Short: "Produce records from standard input", Args: cobra.ExactArgs(1),
+		Long: "Produce each line of standard input as a record. By default, writes are idempotent,\nordered, and acknowledged by all in-sync replicas. " +
+			"With --format json, the command\nprints a line for each acknowledged record.\n\n" +
+			"If the input starts with a UTF-8 or UTF-16 byte order mark, it is converted to UTF-8\nwithout the mark.\n\n" +
+			"Lines that the topic or the schema rejects are skipped and listed at the end. The exit\nstatus is then 1.",
+		Example: `  echo hello | moldau produce orders
+  moldau produce orders --key-separator : --compression zstd < orders.txt
+  echo '{"id": 1}' | moldau produce orders --schema=order.avsc`,
+	}
+	c.Flags().StringVarP(&p.keySeparator, "key-separator", "k", "", `split each line into a key and a value at the first occurrence of this string; use \t for a tab`)
+	c.Flags().StringArrayVarP(&p.headers, "header", "H", nil, "add a header to every record, as key=value (repeatable)")
+	c.Flags().StringVarP(&p.codec, "compression", "z", "none", "compression codec: none, gzip, snappy, lz4 or zstd")
+	c.Flags().StringVar(&p.acks, "acks", "all", "required acknowledgments: all, 1 (leader only) or 0 (none)")
+	c.Flags().Int32VarP(&p.partition, "partition", "p", -1, "write to this partition; -1 chooses by key, or any partition if there is no key")
+	c.Flags().StringVarP(&p.null, "null", "Z", "", "treat this string as a null key or value; use '' to treat empty strings as null")
+	clikit.AllowEmpty(c.Flags(), "null")
+	p.encoding.Register(a, c)
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		p.topic, p.nulls = args[0], cmd.Flags().Changed("null")
+		p.keySeparator = clikit.Unescape(p.keySeparator)
+		if p.partition < -1 {
+			return clikit.Usagef("invalid value \"%d\" for --partition: must be a partition number or -1", p.partition)
+		}
+		opts, err := producerOpts(a, &p)
+		if err != nil {
+			return err
+		}
+		headers, err := recordHeaders(p.headers)
+		if err != nil {
+			return err
+		}
+		ctx, stop := clikit.Interruptible()
+		defer stop()
+		if p.encodeValue, p.encodeKey, err = p.encoding.Encoders(ctx, a, p.topic); err != nil {
+			return err
+		}
+		client, err := a.Dial(ctx, opts...)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		a.Connector().ObserveProduce(p.acks != "0", p.rejections.observe)
+		late := func(more ...kgo.Opt) *lazyClient {
+			return &lazyClient{open: func(ctx context.Context) (*kgo.Client, error) {
+				return a.Dial(ctx, append(slices.Clone(opts), more...)...)
+			}}
+		}
+		w := &writer{
+			app: a, p: &p, client: client,
+			large: late(kgo.ProducerBatchMaxBytes(largeBytesMax), kgo.BrokerMaxWriteBytes(largeBytesMax+messageBytesMin)),
+			retry: late(kgo.RecordPartitioner(kgo.ManualPartitioner())),
+		}
+		defer w.large.close()
+		defer w.retry.close()
+		return produce(ctx, a, w, headers)
+	}
+	return c
+}
+
+func producerOpts(a *clikit.App, p *producer) ([]kgo.Opt, error) {
+	opts := []kgo.Opt{
+		kgo.RecordDeliveryTimeout(a.Timeout), kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(5),
+		// Without this option, records whose response was lost would never time out. The resulting
+		// gap in the sequence numbers is harmless, because nothing is produced after a failure.
+		kgo.AllowIdempotentProduceCancellation(),
+		kgo.ManualFlushing(), kgo.MaxBufferedRecords(windowRecordsMax), kgo.MaxBufferedBytes(produceBytesMax),
+		kgo.ProducerBatchMaxBytesFn(func(string) int32 { return p.batchBytes.Load() }),
+	}
+	switch p.acks {
+	case "all", "-1":
+	case "1":
+		opts = append(opts, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
+	case "0":
+		opts = append(opts, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
+	default:
+		return nil, clikit.Usagef("invalid value %q for --acks: must be all, 1 or 0", p.acks)
+	}
+	codec, ok := compression.Codec(p.codec)
+	if !ok {
+		return nil, clikit.Usagef("invalid value %q for --compression: must be none, gzip, snappy, lz4 or zstd", p.codec)
+	}
+	if codec != kgo.NoCompression() {
+		var err error
+		if p.compressor, err = kgo.DefaultCompressor(codec); err != nil {
+			return nil, err
+		}
+	}
+	opts = append(opts, kgo.ProducerBatchCompression(codec))
+	if p.partition >= 0 {
+		opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	}
+	return opts, nil
+}
+
+func recordHeaders(list []string) ([]kgo.RecordHeader, error) {
+	var out []kgo.RecordHeader
+	for _, s := range list {
+		key, value, ok := strings.Cut(s, "=")
+		if !ok {
+			return nil, clikit.Usagef("invalid value %q for --header: must be key=value", s)
+		}
+		out = append(out, kgo.RecordHeader{Key: key, Value: []byte(value)})
+	}
+	return out, nil
+}
+
+// ackJSON is the JSON form of an acknowledged record.
+type ackJSON struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
+	Timestamp int64  `json:"timestamp"`
+}
+
+// produce writes lines until the input ends, a fatal error occurs, or it is interrupted. Lines that
+// the topic rejects are skipped and reported.
+func produce(ctx context.Context, a *clikit.App, w *writer, headers []kgo.RecordHeader) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	limit := messageBytes(ctx, a, w.client, w.p.topic)
+	w.p.batchBytes.Store(libraryBatchBytes(limit))
+
+	lines, windows, written := make(chan *outgoing), make(chan []*outgoing), make(chan struct{})
+	go gather(lines, windows)
+	go func() {
+		defer close(written)
+		w.run(ctx, stop, windows)
+	}()
+	anyLine := false
+	readErr := readLines(ctx, a.In, func(line inputLine) {
+		anyLine = true
+		select {
+		case lines <- w.p.outgoing(line, limit, headers):
+		case <-ctx.Done():
+		}
+	})
+	close(lines)
+	<-written
+	err := w.finish(cmp.Or(context.Cause(ctx), readErr))
+	if w.p.keySeparator != "" && anyLine && !w.p.separated {
+		fmt.Fprintf(a.Err, "no line contains the separator %q, so the records have no key\n", w.p.keySeparator)
+	}
+	return err
+}
+
+// outgoing converts a line to a record, or sets the reason why the line is skipped.
+func (p *producer) outgoing(line inputLine, limit int, headers []kgo.RecordHeader) *outgoing {
+	o := &outgoing{line: line.number}
+	if line.text == nil {
+		o.why = fmt.Sprintf("has %d bytes, but the maximum request size is %d", line.length, lineLenMax)
+		return o
+	}
+	record, err := p.record(line.text)
+	if err != nil {
+		o.why = err.Error()
+		return o
+	}
+	o.record, record.Headers = record, headers
+	if libraryFits(batchBytes(record), limit) {
+		return o
+	}
+	o.large = true
+	if size := compressedBatchBytes(record, p.compressor); size > limit {
+		o.record, o.why = nil, fmt.Sprintf("needs a batch of %d bytes, but the topic's max.message.bytes is %d", size, limit)
+	}
+	return o
+}
+
+// explain improves the errors for which the client library has no specific value.
+func (p *producer) explain(r *kgo.Record, err error) error {
+	if rejection := p.rejections.latest(r.Partition); rejection != "" && errors.Is(err, kgo.ErrRecordTimeout) {
+		return fmt.Errorf("the broker rejected the records until the timeout expired: %s", rejection)
+	}
+	if strings.HasPrefix(err.Error(), "invalid record partitioning choice") {
+		return fmt.Errorf("partition %d does not exist", p.partition)
+	}
+	return err
+}
+
+// record converts a line to a record. The text of an error completes a sentence that starts with
+// "line N".
+func (p *producer) record(line []byte) (_ *kgo.Record, err error) {
+	r := &kgo.Record{Topic: p.topic, Value: line, Partition: p.partition}
+	if p.keySeparator != "" {
+		if key, value, ok := strings.Cut(string(line), p.keySeparator); ok {
+			r.Key, r.Value, p.separated = []byte(key), []byte(value), true
+		}
+	}
+	if p.nulls && string(r.Value) == p.null {
+		r.Value = nil
+	}
+	if p.nulls && r.Key != nil && string(r.Key) == p.null {
+		r.Key = nil
+	}
+	if p.encodeValue != nil && r.Value != nil {
+		if r.Value, err = p.encodeValue(r.Value); err != nil {
+			return nil, fmt.Errorf("does not match the schema: %w: %q", err, shortLine(line))
+		}
+	}
+	if p.encodeKey != nil && r.Key != nil {
+		if r.Key, err = p.encodeKey(r.Key); err != nil {
+			return nil, fmt.Errorf("has a key that does not match the schema: %w: %q", err, shortLine(line))
+		}
+	}
+	return r, nil
+}
+
+// shortLine returns the start of a line for use in a message.
+func shortLine(line []byte) string {
+	const most = 60
+	if text := []rune(string(line)); len(text) > most {
+		return string(text[:most]) + "…"
+	}
+	return string(line)
+}

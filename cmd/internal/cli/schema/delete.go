@@ -1,0 +1,124 @@
+package schema
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/moldau/moldau/internal/clikit"
+)
+
+// schemaDeletion holds the arguments of the delete command.
+type schemaDeletion struct {
+	subject   string
+	version   int
+	whole     bool // all versions of the subject
+	permanent bool
+}
+
+func (s *schemas) deleteCommand() *cobra.Command {
+	var d schemaDeletion
+	c := &cobra.Command{Use: "delete SUBJECT[:VERSION]", Short: "Delete a subject or a version; after a soft delete, records can still be decoded", Args: cobra.ExactArgs(1)}
+	c.Flags().BoolVar(&d.permanent, "permanent", false, "permanently delete a soft-deleted schema; its records can no longer be decoded")
+	dryRun := clikit.DryRunFlag(c)
+	c.RunE = func(_ *cobra.Command, args []string) (err error) {
+		if d.subject, d.version, err = subjectVersion(args[0]); err != nil {
+			return err
+		}
+		d.whole = d.subject == args[0]
+		r, err := s.client()
+		if err != nil {
+			return err
+		}
+		do, did := d.run, "deleted"
+		if *dryRun {
+			do, did = d.preview, "would delete"
+		}
+		versions, err := do(r)
+		if err != nil {
+			return err
+		}
+		if s.app.JSON() {
+			return s.app.PrintJSON(versions)
+		}
+		s.app.Printlnf("%s %s of %s", did, clikit.Count(len(versions), "version"), d.subject)
+		return nil
+	}
+	return c
+}
+
+// run performs the deletion and returns the deleted versions.
+func (d *schemaDeletion) run(r *registryClient) (versions []int, err error) {
+	query := url.Values{"permanent": {strconv.FormatBool(d.permanent)}}
+	if d.whole {
+		err = r.call(http.MethodDelete, []string{"subjects", d.subject}, query, nil, &versions)
+		return versions, err
+	}
+	versions = make([]int, 1)
+	return versions, r.call(http.MethodDelete, []string{"subjects", d.subject, "versions", versionPath(d.version)}, query, nil, &versions[0])
+}
+
+// preview returns the versions that run would delete. The REST API has no dry run, so preview
+// performs the registry's checks of the versions, the mode and the references.
+func (d *schemaDeletion) preview(r *registryClient) (versions []int, err error) {
+	var live []int
+	if err := r.call(http.MethodGet, []string{"subjects", d.subject, "versions"}, nil, nil, &live); err != nil && errorCode(err) != noSubject {
+		return nil, err
+	}
+	withDeleted := url.Values{"deleted": {"true"}}
+	if d.whole {
+		err = r.call(http.MethodGet, []string{"subjects", d.subject, "versions"}, withDeleted, nil, &versions)
+	} else {
+		var one registeredSchema
+		err = r.call(http.MethodGet, []string{"subjects", d.subject, "versions", versionPath(d.version)}, withDeleted, nil, &one)
+		versions = []int{one.Version}
+	}
+	if err != nil {
+		return nil, err
+	}
+	stillLive := slices.DeleteFunc(live, func(v int) bool { return !slices.Contains(versions, v) })
+	switch {
+	case d.permanent && len(stillLive) > 0:
+		return nil, fmt.Errorf("version %d of %s must be soft-deleted first: delete it without --permanent", stillLive[0], d.subject)
+	case !d.permanent && len(stillLive) == 0:
+		return nil, fmt.Errorf("version %d of %s is already soft-deleted: use --permanent to delete it permanently", slices.Max(append(versions, 0)), d.subject)
+	case !d.permanent:
+		versions = stillLive
+	}
+	if mode := r.modeOf(d.subject); strings.HasPrefix(mode, "READONLY") {
+		return nil, fmt.Errorf("%s is in mode %s", d.subject, mode)
+	}
+	for _, version := range versions {
+		if err := d.checkUnreferenced(r, version); err != nil {
+			return nil, err
+		}
+	}
+	return versions, nil
+}
+
+// checkUnreferenced fails if a schema that is not being deleted references the version.
+func (d *schemaDeletion) checkUnreferenced(r *registryClient, version int) error {
+	query := url.Values{"deleted": {strconv.FormatBool(d.permanent)}}
+	var ids []int
+	if err := r.call(http.MethodGet, []string{"subjects", d.subject, "versions", strconv.Itoa(version), "referencedby"}, query, nil, &ids); err != nil {
+		return err
+	}
+	query.Set("subject", d.subject) // IDs are scoped to the subject's context
+	for _, id := range ids {
+		var subjects []string
+		if err := r.call(http.MethodGet, []string{"schemas", "ids", strconv.Itoa(id), "subjects"}, query, nil, &subjects); err != nil {
+			return err
+		}
+		for _, by := range subjects {
+			if !d.whole || by != d.subject {
+				return fmt.Errorf("version %d of %s cannot be deleted: schema %d of %s refers to it", version, d.subject, id, by)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,179 @@
+package schema
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/serde"
+)
+
+// latestSchema is the value of --schema when no file is given.
+const latestSchema = "latest"
+
+// Encoding holds the flags that control how the produce command encodes JSON input.
+type Encoding struct {
+	value, key string // a file name, latestSchema, or "" to write the bytes unchanged
+	message    string
+	registry   string
+}
+
+// Register adds the flags to a command.
+func (e *Encoding) Register(a *clikit.App, c *cobra.Command) {
+	c.Flags().StringVar(&e.value, "schema", "", "encode JSON values with the latest schema of TOPIC-value; with --schema=FILE, register that schema and use it")
+	c.Flags().StringVar(&e.key, "key-schema", "", "encode JSON keys with the latest schema of TOPIC-key; with --key-schema=FILE, register that schema and use it")
+	c.Flags().Lookup("schema").NoOptDefVal, c.Flags().Lookup("key-schema").NoOptDefVal = latestSchema, latestSchema
+	c.Flags().StringVar(&e.message, "message", "", "full name of the Protobuf message type of the values; by default the first message in the schema")
+	RegistryFlag(a, c, &e.registry)
+}
+
+// An Encoder converts a key or a value from JSON to the Schema Registry wire format.
+type Encoder func(json []byte) ([]byte, error)
+
+// Encoders returns the encoders for the values and the keys of a topic. An encoder is nil if its
+// flag is not set.
+func (e *Encoding) Encoders(ctx context.Context, a *clikit.App, topic string) (value, key Encoder, err error) {
+	if e.value == "" && e.key == "" {
+		return nil, nil, nil
+	}
+	r, err := newRegistryClient(a, e.registry)
+	if err != nil {
+		return nil, nil, err
+	}
+	records, err := r.records()
+	if err != nil {
+		return nil, nil, err
+	}
+	if value, err = e.encoder(ctx, a, records, topic+"-value", e.value, e.message); err == nil {
+		key, err = e.encoder(ctx, a, records, topic+"-key", e.key, "")
+	}
+	return value, key, err
+}
+
+func (e *Encoding) encoder(ctx context.Context, a *clikit.App, records *serde.Registry, subject, from, message string) (Encoder, error) {
+	if from == "" {
+		return nil, nil
+	}
+	var id serde.ID
+	var codec *serde.Codec
+	if from == latestSchema {
+		latest, err := records.Version(ctx, subject, latestVersion)
+		if err != nil {
+			return nil, fmt.Errorf("get the latest schema of %s: %w", subject, err)
+		}
+		id, codec = latest.ID, latest.Codec
+	} else {
+		file := schemaFile{}
+		text, err := file.read(a, from)
+		if err != nil {
+			return nil, err
+		}
+		if id, err = records.Register(ctx, subject, text.Type, text.Schema); err != nil {
+			return nil, fmt.Errorf("register %s as %s: %w", from, subject, err)
+		}
+		if codec, err = records.Codec(ctx, id); err != nil {
+			return nil, err
+		}
+	}
+	if message != "" {
+		var err error
+		if codec, err = codec.ForMessage(message); err != nil {
+			return nil, err
+		}
+	}
+	return func(text []byte) ([]byte, error) {
+		payload, err := codec.FromJSON(text)
+		if err != nil {
+			return nil, err
+		}
+		return append(id.Append(nil), payload...), nil
+	}, nil
+}
+
+// A Decoder returns a copy of a record in which a key or value that starts with
+// a schema ID is converted to JSON.
+type Decoder func(*kgo.Record) (*kgo.Record, error)
+
+// NewDecoder returns a Decoder that uses the registry at the given address.
+func NewDecoder(a *clikit.App, registry string) (Decoder, error) {
+	r, err := newRegistryClient(a, registry)
+	if err != nil {
+		return nil, err
+	}
+	records, err := r.records()
+	if err != nil {
+		return nil, err
+	}
+	decode := func(field, header []byte) ([]byte, error) {
+		if field == nil {
+			return nil, nil
+		}
+		text, err := records.ToJSON(context.Background(), field, header)
+		if errors.Is(err, serde.ErrNoSchema) {
+			return field, nil
+		}
+		return text, err
+	}
+	keys := keyDecoder{records: records, unknown: map[serde.ID]bool{}}
+	return func(r *kgo.Record) (*kgo.Record, error) {
+		shown := *r
+		var keyErr, valueErr error
+		if header := headerOf(r, serde.KeyHeader); header != nil {
+			shown.Key, keyErr = decode(r.Key, header)
+		} else {
+			shown.Key, keyErr = keys.decode(r.Key)
+		}
+		shown.Value, valueErr = decode(r.Value, headerOf(r, serde.ValueHeader))
+		if err := cmp.Or(keyErr, valueErr); err != nil {
+			return nil, fmt.Errorf("record %s-%d at %d: %w", r.Topic, r.Partition, r.Offset, err)
+		}
+		return &shown, nil
+	}, nil
+}
+
+// unknownIDsMax is the maximum number of unknown schema IDs that a keyDecoder caches.
+const unknownIDsMax = 10_000
+
+// keyDecoder converts keys that were written with a schema to JSON. Many other keys look similar:
+// an 8-byte integer or a 16-byte UUID may start like a schema ID. A key that cannot be decoded is
+// returned unchanged.
+type keyDecoder struct {
+	records *serde.Registry
+	unknown map[serde.ID]bool // IDs that the registry does not have, cached to avoid repeated requests
+}
+
+func (d keyDecoder) decode(key []byte) ([]byte, error) {
+	id, payload, err := serde.Split(key, nil)
+	if err != nil || d.unknown[id] {
+		return key, nil
+	}
+	codec, err := d.records.Codec(context.Background(), id)
+	if errorCode(err) == noSchema {
+		if len(d.unknown) >= unknownIDsMax {
+			clear(d.unknown)
+		}
+		d.unknown[id] = true
+		return key, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if text, err := codec.ToJSON(payload); err == nil {
+		return text, nil
+	}
+	return key, nil
+}
+
+func headerOf(r *kgo.Record, name string) []byte {
+	for _, h := range r.Headers {
+		if h.Key == name {
+			return h.Value
+		}
+	}
+	return nil
+}

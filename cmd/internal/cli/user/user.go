@@ -1,0 +1,133 @@
+package user
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/clikit"
+)
+
+// Command returns the user command.
+func Command(a *clikit.App) *cobra.Command {
+	return clikit.Parent("user", "Manage SCRAM users and passwords", setCommand(a), listCommand(a), removeCommand(a))
+}
+
+func setCommand(a *clikit.App) *cobra.Command {
+	var file string
+	c := &cobra.Command{
+		Use: "set NAME", Short: "Create a user or change a user's password", Args: cobra.ExactArgs(1),
+		Long: `Create a user or change a user's password, for both SCRAM-SHA-256 and SCRAM-SHA-512.
+
+The password is read from --new-password-file, or else from the first line of standard
+input. On a terminal, the command prompts for it.`,
+		Example: "  moldau user set alice\n  moldau user set alice --new-password-file alice.txt",
+	}
+	c.Flags().StringVar(&file, "new-password-file", "", "file that contains the new password")
+	dryRun := clikit.DryRunFlag(c)
+	c.RunE = func(_ *cobra.Command, args []string) (err error) {
+		name, password := args[0], ""
+		if file != "" {
+			password, err = clikit.ReadPassword(file)
+		} else if !*dryRun {
+			password, err = promptPassword(a, "password for "+name+": ")
+		}
+		if err != nil {
+			return err
+		}
+		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
+			if *dryRun {
+				return previewSet(ctx, a, client, name)
+			}
+			if err := client.SetPassword(ctx, name, password); err != nil {
+				return err
+			}
+			a.Printlnf("set the password of user %s", name)
+			return nil
+		})
+	}
+	return c
+}
+
+func previewSet(ctx context.Context, a *clikit.App, client *admin.Client, name string) error {
+	switch exists, err := client.UserExists(ctx, name); {
+	case err != nil:
+		return err
+	case exists:
+		a.Printlnf("would replace the password of user %s", name)
+	default:
+		a.Printlnf("would create user %s", name)
+	}
+	return nil
+}
+
+func listCommand(a *clikit.App) *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "List users that have SCRAM credentials", Args: cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
+				users, err := client.ListUsers(ctx)
+				return a.Print(users, err, func() error {
+					var rows [][]string
+					for _, u := range users {
+						for _, mechanism := range clikit.SortedKeys(u.Mechanisms) {
+							rows = append(rows, []string{u.User, mechanism, clikit.Itoa(u.Mechanisms[mechanism])})
+						}
+					}
+					return a.Table([]string{"USER", "MECHANISM", "ITERATIONS"}, rows)
+				})
+			})
+		},
+	}
+}
+
+func removeCommand(a *clikit.App) *cobra.Command {
+	c := &cobra.Command{
+		Use: "remove NAME", Short: "Delete a user's SCRAM credentials", Args: cobra.ExactArgs(1),
+		Long: "Delete a user's SCRAM credentials. Connections that are already authenticated stay open.",
+	}
+	dryRun := clikit.DryRunFlag(c)
+	c.RunE = func(_ *cobra.Command, args []string) error {
+		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
+			if err := client.DeleteUser(ctx, args[0], *dryRun); err != nil {
+				return err
+			}
+			action := "removed"
+			if *dryRun {
+				action = "would remove"
+			}
+			a.Printlnf("%s the password of user %s", action, args[0])
+			return nil
+		})
+	}
+	return c
+}
+
+// promptPassword reads the first line of the standard input. On a terminal it
+// prints a prompt and turns off echo.
+func promptPassword(a *clikit.App, prompt string) (line string, err error) {
+	if in, ok := a.In.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
+		fmt.Fprint(a.Err, prompt)
+		var typed []byte
+		typed, err = term.ReadPassword(int(in.Fd()))
+		line = string(typed)
+		fmt.Fprintln(a.Err)
+	} else {
+		line, err = bufio.NewReader(a.In).ReadString('\n')
+	}
+	if line = strings.TrimRight(line, "\r\n"); line == "" {
+		if err == nil || errors.Is(err, io.EOF) {
+			err = errors.New("the first line is empty")
+		}
+		return "", fmt.Errorf("read the password from standard input: %w", err)
+	}
+	return line, nil
+}

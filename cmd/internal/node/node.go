@@ -1,0 +1,190 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"net"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/moldau/moldau/broker"
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/observe"
+	"github.com/moldau/moldau/clock/sysclock"
+	"github.com/moldau/moldau/cmd/internal/node/auditlog"
+	"github.com/moldau/moldau/cmd/internal/node/logging"
+	"github.com/moldau/moldau/cmd/internal/node/memlimit"
+	"github.com/moldau/moldau/cmd/internal/node/resident"
+	"github.com/moldau/moldau/cmd/internal/node/services"
+	"github.com/moldau/moldau/disk/osfs"
+	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/security/masterkey"
+	"github.com/moldau/moldau/net/tcp"
+	"github.com/moldau/moldau/net/transport"
+)
+
+// runNode creates a broker with the real clock, network and disks, and runs it until ctx is done.
+// It calls ready once, when the broker serves requests. The HTTP server starts before the broker,
+// so that health checks can report startup progress.
+func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, users []broker.InitialUser, logger *slog.Logger, level *slog.LevelVar, logs *logging.Queue, supervisor *services.Supervisor, ready func(Addresses, *services.Login)) (err error) {
+	memlimit.Apply()
+	network := tcp.New()
+	network.ReceiveBytes, network.SendBytes = cfg.SocketReceiveBytes, cfg.SocketSendBytes
+	events := observe.NewCounter(logging.NewEventSink(logger, sysclock.New()))
+	keys, err := loadCertificates(cfg)
+	if err != nil {
+		return err
+	}
+	keysWatched, stopKeys := context.WithCancel(context.Background())
+	defer stopKeys()
+	go keys.watch(keysWatched, sysclock.New(), logger)
+	security := keys.security()
+	if err := addKerberos(keysWatched, security, cfg, logger); err != nil {
+		return err
+	}
+	notice, stopAudit, err := auditlog.Start(cfg.AuditFile, logger)
+	if err != nil {
+		return err
+	}
+	defer stopAudit()
+	master, err := masterkey.Open(cfg.EncryptionKeys)
+	if err != nil {
+		return fmt.Errorf("moldau.encryption.key: %w", err)
+	}
+	store, err := openStore(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	node, err := broker.New(broker.Config{
+		Settings: cfg, FS: osfs.New(), Network: network, Clock: sysclock.New(), Entropy: sysclock.Entropy{},
+		Events: events, Restore: restore, Shards: runtime.GOMAXPROCS(0), OpenFiles: openFilesMax(),
+		Security: security, MasterKey: master, Notice: notice, LogLevel: level, Room: withProfileLabel, Store: store, InitialUsers: users,
+	})
+	if err != nil {
+		return err
+	}
+	httpAddress := ""
+	if cfg.HTTPListen != "" {
+		server, err := serveHTTP(network, cfg, snapshots{node, logs}, supervisor, events, keys.metrics(), logger)
+		if err != nil {
+			return err
+		}
+		httpAddress = server.Addr()
+		defer func() { err = errors.Join(err, server.Close()) }()
+	}
+	stopProfiles, err := pushProfiles(cfg, logger)
+	if err != nil {
+		return err
+	}
+	defer stopProfiles()
+	defer followLoad(sysclock.New())()
+
+	copying, stopCopying := context.WithCancel(ctx)
+	defer stopCopying()
+	ended := make(chan struct{})
+	watching := make(chan struct{})
+	go func() {
+		defer close(watching)
+		select {
+		case <-node.Ready():
+			go settle(sysclock.New(), ended)
+			resident.Trim()
+			login := &services.Login{Config: cfg, Bound: node.Addrs(), CreateUser: node.ServiceUser, Audit: notice}
+			ready(boundAddresses(node, cfg, httpAddress), login)
+			if cfg.AuditTopic != "" && cfg.IsBroker {
+				auditlog.CopyToTopic(copying, cfg, login, logger)
+			}
+		case <-ended:
+		}
+	}()
+	err = node.Run(ctx)
+	close(ended)
+	stopCopying()
+	<-watching
+	switch {
+	case errors.Is(err, transport.ErrInUse):
+		return fmt.Errorf("%w; select other addresses with --listen and --controller-listen (listeners)", err)
+	case errors.Is(err, syscall.EADDRNOTAVAIL): // such as the address of a router or of a container's host
+		return fmt.Errorf("%w; the address does not belong to this host: listen on all interfaces (listeners=NAME://:PORT) and put the address in advertised.listeners", err)
+	}
+	if hint := ownerHint(err, append(slices.Clone(cfg.LogDirs), cfg.MetadataDir), os.Getuid()); hint != "" {
+		return fmt.Errorf("%w%s", err, hint)
+	}
+	return err
+}
+
+// boundAddresses returns the addresses that the node has actually bound.
+func boundAddresses(node *broker.Broker, cfg *config.Broker, http string) Addresses {
+	all := node.Addrs()
+	list := func(listeners []config.Listener) string {
+		var out []string
+		for _, l := range listeners {
+			out = append(out, all[l.Name])
+		}
+		return strings.Join(out, ",")
+	}
+	return Addresses{Kafka: list(cfg.ClientListeners()), Controller: list(cfg.ControllerListeners()), HTTP: http}
+}
+
+// listenHTTP opens the port of moldau.http.listen. Kafka properties files do not set it, so two
+// nodes on one host often share the default. If the default port is in use, listenHTTP picks a free
+// port. If a configured port is in use, it fails.
+func listenHTTP(network *tcp.Network, cfg *config.Broker, logger *slog.Logger) (transport.Listener, error) {
+	const setting = "moldau.http.listen"
+	host, port, _ := net.SplitHostPort(cfg.HTTPListen) // validated when the configuration was loaded
+	_, configured := cfg.Static.Get(setting)
+	var listener transport.Listener
+	err := transport.ErrInUse
+	if configured || !slices.ContainsFunc(cfg.Listeners, func(l config.Listener) bool { return strconv.Itoa(l.Port) == port }) {
+		listener, err = network.Listen(cfg.HTTPListen)
+	}
+	if errors.Is(err, transport.ErrInUse) && !configured {
+		if listener, err = network.Listen(net.JoinHostPort(host, "0")); err == nil {
+			logger.Warn("the default HTTP port is in use; using another port", "taken", cfg.HTTPListen, "http", listener.Addr(), "setting", setting)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot listen for HTTP on %s (%s): %w", cfg.HTTPListen, setting, admin.Cause(err))
+	}
+	return listener, nil
+}
+
+func serveHTTP(network *tcp.Network, cfg *config.Broker, node snapshots, supervisor *services.Supervisor, events *observe.Counter, more []prometheus.Collector, logger *slog.Logger) (*observe.Server, error) {
+	listener, err := listenHTTP(network, cfg, logger)
+	if err != nil {
+		return nil, err
+	}
+	server, err := observe.New(observe.Config{
+		Listener: listener, Source: node, Clock: sysclock.New(), Events: events, Logger: logger, Process: true, More: more, CPUProfile: cpuProfile(cfg),
+		Live: node.node.Live, Ready: node.node.Healthy, Synced: node.node.Synced,
+		Troubles: func() []string { return append(node.node.Troubles(), supervisor.States()...) },
+	})
+	if err != nil {
+		return nil, errors.Join(err, listener.Close())
+	}
+	go func() {
+		if err := server.Serve(); err != nil {
+			logger.Error("the HTTP server stopped", "error", err)
+		}
+	}()
+	return server, nil
+}
+
+// openFilesMax returns the limit on open files, or 0 if it is unknown. The Go runtime has already
+// raised the soft limit to the hard limit.
+func openFilesMax() int {
+	var limit syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+		return 0
+	}
+	return int(min(limit.Cur, math.MaxInt32))
+}

@@ -1,0 +1,103 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"os"
+	"os/signal"
+	"slices"
+	"syscall"
+
+	"github.com/moldau/moldau/broker"
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/cmd/internal/node/logging"
+	"github.com/moldau/moldau/cmd/internal/node/services"
+	"github.com/moldau/moldau/service"
+)
+
+// Process describes a node to run in this process.
+type Process struct {
+	Config *config.Broker
+	// Restore, if not nil, builds a new cluster from a backup.
+	Restore *broker.Restore
+	// InitialUsers are created if the cluster has no SCRAM users yet.
+	InitialUsers []broker.InitialUser
+	// Services are the services that Config.Services can select.
+	Services []service.Definition
+	// Warnings are logged before the node starts.
+	Warnings []string
+	// Stdout receives the output of services. Stderr receives the log.
+	Stdout, Stderr io.Writer
+	// Ready is called once, when the node serves requests.
+	Ready func(Addresses)
+}
+
+// Addresses are the addresses that a node has bound. Each is a comma-separated
+// list, and is empty if the node has no such listener.
+type Addresses struct{ Kafka, Controller, HTTP string }
+
+// Run runs the node and its services until the node fails or the process
+// receives SIGINT or SIGTERM. A second signal exits the process immediately.
+func (p *Process) Run() error {
+	cfg := p.Config
+	// The reader of the log or of the ready line, such as a log shipper, may
+	// exit. The node must not be killed by its next write.
+	signal.Ignore(syscall.SIGPIPE)
+	logs := logging.NewQueue(p.Stderr, cfg)
+	defer logs.Close()
+	level := cfg.NewLogLevel()
+	logger := slog.New(logging.NewHandler(logs, cfg, level))
+	for _, w := range slices.Concat(p.Warnings, cfg.UseMisread(hasFiles), cfg.AtStart(hasFiles)) {
+		logger.Warn(w)
+	}
+
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	defer signal.Stop(signals)
+	supervisor, err := services.NewSupervisor(p.Services, cfg.Services, cfg.ServiceMemoryBytes, logger, p.Stdout, logs)
+	if err != nil {
+		return err
+	}
+	if len(cfg.Services) > 0 && !cfg.IsBroker {
+		return errors.New("services require a broker, but this node has only the controller role")
+	}
+	defer supervisor.Stop()
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	finished := make(chan struct{})
+	defer close(finished)
+	go func() {
+		select {
+		case s := <-signals:
+			logger.Info("stopping", "signal", s.String())
+			go func() { // services stop first, because they need the broker to leave their groups
+				supervisor.Stop()
+				stop()
+			}()
+		case <-finished:
+			return
+		}
+		select {
+		case <-signals:
+			logs.Close()
+			os.Exit(1)
+		case <-finished:
+		}
+	}()
+	err = runNode(ctx, cfg, p.Restore, p.InitialUsers, logger, level, logs, supervisor, func(bound Addresses, login *services.Login) {
+		p.Ready(bound)
+		supervisor.Start(login)
+	})
+	if errors.Is(err, context.Canceled) {
+		return nil
+	}
+	return err
+}
+
+// hasFiles reports whether a directory exists and is not empty.
+func hasFiles(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	return err == nil && len(entries) > 0
+}

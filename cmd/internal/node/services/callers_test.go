@@ -1,0 +1,27 @@
+package services
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/service"
+)
+
+// A service must not lend the node's certificate to unauthenticated callers by default.
+func TestNodeCertificateRequiresAuthentication(t *testing.T) {
+	def, keys := &service.Definition{Name: "console"}, []properties.Property{{Name: "ssl.keystore.location", Value: "node.pem"}}
+	file := filepath.Join(t.TempDir(), "console.properties")
+	if err := os.WriteFile(file, []byte("authentication.method=NONE\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if checkCallers(def, "", keys, true) == nil {
+		t.Error("the service would start")
+	}
+	for _, err := range []error{checkCallers(def, file, keys, true), checkCallers(def, "", keys, false), checkCallers(def, "", nil, true)} {
+		if err != nil {
+			t.Error(err)
+		}
+	}
+}

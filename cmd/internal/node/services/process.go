@@ -1,0 +1,130 @@
+package services
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"os/signal"
+	"runtime"
+	"strings"
+	"syscall"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/moldau/moldau/audit"
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/clock/sysclock"
+	"github.com/moldau/moldau/cmd/internal/node/logging"
+	"github.com/moldau/moldau/cmd/internal/node/memlimit"
+	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/service"
+)
+
+// Process is the environment of a service that runs in this process.
+type Process struct {
+	Stdin  io.Reader
+	Stderr io.Writer // receives the log
+	Getenv func(string) string
+	Ready  func(url string) // called when the service accepts requests
+	// Stdout carries the audit entries of a child process to its parent.
+	Stdout io.Writer
+	// OpenAudit opens the service's own audit log.
+	OpenAudit func(path string, logger *slog.Logger) (record func(audit.Entry), stop func(), err error)
+
+	siblings siblings
+}
+
+// isChild reports whether a Supervisor started this process.
+func (p *Process) isChild() bool { return p.Getenv(childVariable) != "" }
+
+// Inherited returns the properties that the parent node sent to this process,
+// or nil if there is no parent node. It must be called at most once, before Run.
+func (p *Process) Inherited() ([]properties.Property, error) {
+	if !p.isChild() {
+		return nil, nil
+	}
+	in := bufio.NewReader(p.Stdin)
+	p.Stdin = in
+	given, err := receiveProperties(in)
+	return p.siblings.take(given), err
+}
+
+// Run logs the warnings and runs a service until it fails, the process receives
+// SIGINT or SIGTERM, or the parent node exits.
+func (p *Process) Run(def *service.Definition, settings *service.Settings, warnings []string) error {
+	signal.Ignore(syscall.SIGPIPE)
+	logConfig := &config.Broker{LogLevel: settings.Text("moldau.log.level"), LogFormat: strings.ToLower(settings.Text("moldau.log.format"))}
+	logs := logging.NewQueue(p.Stderr, logConfig)
+	defer logs.Close()
+	logger := logging.NewLogger(logs, logConfig)
+	for _, w := range warnings {
+		logger.Warn(w)
+	}
+	if def.Yields {
+		if err := p.yieldCPUs(); err != nil {
+			logger.Debug("cannot lower the process priority", "error", err)
+		}
+	}
+	memlimit.Apply()
+	if def.HeapHeadroom > 0 && p.Getenv("GOGC") == "" {
+		keepHeadroom(uint64(def.HeapHeadroom))
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if p.isChild() {
+		if err := limitMemory(p.Getenv(memoryVariable)); err != nil {
+			logger.Warn("cannot set the memory limit", "error", err)
+		}
+		var parentExited context.CancelFunc
+		ctx, parentExited = context.WithCancel(ctx)
+		go func() {
+			p.siblings.follow(bufio.NewReader(p.Stdin)) // returns when the parent exits, even if it is killed
+			parentExited()
+		}()
+	}
+	context.AfterFunc(ctx, func() { logger.Info("stopping"); stop() }) // after stop, a second signal kills the process
+	host, err := os.Hostname()
+	if err != nil {
+		host = "localhost"
+	}
+	record, stopAudit, err := p.auditLog(settings.Text("moldau.audit.file"), logger)
+	if err != nil {
+		return err
+	}
+	defer stopAudit()
+	err = service.Run(ctx, def, settings, service.Edges{
+		Life: context.Background(), Clock: sysclock.New(), Entropy: sysclock.Entropy{},
+		Dial:     (&net.Dialer{Timeout: admin.DialTimeout}).DialContext,
+		Listen:   listen,
+		ReadFile: os.ReadFile, Logger: logger, Hostname: host,
+		Collectors: []prometheus.Collector{collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{})},
+		Told:       p.Ready, Getenv: p.Getenv, Audit: record, Sibling: p.siblings.url,
+	})
+	if errors.Is(err, context.Canceled) {
+		return nil
+	}
+	return err
+}
+
+// listen opens a TCP listener. It shortens an error to its cause.
+func listen(address string) (net.Listener, error) {
+	l, err := net.Listen("tcp", address)
+	return l, admin.Cause(err)
+}
+
+// yieldCPUs gives other processes on the host precedence. A low priority is not
+// enough: if this process occupies every CPU, a broker that wakes up must wait
+// for a time slice to expire. The process therefore also uses only half of the
+// CPUs, unless GOMAXPROCS is set.
+func (p *Process) yieldCPUs() error {
+	if p.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0)/2, 1))
+	}
+	return lowerPriority()
+}

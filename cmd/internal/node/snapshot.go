@@ -1,0 +1,21 @@
+package node
+
+import (
+	"github.com/moldau/moldau/broker"
+	"github.com/moldau/moldau/broker/observe"
+	"github.com/moldau/moldau/cmd/internal/node/buildinfo"
+	"github.com/moldau/moldau/cmd/internal/node/logging"
+)
+
+// snapshots provides the values for /metrics, from both the broker and the process.
+type snapshots struct {
+	node *broker.Broker
+	logs *logging.Queue
+}
+
+// Snapshot implements observe.Source.
+func (s snapshots) Snapshot(out *observe.Snapshot) {
+	out.Version = buildinfo.Read().Version
+	out.LogLinesDropped = s.logs.Dropped()
+	s.node.Snapshot(out)
+}

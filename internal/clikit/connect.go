@@ -1,0 +1,172 @@
+package clikit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/security/providers"
+)
+
+// securityFlags are the global flags for TLS and SASL.
+type securityFlags struct {
+	admin.Security
+	config       string // a Kafka client.properties file
+	passwordFile string
+	kerberos     admin.Kerberos
+}
+
+func (s *securityFlags) register(f *pflag.FlagSet, getenv func(string) string) {
+	f.StringVar(&s.config, "command-config", getenv("MOLDAU_COMMAND_CONFIG"), "Kafka client properties file with security.protocol, ssl.* and sasl.* (env MOLDAU_COMMAND_CONFIG)")
+	f.StringVar(&s.User, "user", getenv("MOLDAU_USER"), "SASL user name (env MOLDAU_USER)")
+	f.StringVar(&s.passwordFile, "password-file", getenv("MOLDAU_PASSWORD_FILE"), "file that contains the SASL password (env MOLDAU_PASSWORD_FILE, or set the password in MOLDAU_PASSWORD)")
+	f.StringVar(&s.Mechanism, "sasl-mechanism", getenv("MOLDAU_SASL_MECHANISM"), "SASL mechanism: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or GSSAPI (default SCRAM-SHA-512, env MOLDAU_SASL_MECHANISM)")
+	f.StringVar(&s.kerberos.Keytab, "keytab", getenv("MOLDAU_KEYTAB"), "Kerberos keytab of the principal in --user; implies GSSAPI, which otherwise uses the ticket from kinit (env MOLDAU_KEYTAB)")
+	f.StringVar(&s.kerberos.Service, "kerberos-service", getenv("MOLDAU_KERBEROS_SERVICE"), "Kerberos service name of the brokers (default kafka, env MOLDAU_KERBEROS_SERVICE)")
+	f.StringVar(&s.CAFile, "tls-ca", getenv("MOLDAU_TLS_CA"), "CA certificate file used to verify brokers; implies --tls (env MOLDAU_TLS_CA)")
+	f.BoolVar(&s.TLS, "tls", false, "connect with TLS and trust the system's certificate authorities")
+	s.Password = getenv("MOLDAU_PASSWORD")
+}
+
+// properties returns the Kafka client properties. Flags override --command-config.
+func (s *securityFlags) properties() (map[string]string, error) {
+	set := map[string]string{}
+	if s.config != "" {
+		file, err := os.Open(s.config)
+		if err != nil {
+			return nil, fmt.Errorf("read --command-config: %w", err)
+		}
+		defer file.Close()
+		list, err := properties.Parse(s.config, file)
+		if err != nil {
+			return nil, err
+		}
+		if list, err = providers.Resolve(list, providers.System{ReadFile: os.ReadFile, LookupEnv: os.LookupEnv}); err != nil {
+			return nil, fmt.Errorf("%s: %w", s.config, err)
+		}
+		for _, p := range list {
+			set[p.Name] = p.Value
+		}
+	}
+	if s.kerberos.Keytab != "" || strings.EqualFold(s.Mechanism, "GSSAPI") {
+		return set, s.applyKerberos(set)
+	}
+	var err error
+	switch {
+	case s.User == "":
+	case s.passwordFile != "":
+		if s.Password, err = ReadPassword(s.passwordFile); err != nil {
+			return nil, err
+		}
+	case s.Password == "":
+		return nil, errors.New("--user requires a password: use --password-file or set MOLDAU_PASSWORD")
+	}
+	s.Apply(set)
+	return set, nil
+}
+
+// applyKerberos writes the flags into the client properties if they select GSSAPI.
+func (s *securityFlags) applyKerberos(set map[string]string) error {
+	switch {
+	case s.Mechanism != "" && !strings.EqualFold(s.Mechanism, "GSSAPI"):
+		return Usagef("--keytab requires the mechanism GSSAPI, but --sasl-mechanism is %s", s.Mechanism)
+	case s.kerberos.Keytab != "" && s.User == "":
+		return Usagef("--keytab requires a Kerberos principal: set --user")
+	}
+	s.kerberos.Principal = s.User
+	s.kerberos.Apply(set)
+	admin.Security{TLS: s.TLS, CAFile: s.CAFile}.Apply(set)
+	return nil
+}
+
+// ReadPassword returns the first line of a file.
+func ReadPassword(file string) (string, error) {
+	b, err := os.ReadFile(file)
+	if err != nil {
+		return "", fmt.Errorf("read the password: %w", err)
+	}
+	line, _, _ := strings.Cut(string(b), "\n")
+	if line = strings.TrimSuffix(line, "\r"); line == "" {
+		return "", fmt.Errorf("read the password: the first line of %s is empty", file)
+	}
+	return line, nil
+}
+
+// Connector returns the connector that the global flags describe. It is nil
+// until Dial has been called.
+func (a *App) Connector() *admin.Connector { return a.connector }
+
+// Dial connects to the cluster. The caller must close the client.
+func (a *App) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
+	if a.connector == nil {
+		var err error
+		if a.connector, err = a.newConnector(); err != nil {
+			return nil, err
+		}
+	}
+	client, err := a.connector.Dial(ctx, opts...)
+	if errors.As(err, new(*admin.ControllerListenerError)) {
+		err = fmt.Errorf("%w: %s must be a broker's client listener, shown as kafka= in the node's \"ready\" line", err, a.brokersSource())
+	}
+	return client, a.inContext(err)
+}
+
+// seeds returns the bootstrap servers.
+func (a *App) seeds() ([]string, error) {
+	seeds, err := admin.ParseSeeds(a.Brokers)
+	if invalid := (*admin.SeedError)(nil); errors.As(err, &invalid) {
+		return nil, Usagef("invalid value %q for %s: %s", invalid.Value, a.brokersSource(), invalid.Reason)
+	}
+	if len(seeds) == 0 {
+		return nil, Usagef("no broker given: set %s to host:port", a.brokersSource())
+	}
+	return seeds, nil
+}
+
+func (a *App) newConnector() (*admin.Connector, error) {
+	if err := a.applyContext(); err != nil {
+		return nil, err
+	}
+	seeds, err := a.seeds()
+	if err != nil {
+		return nil, err
+	}
+	set, err := a.security.properties()
+	if err != nil {
+		return nil, a.inContext(err)
+	}
+	return admin.NewConnector(admin.Config{Seeds: seeds, Timeout: a.Timeout, Properties: set})
+}
+
+// brokersSource returns the name of the flag or variable that set the brokers.
+func (a *App) brokersSource() string {
+	if a.context != nil && a.context.name != "" && a.Brokers == a.context.Brokers {
+		return "the brokers of context " + a.context.name
+	}
+	if a.Brokers == a.Getenv("MOLDAU_BROKERS") {
+		return "MOLDAU_BROKERS"
+	}
+	return "--brokers"
+}
+
+// WithAdmin connects to the cluster and calls f. The context is canceled after
+// --timeout, or by an interrupt.
+func (a *App) WithAdmin(f func(ctx context.Context, client *admin.Client) error) error {
+	ctx, stop := Interruptible()
+	defer stop()
+	client, err := a.Dial(ctx)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
+	defer cancel()
+	return f(ctx, admin.NewClient(client, a.Timeout))
+}
