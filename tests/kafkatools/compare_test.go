@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/cmd/internal/cli/kafkatools"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 )
 
@@ -47,7 +46,7 @@ func TestMatchesKafkasTools(t *testing.T) {
 
 // Moldau's tools still give the results that matched those of Kafka's tools.
 func TestMatchesRecordings(t *testing.T) {
-	ours, clusterFor := inProcess(t), clusters(t, "moldau")
+	ours, clusterFor := moldausTools(t), clusters(t, "moldau")
 	for _, sc := range scenarios(t) {
 		t.Run(sc.name, func(t *testing.T) {
 			text, err := os.ReadFile("testdata/" + sc.name + ".golden")
@@ -71,21 +70,21 @@ func TestMatchesRecordings(t *testing.T) {
 // Every option in the help of one of Kafka's tools is also in the help of Moldau's.
 func TestHelpListsKafkasOptions(t *testing.T) {
 	theirs, ours := kafkasTools(t), moldausTools(t)
-	for _, tool := range kafkatools.All() {
-		if !strings.HasPrefix(tool.Class, "org.apache.kafka.tools.") && !strings.HasPrefix(tool.Class, "kafka.admin.") {
+	for name, class := range mainClasses {
+		if !strings.HasPrefix(class, toolsPackage) && !strings.HasPrefix(class, "kafka.admin.") {
 			continue
 		}
-		args := []string{tool.Name, "--help"}
+		args := []string{name, "--help"}
 		got := ours(t, &step{}, args)
 		want := theirs(t, &step{alone: got.Stdout != ""}, args) // argparse4j prints to stdout, and may call System.exit
 		found := regexp.MustCompile(`(?m)^ {0,2}(--\w[\w.-]*)(?: [<\[A-Z]| {2}|,|$)`).FindAllStringSubmatch(want.Stdout+want.Stderr, -1)
 		for _, m := range found {
 			if m[1] != "--version" && !strings.Contains(got.Stdout+got.Stderr, m[1]) {
-				t.Errorf("%s does not list %s", tool.Name, m[1])
+				t.Errorf("%s does not list %s", name, m[1])
 			}
 		}
 		if got.Status != want.Status || (got.Stdout == "") != (want.Stdout == "") {
-			t.Errorf("%s --help:\ngot  %+v\nwant %+v", tool.Name, got, want)
+			t.Errorf("%s --help:\ngot  %+v\nwant %+v", name, got, want)
 		}
 	}
 }

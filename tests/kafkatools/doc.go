@@ -28,7 +28,7 @@
 //	await TEXT              repeat the call until its standard output contains the text
 //	save NAME REGEX         set $NAME to the first group of a match in the standard output
 //	unrecorded              record only the exit status, because the output depends on Moldau's release
-//	alone                   always run the tool in a new process, because the call reaches System.exit or similar
+//	alone                   run Kafka's tool in a new JVM, because the call reaches System.exit or similar
 //
 // Arguments and files may contain these variables. $B is "--bootstrap-server $BROKER", and $C is
 // "--bootstrap-controller $CONTROLLER". $SASL is a SASL_SSL listener with the PLAIN users admin and

@@ -12,8 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/cmd/internal/cli/kafkatools"
-	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 	"github.com/moldau/moldau/tests/framework/node"
 )
@@ -34,21 +32,6 @@ func moldausTools(t *testing.T) runner {
 	}
 }
 
-// inProcess returns a runner that calls Moldau's tools directly, which saves starting the binary for
-// each call. A step that must run alone still gets a process.
-func inProcess(t *testing.T) runner {
-	binary := moldausTools(t)
-	return func(t *testing.T, s *step, words []string) kafkajvm.Result {
-		found, ok := kafkatools.Find(words[0])
-		if !ok || s.alone {
-			return binary(t, s, words)
-		}
-		var out, errs strings.Builder
-		status := found.Main(tool.Call{Args: words[1:], In: strings.NewReader(s.stdin), Out: &out, Err: &errs, Getenv: func(string) string { return "" }})
-		return kafkajvm.Result{Stdout: out.String(), Stderr: errs.String(), Status: status}
-	}
-}
-
 // kafkasTools returns a runner for the Java tools.
 func kafkasTools(t *testing.T) runner {
 	session := kafkajvm.NewSession(t)
@@ -56,14 +39,14 @@ func kafkasTools(t *testing.T) runner {
 		if strings.HasPrefix(words[0], "kafka-run-class") { // the scenarios use the old names of the classes
 			words = append([]string{map[string]string{"kafka.tools.DumpLogSegments": "kafka-dump-log", "kafka.tools.GetOffsetShell": "kafka-get-offsets"}[words[1]]}, words[2:]...)
 		}
-		found, ok := kafkatools.Find(words[0])
+		class, ok := mainClasses[strings.TrimSuffix(words[0], ".sh")]
 		if !ok {
 			t.Fatalf("%s: unknown tool %s", s.place, words[0])
 		}
 		if s.alone {
-			return session.CallAlone(t, s.stdin, found.Class, words[1:]...)
+			return session.CallAlone(t, s.stdin, class, words[1:]...)
 		}
-		return session.Call(t, s.stdin, found.Class, words[1:]...)
+		return session.Call(t, s.stdin, class, words[1:]...)
 	}
 }
 
