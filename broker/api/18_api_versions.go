@@ -115,6 +115,10 @@ func (t *ruleTable) addFeatures(r *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersio
 		resp.SupportedFeatures = append(resp.SupportedFeatures, sf)
 	}
 	metarecord.SetLevel(r, resp, int16(img.Level()))
+	if _, asked := metarecord.Level(resp); asked { // Kafka's tools list only Kafka's features
+		resp.SupportedFeatures = append(resp.SupportedFeatures,
+			kmsg.ApiVersionsResponseSupportedFeature{Name: metaimage.FeatureLevels, MaxVersion: int16(metaimage.LevelNewest)})
+	}
 	resp.FinalizedFeaturesEpoch = img.Offset()
 	if img.Level() >= metaimage.LevelTransactions && img.Level() < metaimage.LevelGroupProtocols { // no record holds the feature yet
 		ff := kmsg.NewApiVersionsResponseFinalizedFeature()

@@ -2,6 +2,7 @@ package api
 
 import (
 	"reflect"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -73,6 +74,13 @@ func changed(req kmsg.Request, resp kmsg.Response) (out []auditResource) {
 			}
 			out = append(out, quota)
 		}
+	case *kmsg.UpdateFeaturesRequest:
+		var levels []string
+		for _, u := range r.FeatureUpdates {
+			levels = append(levels, u.Feature+"="+strconv.Itoa(int(u.MaxVersionLevel)))
+		}
+		list := strings.Join(levels, ",")
+		out = append(out, auditResource{of: acl.Cluster, name: acl.ClusterName, settings: list[:min(len(list), settingsMax)]})
 	case *kmsg.AlterConfigsRequest:
 		for _, on := range r.Resources {
 			out = append(out, configured(on.ResourceType, on.ResourceName, on.Configs, func(c kmsg.AlterConfigsRequestResourceConfig) string { return c.Name }))

@@ -20,7 +20,8 @@ const (
 )
 
 // updateFeatures changes finalized feature levels atomically (KIP-584, 778, 1022). It rejects a
-// lower metadata.version, because records in the log may need the higher one.
+// lower metadata.version, because records in the log may need the higher one. An update of
+// metaimage.FeatureLevels finalizes the cluster level.
 func (m *Machine) updateFeatures(req *kmsg.UpdateFeaturesRequest) ([]metarecord.Record, kmsg.Response) {
 	if len(req.FeatureUpdates) > featureUpdateMax {
 		return nil, ErrorReply(req, kafka.ErrInvalidRequest, "Too many feature updates.")
@@ -42,6 +43,11 @@ func (m *Machine) updateFeatures(req *kmsg.UpdateFeaturesRequest) ([]metarecord.
 			res.ErrorCode, res.ErrorMessage = int16(code), &message
 			if failed < 0 {
 				failed = i
+			}
+		} else if u.Feature == metaimage.FeatureLevels {
+			if to := metaimage.Level(u.MaxVersionLevel); to > m.img.Level() {
+				// The record repeats metadata.version, so it must precede an update of that feature.
+				records = append([]metarecord.Record{atLevel(to, m.img.MetadataVersion())}, records...)
 			}
 		} else if u.MaxVersionLevel != m.img.Feature(u.Feature) {
 			records = append(records, &metarecord.FeatureLevel{Name: u.Feature, FeatureLevel: u.MaxVersionLevel})
@@ -73,6 +79,12 @@ func (m *Machine) checkFeatureUpdate(req *kmsg.UpdateFeaturesRequest, u *kmsg.Up
 	case !downgrade && u.UpgradeType != upgradeOnly:
 		return invalid("The controller does not support the given upgrade type.")
 	}
+	if u.Feature == metaimage.FeatureLevels {
+		if why := m.finalizeObstacle(metaimage.Level(u.MaxVersionLevel), downgrade); why != "" {
+			return invalid("%s", why)
+		}
+		return kafka.ErrNone, ""
+	}
 	var supported FeatureRange
 	for _, s := range m.cfg.Supported {
 		if s.Name == u.Feature {
@@ -98,6 +110,13 @@ func (m *Machine) checkFeatureUpdate(req *kmsg.UpdateFeaturesRequest, u *kmsg.Up
 		for _, f := range b.Features {
 			if f.Name == u.Feature && (level < f.MinSupportedVersion || level > f.MaxSupportedVersion) {
 				return invalid("Broker %d only supports versions %d-%d", id, f.MinSupportedVersion, f.MaxSupportedVersion)
+			}
+		}
+	}
+	for id, c := range m.img.Controllers() {
+		for _, f := range c.Features {
+			if f.Name == u.Feature && level != now && (level < f.MinSupportedVersion || level > f.MaxSupportedVersion) {
+				return invalid("Controller %d only supports versions %d-%d", id, f.MinSupportedVersion, f.MaxSupportedVersion)
 			}
 		}
 	}

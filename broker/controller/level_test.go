@@ -53,7 +53,7 @@ func TestLevelRises(t *testing.T) {
 		m := New(testConfig())
 		m.Activate(img, img.Offset()+1, 2, Times{})
 		raised := m.RaiseLevel(c.voters)
-		if rises := m.Image().Level() == metaimage.LevelNewest; rises != c.rises || rises != (len(raised) > 0) {
+		if rises := m.Image().Level() == metaimage.LevelGroupProtocols; rises != c.rises || rises != (len(raised) > 0) {
 			t.Errorf("%s: level %d, by %d records", c.what, m.Image().Level(), len(raised))
 		}
 		for _, f := range protocolFeatures() {

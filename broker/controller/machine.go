@@ -55,6 +55,7 @@ type Machine struct {
 	// tenants caches the tenants of the image that was used last.
 	tenants     *tenancy.Set
 	activeSince clock.Mono
+	voters      []int32 // see SetVoters
 }
 
 // New returns an inactive state machine. cfg must be valid (see Config.Validate).

@@ -4,15 +4,16 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 )
 
 // Level is the cluster level: it identifies the Moldau features that every node supports (ADR
 // 0031). Kafka's metadata.version defines only which records all nodes can read, not how they act
 // on them.
 //
-// Each release has one level. The active controller raises the cluster to a level once all brokers
-// and voters support it, and the level never decreases. Code checks the level before it does
-// anything that an older release would not understand:
+// Each release has one level. The cluster reaches levels 1 and 2 once all brokers and voters support
+// them, and higher levels when an operator finalizes the upgrade (ADR 0074). The level never
+// decreases. Code checks it before it does anything that an older release would not understand:
 //
 //	if img.Level() >= metaimage.LevelCompaction { ... }
 type Level int16
@@ -21,11 +22,12 @@ type Level int16
 // levels.
 const LevelNone Level = 0
 
-// The levels of the second release, which introduced levels, and of the third. A new feature uses
-// the level of the release that will first contain it.
+// The levels of the second release, which introduced levels, and of the later ones. A new feature
+// uses the level of the release that will first contain it.
 const (
 	second Level = 1
 	third  Level = 2
+	fourth Level = clusterlevel.FourthRelease
 )
 
 // The features that a level enables, each with its own name.
@@ -58,11 +60,11 @@ const (
 )
 
 // LevelNewest is the highest level that this binary supports.
-const LevelNewest = third
+const LevelNewest = fourth
 
 // FeatureLevels is the feature name under which brokers and controllers register their supported
 // levels. A registration without it comes from a release that has no levels.
-const FeatureLevels = "moldau.level"
+const FeatureLevels = clusterlevel.Feature
 
 // MetadataVersion returns the metadata.version that goes with a level. It is higher than the first
 // release's, so that a node without levels also detects that it cannot join.

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
@@ -160,6 +161,14 @@ func (l *loop) handle(r request) {
 		r.reply(controller.ErrorReply(r.req, kafka.ErrInvalidRequest, "The controller is still a voter. Remove it from the quorum first."))
 		return
 	}
+	if _, is := r.req.(*kmsg.UpdateFeaturesRequest); is {
+		voters, err := l.voterIDs()
+		if err != nil {
+			r.reply(controller.NotController(r.req))
+			return
+		}
+		l.machine.SetVoters(voters)
+	}
 	before := l.machine.Image()
 	d := l.machine.HandleFor(t, r.by, r.req)
 	if d.Reply == nil {
@@ -217,10 +226,10 @@ func (l *loop) propose(records []record, before *metaimage.Image, wall int64) bo
 	return true
 }
 
-// raiseLevel raises the cluster level once all nodes support a newer one.
+// raiseLevel raises the cluster level once all nodes support a newer one that needs no finalization.
 func (l *loop) raiseLevel(wall int64) {
 	before := l.machine.Image()
-	if l.leadership == nil || before.Level() == metaimage.LevelNewest {
+	if l.leadership == nil || before.Level() >= clusterlevel.AutomaticMax {
 		return
 	}
 	if voters, err := l.voterIDs(); err == nil {

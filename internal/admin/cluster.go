@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/binary"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -21,6 +20,8 @@ type Cluster struct {
 	Quorum          *Quorum         `json:"quorum"`
 	Services        []Service       `json:"services"`
 	QuorumErr       error           `json:"-"` // the reason why Quorum is nil
+	// PendingLevel is the level that the responding broker supports, if it is not finalized.
+	PendingLevel int16 `json:"pendingLevel,omitempty"`
 }
 
 // Broker describes a registered broker.
@@ -63,7 +64,11 @@ func (c *Client) DescribeCluster(ctx context.Context, opts ClusterOptions) (*Clu
 	if cluster.Quorum, cluster.QuorumErr = c.DescribeQuorum(ctx); cluster.Quorum != nil {
 		cluster.Controller = cluster.Quorum.LeaderID
 	}
-	cluster.MetadataVersion, cluster.Level = c.featureLevels(ctx)
+	levels, _ := c.Levels(ctx) // the levels are optional
+	cluster.MetadataVersion, cluster.Level = levels.MetadataVersion, levels.Level
+	if !levels.Allows(levels.Supported) {
+		cluster.PendingLevel = levels.Supported
+	}
 	for _, b := range resp.Brokers {
 		broker := Broker{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: b.Rack, Fenced: b.IsFenced, Controller: b.NodeID == cluster.Controller}
 		if opts.Exposed != nil && !broker.Fenced {
@@ -109,32 +114,4 @@ func (c *Client) countPartitions(ctx context.Context) (counts PartitionCounts, e
 		}
 	}
 	return counts, nil
-}
-
-// levelTag is Moldau's tagged field of ApiVersions. If a request has the tag,
-// the response has the feature level as an int16. Package broker/metarecord
-// implements the broker's side.
-const levelTag = 10000
-
-// featureLevels returns the levels that one broker reports for the whole
-// cluster. A level that the broker does not report is nil.
-func (c *Client) featureLevels(ctx context.Context) (metadataVersion, level *int16) {
-	req := apiVersionsRequest()
-	req.UnknownTags.Set(levelTag, nil)
-	resp, err := req.RequestWith(ctx, c.seed)
-	if err != nil || resp.ErrorCode != 0 {
-		return nil, nil
-	}
-	for _, f := range resp.FinalizedFeatures {
-		if f.Name == "metadata.version" {
-			metadataVersion = &f.MaxVersionLevel
-		}
-	}
-	resp.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == levelTag && len(value) == 2 {
-			n := int16(binary.BigEndian.Uint16(value))
-			level = &n
-		}
-	})
-	return metadataVersion, level
 }

@@ -12,6 +12,9 @@ import (
 
 const featureUpdatesMax = 64
 
+// levelAutomaticMax is the highest cluster level that needs no finalization.
+const levelAutomaticMax metaimage.Level = 2
+
 // protocolFeatures lists the features that select client protocols.
 var protocolFeatures = []string{metaimage.FeatureGroupVersion, metaimage.FeatureShareVersion, metaimage.FeatureStreamsVersion, metaimage.FeatureTransactionVersion}
 
@@ -82,9 +85,36 @@ func (w *world) mayUpdate(version int16, u featureUpdate) bool {
 	return false
 }
 
-// raiseLevel checks that the cluster level rises to the highest one that all brokers and voters support.
+// finalize checks that an operator can raise the cluster level only if all nodes support it.
+func (w *world) finalize() {
+	defer w.verify()
+	level, voters := mostly(w, metaimage.LevelNewest, levelAutomaticMax, metaimage.LevelNewest+1), pick(w, nil, []int32{0}, []int32{0, 1})
+	update := featureUpdate{Feature: metaimage.FeatureLevels, MaxVersionLevel: int16(level), UpgradeType: mostly[int8](w, 1, 2, 3)}
+	supported := metaimage.LevelNewest
+	for _, id := range w.registered().list() {
+		supported = min(supported, w.brokers[id].level)
+	}
+	for id := range int32(2) {
+		if c, registered := w.facts[controllerFact(id)].(controllerRegistration); registered || slices.Contains(voters, id) {
+			supported = min(supported, c.level)
+		}
+	}
+	rises := update.UpgradeType == 1 && levelAutomaticMax <= w.level && w.level < level && level <= supported
+	req := &kmsg.UpdateFeaturesRequest{Version: 2, ValidateOnly: w.oneIn(5), FeatureUpdates: []featureUpdate{update}}
+	w.active.SetVoters(voters)
+	if w.request(req, when(!rises && level != w.level, kafka.ErrInvalidUpdateVersion)) == nil {
+		return
+	}
+	w.wroteNothing(!rises || req.ValidateOnly)
+	if !req.ValidateOnly {
+		w.level = level
+	}
+}
+
+// raiseLevel checks that the cluster level rises to the highest one that all brokers and voters support, up
+// to levelAutomaticMax.
 func (w *world) raiseLevel() {
-	voters, level := pick(w, nil, []int32{0}, []int32{0, 1}), metaimage.LevelNewest
+	voters, level := pick(w, nil, []int32{0}, []int32{0, 1}), levelAutomaticMax
 	if w.registered() == 0 {
 		voters = []int32{0}
 	}

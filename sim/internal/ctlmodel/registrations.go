@@ -60,7 +60,7 @@ func (w *world) registration(p *peer) *kmsg.BrokerRegistrationRequest {
 	if p.level > metaimage.LevelNone {
 		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: metaimage.FeatureLevels, MaxSupportedVersion: int16(p.level)})
 	}
-	if w.level == metaimage.LevelNewest && w.oneIn(10) {
+	if w.level >= metaimage.LevelGroupProtocols && w.oneIn(10) {
 		req.Features[1].MaxSupportedVersion = 0
 	}
 	req.Features = append(req.Features, make([]kmsg.BrokerRegistrationRequestFeature, mostly(w, 0, featuresMax-len(req.Features)))...)
@@ -266,7 +266,7 @@ func (w *world) registerController() {
 		Listeners: make([]kmsg.ControllerRegistrationRequestListener, r.listeners), Features: make([]kmsg.ControllerRegistrationRequestFeature, r.features),
 	}
 	if r.features > 0 {
-		r.level = mostly(w, metaimage.LevelNewest, 1)
+		r.level = mostly(w, metaimage.LevelNewest, 1, 2)
 		req.Features[0] = kmsg.ControllerRegistrationRequestFeature{Name: metaimage.FeatureLevels, MaxSupportedVersion: int16(r.level)}
 	}
 	found := when(id < 0 || r.listeners == 0 || r.listeners > listenersMax || r.features > featuresMax, kafka.ErrInvalidRegistration).

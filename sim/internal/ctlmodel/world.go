@@ -105,7 +105,7 @@ func newWorld(draw *rand.Rand) *world {
 // start bootstraps the cluster. Some clusters start with the metadata of an older release.
 func (w *world) start() {
 	if w.oneIn(5) {
-		level := pick[metaimage.Level](w, 0, 1)
+		level := pick[metaimage.Level](w, 0, 1, 2)
 		w.append([]metarecord.Record{&metarecord.FeatureLevel{Name: metaimage.FeatureMetadataVersion, FeatureLevel: level.MetadataVersion(), Level: int16(level)}})
 		for _, p := range w.peers {
 			p.level = pick(w, level, level+1, metaimage.LevelNewest)
@@ -133,7 +133,7 @@ func (w *world) drawActions() []func() {
 		{w.alterConfigs, w.alterConfigs, w.alterConfigs, w.alterTenant, w.exhaustTenant},
 		{w.alterMirror, w.propose, w.propose, w.alterTiering},
 		{w.createACLs, w.deleteACLs, w.alterCredentials, w.alterQuotas, w.createToken, w.changeToken, w.changeToken},
-		{w.updateFeatures, w.registerController, w.unregisterController, w.allocateProducerIDs},
+		{w.updateFeatures, w.finalize, w.registerController, w.unregisterController, w.allocateProducerIDs},
 	} {
 		for range pick(w, 0, 1, 1, 3) {
 			actions = append(actions, group...)

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 )
 
 // Command returns the cluster command.
@@ -26,6 +26,7 @@ func Command(a *clikit.App) *cobra.Command {
 		&cobra.Command{Use: "nodes", Short: "List nodes with their roles", Args: cobra.NoArgs, RunE: show(a, printNodes)},
 		rebalanceCommand(a),
 		quorumCommand(a),
+		finalizeCommand(a),
 	)
 	return c
 }
@@ -86,14 +87,18 @@ func printControllers(a *clikit.App, cluster *admin.Cluster) {
 }
 
 // printLevel prints the cluster's feature levels, and explains a level that is
-// lower than this binary supports.
+// lower than the broker or this binary supports.
 func printLevel(a *clikit.App, cluster *admin.Cluster) {
 	if cluster.MetadataVersion == nil || cluster.Level == nil { // Kafka and Moldau's first release report no level
 		return
 	}
 	a.Printlnf("metadata.version %d, level %d", *cluster.MetadataVersion, *cluster.Level)
-	if metaimage.Level(*cluster.Level) < metaimage.LevelNewest {
-		a.Printlnf("level %d is enabled when all brokers and voters run this version of moldau or later", metaimage.LevelNewest)
+	switch {
+	case cluster.PendingLevel > 0:
+		a.Printlnf("finalization of level %d is pending; when all nodes and services are upgraded, run: moldau cluster finalize",
+			cluster.PendingLevel)
+	case *cluster.Level < clusterlevel.Newest:
+		a.Printlnf("level %d can be finalized when all nodes run this version of moldau or later", clusterlevel.Newest)
 	}
 }
 

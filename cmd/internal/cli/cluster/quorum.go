@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/cmd/internal/cli/moving"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
 )
@@ -17,6 +18,7 @@ func quorumCommand(a *clikit.App) *cobra.Command {
 		changeCommand(a, "add ID", "Promote a controller that has joined the cluster to a voter", (*admin.Client).AddVoter),
 		changeCommand(a, "remove ID", "Remove a voter from the quorum", (*admin.Client).RemoveVoter),
 		changeCommand(a, "replace ID", "Restore the vote of a controller whose disk was emptied or replaced", (*admin.Client).ReplaceVoter),
+		unregisterCommand(a),
 	)
 	return c
 }
@@ -72,6 +74,24 @@ func changeCommand(a *clikit.App, use, short string, change func(*admin.Client, 
 					}
 					return nil
 				}))
+			})
+		},
+	}
+}
+
+func unregisterCommand(a *clikit.App) *cobra.Command {
+	return &cobra.Command{
+		Use: "unregister ID", Short: "Remove the registration of a stopped controller that is not a voter", Args: cobra.ExactArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			id, err := moving.ParseID(args[0])
+			if err != nil {
+				return err
+			}
+			return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
+				return a.Print(map[string]int32{"unregistered": id}, client.UnregisterController(ctx, id), func() error {
+					a.Printlnf("unregistered controller %d", id)
+					return nil
+				})
 			})
 		},
 	}

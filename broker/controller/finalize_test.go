@@ -1,0 +1,94 @@
+package controller
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metarecord"
+)
+
+func brokerAt(id int32, level int16, fenced bool) metarecord.Record {
+	r := brokerRecord(id, fenced)
+	r.Features = []metarecord.BrokerFeature{{Name: metaimage.FeatureLevels, MaxSupportedVersion: level}}
+	return r
+}
+
+func controllerWith(id int32, feature string, level int16) metarecord.Record {
+	return &metarecord.RegisterController{
+		ControllerID: id, Features: []metarecord.ControllerFeature{{Name: feature, MaxSupportedVersion: level}},
+	}
+}
+
+// updateFeature returns the number of records and the error message of one update.
+func updateFeature(m *Machine, name string, level int16, upgradeType int8, dryRun bool) (records int, message string) {
+	d := m.Handle(Times{}, &kmsg.UpdateFeaturesRequest{
+		Version: 2, ValidateOnly: dryRun,
+		FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: name, MaxVersionLevel: level, UpgradeType: upgradeType}},
+	})
+	if reply := d.Reply.(*kmsg.UpdateFeaturesResponse); reply.ErrorCode != 0 {
+		message = *reply.ErrorMessage
+	}
+	return len(d.Records), message
+}
+
+// TestFinalize starts with node 1, which supports level 3, and at most one other registration.
+func TestFinalize(t *testing.T) {
+	const levels = metaimage.FeatureLevels
+	for _, c := range []struct {
+		name              string
+		from, to          metaimage.Level
+		other             metarecord.Record
+		voters            []int32
+		dryRun, downgrade bool
+		rejection         string
+	}{
+		{name: "all nodes upgraded", from: 2, to: 3, voters: []int32{1}},
+		{name: "stopped after its upgrade", from: 2, to: 3, other: brokerAt(2, 3, true)},
+		{name: "dry run", from: 2, to: 3, dryRun: true},
+		{name: "repeated", from: 3, to: 3, voters: []int32{1, 2}},
+		{name: "old broker", from: 2, to: 3, other: brokerAt(2, 2, false), rejection: ": broker 2"},
+		{name: "stopped old broker", from: 2, to: 3, other: brokerAt(2, 2, true), dryRun: true, rejection: ": broker 2"},
+		{name: "broker without levels", from: 0, to: 3, other: brokerRecord(2, true), rejection: ": broker 2"},
+		{name: "old controller", from: 2, to: 3, other: controllerWith(2, levels, 2), rejection: ": controller 2"},
+		{name: "unknown voter", from: 2, to: 3, voters: []int32{1, 2}, rejection: ": controller 2 (never registered)"},
+		{name: "unknown level", from: 2, to: metaimage.LevelNewest + 1, rejection: "Local controller 1 only supports"},
+		{name: "before level 2", from: 1, to: 3, rejection: "has not reached level 2"},
+		{name: "lower level", from: 3, to: 2, rejection: "cannot be downgraded"},
+		{name: "downgrade", from: 3, to: 0, downgrade: true, rejection: "cannot be downgraded"},
+		{name: "downgrade to a higher level", from: 2, to: 3, downgrade: true, rejection: "cannot be downgraded"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			log := []metarecord.Record{atLevel(c.from, 0), brokerAt(1, 3, false), controllerWith(1, levels, 3)}
+			if c.other != nil {
+				log = append(log, c.other)
+			}
+			m := activeWith(t, testConfig(), log...)
+			m.SetVoters(c.voters)
+			upgradeType, want := int8(upgradeOnly), c.to
+			if c.downgrade {
+				upgradeType = downgradeUnsafe
+			}
+			if c.dryRun || c.rejection != "" {
+				want = c.from
+			}
+			records, message := updateFeature(m, levels, int16(c.to), upgradeType, c.dryRun)
+			if !strings.Contains(message, c.rejection) || (message == "") != (c.rejection == "") {
+				t.Errorf("got the error %q, want %q", message, c.rejection)
+			}
+			if got := m.Image().Level(); got != want || (records > 0) != (want > c.from) || m.Image().Feature(levels) != 0 {
+				t.Errorf("the level is %d after %d records, want %d", got, records, want)
+			}
+		})
+	}
+}
+
+func TestUpdateFeaturesChecksControllers(t *testing.T) {
+	const name = metaimage.FeatureMetadataVersion
+	m := activeWith(t, testConfig(), atLevel(metaimage.LevelNone, 30), controllerWith(2, name, 30))
+	if records, message := updateFeature(m, name, 33, upgradeOnly, false); records > 0 || !strings.Contains(message, "Controller 2 only") {
+		t.Errorf("got %d records and the error %q", records, message)
+	}
+}

@@ -1,0 +1,95 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
+)
+
+// FinalizeOptions controls Finalize.
+type FinalizeOptions struct {
+	// Level is the target. 0 selects the newest level that this binary or the broker supports.
+	Level int16
+	// DryRun checks that all nodes support the level, and changes nothing.
+	DryRun bool
+}
+
+// Finalization is the result of Finalize. The levels are equal if nothing was pending.
+type Finalization struct {
+	Previous int16 `json:"previousLevel"`
+	Level    int16 `json:"level"`
+	DryRun   bool  `json:"dryRun"`
+}
+
+// Levels returns the cluster level as one broker reports it.
+func (c *Client) Levels(ctx context.Context) (clusterlevel.State, error) {
+	return clusterlevel.Read(ctx, c.seed)
+}
+
+// Finalize raises the cluster level, after which older releases cannot run in the cluster. It
+// changes nothing if the cluster has reached the level. If a node does not support the level, the
+// error matches kerr.InvalidUpdateVersion and names the node.
+func (c *Client) Finalize(ctx context.Context, opts FinalizeOptions) (Finalization, error) {
+	state, err := c.Levels(ctx)
+	if err != nil {
+		return Finalization{}, err
+	}
+	if state.Level == nil {
+		return Finalization{}, errors.New("the broker reports no cluster level: it runs Apache Kafka or Moldau's first release")
+	}
+	target := cmp.Or(opts.Level, max(state.Supported, clusterlevel.Newest))
+	done := Finalization{Previous: *state.Level, Level: max(target, *state.Level), DryRun: opts.DryRun}
+	if state.Allows(target) {
+		return done, nil
+	}
+	const upgrade = 1
+	req := kmsg.NewPtrUpdateFeaturesRequest()
+	req.TimeoutMillis, req.ValidateOnly = int32(min(c.timeout, time.Hour).Milliseconds()), opts.DryRun
+	req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
+		{Feature: clusterlevel.Feature, MaxVersionLevel: target, UpgradeType: upgrade},
+	}
+	resp, err := req.RequestWith(ctx, c.seed)
+	if err != nil {
+		return Finalization{}, changeError(err)
+	}
+	if err := codeError(resp.ErrorCode, resp.ErrorMessage); err != nil {
+		return Finalization{}, err
+	}
+	if opts.DryRun {
+		return done, nil
+	}
+	return done, c.awaitLevel(ctx, target)
+}
+
+// awaitLevel waits until the broker reports a level, so that the caller's next request sees it.
+func (c *Client) awaitLevel(ctx context.Context, level int16) error {
+	for {
+		state, err := c.Levels(ctx)
+		if err == nil && state.Allows(level) {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("level %d is finalized, but the broker does not report it yet: %w", level, Cause(ctx.Err()))
+		case <-time.After(retryBackoff):
+		}
+	}
+}
+
+// UnregisterController removes the registration of a controller that is not a voter, so that it no
+// longer prevents a finalization. A controller that is still running registers again.
+func (c *Client) UnregisterController(ctx context.Context, id int32) error {
+	req := kmsg.NewPtrUnregisterControllerRequest()
+	req.ControllerID = id
+	resp, err := req.RequestWith(ctx, c.seed)
+	if err != nil {
+		return changeError(err)
+	}
+	return codeError(resp.ErrorCode, resp.ErrorMessage)
+}

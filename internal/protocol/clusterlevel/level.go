@@ -1,0 +1,71 @@
+package clusterlevel
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// AutomaticMax is the highest level that a cluster reaches without a finalization.
+	AutomaticMax = 2
+	// FourthRelease allows everything that the third release, commit bcc8939c, cannot read or enforce.
+	FourthRelease = 3
+	// Newest is the highest level that this binary supports.
+	Newest = FourthRelease
+)
+
+// Feature is the name of the level in registrations and in UpdateFeatures requests.
+const Feature = "moldau.level"
+
+// tag is Moldau's tagged field of ApiVersions. If a request has it, the response has the level as an
+// int16, and lists Feature as supported. Package broker/metarecord implements the broker's side.
+const tag = 10000
+
+// State is one broker's view of the cluster. It can be outdated for a moment after a finalization.
+type State struct {
+	// Level is the cluster level. Apache Kafka and Moldau's first release report none.
+	Level *int16
+	// Supported is the highest level that the broker supports. It is 0 before the fourth release.
+	Supported int16
+	// MetadataVersion is Kafka's finalized metadata.version, or nil.
+	MetadataVersion *int16
+}
+
+// Allows reports whether a client may store what the given level introduces. A cluster without
+// levels cannot be finalized, so it allows everything.
+func (s State) Allows(level int16) bool { return s.Level == nil || *s.Level >= level }
+
+// Read requests the state from a broker. It needs no permission.
+func Read(ctx context.Context, broker kmsg.Requestor) (State, error) {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "moldau", "1"
+	req.UnknownTags.Set(tag, nil)
+	resp, err := req.RequestWith(ctx, broker)
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if err != nil {
+		return State{}, fmt.Errorf("read the cluster level: %w", err)
+	}
+	var s State
+	for _, f := range resp.FinalizedFeatures {
+		if f.Name == "metadata.version" {
+			s.MetadataVersion = &f.MaxVersionLevel
+		}
+	}
+	for _, f := range resp.SupportedFeatures {
+		if f.Name == Feature {
+			s.Supported = f.MaxVersion
+		}
+	}
+	resp.UnknownTags.Each(func(key uint32, value []byte) {
+		if key == tag && len(value) == 2 {
+			s.Level = new(int16(binary.BigEndian.Uint16(value)))
+		}
+	})
+	return s, nil
+}
