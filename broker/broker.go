@@ -18,9 +18,11 @@ import (
 	"github.com/moldau/moldau/broker/fetcher"
 	"github.com/moldau/moldau/broker/identity"
 	"github.com/moldau/moldau/broker/internal/backup"
+	"github.com/moldau/moldau/broker/internal/bootstrap"
 	"github.com/moldau/moldau/broker/internal/convert"
 	"github.com/moldau/moldau/broker/internal/repair"
 	"github.com/moldau/moldau/broker/internal/seal"
+	"github.com/moldau/moldau/broker/internal/status"
 	"github.com/moldau/moldau/broker/internal/tier"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
@@ -84,7 +86,7 @@ type Broker struct {
 	identity identity.Identity
 	internal *memnet.Network // connects this node's broker to its own controller
 
-	offline      lostDirs
+	offline      status.LostDirs
 	lock         []interface{ Close() error }
 	dirs         []*logdir.Dir
 	holder       *published.Holder
@@ -122,13 +124,13 @@ type Broker struct {
 	keys       *seal.Keys // nil without a master key
 	encryption keyService
 
-	lagCache     lagCache // consumer group lag
+	lag          *status.Lag // consumer group lag
 	tenants      api.Tenants
 	pendingUsage pendingUsage
 	placements   *placements // directory assignments not yet sent to the controller
 
 	backup    atomic.Pointer[backup.Service] // nil unless backups are enabled
-	restoring *restoring                     // nil unless this start is part of a restore
+	restoring *bootstrap.Restorer            // nil unless this start is part of a restore
 	// downloaded is set if this start has written the logs from a backup and synced them.
 	downloaded bool
 	// imported is the state that an import from Apache Kafka has left for this start.
@@ -190,7 +192,7 @@ func New(cfg Config) (*Broker, error) {
 		tls: tlsnet.New(),
 		cfg: cfg, internal: memnet.NewUntil(cfg.Clock, l.Over()), life: l,
 		listenerGate: &listenerGate{events: cfg.Events}, ready: make(chan struct{}), failed: make(chan error, 1), stop: make(chan struct{}),
-		lagCache: lagCache{requested: make(chan struct{}, 1)},
+		lag: status.NewLag(),
 	}
 	if b.encryption.b = b; cfg.MasterKey != nil {
 		b.keys = seal.NewKeys(cfg.Entropy)

@@ -8,7 +8,6 @@ import (
 	"github.com/moldau/moldau/broker/cleaner"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
@@ -72,17 +71,4 @@ func (b *Broker) compacted() []cleaner.Log {
 		}
 	}
 	return logs
-}
-
-func (b *Broker) snapshotCleaner(s *observe.Cleaner) {
-	c := b.cleaner.Load()
-	if c == nil {
-		return
-	}
-	x := c.Stats()
-	*s = observe.Cleaner{
-		Logs: x.Logs, BytesRead: x.BytesRead, BytesKept: x.BytesKept, Recopied: x.Recopied, MaxSeconds: x.MaxTook.Seconds(), MaxDirty: x.MaxDirty,
-		KeysUsed: x.KeysUsed, DelaySeconds: float64(x.MaxOverdue) / 1000,
-		Uncleanable: x.Uncleanable, UncleanableBytes: x.UncleanableBytes, IdleMillis: b.cfg.Clock.Mono().Sub(x.LastRun).Milliseconds(), Dead: c.Ended(),
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/group"
+	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/txn"
@@ -125,4 +126,10 @@ func fixedTopics(kinds coord.Kinds) map[string]string {
 		fixed[k.Topic] = k.Loses
 	}
 	return fixed
+}
+
+// producersFencedBelow returns txn.Config.FencedBelow.
+func (b *Broker) producersFencedBelow() int64 {
+	origin, _ := catalog.OriginOf(b.holder.Load())
+	return origin.FencedBelow
 }

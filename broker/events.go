@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+
+	"github.com/moldau/moldau/broker/internal/bootstrap"
 )
 
 // DirectoryOffline reports that a log directory has failed. Its partitions return
@@ -106,18 +108,11 @@ func (e DefaultPortTaken) Attrs() []slog.Attr {
 
 // FirstUserNotMade reports that the configured first user was not created because the cluster
 // already has users.
-type FirstUserNotMade struct{ User string }
+type FirstUserNotMade = bootstrap.FirstUserNotMade
 
-// Kind implements event.Event.
-func (FirstUserNotMade) Kind() string { return "first-user-not-made" }
-
-// Level returns slog.LevelWarn.
-func (FirstUserNotMade) Level() slog.Level { return slog.LevelWarn }
-
-// Attrs implements event.Event.
-func (e FirstUserNotMade) Attrs() []slog.Attr {
-	return []slog.Attr{slog.String("user", e.User), slog.String("hint", "the cluster already has users; authenticate as one of them and run: moldau user set "+e.User)}
-}
+// WaitingForControllers reports that the node is waiting for other nodes, because it has no cluster
+// yet or its cluster has no active controller.
+type WaitingForControllers = bootstrap.WaitingForControllers
 
 // broadcast wakes all goroutines that wait for the next change.
 type broadcast struct {

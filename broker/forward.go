@@ -39,3 +39,7 @@ const producerIDWaitMax = time.Second
 func (c controllers) NextProducerID() (int64, error) {
 	return c.up.NextProducerID(producerIDWaitMax, c.stop)
 }
+
+func (b *Broker) controllers() controllers {
+	return controllers{b.uplink, b.cfg.Settings.RequestTimeout, b.stop}
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/broker/controller"
+	"github.com/moldau/moldau/broker/internal/bootstrap"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/uplink"
 )
@@ -66,7 +67,7 @@ func (b *Broker) awaitMetadata(ctx context.Context) error {
 		case <-ctx.Done():
 			return errors.New("stopped while waiting for the metadata log")
 		case <-timer.C():
-			reported = b.reportWaiting("the active controller: "+b.uplink.Trouble(), reported)
+			reported = bootstrap.ReportWaiting(b.cfg.Events, "the active controller: "+b.uplink.Trouble(), reported)
 			timer.Reset(reportWaitingAfter)
 		}
 	}

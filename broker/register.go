@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/moldau/moldau/broker/internal/bootstrap"
 	"github.com/moldau/moldau/broker/metaimage"
 )
 
@@ -38,7 +39,7 @@ func (b *Broker) awaitRegistration(ctx context.Context) error {
 			case <-timer.C():
 				left := until.Sub(b.cfg.Clock.Mono())
 				if late = left <= 0; !late {
-					reported = b.reportWaiting("broker registration: "+b.whyUnregistered(), reported)
+					reported = bootstrap.ReportWaiting(b.cfg.Events, "broker registration: "+b.whyUnregistered(), reported)
 					timer.Reset(min(left, reportWaitingAfter))
 				}
 			case <-ctx.Done():

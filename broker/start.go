@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/controller"
 	"github.com/moldau/moldau/broker/identity"
+	"github.com/moldau/moldau/broker/internal/bootstrap"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metaimage/published"
@@ -83,9 +84,10 @@ func (b *Broker) start(ctx context.Context) error {
 		if err := b.completeImport(); err != nil {
 			return err
 		}
-		return b.createInitialUsers()
+		return b.users().CreateInitial(b.holder.Load(), b.cfg.InitialUsers)
 	}
-	if err := b.checkDefaultID(); err != nil {
+	if err := bootstrap.CheckDefaultID(set, b.identity, b.dirs, b.holder.Load()); err != nil {
+		b.disown = true
 		return err
 	}
 	if err := b.startTier(ctx); err != nil {
@@ -115,10 +117,10 @@ func (b *Broker) start(ctx context.Context) error {
 	if err := b.encryption.keeper.Settle(ctx); err != nil { // the registration may have raised the cluster level
 		return err
 	}
-	if err := b.createFirstUser(); err != nil {
+	if err := b.users().CreateFirst(b.manager.Load().Image()); err != nil {
 		return err
 	}
-	if err := b.createInitialUsers(); err != nil {
+	if err := b.users().CreateInitial(b.holder.Load(), b.cfg.InitialUsers); err != nil {
 		return err
 	}
 	return b.serve()
@@ -186,7 +188,7 @@ func (b *Broker) identityConfig() identity.Config {
 	set := b.cfg.Settings
 	return identity.Config{
 		FS: b.cfg.FS, Entropy: b.cfg.Entropy, NodeID: set.NodeID,
-		LogDirs: set.LogDirs, MetadataDir: set.MetadataDir, Controller: set.IsController, Told: !b.alone(),
+		LogDirs: set.LogDirs, MetadataDir: set.MetadataDir, Controller: set.IsController, Told: !bootstrap.Alone(set),
 	}
 }
 
@@ -198,7 +200,7 @@ func (b *Broker) identify(ctx context.Context) (*raftmeta.Store, error) {
 	}
 	var store *raftmeta.Store
 	id, err := identity.Open(b.identityConfig(), func(id identity.Identity) (cluster string, err error) {
-		cluster, store, err = b.findCluster(ctx, id)
+		cluster, store, err = b.finder().FindCluster(ctx, id)
 		return cluster, err
 	})
 	if err != nil {
@@ -322,14 +324,14 @@ func (b *Broker) startQuorum(store *raftmeta.Store) error {
 			SessionTimeout: set.BrokerSession, HeartbeatInterval: set.BrokerHeartbeat, DisconnectGrace: set.DisconnectGrace, DirectoriesKeepID: directoriesKeepID,
 			DefaultPartitions: set.NumPartitions, DefaultReplicationFactor: int16(set.DefaultReplicationFactor),
 			RaisedTopics: raisedTopics(b.kinds), FixedTopics: fixedTopics(b.kinds), DeleteTopics: set.DeleteTopics, RebalanceInterval: set.LeaderRebalance,
-			Bootstrap: controller.BootstrapFeatures(), Supported: controller.SupportedFeatures(), Restored: b.restoredMetadata(),
+			Bootstrap: controller.BootstrapFeatures(), Supported: controller.SupportedFeatures(), Restored: b.restoring.Metadata(),
 			Tokens: controller.TokenConfig(set.Tokens()),
 			Out:    b.cfg.Tuning.Out,
 		},
 		Directory: b.identity.Metadata, Incarnation: b.incarnation,
 		Endpoints: b.controllerEndpoints(), SnapshotBytes: set.MetadataSnapshotBytes,
 		SnapshotInterval: set.MetadataSnapshotInterval, StallLimit: set.DiskStall, ClockDifferenceMax: clockDifferenceMax,
-		Alone: b.alone(), Addresses: b.controllerAddresses,
+		Alone: bootstrap.Alone(set), Addresses: b.controllerAddresses,
 		TrailingLen: b.cfg.Tuning.MetadataTrailingLen, TrailingBytes: b.cfg.Tuning.MetadataTrailingBytes,
 		RaftHeartbeat: set.RaftHeartbeat, RaftElection: set.RaftElection, RaftLease: set.RaftLease,
 		OnFailure: func(err error) { b.fail(fmt.Errorf("metadata quorum: %w", err)) }, OnTwin: b.onDuplicateNode,
@@ -517,9 +519,9 @@ func (b *Broker) serve() error {
 			b.server.Serve(l.Name, l.ln, b.handler, nil)
 		}
 	})
-	b.wg.Add(4)
+	b.wg.Add(3)
 	go b.controllerTimeoutLoop()
-	go b.lagLoop()
+	b.wg.Go(b.measureLag)
 	b.wg.Go(b.usageLoop)
 	go func() {
 		defer b.wg.Done()

@@ -6,7 +6,6 @@ import (
 
 	"github.com/moldau/moldau/broker/internal/tenancy"
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/shard"
 )
 
@@ -95,21 +94,5 @@ func (b *Broker) receiveUsage(encoded []byte) {
 		b.pendingUsage.store(nil)
 		now := b.cfg.Clock.Mono()
 		b.tenants.WithMeter(func(m *tenancy.Meter) { m.SetOthers(others, now) })
-	}
-}
-
-func (b *Broker) snapshotTenants(s *observe.Snapshot, img *metaimage.Image) {
-	for _, t := range b.tenants.At(img).All() {
-		var local tenancy.Local
-		var total tenancy.Usage
-		b.tenants.WithMeter(func(m *tenancy.Meter) { local, total = m.Local(t.Name), m.Total(t.Name) })
-		_, partitions := tenancy.Count(img, t)
-		s.Tenants = append(s.Tenants, observe.Tenant{
-			Name: t.Name, Bytes: total.Bytes, MaxBytes: t.MaxBytes, Partitions: int64(partitions), MaxPartitions: t.MaxPartitions,
-			Connections: total.Connections, MaxConnections: t.MaxConnections,
-			Produced: local.Produced, Consumed: local.Consumed,
-			ProduceThrottled: local.ProduceThrottled, ConsumeThrottled: local.ConsumeThrottled,
-			RejectedBatches: local.Rejected.Batches, RejectedConnections: local.Rejected.Connections,
-		})
 	}
 }

@@ -2,14 +2,10 @@ package broker
 
 import (
 	"context"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/internal/tier"
-	"github.com/moldau/moldau/broker/internal/tier/remote"
-	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/replica"
 )
 
@@ -52,37 +48,4 @@ func tierConfig(layers config.Layers, t *config.Topic) replica.TierConfig {
 		LocalRetentionMs: t.Tier.LocalRetentionMs, LocalRetentionBytes: t.Tier.LocalRetentionBytes,
 		FollowFromEnd: config.ResolveTier(layers).FollowFromTier,
 	}
-}
-
-// snapshotTier adds the metrics of tiered storage. s must already have the partitions.
-func (b *Broker) snapshotTier(s *observe.Snapshot) {
-	stats, used := b.tier.Stats()
-	if !used {
-		return
-	}
-	reader, client := b.tier.Reader(), stats.Client
-	t := &observe.Tier{
-		Up: !stats.Down, CacheHits: reader.Hits.Load(), CacheMisses: reader.Misses.Load(), CacheBytes: reader.CachedBytes(), Damaged: reader.Damaged.Load(),
-	}
-	count := func(operation string, c *remote.Counters) {
-		t.Requests = append(t.Requests, observe.StoreRequests{Operation: operation, Requests: c.Requests.Load(), Errors: c.Errors.Load(), Bytes: c.Bytes.Load()})
-	}
-	count("get", &client.Gets)
-	count("put", &client.Puts)
-	count("list", &client.Lists)
-	count("delete", &client.Deletes)
-	for _, x := range stats.Topics {
-		t.Topics = append(t.Topics, observe.TierTopic{
-			Name: x.Name, RemoteBytes: x.RemoteBytes, BacklogBytes: x.BacklogBytes, BacklogSegments: x.BacklogSegments, LagSeconds: x.Lag.Seconds(),
-		})
-	}
-	for _, p := range s.Partitions {
-		if i, tiered := slices.BinarySearchFunc(t.Topics, p.Topic, func(x observe.TierTopic, name string) int { return strings.Compare(x.Name, name) }); tiered && p.Leader {
-			t.Topics[i].LocalBytes += p.Bytes
-		}
-	}
-	for _, d := range stats.Disks {
-		t.Disks = append(t.Disks, observe.TierDisk{Path: d.Dir.Path(), SecondsLeft: d.TimeLeft.Seconds()})
-	}
-	s.Tier = t
 }

@@ -1,4 +1,4 @@
-package broker
+package bootstrap
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/broker/identity"
 	"github.com/moldau/moldau/broker/raftmeta"
 )
 
@@ -53,20 +54,16 @@ func noneToJoin(results []queryResult, self raftmeta.Peer, own string) error {
 		"set controller.quorum.voters=%s instead, on each node", strings.Join(voters, ","))
 }
 
-// rejectSecondCluster fails the startup of a node that is the only voter of its own cluster while
+// RejectSecondCluster fails the startup of a node that is the only voter of its own cluster while
 // the controllers in its settings belong to another cluster. This happens if the node was once
 // started without these settings. The uplink would detect the mismatch too, but only after clients
 // had written to the node.
-func (b *Broker) rejectSecondCluster(ctx context.Context) error {
-	id := b.identity
-	if b.quorum == nil || b.quorum.Voters() != 1 || b.uplink.CaughtUpWith() != id.NodeID {
-		return nil
-	}
+func (f *Finder) RejectSecondCluster(ctx context.Context, id identity.Identity, controllers []string) error {
 	queries := map[string]raftmeta.Question{}
-	for _, address := range b.configuredControllers() {
+	for _, address := range controllers {
 		queries[address] = raftmeta.Question{From: raftmeta.Peer{Node: id.NodeID, Directory: id.Metadata}, To: raftmeta.AnyNode}
 	}
-	results, err := b.queryAll(ctx, queries)
+	results, err := f.queryAll(ctx, queries)
 	if err != nil {
 		return err
 	}

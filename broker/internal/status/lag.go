@@ -1,4 +1,4 @@
-package broker
+package status
 
 import (
 	"cmp"
@@ -8,11 +8,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/api"
 	"github.com/moldau/moldau/broker/group/behind"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
@@ -28,16 +31,19 @@ const (
 	listOffsetsVersion = 6
 )
 
-// lagCache holds the lag of the consumer groups that this broker coordinates. Lag is measured only
+// Lag holds the lag of the consumer groups that this broker coordinates. Lag is measured only
 // on demand, so a node that is never scraped does no work for it.
-type lagCache struct {
+type Lag struct {
 	requested chan struct{} // capacity 1
 	mu        sync.Mutex
 	groups    []observe.Group
 }
 
-// request schedules a new measurement and returns the result of the previous one.
-func (l *lagCache) request() []observe.Group {
+// NewLag returns a Lag without measurements.
+func NewLag() *Lag { return &Lag{requested: make(chan struct{}, 1)} }
+
+// Request schedules a new measurement and returns the result of the previous one.
+func (l *Lag) Request() []observe.Group {
 	select {
 	case l.requested <- struct{}{}:
 	default:
@@ -47,7 +53,7 @@ func (l *lagCache) request() []observe.Group {
 	return l.groups
 }
 
-func (l *lagCache) store(groups []behind.Group) {
+func (l *Lag) store(groups []behind.Group) {
 	out := make([]observe.Group, len(groups))
 	for i, g := range groups {
 		out[i] = observe.Group{Name: g.Name, Records: g.Records, Seconds: float64(g.Ms) / 1000}
@@ -57,36 +63,49 @@ func (l *lagCache) store(groups []behind.Group) {
 	l.groups = out
 }
 
-func (b *Broker) lagLoop() {
-	defer b.wg.Done()
+// LagConfig holds the inputs of the measurements.
+type LagConfig struct {
+	Clock   clock.Clock
+	Manager *shard.Manager
+	// ShareOffsets returns the offsets of the share groups, up to a limit.
+	ShareOffsets func(limit int) []api.ShareOffset
+	// Send sends a request to a broker without blocking. done receives the response, or nil.
+	Send func(to int32, req kmsg.Request, done func(kmsg.Response))
+	// Interval is the minimum pause between two measurements, or 0 for the default.
+	Interval time.Duration
+	Stop     <-chan struct{}
+}
+
+// Run performs the requested measurements until c.Stop is closed.
+func (l *Lag) Run(c LagConfig) {
 	var m behind.Machine
 	for {
 		select {
-		case <-b.lagCache.requested:
-		case <-b.stop:
+		case <-l.requested:
+		case <-c.Stop:
 			return
 		}
-		began := b.cfg.Clock.Mono()
-		commits, complete := b.commits(), map[string]int64{}
-		for _, o := range b.handler.ShareOffsets(offsetsWatchedMax) {
+		began := c.Clock.Mono()
+		commits, complete := c.commits(), map[string]int64{}
+		for _, o := range c.ShareOffsets(offsetsWatchedMax) {
 			commits = append(commits, behind.Commit{Group: o.Group, On: o.On, Offset: o.Start})
 			complete[o.Group] += o.Complete
 		}
-		m.Answered(b.cfg.Clock.Wall(), b.queryLeaders(m.Begin(commits)))
-		groups := m.Groups(b.cfg.Clock.Wall())
+		m.Answered(c.Clock.Wall(), c.queryLeaders(m.Begin(commits)))
+		groups := m.Groups(c.Clock.Wall())
 		for i := range groups { // a share group completes records out of order
 			groups[i].Records = max(0, groups[i].Records-complete[groups[i].Name])
 		}
-		b.lagCache.store(groups)
-		b.cfg.Clock.Sleep(behind.Rest(b.cfg.Clock.Mono().Sub(began), cmp.Or(b.cfg.Tuning.GroupsEvery, lagInterval)), b.stop)
+		l.store(groups)
+		c.Clock.Sleep(behind.Rest(c.Clock.Mono().Sub(began), cmp.Or(c.Interval, lagInterval)), c.Stop)
 	}
 }
 
 // commits returns the offsets that groups have committed for existing topics.
-func (b *Broker) commits() []behind.Commit {
-	img := b.manager.Load().Image()
+func (c *LagConfig) commits() []behind.Commit {
+	img := c.Manager.Image()
 	var out []behind.Commit
-	for _, k := range b.manager.Load().Kept(kafka.OffsetsTopicName, offsetsWatchedMax) {
+	for _, k := range c.Manager.Kept(kafka.OffsetsTopicName, offsetsWatchedMax) {
 		t := img.TopicByName(k.Topic)
 		if t == nil || !k.TopicID.IsZero() && k.TopicID != t.ID || t.Partition(k.Partition) == nil {
 			continue
@@ -98,8 +117,8 @@ func (b *Broker) commits() []behind.Commit {
 
 // queryLeaders sends the queries to the partition leaders, including this broker, and waits for the
 // responses. A leader that does not respond is queried again in the next round.
-func (b *Broker) queryLeaders(queries []behind.Question) (results []behind.Answer) {
-	img := b.manager.Load().Image()
+func (c *LagConfig) queryLeaders(queries []behind.Question) (results []behind.Answer) {
+	img := c.Manager.Image()
 	byLeader := map[int32][]behind.Question{}
 	for _, q := range queries {
 		if p := img.Partition(q.On); p != nil && p.Leader != metaimage.NoLeader {
@@ -119,13 +138,13 @@ func (b *Broker) queryLeaders(queries []behind.Question) (results []behind.Answe
 	slices.SortStableFunc(requests, func(a, b leaderRequest) int { return cmp.Compare(a.leader, b.leader) })
 	responses := make(chan kmsg.Response, len(requests))
 	for _, r := range requests {
-		b.courier.Send(r.leader, r.req, func(resp kmsg.Response) { responses <- resp })
+		c.Send(r.leader, r.req, func(resp kmsg.Response) { responses <- resp })
 	}
 	for range requests {
 		select {
 		case resp := <-responses:
 			results = append(results, parseEnds(img, resp)...)
-		case <-b.stop:
+		case <-c.Stop:
 			return nil
 		}
 	}

@@ -1,4 +1,4 @@
-package broker
+package bootstrap
 
 import (
 	"fmt"
@@ -6,33 +6,47 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/sasl"
+	"github.com/moldau/moldau/clock"
 )
 
 // passwordIterations is the SCRAM iteration count of the credentials that a node creates.
 const passwordIterations = 8192
 
-// createFirstUser creates the first user of a cluster that has no users, so that an operator can
+// Users creates SCRAM users through the active controller. All fields are required.
+type Users struct {
+	Settings *config.Broker
+	Entropy  clock.Entropy
+	Events   event.Sink
+	// Forward sends a request to the active controller.
+	Forward func(kmsg.Request) (kmsg.Response, error)
+	// Synced waits until the broker has applied the committed metadata.
+	Synced func()
+}
+
+// CreateFirst creates the first user of a cluster that has no users, so that an operator can
 // authenticate and create more. Service users are ignored, because their passwords are never
-// revealed. If any user exists, createFirstUser neither creates the user nor changes its password.
-func (b *Broker) createFirstUser() error {
-	first := b.cfg.Settings.FirstUser
+// revealed. If any user exists, CreateFirst neither creates the user nor changes its password.
+func (us *Users) CreateFirst(img *metaimage.Image) error {
+	first := us.Settings.FirstUser
 	if first == nil {
 		return nil
 	}
 	others := false
-	for c := range b.manager.Load().Image().Scrams() {
+	for c := range img.Scrams() {
 		if c.Name == first.User {
 			return nil
 		}
 		others = others || !isServiceUser(c.Name)
 	}
 	if others {
-		b.cfg.Events.Emit(FirstUserNotMade{first.User})
+		us.Events.Emit(FirstUserNotMade{first.User})
 		return nil
 	}
-	if err := b.setPassword(*first); err != nil {
+	if err := us.setPassword(*first); err != nil {
 		return fmt.Errorf("first user %s: %w", first.User, err)
 	}
 	return nil
@@ -47,22 +61,22 @@ type InitialUser struct {
 	Salt, SaltedPassword []byte
 }
 
-// createInitialUsers creates Config.InitialUsers in a cluster that has no users other than service
+// CreateInitial creates the given users in a cluster that has no users other than service
 // users and the first user. A node that is formatted again therefore cannot restore an old password.
-func (b *Broker) createInitialUsers() error {
-	if len(b.cfg.InitialUsers) == 0 {
+func (us *Users) CreateInitial(img *metaimage.Image, users []InitialUser) error {
+	if len(users) == 0 {
 		return nil
 	}
-	img, first, others := b.holder.Load(), b.cfg.Settings.FirstUser, false
+	first, others := us.Settings.FirstUser, false
 	for c := range img.Scrams() {
 		others = others || !isServiceUser(c.Name) && (first == nil || c.Name != first.User)
 	}
 	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
-	for _, u := range b.cfg.InitialUsers {
+	for _, u := range users {
 		switch {
 		case img.Scram(u.Name, u.Mechanism) != nil:
 		case others:
-			b.cfg.Events.Emit(FirstUserNotMade{u.Name})
+			us.Events.Emit(FirstUserNotMade{u.Name})
 		default:
 			req.Upsertions = append(req.Upsertions, kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
 				Name: u.Name, Mechanism: u.Mechanism, Iterations: u.Iterations, Salt: u.Salt, SaltedPassword: u.SaltedPassword,
@@ -72,21 +86,21 @@ func (b *Broker) createInitialUsers() error {
 	if len(req.Upsertions) == 0 {
 		return nil
 	}
-	if err := b.alterCredentials(req); err != nil {
+	if err := us.alterCredentials(req); err != nil {
 		return fmt.Errorf("create the users of kafka-storage format --add-scram: %w", err)
 	}
 	return nil
 }
 
 // setPassword creates a user or changes its password.
-func (b *Broker) setPassword(of config.Credentials) error {
+func (us *Users) setPassword(of config.Credentials) error {
 	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	for number, mechanism := range []string{1: sasl.ScramSHA256, 2: sasl.ScramSHA512} {
 		if mechanism == "" {
 			continue
 		}
 		salt := make([]byte, 24)
-		b.cfg.Entropy.Read(salt)
+		us.Entropy.Read(salt)
 		salted, err := sasl.Salted(mechanism, of.Password, salt, passwordIterations)
 		if err != nil {
 			return err
@@ -95,12 +109,12 @@ func (b *Broker) setPassword(of config.Credentials) error {
 		up.Name, up.Mechanism, up.Iterations, up.Salt, up.SaltedPassword = of.User, int8(number), passwordIterations, salt, salted
 		req.Upsertions = append(req.Upsertions, up)
 	}
-	return b.alterCredentials(req)
+	return us.alterCredentials(req)
 }
 
 // alterCredentials sends a request to the controller. On a broker, it waits until the change applies.
-func (b *Broker) alterCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest) error {
-	resp, err := b.controllers().Forward(req)
+func (us *Users) alterCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest) error {
+	resp, err := us.Forward(req)
 	if err != nil {
 		return err
 	}
@@ -109,8 +123,8 @@ func (b *Broker) alterCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest) er
 			return code
 		}
 	}
-	if b.cfg.Settings.IsBroker {
-		b.synced()
+	if us.Settings.IsBroker {
+		us.Synced()
 	}
 	return nil
 }

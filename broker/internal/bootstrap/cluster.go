@@ -1,17 +1,19 @@
-package broker
+package bootstrap
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/identity"
 	"github.com/moldau/moldau/broker/raftmeta"
+	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/net/transport"
 )
 
 const (
@@ -21,30 +23,44 @@ const (
 	bootstrapTimeout = time.Second
 )
 
-// alone reports whether this node is a controller and the configuration lists no other controller.
-func (b *Broker) alone() bool {
-	set := b.cfg.Settings
+// Finder finds or forms the cluster of a node. All fields are required.
+type Finder struct {
+	Settings *config.Broker
+	Clock    clock.Clock
+	Events   event.Sink
+	// Network connects and authenticates to controllers.
+	Network transport.Network
+	// Store locates the node's metadata log.
+	Store raftmeta.StoreConfig
+	// SetLobby routes the connections of the controller listener to a lobby.
+	SetLobby func(*raftmeta.Lobby)
+	// OnAlone is called before the node bootstraps a single-node cluster.
+	OnAlone func()
+}
+
+// Alone reports whether this node is a controller and the configuration lists no other controller.
+func Alone(set *config.Broker) bool {
 	others := slices.ContainsFunc(set.Voters, func(v config.Voter) bool { return v.ID != set.NodeID })
 	return set.IsController && !others && len(set.Join) == 0
 }
 
-// findCluster finds or bootstraps the cluster of a node that has none. The Raft state is durable
-// when findCluster returns. If it returns a store, the store is open.
-func (b *Broker) findCluster(ctx context.Context, id identity.Identity) (clusterID string, store *raftmeta.Store, err error) {
+// FindCluster finds or bootstraps the cluster of a node that has none. The Raft state is durable
+// when FindCluster returns. If it returns a store, the store is open.
+func (f *Finder) FindCluster(ctx context.Context, id identity.Identity) (clusterID string, store *raftmeta.Store, err error) {
 	self := raftmeta.Peer{Node: id.NodeID, Directory: id.Metadata}
-	switch set := b.cfg.Settings; {
-	case b.alone() && set.JoinsItself():
+	switch set := f.Settings; {
+	case Alone(set) && set.JoinsItself():
 		return "", nil, joinsItself(raftmeta.Peer{Node: set.NodeID}, set.OwnJoin)
-	case b.alone():
-		b.bootstrappedAt.Store(int64(b.cfg.Clock.Mono()) | 1)
-		store, err = raftmeta.Bootstrap(b.storeConfig(), self)
+	case Alone(set):
+		f.OnAlone()
+		store, err = raftmeta.Bootstrap(f.Store, self)
 		return id.ClusterID, store, err
 	case set.IsController && len(set.Voters) > 0:
-		return b.bootstrapWithVoters(ctx, self, id.ClusterID)
+		return f.bootstrapWithVoters(ctx, self, id.ClusterID)
 	}
-	clusterID, err = b.joinCluster(ctx, self)
-	if err == nil && b.cfg.Settings.IsController {
-		store, err = raftmeta.OpenStore(b.storeConfig())
+	clusterID, err = f.joinCluster(ctx, self)
+	if err == nil && f.Settings.IsController {
+		store, err = raftmeta.OpenStore(f.Store)
 	}
 	return clusterID, store, err
 }
@@ -58,7 +74,7 @@ type queryResult struct {
 }
 
 // queryAll sends all queries concurrently.
-func (b *Broker) queryAll(ctx context.Context, queries map[string]raftmeta.Question) ([]queryResult, error) {
+func (f *Finder) queryAll(ctx context.Context, queries map[string]raftmeta.Question) ([]queryResult, error) {
 	results := make(chan queryResult, len(queries))
 	for address, q := range queries { //det:ok the results are sorted
 		go func() {
@@ -66,7 +82,7 @@ func (b *Broker) queryAll(ctx context.Context, queries map[string]raftmeta.Quest
 			if q.To != raftmeta.AnyNode {
 				who = fmt.Sprintf("node %d at %s", q.To, address)
 			}
-			a, err := raftmeta.Ask(b.toControllers(), address, bootstrapTimeout, ctx.Done(), q)
+			a, err := raftmeta.Ask(f.Network, address, bootstrapTimeout, ctx.Done(), q)
 			results <- queryResult{who, address, a, err}
 		}()
 	}
@@ -88,8 +104,8 @@ func (b *Broker) queryAll(ctx context.Context, queries map[string]raftmeta.Quest
 // empty. The others learn the cluster ID from the first Raft connection addressed to them. A node
 // whose disk was wiped finds a majority of the voters in one cluster and rejoins as an observer,
 // without a vote.
-func (b *Broker) bootstrapWithVoters(ctx context.Context, self raftmeta.Peer, newID string) (string, *raftmeta.Store, error) {
-	set := b.cfg.Settings
+func (f *Finder) bootstrapWithVoters(ctx context.Context, self raftmeta.Peer, newID string) (string, *raftmeta.Store, error) {
+	set := f.Settings
 	ids, queries, lowest := []int32{}, map[string]raftmeta.Question{}, self.Node
 	for _, v := range set.Voters {
 		ids, lowest = append(ids, v.ID), min(lowest, v.ID)
@@ -100,35 +116,35 @@ func (b *Broker) bootstrapWithVoters(ctx context.Context, self raftmeta.Peer, ne
 		}
 	}
 	lobby := raftmeta.NewLobby(raftmeta.LobbyConfig{Self: self, Voters: ids, Timeout: bootstrapTimeout})
-	b.listenerGate.setLobby(lobby)
-	only, since := "", b.cfg.Clock.Mono() // voterTally.only, and when it last changed
+	f.SetLobby(lobby)
+	only, since := "", f.Clock.Mono() // voterTally.only, and when it last changed
 	for reported := ""; ; {
-		results, err := b.queryAll(ctx, queries)
+		results, err := f.queryAll(ctx, queries)
 		if err != nil {
 			return "", nil, err
 		}
 		v := tallyVoters(results, len(ids))
-		if now := b.cfg.Clock.Mono(); v.only != only {
+		if now := f.Clock.Mono(); v.only != only {
 			only, since = v.only, now
 		} else if only != "" && now.Sub(since) >= set.RegistrationTimeout {
 			v.cluster = only
 		}
 		switch {
 		case v.cluster != "":
-			store, err := raftmeta.OpenStore(b.storeConfig())
+			store, err := raftmeta.OpenStore(f.Store)
 			return v.cluster, store, err
 		case v.empty != nil && self.Node == lowest:
-			store, err := raftmeta.Bootstrap(b.storeConfig(), append([]raftmeta.Peer{self}, v.empty...)...)
+			store, err := raftmeta.Bootstrap(f.Store, append([]raftmeta.Peer{self}, v.empty...)...)
 			return newID, store, err
 		case v.empty != nil:
 			v.waits = fmt.Sprintf("node %d to bootstrap the cluster", lowest)
 		}
-		reported = b.reportWaiting(v.waits, reported)
-		timer := b.cfg.Clock.NewTimer(bootstrapRetryAfter)
+		reported = ReportWaiting(f.Events, v.waits, reported)
+		timer := f.Clock.NewTimer(bootstrapRetryAfter)
 		select {
 		case cluster := <-lobby.Found():
 			timer.Stop()
-			store, err := raftmeta.OpenStore(b.storeConfig())
+			store, err := raftmeta.OpenStore(f.Store)
 			return cluster, store, err
 		case <-ctx.Done():
 		case <-timer.C():
@@ -181,8 +197,8 @@ func tallyVoters(results []queryResult, voters int) (m voterTally) {
 }
 
 // joinCluster queries the controllers for their cluster ID on behalf of a node that is not a voter.
-func (b *Broker) joinCluster(ctx context.Context, self raftmeta.Peer) (string, error) {
-	set := b.cfg.Settings
+func (f *Finder) joinCluster(ctx context.Context, self raftmeta.Peer) (string, error) {
+	set := f.Settings
 	queries := map[string]raftmeta.Question{}
 	for _, v := range set.Voters {
 		queries[v.Address()] = raftmeta.Question{From: self, To: v.ID}
@@ -191,11 +207,11 @@ func (b *Broker) joinCluster(ctx context.Context, self raftmeta.Peer) (string, e
 		queries[address] = raftmeta.Question{From: self, To: raftmeta.AnyNode}
 	}
 	if set.IsController { // one of the addresses may be this node's own
-		b.listenerGate.setLobby(raftmeta.NewLobby(raftmeta.LobbyConfig{Self: self, Timeout: bootstrapTimeout}))
+		f.SetLobby(raftmeta.NewLobby(raftmeta.LobbyConfig{Self: self, Timeout: bootstrapTimeout}))
 	}
-	until := b.cfg.Clock.Mono().Add(set.RegistrationTimeout)
+	until := f.Clock.Mono().Add(set.RegistrationTimeout)
 	for reported, own := "", 0; ; {
-		results, err := b.queryAll(ctx, queries)
+		results, err := f.queryAll(ctx, queries)
 		if err != nil {
 			return "", err
 		}
@@ -225,33 +241,11 @@ func (b *Broker) joinCluster(ctx context.Context, self raftmeta.Peer) (string, e
 		} else {
 			own = 0
 		}
-		if b.cfg.Clock.Mono() >= until {
+		if f.Clock.Mono() >= until {
 			return "", fmt.Errorf("no controller of a cluster was found within initial.broker.registration.timeout.ms (%d ms): %s",
 				set.RegistrationTimeout.Milliseconds(), waits)
 		}
-		reported = b.reportWaiting(waits, reported)
-		b.cfg.Clock.Sleep(bootstrapRetryAfter, ctx.Done())
+		reported = ReportWaiting(f.Events, waits, reported)
+		f.Clock.Sleep(bootstrapRetryAfter, ctx.Done())
 	}
 }
-
-// reportWaiting emits an event if the reason for waiting differs from the last one reported. It
-// returns the current reason.
-func (b *Broker) reportWaiting(waits, reported string) string {
-	if waits != reported {
-		b.cfg.Events.Emit(WaitingForControllers{Reason: waits})
-	}
-	return waits
-}
-
-// WaitingForControllers reports that the node is waiting for other nodes, because it has no cluster
-// yet or its cluster has no active controller.
-type WaitingForControllers struct{ Reason string }
-
-// Kind implements event.Event.
-func (WaitingForControllers) Kind() string { return "waiting-for-controllers" }
-
-// Level returns slog.LevelWarn.
-func (WaitingForControllers) Level() slog.Level { return slog.LevelWarn }
-
-// Attrs implements event.Event.
-func (e WaitingForControllers) Attrs() []slog.Attr { return []slog.Attr{slog.String("for", e.Reason)} }

@@ -1,4 +1,4 @@
-package broker
+package bootstrap
 
 import (
 	"encoding/base64"
@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metaimage"
 )
 
 // servicePasswordBytes is the number of random bytes in a service user's password.
@@ -33,22 +34,22 @@ func isServiceUser(name string) bool {
 	return err == nil
 }
 
-// ServiceUser sets a new random password for a user and creates any missing ACLs from rules, with
+// CreateService sets a new random password for a user and creates any missing ACLs from rules, with
 // the user as their principal. It is intended for services that run alongside this node. Only the
 // caller learns the password.
-func (b *Broker) ServiceUser(name string, rules []acl.Rule) (password string, err error) {
+func (us *Users) CreateService(image func() *metaimage.Image, name string, rules []acl.Rule) (password string, err error) {
 	var secret [servicePasswordBytes]byte
-	b.cfg.Entropy.Read(secret[:])
+	us.Entropy.Read(secret[:])
 	password = base64.RawURLEncoding.EncodeToString(secret[:])
-	if err := b.setPassword(config.Credentials{User: name, Password: password}); err != nil {
+	if err := us.setPassword(config.Credentials{User: name, Password: password}); err != nil {
 		return "", fmt.Errorf("user %s: %w", name, err)
 	}
-	if !b.cfg.Settings.Authorize {
+	if !us.Settings.Authorize {
 		return password, nil
 	}
 	req := kmsg.NewPtrCreateACLsRequest()
 	req.Version = 3
-	has := b.manager.Load().Image().Rules()
+	has := image().Rules()
 	for _, r := range rules {
 		r.Principal, r.Host, r.Permission = acl.User(name).String(), acl.Everything, acl.Allow
 		if slices.Contains(has, r) {
@@ -62,7 +63,7 @@ func (b *Broker) ServiceUser(name string, rules []acl.Rule) (password string, er
 	if len(req.Creations) == 0 {
 		return password, nil
 	}
-	resp, err := b.controllers().Forward(req)
+	resp, err := us.Forward(req)
 	if err != nil {
 		return "", fmt.Errorf("create ACLs for user %s: %w", name, err)
 	}
@@ -71,10 +72,6 @@ func (b *Broker) ServiceUser(name string, rules []acl.Rule) (password string, er
 			return "", fmt.Errorf("create ACLs for user %s: %w", name, code)
 		}
 	}
-	b.synced()
+	us.Synced()
 	return password, nil
-}
-
-func (b *Broker) controllers() controllers {
-	return controllers{b.uplink, b.cfg.Settings.RequestTimeout, b.stop}
 }

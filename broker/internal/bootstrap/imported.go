@@ -1,4 +1,4 @@
-package broker
+package bootstrap
 
 import (
 	"context"
@@ -8,29 +8,25 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/identity"
 	"github.com/moldau/moldau/broker/internal/convert"
 	"github.com/moldau/moldau/broker/raftmeta"
 )
 
-// bootstrapImported forms the quorum of a cluster that was imported from Apache Kafka (ADR 0050).
-// store is the result of identify. The result is store, or the store that bootstrapImported opened.
-func (b *Broker) bootstrapImported(ctx context.Context, store *raftmeta.Store) (_ *raftmeta.Store, err error) {
-	set := b.cfg.Settings
-	if store != nil { // a first start has no imported state
-		return store, nil
-	}
-	if b.imported, err = convert.ReadState(b.cfg.FS, set.MetadataDir); !b.imported.Imported || !set.IsController || err != nil {
-		return nil, err
-	}
-	if store, err = raftmeta.OpenStore(b.storeConfig()); err != nil {
+// FormImported forms the quorum of a cluster that was imported from Apache Kafka (ADR 0050). The
+// node must be a controller. FormImported returns its open store.
+func (f *Finder) FormImported(ctx context.Context, id identity.Identity) (*raftmeta.Store, error) {
+	set := f.Settings
+	store, err := raftmeta.OpenStore(f.Store)
+	if err != nil {
 		return nil, fmt.Errorf("metadata log: %w", err)
 	}
 	if index, _ := store.LastEntry(); index > 0 {
 		return store, nil
 	}
-	own, err := convert.ReadCopy(b.cfg.FS, set, b.identity.ClusterID)
+	own, err := convert.ReadCopy(f.Store.FS, set, id.ClusterID)
 	if err == nil && slices.ContainsFunc(own.Voters, func(v config.Voter) bool { return v.ID == set.NodeID }) {
-		err = b.compareImported(ctx, store, own)
+		err = f.compareImported(ctx, id, store, own)
 	}
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
@@ -40,8 +36,8 @@ func (b *Broker) bootstrapImported(ctx context.Context, store *raftmeta.Store) (
 
 // compareImported returns when a voter has bootstrapped the cluster. The voter with the newest copy
 // of Kafka's metadata does that after all other voters have reported their copies.
-func (b *Broker) compareImported(ctx context.Context, store *raftmeta.Store, own *convert.Copy) error {
-	self := raftmeta.Answer{Self: raftmeta.Peer{Node: b.identity.NodeID, Directory: b.identity.Metadata}, Imported: own.Log}
+func (f *Finder) compareImported(ctx context.Context, id identity.Identity, store *raftmeta.Store, own *convert.Copy) error {
+	self := raftmeta.Answer{Self: raftmeta.Peer{Node: id.NodeID, Directory: id.Metadata}, Imported: own.Log}
 	ids, queries := []int32{}, map[string]raftmeta.Question{}
 	for _, v := range own.Voters {
 		ids = append(ids, v.ID)
@@ -51,15 +47,15 @@ func (b *Broker) compareImported(ctx context.Context, store *raftmeta.Store, own
 			queries[v.Address()] = raftmeta.Question{From: self.Self, To: v.ID, Voters: ids}
 		}
 	}
-	b.listenerGate.setLobby(raftmeta.NewLobby(raftmeta.LobbyConfig{Self: self.Self, Voters: ids, Timeout: bootstrapTimeout, Imported: own.Log}))
-	for reported := ""; ctx.Err() == nil; b.cfg.Clock.Sleep(bootstrapRetryAfter, ctx.Done()) {
-		results, err := b.queryAll(ctx, queries)
+	f.SetLobby(raftmeta.NewLobby(raftmeta.LobbyConfig{Self: self.Self, Voters: ids, Timeout: bootstrapTimeout, Imported: own.Log}))
+	for reported := ""; ctx.Err() == nil; f.Clock.Sleep(bootstrapRetryAfter, ctx.Done()) {
+		results, err := f.queryAll(ctx, queries)
 		if err != nil {
 			return err
 		}
 		voters, waits := tallyImported(self, results)
 		if waits != "" {
-			reported = b.reportWaiting(waits, reported)
+			reported = ReportWaiting(f.Events, waits, reported)
 			continue
 		}
 		if voters == nil {
@@ -69,7 +65,7 @@ func (b *Broker) compareImported(ctx context.Context, store *raftmeta.Store, own
 		if err != nil {
 			return err
 		}
-		return store.BootstrapFrom(img, b.cfg.Clock.Wall(), voters)
+		return store.BootstrapFrom(img, f.Clock.Wall(), voters)
 	}
 	return errors.New("stopped while looking for the cluster")
 }
@@ -106,10 +102,4 @@ func tallyImported(self raftmeta.Answer, results []queryResult) (voters []raftme
 		return nil, fmt.Sprintf("node %d, which has the newest imported metadata, to bootstrap the cluster", newest.Self.Node)
 	}
 	return voters, ""
-}
-
-// completeImport removes Kafka's metadata log. A broker calls it once it is registered, because the
-// controller then knows which replicas are doubtful.
-func (b *Broker) completeImport() error {
-	return convert.Complete(b.cfg.FS, b.cfg.Settings.MetadataDir, b.imported)
 }
