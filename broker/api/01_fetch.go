@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/broker/internal/fetchsession"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/replica"
@@ -41,7 +42,7 @@ type fetchCall struct {
 	req      fetchRequest
 	img      *metaimage.Image
 	may      callerAccess
-	session  fetchContext
+	session  fetchsession.Context
 	parts    []fetchPartition
 	sends    []*shard.Fetch // by shard index; messages without parts are not sent
 	shards   int            // number of shards queried
@@ -83,7 +84,7 @@ type fetchPartition struct {
 	abort      []abortedTransaction
 	listed     bool // included in the response
 
-	sp *sessionPartition // nil without a session
+	sp *fetchsession.Partition // nil without a session
 }
 
 // fetchCallOf returns the connection's fetchCall, creating it on the first fetch.
@@ -112,10 +113,10 @@ func (h *Handler) fetch(req *server.Request) (server.Body, bool, error) {
 	c.img = h.cfg.Manager.Image()
 	c.may = h.accessFor(req)
 	var code kafka.ErrorCode
-	if c.session, code = h.sessions.begin(&c.req); code != kafka.ErrNone {
+	if c.session, code = h.sessions.Begin(&c.req.Request); code != kafka.ErrNone {
 		return c.errorResponse(code), false, nil
 	}
-	defer c.session.end()
+	defer c.session.End()
 	payer := h.payerOf(req)
 	begun := payer.worked(req)
 	c.admitFetch(payer)
@@ -140,7 +141,7 @@ var errConnectionGone = errors.New("the connection closed while a fetch was wait
 // errorResponse returns a response with a top-level error, such as an invalid session.
 func (c *fetchCall) errorResponse(code kafka.ErrorCode) server.Body {
 	resp := kmsg.NewPtrFetchResponse()
-	resp.Version = c.req.version
+	resp.Version = c.req.Version
 	resp.ErrorCode = int16(code)
 	return resp
 }
@@ -152,7 +153,7 @@ func (c *fetchCall) begin() {
 		clear(c.sends)
 	}
 	clear(c.parts)
-	c.parts = c.session.partitions(c.parts[:0], &c.req, c.img)
+	c.parts = c.partitions(c.parts[:0])
 	for _, f := range c.sends {
 		if f != nil {
 			clear(f.Parts)
@@ -183,10 +184,10 @@ func (c *fetchCall) begin() {
 func (c *fetchCall) assign(i int, p *fetchPartition) (shardIndex int) {
 	if p.topic == nil {
 		p.code = kafka.ErrUnknownTopicID
-		if c.req.version < 13 {
+		if c.req.Version < 13 {
 			p.code = kafka.ErrUnknownTopicOrPartition
 		}
-		if !c.may.all() && c.req.version < 13 && !c.may.may(acl.Read, acl.Topic, p.name) {
+		if !c.may.all() && c.req.Version < 13 && !c.may.may(acl.Read, acl.Topic, p.name) {
 			p.code = kafka.ErrTopicAuthorizationFailed // do not reveal whether the topic exists
 		}
 		return watchedNone
@@ -215,7 +216,7 @@ func (c *fetchCall) assign(i int, p *fetchPartition) (shardIndex int) {
 		Handle: p.handle, Index: i,
 		Ask: replica.Fetch{
 			Offset: p.offset, CurrentLeaderEpoch: p.epoch, LastFetchedEpoch: p.lastEpoch,
-			MaxBytes: int(p.maxBytes), ReadCommitted: c.req.committed, LeaderOnly: c.req.version < 11,
+			MaxBytes: int(p.maxBytes), ReadCommitted: c.req.committed, LeaderOnly: c.req.Version < 11,
 			Elsewhere: p.redirected, Nearest: p.preferred,
 		},
 	})

@@ -3,6 +3,7 @@ package api
 import (
 	"fmt"
 
+	"github.com/moldau/moldau/broker/internal/fetchsession"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/server"
 )
@@ -10,48 +11,14 @@ import (
 // fetchRequest is a decoded Fetch request. Its names point into the request's frame. Each
 // connection reuses one fetchRequest.
 type fetchRequest struct {
-	version            int16
+	fetchsession.Request
 	maxWaitMs          int32
 	minBytes, maxBytes int32
 	committed          bool
-	sessionID          int32
-	sessionEpoch       int32
-	replica            int32        // ID of the follower; negative for consumers
-	replicaEpoch       int64        // broker epoch of replica
-	rack               []byte       // of a consumer (KIP-392)
-	topics             []fetchTopic // referenced by partitions and forgotten
-	partitions         []requestedPartition
-	forgotten          []forgottenPartition
+	replica            int32  // ID of the follower; negative for consumers
+	replicaEpoch       int64  // broker epoch of replica
+	rack               []byte // of a consumer (KIP-392)
 	elements           int
-}
-
-// fetchTopic identifies a topic by name or, from version 13, by ID.
-type fetchTopic struct {
-	name []byte
-	id   kafka.UUID
-}
-
-// requestedPartition is one partition of a Fetch request. topic is an index into topics.
-type requestedPartition struct {
-	topic     int32
-	index     int32
-	epoch     int32 // current leader epoch, -1 below version 9
-	lastEpoch int32 // last fetched epoch, -1 below version 12
-	maxBytes  int32
-	offset    int64
-	follows   followerPosition
-}
-
-// followerPosition holds the fields of a requestedPartition that only followers send.
-type followerPosition struct {
-	logStart     int64 // -1 below version 5
-	durable      int64 // from Moldau's tagged field; -1 if absent
-	durableEpoch int32
-}
-
-// forgottenPartition is a partition to remove from a session. topic is an index into topics.
-type forgottenPartition struct {
-	topic, index int32
 }
 
 // isFollower reports whether the request comes from a follower.
@@ -80,7 +47,7 @@ func readFetch(req *server.Request, clients, followers *gate, f *fetchRequest) e
 	if !open {
 		return errGoneWaiting
 	}
-	f.topics, f.partitions, f.forgotten = f.topics[:0], f.partitions[:0], f.forgotten[:0]
+	f.Topics, f.Partitions, f.Forgotten = f.Topics[:0], f.Partitions[:0], f.Forgotten[:0]
 	fill := fetchReader{r: newReader(req.Body, req.Flexible), f: f, version: req.Version, fill: true}
 	fill.read()
 	f.elements = n
@@ -89,8 +56,8 @@ func readFetch(req *server.Request, clients, followers *gate, f *fetchRequest) e
 
 // trim frees the memory of an unusually large request.
 func (f *fetchRequest) trim() {
-	if cap(f.partitions) > fetchBuffersMax || cap(f.topics) > fetchBuffersMax || cap(f.forgotten) > fetchBuffersMax {
-		f.topics, f.partitions, f.forgotten = nil, nil, nil
+	if cap(f.Partitions) > fetchBuffersMax || cap(f.Topics) > fetchBuffersMax || cap(f.Forgotten) > fetchBuffersMax {
+		f.Topics, f.Partitions, f.Forgotten = nil, nil, nil
 	}
 	f.release()
 }
@@ -98,7 +65,7 @@ func (f *fetchRequest) trim() {
 // release clears the references into the request's frame. The names are not needed after the
 // partitions have been looked up.
 func (f *fetchRequest) release() {
-	clear(f.topics)
+	clear(f.Topics)
 	f.rack = nil
 }
 
@@ -113,7 +80,7 @@ type fetchReader struct {
 
 func (w *fetchReader) read() {
 	f, r := w.f, &w.r
-	f.version, f.sessionID, f.sessionEpoch = w.version, 0, sessionless
+	f.Version, f.SessionID, f.SessionEpoch = w.version, 0, fetchsession.Sessionless
 	f.replica, f.replicaEpoch, f.rack = -1, -1, nil
 	if w.version < 15 {
 		f.replica = r.Int32()
@@ -121,7 +88,7 @@ func (w *fetchReader) read() {
 	f.maxWaitMs, f.minBytes, f.maxBytes = r.Int32(), r.Int32(), r.Int32()
 	f.committed = r.Int8() == 1
 	if w.version >= 7 {
-		f.sessionID, f.sessionEpoch = r.Int32(), r.Int32()
+		f.SessionID, f.SessionEpoch = r.Int32(), r.Int32()
 	}
 	for range w.count() {
 		topic := w.topic()
@@ -135,7 +102,7 @@ func (w *fetchReader) read() {
 			topic := w.topic()
 			for range w.count() {
 				if index := r.Int32(); w.fill {
-					f.forgotten = append(f.forgotten, forgottenPartition{topic, index})
+					f.Forgotten = append(f.Forgotten, fetchsession.Forgotten{Topic: topic, Index: index})
 				}
 			}
 			w.noTags()
@@ -173,39 +140,39 @@ func (w *fetchReader) tags(field func(tag int, value *kafka.Reader)) { w.r.tagge
 func (w *fetchReader) noTags() { w.r.tags() }
 
 func (w *fetchReader) topic() int32 {
-	var t fetchTopic
+	var t fetchsession.Topic
 	if w.version >= 13 {
-		t.id = w.r.UUID()
+		t.ID = w.r.UUID()
 	} else {
-		t.name = w.r.string()
+		t.Name = w.r.string()
 	}
 	if w.fill {
-		w.f.topics = append(w.f.topics, t)
+		w.f.Topics = append(w.f.Topics, t)
 	}
-	return int32(len(w.f.topics) - 1)
+	return int32(len(w.f.Topics) - 1)
 }
 
 func (w *fetchReader) partition(topic int32) {
 	r := &w.r
-	a := requestedPartition{topic: topic, index: r.Int32(), epoch: -1, lastEpoch: -1}
+	a := fetchsession.Requested{Topic: topic, Index: r.Int32(), Epoch: -1, LastEpoch: -1}
 	if w.version >= 9 {
-		a.epoch = max(r.Int32(), -1) // any negative value means no epoch
+		a.Epoch = max(r.Int32(), -1) // any negative value means no epoch
 	}
-	a.offset = r.Int64()
+	a.Offset = r.Int64()
 	if w.version >= 12 {
-		a.lastEpoch = max(r.Int32(), -1)
+		a.LastEpoch = max(r.Int32(), -1)
 	}
-	a.follows = followerPosition{logStart: -1, durable: -1, durableEpoch: -1}
+	a.Follows = fetchsession.Position{LogStart: -1, Durable: -1, DurableEpoch: -1}
 	if w.version >= 5 {
-		a.follows.logStart = r.Int64()
+		a.Follows.LogStart = r.Int64()
 	}
-	a.maxBytes = r.Int32()
+	a.MaxBytes = r.Int32()
 	w.tags(func(tag int, value *kafka.Reader) {
 		if tag == kafka.TagDurable {
-			a.follows.durable, a.follows.durableEpoch = kafka.ReadDurable(value.Take(value.Len()))
+			a.Follows.Durable, a.Follows.DurableEpoch = kafka.ReadDurable(value.Take(value.Len()))
 		}
 	})
 	if w.fill {
-		w.f.partitions = append(w.f.partitions, a)
+		w.f.Partitions = append(w.f.Partitions, a)
 	}
 }

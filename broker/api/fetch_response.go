@@ -121,13 +121,13 @@ func (c *fetchCall) respond() server.Body {
 		c.read()
 	}
 	c.h.stats.fetchDone(c.parts)
-	c.session.choose(c.parts)
+	c.choose()
 	e := &c.encoder
 	e.begin(&c.req)
 	e.w.int32(0) // throttle time: see throttle
-	if c.req.version >= 7 {
+	if c.req.Version >= 7 {
 		e.w.int16(0)
-		e.w.int32(c.session.id)
+		e.w.int32(c.session.ID())
 	}
 	e.topics(c.parts)
 	e.endpoints(c)
@@ -146,8 +146,8 @@ type fetchEncoder struct {
 }
 
 func (e *fetchEncoder) begin(r *fetchRequest) {
-	e.w = writer{dst: e.w.dst[:0], flexible: r.version >= 12}
-	e.version, e.committed = r.version, r.committed
+	e.w = writer{dst: e.w.dst[:0], flexible: r.Version >= 12}
+	e.version, e.committed = r.Version, r.committed
 	e.cuts, e.extents, e.chunks = e.cuts[:0], e.extents[:0], e.chunks[:0]
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/broker/internal/fetchsession"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/server"
@@ -23,11 +24,6 @@ const (
 	// followerProgressWait is how long the leader delays a response to a caught-up follower if only
 	// the high watermark or log start offset has changed.
 	followerProgressWait = 10 * time.Millisecond
-	// followerRepeatsMax is how many times a follower may fetch the same records again before the
-	// leader verifies them. The follower may have found them corrupt.
-	followerRepeatsMax = 3
-	// followerPartitionsMax is the maximum number of partitions in a follower's session.
-	followerPartitionsMax = requestElementsMax
 )
 
 // followerConn is the state of a connection on which a broker fetches as a follower. The
@@ -44,20 +40,12 @@ type followerConn struct {
 	conn     *server.Conn
 	listener string
 	timer    clock.Timer
+	session  *fetchsession.Follower
 
 	mu      sync.Mutex
 	waiting []*followerFetch // decoded and waiting for a response
-	// reported holds the durable end offsets that arrived between fetches, so that a repeated shard
-	// query uses the latest values.
-	reported map[kafka.TopicPartition]kafka.ReportedPosition
-
-	// claimed and broker identify the connection's owner. They are guarded by followers.mu.
-	claimed bool
-	broker  int32
 
 	// The remaining fields belong to the writer.
-	session *followerSession
-	dirty   []int // partitions to query the shards for
 	marks   []shard.Mark
 	sends   []*shard.FollowerFetch // by shard index
 	parts   []fetchPartition       // partitions of the response
@@ -87,8 +75,8 @@ func (h *Handler) followerFetch(req *server.Request, c *fetchCall) (server.Body,
 	if c.follower == nil {
 		c.follower = &followerConn{
 			h: h, conn: req.Conn, listener: c.listener, timer: h.cfg.Clock.NewTimer(0),
-			session: newFollowerSession(0), reported: make(map[kafka.TopicPartition]kafka.ReportedPosition),
-			sends: make([]*shard.FollowerFetch, h.cfg.Manager.Shards()),
+			session: h.followers.Open(req.Conn),
+			sends:   make([]*shard.FollowerFetch, h.cfg.Manager.Shards()),
 		}
 		c.follower.timer.Stop()
 		req.Overlap()
@@ -111,7 +99,7 @@ func (c *followerConn) admit(f *followerFetch) bool {
 		return false
 	}
 	c.waiting = append(c.waiting, f)
-	c.session.wait.Load().Interrupt()
+	c.session.Wait().Interrupt()
 	return true
 }
 
@@ -132,8 +120,7 @@ func (c *followerConn) done() {
 
 // onClose cancels the shards' watches for a closed connection and releases its queued requests.
 func (c *followerConn) onClose() {
-	c.h.followers.leave(c)
-	c.session.wait.Load().End()
+	c.session.Close()
 	for _, f := range c.waiting {
 		c.h.followerGate.leave(f.req.elements)
 	}
@@ -147,17 +134,17 @@ func (f *followerFetch) AppendTo(dst []byte) []byte { return dst }
 func (f *followerFetch) Await() (server.Body, bool) {
 	c := f.c
 	defer c.done()
-	code := c.begin(&f.req)
+	code := c.session.Begin(&f.req.Request, f.req.replica, f.req.replicaEpoch)
 	if code == kafka.ErrNone {
-		c.update(&f.req)
+		c.session.Update(&f.req.Request)
 	}
 	// The session has absorbed the request. Leave the gate, so that a waiting fetch does not block
 	// other followers.
-	f.req.topics, f.req.partitions, f.req.forgotten = nil, nil, nil
+	f.req.Topics, f.req.Partitions, f.req.Forgotten = nil, nil, nil
 	c.h.followerGate.leave(f.req.elements)
 	if code != kafka.ErrNone {
 		resp := kmsg.NewPtrFetchResponse()
-		resp.Version, resp.ErrorCode = f.req.version, int16(code)
+		resp.Version, resp.ErrorCode = f.req.Version, int16(code)
 		return resp, true
 	}
 	img := c.h.cfg.Manager.Image()
@@ -180,8 +167,8 @@ func (h *Handler) durableReport(req *server.Request) error {
 	if !ok || call.follower == nil {
 		return nil // there is no session yet, and the first fetch carries all positions
 	}
-	call.follower.report(&report)
-	session := call.follower.session.wait.Load()
+	call.follower.session.Report(&report)
+	session := call.follower.session.Wait()
 	sends := make([]*shard.DurableReports, h.cfg.Manager.Shards())
 	for i := range report.Positions {
 		p := &report.Positions[i]

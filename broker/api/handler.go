@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/internal/fetchsession"
 	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/internal/share/leader"
 	"github.com/moldau/moldau/broker/internal/tier"
@@ -110,9 +111,9 @@ type Handler struct {
 	guard    *guard
 	rules    *ruleTable
 	quotas   *quotas
-	sessions *sessionCache
+	sessions *fetchsession.Cache
 	// followers have their own sessions, which last as long as their connections.
-	followers *followers
+	followers *fetchsession.Followers
 	stats     Stats
 	// creating holds a token for each coordinator kind, so that only one request at a time creates
 	// the internal topic. The token's value is the reason why the previous attempt failed. It is
@@ -146,7 +147,11 @@ func New(cfg Config) *Handler {
 	}
 	h := &Handler{
 		cfg: cfg, servesConsumerGroups: servesConsumerGroups(cfg.Settings), guard: newGuard(), rules: brokerRules(), quotas: newQuotas(),
-		sessions: newSessionCache(cfg.Settings.FetchSessionSlots, cfg.Clock, cfg.Entropy), followers: newFollowers(),
+		sessions: fetchsession.NewCache(cfg.Settings.FetchSessionSlots, cfg.Clock, cfg.Entropy),
+		followers: fetchsession.NewFollowers(fetchsession.FollowersConfig{
+			Clock: cfg.Clock, Entropy: cfg.Entropy, PartitionsMax: requestElementsMax,
+			Throttle: cfg.Throttle, ArrivalMax: cfg.ArrivalMax,
+		}),
 		unpack: newDecompressors(), budgets: budgets, creating: make(map[*coord.Kind]chan string), wanted: newWantedTopics(),
 		confirmations: confirmations{wake: make(chan struct{}, 1)},
 	}

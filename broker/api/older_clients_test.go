@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/internal/fetchsession"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/replica"
 )
@@ -26,7 +27,7 @@ func TestCodesForOlderClients(t *testing.T) {
 		want    kafka.ErrorCode
 	}{{5, kafka.ErrNotLeaderOrFollower}, {6, kafka.ErrKafkaStorageError}} {
 		var e fetchEncoder
-		e.begin(&fetchRequest{version: c.version})
+		e.begin(&fetchRequest{Request: fetchsession.Request{Version: c.version}})
 		e.partition(&fetchPartition{code: kafka.ErrKafkaStorageError})
 		r := newReader(e.w.dst, false)
 		r.Int32()

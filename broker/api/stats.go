@@ -128,4 +128,4 @@ func (t *TopicStats) add(o *TopicStats) {
 func (h *Handler) Stats() *Stats { return &h.stats }
 
 // FetchSessions returns the number of incremental fetch sessions.
-func (h *Handler) FetchSessions() int { return h.sessions.len() }
+func (h *Handler) FetchSessions() int { return h.sessions.Len() }

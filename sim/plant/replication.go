@@ -56,7 +56,7 @@ func replication() []Plant {
 		{
 			Name: "old-fetch-from-follower", Scenario: "cluster", By: []string{"beliefs"},
 			About: "a follower serves consumers whose Fetch version predates follower reads",
-			Edits: []Edit{{"broker/api/01_fetch.go", "LeaderOnly: c.req.version < 11", "LeaderOnly: false"}},
+			Edits: []Edit{{"broker/api/01_fetch.go", "LeaderOnly: c.req.Version < 11", "LeaderOnly: false"}},
 		},
 	}
 }

@@ -95,7 +95,7 @@ func pointWeight(name string) int {
 			return 8 * weightMax
 		}
 		return weightMax
-	case "api", "tier":
+	case "api", "fetchsession", "tier":
 		return 3
 	}
 	return 1

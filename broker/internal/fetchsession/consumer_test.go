@@ -1,27 +1,27 @@
-package api
+package fetchsession
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/clock/manual"
 )
 
 // Partitions that returned records move to the end, so that a busy partition cannot keep the others
 // out of full responses.
 func TestPartitionsWithRecordsMoveToTheEnd(t *testing.T) {
-	var order []*sessionPartition
-	var parts []fetchPartition
+	var order []*Partition
 	for i := range int32(4) {
-		sp := &sessionPartition{key: sessionKey{topic: "t", index: i}}
+		sp := &Partition{Key: Key{Topic: "t", Index: i}}
 		order = append(order, sp)
-		parts = append(parts, fetchPartition{sp: sp})
 	}
-	parts[0].extent, parts[2].extent = &extent{}, &extent{}
-	x := fetchContext{session: &fetchSession{order: order}, incremental: true}
-	x.choose(parts)
+	before := slices.Clone(order)
+	x := Context{session: &fetchSession{order: order}, incremental: true}
+	x.Rotate(func(i int) (*Partition, bool) { return before[i], i == 0 || i == 2 })
 	for i, want := range []int32{1, 3, 0, 2} {
-		if got := x.session.order[i].key.index; got != want {
+		if got := x.session.order[i].Key.Index; got != want {
 			t.Errorf("position %d has partition %d, want %d", i, got, want)
 		}
 	}
@@ -31,10 +31,10 @@ func TestPartitionsWithRecordsMoveToTheEnd(t *testing.T) {
 // Eviction does not scan the other sessions, because a full cache has thousands.
 func TestOldestSessionIsEvicted(t *testing.T) {
 	clk := manual.New()
-	s := newSessionCache(2, clk, manual.NewEntropy(1))
+	s := NewCache(2, clk, manual.NewEntropy(1))
 	begin := func(id, epoch int32) (*fetchSession, kafka.ErrorCode) {
-		x, code := s.begin(&fetchRequest{version: 13, sessionID: id, sessionEpoch: epoch})
-		x.end()
+		x, code := s.Begin(&Request{Version: 13, SessionID: id, SessionEpoch: epoch})
+		x.End()
 		return x.session, code
 	}
 	first, _ := begin(0, sessionEpochFirst)
@@ -58,13 +58,14 @@ func TestOldestSessionIsEvicted(t *testing.T) {
 
 // A changed log start offset is sent to the client even if nothing else changed.
 func TestChangedLogStartIsSent(t *testing.T) {
-	sp := &sessionPartition{}
-	p := &fetchPartition{sp: sp}
-	p.result.HighWatermark, p.result.Diverging.Epoch = 9, -1
-	if !sp.hasUpdate(p) || sp.hasUpdate(p) {
+	sp := &Partition{}
+	result := &replica.FetchAnswer{}
+	result.HighWatermark, result.Diverging.Epoch = 9, -1
+	if !sp.hasUpdate(kafka.ErrNone, result) || sp.hasUpdate(kafka.ErrNone, result) {
 		t.Fatal("want exactly one update")
 	}
-	if p.result.LogStart = 4; !sp.hasUpdate(p) {
+	result.LogStart = 4
+	if !sp.hasUpdate(kafka.ErrNone, result) {
 		t.Error("the new log start offset is not sent to the client")
 	}
 }

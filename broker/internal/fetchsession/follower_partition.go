@@ -1,0 +1,89 @@
+package fetchsession
+
+import (
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/quota"
+	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/clock"
+)
+
+// followerRepeatsMax is how many times a follower may fetch the same records again before the
+// leader verifies them. The follower may have found them corrupt.
+const followerRepeatsMax = 3
+
+// FollowerPart is a partition of a session.
+type FollowerPart struct {
+	ID        kafka.TopicPartition
+	Request   Requested
+	requested bool // requested, and no records, error or diverging epoch returned since
+	queued    bool // in dirty
+	held      bool // in the session's list of throttled partitions
+	// The offsets last sent to the follower, or -1 if the follower may have discarded them.
+	hw, logStart int64
+	sent         bool // records were sent for request
+	again        bool // records had already been sent for the same request
+	repeats      int  // repetitions since the leader last verified the records
+	arrival      quota.Arrival
+
+	// The caller sets these fields when it queries the shard.
+	Handle *shard.Handle
+	Code   kafka.ErrorCode
+	Result replica.FetchAnswer
+}
+
+// hasUpdate reports whether the response must include the partition, and whether the response must
+// be sent immediately.
+func (p *FollowerPart) hasUpdate() (some, urgent bool) {
+	switch {
+	case !p.requested || p.Code == kafka.ErrUnknownLeaderEpoch:
+		return false, false // wait until this broker learns of the leader epoch
+	case p.Code != kafka.ErrNone, p.Result.Available > 0, p.Result.Diverging.Epoch >= 0:
+		return true, true
+	}
+	return p.hw != p.Result.HighWatermark || p.logStart != p.Result.LogStart, false
+}
+
+// setRequest records a new request for the partition. The offsets must be sent again in three
+// cases: the follower was sent no records, its leader epoch has changed, or it was sent the same
+// records twice and discarded one of the responses. In each case it may have dropped the high
+// watermark and log start offset, and no later response may be due.
+func (p *FollowerPart) setRequest(a *Requested) {
+	if !p.sent || p.again || a.Epoch != p.Request.Epoch {
+		p.hw, p.logStart = -1, -1
+	}
+	switch {
+	case a.Offset != p.Request.Offset || a.Epoch != p.Request.Epoch:
+		p.again, p.repeats = false, 0
+	case p.sent:
+		p.again = true
+		p.repeats++
+	}
+	p.Request, p.requested, p.sent = *a, true, false
+}
+
+// RecordOffsets records the offsets that the response contains.
+func (p *FollowerPart) RecordOffsets(highWatermark, logStart int64) {
+	p.hw, p.logStart = highWatermark, logStart
+}
+
+// RecordRead records whether a read has added records to the response. It follows RecordOffsets.
+func (p *FollowerPart) RecordRead(sent bool, now clock.Mono) {
+	p.sent = sent
+	if sent {
+		p.arrival.Responded(p.hw, now)
+	}
+}
+
+// TakeVerification reports whether the leader must verify the records, and if so restarts the count
+// of repetitions.
+func (p *FollowerPart) TakeVerification() bool {
+	due := p.repeats >= followerRepeatsMax
+	if due {
+		p.repeats = 0
+	}
+	return due
+}
+
+// Suspend omits the partition from responses until the follower requests it again.
+func (p *FollowerPart) Suspend() { p.requested = false }

@@ -1,0 +1,83 @@
+package fetchsession
+
+import (
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/shard"
+)
+
+// Queue marks a partition for the next shard query.
+func (s *Follower) Queue(at int) {
+	if p := &s.parts[at]; p.requested && !p.queued {
+		p.queued = true
+		s.dirty = append(s.dirty, at)
+	}
+}
+
+// Queued returns the indices of the partitions for the next shard query. It is valid until Collect.
+func (s *Follower) Queued() []int { return s.dirty }
+
+// Part returns the partition at an index. It is valid until the next Update.
+func (s *Follower) Part(at int) *FollowerPart { return &s.parts[at] }
+
+// Index returns the index of a partition that is in the session.
+func (s *Follower) Index(id kafka.TopicPartition) int { return s.byKey[id] }
+
+// ShardQuery builds the shard query for one partition.
+func (s *Follower) ShardQuery(at int, broker int32, brokerEpoch int64) shard.FollowerPart {
+	p := &s.parts[at]
+	a := &p.Request
+	q := shard.FollowerPart{
+		Handle: p.Handle, Index: at,
+		Position: replica.Position{
+			Broker: broker, BrokerEpoch: brokerEpoch, LeaderEpoch: a.Epoch, LEO: a.Offset, LastEpoch: a.LastEpoch,
+			Durable: a.Follows.Durable, DurableEpoch: a.Follows.DurableEpoch, LogStart: a.Follows.LogStart,
+		},
+		Ask: replica.Fetch{
+			Offset: a.Offset, CurrentLeaderEpoch: a.Epoch, LastFetchedEpoch: a.LastEpoch,
+			MaxBytes: int(a.MaxBytes), AtLeastOne: true,
+		},
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if d, ok := s.reported[p.ID]; ok && d.LeaderEpoch == a.Epoch && d.Durable > a.Follows.Durable && d.Durable <= a.Offset {
+		q.Position.Durable, q.Position.DurableEpoch = d.Durable, d.DurableEpoch
+	}
+	return q
+}
+
+// Collect empties the queue after a shard query, and appends the partitions with updates to listed.
+// urgent reports that the response must be sent immediately. progress reports that a partition is
+// listed only for its high watermark or log start offset.
+func (s *Follower) Collect(listed []int) (_ []int, urgent, progress bool) {
+	for _, at := range s.dirty {
+		p := &s.parts[at]
+		p.queued = false
+		if some, atOnce := p.hasUpdate(); some {
+			listed = append(listed, at)
+			urgent, progress = urgent || atOnce, progress || !atOnce
+		}
+	}
+	s.dirty = s.dirty[:0]
+	return listed, urgent, progress
+}
+
+// List calls add once for each listed partition that still has an update. add takes ownership of the
+// result's producers.
+func (s *Follower) List(listed []int, add func(*FollowerPart)) {
+	for _, at := range listed {
+		p := &s.parts[at]
+		if some, _ := p.hasUpdate(); !some || p.queued {
+			continue // duplicate entry
+		}
+		p.queued = true
+		add(p)
+		p.Result.Producers = nil
+	}
+	for i := range listed {
+		s.parts[listed[i]].queued = false
+	}
+}
+
+// Postpone queues a partition for the next fetch, because its records are not in this response.
+func (s *Follower) Postpone(at int) { s.unread = append(s.unread, at) }
