@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
@@ -152,7 +153,8 @@ func (a *App) run(ctx context.Context) error {
 			r.closeReader()
 		})
 	}
-	for pause := 100 * time.Millisecond; ; pause = min(2*pause, 5*time.Second) {
+	delays := retry.Between(100*time.Millisecond, 5*time.Second)
+	for pause := delays.Next(0); ; pause = delays.Next(pause) {
 		began := time.Now()
 		err := a.session(ctx)
 		var failure engine.Failure

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/internal/kafkaclient/gap"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
@@ -33,7 +34,7 @@ func (s *session) caughtUp(ctx context.Context, t *engine.Task) int64 {
 	subs := s.a.plan().Upstream(t.Sub)
 	every := min(max(time.Duration(t.IdleMs())*time.Millisecond/4, caughtUpPauseMin), caughtUpPauseMax)
 	s.wg.Go(func() {
-		for warned := (time.Time{}); ctx.Err() == nil; _ = pause(ctx, every) { // the condition checks ctx
+		for warned := (time.Time{}); ctx.Err() == nil; _ = sleep.For(ctx, every) { // the condition checks ctx
 			began := time.Now()
 			var err error
 			for i := 0; i < len(subs) && err == nil; i++ { // the results of one sub-topology are the input of a later one
@@ -98,7 +99,7 @@ func (s *session) awaitProcessed(ctx context.Context, sub *engine.Sub, every tim
 		}
 		pending = slices.DeleteFunc(pending, func(p engine.Offset) bool { return p.Next >= ends[p.Topic][p.Partition].Offset })
 		if len(pending) > 0 {
-			if err := pause(ctx, every); err != nil {
+			if err := sleep.For(ctx, every); err != nil {
 				return err
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
@@ -220,19 +221,10 @@ func (x *changelogs) lookUp(ctx context.Context) error {
 	}
 	for _, l := range x.logs {
 		if l.leader < 0 {
-			return pause(ctx, leaderPause)
+			return sleep.For(ctx, leaderPause)
 		}
 	}
 	return nil
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }
 
 // fetch fetches the next records from one leader and applies them.
@@ -280,7 +272,7 @@ func (x *changelogs) retryLeaders(ctx context.Context, err error, logs ...*chang
 	for _, l := range logs {
 		l.leader = -1
 	}
-	return pause(ctx, leaderPause)
+	return sleep.For(ctx, leaderPause)
 }
 
 // handlePartition applies the fetch response for one changelog. An empty response proves that there

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
@@ -35,7 +36,7 @@ func (a *App) awaitStable(ctx context.Context, cl *kgo.Client, added map[string]
 	defer cancel()
 	for unstable := len(inputs) > 0; unstable; {
 		var err error
-		if _, unstable, err = a.committed(ctx, cl, inputs); err != nil || unstable && pause(ctx, unstablePause) != nil {
+		if _, unstable, err = a.committed(ctx, cl, inputs); err != nil || unstable && sleep.For(ctx, unstablePause) != nil {
 			return // the client fetches the offsets too, with a longer backoff
 		}
 	}
@@ -55,7 +56,7 @@ func (s *session) positions(ctx context.Context, inputs []engine.Offset) (commit
 	defer wg.Wait()
 	for unstable := true; unstable; {
 		if committed, unstable, err = s.a.committed(ctx, s.cl, inputs); err == nil && unstable {
-			err = pause(ctx, unstablePause)
+			err = sleep.For(ctx, unstablePause)
 		}
 		if err != nil {
 			return nil, nil, err

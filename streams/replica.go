@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
@@ -235,7 +236,7 @@ func (r *replica) follow(ctx context.Context) {
 		}
 		if err != nil {
 			r.a.cfg.Logger.Warn("a standby replica failed and will restart", "task", r.name, "cause", err)
-			_ = pause(ctx, time.Second) // the loop checks ctx
+			_ = sleep.For(ctx, time.Second) // the loop checks ctx
 		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/retry"
+	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
@@ -39,7 +41,7 @@ const retryPauseMin, retryPauseMax = 100 * time.Millisecond, 5 * time.Second
 // are repeated only once, and so that it makes progress if the failure is intermittent.
 func (s *session) retry(ctx context.Context, cause error) error {
 	x := &s.bisection
-	x.limit, x.pause = 1, min(max(2*x.pause, retryPauseMin), retryPauseMax)
+	x.limit, x.pause = 1, retry.Between(retryPauseMin, retryPauseMax).Next(x.pause)
 	s.a.cfg.Logger.Warn("temporary failure: the instance backs off and retries from its last commit", "cause", cause, "pause", x.pause)
 	end, cancel := context.WithTimeout(ctx, endTimeout)
 	defer cancel()
@@ -50,5 +52,5 @@ func (s *session) retry(ctx context.Context, cause error) error {
 		return fmt.Errorf("after a temporary failure: %w", err)
 	}
 	s.cl.AllowRebalance()
-	return pause(ctx, x.pause)
+	return sleep.For(ctx, x.pause)
 }

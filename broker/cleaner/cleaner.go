@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/base/life"
 	"github.com/moldau/moldau/internal/base/longlock"
+	"github.com/moldau/moldau/internal/base/rate"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
@@ -67,7 +68,7 @@ type Cleaner struct {
 	stop     chan struct{}
 	once     sync.Once
 	done     chan struct{}
-	throttle throttle
+	throttle rate.Limiter  // of all workers together
 	turn     longlock.Lock // held during a round and during Exclusively
 
 	mu    sync.Mutex
@@ -118,7 +119,6 @@ func (k *logState) noSpace(err error, now clock.Mono, took, backoff time.Duratio
 // Start starts the cleaner.
 func Start(cfg Config) *Cleaner {
 	c := &Cleaner{cfg: cfg, stop: make(chan struct{}), done: make(chan struct{}), logs: make(map[*logdir.Partition]*logState)}
-	c.throttle.clock, c.throttle.stop = cfg.Clock, c.stop
 	c.stats.LastRun = cfg.Clock.Mono()
 	forget := cfg.Life.OnEnd(c.end)
 	go func() {

@@ -94,7 +94,6 @@ func newHarness(t *testing.T, logs int) *harness {
 			return list
 		},
 	}}
-	s.cleaner.throttle.clock, s.cleaner.throttle.stop = s.clk, s.cleaner.stop
 	return s
 }
 

@@ -1,62 +1,21 @@
 package cleaner
 
 import (
-	"math"
-	"sync"
 	"time"
 
 	"github.com/moldau/moldau/clock"
 )
 
-// throttle limits the combined I/O rate of all cleaner threads.
-type throttle struct {
-	clock clock.Clock
-	stop  <-chan struct{}
-
-	mu   sync.Mutex
-	rate float64
-	free clock.Mono // when the bytes so far will have been paid for at the rate
-}
-
-func (p *throttle) limit(bytesPerSecond float64) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if bytesPerSecond > p.rate {
-		p.free = 0 // forget the debt from the lower rate
-	}
-	p.rate = bytesPerSecond
-}
-
-// throttleSlack is how far the cleaner may run ahead of its rate limit, which avoids a timer for
-// each buffer.
-const throttleSlack = 10 * time.Millisecond
-
-func (p *throttle) take(bytes int) error {
-	now := p.clock.Mono()
-	p.mu.Lock()
-	took := math.Min(float64(bytes)/max(p.rate, 1)*float64(time.Second), float64(time.Minute))
-	p.free = max(p.free, now).Add(time.Duration(took))
-	wait := p.free.Sub(now)
-	p.mu.Unlock()
-	if wait > throttleSlack {
-		p.clock.Sleep(wait, p.stop)
-	}
-	select {
-	case <-p.stop:
-		return errStopped
-	default:
-		return nil
-	}
-}
-
 // take accounts for bytes that the worker has read or written, and returns when the worker may
 // continue.
 func (w *worker) take(bytes int) error {
-	w.c.throttle.limit(w.c.cfg.Settings().BytesPerSecond) // the limit may change while a log is being cleaned
-	if err := w.c.throttle.take(bytes); err != nil {
-		return err
-	}
 	clk := w.c.cfg.Clock
+	w.c.throttle.Wait(clk, w.c.stop, int64(bytes), func() float64 { return w.c.cfg.Settings().BytesPerSecond })
+	select {
+	case <-w.c.stop:
+		return errStopped
+	default:
+	}
 	if pause := w.yielder.pause(clk.Mono(), bytes, w.c.cfg.Appended()); pause > 0 {
 		clk.Sleep(pause, w.c.stop)
 		w.yielder.since = clk.Mono()

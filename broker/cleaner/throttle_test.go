@@ -6,7 +6,6 @@ import (
 
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/clock/manual"
 )
 
 func TestCourtesy(t *testing.T) {
@@ -46,30 +45,6 @@ func TestCourtesy(t *testing.T) {
 	}
 	if work(2*time.Millisecond, 1) == 0 {
 		t.Error("it does not rest although it has caught up")
-	}
-}
-
-// A raised rate limit applies immediately, regardless of the debt at the lower rate.
-func TestRaisedPace(t *testing.T) {
-	clk := manual.New()
-	p := throttle{clock: clk, stop: make(chan struct{})}
-	p.limit(1)
-	p.free = clk.Mono().Add(time.Hour)
-	p.limit(1e9)
-	if err := p.take(1); err != nil { // a wait would never end, because the clock is paused
-		t.Error(err)
-	}
-}
-
-// The worker sets the limit before each buffer. The debt must accumulate unless the limit rises.
-func TestDebtAccumulates(t *testing.T) {
-	p := throttle{clock: manual.New(), stop: make(chan struct{})}
-	for i, rate := range []float64{2000, 2000, 1000} {
-		before := max(p.free, p.clock.Mono())
-		p.limit(rate)
-		if err := p.take(2); err != nil || p.free.Sub(before) != time.Duration(2e9/rate) {
-			t.Errorf("buffer %d added a debt of %s: %v", i, p.free.Sub(before), err)
-		}
 	}
 }
 

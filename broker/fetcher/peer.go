@@ -1,7 +1,6 @@
 package fetcher
 
 import (
-	"encoding/binary"
 	"errors"
 	"math"
 	"net"
@@ -18,6 +17,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/inbox"
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
@@ -201,11 +201,7 @@ func (p *peer) pause(x *part, d time.Duration) {
 // backoff returns the delay after the nth consecutive failure. The delay doubles each time, and up
 // to 25% of jitter spreads the retries.
 func (f *Fetcher) backoff(n int) time.Duration {
-	d := backoffMin << min(n, 16)
-	d = min(d, max(f.cfg.BackoffMax, backoffMin))
-	var b [4]byte
-	f.cfg.Entropy.Read(b[:])
-	return d + time.Duration(uint64(d/4)*uint64(binary.BigEndian.Uint32(b[:]))>>32)
+	return retry.Jitter(retry.Between(backoffMin, max(f.cfg.BackoffMax, backoffMin)).Delay(n), f.cfg.Entropy)
 }
 
 // connect starts to open a connection if the backoff has elapsed.

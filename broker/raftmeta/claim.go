@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/net/transport"
 )
 
@@ -286,7 +287,8 @@ func (t *Transport) claim(r *raft.Raft) bool {
 	timer := s.cfg.Clock.NewTimer(0)
 	defer timer.Stop()
 	began := s.cfg.Clock.Mono()
-	for pause := claimBackoff; ; pause = min(2*pause, s.cfg.Silence) {
+	delays := retry.Between(claimBackoff, s.cfg.Silence)
+	for pause := delays.Next(0); ; pause = delays.Next(pause) {
 		select {
 		case <-timer.C():
 		case <-s.claims.claimed:

@@ -22,6 +22,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
@@ -374,7 +375,7 @@ func (m *loadChunk) on(s *Shard) {
 	case m.err != nil:
 		s.events.Emit(CoordinatorLoadFailed{Topic: m.h.Topic, Partition: m.h.ID.Partition, Err: m.err})
 		hc.damaged = m.damaged
-		hc.pause = min(max(2*hc.pause, loadPauseMin), loadPauseMax)
+		hc.pause = retry.Between(loadPauseMin, loadPauseMax).Next(hc.pause)
 		hc.loadAt = s.now.Mono.Add(hc.pause)
 		hc.reply(hc.runtime.Fail(m.err))
 		p := hc.topics().Partition(m.h.ID)

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/base/rate"
 )
 
 // dirMove moves a replica to another log directory of this broker (KIP-113). Each move has its own
@@ -41,7 +42,7 @@ type dirMoves struct {
 	stop    chan struct{}
 	running sync.WaitGroup
 	copiers chan struct{} // one element for each move that is copying
-	pacer   pacer
+	pacer   rate.Limiter
 	// arrivals holds the moves that a restart has interrupted. Apply's goroutine owns it.
 	arrivals []arrival
 }

@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"sync"
 	"time"
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
-	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/base/life"
 )
@@ -189,42 +187,18 @@ func (m *Manager) movesFrom(h *Handle, assigned kafka.UUID) bool {
 	return from != nil && m.cfg.Directory(assigned) == from
 }
 
-// pacer is a token bucket that all moves share. It counts bytes and not time, so that a new rate
-// applies immediately.
-type pacer struct {
-	mu   sync.Mutex
-	debt float64
-	at   clock.Mono
-}
-
-// paceWaitMax is the longest wait before the rate is read again.
-const paceWaitMax = 200 * time.Millisecond
-
-// take accounts for bytes if the earlier bytes are paid for. Otherwise it returns how long to wait.
-func (p *pacer) take(now clock.Mono, rate float64, bytes int) time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if now > p.at {
-		p.debt, p.at = max(0, p.debt-now.Sub(p.at).Seconds()*rate), now
-	}
-	if p.debt < 1 {
-		p.debt += float64(bytes)
-		return 0
-	}
-	return max(time.Millisecond, time.Duration(min(p.debt/rate, paceWaitMax.Seconds())*float64(time.Second)))
-}
-
 // pace waits until the throttle allows the move to copy more bytes.
 func (mv *dirMove) pace(bytes int) error {
 	m := mv.m
-	for m.cfg.MoveRate != nil {
-		wait := m.moves.pacer.take(m.cfg.Clock.Mono(), float64(max(m.cfg.MoveRate(), 1)), bytes)
-		if wait == 0 {
-			break
-		}
-		if err := mv.wait(wait, mv.canceled); err != nil {
+	if m.cfg.MoveRate == nil {
+		return mv.interrupted()
+	}
+	ticket, delay := m.moves.pacer.Reserve(m.cfg.Clock.Mono(), float64(m.cfg.MoveRate()), int64(bytes))
+	for delay > 0 {
+		if err := mv.wait(delay, mv.canceled); err != nil {
 			return err
 		}
+		delay = m.moves.pacer.Delay(m.cfg.Clock.Mono(), float64(m.cfg.MoveRate()), ticket)
 	}
 	return mv.interrupted()
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
@@ -73,7 +74,7 @@ func (m *Machine) advanceMarkers(x *transaction) {
 	case len(x.unmarked) == 0:
 		m.complete(x)
 	case x.resendAt == 0:
-		x.resendAt = m.now.Mono.Add(min(resendAfter<<min(x.pause, 10), resendAfterMax))
+		x.resendAt = m.now.Mono.Add(retry.Between(resendAfter, resendAfterMax).Delay(int(x.pause)))
 		x.pause++
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 // enroll registers this node's controller with the active controller, so that all nodes learn its
@@ -49,7 +50,7 @@ func (u *Uplink) enroll() {
 			if !u.cfg.Clock.Sleep(pause, u.stop) {
 				return
 			}
-			pause = min(2*pause, enrollInterval)
+			pause = retry.Between(enrollPauseMin, enrollInterval).Next(pause)
 			timer.Reset(enrollInterval)
 		}
 		select {

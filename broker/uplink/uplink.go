@@ -13,6 +13,7 @@ import (
 
 	"github.com/moldau/moldau/clock/middle"
 	"github.com/moldau/moldau/internal/base/inbox"
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/net/transport"
 )
@@ -274,7 +275,7 @@ func (u *Uplink) wait(b *backoff, request string, err error, elected <-chan stru
 	if errors.Is(err, errMoved) {
 		b.next = 0 // the active controller is known
 	}
-	b.next = min(max(2*b.next, retryBackoffMin), retryBackoffMax)
+	b.next = retry.Between(retryBackoffMin, retryBackoffMax).Next(b.next)
 	timer := u.cfg.Clock.NewTimer(b.next)
 	defer timer.Stop()
 	select {

@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/connect/journal"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/kafkaclient/membership"
 )
 
@@ -337,7 +338,7 @@ func (h *Herder) generateAllTasks(ctx context.Context) (wait time.Duration) {
 				f = &splitFailure{configOffset: c.configOffset, backoff: time.Second}
 				h.failed[name] = f
 			}
-			f.at, f.backoff = h.Clock.Mono(), min(2*f.backoff, 5*time.Minute)
+			f.at, f.backoff = h.Clock.Mono(), retry.Between(time.Second, 5*time.Minute).Next(f.backoff)
 			wait = min(wait, f.backoff)
 			h.Logger.Warn("cannot start a connector", "connector", name, "error", err, "again in", f.backoff)
 			h.reportConnector(name, worker.Failed, err.Error())

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 const (
@@ -51,7 +52,8 @@ func (t *task) attempt(ctx context.Context, least time.Duration, f func() error)
 	}
 	limit := max(t.plan.Common.Millis("errors.retry.timeout"), least)
 	forever := t.plan.Common.Number("errors.retry.timeout") < 0
-	for pause := 100 * time.Millisecond; sdk.IsRetriable(err) && ctx.Err() == nil; pause = min(2*pause, t.plan.Common.Millis("errors.retry.delay.max.ms")) {
+	delays := retry.Between(100*time.Millisecond, t.plan.Common.Millis("errors.retry.delay.max.ms"))
+	for pause := delays.Next(0); sdk.IsRetriable(err) && ctx.Err() == nil; pause = delays.Next(pause) {
 		waited := t.Clock.Mono().Sub(began)
 		if !forever && waited+pause > limit {
 			break

@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/connect/journal"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/base/timeout"
 )
 
@@ -175,7 +176,7 @@ const (
 
 // supervise runs a task and restarts it when it fails.
 func (r *run) supervise(ctx context.Context) {
-	delay := restartDelayMin
+	delay := time.Duration(0)
 	for restarts := int64(0); ; restarts++ {
 		began := r.Clock.Mono()
 		plan, err := r.once(ctx)
@@ -192,7 +193,7 @@ func (r *run) supervise(ctx context.Context) {
 			return
 		}
 		if r.Clock.Mono().Sub(began) > steadyTime {
-			restarts, delay = 0, restartDelayMin
+			restarts, delay = 0, 0
 		}
 		restartsMax, delayMax := int64(-1), 5*time.Minute
 		if plan != nil {
@@ -210,14 +211,13 @@ func (r *run) supervise(ctx context.Context) {
 			<-ctx.Done()
 			return
 		}
-		delay = min(delay, delayMax)
+		delay = retry.Between(restartDelayMin, delayMax).Next(delay)
 		r.log.Warn("the task failed and will be restarted", "in", delay, "error", trace)
 		r.report(Failed, fmt.Sprintf("%s\nThe task restarts in %s.", trace, delay))
 		if !r.Clock.Sleep(delay, ctx.Done()) {
 			return
 		}
 		r.report(Restarting, trace+"\nThe task was restarted and has not accepted a record since.")
-		delay *= 2
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/balance/moves"
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/declare/resource"
 )
 
@@ -75,6 +76,9 @@ func Prepare(ctx context.Context, t *Target, resources []resource.Resource, opts
 // pollInterval is the pause before a request is repeated because a change has not taken effect.
 const pollInterval = 100 * time.Millisecond
 
+// awaitIntervalMax is the longest pause between two checks of a plan's result.
+const awaitIntervalMax = 5 * time.Second
+
 // pause waits for d, and reports whether ctx is still live.
 func pause(ctx context.Context, d time.Duration) bool {
 	select {
@@ -90,7 +94,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 func Await(ctx context.Context, t *Target, plan *Plan) (missing []*Change, err error) {
 	opts := plan.opts
 	opts.UpdateSecrets = false
-	for delay := pollInterval; ; delay *= 2 {
+	for delay := pollInterval; ; delay = retry.Between(pollInterval, awaitIntervalMax).Next(delay) {
 		have, err := observe(ctx, t, plan.want, opts.Prune)
 		if err == nil {
 			next, _ := compare(plan.want, have, opts, t.Caller)

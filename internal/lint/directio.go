@@ -16,14 +16,14 @@ import (
 //   - internal/security/masterkey, which reads key files and calls key servers for the injected master key;
 //   - internal/kafkaclient/wake, a workaround for franz-go that uses that library's clock.
 var directIOAllowed = []string{
-	"internal/simhook/simcore", "sim/overlay", "sim/engine", "sim/selftest", "sim/host", "sim/plant", "sim/internal/mutant", "sim/internal/inventory", "clock/sysclock", "net/tcp", "disk/osfs", "disk/object/s3store", "cmd", "tests", "tools", "bench", "internal/lint", "internal/testkit/peer", "streams",
+	"internal/simhook/simcore", "sim/overlay", "sim/engine", "sim/selftest", "sim/host", "sim/plant", "sim/internal/mutant", "sim/internal/inventory", "clock/sysclock", "net/tcp", "disk/osfs", "disk/object/s3store", "cmd", "tests", "tools", "bench", "internal/lint", "streams",
 	"connect/connectors", "connect/sdk/sdktest", "internal/kafkaclient/wake",
 	// Like streams, these use the runtime's time and randomness, which the simulator replaces.
 	"sql/internal/engine", "sql/internal/rest", "sql/internal/function", "sql/internal/wasm",
 	"sql/internal/ksqltest", "sql/internal/sqltest", // test harnesses
-	"internal/admin", "internal/declare", "cmd/internal/cli", "cmd/internal/node",
+	"internal/admin", "internal/declare", "internal/clikit", "internal/base/sleep",
 	"internal/security/kerberos/system", "internal/security/kerberos/kdctest", "internal/security/masterkey",
-	"internal/testkit/fakes",    // servers that tests start
+	"internal/testkit",
 	"sql/shell", "sql/examples", // command-line clients
 	"sim/simtest", // runs in users' tests, on the clock of the process or of a synctest bubble
 }

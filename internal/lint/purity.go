@@ -12,7 +12,7 @@ import (
 // unless impure lists them.
 var (
 	pure   = append(slices.Clone(purePackages), "broker/raftmeta/vigil", "internal/balance", "balancer/internal/policy")
-	impure = []string{"broker/seglog/logdir", "broker/metaimage/published"}
+	impure = []string{"broker/seglog/logdir", "broker/metaimage/published", "internal/balance/clusterload", "internal/balance/moves"}
 )
 
 // impureImports lists the packages that pure packages must not import.

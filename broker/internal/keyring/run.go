@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 const (
@@ -34,9 +35,9 @@ func (e controllerError) Unwrap() error { return e.error }
 func (controllerError) Temporary() bool { return true }
 
 // retry calls try until it returns anything but a temporary error.
-func (k *Keeper) retry(ctx context.Context, try func() error) error {
-	for pause := retryMin; ; pause = min(2*pause, retryMax) {
-		err := try()
+func (k *Keeper) retry(ctx context.Context, try func() error) (err error) {
+	for range retry.Between(retryMin, retryMax).Attempts(k.cfg.Clock, ctx.Done()) {
+		err = try()
 		if !temporary(err) {
 			k.noteFailure(nil)
 			return err
@@ -44,10 +45,8 @@ func (k *Keeper) retry(ctx context.Context, try func() error) error {
 		if !errors.Is(err, errConflict) {
 			k.noteFailure(err)
 		}
-		if !k.cfg.Clock.Sleep(pause, ctx.Done()) {
-			return err
-		}
 	}
+	return err
 }
 
 // Settle prepares the node to serve the newest image. It waits while the master key is temporarily
@@ -123,7 +122,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		}
 		if err != nil {
 			k.cfg.Clock.Sleep(pause, ctx.Done())
-			pause = min(2*pause, retryMax)
+			pause = retry.Between(retryMin, retryMax).Next(pause)
 			continue
 		}
 		pause = retryMin

@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/internal/base/rate"
 )
 
 const (
@@ -15,8 +16,6 @@ const (
 	firstScrubMax = 10 * time.Minute
 	// settingsPoll is the longest time until the scrubber notices a new interval.
 	settingsPoll = 10 * time.Second
-	// scrubSleepMin is the shortest pause of the scrubber. Shorter pauses are added up.
-	scrubSleepMin = 20 * time.Millisecond
 	// segmentCostBytes is charged for each segment, so that many small logs do not escape the rate limit.
 	segmentCostBytes = 16 << 10
 )
@@ -85,9 +84,9 @@ func (s *Service) scrubReplica(h *shard.Handle, pace *pacer) {
 
 // pacer limits the scrubber's rate.
 type pacer struct {
-	s    *Service
-	owed time.Duration
-	err  error // why the pass must end
+	s       *Service
+	limiter rate.Limiter
+	err     error // why the pass must end
 }
 
 // read accounts for bytes that have been verified.
@@ -97,15 +96,12 @@ func (p *pacer) read(bytes int) error {
 }
 
 func (p *pacer) wait(bytes int) error {
-	set := p.s.cfg.Settings()
-	if p.owed += time.Duration(float64(bytes) / float64(set.BytesPerSecond) * float64(time.Second)); p.owed >= scrubSleepMin {
-		p.s.cfg.Clock.Sleep(p.owed, p.s.cfg.Stop)
-		p.owed = 0
-	}
+	cfg := &p.s.cfg
+	p.limiter.Wait(cfg.Clock, cfg.Stop, int64(bytes), func() float64 { return float64(cfg.Settings().BytesPerSecond) })
 	switch {
 	case p.s.stopped():
 		p.err = errStopped
-	case set.Interval == 0:
+	case cfg.Settings().Interval == 0:
 		p.err = errDisabled
 	}
 	return p.err

@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
 )
 
@@ -204,7 +205,7 @@ func (s *Service) prepare(p *logdir.Partition) *attempt {
 
 func (c *repairCase) postpone(now clock.Mono) {
 	if now >= c.due {
-		c.due = now.Add(min(retryMin<<min(c.attempts, 16), retryMax))
+		c.due = now.Add(retry.Between(retryMin, retryMax).Delay(c.attempts))
 		c.attempts++
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/disk/object"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 // A store belongs to the cluster whose marker it contains. The marker's name holds the cluster id and
@@ -187,7 +188,7 @@ func (s *Service) verifyLoop() {
 			s.Wake()
 		} else {
 			timer.Reset(pause)
-			pause = min(2*pause, s.tuning.BackoffMax/4)
+			pause = retry.Between(s.tuning.Interval, s.tuning.BackoffMax/4).Next(pause)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
@@ -254,7 +255,7 @@ func (c *scheduler) finish(j *job) {
 		p.backoff = 0
 		return
 	}
-	p.backoff = min(max(2*p.backoff, s.tuning.Interval), s.tuning.BackoffMax)
+	p.backoff = retry.Between(s.tuning.Interval, s.tuning.BackoffMax).Next(p.backoff)
 	p.retryAt = s.cfg.Clock.Mono().Add(p.backoff)
 	if !outdated(j.err) && !s.stopped() {
 		mark.Hit("tier.job-failed")

@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/tier/remote"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/disk/object"
+	"github.com/moldau/moldau/internal/base/rate"
 )
 
 // catalogShare is the fraction of moldau.tier.cache.bytes that holds manifests and indexes.
@@ -41,7 +42,7 @@ type Service struct {
 	down atomic.Bool
 
 	largeUploads chan struct{} // a slot for each large object in memory
-	uploadPacer  remote.Pacer
+	uploadPacer  rate.Limiter
 
 	topics atomic.Pointer[[]TopicStats]
 	disks  atomic.Pointer[[]DiskStats]

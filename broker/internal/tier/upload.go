@@ -158,7 +158,7 @@ func (j *job) appendObject(b *format.Builder, aborted []seglog.AbortedTxn, produ
 func (j *job) putObject(b *format.Builder, aborted []seglog.AbortedTxn, producers []seglog.ProducerEntry) (format.Ref, error) {
 	s := j.s
 	parts, ref := b.Finish(j.newName(format.KindData, b.Start()), j.state.Now.Wall, aborted, producers)
-	if !s.uploadPacer.Wait(s.cfg.Clock, s.stop, ref.Size(), s.Settings().CopyBytesPerSecond) {
+	if !s.uploadPacer.Wait(s.cfg.Clock, s.stop, ref.Size(), func() float64 { return float64(s.Settings().CopyBytesPerSecond) }) {
 		return ref, errOutdated
 	}
 	return ref, s.client.Put(s.catalog.FullName(j.state.Root, ref.Name), parts...)

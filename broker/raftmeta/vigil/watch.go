@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 // steps is the number of intervals in a leader timeout. The watch is polled at each interval of the
@@ -149,7 +150,7 @@ func (w *Watch) act(now clock.Mono) (do Do, at clock.Mono) {
 	if now < w.retryAt {
 		return Wait, w.retryAt
 	}
-	w.backoff = min(max(2*w.backoff, w.cfg.Turn/4), w.cfg.Silence)
+	w.backoff = retry.Between(w.cfg.Turn/4, w.cfg.Silence).Next(w.backoff)
 	w.retryAt, w.asking, w.rejections = now.Add(w.backoff), now.Add(w.cfg.Yield), 0
 	return Ask, w.retryAt
 }

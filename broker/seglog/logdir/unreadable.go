@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 // unreadablePosition is a position in a segment that could not be read while it was being sent.
@@ -48,7 +49,7 @@ func (e *Extent) Unread(position int64, err error) {
 				return
 			}
 			if now < was.until.Add(unreadPauseMax) {
-				unreadable.pause = min(2*was.pause, unreadPauseMax)
+				unreadable.pause = retry.Between(unreadPauseMin, unreadPauseMax).Next(was.pause)
 			}
 			list = slices.Delete(list, i, i+1)
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 // result is the server's response to one action, or its error response to a whole request.
@@ -63,10 +64,9 @@ func (s *sink) send(ctx context.Context, batch []*action) error {
 			return err
 		}
 		s.Retrying(err)
-		if !s.Sleep(ctx, pause) {
+		if !s.Sleep(ctx, retry.Between(pause, max(pause, time.Minute)).Delay(int(try))) {
 			return ctx.Err()
 		}
-		pause = min(2*pause, time.Minute)
 	}
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 // The delay before a retry doubles from backoffMin to backoffMax.
@@ -159,7 +160,8 @@ func (c *Client) retry(attempt func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), c.cfg.Timeout)
 	defer cancel()
 	var reason error
-	for backoff := backoffMin; ; backoff = min(2*backoff, backoffMax) {
+	delays := retry.Between(backoffMin, backoffMax)
+	for backoff := delays.Next(0); ; backoff = delays.Next(backoff) {
 		err := attempt(ctx)
 		var again retriable
 		switch {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/mirroring"
 )
 
@@ -167,7 +168,7 @@ func (l *link) fetchFailed(ctx context.Context, err error, took time.Duration) {
 		l.copier.cfg.Outdated()
 		l.clock.Sleep(max(l.backoff, backoffMin), ctx.Done())
 	}
-	l.backoff = min(max(2*l.backoff, backoffMin), backoffMax)
+	l.backoff = retry.Between(backoffMin, backoffMax).Next(l.backoff)
 }
 
 // resize adapts the size of responses. A larger response hides the round trip, but it must arrive within
@@ -304,7 +305,8 @@ func (l *link) locate(ctx context.Context, lost []*partition) {
 // fail makes a partition start again from the target's log end offset after a delay.
 func (l *link) fail(p *partition, err error) {
 	stop := errors.As(err, new(stopError))
-	if p.backoff = min(max(2*p.backoff, backoffMin), backoffMax); stop {
+	p.backoff = retry.Between(backoffMin, backoffMax).Next(p.backoff)
+	if stop {
 		p.backoff = stoppedBackoff
 	} else {
 		l.copier.cfg.Outdated()

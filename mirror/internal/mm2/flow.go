@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/mirror/internal/mm2/config"
 	"github.com/moldau/moldau/mirror/internal/mm2/state"
 	"github.com/moldau/moldau/service"
@@ -99,7 +100,7 @@ func (f *flow) work(ctx context.Context, active func() bool) {
 	jobs.Go(func() { f.every(ctx, "configurations", f.SyncConfigs, f.syncConfigs) })
 	jobs.Go(func() { f.every(ctx, "ACLs", f.SyncACLs, f.syncACLs) })
 	jobs.Go(func() { f.every(ctx, "status", f.Status, f.publish) })
-	for backoff := sessionBackoffMin; ctx.Err() == nil; backoff = min(2*backoff, sessionBackoffMax) {
+	for backoff := sessionBackoffMin; ctx.Err() == nil; backoff = retry.Between(sessionBackoffMin, sessionBackoffMax).Next(backoff) {
 		if active() {
 			s := newSession(f)
 			if err := s.run(ctx, grace); ctx.Err() == nil {

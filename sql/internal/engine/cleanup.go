@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/sql/internal/setting"
 )
 
@@ -46,7 +47,8 @@ func (e *Engine) remove(app string) {
 	ctx, cancel := context.WithTimeout(e.life, removeTimeout)
 	defer cancel()
 	e.removeLocalState(app)
-	for pause := 100 * time.Millisecond; ; pause = min(2*pause, 5*time.Second) {
+	delays := retry.Between(100*time.Millisecond, 5*time.Second)
+	for pause := delays.Next(0); ; pause = delays.Next(pause) {
 		err := e.removeFromCluster(ctx, app)
 		if err == nil || e.life.Err() != nil {
 			return

@@ -24,6 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sql/internal/command"
@@ -157,7 +158,8 @@ func (e *Engine) Run(ctx context.Context, serve func(context.Context) error) err
 
 // persist retries a step of the start until it succeeds or the engine stops.
 func (e *Engine) persist(step func(context.Context) error) error {
-	for pause := 100 * time.Millisecond; ; pause = min(2*pause, 5*time.Second) {
+	delays := retry.Between(100*time.Millisecond, 5*time.Second)
+	for pause := delays.Next(0); ; pause = delays.Next(pause) {
 		ctx, cancel := context.WithTimeout(e.life, startAttemptTimeout)
 		err := step(ctx)
 		cancel()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/sql/internal/exec"
 	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/parser"
@@ -142,7 +143,8 @@ func (p *pull) placement() (*streams.App, streams.Placement, error) {
 func (p *pull) retry(ctx context.Context, step func(*streams.App, streams.Placement) error) error {
 	clock := p.e.host.Clock
 	began, rows := clock.Mono(), p.rows
-	for pause := pullPauseMin; ; pause = min(2*pause, pullPauseMax) {
+	delays := retry.Between(pullPauseMin, pullPauseMax)
+	for pause := delays.Next(0); ; pause = delays.Next(pause) {
 		app, place, err := p.placement()
 		if err == nil {
 			err = step(app, place)

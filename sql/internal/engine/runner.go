@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/kafkaclient/compression"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/entity"
@@ -121,7 +122,7 @@ func (e *Engine) runner(app string) *runner {
 
 func (r *runner) run(ctx context.Context) {
 	initial, limit := max(time.Millisecond, r.e.settings.Millis(setting.BackoffInitial)), r.e.settings.Millis(setting.BackoffMax)
-	for backoff := initial; ctx.Err() == nil; backoff = max(initial, min(2*backoff, limit)) {
+	for backoff := initial; ctx.Err() == nil; backoff = retry.Between(initial, max(initial, limit)).Next(backoff) {
 		began := r.e.host.Clock.Mono()
 		err := r.runOnce(ctx)
 		if ctx.Err() != nil {

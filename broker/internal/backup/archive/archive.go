@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 const (
@@ -36,14 +37,15 @@ type Archive struct {
 }
 
 // call sends a request for about size bytes until it succeeds or fails permanently.
-func (a *Archive) call(ctx context.Context, size int64, request func(context.Context) error) error {
-	for attempt, backoff := 1, backoffMin; ; attempt, backoff = attempt+1, min(2*backoff, backoffMax) {
-		err := a.attempt(ctx, timeoutMin+time.Duration(size/bytesPerSecondMin)*time.Second, request)
+func (a *Archive) call(ctx context.Context, size int64, request func(context.Context) error) (err error) {
+	for attempt := range retry.Between(backoffMin, backoffMax).Attempts(a.Clock, ctx.Done()) {
+		err = a.attempt(ctx, timeoutMin+time.Duration(size/bytesPerSecondMin)*time.Second, request)
 		permanent := object.Misconfigured(err) || errors.Is(err, object.ErrNotFound)
-		if err == nil || permanent || attempt >= a.Attempts || !a.Clock.Sleep(backoff, ctx.Done()) {
-			return err
+		if err == nil || permanent || attempt >= a.Attempts {
+			break
 		}
 	}
+	return err
 }
 
 var errTimeout = errors.New("the object store did not respond in time")

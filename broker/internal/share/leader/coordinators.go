@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
@@ -34,10 +35,10 @@ func (s *Service) Do(ops []state.Op) []state.Result {
 		left[i] = i
 	}
 	deadline := s.cfg.Clock.Mono().Add(coordinatorTimeout)
-	for pause := retryMin; ; pause = min(2*pause, retryMax) {
+	for range retry.Between(retryMin, retryMax).Attempts(s.cfg.Clock, s.cfg.Stop) {
 		s.attempt(ops, left, results, true)
 		left = slices.DeleteFunc(left, func(i int) bool { return !s.retriable(ops[i].Key, results[i].Code) })
-		if len(left) == 0 || s.cfg.Clock.Mono() >= deadline || s.stopped() || !s.cfg.Clock.Sleep(pause, s.cfg.Stop) {
+		if len(left) == 0 || s.cfg.Clock.Mono() >= deadline || s.stopped() {
 			break
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 const (
@@ -54,7 +55,7 @@ func (p *partition) forward(letters []window.DeadLetter) {
 					p.s.cfg.Events.Emit(DeadLetterFailed{p.place(), set.DeadLetterTopic, err})
 				}
 				p.s.cfg.Clock.Sleep(pause, p.s.cfg.Stop)
-				pause = min(2*pause, deadLetterRetryMax)
+				pause = retry.Between(retryMin, deadLetterRetryMax).Next(pause)
 				continue
 			}
 			letters = p.forwarded(set, letters, last, written)

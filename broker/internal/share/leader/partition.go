@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 const (
@@ -298,7 +299,8 @@ func (p *partition) store() bool {
 func (p *partition) perform(verb kmsg.Key, s state.Snapshot) state.Result {
 	s.StateEpoch, s.LeaderEpoch = p.stateEpoch, p.leaderEpoch
 	began, reported := p.s.cfg.Clock.Mono(), false
-	for pause := retryMin; ; pause = min(2*pause, retryMax) {
+	delays := retry.Between(retryMin, retryMax)
+	for pause := delays.Next(0); ; pause = delays.Next(pause) {
 		r := p.s.once(state.Op{Verb: verb, Key: p.key, Snapshot: s})
 		if !p.s.retriable(p.key, r.Code) {
 			return r

@@ -7,6 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 // Acknowledgement types of the protocol.
@@ -145,11 +146,7 @@ func (w *Window) release(r *run, rules *Rules, at clock.Mono, backoff time.Durat
 
 // backoff returns the delay after a record's delivery with the given count.
 func (r *Rules) backoff(count int16) time.Duration {
-	d, limit := r.Backoff, min(max(r.BackoffMax, r.Backoff), waitMax)
-	for ; count > 1 && d < limit; count-- {
-		d *= 2
-	}
-	return min(d, limit)
+	return retry.Between(r.Backoff, min(max(r.BackoffMax, r.Backoff), waitMax)).Delay(int(count) - 1)
 }
 
 // ReleaseAll releases the records of a member whose session has ended. No backoff applies, because

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -133,21 +132,4 @@ func (c *Client) read(name string, offset, length int64, decode func([]byte) err
 // Damaged reports whether err means that an object is missing or corrupt.
 func Damaged(err error) bool {
 	return errors.Is(err, object.ErrNotFound) || errors.Is(err, object.ErrShort) || errors.Is(err, format.ErrCorrupt)
-}
-
-// Pacer limits a rate of bytes. The zero value is ready to use.
-type Pacer struct {
-	mu   sync.Mutex
-	paid clock.Mono // when the earlier bytes are within the rate
-}
-
-// Wait waits until the earlier bytes are within the rate, and then charges bytes. It returns false
-// if stop is closed first.
-func (p *Pacer) Wait(c clock.Clock, stop <-chan struct{}, bytes, perSecond int64) bool {
-	now := c.Mono()
-	p.mu.Lock()
-	start := max(p.paid, now)
-	p.paid = start.Add(time.Duration(float64(bytes) / float64(perSecond) * float64(time.Second)))
-	p.mu.Unlock()
-	return start == now || c.Sleep(start.Sub(now), stop)
 }

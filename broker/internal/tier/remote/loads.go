@@ -84,7 +84,7 @@ func (r *Reader) startQueued(now clock.Mono) {
 
 // load reads a block that has memory.
 func (r *Reader) load(b *block) {
-	if !r.pacer.Wait(r.clock, r.stop, b.size(), r.cfg.BytesPerSecond()) {
+	if !r.pacer.Wait(r.clock, r.stop, b.size(), func() float64 { return float64(r.cfg.BytesPerSecond()) }) {
 		return
 	}
 	data, err := r.cfg.Catalog.Chunks(b.object, b.chunks)

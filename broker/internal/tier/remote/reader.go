@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/rate"
 )
 
 const (
@@ -46,7 +47,7 @@ type Reader struct {
 	cfg      ReaderConfig
 	clock    clock.Clock
 	stop     <-chan struct{}
-	pacer    Pacer
+	pacer    rate.Limiter
 	searches chan struct{} // a slot for each running search
 
 	// Hits counts the reads that did not wait for the store, and Misses the others. Damaged counts

@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/balance"
 	"github.com/moldau/moldau/internal/balance/moves"
 	"github.com/moldau/moldau/internal/balance/moves/executor"
+	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/internal/clikit"
 )
 
@@ -181,14 +182,7 @@ func (d *drain) checkEmpty(ctx context.Context, cluster balance.Cluster) error {
 }
 
 // pause waits before the cluster is polled again. It returns false if ctx has ended.
-func pause(ctx context.Context) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(200 * time.Millisecond):
-		return true
-	}
-}
+func pause(ctx context.Context) bool { return sleep.For(ctx, 200*time.Millisecond) == nil }
 
 // cordon keeps new replicas away from the drained brokers or log directories.
 func (d *drain) cordon(ctx context.Context) error {

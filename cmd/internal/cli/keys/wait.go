@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/internal/protocol/encryption"
 )
 
@@ -16,12 +17,10 @@ const (
 )
 
 func (s *session) pause(d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-s.ctx.Done():
-		return fmt.Errorf("interrupted; the brokers continue: %w", s.ctx.Err())
+	if err := sleep.For(s.ctx, d); err != nil {
+		return fmt.Errorf("interrupted; the brokers continue: %w", err)
 	}
+	return nil
 }
 
 // status returns the status from the broker that executes this command's changes.

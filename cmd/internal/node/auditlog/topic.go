@@ -22,6 +22,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/cmd/internal/node/services"
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/tlshost"
 	"github.com/moldau/moldau/secure"
@@ -70,14 +71,7 @@ func (c *copier) run(ctx context.Context, node *services.Login) {
 			logged = text
 			c.logger.Warn("cannot copy the audit log to its topic; the file is complete and the copy will be retried", "topic", c.topic, "error", err)
 		}
-		pause(ctx, retryDelay)
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
+		_ = sleep.For(ctx, retryDelay)
 	}
 }
 
@@ -126,8 +120,8 @@ func (c *copier) follow(ctx context.Context, node *services.Login) error {
 			if renamed, err = isRenamed(file, c.file); err != nil {
 				return err
 			}
-			if pause(ctx, pollInterval); ctx.Err() != nil {
-				return ctx.Err()
+			if err := sleep.For(ctx, pollInterval); err != nil {
+				return err
 			}
 			continue
 		}

@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/service"
 )
 
@@ -162,7 +163,7 @@ func (c *Supervisor) supervise(one *child, node *Login) {
 			return
 		case <-time.After(delay):
 		}
-		delay = min(2*delay, restartDelayMax)
+		delay = retry.Between(restartDelayMin, restartDelayMax).Next(delay)
 	}
 }
 

@@ -2,13 +2,14 @@ package hosted
 
 import (
 	"context"
-	"math/rand/v2"
 	"time"
 
+	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
-// backoffMax is the maximum delay between two attempts, unless the server requests a longer delay.
+// backoffMax is the maximum delay between two attempts, unless the user or the server requests more.
 const backoffMax = 30 * time.Second
 
 // Retry calls f, and calls it again up to retries times while its error is retriable. The delay
@@ -21,9 +22,9 @@ func Retry(ctx context.Context, t *sdk.Task, retries int64, backoff time.Duratio
 			return err
 		}
 		t.Retrying(err)
-		if !t.Sleep(ctx, max(backoff+rand.N(backoff/4+1), AsError(err).RetryAfter)) {
+		delay := retry.Between(backoff, max(backoff, backoffMax)).Delay(int(try))
+		if !t.Sleep(ctx, max(retry.Jitter(delay, sysclock.Entropy{}), AsError(err).RetryAfter)) {
 			return ctx.Err()
 		}
-		backoff = min(2*backoff, backoffMax)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 const (
@@ -17,8 +18,8 @@ const (
 	idleWait = 100 * time.Millisecond
 	// quietTime is how long a subscription must be silent to count as caught up.
 	quietTime = 5 * time.Second
-	// backoffDoublings limits the delay between two subscriptions to 32 seconds.
-	backoffDoublings = 5
+	// resubscribeMax is the longest delay between two subscriptions.
+	resubscribeMax = 32 * firstBackoff
 )
 
 // position is the offset of an event source.
@@ -206,7 +207,7 @@ func (s *eventSource) receive(ctx context.Context) (records []sdk.Record, err er
 		} else if s.atTip {
 			preset = presetLatest
 		}
-		if s.failures > 1 && !s.Sleep(ctx, firstBackoff<<min(s.failures-1, backoffDoublings)) {
+		if s.failures > 1 && !s.Sleep(ctx, retry.Between(firstBackoff, resubscribeMax).Delay(int(s.failures)-1)) {
 			return nil, nil
 		}
 		if s.subscription, err = s.api.subscribe(ctx, s.topic, preset, s.replay); err != nil {

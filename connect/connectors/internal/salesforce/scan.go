@@ -13,6 +13,7 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 // jobWaitMax is the maximum time between two requests for the state of a job.
@@ -111,7 +112,7 @@ func (s *scan) await(ctx context.Context) error {
 		s.cursor = cursor{}
 		return err
 	default:
-		s.wait = min(max(2*s.wait, time.Second), jobWaitMax)
+		s.wait = retry.Between(time.Second, jobWaitMax).Next(s.wait)
 		s.task.Sleep(ctx, s.wait)
 	}
 	return nil

@@ -213,13 +213,13 @@ func transient(code string) bool {
 	return false
 }
 
-func retry(ctx context.Context, t *sdk.Task, f func() error) error {
+func withRetries(ctx context.Context, t *sdk.Task, f func() error) error {
 	return hosted.Retry(ctx, t, t.Config.Number(retriesKey), firstBackoff, f)
 }
 
 // poll calls f with retries. It returns an empty result when ctx is done.
 func poll(ctx context.Context, t *sdk.Task, f func(context.Context) ([]sdk.Record, error)) (records []sdk.Record, err error) {
-	err = retry(ctx, t, func() (err error) {
+	err = withRetries(ctx, t, func() (err error) {
 		records, err = f(ctx)
 		return err
 	})

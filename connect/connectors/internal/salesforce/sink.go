@@ -51,7 +51,7 @@ func openSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 	for _, name := range append(t.Config.List(ignoreKey), objectTypeField, eventTypeField, replayField, headerField) {
 		s.ignored[strings.ToLower(name)] = true
 	}
-	if err := retry(ctx, t, func() error { return s.describe(ctx) }); err != nil {
+	if err := withRetries(ctx, t, func() error { return s.describe(ctx) }); err != nil {
 		s.api.close()
 		return nil, err
 	}
@@ -92,7 +92,7 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 		}
 		r := s.parse(record)
 		if errors.Is(r.err, errUnknownField) && !described { // the field may be new
-			if err := retry(ctx, s.Task, func() error { return s.describe(ctx) }); err != nil {
+			if err := withRetries(ctx, s.Task, func() error { return s.describe(ctx) }); err != nil {
 				return sdk.Partly(i-len(batch), err)
 			}
 			r, described = s.parse(record), true
@@ -122,7 +122,7 @@ func (s *sink) write(ctx context.Context, rows []*row) (handled int, err error) 
 				return handled, err
 			}
 		default:
-			if err := retry(ctx, s.Task, func() error { return s.send(ctx, rows[handled:]) }); err != nil {
+			if err := withRetries(ctx, s.Task, func() error { return s.send(ctx, rows[handled:]) }); err != nil {
 				return handled, err
 			}
 			continue

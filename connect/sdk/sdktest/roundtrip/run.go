@@ -17,6 +17,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 // Source describes a source connector.
@@ -233,7 +235,8 @@ func (r *run) settle(ctx context.Context) error {
 	r.note("-- compare")
 	for _, t := range r.Tables {
 		last, since := "", time.Now()
-		for pause := 20 * time.Millisecond; ; pause = min(2*pause, 320*time.Millisecond) {
+		delays := retry.Between(20*time.Millisecond, 320*time.Millisecond)
+		for pause := delays.Next(0); ; pause = delays.Next(pause) {
 			// The destination database announces no changes, so it is polled.
 			time.Sleep(pause)
 			difference := r.Sink.Compare(ctx, r.Case, t)

@@ -3,9 +3,9 @@ package link
 import (
 	"net"
 	"sync"
-	"time"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/rate"
 )
 
 // slicesPerSecond sets the size of the pieces in which a limited connection transfers data. Small
@@ -16,22 +16,14 @@ const slicesPerSecond = 20
 type limiter struct {
 	clock clock.Clock
 	rate  int64 // bytes per second
-	mu    sync.Mutex
-	free  clock.Mono // when all reserved bytes have passed
+	queue rate.Limiter
 }
 
 func (l *limiter) slice(p []byte) []byte { return p[:min(int64(len(p)), l.rate/slicesPerSecond)] }
 
 // wait reserves n bytes and waits until the earlier reservations have passed.
 func (l *limiter) wait(n int, closed <-chan struct{}) {
-	now := l.clock.Mono()
-	l.mu.Lock()
-	start := max(l.free, now)
-	l.free = start.Add(time.Duration(n) * time.Second / time.Duration(l.rate))
-	l.mu.Unlock()
-	if start > now {
-		l.clock.Sleep(start.Sub(now), closed)
-	}
+	l.queue.Wait(l.clock, closed, int64(n), func() float64 { return float64(l.rate) })
 }
 
 // limitedConn is a connection with a bandwidth limit.

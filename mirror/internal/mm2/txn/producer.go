@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 	"github.com/moldau/moldau/mirror/internal/mm2/state"
 )
@@ -65,7 +66,8 @@ func Start(ctx context.Context, client *link.Client, name string, timeout time.D
 func (p *Producer) retry(ctx context.Context, transient func(error) bool, step func() error) error {
 	clock := p.client.Clock
 	deadline := clock.Mono().Add(retryTimeout)
-	for backoff := backoffMin; ; backoff = min(2*backoff, backoffMax) {
+	delays := retry.Between(backoffMin, backoffMax)
+	for backoff := delays.Next(0); ; backoff = delays.Next(backoff) {
 		err := step()
 		again := errors.Is(err, kerr.ConcurrentTransactions) || err != nil && transient != nil && transient(err)
 		if !again || clock.Mono() > deadline || !clock.Sleep(backoff, ctx.Done()) {

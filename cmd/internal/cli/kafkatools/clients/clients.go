@@ -26,6 +26,8 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/base/retry"
+	"github.com/moldau/moldau/internal/base/sleep"
 )
 
 const (
@@ -127,7 +129,9 @@ func open(c *tool.Call, s *settings, w *warner, opts ...kgo.Opt) (*kgo.Client, e
 	backoff := s.millis("retry.backoff.ms", retryBackoff, time.Millisecond)
 	opts = append(opts, kgo.ClientID(cmp.Or(s.Properties["client.id"], "moldau")), kgo.DisableClientMetrics(), kgo.WithHooks(w),
 		kgo.MetadataMaxAge(min(s.millis("metadata.max.age.ms", 5*time.Minute, retryBackoff), time.Hour)),
-		kgo.RetryBackoffFn(func(tries int) time.Duration { return max(backoff, min(backoff<<min(tries, 10)/2, time.Second)) }))
+		kgo.RetryBackoffFn(func(tries int) time.Duration {
+			return retry.Between(backoff, max(backoff, time.Second)).Delay(tries - 1)
+		}))
 	seeds, err := tool.ParseSeeds(s.Properties["bootstrap.servers"])
 	if err = cmp.Or(s.err, err); err != nil {
 		return nil, err
@@ -152,16 +156,7 @@ func reach(ctx context.Context, client *kgo.Client, w *warner) error {
 		if errors.Is(err, io.EOF) || errors.As(err, new(*kgo.ErrFirstReadEOF)) {
 			w.warnf("The bootstrap broker closed the connection. If it requires SASL or TLS, set security.protocol in --command-config.")
 		}
-		pause(ctx, retryBackoff)
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
+		_ = sleep.For(ctx, retryBackoff)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/internal/kafkaclient/compression"
 )
 
@@ -148,7 +149,7 @@ func (p *Producer) AwaitTopic(ctx context.Context) error {
 				p.warner.warnf("Error while fetching metadata of topic %s: %v", p.topic, err)
 			}
 		}
-		pause(ctx, retryBackoff)
+		_ = sleep.For(ctx, retryBackoff)
 	}
 }
 

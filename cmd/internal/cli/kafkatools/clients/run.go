@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
+	"github.com/moldau/moldau/internal/base/sleep"
 )
 
 // Interruptible calls run with a context that SIGINT or SIGTERM cancels. After such a signal it
@@ -36,7 +37,8 @@ func Interruptible(run func(context.Context) error) error {
 	return err
 }
 
-// Throttle limits the average rate of a loop.
+// Throttle limits the average rate of a loop since its start. As in Kafka's tools, and unlike with
+// package rate, a loop that has stalled may catch up.
 type Throttle struct {
 	start time.Time
 	rate  float64
@@ -51,7 +53,7 @@ func (t Throttle) Wait(ctx context.Context, sent int64) {
 		<-ctx.Done()
 	} else if t.rate > 0 {
 		if ahead := time.Duration(float64(sent)/t.rate*float64(time.Second)) - time.Since(t.start); ahead >= time.Millisecond {
-			pause(ctx, ahead)
+			_ = sleep.For(ctx, ahead)
 		}
 	}
 }

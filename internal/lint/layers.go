@@ -1,0 +1,60 @@
+package lint
+
+// layers lists the layers from the top down. A package may import the packages of its own layer and
+// of lower layers, unless forbiddenImports has a rule against it. An entry includes the subpackages that
+// have no entry of their own, except that each package below broker must be placed explicitly.
+//
+// This table is policy. If it rejects an import, move the code or pass the dependency in from above.
+// docs/ARCHITECTURE.md shows the same table, and a test compares the two.
+var layers = [...]struct {
+	name     string
+	packages []string
+}{
+	{"Programs", []string{
+		"cmd", "connect/command", "deploy", "tests", "bench", "tools", "internal/lint",
+	}},
+	{"Simulator", []string{
+		"sim",
+	}},
+	{"Services", []string{
+		"registry", "connect", "console", "sql", "mirror", "balancer",
+	}},
+	{"Libraries", []string{
+		"service", "streams", "serde", "connect/sdk",
+	}},
+	{"Cluster clients", []string{
+		"internal/clikit", "internal/declare", "internal/admin", "internal/balance", "internal/mirroring",
+		"internal/kafkaclient", "secure",
+	}},
+	{"Node", []string{
+		"broker", "broker/internal/bootstrap", "broker/internal/status", "broker/internal/convert",
+		"broker/internal/backup", "broker/courier", "broker/quorum/quorumtest",
+	}},
+	{"Requests", []string{
+		"broker/api", "broker/internal/access", "broker/internal/fetchsession", "broker/server", "broker/quorum",
+		"broker/uplink", "broker/fetcher", "broker/internal/share/leader", "broker/internal/repair",
+		"broker/internal/tier", "broker/observe", "broker/dump",
+	}},
+	{"Shards and storage", []string{
+		"broker/shard", "broker/cleaner", "broker/seglog/logdir", "broker/raftmeta", "broker/identity",
+		"broker/metaimage/published", "broker/internal/keyring", "broker/internal/reseal",
+	}},
+	{"State machines", []string{
+		"broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/quota",
+		"broker/internal/share", "broker/internal/tier/policy", "broker/internal/tenancy",
+		"broker/internal/telemetry", "broker/internal/keystate",
+	}},
+	{"Broker data", []string{
+		"broker/seglog", "broker/batch", "broker/metaimage", "broker/metarecord", "broker/config",
+		"broker/internal/groupconfig", "broker/internal/tier/format", "broker/internal/seal", "broker/sasl",
+		"broker/event", "broker/buffer", "broker/kafka",
+	}},
+	{"I/O and protocols", []string{
+		"disk", "net", "clock/sysclock", "clock/simclock", "clock/manual", "clock/clocktest", "acl", "audit",
+		"internal/httpclient", "internal/protocol", "internal/security", "internal/testkit",
+	}},
+	{"Foundations", []string{
+		"clock", "disk/vfs", "net/transport", "internal/base", "internal/codec", "internal/java", "internal/simhook",
+		"linearizability",
+	}},
+}

@@ -1,0 +1,8 @@
+// in: internal/admin
+
+package admin
+
+import (
+	_ "github.com/moldau/moldau/broker/kafka" // want "must not depend on their users"
+	_ "github.com/moldau/moldau/service"      // want "must not depend on their users"
+)
