@@ -1,7 +1,7 @@
 // Command moldau runs a Moldau node and its services. It is also a command-line
 // client for any cluster that supports the Kafka protocol.
 //
-// This package only assembles the commands. Package cmd/internal/cli implements
+// This package only assembles the commands. The packages below cmd/internal/cli implement
 // them, on top of internal/admin and cmd/internal/node. The tests in this package
 // run whole command lines.
 //

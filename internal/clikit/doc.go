@@ -2,8 +2,8 @@
 // standard streams, the global flags, the connection to the cluster, table and
 // JSON output, and the handling of usage errors and exit statuses.
 //
-// Each subpackage implements one top-level command and exports a constructor
-// for it. A command parses its flags, calls a library such as internal/admin or
+// Each package below cmd/internal/cli implements one top-level command.
+// A command parses its flags, calls a library such as internal/admin or
 // cmd/internal/node, and prints the result. Package cmd/moldau assembles the commands.
 //
 // Commands, flags, exit statuses, JSON fields and table columns are released and
