@@ -3,8 +3,10 @@ package broker_test
 import (
 	"encoding/binary"
 	"flag"
+	"fmt"
 	"io"
 	"math/rand/v2"
+	"os"
 	"reflect"
 	"regexp"
 	"slices"
@@ -20,9 +22,12 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/sasl"
 	"github.com/moldau/moldau/disk/memfs"
-	"github.com/moldau/moldau/net/tcp"
 	"github.com/moldau/moldau/net/transport"
 )
+
+// recordedDenials holds Kafka's responses, for runs without Kafka. To record them again, run the test of
+// the same name in tests/differential with -rewrite.
+const recordedDenials = "testdata/kafka-denials.txt"
 
 // tests/differential starts an Apache Kafka with an authorizer, and runs TestAuthorizationMatchesKafka with these flags.
 var (
@@ -118,7 +123,7 @@ func (s *secured) denials(req kmsg.Request) string {
 		return !deniedPattern.MatchString(line)
 	})
 	slices.Sort(denied)
-	return strings.Join(denied, "\n")
+	return strings.Join(denied, ", ")
 }
 
 // makeValid fills in the fields that Kafka validates before it checks permissions.
@@ -188,9 +193,6 @@ func pick[T any](r *rand.Rand, of ...T) T { return of[r.IntN(len(of))] }
 // For any set of ACLs, this node denies alice the same things as Apache Kafka, in the same response
 // fields.
 func TestAuthorizationMatchesKafka(t *testing.T) {
-	if *authzPeer == "" {
-		t.Skip("requires -kafka-authz; tests/differential starts Kafka and sets the flag")
-	}
 	n := startNode(t, memfs.New(),
 		config.Property{Name: "listeners", Value: "CLIENTS://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093"},
 		config.Property{Name: "listener.security.protocol.map", Value: "CLIENTS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"},
@@ -198,56 +200,101 @@ func TestAuthorizationMatchesKafka(t *testing.T) {
 		config.Property{Name: "sasl.jaas.config", Value: `x required username="admin" password="admin-secret" user_admin="admin-secret" user_alice="alice-secret";`},
 		config.Property{Name: "authorizer.class.name", Value: config.StandardAuthorizer}, config.Property{Name: "super.users", Value: "User:admin"},
 		config.Property{Name: "offsets.topic.num.partitions", Value: "1"}, config.Property{Name: "transaction.state.log.num.partitions", Value: "1"},
+		config.Property{Name: "share.coordinator.state.topic.num.partitions", Value: "1"},
 		config.Property{Name: "group.initial.rebalance.delay.ms", Value: "0"},
 	)
 	defer n.stop()
 	ours := &secured{t: t, dial: func() transport.Conn { return n.client().conn }}
-	theirs := &secured{t: t, dial: func() transport.Conn {
-		conn, err := tcp.New().Dial(*authzPeer, time.Second, nil)
+	ours.admin = ours.logIn("admin")
+	keys := advertised(ours.admin)
+	got, want := ours.transcript(keys), kafkasTranscript(t, keys)
+	if len(got) != len(want) {
+		t.Fatalf("got %d lines, and Kafka has %d: record %s again", len(got), len(want), recordedDenials)
+	}
+	rules, different := "", 0
+	for i, line := range got {
+		if strings.HasPrefix(line, "ACLs ") {
+			rules = line
+		}
+		// Kafka closes a connection because of a request's content, not its principal.
+		if line != want[i] && !strings.HasSuffix(want[i], " closed") && different < 20 {
+			different++
+			t.Errorf("%s\nours:    %s\nKafka's: %s", rules, line, want[i])
+		}
+	}
+}
+
+// kafkasTranscript returns the transcript of the Kafka broker that the flags name, or else the recording.
+func kafkasTranscript(t *testing.T, keys []kmsg.ApiVersionsResponseApiKey) []string {
+	if *authzPeer == "" {
+		text, err := os.ReadFile(recordedDenials)
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { _ = conn.Close() })
-		return conn
-	}}
-	ours.admin, theirs.admin = ours.logIn("admin"), theirs.logIn("admin")
-	keys := advertised(ours.admin)
-	r := rand.New(rand.NewPCG(28, 12))
-	var rules []acl.Rule
-	kinds, denied, different, closed := map[int16]bool{}, 0, 0, 0
-	for i := range *authzPairs {
-		if i%len(keys) == 0 {
-			rules = randomACLs(r)
-			ours.setACLs(rules)
-			theirs.setACLs(rules)
+		return strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
+	}
+	s := &secured{t: t, dial: func() transport.Conn { return dialKafka(t, *authzPeer).conn }}
+	s.admin = s.logIn("admin")
+	lines := s.transcript(keys)
+	if *rewrite {
+		if err := os.WriteFile(recordedDenials, []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
+			t.Fatal(err)
 		}
-		k := keys[i%len(keys)]
-		if slices.Contains(notPaired, k.ApiKey) {
-			continue
-		}
-		version := k.MinVersion + int16(r.IntN(int(k.MaxVersion-k.MinVersion)+1))
-		responses := make([]string, 2)
-		for side, s := range []*secured{ours, theirs} {
-			req := kmsg.RequestForKey(k.ApiKey)
-			req.SetVersion(version)
-			fillNames(reflect.ValueOf(req).Elem(), s.topic("t"))
-			adjust(req)
-			makeValid(t, req)
-			responses[side] = s.denials(req)
-		}
-		kinds[k.ApiKey] = true
-		if responses[0] != "" {
-			denied++
-		}
-		if responses[1] == "closed" {
-			closed++ // because of the request's content, not its principal
-			continue
-		}
-		if responses[0] != responses[1] {
-			if different++; different <= 20 {
-				t.Errorf("%s v%d with the ACLs %v\nours:\n%s\nKafka's:\n%s", kmsg.NameForKey(k.ApiKey), version, rules, responses[0], responses[1])
+	}
+	return lines
+}
+
+// transcript returns one line for each set of ACLs, and one with the denials of each request.
+func (s *secured) transcript(keys []kmsg.ApiVersionsResponseApiKey) (lines []string) {
+	setACLs := func(rules ...acl.Rule) {
+		s.setACLs(rules)
+		lines = append(lines, fmt.Sprint("ACLs ", rules))
+	}
+	send := func(key, version int16) {
+		req := kmsg.RequestForKey(key)
+		req.SetVersion(version)
+		fillNames(reflect.ValueOf(req).Elem(), s.topic("t"))
+		adjust(req)
+		makeValid(s.t, req)
+		lines = append(lines, strings.TrimSpace(fmt.Sprintf("%s v%d %s", kmsg.NameForKey(key), version, s.denials(req))))
+	}
+
+	// With a share group that has a member, errors of the group compete with the denials of its topic.
+	s.topic("t")
+	s.admin.configureGroup("t", "share.assignment.interval.ms=0")
+	s.admin.joinShare("t", "t", "t")
+	setACLs(acl.Rule{Resource: acl.Group, Name: "t", Pattern: acl.Literal, Principal: "User:alice", Host: "*", Operation: acl.All, Permission: acl.Allow})
+	for _, k := range keys {
+		if slices.Contains([]int16{8, 9, 47, 77, 90, 91, 92}, k.ApiKey) {
+			for v := k.MinVersion; v <= k.MaxVersion; v++ {
+				send(k.ApiKey, v)
 			}
 		}
 	}
-	t.Logf("%d pairs over %d requests, %d denied in part or whole, %d with different responses, %d without a response from Kafka", *authzPairs, len(kinds), denied, different, closed)
+	s.deleteGroup()
+
+	r := rand.New(rand.NewPCG(28, 12))
+	for i := range *authzPairs {
+		if i%len(keys) == 0 {
+			setACLs(randomACLs(r)...)
+		}
+		if k := keys[i%len(keys)]; !slices.Contains(notPaired, k.ApiKey) {
+			send(k.ApiKey, k.MinVersion+int16(r.IntN(int(k.MaxVersion-k.MinVersion)+1)))
+			s.deleteGroup()
+		}
+	}
+	return lines
+}
+
+// deleteGroup deletes the group that a request may have created. Otherwise later responses would depend
+// on when its member is assigned partitions, and when that member's session expires.
+func (s *secured) deleteGroup() {
+	s.admin.eventually("the deletion of the group", func() bool {
+		resp := s.admin.roundTrip(&kmsg.DeleteGroupsRequest{Version: 2, Groups: []string{"t"}}).(*kmsg.DeleteGroupsResponse)
+		code := kafka.ErrorCode(resp.Groups[0].ErrorCode)
+		if code == kafka.ErrNonEmptyGroup {
+			s.admin.roundTrip(shareBeat("t", "t", -1))
+		}
+		return code == kafka.ErrNone || code == kafka.ErrGroupIDNotFound
+	})
 }

@@ -291,8 +291,24 @@ func (c *client) createdAs(name string) string {
 	return name
 }
 
-// clean removes the groups, broker settings and topics left by the previous script.
+// abortTransactions ends the open transactions. Kafka addresses markers by topic name, so a transaction
+// that timed out later would append its marker to another script's topic.
+func abortTransactions(c *client) {
+	c.eventually("the end of all transactions", func() bool {
+		list := &kmsg.ListTransactionsRequest{StateFilters: []string{"Ongoing"}}
+		open := c.roundTrip(list).(*kmsg.ListTransactionsResponse).TransactionStates
+		for _, txn := range open {
+			c.roundTrip(&kmsg.InitProducerIDRequest{
+				Version: 4, TransactionalID: &txn.TransactionalID, TransactionTimeoutMillis: 60_000, ProducerID: -1, ProducerEpoch: -1,
+			})
+		}
+		return len(open) == 0
+	})
+}
+
+// clean removes the transactions, groups, broker settings and topics left by the previous script.
 func clean(c *client) {
+	abortTransactions(c)
 	groups := c.roundTrip(&kmsg.ListGroupsRequest{Version: 4}).(*kmsg.ListGroupsResponse).Groups
 	for _, g := range groups {
 		described := c.roundTrip(&kmsg.DescribeGroupsRequest{Version: 5, Groups: []string{g.Group}}).(*kmsg.DescribeGroupsResponse)

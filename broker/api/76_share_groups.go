@@ -90,9 +90,10 @@ func (h *Handler) alterShareGroupOffsets(req *server.Request, r *kmsg.AlterShare
 func authorizeAlterShareOffsets() authorizeFunc {
 	type R = *kmsg.AlterShareGroupOffsetsRequest
 	type T = kmsg.AlterShareGroupOffsetsRequestTopic
-	return authorizeAll(
+	return groupBeforeTopics(
 		groupOf(onGroup(kmsg.AlterShareGroupOffsets), func(r R) string { return r.GroupID }),
-		each(acl.Topic, func(r R) *[]T { return &r.Topics }, byName(acl.Read, func(t *T) string { return t.Topic })))
+		each(acl.Topic, func(r R) *[]T { return &r.Topics }, byName(acl.Read, func(t *T) string { return t.Topic })),
+		func(resp *kmsg.AlterShareGroupOffsetsResponse) int16 { return resp.ErrorCode })
 }
 
 // deleteShareGroupOffsets handles DeleteShareGroupOffsets (key 92).

@@ -27,9 +27,6 @@ func (m *Machine) auditFetch(r *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchR
 		}
 		return
 	}
-	if r.Version < 2 && m.step.ViewOf(r.Group).Type == core.TypeShare {
-		return // the error is in the partitions
-	}
 	asked, got := kmsg.OffsetFetchRequestGroup{Group: r.Group}, kmsg.OffsetFetchResponseGroup{Group: r.Group, ErrorCode: resp.ErrorCode}
 	if r.Topics != nil || r.Version < 2 {
 		asked.Topics = []kmsg.OffsetFetchRequestGroupTopic{}
@@ -114,7 +111,7 @@ func (m *Machine) offsetsToFetch(r kmsg.OffsetFetchRequestGroup, byID, stable bo
 func fetchError(v core.View, memberID *string, epoch int32) kafka.ErrorCode {
 	switch mb, known := v.Members[*cmp.Or(memberID, new(""))]; {
 	case v.Type == core.TypeShare:
-		return kafka.ErrGroupIDNotFound
+		return kafka.ErrNone
 	case v.Type == "" || v.Type == core.TypeClassic || memberID == nil && epoch < 0, known && mb.Epoch == epoch:
 		return kafka.ErrNone
 	case !known:

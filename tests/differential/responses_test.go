@@ -33,14 +33,19 @@ func TestResponsesMatchKafka(t *testing.T) {
 
 var pairs = flag.Int("pairs", 2000, "number of pairs of ACLs and requests in TestAuthorizationMatchesKafka")
 
+var rewrite = flag.Bool("rewrite", false, "record Kafka's responses in TestAuthorizationMatchesKafka")
+
 // Both brokers deny the same requests, for pairs of ACLs and requests generated from the same seed.
 func TestAuthorizationMatchesKafka(t *testing.T) {
 	client, _ := kafkajvm.StartServer(t, "SASL_PLAINTEXT", noRetentionCheck,
-		"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN",
+		// Kafka does not authenticate to its share coordinator on a listener that is named PLAINTEXT.
+		"listeners=INTERNAL://127.0.0.1:0", "listener.security.protocol.map=INTERNAL:PLAINTEXT", "inter.broker.listener.name=INTERNAL",
+		"sasl.enabled.mechanisms=PLAIN",
 		`listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required `+
 			`username="admin" password="admin-secret" user_admin="admin-secret" user_alice="alice-secret";`,
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin;User:ANONYMOUS")
-	compare(t, "^TestAuthorizationMatchesKafka$", "-kafka-authz", client, "-kafka-authz-pairs", fmt.Sprint(*pairs))
+	compare(t, "^TestAuthorizationMatchesKafka$", "-kafka-authz", client, "-kafka-authz-pairs", fmt.Sprint(*pairs),
+		fmt.Sprintf("-rewrite=%t", *rewrite))
 }
 
 // compare runs a test of package broker against Apache Kafka.

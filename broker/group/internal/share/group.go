@@ -113,8 +113,8 @@ func (g *group) CheckCommit(core.Commit) (core.PartitionCheck, kafka.ErrorCode) 
 	return nil, kafka.ErrGroupIDNotFound
 }
 
-// CheckFetch implements core.Group.
-func (g *group) CheckFetch(*string, int32) kafka.ErrorCode { return kafka.ErrGroupIDNotFound }
+// CheckFetch implements core.Group. As in Kafka, a share group looks like a group without offsets.
+func (g *group) CheckFetch(*string, int32) kafka.ErrorCode { return kafka.ErrNone }
 
 // CheckOffsetDelete implements core.Group.
 func (g *group) CheckOffsetDelete() kafka.ErrorCode { return kafka.ErrGroupIDNotFound }
