@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/buffer"
+	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/quota"
@@ -39,7 +40,7 @@ type produceCall struct {
 	acks     int16
 	timeout  time.Duration
 	img      *metaimage.Image
-	may      callerAccess
+	may      access.Permissions
 	throttle int32 // ms
 	unpaced  int   // bytes above a tenant's rate since the last pause
 	// transaction identifies the owner of transactional batches. It is nil if the request is not
@@ -116,12 +117,12 @@ func (h *Handler) produce(req *server.Request) (server.Body, bool, error) {
 	c.may = h.accessFor(req)
 	c.allocate(topics, parts, h.cfg.Manager.Shards())
 	c.left.Store(1)
-	payer := h.payerOf(req)
-	begun := payer.worked(req)
-	c.throttle = h.pay(payer, quota.Produce, float64(len(req.Body)))
+	payer := h.quotas.PayerOf(req)
+	begun := payer.Worked(req)
+	c.throttle = h.quotas.Pay(payer, quota.Produce, float64(len(req.Body)))
 	c.readAll(req)
 	if c.acks != int16(replica.AcksNone) { // as in Kafka: with acks=0 no response can report the throttle time
-		c.throttle = max(c.throttle, h.payTime(payer, req, begun))
+		c.throttle = max(c.throttle, h.quotas.PayTime(payer, req, begun))
 	}
 	c.send(req)
 	c.countDown()
@@ -176,9 +177,9 @@ func (c *produceCall) allocate(topics, parts, shards int) {
 func (c *produceCall) readAll(req *server.Request) {
 	r := newReader(req.Body, req.Flexible)
 	txn := r.string()
-	denied := txn != nil && !c.may.all() && !c.may.may(acl.Write, acl.TransactionalID, string(txn))
+	denied := txn != nil && !c.may.All() && !c.may.May(acl.Write, acl.TransactionalID, string(txn))
 	if denied {
-		c.may.auditDenied(keyProduce)
+		c.may.AuditDenied(keyProduce)
 	}
 	if txn != nil {
 		c.transaction = &shard.Admission{TransactionalID: string(txn), Adds: c.version >= 12}
@@ -200,7 +201,7 @@ func (c *produceCall) readAll(req *server.Request) {
 			}
 		}
 		t.parts = max(r.count(1), 0)
-		allowed := c.may.all() || topic == nil && c.version >= 13 || c.may.may(acl.Write, acl.Topic, t.nameOr(topic))
+		allowed := c.may.All() || topic == nil && c.version >= 13 || c.may.May(acl.Write, acl.Topic, t.nameOr(topic))
 		for range t.parts {
 			index, records := r.Int32(), r.bytes()
 			mirror := r.mirrorTag()
@@ -209,7 +210,7 @@ func (c *produceCall) readAll(req *server.Request) {
 			case denied:
 				c.parts[c.read].code = kafka.ErrTransactionalIDAuthorizationFailed
 			case !allowed:
-				c.may.auditDenied(keyProduce)
+				c.may.AuditDenied(keyProduce)
 				c.parts[c.read].code = kafka.ErrTopicAuthorizationFailed
 			case mirror != nil:
 				c.mirrorPart(req, topic, mirror, records)

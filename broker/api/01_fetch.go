@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/internal/fetchsession"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
@@ -41,13 +42,13 @@ type fetchCall struct {
 	listener string
 	req      fetchRequest
 	img      *metaimage.Image
-	may      callerAccess
+	may      access.Permissions
 	session  fetchsession.Context
 	parts    []fetchPartition
 	sends    []*shard.Fetch // by shard index; messages without parts are not sent
 	shards   int            // number of shards queried
 	encoder  fetchEncoder
-	turn     fetchTurn
+	turn     access.FetchTurn
 	early    bool // the fetch arrived while throttled and gets no records
 
 	wait     *shard.FetchWait
@@ -117,10 +118,13 @@ func (h *Handler) fetch(req *server.Request) (server.Body, bool, error) {
 		return c.errorResponse(code), false, nil
 	}
 	defer c.session.End()
-	payer := h.payerOf(req)
-	begun := payer.worked(req)
-	c.admitFetch(payer)
-	member := h.limitMemberFetch(req.Conn, &c.req.maxBytes)
+	payer := h.quotas.PayerOf(req)
+	begun := payer.Worked(req)
+	c.early = h.quotas.AdmitFetch(payer, &c.turn, &c.req.maxBytes)
+	if c.early {
+		c.req.maxWaitMs = 0
+	}
+	member := h.tenants.LimitMemberFetch(req.Conn, &c.req.maxBytes)
 	c.begin()
 	if !c.gather(req) {
 		return nil, false, errConnectionGone
@@ -129,8 +133,10 @@ func (h *Handler) fetch(req *server.Request) (server.Body, bool, error) {
 		c.auditRedirects()
 	}
 	body := c.respond()
-	if payer.limits != nil || member != nil {
-		c.encoder.throttle(max(c.payFetch(payer), h.payTime(payer, req, begun), h.chargeMemberFetch(req.Conn, member, int(c.encoder.bytes()))))
+	if payer.Charged() || member != nil {
+		size := c.encoder.bytes()
+		c.encoder.throttle(max(h.quotas.PayFetch(payer, &c.turn, c.early, size), h.quotas.PayTime(payer, req, begun),
+			h.tenants.ChargeMemberFetch(req.Conn, member, int(size))))
 	}
 	c.req.trim()
 	return body, false, nil
@@ -187,14 +193,14 @@ func (c *fetchCall) assign(i int, p *fetchPartition) (shardIndex int) {
 		if c.req.Version < 13 {
 			p.code = kafka.ErrUnknownTopicOrPartition
 		}
-		if !c.may.all() && c.req.Version < 13 && !c.may.may(acl.Read, acl.Topic, p.name) {
+		if !c.may.All() && c.req.Version < 13 && !c.may.May(acl.Read, acl.Topic, p.name) {
 			p.code = kafka.ErrTopicAuthorizationFailed // do not reveal whether the topic exists
 		}
 		return watchedNone
 	}
-	if !c.may.all() && !c.may.may(acl.Read, acl.Topic, p.topic.Name) {
+	if !c.may.All() && !c.may.May(acl.Read, acl.Topic, p.topic.Name) {
 		p.code = kafka.ErrTopicAuthorizationFailed
-		c.may.auditDenied(keyFetch)
+		c.may.AuditDenied(keyFetch)
 		return watchedNone
 	}
 	if p.handle, p.code = c.h.topicHandle(p.topic, p.index); p.handle == nil {

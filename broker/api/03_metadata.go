@@ -7,19 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/server"
 )
 
-// Authorized operations, as bit sets indexed by Kafka's operation codes. Without an authorizer, all
-// operations are allowed.
-const (
-	operationsUnknown = -2147483648 // not requested
-	operationsGroup   = 1<<3 | 1<<6 | 1<<8 | 1<<10 | 1<<11
-	operationsTopic   = 1<<3 | 1<<4 | 1<<5 | 1<<6 | 1<<7 | 1<<8 | 1<<10 | 1<<11
-	operationsCluster = 1<<5 | 1<<7 | 1<<8 | 1<<9 | 1<<10 | 1<<11 | 1<<12
-)
+// operationsUnknown means that the client did not request the authorized operations.
+const operationsUnknown = -2147483648
 
 // errStopping closes a connection that requests metadata from a stopping broker, so that the client
 // asks another broker. A stopping broker no longer follows the metadata log, and a slow disk can
@@ -65,19 +60,19 @@ func (h *Handler) metadata(req *server.Request, r *kmsg.MetadataRequest) kmsg.Re
 	resp.ClusterID = &h.cfg.ClusterID
 	resp.ControllerID = h.someController(img)
 	if r.Version <= 10 && r.IncludeClusterAuthorizedOperations {
-		resp.AuthorizedOperations = may.clusterOperations()
+		resp.AuthorizedOperations = may.ClusterOperations()
 	}
 	defer func() {
 		for i := range resp.Topics {
 			t := &resp.Topics[i] // as in Kafka, the topic need not exist
 			if r.IncludeTopicAuthorizedOperations && t.Topic != nil && t.ErrorCode != int16(kafka.ErrTopicAuthorizationFailed) {
-				t.AuthorizedOperations = may.operations(acl.Topic, *t.Topic)
+				t.AuthorizedOperations = may.Operations(acl.Topic, *t.Topic)
 			}
 		}
 	}()
 	if wantsAllTopics(r) {
 		for _, t := range img.Topics() {
-			if may.may(acl.Describe, acl.Topic, t.Name) {
+			if may.May(acl.Describe, acl.Topic, t.Name) {
 				resp.Topics = append(resp.Topics, metadataTopic(img, t, listener, r.Version))
 			}
 		}
@@ -101,12 +96,12 @@ func wantsAllTopics(r *kmsg.MetadataRequest) bool {
 // deniedTopic returns the authorization error for a topic that the caller may not describe, or for
 // a topic that the request would create although the caller may not. If the topic was requested by
 // ID, the result has no name.
-func deniedTopic(may *callerAccess, requested kmsg.MetadataRequestTopic, creates bool) (out kmsg.MetadataResponseTopic, denied bool) {
+func deniedTopic(may *access.Permissions, requested kmsg.MetadataRequestTopic, creates bool) (out kmsg.MetadataResponseTopic, denied bool) {
 	name := deref(requested.Topic)
-	if may.all() || may.mayTopic(acl.Describe, name, requested.TopicID) && (!creates || mayCreateTopic(may, name)) {
+	if may.All() || may.MayTopic(acl.Describe, name, requested.TopicID) && (!creates || mayCreateTopic(may, name)) {
 		return out, false
 	}
-	may.auditDenied(3)
+	may.AuditDenied(3)
 	out = kmsg.NewMetadataResponseTopic()
 	out.ErrorCode, out.Topic, out.TopicID = int16(kafka.ErrTopicAuthorizationFailed), requested.Topic, requested.TopicID
 	return out, true
@@ -237,7 +232,7 @@ func orEmpty(ids []int32) []int32 {
 
 // createMissing schedules the creation of the requested topics that do not exist, if that is
 // allowed.
-func (h *Handler) createMissing(img *metaimage.Image, may *callerAccess, r *kmsg.MetadataRequest) {
+func (h *Handler) createMissing(img *metaimage.Image, may *access.Permissions, r *kmsg.MetadataRequest) {
 	if !h.autoCreates(r) {
 		return
 	}
@@ -263,8 +258,8 @@ func isMissing(img *metaimage.Image, t kmsg.MetadataRequestTopic) bool {
 }
 
 // mayCreateTopic reports whether the caller has the Create permission for the cluster or the topic.
-func mayCreateTopic(may *callerAccess, name string) bool {
-	return may.all() || may.mayCluster(acl.Create) || may.may(acl.Create, acl.Topic, name)
+func mayCreateTopic(may *access.Permissions, name string) bool {
+	return may.All() || may.MayCluster(acl.Create) || may.May(acl.Create, acl.Topic, name)
 }
 
 // mayAutoCreate reports whether a client request may trigger the creation of a topic with this

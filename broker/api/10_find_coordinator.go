@@ -5,6 +5,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/coord"
+	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/server"
@@ -38,23 +39,23 @@ func (h *Handler) findCoordinator(req *server.Request, r *kmsg.FindCoordinatorRe
 
 // deniedCoordinator returns the authorization error if the principal may not look up this
 // coordinator. ok is true if the lookup is allowed.
-func deniedCoordinator(may *callerAccess, kind int8, key string) (out kmsg.FindCoordinatorResponseCoordinator, ok bool) {
+func deniedCoordinator(may *access.Permissions, kind int8, key string) (out kmsg.FindCoordinatorResponseCoordinator, ok bool) {
 	of := acl.Group
 	switch kind {
 	case kafka.CoordinatorGroup:
-		ok = may.may(acl.Describe, of, key)
+		ok = may.May(acl.Describe, of, key)
 	case kafka.CoordinatorTxn:
 		of = acl.TransactionalID
-		ok = may.may(acl.Describe, of, key)
+		ok = may.May(acl.Describe, of, key)
 	default:
 		of = acl.Cluster
-		ok = may.mayCluster(acl.ClusterAction)
+		ok = may.MayCluster(acl.ClusterAction)
 	}
 	out = kmsg.NewFindCoordinatorResponseCoordinator()
 	out.Key, out.NodeID, out.Port = key, -1, -1
-	out.ErrorCode, out.ErrorMessage = int16(denied(of)), ptr(deniedText(denied(of)))
+	out.ErrorCode, out.ErrorMessage = int16(access.DeniedCode(of)), ptr(access.DeniedText(access.DeniedCode(of)))
 	if !ok {
-		may.auditDenied(10)
+		may.AuditDenied(10)
 	}
 	return out, ok
 }

@@ -4,6 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/broker/internal/access"
+	"github.com/moldau/moldau/broker/internal/errorresponse"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/server"
@@ -16,12 +18,12 @@ const noAuthorizer = "No Authorizer is configured."
 
 // describeACLs handles DescribeAcls (key 29) from this node's metadata.
 func (h *Handler) describeACLs(_ *server.Request, r *kmsg.DescribeACLsRequest) kmsg.Response {
-	return h.cfg.Access.describeACLs(h.cfg.Manager.Image(), r)
+	return describeACLs(h.cfg.Access, h.cfg.Manager.Image(), r)
 }
 
-func (a *Access) describeACLs(img *metaimage.Image, r *kmsg.DescribeACLsRequest) kmsg.Response {
+func describeACLs(a *Access, img *metaimage.Image, r *kmsg.DescribeACLsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeACLsResponse()
-	if !a.authorizes() {
+	if !access.Enabled(a) {
 		resp.ErrorCode, resp.ErrorMessage = int16(kafka.ErrSecurityDisabled), ptr(noAuthorizer)
 		return resp
 	}
@@ -62,8 +64,8 @@ func (a *Access) describeACLs(img *metaimage.Image, r *kmsg.DescribeACLsRequest)
 
 // alterACLs handles CreateAcls and DeleteAcls (keys 30 and 31).
 func (h *Handler) alterACLs(req *server.Request, r kmsg.Request) kmsg.Response {
-	if !h.cfg.Access.authorizes() {
-		return failed(r, kafka.ErrSecurityDisabled, noAuthorizer)
+	if !access.Enabled(h.cfg.Access) {
+		return errorresponse.New(r, kafka.ErrSecurityDisabled, noAuthorizer)
 	}
 	return h.forwardFor(req, r)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/quota"
 	"github.com/moldau/moldau/broker/server"
@@ -83,7 +84,7 @@ func (h *ControllerHandler) handleEnvelope(req *server.Request, e *kmsg.Envelope
 		return out
 	}
 	host, _ := netip.AddrFromSlice(e.ClientHostAddress)
-	may := h.access.callerAccess(acl.Caller{Principal: who, Host: host.String()}, h.image())
+	may := access.OfCaller(h.access, acl.Caller{Principal: who, Host: host.String()}, h.image())
 	resp := h.serveAuthorized(req, &may, &quota.Payer{User: who.Name, ClientID: client}, inner)
 	if resp == nil {
 		return nil

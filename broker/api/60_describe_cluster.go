@@ -25,7 +25,7 @@ func (h *Handler) describeCluster(req *server.Request, r *kmsg.DescribeClusterRe
 	resp := kmsg.NewPtrDescribeClusterResponse()
 	if r.IncludeClusterAuthorizedOperations {
 		may := h.accessFor(req)
-		resp.ClusterAuthorizedOperations = may.clusterOperations()
+		resp.ClusterAuthorizedOperations = may.ClusterOperations()
 	}
 	if r.Version >= 1 && r.EndpointType != endpointTypeBroker {
 		resp.ErrorCode = int16(kafka.ErrUnsupportedEndpointType)

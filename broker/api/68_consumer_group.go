@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/group"
+	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/server"
@@ -25,29 +26,6 @@ func (h *Handler) consumerGroupHeartbeat(req *server.Request, r *kmsg.ConsumerGr
 		return group.Refuse(r, kafka.ErrUnsupportedVersion)
 	}
 	return h.callGroup(req, r, r.Group)
-}
-
-// authorizeConsumerGroupHeartbeat requires Read on the group and Describe on each subscribed topic.
-// The coordinator authorizes the topics of a regular expression.
-func authorizeConsumerGroupHeartbeat() authorizeFunc {
-	ofGroup := groupOf(acl.Read, func(r *kmsg.ConsumerGroupHeartbeatRequest) string { return r.Group })
-	return func(r *callerAccess, req kmsg.Request) decision {
-		if v := ofGroup(r, req); v.denial != nil {
-			return v
-		}
-		for _, name := range req.(*kmsg.ConsumerGroupHeartbeatRequest).SubscribedTopicNames {
-			if !r.may(acl.Describe, acl.Topic, name) {
-				r.auditDenied(req.Key())
-				return decision{denial: group.Refuse(req, kafka.ErrTopicAuthorizationFailed)}
-			}
-		}
-		return decision{}
-	}
-}
-
-func authorizeConsumerGroupDescribe() authorizeFunc {
-	return each(acl.Group, func(r *kmsg.ConsumerGroupDescribeRequest) *[]string { return &r.Groups },
-		func(r *callerAccess, name *string) bool { return r.may(acl.Describe, acl.Group, *name) })
 }
 
 // consumerGroupDescribe handles ConsumerGroupDescribe (key 69).
@@ -73,22 +51,22 @@ func (h *Handler) consumerGroupDescribe(req *server.Request, r *kmsg.ConsumerGro
 		switch {
 		case g.Group == "":
 			g = group.Refuse(bodies[i], kafka.ErrInvalidGroupID).(*kmsg.ConsumerGroupDescribeResponse).Groups[0]
-		case !may.mayDescribeAssignments(g.Members):
-			may.auditDenied(r.Key())
+		case !mayDescribeMembers(&may, g.Members):
+			may.AuditDenied(r.Key())
 			g = group.Refuse(bodies[i], kafka.ErrTopicAuthorizationFailed).(*kmsg.ConsumerGroupDescribeResponse).Groups[0]
 			g.ErrorMessage = new("The group has described topic(s) that the client is not authorized to describe.")
 		case g.ErrorCode == 0 && r.IncludeAuthorizedOperations:
-			g.AuthorizedOperations = may.operations(acl.Group, g.Group)
+			g.AuthorizedOperations = may.Operations(acl.Group, g.Group)
 		}
 		resp.Groups = append(resp.Groups, g)
 	}
 	return resp
 }
 
-// mayDescribeAssignments reports whether the caller may describe every topic that is assigned to the
+// mayDescribeMembers reports whether the caller may describe every topic that is assigned to the
 // members.
-func (r *callerAccess) mayDescribeAssignments(members []kmsg.ConsumerGroupDescribeResponseGroupMember) bool {
-	hidden := func(t kmsg.AssignmentTopicPartition) bool { return !r.may(acl.Describe, acl.Topic, t.Topic) }
+func mayDescribeMembers(r *access.Permissions, members []kmsg.ConsumerGroupDescribeResponseGroupMember) bool {
+	hidden := func(t kmsg.AssignmentTopicPartition) bool { return !r.May(acl.Describe, acl.Topic, t.Topic) }
 	return !slices.ContainsFunc(members, func(mb kmsg.ConsumerGroupDescribeResponseGroupMember) bool {
 		return slices.ContainsFunc(mb.Assignment.TopicPartitions, hidden) || slices.ContainsFunc(mb.TargetAssignment.TopicPartitions, hidden)
 	})

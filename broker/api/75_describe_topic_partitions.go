@@ -31,15 +31,15 @@ func (h *Handler) describeTopicPartitions(req *server.Request, r *kmsg.DescribeT
 	for _, name := range describedNames(img, r, from) {
 		t := img.TopicByName(name)
 		out := kmsg.NewDescribeTopicPartitionsResponseTopic()
-		if !may.may(acl.Describe, acl.Topic, name) {
+		if !may.May(acl.Describe, acl.Topic, name) {
 			if len(r.Topics) > 0 {
-				may.auditDenied(75)
+				may.AuditDenied(75)
 				out.Topic, out.ErrorCode = ptr(name), int16(kafka.ErrTopicAuthorizationFailed)
 				resp.Topics = append(resp.Topics, out)
 			}
 			continue
 		}
-		out.Topic, out.AuthorizedOperations = ptr(name), may.operations(acl.Topic, name)
+		out.Topic, out.AuthorizedOperations = ptr(name), may.Operations(acl.Topic, name)
 		if t == nil {
 			out.ErrorCode = int16(kafka.ErrUnknownTopicOrPartition)
 			if !validTopicName(name) {

@@ -28,21 +28,19 @@ func (h *Handler) shareFetch(req *server.Request) (server.Body, bool, error) {
 	h.gate.leave(n) // the request waits for other clients
 	r := decoded.(*kmsg.ShareFetchRequest)
 	c := h.newShareCall(req, r.GroupID, r.MemberID, r.ShareSessionEpoch, r.IsRenewAck)
-	payer := h.payerOf(req)
-	begun := payer.worked(req)
+	payer := h.quotas.PayerOf(req)
+	begun := payer.Worked(req)
 	req.Release()
 	ss, code, message := c.beginFetch(r, req.Conn.Closed())
 	if ss == nil {
 		return &kmsg.ShareFetchResponse{Version: r.Version, ErrorCode: int16(code), ErrorMessage: nullable(message)}, false, nil
 	}
-	member := h.limitMemberFetch(req.Conn, &r.MaxBytes)
+	member := h.tenants.LimitMemberFetch(req.Conn, &r.MaxBytes)
 	f := &leader.Fetch{
 		Acks: c.acks, MaxWait: min(millis(r.MaxWaitMillis), waitMax), MaxBytes: h.cfg.Keys.ResponseBytes(h.responseBudget(r.MaxBytes).left),
 		MaxRecords: int64(r.MaxRecords), BatchSize: int64(r.BatchSize), Exact: r.ShareAcquireMode == 1, Allowed: c.mayRead, Gone: req.Conn.Closed(),
 	}
-	if limit, who, ok := payer.find(quota.Fetch); ok {
-		f.MaxBytes = int(min(float64(f.MaxBytes), max(1, h.quotas.fetchAllowance(who, limit, h.cfg.Clock.Mono()))))
-	}
+	f.MaxBytes = h.quotas.LimitShareFetch(payer, f.MaxBytes)
 	f.MinBytes = min(int(r.MinBytes), f.MaxBytes)
 	if r.ShareSessionEpoch == leader.EpochClose {
 		f.MaxRecords = 0
@@ -52,8 +50,9 @@ func (h *Handler) shareFetch(req *server.Request) (server.Body, bool, error) {
 	req.Waited(since)
 	c.end(ss)
 	e := c.encodeFetch(results)
-	if size := e.bytes(); payer.limits != nil || member != nil {
-		e.throttle(max(h.pay(payer, quota.Fetch, float64(size)), h.payTime(payer, req, begun), h.chargeMemberFetch(req.Conn, member, int(size))))
+	if size := e.bytes(); payer.Charged() || member != nil {
+		e.throttle(max(h.quotas.Pay(payer, quota.Fetch, float64(size)), h.quotas.PayTime(payer, req, begun),
+			h.tenants.ChargeMemberFetch(req.Conn, member, int(size))))
 	}
 	return e, false, nil
 }
@@ -94,10 +93,10 @@ func (c *shareCall) beginFetch(r *kmsg.ShareFetchRequest, gone <-chan struct{}) 
 
 // mayRead reports whether the client may read a topic, and audits a denial.
 func (c *shareCall) mayRead(topic string) bool {
-	if c.may.all() || c.may.may(acl.Read, acl.Topic, topic) {
+	if c.may.All() || c.may.May(acl.Read, acl.Topic, topic) {
 		return true
 	}
-	c.may.auditDenied(c.key)
+	c.may.AuditDenied(c.key)
 	return false
 }
 

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/internal/share/leader"
 	"github.com/moldau/moldau/broker/internal/share/window"
 	"github.com/moldau/moldau/broker/kafka"
@@ -60,7 +61,7 @@ type shareCall struct {
 	h        *Handler
 	key      int16
 	listener string
-	may      callerAccess
+	may      access.Permissions
 	session  leader.Request
 	typeMax  int8 // the highest valid acknowledgement type
 	acks     []leader.Acks
@@ -86,8 +87,8 @@ func (c *shareCall) check() (kafka.ErrorCode, string) {
 		return kafka.ErrUnsupportedVersion, ""
 	case c.session.Group == "":
 		return kafka.ErrInvalidRequest, "Invalid group id in the request."
-	case !c.may.may(acl.Read, acl.Group, c.session.Group):
-		c.may.auditDenied(c.key)
+	case !c.may.May(acl.Read, acl.Group, c.session.Group):
+		c.may.AuditDenied(c.key)
 		return kafka.ErrGroupAuthorizationFailed, ""
 	case c.session.Member == "" || len(c.session.Member) > shareMemberIDMax:
 		return kafka.ErrInvalidRequest, "Invalid member id in the request."

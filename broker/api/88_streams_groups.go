@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/group"
+	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/server"
@@ -20,19 +21,6 @@ import (
 func (h *Handler) streamsEnabled() bool {
 	img := h.cfg.Manager.Image()
 	return img.Feature(metaimage.FeatureStreamsVersion) >= 1 && config.ListsProtocol(h.cfg.Layers(img, ""), "streams")
-}
-
-func authorizeStreamsHeartbeat() authorizeFunc {
-	ofTopics := func(r *callerAccess, req kmsg.Request) decision {
-		for _, name := range group.StreamsTopics(req.(*kmsg.StreamsGroupHeartbeatRequest)) {
-			if !r.may(acl.Describe, acl.Topic, name) {
-				r.auditDenied(req.Key())
-				return decision{denial: group.Refuse(req, kafka.ErrTopicAuthorizationFailed)}
-			}
-		}
-		return decision{}
-	}
-	return authorizeAll(groupOf(acl.Read, func(r *kmsg.StreamsGroupHeartbeatRequest) string { return r.Group }), ofTopics)
 }
 
 // streamsHeartbeat handles StreamsGroupHeartbeat (key 88). If the group's internal topics are
@@ -77,8 +65,8 @@ func (h *Handler) createStreamsTopics(req *server.Request, topics []kmsg.CreateT
 	may := h.accessFor(req)
 	var denied []string
 	for _, t := range topics {
-		if !may.mayCluster(acl.Create) && !may.may(acl.Create, acl.Topic, t.Topic) {
-			may.auditDenied(kmsg.CreateTopics.Int16())
+		if !may.MayCluster(acl.Create) && !may.May(acl.Create, acl.Topic, t.Topic) {
+			may.AuditDenied(kmsg.CreateTopics.Int16())
 			denied = append(denied, t.Topic)
 		}
 	}
@@ -87,7 +75,7 @@ func (h *Handler) createStreamsTopics(req *server.Request, topics []kmsg.CreateT
 	}
 	create := &kmsg.CreateTopicsRequest{Version: 7, Topics: slices.Clone(topics), TimeoutMillis: timeoutMs}
 	resp := h.forwardFor(req, create).(*kmsg.CreateTopicsResponse)
-	may.auditChange(create, resp)
+	may.AuditChange(create, resp)
 	var failures []string
 	for _, t := range resp.Topics {
 		if code := kafka.ErrorCode(t.ErrorCode); code != kafka.ErrNone && code != kafka.ErrTopicAlreadyExists {
@@ -124,10 +112,10 @@ func (h *Handler) describeStreamsGroups(req *server.Request, r *kmsg.StreamsGrou
 		one := *r
 		one.Groups = []string{id}
 		denied := func(code kafka.ErrorCode) kmsg.StreamsGroupDescribeResponseGroup {
-			may.auditDenied(r.Key())
+			may.AuditDenied(r.Key())
 			return group.Refuse(&one, code).(*kmsg.StreamsGroupDescribeResponse).Groups[0]
 		}
-		if !may.may(acl.Describe, acl.Group, id) {
+		if !may.May(acl.Describe, acl.Group, id) {
 			resp.Groups = append(resp.Groups, denied(kafka.ErrGroupAuthorizationFailed))
 			continue
 		}
@@ -141,20 +129,20 @@ func (h *Handler) describeStreamsGroups(req *server.Request, r *kmsg.StreamsGrou
 			described = denied(kafka.ErrTopicAuthorizationFailed)
 			described.ErrorMessage = ptr("The described group uses topics that the client is not authorized to describe.")
 		case described.ErrorCode == 0 && r.IncludeAuthorizedOperations:
-			described.AuthorizedOperations = may.operations(acl.Group, id)
+			described.AuthorizedOperations = may.Operations(acl.Group, id)
 		}
 		resp.Groups = append(resp.Groups, described)
 	}
 	return resp
 }
 
-func mayDescribeTopology(may *callerAccess, t *kmsg.StreamsGroupDescribeResponseGroupTopology) bool {
+func mayDescribeTopology(may *access.Permissions, t *kmsg.StreamsGroupDescribeResponseGroupTopology) bool {
 	for _, s := range t.Subtopologies {
 		names := slices.Concat(s.SourceTopics, s.RepartitionSinkTopics)
 		for _, internal := range slices.Concat(s.RepartitionSourceTopics, s.StateChangelogTopics) {
 			names = append(names, internal.Topic)
 		}
-		if slices.ContainsFunc(names, func(name string) bool { return !may.may(acl.Describe, acl.Topic, name) }) {
+		if slices.ContainsFunc(names, func(name string) bool { return !may.May(acl.Describe, acl.Topic, name) }) {
 			return false
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
@@ -33,14 +34,14 @@ func (h *Handler) describeShareGroupOffsets(req *server.Request, r *kmsg.Describ
 		switch {
 		case !h.sharesEnabled():
 			g.ErrorCode = int16(kafka.ErrUnsupportedVersion)
-		case !may.may(acl.Describe, acl.Group, asked.GroupID):
-			may.auditDenied(req.Key)
+		case !may.May(acl.Describe, acl.Group, asked.GroupID):
+			may.AuditDenied(req.Key)
 			g.ErrorCode = int16(kafka.ErrGroupAuthorizationFailed)
 		case asked.GroupID == "":
 			g.ErrorCode = int16(kafka.ErrInvalidGroupID)
 		case asked.Topics == nil:
 			g = h.sharePartitionsOf(asked.GroupID)
-			g.Topics = slices.DeleteFunc(g.Topics, func(t shareOffsetsTopic) bool { return !may.may(acl.Describe, acl.Topic, t.Topic) })
+			g.Topics = slices.DeleteFunc(g.Topics, func(t shareOffsetsTopic) bool { return !may.May(acl.Describe, acl.Topic, t.Topic) })
 		default:
 			g.Topics = h.listedSharePartitions(&may, asked.Topics)
 		}
@@ -61,13 +62,13 @@ func (h *Handler) sharePartitionsOf(groupID string) shareOffsetsGroup {
 	return shareOffsetsGroup{GroupID: groupID, ErrorCode: int16(kafka.ErrNotCoordinator)}
 }
 
-func (h *Handler) listedSharePartitions(may *callerAccess, topics []kmsg.DescribeShareGroupOffsetsRequestGroupTopic) (out []shareOffsetsTopic) {
+func (h *Handler) listedSharePartitions(may *access.Permissions, topics []kmsg.DescribeShareGroupOffsetsRequestGroupTopic) (out []shareOffsetsTopic) {
 	img := h.cfg.Manager.Image()
 	for _, asked := range topics {
 		t, p := shareOffsetsTopic{Topic: asked.Topic}, shareOffsetsPartition{StartOffset: -1, Lag: -1}
-		if !may.may(acl.Describe, acl.Topic, asked.Topic) {
-			may.auditDenied(int16(kmsg.DescribeShareGroupOffsets))
-			p.ErrorCode, p.ErrorMessage = int16(kafka.ErrTopicAuthorizationFailed), ptr(deniedText(kafka.ErrTopicAuthorizationFailed))
+		if !may.May(acl.Describe, acl.Topic, asked.Topic) {
+			may.AuditDenied(int16(kmsg.DescribeShareGroupOffsets))
+			p.ErrorCode, p.ErrorMessage = int16(kafka.ErrTopicAuthorizationFailed), ptr(access.DeniedText(kafka.ErrTopicAuthorizationFailed))
 		} else if topic := img.TopicByName(asked.Topic); topic != nil {
 			t.TopicID = topic.ID
 		}

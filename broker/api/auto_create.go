@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/internal/errorresponse"
 	"github.com/moldau/moldau/broker/kafka"
 )
 
@@ -76,7 +77,7 @@ func (h *Handler) CreateWanted(stop <-chan struct{}) {
 func (h *Handler) send(r kmsg.Request) kmsg.Response {
 	resp, err := h.cfg.Controllers.Forward(r)
 	if err != nil {
-		return failed(r, codeOf(err, kafka.ErrNotController), err.Error())
+		return errorresponse.New(r, codeOf(err, kafka.ErrNotController), err.Error())
 	}
 	return resp
 }

@@ -4,6 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/broker/internal/access"
+	"github.com/moldau/moldau/broker/internal/errorresponse"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
@@ -17,14 +19,14 @@ func (h *Handler) backup(req *server.Request, r *kmsg.DescribeClusterRequest) km
 		return nil
 	}
 	if req != nil {
-		if may := h.accessFor(req); !may.mayCluster(backupPermission(op)) {
-			may.auditDenied(req.Key)
-			return deniedResponse(r, acl.Cluster)
+		if may := h.accessFor(req); !may.MayCluster(backupPermission(op)) {
+			may.AuditDenied(req.Key)
+			return access.DeniedResponse(r, acl.Cluster)
 		}
 	}
 	result, err := h.cfg.Backup(op, body)
 	if err != nil {
-		return failed(r, kafka.ErrUnknownServerError, err.Error())
+		return errorresponse.New(r, kafka.ErrUnknownServerError, err.Error())
 	}
 	return backupapi.NewResponse(result)
 }

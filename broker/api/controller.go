@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/broker/internal/access"
+	"github.com/moldau/moldau/broker/internal/errorresponse"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/quota"
@@ -90,7 +92,7 @@ func (h *ControllerHandler) Serve(req *server.Request) (server.Body, bool, error
 		}
 		return nil, false, server.Refused{Text: fmt.Sprintf("%s v%d is not supported on controller listeners", kmsg.NameForKey(req.Key), req.Version)}
 	}
-	if body, taken, err := h.logins.gate(h.guard, req); taken || err != nil {
+	if body, taken, err := access.Gate(h.logins, h.guard, req); taken || err != nil {
 		return body, false, err
 	}
 	decoded, n, err := decode(h.guard, &h.gate, req)
@@ -98,15 +100,15 @@ func (h *ControllerHandler) Serve(req *server.Request) (server.Body, bool, error
 		return nil, false, err
 	}
 	defer h.gate.leave(n)
-	may := h.access.accessFor(req.Conn, h.image)
+	may := access.OfConn(h.access, req.Conn, h.image)
 	payer := &quota.Payer{User: req.Conn.Principal.Name, ClientID: string(req.ClientID)}
-	if may.mayCluster(acl.ClusterAction) {
-		may.by = nil // a broker, which could forward a request for any principal
+	if may.MayCluster(acl.ClusterAction) {
+		may.Exempt() // a broker, which could forward a request for any principal
 		if h.fromBroker(req) && !changesToken(req.Key) {
 			payer = nil
 		}
 		if string(req.ClientID) == kafka.BrokerClientID { // the broker has already audited its clients' requests
-			may.trail = nil
+			may.SkipAudit()
 		}
 	}
 	h.prepareAudit(&may, req.Key)
@@ -114,20 +116,16 @@ func (h *ControllerHandler) Serve(req *server.Request) (server.Body, bool, error
 	if resp == nil {
 		return nil, false, errControllerGone
 	}
-	applyThrottle(req.Conn, resp)
+	access.ApplyThrottle(req.Conn, resp)
 	resp.SetVersion(req.Version)
 	return resp, false, nil
 }
 
 // prepareAudit ensures that the audit entry of a change names its resources. Authorization checks
 // record the resources, so they must run even for a caller that is allowed everything.
-func (h *ControllerHandler) prepareAudit(may *callerAccess, key int16) {
-	if may.trail == nil {
-		return
-	}
-	may.trail.allowed = nil // discard the check for whether the caller is a broker
-	if may.by == nil && h.access.authorizes() && h.rules.byKey[key].changes() {
-		may.by = &acl.Authorizer{Rules: acl.Compile(nil), SuperUsers: []acl.Principal{may.who.Principal}}
+func (h *ControllerHandler) prepareAudit(may *access.Permissions, key int16) {
+	if may.Audited() { // discard the check for whether the caller is a broker
+		may.RestartAudit(access.Enabled(h.access) && h.rules.byKey[key].changes())
 	}
 }
 
@@ -135,62 +133,62 @@ func (h *ControllerHandler) prepareAudit(may *callerAccess, key int16) {
 // request. Without an authorizer every caller may act as a broker, so the client ID decides. A
 // caller that forges the client ID could equally send an envelope with another principal.
 func (h *ControllerHandler) fromBroker(req *server.Request) bool {
-	return req.Conn.Trusted || h.access.authorizes() || string(req.ClientID) == kafka.BrokerClientID
+	return req.Conn.Trusted || access.Enabled(h.access) || string(req.ClientID) == kafka.BrokerClientID
 }
 
 // serveAuthorized authorizes a request and handles the permitted parts. It returns nil if the
 // connection has closed.
-func (h *ControllerHandler) serveAuthorized(req *server.Request, may *callerAccess, by *quota.Payer, r kmsg.Request) kmsg.Response {
-	var v decision
+func (h *ControllerHandler) serveAuthorized(req *server.Request, may *access.Permissions, by *quota.Payer, r kmsg.Request) kmsg.Response {
+	var v access.Decision
 	rule := h.rules.byKey[r.Key()]
-	if rule.authorize != nil && !may.all() {
-		if v = rule.authorize(may, r); v.denial != nil {
-			may.auditDeniedOnce(r.Key())
-			return v.denial
+	if rule.authorize != nil && !may.All() {
+		if v = rule.authorize(may, r); v.Denial != nil {
+			may.AuditDeniedOnce(r.Key())
+			return v.Denial
 		}
 	}
 	resp := h.handle(req, may, by, r)
 	if rule.changes() && resp != nil {
-		may.auditChange(r, resp)
+		may.AuditChange(r, resp)
 	}
-	if resp != nil && v.amend != nil {
-		v.amend(resp)
+	if resp != nil && v.Amend != nil {
+		v.Amend(resp)
 	}
 	return resp
 }
 
-func (h *ControllerHandler) handle(req *server.Request, may *callerAccess, by *quota.Payer, decoded kmsg.Request) kmsg.Response {
+func (h *ControllerHandler) handle(req *server.Request, may *access.Permissions, by *quota.Payer, decoded kmsg.Request) kmsg.Response {
 	switch r := decoded.(type) {
 	case *kmsg.ApiVersionsRequest:
 		return h.apiVersions(r)
 	case *kmsg.EnvelopeRequest:
-		if in, ok := req.Conn.Login.(*login); ok && in.byToken { // an envelope could create further tokens
-			return failed(r, kafka.ErrClusterAuthorizationFailed, "")
+		if access.UsesToken(req.Conn) { // an envelope could create further tokens
+			return errorresponse.New(r, kafka.ErrClusterAuthorizationFailed, "")
 		}
 		return h.handleEnvelope(req, r)
 	case *kmsg.DescribeACLsRequest:
-		return h.access.describeACLs(h.image(), r)
+		return describeACLs(h.access, h.image(), r)
 	case *kmsg.CreateACLsRequest, *kmsg.DeleteACLsRequest:
-		if !h.access.authorizes() {
-			return failed(r, kafka.ErrSecurityDisabled, noAuthorizer)
+		if !access.Enabled(h.access) {
+			return errorresponse.New(r, kafka.ErrSecurityDisabled, noAuthorizer)
 		}
 	case *kmsg.DescribeDelegationTokenRequest:
 		if req.Key == keyEnvelope { // brokers describe tokens themselves
-			return failed(r, kafka.ErrInvalidRequest, "")
+			return errorresponse.New(r, kafka.ErrInvalidRequest, "")
 		}
-		own := h.access.accessFor(req.Conn, h.image) // ClusterAction does not allow reading the HMACs
-		return h.logins.describeTokens(req.Conn, &own, h.image(), r)
+		own := access.OfConn(h.access, req.Conn, h.image) // ClusterAction does not allow reading the HMACs
+		return access.DescribeTokens(h.logins, req.Conn, &own, h.image(), r)
 	case *kmsg.CreateDelegationTokenRequest, *kmsg.RenewDelegationTokenRequest, *kmsg.ExpireDelegationTokenRequest:
 		if req.Key != keyEnvelope { // otherwise the broker has authorized the request
-			own := h.access.accessFor(req.Conn, h.image)
-			return h.logins.changeToken(req.Conn, &own, h.image(), r, func() kmsg.Response { return h.dispatch(req, by, r) })
+			own := access.OfConn(h.access, req.Conn, h.image)
+			return access.ChangeToken(h.logins, req.Conn, &own, h.image(), r, func() kmsg.Response { return h.dispatch(req, by, r) })
 		}
 	case *kmsg.BrokerHeartbeatRequest:
 		h.recordHeartbeat(req.Conn, session{r.BrokerID, r.BrokerEpoch})
 	}
 	resp := h.dispatch(req, by, decoded)
 	if r, ok := resp.(*kmsg.DescribeClusterResponse); ok && r.ErrorCode == 0 && decoded.(*kmsg.DescribeClusterRequest).IncludeClusterAuthorizedOperations {
-		r.ClusterAuthorizedOperations = may.clusterOperations()
+		r.ClusterAuthorizedOperations = may.ClusterOperations()
 	}
 	return resp
 }
@@ -203,7 +201,7 @@ func (h *ControllerHandler) dispatch(req *server.Request, by *quota.Payer, decod
 	held := req.Frame.Slice(nil) // the request's tags point into the frame, and the connection may close before the quorum reads them
 	if !h.quorum.DispatchFor(by, decoded, func(r kmsg.Response) { held.Release(); reply <- r }) {
 		held.Release()
-		return failed(decoded, kafka.ErrUnsupportedVersion, "the controller does not support this request")
+		return errorresponse.New(decoded, kafka.ErrUnsupportedVersion, "the controller does not support this request")
 	}
 	if req.Key == keyFetch { // the fetch waits for new metadata
 		req.Release()

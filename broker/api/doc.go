@@ -7,6 +7,9 @@
 // machine directly. It waits for a disk only to read the data that a replica has approved for a
 // fetch.
 //
+// Package access authenticates, authorizes and throttles the clients. Package fetchsession holds the
+// fetch sessions.
+//
 // All connections share one Handler. Per-connection state, such as the fetch in progress, is stored
 // on the connection. Each request loads the metadata image once. A shard goroutine completes the
 // response to a Produce request through a slot. Every other request is handled on the connection's

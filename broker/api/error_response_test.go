@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/internal/errorresponse"
 	"github.com/moldau/moldau/broker/kafka"
 )
 
@@ -17,7 +18,7 @@ func TestFailedNamesTheCodeEverywhere(t *testing.T) {
 			req := kmsg.RequestForKey(r.key)
 			req.SetVersion(v)
 			requested := oneOfEach(reflect.ValueOf(req).Elem())
-			resp := failed(req, kafka.ErrNotController, "nobody")
+			resp := errorresponse.New(req, kafka.ErrNotController, "nobody")
 			again := req.ResponseKind()
 			again.SetVersion(v)
 			if err := again.ReadFrom(resp.AppendTo(nil)); err != nil {

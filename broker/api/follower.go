@@ -68,7 +68,7 @@ func (h *Handler) followerFetch(req *server.Request, c *fetchCall) (server.Body,
 	// determines what is committed, and a follower reads uncommitted records. On a client listener
 	// the broker epoch is no proof of identity, because it is a metadata offset that is easy to
 	// guess.
-	if may := h.accessFor(req); !h.cfg.Settings.BetweenBrokers(c.listener) || !may.mayCluster(acl.ClusterAction) {
+	if may := h.accessFor(req); !h.cfg.Settings.BetweenBrokers(c.listener) || !may.MayCluster(acl.ClusterAction) {
 		h.followerGate.leave(c.req.elements)
 		return c.errorResponse(kafka.ErrClusterAuthorizationFailed), false, nil
 	}

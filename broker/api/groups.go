@@ -86,9 +86,10 @@ func (h *Handler) start(req *server.Request, body kmsg.Request, hd *shard.Handle
 // groupCall returns the call that passes body to a coordinator.
 func (h *Handler) groupCall(req *server.Request, body kmsg.Request, hd *shard.Handle) *shard.Call {
 	may := h.accessFor(req)
+	caller, authorizer := may.Caller()
 	return &shard.Call{
 		Handle: hd, Body: body, ClientID: string(req.ClientID), ClientHost: "/" + req.Conn.Host,
-		Random: kafka.NewUUID(h.cfg.Entropy), Caller: coord.Caller{Caller: may.who, Authorizer: may.by},
+		Random: kafka.NewUUID(h.cfg.Entropy), Caller: coord.Caller{Caller: caller, Authorizer: authorizer},
 	}
 }
 
@@ -158,7 +159,7 @@ func (h *Handler) describeGroups(req *server.Request, r *kmsg.DescribeGroupsRequ
 		}
 		for j := range part.Groups {
 			if part.Groups[j].ErrorCode == 0 && r.Version >= 3 && r.IncludeAuthorizedOperations {
-				part.Groups[j].AuthorizedOperations = may.operations(acl.Group, part.Groups[j].Group)
+				part.Groups[j].AuthorizedOperations = may.Operations(acl.Group, part.Groups[j].Group)
 			}
 		}
 		resp.Groups = append(resp.Groups, part.Groups...)

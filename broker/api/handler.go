@@ -12,6 +12,8 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/internal/access"
+	"github.com/moldau/moldau/broker/internal/errorresponse"
 	"github.com/moldau/moldau/broker/internal/fetchsession"
 	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/internal/share/leader"
@@ -110,7 +112,8 @@ type Handler struct {
 	cfg      Config
 	guard    *guard
 	rules    *ruleTable
-	quotas   *quotas
+	quotas   *access.Quotas
+	tenants  access.TenantLimiter
 	sessions *fetchsession.Cache
 	// followers have their own sessions, which last as long as their connections.
 	followers *fetchsession.Followers
@@ -146,7 +149,11 @@ func New(cfg Config) *Handler {
 		budgets[d] = newDirBudgets(cfg.Settings.RequestMemoryBytes)
 	}
 	h := &Handler{
-		cfg: cfg, servesConsumerGroups: servesConsumerGroups(cfg.Settings), guard: newGuard(), rules: brokerRules(), quotas: newQuotas(),
+		cfg: cfg, servesConsumerGroups: servesConsumerGroups(cfg.Settings), guard: newGuard(), rules: brokerRules(),
+		quotas: access.NewQuotas(cfg.Clock, cfg.Manager.Image),
+		tenants: access.TenantLimiter{
+			Tenants: cfg.Tenants, Access: cfg.Access, Clock: cfg.Clock, Image: cfg.Manager.Image,
+		},
 		sessions: fetchsession.NewCache(cfg.Settings.FetchSessionSlots, cfg.Clock, cfg.Entropy),
 		followers: fetchsession.NewFollowers(fetchsession.FollowersConfig{
 			Clock: cfg.Clock, Entropy: cfg.Entropy, PartitionsMax: requestElementsMax,
@@ -175,9 +182,9 @@ func (h *Handler) Serve(req *server.Request) (server.Body, bool, error) {
 	if rule == nil {
 		return h.unsupportedRequest(req)
 	}
-	body, taken, err := h.cfg.Logins.gate(h.guard, req)
+	body, taken, err := access.Gate(h.cfg.Logins, h.guard, req)
 	if err == nil {
-		err = h.admitMember(req)
+		err = h.tenants.AdmitMember(req)
 	}
 	if taken || err != nil {
 		return body, false, err
@@ -200,14 +207,14 @@ func (h *Handler) decoded(req *server.Request, waits bool, serve func(kmsg.Reque
 		n = 0
 	}
 	defer h.gate.leave(n)
-	payer := h.payerOf(req)
-	begun := payer.worked(req)
+	payer := h.quotas.PayerOf(req)
+	begun := payer.Worked(req)
 	resp := h.serveAuthorized(req, r, serve)
 	if resp == nil {
 		return nil, false, nil
 	}
-	if payer.limits != nil && req.Key != keyAPIVersions {
-		raiseThrottle(resp, h.payTime(payer, req, begun))
+	if payer.Charged() && req.Key != keyAPIVersions {
+		access.RaiseThrottle(resp, h.quotas.PayTime(payer, req, begun))
 	}
 	resp.SetVersion(req.Version)
 	return resp, false, nil
@@ -215,7 +222,7 @@ func (h *Handler) decoded(req *server.Request, waits bool, serve func(kmsg.Reque
 
 // Gone implements server.Handler.
 func (h *Handler) Gone(c *server.Conn) {
-	h.releaseMember(c)
+	h.tenants.ReleaseMember(c)
 	h.shares.Disconnected(c)
 	if call, ok := c.State.(*fetchCall); ok && call.follower != nil {
 		call.follower.onClose()
@@ -246,26 +253,26 @@ func decode(g *guard, admit *gate, req *server.Request) (r kmsg.Request, n int, 
 func (h *Handler) serveAuthorized(req *server.Request, r kmsg.Request, serve func(kmsg.Request) kmsg.Response) kmsg.Response {
 	rule := h.rules.byKey[req.Key]
 	may := h.accessFor(req)
-	var v decision
-	if !may.all() && rule.authorize != nil {
-		if v = rule.authorize(&may, r); v.denial != nil {
-			may.auditDeniedOnce(req.Key)
-			return v.denial
+	var v access.Decision
+	if !may.All() && rule.authorize != nil {
+		if v = rule.authorize(&may, r); v.Denial != nil {
+			may.AuditDeniedOnce(req.Key)
+			return v.Denial
 		}
 	}
 	resp := serve(r)
 	if rule.changes() {
-		may.auditChange(r, resp)
+		may.AuditChange(r, resp)
 	}
-	if resp != nil && v.amend != nil {
-		v.amend(resp)
+	if resp != nil && v.Amend != nil {
+		v.Amend(resp)
 	}
 	return resp
 }
 
 // accessFor returns the client's current permissions.
-func (h *Handler) accessFor(req *server.Request) callerAccess {
-	return h.cfg.Access.accessFor(req.Conn, h.cfg.Manager.Image)
+func (h *Handler) accessFor(req *server.Request) access.Permissions {
+	return access.OfConn(h.cfg.Access, req.Conn, h.cfg.Manager.Image)
 }
 
 // malformed returns the error that closes a connection whose request cannot be decoded.
@@ -290,7 +297,7 @@ func forwarded() serveFunc { return on((*Handler).forwardFor) }
 func (h *Handler) forwardFor(req *server.Request, r kmsg.Request) kmsg.Response {
 	defer req.Waited(req.Now())
 	img := h.cfg.Manager.Image()
-	wanted := h.cfg.Access.authorizes() || h.quotas.limitsOf(img).Mutations() || changesToken(r.Key())
+	wanted := access.Enabled(h.cfg.Access) || h.quotas.LimitsOf(img).Mutations() || changesToken(r.Key())
 	if !wanted || img.Level() < metaimage.LevelSecurity { // older controllers do not support Envelope
 		return h.forward(r)
 	}
@@ -299,7 +306,7 @@ func (h *Handler) forwardFor(req *server.Request, r kmsg.Request) kmsg.Response 
 		resp, err = unwrapEnvelope(r, resp.(*kmsg.EnvelopeResponse))
 	}
 	if err == nil {
-		applyThrottle(req.Conn, resp)
+		access.ApplyThrottle(req.Conn, resp)
 	}
 	return h.forwardDone(r, resp, err)
 }
@@ -313,7 +320,7 @@ func (h *Handler) forward(r kmsg.Request) kmsg.Response {
 // forwardDone waits until this broker has applied the changes of a forwarded request.
 func (h *Handler) forwardDone(r kmsg.Request, resp kmsg.Response, err error) kmsg.Response {
 	if err != nil {
-		return failed(r, codeOf(err, kafka.ErrNotController), err.Error())
+		return errorresponse.New(r, codeOf(err, kafka.ErrNotController), err.Error())
 	}
 	h.cfg.Synced()
 	return resp
@@ -346,3 +353,10 @@ func (h *Handler) topicHandle(t *metaimage.Topic, partition int32) (*shard.Handl
 func millis(ms int32) time.Duration { return time.Duration(max(ms, 0)) * time.Millisecond }
 
 func ptr[T any](v T) *T { return &v }
+
+func deref(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}

@@ -37,8 +37,8 @@ func (r *reader) mirrorTag() (op *replica.MirrorOp) {
 // to Write, because the ACLs that the mirror copies give Write to the source's producers.
 func (c *produceCall) mirrorPart(req *server.Request, topic *metaimage.Topic, op *replica.MirrorOp, records []byte) {
 	p := &c.parts[c.read]
-	if topic != nil && !c.may.all() && !c.may.may(acl.Alter, acl.Topic, topic.Name) {
-		c.may.auditDenied(keyProduce)
+	if topic != nil && !c.may.All() && !c.may.May(acl.Alter, acl.Topic, topic.Name) {
+		c.may.AuditDenied(keyProduce)
 		p.code, p.message = kafka.ErrTopicAuthorizationFailed, "a mirror requires Write and Alter on the topic"
 		return
 	}

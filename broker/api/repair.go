@@ -4,6 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/broker/internal/access"
+	"github.com/moldau/moldau/broker/internal/errorresponse"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
@@ -17,17 +19,17 @@ func (h *Handler) repair(req *server.Request, r *kmsg.DescribeClusterRequest) km
 		return nil
 	}
 	if err != nil {
-		return failed(r, kafka.ErrInvalidRequest, "invalid repair request: "+err.Error())
+		return errorresponse.New(r, kafka.ErrInvalidRequest, "invalid repair request: "+err.Error())
 	}
 	// A copy includes uncommitted records, so it is limited to the listener that followers use.
 	needed := repairPermission(request.Op)
-	if may := h.accessFor(req); !may.mayCluster(needed) || needed == acl.ClusterAction && !h.cfg.Settings.BetweenBrokers(req.Conn.Listener.Name) {
-		may.auditDenied(req.Key)
-		return deniedResponse(r, acl.Cluster)
+	if may := h.accessFor(req); !may.MayCluster(needed) || needed == acl.ClusterAction && !h.cfg.Settings.BetweenBrokers(req.Conn.Listener.Name) {
+		may.AuditDenied(req.Key)
+		return access.DeniedResponse(r, acl.Cluster)
 	}
 	resp, err := h.cfg.Repair(request)
 	if err != nil {
-		return failed(r, kafka.ErrUnknownServerError, err.Error())
+		return errorresponse.New(r, kafka.ErrUnknownServerError, err.Error())
 	}
 	return resp.Encode()
 }

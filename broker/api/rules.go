@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/internal/protocol/permission"
 )
@@ -16,7 +17,7 @@ type rule struct {
 	broker, controller versions
 	// authorize checks the permissions. It may be omitted if the request requires no
 	// permission, or only one permission on the cluster.
-	authorize authorizeFunc
+	authorize access.AuthorizeFunc
 	// turn limits how many of these requests a broker computes concurrently. It is
 	// set if the response can be large and computing it never blocks.
 	turn bool
@@ -53,15 +54,6 @@ func (r *rule) changes() bool {
 	return false
 }
 
-// onGroup returns the operation that a request requires on its group.
-func onGroup(key kmsg.Key) acl.Operation {
-	op, ok := permission.On(key, acl.Group)
-	if !ok {
-		panic("api: " + key.Name() + " requires no permission on a group")
-	}
-	return op
-}
-
 // serveFunc handles one request. It has the same contract as server.Handler.Serve.
 type serveFunc func(h *Handler, req *server.Request) (body server.Body, later bool, err error)
 
@@ -91,50 +83,50 @@ func waiting[R kmsg.Request](method func(*Handler, *server.Request, R) kmsg.Resp
 func rules() []rule {
 	var none versions
 	return []rule{
-		{key: 0, broker: v(3, 13), authorize: inHandler, serve: (*Handler).produce},
-		{key: 1, broker: v(4, 18), controller: v(12, 18), authorize: inHandler, serve: (*Handler).fetch},
-		{key: 2, broker: v(1, 11), authorize: authorizeListOffsets(), serve: on((*Handler).listOffsets)},
-		{key: 3, broker: v(0, 13), authorize: inHandler, turn: true, serve: on((*Handler).metadata)},
-		{key: 8, broker: v(2, 10), authorize: authorizeOffsetCommit(), serve: on((*Handler).offsetCommit)},
-		{key: 9, broker: v(1, 10), authorize: authorizeOffsetFetch, serve: on((*Handler).offsetFetch)},
-		{key: 10, broker: v(0, 6), authorize: inHandler, serve: on((*Handler).findCoordinator)},
-		{key: 11, broker: v(0, 9), authorize: groupOf(onGroup(kmsg.JoinGroup), func(r *kmsg.JoinGroupRequest) string { return r.Group }), serve: waiting((*Handler).joinGroup)},
-		{key: 12, broker: v(0, 4), authorize: groupOf(onGroup(kmsg.Heartbeat), func(r *kmsg.HeartbeatRequest) string { return r.Group }), serve: on((*Handler).heartbeat)},
-		{key: 13, broker: v(0, 5), authorize: groupOf(onGroup(kmsg.LeaveGroup), func(r *kmsg.LeaveGroupRequest) string { return r.Group }), serve: on((*Handler).leaveGroup)},
-		{key: 14, broker: v(0, 5), authorize: groupOf(onGroup(kmsg.SyncGroup), func(r *kmsg.SyncGroupRequest) string { return r.Group }), serve: waiting((*Handler).syncGroup)},
-		{key: 15, broker: v(0, 6), authorize: authorizeDescribeGroups(), serve: on((*Handler).describeGroups)},
-		{key: 16, broker: v(0, 5), authorize: authorizeListGroups, serve: on((*Handler).listGroups)},
+		{key: 0, broker: v(3, 13), authorize: access.InHandler, serve: (*Handler).produce},
+		{key: 1, broker: v(4, 18), controller: v(12, 18), authorize: access.InHandler, serve: (*Handler).fetch},
+		{key: 2, broker: v(1, 11), authorize: access.AuthorizeListOffsets(), serve: on((*Handler).listOffsets)},
+		{key: 3, broker: v(0, 13), authorize: access.InHandler, turn: true, serve: on((*Handler).metadata)},
+		{key: 8, broker: v(2, 10), authorize: access.AuthorizeOffsetCommit(), serve: on((*Handler).offsetCommit)},
+		{key: 9, broker: v(1, 10), authorize: access.AuthorizeOffsetFetch, serve: on((*Handler).offsetFetch)},
+		{key: 10, broker: v(0, 6), authorize: access.InHandler, serve: on((*Handler).findCoordinator)},
+		{key: 11, broker: v(0, 9), authorize: access.GroupOf(access.OnGroup(kmsg.JoinGroup), func(r *kmsg.JoinGroupRequest) string { return r.Group }), serve: waiting((*Handler).joinGroup)},
+		{key: 12, broker: v(0, 4), authorize: access.GroupOf(access.OnGroup(kmsg.Heartbeat), func(r *kmsg.HeartbeatRequest) string { return r.Group }), serve: on((*Handler).heartbeat)},
+		{key: 13, broker: v(0, 5), authorize: access.GroupOf(access.OnGroup(kmsg.LeaveGroup), func(r *kmsg.LeaveGroupRequest) string { return r.Group }), serve: on((*Handler).leaveGroup)},
+		{key: 14, broker: v(0, 5), authorize: access.GroupOf(access.OnGroup(kmsg.SyncGroup), func(r *kmsg.SyncGroupRequest) string { return r.Group }), serve: waiting((*Handler).syncGroup)},
+		{key: 15, broker: v(0, 6), authorize: access.AuthorizeDescribeGroups(), serve: on((*Handler).describeGroups)},
+		{key: 16, broker: v(0, 5), authorize: access.AuthorizeListGroups, serve: on((*Handler).listGroups)},
 		{key: 17, broker: v(0, 1), controller: v(0, 1), serve: beforeLogin},
 		{key: 18, broker: v(0, 5), controller: v(0, 5), serve: on((*Handler).apiVersions)},
-		{key: 19, broker: v(2, 7), controller: v(2, 7), authorize: authorizeCreateTopics(), serve: forwarded()},
-		{key: 20, broker: v(1, 6), controller: v(1, 6), authorize: authorizeDeleteTopics(), serve: forwarded()},
-		{key: 21, broker: v(0, 2), authorize: authorizeDeleteRecords(), serve: on((*Handler).deleteRecords)},
-		{key: 22, broker: v(0, 5), authorize: authorizeInitProducerID, serve: on((*Handler).initProducerID)},
-		{key: 23, broker: v(2, 4), authorize: authorizeOffsetForLeaderEpoch(), serve: on((*Handler).offsetForLeaderEpoch)},
-		{key: 24, broker: v(0, 5), authorize: authorizeAddPartitions, serve: on((*Handler).addPartitions)},
-		{key: 25, broker: v(0, 4), authorize: authorizeAddOffsets(), serve: on((*Handler).addOffsets)},
-		{key: 26, broker: v(0, 5), authorize: authorizeEndTxn(), serve: on((*Handler).endTxn)},
-		{key: 27, broker: v(1, 2), authorize: authorizeMarkers, serve: on((*Handler).writeMarkers)},
-		{key: 28, broker: v(0, 6), authorize: authorizeTxnOffsetCommit(), serve: on((*Handler).txnOffsetCommit)},
+		{key: 19, broker: v(2, 7), controller: v(2, 7), authorize: access.AuthorizeCreateTopics(), serve: forwarded()},
+		{key: 20, broker: v(1, 6), controller: v(1, 6), authorize: access.AuthorizeDeleteTopics(), serve: forwarded()},
+		{key: 21, broker: v(0, 2), authorize: access.AuthorizeDeleteRecords(), serve: on((*Handler).deleteRecords)},
+		{key: 22, broker: v(0, 5), authorize: access.AuthorizeInitProducerID, serve: on((*Handler).initProducerID)},
+		{key: 23, broker: v(2, 4), authorize: access.AuthorizeOffsetForLeaderEpoch(), serve: on((*Handler).offsetForLeaderEpoch)},
+		{key: 24, broker: v(0, 5), authorize: access.AuthorizeAddPartitions, serve: on((*Handler).addPartitions)},
+		{key: 25, broker: v(0, 4), authorize: access.AuthorizeAddOffsets(), serve: on((*Handler).addOffsets)},
+		{key: 26, broker: v(0, 5), authorize: access.AuthorizeEndTxn(), serve: on((*Handler).endTxn)},
+		{key: 27, broker: v(1, 2), authorize: access.AuthorizeMarkers, serve: on((*Handler).writeMarkers)},
+		{key: 28, broker: v(0, 6), authorize: access.AuthorizeTxnOffsetCommit(), serve: on((*Handler).txnOffsetCommit)},
 		{key: 29, broker: v(1, 3), controller: v(1, 3), serve: on((*Handler).describeACLs)},
 		{key: 30, broker: v(1, 3), controller: v(1, 3), serve: on((*Handler).alterACLs)},
 		{key: 31, broker: v(1, 3), controller: v(1, 3), serve: on((*Handler).alterACLs)},
-		{key: 32, broker: v(1, 4), authorize: authorizeDescribeConfigs(), turn: true, serve: on((*Handler).describeConfigs)},
-		{key: 33, broker: v(0, 2), controller: v(0, 2), authorize: authorizeAlterConfigs(), serve: on((*Handler).alterConfigs)},
+		{key: 32, broker: v(1, 4), authorize: access.AuthorizeDescribeConfigs(), turn: true, serve: on((*Handler).describeConfigs)},
+		{key: 33, broker: v(0, 2), controller: v(0, 2), authorize: access.AuthorizeAlterConfigs(), serve: on((*Handler).alterConfigs)},
 		{key: 34, broker: v(1, 2), serve: on((*Handler).alterReplicaLogDirs)},
 		{key: 35, broker: v(1, 5), turn: true, serve: on((*Handler).describeLogDirs)},
 		{key: 36, broker: v(0, 2), controller: v(0, 2), serve: beforeLogin},
-		{key: 37, broker: v(0, 3), controller: v(0, 3), authorize: authorizeCreatePartitions(), serve: forwarded()},
-		{key: 38, broker: v(1, 3), controller: v(1, 3), authorize: inHandler, serve: on((*Handler).changeToken)},
+		{key: 37, broker: v(0, 3), controller: v(0, 3), authorize: access.AuthorizeCreatePartitions(), serve: forwarded()},
+		{key: 38, broker: v(1, 3), controller: v(1, 3), authorize: access.InHandler, serve: on((*Handler).changeToken)},
 		{key: 39, broker: v(1, 2), controller: v(1, 2), serve: on((*Handler).changeToken)},
 		{key: 40, broker: v(1, 2), controller: v(1, 2), serve: on((*Handler).changeToken)},
-		{key: 41, broker: v(1, 3), controller: v(1, 3), authorize: inHandler, turn: true, serve: on((*Handler).describeTokens)},
-		{key: 42, broker: v(0, 3), authorize: authorizeDeleteGroups(), serve: on((*Handler).deleteGroups)},
+		{key: 41, broker: v(1, 3), controller: v(1, 3), authorize: access.InHandler, turn: true, serve: on((*Handler).describeTokens)},
+		{key: 42, broker: v(0, 3), authorize: access.AuthorizeDeleteGroups(), serve: on((*Handler).deleteGroups)},
 		{key: 43, broker: v(0, 2), controller: v(0, 2), serve: forwarded()},
-		{key: 44, broker: v(0, 1), controller: v(0, 1), authorize: authorizeIncrementalAlterConfigs(), serve: on((*Handler).incrementalAlterConfigs)},
+		{key: 44, broker: v(0, 1), controller: v(0, 1), authorize: access.AuthorizeIncrementalAlterConfigs(), serve: on((*Handler).incrementalAlterConfigs)},
 		{key: 45, broker: v(0, 1), controller: v(0, 1), serve: forwarded()},
 		{key: 46, broker: v(0, 0), controller: v(0, 0), serve: forwarded()},
-		{key: 47, broker: v(0, 0), authorize: authorizeOffsetDelete(), serve: on((*Handler).offsetDelete)},
+		{key: 47, broker: v(0, 0), authorize: access.AuthorizeOffsetDelete(), serve: on((*Handler).offsetDelete)},
 		{key: 48, broker: v(0, 1), serve: on((*Handler).describeQuotas)},
 		{key: 49, broker: v(0, 1), controller: v(0, 1), serve: forwarded()},
 		{key: 50, broker: v(0, 0), serve: on((*Handler).describeScram)},
@@ -145,25 +137,25 @@ func rules() []rule {
 		{key: 58, broker: none, controller: v(0, 0)},
 		{key: 59, broker: none, controller: v(0, 1)},
 		{key: 60, broker: v(0, 2), controller: v(0, 2), serve: on((*Handler).describeCluster)},
-		{key: 61, broker: v(0, 0), authorize: authorizeDescribeProducers(), serve: on((*Handler).describeProducers)},
+		{key: 61, broker: v(0, 0), authorize: access.AuthorizeDescribeProducers(), serve: on((*Handler).describeProducers)},
 		{key: 62, broker: none, controller: v(0, 4)},
 		{key: 63, broker: none, controller: v(0, 2)},
 		{key: 64, broker: v(0, 0), controller: v(0, 0), serve: forwarded()},
-		{key: 65, broker: v(0, 0), authorize: authorizeDescribeTransactions(), serve: on((*Handler).describeTransactions)},
-		{key: 66, broker: v(0, 2), authorize: authorizeListTransactions, serve: on((*Handler).listTransactions)},
+		{key: 65, broker: v(0, 0), authorize: access.AuthorizeDescribeTransactions(), serve: on((*Handler).describeTransactions)},
+		{key: 66, broker: v(0, 2), authorize: access.AuthorizeListTransactions, serve: on((*Handler).listTransactions)},
 		{key: 67, broker: none, controller: v(0, 0)},
-		{key: 68, broker: v(0, 1), authorize: authorizeConsumerGroupHeartbeat(), serve: on((*Handler).consumerGroupHeartbeat)},
-		{key: 69, broker: v(0, 1), authorize: authorizeConsumerGroupDescribe(), serve: on((*Handler).consumerGroupDescribe)},
+		{key: 68, broker: v(0, 1), authorize: access.AuthorizeConsumerGroupHeartbeat(), serve: on((*Handler).consumerGroupHeartbeat)},
+		{key: 69, broker: v(0, 1), authorize: access.AuthorizeConsumerGroupDescribe(), serve: on((*Handler).consumerGroupDescribe)},
 		{key: 70, broker: none, controller: v(0, 0)},
 		{key: 71, broker: v(0, 0), serve: on((*Handler).telemetrySubscriptions)},
 		{key: 72, broker: v(0, 0), serve: on((*Handler).pushTelemetry)},
 		{key: 73, broker: none, controller: v(0, 0)},
-		{key: 74, broker: v(0, 1), authorize: authorizeListConfigResources, serve: on((*Handler).listConfigResources)},
-		{key: 75, broker: v(0, 0), authorize: inHandler, turn: true, serve: on((*Handler).describeTopicPartitions)},
-		{key: 76, broker: v(1, 1), authorize: authorizeShareHeartbeat(), serve: on((*Handler).shareGroupHeartbeat)},
-		{key: 77, broker: v(1, 1), authorize: inHandler, serve: on((*Handler).shareGroupDescribe)},
-		{key: 78, broker: v(1, 2), authorize: inHandler, serve: (*Handler).shareFetch},
-		{key: 79, broker: v(1, 2), authorize: inHandler, serve: waiting((*Handler).shareAcknowledge)},
+		{key: 74, broker: v(0, 1), authorize: access.AuthorizeListConfigResources, serve: on((*Handler).listConfigResources)},
+		{key: 75, broker: v(0, 0), authorize: access.InHandler, turn: true, serve: on((*Handler).describeTopicPartitions)},
+		{key: 76, broker: v(1, 1), authorize: access.AuthorizeShareHeartbeat(), serve: on((*Handler).shareGroupHeartbeat)},
+		{key: 77, broker: v(1, 1), authorize: access.InHandler, serve: on((*Handler).shareGroupDescribe)},
+		{key: 78, broker: v(1, 2), authorize: access.InHandler, serve: (*Handler).shareFetch},
+		{key: 79, broker: v(1, 2), authorize: access.InHandler, serve: waiting((*Handler).shareAcknowledge)},
 		{key: 80, broker: v(0, 1), controller: v(0, 1), serve: forwarded()},
 		{key: 81, broker: v(0, 0), controller: v(0, 0), serve: forwarded()},
 		{key: 83, broker: v(0, 0), serve: on((*Handler).shareState)},
@@ -171,12 +163,12 @@ func rules() []rule {
 		{key: 85, broker: v(0, 1), serve: on((*Handler).shareState)},
 		{key: 86, broker: v(0, 0), serve: on((*Handler).shareState)},
 		{key: 87, broker: v(0, 1), serve: on((*Handler).shareState)},
-		{key: 88, broker: v(0, 1), authorize: authorizeStreamsHeartbeat(), serve: on((*Handler).streamsHeartbeat)},
-		{key: 89, broker: v(0, 1), authorize: inHandler, serve: on((*Handler).describeStreamsGroups)},
-		{key: 90, broker: v(0, 1), authorize: inHandler, serve: on((*Handler).describeShareGroupOffsets)},
-		{key: 91, broker: v(0, 0), authorize: authorizeAlterShareOffsets(), serve: on((*Handler).alterShareGroupOffsets)},
-		{key: 92, broker: v(0, 0), authorize: authorizeDeleteShareOffsets(), serve: on((*Handler).deleteShareGroupOffsets)},
-		{key: 93, broker: v(0, 0), authorize: groupOf(acl.Read, func(r *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) string { return r.Group }), serve: on((*Handler).streamsDescription)},
+		{key: 88, broker: v(0, 1), authorize: access.AuthorizeStreamsHeartbeat(), serve: on((*Handler).streamsHeartbeat)},
+		{key: 89, broker: v(0, 1), authorize: access.InHandler, serve: on((*Handler).describeStreamsGroups)},
+		{key: 90, broker: v(0, 1), authorize: access.InHandler, serve: on((*Handler).describeShareGroupOffsets)},
+		{key: 91, broker: v(0, 0), authorize: access.AuthorizeAlterShareOffsets(), serve: on((*Handler).alterShareGroupOffsets)},
+		{key: 92, broker: v(0, 0), authorize: access.AuthorizeDeleteShareOffsets(), serve: on((*Handler).deleteShareGroupOffsets)},
+		{key: 93, broker: v(0, 0), authorize: access.GroupOf(acl.Read, func(r *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) string { return r.Group }), serve: on((*Handler).streamsDescription)},
 		{key: 94, broker: v(0, 0), controller: v(0, 0), serve: forwarded()},
 	}
 }
@@ -195,7 +187,7 @@ func brokerRules() *ruleTable { return newRuleTable(func(r *rule) versions { ret
 func controllerRules() *ruleTable {
 	return newRuleTable(func(r *rule) versions {
 		if r.key == keyFetch { // a controller serves only the metadata log, which contains all users' credentials
-			r.authorize = onCluster(acl.ClusterAction)
+			r.authorize = access.OnCluster(acl.ClusterAction)
 		}
 		return r.controller
 	})
@@ -207,7 +199,7 @@ func newRuleTable(of func(*rule) versions) *ruleTable {
 	for i := range all {
 		r := &all[i]
 		if list := r.permissions(); r.authorize == nil && len(list) == 1 && list[0].Resource == acl.Cluster {
-			r.authorize = onCluster(list[0].Operation)
+			r.authorize = access.OnCluster(list[0].Operation)
 		}
 		if vs := of(r); vs.served {
 			t.byKey[r.key], t.served[r.key] = r, vs

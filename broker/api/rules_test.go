@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/broker/internal/access"
+	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/internal/protocol/permission"
 )
 
@@ -82,12 +84,13 @@ func TestConcurrencyLimitedRequests(t *testing.T) {
 
 // The metadata log contains all users' credentials, so fetching it requires ClusterAction.
 func TestMetadataLogIsForNodes(t *testing.T) {
-	unprivileged := callerAccess{by: &acl.Authorizer{Rules: acl.Compile(nil)}, who: acl.Caller{Principal: acl.User("eve"), Host: "10.0.0.1"}}
+	eve := acl.Caller{Principal: acl.User("eve"), Host: "10.0.0.1"}
+	unprivileged := access.OfCaller(NewAccess(AccessConfig{Authorize: true}), eve, metaimage.New("c"))
 	for _, key := range []int16{keyFetch, 59} {
 		authorize := controllerRules().byKey[key].authorize
 		req := kmsg.RequestForKey(key)
 		req.SetVersion(1)
-		if authorize == nil || authorize(&unprivileged, req).denial == nil {
+		if authorize == nil || authorize(&unprivileged, req).Denial == nil {
 			t.Errorf("%s on a controller is open to all", kmsg.NameForKey(key))
 		}
 	}

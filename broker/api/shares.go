@@ -80,7 +80,7 @@ func (h *Handler) produceOwn(r *kmsg.ProduceRequest) error {
 	if hd == nil {
 		return code
 	}
-	if err := h.chargeOwnBatch(topic.Name, len(p.Records)); err != nil {
+	if err := h.tenants.ChargeOwnBatch(topic.Name, len(p.Records)); err != nil {
 		return err
 	}
 	policy := hd.Settings().Policy

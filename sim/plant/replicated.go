@@ -126,7 +126,7 @@ func replicated() []Plant {
 		{
 			Name: "rules-of-the-served-image", Scenario: "rights", By: []string{"liveness"},
 			About: "a broker authorizes with the ACLs of an older image while it opens its replicas",
-			Edits: []Edit{{"broker/api/access.go", "newest != nil {\n\t\t\trules = newest", "newest == nil {\n\t\t\trules = newest"}},
+			Edits: []Edit{{"broker/internal/access/access.go", "newest != nil {\n\t\t\trules = newest", "newest == nil {\n\t\t\trules = newest"}},
 		},
 		{
 			Name: "metadata-log-unsynced", Scenario: "voter-loses-power", By: []string{"quorum"},

@@ -51,7 +51,7 @@ func services() []Plant {
 		{
 			Name: "readers-may-write", Scenario: "rights", By: by,
 			About: "any principal that may describe a topic may write to it",
-			Edits: []Edit{{"broker/api/00_produce.go", "c.may.may(acl.Write, acl.Topic, t.nameOr(topic))", "c.may.may(acl.Describe, acl.Topic, t.nameOr(topic))"}},
+			Edits: []Edit{{"broker/api/00_produce.go", "c.may.May(acl.Write, acl.Topic, t.nameOr(topic))", "c.may.May(acl.Describe, acl.Topic, t.nameOr(topic))"}},
 		},
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/moldau/moldau/broker/api"
 	"github.com/moldau/moldau/broker/group"
+	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/internal/share/leader"
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/broker/internal/telemetry"
@@ -56,7 +57,7 @@ func Groups(s *observe.Snapshot, manager *shard.Manager) {
 }
 
 // Tenants adds the tenants' usage and limits.
-func Tenants(s *observe.Snapshot, tenants *api.Tenants, img *metaimage.Image) {
+func Tenants(s *observe.Snapshot, tenants *access.Tenants, img *metaimage.Image) {
 	for _, t := range tenants.At(img).All() {
 		var local tenancy.Local
 		var total tenancy.Usage

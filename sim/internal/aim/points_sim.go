@@ -95,7 +95,7 @@ func pointWeight(name string) int {
 			return 8 * weightMax
 		}
 		return weightMax
-	case "api", "fetchsession", "tier":
+	case "api", "access", "fetchsession", "tier":
 		return 3
 	}
 	return 1

@@ -1,4 +1,4 @@
-package api
+package access
 
 import (
 	"crypto/subtle"
@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/audit"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/internal/errorresponse"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/sasl"
@@ -27,9 +28,9 @@ import (
 
 // Logins performs SASL authentication for the clients of a node's listeners.
 type Logins struct {
-	cfg   LoginsConfig
-	guard *guard
-	own   sasl.Memo
+	cfg     LoginsConfig
+	decoder Decoder
+	own     sasl.Memo
 	// tokens caches the credentials of delegation tokens, because the tasks of a job share one token.
 	tokens   sasl.Memo
 	counters map[loginKind]*loginCounters
@@ -58,9 +59,14 @@ type LoginsConfig struct {
 	MayJoin func(acl.Caller) bool
 }
 
+// Decoder decodes SaslHandshake and SaslAuthenticate requests. Its errors close the connection.
+type Decoder interface {
+	DecodeSASL(*server.Request) (kmsg.Request, error)
+}
+
 // NewLogins returns a Logins with the given configuration.
-func NewLogins(cfg LoginsConfig) *Logins {
-	return &Logins{cfg: cfg, guard: newGuard(), counters: newLoginCounters(cfg.Of)}
+func NewLogins(cfg LoginsConfig, d Decoder) *Logins {
+	return &Logins{cfg: cfg, decoder: d, counters: newLoginCounters(cfg.Of)}
 }
 
 // Wants reports whether a listener requires SASL authentication.
@@ -88,14 +94,15 @@ type login struct {
 // Gate intercepts every request before the handler. It returns taken == false if the handler should
 // process the request.
 func (l *Logins) Gate(req *server.Request) (body server.Body, taken bool, err error) {
-	return l.gate(l.guard, req)
+	return Gate(l, l.decoder, req)
 }
 
-func (l *Logins) gate(g *guard, req *server.Request) (body server.Body, taken bool, err error) {
+// Gate is like Logins.Gate, but l may be nil. No listener then requires SASL.
+func Gate(l *Logins, d Decoder, req *server.Request) (body server.Body, taken bool, err error) {
 	c := req.Conn
 	if !l.Wants(c.Listener.Name) || c.Plain {
 		if req.Key == keySASLHandshake || req.Key == keySASLAuthenticate {
-			return l.unexpectedSASL(g, req)
+			return l.unexpectedSASL(d, req)
 		}
 		return nil, false, nil
 	}
@@ -107,15 +114,15 @@ func (l *Logins) gate(g *guard, req *server.Request) (body server.Body, taken bo
 	switch req.Key {
 	case keySASLHandshake:
 		if !c.Unproven && in.until == 0 {
-			return l.unexpectedSASL(g, req)
+			return l.unexpectedSASL(d, req)
 		}
 		in.node = string(req.ClientID) == kafka.NodeClientID
-		return l.handshake(g, req, in)
+		return l.handshake(d, req, in)
 	case keySASLAuthenticate:
 		if in.exchange == nil {
-			return l.unexpectedSASL(g, req)
+			return l.unexpectedSASL(d, req)
 		}
-		return l.authenticate(g, req, in)
+		return l.authenticate(d, req, in)
 	case keyAPIVersions:
 		if c.Unproven && in.mechanism == "" {
 			return nil, false, nil
@@ -132,39 +139,26 @@ func (l *Logins) gate(g *guard, req *server.Request) (body server.Body, taken bo
 
 const (
 	keySASLHandshake    = 17
+	keyAPIVersions      = 18
 	keySASLAuthenticate = 36
 )
 
 // unexpectedSASL responds to a SASL request on a listener that does not use SASL, or on a
 // connection that has already authenticated. The client reports the error code to its user. If the
 // connection were closed instead, the client would retry indefinitely.
-func (l *Logins) unexpectedSASL(g *guard, req *server.Request) (server.Body, bool, error) {
-	r, err := decodeSASL(g, req)
+func (l *Logins) unexpectedSASL(d Decoder, req *server.Request) (server.Body, bool, error) {
+	r, err := d.DecodeSASL(req)
 	if err != nil {
 		return nil, true, err
 	}
-	resp := failed(r, kafka.ErrIllegalSASLState, "SASL authentication is not expected on this connection")
+	resp := errorresponse.New(r, kafka.ErrIllegalSASLState, "SASL authentication is not expected on this connection")
 	resp.SetVersion(req.Version)
 	return resp, true, nil
 }
 
-// decodeSASL decodes a SaslHandshake or SaslAuthenticate request. These requests are small and
-// bypass the gate.
-func decodeSASL(g *guard, req *server.Request) (kmsg.Request, error) {
-	if _, err := g.check(req.Key, req.Version, req.Body); err != nil {
-		return nil, malformed(req, err)
-	}
-	r := kmsg.RequestForKey(req.Key)
-	r.SetVersion(req.Version)
-	if err := r.ReadFrom(req.Body); err != nil {
-		return nil, malformed(req, err)
-	}
-	return r, nil
-}
-
 // handshake starts a SASL exchange with the mechanism that the client chose.
-func (l *Logins) handshake(g *guard, req *server.Request, in *login) (server.Body, bool, error) {
-	r, err := decodeSASL(g, req)
+func (l *Logins) handshake(d Decoder, req *server.Request, in *login) (server.Body, bool, error) {
+	r, err := d.DecodeSASL(req)
 	if err != nil {
 		return nil, true, err
 	}
@@ -204,8 +198,8 @@ func (l *Logins) handshake(g *guard, req *server.Request, in *login) (server.Bod
 }
 
 // authenticate performs the next step of the SASL exchange.
-func (l *Logins) authenticate(g *guard, req *server.Request, in *login) (server.Body, bool, error) {
-	r, err := decodeSASL(g, req)
+func (l *Logins) authenticate(d Decoder, req *server.Request, in *login) (server.Body, bool, error) {
+	r, err := d.DecodeSASL(req)
 	if err != nil {
 		return nil, true, err
 	}
@@ -219,7 +213,7 @@ func (l *Logins) authenticate(g *guard, req *server.Request, in *login) (server.
 		l.report(req.Conn, in, err)
 		l.cfg.Clock.Sleep(in.of.FailedDelay, req.Conn.Closed())
 		in.exchange, req.Last = nil, true
-		resp.ErrorCode, resp.ErrorMessage = int16(kafka.ErrSASLAuthenticationFailed), ptr(authFailureText(in.mechanism, err))
+		resp.ErrorCode, resp.ErrorMessage = int16(kafka.ErrSASLAuthenticationFailed), new(authFailureText(in.mechanism, err))
 		return resp, true, nil
 	}
 	resp.SASLAuthBytes = out

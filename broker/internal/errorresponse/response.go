@@ -1,4 +1,4 @@
-package api
+package errorresponse
 
 import (
 	"reflect"
@@ -10,9 +10,9 @@ import (
 	"github.com/moldau/moldau/broker/txn"
 )
 
-// failed returns an error response to a request. It sets the code and message in every error field
+// New returns an error response to a request. It sets the code and message in every error field
 // of the response.
-func failed(req kmsg.Request, code kafka.ErrorCode, message string) kmsg.Response {
+func New(req kmsg.Request, code kafka.ErrorCode, message string) kmsg.Response {
 	resp := req.ResponseKind()
 	resp.SetVersion(req.GetVersion())
 	mirror(req, resp)
@@ -34,7 +34,7 @@ func mirror(req kmsg.Request, resp kmsg.Response) {
 		out := resp.(*kmsg.DeleteTopicsResponse)
 		for _, name := range r.TopicNames {
 			e := kmsg.NewDeleteTopicsResponseTopic()
-			e.Topic = ptr(name)
+			e.Topic = new(name)
 			out.Topics = append(out.Topics, e)
 		}
 		for _, t := range r.Topics {

@@ -1,4 +1,4 @@
-package api
+package access
 
 import (
 	"testing"
@@ -42,7 +42,7 @@ func TestQuotaPrecedence(t *testing.T) {
 		{"a", "x"}: 1, {"a", ""}: 2, {"a", "-"}: 3, {"", "x"}: 4, {"", ""}: 5, {"", "-"}: 6, {"-", "x"}: 7, {"-", ""}: 8,
 	}
 	for want := 1.0; want <= 8; want++ {
-		l := newQuotas().limitsOf(quotaImage(t, all))
+		l := NewQuotas(nil, nil).LimitsOf(quotaImage(t, all))
 		if got, _, ok := l.Find(quota.Produce, quota.Payer{User: "a", ClientID: "x"}); !ok || got != want {
 			t.Errorf("%v counts, want %v", got, want)
 		}
@@ -56,9 +56,9 @@ func TestQuotaPrecedence(t *testing.T) {
 
 // A client that sends as fast as throttling allows stays within 5% of its quota over 30 seconds.
 func TestQuotaHolds(t *testing.T) {
-	q := newQuotas()
+	q := NewQuotas(nil, nil)
 	const limit, batch = 1_000_000, 16_384
-	limits := q.limitsOf(quotaImage(t, map[[2]string]float64{{"a", "-"}: limit}))
+	limits := q.LimitsOf(quotaImage(t, map[[2]string]float64{{"a", "-"}: limit}))
 	sent, now := 0.0, clock.Mono(0).Add(time.Hour)
 	for end := now.Add(30 * time.Second); now < end; {
 		sent += batch
@@ -74,9 +74,9 @@ func TestQuotaHolds(t *testing.T) {
 
 // Clients that share a quota stay within it regardless of the size of their requests.
 func TestQuotaHoldsLargeRequests(t *testing.T) {
-	q := newQuotas()
+	q := NewQuotas(nil, nil)
 	const limit, request, clients = 100_000, 750_000, 3
-	limits := q.limitsOf(quotaImage(t, map[[2]string]float64{{"a", "-"}: limit}))
+	limits := q.LimitsOf(quotaImage(t, map[[2]string]float64{{"a", "-"}: limit}))
 	const begin = clock.Mono(time.Hour)
 	sent, last := 0.0, begin.Add(10*time.Minute)
 	var free [clients]clock.Mono // when each may send again
@@ -95,8 +95,8 @@ func TestQuotaHoldsLargeRequests(t *testing.T) {
 
 // A client that ignores throttling accumulates a debt of minutes, not hours.
 func TestDebtIsBounded(t *testing.T) {
-	q := newQuotas()
-	limits := q.limitsOf(quotaImage(t, map[[2]string]float64{{"a", "-"}: 1000}))
+	q := NewQuotas(nil, nil)
+	limits := q.LimitsOf(quotaImage(t, map[[2]string]float64{{"a", "-"}: 1000}))
 	var wait time.Duration
 	for range 10_000 {
 		wait = q.charge(limits, quota.Produce, quota.Payer{User: "a"}, 1000, clock.Mono(time.Hour))
@@ -109,12 +109,12 @@ func TestDebtIsBounded(t *testing.T) {
 // A consumer's turn comes when its own usage is paid for, regardless of how much other consumers
 // use while it waits.
 func TestFetchKeepsItsTurn(t *testing.T) {
-	q := newQuotas()
-	limits := q.limitsOf(quotaImage(t, map[[2]string]float64{{"a", "-"}: 1000}))
+	q := NewQuotas(nil, nil)
+	limits := q.LimitsOf(quotaImage(t, map[[2]string]float64{{"a", "-"}: 1000}))
 	by, now := quota.Payer{User: "a"}, clock.Mono(time.Hour)
 	_, who, _ := limits.Find(quota.Produce, by)
 	debt := q.charge(limits, quota.Produce, by, 61_000, now)
-	var turn fetchTurn
+	var turn FetchTurn
 	if wait := q.untilTurn(&turn, who, now); wait != debt {
 		t.Errorf("a new connection waits %s, want %s", wait, debt)
 	}
@@ -134,8 +134,8 @@ func TestQuotaOfAnAddress(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &Handler{quotas: newQuotas()}
-	if own, usual := h.AddressRate(img, "::1"), h.AddressRate(img, "::2"); own != 5 || usual != 20 {
+	q := NewQuotas(nil, nil)
+	if own, usual := q.AddressRate(img, "::1"), q.AddressRate(img, "::2"); own != 5 || usual != 20 {
 		t.Errorf("%v connections a second for the address, %v for others", own, usual)
 	}
 }
@@ -143,9 +143,9 @@ func TestQuotaOfAnAddress(t *testing.T) {
 // Two consumers that share a quota and fetch as much as allowed stay within 5% of the quota over 30
 // seconds.
 func TestSharedFetchQuotaHolds(t *testing.T) {
-	q := newQuotas()
+	q := NewQuotas(nil, nil)
 	const limit, begin = 200_000, clock.Mono(time.Hour)
-	limits, by := q.limitsOf(quotaImage(t, map[[2]string]float64{{"a", "-"}: limit})), quota.Payer{User: "a"}
+	limits, by := q.LimitsOf(quotaImage(t, map[[2]string]float64{{"a", "-"}: limit})), quota.Payer{User: "a"}
 	_, who, _ := limits.Find(quota.Produce, by)
 	var free [2]clock.Mono // when each may fetch again
 	got := 0.0

@@ -1,4 +1,4 @@
-package api
+package access
 
 import (
 	"encoding/base64"

@@ -1,4 +1,4 @@
-package api
+package access
 
 import (
 	"math"
@@ -33,18 +33,23 @@ const (
 	fetchShareMin = 200 * time.Millisecond
 )
 
-// quotas tracks the clients' usage. It is safe for concurrent use.
-type quotas struct {
+// Quotas tracks the clients' usage. It is safe for concurrent use.
+type Quotas struct {
+	clock  clock.Clock
+	image  func() *metaimage.Image
 	limits atomic.Pointer[quota.Limits]
 
 	mu       sync.Mutex
 	accounts quota.Accounts
 }
 
-func newQuotas() *quotas { return &quotas{accounts: quota.NewAccounts(quotaBurst)} }
+// NewQuotas returns a Quotas that enforces the limits in the current image.
+func NewQuotas(clk clock.Clock, image func() *metaimage.Image) *Quotas {
+	return &Quotas{clock: clk, image: image, accounts: quota.NewAccounts(quotaBurst)}
+}
 
-// limitsOf returns the quotas in an image and caches the result.
-func (q *quotas) limitsOf(img *metaimage.Image) *quota.Limits {
+// LimitsOf returns the quotas in an image and caches the result.
+func (q *Quotas) LimitsOf(img *metaimage.Image) *quota.Limits {
 	if l := q.limits.Load(); l.Are(img) {
 		return l
 	}
@@ -55,13 +60,13 @@ func (q *quotas) limitsOf(img *metaimage.Image) *quota.Limits {
 
 // AddressRate returns the connection creation quota of an address in connections per second, or 0
 // if there is none.
-func (h *Handler) AddressRate(img *metaimage.Image, host string) float64 {
-	rate, _ := h.quotas.limitsOf(img).Address(host)
+func (q *Quotas) AddressRate(img *metaimage.Image, host string) float64 {
+	rate, _ := q.LimitsOf(img).Address(host)
 	return rate
 }
 
 // charge records a client's usage and returns its throttle time.
-func (q *quotas) charge(limits *quota.Limits, key string, by quota.Payer, amount float64, now clock.Mono) time.Duration {
+func (q *Quotas) charge(limits *quota.Limits, key string, by quota.Payer, amount float64, now clock.Mono) time.Duration {
 	limit, who, ok := limits.Find(key, by)
 	if !ok || limit <= 0 || amount <= 0 {
 		return 0
@@ -75,19 +80,19 @@ func (q *quotas) charge(limits *quota.Limits, key string, by quota.Payer, amount
 	return wait
 }
 
-// fetchTurn is the time at which a connection may receive records again. Connections that share a
+// FetchTurn is the time at which a connection may receive records again. Connections that share a
 // quota take turns in the order in which they used it.
-type fetchTurn struct {
+type FetchTurn struct {
 	of quota.Account
 	at clock.Mono
 }
 
 // untilTurn returns how long a connection must wait for records. A connection that is new to an
 // account waits until the account's debt is paid, so reconnecting does not bypass a quota.
-func (q *quotas) untilTurn(turn *fetchTurn, who quota.Account, now clock.Mono) time.Duration {
+func (q *Quotas) untilTurn(turn *FetchTurn, who quota.Account, now clock.Mono) time.Duration {
 	if turn.of != who {
 		q.mu.Lock()
-		*turn = fetchTurn{who, now.Add(q.accounts.Debt(who, now))}
+		*turn = FetchTurn{who, now.Add(q.accounts.Debt(who, now))}
 		q.mu.Unlock()
 	}
 	return turn.at.Sub(now)
@@ -95,53 +100,63 @@ func (q *quotas) untilTurn(turn *fetchTurn, who quota.Account, now clock.Mono) t
 
 // fetchAllowance returns the number of bytes that a fetch may return, which is the unused part of
 // its quota.
-func (q *quotas) fetchAllowance(who quota.Account, limit float64, now clock.Mono) float64 {
+func (q *Quotas) fetchAllowance(who quota.Account, limit float64, now clock.Mono) float64 {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return limit * max(q.accounts.Credit(who, now), fetchShareMin).Seconds()
 }
 
-// admitFetch limits a fetch to its allowance. One batch is always allowed. A fetch that arrives
-// before its turn gets an immediate response without records.
-func (c *fetchCall) admitFetch(p payer) {
-	c.early = false
+// AdmitFetch limits a fetch to its allowance. One batch is always allowed. It reports whether the fetch
+// arrived before its turn. Such a fetch gets an immediate response without records.
+func (q *Quotas) AdmitFetch(p Payer, turn *FetchTurn, maxBytes *int32) (early bool) {
 	limit, who, ok := p.find(quota.Fetch)
 	if !ok {
-		return
+		return false
 	}
-	now := c.h.cfg.Clock.Mono()
-	c.req.maxBytes = int32(min(float64(c.req.maxBytes), c.h.quotas.fetchAllowance(who, limit, now)))
-	if c.early = c.h.quotas.untilTurn(&c.turn, who, now) >= time.Millisecond; c.early {
-		c.req.maxWaitMs = 0
-	}
+	now := q.clock.Mono()
+	*maxBytes = int32(min(float64(*maxBytes), q.fetchAllowance(who, limit, now)))
+	return q.untilTurn(turn, who, now) >= time.Millisecond
 }
 
-// payFetch charges a client for a fetch response and returns the throttle time.
-func (c *fetchCall) payFetch(p payer) (throttleMillis int32) {
+// LimitShareFetch limits the size of a share fetch to its allowance.
+func (q *Quotas) LimitShareFetch(p Payer, maxBytes int) int {
+	limit, who, ok := p.find(quota.Fetch)
+	if !ok {
+		return maxBytes
+	}
+	return int(min(float64(maxBytes), max(1, q.fetchAllowance(who, limit, q.clock.Mono()))))
+}
+
+// PayFetch charges a client for a fetch response and returns the throttle time. early is the result of
+// AdmitFetch.
+func (q *Quotas) PayFetch(p Payer, turn *FetchTurn, early bool, bytes int64) (throttleMillis int32) {
 	if _, _, ok := p.find(quota.Fetch); !ok {
 		return 0
 	}
-	now := c.h.cfg.Clock.Mono()
-	if !c.early {
-		c.turn.at = now.Add(c.h.quotas.charge(p.limits, quota.Fetch, p.who(), float64(c.encoder.bytes()), now))
+	now := q.clock.Mono()
+	if !early {
+		turn.at = now.Add(q.charge(p.limits, quota.Fetch, p.who(), float64(bytes), now))
 	}
-	return c.h.pause(p, quota.Fetch, min(c.turn.at.Sub(now), fetchPauseMax))
+	return q.pause(p, quota.Fetch, min(turn.at.Sub(now), fetchPauseMax))
 }
 
-// payer identifies the client that a request is charged to. It must be built before the request's
+// Payer identifies the client that a request is charged to. It must be built before the request's
 // memory is released.
-type payer struct {
+type Payer struct {
 	limits *quota.Limits // nil if the request is not charged
 	conn   *server.Conn
 	client string
 }
 
-func (p payer) who() quota.Payer {
+// Charged reports whether the request counts against quotas.
+func (p Payer) Charged() bool { return p.limits != nil }
+
+func (p Payer) who() quota.Payer {
 	return quota.Payer{User: p.conn.Principal.Name, ClientID: p.client}
 }
 
 // find returns the payer's quota of the given type.
-func (p payer) find(key string) (limit float64, who quota.Account, ok bool) {
+func (p Payer) find(key string) (limit float64, who quota.Account, ok bool) {
 	if p.limits == nil {
 		return 0, who, false
 	}
@@ -149,12 +164,13 @@ func (p payer) find(key string) (limit float64, who quota.Account, ok bool) {
 	return limit, who, ok && limit > 0
 }
 
-func (h *Handler) payerOf(req *server.Request) payer {
-	limits := h.quotas.limitsOf(h.cfg.Manager.Image())
+// PayerOf returns the client that a request is charged to.
+func (q *Quotas) PayerOf(req *server.Request) Payer {
+	limits := q.LimitsOf(q.image())
 	if limits.None() || req.Conn.Trusted || betweenBrokers(req) {
-		return payer{}
+		return Payer{}
 	}
-	return payer{limits: limits, conn: req.Conn, client: string(req.ClientID)}
+	return Payer{limits: limits, conn: req.Conn, client: string(req.ClientID)}
 }
 
 // betweenBrokers reports whether req is a transaction or share state request that brokers send to each other.
@@ -167,44 +183,44 @@ func betweenBrokers(req *server.Request) bool {
 	return req.Key == int16(kmsg.WriteTxnMarkers) || req.Key == int16(kmsg.AddPartitionsToTxn) && req.Version >= 4
 }
 
-// pay charges a client and throttles it if it exceeds its quota. It returns the throttle time for
+// Pay charges a client and throttles it if it exceeds its quota. It returns the throttle time for
 // the response.
-func (h *Handler) pay(p payer, key string, amount float64) (throttleMillis int32) {
+func (q *Quotas) Pay(p Payer, key string, amount float64) (throttleMillis int32) {
 	if p.limits == nil {
 		return 0
 	}
-	return h.pause(p, key, h.quotas.charge(p.limits, key, p.who(), amount, h.cfg.Clock.Mono()))
+	return q.pause(p, key, q.charge(p.limits, key, p.who(), amount, q.clock.Mono()))
 }
 
 // pause stops reading from a client for the given time, or until its quota changes.
-func (h *Handler) pause(p payer, key string, wait time.Duration) (throttleMillis int32) {
+func (q *Quotas) pause(p Payer, key string, wait time.Duration) (throttleMillis int32) {
 	if wait < time.Millisecond {
 		return 0
 	}
 	_, debtor, _ := p.find(key)
 	p.conn.Mute(wait, func() bool {
-		_, now, _ := h.quotas.limitsOf(h.cfg.Manager.Image()).Find(key, p.who())
+		_, now, _ := q.LimitsOf(q.image()).Find(key, p.who())
 		return now != debtor
 	})
 	return int32(min(wait.Milliseconds(), math.MaxInt32))
 }
 
-// worked returns the time that the broker has spent on a request so far. It does not read the clock
+// Worked returns the time that the broker has spent on a request so far. It does not read the clock
 // if the request is not charged.
-func (p payer) worked(req *server.Request) time.Duration {
+func (p Payer) Worked(req *server.Request) time.Duration {
 	if p.limits == nil {
 		return 0
 	}
 	return req.Worked()
 }
 
-// payTime charges a client for the time spent on its request. begun is an earlier result of worked.
-func (h *Handler) payTime(p payer, req *server.Request, begun time.Duration) (throttleMillis int32) {
-	return h.pay(p, quota.Request, 100*(p.worked(req)-begun).Seconds())
+// PayTime charges a client for the time spent on its request. begun is an earlier result of worked.
+func (q *Quotas) PayTime(p Payer, req *server.Request, begun time.Duration) (throttleMillis int32) {
+	return q.Pay(p, quota.Request, 100*(p.Worked(req)-begun).Seconds())
 }
 
-// raiseThrottle sets the throttle time of a response, unless the response already has a longer one.
-func raiseThrottle(resp kmsg.Response, wait int32) {
+// RaiseThrottle sets the throttle time of a response, unless the response already has a longer one.
+func RaiseThrottle(resp kmsg.Response, wait int32) {
 	if wait <= throttleOf(resp) {
 		return
 	}
@@ -222,8 +238,8 @@ func throttleOf(resp kmsg.Response) int32 {
 	return 0
 }
 
-// applyThrottle mutes a connection for the throttle time in the controller's response.
-func applyThrottle(c *server.Conn, resp kmsg.Response) {
+// ApplyThrottle mutes a connection for the throttle time in the controller's response.
+func ApplyThrottle(c *server.Conn, resp kmsg.Response) {
 	if wait := throttleOf(resp); wait > 0 {
 		c.Mute(min(time.Duration(wait)*time.Millisecond, throttleMax), nil)
 	}
