@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/connect/journal"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
+	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/service"
 )
 
@@ -75,7 +76,8 @@ func (s *Standalone) run(ctx context.Context, h *service.Host) error {
 		Connectors: connectors, Converters: distributed.Converters(set), Group: set.Text("group.id"), FlushInterval: set.Millis("offset.flush.interval.ms"),
 		StopTime: set.Millis("task.shutdown.graceful.timeout.ms"), ExactlyOnce: strings.EqualFold(set.Text("exactly.once.source.support"), "enabled"), UntilEnd: s.Idle > 0,
 	}, worker.Edges{
-		Life: h.Life, Client: h.Client, CloseClient: h.CloseClient, HTTP: h.HTTP(), Clock: h.Clock, Logger: h.Logger,
+		Life: h.Life, Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: h.Logger,
+		HTTP:    httpclient.WithoutProxy(h.HTTP()), // converters call the registry directly, like the other services
 		Secrets: distributed.Secrets(h),
 		Offsets: offsets, OffsetLog: offsetLog, Topic: func(worker.TaskID, string) {},
 		Report: func(id worker.TaskID, state worker.State, trace string) {

@@ -5,8 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -17,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/acl"
-	"github.com/moldau/moldau/internal/security/redact"
+	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/secure"
 	"github.com/moldau/moldau/secure/oauth"
 )
@@ -26,9 +24,6 @@ import (
 // an address and a URL-encoded user name. It is accepted only if the connection's certificate
 // belongs to a super user.
 const callerHeader = "X-Moldau-Caller"
-
-// documentBytesMax is the maximum size of a response from an OAuth provider.
-const documentBytesMax = 1 << 20
 
 // credentials holds the unverified identity that a request presents.
 type credentials struct {
@@ -147,16 +142,6 @@ func (h *Host) tokenChecker() (*oauth.Checker, error) {
 	client := h.HTTP()
 	client.Timeout = callerTimeout
 	config.Now = h.now
-	config.Get = func(url string) ([]byte, error) {
-		resp, err := client.Get(url)
-		if err != nil {
-			return nil, err
-		}
-		defer resp.Body.Close()
-		if resp.StatusCode != http.StatusOK {
-			return nil, fmt.Errorf("%s returned %s", redact.URL(url), resp.Status)
-		}
-		return io.ReadAll(io.LimitReader(resp.Body, documentBytesMax))
-	}
+	config.Get = func(url string) ([]byte, error) { return httpclient.GetDocument(h.Life, client, url) }
 	return oauth.New(config)
 }

@@ -2,14 +2,12 @@ package service
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 
+	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/security/tlshost"
 	"github.com/moldau/moldau/secure"
 )
@@ -18,33 +16,38 @@ import (
 // transport uses this process's dialer and, for HTTPS, this service's TLS keys. If the service has a
 // truststore, the transport trusts no other authority, because its requests carry the callers'
 // credentials. If callers authenticate with certificates, a forwarded request also names its
-// original caller.
+// original caller. The proxy variables in the environment do not apply.
 func (h *Host) Among(t *http.Transport) http.RoundTripper {
-	h.secure(t, h.Settings.Truth("moldau.http.trust.system"))
-	return forwardingTransport{t}
+	tlsFor := h.tlsFor(h.Settings.Truth("moldau.http.trust.system"))
+	client := httpclient.New(httpclient.Options{Base: t, Dial: h.Dial, Direct: true, TLSFor: tlsFor})
+	return forwardingTransport{client.Transport}
 }
 
 // Peers returns a client for calls to other instances of this service. It has the transport of
 // Among and follows no redirects. It has no timeout, so each request needs a context that limits it.
 func (h *Host) Peers() *http.Client {
-	transport := h.Among(newTransport())
+	transport := h.Among(http2Base())
 	if setting, _ := h.Settings.advertisedListener(); setting != "" && h.httpServer.advertised.secured() {
 		transport = httpsOnly{transport, setting}
 	}
-	return &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	return httpclient.Over(transport, 0)
 }
 
 // HTTP returns a client for calls to other systems, such as an OAuth provider. It trusts the
 // service's truststore and the system's certificate authorities. It has no timeout, so each request
-// needs a context that limits it.
+// needs a context that limits it. It uses the proxy variables from Edges.Getenv. After a redirect to
+// another server, it sends neither credentials nor a body.
 func (h *Host) HTTP() *http.Client {
-	t := newTransport()
-	h.secure(t, true)
-	return &http.Client{Transport: t}
+	return httpclient.New(httpclient.Options{
+		Dial: h.Dial, Direct: h.edges.Getenv == nil, Getenv: h.edges.Getenv,
+		Base: http2Base(), TLSFor: h.tlsFor(true), Redirects: httpclient.FollowReads,
+	})
 }
 
-func newTransport() *http.Transport {
-	return &http.Transport{MaxIdleConnsPerHost: 16, IdleConnTimeout: idleTimeout, ForceAttemptHTTP2: true}
+func http2Base() *http.Transport {
+	base := httpclient.NewBase()
+	base.ForceAttemptHTTP2 = true
+	return base
 }
 
 // loadPeerKeys loads the TLS configuration for outgoing HTTP connections, which is that of the
@@ -66,38 +69,13 @@ func (h *Host) loadPeerKeys() error {
 	return nil
 }
 
-// secure makes t verify each server for the host that it dials.
-func (h *Host) secure(t *http.Transport, trustSystem bool) {
+// tlsFor returns a function that configures TLS for a host with the service's current keys.
+func (h *Host) tlsFor(trustSystem bool) func(host string) *tls.Config {
 	forHost := tlshost.For
 	if trustSystem {
 		forHost = tlshost.ForOrPublic
 	}
-	t.DialContext = h.Dial
-	t.DialTLSContext = dialTLS(h.Dial, func(host string) *tls.Config {
-		config := forHost(h.peerTLS(), host)
-		if t.ForceAttemptHTTP2 {
-			config.NextProtos = []string{"h2", "http/1.1"}
-		}
-		return config
-	})
-}
-
-type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
-
-// dialTLS returns a dial function that adds TLS to the connections of dial.
-func dialTLS(dial dialFunc, configFor func(host string) *tls.Config) dialFunc {
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := dial(ctx, network, address)
-		if err != nil {
-			return nil, err
-		}
-		host, _, _ := net.SplitHostPort(address)
-		secured := tls.Client(conn, configFor(host))
-		if err := secured.HandshakeContext(ctx); err != nil {
-			return nil, errors.Join(err, conn.Close())
-		}
-		return secured, nil
-	}
+	return func(host string) *tls.Config { return forHost(h.peerTLS(), host) }
 }
 
 // httpsOnly rejects requests to an instance that advertises an HTTP address.

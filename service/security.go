@@ -47,5 +47,5 @@ func (s *security) dialer(dial func(context.Context, string, string) (net.Conn, 
 	if s.tls == nil {
 		return dial
 	}
-	return dialTLS(dial, func(host string) *tls.Config { return tlshost.For(s.tls, host) })
+	return tlshost.Dialer(dial, func(host string) *tls.Config { return tlshost.For(s.tls, host) })
 }

@@ -80,7 +80,7 @@ func replacement() service.Definition {
 }
 
 // within runs f in a service that never contacts a cluster. It returns the error of the startup.
-func within(t *testing.T, set []string, f func(*service.Host)) error {
+func within(t *testing.T, set []string, f func(*service.Host), adjust ...func(*service.Edges)) error {
 	given := []properties.Property{{Name: "bootstrap.servers", Value: "unused.test:1"}}
 	for _, text := range set {
 		name, value, _ := strings.Cut(text, "=")
@@ -94,10 +94,14 @@ func within(t *testing.T, set []string, f func(*service.Host)) error {
 	if err != nil {
 		return err
 	}
-	return service.Run(ctx, &def, settings, service.Edges{
+	edges := service.Edges{
 		Life: context.Background(), Clock: sysclock.New(), Dial: new(net.Dialer).DialContext, ReadFile: os.ReadFile, Logger: slog.New(slog.DiscardHandler),
 		Listen: func(address string) (net.Listener, error) { return net.Listen("tcp", address) },
-	})
+	}
+	for _, change := range adjust {
+		change(&edges)
+	}
+	return service.Run(ctx, &def, settings, edges)
 }
 
 func TestUnenforceableSettingsPreventStartup(t *testing.T) {

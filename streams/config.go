@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
@@ -65,7 +66,7 @@ type Config struct {
 	// Advertise is the host:port at which other instances reach this instance's Handler
 	// (application.server). If it is empty, queries find only local state.
 	Advertise string
-	// HTTP is the client that forwards queries to other instances.
+	// HTTP is the client that forwards queries to other instances. The default uses no proxy.
 	HTTP *http.Client
 	// OnFailure decides how to handle a failed record. If it is nil, a failure stops the
 	// application. It is not called for errors that are marked with Temporary or Fatal.
@@ -90,7 +91,7 @@ func (c *Config) defaults(app string) {
 		c.Stores = func(string, string, int32) (KV, error) { return engine.NewMemory(), nil }
 	}
 	if c.HTTP == nil {
-		c.HTTP = &http.Client{Timeout: 10 * time.Second}
+		c.HTTP = httpclient.New(httpclient.Options{Direct: true, Redirects: httpclient.FollowReads, Timeout: 10 * time.Second})
 	}
 	switch c.DeadLetters {
 	case "":

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -14,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/moldau/moldau/internal/httpclient"
 )
 
 // Handler returns an HTTP handler for interactive queries, status and metrics:
@@ -187,8 +188,11 @@ func (a *App) get(r *http.Request, host, path string, result any) error {
 		return fmt.Errorf("cannot query the instance at %s: %w", host, err)
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, 64<<20))
-	if err != nil || resp.StatusCode != http.StatusOK {
+	body, err := httpclient.ReadBody(resp.Body, 64<<20)
+	if err != nil {
+		return fmt.Errorf("cannot query the instance at %s: %w", host, err)
+	}
+	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("cannot query the instance at %s: status %d: %.200s", host, resp.StatusCode, body)
 	}
 	d := json.NewDecoder(bytes.NewReader(body))

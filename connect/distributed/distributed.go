@@ -23,6 +23,7 @@ import (
 	"github.com/moldau/moldau/connect/journal"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
+	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/service"
 )
 
@@ -188,7 +189,8 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors) err
 		Connectors: connectors, Converters: Converters(set), Group: set.Text("group.id"), FlushInterval: set.Millis("offset.flush.interval.ms"),
 		StopTime: set.Millis("task.shutdown.graceful.timeout.ms"), ExactlyOnce: strings.EqualFold(set.Text("exactly.once.source.support"), "enabled"),
 	}, worker.Edges{
-		Life: h.Life, Client: h.Client, CloseClient: h.CloseClient, HTTP: h.HTTP(), Clock: h.Clock, Logger: logger,
+		Life: h.Life, Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: logger,
+		HTTP:    httpclient.WithoutProxy(h.HTTP()), // converters call the registry directly, like the other services
 		Secrets: Secrets(h),
 		Offsets: offsets, OffsetLog: offsetLog, Report: herd.Report, Topic: herd.Topic, Moved: recordCounter(h),
 	})

@@ -7,22 +7,21 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/security/redact"
+	"github.com/moldau/moldau/internal/httpclient"
+	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
 	"github.com/moldau/moldau/secure/oauth"
 )
 
 const (
-	responseBytesMax = 1 << 20
-	requestTimeout   = 10 * time.Second
-	keysTime         = time.Hour
-	skew             = 30 * time.Second // how long before its expiry a token is refreshed
+	requestTimeout = 10 * time.Second
+	keysTime       = time.Hour
+	skew           = 30 * time.Second // how long before its expiry a token is refreshed
 )
 
 // Provider is an OpenID Connect provider.
@@ -59,44 +58,14 @@ func (p *Provider) open(ctx context.Context) (err error) {
 	p.HTTP.Timeout = requestTimeout
 	p.checker, err = oauth.New(oauth.Config{
 		Issuer: p.Issuer, Audiences: []string{p.ClientID}, UserClaim: p.Claim, Skew: skew, Refresh: keysTime,
-		Get: func(address string) ([]byte, error) { return p.fetch(ctx, http.MethodGet, address, nil) },
+		Get: func(address string) ([]byte, error) { return httpclient.GetDocument(ctx, p.HTTP, address) },
 		Now: func() time.Time { return time.UnixMilli(p.Clock.Wall()) },
 	})
 	return err
 }
 
-// fetch gets a document from the provider or posts a form to it.
-func (p *Provider) fetch(ctx context.Context, method, address string, form url.Values) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, method, address, strings.NewReader(form.Encode()))
-	if err != nil {
-		return nil, err
-	}
-	req.Header.Set("Accept", "application/json")
-	if form != nil {
-		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-		if p.Secret != "" {
-			req.SetBasicAuth(url.QueryEscape(p.ClientID), url.QueryEscape(p.Secret))
-		}
-	}
-	resp, err := p.HTTP.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, responseBytesMax))
-	if err == nil && resp.StatusCode != http.StatusOK {
-		var failure struct {
-			Error string `json:"error"`
-			More  string `json:"error_description"`
-		}
-		_ = json.Unmarshal(text, &failure) // without an error body, the status is all there is to report
-		err = fmt.Errorf("the identity provider returned status %d %s", resp.StatusCode, redact.ClientSecret(failure.Error+" "+failure.More, p.ClientID, p.Secret))
-	}
-	return text, err
-}
-
 func (p *Provider) endpoints(ctx context.Context) (e endpoints, err error) {
-	text, err := p.fetch(ctx, http.MethodGet, strings.TrimSuffix(p.Issuer, "/")+"/.well-known/openid-configuration", nil)
+	text, err := httpclient.GetDocument(ctx, p.HTTP, strings.TrimSuffix(p.Issuer, "/")+"/.well-known/openid-configuration")
 	if err != nil {
 		return e, err
 	}
@@ -148,25 +117,20 @@ func (p *Provider) requestTokens(ctx context.Context, form url.Values, name stri
 	if err != nil {
 		return out, err
 	}
-	text, err := p.fetch(ctx, http.MethodPost, e.Token, form)
+	request := oauthtoken.Request{URL: e.Token, Form: form, ClientID: p.ClientID, ClientSecret: p.Secret}
+	if p.IDToken {
+		request.TokenField = "id_token"
+	}
+	grant, err := request.Do(ctx, p.HTTP)
 	if err != nil {
 		return out, err
 	}
-	var got struct {
-		Access  string `json:"access_token"`
-		ID      string `json:"id_token"`
-		Refresh string `json:"refresh_token"`
-		Seconds int64  `json:"expires_in"`
-	}
-	if err := json.Unmarshal(text, &got); err != nil {
-		return out, errors.New("cannot parse the identity provider's response")
-	}
 	now := p.Clock.Mono()
-	if got.Seconds > 0 {
-		out.expires = now.Add(time.Duration(got.Seconds) * time.Second)
+	if grant.Lifetime > 0 {
+		out.expires = now.Add(grant.Lifetime)
 	}
-	if name == "" || p.IDToken && got.ID != "" {
-		who, ends, err := p.checker.Check(got.ID)
+	if name == "" || p.IDToken {
+		who, ends, err := p.checker.Check(grant.Field("id_token"))
 		if err != nil {
 			return out, err
 		}
@@ -175,13 +139,6 @@ func (p *Provider) requestTokens(ctx context.Context, form url.Values, name stri
 			out.expires = now.Add(ends.Sub(time.UnixMilli(p.Clock.Wall())))
 		}
 	}
-	token := got.Access
-	if p.IDToken {
-		token = got.ID
-	}
-	if token == "" {
-		return out, errors.New("the identity provider returned no token for the cluster")
-	}
-	out.name, out.header, out.refreshToken = name, "Bearer "+token, got.Refresh
+	out.name, out.header, out.refreshToken = name, "Bearer "+grant.Token, grant.Field("refresh_token")
 	return out, nil
 }

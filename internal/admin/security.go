@@ -2,11 +2,16 @@ package admin
 
 import (
 	"cmp"
+	"context"
+	"encoding/base64"
 	"fmt"
-	"io"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
+
+	"github.com/moldau/moldau/internal/httpclient"
+	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
 )
 
 // Security holds security options that override Kafka client properties.
@@ -49,26 +54,17 @@ func JAASConfig(user, password string) string {
 	return fmt.Sprintf(`moldau required username="%s" password="%s";`, quote.Replace(user), quote.Replace(password))
 }
 
-// Limits for a request to an OAuth token endpoint.
-const (
-	tokenTimeout  = 5 * time.Second
-	tokenBytesMax = 1 << 20
-)
+// tokenTimeout limits a request to an OAuth token endpoint.
+const tokenTimeout = 5 * time.Second
 
-// postForm requests a token from an OAuth provider.
-func postForm(url, user, password, form string) (body []byte, status int, err error) {
-	req, err := http.NewRequest(http.MethodPost, url, strings.NewReader(form))
+// postForm implements secure.Source.Post, whose arguments are already URL-encoded.
+func postForm(endpoint, user, password, form string) (body []byte, status int, err error) {
+	values, err := url.ParseQuery(form)
 	if err != nil {
 		return nil, 0, err
 	}
-	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	req.Header.Set("Accept", "application/json")
-	req.SetBasicAuth(user, password)
-	resp, err := (&http.Client{Transport: http.DefaultTransport, Timeout: tokenTimeout}).Do(req)
-	if err != nil {
-		return nil, 0, err
-	}
-	defer resp.Body.Close()
-	body, err = io.ReadAll(io.LimitReader(resp.Body, tokenBytesMax))
-	return body, resp.StatusCode, err
+	header := http.Header{"Authorization": {"Basic " + base64.StdEncoding.EncodeToString([]byte(user+":"+password))}}
+	client := httpclient.New(httpclient.Options{Timeout: tokenTimeout, NoKeepAlive: true})
+	resp, err := oauthtoken.Request{URL: endpoint, Form: values, Header: header}.Send(context.Background(), client)
+	return resp.Body, resp.Status, err
 }

@@ -5,12 +5,15 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/base64"
+	"net"
+	"net/http"
 	"os"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/security/tlshost"
 	"github.com/moldau/moldau/secure"
 	"github.com/moldau/moldau/secure/client"
@@ -76,3 +79,8 @@ func bearerOf(mechanism sasl.Mechanism) (string, error) {
 // TLS returns the configuration for a service on a host. It trusts the cluster's certificate
 // authorities and the system's.
 func (s *ServiceSecurity) TLS(host string) *tls.Config { return tlshost.ForOrPublic(s.tls, host) }
+
+// Transport returns a transport that verifies servers with TLS. It adds no credentials.
+func (s *ServiceSecurity) Transport() http.RoundTripper {
+	return httpclient.New(httpclient.Options{Dial: new(net.Dialer).DialContext, TLSFor: s.TLS}).Transport
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/security/redact"
 )
 
@@ -91,8 +92,10 @@ func (f ServiceFlag) Client(a *App, address string, timeout time.Duration) (*url
 	if security.Encrypted && u.Scheme == "http" && !admin.IsLoopback(u.Hostname()) {
 		t.withheld = fmt.Errorf("the password for a cluster with TLS is not sent without TLS: use https, or put credentials into the URL of --%s", f.Name)
 	}
-	t.origin, t.next = u.Scheme+"://"+u.Host, &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: security.TLS(u.Hostname())}
-	return u, &http.Client{Timeout: timeout, Transport: t}, nil
+	t.origin, t.next = u.Scheme+"://"+u.Host, security.Transport()
+	client := httpclient.Over(t, timeout)
+	client.CheckRedirect = t.checkRedirect
+	return u, client, nil
 }
 
 func (f ServiceFlag) parse(address string) (*url.URL, error) {
@@ -129,9 +132,23 @@ type serviceTransport struct {
 	withheld      error                  // why the service must not receive those credentials
 }
 
+func (t *serviceTransport) checkOrigin(to *url.URL) error {
+	if to.Scheme+"://"+to.Host != t.origin {
+		return fmt.Errorf("the server redirects to %s://%s: pass that address with --%s", to.Scheme, to.Host, t.flag)
+	}
+	return nil
+}
+
+func (t *serviceTransport) checkRedirect(next *http.Request, via []*http.Request) error {
+	if via[0].Method == http.MethodGet {
+		return cmp.Or(t.checkOrigin(next.URL), httpclient.FollowReads(next, via))
+	}
+	return cmp.Or(t.checkOrigin(next.URL), httpclient.FollowWrites(next, via))
+}
+
 func (t *serviceTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.URL.Scheme+"://"+r.URL.Host != t.origin {
-		return nil, fmt.Errorf("the server redirects to %s://%s: pass that address with --%s", r.URL.Scheme, r.URL.Host, t.flag)
+	if err := t.checkOrigin(r.URL); err != nil {
+		return nil, err
 	}
 	resp, err := t.send(r, t.header)
 	if err != nil || resp.StatusCode != http.StatusUnauthorized {

@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"net/http"
 	"strconv"
 
+	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/registry/store"
 )
 
@@ -57,7 +57,7 @@ func (a *api) forward(w http.ResponseWriter, c *call, leader string) error {
 		return &store.Error{Code: 50003, Message: fmt.Sprintf("Error while forwarding the request to the leader %s, which may have taken effect: %v", leader, err)}
 	}
 	defer resp.Body.Close()
-	response, err := io.ReadAll(io.LimitReader(resp.Body, responseBytesMax))
+	response, err := httpclient.ReadBody(resp.Body, responseBytesMax)
 	if err != nil {
 		return &store.Error{Code: 50003, Message: fmt.Sprintf("Error while forwarding the request to the leader %s: %v", leader, err)}
 	}

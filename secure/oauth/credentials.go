@@ -1,14 +1,15 @@
 package oauth
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"sync"
 	"time"
 
-	"github.com/moldau/moldau/internal/base/longlock"
-	"github.com/moldau/moldau/internal/security/redact"
+	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
 )
 
 // Credentials requests tokens with the OAuth client credentials grant.
@@ -20,11 +21,8 @@ type Credentials struct {
 	Post func(url, user, password, form string) (body []byte, status int, err error)
 	Now  func() time.Time
 
-	requesting longlock.Lock
-
-	mu    sync.Mutex
-	token string
-	renew time.Time
+	once  sync.Once
+	cache *oauthtoken.Cache
 }
 
 // Check returns an error if a required field is missing or invalid.
@@ -42,35 +40,21 @@ func (c *Credentials) Check() error {
 
 // Token returns a valid token. It requests a new one after 80% of the current token's lifetime.
 func (c *Credentials) Token() (string, error) {
-	if token, fresh := c.known(); fresh {
-		return token, nil
-	}
-	c.requesting.Lock()
-	defer c.requesting.Unlock()
-	if token, fresh := c.known(); fresh { // another caller has renewed it
-		return token, nil
-	}
+	c.once.Do(func() { c.cache = oauthtoken.NewCache(c.Now, c.fetch) })
+	return c.cache.Get(context.Background())
+}
+
+func (c *Credentials) fetch(context.Context) (string, time.Duration, error) {
 	form := url.Values{"grant_type": {"client_credentials"}}
 	if c.Scope != "" {
 		form.Set("scope", c.Scope)
 	}
-	asked := c.Now()
 	body, status, err := c.Post(c.URL, url.QueryEscape(c.ID), url.QueryEscape(c.Secret), form.Encode())
 	if err != nil {
-		return "", fmt.Errorf("request a token: %w", err)
+		return "", 0, fmt.Errorf("request a token: %w", err)
 	}
-	grant, err := ParseGrant(status, body)
-	if err != nil {
-		return "", errors.New(redact.ClientSecret(err.Error(), c.ID, c.Secret))
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.token, c.renew = grant.AccessToken, asked.Add(grant.Lifetime/5*4)
-	return c.token, nil
-}
-
-func (c *Credentials) known() (token string, fresh bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.token, c.token != "" && c.Now().Before(c.renew)
+	request := oauthtoken.Request{ClientID: c.ID, ClientSecret: c.Secret}
+	grant, err := request.Parse(oauthtoken.Response{Status: status, Body: body})
+	// A SASL client does not report a rejected token, so a token of unknown lifetime is not reused.
+	return grant.Token, cmp.Or(grant.Lifetime, oauthtoken.SingleUse), err
 }

@@ -11,7 +11,7 @@ func TestParseGrant(t *testing.T) {
 		`{"access_token":"t","expires_in":3599}`:                3599 * time.Second,
 		`{"access_token":"t","expires_in":"3599"}`:              3599 * time.Second,
 		`{"access_token":"t","expires_in":1.5,"error":null}`:    1500 * time.Millisecond,
-		`{"access_token":"t","expires_in":1e30}`:                lifetimeMax,
+		`{"access_token":"t","expires_in":1e30}`:                365 * 24 * time.Hour,
 		`{"access_token":"t","expires_in":null,"scope":["a"]}`:  0,
 		`{"access_token":"t","expires_in":""}`:                  0,
 		`{"access_token":"t","expires_in":"NaN"}`:               0,

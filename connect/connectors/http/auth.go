@@ -1,27 +1,15 @@
 package http
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
-	"slices"
-	"strings"
 	"time"
 
-	"github.com/moldau/moldau/connect/connectors/internal/httprules"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
 	"github.com/moldau/moldau/internal/security/redact"
-	"github.com/moldau/moldau/secure/oauth"
-)
-
-const (
-	// tokenBytesMax is the maximum size of a token response.
-	tokenBytesMax = 1 << 20
-	// defaultTokenLifetime applies to a token response without expires_in.
-	defaultTokenLifetime = 5 * time.Minute
 )
 
 // authKeys returns the authentication properties.
@@ -58,57 +46,34 @@ func (c *caller) authorize(ctx context.Context, req *http.Request) error {
 	case "static":
 		req.Header.Set("Authorization", c.Config.Text("http.headers.authorization"))
 	case "oauth2":
-		if c.token == "" || c.Now().After(c.until) {
-			if err := c.fetchToken(ctx); err != nil {
-				return err
-			}
+		token, err := c.token.Get(ctx)
+		if err != nil {
+			return err
 		}
-		req.Header.Set("Authorization", "Bearer "+c.token)
+		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	return nil
 }
 
-// fetchToken obtains an access token with the client credentials. The token is renewed after 80% of
-// its lifetime.
-func (c *caller) fetchToken(ctx context.Context) error {
+// fetchToken obtains an access token with the client credentials.
+func (c *caller) fetchToken(ctx context.Context) (string, time.Duration, error) {
 	id, secret := c.Config.Text("oauth2.client.id"), c.Config.Text("oauth2.client.secret")
-	form := url.Values{"grant_type": {"client_credentials"}}
+	r := oauthtoken.Request{URL: c.Config.Text("oauth2.token.url"), Form: url.Values{"grant_type": {"client_credentials"}}}
 	if scope := c.Config.Text("oauth2.client.scope"); scope != "" {
-		form.Set("scope", scope)
+		r.Form.Set("scope", scope)
 	}
-	inBody := c.Config.Lower("oauth2.client.auth.mode") == "url"
-	if inBody {
-		form.Set("client_id", id)
-		form.Set("client_secret", secret)
+	if c.Config.Lower("oauth2.client.auth.mode") == "url" {
+		r.Form.Set("client_id", id)
+		r.Form.Set("client_secret", secret)
+	} else {
+		r.ClientID, r.ClientSecret = id, secret
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.Config.Text("oauth2.token.url"), strings.NewReader(form.Encode()))
+	grant, err := r.Do(ctx, c.client)
 	if err != nil {
-		return err
+		err = fmt.Errorf("cannot get an OAuth token from %s: %w", redact.URL(r.URL), err)
 	}
-	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	req.Header.Set("Accept", "application/json")
-	if !inBody {
-		req.SetBasicAuth(url.QueryEscape(id), url.QueryEscape(secret))
+	if oauthtoken.Temporary(err) {
+		err = sdk.Retriable(err)
 	}
-	client, requested := *c.client, c.Now()
-	client.CheckRedirect = httprules.CheckWriteRedirect
-	resp, err := client.Do(req)
-	if err != nil {
-		return sdk.Retriable(fmt.Errorf("get a token: %w", err))
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, tokenBytesMax))
-	if err != nil {
-		return sdk.Retriable(fmt.Errorf("get a token: %w", err))
-	}
-	grant, err := oauth.ParseGrant(resp.StatusCode, body)
-	if err != nil {
-		err = fmt.Errorf("cannot get an OAuth token from %s: %s%s", req.URL.Redacted(), redact.ClientSecret(err.Error(), id, secret), httprules.ExplainRedirect(resp, "oauth2.token.url"))
-		if slices.Contains(retriableStatuses, resp.StatusCode) {
-			return sdk.Retriable(err)
-		}
-		return err
-	}
-	c.token, c.until = grant.AccessToken, requested.Add(cmp.Or(grant.Lifetime, defaultTokenLifetime)/5*4)
-	return nil
+	return grant.Token, grant.Lifetime, err
 }

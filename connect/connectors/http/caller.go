@@ -12,8 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/connect/connectors/internal/httprules"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient"
+	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
 )
 
 // caller sends authenticated HTTP requests.
@@ -21,13 +22,15 @@ type caller struct {
 	*sdk.Task
 	client      *http.Client
 	urlProperty string // the property that holds the URL, for messages
-	token       string
-	until       time.Time
+	token       *oauthtoken.Cache
 }
 
-func newCaller(t *sdk.Task, urlProperty string, checkRedirect func(*http.Request, []*http.Request) error) *caller {
-	client := &http.Client{Timeout: time.Duration(t.Config.Number("http.timeout")) * time.Second, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 4}, CheckRedirect: checkRedirect}
-	return &caller{Task: t, client: client, urlProperty: urlProperty}
+func newCaller(t *sdk.Task, urlProperty string, redirects httpclient.RedirectPolicy) *caller {
+	timeout := time.Duration(t.Config.Number("http.timeout")) * time.Second
+	c := &caller{Task: t, urlProperty: urlProperty}
+	c.client = httpclient.New(httpclient.Options{Timeout: timeout, Redirects: redirects})
+	c.token = oauthtoken.NewCache(t.Now, c.fetchToken)
+	return c
 }
 
 // retriableStatuses lists the status codes after which the same request may succeed.
@@ -68,12 +71,12 @@ func (c *caller) call(ctx context.Context, req *http.Request, bytesMax int64) (a
 	}
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, errorBytesMax)) // only used in the error message
 	if resp.StatusCode == http.StatusUnauthorized {
-		c.token = ""
+		c.token.Expire()
 	}
-	detail := cmp.Or(httprules.ExplainRedirect(resp, c.urlProperty), strings.TrimSpace(string(text)))
+	detail := cmp.Or(httpclient.ExplainRedirect(resp, c.urlProperty), strings.TrimSpace(string(text)))
 	err = statusError{fmt.Errorf("%s returned %s: %s", req.URL.Redacted(), resp.Status, detail), resp.StatusCode}
 	if slices.Contains(retriableStatuses, resp.StatusCode) || resp.StatusCode == http.StatusUnauthorized && c.Config.Lower("auth.type") == "oauth2" {
-		return a, httprules.RetryAfter(resp.Header, c.Now()), sdk.Retriable(err)
+		return a, httpclient.RetryAfter(resp.Header, c.Now()), sdk.Retriable(err)
 	}
 	return a, 0, err
 }

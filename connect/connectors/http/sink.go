@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/connect/connectors/internal/httprules"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient"
 )
 
 // Sink returns the connector that sends records to an HTTP endpoint.
@@ -48,7 +48,7 @@ func Sink() *sdk.Connector {
 			if err != nil {
 				return nil, fmt.Errorf("headers: %w", err)
 			}
-			return &sink{caller: newCaller(t, "http.api.url", httprules.CheckWriteRedirect), headers: headers}, nil
+			return &sink{caller: newCaller(t, "http.api.url", httpclient.FollowWrites), headers: headers}, nil
 		},
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/connect/connectors/internal/httprules"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient"
 )
 
 // responseBytesMax is the maximum size of a response, which is held in memory.
@@ -96,7 +96,7 @@ type source struct {
 func partition() map[string]any { return map[string]any{"http": "cursor"} }
 
 func newSource(t *sdk.Task) (*source, error) {
-	s := &source{caller: newCaller(t, "http.request.url", checkReadRedirect), cursor: map[string]any{}}
+	s := &source{caller: newCaller(t, "http.request.url", httpclient.FollowReads), cursor: map[string]any{}}
 	next := t.Config.Text("http.response.next.pointer")
 	s.paged, s.link, s.address = next != "", next == linkHeader, true
 	if s.link {
@@ -309,7 +309,7 @@ func (s *source) nextPage(from *url.URL, a response, whole any, records []sdk.Re
 		if err != nil {
 			return false, fmt.Errorf("invalid URL for the next page: %w", err)
 		}
-		if !httprules.SameServer(from, u) { // another server would receive the credentials
+		if !httpclient.SameServer(from, u) { // another server would receive the credentials
 			return false, fmt.Errorf("the next page is on another server: %s://%s", u.Scheme, u.Host)
 		}
 		next = u.String()

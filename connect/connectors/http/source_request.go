@@ -15,7 +15,6 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
-	"github.com/moldau/moldau/connect/connectors/internal/httprules"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -112,23 +111,6 @@ func (s *source) requestURL() (string, error) {
 	maps.Copy(query, given)
 	u.RawQuery = query.Encode()
 	return u.String(), nil
-}
-
-// checkReadRedirect is the redirect policy of the source. It does not follow a redirect that drops
-// the request body or leaves HTTPS. It sends no configured headers to another server.
-func checkReadRedirect(next *http.Request, via []*http.Request) error {
-	first := via[0]
-	if len(via) > httprules.RedirectsMax || first.URL.Scheme == "https" && next.URL.Scheme != "https" ||
-		next.Method != via[len(via)-1].Method && next.Response.StatusCode != http.StatusSeeOther {
-		return http.ErrUseLastResponse
-	}
-	if !httprules.SameServer(first.URL, next.URL) {
-		if next.Method != http.MethodGet {
-			return http.ErrUseLastResponse
-		}
-		next.Header = http.Header{"Accept": first.Header["Accept"]}
-	}
-	return nil
 }
 
 // parseBody parses a JSON response. It returns nil for an empty body.

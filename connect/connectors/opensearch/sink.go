@@ -5,14 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
 
-	"github.com/moldau/moldau/connect/connectors/internal/httprules"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient"
 )
+
+// responseBytesMax is the maximum size of a response. It allows 1 KiB for each document of the
+// largest batch.
+const responseBytesMax = 1 << 30
 
 // Sink returns the connector that writes records as documents.
 func Sink() *sdk.Connector {
@@ -70,7 +73,8 @@ func newSink(t *sdk.Task) *sink {
 		topic, index, _ := strings.Cut(one, ":")
 		indexes[strings.TrimSpace(topic)] = strings.ToLower(strings.TrimSpace(index))
 	}
-	return &sink{Task: t, indexes: indexes, servers: t.Config.List("connection.url"), client: &http.Client{Timeout: t.Config.Millis("read.timeout.ms"), Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 4}, CheckRedirect: httprules.CheckWriteRedirect}}
+	client := httpclient.New(httpclient.Options{Timeout: t.Config.Millis("read.timeout.ms"), Redirects: httpclient.FollowWrites})
+	return &sink{Task: t, indexes: indexes, servers: t.Config.List("connection.url"), client: client}
 }
 
 func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
@@ -110,10 +114,10 @@ func (s *sink) request(ctx context.Context, method, path string, body []byte) (r
 		return nil, 0, sdk.Retriable(err)
 	}
 	defer resp.Body.Close()
-	if remedy := httprules.ExplainRedirect(resp, "connection.url"); remedy != "" {
+	if remedy := httpclient.ExplainRedirect(resp, "connection.url"); remedy != "" {
 		return nil, 0, fmt.Errorf("the server returned %d: %s", resp.StatusCode, remedy)
 	}
-	if response, err = io.ReadAll(resp.Body); err != nil {
+	if response, err = httpclient.ReadBody(resp.Body, responseBytesMax); err != nil {
 		return nil, 0, sdk.Retriable(err)
 	}
 	return response, resp.StatusCode, nil

@@ -11,12 +11,12 @@ import (
 	_ "time/tzdata" // time zones for hosts without a zone database
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/config"
-	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient/awsconfig"
+	"github.com/moldau/moldau/internal/httpclient/s3client"
 )
 
 // oneOfClasses returns a validator that accepts the Java classes with the given short names, such
@@ -119,21 +119,15 @@ func Sink() *sdk.Connector {
 // client returns an S3 client. It uses the AWS default credential chain unless credentials are
 // configured.
 func client(ctx context.Context, c *sdk.Config) (*s3.Client, error) {
-	opts := []func(*config.LoadOptions) error{config.WithRegion(c.Text("s3.region"))}
-	if id := c.Text("aws.access.key.id"); id != "" {
-		opts = append(opts, config.WithCredentialsProvider(credentials.NewStaticCredentialsProvider(id, c.Text("aws.secret.access.key"), "")))
-	}
-	loaded, err := config.LoadDefaultConfig(ctx, opts...)
+	cfg, err := awsconfig.Load(ctx, awsconfig.Options{
+		Region: c.Text("s3.region"), AccessKeyID: c.Text("aws.access.key.id"), SecretAccessKey: c.Text("aws.secret.access.key"),
+	})
 	if err != nil {
 		return nil, err
 	}
-	return s3.NewFromConfig(loaded, func(o *s3.Options) {
-		o.Retryer = aws.NopRetryer{} // the worker retries, and counts the retries
-		if url := c.Text("store.url"); url != "" {
-			o.BaseEndpoint, o.UsePathStyle = aws.String(url), c.Bool("s3.path.style.access.enabled")
-			o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired // S3-compatible stores may not support the newer checksums
-		}
-	}), nil
+	endpoint := c.Text("store.url")
+	pathStyle := endpoint != "" && c.Bool("s3.path.style.access.enabled")
+	return s3client.New(cfg, s3client.Options{Endpoint: endpoint, PathStyle: pathStyle}), nil
 }
 
 // check validates the configuration and verifies that the bucket is accessible.

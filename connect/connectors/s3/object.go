@@ -12,7 +12,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/middleware"
-	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/smithy-go"
@@ -47,20 +46,10 @@ func originOf(r *sdk.Record) string {
 
 func (o *object) metadata() map[string]string { return map[string]string{originKey: o.origin} }
 
-// withoutRedirects returns a copy of a client that follows no redirects. The SDK would follow a
-// redirect loop until the timeout if the request has no body.
-func withoutRedirects(c *s3.Client) *s3.Client {
-	return s3.New(c.Options(), func(o *s3.Options) {
-		if b, ok := o.HTTPClient.(*awshttp.BuildableClient); ok {
-			o.HTTPClient = &http.Client{Transport: b.GetTransport(), CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-		}
-	})
-}
-
 // checkOrigin returns an error if the object would overwrite an object that starts with a different
 // record. After a restart, an object with the same first record is overwritten on purpose.
 func (o *object) checkOrigin(ctx context.Context) error {
-	head, err := call(ctx, o.sink, o.reader.HeadObject, &s3.HeadObjectInput{Bucket: o.bucket(), Key: &o.name})
+	head, err := call(ctx, o.sink, o.client.HeadObject, &s3.HeadObjectInput{Bucket: o.bucket(), Key: &o.name})
 	if sdk.IsRetriable(err) {
 		return err
 	}

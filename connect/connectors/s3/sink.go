@@ -26,7 +26,6 @@ const (
 type sink struct {
 	*sdk.Task
 	client      *s3.Client
-	reader      *s3.Client // reads the metadata of objects
 	partitioner *partitioner
 	format      *format
 	names       template // nil for Confluent's object names
@@ -51,7 +50,7 @@ func newSink(ctx context.Context, t *sdk.Task) (*sink, error) {
 		return nil, err
 	}
 	f, err := newPartitioner(t)
-	s := &sink{Task: t, client: to, reader: withoutRedirects(to), partitioner: f, format: newFormat(t.Config), partitions: map[sdk.TopicPartition]*partitionState{}}
+	s := &sink{Task: t, client: to, partitioner: f, format: newFormat(t.Config), partitions: map[sdk.TopicPartition]*partitionState{}}
 	if err == nil && isAivens(t.Config) {
 		s.names, err = aivenTemplate(t.Config, s.format.extension)
 	}

@@ -20,19 +20,10 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
-	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
-	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/moldau/moldau/disk/object"
-)
-
-const (
-	// idleConnections is the number of connections that are kept for concurrent reads.
-	idleConnections = 128
-	// renewBefore is how long before their expiry temporary credentials are renewed. It covers the
-	// time that an upload takes.
-	renewBefore = 4 * time.Minute
+	"github.com/moldau/moldau/internal/httpclient/awsconfig"
 )
 
 // client sends signed requests to one bucket.
@@ -46,9 +37,9 @@ type client struct {
 }
 
 func newClient(ctx context.Context, o Options) (*client, error) {
-	cfg, err := loadConfig(ctx, o.Region)
+	cfg, err := awsconfig.Load(ctx, awsconfig.Options{Region: o.Region, DefaultRegion: "us-east-1"})
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the AWS configuration: %w", err)
+		return nil, err
 	}
 	where := s3.EndpointParameters{Bucket: &o.Bucket, Region: &cfg.Region}
 	if endpoint := cmp.Or(o.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), aws.ToString(cfg.BaseEndpoint)); endpoint != "" {
@@ -65,15 +56,6 @@ func newClient(ctx context.Context, o Options) (*client, error) {
 	c.signer = v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
 	c.credentials.Store(&cfg.Credentials)
 	return c, nil
-}
-
-func loadConfig(ctx context.Context, region string) (aws.Config, error) {
-	return config.LoadDefaultConfig(ctx, config.WithRegion(region), config.WithDefaultRegion("us-east-1"),
-		config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewBefore }),
-		config.WithHTTPClient(awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
-			t.DisableCompression = true
-			t.MaxIdleConns, t.MaxIdleConnsPerHost = idleConnections, idleConnections
-		})))
 }
 
 // request describes one S3 request.
@@ -100,7 +82,7 @@ func (c *client) do(ctx context.Context, r request) (*http.Response, error) {
 		return c.send(ctx, r, used)
 	case errors.Is(err, object.ErrCredentials):
 		// The credentials may have been revoked early, or replaced in a file.
-		if cfg, err := loadConfig(ctx, c.region); err == nil {
+		if cfg, err := awsconfig.Load(ctx, awsconfig.Options{Region: c.region}); err == nil {
 			c.credentials.Store(&cfg.Credentials)
 		}
 		if fresh, err := c.retrieve(ctx); err == nil && (fresh.SecretAccessKey != used.SecretAccessKey || fresh.SessionToken != used.SessionToken) {

@@ -18,6 +18,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/disk/object"
+	"github.com/moldau/moldau/internal/httpclient"
 )
 
 // Options locates a store. Credentials come from the AWS SDK's default chain: the environment, the
@@ -214,7 +215,7 @@ func (s *Store) page(ctx context.Context, query url.Values) (p page, err error) 
 	}
 	defer discard(resp)
 	p.server = resp.Header.Get("Server")
-	body, err := io.ReadAll(io.LimitReader(resp.Body, pageBytesMax))
+	body, err := httpclient.ReadBody(resp.Body, pageBytesMax)
 	switch {
 	case err != nil:
 		return p, err

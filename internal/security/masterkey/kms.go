@@ -17,8 +17,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
-	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
-	"github.com/aws/aws-sdk-go-v2/config"
+
+	"github.com/moldau/moldau/internal/httpclient/awsconfig"
 )
 
 const kmsPrefix = "awskms:"
@@ -73,9 +73,9 @@ func (k *kms) Unwrap(ctx context.Context, wrapped []byte, id string) ([]byte, er
 func (k *kms) call(ctx context.Context, operation string, in kmsData) (out kmsData, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion(k.region), config.WithHTTPClient(awshttp.NewBuildableClient()))
+	cfg, err := awsconfig.Load(ctx, awsconfig.Options{Region: k.region})
 	if err != nil {
-		return out, fmt.Errorf("cannot read the AWS configuration: %w", err)
+		return out, err
 	}
 	if cfg.Region == "" {
 		return out, errors.New("the AWS region is not set; add region=NAME to the URL")

@@ -14,6 +14,8 @@ import (
 	"os"
 	"path"
 	"strings"
+
+	"github.com/moldau/moldau/internal/httpclient"
 )
 
 // transit is a key in the transit engine of Vault or OpenBao. Each version of the key has its own
@@ -91,25 +93,25 @@ func (t *transit) token() (string, error) {
 }
 
 func (t *transit) client() (*http.Client, error) {
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment}
+	options := httpclient.Options{Timeout: requestTimeout, NoKeepAlive: true}
 	if t.caFile != "" {
 		pem, err := os.ReadFile(t.caFile)
 		if err != nil {
 			return nil, err
 		}
-		transport.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
-		if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
+		options.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
+		if !options.TLS.RootCAs.AppendCertsFromPEM(pem) {
 			return nil, fmt.Errorf("%s contains no PEM certificate", t.caFile)
 		}
 	}
 	// A standby server may redirect to the active server. The token must not follow it in plaintext.
-	redirect := func(req *http.Request, via []*http.Request) error {
+	options.Redirects = func(req *http.Request, via []*http.Request) error {
 		if len(via) > 1 || req.URL.Scheme != t.server.Scheme {
 			return http.ErrUseLastResponse
 		}
 		return nil
 	}
-	return &http.Client{Transport: transport, Timeout: requestTimeout, CheckRedirect: redirect}, nil
+	return httpclient.New(options), nil
 }
 
 func (t *transit) call(ctx context.Context, operation string, in transitData) (transitData, error) {

@@ -4,6 +4,7 @@
 package tlshost
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -40,6 +41,25 @@ func ForOrPublic(config *tls.Config, host string) *tls.Config {
 		return err
 	}
 	return c
+}
+
+// DialFunc opens a connection.
+type DialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// Dialer returns a function that adds TLS to the connections of dial.
+func Dialer(dial DialFunc, configFor func(host string) *tls.Config) DialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		host, _, _ := net.SplitHostPort(address)
+		secured := tls.Client(conn, configFor(host))
+		if err := secured.HandshakeContext(ctx); err != nil {
+			return nil, errors.Join(err, conn.Close())
+		}
+		return secured, nil
+	}
 }
 
 // verify checks the chain and the host. The host cannot come from state, whose ServerName is empty

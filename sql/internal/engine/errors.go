@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/httpclient/sibling"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
@@ -63,7 +64,7 @@ func ClassOf(err error) Class {
 	case kafka == kerr.TopicAuthorizationFailed, kafka == kerr.GroupAuthorizationFailed, kafka == kerr.ClusterAuthorizationFailed,
 		status == http.StatusForbidden, status == http.StatusUnauthorized:
 		return Denied
-	case errors.Is(err, upstream.ErrAbsent), errors.Is(err, format.ErrNoRegistry):
+	case errors.Is(err, sibling.ErrAbsent), errors.Is(err, format.ErrNoRegistry):
 		return NoRegistry
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, format.ErrUnavailable), kafka != nil && kafka.Retriable:
 		return Unavailable

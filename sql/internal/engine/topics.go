@@ -15,11 +15,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/httpclient/sibling"
 	"github.com/moldau/moldau/sql/internal/exec"
 	"github.com/moldau/moldau/sql/internal/plan"
 	"github.com/moldau/moldau/sql/internal/setting"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
-	"github.com/moldau/moldau/sql/internal/upstream"
 )
 
 const (
@@ -53,7 +53,7 @@ func (w world) Topic(name string) (plan.TopicInfo, error) {
 
 func (w world) Schema(subject string, id int) (plan.SchemaInfo, error) {
 	info, err := plan.LookupSchema(w.e.callerSchemas(w.ctx), subject, id)
-	if errors.Is(err, upstream.ErrAbsent) {
+	if errors.Is(err, sibling.ErrAbsent) {
 		return plan.LookupSchema(nil, subject, id)
 	}
 	return info, err

@@ -3,7 +3,6 @@ package streams
 import (
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/httpclient"
 )
 
 // instanceStatus is the response of a Streams application instance to GET /status.
@@ -99,7 +99,7 @@ func topologyCommand(a *clikit.App) *cobra.Command {
 }
 
 func fetchStatus(address string) (*instanceStatus, error) {
-	client := &http.Client{Timeout: 10 * time.Second}
+	client := httpclient.New(httpclient.Options{Redirects: httpclient.FollowReads, Timeout: 10 * time.Second, NoKeepAlive: true})
 	resp, err := client.Get("http://" + strings.TrimPrefix(address, "http://") + "/status")
 	if err != nil {
 		return nil, fmt.Errorf("cannot reach the instance at %s: %w", address, err)

@@ -13,6 +13,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/moldau/moldau/internal/httpclient"
 )
 
 const (
@@ -143,7 +145,7 @@ func (k kubernetesAPI) get(path string) (*kubernetesObject, error) {
 		return nil, err
 	}
 	req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
-	client := http.Client{Timeout: apiTimeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}}
+	client := httpclient.New(httpclient.Options{Direct: true, TLS: &tls.Config{RootCAs: roots}, Timeout: apiTimeout, NoKeepAlive: true})
 	resp, err := client.Do(req)
 	if err != nil {
 		return nil, err

@@ -16,6 +16,8 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient"
+	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
 )
 
 const (
@@ -25,7 +27,7 @@ const (
 )
 
 // credentials returns the function that obtains access tokens.
-func credentials(c *sdk.Config, client *hosted.Client, now func() time.Time) (hosted.Fetch, error) {
+func credentials(c *sdk.Config, client *hosted.Client, now func() time.Time) (oauthtoken.Fetch, error) {
 	key, source := strings.TrimSpace(strings.TrimPrefix(c.Text("keyfile"), "\ufeff")), c.Lower("keySource")
 	switch {
 	case source == "application_default":
@@ -57,17 +59,17 @@ func readKeyFile(path string) (string, error) {
 }
 
 // hostCredentials obtains tokens from the metadata server of Compute Engine or Kubernetes Engine.
-func hostCredentials(client *hosted.Client) hosted.Fetch {
+func hostCredentials(client *hosted.Client) oauthtoken.Fetch {
 	host := cmp.Or(os.Getenv("GCE_METADATA_HOST"), "metadata.google.internal")
-	return func(ctx context.Context) (string, time.Duration, error) {
-		return client.Grant(ctx, hosted.Request{
-			Method: http.MethodGet, URL: "http://" + host + "/computeMetadata/v1/instance/service-accounts/default/token", Header: http.Header{"Metadata-Flavor": {"Google"}},
-		})
-	}
+	fetch := client.Fetch(oauthtoken.Request{
+		URL:    "http://" + host + "/computeMetadata/v1/instance/service-accounts/default/token",
+		Header: http.Header{"Metadata-Flavor": {"Google"}},
+	})
+	return func(ctx context.Context) (string, time.Duration, error) { return fetch(httpclient.DirectContext(ctx)) }
 }
 
 // serviceAccount obtains tokens with the JSON key of a service account.
-func serviceAccount(text string, client *hosted.Client, now func() time.Time) (hosted.Fetch, error) {
+func serviceAccount(text string, client *hosted.Client, now func() time.Time) (oauthtoken.Fetch, error) {
 	var account struct {
 		Type       string `json:"type"`
 		Email      string `json:"client_email"`
@@ -95,6 +97,7 @@ func serviceAccount(text string, client *hosted.Client, now func() time.Time) (h
 			return "", 0, err
 		}
 		form := url.Values{"grant_type": {"urn:ietf:params:oauth:grant-type:jwt-bearer"}, "assertion": {assertion}}
-		return client.Grant(ctx, hosted.Request{Method: http.MethodPost, URL: endpoint, Body: form})
+		grant, err := client.Grant(ctx, oauthtoken.Request{URL: endpoint, Form: form})
+		return grant.Token, grant.Lifetime, err
 	}, nil
 }

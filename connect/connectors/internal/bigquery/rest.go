@@ -12,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
 )
 
 // queryRequestsMax is the maximum number of requests for the result of a query. Each request waits
@@ -32,7 +33,7 @@ func newAPI(c *sdk.Config, now func() time.Time) (*api, error) {
 		storage: strings.TrimRight(c.Text("storageWriteEndpoint"), "/") + "/google.cloud.bigquery.storage.v1.BigQueryWrite/",
 	}
 	fetch, err := credentials(c, a.Client, now)
-	a.Token, a.Explain = hosted.NewToken(now, fetch), explain
+	a.Token, a.Explain = oauthtoken.NewCache(now, fetch), explain
 	return a, err
 }
 

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"net/http"
@@ -15,16 +14,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/moldau/moldau/connect/connectors/internal/httprules"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient"
+	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
 )
 
 const (
 	// responseBytesMax is the maximum size of a response or of a gRPC message.
 	responseBytesMax = 64 << 20
-	// messageBytesMax is the maximum length of the server's text in an error.
-	messageBytesMax = 1000
-	idleTimeout     = time.Minute
+	// grpcPingInterval is the shortest interval between pings that gRPC servers allow by default.
+	grpcPingInterval = 5 * time.Minute
 )
 
 // Client sends requests to one service. It is safe for concurrent use.
@@ -32,28 +31,31 @@ type Client struct {
 	// Service is the name of the service in errors.
 	Service string
 	// Token authenticates the requests. It may be nil.
-	Token *Token
+	Token *oauthtoken.Cache
 	// Explain extracts the error code and the message from the body of an error response. It may be
 	// nil.
 	Explain func(body []byte) (code, message string)
 
 	timeout    time.Duration
-	http, grpc *http.Transport
+	http, grpc *http.Client
 }
 
-// NewClient returns a client whose requests fail after the timeout. It uses the proxy that
-// HTTPS_PROXY names.
+// NewClient returns a client whose requests fail after the timeout.
 func NewClient(service string, timeout time.Duration) *Client {
-	c := &Client{Service: service, timeout: timeout}
-	c.http = &http.Transport{Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true, IdleConnTimeout: idleTimeout, HTTP2: &http.HTTP2Config{SendPingTimeout: idleTimeout}}
-	c.grpc = &http.Transport{Proxy: http.ProxyFromEnvironment, Protocols: new(http.Protocols), IdleConnTimeout: idleTimeout, DisableCompression: true, HTTP2: &http.HTTP2Config{SendPingTimeout: 5 * idleTimeout}}
-	c.grpc.Protocols.SetHTTP2(true)
-	c.grpc.Protocols.SetUnencryptedHTTP2(true)
-	return c
+	grpc := httpclient.NewBase()
+	grpc.DisableCompression = true
+	grpc.HTTP2.SendPingTimeout = grpcPingInterval
+	grpc.Protocols = new(http.Protocols)
+	grpc.Protocols.SetHTTP2(true)
+	grpc.Protocols.SetUnencryptedHTTP2(true)
+	return &Client{
+		Service: service, timeout: timeout,
+		http: httpclient.New(httpclient.Options{}), grpc: httpclient.New(httpclient.Options{Base: grpc}),
+	}
 }
 
 // WithToken returns a client that shares the connections of c and authenticates with token.
-func (c *Client) WithToken(token *Token) *Client {
+func (c *Client) WithToken(token *oauthtoken.Cache) *Client {
 	out := *c
 	out.Token = token
 	return &out
@@ -134,17 +136,18 @@ func (c *Client) send(ctx context.Context, r Request) (*Response, error) {
 	if err := c.authorize(ctx, req.Header); err != nil {
 		return nil, err
 	}
-	resp, err := c.http.RoundTrip(req)
+	resp, err := c.http.Transport.RoundTrip(req) // the errors of Do would quote the query
 	if err != nil {
 		return nil, c.unreachable(ctx, err)
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, responseBytesMax+1))
+	body, err := httpclient.ReadBody(resp.Body, responseBytesMax)
+	_, tooLarge := errors.AsType[*httpclient.TooLargeError](err)
 	switch {
+	case tooLarge:
+		return nil, fmt.Errorf("%s: %w", c.Service, err)
 	case err != nil:
 		return nil, c.unreachable(ctx, err)
-	case len(body) > responseBytesMax:
-		return nil, fmt.Errorf("the response of %s is larger than %d bytes", c.Service, responseBytesMax)
 	case resp.StatusCode/100 != 2:
 		return nil, c.statusError(resp, body)
 	}
@@ -190,23 +193,18 @@ func (c *Client) unreachable(ctx context.Context, err error) error {
 }
 
 func (c *Client) statusError(resp *http.Response, body []byte) error {
-	e := &Error{Service: c.Service, Status: resp.StatusCode, RetryAfter: httprules.RetryAfter(resp.Header, time.Now())}
+	e := &Error{Service: c.Service, Status: resp.StatusCode, RetryAfter: httpclient.RetryAfter(resp.Header, time.Now())}
 	if c.Explain != nil {
 		e.Code, e.Message = c.Explain(body)
 	}
 	if e.Code+e.Message == "" {
-		e.Message = cmp.Or(httprules.ExplainRedirect(resp, "the URL in the configuration"), string(body))
+		e.Message = cmp.Or(httpclient.ExplainRedirect(resp, "the URL in the configuration"), string(body))
 	}
-	e.Message = shorten(e.Message)
-	if e.Status == http.StatusRequestTimeout || e.Status == http.StatusTooManyRequests || e.Status >= 500 && e.Status != http.StatusNotImplemented {
+	e.Message = httpclient.Excerpt(e.Message)
+	if httpclient.TemporaryStatus(e.Status) {
 		return sdk.Retriable(e)
 	}
 	return e
-}
-
-// shorten returns the start of a server's text, on one line.
-func shorten(text string) string {
-	return strings.Join(strings.Fields(strings.ToValidUTF8(text[:min(len(text), messageBytesMax)], "")), " ")
 }
 
 // CheckURL returns an error unless credentials may be sent to a URL. It requires HTTPS, except on

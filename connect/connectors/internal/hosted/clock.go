@@ -14,8 +14,8 @@ type Clock struct {
 }
 
 // Observe adjusts the clock to a response that has just arrived.
-func (c *Clock) Observe(resp *Response) {
-	if date, err := http.ParseTime(resp.Header.Get("Date")); err == nil {
+func (c *Clock) Observe(header http.Header) {
+	if date, err := http.ParseTime(header.Get("Date")); err == nil {
 		c.skew = date.Sub(c.Local())
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient"
 )
 
 // Code is a gRPC status code.
@@ -90,7 +91,7 @@ func details(status Message) map[string][]byte {
 }
 
 func (c *Client) classify(s *Status) error {
-	s.Service, s.Message = c.Service, shorten(s.Message)
+	s.Service, s.Message = c.Service, httpclient.Excerpt(s.Message)
 	switch s.Code {
 	case Unauthenticated: // a token may expire during a long call
 		if c.Token != nil {
@@ -135,7 +136,7 @@ func (c *Client) Open(ctx context.Context, method string, metadata http.Header) 
 	s := &Stream{client: c, body: writer, cancel: cancel, ready: make(chan struct{})}
 	go func() { // a server may withhold its headers until it has received a message
 		defer close(s.ready)
-		s.resp, s.err = c.grpc.RoundTrip(req)
+		s.resp, s.err = c.grpc.Transport.RoundTrip(req)
 	}()
 	return s, nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/youmark/pkcs8"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
 )
 
 func serve(t *testing.T, h http.HandlerFunc) (*Client, string) {
@@ -41,7 +42,7 @@ func TestTokenIsRenewed(t *testing.T) {
 		}
 		fmt.Fprint(w, r.Header.Get("Authorization"))
 	})
-	c.Token = NewToken(func() time.Time { return now }, func(context.Context) (string, time.Duration, error) {
+	c.Token = oauthtoken.NewCache(func() time.Time { return now }, func(context.Context) (string, time.Duration, error) {
 		fetched++
 		return fmt.Sprint(fetched), time.Hour, nil
 	})

@@ -1,16 +1,15 @@
 package hosted
 
 import (
-	"crypto"
 	"crypto/rsa"
-	"crypto/sha256"
 	"crypto/x509"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"regexp"
 	"strings"
 
+	"github.com/go-jose/go-jose/v4"
+	"github.com/go-jose/go-jose/v4/jwt"
 	"github.com/youmark/pkcs8"
 )
 
@@ -43,13 +42,9 @@ func ParseRSAKey(text, passphrase string) (*rsa.PrivateKey, error) {
 
 // SignJWT returns a JSON Web Token with the given claims, signed with RS256.
 func SignJWT(key *rsa.PrivateKey, claims map[string]any) (string, error) {
-	payload, err := json.Marshal(claims)
+	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: key}, new(jose.SignerOptions).WithType("JWT"))
 	if err != nil {
 		return "", err
 	}
-	encode := base64.RawURLEncoding.EncodeToString
-	signed := encode([]byte(`{"alg":"RS256","typ":"JWT"}`)) + "." + encode(payload)
-	digest := sha256.Sum256([]byte(signed))
-	signature, err := rsa.SignPKCS1v15(nil, key, crypto.SHA256, digest[:])
-	return signed + "." + encode(signature), err
+	return jwt.Signed(signer).Claims(claims).Serialize()
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
 )
 
 // catalogPrefix starts the properties that configure the catalog and its storage.
@@ -93,11 +94,11 @@ func (c *catalog) authenticate(own map[string]string, now func() time.Time) {
 	if id, secret, ok := strings.Cut(own["credential"], ":"); ok {
 		form["client_id"], form["client_secret"] = []string{id}, []string{secret}
 	}
-	request := hosted.Request{Method: http.MethodPost, URL: own["oauth2-server-uri"], Body: form}
+	request := oauthtoken.Request{URL: own["oauth2-server-uri"], Form: form}
 	if request.URL == "" {
 		request.URL, request.Header = strings.TrimRight(own["uri"], "/")+"/v1/oauth/tokens", c.header
 	}
-	c.client.Token = hosted.NewToken(now, func(ctx context.Context) (string, time.Duration, error) { return c.client.Grant(ctx, request) })
+	c.client.Token = oauthtoken.NewCache(now, c.client.Fetch(request))
 }
 
 // escape encodes a path segment for servers that decode + as a space, and for servers that do not.

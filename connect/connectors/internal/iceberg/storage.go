@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"os"
@@ -15,12 +14,14 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient"
+	"github.com/moldau/moldau/internal/httpclient/awsconfig"
+	"github.com/moldau/moldau/internal/httpclient/s3client"
 )
 
 // listBytesMax is the maximum size of a manifest list.
@@ -37,10 +38,8 @@ type storage struct {
 }
 
 func newStorage(c *sdk.Config, catalog *catalog) *storage {
-	s := &storage{catalog: catalog, timeout: c.Millis("iceberg.request.timeout.ms"), http: &http.Client{
-		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}
+	s := &storage{catalog: catalog, timeout: c.Millis("iceberg.request.timeout.ms")}
+	s.http = httpclient.New(httpclient.Options{Redirects: httpclient.FollowRepeats})
 	s.localRoot, _ = localPath(c.Text(catalogPrefix + "warehouse"))
 	return s
 }
@@ -84,11 +83,10 @@ func (s *storage) settings(t *loaded, location string) map[string]string {
 	return settings
 }
 
+// client returns a client for the store that the catalog names. The AWS default configuration
+// supplies at most the credentials and the region, so that its endpoint cannot divert a table's files.
 func (s *storage) client(ctx context.Context, settings map[string]string) (*s3.Client, error) {
-	o := s3.Options{
-		Region: cmp.Or(settings["client.region"], settings["s3.region"], os.Getenv("AWS_REGION")), HTTPClient: s.http,
-		UsePathStyle: strings.EqualFold(settings["s3.path-style-access"], "true"), Retryer: aws.NopRetryer{}, // the worker retries, and counts the retries
-	}
+	o := aws.Config{Region: cmp.Or(settings["client.region"], settings["s3.region"], os.Getenv("AWS_REGION")), HTTPClient: s.http}
 	switch id := settings["s3.access-key-id"]; {
 	case id != "":
 		o.Credentials = credentials.NewStaticCredentialsProvider(id, settings["s3.secret-access-key"], settings["s3.session-token"])
@@ -96,7 +94,7 @@ func (s *storage) client(ctx context.Context, settings map[string]string) (*s3.C
 		return nil, errors.New("remote signing is not supported: set iceberg.catalog.header.X-Iceberg-Access-Delegation=vended-credentials, or iceberg.catalog.s3.access-key-id")
 	default:
 		if s.ambient == nil {
-			ambient, err := config.LoadDefaultConfig(ctx)
+			ambient, err := awsconfig.Load(ctx, awsconfig.Options{})
 			if err != nil {
 				return nil, err
 			}
@@ -105,10 +103,8 @@ func (s *storage) client(ctx context.Context, settings map[string]string) (*s3.C
 		o.Credentials, o.Region = s.ambient.Credentials, cmp.Or(o.Region, s.ambient.Region)
 	}
 	o.Region = cmp.Or(o.Region, "us-east-1")
-	if endpoint := settings["s3.endpoint"]; endpoint != "" {
-		o.BaseEndpoint, o.RequestChecksumCalculation = &endpoint, aws.RequestChecksumCalculationWhenRequired // S3-compatible stores may not support the newer checksums
-	}
-	return s3.New(o), nil
+	pathStyle := strings.EqualFold(settings["s3.path-style-access"], "true")
+	return s3client.New(o, s3client.Options{Endpoint: settings["s3.endpoint"], PathStyle: pathStyle}), nil
 }
 
 // put stores a new file durably.
@@ -184,8 +180,8 @@ func (s *storage) get(ctx context.Context, t *loaded, location string) ([]byte, 
 		return nil, classify("read", location, err)
 	}
 	defer response.Body.Close()
-	data, err := io.ReadAll(io.LimitReader(response.Body, listBytesMax+1))
-	if len(data) > listBytesMax {
+	data, err := httpclient.ReadBody(response.Body, listBytesMax)
+	if _, ok := errors.AsType[*httpclient.TooLargeError](err); ok {
 		return nil, fmt.Errorf("%s is larger than %d bytes: rewrite the table's manifests", location, listBytesMax)
 	}
 	return data, classify("read", location, err)

@@ -11,13 +11,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/config"
-	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient/awsconfig"
+	"github.com/moldau/moldau/internal/httpclient/s3client"
 )
 
 // bucket is the S3 bucket that holds the files for COPY.
@@ -28,20 +27,14 @@ type bucket struct {
 }
 
 func newBucket(ctx context.Context, c *sdk.Config) (*bucket, error) {
-	options := []func(*config.LoadOptions) error{config.WithRegion(c.Text("s3.region"))}
-	if id := c.Text("aws.access.key.id"); id != "" {
-		options = append(options, config.WithCredentialsProvider(credentials.NewStaticCredentialsProvider(id, c.Text("aws.secret.access.key"), "")))
-	}
-	loaded, err := config.LoadDefaultConfig(ctx, options...)
+	cfg, err := awsconfig.Load(ctx, awsconfig.Options{
+		Region: c.Text("s3.region"), AccessKeyID: c.Text("aws.access.key.id"), SecretAccessKey: c.Text("aws.secret.access.key"),
+	})
 	if err != nil {
 		return nil, err
 	}
-	client := s3.NewFromConfig(loaded, func(o *s3.Options) {
-		o.Retryer = aws.NopRetryer{} // the sink repeats the transaction
-		if url := c.Text("store.url"); url != "" {
-			o.BaseEndpoint, o.UsePathStyle, o.RequestChecksumCalculation = aws.String(url), true, aws.RequestChecksumCalculationWhenRequired
-		}
-	})
+	endpoint := c.Text("store.url")
+	client := s3client.New(cfg, s3client.Options{Endpoint: endpoint, PathStyle: endpoint != ""})
 	return &bucket{client, c.Text(bucketKey), c.Millis(timeoutKey)}, nil
 }
 

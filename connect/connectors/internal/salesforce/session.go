@@ -17,6 +17,7 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
 	"github.com/moldau/moldau/secure"
 )
 
@@ -41,7 +42,7 @@ type session struct {
 func newSession(c *sdk.Config, now func() time.Time) *session {
 	s := &session{config: c, plain: hosted.NewClient("Salesforce", c.Millis(timeoutKey)), clock: hosted.Clock{Local: now}}
 	s.plain.Explain = explain
-	s.rest = s.plain.WithToken(hosted.NewToken(now, s.login))
+	s.rest = s.plain.WithToken(oauthtoken.NewCache(now, s.login))
 	return s
 }
 
@@ -137,38 +138,32 @@ func (s *session) login(ctx context.Context) (string, time.Duration, error) {
 	if err != nil {
 		return "", 0, err
 	}
-	resp, err := s.plain.Do(ctx, hosted.Request{Method: http.MethodPost, URL: strings.TrimRight(s.config.Text(instanceKey), "/") + "/services/oauth2/token", Body: form})
-	if hosted.AsError(err).Status == http.StatusBadRequest {
-		err = fmt.Errorf("%w: %s", err, advice)
+	endpoint := strings.TrimRight(s.config.Text(instanceKey), "/") + "/services/oauth2/token"
+	grant, err := s.plain.Grant(ctx, oauthtoken.Request{URL: endpoint, Form: form})
+	switch status := hosted.AsError(err).Status; {
+	case status == http.StatusBadRequest:
+		return "", 0, fmt.Errorf("%w: %s", err, advice)
+	case status/100 == 2: // such as a maintenance page
+		return "", 0, sdk.Retriable(fmt.Errorf("%w: check %s", err, instanceKey))
+	case err != nil:
+		return "", 0, err
 	}
-	if err != nil {
-		return "", 0, fmt.Errorf("cannot authenticate: %w", err)
+	instance := strings.TrimRight(grant.Field("instance_url"), "/")
+	if hosted.CheckURL(instance) != nil {
+		return "", 0, sdk.Retriable(fmt.Errorf("cannot authenticate: the response has no HTTPS instance URL: check %s", instanceKey))
 	}
-	var grant struct {
-		Token    string `json:"access_token"`
-		Instance string `json:"instance_url"`
-		Identity string `json:"id"` // ends with /ORGANIZATION/USER
-	}
-	if json.Unmarshal(resp.Body, &grant) != nil || grant.Token == "" || hosted.CheckURL(grant.Instance) != nil {
-		return "", 0, sdk.Retriable(fmt.Errorf("cannot authenticate: the response has no token or no HTTPS instance URL: check %s", instanceKey))
-	}
-	s.clock.Observe(resp)
-	s.instance, s.tenant = strings.TrimRight(grant.Instance, "/"), path.Base(path.Dir(grant.Identity))
+	s.clock.Observe(grant.Header)
+	s.instance, s.tenant = instance, path.Base(path.Dir(grant.Field("id"))) // the ID ends with /ORGANIZATION/USER
 	return grant.Token, sessionLifetime, nil
 }
 
-// explain parses an error of the REST API or of the token endpoint.
+// explain parses an error of the REST API.
 func explain(body []byte) (code, message string) {
 	var list []struct{ ErrorCode, Message string }
 	if json.Unmarshal(body, &list) == nil && len(list) > 0 {
 		return list[0].ErrorCode, list[0].Message
 	}
-	var e struct {
-		Code    string `json:"error"`
-		Message string `json:"error_description"`
-	}
-	_ = json.Unmarshal(body, &e) // the error then quotes the body
-	return e.Code, e.Message
+	return "", "" // the error then quotes the body
 }
 
 // do sends a request. Its URL is relative to the root of the API version, unless it starts with a
@@ -184,7 +179,7 @@ func (s *session) do(ctx context.Context, r hosted.Request) (*hosted.Response, e
 	r.URL = s.instance + r.URL
 	resp, err := s.rest.Do(ctx, r)
 	if err == nil {
-		s.clock.Observe(resp)
+		s.clock.Observe(resp.Header)
 	} else if code := hosted.AsError(err).Code; code == "REQUEST_LIMIT_EXCEEDED" || transient(code) {
 		err = sdk.Retriable(err)
 	}

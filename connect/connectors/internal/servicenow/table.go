@@ -14,6 +14,7 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
 )
 
 // row holds the values of a row by field name.
@@ -47,9 +48,7 @@ func newTable(c *sdk.Config, now func() time.Time) *table {
 	if c.Text(userKey) != "" {
 		form["grant_type"], form["username"], form["password"] = []string{"password"}, []string{c.Text(userKey)}, []string{c.Text(passwordKey)}
 	}
-	t.client.Token = hosted.NewToken(now, func(ctx context.Context) (string, time.Duration, error) {
-		return t.client.Grant(ctx, hosted.Request{Method: http.MethodPost, URL: base + "/oauth_token.do", Body: form})
-	})
+	t.client.Token = oauthtoken.NewCache(now, t.client.Fetch(oauthtoken.Request{URL: base + "/oauth_token.do", Form: form}))
 	return t
 }
 
@@ -85,7 +84,7 @@ func (t *table) do(ctx context.Context, method, id string, query url.Values, bod
 	if err != nil {
 		return nil, err
 	}
-	t.clock.Observe(resp)
+	t.clock.Observe(resp.Header)
 	if result == nil && resp.Status == http.StatusNoContent {
 		return resp, nil
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
 )
 
 const (
@@ -67,12 +68,12 @@ func newAPI(c *sdk.Config, now func() time.Time) (*api, error) {
 	user := strings.ToUpper(account + "." + c.Text("snowflake.user.name"))
 	a.account.Host = strings.ReplaceAll(a.account.Host, "_", "-") // the certificate has hyphens
 	a.Explain = explain
-	a.Token = hosted.NewToken(now, func(context.Context) (string, time.Duration, error) {
+	a.Token = oauthtoken.NewCache(now, func(context.Context) (string, time.Duration, error) {
 		issued := now()
 		token, err := hosted.SignJWT(key, map[string]any{"iss": user + "." + a.fingerprint, "sub": user, "iat": issued.Unix(), "exp": issued.Add(tokenLifetime).Unix()})
 		return token, tokenLifetime, err
 	})
-	a.ingest = a.WithToken(hosted.NewToken(now, a.scopedToken))
+	a.ingest = a.WithToken(oauthtoken.NewCache(now, a.scopedToken))
 	return a, nil
 }
 

@@ -12,9 +12,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/moldau/moldau/internal/admin"
-
 	"github.com/moldau/moldau/deploy/operator/internal/render"
+	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/httpclient"
 )
 
 // Timeout limits each request to a cluster.
@@ -58,10 +58,8 @@ func (l Login) TLS() *tls.Config {
 // HTTP returns a client for the Connect workers. It does not follow redirects, because every
 // request carries the operator's password.
 func (l Login) HTTP() *http.Client {
-	return &http.Client{
-		Timeout: 2 * Timeout, Transport: basicAuth{&http.Transport{TLSClientConfig: l.TLS(), DisableKeepAlives: true}, l.Password},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
+	plain := httpclient.New(httpclient.Options{Direct: true, TLS: l.TLS(), NoKeepAlive: true})
+	return httpclient.Over(basicAuth{plain.Transport, l.Password}, 2*Timeout)
 }
 
 type basicAuth struct {

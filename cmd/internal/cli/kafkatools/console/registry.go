@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/clients"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/security/redact"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"
@@ -46,11 +47,7 @@ func openRegistry(p tool.Properties) (*registry, error) {
 		return nil, err
 	}
 	r := &registry{properties: p, url: u.String(), plain: map[*serde.Codec]*serde.Codec{}}
-	r.http = &http.Client{
-		Timeout:       time.Minute,
-		Transport:     authorizing{security.Authorization, &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: security.TLS(u.Hostname())}},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // credentials stay with this server
-	}
+	r.http = httpclient.Over(authorizing{security.Authorization, security.Transport()}, time.Minute)
 	r.Registry, err = serde.NewRegistry(serde.Config{URL: r.url, HTTP: r.http})
 	return r, err
 }

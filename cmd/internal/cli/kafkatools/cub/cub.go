@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/options"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/httpclient"
 )
 
 const (
@@ -149,7 +150,10 @@ func serviceReady(c *tool.Call, flags *pflag.FlagSet, path, text string) error {
 	if *user != "" {
 		req.SetBasicAuth(*user, *password)
 	}
-	client := http.Client{Timeout: attemptTimeout, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: *ignoreCert}}}
+	client := httpclient.New(httpclient.Options{
+		Direct: true, TLS: &tls.Config{InsecureSkipVerify: *ignoreCert}, Redirects: httpclient.FollowReads,
+		Timeout: attemptTimeout, NoKeepAlive: true,
+	})
 	return await(timeout, func() error {
 		resp, err := client.Do(req)
 		if err != nil {

@@ -1,4 +1,4 @@
-package httprules
+package httpclient
 
 import (
 	"net/http"

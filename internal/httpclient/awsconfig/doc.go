@@ -1,0 +1,3 @@
+// Package awsconfig loads the configuration of the AWS SDK, and applies the rules of package
+// httpclient to it.
+package awsconfig
