@@ -209,3 +209,16 @@ func TestKMSErrors(t *testing.T) {
 		requireError(t, err, c.want, c.temporary)
 	}
 }
+
+// The body of a request holds the ring key in plaintext.
+func TestKMSRequestStaysOnItsServer(t *testing.T) {
+	startKMS(t)
+	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		t.Error("another server received the ring key")
+	}))
+	defer other.Close()
+	server := httptest.NewServer(http.RedirectHandler(other.URL, http.StatusTemporaryRedirect))
+	defer server.Close()
+	_, _, err := mustOpen(t, "awskms:///alias/moldau?region="+region+"&endpoint="+server.URL).Wrap(t.Context(), ringKey())
+	requireError(t, err, "status 307", true)
+}
