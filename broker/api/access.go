@@ -12,7 +12,7 @@ import (
 type Access = access.Access
 
 // AccessConfig configures authorization.
-type AccessConfig = access.Config
+type AccessConfig = access.AccessConfig
 
 // NewAccess returns an Access.
 func NewAccess(cfg AccessConfig) *Access { return access.New(cfg) }

@@ -14,14 +14,14 @@ import (
 
 // Access authorizes requests against the cluster's ACLs. It is safe for concurrent use.
 type Access struct {
-	cfg Config
+	cfg AccessConfig
 
 	mu   sync.Mutex // serializes compilation
 	last atomic.Pointer[compiled]
 }
 
-// Config configures authorization.
-type Config struct {
+// AccessConfig configures authorization.
+type AccessConfig struct {
 	// Authorize enables ACL enforcement. If it is false, all requests are allowed.
 	Authorize bool
 	// SuperUsers may perform every operation. AllowUnspoken allows access to resources that have no
@@ -42,7 +42,7 @@ type compiled struct {
 }
 
 // New returns an Access.
-func New(cfg Config) *Access { return &Access{cfg: cfg} }
+func New(cfg AccessConfig) *Access { return &Access{cfg: cfg} }
 
 // Enabled reports whether the node has an authorizer.
 func Enabled(a *Access) bool { return a != nil && a.cfg.Authorize }
