@@ -1,12 +1,12 @@
 package iceberg
 
 import (
-	"crypto/rand"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"strings"
 
-	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/connect/connectors/internal/avrofile"
 	"github.com/moldau/moldau/internal/codec/avrobin"
 )
 
@@ -16,14 +16,15 @@ type object = map[string]any
 // avroFile returns an uncompressed Avro object container file with count encoded values.
 func avroFile(schema object, metadata map[string]string, count int, values []byte) ([]byte, error) {
 	text, err := json.Marshal(schema)
-	metadata["avro.schema"], metadata["avro.codec"] = string(text), "null"
-	out := avrobin.AppendItemsStart([]byte("Obj\x01"), len(metadata))
-	for _, name := range sdk.SortedKeys(metadata) {
-		out = avrobin.AppendBytes(avrobin.AppendBytes(out, name), metadata[name])
+	if err != nil {
+		return nil, err
 	}
-	marker := rand.Text()[:16]
-	out = append(avrobin.AppendItemsEnd(out), marker...)
-	return append(avrobin.AppendBytes(avrobin.AppendLong(out, int64(count)), values), marker...), err
+	var file bytes.Buffer
+	w, err := avrofile.NewWriter(&file, avrofile.Header{Schema: string(text), Codec: "null", Metadata: metadata, Seed: values})
+	if err == nil {
+		err = w.WriteBlock(count, values)
+	}
+	return file.Bytes(), err
 }
 
 func avroRecord(name string, fields ...object) object {
