@@ -38,7 +38,7 @@ func TestReleasedDataIsEncryptedAfterwards(t *testing.T) {
 	n = node.Start(t, options)
 	expect("keys status", "run 'moldau keys rewrite'")
 	expect("keys rewrite", "all records are encrypted")
-	expect("keys status", " 0 B")
+	expect("keys status", " 0B")
 	for range 2 {
 		if found := filesWith(t, data, secrets); len(found) > 0 {
 			t.Errorf("plaintext remains: %q", found)

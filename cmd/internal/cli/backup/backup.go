@@ -44,7 +44,7 @@ func printStatus(a *clikit.App, s *backupapi.Status) {
 		a.Printlnf("broker %d takes a backup every %s", s.Coordinator, age(s.IntervalMs))
 	}
 	if s.UploadedBytes > 0 {
-		a.Printlnf("the backup in progress has uploaded %s", size(s.UploadedBytes))
+		a.Printlnf("the backup in progress has uploaded %s", clikit.FormatSize(s.UploadedBytes))
 	}
 	if s.Newest != nil && s.Newest.Partial {
 		a.Printlnf("the newest backup (%s) is partial and has an older state of: %s", s.Newest.Time(), strings.Join(s.Missing, ", "))
@@ -129,7 +129,9 @@ before the command started. The command fails if the backup is partial.
 	c.Flags().BoolVar(&full, "full", false, "upload all logs again, for example after 'moldau backup verify' has found damage")
 	c.RunE = func(*cobra.Command, []string) error {
 		return withProgress(a, func(ctx context.Context, client *admin.Client, report func(string)) error {
-			s, err := client.BackUpNow(ctx, full, func(s backupapi.Status) { report("uploaded " + size(s.UploadedBytes)) })
+			s, err := client.BackUpNow(ctx, full, func(s backupapi.Status) {
+				report("uploaded " + clikit.FormatSize(s.UploadedBytes))
+			})
 			err = a.Print(s.Newest, err, func() error {
 				a.Printlnf("stored a %s backup at %s", s.Newest.Kind(), s.Newest.Time())
 				return nil
@@ -168,7 +170,9 @@ would, including tiered data, and verifies all checksums and offsets.
 			if err != nil {
 				return err
 			}
-			v, err := client.VerifyBackup(ctx, point, func(v backupapi.Verification) { report("verified " + size(v.Bytes) + " of " + size(v.TotalBytes)) })
+			v, err := client.VerifyBackup(ctx, point, func(v backupapi.Verification) {
+				report("verified " + clikit.FormatSize(v.Bytes) + " of " + clikit.FormatSize(v.TotalBytes))
+			})
 			if err = a.Print(v, err, func() error { printVerification(a, &v); return nil }); err == nil && len(v.Problems) > 0 {
 				return errors.New("the backup is damaged: take a new one with 'moldau backup now --full'; that cannot replace the objects of tiered topics")
 			}
@@ -186,7 +190,7 @@ func printVerification(a *clikit.App, v *backupapi.Verification) {
 		a.Printlnf("the backup is partial and has an older state of: %s", strings.Join(v.Missing, ", "))
 	}
 	if len(v.Problems) == 0 {
-		a.Printlnf("the backup at %s is intact: %s, %s", v.Point.Time(), clikit.Count(v.Partitions, "partition"), size(v.Bytes))
+		a.Printlnf("the backup at %s is intact: %s, %s", v.Point.Time(), clikit.Count(v.Partitions, "partition"), clikit.FormatSize(v.Bytes))
 	}
 }
 
@@ -226,14 +230,4 @@ func age(ms int64) string {
 		return d.String()
 	}
 	return d.Round(time.Second).String()
-}
-
-func size(bytes int64) string {
-	value, unit := float64(bytes), "B"
-	for _, larger := range []string{"kB", "MB", "GB", "TB"} {
-		if value >= 999.5 {
-			value, unit = value/1000, larger
-		}
-	}
-	return fmt.Sprintf("%.3g %s", value, unit)
 }

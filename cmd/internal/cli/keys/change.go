@@ -167,9 +167,9 @@ func (s *session) rewrite(r *report, dryRun bool) (err error) {
 		if least < 0 || left < least {
 			least, since = left, time.Now()
 		} else if time.Since(since) > s.a.Timeout {
-			return fmt.Errorf("the rewrite is not complete: %w", cmp.Or(failure, fmt.Errorf("%s are in open transactions or above the high watermark", size(left))))
+			return fmt.Errorf("the rewrite is not complete: %w", cmp.Or(failure, fmt.Errorf("%s are in open transactions or above the high watermark", clikit.FormatSize(left))))
 		}
-		s.progress("%s left", size(left))
+		s.progress("%s left", clikit.FormatSize(left))
 		if err := s.pause(progressInterval / 4); err != nil {
 			return err
 		}

@@ -77,7 +77,7 @@ func (r *report) print(a *clikit.App) error {
 	}
 	rows = nil
 	for _, topic := range clikit.SortedKeys(topics) {
-		rows = append(rows, []string{topic, size(topics[topic])})
+		rows = append(rows, []string{topic, clikit.FormatSize(topics[topic])})
 	}
 	a.Printlnf("")
 	err := a.Table([]string{"TOPIC", "UNENCRYPTED"}, rows)
@@ -94,19 +94,20 @@ func (r *report) plain(n encryption.Node) string {
 	case r.State != encryption.On:
 		return "all records"
 	case !inService && !r.Mixed:
-		return size(0)
+		return clikit.FormatSize(0)
 	case !inService:
 		return "unknown: the broker is offline"
 	case logs.Running:
-		return "unknown: " + size(logs.DoneBytes) + " of " + size(logs.TotalBytes) + " processed"
+		return "unknown: " + clikit.FormatSize(logs.DoneBytes) + " of " + clikit.FormatSize(logs.TotalBytes) + " processed"
 	case logs.Error != "":
 		return "unknown: " + logs.Error
 	case !logs.Scanned:
 		return "unknown: not scanned"
 	case r.Mixed && logs.UncheckedTieredBytes > 0:
-		return size(logs.PlainBytes) + ", and up to " + size(logs.UncheckedTieredBytes) + " in tiered storage"
+		return clikit.FormatSize(logs.PlainBytes) + ", and up to " +
+			clikit.FormatSize(logs.UncheckedTieredBytes) + " in tiered storage"
 	}
-	return size(logs.PlainBytes)
+	return clikit.FormatSize(logs.PlainBytes)
 }
 
 func printRetired(a *clikit.App, s *encryption.Status) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/base/sleep"
+	"github.com/moldau/moldau/internal/clikit"
 	"github.com/moldau/moldau/internal/protocol/encryption"
 )
 
@@ -72,23 +73,11 @@ func (s *session) awaitLogs(activity string, scan bool) (map[int32]encryption.Lo
 			for _, logs := range all {
 				done, total = done+logs.DoneBytes, total+logs.TotalBytes
 			}
-			s.progress("%s: %s of %s", activity, size(done), size(total))
+			s.progress("%s: %s of %s", activity, clikit.FormatSize(done), clikit.FormatSize(total))
 			shown = time.Now()
 		}
 		if err := s.pause(pollInterval); err != nil {
 			return nil, err
 		}
 	}
-}
-
-// size formats a number of bytes with a binary unit.
-func size(bytes int64) string {
-	if bytes < 1024 {
-		return fmt.Sprintf("%d B", bytes)
-	}
-	n, units := float64(bytes)/1024, "KMGTP"
-	for n >= 1024 && len(units) > 1 {
-		n, units = n/1024, units[1:]
-	}
-	return fmt.Sprintf("%.1f %ciB", n, units[0])
 }
