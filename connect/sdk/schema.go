@@ -6,7 +6,10 @@ import (
 	"math/big"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
+
+	"github.com/moldau/moldau/internal/codec/logical"
 )
 
 // Type is the schema type of a value.
@@ -145,63 +148,21 @@ type Decimal struct {
 	Scale    int32
 }
 
-func (d Decimal) String() string {
-	text := new(big.Int).Abs(d.Unscaled).String()
-	if d.Scale > 0 {
-		for len(text) <= int(d.Scale) {
-			text = "0" + text
-		}
-		text = text[:len(text)-int(d.Scale)] + "." + text[len(text)-int(d.Scale):]
-	}
-	for i := d.Scale; i < 0; i++ {
-		text += "0"
-	}
-	if d.Unscaled.Sign() < 0 {
-		text = "-" + text
-	}
-	return text
-}
+func (d Decimal) String() string { return logical.Decimal(d).Plain() }
 
 // ParseDecimal parses a decimal number without an exponent.
 func ParseDecimal(text string) (Decimal, error) {
-	digits, scale := make([]byte, 0, len(text)), int32(-1)
-	for i := range len(text) {
-		switch c := text[i]; {
-		case c == '.' && scale < 0:
-			scale = 0
-		case c >= '0' && c <= '9' || (c == '-' || c == '+') && i == 0:
-			digits = append(digits, c)
-			if scale >= 0 {
-				scale++
-			}
-		default:
-			return Decimal{}, fmt.Errorf("%q is not a decimal number", text)
-		}
+	d, err := logical.ParseDecimal(text)
+	if err != nil || strings.Contains(text, "e") || strings.Contains(text, "E") {
+		return Decimal{}, fmt.Errorf("%.100q is not a decimal number", text)
 	}
-	if small, err := strconv.ParseInt(string(digits), 10, 64); err == nil { // several times faster than big.Int
-		return Decimal{big.NewInt(small), max(scale, 0)}, nil
-	}
-	n, ok := new(big.Int).SetString(string(digits), 10)
-	if !ok {
-		return Decimal{}, fmt.Errorf("%q is not a decimal number", text)
-	}
-	return Decimal{n, max(scale, 0)}, nil
+	return Decimal(d), nil
 }
 
 // Rescale returns the number with a different scale. Digits that do not fit are truncated.
 func (d Decimal) Rescale(scale int32) Decimal {
-	if scale == d.Scale {
-		return d
-	}
-	n := new(big.Int).Set(d.Unscaled)
-	ten := big.NewInt(10)
-	for s := d.Scale; s < scale; s++ {
-		n.Mul(n, ten)
-	}
-	for s := d.Scale; s > scale; s-- {
-		n.Quo(n, ten)
-	}
-	return Decimal{n, scale}
+	truncated, _ := logical.Decimal(d).Truncate(scale)
+	return Decimal(truncated)
 }
 
 // inferDepthMax is the maximum depth to which Infer inspects a value.

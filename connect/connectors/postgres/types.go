@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/big"
 	"strconv"
 	"strings"
 
@@ -106,21 +105,7 @@ func parseDecimal(text string) (sdk.Decimal, error) {
 	if text == "NaN" || strings.HasSuffix(text, "Infinity") {
 		return sdk.Decimal{}, errNotFinite
 	}
-	if d, ok := smallDecimal(text); ok {
-		return d, nil
-	}
 	return sdk.ParseDecimal(text)
-}
-
-// smallDecimal parses a number such as -12.34 that has at most 18 characters, and so fits an int64.
-func smallDecimal(text string) (d sdk.Decimal, ok bool) {
-	const lenMax = 18
-	whole, fraction, _ := strings.Cut(text, ".")
-	if len(text) > lenMax || whole == "" {
-		return d, false
-	}
-	n, err := strconv.ParseInt(whole+fraction, 10, 64)
-	return sdk.Decimal{Unscaled: big.NewInt(n), Scale: int32(len(fraction))}, err == nil
 }
 
 // finite reports whether a value is anything but a floating-point NaN or infinity.

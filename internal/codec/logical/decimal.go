@@ -28,24 +28,54 @@ type Decimal struct {
 
 // String returns a JSON number that ParseDecimal converts to the same digits and scale.
 func (d Decimal) String() string {
-	text, scale := d.Unscaled.String(), int(d.Scale)
-	switch {
-	case scale == 0:
-		return text
-	case scale < 0 || scale > plainScaleMax:
-		return fmt.Sprintf("%sE%+d", text, -int64(d.Scale))
+	if d.Scale < 0 || d.Scale > plainScaleMax {
+		return fmt.Sprintf("%sE%+d", d.Unscaled, -int64(d.Scale))
 	}
-	digits := strings.TrimPrefix(text, "-")
-	sign := text[:len(text)-len(digits)]
-	digits = strings.Repeat("0", max(0, scale+1-len(digits))) + digits
-	return sign + digits[:len(digits)-scale] + "." + digits[len(digits)-scale:]
+	return d.Plain()
+}
+
+// Plain returns the number without an exponent, as Java's BigDecimal.toPlainString does.
+func (d Decimal) Plain() string {
+	return string(AppendPlain(make([]byte, 0, 32), d.Unscaled.Append(make([]byte, 0, 32), 10), int(d.Scale)))
+}
+
+// AppendPlain is like Decimal.Plain for the text of an unscaled value.
+func AppendPlain(dst, unscaled []byte, scale int) []byte {
+	if unscaled[0] == '-' {
+		dst, unscaled = append(dst, '-'), unscaled[1:]
+	}
+	switch whole := len(unscaled) - scale; {
+	case scale <= 0 && unscaled[0] == '0':
+		return append(dst, '0')
+	case scale <= 0:
+		return append(append(dst, unscaled...), strings.Repeat("0", -scale)...)
+	case whole > 0:
+		return append(append(append(dst, unscaled[:whole]...), '.'), unscaled[whole:]...)
+	default:
+		return append(append(append(dst, "0."...), strings.Repeat("0", -whole)...), unscaled...)
+	}
 }
 
 // Precision returns the number of digits in the unscaled value.
 func (d Decimal) Precision() int { return len(strings.TrimPrefix(d.Unscaled.String(), "-")) }
 
+// ParseSmallDecimal parses a number without an exponent whose unscaled value fits into 64 bits. It
+// does not allocate memory for such a number.
+func ParseSmallDecimal(text string) (unscaled int64, scale int32, ok bool) {
+	const lenMax = 32
+	whole, fraction, _ := strings.Cut(text, ".")
+	if len(text) > lenMax || fraction != "" && fraction[0] < '0' {
+		return 0, 0, false
+	}
+	unscaled, err := strconv.ParseInt(whole+fraction, 10, 64)
+	return unscaled, int32(len(fraction)), err == nil
+}
+
 // ParseDecimal parses a decimal number with an optional exponent. It keeps trailing zeros.
 func ParseDecimal(text string) (Decimal, error) {
+	if unscaled, scale, ok := ParseSmallDecimal(text); ok {
+		return Decimal{big.NewInt(unscaled), scale}, nil
+	}
 	if len(text) > digitsMax {
 		return Decimal{}, errLong
 	}
@@ -66,24 +96,52 @@ func ParseDecimal(text string) (Decimal, error) {
 // Rescale returns the same number with another scale. It fails if that would drop a digit other
 // than zero.
 func (d Decimal) Rescale(scale int32) (Decimal, error) {
-	shift := int64(scale) - int64(d.Scale)
-	if shift == 0 || d.Unscaled.Sign() == 0 {
-		return Decimal{d.Unscaled, scale}, nil
-	}
-	if shift > digitsMax {
+	if int64(scale)-int64(d.Scale) > digitsMax && d.Unscaled.Sign() != 0 {
 		return Decimal{}, errLong
 	}
-	if -shift <= digitsMax {
-		n := new(big.Int).Exp(big.NewInt(10), big.NewInt(max(shift, -shift)), nil)
-		if shift > 0 {
-			return Decimal{n.Mul(n, d.Unscaled), scale}, nil
-		}
-		if n, rest := new(big.Int).QuoRem(d.Unscaled, n, new(big.Int)); rest.Sign() == 0 {
-			return Decimal{n, scale}, nil
-		}
+	d, dropped := d.Truncate(scale)
+	if dropped != Nothing {
+		return Decimal{}, fmt.Errorf("it has more than %d digits after the decimal point", scale)
 	}
-	return Decimal{}, fmt.Errorf("it has more than %d digits after the decimal point", scale)
+	return d, nil
 }
+
+// Dropped is the size of the digits that Truncate removed, relative to the last digit that it kept.
+type Dropped uint8
+
+// The sizes that decide how a number is rounded.
+const (
+	Nothing Dropped = iota
+	BelowHalf
+	AtLeastHalf
+)
+
+// Truncate returns the number with another scale, rounded toward zero. The caller must limit the scale.
+func (d Decimal) Truncate(scale int32) (Decimal, Dropped) {
+	shift := int64(scale) - int64(d.Scale)
+	switch {
+	case shift == 0:
+		return d, Nothing
+	case d.Unscaled.Sign() == 0:
+		return Decimal{new(big.Int), scale}, Nothing
+	case shift > 0:
+		return Decimal{new(big.Int).Mul(d.Unscaled, PowerOfTen(int(shift))), scale}, Nothing
+	case -shift > int64(d.Unscaled.BitLen()): // avoids a huge divisor
+		return Decimal{new(big.Int), scale}, BelowHalf
+	}
+	unit := PowerOfTen(int(-shift))
+	n, rest := new(big.Int).QuoRem(d.Unscaled, unit, new(big.Int))
+	switch {
+	case rest.Sign() == 0:
+		return Decimal{n, scale}, Nothing
+	case rest.Lsh(rest, 1).CmpAbs(unit) < 0:
+		return Decimal{n, scale}, BelowHalf
+	}
+	return Decimal{n, scale}, AtLeastHalf
+}
+
+// PowerOfTen returns 10^n.
+func PowerOfTen(n int) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
 
 // Fit returns d with the scale of a decimal type. It fails if d exceeds the scale or the precision.
 func (t Type) Fit(d Decimal) (Decimal, error) {

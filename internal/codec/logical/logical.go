@@ -1,6 +1,6 @@
-// Package logical converts values of Avro's logical types between their base types and text. It
-// never rounds: a value that does not fit its type is an error. Package serde uses it for JSON, and
-// Connect uses it for its converters.
+// Package logical converts values of Avro's logical types between their base types and text. A
+// conversion never rounds: a value that does not fit its type is an error. Package serde uses it for
+// JSON, Connect for its converters, and SQL for its decimals.
 //
 // An error describes the cause without the value and the field, which the caller adds.
 package logical

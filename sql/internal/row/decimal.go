@@ -1,13 +1,13 @@
 package row
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"math/big"
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/internal/codec/logical"
 	"github.com/moldau/moldau/sql/internal/types"
 )
 
@@ -24,8 +24,6 @@ const (
 )
 
 var powersOfTen = [...]int64{1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18}
-
-func powerOfTen(n int) *big.Int { return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil) }
 
 // Rescale converts an unscaled decimal from one scale to another. It reports false if the mode is
 // Exact and the value needs rounding.
@@ -47,16 +45,12 @@ func Rescale(v Value, from, to int, mode Rounding) (Value, bool) {
 			return Int(i * p), true
 		}
 	}
-	if shift > 0 {
-		return Big(new(big.Int).Mul(v.Big(), powerOfTen(shift))), true
+	n := v.Big()
+	d, dropped := logical.Decimal{Unscaled: n, Scale: int32(from)}.Truncate(int32(to))
+	if dropped != logical.Nothing && roundsAway(mode, n.Sign() < 0, dropped == logical.AtLeastHalf) {
+		d.Unscaled.Add(d.Unscaled, big.NewInt(int64(n.Sign())))
 	}
-	p := powerOfTen(-shift)
-	quotient, rest := new(big.Int).QuoRem(v.Big(), p, new(big.Int))
-	sign := rest.Sign()
-	if sign != 0 && roundsAway(mode, sign < 0, rest.Lsh(rest, 1).CmpAbs(p) >= 0) {
-		quotient.Add(quotient, big.NewInt(int64(sign)))
-	}
-	return Big(quotient), sign == 0 || mode != Exact
+	return Big(d.Unscaled), dropped == logical.Nothing || mode != Exact
 }
 
 func roundsAway(mode Rounding, negative, atLeastHalf bool) bool {
@@ -66,7 +60,7 @@ func roundsAway(mode Rounding, negative, atLeastHalf bool) bool {
 // Fits reports whether an unscaled decimal has at most the given number of digits.
 func Fits(v Value, precision int) bool {
 	if v.IsBig() {
-		return v.Big().CmpAbs(powerOfTen(precision)) < 0
+		return v.Big().CmpAbs(logical.PowerOfTen(precision)) < 0
 	}
 	return precision >= len(powersOfTen) || -powersOfTen[precision] < v.Int() && v.Int() < powersOfTen[precision]
 }
@@ -94,21 +88,15 @@ func ParseDecimal(text string) (v Value, scale int, err error) {
 	if err != nil || len(digits) > 2*types.MaxPrecision || exponent > types.MaxPrecision || exponent < -types.MaxPrecision {
 		return Null, 0, fmt.Errorf("%.50q is not a decimal number of at most %d digits", text, types.MaxPrecision)
 	}
-	whole, fraction, _ := strings.Cut(digits, ".")
-	i, err := strconv.ParseInt(whole+fraction, 10, 64)
-	v = Int(i)
-	if errors.Is(err, strconv.ErrRange) {
-		if b, ok := new(big.Int).SetString(whole+fraction, 10); ok {
-			v, err = Big(b), nil
-		}
+	if unscaled, scale, ok := logical.ParseSmallDecimal(digits); ok && int(scale) >= exponent {
+		return Int(unscaled), int(scale) - exponent, nil
 	}
-	if err != nil || strings.ContainsAny(fraction, "+-") {
+	d, err := logical.ParseDecimal(text)
+	if err != nil {
 		return Null, 0, fmt.Errorf("%.50q is not a decimal number", text)
 	}
-	if scale = len(fraction) - exponent; scale < 0 {
-		v, _ = Rescale(v, scale, 0, Exact)
-	}
-	return v, max(scale, 0), nil
+	d, _ = d.Truncate(max(d.Scale, 0))
+	return Big(d.Unscaled), int(d.Scale), nil
 }
 
 // ParseDecimalAs parses a number and converts it to the DECIMAL type t.
@@ -127,21 +115,7 @@ func AppendDecimal(dst []byte, v Value, scale int) []byte {
 	if v.IsBig() {
 		digits = v.Big().Append(nil, 10)
 	}
-	if digits[0] == '-' {
-		dst, digits = append(dst, '-'), digits[1:]
-	}
-	if scale <= 0 {
-		return append(dst, digits...)
-	}
-	whole := len(digits) - scale
-	if whole > 0 {
-		return append(append(append(dst, digits[:whole]...), '.'), digits[whole:]...)
-	}
-	dst = append(dst, "0."...)
-	for range -whole {
-		dst = append(dst, '0')
-	}
-	return append(dst, digits...)
+	return logical.AppendPlain(dst, digits, max(scale, 0))
 }
 
 // DecimalToDouble returns the double that is nearest to a decimal.
@@ -157,18 +131,7 @@ func DecimalToDouble(v Value, scale int) float64 {
 // AppendTwosComplement appends an unscaled decimal in the shortest big-endian two's complement form,
 // as Avro and Kafka Connect store it.
 func AppendTwosComplement(dst []byte, v Value) []byte {
-	i := v.Big()
-	negative := i.Sign() < 0
-	if negative {
-		i = new(big.Int).Not(i)
-	}
-	data := i.FillBytes(make([]byte, i.BitLen()/8+1))
-	if negative {
-		for k := range data {
-			data[k] = ^data[k]
-		}
-	}
-	return append(dst, data...)
+	return append(dst, logical.TwosComplement(v.Big())...)
 }
 
 // FromTwosComplement is the inverse of AppendTwosComplement.
@@ -183,9 +146,5 @@ func FromTwosComplement(data []byte) Value {
 		}
 		return Int(i)
 	}
-	i := new(big.Int).SetBytes(data)
-	if data[0] >= 0x80 {
-		i.Sub(i, new(big.Int).Lsh(big.NewInt(1), uint(8*len(data))))
-	}
-	return Big(i)
+	return Big(logical.FromTwosComplement(data))
 }
