@@ -2,10 +2,10 @@ package coord
 
 import (
 	"math"
-	"unicode/utf16"
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 // PartitionOf returns the partition of an internal topic that stores the state for key, which is a
@@ -22,7 +22,7 @@ func PartitionOf(topic *metaimage.Topic, key string) int32 {
 // partitionFor implements Kafka's mapping: the absolute value of the key's Java hash code, modulo
 // n. math.MinInt32 has no absolute value and maps to 0. n must be positive.
 func partitionFor(key string, n int32) int32 {
-	h := int32(javaHashCode(key))
+	h := lang.Hash(key)
 	if h == math.MinInt32 {
 		return 0
 	}
@@ -31,17 +31,4 @@ func partitionFor(key string, n int32) int32 {
 
 // firstPartitionFor implements the first release's mapping: the hash code without its sign bit,
 // modulo n. It differs from Kafka's mapping for half of all keys.
-func firstPartitionFor(key string, n int32) int32 { return int32(javaHashCode(key)&math.MaxInt32) % n }
-
-// javaHashCode returns Java's String.hashCode of key.
-func javaHashCode(key string) (h uint32) {
-	for _, r := range key {
-		if r < 0x10000 {
-			h = 31*h + uint32(r)
-			continue
-		}
-		hi, lo := utf16.EncodeRune(r)
-		h = 31*(31*h+uint32(hi)) + uint32(lo)
-	}
-	return h
-}
+func firstPartitionFor(key string, n int32) int32 { return (lang.Hash(key) & math.MaxInt32) % n }

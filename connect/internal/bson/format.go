@@ -10,6 +10,8 @@ import (
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 // Mode is a variant of Extended JSON.
@@ -148,7 +150,7 @@ func (j JSON) appendNumber(to []byte, v Value) []byte {
 		wrapper = `{"$numberDouble": "`
 	}
 	if to = append(to, wrapper...); v.Type == Double {
-		to = appendDouble(to, f)
+		to = lang.AppendShortest(to, f, 64)
 	} else {
 		to = strconv.AppendInt(to, v.Int(), 10)
 	}
@@ -156,29 +158,6 @@ func (j JSON) appendNumber(to []byte, v Value) []byte {
 		to = append(to, `"}`...)
 	}
 	return to
-}
-
-// appendDouble formats a number like Double.toString in Java.
-func appendDouble(to []byte, f float64) []byte {
-	switch size := math.Abs(f); {
-	case math.IsNaN(f):
-		return append(to, "NaN"...)
-	case math.IsInf(f, 1):
-		return append(to, "Infinity"...)
-	case math.IsInf(f, -1):
-		return append(to, "-Infinity"...)
-	case size == 0 || size >= 1e-3 && size < 1e7:
-		if to = strconv.AppendFloat(to, f, 'f', -1, 64); f == math.Trunc(f) {
-			to = append(to, ".0"...)
-		}
-		return to
-	}
-	mantissa, power, _ := bytes.Cut(strconv.AppendFloat(make([]byte, 0, 32), f, 'e', -1, 64), []byte("e"))
-	if to = append(to, mantissa...); bytes.IndexByte(mantissa, '.') < 0 {
-		to = append(to, ".0"...)
-	}
-	exponent, _ := strconv.Atoi(string(power)) // formatted above
-	return strconv.AppendInt(append(to, 'E'), int64(exponent), 10)
 }
 
 // isoDateMax is the last millisecond of the year 9999.

@@ -5,6 +5,8 @@ import (
 	"math/big"
 	"strconv"
 	"strings"
+
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 // IsInteger reports whether a number has no decimal point and no exponent. Java's parsers call such
@@ -75,31 +77,11 @@ func Double(number string) string {
 // FormatDouble formats a float as Java's Double.toString does, or as Float.toString does for 32
 // bits.
 func FormatDouble(f float64, bits int) string {
-	switch {
-	case math.IsNaN(f):
-		return `"NaN"`
-	case math.IsInf(f, 1):
-		return `"Infinity"`
-	case math.IsInf(f, -1):
-		return `"-Infinity"`
-	case f == 0 && math.Signbit(f):
-		return "-0.0"
-	case f == 0:
-		return "0.0"
+	text := string(lang.AppendShortest(make([]byte, 0, 32), f, bits))
+	if math.IsNaN(f) || math.IsInf(f, 0) {
+		return `"` + text + `"`
 	}
-	if size := math.Abs(f); size >= 1e-3 && size < 1e7 {
-		text := strconv.FormatFloat(f, 'f', -1, bits)
-		if !strings.Contains(text, ".") {
-			text += ".0"
-		}
-		return text
-	}
-	mantissa, exponent, _ := strings.Cut(strconv.FormatFloat(f, 'e', -1, bits), "e")
-	if !strings.Contains(mantissa, ".") {
-		mantissa += ".0"
-	}
-	n, _ := strconv.Atoi(exponent)
-	return mantissa + "E" + strconv.Itoa(n)
+	return text
 }
 
 // Fits reports whether an integer fits into the given number of bits.

@@ -2,8 +2,8 @@ package function
 
 import (
 	"slices"
-	"unicode/utf16"
 
+	"github.com/moldau/moldau/internal/java/lang"
 	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/types"
 )
@@ -96,21 +96,14 @@ func entries(m row.Value, key *types.Type) [][]row.Value {
 }
 
 // javaHash returns Java's hash code of a string or an integer, and 0 for other types.
-func javaHash(v row.Value, t *types.Type) (h uint32) {
+func javaHash(v row.Value, t *types.Type) uint32 {
 	switch t.Kind {
 	case types.KindInt:
 		return uint32(v.Int())
 	case types.KindBigInt:
 		return uint32(v.Int() ^ v.Int()>>32)
 	case types.KindString:
-		for _, r := range v.Str() {
-			if utf16.RuneLen(r) == 2 {
-				var high rune
-				high, r = utf16.EncodeRune(r)
-				h = 31*h + uint32(high)
-			}
-			h = 31*h + uint32(r)
-		}
+		return uint32(lang.Hash(v.Str()))
 	}
-	return h
+	return 0
 }

@@ -3,7 +3,8 @@ package core
 import (
 	"cmp"
 	"slices"
-	"unicode/utf16"
+
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 // InKafkaOrder sorts group or member IDs in the order in which Kafka lists them, and returns ids. The
@@ -14,11 +15,7 @@ import (
 func InKafkaOrder(ids []string) []string {
 	slots := make(map[string]uint64, len(ids))
 	for _, id := range ids {
-		var h int32
-		for _, unit := range utf16.Encode([]rune(id)) {
-			h = 31*h + int32(unit)
-		}
-		slots[id] = uint64(h) * 0x9e3779b97f4a7c15
+		slots[id] = uint64(lang.Hash(id)) * 0x9e3779b97f4a7c15
 	}
 	slices.SortFunc(ids, func(a, b string) int { return cmp.Or(cmp.Compare(slots[a], slots[b]), cmp.Compare(a, b)) })
 	return ids

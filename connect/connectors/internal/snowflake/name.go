@@ -5,8 +5,9 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 // nameMax is the maximum length of an identifier, in characters.
@@ -45,10 +46,7 @@ func sanitize(name string) string {
 	if string(out) == name && len(name) > 1 {
 		return strings.ToUpper(name)
 	}
-	hash := int32(0) // String.hashCode of Java
-	for _, unit := range utf16.Encode([]rune(name)) {
-		hash = 31*hash + int32(unit)
-	}
+	hash := lang.Hash(name)
 	return strings.ToUpper(string(out)) + "_" + strconv.Itoa(int(max(hash, -hash)))
 }
 

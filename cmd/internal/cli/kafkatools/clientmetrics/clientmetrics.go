@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/options"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 const subscription = kmsg.ConfigResourceTypeClientMetrics
@@ -127,7 +128,7 @@ func show(c *tool.Call, client *adminclient.Client) error {
 	}
 	for _, name := range names {
 		c.Printf("Client metrics configs for %s are:\n", name)
-		for _, e := range java.Order(configs[name], java.DefaultCapacity, func(e adminclient.ConfigEntry) int32 { return java.Hash(e.Name) }) {
+		for _, e := range java.Order(configs[name], java.DefaultCapacity, func(e adminclient.ConfigEntry) int32 { return lang.Hash(e.Name) }) {
 			c.Printf("  %s=%s\n", e.Name, java.Nullable(e.Value))
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/options"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 // LogDirsTool returns kafka-log-dirs.
@@ -96,7 +97,7 @@ func describeDirs(client *adminclient.Client, broker int32, topics []string) (di
 	if len(resp.Dirs) == 0 && resp.ErrorCode == 0 { // versions below 3 deny a request in this way
 		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 	}
-	for _, d := range java.Order(resp.Dirs, len(resp.Dirs), func(d kmsg.DescribeLogDirsResponseDir) int32 { return java.Hash(d.Dir) }) {
+	for _, d := range java.Order(resp.Dirs, len(resp.Dirs), func(d kmsg.DescribeLogDirsResponseDir) int32 { return lang.Hash(d.Dir) }) {
 		dir := logDir{LogDir: d.Dir, Partitions: []replicaSize{}}
 		if d.ErrorCode != 0 {
 			dir.Error = kmsg.StringPtr((&adminclient.Error{Code: kerr.TypedErrorForCode(d.ErrorCode)}).Class())

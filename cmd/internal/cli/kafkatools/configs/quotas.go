@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 // quotaEntity is an entity type that has quotas, with its names in the protocol and in the output.
@@ -51,9 +52,9 @@ func entityHash(entry kmsg.DescribeClientQuotasResponseEntry) int32 {
 	for _, part := range entry.Entity {
 		name := int32(0)
 		if part.Name != nil {
-			name = java.Hash(*part.Name)
+			name = lang.Hash(*part.Name)
 		}
-		hash += java.Hash(part.Type) ^ name
+		hash += lang.Hash(part.Type) ^ name
 	}
 	return hash
 }
@@ -74,8 +75,8 @@ func describeQuotasAndUsers(c *tool.Call, client *adminclient.Client, e entity) 
 				}
 			}
 		}
-		for _, v := range java.Order(entry.Values, len(entry.Values), func(v kmsg.DescribeClientQuotasResponseEntryValue) int32 { return java.Hash(v.Key) }) {
-			values = append(values, v.Key+"="+java.Double(v.Value))
+		for _, v := range java.Order(entry.Values, len(entry.Values), func(v kmsg.DescribeClientQuotasResponseEntryValue) int32 { return lang.Hash(v.Key) }) {
+			values = append(values, v.Key+"="+lang.Double(v.Value))
 		}
 		c.Printf("Quota configs for %s are %s\n", strings.Join(parts, ", "), strings.Join(values, ", "))
 	}

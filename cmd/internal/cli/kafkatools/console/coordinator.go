@@ -9,7 +9,7 @@ import (
 
 	"github.com/moldau/moldau/broker/dump"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 // coordinatorRecords returns the topic and the record types that one of Kafka's formatters for the
@@ -33,7 +33,7 @@ func coordinatorRecords(class string) (topic string, types []int16) {
 // newCoordinatorFormatter returns a formatter that prints records as JSON objects. Like Kafka's
 // formatters, it prints no separator between them.
 func newCoordinatorFormatter(topic string, types []int16) (formatter, error) {
-	converter, err := dump.NewKafkaJSON(java.Double)
+	converter, err := dump.NewKafkaJSON(lang.Double)
 	return func(out []byte, r *kgo.Record) ([]byte, error) {
 		if r.Key == nil {
 			return out, nil

@@ -10,9 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/clients"
-	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
-	"github.com/moldau/moldau/serde/schema/tree"
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 // A decoder returns the text of a key, value or header that is not null. id is the record's header
@@ -60,11 +59,9 @@ func deserializer(p tool.Properties, property string, fallback decoder) (decoder
 	case "Boolean":
 		return fixed(name, 1, func(bits uint64) string { return strconv.FormatBool(bits != 0) }), nil
 	case "Float":
-		return fixed(name, 4, func(bits uint64) string {
-			return strings.Trim(tree.FormatDouble(float64(math.Float32frombits(uint32(bits))), 32), `"`)
-		}), nil
+		return fixed(name, 4, func(bits uint64) string { return lang.Float(math.Float32frombits(uint32(bits))) }), nil
 	case "Double":
-		return fixed(name, 8, func(bits uint64) string { return java.Double(math.Float64frombits(bits)) }), nil
+		return fixed(name, 8, func(bits uint64) string { return lang.Double(math.Float64frombits(bits)) }), nil
 	}
 	if variantOf(name, "Kafka", "").script == "" {
 		return nil, fmt.Errorf("the deserializer %s is not supported, because it requires Java code", class)

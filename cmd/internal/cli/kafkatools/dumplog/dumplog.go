@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/options"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 // Tool returns kafka-dump-log.
@@ -59,7 +60,7 @@ func run(c *tool.Call) (err error) {
 		return err
 	}
 	d := &dumper{Call: c, out: bufio.NewWriterSize(c.Out, 64<<10)}
-	if d.json, err = dump.NewKafkaJSON(java.Double); err != nil {
+	if d.json, err = dump.NewKafkaJSON(lang.Double); err != nil {
 		return err
 	}
 	if d.contents, err = d.decoder(); err != nil {

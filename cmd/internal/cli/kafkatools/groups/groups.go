@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/options"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 // Group types, as the tools print them.
@@ -81,7 +82,7 @@ func isConsumerProtocol(g adminclient.GroupListing) bool {
 func listGroups(client *adminclient.Client, selected func(adminclient.GroupListing) bool) ([]adminclient.GroupListing, error) {
 	groups, err := client.ListGroups()
 	groups = slices.DeleteFunc(groups, func(g adminclient.GroupListing) bool { return !selected(g) })
-	return java.Order(groups, java.DefaultCapacity, func(g adminclient.GroupListing) int32 { return java.Hash(g.ID) }), err
+	return java.Order(groups, java.DefaultCapacity, func(g adminclient.GroupListing) int32 { return lang.Hash(g.ID) }), err
 }
 
 // canonical returns the name that equals text apart from case and surrounding spaces, or "".

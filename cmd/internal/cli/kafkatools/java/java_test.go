@@ -7,21 +7,10 @@ import (
 )
 
 func TestOrder(t *testing.T) {
-	if Hash("hello") != 99162322 || Hash("\U0001F600") != 1772899 {
-		t.Error("Hash differs from String.hashCode")
-	}
 	// 17 shares a bucket with 1 until the thirteenth item doubles the table.
 	ids := []int32{17, 2, 1, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12}
 	for n, want := range map[int]string{3: "[17 1 2]", 13: "[1 2 3 4 5 6 7 8 9 10 11 12 17]"} {
 		if got := fmt.Sprint(Ints(ids[:n])); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
-	}
-}
-
-func TestDouble(t *testing.T) {
-	for f, want := range map[float64]string{0: "0.0", 1024: "1024.0", 0.5: "0.5", 9999999: "9999999.0", 1e7: "1.0E7", 10485760: "1.048576E7", -0.0001: "-1.0E-4"} {
-		if got := Double(f); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

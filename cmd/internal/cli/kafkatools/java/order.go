@@ -1,5 +1,5 @@
 // Package java reproduces the behavior of Java's standard library that is visible in the output of
-// Kafka's tools: the iteration order of hash tables, the text of exceptions, numbers and lists, and
+// Kafka's tools: the iteration order of hash tables, the text of exceptions and lists, and
 // the syntax of dates and durations.
 package java
 
@@ -7,24 +7,16 @@ import (
 	"cmp"
 	"math/bits"
 	"slices"
-	"unicode/utf16"
 
 	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 // DefaultCapacity is the initial capacity of a HashMap or HashSet that was created without one.
 const DefaultCapacity = 16
 
-// Hash returns the hash code of a Java string.
-func Hash(s string) (h int32) {
-	for _, unit := range utf16.Encode([]rune(s)) {
-		h = 31*h + int32(unit)
-	}
-	return h
-}
-
 // PartitionHash returns the hash code of Kafka's TopicPartition.
-func PartitionHash(p adminclient.Partition) int32 { return 31*(31+p.Index) + Hash(p.Topic) }
+func PartitionHash(p adminclient.Partition) int32 { return 31*(31+p.Index) + lang.Hash(p.Topic) }
 
 // Order returns the items in the iteration order of a HashMap with the given initial capacity, into
 // which they were inserted in the given order. The items must be distinct. The result can differ
@@ -52,7 +44,7 @@ func Order[T any](items []T, capacity int, hash func(T) int32) []T {
 }
 
 // Strings returns the distinct strings in the iteration order of a HashSet.
-func Strings(items []string) []string { return Order(Distinct(items), DefaultCapacity, Hash) }
+func Strings(items []string) []string { return Order(Distinct(items), DefaultCapacity, lang.Hash) }
 
 // Ints returns the distinct integers in the iteration order of a HashSet.
 func Ints(items []int32) []int32 {

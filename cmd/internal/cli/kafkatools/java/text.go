@@ -81,26 +81,6 @@ func Split(s, separator string) []string {
 	return parts
 }
 
-// Double formats a number as Double.toString does: 1024.0, 1.0E7.
-func Double(f float64) string {
-	if math.IsInf(f, 0) || math.IsNaN(f) {
-		return strings.NewReplacer("+Inf", "Infinity", "Inf", "Infinity").Replace(fmt.Sprint(f))
-	}
-	format := byte('f')
-	if abs := math.Abs(f); abs >= 1e7 || abs < 1e-3 && abs > 0 {
-		format = 'e'
-	}
-	digits, exponent, scientific := strings.Cut(strconv.FormatFloat(f, format, -1, 64), "e")
-	if !strings.Contains(digits, ".") {
-		digits += ".0"
-	}
-	if !scientific {
-		return digits
-	}
-	n, _ := strconv.Atoi(exponent)
-	return digits + "E" + strconv.Itoa(n)
-}
-
 // ParseInts parses a list of 32-bit integers. It ignores spaces around each integer.
 func ParseInts(list, separator string) (ints []int32, err error) {
 	for _, part := range Split(list, separator) {

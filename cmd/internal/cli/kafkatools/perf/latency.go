@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/options"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 // pollTimeout is the longest wait for a record that was just produced.
@@ -149,7 +150,7 @@ func measureLatency(ctx context.Context, c *tool.Call, producer *clients.Produce
 			return tool.Failf("The record that was read is not the record that was sent. Use a topic that no other producer writes to.")
 		}
 		if i%1000 == 0 {
-			c.Printf("%d\t%s\n", i, java.Double(float64(elapsed)/1e6))
+			c.Printf("%d\t%s\n", i, lang.Double(float64(elapsed)/1e6))
 		}
 		total += elapsed
 		all.add(0, elapsed.Milliseconds())

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/features"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 // load replays the records of a file and returns the root directory.
@@ -181,7 +182,7 @@ func addSecurity(d directory, img *metaimage.Image) {
 		for _, e := range q.Entity {
 			parts = append(parts, strings.Replace(e.EntityType, "client-id", "clientId", 1)+"("+escape.Replace(*cmp.Or(e.EntityName, new(string)))+")")
 		}
-		quotas.child(strings.Join(slices.Sorted(slices.Values(parts)), "_"))[q.Key] = java.Double(q.Value)
+		quotas.child(strings.Join(slices.Sorted(slices.Values(parts)), "_"))[q.Key] = lang.Double(q.Value)
 	}
 	scram["SCRAM-SHA-256"], scram["SCRAM-SHA-512"] = directory{}, directory{}
 	for c := range img.Scrams() {

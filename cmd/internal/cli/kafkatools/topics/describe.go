@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/java"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/java/lang"
 )
 
 func describe(c *tool.Call, client *adminclient.Client) error {
@@ -60,7 +61,7 @@ func described(c *tool.Call, client *adminclient.Client) ([]adminclient.Topic, e
 		return nil, err
 	}
 	topics, err = client.TopicsWithELR(adminclient.Names(topics), c.Int("partition-size-limit-per-response"))
-	hash := func(t adminclient.Topic) int32 { return java.Hash(t.Name) }
+	hash := func(t adminclient.Topic) int32 { return lang.Hash(t.Name) }
 	for _, capacity := range []int{len(topics), len(topics)*4/3 + 1, len(topics)} { // Kafka's client copies its map twice
 		topics = java.Order(topics, capacity, hash)
 	}
@@ -78,7 +79,7 @@ type description struct {
 func (d description) String() string {
 	var b strings.Builder
 	var overrides []string
-	for _, e := range java.Order(d.configs, java.DefaultCapacity, func(e adminclient.ConfigEntry) int32 { return java.Hash(e.Name) }) {
+	for _, e := range java.Order(d.configs, java.DefaultCapacity, func(e adminclient.ConfigEntry) int32 { return lang.Hash(e.Name) }) {
 		if e.Source != kmsg.ConfigSourceDefaultConfig && !e.IsDefault {
 			overrides = append(overrides, e.Name+"="+java.Nullable(e.Value))
 		}
