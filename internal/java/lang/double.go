@@ -13,11 +13,16 @@ import (
 func Double(f float64) string { return string(appendFloat(nil, f, 64, true)) }
 
 // Float formats a number as Float.toString does since Java 19.
-func Float(f float32) string { return string(appendFloat(nil, float64(f), 32, true)) }
+func Float(f float32) string {
+	if math.Abs(float64(f)) == 0x1p-12 { // strconv rounds this tie up, and Java rounds it to even
+		return Double(math.Copysign(2.4414062e-4, float64(f)))
+	}
+	return string(appendFloat(nil, float64(f), 32, true))
+}
 
-// AppendShortest appends the text of Double, or of Float for 32 bits, except for a few subnormal
-// numbers that one digit identifies. It writes 5.0E-324 where Java writes 4.9E-324. Registered schemas
-// and record keys contain this form, so it must not change.
+// AppendShortest appends strconv's shortest digits in Java's layout. The digits differ from Java's for a
+// few numbers, such as 5.0E-324 for 4.9E-324. Registered schemas and record keys contain this form, so
+// it must not change.
 func AppendShortest(dst []byte, f float64, bits int) []byte { return appendFloat(dst, f, bits, false) }
 
 // AppendDouble17 appends the text of Double, except between 2^53 and 2^63 in magnitude. There it
