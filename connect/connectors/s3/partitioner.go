@@ -1,16 +1,35 @@
 package s3
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/moldau/moldau/connect/sdk"
 )
 
-// pathPattern parses a time-based directory pattern in Joda syntax, in which YYYY is the year.
+// pathToken matches quoted text, and the fields that pathPattern changes or rejects.
+var pathToken = regexp.MustCompile(`'[^']*'|H+|D+|S+|Y+|u+|[wWF]`)
+
+// pathPattern parses a time-based directory pattern in Joda syntax, in which Y is the year. H, D and S
+// have leading zeros, because a task must write an object under the same name after an upgrade.
 func pathPattern(text string) (*sdk.TimePattern, error) {
-	return sdk.ParseTimePattern(strings.ReplaceAll(text, "YYYY", "yyyy"))
+	var err error
+	text = pathToken.ReplaceAllStringFunc(strings.ReplaceAll(text, "YYYY", "yyyy"), func(token string) string {
+		switch token[0] {
+		case 'Y', 'u':
+			return strings.Repeat("y", len(token))
+		case 'w', 'W', 'F': // Joda's weeks are not those of SimpleDateFormat
+			err = fmt.Errorf("pattern %q: %s is not supported", text, token)
+		}
+		return cmp.Or(map[string]string{"H": "HH", "D": "DDD", "S": "SSS"}[token], token)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return sdk.ParseTimePattern(text)
 }
 
 // partitioner determines the directory of a record, relative to its topic's directory.

@@ -41,7 +41,7 @@ func (f *Formatter) Format(l *Layout, t time.Time) (text []byte, err error) {
 
 // hasFraction reports whether a field depends on the fraction of a second.
 func hasFraction(items []item) bool {
-	return slices.ContainsFunc(items, func(it item) bool { return strings.IndexByte("SAnN", it.letter) >= 0 || hasFraction(it.section) })
+	return slices.ContainsFunc(items, func(it item) bool { return strings.IndexByte("SAnNf", it.letter) >= 0 || hasFraction(it.section) })
 }
 
 func appendItems(dst []byte, items []item, t time.Time, known Parts) ([]byte, bool) {
@@ -90,6 +90,8 @@ func field(letter byte, t time.Time) int64 {
 		return int64(t.Second())
 	case 'S', 'n':
 		return int64(t.Nanosecond())
+	case millisecond:
+		return int64(t.Nanosecond() / 1e6)
 	case 'A':
 		return field('N', t) / 1e6
 	case 'N':
@@ -120,6 +122,8 @@ func dateField(letter byte, t time.Time) int {
 		return (endOfWeek(t).YearDay() + 6) / 7
 	case 'W':
 		return (t.Day() + 12 - int(t.Weekday())) / 7
+	case isoWeekday:
+		return int(t.Weekday()+6)%7 + 1
 	case 'F':
 		return (t.Day() + 6) / 7
 	}
@@ -136,7 +140,7 @@ func (it item) appendNumber(dst []byte, n int64) []byte {
 		n = max(n, -n) % 100
 	case n < 0:
 		dst, n = append(dst, '-'), -n
-	case it.isYear() && it.count >= 4 && n > 9999 && len(strconv.FormatInt(n, 10)) > it.count:
+	case it.isYear() && !it.simple && it.count >= 4 && n > 9999 && len(strconv.FormatInt(n, 10)) > it.count:
 		dst = append(dst, '+')
 	}
 	return appendPadded(dst, n, it.count)

@@ -1,5 +1,3 @@
-// Package timefmt formats and parses times by the patterns of Java's DateTimeFormatter, in English.
-// Weeks start on Sunday, and the first week of a year contains January 1.
 package timefmt
 
 import (
@@ -27,8 +25,16 @@ const maxPattern = 1000
 type Layout struct {
 	pattern string
 	items   []item
-	zones   sync.Map // the zones that parsed texts have named
+	zones   *sync.Map // the zones that parsed texts have named
 }
+
+func newLayout(pattern string, items []item) Layout { return Layout{pattern, items, new(sync.Map)} }
+
+// The letters of the fields that only SimpleDateFormat has. It calls them u and S.
+const (
+	isoWeekday  = 'i' // 1 is Monday
+	millisecond = 'f'
+)
 
 // item is a field, literal text, or an optional section.
 type item struct {
@@ -36,6 +42,8 @@ type item struct {
 	count    int  // the repetitions of the letter
 	pad      int  // the width to which spaces pad the field
 	reserved int  // the digits of the fixed-width fields that directly follow a number
+	simple   bool // the item is from a SimpleDateFormat pattern
+	fraction bool // a fraction may follow these seconds or this separator; see CompileConnect
 	text     string
 	section  []item
 }
@@ -43,9 +51,9 @@ type item struct {
 // part returns the part of a time that the item needs.
 func (it item) part() Parts {
 	switch {
-	case strings.IndexByte("GuyDMLdQqYwWEecF", it.letter) >= 0:
+	case strings.IndexByte("GuyDMLdQqYwWEecFi", it.letter) >= 0:
 		return Date
-	case strings.IndexByte("ahKkHmsSAnN", it.letter) >= 0:
+	case strings.IndexByte("ahKkHmsSAnNf", it.letter) >= 0:
 		return Time
 	case strings.IndexByte("VvzOXxZ", it.letter) >= 0:
 		return zonePart
@@ -58,7 +66,7 @@ func (it item) isNumber() bool {
 	if strings.IndexByte("MLQqec", it.letter) >= 0 {
 		return it.count <= 2
 	}
-	return strings.IndexByte("uyDdYwWFhKkHmsSAnN", it.letter) >= 0
+	return strings.IndexByte("uyDdYwWFhKkHmsSAnNif", it.letter) >= 0
 }
 
 func (it item) isYear() bool { return it.letter == 'u' || it.letter == 'y' || it.letter == 'Y' }
@@ -101,7 +109,7 @@ func Compile(pattern string) (*Layout, error) {
 	if err != nil {
 		return nil, fmt.Errorf("invalid time pattern %q: %w", pattern, err)
 	}
-	return &Layout{pattern: pattern, items: items}, nil
+	return new(newLayout(pattern, items)), nil
 }
 
 // compileSection compiles a pattern up to its end or up to a closing bracket.
@@ -135,12 +143,17 @@ func compileSection(s string) (items []item, rest string, err error) {
 		}
 		items = append(items, it)
 	}
+	reserveDigits(items)
+	return items, s, nil
+}
+
+// reserveDigits sets the field reserved of adjacent numbers.
+func reserveDigits(items []item) {
 	for i := len(items) - 2; i >= 0; i-- {
 		if next := items[i+1]; items[i].isNumber() && next.isNumber() {
 			items[i].reserved = next.count + next.reserved
 		}
 	}
-	return items, s, nil
 }
 
 // unquote returns the quoted text at the start of s. Two quotes stand for one.

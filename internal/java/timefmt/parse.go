@@ -37,16 +37,12 @@ func (l *Layout) ParseDate(text string) (int64, error) {
 // ParseDateLeniently returns the days since 1970, by the rules of Java's SimpleDateFormat: numbers
 // have any width and carry over, and text may follow the date. A time must be midnight.
 func (l *Layout) ParseDateLeniently(text string) (int64, error) {
-	f := fields{lenient: true}
-	if err := l.scan(text, &f); err != nil {
+	t, err := l.parseLeniently(text)
+	if err != nil {
 		return 0, err
 	}
-	local := f.date().Add(f.clock())
-	millis := local.UnixMilli()
-	if f.zone != nil {
-		millis = instant(local, f.zone)
-	}
-	if millis%millisPerDay != 0 || max(f.year(), -f.year()) > 5_000_000 {
+	millis := t.UnixMilli()
+	if millis%millisPerDay != 0 || max(t.Year(), -t.Year()) > 5_000_000 {
 		return 0, fmt.Errorf("%.100q has a time of day, or its year is out of range", text)
 	}
 	return millis / millisPerDay, nil
@@ -74,7 +70,7 @@ func (l *Layout) parse(text string, f *fields) (time.Time, error) {
 	if err := f.validate(); err != nil {
 		return time.Time{}, fmt.Errorf("invalid time %.100q: %w", text, err)
 	}
-	return f.date().Add(f.clock()), nil
+	return f.local(), nil
 }
 
 var ranges = [...]struct {
@@ -84,6 +80,7 @@ var ranges = [...]struct {
 }{
 	{'y', "year", 1, maxYear}, {'u', "year", -maxYear, maxYear}, {'Y', "year", -maxYear, maxYear}, {'M', "month", 1, 12},
 	{'d', "day", 1, 31}, {'D', "day", 1, 366}, {'w', "week", 1, 53}, {'E', "weekday", 1, 7},
+	{'W', "week", 0, 6}, {'F', "week", 1, 5},
 	{'H', "hour", 0, 24}, {'k', "hour", 0, 24}, {'h', "hour", 0, 12}, {'K', "hour", 0, 11}, {'m', "minute", 0, 59}, {'s', "second", 0, 59},
 	{'n', "nanosecond", 0, 1e9 - 1}, {'A', "millisecond", 0, millisPerDay - 1}, {'N', "nanosecond", 0, millisPerDay*1e6 - 1},
 }
@@ -94,15 +91,18 @@ func (f *fields) validate() error {
 			return fmt.Errorf("the %s must be between %d and %d", r.name, r.min, r.max)
 		}
 	}
-	if f.clock() > 24*time.Hour {
+	date := f.date()
+	if f.clock(date).Sub(date) > 24*time.Hour {
 		return errors.New("the time is after 24:00")
 	}
 	if f.has('a') && f.has('H') && f.get('H', 0)/12 != f.get('a', 0) {
 		return errors.New("the hour contradicts AM or PM")
 	}
-	date := f.date()
 	if f.has('D') && dateField('D', date) != f.get('D', 0) || f.has('E') && f.hasDate() && dateField('E', date) != f.get('E', 0) {
 		return errors.New("the day does not fit the date")
+	}
+	if f.has('Q') && f.hasDate() && dateField('Q', date) != f.get('Q', 0) {
+		return errors.New("the quarter does not fit the date")
 	}
 	return nil
 }
@@ -130,6 +130,12 @@ func (f *fields) date() time.Time {
 		return day(1, f.get('D', 1))
 	case f.has('w'):
 		return day(1, 7*(f.get('w', 1)-1)+f.get('E', 1)-int(day(1, 1).Weekday()))
+	case f.has('W') && (f.lenient || f.has('E')):
+		first := day(f.get('M', 1), 1)
+		return first.AddDate(0, 0, 7*(f.get('W', 1)-1)+f.get('E', 1)-1-int(first.Weekday()))
+	case f.has('F') && f.has('E'), f.lenient && (f.has('F') || f.has('E')):
+		first := day(f.get('M', 1), 1)
+		return first.AddDate(0, 0, 7*(f.get('F', 1)-1)+(f.get('E', 1)+6-int(first.Weekday()))%7)
 	}
 	month, d := f.get('M', 1), f.get('d', 1)
 	if d > 28 && !f.lenient {
@@ -138,15 +144,26 @@ func (f *fields) date() time.Time {
 	return day(month, d)
 }
 
-// clock returns the time since midnight.
-func (f *fields) clock() time.Duration {
+// local returns the date and the time of day as a time in UTC.
+func (f *fields) local() time.Time { return f.clock(f.date()) }
+
+// clock adds the time of day to midnight.
+func (f *fields) clock(midnight time.Time) time.Time {
 	if f.has('A') || f.has('N') {
-		return max(time.Duration(f.get('A', 0))*time.Millisecond, time.Duration(f.get('N', 0)))
+		return midnight.Add(max(time.Duration(f.get('A', 0))*time.Millisecond, time.Duration(f.get('N', 0))))
 	}
-	hour := f.get('K', f.get('h', 0)%12) + 12*f.get('a', 0)
+	hour := f.get('K', f.clockHour('h', 12)) + 12*f.get('a', 0)
 	if f.has('k') {
-		hour = f.get('k', 0) % 24
+		hour = f.clockHour('k', 24)
 	}
-	seconds := (f.get('H', hour)*60+f.get('m', 0))*60 + f.get('s', 0)
-	return time.Duration(seconds)*time.Second + time.Duration(f.get('n', 0))
+	seconds := (int64(f.get('H', hour))*60+int64(f.get('m', 0)))*60 + int64(f.get('s', 0))
+	return time.Unix(midnight.Unix()+seconds, int64(f.get('n', 0))).UTC()
+}
+
+// clockHour returns the value of a field that shows the hour 0 as last.
+func (f *fields) clockHour(letter byte, last int) int {
+	if hour := f.get(letter, 0); hour != last {
+		return hour
+	}
+	return 0
 }

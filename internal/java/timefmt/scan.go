@@ -14,6 +14,9 @@ type fields struct {
 	values  ['z' - 'A' + 1]int64
 	parts   Parts
 	zone    *time.Location
+
+	shortYear byte // the letter of a lenient year that had two digits
+	badZone   bool // the scan stopped at a zone
 }
 
 func (f *fields) has(letter byte) bool { return f.found&(1<<(letter-'A')) != 0 }
@@ -25,7 +28,8 @@ func (f *fields) get(letter byte, otherwise int) int {
 	return otherwise
 }
 
-// set records a field, and reports false if the field already has another value.
+// set records a field, and reports false if the field already has another value. A lenient
+// field takes the last value.
 func (f *fields) set(letter byte, value int64) bool {
 	switch letter {
 	case 'L':
@@ -35,7 +39,7 @@ func (f *fields) set(letter byte, value int64) bool {
 	case 'S':
 		letter = 'n'
 	}
-	if f.has(letter) && f.values[letter-'A'] != value {
+	if f.has(letter) && f.values[letter-'A'] != value && !f.lenient {
 		return false
 	}
 	f.found |= 1 << (letter - 'A')
@@ -45,6 +49,9 @@ func (f *fields) set(letter byte, value int64) bool {
 
 func (l *Layout) scan(text string, f *fields) error {
 	rest, ok := f.scanItems(l, l.items, text)
+	if f.badZone && rest != "" {
+		return fmt.Errorf("unknown time zone %.50s in %.100q: use an offset, such as +02:00", rest, text)
+	}
 	if !ok || rest != "" && !f.lenient {
 		return fmt.Errorf("%.100q does not match the time pattern %q at position %d", text, l.pattern, len(text)-len(rest)+1)
 	}
@@ -58,7 +65,14 @@ func (f *fields) scanItems(l *Layout, items []item, s string) (string, bool) {
 		if it.pad > 0 {
 			rest = strings.TrimLeft(s, " ")
 		}
+		if f.lenient && it.isNumber() || it.simple && it.part() == zonePart {
+			rest = strings.TrimLeft(s, " \t")
+		}
 		switch {
+		case it.letter == 0 && it.fraction && strings.IndexAny(rest, ".,") == 0:
+			rest, ok = rest[1:], true
+		case it.letter == 0 && it.simple:
+			rest, ok = strings.CutPrefix(rest, it.text)
 		case it.letter == 0:
 			rest, ok = cutFold(rest, it.text)
 		case it.letter == '[':
@@ -68,7 +82,9 @@ func (f *fields) scanItems(l *Layout, items []item, s string) (string, bool) {
 			}
 		case it.part() == zonePart:
 			f.zone, rest = l.cutZone(it, rest)
-			ok = f.zone != nil
+			ok, f.badZone = f.zone != nil, f.zone == nil
+		case it.isNumber() && f.lenient:
+			rest, ok = f.scanLenientNumber(it, rest)
 		case it.isNumber():
 			rest, ok = f.scanNumber(it, rest)
 		default:
@@ -109,11 +125,7 @@ func (f *fields) scanNumber(it item, s string) (string, bool) {
 	}
 	available := countDigits(s)
 	width := min(max(available-it.reserved, it.count), it.maxDigits())
-	if f.lenient {
-		if width = min(available, 9); it.reserved > 0 {
-			width = min(available, it.count)
-		}
-	} else if it.isYear() && it.count >= 4 && width > it.count && sign == "" {
+	if it.isYear() && it.count >= 4 && width > it.count && sign == "" {
 		return s, false
 	}
 	if width == 0 || width > available {
@@ -122,15 +134,20 @@ func (f *fields) scanNumber(it item, s string) (string, bool) {
 	n, _ := strconv.ParseInt(sign+s[:width], 10, 64) // at most 18 digits
 	switch {
 	case it.letter == 'S':
-		for range 9 - width {
-			n *= 10
-		}
-	case it.isYear() && f.lenient && it.count <= 2 && width == 2:
-		// The year is at most 80 years before the current year, and less than 20 after it.
-		start := int64(time.Now().Year() - 80)
-		n = start + (n-start%100+100)%100
-	case it.isYear() && !f.lenient && it.count == 2:
+		n = nanoseconds(s[:width])
+	case it.isYear() && it.count == 2:
 		n += 2000
 	}
 	return s[width:], f.set(it.letter, n)
+}
+
+// nanoseconds returns the value of the digits after the decimal point of a second.
+func nanoseconds(digits string) (n int64) {
+	for i := range 9 {
+		n *= 10
+		if i < len(digits) {
+			n += int64(digits[i] - '0')
+		}
+	}
+	return n
 }

@@ -106,6 +106,8 @@ func (it item) appendZone(dst []byte, t time.Time) []byte {
 		return append(dst, text...)
 	case offset == 0 && (it.letter == 'X' || it.letter == 'Z' && it.count == 5):
 		return append(dst, 'Z')
+	case it.simple && it.letter == 'X' && it.count == 1:
+		return appendOffset(dst, offset, "", false)[:len(dst)+len("+01")]
 	case it.count == 5 || it.count == 3 && it.letter != 'Z':
 		return appendOffset(dst, offset, ":", true)
 	}
@@ -131,19 +133,7 @@ func (l *Layout) cutZone(it item, s string) (zone *time.Location, rest string) {
 		return fixedZone("", seconds), rest
 	}
 	if strings.IndexByte("Vvz", it.letter) >= 0 {
-		for _, z := range zoneNames {
-			if rest, ok := cutFold(s, z.long); ok {
-				return l.zone(z.region), rest
-			}
-		}
-		rest = strings.TrimLeft(s, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/_+-")
-		name := s[:len(s)-len(rest)]
-		for _, z := range zoneNames {
-			if strings.EqualFold(name, z.short) {
-				name = z.region
-			}
-		}
-		return l.zone(name), rest
+		return l.cutZoneName(it, s)
 	}
 	if prefix != "" {
 		return time.UTC, s[len(prefix):]
@@ -154,8 +144,31 @@ func (l *Layout) cutZone(it item, s string) (zone *time.Location, rest string) {
 	return nil, s
 }
 
-// zoneNames lists the names of common zones. As in Java, a parsed name selects a region, and the
-// date decides whether daylight saving time applies.
+// cutZoneName parses a name of zoneNames or a region. In SimpleDateFormat, a name selects an offset. In
+// DateTimeFormatter, it selects a region, and the date decides whether daylight saving time applies.
+func (l *Layout) cutZoneName(it item, s string) (zone *time.Location, rest string) {
+	const letters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+	afterWord, afterRegion := strings.TrimLeft(s, letters), strings.TrimLeft(s, letters+"0123456789/_+-")
+	if !it.simple {
+		afterWord = afterRegion
+	}
+	for _, z := range zoneNames {
+		rest, ok := cutFold(s, z.long)
+		// IST is also the time of Israel and Ireland, and SimpleDateFormat does not choose India.
+		if !ok && !(it.simple && z.short == "IST") {
+			rest, ok = afterWord, strings.EqualFold(s[:len(s)-len(afterWord)], z.short)
+		}
+		switch {
+		case ok && it.simple:
+			return fixedZone("", z.minutes*60), rest
+		case ok:
+			return l.zone(z.region), rest
+		}
+	}
+	return l.zone(s[:len(s)-len(afterRegion)]), afterRegion
+}
+
+// zoneNames lists the names of common zones.
 var zoneNames = [...]struct {
 	short, long string
 	minutes     int

@@ -16,12 +16,14 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/clients"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/options"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
+	"github.com/moldau/moldau/internal/java/timefmt"
 )
 
 // reading is a run of the consumer test or the share consumer test.
 type reading struct {
 	*tool.Call
 	properties tool.Properties
+	dates      timefmt.Simple
 	start      time.Time
 	total      atomic.Int64 // the records of all consumers
 }
@@ -70,14 +72,13 @@ func newReading(c *tool.Call, group string, checkTopic func() error, more ...opt
 		return nil, err
 	}
 	maps.Copy(r.properties, tool.Properties{"bootstrap.servers": c.String("bootstrap-server"), "group.id": c.String("group"), "check.crcs": "false"})
-	_, err = formatDate(c.String("date-format"), r.start)
-	return r, err
+	if r.dates, err = timefmt.CompileSimple(c.String("date-format")); err != nil {
+		return nil, tool.Failf("--date-format: %v", err)
+	}
+	return r, nil
 }
 
-func (r *reading) date(t time.Time) string {
-	text, _ := formatDate(r.String("date-format"), t) // newReading has checked the pattern
-	return text
-}
+func (r *reading) date(t time.Time) string { return r.dates.Format(t) }
 
 func (r *reading) header(line string) {
 	if !r.Has("hide-header") {

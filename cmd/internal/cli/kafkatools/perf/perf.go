@@ -7,7 +7,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
@@ -54,41 +53,4 @@ func printMetrics(c *tool.Call, group, clientID string, values map[string]float6
 	for _, name := range names {
 		c.Printf("%-*s : %.3f\n", width, label(name), values[name])
 	}
-}
-
-// formatDate formats a time with a pattern of Java's SimpleDateFormat.
-func formatDate(pattern string, t time.Time) (string, error) {
-	var b strings.Builder
-	for quoted := false; pattern != ""; {
-		letter, run := pattern[0], 1
-		isLetter := 'a' <= letter|0x20 && letter|0x20 <= 'z' && !quoted
-		for isLetter && run < len(pattern) && pattern[run] == letter {
-			run++
-		}
-		number, numeric := map[byte]int{
-			'y': t.Year(), 'M': int(t.Month()), 'd': t.Day(), 'D': t.YearDay(), 'H': t.Hour(), 'h': (t.Hour()+11)%12 + 1,
-			'm': t.Minute(), 's': t.Second(), 'S': t.Nanosecond() / 1e6,
-		}[letter]
-		layout := map[string]string{
-			"yy": "06", "MMM": "Jan", "MMMM": "January", "E": "Mon", "EEE": "Mon", "EEEE": "Monday", "a": "PM",
-			"z": "MST", "Z": "-0700", "X": "Z07", "XX": "Z0700", "XXX": "Z07:00",
-		}[pattern[:run]]
-		switch {
-		case strings.HasPrefix(pattern, "''"):
-			b.WriteByte('\'')
-			run = 2
-		case letter == '\'':
-			quoted = !quoted
-		case !isLetter:
-			b.WriteByte(letter)
-		case layout != "":
-			b.WriteString(t.Format(layout))
-		case numeric:
-			fmt.Fprintf(&b, "%0*d", run, number)
-		default:
-			return "", tool.Failf("Illegal pattern character '%c' in --date-format", letter)
-		}
-		pattern = pattern[run:]
-	}
-	return b.String(), nil
 }
