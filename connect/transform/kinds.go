@@ -1,6 +1,9 @@
 package transform
 
-import "github.com/moldau/moldau/connect/sdk"
+import (
+	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/java/regex"
+)
 
 const replaceKey = "replace.null.with.default"
 
@@ -36,7 +39,7 @@ func Kinds() []Kind {
 			{Name: "fields", Type: sdk.List, Need: true, Doc: "The names of the fields to mask."}, {Name: "replacement", Doc: "The replacement value. The default is the empty value of the field's type."}, replace,
 		}},
 		{Class: in + "RegexRouter", open: openRegexRouter, Keys: []sdk.Key{
-			{Name: "regex", Need: true, Check: sdk.IsRegex, Doc: "A regular expression that must match the entire topic name."}, {Name: "replacement", Need: true, MayBeEmpty: true, Doc: "The new topic name. $1 refers to the first capture group."},
+			{Name: "regex", Need: true, Check: isRegex, Doc: "A regular expression that must match the entire topic name."}, {Name: "replacement", Need: true, MayBeEmpty: true, Doc: "The new topic name. $1 refers to the first capture group."},
 		}},
 		{Class: in + "ReplaceField", Parts: true, open: openReplaceField, Keys: []sdk.Key{
 			{Name: "exclude", Also: []string{"blacklist"}, Type: sdk.List, Doc: "The fields to exclude."}, {Name: "include", Also: []string{"whitelist"}, Type: sdk.List, Doc: "The fields to include. By default all fields are included."},
@@ -64,6 +67,11 @@ func Kinds() []Kind {
 			return func(*sdk.Record) (bool, error) { return true, nil }, nil
 		}},
 	}
+}
+
+func isRegex(value string) error {
+	_, err := regex.CompileWhole(value)
+	return err
 }
 
 func isTimePattern(value string) error {

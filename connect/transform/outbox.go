@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/java/regex"
 )
 
 func outboxKeys() []sdk.Key {
@@ -19,7 +20,7 @@ func outboxKeys() []sdk.Key {
 		{Name: "table.expand.json.payload", Type: sdk.Bool, Default: "false", Doc: "Whether to expand a JSON payload into a struct."},
 		{Name: "table.op.invalid.behavior", Default: "warn", OneOf: []string{"warn", "error", "fatal"}, Doc: "How to handle updates to the outbox table. With warn they are dropped. The other values fail the task."},
 		{Name: "route.by.field", Default: "aggregatetype", Doc: "The column whose value determines the topic."},
-		{Name: "route.topic.regex", Default: "(?<routedByValue>.*)", Check: sdk.IsRegex, Doc: "A regular expression that is applied to the value of route.by.field."},
+		{Name: "route.topic.regex", Default: "(?<routedByValue>.*)", Check: isRegex, Doc: "A regular expression that is applied to the value of route.by.field."},
 		{Name: "route.topic.replacement", Default: "outbox.event.${routedByValue}", Doc: "The topic name. ${routedByValue} is replaced with the value of route.by.field."},
 		{Name: "route.tombstone.on.empty.payload", Type: sdk.Bool, Default: "false", Doc: "Whether an empty payload becomes a tombstone."},
 	}
@@ -28,7 +29,7 @@ func outboxKeys() []sdk.Key {
 // openOutbox implements Debezium's EventRouter, which converts the rows of an outbox table to
 // events.
 func openOutbox(c *sdk.Config, _ part) (step, error) {
-	pattern, err := sdk.ParseRegex(c.Text("route.topic.regex"))
+	pattern, err := regex.CompileWhole(c.Text("route.topic.regex"))
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +45,7 @@ func openOutbox(c *sdk.Config, _ part) (step, error) {
 			extras[len(extras)-1].name = parts[0]
 		}
 	}
-	to := sdk.Replacement(c.Text("route.topic.replacement"))
+	to := c.Text("route.topic.replacement")
 	return func(r *sdk.Record) (bool, error) {
 		op, isEvent := field(r.Value, "op")
 		row, hasRow := field(r.Value, "after")
@@ -91,7 +92,11 @@ func openOutbox(c *sdk.Config, _ part) (step, error) {
 				r.Time = eventTime(at)
 			}
 		}
-		r.Topic = pattern.ReplaceAllString(by.(string), to)
+		topic, _, err := pattern.Rename(by.(string), to)
+		if err != nil {
+			return false, err
+		}
+		r.Topic = topic
 		r.Partition = -1
 		r.Headers = []sdk.Header{{Name: "id", Data: id}}
 		inValue := map[string]any{}

@@ -1,6 +1,9 @@
 package transform
 
-import "github.com/moldau/moldau/connect/sdk"
+import (
+	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/java/regex"
+)
 
 // Predicates returns all Kafka Connect predicates.
 func Predicates() []Kind {
@@ -20,9 +23,9 @@ func Predicates() []Kind {
 		{Class: in + "RecordIsTombstone", open: func(*sdk.Config, part) (step, error) {
 			return func(r *sdk.Record) (bool, error) { return r.Value.Value == nil, nil }, nil
 		}},
-		{Class: in + "TopicNameMatches", Keys: []sdk.Key{{Name: "pattern", Need: true, Check: sdk.IsRegex, Doc: "A regular expression that must match the entire topic name."}}, open: func(c *sdk.Config, _ part) (step, error) {
-			pattern, err := sdk.ParseRegex(c.Text("pattern"))
-			return func(r *sdk.Record) (bool, error) { return pattern.MatchString(r.Topic), nil }, err
+		{Class: in + "TopicNameMatches", Keys: []sdk.Key{{Name: "pattern", Need: true, Check: isRegex, Doc: "A regular expression that must match the entire topic name."}}, open: func(c *sdk.Config, _ part) (step, error) {
+			pattern, err := regex.CompileWhole(c.Text("pattern"))
+			return func(r *sdk.Record) (bool, error) { return pattern.Match(r.Topic) }, err
 		}},
 	}
 }

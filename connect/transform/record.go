@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/java/regex"
 )
 
 // openDropHeaders implements the DropHeaders transform.
@@ -61,12 +62,14 @@ func openHeaderFrom(c *sdk.Config, of part) (step, error) {
 
 // openRegexRouter implements the RegexRouter transform.
 func openRegexRouter(c *sdk.Config, _ part) (step, error) {
-	pattern, err := sdk.ParseRegex(c.Text("regex"))
-	to := sdk.Replacement(c.Text("replacement"))
+	pattern, err := regex.CompileWhole(c.Text("regex"))
+	to := c.Text("replacement")
 	return func(r *sdk.Record) (bool, error) {
-		if pattern.MatchString(r.Topic) {
-			r.Topic = pattern.ReplaceAllString(r.Topic, to)
+		topic, _, err := pattern.Rename(r.Topic, to)
+		if err != nil {
+			return false, err
 		}
+		r.Topic = topic
 		return true, nil
 	}, err
 }

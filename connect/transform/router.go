@@ -2,20 +2,20 @@ package transform
 
 import (
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/java/regex"
 )
 
 func routerKeys() []sdk.Key {
 	return []sdk.Key{
-		{Name: "topic.regex", Need: true, Check: sdk.IsRegex, Doc: "A regular expression that must match the entire topic name."},
+		{Name: "topic.regex", Need: true, Check: isRegex, Doc: "A regular expression that must match the entire topic name."},
 		{Name: "topic.replacement", Need: true, Doc: "The new topic name. $1 refers to the first capture group."},
 		{Name: "key.enforce.uniqueness", Type: sdk.Bool, Default: "true", Doc: "Whether to add a field to the key that identifies the original table."},
 		{Name: "key.field.name", Default: "__dbz__physicalTableIdentifier", Doc: "The name of the added key field."},
-		{Name: "key.field.regex", Check: sdk.IsRegex, Doc: "A regular expression that derives the added key field from the original topic name."},
+		{Name: "key.field.regex", Check: isRegex, Doc: "A regular expression that derives the added key field from the original topic name."},
 		{Name: "key.field.replacement", Doc: "The value of the added key field if key.field.regex matches. The default is the original topic name."},
 		{Name: "schema.name.adjustment.mode", Default: "none", OneOf: []string{"none", "avro"}, Doc: "Accepted for compatibility. The Avro converter always adjusts schema names."},
 		{Name: "logical.table.cache.size", Type: sdk.Number, Doc: "Accepted for compatibility. The cache has a fixed size."},
@@ -24,9 +24,9 @@ func routerKeys() []sdk.Key {
 
 // router merges the change events of several tables into one topic.
 type router struct {
-	topics, tables  *regexp.Regexp // tables may be nil
-	topic, table    string         // the replacements
-	keyField        string         // "" if keys get no field
+	topics, tables  *regex.Regexp // tables may be nil
+	topic, table    string        // the replacements
+	keyField        string        // "" if keys get no field
 	keys, envelopes map[routed]*sdk.Schema
 }
 
@@ -39,7 +39,7 @@ type routed struct {
 // openRouter implements Debezium's ByLogicalTableRouter transform.
 func openRouter(c *sdk.Config, _ part) (step, error) {
 	r := &router{
-		topic: sdk.Replacement(c.Text("topic.replacement")), table: sdk.Replacement(c.Text("key.field.replacement")),
+		topic: c.Text("topic.replacement"), table: c.Text("key.field.replacement"),
 		keys: map[routed]*sdk.Schema{}, envelopes: map[routed]*sdk.Schema{},
 	}
 	if c.Bool("key.enforce.uniqueness") {
@@ -50,24 +50,24 @@ func openRouter(c *sdk.Config, _ part) (step, error) {
 		if r.table == "" {
 			return nil, errors.New("key.field.regex requires key.field.replacement")
 		}
-		if r.tables, err = sdk.ParseRegex(text); err != nil {
+		if r.tables, err = regex.CompileWhole(text); err != nil {
 			return nil, err
 		}
 	}
-	r.topics, err = sdk.ParseRegex(c.Text("topic.regex"))
+	r.topics, err = regex.CompileWhole(c.Text("topic.regex"))
 	return r.step, err
 }
 
 func (o *router) step(r *sdk.Record) (bool, error) {
-	if !o.topics.MatchString(r.Topic) {
-		return true, nil
+	topic, matched, err := o.topics.Rename(r.Topic, o.topic)
+	if err != nil || !matched || topic == "" {
+		return err == nil, err
 	}
-	table, topic := r.Topic, o.topics.ReplaceAllString(r.Topic, o.topic)
-	if topic == "" {
-		return true, nil
-	}
+	table := r.Topic
 	if o.tables != nil {
-		table = o.tables.ReplaceAllString(table, o.table)
+		if table, _, err = o.tables.Rename(table, o.table); err != nil {
+			return false, err
+		}
 	}
 	if r.Key.Value != nil {
 		key, ok := r.Key.Value.(*sdk.Struct)

@@ -53,6 +53,7 @@ func TestTransforms(t *testing.T) {
 		{"MaskField$Value", "fields=name,id", `db.orders "k" {"at":"2024-02-29","id":0,"in":{"a":1},"name":""}`},
 		{"MaskField$Value", "fields=name|replacement=***", `db.orders "k" {"at":"2024-02-29","id":7,"in":{"a":1},"name":"***"}`},
 		{"RegexRouter", `regex=(\w+)\.(.*)|replacement=$2_$1x`, `orders_dbx "k" {"at":"2024-02-29","id":7,"in":{"a":1},"name":"Ana"}`},
+		{"RegexRouter", `regex=(?!_)\p{Alpha}+\.(.*)|replacement=$1`, `orders "k" {"at":"2024-02-29","id":7,"in":{"a":1},"name":"Ana"}`},
 		{"ReplaceField$Value", "exclude=in|renames=name:who", `db.orders "k" {"at":"2024-02-29","id":7,"who":"Ana"}`},
 		{"TimestampConverter$Value", "field=at|target.type=unix|format=yyyy-MM-dd|unix.precision=seconds", `db.orders "k" {"at":1709164800,"id":7,"in":{"a":1},"name":"Ana"}`},
 		{"TimestampRouter", "timestamp.format=yyyyMM", `db.orders-202403 "k" {"at":"2024-02-29","id":7,"in":{"a":1},"name":"Ana"}`},

@@ -103,7 +103,7 @@ func (p *Plan) existingTopics(ctx context.Context, admin *kadm.Client) (kadm.Top
 	if err != nil {
 		return nil, fmt.Errorf("list topics: %w", err)
 	}
-	wanted, err := sdk.ParseRegex("^(?:" + pattern + ")$")
+	wanted, err := sdk.ParseRegex(pattern)
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/transform"
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/java/regex"
 )
 
 // Connectors lists the connectors that a worker can run.
@@ -341,7 +341,7 @@ func TaskClass(c *sdk.Connector) string { return "moldau:" + c.Name }
 // topicGroup holds the settings of a topic creation group.
 type topicGroup struct {
 	name             string
-	include, exclude []*regexp.Regexp
+	include, exclude []regex.Matcher
 	partitions       int32
 	replicas         int16
 	configs          map[string]string

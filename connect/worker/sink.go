@@ -81,7 +81,11 @@ func (r *run) sink(ctx context.Context, t *task) (err error) {
 		kgo.OnPartitionsAssigned(s.assigned), kgo.OnPartitionsRevoked(s.revoked), kgo.OnPartitionsLost(s.lost), kgo.MetadataMaxAge(metadataTime),
 	}
 	if pattern := t.plan.Common.Text("topics.regex"); pattern != "" {
-		opts = append(opts, kgo.ConsumeRegex(), kgo.ConsumeTopics("^(?:"+pattern+")$"))
+		translated, err := sdk.ParseRegex(pattern)
+		if err != nil {
+			return err
+		}
+		opts = append(opts, kgo.ConsumeRegex(), kgo.ConsumeTopics(translated.String()))
 	} else {
 		opts = append(opts, kgo.ConsumeTopics(t.plan.Common.List("topics")...))
 	}

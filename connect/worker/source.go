@@ -239,7 +239,11 @@ func (s *sourceRun) produce(ctx context.Context, out *kgo.Record, number int) er
 		return errors.New("a transform left a record without a topic")
 	}
 	if !s.seen(out.Topic) {
-		if err := s.prepare(ctx, out.Topic, s.plan.groupOf(out.Topic)); err != nil {
+		group, err := s.plan.groupOf(out.Topic)
+		if err != nil {
+			return err
+		}
+		if err := s.prepare(ctx, out.Topic, group); err != nil {
 			return err
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/kafkaclient/compression"
 )
 
@@ -52,14 +52,14 @@ func (p *Plan) addCreation(key, value string) string {
 		}
 	case "include", "exclude":
 		for _, text := range strings.Split(value, ",") {
-			pattern, err := sdk.ParseRegex(strings.TrimSpace(text))
+			pattern, err := regex.CompileWhole(strings.TrimSpace(text))
 			if err != nil {
 				return err.Error()
 			}
 			if key == "include" {
-				g.include = append(g.include, pattern)
+				g.include = append(g.include, pattern.Match)
 			} else {
-				g.exclude = append(g.exclude, pattern)
+				g.exclude = append(g.exclude, pattern.Match)
 			}
 		}
 	default:
@@ -68,12 +68,8 @@ func (p *Plan) addCreation(key, value string) string {
 	return ""
 }
 
-func matches(patterns []*regexp.Regexp, topic string) bool {
-	return slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(topic) })
-}
-
 // groupOf returns the creation settings for a topic.
-func (p *Plan) groupOf(topic string) topicGroup {
+func (p *Plan) groupOf(topic string) (topicGroup, error) {
 	fallback := topicGroup{partitions: -1, replicas: -1}
 	for _, g := range p.creation {
 		if g.name == defaultGroup {
@@ -82,18 +78,25 @@ func (p *Plan) groupOf(topic string) topicGroup {
 	}
 	for _, name := range p.Common.List("topic.creation.groups") {
 		for _, g := range p.creation {
-			if g.name == name && matches(g.include, topic) && !matches(g.exclude, topic) {
+			if g.name != name {
+				continue
+			}
+			matches, err := regex.Any(g.include...).Except(regex.Any(g.exclude...))(topic)
+			if err != nil {
+				return g, fmt.Errorf("topic.creation.%s: %w", name, err)
+			}
+			if matches {
 				if g.partitions == -1 {
 					g.partitions = fallback.partitions
 				}
 				if g.replicas == -1 {
 					g.replicas = fallback.replicas
 				}
-				return g
+				return g, nil
 			}
 		}
 	}
-	return fallback
+	return fallback, nil
 }
 
 // createTopic creates a topic if it does not exist.

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
@@ -103,14 +104,18 @@ func (t *Topic) Mismatch(source *Catalog) string {
 
 // Describe returns the topics that match, except for internal topics. It describes the properties
 // with the given names, or none if there are no names.
-func (c *Cluster) Describe(ctx context.Context, match func(topic string) bool, configs ...string) (*Catalog, error) {
+func (c *Cluster) Describe(ctx context.Context, match regex.Matcher, configs ...string) (*Catalog, error) {
 	catalog, err := c.metadata(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
 	catalog.Topics = slices.DeleteFunc(catalog.Topics, func(t *Topic) bool {
-		return strings.HasPrefix(t.Name, "__") || t.Name == mirrorinfo.Topic || !match(t.Name)
+		return strings.HasPrefix(t.Name, "__") || t.Name == mirrorinfo.Topic
 	})
+	catalog.Topics, err = regex.Select(catalog.Topics, match, func(t *Topic) string { return t.Name })
+	if err != nil {
+		return nil, err
+	}
 	if len(configs) > 0 {
 		err = c.DescribeConfigs(ctx, catalog.Topics, configs)
 	}

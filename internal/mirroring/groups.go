@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/moldau/moldau/internal/java/regex"
 )
 
 // Group is a group with its committed offsets.
@@ -24,12 +26,15 @@ const groupsMax = 500
 
 // Groups returns the consumer and streams groups that match, sorted by name. shares lists the share
 // groups, whose state is not a set of offsets. With an error, it returns the groups that it could read.
-func (c *Cluster) Groups(ctx context.Context, match func(string) bool) (groups []Group, shares []string, err error) {
+func (c *Cluster) Groups(ctx context.Context, match regex.Matcher) (groups []Group, shares []string, err error) {
 	listed, err := c.Admin().ListGroups(ctx)
 	var names []string
 	for _, g := range listed.Sorted() {
+		selected, matchErr := match(g.Group)
 		switch {
-		case !match(g.Group):
+		case matchErr != nil:
+			err = cmp.Or(err, fmt.Errorf("group %s: %w", g.Group, matchErr))
+		case !selected:
 		case g.ProtocolType == "share":
 			shares = append(shares, g.Group)
 		case slices.Contains([]string{"", "consumer", "streams"}, g.ProtocolType):
@@ -93,7 +98,10 @@ func (o *OffsetCopier) Copy(ctx context.Context, target *Cluster, source []Group
 		}
 		return groups[i], true
 	}
-	existing, _, err := target.Groups(ctx, func(name string) bool { _, found := find(source, name); return found })
+	existing, _, err := target.Groups(ctx, func(name string) (bool, error) {
+		_, found := find(source, name)
+		return found, nil
+	})
 	if err != nil {
 		return []error{fmt.Errorf("cannot read the target's group offsets: %w", err)}
 	}

@@ -4,25 +4,22 @@ import (
 	"fmt"
 	"regexp"
 
+	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 )
 
 // Matcher returns a function that reports whether a whole name matches the value of a setting,
 // which is a comma-separated list of regular expressions.
-func Matcher(setting, pattern string) (func(string) bool, error) {
-	joined := mirrorinfo.JoinPatterns(pattern)
-	re, err := regexp.Compile(joined)
-	if err == nil {
-		re, err = regexp.Compile("^(?:" + joined + ")$")
-	}
+func Matcher(setting, pattern string) (regex.Matcher, error) {
+	re, err := regex.CompileWhole(mirrorinfo.JoinPatterns(pattern))
 	if err != nil {
 		return nil, fmt.Errorf("invalid value %q for %s: must be a regular expression, such as orders.*|payments", pattern, setting)
 	}
-	return re.MatchString, nil
+	return re.Match, nil
 }
 
 // TopicMatcher is like Matcher for a setting that selects topics.
-func TopicMatcher(setting, pattern string) (func(string) bool, error) {
+func TopicMatcher(setting, pattern string) (regex.Matcher, error) {
 	if err := mirrorinfo.CheckTopicPatterns(pattern); err != nil {
 		return nil, fmt.Errorf("invalid value %q for %s: %w", pattern, setting, err)
 	}

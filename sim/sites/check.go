@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
 )
 
@@ -31,7 +32,7 @@ func partitionName(topic string, partition int32) string {
 }
 
 func (s *site) read(ctx context.Context) (*contents, error) {
-	catalog, err := s.Describe(ctx, func(string) bool { return true })
+	catalog, err := s.Describe(ctx, regex.All)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +58,7 @@ func (s *site) read(ctx context.Context) (*contents, error) {
 			c.logs[ref.String()] = l
 		}
 	}
-	groups, _, err := s.Groups(ctx, func(name string) bool { return name == group })
+	groups, _, err := s.Groups(ctx, regex.Equal(group))
 	for _, g := range groups {
 		for _, o := range g.Offsets.Sorted() {
 			c.offsets[partitionName(o.Topic, o.Partition)] = o.At

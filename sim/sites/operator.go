@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/mirroring/cutover"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
@@ -81,7 +82,7 @@ func (o *Operator) retry(what string, step func(context.Context) error) error {
 }
 
 func (o *Operator) tools(from, to *site) *cutover.Operator {
-	all := func(string) bool { return true }
+	all := regex.All
 	return &cutover.Operator{Link: mirroring.Link{Source: from.Cluster, Target: to.Cluster}, Entropy: o, Topics: all, Groups: all}
 }
 
@@ -134,7 +135,7 @@ func (s *site) started(ctx context.Context, w *writers) error {
 
 // count returns the number of topics in a state.
 func (s *site) count(ctx context.Context, state mirrorapi.State) (int, error) {
-	catalog, err := s.Describe(ctx, func(string) bool { return true }, mirrorapi.StateConfig)
+	catalog, err := s.Describe(ctx, regex.All, mirrorapi.StateConfig)
 	if err != nil {
 		return 0, err
 	}
@@ -171,7 +172,7 @@ func (o *Operator) cutOver(from, to *site, failover bool, mirrors []*world.Host,
 }
 
 func (s *site) promotedAt(ctx context.Context, ends map[string]int64) error {
-	catalog, err := s.Describe(ctx, func(string) bool { return true }, mirroring.Configs()...)
+	catalog, err := s.Describe(ctx, regex.All, mirroring.Configs()...)
 	for i := 0; err == nil && i < len(catalog.Topics); i++ {
 		t := catalog.Topics[i]
 		if t.State() != mirrorapi.Promoted {

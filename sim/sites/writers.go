@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
 )
 
@@ -108,7 +109,7 @@ func (o *Operator) write(ctx context.Context, w *writers, client *kgo.Client, dr
 func (o *Operator) maintain(from, to *site, draw *rand.Rand) {
 	ctx := context.Background()
 	ends := func(s *site, at mirroring.Position) (offsets kadm.Offsets) {
-		catalog, _ := s.Describe(ctx, func(string) bool { return true })
+		catalog, _ := s.Describe(ctx, regex.All)
 		if t := catalog.Topic(eventsTopic); t != nil {
 			calls := t.Calls(0)
 			s.List(ctx, calls, at)

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/moldau/moldau/clock/sysclock"
+	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/tests/framework/node"
@@ -88,7 +89,7 @@ func TestSecuredClusters(t *testing.T) {
 	})
 
 	target := &mirroring.Cluster{Client: to.client, Clock: sysclock.New(), Timeout: waitTimeout}
-	catalog, err := target.Describe(t.Context(), func(string) bool { return true }, mirroring.Configs()...)
+	catalog, err := target.Describe(t.Context(), regex.All, mirroring.Configs()...)
 	must(t, err)
 	appendAt := func(offset int64, change func(*mirroring.Call)) error {
 		calls := catalog.Topic("orders").Calls(mirrorapi.OpAppend)

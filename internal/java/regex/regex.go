@@ -1,8 +1,3 @@
-// Package regex matches regular expressions in Java's syntax.
-//
-// A pattern runs on Go's regexp package, in linear time, wherever that gives Java's result. Other
-// patterns, such as those with lookaround or back references, run on a backtracking engine with a
-// time limit.
 package regex
 
 import (
@@ -13,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dlclark/regexp2"
+	"github.com/dlclark/regexp2/syntax"
 )
 
 // Limits on a pattern, and on the search of one text by the backtracking engine.
@@ -21,40 +17,81 @@ const (
 	timeout    = 2 * time.Second
 )
 
-// Regexp is a compiled pattern.
+// ErrTimeout reports that a search has no result, because it exceeded the time limit.
+var ErrTimeout = errors.New("the regular expression took too long")
+
+// Regexp is a compiled pattern. It is safe for concurrent use.
 type Regexp struct {
-	linear       *regexp.Regexp // nil if the pattern needs backtracking
-	backtracking *regexp2.Regexp
-	hasDollar    bool // in Java, $ also matches before a final newline
-	matchesEmpty bool
+	pattern      string
+	linear       *regexp.Regexp  // nil if the pattern needs backtracking
+	backtracking *regexp2.Regexp // nil if the pattern is in RE2 syntax
+	anchors      anchors
+	matchesEmpty bool // the pattern matches the empty string
+	findsEmpty   bool // a match in some text may be empty
 	groups       int
 	names        map[string]int
 }
 
 // Compile compiles a pattern.
-func Compile(pattern string) (*Regexp, error) {
+func Compile(pattern string) (*Regexp, error) { return compile(pattern, "", "") }
+
+// compile compiles a pattern, and encloses its translation in a prefix and a suffix.
+func compile(pattern, prefix, suffix string) (*Regexp, error) {
 	if len(pattern) > maxPattern {
 		return nil, fmt.Errorf("the regular expression is longer than %d bytes", maxPattern)
 	}
-	t := translator{rest: pattern, names: map[string]int{}}
+	t := translator{rest: pattern}
 	text, err := t.translate()
 	if err != nil {
 		return nil, fmt.Errorf("invalid regular expression %.100q: %w", pattern, err)
 	}
-	re := &Regexp{hasDollar: strings.Contains(text, "$"), groups: t.groups, names: t.names}
-	if re.backtracking, err = regexp2.Compile(text, regexp2.None); err != nil {
-		return nil, fmt.Errorf("invalid regular expression %.100q", pattern)
+	re := &Regexp{pattern: pattern, anchors: t.anchors, groups: t.groups, names: t.names}
+	if re.backtracking, err = compileBacktracking(prefix + text + suffix); err != nil {
+		return nil, fmt.Errorf("invalid regular expression %.100q: %w", pattern, err)
 	}
-	re.backtracking.MatchTimeout = timeout
-	if linear, err := regexp.Compile(text); err == nil {
-		re.linear, re.matchesEmpty = linear, linear.MatchString("")
-	} else if re.matchesEmpty, err = re.backtracking.MatchString(""); err != nil {
-		return nil, errTimeout
+	t = translator{rest: pattern, linear: true}
+	text, _ = t.translate() // the errors do not depend on the engine
+	if re.linear, err = regexp.Compile(prefix + text + suffix); err == nil {
+		// A word boundary is the only assertion that fails in the empty string.
+		empty, err := regexp.MatchString(strings.ReplaceAll(text, `\b`, `\B`), "")
+		re.findsEmpty = empty || err != nil
 	}
+	re.matchesEmpty, err = re.Match("")
+	return re, err
+}
+
+func compileBacktracking(text string) (*regexp2.Regexp, error) {
+	re, err := regexp2.Compile(text, regexp2.None)
+	if invalid, ok := errors.AsType[*syntax.Error](err); ok {
+		err = fmt.Errorf(string(invalid.Code), invalid.Args...) // without the translated text
+	}
+	if err != nil {
+		return nil, err
+	}
+	re.MatchTimeout = timeout
 	return re, nil
 }
 
-var errTimeout = errors.New("the regular expression took too long")
+// isLinear reports whether the linear engine gives Java's result for a text.
+func (re *Regexp) isLinear(text string) bool { return re.linear != nil && re.anchors.agreeOn(text) }
+
+// Match reports whether a text contains a match.
+func (re *Regexp) Match(text string) (bool, error) {
+	if re.isLinear(text) {
+		return re.linear.MatchString(text), nil
+	}
+	matches, err := re.backtracking.MatchString(text)
+	if err != nil {
+		return false, re.timedOut()
+	}
+	return matches, nil
+}
+
+// timedOut replaces the engine's error, which quotes the searched text.
+func (re *Regexp) timedOut() error { return fmt.Errorf("%w: %.100q", ErrTimeout, re.pattern) }
+
+// String returns the pattern.
+func (re *Regexp) String() string { return re.pattern }
 
 // Groups returns the number of capturing groups.
 func (re *Regexp) Groups() int { return re.groups }
@@ -63,7 +100,7 @@ func (re *Regexp) Groups() int { return re.groups }
 // the end of each group, which are -1 if the group did not match.
 func (re *Regexp) Find(text string, limit int) ([][]int, error) {
 	// Go omits an empty match directly after another match, and Java does not.
-	if re.linear != nil && (limit == 1 || !re.matchesEmpty) && !(re.hasDollar && strings.HasSuffix(text, "\n")) {
+	if re.isLinear(text) && (limit == 1 || !re.findsEmpty) {
 		return re.linear.FindAllStringSubmatchIndex(text, limit), nil
 	}
 	var offsets []int // of each rune, and of the end
@@ -87,11 +124,11 @@ func (re *Regexp) Find(text string, limit int) ([][]int, error) {
 			break
 		}
 		if time.Now().After(deadline) {
-			return nil, errTimeout
+			return nil, re.timedOut()
 		}
 	}
 	if err != nil {
-		return nil, errTimeout
+		return nil, re.timedOut()
 	}
 	return matches, nil
 }
@@ -121,6 +158,10 @@ func (re *Regexp) ReplaceAll(text, replacement string, limit int) (string, error
 	if len(matches) == 0 {
 		return text, err
 	}
+	return re.replace(text, replacement, matches, limit)
+}
+
+func (re *Regexp) replace(text, replacement string, matches [][]int, limit int) (_ string, err error) {
 	var b strings.Builder
 	start := 0
 	for _, m := range matches {
@@ -157,10 +198,7 @@ func (re *Regexp) nextPiece(replacement, text string, m []int) (piece, rest stri
 			group, rest = re.names[name], after
 		}
 	} else if isDigit(rest[0]) {
-		group, rest = int(rest[0]-'0'), rest[1:]
-		for rest != "" && isDigit(rest[0]) && group*10+int(rest[0]-'0') <= re.groups {
-			group, rest = group*10+int(rest[0]-'0'), rest[1:]
-		}
+		group, rest = cutGroupNumber(rest, re.groups)
 	}
 	if group < 0 || group > re.groups {
 		return "", "", errors.New(`$ must name a group of the pattern; write \$ for a dollar sign`)
@@ -169,6 +207,15 @@ func (re *Regexp) nextPiece(replacement, text string, m []int) (piece, rest stri
 		return "", rest, nil
 	}
 	return text[m[2*group]:m[2*group+1]], rest, nil
+}
+
+// cutGroupNumber parses the first digit of s, and further digits while they name one of the groups.
+func cutGroupNumber(s string, groups int) (number int, rest string) {
+	number, rest = int(s[0]-'0'), s[1:]
+	for rest != "" && isDigit(rest[0]) && number*10+int(rest[0]-'0') <= groups {
+		number, rest = number*10+int(rest[0]-'0'), rest[1:]
+	}
+	return number, rest
 }
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }

@@ -3,24 +3,38 @@ package regex
 import (
 	"errors"
 	"fmt"
-	"strconv"
+	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 )
-
-// maxClassDepth is the maximum nesting of character classes.
-const maxClassDepth = 50
 
 // translator converts Java's syntax to the syntax that both engines share, where there is one, and
 // otherwise to the syntax of the backtracking engine.
 type translator struct {
 	rest   string
-	out    []byte
-	atom   int   // the start in out of the operand of a quantifier
-	open   []int // the starts in out of the open groups
-	groups int
-	names  map[string]int
+	linear bool // use the anchors of the linear engine
+
+	out             []byte
+	atom            int    // the start in out of the operand of a quantifier
+	flags           string // the letters of the flags that are set
+	open            []group
+	groups          int
+	names           map[string]int
+	anchors         anchors
+	combinesClasses bool // a class has a nested class or an intersection
+}
+
+// group is a group that is not closed yet.
+type group struct {
+	start int    // in out
+	flags string // outside of the group
+}
+
+// span consumes the longest prefix that consists of the given characters.
+func (t *translator) span(characters string) string {
+	before := t.rest
+	t.rest = strings.TrimLeft(t.rest, characters)
+	return before[:len(before)-len(t.rest)]
 }
 
 func (t *translator) skip(prefix string) (ok bool) {
@@ -45,7 +59,8 @@ func (t *translator) emitAtom(text string) {
 }
 
 func (t *translator) translate() (string, error) {
-	for t.rest != "" {
+	t.rest, t.names = expandQuotes(t.rest), map[string]int{}
+	for t.skipComments(); t.rest != ""; t.skipComments() {
 		var text string
 		var err error
 		switch r := t.next(); r {
@@ -56,12 +71,19 @@ func (t *translator) translate() (string, error) {
 			text, err = t.class(0)
 			t.emitAtom(text)
 		case '(':
-			t.openGroup()
+			err = t.openGroup()
+		case '.':
+			t.emitAtom(t.dot())
+		case '^':
+			t.emitAtom(t.caret())
+		case '$':
+			t.emitAtom(t.dollar(t.has('m')))
 		case ')':
 			if len(t.open) == 0 {
 				return "", errors.New("unmatched )")
 			}
-			t.atom, t.open = t.open[len(t.open)-1], t.open[:len(t.open)-1]
+			closed := t.open[len(t.open)-1]
+			t.atom, t.flags, t.open = closed.start, closed.flags, t.open[:len(t.open)-1]
 			t.out = append(t.out, ')')
 		case '{':
 			bounds, ok := t.until("}")
@@ -78,36 +100,67 @@ func (t *translator) translate() (string, error) {
 			return "", err
 		}
 	}
+	if len(t.open) > 0 {
+		return "", errors.New("missing closing )")
+	}
 	return string(t.out), nil
 }
 
+// expandQuotes replaces each \Q...\E with escaped characters.
+func expandQuotes(pattern string) string {
+	t := translator{rest: pattern}
+	for t.rest != "" {
+		switch {
+		case t.skip(`\\`):
+			t.out = append(t.out, `\\`...)
+		case t.skip(`\Q`):
+			quoted, _ := t.until(`\E`)
+			for _, r := range quoted {
+				t.out = fmt.Appendf(t.out, `\x{%x}`, r)
+			}
+		default:
+			t.out = utf8.AppendRune(t.out, t.next())
+		}
+	}
+	return string(t.out)
+}
+
 // openGroup converts a named group to a plain group, because the engines number names differently.
-func (t *translator) openGroup() {
-	t.open = append(t.open, len(t.out))
-	t.out = append(t.out, '(')
-	switch {
-	case strings.HasPrefix(t.rest, "?<=") || strings.HasPrefix(t.rest, "?<!"):
+func (t *translator) openGroup() error {
+	opened, text := group{len(t.out), t.flags}, "("
+	kinds := []string{"?:", "?=", "?!", "?>", "?<=", "?<!"}
+	switch kind := slices.IndexFunc(kinds, t.skip); {
+	case kind >= 0:
+		text += kinds[kind]
 	case t.skip("?<"):
 		name, _ := t.until(">")
 		t.groups++
 		t.names[name] = t.groups
-		return
-	case !strings.HasPrefix(t.rest, "?"):
+	case t.skip("?#"): // Java has no such comments, but released queries may
+		if _, ok := t.until(")"); ok {
+			return nil
+		}
+	case t.skip("?"):
+		text = "(?" + t.readFlags()
+		if t.skip(")") { // the flags apply to the rest of the enclosing group
+			t.emitAtom(text + ")")
+			return nil
+		}
+		if !t.skip(":") {
+			return errors.New("unknown flag or kind of group")
+		}
+		text += ":"
+	default:
 		t.groups++
-		return
 	}
-	t.skip("?")
-	// Both engines always fold case by Unicode's rules and end lines at \n only.
-	end := len(t.rest) - len(strings.TrimLeft(t.rest, "idmsuxU"))
-	flags := strings.NewReplacer("u", "", "U", "", "d", "").Replace(t.rest[:end])
-	if t.rest = t.rest[end:]; flags == "" && strings.HasPrefix(t.rest, ")") {
-		flags = ":"
-	}
-	t.out = append(append(t.out, '?'), flags...)
+	t.open = append(t.open, opened)
+	t.emitAtom(text)
+	return nil
 }
 
 // quantify converts a possessive quantifier to an atomic group.
 func (t *translator) quantify(quantifier string) {
+	t.skipComments()
 	if t.skip("+") {
 		t.out = append(t.out[:t.atom], "(?>"+string(t.out[t.atom:])+quantifier+")"...)
 		return
@@ -127,181 +180,21 @@ func (t *translator) escape() (string, error) {
 		if t.names[name] == 0 {
 			return "", fmt.Errorf("there is no group %q", name)
 		}
-		return `(?:\` + strconv.Itoa(t.names[name]) + ")", nil
-	case strings.IndexByte("123456789bBAzZG", t.rest[0]) >= 0:
-		reference := `\` + string(t.next())
-		if isDigit(reference[1]) {
-			reference = `\k<` + reference[1:] + ">"
-		}
-		return reference, nil
+		return fmt.Sprintf(`\k<%d>`, t.names[name]), nil
+	case t.skip("Z"):
+		return t.dollar(false), nil
+	case t.rest[0] == 'b' || t.rest[0] == 'B':
+		return t.boundary(t.next()), nil
+	case strings.IndexByte("AzG", t.rest[0]) >= 0:
+		return `\` + string(t.next()), nil
+	case isDigit(t.rest[0]) && t.rest[0] != '0':
+		var number int
+		number, t.rest = cutGroupNumber(t.rest, t.groups)
+		return fmt.Sprintf(`\k<%d>`, number), nil
 	}
 	members, isSet, negated, err := t.member()
 	if !isSet {
 		return members, err
 	}
 	return bracket(members, negated), err
-}
-
-func bracket(members string, negated bool) string {
-	if negated {
-		return "[^" + members + "]"
-	}
-	return "[" + members + "]"
-}
-
-// class converts a character class after its opening bracket. Nested classes become alternatives,
-// and intersections become lookaheads.
-func (t *translator) class(depth int) (string, error) {
-	negated := t.skip("^")
-	var members, required string
-	var others []string
-	for start := true; start || !t.skip("]"); start = false {
-		var text string
-		var err error
-		switch {
-		case t.rest == "" || depth > maxClassDepth:
-			return "", errors.New("a character class is not closed")
-		case t.skip("&&"):
-			required += "(?=" + union(members, others) + ")"
-			members, others = "", nil
-		case t.skip("["):
-			text, err = t.class(depth + 1)
-			others = append(others, text)
-		case t.skip(`\`):
-			var isSet, complement bool
-			if text, isSet, complement, err = t.member(); complement {
-				others = append(others, bracket(text, true))
-			} else {
-				members += text
-			}
-			if isSet && t.skip("-") {
-				members += literal('-') // a set cannot start a range
-			}
-		case !start && !strings.HasPrefix(t.rest, "-]") && t.skip("-"):
-			members += "-"
-		default:
-			members += literal(t.next())
-		}
-		if err != nil {
-			return "", err
-		}
-	}
-	switch {
-	case required == "" && others == nil:
-		return bracket(members, negated), nil
-	case negated:
-		return "(?:(?!" + required + union(members, others) + ")(?s:.))", nil
-	}
-	return "(?:" + required + union(members, others) + ")", nil
-}
-
-func union(members string, others []string) string {
-	if members != "" {
-		others = append(others, bracket(members, false))
-	}
-	return "(?:" + strings.Join(others, "|") + ")"
-}
-
-// literal returns a character in a form that is valid inside and outside of a class.
-func literal(r rune) string {
-	if r < utf8.RuneSelf && !unicode.IsLetter(r) && !unicode.IsDigit(r) {
-		return fmt.Sprintf(`\x%02x`, r)
-	}
-	return string(r)
-}
-
-const verticalSpace = "\\n-\\r\u0085\u2028\u2029"
-
-// member converts an escape that stands for characters, or for the members of a set.
-func (t *translator) member() (text string, isSet, negated bool, err error) {
-	r := t.next()
-	if i := strings.IndexRune("dDwWsShHvV", r); i >= 0 {
-		sets := [...]string{"0-9", "0-9A-Za-z_", `\t-\r\x20`, "\\t\\x20\u00a0\u1680\u180e\u2000-\u200a\u202f\u205f\u3000", verticalSpace}
-		return sets[i/2], true, i%2 == 1, nil
-	}
-	if i := strings.IndexRune("tnrfae", r); i >= 0 {
-		return literal(rune("\t\n\r\f\a\x1b"[i])), false, false, nil
-	}
-	switch {
-	case r == 'p' || r == 'P':
-		name := string(t.next())
-		if name == "{" {
-			name, _ = t.until("}")
-		}
-		return property(name), true, r == 'P', nil
-	case r == 'Q':
-		quoted, _ := t.until(`\E`)
-		var b strings.Builder
-		for _, r := range quoted {
-			b.WriteString(literal(r))
-		}
-		return b.String(), false, false, nil
-	case r == 'c':
-		r = t.next() ^ 64
-	case r == 'u':
-		r, err = t.number(4, 16)
-	case r == 'x' && t.skip("{"):
-		r, err = t.number(strings.IndexByte(t.rest, '}'), 16)
-		t.skip("}")
-	case r == 'x':
-		r, err = t.number(2, 16)
-	case r == '0':
-		r, err = t.number(min(len(t.rest)-len(strings.TrimLeft(t.rest, "01234567")), 3), 8)
-	case r < utf8.RuneSelf && unicode.IsLetter(r):
-		err = fmt.Errorf(`unknown escape \%c`, r)
-	}
-	return literal(r), false, false, err
-}
-
-func (t *translator) number(digits, base int) (rune, error) {
-	if digits > 0 && digits <= len(t.rest) {
-		if n, err := strconv.ParseUint(t.rest[:digits], base, 21); err == nil {
-			t.rest = t.rest[digits:]
-			return rune(n), nil
-		}
-	}
-	return 0, errors.New("invalid character code")
-}
-
-// property returns the members of a POSIX class, a Unicode category or a script.
-func property(name string) string {
-	switch name {
-	case "Lower":
-		return "a-z"
-	case "Upper":
-		return "A-Z"
-	case "Alpha":
-		return "A-Za-z"
-	case "Digit":
-		return "0-9"
-	case "Alnum":
-		return "0-9A-Za-z"
-	case "XDigit":
-		return "0-9A-Fa-f"
-	case "Punct":
-		return `\x21-\x2f\x3a-\x40\x5b-\x60\x7b-\x7e`
-	case "Graph":
-		return `\x21-\x7e`
-	case "Print":
-		return `\x20-\x7e`
-	case "Blank":
-		return `\t\x20`
-	case "Space":
-		return `\t-\r\x20`
-	case "Cntrl":
-		return `\x00-\x1f\x7f`
-	case "ASCII":
-		return `\x00-\x7f`
-	case "IsAlphabetic", "IsLetter":
-		name = "L"
-	case "IsLowercase", "javaLowerCase":
-		name = "Ll"
-	case "IsUppercase", "javaUpperCase":
-		name = "Lu"
-	case "IsDigit":
-		name = "Nd"
-	case "IsPunctuation":
-		name = "P"
-	}
-	return `\p{` + strings.TrimPrefix(name[strings.IndexByte(name, '=')+1:], "Is") + "}"
 }

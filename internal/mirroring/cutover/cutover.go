@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
@@ -21,7 +22,7 @@ type Operator struct {
 	mirroring.Link
 	Entropy clock.Entropy
 	// Topics and Groups select the topics to act on and the groups whose offsets Promote copies.
-	Topics, Groups func(name string) bool
+	Topics, Groups regex.Matcher
 	// DryRun makes an operation return its result without changing anything.
 	DryRun bool
 }
@@ -34,7 +35,8 @@ func (o *Operator) describe(ctx context.Context) (source, target *mirroring.Cata
 	if target, err = o.describeTarget(ctx); err != nil {
 		return nil, nil, err
 	}
-	if source, err = o.Source.Describe(ctx, func(name string) bool { return target.Topic(name) != nil }, mirroring.Configs()...); err != nil {
+	inTarget := func(name string) (bool, error) { return target.Topic(name) != nil, nil }
+	if source, err = o.Source.Describe(ctx, inTarget, mirroring.Configs()...); err != nil {
 		return nil, nil, fmt.Errorf("describe the source: %w", err)
 	}
 	if source.ClusterID == target.ClusterID {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
@@ -124,7 +125,7 @@ func (o *Operator) open(ctx context.Context, topics []*mirroring.Topic, ends mir
 // clamp moves the target's group offsets into the given ranges. It commits the other offsets of those
 // partitions again, which restarts their retention.
 func (o *Operator) clamp(ctx context.Context, starts, ends mirroring.Offsets) (clamped []Clamp, warnings []string, err error) {
-	groups, _, err := o.Target.Groups(ctx, func(string) bool { return true })
+	groups, _, err := o.Target.Groups(ctx, regex.All)
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the group offsets: %w", err)
 	}

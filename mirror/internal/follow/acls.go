@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
@@ -47,10 +48,18 @@ type aclCopier struct {
 
 // aclScope decides which ACLs follow the source.
 type aclScope struct {
-	selected func(topic string) bool
+	topics   regex.Matcher
+	err      error // the first error of topics, after which no ACL may change
 	target   *mirroring.Catalog
 	mirrored []string // the mirror topics
 	promoted bool     // a topic of the mirror was promoted
+}
+
+func (s *aclScope) selected(topic string) (ok bool) {
+	if s.err == nil {
+		ok, s.err = s.topics(topic)
+	}
+	return ok
 }
 
 // copies reports whether an ACL of the source belongs in the target. ACLs on the cluster do not, because
@@ -80,18 +89,18 @@ func (s *aclScope) deletes(r rule) bool {
 // copyACLs creates the source's ACLs in the target, and deletes those that it has created and the source
 // no longer has.
 func (f *Follower) copyACLs(ctx context.Context, source, target *mirroring.Catalog) error {
-	scope := aclScope{selected: f.Settings.Topics, target: target}
+	scope := aclScope{topics: f.Settings.Topics, target: target}
 	for _, t := range target.Topics {
 		switch {
-		case t.Source().ClusterID != source.ClusterID || !f.Settings.Topics(t.Name):
+		case t.Source().ClusterID != source.ClusterID || !scope.selected(t.Name):
 		case t.State() == mirrorapi.Starting || t.State() == mirrorapi.Following:
 			scope.mirrored = append(scope.mirrored, t.Name)
 		default:
 			scope.promoted = true
 		}
 	}
-	if len(scope.mirrored) == 0 {
-		return nil
+	if len(scope.mirrored) == 0 || scope.err != nil {
+		return scope.err
 	}
 	all, err := listACLs(ctx, f.Source)
 	if errors.Is(err, kerr.SecurityDisabled) {
@@ -102,6 +111,7 @@ func (f *Follower) copyACLs(ctx context.Context, source, target *mirroring.Catal
 	}
 	have, err := listACLs(ctx, f.Target)
 	want := slices.DeleteFunc(slices.Clone(all), func(r rule) bool { return !scope.copies(r) })
+	err = cmp.Or(scope.err, err)
 	if errors.Is(err, kerr.SecurityDisabled) && len(want) == 0 {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/mirror/internal/setting"
@@ -70,7 +71,7 @@ func (f *Follower) Step(ctx context.Context) (problems []error) {
 }
 
 func (f *Follower) describeTarget(ctx context.Context) (*mirroring.Catalog, error) {
-	target, err := f.Target.Describe(ctx, func(string) bool { return true }, mirroring.Configs()...)
+	target, err := f.Target.Describe(ctx, regex.All, mirroring.Configs()...)
 	if err != nil {
 		return nil, fmt.Errorf("cannot describe the target: %w", err)
 	}

@@ -100,7 +100,11 @@ func (c *checkpointer) sourceOffsets(ctx context.Context, partitions []state.Par
 	listed, partial := admin.ListGroups(ctx)
 	var groups []string
 	for _, g := range listed.Sorted() {
-		if (g.ProtocolType == "" || g.ProtocolType == "consumer" || g.ProtocolType == "streams") && c.Groups.Match(g.Group) {
+		selected, err := c.Groups.Match(g.Group)
+		if err != nil {
+			partial = fmt.Errorf("group %s: %w", g.Group, err)
+		}
+		if selected && (g.ProtocolType == "" || g.ProtocolType == "consumer" || g.ProtocolType == "streams") {
 			groups = append(groups, g.Group)
 		}
 	}

@@ -19,7 +19,12 @@ type starting struct {
 
 // decide stops a partition or appends it to the list of starting partitions.
 func (s *session) decide(list []starting, p *partition, source, remote link.Topic) []starting {
-	facts := state.Facts{SourceID: source.IDText(), TargetID: remote.IDText(), Resume: s.Resume.Match(p.Topic), FromLatest: s.FromLatest}
+	resume, err := s.Resume.Match(p.Topic)
+	if err != nil {
+		s.board.flag(p.Partition, mirrorinfo.Stopped, fmt.Sprintf("%s.moldau.resume.topics: %v", s.Name(), err))
+		return list
+	}
+	facts := state.Facts{SourceID: source.IDText(), TargetID: remote.IDText(), Resume: resume, FromLatest: s.FromLatest}
 	facts.Stored, facts.Known, facts.Complete = s.journal.progress(p.Partition)
 	start := state.Decide(facts)
 	if start.Stop == "" {

@@ -21,11 +21,15 @@ import (
 func (s *session) refresh(ctx context.Context) error {
 	s.refreshAt = s.host.Clock.Mono().Add(min(cmp.Or(s.RefreshTopics, metadataAgeMax), metadataAgeMax))
 	source, err := s.from.Describe(ctx, nil)
-	if s.board.report(sourceJob, err); err != nil {
+	var topics []link.Topic
+	if err == nil {
+		topics, err = s.selected(source)
+	}
+	s.board.report(sourceJob, err)
+	if err != nil {
 		s.refreshSoon()
 		return ctx.Err()
 	}
-	topics := s.selected(source)
 	target, failed, err := s.prepareTopics(ctx, topics)
 	if err != nil {
 		return err
@@ -59,10 +63,16 @@ func (s *session) refresh(ctx context.Context) error {
 }
 
 // selected returns the topics that the flow copies.
-func (s *session) selected(source link.Metadata) (topics []link.Topic) {
+func (s *session) selected(source link.Metadata) (topics []link.Topic, err error) {
 	known := map[string]bool{}
 	for _, t := range source.Topics {
-		if s.known[t.Name] || (s.known == nil || s.RefreshTopics > 0) && s.Selects(t.Name) {
+		selects := s.known[t.Name]
+		if !selects && (s.known == nil || s.RefreshTopics > 0) {
+			if selects, err = s.Selects(t.Name); err != nil {
+				return nil, fmt.Errorf("topic %s: %w", t.Name, err)
+			}
+		}
+		if selects {
 			topics, known[t.Name] = append(topics, t), true
 		}
 	}
@@ -74,7 +84,7 @@ func (s *session) selected(source link.Metadata) (topics []link.Topic) {
 	}
 	maps.DeleteFunc(known, func(_ string, keep bool) bool { return !keep })
 	s.known = known
-	return topics
+	return topics, nil
 }
 
 // prepareTopics creates the missing remote topics and partitions. It returns the target's metadata
@@ -90,8 +100,11 @@ func (s *session) prepareTopics(ctx context.Context, topics []link.Topic) (targe
 	failed, changed := map[string]error{}, false
 	var missing []link.Topic
 	for _, t := range topics {
+		loops, err := s.all.Loops(s.Flow, t.Name)
 		switch remote := target.Topic(s.remote(t.Name)); {
-		case s.all.Loops(s.Flow, t.Name):
+		case err != nil:
+			failed[remote.Name] = err
+		case loops:
 			failed[remote.Name] = errors.New("other flows would copy the records back endlessly: exclude the topic from one flow, or use DefaultReplicationPolicy")
 		case len(t.Leaders) == 0:
 			s.refreshSoon()
@@ -137,7 +150,12 @@ func (s *session) create(ctx context.Context, brokers int, missing []link.Topic,
 			failed[s.remote(t.Name)] = fmt.Errorf("cannot read the configuration of topic %s in cluster %s: %w", t.Name, s.Source, cmp.Or(c.Err, describeErr, error(kerr.UnknownTopicOrPartition)))
 			continue
 		}
-		topics = append(topics, link.NewTopic{Name: s.remote(t.Name), Partitions: int32(len(t.Leaders)), Replicas: s.TopicReplicas, Configs: s.copiedConfigs(c, s.SourceDefaults)})
+		copied, err := s.copiedConfigs(c, s.SourceDefaults)
+		if err != nil {
+			failed[s.remote(t.Name)] = err
+			continue
+		}
+		topics = append(topics, link.NewTopic{Name: s.remote(t.Name), Partitions: int32(len(t.Leaders)), Replicas: s.TopicReplicas, Configs: copied})
 	}
 	if len(topics) == 0 {
 		return nil

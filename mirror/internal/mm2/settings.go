@@ -13,22 +13,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 )
 
 // copiedConfigs returns the properties of a topic that the flow copies. If defaults is true, the
 // result includes those that the topic inherits from its brokers.
-func (f *flow) copiedConfigs(c kadm.ResourceConfig, defaults bool) map[string]string {
+func (f *flow) copiedConfigs(c kadm.ResourceConfig, defaults bool) (map[string]string, error) {
 	out := map[string]string{}
 	for _, one := range c.Configs {
 		own := one.Source == kmsg.ConfigSourceDynamicTopicConfig
 		inherited := defaults && !strings.HasPrefix(one.Key, "moldau.") // the target may not know these properties
-		if (own || inherited) && one.Value != nil && !one.Sensitive && !f.ExcludedConfigs.Match(one.Key) && !strings.HasPrefix(one.Key, mirrorapi.ConfigPrefix) {
+		excluded, err := f.ExcludedConfigs.Match(one.Key)
+		if err != nil {
+			return nil, fmt.Errorf("property %s: %w", one.Key, err)
+		}
+		if (own || inherited) && one.Value != nil && !one.Sensitive && !excluded && !strings.HasPrefix(one.Key, mirrorapi.ConfigPrefix) {
 			out[one.Key] = *one.Value
 		}
 	}
-	return out
+	return out, nil
 }
 
 // copiedTopics returns the source topics whose settings the flow copies.
@@ -37,7 +42,8 @@ func (f *flow) copiedTopics() ([]string, error) {
 	if partitions == nil {
 		return nil, errNotReady
 	}
-	return slices.DeleteFunc(topicsOf(partitions), func(topic string) bool { return f.all.Loops(f.Flow, topic) }), nil
+	loops := func(topic string) (bool, error) { return f.all.Loops(f.Flow, topic) }
+	return regex.Select(topicsOf(partitions), regex.Matcher(regex.All).Except(loops), func(topic string) string { return topic })
 }
 
 // syncConfigs gives each remote topic the properties of its source.
@@ -61,7 +67,7 @@ func (f *flow) syncConfigs(ctx context.Context) error {
 		target, ok := byName[f.remote(source.Name)]
 		cause := cmp.Or(source.Err, target.Err)
 		if ok && cause == nil {
-			cause = f.alterConfigs(ctx, target.Name, f.copiedConfigs(target, false), f.copiedConfigs(source, f.SourceDefaults))
+			cause = f.alterConfigs(ctx, source, target)
 		}
 		if cause != nil && !errors.Is(cause, kerr.UnknownTopicOrPartition) {
 			err = fmt.Errorf("topic %s: %w", source.Name, cause)
@@ -73,7 +79,13 @@ func (f *flow) syncConfigs(ctx context.Context) error {
 	return nil
 }
 
-func (f *flow) alterConfigs(ctx context.Context, remote string, have, want map[string]string) error {
+func (f *flow) alterConfigs(ctx context.Context, source, target kadm.ResourceConfig) error {
+	remote := target.Name
+	want, sourceErr := f.copiedConfigs(source, f.SourceDefaults)
+	have, targetErr := f.copiedConfigs(target, false)
+	if err := cmp.Or(sourceErr, targetErr); err != nil {
+		return err
+	}
 	var changes []kadm.AlterConfig
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		if value, ok := have[name]; !ok || value != want[name] {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/service"
@@ -38,7 +39,7 @@ func Table() []service.Setting {
 // Values holds the validated properties.
 type Values struct {
 	Name              string
-	Topics, Groups    func(name string) bool
+	Topics, Groups    regex.Matcher
 	GroupPatterns     mirrorinfo.Groups
 	ACLs              bool
 	Interval          time.Duration
@@ -62,7 +63,7 @@ func Of(set *service.Settings) (v Values, err error) {
 	duration := func(name string, low int64) time.Duration {
 		return time.Duration(within(name, set.Millis(name).Milliseconds(), low, 3_600_000)) * time.Millisecond
 	}
-	match := func(compile func(setting, pattern string) (func(string) bool, error), name string) func(string) bool {
+	match := func(compile func(setting, pattern string) (regex.Matcher, error), name string) regex.Matcher {
 		match, err := compile(name, set.Text(name))
 		errs = append(errs, err)
 		return match
@@ -72,8 +73,8 @@ func Of(set *service.Settings) (v Values, err error) {
 	v = Values{
 		GroupPatterns: mirrorinfo.Groups{Include: set.Text("groups"), Exclude: set.Text("groups.exclude")},
 		Name:          set.Text("name"), ACLs: set.Truth("sync.acls"), Interval: duration("sync.interval.ms", 50),
-		Topics:            func(name string) bool { return (topics(name) || name == schemas) && !notTopics(name) },
-		Groups:            func(name string) bool { return groups(name) && !notGroups(name) },
+		Topics:            regex.Any(topics, regex.Equal(schemas)).Except(notTopics),
+		Groups:            groups.Except(notGroups),
 		ReplicationFactor: int(number("replication.factor", -1, 32767)), BufferBytes: number("buffer.bytes", 1<<20, 1<<40), Connections: int(number("connections", 1, 64)),
 		RequestTimeout: duration("request.timeout.ms", 1000), SessionTimeout: duration("session.timeout.ms", 1000),
 	}

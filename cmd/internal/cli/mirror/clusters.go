@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/services"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/mirroring/cutover"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
@@ -64,7 +65,7 @@ func (f *clusterFlags) load() error {
 }
 
 // selection returns the function that selects topics. --topics replaces the selection in the file.
-func (f *clusterFlags) selection() (func(string) bool, error) {
+func (f *clusterFlags) selection() (regex.Matcher, error) {
 	if f.topics != "" {
 		match, err := mirroring.TopicMatcher("--topics", f.topics)
 		if err != nil {
@@ -77,13 +78,17 @@ func (f *clusterFlags) selection() (func(string) bool, error) {
 	if !given {
 		schemas = "_schemas"
 	}
-	return func(name string) bool { return match(name) || name == schemas }, err
+	return regex.Any(match, regex.Equal(schemas)), err
 }
 
-func include(setting, pattern, except string) (func(string) bool, error) {
+func include(setting, pattern, except string) (regex.Matcher, error) {
 	match, err := mirroring.Matcher(setting, pattern)
 	excluded, invalid := mirroring.Matcher(setting+".exclude", except)
-	return func(name string) bool { return match(name) && !excluded(name) }, cmp.Or(err, invalid)
+	return match.Except(excluded), cmp.Or(err, invalid)
+}
+
+func selectTopics(s mirrorinfo.Status, match regex.Matcher) ([]mirrorinfo.TopicStatus, error) {
+	return regex.Select(s.Topics, match, func(t mirrorinfo.TopicStatus) string { return t.Topic })
 }
 
 // with connects to the clusters and calls run. Only an interrupt cancels its context.
@@ -144,14 +149,18 @@ func (f *clusterFlags) dial(ctx context.Context, brokers string, properties map[
 
 // groups returns the function that selects groups: that of the file, or else that of the mirrors which
 // have reported the selected topics.
-func (f *clusterFlags) groups(ctx context.Context, o *cutover.Operator) (func(string) bool, error) {
+func (f *clusterFlags) groups(ctx context.Context, o *cutover.Operator) (regex.Matcher, error) {
 	if f.config != "" {
 		return include("groups", cmp.Or(f.target["groups"], ".*"), f.target["groups.exclude"])
 	}
 	all, err := mirrorinfo.Read(ctx, o.Target.Client, o.Target.Clock.Wall())
 	var patterns []mirrorinfo.Groups
 	for _, s := range all {
-		if slices.ContainsFunc(s.Topics, func(t mirrorinfo.TopicStatus) bool { return t.State != mirrorinfo.Promoted && o.Topics(t.Topic) }) {
+		topics, err := selectTopics(s, o.Topics)
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(topics, func(t mirrorinfo.TopicStatus) bool { return t.State != mirrorinfo.Promoted }) {
 			patterns = append(patterns, s.Groups)
 		}
 	}
@@ -161,7 +170,7 @@ func (f *clusterFlags) groups(ctx context.Context, o *cutover.Operator) (func(st
 	case len(patterns) > 1:
 		return nil, errors.New("the mirrors of these topics copy different groups: select one mirror with --config or --topics")
 	case len(patterns) == 0:
-		return func(string) bool { return true }, nil
+		return regex.All, nil
 	}
 	return include("groups", patterns[0].Include, patterns[0].Exclude)
 }

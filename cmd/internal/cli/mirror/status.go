@@ -33,8 +33,8 @@ everything that the source had.`,
 	c.RunE = func(*cobra.Command, []string) error {
 		return f.with(func(ctx context.Context, o *cutover.Operator) error {
 			all, err := mirrorinfo.Read(ctx, o.Target.Client, o.Target.Clock.Wall())
-			for i := range all {
-				all[i].Topics = slices.DeleteFunc(all[i].Topics, func(t mirrorinfo.TopicStatus) bool { return !o.Topics(t.Topic) })
+			for i := 0; err == nil && i < len(all); i++ {
+				all[i].Topics, err = selectTopics(all[i], o.Topics)
 			}
 			return a.Print(all, err, func() error { return printStatus(a, all, partitions) })
 		})

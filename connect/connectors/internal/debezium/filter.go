@@ -1,6 +1,7 @@
 package debezium
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -21,7 +22,7 @@ func ParsePatterns(text string) (out Patterns, err error) {
 		}
 		pattern, err := sdk.ParseRegex("(?i)" + one)
 		if err != nil {
-			return nil, fmt.Errorf("%q is not a valid regular expression: %w", one, errors.Unwrap(err))
+			return nil, fmt.Errorf("%q is not a valid regular expression: %w", one, cmp.Or(errors.Unwrap(err), err))
 		}
 		out = append(out, pattern)
 	}

@@ -2,18 +2,18 @@ package iceberg
 
 import (
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/connect/connectors/internal/tabular"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/java/regex"
 )
 
 // router selects the tables of a record.
 type router struct {
 	tables   []tableName
-	patterns []*regexp.Regexp // for each table, if field is set
+	patterns []*regex.Regexp // for each table, if field is set
 	field    string
 	dynamic  bool
 }
@@ -36,7 +36,7 @@ func newRouter(c *sdk.Config) (*router, []sdk.Problem) {
 		if (r.field == "") != (c.Text(patternKey) == "") {
 			return nil, problem(patternKey, errors.New("must be set if and only if iceberg.tables.route-field is set"))
 		}
-		pattern, err := sdk.ParseRegex(c.Text(patternKey))
+		pattern, err := regex.CompileWhole(c.Text(patternKey))
 		if err != nil {
 			return nil, problem(patternKey, err)
 		}
@@ -77,7 +77,11 @@ func (r *router) route(record *sdk.Record) ([]tableName, error) {
 	}
 	var names []tableName
 	for i, pattern := range r.patterns {
-		if pattern.Match(value) {
+		matches, err := pattern.Match(string(value))
+		if err != nil {
+			return nil, tabular.Invalid("field %s: %w", r.field, err)
+		}
+		if matches {
 			names = append(names, r.tables[i])
 		}
 	}

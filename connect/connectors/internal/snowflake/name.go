@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/java/lang"
 )
 
@@ -69,7 +70,7 @@ func parseTableMap(text string) (rules []tableRule, err error) {
 			return nil, fmt.Errorf("%.100q must have the form topic:table", text)
 		}
 		rule := tableRule{topic: strings.Trim(m[1], `"`), table: resolve(m[2])}
-		if rule.pattern, err = regexp.Compile("^(?:" + rule.topic + ")$"); err != nil {
+		if rule.pattern, err = sdk.ParseRegex(rule.topic); err != nil {
 			return nil, err
 		}
 		rules, text = append(rules, rule), text[len(m[0]):]

@@ -116,7 +116,11 @@ func TestTopicNames(t *testing.T) {
 		{identity, "B.heartbeats", ""},
 	} {
 		f, got := mustParse(t, base+c.more).Flows[0], ""
-		if f.Selects(c.topic) {
+		selects, err := f.Selects(c.topic)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if selects {
 			got = f.Policy.Remote("A", c.topic)
 		}
 		if got != c.want {
@@ -124,7 +128,9 @@ func TestTopicNames(t *testing.T) {
 		}
 	}
 	ring := mustParse(t, base+identity+"clusters=A,B,C\nC.bootstrap.servers=c:1\nB->C.enabled=true\nC->A.enabled=true\nC->A.topics=both", "B")
-	if f := ring.Flows[0]; !ring.Loops(f, "both") || ring.Loops(f, "other") || ring.Loops(f, "heartbeats") {
-		t.Error("only the topic that all three flows select should loop")
+	for _, topic := range []string{"both", "other", "heartbeats"} {
+		if loops, err := ring.Loops(ring.Flows[0], topic); loops != (topic == "both") || err != nil {
+			t.Errorf("%s: got %v, %v; only the topic that all three flows select should loop", topic, loops, err)
+		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/options"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/java/regex"
 )
 
 // OffsetsTool returns kafka-get-offsets.
@@ -64,13 +65,9 @@ func printOffsets(c *tool.Call) error {
 	if err != nil {
 		return err
 	}
-	var partitions []adminclient.Partition
-	for _, t := range topics {
-		for _, p := range t.Partitions {
-			if slices.ContainsFunc(rules, func(r rule) bool { return r.from <= int64(p.Index) && int64(p.Index) < r.to && r.topics(t.Name) }) {
-				partitions = append(partitions, p.Partition)
-			}
-		}
+	partitions, err := selectPartitions(topics, rules)
+	if err != nil {
+		return err
 	}
 	if len(partitions) == 0 {
 		return tool.Failf("Could not match any topic-partitions with the specified filters")
@@ -87,6 +84,23 @@ func printOffsets(c *tool.Call) error {
 	return nil
 }
 
+func selectPartitions(topics []adminclient.Topic, rules []rule) (partitions []adminclient.Partition, err error) {
+	for _, r := range rules {
+		selected, err := regex.Select(topics, r.topics, func(t adminclient.Topic) string { return t.Name })
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range selected {
+			for _, p := range t.Partitions {
+				if r.from <= int64(p.Index) && int64(p.Index) < r.to {
+					partitions = append(partitions, p.Partition)
+				}
+			}
+		}
+	}
+	return java.Distinct(partitions), nil
+}
+
 func parseTime(text string) (int64, error) {
 	if i := slices.Index([]string{"latest", "earliest", "max-timestamp", "earliest-local", "latest-tiered", "earliest-pending-upload"}, text); i >= 0 {
 		return int64(adminclient.Latest - i), nil
@@ -100,7 +114,7 @@ func parseTime(text string) (int64, error) {
 
 // rule selects the partitions of matching topics whose index is in the range [from, to).
 type rule struct {
-	topics   func(string) bool
+	topics   regex.Matcher
 	from, to int64
 }
 

@@ -2,34 +2,22 @@ package tool
 
 import (
 	"fmt"
-	"regexp"
-	"slices"
 	"strings"
 
-	"github.com/dlclark/regexp2"
-
 	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/java/regex"
 )
 
 // TopicPattern compiles the value of an option such as --topic, and returns a function that reports
 // whether the pattern matches a whole name. Commas separate alternatives. Spaces and surrounding
 // quotes are ignored.
-func TopicPattern(text string) (func(string) bool, error) {
+func TopicPattern(text string) (regex.Matcher, error) {
 	text = strings.Trim(strings.NewReplacer(",", "|", " ", "").Replace(strings.TrimSpace(text)), `"'`)
-	if re, err := regexp.Compile(text); err == nil {
-		re.Longest()
-		return func(name string) bool { return slices.Equal(re.FindStringIndex(name), []int{0, len(name)}) }, nil
-	}
-	// Java also has lookahead, as in (?!_).*, which needs a backtracking engine.
-	_, unanchoredErr := regexp2.Compile(text, regexp2.None)
-	re, err := regexp2.Compile(`\A(?:`+text+`)\z`, regexp2.None)
-	if err != nil || unanchoredErr != nil {
+	re, err := regex.CompileWhole(text)
+	if err != nil {
 		return nil, Failf("%s is an invalid regex.", text)
 	}
-	return func(name string) bool {
-		matches, _ := re.MatchString(name) // only a timeout fails, and there is none
-		return matches
-	}, nil
+	return re.Match, nil
 }
 
 // Partition returns the partition that the fields "topic" and "partition" of an object name.

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/options"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/java/regex"
 )
 
 // Tool returns kafka-topics.
@@ -117,7 +118,10 @@ func matching(c *tool.Call, client *adminclient.Client) ([]adminclient.Topic, er
 	if err != nil {
 		return nil, err
 	}
-	topics = slices.DeleteFunc(topics, func(t adminclient.Topic) bool { return !matches(t.Name) })
+	topics, err = regex.Select(topics, matches, func(t adminclient.Topic) string { return t.Name })
+	if err != nil {
+		return nil, err
+	}
 	if len(topics) == 0 && c.String("topic") != "" && !c.Has("list", "if-exists") {
 		return nil, tool.Failf("Topic '%s' does not exist as expected", c.String("topic"))
 	}
