@@ -67,10 +67,8 @@ func appendFloat(dst []byte, f float64, bits int, twoDigits bool) []byte {
 	}
 	mantissa, exponent, _ := bytes.Cut(text, []byte("E"))
 	dst = append(withPoint(append(dst, mantissa...), len(dst)), 'E')
-	if exponent[0] == '-' {
-		dst = append(dst, '-')
-	}
-	return append(dst, bytes.TrimLeft(exponent[1:], "0")...)
+	power, _ := strconv.Atoi(string(exponent)) // formatted above
+	return strconv.AppendInt(dst, int64(power), 10)
 }
 
 // withPoint appends ".0" if the number in text[start:] has no decimal point.

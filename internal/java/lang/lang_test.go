@@ -25,6 +25,9 @@ func TestStoredForms(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
+	if got := string(AppendShortest(nil, 1e-100, 32)); got != "0.0E0" {
+		t.Errorf("a float that underflows is %s", got)
+	}
 	if got := Hash("a\xff"); got != 31*'a'+0xfffd {
 		t.Errorf("the hash of invalid UTF-8 is %d", got)
 	}
