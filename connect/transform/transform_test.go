@@ -1,6 +1,7 @@
 package transform_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/transform"
+	"github.com/moldau/moldau/internal/java/regex"
 )
 
 // text formats a record on one line.
@@ -213,5 +215,18 @@ func TestZoneNames(t *testing.T) {
 		if got := fmt.Sprint(pattern.Parse("2024-02-29 12:00 " + zone)); !strings.Contains(got, want) {
 			t.Errorf("noon in %s is %s", zone, got)
 		}
+	}
+}
+
+func TestRegexTimeoutFailsTheRecord(t *testing.T) {
+	chain, wrong := transform.Compile(map[string]string{
+		"transforms": "x", "transforms.x.type": "org.apache.kafka.connect.transforms.RegexRouter",
+		"transforms.x.regex": "(?!_)(a|aa)+b", "transforms.x.replacement": "y",
+	})
+	if len(wrong) > 0 {
+		t.Fatal(wrong)
+	}
+	if _, err := chain.Apply(&sdk.Record{Topic: strings.Repeat("a", 200)}); !errors.Is(err, regex.ErrTimeout) {
+		t.Errorf("got %v", err)
 	}
 }
