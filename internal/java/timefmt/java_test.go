@@ -107,7 +107,7 @@ func mutate(r jvm.Random, text string) string {
 
 func TestParseMatchesJava(t *testing.T) {
 	r := jvm.NewRandom(t)
-	var calls []jvm.Call
+	calls := []jvm.Call{{"parse", "yyyy-MM-dd HH:mmXXX VV", "UTC", "2024-10-27 02:30+01:00 Europe/Prague"}}
 	for range 5000 {
 		mode, zone := r.Pick("", "simple-"), r.Word(zones)
 		pattern := completePattern(r, mode != "")

@@ -16,6 +16,7 @@ type fields struct {
 	zone    *time.Location
 
 	shortYear byte // the letter of a lenient year that had two digits
+	hasOffset bool // zone is from a field that holds an offset
 	badZone   bool // the scan stopped at a zone
 }
 
@@ -81,8 +82,7 @@ func (f *fields) scanItems(l *Layout, items []item, s string) (string, bool) {
 				*f, rest, ok = before, s, true
 			}
 		case it.part() == zonePart:
-			f.zone, rest = l.cutZone(it, rest)
-			ok, f.badZone = f.zone != nil, f.zone == nil
+			rest, ok = f.scanZone(l, it, rest)
 		case it.isNumber() && f.lenient:
 			rest, ok = f.scanLenientNumber(it, rest)
 		case it.isNumber():
@@ -97,6 +97,17 @@ func (f *fields) scanItems(l *Layout, items []item, s string) (string, bool) {
 		f.parts |= it.part()
 	}
 	return s, true
+}
+
+// scanZone prefers an offset to a region, in which a local time can occur twice.
+func (f *fields) scanZone(l *Layout, it item, s string) (string, bool) {
+	zone, rest := l.cutZone(it, s)
+	isOffset := strings.IndexByte("OXxZ", it.letter) >= 0
+	if isOffset || !f.hasOffset {
+		f.zone, f.hasOffset = zone, isOffset
+	}
+	f.badZone = zone == nil
+	return rest, zone != nil
 }
 
 func cutFold(s, prefix string) (string, bool) {
