@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/service"
 )
 
@@ -133,13 +134,7 @@ func (o *testWorker) must(method, path string, body any) string {
 // eventually waits until f returns want.
 func eventually(t *testing.T, want string, f func() string) {
 	t.Helper()
-	got := ""
-	for began := time.Now(); time.Since(began) < 30*time.Second; sysclock.New().Sleep(20*time.Millisecond, nil) {
-		if got = f(); got == want {
-			return
-		}
-	}
-	t.Fatalf("waited in vain: got\n%s\nwant\n%s", got, want)
+	wait.Equal(t, 30*time.Second, want, f)
 }
 
 func contents(name string) func() string {

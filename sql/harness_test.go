@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/sql/internal/sqltest"
 )
 
@@ -145,15 +146,10 @@ func (s server) awaitResponse(statement, want string) {
 
 func await(t *testing.T, want string, check func() (got string, ok bool)) {
 	t.Helper()
-	for began := time.Now(); ; time.Sleep(10 * time.Millisecond) { // the polling interval
+	wait.For(t, waitTimeout, func() error {
 		got, ok := check()
-		if ok {
-			return
-		}
-		if time.Since(began) > waitTimeout {
-			t.Fatalf("got %s, want %s", got, want)
-		}
-	}
+		return wait.Expect(ok, "got %s, want %s", got, want)
+	})
 }
 
 // push starts a query, and returns its ID and the lines after its header.

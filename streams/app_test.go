@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/streams"
 )
 
@@ -209,13 +210,5 @@ func TestRun(t *testing.T) {
 // awaitBody requests url until the response contains want.
 func awaitBody(t *testing.T, url, want string) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; {
-		got := body(t, url)
-		if strings.Contains(got, want) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s does not contain %s:\n%s", url, want, got)
-		}
-	}
+	wait.Contains(t, time.Minute, want, func() string { return body(t, url) })
 }

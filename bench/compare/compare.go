@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/bench/await"
 	"github.com/moldau/moldau/bench/load"
 	"github.com/moldau/moldau/bench/peer"
 	"github.com/moldau/moldau/bench/proc"
@@ -169,7 +168,7 @@ func (c *Config) one(ctx context.Context, s load.Scenario, system System) (Run, 
 	var usage proc.Usage
 	result, err := load.Run(ctx, target, s, func(part func() error) error {
 		syscall.Sync() // keep the write-back of earlier runs out of this run
-		await.Pass(settle)
+		time.Sleep(settle)
 		driver := os.Getpid()
 		if s.Driver == load.Java {
 			driver = c.JVM.PID()

@@ -23,8 +23,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/bench/await"
 	"github.com/moldau/moldau/bench/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // Roles of the node that fails.
@@ -84,8 +84,7 @@ const (
 	// slowMs is longer than any failover should take. The logs of slower rounds are saved.
 	slowMs       = 1000
 	topicName    = "failover"
-	waitTimeout  = time.Minute // limit for any wait; not a measurement
-	pollEvery    = 20 * time.Millisecond
+	waitTimeout  = time.Minute           // limit for any wait; not a measurement
 	freshEvery   = 25 * time.Millisecond // interval between new clients, and thus the maximum measurement error
 	retryBackoff = 10 * time.Millisecond
 	// Produce and CreateTopics requests are retried after produceTimeout plus requestTimeout. Other
@@ -186,18 +185,14 @@ func (r *run) settle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	admin := kadm.NewClient(r.admin)
-	for {
+	return wait.Until(ctx, func() error {
 		missing := r.missing(ctx)
 		if missing == nil {
 			return nil
 		}
 		_, _ = admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, nil) // repeated until it succeeds
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("the cluster did not recover: %w", missing)
-		case <-time.After(pollEvery):
-		}
-	}
+		return fmt.Errorf("the cluster did not recover: %w", missing)
+	})
 }
 
 // missing returns an error if any node's metadata shows that the cluster has not recovered.
@@ -230,17 +225,12 @@ func (r *run) missing(ctx context.Context) error {
 func (r *run) controller(ctx context.Context) (int32, error) {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
-	for {
-		active, err := r.agreed(ctx)
-		if err == nil {
-			return active, nil
-		}
-		select {
-		case <-ctx.Done():
-			return -1, err
-		case <-time.After(pollEvery):
-		}
-	}
+	var active int32
+	err := wait.Until(ctx, func() (err error) {
+		active, err = r.agreed(ctx)
+		return err
+	})
+	return active, err
 }
 
 func (r *run) agreed(ctx context.Context) (int32, error) {
@@ -311,7 +301,7 @@ func (r *run) heal(victim int32, how string) error {
 		// unreachable.
 		silent := time.Since(r.began)
 		err := r.Dropper.Heal()
-		await.Pass(silent + resendAfter)
+		time.Sleep(silent + resendAfter)
 		return err
 	}
 	return r.Cluster.Restart(int(victim - 1))

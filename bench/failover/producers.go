@@ -15,8 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/bench/await"
 	"github.com/moldau/moldau/bench/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 const (
@@ -74,7 +74,7 @@ func RunProducers(ctx context.Context, cluster *peer.Cluster, producers []Produc
 	for n := range rounds {
 		victim := n % len(cluster.Nodes)
 		// The fraction spreads the faults over the period of librdkafka's one-second timer.
-		await.Pass(calmFor + time.Duration(n)*time.Second/time.Duration(rounds))
+		time.Sleep(calmFor + time.Duration(n)*time.Second/time.Duration(rounds))
 		if err := r.failUnder(ctx, logs, int32(victim+1), how); err != nil {
 			return stalls, fmt.Errorf("%s node %d: %w", how, victim+1, errors.Join(err, context.Cause(ctx)))
 		}
@@ -104,7 +104,7 @@ func (r *run) failUnder(ctx context.Context, logs []*ackLog, victim int32, how s
 	if err := r.injectFault(victim, how); err != nil {
 		return err
 	}
-	await.Pass(sendEvery) // a record that is sent during the injection may still succeed
+	time.Sleep(sendEvery) // a record that is sent during the injection may still succeed
 	return awaitAcks(ctx, logs)
 }
 
@@ -113,14 +113,10 @@ func awaitAcks(ctx context.Context, logs []*ackLog) error {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	since := time.Now().UnixMilli()
-	for slices.ContainsFunc(logs, func(l *ackLog) bool { return !l.ackedSince(since) }) {
-		select {
-		case <-ctx.Done():
-			return errors.New("a producer did not recover")
-		case <-time.After(pollEvery):
-		}
-	}
-	return nil
+	return wait.Until(ctx, func() error {
+		stalled := slices.ContainsFunc(logs, func(l *ackLog) bool { return !l.ackedSince(since) })
+		return wait.Expect(!stalled, "a producer did not recover")
+	})
 }
 
 // produce runs a producer until ctx ends or a send fails.
@@ -152,7 +148,7 @@ func (r *run) produceInProcess(ctx context.Context, options []kgo.Opt, log *ackL
 	defer client.Close()
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	for ; ctx.Err() == nil; await.Pass(sendEvery) {
+	for ; ctx.Err() == nil; time.Sleep(sendEvery) {
 		for p := range r.Cluster.Nodes {
 			sent := time.Now()
 			client.Produce(ctx, &kgo.Record{Topic: topicName, Partition: int32(p), Value: []byte("failover")}, func(_ *kgo.Record, err error) {

@@ -10,12 +10,12 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/moldau/moldau/bench/await"
 	"github.com/moldau/moldau/bench/bare"
 	"github.com/moldau/moldau/bench/peer"
 	"github.com/moldau/moldau/bench/proc"
 	"github.com/moldau/moldau/bench/stats"
 	"github.com/moldau/moldau/disk/osfs"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // Config configures the measurement.
@@ -179,12 +179,12 @@ func (c *Config) usage() (proc.Reading, error) {
 
 // settle waits until the node has finished cleaning up after an attack.
 func (c *Config) settle() error {
-	return await.Until(settleMax, 0, func() error {
+	return wait.Every(settleMax, 0, func() error {
 		before, err := proc.Real().Process(c.Node.PID)
 		if err != nil {
 			return err
 		}
-		await.Pass(settleEvery)
+		time.Sleep(settleEvery)
 		after, err := proc.Real().Process(c.Node.PID)
 		if used := after.CPU - before.CPU; err == nil && used > settleEvery/10 {
 			err = fmt.Errorf("the node is busy: %s of %s", used, settleEvery)

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/bench/await"
 	"github.com/moldau/moldau/bench/stats"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // Target describes the system that a load runs against.
@@ -137,7 +137,7 @@ const (
 // awaitDisk reads a topic's replicas in a directory until they hold all records.
 func awaitDisk(data, topic string, s Scenario) (Disk, error) {
 	var disk Disk
-	err := await.Until(replicaTimeout, replicaEvery, func() (err error) {
+	err := wait.Every(replicaTimeout, replicaEvery, func() (err error) {
 		if disk, err = ReadDisk(data, topic); err == nil {
 			err = s.checkSize(disk)
 		}
@@ -167,7 +167,7 @@ func create(ctx context.Context, admin *kadm.Client, t Target, topic string, par
 	if _, err := admin.CreateTopic(ctx, int32(partitions), t.replicas(), configs, topic); err != nil {
 		return fmt.Errorf("create %s: %w", topic, err)
 	}
-	err := await.Until(topicTimeout, replicaEvery, func() error {
+	err := wait.Every(topicTimeout, replicaEvery, func() error {
 		ends, err := admin.ListEndOffsets(ctx, topic)
 		if err == nil {
 			err = ends.Error()

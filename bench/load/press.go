@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/bench/await"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // Fill creates the scenario's topic, produces its records, and verifies them.
@@ -82,7 +82,7 @@ func (p *Press) onAck(r *kgo.Record, err error) {
 // Await waits until n records are acknowledged. It fails on the first produce error or on timeout.
 func (p *Press) Await(n int64) error {
 	var first error
-	return errors.Join(await.Until(stallTimeout, pressEvery, func() error {
+	return errors.Join(wait.Every(stallTimeout, pressEvery, func() error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if first = p.first; first != nil || p.acks >= n {

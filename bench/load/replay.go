@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/bench/await"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 const (
@@ -128,7 +128,7 @@ func openStreams(ctx context.Context, t Target, s Scenario, topic string) (strea
 
 // leaders returns the n partitions of a topic by the address of their leader.
 func leaders(ctx context.Context, cl *kgo.Client, topic string, n int) (led map[string][]int32, err error) {
-	err = await.Until(topicTimeout, replicaEvery, func() error {
+	err = wait.Every(topicTimeout, replicaEvery, func() error {
 		m, err := kadm.NewClient(cl).Metadata(ctx, topic)
 		if err != nil {
 			return err
@@ -155,7 +155,7 @@ func leaders(ctx context.Context, cl *kgo.Client, topic string, n int) (led map[
 // newIdentity requests a producer ID. A new Kafka broker rejects the request until it has a block of
 // IDs.
 func newIdentity(ctx context.Context, cl *kgo.Client) (producer identity, err error) {
-	err = await.Until(topicTimeout, replicaEvery, func() error {
+	err = wait.Every(topicTimeout, replicaEvery, func() error {
 		resp, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, cl)
 		if err != nil {
 			return err

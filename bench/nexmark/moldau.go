@@ -16,6 +16,7 @@ import (
 
 	"github.com/moldau/moldau/bench/peer"
 	"github.com/moldau/moldau/bench/proc"
+	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
 const (
@@ -31,7 +32,7 @@ type moldau struct {
 }
 
 func (c Config) startMoldau(ctx context.Context, adm *kadm.Client) (*moldau, error) {
-	addrs, err := peer.FreeAddrs(2)
+	addrs, err := ports.Reserve(2)
 	if err != nil {
 		return nil, err
 	}

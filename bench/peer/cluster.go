@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
 // Cluster is one or more nodes of one system. Each node is both broker and controller.
@@ -151,7 +153,7 @@ func MoldauCluster(binary, data string, n int, flags ...string) (*Cluster, error
 // MoldauClusterUnder is like MoldauCluster, but prefixes each node's command with a wrapper that
 // execs it.
 func MoldauClusterUnder(under func(i int) ([]string, error), binary, data string, n int, flags ...string) (*Cluster, error) {
-	addrs, err := FreeAddrs(3 * n)
+	addrs, err := ports.Reserve(3 * n)
 	if err != nil {
 		return nil, err
 	}

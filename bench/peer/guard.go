@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/secure"
 )
 
@@ -72,7 +73,7 @@ const guardAddrs = 3
 
 // Moldau starts a secured Moldau node.
 func (g *Guard) Moldau(binary, data string) (*Server, error) {
-	addrs, err := FreeAddrs(guardAddrs + 1)
+	addrs, err := ports.Reserve(guardAddrs + 1)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +90,7 @@ func (g *Guard) Moldau(binary, data string) (*Server, error) {
 
 // Kafka starts a secured Kafka node.
 func (g *Guard) Kafka(k Kafka, data string) (*Server, error) {
-	addrs, err := FreeAddrs(guardAddrs)
+	addrs, err := ports.Reserve(guardAddrs)
 	if err != nil {
 		return nil, err
 	}

@@ -7,7 +7,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
+
+	"github.com/moldau/moldau/internal/testkit/apachekafka"
+	"github.com/moldau/moldau/internal/testkit/install"
+	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
 // Kafka is an installation of Apache Kafka's server.
@@ -39,28 +42,8 @@ func find(root, pom, name string) (Kafka, error) {
 	if err != nil {
 		return Kafka{}, fmt.Errorf("java is not installed")
 	}
-	peers := filepath.Join(root, "bin", "peers")
-	dir := filepath.Join(peers, name)
-	if _, err := os.Stat(filepath.Join(dir, "complete")); err == nil {
-		return Kafka{java, dir}, nil
-	}
-	if err := os.MkdirAll(peers, 0o755); err != nil {
-		return Kafka{}, err
-	}
-	tmp, err := os.MkdirTemp(peers, name+".")
-	if err != nil {
-		return Kafka{}, err
-	}
-	defer os.RemoveAll(tmp)
-	cmd := exec.Command("mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory="+tmp)
-	cmd.Dir = filepath.Join(root, "tests", "peers", "java", pom)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return Kafka{}, fmt.Errorf("fetch Kafka's jars with mvn: %w %s", err, strings.TrimSpace(string(out)))
-	}
-	if err := os.WriteFile(filepath.Join(tmp, "complete"), nil, 0o644); err != nil {
-		return Kafka{}, err
-	}
-	return Kafka{java, dir}, os.Rename(tmp, dir)
+	dir, err := install.Jars(root, name, pom)
+	return Kafka{java, dir}, err
 }
 
 // Program returns the command that runs a Java source file with the jars.
@@ -74,7 +57,7 @@ func (k Kafka) Start(data string) (*Server, error) { return k.StartSet(data) }
 
 // StartSet is like Start with additional name=value settings.
 func (k Kafka) StartSet(data string, settings ...string) (*Server, error) {
-	addrs, err := FreeAddrs(2)
+	addrs, err := ports.Reserve(2)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +67,7 @@ func (k Kafka) StartSet(data string, settings ...string) (*Server, error) {
 // StartCluster formats empty subdirectories of data and starts n combined broker and controller
 // nodes on free local ports.
 func (k Kafka) StartCluster(data string, n int) (*Cluster, error) {
-	addrs, err := FreeAddrs(2 * n)
+	addrs, err := ports.Reserve(2 * n)
 	if err != nil {
 		return nil, err
 	}
@@ -110,43 +93,13 @@ func (k Kafka) start(data, cluster string, id int, clients, controllers []string
 	if err := os.MkdirAll(data, 0o755); err != nil {
 		return nil, err
 	}
-	properties := data + ".properties"
-	text := kafkaProperties(data, id, clients, controllers) + strings.Join(append(settings, ""), "\n")
-	if err := os.WriteFile(properties, []byte(text), 0o644); err != nil {
+	launcher := apachekafka.Launcher{Jars: k.jars, Flags: heap[:]}
+	cmd, err := launcher.Prepare(data+".properties", apachekafka.Node{
+		ClusterID: cluster, ID: id, Address: clients[id-1], Controllers: controllers, LogDirs: []string{data},
+		Properties: settings,
+	})
+	if err != nil {
 		return nil, err
 	}
-	if _, err := os.Stat(filepath.Join(data, "meta.properties")); err != nil {
-		out, err := k.command(nil, "kafka.tools.StorageTool", "format", "-t", cluster, "-c", properties).CombinedOutput()
-		if err != nil {
-			return nil, fmt.Errorf("format Kafka's directory: %w\n%s", err, out)
-		}
-	}
-	cmd := k.command(heap[:], "kafka.Kafka", properties)
 	return Start(Spec{Name: "kafka", Addr: clients[id-1], Data: data, Command: cmd.Args})
-}
-
-func (k Kafka) command(flags []string, class string, args ...string) *exec.Cmd {
-	all := append(append([]string{}, flags...), "-Dlog4j2.level=WARN", "-cp", k.jars+"/*", class)
-	return exec.Command(k.java, append(all, args...)...)
-}
-
-// kafkaProperties returns Kafka's defaults, except for the addresses and the settings that a small
-// cluster requires.
-func kafkaProperties(data string, id int, clients, controllers []string) string {
-	replicas := min(3, len(clients))
-	return strings.Join([]string{
-		"process.roles=broker,controller",
-		fmt.Sprintf("node.id=%d", id),
-		"controller.quorum.voters=" + voters(controllers),
-		"listeners=PLAINTEXT://" + clients[id-1] + ",CONTROLLER://" + controllers[id-1],
-		"controller.listener.names=CONTROLLER",
-		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
-		"log.dirs=" + data,
-		fmt.Sprintf("offsets.topic.replication.factor=%d", replicas),
-		fmt.Sprintf("transaction.state.log.replication.factor=%d", replicas),
-		fmt.Sprintf("transaction.state.log.min.isr=%d", min(2, replicas)),
-		fmt.Sprintf("share.coordinator.state.topic.replication.factor=%d", replicas),
-		fmt.Sprintf("share.coordinator.state.topic.min.isr=%d", min(2, replicas)),
-		"",
-	}, "\n")
 }

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
 // Root returns the repository's root directory.
@@ -57,7 +59,7 @@ func build(root, path string) (string, error) {
 
 // Moldau starts a node on free ports. It passes flags to `moldau start`.
 func Moldau(binary, data string, flags ...string) (*Server, error) {
-	addrs, err := FreeAddrs(3)
+	addrs, err := ports.Reserve(3)
 	if err != nil {
 		return nil, err
 	}

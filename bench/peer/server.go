@@ -4,14 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"sync"
 	"syscall"
 	"time"
 
-	"github.com/moldau/moldau/bench/await"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // Server is a running process that serves Kafka's protocol.
@@ -61,23 +60,18 @@ func Start(spec Spec) (*Server, error) {
 
 // Await polls until ready succeeds. It fails if the process exits or the timeout expires.
 func (s *Server) Await(timeout, every time.Duration, ready func() error) error {
-	ended := false
-	err := await.Until(timeout, every, func() error {
+	err := wait.Every(timeout, every, func() error {
 		err := ready()
 		select {
 		case <-s.done:
-			ended = err != nil
+			if err != nil {
+				return wait.Abort(fmt.Errorf("because it ended: %v", s.err))
+			}
 		default:
-		}
-		if ended {
-			return nil
 		}
 		return err
 	})
-	switch {
-	case ended:
-		return fmt.Errorf("%s ended: %v\n%s", s.Name, s.err, s.Log())
-	case err != nil:
+	if err != nil {
 		return fmt.Errorf("%s is not ready %w\n%s", s.Name, err, s.Log())
 	}
 	return nil
@@ -126,20 +120,6 @@ func (s *Server) Stop() error {
 		s.Kill()
 		return fmt.Errorf("%s did not stop within %s and was killed", s.Name, stopTimeout)
 	}
-}
-
-// FreeAddrs returns n local addresses that are currently unused.
-func FreeAddrs(n int) ([]string, error) {
-	var out []string
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, fmt.Errorf("find a free port: %w", err)
-		}
-		defer l.Close() // hold all listeners until the end, so that the ports differ
-		out = append(out, l.Addr().String())
-	}
-	return out, nil
 }
 
 // tail keeps the last part of a log.

@@ -118,14 +118,3 @@ func TestInvalidResponses(t *testing.T) {
 		}
 	}
 }
-
-func TestFreeAddrsDiffer(t *testing.T) {
-	addrs, err := FreeAddrs(5)
-	if err != nil {
-		t.Fatal(err)
-	}
-	slices.Sort(addrs)
-	if len(slices.Compact(addrs)) != 5 {
-		t.Errorf("%v", addrs)
-	}
-}

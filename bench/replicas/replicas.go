@@ -11,9 +11,9 @@ import (
 	"os"
 	"time"
 
-	"github.com/moldau/moldau/bench/await"
 	"github.com/moldau/moldau/bench/peer"
 	"github.com/moldau/moldau/bench/proc"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // Result is the result of one round. It is one line of the JSON file.
@@ -87,7 +87,7 @@ func (c *Config) Round(ctx context.Context, round int, data string) (r Result, e
 
 // memoryOfCreated creates the topic and reads the memory before and after.
 func (c *Config) memoryOfCreated(cluster *peer.Cluster, r *Result) error {
-	await.Pass(c.Idle)
+	time.Sleep(c.Idle)
 	before, err := memory(cluster)
 	if err != nil {
 		return err
@@ -96,9 +96,9 @@ func (c *Config) memoryOfCreated(cluster *peer.Cluster, r *Result) error {
 	if err != nil {
 		return fmt.Errorf("create %d partitions: %w", c.Partitions, err)
 	}
-	await.Pass(c.Idle)
+	time.Sleep(c.Idle)
 	began, cpu := time.Now(), cpuOf(cluster)
-	await.Pass(c.Idle)
+	time.Sleep(c.Idle)
 	r.IdleCPUS = (cpuOf(cluster) - cpu).Seconds() / time.Since(began).Seconds()
 	after, err := memory(cluster)
 	if err != nil {
@@ -261,6 +261,6 @@ func inSync(w *peer.Wire, partitions int) error {
 	return nil
 }
 
-func retry(f func() error) error { return await.Until(timeout, pollEvery, f) }
+func retry(f func() error) error { return wait.Every(timeout, pollEvery, f) }
 
 func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/bench/peer"
 	"github.com/moldau/moldau/bench/proc"
+	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
 // Config configures a measurement.
@@ -105,7 +106,7 @@ func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond)
 // start starts a registry and waits until it returns the schema with the given ID or reports that
 // it does not exist.
 func start(binary string, node *peer.Server, id int) (*peer.Server, error) {
-	addrs, err := peer.FreeAddrs(1)
+	addrs, err := ports.Reserve(1)
 	if err != nil {
 		return nil, err
 	}

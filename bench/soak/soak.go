@@ -16,10 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/bench/await"
 	"github.com/moldau/moldau/bench/peer"
 	"github.com/moldau/moldau/bench/proc"
 	"github.com/moldau/moldau/bench/stats"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 const (
@@ -129,7 +129,7 @@ func (r *run) create(ctx context.Context, retention int64) error {
 	if _, err := r.admin.CreateTopic(ctx, partitions, 1, configs, topic); err != nil {
 		return err
 	}
-	err := await.Until(timeout, 50*time.Millisecond, func() error {
+	err := wait.Every(timeout, 50*time.Millisecond, func() error {
 		_, err := r.deleted(ctx)
 		return err
 	})

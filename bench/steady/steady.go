@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/bench/await"
 	"github.com/moldau/moldau/bench/load"
 	"github.com/moldau/moldau/bench/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 const (
@@ -128,7 +128,7 @@ func create(ctx context.Context, cl *kgo.Client, replicas int) error {
 func (cfg *Config) watch(ctx context.Context, cl *kgo.Client, last epochs) (altered int) {
 	began := time.Now()
 	for time.Since(began) < cfg.For && ctx.Err() == nil {
-		await.Pass(min(pollEvery, cfg.For))
+		time.Sleep(min(pollEvery, cfg.For))
 		if alter(ctx, cl, retentionMs+altered) == nil { // failures show up in the total
 			altered++
 		}
@@ -161,7 +161,7 @@ func alter(ctx context.Context, cl *kgo.Client, retention int) error {
 
 // settled retries until it can read the current epochs.
 func settled(ctx context.Context, cl *kgo.Client) (r epochs, err error) {
-	err = await.Until(waitTimeout, pollEvery, func() error {
+	err = wait.Every(waitTimeout, pollEvery, func() error {
 		var err error
 		if r, err = readEpochs(ctx, cl); ctx.Err() != nil {
 			return nil

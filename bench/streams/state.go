@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/bench/await"
 	"github.com/moldau/moldau/bench/peer"
 	"github.com/moldau/moldau/bench/proc"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 const (
@@ -80,12 +80,12 @@ func settle(programs ...*peer.Server) error {
 		return sum, nil
 	}
 	syscall.Sync()
-	return await.Until(progressTimeout, 0, func() error {
+	return wait.Every(progressTimeout, 0, func() error {
 		before, err := used()
 		if err != nil {
 			return err
 		}
-		await.Pass(idleFor)
+		time.Sleep(idleFor)
 		after, err := used()
 		if err == nil && after-before > idleMax*time.Duration(len(programs)) {
 			err = fmt.Errorf("the processes still use %s of CPU time in %s", after-before, idleFor)

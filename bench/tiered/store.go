@@ -12,8 +12,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"github.com/moldau/moldau/bench/await"
 )
 
 // Store is a minimal S3 server on a loopback address that delays each request. It keeps the objects
@@ -41,7 +39,7 @@ func (s *Store) URL() string { return "s3://bench?region=us-east-1&endpoint=" + 
 func (s *Store) Close() { s.server.Close() }
 
 func (s *Store) serve(w http.ResponseWriter, r *http.Request) {
-	await.Pass(s.delay)
+	time.Sleep(s.delay)
 	key := strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, "/bench"), "/")
 	path := filepath.Join(s.dir, url.PathEscape(key))
 	w.Header().Set("ETag", `"0"`)

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/bench/await"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 const (
@@ -91,7 +91,7 @@ func (t *Topic) offload(ctx context.Context) error {
 	if _, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "local.retention.ms", Value: new("1")}}, t.name); err != nil {
 		return err
 	}
-	return await.Until(timeout, 200*time.Millisecond, func() error {
+	return wait.Every(timeout, 200*time.Millisecond, func() error {
 		starts, err := admin.ListOffsetsAfterMilli(ctx, earliestLocal, t.name)
 		for p := range t.partitions {
 			if start, _ := starts.Lookup(t.name, p); start.Offset < t.records {
@@ -160,7 +160,7 @@ func (t *Topic) AddReplica(ctx context.Context) (time.Duration, error) {
 	}
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &t.name}}
-	err = await.Until(timeout, 10*time.Millisecond, func() error {
+	err = wait.Every(timeout, 10*time.Millisecond, func() error {
 		resp, err := req.RequestWith(ctx, t.client)
 		if err == nil && (len(resp.Topics[0].Partitions) == 0 || len(resp.Topics[0].Partitions[0].ISR) < 2) {
 			err = errors.New("the new replica is not in sync")

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/service"
 )
 
@@ -66,13 +67,11 @@ func TestConnectorCommands(t *testing.T) {
 	env := map[string]string{"MOLDAU_CONNECT": startWorker(t, fakeCluster(t, 1).ListenAddrs()[0])}
 	expect := func(want string, args ...string) {
 		t.Helper()
-		got := ""
-		for began := time.Now(); time.Since(began) < 30*time.Second; time.Sleep(20 * time.Millisecond) { // poll, because state changes are asynchronous
-			if got = scrub(invoke(env, "", append([]string{"connector"}, args...)...)); want == "" && got == "" || want != "" && strings.Contains(got, want) {
-				return
-			}
-		}
-		t.Fatalf("connector %s printed\n%s\nwant\n%s", strings.Join(args, " "), got, want)
+		wait.For(t, 30*time.Second, func() error {
+			got := scrub(invoke(env, "", append([]string{"connector"}, args...)...))
+			ok := got == want || want != "" && strings.Contains(got, want)
+			return wait.Expect(ok, "connector %s printed\n%s\nwant\n%s", strings.Join(args, " "), got, want)
+		})
 	}
 	expect("fiel: ", "validate", bad)
 	expect("exit 1", "create", bad)

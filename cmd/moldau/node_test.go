@@ -17,6 +17,7 @@ import (
 
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // startedNode is a node that the start command runs in this process.
@@ -88,14 +89,13 @@ func (n *startedNode) expect(want, stdin string, args ...string) {
 func awaitGCPercent(t *testing.T, want uint64) {
 	t.Helper()
 	percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
-	for deadline := time.Now().Add(time.Minute); os.Getenv("GOGC") == ""; time.Sleep(10 * time.Millisecond) { // the polling interval
-		if metrics.Read(percent); percent[0].Value.Uint64() == want {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("GC percent is %d after startup", percent[0].Value.Uint64())
-		}
+	if os.Getenv("GOGC") != "" {
+		return
 	}
+	wait.Equal(t, time.Minute, want, func() uint64 {
+		metrics.Read(percent)
+		return percent[0].Value.Uint64()
+	})
 }
 
 // A node can be started, used, stopped and restarted on the same directory.

@@ -23,6 +23,7 @@ import (
 	"github.com/moldau/moldau/connect/command"
 	"github.com/moldau/moldau/connect/connectors/file"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 const (
@@ -121,16 +122,6 @@ func contents(path string) func() string {
 	}
 }
 
-// await waits until the result of f contains want.
-func await(t *testing.T, want string, f func() string) {
-	t.Helper()
-	for began := time.Now(); !strings.Contains(f(), want); time.Sleep(50 * time.Millisecond) { // the state can only be polled
-		if time.Since(began) > waitTimeout {
-			t.Fatalf("got %s, want %s", f(), want)
-		}
-	}
-}
-
 // install writes a source plugin that runs a shell script after it has responded to open.
 func install(t *testing.T, plugins, name, script string) (dir string) {
 	dir = filepath.Join(plugins, name)
@@ -160,7 +151,7 @@ func TestWorker(t *testing.T) {
 	}()
 
 	w := startWorker(t, cluster.ListenAddrs()[0], plugins)
-	await(t, "another connector has the name file-sink", contents(w.log))
+	wait.Contains(t, waitTimeout, "another connector has the name file-sink", contents(w.log))
 	const lines = "{\"id\":1,\"card\":\"4111\"}\nnot JSON\n{\"id\":2,\"card\":\"5500\"}\n"
 	check(t, os.WriteFile(data+"/in", []byte(lines), 0o644))
 	w.create("crash", "connector.class=crash", "restart.max=0", "tasks.max=2")
@@ -169,16 +160,16 @@ func TestWorker(t *testing.T) {
 	w.create("read", "connector.class=jsonl-source", "file="+data+"/in", "topic=orders", "errors.tolerance=all",
 		"transforms=t", "transforms.t.type=org.apache.kafka.connect.transforms.ReplaceField$Value", "transforms.t.exclude=card")
 	w.create("copy", "connector.class=custom-sink", "topics=orders,dead", "file="+data+"/out", "value.converter=string")
-	await(t, "{\"id\":1}\n{\"id\":2}\n", contents(data+"/out"))
-	await(t, fmt.Sprintf(`"position":%d`, len(lines)), w.get("/connectors/read/offsets"))
+	wait.Contains(t, waitTimeout, "{\"id\":1}\n{\"id\":2}\n", contents(data+"/out"))
+	wait.Contains(t, waitTimeout, fmt.Sprintf(`"position":%d`, len(lines)), w.get("/connectors/read/offsets"))
 
 	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.DefaultProduceTopic("orders"), kgo.ConsumeTopics("dead"))
 	check(t, err)
 	defer client.Close()
 	check(t, client.ProduceSync(t.Context(), kgo.StringRecord("[]"), kgo.StringRecord(`{"id":3}`)).FirstErr())
 	w.create("store", "connector.class=sqlite-sink", "topics=orders", "database="+data+"/db", "errors.tolerance=all", "errors.deadletterqueue.topic.name=dead")
-	await(t, `"kafka_offset":4`, w.get("/connectors/store/offsets"))
-	await(t, `{"id": 3}`, contents(data+"/db"))
+	wait.Contains(t, waitTimeout, `"kafka_offset":4`, w.get("/connectors/store/offsets"))
+	wait.Contains(t, waitTimeout, `{"id": 3}`, contents(data+"/db"))
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	if dead := client.PollFetches(ctx).Records(); len(dead) != 1 || string(dead[0].Value) != "[]" {
@@ -186,12 +177,12 @@ func TestWorker(t *testing.T) {
 	}
 
 	for _, want := range []string{"FAILED", "exit status 7", "[] {", `\"task\":1,\"tasks\":2`} {
-		await(t, want, w.get("/connectors/crash/tasks/1/status"))
+		wait.Contains(t, waitTimeout, want, w.get("/connectors/crash/tasks/1/status"))
 	}
-	await(t, "invalid response to poll", w.get("/connectors/flood/status"))
-	await(t, "line=hanging", contents(w.log))
+	wait.Contains(t, waitTimeout, "invalid response to poll", w.get("/connectors/flood/status"))
+	wait.Contains(t, waitTimeout, "line=hanging", contents(w.log))
 	for _, name := range []string{"read", "store", "copy"} {
-		await(t, "RUNNING", w.get("/connectors/"+name+"/tasks/0/status"))
+		wait.Contains(t, waitTimeout, "RUNNING", w.get("/connectors/"+name+"/tasks/0/status"))
 	}
 
 	check(t, w.cmd.Process.Kill())

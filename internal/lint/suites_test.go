@@ -18,7 +18,7 @@ func TestHeavyTestsBelongToASuite(t *testing.T) {
 		t.Fatal(err)
 	}
 	patterns := regexp.MustCompile(`\./\S+`).FindAllString(string(suites), -1)
-	heavy := regexp.MustCompile(`\bpeer\.Heavy(Enabled)?\(|\bkafkajvm\.[A-Z]`)
+	heavy := regexp.MustCompile(`\bpeer\.Heavy(Enabled)?\(|\bkafkajvm\.[A-Z]|\bframework\.StartKafka\b`)
 	found := 0
 	err = fs.WalkDir(tree, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.IsDir() && slices.Contains([]string{".git", "bin", "out", "dist", "internal/testkit/peer"}, name) {

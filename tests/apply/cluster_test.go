@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/tests/framework"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -27,13 +27,14 @@ func asAdmin(t *testing.T, brokers string) *shell {
 	return newShell(t, brokers).with("MOLDAU_USER=admin", "MOLDAU_PASSWORD=pw", "MOLDAU_SASL_MECHANISM=PLAIN")
 }
 
-func startSASLNode(t *testing.T) *shell {
-	return asAdmin(t, startNode(t, append(withSASL(), "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT")...))
+func startSASLNode(t *testing.T, start framework.Starter) *shell {
+	properties := append(withSASL(), "sasl.mechanism.inter.broker.protocol=PLAIN")
+	return asAdmin(t, start(t, framework.Config{SASL: true, Properties: properties}).Address())
 }
 
 func TestMoldau(t *testing.T) {
 	t.Parallel()
-	s := startSASLNode(t)
+	s := startSASLNode(t, framework.StartMoldau)
 	s.converge("-f testdata/cluster")
 	checkTopics(s)
 	checkUsers(s)
@@ -42,10 +43,9 @@ func TestMoldau(t *testing.T) {
 // Apache Kafka passes the same checks, and its state can be copied to Moldau.
 func TestApacheKafka(t *testing.T) {
 	peer.Heavy(t)
-	brokers, _ := kafkajvm.StartServer(t, "SASL_PLAINTEXT", append(withSASL(), "sasl.mechanism.inter.broker.protocol=PLAIN")...)
-	s := asAdmin(t, brokers)
+	s := startSASLNode(t, framework.StartKafka)
 	s.converge("-f testdata/cluster")
-	export, copied := s.ok("get all -o yaml"), startSASLNode(t)
+	export, copied := s.ok("get all -o yaml"), startSASLNode(t, framework.StartMoldau)
 	copied.converge(copied.file(export))
 	if got := s.run(0, copied.ok("get all -o yaml"), "apply -f - --prune --prune-kinds topics,users,acls,quotas,configs").Stdout; got != unchanged {
 		t.Errorf("the export of the copy changes Kafka:\n%s", got)

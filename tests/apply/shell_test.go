@@ -36,11 +36,8 @@ func newShell(t *testing.T, brokers string) *shell {
 	}}
 }
 
-func flags(properties ...string) (flags []string) {
-	for _, p := range append(properties, "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1") {
-		flags = append(flags, "--set", p)
-	}
-	return flags
+func flags(properties ...string) []string {
+	return node.SetFlags(append(properties, "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1")...)
 }
 
 func startNode(t *testing.T, properties ...string) string {

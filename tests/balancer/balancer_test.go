@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -66,15 +67,8 @@ func quick(more ...string) []string {
 	}, more...)
 }
 
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(3 * time.Minute); !done(); {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-		time.Sleep(100 * time.Millisecond) // limits the rate of the polls
-	}
-}
+// waitTimeout limits each wait. It is not a performance assertion.
+const waitTimeout = 3 * time.Minute
 
 // held returns the number of replicas of orders on a broker, or -1 while one of them is moving.
 func (c *cluster) held(broker int32) (n int) {
@@ -140,7 +134,7 @@ func awaitStatus(t *testing.T, url, want string) {
 			t.Log(last)
 		}
 	}()
-	await(t, "the status has "+want, func() bool { last = call(t, "GET", url+"/moldau/status"); return strings.Contains(last, want) })
+	wait.True(t, waitTimeout, "the status has "+want, func() bool { last = call(t, "GET", url+"/moldau/status"); return strings.Contains(last, want) })
 }
 
 func TestCommandAndAutomaticFill(t *testing.T) {
@@ -181,9 +175,9 @@ func TestCommandAndAutomaticFill(t *testing.T) {
 
 	url := node.Service(t, "balancer", c.Seeds(), quick()...)
 	awaitStatus(t, url, `"outcome":"completed"`)
-	await(t, "broker 3 is filled and the throttle is removed", func() bool { return c.held(3) >= 7 && !c.throttled() })
+	wait.True(t, waitTimeout, "broker 3 is filled and the throttle is removed", func() bool { return c.held(3) >= 7 && !c.throttled() })
 	c.rebalance(`nothing to move|completed`, "--execute")
-	await(t, "the second plan is empty", func() bool {
+	wait.True(t, waitTimeout, "the second plan is empty", func() bool {
 		var plan struct{ Moves []any }
 		return json.Unmarshal([]byte(c.rebalance("", "--format", "json")), &plan) == nil && len(plan.Moves) == 0
 	})
@@ -207,12 +201,12 @@ func TestPausedLeaderAndDeadBroker(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitStatus(t, first.URL, `"outcome":"completed"`)
-	await(t, "broker 3 is filled and the throttle is removed", func() bool { return c.held(3) >= 7 && !c.throttled() })
+	wait.True(t, waitTimeout, "broker 3 is filled and the throttle is removed", func() bool { return c.held(3) >= 7 && !c.throttled() })
 
 	c.Kill(3)
-	await(t, "the replicas of broker 3 are replaced", func() bool { return c.held(1) == partitions && c.held(2) == partitions })
-	await(t, "the throttle is removed", func() bool { return !c.throttled() })
-	await(t, "a metric reports the internal topics, which have three replicas", func() bool {
+	wait.True(t, waitTimeout, "the replicas of broker 3 are replaced", func() bool { return c.held(1) == partitions && c.held(2) == partitions })
+	wait.True(t, waitTimeout, "the throttle is removed", func() bool { return !c.throttled() })
+	wait.True(t, waitTimeout, "a metric reports the internal topics, which have three replicas", func() bool {
 		return strings.Contains(call(t, "GET", second+"/metrics"), `moldau_balancer_finding_blocked{kind="dead-broker"} 1`)
 	})
 	c.consumeAll()

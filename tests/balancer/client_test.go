@@ -1,36 +1,19 @@
 package balancer
 
 import (
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/internal/testkit/wait"
+	"github.com/moldau/moldau/tests/framework"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // python returns an interpreter that has Cruise Control's client. It installs the client once.
 func python(t *testing.T) string {
-	root, err := node.Root()
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := filepath.Join(root, "bin", "peers", "cruise-control-client-1.1.3")
-	if _, err := os.Stat(filepath.Join(dir, "bin", "cccli")); err == nil {
-		return filepath.Join(dir, "bin", "python")
-	}
-	for _, args := range [][]string{
-		{peer.Program(t, "python3"), "-m", "venv", dir},
-		{filepath.Join(dir, "bin", "pip"), "install", "-q", "cruise-control-client==1.1.3", "PyYAML==6.0.2"},
-	} {
-		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
-			peer.Skip(t, "cruise-control-client", string(out))
-		}
-	}
-	return filepath.Join(dir, "bin", "python")
+	return framework.Python(t, "cruise-control-client", "cruise-control-client==1.1.3", "PyYAML==6.0.2")
 }
 
 func drive(t *testing.T, python, url, part string) {
@@ -48,7 +31,7 @@ func TestCruiseControlClient(t *testing.T) {
 	t.Parallel()
 	interpreter, c := python(t), start(t)
 	drive(t, interpreter, node.Service(t, "balancer", c.Seeds(), quick("moldau.balancer.mode=propose")...), "all")
-	await(t, "the throttle is removed", func() bool { return !c.throttled() })
+	wait.True(t, waitTimeout, "the throttle is removed", func() bool { return !c.throttled() })
 	c.consumeAll()
 }
 
@@ -56,7 +39,7 @@ func TestReadsApacheKafka(t *testing.T) {
 	peer.Heavy(t)
 	t.Parallel()
 	interpreter := python(t)
-	address, _ := kafkajvm.StartServer(t, "PLAINTEXT")
+	address := framework.StartKafka(t, framework.Config{}).Address()
 	url := node.Service(t, "balancer", address, quick()...)
 	awaitStatus(t, url, `"leader":true`)
 	drive(t, interpreter, url, "reads")

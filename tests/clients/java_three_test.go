@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 	"github.com/moldau/moldau/tests/framework/node"
 )
@@ -17,17 +18,10 @@ func awaitInSync(t *testing.T, n *node.Node, topics ...string) {
 	c := franz(t, n)
 	ctx, cancel := context.WithTimeout(context.Background(), clientTimeout)
 	defer cancel()
-	for {
+	wait.For(t, clientTimeout, func() error {
 		missing, err := node.Whole(ctx, c, topics...)
-		if err == nil && missing == "" {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			t.Fatalf("not all replicas are in sync: %s %v", missing, err)
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
+		return wait.Expect(err == nil && missing == "", "not all replicas are in sync: %s %v", missing, err)
+	})
 }
 
 // Kafka's tools work on topics with three replicas, while a node is down and after it has

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 	"github.com/moldau/moldau/tests/framework/node"
 )
@@ -42,19 +43,16 @@ func mustMoldau(t *testing.T, n *node.Node, args ...string) string {
 // awaitQuorum polls until the quorum satisfies holds. The timeout is not a performance assertion.
 func awaitQuorum(t *testing.T, n *node.Node, what string, holds func(quorumView) bool) quorumView {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); ; {
+	var v quorumView
+	wait.For(t, time.Minute, func() error {
 		out, err := moldau(t, n, "cluster", "quorum", "--format", "json")
-		var v quorumView
+		v = quorumView{}
 		if err == nil {
 			err = json.Unmarshal([]byte(out), &v)
 		}
-		if err == nil && v.Quorum != nil && holds(v) {
-			return v
-		}
-		if time.Now().After(end) {
-			t.Fatalf("timed out waiting for %s: %v\n%s", what, err, out)
-		}
-	}
+		return wait.Expect(err == nil && v.Quorum != nil && holds(v), "waiting for %s: %v\n%s", what, err, out)
+	})
+	return v
 }
 
 func joining(id int, controller string) []string {

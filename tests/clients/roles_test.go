@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -121,16 +122,8 @@ func TestSeparateRoles(t *testing.T) {
 // awaitNodes waits until the given number of brokers is available.
 func awaitNodes(t *testing.T, n *node.Node, brokers int) {
 	t.Helper()
-	want := fmt.Sprintf("%d of ", brokers)
-	for ctx := within(t); ; {
-		out := mustMoldau(t, n, "cluster", "status")
-		if strings.Contains(out, "\n"+want) {
-			return
-		}
-		if ctx.Err() != nil {
-			t.Fatalf("not %d brokers are in service:\n%s", brokers, out)
-		}
-	}
+	want := fmt.Sprintf("\n%d of ", brokers)
+	wait.Contains(t, clientTimeout, want, func() string { return mustMoldau(t, n, "cluster", "status") })
 }
 
 // get sends a GET request to a node's HTTP address.

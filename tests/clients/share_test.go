@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 	"github.com/moldau/moldau/tests/framework/node"
 )
@@ -100,16 +101,6 @@ func (w *workers) java(jars kafkajvm.Jars, name string) (kill func()) {
 	return kill
 }
 
-// until calls step until it returns true.
-func (w *workers) until(what string, step func() bool) {
-	w.t.Helper()
-	for end := time.Now().Add(queueTimeout); !step(); <-time.After(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			w.t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 // Java and franz-go members share a queue while brokers and members are killed. Every job is either
 // accepted or in the dead-letter topic, as its number prescribes.
 func TestShareGroupWithKills(t *testing.T) {
@@ -135,7 +126,7 @@ func TestShareGroupWithKills(t *testing.T) {
 		t.Helper()
 		for _, name := range members {
 			before := w.count(name)
-			w.until("progress of "+name, func() bool {
+			wait.True(w.t, queueTimeout, "progress of "+name, func() bool {
 				for range 10 {
 					jobs++
 					client.Produce(t.Context(), kgo.StringRecord(strconv.Itoa(jobs)), produced.Promise())
@@ -162,7 +153,7 @@ func TestShareGroupWithKills(t *testing.T) {
 	if err := produced.Err(); err != nil {
 		t.Fatal(err)
 	}
-	w.until("an empty queue", func() bool {
+	wait.True(w.t, queueTimeout, "an empty queue", func() bool {
 		described, _ := kadm.NewClient(client).DescribeShareGroupOffsets(t.Context(), "workers")
 		done := int64(0)
 		for _, o := range described["workers"].Offsets["jobs"] {
@@ -171,7 +162,7 @@ func TestShareGroupWithKills(t *testing.T) {
 		return done == int64(jobs)
 	})
 	dead := map[int]bool{}
-	w.until("the dead letters", func() bool {
+	wait.True(w.t, queueTimeout, "the dead letters", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
@@ -180,7 +171,7 @@ func TestShareGroupWithKills(t *testing.T) {
 		})
 		return len(dead) >= jobs/50
 	})
-	w.until("the output of the members", func() bool {
+	wait.True(w.t, queueTimeout, "the output of the members", func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return len(w.accepted) >= jobs-jobs/50

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -103,11 +104,8 @@ func TestSegmentIsCorruptedUnderLoad(t *testing.T) {
 	}
 	await := func(what string, holds func() bool) {
 		t.Helper()
-		for !holds() {
-			if ctx.Err() != nil {
-				t.Fatalf("timed out waiting for %s", what)
-			}
-			time.Sleep(20 * time.Millisecond) // polls other processes
+		if err := wait.Until(ctx, func() error { return wait.Expect(holds(), "waiting for %s", what) }); err != nil {
+			t.Fatal(err)
 		}
 	}
 	moldau(0, "", "topic", "create", "rot", "-p", "1")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -48,24 +49,18 @@ func awaited(what string, bound time.Duration, missing func(ctx context.Context)
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), bound)
 	defer cancel()
-	for next := slow; ; {
+	next := slow
+	err := wait.Every(bound, pollEvery, func() error {
 		look, done := context.WithTimeout(ctx, pollTimeout)
+		defer done()
 		last := missing(look)
-		done()
-		took := time.Since(began)
-		if last == "" {
-			return took, nil
-		}
-		if took >= next {
+		if took := time.Since(began); last != "" && took >= next {
 			report(took.Round(time.Millisecond), last)
 			next *= 2
 		}
-		select {
-		case <-ctx.Done():
-			return took, fmt.Errorf("waited %s for %s: %s", bound, what, last)
-		case <-time.After(pollEvery):
-		}
-	}
+		return wait.Expect(last == "", "waiting for %s: %s", what, last)
+	})
+	return time.Since(began), err
 }
 
 // at returns the elapsed time of the run in seconds.

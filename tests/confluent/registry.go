@@ -9,44 +9,28 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/install"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/tests/framework"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // JavaScript returns a Node.js command that runs script with the Schema Registry client available.
 func JavaScript(t testing.TB, script string, args ...string) *exec.Cmd {
 	t.Helper()
-	return nodeCommand(t, "@confluentinc/schemaregistry", javaScript, script, args)
+	return nodeCommand(t, "registry-javascript", "@confluentinc/schemaregistry@1.10.1", script, args)
 }
 
 // KSQLJavaScript is like JavaScript, for the npm package ksqldb-client.
 func KSQLJavaScript(t testing.TB, script string, args ...string) *exec.Cmd {
 	t.Helper()
-	return nodeCommand(t, "ksqldb-client", func() (string, error) { return npmInstall("ksql-javascript-1.0.5", "ksqldb-client@1.0.5") }, script, args)
+	return nodeCommand(t, "ksql-javascript", "ksqldb-client@1.0.5", script, args)
 }
 
-// npmInstall installs a package below bin/peers, and returns the directory of the modules.
-func npmInstall(name, pkg string) (string, error) {
-	root, err := node.Root()
-	if err != nil {
-		return "", err
-	}
-	dir := filepath.Join(root, "bin", "peers", name)
-	modules := filepath.Join(dir, "node_modules")
-	if _, err := os.Stat(filepath.Join(modules, ".package-lock.json")); err == nil { // npm writes it last
-		return modules, nil
-	}
-	return modules, run(exec.Command("npm", "install", "--prefix", dir, "--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline", pkg))
-}
-
-func nodeCommand(t testing.TB, name string, install func() (string, error), script string, args []string) *exec.Cmd {
+func nodeCommand(t testing.TB, name, pkg, script string, args []string) *exec.Cmd {
 	t.Helper()
 	program := peer.Program(t, "node")
-	peer.Program(t, "npm")
-	modules, err := install()
-	if err != nil {
-		peer.Skip(t, name, err.Error())
-	}
+	modules := filepath.Join(framework.NPM(t, name, pkg), "node_modules")
 	cmd := exec.Command(program, append([]string{script}, args...)...)
 	cmd.Env = append(os.Environ(), "NODE_PATH="+modules)
 	return cmd
@@ -62,19 +46,15 @@ func GoProgram(t testing.TB) string {
 	return bin
 }
 
-var (
-	javaScript = sync.OnceValues(func() (string, error) {
-		return npmInstall("registry-javascript-1.10.1", "@confluentinc/schemaregistry@1.10.1")
-	})
-	goProgram = sync.OnceValues(func() (string, error) {
-		root, err := node.Root()
-		if err != nil {
-			return "", err
-		}
-		bin := filepath.Join(root, "bin", "peers", "registry-go")
-		return bin, buildGo(filepath.Join(root, "tests", "peers", "go", "registry"), bin)
-	})
-)
+var goProgram = sync.OnceValues(func() (string, error) {
+	root, err := node.Root()
+	if err != nil {
+		return "", err
+	}
+	bin := filepath.Join(root, "bin", "peers", "registry-go")
+	source := filepath.Join(root, "tests", "peers", "go", "registry")
+	return bin, install.Locked(bin, func() error { return buildGo(source, bin) })
+})
 
 // kafkaStandIn is a stub for the parts of Confluent's cgo Kafka client that the Schema Registry
 // client uses. The stub avoids cgo and shortens the build.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -40,11 +41,7 @@ func TestDevicesHowTo(t *testing.T) {
 	}
 	await := func(what string, done func() bool) {
 		t.Helper()
-		for began := time.Now(); !done(); time.Sleep(250 * time.Millisecond) { // other processes can only be polled
-			if time.Since(began) > 2*time.Minute {
-				t.Fatalf("timed out waiting for %s\n%s", what, worker.Log())
-			}
-		}
+		wait.True(t, 2*time.Minute, what, done)
 	}
 	redisCLI := func(command string) string {
 		return run("", sdktest.RedisCLI(t), "-h 127.0.0.1 -p", redis.Port, command)

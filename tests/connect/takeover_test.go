@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -17,6 +16,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
+	"github.com/moldau/moldau/tests/framework"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 	"github.com/moldau/moldau/tests/framework/node"
 )
@@ -53,14 +55,7 @@ type fixture struct {
 
 func newFixture(t *testing.T, brokers string, more ...string) *fixture {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := l.Addr().String()
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	address := ports.Address(t)
 	b := &fixture{t, brokers, t.TempDir(), "http://" + address, filepath.Join(t.TempDir(), "connect-distributed.properties")}
 	text := fmt.Sprintf(settings, brokers, address) + strings.Join(more, "\n")
 	if err := os.WriteFile(b.properties, []byte(text), 0o600); err != nil {
@@ -86,7 +81,7 @@ func (b *fixture) run(worker *exec.Cmd) (stop func()) {
 
 func (b *fixture) healthy() {
 	b.Helper()
-	b.eventually("200", func() string {
+	wait.Equal(b, waitTimeout, "200", func() string {
 		status, _ := b.request(http.MethodGet, "/health", "")
 		return fmt.Sprint(status)
 	})
@@ -134,7 +129,7 @@ func (b *fixture) request(method, path, body string) (status int, text string) {
 func (b *fixture) create(name, class, more string) {
 	b.Helper()
 	config := fmt.Sprintf(`{"connector.class": "org.apache.kafka.connect.file.%s", "file": %q, %s}`, class, filepath.Join(b.dir, name), more)
-	b.eventually("201", func() string { // 409 is returned during a rebalance
+	wait.Equal(b, waitTimeout, "201", func() string { // 409 is returned during a rebalance
 		status, text := b.request(http.MethodPut, "/connectors/"+name+"/config", config)
 		switch status {
 		case http.StatusBadRequest:
@@ -144,17 +139,6 @@ func (b *fixture) create(name, class, more string) {
 		}
 		return fmt.Sprint(status)
 	})
-}
-
-func (b *fixture) eventually(want string, f func() string) {
-	b.Helper()
-	got := ""
-	for began := time.Now(); time.Since(began) < waitTimeout; time.Sleep(50 * time.Millisecond) {
-		if got = f(); got == want {
-			return
-		}
-	}
-	b.Fatalf("timed out waiting for %q, got %q", want, got)
 }
 
 // checkDelivery appends a line to the source file. It waits until the topic has every line once and
@@ -171,7 +155,7 @@ func (b *fixture) checkDelivery(all ...string) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	b.eventually(strings.Join(all, "\n")+"\n", func() string {
+	wait.Equal(b, waitTimeout, strings.Join(all, "\n")+"\n", func() string {
 		text, _ := os.ReadFile(filepath.Join(b.dir, "out")) // the file may not exist yet
 		return strings.Join(slices.Compact(strings.SplitAfter(string(text), "\n")), "")
 	})
@@ -218,7 +202,7 @@ func TestTakeover(t *testing.T) {
 
 // The Moldau worker runs against an Apache Kafka broker, with exactly-once support.
 func TestOnApacheKafka(t *testing.T) {
-	brokers, _ := kafkajvm.StartServer(t, "PLAINTEXT")
+	brokers := framework.StartKafka(t, framework.Config{}).Address()
 	b := newFixture(t, brokers)
 	stop := b.run(exec.Command(node.Binary(t), "connect", "--config", b.properties))
 	b.connectors()

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/fakes"
@@ -19,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/testkit/fakes/fakeredshift"
 	"github.com/moldau/moldau/internal/testkit/fakes/fakesnowflake"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -126,7 +126,7 @@ func awaitRows(t *testing.T, warehouse string, read func() []fakes.Row, columns,
 	t.Helper()
 	slices.Sort(want)
 	// Poll, because the fakes do not signal changes.
-	for began := time.Now(); ; time.Sleep(200 * time.Millisecond) { // the polling interval
+	wait.For(t, waitTimeout, func() error {
 		var got []string
 		for _, row := range read() {
 			cells := slices.Repeat([]string{"NULL"}, len(columns))
@@ -137,12 +137,8 @@ func awaitRows(t *testing.T, warehouse string, read func() []fakes.Row, columns,
 			}
 			got = append(got, strings.Join(cells, "\t"))
 		}
-		if slices.Sort(got); slices.Equal(got, want) {
-			t.Logf("%s has %d rows after %s", warehouse, len(got), time.Since(began).Round(time.Second))
-			return
-		}
-		if time.Since(began) > waitTimeout {
-			t.Fatalf("%s has %d rows, want %d:\n got %.600s\nwant %.600s", warehouse, len(got), len(want), fmt.Sprintf("%q", got), fmt.Sprintf("%q", want))
-		}
-	}
+		slices.Sort(got)
+		return wait.Expect(slices.Equal(got, want), "%s has %d rows, want %d:\n got %.600s\nwant %.600s",
+			warehouse, len(got), len(want), fmt.Sprintf("%q", got), fmt.Sprintf("%q", want))
+	})
 }

@@ -5,13 +5,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/tests/framework"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // TestOnApacheKafka checks that the console works with an Apache Kafka broker.
 func TestOnApacheKafka(t *testing.T) {
-	brokers, _ := kafkajvm.StartServer(t, "PLAINTEXT")
+	brokers := framework.StartKafka(t, framework.Config{}).Address()
 	fillCluster(t, brokers)
 	b := open(t, node.Service(t, "console", brokers, "schema.registry.url=", "connect.url=", "moldau.console.refresh.ms=200"))
 	b.visit("overview")

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -37,14 +38,12 @@ func TestShareGroupInTools(t *testing.T) {
 	console := node.Service(t, "console", n.Kafka, "schema.registry.url=", "connect.url=", "moldau.console.refresh.ms=50")
 	await := func(want string) {
 		t.Helper()
-		for poll := time.Tick(50 * time.Millisecond); ; <-poll {
+		err := wait.Until(ctx, func() error {
 			_, got := call(t, console, "GET", "/group?name=workers", "")
-			if strings.Contains(got, want) {
-				return
-			}
-			if ctx.Err() != nil {
-				t.Fatalf("got %s, want %s", got, want)
-			}
+			return wait.Expect(strings.Contains(got, want), "got %s, want %s", got, want)
+		})
+		if err != nil {
+			t.Fatal(err)
 		}
 	}
 	change := func(method, path, body string) {

@@ -24,7 +24,8 @@ import (
 	"github.com/moldau/moldau/console/records"
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/internal/testkit/wait"
+	"github.com/moldau/moldau/tests/framework"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -106,15 +107,10 @@ func (l *ledger) commit(group, topic string, offset int64) {
 // await polls until the result of get contains want.
 func (l *ledger) await(what, want string, get func() string) {
 	l.Helper()
-	tick, limit := time.NewTicker(50*time.Millisecond), time.After(waitTimeout)
-	defer tick.Stop()
-	for got := get(); !strings.Contains(got, want); got = get() {
-		select {
-		case <-tick.C:
-		case <-limit:
-			l.Fatalf("%s: got %.3000s, want %s", what, got, want)
-		}
-	}
+	wait.For(l, waitTimeout, func() error {
+		got := get()
+		return wait.Expect(strings.Contains(got, want), "%s: got %.3000s, want %s", what, got, want)
+	})
 }
 
 func (l *ledger) get(path string) string {
@@ -193,7 +189,7 @@ func TestTransactions(t *testing.T) {
 
 func TestTransactionsOnApacheKafka(t *testing.T) {
 	peer.Heavy(t)
-	brokers, _ := kafkajvm.StartServer(t, "PLAINTEXT", quickCleaner)
+	brokers := framework.StartKafka(t, framework.Config{Properties: []string{quickCleaner}}).Address()
 	checkTransactions(t, brokers)
 }
 

@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/apachekafka"
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 	"github.com/moldau/moldau/tests/framework/node"
 )
@@ -45,10 +48,10 @@ func newCluster(t *testing.T, dynamic bool, roles ...string) *cluster {
 	for i, r := range roles {
 		m := &member{id: i + 1, roles: r}
 		if strings.Contains(r, "broker") {
-			m.plain, m.secure = must(node.FreeAddress()), must(node.FreeAddress())
+			m.plain, m.secure = ports.Address(t), ports.Address(t)
 		}
 		if strings.Contains(r, "controller") {
-			m.controller = must(node.FreeAddress())
+			m.controller = ports.Address(t)
 			voters, controllers = append(voters, fmt.Sprint(m.id, "@", m.controller)), append(controllers, m.controller)
 		}
 		c.members = append(c.members, m)
@@ -111,23 +114,19 @@ func (c *cluster) logOf(m *member) string {
 	return filepath.Join(c.dir, fmt.Sprint("node-", m.id, ".log"))
 }
 
-// java prepares a JVM that uses little CPU.
-func (c *cluster) java(jars kafkajvm.Jars, class string, args ...string) *exec.Cmd {
-	cmd := jars.Command(class, args...)
-	cmd.Dir, cmd.Env = c.dir, append(os.Environ(), "JAVA_TOOL_OPTIONS=-XX:+UseSerialGC")
-	return cmd
+// launcher runs Kafka in the cluster's directory, in a JVM that uses little CPU.
+func (c *cluster) launcher(jars kafkajvm.Jars) apachekafka.Launcher {
+	return apachekafka.Launcher{Jars: jars.Jars, Flags: append([]string{"-XX:+UseSerialGC"}, jars.Flags...), Dir: c.dir}
 }
 
 // format runs Kafka's storage tool. controllerFlags applies to the controllers.
 func (c *cluster) format(jars kafkajvm.Jars, controllerFlags ...string) {
 	for _, m := range c.members {
-		args := []string{"format", "-t", "bW9sZGF1LWltcG9ydC0wMQ", "-c", m.config()}
+		var flags []string
 		if m.controller != "" {
-			args = append(args, controllerFlags...)
+			flags = controllerFlags
 		}
-		if out, err := c.java(jars, "kafka.tools.StorageTool", args...).CombinedOutput(); err != nil {
-			c.t.Fatalf("format: %v\n%s", err, out)
-		}
+		check(c.t, c.launcher(jars).Format(m.config(), "bW9sZGF1LWltcG9ydC0wMQ", flags...))
 	}
 }
 
@@ -135,15 +134,11 @@ func (c *cluster) format(jars kafkajvm.Jars, controllerFlags ...string) {
 // controlled shutdown after the other voters have stopped.
 func (c *cluster) startKafka(jars kafkajvm.Jars) {
 	for _, m := range c.members {
-		args := []string{m.config()}
-		for _, p := range []string{
+		c.run(m, c.launcher(jars).Server(m.config(),
 			"controller.quorum.fetch.timeout.ms=20000", "controller.quorum.election.timeout.ms=4000", "controller.quorum.request.timeout.ms=10000",
 			"broker.session.timeout.ms=30000", "initial.broker.registration.timeout.ms=300000", "log.initial.task.delay.ms=1000",
 			"log.flush.start.offset.checkpoint.interval.ms=1000", fmt.Sprint("controlled.shutdown.enable=", m.controller == ""),
-		} {
-			args = append(args, "--override", p)
-		}
-		c.run(m, c.java(jars, "kafka.Kafka", args...))
+		))
 	}
 }
 
@@ -235,25 +230,23 @@ func (c *cluster) exportAll() {
 // await repeats an attempt until it succeeds. It fails immediately if a node has exited.
 func (c *cluster) await(what string, attempt func() error) {
 	c.t.Helper()
-	for deadline := time.Now().Add(waitTimeout); ; {
+	// Polling more often would slow the nodes down.
+	err := wait.Every(waitTimeout, 500*time.Millisecond, func() error {
 		err := attempt()
 		if err == nil {
-			return
+			return nil
 		}
 		for _, m := range c.members {
 			select {
 			case <-m.exited:
-				c.t.Fatalf("%s: node %d has exited", what, m.id)
+				return wait.Abort(fmt.Errorf("node %d has exited", m.id))
 			default:
 			}
 		}
-		if time.Now().After(deadline) {
-			c.t.Fatalf("%s: %v", what, err)
-		}
-		if testing.Verbose() {
-			c.t.Logf("%s: %.500v", what, err)
-		}
-		time.Sleep(500 * time.Millisecond) // polling more often would slow the nodes down
+		return err
+	})
+	if err != nil {
+		c.t.Fatalf("%s: %v", what, err)
 	}
 }
 

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/tests/framework"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // waitTimeout limits every wait. It is not a performance assertion.
@@ -47,21 +47,15 @@ var compacted = []struct {
 // markers must remain, and Kafka's dump tool must accept Moldau's files.
 func TestCompactsAsKafka(t *testing.T) {
 	tools := kafkajvm.Tools(t)
-	theirs, _ := kafkajvm.StartServer(t, "PLAINTEXT", append(frequentChecks, "log.initial.task.delay.ms=100")...)
-	var flags []string
-	for _, s := range frequentChecks {
-		flags = append(flags, "--set", s)
-	}
-	ours := node.Start(t, node.Options{Flags: flags})
-	for _, s := range []struct{ name, addr string }{{"Kafka", theirs}, {"Moldau", ours.Kafka}} {
+	theirs := framework.StartKafka(t, framework.Config{Properties: append(frequentChecks, "log.initial.task.delay.ms=100")})
+	ours := framework.StartMoldau(t, framework.Config{Properties: frequentChecks})
+	for _, s := range []struct{ name, addr string }{{"Kafka", theirs.Address()}, {"Moldau", ours.Address()}} {
 		t.Run(s.name, func(t *testing.T) { compacts(t, s.addr) })
 	}
-	if err := ours.Stop(); err != nil {
-		t.Fatal(err)
-	}
+	ours.Stop(1)
 	var files []string
 	for _, x := range compacted {
-		here, err := filepath.Glob(filepath.Join(ours.Data, x.topic+"-0", "0*[^d]")) // skip *.deleted
+		here, err := filepath.Glob(filepath.Join(ours.Node(1).LogDirs[0], x.topic+"-0", "0*[^d]")) // skip *.deleted
 		if err != nil || len(here) == 0 {
 			t.Fatalf("%s has the files %v: %v", x.topic, here, err)
 		}

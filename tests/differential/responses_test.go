@@ -9,7 +9,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/tests/framework"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -23,12 +23,12 @@ const storeTopologies = "group.streams.topology.description.plugin.class=org.apa
 var requests = flag.String("requests", "", "requests to compare in TestResponsesMatchKafka, as a -run pattern such as broker/EndTxn (default: all)")
 
 func TestResponsesMatchKafka(t *testing.T) {
-	client, controller := kafkajvm.StartServer(t, "PLAINTEXT", noRetentionCheck, storeTopologies)
+	kafka := framework.StartKafka(t, framework.Config{Properties: []string{noRetentionCheck, storeTopologies}})
 	name := "^TestResponsesMatchKafka$"
 	if *requests != "" {
 		name += "/" + *requests
 	}
-	compare(t, name, "-kafka", client, "-kafka-controller", controller)
+	compare(t, name, "-kafka", kafka.Address(), "-kafka-controller", kafka.Controller())
 }
 
 var pairs = flag.Int("pairs", 2000, "number of pairs of ACLs and requests in TestAuthorizationMatchesKafka")
@@ -37,13 +37,13 @@ var rewrite = flag.Bool("rewrite", false, "record Kafka's responses in TestAutho
 
 // Both brokers deny the same requests, for pairs of ACLs and requests generated from the same seed.
 func TestAuthorizationMatchesKafka(t *testing.T) {
-	client, _ := kafkajvm.StartServer(t, "SASL_PLAINTEXT", noRetentionCheck,
-		// Kafka does not authenticate to its share coordinator on a listener that is named PLAINTEXT.
-		"listeners=INTERNAL://127.0.0.1:0", "listener.security.protocol.map=INTERNAL:PLAINTEXT", "inter.broker.listener.name=INTERNAL",
-		"sasl.enabled.mechanisms=PLAIN",
-		`listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required `+
+	client := framework.StartKafka(t, framework.Config{SASL: true, Properties: []string{
+		noRetentionCheck,
+		"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN",
+		`listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required ` +
 			`username="admin" password="admin-secret" user_admin="admin-secret" user_alice="alice-secret";`,
-		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin;User:ANONYMOUS")
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin;User:ANONYMOUS",
+	}}).Address()
 	compare(t, "^TestAuthorizationMatchesKafka$", "-kafka-authz", client, "-kafka-authz-pairs", fmt.Sprint(*pairs),
 		fmt.Sprintf("-rewrite=%t", *rewrite))
 }

@@ -13,8 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
+	"github.com/moldau/moldau/tests/framework"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // The special timestamps of ListOffsets. The one for the largest timestamp is not compared, because
@@ -30,8 +31,12 @@ const (
 // TestTiersAsKafka runs the same scenarios on Moldau and on Apache Kafka with LocalTieredStorage, and
 // compares the responses.
 func TestTiersAsKafka(t *testing.T) {
-	theirs, _ := kafkajvm.StartServer(t, "PLAINTEXT", slices.Concat(kafkajvm.TieredStorage(t), frequentChecks, []string{"log.initial.task.delay.ms=100"})...)
-	ours := node.Start(t, node.Options{Flags: []string{"--set", frequentChecks[1], "--set", "moldau.store.url=file://" + t.TempDir()}})
+	theirs := framework.StartKafka(t, framework.Config{
+		Properties: slices.Concat(kafkajvm.TieredStorage(t), frequentChecks, []string{"log.initial.task.delay.ms=100"}),
+	})
+	ours := framework.StartMoldau(t, framework.Config{
+		Properties: []string{frequentChecks[1], "moldau.store.url=file://" + t.TempDir()},
+	})
 	at := time.Now().Add(-time.Minute) // before the timestamps of the markers
 	for _, scenario := range []struct {
 		topic string
@@ -44,7 +49,7 @@ func TestTiersAsKafka(t *testing.T) {
 	} {
 		t.Run(scenario.topic, func(t *testing.T) {
 			var seen [2][]string
-			for i, addr := range []string{theirs, ours.Kafka} {
+			for i, addr := range []string{theirs.Address(), ours.Address()} {
 				ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 				defer cancel()
 				r := &tierRunner{scriptRunner: scriptRunner{t: t, ctx: ctx, addr: addr, topic: scenario.topic, at: at}, start: at}
@@ -170,14 +175,8 @@ func (r *tierRunner) must(err error) {
 
 func (r *tierRunner) await(what string, done func() bool) {
 	r.t.Helper()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	for !done() {
-		select {
-		case <-tick.C:
-		case <-r.ctx.Done():
-			r.t.Fatalf("%s: timeout while waiting for %s after %q", r.addr, what, r.seen)
-		}
+	if err := wait.Until(r.ctx, func() error { return wait.Expect(done(), "waiting for %s", what) }); err != nil {
+		r.t.Fatalf("%s: %v; responses so far: %q", r.addr, err, r.seen)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -17,8 +18,9 @@ import (
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/secure"
-	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/tests/framework"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -40,25 +42,9 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// eventually calls f until it succeeds.
-func eventually(t *testing.T, what string, f func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(timeout); ; {
-		err := f()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: %v", what, err)
-		}
-		time.Sleep(10 * time.Millisecond) // the cluster sends no notification, so poll
-	}
-}
-
-// clusters returns a function that starts the cluster for a scenario when it is first needed. The
-// server is "kafka" or "moldau".
-func clusters(t *testing.T, server string) func(*scenario) *cluster {
-	one := sync.OnceValue(func() *cluster { return startNode(t, server) })
+// clusters returns a function that starts the cluster for a scenario when it is first needed.
+func clusters(t *testing.T, start framework.Starter) func(*scenario) *cluster {
+	one := sync.OnceValue(func() *cluster { return startNode(t, start) })
 	three := sync.OnceValue(func() *cluster {
 		nodes := node.StartCluster(t)
 		c := connect(t, map[string]string{"BROKER": nodes.Node(1).Kafka, "CONTROLLER": nodes.Node(1).Controller})
@@ -74,16 +60,15 @@ func clusters(t *testing.T, server string) func(*scenario) *cluster {
 }
 
 // startNode starts a single node with an authorizer and with secure listeners.
-func startNode(t *testing.T, server string) *cluster {
+func startNode(t *testing.T, start framework.Starter) *cluster {
 	dir := t.TempDir()
-	v := map[string]string{"SASL": must(node.FreeAddress()), "MTLS": must(node.FreeAddress()), "CA": filepath.Join(dir, "ca.pem"), "KEY": filepath.Join(dir, "key.pem")}
+	v := map[string]string{"CA": filepath.Join(dir, "ca.pem"), "KEY": filepath.Join(dir, "key.pem")}
 	ca := must(secure.NewAuthority(rand.Reader, "tools", time.Now(), 24*time.Hour))
 	key := must(ca.Issue(rand.Reader, "admin", []string{"127.0.0.1"}, time.Now(), 24*time.Hour))
 	if err := errors.Join(os.WriteFile(v["CA"], ca.Certificate(), 0o600), os.WriteFile(v["KEY"], key, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	const login = "org.apache.kafka.common.security."
-	listeners, protocols := "listeners=SASL://"+v["SASL"]+",MTLS://"+v["MTLS"], "listener.security.protocol.map=SASL:SASL_SSL,MTLS:SSL"
 	properties := []string{
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS;User:admin;User:CN=admin",
 		"ssl.keystore.type=PEM", "ssl.keystore.location=" + v["KEY"], "ssl.truststore.type=PEM", "ssl.truststore.location=" + v["CA"],
@@ -91,20 +76,11 @@ func startNode(t *testing.T, server string) *cluster {
 		"listener.name.sasl.plain.sasl.jaas.config=" + login + `plain.PlainLoginModule required user_admin="secret" user_eve="secret";`,
 		"listener.name.sasl.scram-sha-256.sasl.jaas.config=" + login + "scram.ScramLoginModule required;",
 		"listener.name.sasl.scram-sha-512.sasl.jaas.config=" + login + "scram.ScramLoginModule required;",
-		"group.streams.initial.rebalance.delay.ms=0",
+		"group.streams.initial.rebalance.delay.ms=0", "inter.broker.listener.name=PLAINTEXT",
 	}
-	if server == "kafka" {
-		v["BROKER"], v["CONTROLLER"] = kafkajvm.StartServer(t, "PLAINTEXT", append(properties, listeners, protocols)...)
-		return connect(t, v)
-	}
-	var flags []string
-	for _, property := range append(properties, "inter.broker.listener.name=PLAINTEXT", "group.initial.rebalance.delay.ms=0",
-		"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "share.coordinator.state.topic.num.partitions=1",
-		"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0,SASL://127.0.0.1:0,MTLS://127.0.0.1:0", protocols+",PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT") {
-		flags = append(flags, "--set", property)
-	}
-	n := node.Start(t, node.Options{Listens: true, Flags: flags})
-	v["BROKER"], v["CONTROLLER"], v["SASL"], v["MTLS"] = n.Kafka, n.Controller, n.Listeners[1], n.Listeners[2]
+	c := start(t, framework.Config{Listeners: map[string]string{"SASL": "SASL_SSL", "MTLS": "SSL"}, Properties: properties})
+	v["BROKER"], v["CONTROLLER"] = c.Address(), c.Controller()
+	maps.Copy(v, c.Node(1).Listeners)
 	return connect(t, v)
 }
 
@@ -119,7 +95,7 @@ func connect(t *testing.T, v map[string]string) *cluster {
 	if len(v["SASL"]) > 0 {
 		for kind, key := range []string{"g", "t", "g:AAAAAAAAAAAAAAAAAAAAAQ:0"} {
 			req := &kmsg.FindCoordinatorRequest{CoordinatorType: int8(kind), CoordinatorKeys: []string{key}}
-			eventually(t, "create an internal topic", func() error { return c.client.Change(adminclient.Any(), req) })
+			wait.For(t, timeout, func() error { return c.client.Change(adminclient.Any(), req) })
 		}
 	}
 	return c
@@ -145,7 +121,7 @@ func (c *cluster) settle(t *testing.T) {
 		brokers = c.nodes.Up()
 	}
 	var committed int64
-	eventually(t, "describe the quorum", func() error {
+	wait.For(t, timeout, func() error {
 		resp, err := adminclient.Do[*kmsg.DescribeQuorumResponse](c.client, adminclient.Any(), &kmsg.DescribeQuorumRequest{
 			Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}},
 		})
@@ -155,7 +131,7 @@ func (c *cluster) settle(t *testing.T) {
 		return err
 	})
 	for _, id := range brokers {
-		eventually(t, "wait for the metadata", func() error {
+		wait.For(t, timeout, func() error {
 			resp, err := adminclient.Do[*kmsg.ApiVersionsResponse](c.client, adminclient.To(id), adminclient.VersionsRequest())
 			if err == nil && resp.FinalizedFeaturesEpoch < committed {
 				err = fmt.Errorf("broker %d is at offset %d of %d", id, resp.FinalizedFeaturesEpoch, committed)

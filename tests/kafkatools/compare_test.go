@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/tests/framework"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 )
 
@@ -17,9 +18,9 @@ var rewrite = flag.Bool("rewrite", false, "record the results on Moldau that mat
 // Kafka's tools and Moldau's give the same results, on Apache Kafka and on Moldau.
 func TestMatchesKafkasTools(t *testing.T) {
 	theirs, ours := kafkasTools(t), moldausTools(t)
-	for _, server := range []string{"kafka", "moldau"} {
+	for server, start := range map[string]framework.Starter{"kafka": framework.StartKafka, "moldau": framework.StartMoldau} {
 		t.Run(server, func(t *testing.T) {
-			clusterFor := clusters(t, server)
+			clusterFor := clusters(t, start)
 			calls, accepted := 0, 0
 			for _, sc := range scenarios(t) {
 				if sc.three && server == "kafka" {
@@ -46,7 +47,7 @@ func TestMatchesKafkasTools(t *testing.T) {
 
 // Moldau's tools still give the results that matched those of Kafka's tools.
 func TestMatchesRecordings(t *testing.T) {
-	ours, clusterFor := moldausTools(t), clusters(t, "moldau")
+	ours, clusterFor := moldausTools(t), clusters(t, framework.StartMoldau)
 	for _, sc := range scenarios(t) {
 		t.Run(sc.name, func(t *testing.T) {
 			text, err := os.ReadFile("testdata/" + sc.name + ".golden")

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // member is a member of a group, or a producer with an open transaction. Members send their own
@@ -81,7 +82,7 @@ func (p *pass) join(kind, group, topic string) error {
 	default:
 		return fmt.Errorf("unknown type of member %q", kind)
 	}
-	eventually(p.t, "join "+group, func() error {
+	wait.For(p.t, timeout, func() error {
 		assigned, err := heartbeat(false)
 		if !assigned {
 			return cmp.Or(err, errors.New("no assignment"))

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 	"github.com/moldau/moldau/tests/framework/node"
 )
@@ -81,12 +82,12 @@ func play(t *testing.T, sc *scenario, c *cluster, run runner) map[*step]kafkajvm
 }
 
 func (p *pass) call(s *step, run runner) (r kafkajvm.Result) {
-	eventually(p.t, s.place, func() error {
+	wait.For(p.t, timeout, func() error {
 		for _, m := range p.members {
 			m.keepAlive()
 		}
 		if r = run(p.t, s, words(expand(s.rest, p.variables))); !strings.Contains(r.Stdout, s.await) {
-			return fmt.Errorf("the output does not contain %q: %+v", s.await, r)
+			return fmt.Errorf("%s: the output does not contain %q: %+v", s.place, s.await, r)
 		}
 		return nil
 	})

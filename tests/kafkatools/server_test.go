@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 	"github.com/moldau/moldau/tests/framework/node"
 )
@@ -34,7 +36,7 @@ func install(t *testing.T) installation {
 	}
 	in.expect(0, "", "moldau tools install .")
 	t.Cleanup(func() {
-		eventually(t, "stop the nodes", func() error { return in.check(1, "No kafka server to stop", "kafka-server-stop", "SIGNAL=KILL") })
+		wait.For(t, timeout, func() error { return in.check(1, "No kafka server to stop", "kafka-server-stop", "SIGNAL=KILL") })
 	})
 	return in
 }
@@ -61,7 +63,7 @@ func (in installation) expect(status int, text, line string) {
 
 func (in installation) await(status int, text, line string) {
 	in.t.Helper()
-	eventually(in.t, "wait", func() error { return in.check(status, text, line) })
+	wait.For(in.t, timeout, func() error { return in.check(status, text, line) })
 }
 
 // configure writes the properties of a node.
@@ -73,7 +75,7 @@ func (in installation) configure(name string, lines ...string) {
 }
 
 func TestFormatStartAndStop(t *testing.T) {
-	in, broker, controller := install(t), must(node.FreeAddress()), must(node.FreeAddress())
+	in, broker, controller := install(t), ports.Address(t), ports.Address(t)
 	in.configure("server.properties", "node.id=1", "process.roles=broker,controller", "log.dirs=data", "metadata.log.dir=metadata",
 		"listeners=PLAINTEXT://"+broker+",CONTROLLER://"+controller, "controller.quorum.bootstrap.servers="+controller+","+deadAddress(t))
 	format, b := "kafka-storage.sh format --standalone -g -t "+clusterID+" -c server.properties", " --bootstrap-server "+broker
@@ -111,7 +113,7 @@ func TestFormatStartAndStop(t *testing.T) {
 }
 
 func TestInitialControllers(t *testing.T) {
-	in, first, second, broker := install(t), must(node.FreeAddress()), must(node.FreeAddress()), must(node.FreeAddress())
+	in, first, second, broker := install(t), ports.Address(t), ports.Address(t), ports.Address(t)
 	servers := "controller.quorum.bootstrap.servers=" + first + "," + second
 	in.configure("1", servers, "node.id=1", "process.roles=controller", "log.dirs=one", "listeners=CONTROLLER://"+first)
 	in.configure("2", servers, "node.id=2", "process.roles=broker,controller", "log.dirs=two", "listeners=PLAINTEXT://"+broker+",CONTROLLER://"+second)
@@ -135,7 +137,7 @@ func TestInitialControllers(t *testing.T) {
 }
 
 func TestConnectScripts(t *testing.T) {
-	in, broker, worker := install(t), node.Start(t, node.Options{}), must(node.FreeAddress())
+	in, broker, worker := install(t), node.Start(t, node.Options{}), ports.Address(t)
 	sample := string(must(os.ReadFile("../../tools/dist/files/config/connect-distributed.properties")))
 	if err := os.WriteFile(filepath.Join(in.dir, "worker"), []byte(sample+"bootstrap.servers="+broker.Kafka+"\nlisteners=http://"+worker), 0o600); err != nil {
 		t.Fatal(err)

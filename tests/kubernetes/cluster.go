@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 const (
@@ -222,19 +223,13 @@ func Eventually(t testing.TB, what string, check func() error) {
 }
 
 // poll calls check until it returns nil, ctx is done or Timeout has passed. It returns the last
-// error. The interval grows, because most checks start a process.
+// error. The interval is long, because most checks start a process.
 func poll(ctx context.Context, check func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, Timeout)
-	defer cancel()
-	for interval := 250 * time.Millisecond; ; interval = min(2*interval, 2*time.Second) {
+	return wait.Every(Timeout, time.Second, func() error {
 		err := check()
-		if err == nil {
-			return nil
+		if err != nil && ctx.Err() != nil {
+			return wait.Abort(err)
 		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(interval):
-		}
-	}
+		return err
+	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // Two instances copy to an encrypted cluster. Everything follows, and the clients continue there.
@@ -31,7 +32,7 @@ func TestCutover(t *testing.T) {
 		from.write("table", 0, fmt.Sprintf("k%d=%d", i%3, i), fmt.Sprintf("gone=%d", i))
 	}
 	from.write("table", 0, "gone=")
-	eventually(t, func() error { return same(strings.HasPrefix(from.read("table", 0), "0:"), false) })
+	wait.For(t, waitTimeout, func() error { return same(strings.HasPrefix(from.read("table", 0), "0:"), false) })
 	aborted := from.begin("aborted")
 	write(t, aborted, "orders", 0, "aborted")
 	from.end(aborted, kgo.TryAbort)
@@ -41,7 +42,7 @@ func TestCutover(t *testing.T) {
 	first := runMirror(t, from, to, "topics.exclude=priv.*", "groups.exclude=local")
 	second := runMirror(t, from, to, "topics.exclude=priv.*", "groups.exclude=local")
 	awaitCopies(t, from, to, "orders", "table")
-	eventually(t, func() error {
+	wait.For(t, waitTimeout, func() error {
 		return errors.Join(same(to.starts("orders"), []int64{2, 0}), same(to.committed("billing", "orders", 0), "3 note"), same(len(to.status().Instances), 2),
 			same(to.config("orders", "retention.ms"), "3600000000"), same(to.config("orders", "segment.ms"), "999999"))
 	})
@@ -67,7 +68,7 @@ func TestCutover(t *testing.T) {
 	awaitCopies(t, from, to, "orders")
 	contains(t, rejected(t, "promote", from, to, "--wait", "0s"), "has an open transaction")
 	from.end(open, kgo.TryCommit)
-	eventually(t, func() error {
+	wait.For(t, waitTimeout, func() error {
 		return errors.Join(same(to.config("orders", "segment.ms"), "604800000"), same(to.ends("orders"), []int64{7, 3, 2}),
 			same(to.status().Lag, mirrorinfo.Lag{State: mirrorinfo.Following}))
 	})
@@ -115,7 +116,7 @@ func TestFailoverAndFailback(t *testing.T) {
 	primary.commit("billing", "orders", 0, 4)
 	standby.commit("billing", "orders", 0, 4)
 	some := runMirror(t, primary, standby, "topics=payments")
-	eventually(t, func() error { return same(standby.read("payments", 0), "0:half") })
+	wait.For(t, waitTimeout, func() error { return same(standby.read("payments", 0), "0:half") })
 	stop(t, some)
 
 	contains(t, operate(t, "failover", primary, standby, "--dry-run"), "would abort the open transaction", "would move group billing in orders-0 from offset 4 to 2")

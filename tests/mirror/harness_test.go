@@ -19,6 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -28,20 +30,6 @@ func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// eventually waits until check returns nil.
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(30 * time.Millisecond) { // the interval of the poll
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
 	}
 }
 
@@ -83,9 +71,9 @@ func start(t *testing.T, properties ...string) *cluster {
 func options(t *testing.T, data, address string, properties []string) node.Options {
 	t.Helper()
 	if address == "" {
-		address = freeAddress(t)
+		address = ports.Address(t)
 	}
-	o := node.Options{Data: data, Listens: true, Flags: []string{"--listen", address, "--controller-listen", freeAddress(t)}}
+	o := node.Options{Data: data, Listens: true, Flags: []string{"--listen", address, "--controller-listen", ports.Address(t)}}
 	for _, p := range append([]string{"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "log.cleaner.backoff.ms=20"}, properties...) {
 		if strings.HasPrefix(p, "--") {
 			o.Flags = append(o.Flags, p)
@@ -94,13 +82,6 @@ func options(t *testing.T, data, address string, properties []string) node.Optio
 		}
 	}
 	return o
-}
-
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	address, err := node.FreeAddress()
-	must(t, err)
-	return address
 }
 
 func connect(t *testing.T, address string, opts ...kgo.Opt) *cluster {
@@ -170,7 +151,7 @@ func (c *cluster) begin(id string) *kgo.Client {
 func (c *cluster) end(client *kgo.Client, how kgo.TransactionEndTry) {
 	c.t.Helper()
 	must(c.t, client.EndTransaction(c.t.Context(), how))
-	eventually(c.t, func() error {
+	wait.For(c.t, waitTimeout, func() error {
 		ending, err := c.ListTransactions(c.t.Context(), nil, []string{"PrepareCommit", "PrepareAbort"})
 		return errors.Join(err, same(len(ending), 0))
 	})
@@ -252,7 +233,7 @@ func (c *cluster) status() mirrorinfo.Status {
 // awaitReason waits until a topic's first partition has a state and a reason.
 func (c *cluster) awaitReason(topic string, state mirrorinfo.State, reason string) {
 	c.t.Helper()
-	eventually(c.t, func() error {
+	wait.For(c.t, waitTimeout, func() error {
 		s := c.status()
 		for _, t := range s.Topics {
 			if p := t.Partitions[0]; t.Topic == topic && p.State == state && strings.Contains(p.Reason, reason) {
@@ -280,7 +261,7 @@ func stop(t *testing.T, p *node.ServiceProcess) {
 func awaitCopies(t *testing.T, from, to *cluster, topics ...string) {
 	t.Helper()
 	for _, topic := range topics {
-		eventually(t, func() error {
+		wait.For(t, waitTimeout, func() error {
 			if err := errors.Join(same(to.ends(topic), from.ends(topic)), same(to.config(topic, "moldau.mirror.state"), "following")); err != nil {
 				return fmt.Errorf("topic %s: %w; status %+v", topic, err, to.status())
 			}

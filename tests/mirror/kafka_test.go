@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
+	"github.com/moldau/moldau/tests/framework"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 )
 
@@ -56,16 +58,19 @@ func runTotals(t *testing.T, c *cluster) (kill func()) {
 // killed. After the promotion it continues on Moldau. Every payment is counted exactly once.
 func TestLiveMigrationFromKafka(t *testing.T) {
 	peer.Heavy(t)
-	address, _ := kafkajvm.StartServer(t, "PLAINTEXT", "log.cleaner.backoff.ms=100", "log.initial.task.delay.ms=0", "transaction.abort.timed.out.transaction.cleanup.interval.ms=500")
+	address := framework.StartKafka(t, framework.Config{Properties: []string{
+		"log.cleaner.backoff.ms=100",
+		"log.initial.task.delay.ms=0",
+		"transaction.abort.timed.out.transaction.cleanup.interval.ms=500",
+	}}).Address()
 	from, to := connect(t, address), start(t)
-	eventually(t, func() error { return from.client.Ping(t.Context()) }) // Kafka listens before it responds
 	from.create("payments", 3)
 	from.create("totals", 2)
 	compactedWithGaps(t, from)
 	input, producer := &payments{counts: map[string]int{}, sums: map[string]int{}}, from.newClient(kgo.TransactionalID("payments"))
 	instance, kill := runMirror(t, from, to, "sync.interval.ms=500", "session.timeout.ms=6000"), runTotals(t, from)
 	feed := func(results int64) {
-		eventually(t, func() error {
+		wait.For(t, waitTimeout, func() error {
 			must(t, input.write(t.Context(), producer, 20, input.next%7 > 0))
 			time.Sleep(200 * time.Millisecond) // the pace of the input
 			ends := from.ends("totals")
@@ -95,7 +100,7 @@ func TestLiveMigrationFromKafka(t *testing.T) {
 func compactedWithGaps(t *testing.T, c *cluster) {
 	c.create("gaps", 1, "cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0")
 	n := 0
-	eventually(t, func() error {
+	wait.For(t, waitTimeout, func() error {
 		n++
 		c.write("gaps", 0, fmt.Sprintf("hot=%d", n))
 		c.write("gaps", 0, fmt.Sprintf("hot=%d", n), fmt.Sprintf("cold%d=%d", n, n))

@@ -13,6 +13,8 @@ import (
 
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -30,8 +32,8 @@ func startRemote(t *testing.T, properties ...string) (direct *cluster, remote st
 	front, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	t.Cleanup(func() { _ = front.Close() })
-	near, far := freeAddress(t), freeAddress(t)
-	o := options(t, "", near, append(properties, "listeners=PLAINTEXT://"+near+",FAR://"+far+",CONTROLLER://"+freeAddress(t),
+	near, far := ports.Address(t), ports.Address(t)
+	o := options(t, "", near, append(properties, "listeners=PLAINTEXT://"+near+",FAR://"+far+",CONTROLLER://"+ports.Address(t),
 		"advertised.listeners=PLAINTEXT://"+near+",FAR://"+front.Addr().String(), "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT,CONTROLLER:PLAINTEXT"))
 	o.Flags = o.Flags[4:] // without the listeners' flags
 	node.Start(t, o)
@@ -104,7 +106,7 @@ func TestLongRoundTrip(t *testing.T) {
 					to := start(t, "moldau.durability=os")
 					runMirror(t, &cluster{address: remote}, to, "sync.interval.ms=5000")
 					copied := func(atLeast int64) (n int64, at time.Time) {
-						eventually(t, func() error {
+						wait.For(t, waitTimeout, func() error {
 							n = 0
 							for _, end := range to.ends("bulk") {
 								n += max(end, 0)
@@ -142,7 +144,7 @@ func TestManyPartitionsRecover(t *testing.T) {
 		must(t, from.client.ProduceSync(t.Context(), records...).FirstErr())
 	}
 	await := func(want func(mirrorinfo.PartitionStatus) bool) {
-		eventually(t, func() error {
+		wait.For(t, waitTimeout, func() error {
 			time.Sleep(200 * time.Millisecond) // reading the status of all partitions is expensive
 			n := 0
 			for _, topic := range to.status().Topics {

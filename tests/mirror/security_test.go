@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -84,7 +85,7 @@ func TestSecuredClusters(t *testing.T) {
 	to := startSecured(t, "--with=mirror="+file(t, config))
 	to.addUser("shop", kadm.NewACLs().Topics("own").Operations(kadm.OpRead))
 	awaitCopies(t, from, to, "orders")
-	eventually(t, func() error {
+	wait.For(t, waitTimeout, func() error {
 		return errors.Join(same(to.rights("shop"), []string{"billing:READ", "orders:WRITE", "own:READ"}), same(to.committed("billing", "orders", 0), "1 note"))
 	})
 
@@ -111,7 +112,7 @@ func TestSecuredClusters(t *testing.T) {
 
 	_, err = from.DeleteACLs(t.Context(), kadm.NewACLs().Groups("billing").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:shop").AllowHosts().Operations())
 	must(t, err)
-	eventually(t, func() error { return same(to.rights("shop"), []string{"orders:WRITE", "own:READ"}) })
+	wait.For(t, waitTimeout, func() error { return same(to.rights("shop"), []string{"orders:WRITE", "own:READ"}) })
 	commands := func(user string) string { return file(t, config+"bootstrap.servers="+to.address+"\n"+login("", user)) }
 	if out, err := try(t, "mirror", "failover", "--config", commands("shop")); err == nil || !strings.Contains(out, "TOPIC_AUTHORIZATION_FAILED") {
 		t.Fatalf("a producer's user failed over: %v: %s", err, out)
@@ -138,7 +139,7 @@ func TestSchemas(t *testing.T) {
 	awaitCopies(t, from, to, "_schemas")
 	standby := node.Service(t, "registry", to.address)
 	must(t, same(register(old, "b", "long"), "true 2"))
-	eventually(t, func() error { return same(strings.Contains(get(t, standby+"/schemas/ids/2"), "long"), true) })
+	wait.For(t, waitTimeout, func() error { return same(strings.Contains(get(t, standby+"/schemas/ids/2"), "long"), true) })
 	must(t, same(register(standby, "c", "string"), "false 0"))
 	operate(t, "promote", from, to)
 	must(t, same(register(standby, "c", "string"), "true 4")) // the rejected attempt has reserved an ID

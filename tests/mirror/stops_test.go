@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -62,7 +63,7 @@ func TestNothingIsSkippedSilently(t *testing.T) {
 	to.awaitReason("regrown", mirrorinfo.Stopped, "truncated")
 	awaitCopies(t, from, to, "intact")
 	must(t, same([]string{to.read("recreated", 0), to.read("overtaken", 0), to.read("shorter", 0), to.read("regrown", 0), to.read("taken", 0)}, []string{"0:a", "0:a", "0:a 1:b", "0:a 1:b", ""}))
-	eventually(t, func() error { return same(len(to.status().Problems), 1) })
+	wait.For(t, waitTimeout, func() error { return same(len(to.status().Problems), 1) })
 	contains(t, operate(t, "status", from, to, "--partitions"), "the target has its own topic with that name", ": stopped, ")
 	contains(t, get(t, second.URL+"/metrics"), `moldau_mirror_partitions{mirror="default",state="stopped",topic="overtaken"} 1`, `moldau_mirror_problems{mirror="default"} 1`)
 	contains(t, rejected(t, "verify", from, to), "regrown-0: the records at offset 1 differ", "the clusters differ in 4 of 5 partitions")

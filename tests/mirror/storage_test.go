@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -34,11 +35,11 @@ func TestTieringAndRestore(t *testing.T) {
 		awaitCopies(t, from, to, "orders")
 	}
 	uploaded := func(c *cluster, offset int64) {
-		eventually(t, func() error { return same(c.offsets(c.ListLatestRemoteOffsets, "orders")[0] >= offset, true) })
+		wait.For(t, waitTimeout, func() error { return same(c.offsets(c.ListLatestRemoteOffsets, "orders")[0] >= offset, true) })
 	}
 	uploaded(to, 8)
 	must(t, from.deleteRecords("orders", 0, 7))
-	eventually(t, func() error { return same(to.starts("orders"), []int64{7}) })
+	wait.For(t, waitTimeout, func() error { return same(to.starts("orders"), []int64{7}) })
 	open := from.begin("open")
 	write(t, open, "orders", 0, "open")
 	awaitCopies(t, from, to, "orders")
@@ -50,7 +51,7 @@ func TestTieringAndRestore(t *testing.T) {
 	to = connect(t, node.Start(t, options(t, "", "", []string{"--restore=" + backups[len("moldau.store.url="):], store()})).Kafka)
 	instance = runMirror(t, from, to)
 	awaitCopies(t, from, to, "orders")
-	eventually(t, func() error { return same(to.read("orders", 0), "7:7 8:8 9:9 10:open") })
+	wait.For(t, waitTimeout, func() error { return same(to.read("orders", 0), "7:7 8:8 9:9 10:open") })
 	stop(t, instance)
 
 	operate(t, "failover", from, to)

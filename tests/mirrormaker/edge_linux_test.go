@@ -18,6 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -79,9 +81,9 @@ func pss(pid int) int64 {
 func TestEdgeSite(t *testing.T) {
 	peer.Heavy(t)
 	const bandwidth, memoryMax, partitions = 2_000_000, 64_000_000, 8
-	lan, wan := must(node.FreeAddress()), must(node.FreeAddress())
+	lan, wan := ports.Address(t), ports.Address(t)
 	link := startUplink(t, wan)
-	node.Start(t, node.Options{Listens: true, Flags: nodeFlags("listeners=PLAINTEXT://"+lan+",WAN://"+wan+",CONTROLLER://"+must(node.FreeAddress()),
+	node.Start(t, node.Options{Listens: true, Flags: nodeFlags("listeners=PLAINTEXT://"+lan+",WAN://"+wan+",CONTROLLER://"+ports.Address(t),
 		"advertised.listeners=PLAINTEXT://"+lan+",WAN://"+link.Addr().String(), "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,WAN:PLAINTEXT,CONTROLLER:PLAINTEXT",
 	)})
 	central := connect(t, lan)
@@ -122,7 +124,7 @@ func TestEdgeSite(t *testing.T) {
 		}
 	}
 	awaitSent := func(bytes int64) {
-		eventually(t, func() error {
+		wait.For(t, waitTimeout, func() error {
 			if sent := link.sent.Load(); sent < bytes {
 				return fmt.Errorf("%d of %d bytes were sent", sent, bytes)
 			}

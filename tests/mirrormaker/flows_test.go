@@ -14,6 +14,7 @@ import (
 
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // awaitExactCheckpoints commits offsets of partition 0 in a, and requires that a consumer of b reads the
@@ -24,7 +25,7 @@ func awaitExactCheckpoints(a, b *site, topic string, offsets ...int64) {
 	}
 	for _, offset := range offsets {
 		var translated int64
-		eventually(a.T, func() (err error) {
+		wait.For(a.T, waitTimeout, func() (err error) {
 			translated, err = b.checkpoint("A", fmt.Sprint("at-", offset), "A."+topic, offset)
 			return err
 		})
@@ -58,7 +59,7 @@ func TestActiveActive(t *testing.T) {
 		b.awaitRecords("A.orders", p, must(a.read("orders", p, 0)))
 	}
 	awaitExactCheckpoints(a, b, "orders", 0, 499, 500, 550, 601, 777, 1101, 1102, 1105, 1112)
-	eventually(t, func() error {
+	wait.For(t, waitTimeout, func() error {
 		offsets, _ := b.admin.FetchOffsets(t.Context(), "at-777") // an error leaves the offset unset
 		if got, _ := offsets.Lookup("A.orders", 0); got.At != must(b.checkpoint("A", "at-777", "A.orders", 777)) || got.Metadata != "of at-777" {
 			return fmt.Errorf("the group has the offset %+v in the target", got)
@@ -79,7 +80,7 @@ func TestActiveActive(t *testing.T) {
 		return nil
 	})
 	for s, want := range map[*site]string{a: "B.heartbeats B.orders heartbeats orders", b: "A.heartbeats A.orders heartbeats orders"} {
-		eventually(t, func() error {
+		wait.For(t, waitTimeout, func() error {
 			names := slices.DeleteFunc(must(s.admin.ListTopics(t.Context())).Names(), func(name string) bool { return strings.HasSuffix(name, ".internal") || name[0] == '_' })
 			if got := strings.Join(names, " "); got != want {
 				return fmt.Errorf("got the topics %s, want %s", got, want)
@@ -132,7 +133,7 @@ func TestLossesAreNeverSilent(t *testing.T) {
 	b.awaitRecords("A.healthy", 0, append(first["healthy"], second["healthy"]...))
 	b.awaitRecords("A.recreated", 0, first["recreated"])
 	b.awaitRecords("A.truncated", 0, nil)
-	eventually(t, func() error {
+	wait.For(t, waitTimeout, func() error {
 		status, err := mirrorinfo.Read(t.Context(), b.client, time.Now().UnixMilli())
 		if len(status) != 1 || status[0].State != mirrorinfo.Stopped || !strings.Contains(fmt.Sprint(status), "the source topic was recreated") {
 			return errors.Join(fmt.Errorf("the status omits the reason: %v", status), err)

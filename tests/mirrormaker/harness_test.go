@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -32,20 +33,6 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-// eventually polls until check succeeds.
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(50 * time.Millisecond) { // the poll interval
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
-}
-
 // site is a cluster with a client.
 type site struct {
 	*testing.T
@@ -55,11 +42,8 @@ type site struct {
 	admin   *kadm.Client
 }
 
-func nodeFlags(more ...string) (flags []string) {
-	for _, s := range append([]string{"group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=1000", "moldau.durability=os"}, more...) {
-		flags = append(flags, "--set", s)
-	}
-	return flags
+func nodeFlags(more ...string) []string {
+	return node.SetFlags(append([]string{"group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=1000", "moldau.durability=os"}, more...)...)
 }
 
 func startSite(t *testing.T, more ...string) *site {
@@ -120,7 +104,7 @@ func (s *site) transact(records []*kgo.Record, end kgo.TransactionEndTry) {
 	s.check(client.BeginTransaction())
 	s.check(client.ProduceSync(s.Context(), records...).FirstErr())
 	s.check(client.EndTransaction(s.Context(), end))
-	eventually(s.T, func() error { // the markers are written after the response
+	wait.For(s.T, waitTimeout, func() error { // the markers are written after the response
 		ending, err := s.admin.ListTransactions(s.Context(), nil, []string{"PrepareCommit", "PrepareAbort"})
 		if _, ok := ending["writer"]; ok {
 			return errors.New("the transaction is not complete")
@@ -166,7 +150,7 @@ func same(a, b *kgo.Record) bool {
 func (s *site) awaitRecords(topic string, partition int32, want []*kgo.Record) {
 	s.Helper()
 	var got []*kgo.Record
-	eventually(s.T, func() (err error) {
+	wait.For(s.T, waitTimeout, func() (err error) {
 		if got, err = s.read(topic, partition, 0); err == nil && len(got) < len(want) {
 			err = fmt.Errorf("%s-%d has %d of %d records", topic, partition, len(got), len(want))
 		}
@@ -243,7 +227,7 @@ func (p *process) output() string { return string(must(os.ReadFile(p.path))) }
 func (p *process) await(pattern string) string {
 	p.Helper()
 	var match []string
-	eventually(p.T, func() error {
+	wait.For(p.T, waitTimeout, func() error {
 		if match = regexp.MustCompile(pattern).FindStringSubmatch(p.output()); match == nil {
 			return fmt.Errorf("the output does not match %s", pattern)
 		}
@@ -256,7 +240,7 @@ func (p *process) await(pattern string) string {
 func (p *process) awaitMetric(pattern string) {
 	p.Helper()
 	url := p.await(`ready mirrormaker=(\S+)\n`)
-	eventually(p.T, func() error {
+	wait.For(p.T, waitTimeout, func() error {
 		resp := must(http.Get(url + "/metrics"))
 		defer resp.Body.Close()
 		if text := must(io.ReadAll(resp.Body)); !regexp.MustCompile(`(?m)^moldau_mirrormaker_` + pattern + `$`).Match(text) {

@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
+	"github.com/moldau/moldau/tests/framework"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 )
 
@@ -14,7 +16,9 @@ import (
 // Kafka, which is also the source of a second flow.
 func TestTakeOverFromMirrorMaker(t *testing.T) {
 	jars := kafkajvm.Connect(t)
-	address, _ := kafkajvm.StartServer(t, "PLAINTEXT", "group.min.session.timeout.ms=1000")
+	address := framework.StartKafka(t, framework.Config{Properties: []string{
+		"group.min.session.timeout.ms=1000",
+	}}).Address()
 	a, b := startSite(t), connect(t, address)
 	a.create("t", 4)
 	all := make([][]*kgo.Record, 4)
@@ -58,7 +62,7 @@ func TestTakeOverFromMirrorMaker(t *testing.T) {
 	a.awaitRecords("B.back", 0, must(b.read("back", 0, 0)))
 	offsets := []int64{1000, 1500, 2005, 2500, 3011}
 	awaitExactCheckpoints(a, b, "t", offsets...)
-	eventually(t, func() error {
+	wait.For(t, waitTimeout, func() error {
 		_, err := b.read("A.heartbeats", 0, 0)
 		if synced, _ := b.admin.FetchOffsets(t.Context(), "at-2500"); err == nil && len(synced) == 0 {
 			err = fmt.Errorf("the group has no offsets in the target")

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -22,6 +21,7 @@ import (
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/deploy/monitoring"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -60,7 +60,7 @@ func TestDashboardsShowSomething(t *testing.T) {
 	}
 	load(t, n.Kafka)
 	console := node.Service(t, "console", n.Kafka, "moldau.console.refresh.ms=200", "schema.registry.url=", "connect.url=")
-	dir, address := t.TempDir(), freeAddress(t)
+	dir, address := t.TempDir(), ports.Address(t)
 	config := fmt.Sprintf("global: {scrape_interval: 1s}\nscrape_configs:\n- job_name: moldau\n  static_configs: [{targets: [%q]}]\n- job_name: console\n  static_configs: [{targets: [%q]}]\n- job_name: connect\n  static_configs: [{targets: [%q]}]\n",
 		n.HTTP, strings.TrimPrefix(console, "http://"), strings.TrimPrefix(pipeline(t, n.Kafka), "http://"))
 	if err := os.WriteFile(filepath.Join(dir, "p.yml"), []byte(config), 0o600); err != nil {
@@ -149,14 +149,4 @@ func load(t *testing.T, brokers string) {
 		}
 	}()
 	t.Cleanup(func() { cancel(); <-ended; client.Close() })
-}
-
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -15,17 +17,17 @@ import (
 func TestGuards(t *testing.T) {
 	peer.Heavy(t)
 	c, nodes := &cluster{t: t}, map[int]*node.Node{}
-	controller := freeAddress(t)
+	controller := ports.Address(t)
 	for id := 1; id <= 4; id++ {
 		flags := []string{
 			"--node-id", fmt.Sprint(id), "--set", "allow.everyone.if.no.acl.found=true",
 			"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		}
 		flags = append(flags, map[int][]string{
-			1: {"--listen", freeAddress(t), "--controller-listen", controller},
-			2: {"--listen", freeAddress(t), "--controller-listen", freeAddress(t), "--join", controller},
-			3: {"--roles", "controller", "--controller-listen", freeAddress(t), "--join", controller},
-			4: {"--listen", freeAddress(t), "--join", controller},
+			1: {"--listen", ports.Address(t), "--controller-listen", controller},
+			2: {"--listen", ports.Address(t), "--controller-listen", ports.Address(t), "--join", controller},
+			3: {"--roles", "controller", "--controller-listen", ports.Address(t), "--join", controller},
+			4: {"--listen", ports.Address(t), "--join", controller},
 		}[id]...)
 		nodes[id] = node.Start(t, node.Options{Listens: true, Flags: flags})
 	}
@@ -95,7 +97,7 @@ func (c *cluster) keepRates(wildcards bool) {
 	}
 	c.moldau("canceled", "topic", "reassign", "--cancel")
 	for id, want := range map[string]int{"1": 1, "2": 0, "4": 0} {
-		c.eventually(time.Minute, func() error {
+		wait.For(c.t, time.Minute, func() error {
 			if out := c.moldau("", "config", "describe", "broker", id); strings.Count(out, "throttle") != want || strings.Count(out, rate) != want {
 				return fmt.Errorf("broker %s does not have the operator's rates:\n%s", id, out)
 			}

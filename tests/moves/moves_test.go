@@ -11,16 +11,18 @@ import (
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
+	"github.com/moldau/moldau/tests/framework"
 )
 
 func TestMoldau(t *testing.T) {
 	peer.Heavy(t)
-	exercise(moldauCluster(t))
+	exercise(newCluster(t, framework.StartMoldau))
 }
 
 func TestApacheKafka(t *testing.T) {
 	peer.Heavy(t)
-	exercise(kafkaCluster(t))
+	exercise(newCluster(t, framework.StartKafka))
 }
 
 // exercise runs every command that moves replicas while a producer writes.
@@ -38,7 +40,7 @@ func exercise(c *cluster) {
 // BenchmarkProducerLatency prints the ratio of the producer's p99 latency during each operation to
 // its p99 latency before. Run it once on a quiet host, with -benchtime 1x.
 func BenchmarkProducerLatency(b *testing.B) {
-	c := moldauCluster(b)
+	c := newCluster(b, framework.StartMoldau)
 	l := c.begin(240_000)
 	time.Sleep(5 * time.Second) // the disks write back the initial records
 	l.take()
@@ -55,24 +57,10 @@ func BenchmarkProducerLatency(b *testing.B) {
 	l.verify(c.seed)
 }
 
-// eventually repeats a check until it succeeds, because a broker can have old metadata for a moment.
-func (c *cluster) eventually(timeout time.Duration, check func() error) {
-	c.t.Helper()
-	for deadline := time.Now().Add(timeout); ; time.Sleep(500 * time.Millisecond) { // the interval of the poll
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			c.t.Fatal(err)
-		}
-	}
-}
-
 // await repeats a command until it prints want.
 func (c *cluster) await(want string, args ...string) {
 	c.t.Helper()
-	c.eventually(5*time.Minute, func() error {
+	wait.For(c.t, 5*time.Minute, func() error {
 		out, _ := c.command(args...).CombinedOutput() // a failure prints something else
 		if !strings.Contains(string(out), want) {
 			return fmt.Errorf("moldau %s: want %q in:\n%s", strings.Join(args, " "), want, out)
@@ -81,11 +69,9 @@ func (c *cluster) await(want string, args ...string) {
 	})
 }
 
-// begin starts three brokers and the load.
+// begin grows the cluster to three brokers, and starts the load.
 func (c *cluster) begin(records int) *load {
-	for id := 1; id <= 3; id++ {
-		c.start(id)
-	}
+	c.AddBrokers(2)
 	c.await("3 of 3 brokers in service", "cluster", "status")
 	c.moldau("", "topic", "create", topic, "-p", "12", "-r", "2")
 	c.moldau("completed 12 moves", "topic", "reassign", topic, "--replication-factor", "3")
@@ -115,8 +101,7 @@ func (c *cluster) count(id int32) (replicas, led int) {
 }
 
 func (c *cluster) grow(throttle string) {
-	c.start(4)
-	c.start(5)
+	c.AddBrokers(2)
 	c.await("5 of 5 brokers in service", "cluster", "status")
 	c.moldau("completed", "cluster", "rebalance", "--execute", "--throttle", throttle, "--disk-limit", "1")
 	for id := range int32(5) {
@@ -148,7 +133,7 @@ func (c *cluster) killAndResume() {
 		} else {
 			c.moldau("canceled 1 move", "topic", "reassign", "--cancel")
 		}
-		c.eventually(time.Minute, func() error {
+		wait.For(c.t, time.Minute, func() error {
 			if got := c.partitions()[0].Replicas; !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
 				return fmt.Errorf("replicas %v, want %v", got, want)
 			}
@@ -168,7 +153,7 @@ func (c *cluster) shrink(throttle string) {
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		var id int
 		if n, _ := fmt.Sscanf(lines.Text(), "stop node %d now", &id); n == 1 {
-			c.stop[id]()
+			c.Stop(id)
 		}
 		text = append(text, lines.Text())
 	}
@@ -179,13 +164,13 @@ func (c *cluster) shrink(throttle string) {
 }
 
 func (c *cluster) drainDisk(throttle string) {
-	out := c.moldau("is empty", "broker", "drain", "2", "--log-dir", c.dir(2, "b"), "--throttle", throttle)
+	out := c.moldau("is empty", "broker", "drain", "2", "--log-dir", c.Node(2).LogDirs[1], "--throttle", throttle)
 	var dirs []admin.LogDir
 	if err := json.Unmarshal([]byte(c.moldau("", "broker", "log-dirs", "2", "--format", "json")), &dirs); err != nil {
 		c.t.Fatal(err)
 	}
 	for _, d := range dirs {
-		if drained := d.Path == c.dir(2, "b"); drained != (len(d.Replicas) == 0) || strings.Contains(out, "nothing to move") {
+		if drained := d.Path == c.Node(2).LogDirs[1]; drained != (len(d.Replicas) == 0) || strings.Contains(out, "nothing to move") {
 			c.t.Fatalf("%s has %d replicas after:\n%s", d.Path, len(d.Replicas), out)
 		}
 	}
@@ -202,7 +187,7 @@ func (c *cluster) maintain() {
 		c.t.Fatalf("broker 3 leads %d of 12 partitions after its maintenance", led)
 	}
 	c.moldau("node 3 is safe to stop", "cluster", "safe-to-stop", "3", "--wait", "1m")
-	c.stop[3]()
+	c.Stop(3)
 	c.await("node 2 is not safe to stop", "cluster", "safe-to-stop", "2")
 	c.await("the metadata quorum would have 0 of 1 voters", "cluster", "safe-to-stop", "1")
 }
@@ -210,7 +195,7 @@ func (c *cluster) maintain() {
 func (c *cluster) checkNoThrottles() {
 	c.t.Helper()
 	for _, args := range [][]string{{"topic", "describe", topic}, {"config", "describe", "broker", "1"}, {"config", "describe", "broker", "2"}} {
-		c.eventually(time.Minute, func() error {
+		wait.For(c.t, time.Minute, func() error {
 			if out := c.moldau("", args...); strings.Contains(out, "throttled.r") || strings.Contains(out, "alter.log.dirs.io") || strings.Contains(out, "throttle.saved") {
 				return fmt.Errorf("a throttle is left:\n%s", out)
 			}

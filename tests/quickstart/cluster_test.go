@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +14,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -27,13 +28,7 @@ type cluster struct {
 	ended <-chan struct{}
 }
 
-const (
-	// clusterStartsMax is the maximum number of attempts with different ports.
-	clusterStartsMax = 5
-	// Ports are chosen below the ephemeral range.
-	clusterPortFirst, clusterPortCount = 12000, 20000
-	lastLineOfCluster                  = "Ctrl-C stops all nodes."
-)
+const lastLineOfCluster = "Ctrl-C stops all nodes."
 
 // makeCluster runs `make cluster` until it has printed all its instructions.
 func makeCluster(t *testing.T) *cluster {
@@ -43,20 +38,15 @@ func makeCluster(t *testing.T) *cluster {
 		t.Fatal(err)
 	}
 	program := peer.Program(t, "make")
-	for range clusterStartsMax {
-		c := &cluster{running: running{root: root, path: os.Getenv("PATH")}, data: filepath.Join(t.TempDir(), "cluster")}
-		c.cmd = exec.Command(program, "cluster", "DATA="+c.data, fmt.Sprint("BASE=", clusterPortFirst+rand.IntN(clusterPortCount)))
-		c.cmd.Dir = root
-		c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a shell also gives each job its own process group
-		if c.start(t) {
-			return c
-		}
-		if !strings.Contains(strings.Join(c.lines, "\n"), "address already in use") {
-			t.Fatalf("`make cluster` exited:\n%s", strings.Join(c.lines, "\n"))
-		}
+	base := ports.Base(t, 1, 2, 3, 101, 102, 103, 201, 202, 203) // see tools/cluster
+	c := &cluster{running: running{root: root, path: os.Getenv("PATH")}, data: filepath.Join(t.TempDir(), "cluster")}
+	c.cmd = exec.Command(program, "cluster", "DATA="+c.data, fmt.Sprint("BASE=", base))
+	c.cmd.Dir = root
+	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a shell also gives each job its own process group
+	if !c.start(t) {
+		t.Fatalf("`make cluster` exited:\n%s", strings.Join(c.lines, "\n"))
 	}
-	t.Fatal("no ports are free")
-	return nil
+	return c
 }
 
 // start reports whether all instructions were printed. If not, the job has exited.
@@ -121,15 +111,7 @@ func (c *cluster) shown(heading string) (commands []string) {
 // until repeats a command until its output contains text.
 func (c *cluster) until(t *testing.T, command, text string) {
 	t.Helper()
-	for end := time.Now().Add(waitTimeout); ; {
-		out := c.run(t, command)
-		if strings.Contains(out, text) {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%s never printed %q:\n%s", command, text, out)
-		}
-	}
+	wait.Contains(t, waitTimeout, text, func() string { return c.run(t, command) })
 }
 
 // `make cluster` starts three nodes. The commands that it prints to inspect the cluster, kill a

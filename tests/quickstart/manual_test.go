@@ -15,7 +15,7 @@ import (
 
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/tests/framework"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -164,11 +164,11 @@ const otherCluster = "127.0.0.1:39092"
 
 // startOtherCluster starts Apache Kafka for the migration guide if heavy tests run, and otherwise a node.
 func startOtherCluster(t *testing.T, page string) string {
+	start := framework.StartMoldau
 	if page == "migrate-from-kafka.md" && peer.HeavyEnabled() {
-		address, _ := kafkajvm.StartServer(t, "PLAINTEXT")
-		return address
+		start = framework.StartKafka
 	}
-	return node.Start(t, node.Options{Flags: []string{"--set", "group.initial.rebalance.delay.ms=0"}}).Kafka
+	return start(t, framework.Config{}).Address()
 }
 
 // postgresInstalled reports whether sdktest.Postgres will find a server binary.

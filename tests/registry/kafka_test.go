@@ -3,21 +3,18 @@ package registry
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	"github.com/moldau/moldau/tests/framework/kafkajvm"
+	"github.com/moldau/moldau/internal/testkit/wait"
+	"github.com/moldau/moldau/tests/framework"
 )
 
 const jaas = `org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="secret"`
@@ -25,56 +22,13 @@ const jaas = `org.apache.kafka.common.security.plain.PlainLoginModule required u
 // apacheKafka starts a Kafka node that requires authentication and returns its address.
 func apacheKafka(t *testing.T) string {
 	t.Helper()
-	jars := kafkajvm.Server(t)
-	dir := t.TempDir()
-	ports := freePorts(t)
-	properties := filepath.Join(dir, "s.properties")
-	text := strings.Join([]string{
-		"process.roles=broker,controller", "node.id=1", "controller.quorum.voters=1@" + ports[1], "controller.listener.names=CONTROLLER",
-		"listeners=SASL_PLAINTEXT://" + ports[0] + ",CONTROLLER://" + ports[1], "listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
-		"inter.broker.listener.name=SASL_PLAINTEXT", "sasl.mechanism.inter.broker.protocol=PLAIN", "sasl.enabled.mechanisms=PLAIN",
-		"listener.name.sasl_plaintext.plain.sasl.jaas.config=" + jaas + ` user_admin="secret" user_ann="a" user_bob="b" user_eve="e";`,
+	kafka := framework.StartKafka(t, framework.Config{SASL: true, Properties: []string{
+		"sasl.mechanism.inter.broker.protocol=PLAIN", "sasl.enabled.mechanisms=PLAIN",
+		"listener.name.plaintext.plain.sasl.jaas.config=" + jaas + ` user_admin="secret" user_ann="a" user_bob="b" user_eve="e";`,
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin;User:ANONYMOUS",
-		"log.dirs=" + filepath.Join(dir, "data"), "offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1",
-		"transaction.state.log.min.isr=1", "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
-	}, "\n")
-	if err := os.WriteFile(properties, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	jars.Run(t, "", "kafka.tools.StorageTool", "format", "-t", "4L6g3nShT-eMCtK--X86sw", "-c", properties)
-	cmd := jars.Command("kafka.Kafka", properties)
-	log, err := os.Create(filepath.Join(dir, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd.Stdout, cmd.Stderr = log, log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-		if text, err := os.ReadFile(log.Name()); t.Failed() && err == nil {
-			t.Logf("Apache Kafka:\n%s", text)
-		}
-		_ = log.Close()
-	})
-	allow(t, ports[0])
-	return ports[0]
-}
-
-// freePorts returns two unused addresses.
-func freePorts(t *testing.T) (addresses []string) {
-	t.Helper()
-	for range 2 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close() // hold both listeners, so that the ports differ
-		addresses = append(addresses, l.Addr().String())
-	}
-	return addresses
+	}})
+	allow(t, kafka.Address())
+	return kafka.Address()
 }
 
 // allow grants ann permission to write schemas, and bob permission to read them.
@@ -92,16 +46,8 @@ func allow(t *testing.T, broker string) {
 		"User:ann": {kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationDescribe}, "User:bob": {kmsg.ACLOperationRead},
 	} {
 		acl := kadm.NewACLs().Topics("_schemas").ResourcePatternType(kadm.ACLPatternLiteral).Operations(operations...).Allow(user).AllowHosts("*")
-		for {
-			results, err := adm.CreateACLs(ctx, acl)
-			if err == nil && results[0].Err == nil {
-				break
-			}
-			select {
-			case <-time.After(200 * time.Millisecond): // the broker is still starting
-			case <-ctx.Done():
-				t.Fatal(err, results)
-			}
+		if results, err := adm.CreateACLs(ctx, acl); err != nil || results[0].Err != nil {
+			t.Fatal(err, results)
 		}
 	}
 }
@@ -162,14 +108,15 @@ func TestOnApacheKafka(t *testing.T) {
 // eventually registers a schema, retrying while there is no leader, and returns its ID.
 func (i *instance) eventually(t *testing.T, user, path, body string) string {
 	t.Helper()
-	for until := time.Now().Add(waitTimeout); ; {
+	var id string
+	wait.For(t, waitTimeout, func() error {
 		status, response := i.request(t, user, "POST", path, body)
-		if status == http.StatusOK {
-			id, _, _ := strings.Cut(response, ",")
-			return id
+		id, _, _ = strings.Cut(response, ",")
+		err := wait.Expect(status == http.StatusOK, "%s: %d %s", path, status, response)
+		if err != nil && status < 500 {
+			return wait.Abort(err)
 		}
-		if time.Now().After(until) || status < 500 {
-			t.Fatalf("%s: %d %s", path, status, response)
-		}
-	}
+		return err
+	})
+	return id
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 	"github.com/moldau/moldau/tests/hostile"
 )
@@ -306,11 +307,7 @@ func TestFullDisk(t *testing.T) {
 	if err := os.Remove(hog); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(waitTimeout); produce() != 0; {
-		if time.Now().After(deadline) {
-			t.Fatal("produce still fails after space was freed")
-		}
-	}
+	wait.True(t, waitTimeout, "a successful produce after space was freed", func() bool { return produce() == 0 })
 	compare(t, w, id, acked)
 	if err := n.Stop(); err != nil {
 		t.Errorf("stop: %v", err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 	"github.com/moldau/moldau/tests/hostile"
 )
@@ -123,12 +124,11 @@ func metric(t *testing.T, n *node.Node, name string) float64 {
 func waitGoroutines(t *testing.T, n *node.Node, before int) {
 	t.Helper()
 	const spare = 10
-	deadline := time.Now().Add(waitTimeout)
-	now := 0
-	for time.Now().Before(deadline) {
-		if now = int(metric(t, n, "go_goroutines")); now <= before+spare {
-			return
-		}
+	err := wait.Every(waitTimeout, 50*time.Millisecond, func() error {
+		now := int(metric(t, n, "go_goroutines"))
+		return wait.Expect(now <= before+spare, "%d goroutines, %d before the attack", now, before)
+	})
+	if err != nil {
+		t.Errorf("%v:\n%.6000s", err, httpGet(t, "http://"+n.HTTP+"/debug/pprof/goroutine?debug=1"))
 	}
-	t.Errorf("%d goroutines, %d before the attack:\n%.6000s", now, before, httpGet(t, "http://"+n.HTTP+"/debug/pprof/goroutine?debug=1"))
 }

@@ -15,6 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/testkit/apachekafka"
+	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 	"github.com/moldau/moldau/tests/framework/node"
 )
@@ -284,13 +286,10 @@ func TestFormattedKafkaDirectoryIsRejected(t *testing.T) {
 	jars := kafkajvm.Server(t)
 	dir := t.TempDir()
 	data := filepath.Join(dir, "kafka")
-	properties := filepath.Join(dir, "s.properties")
-	text := fmt.Sprintf("process.roles=broker,controller\nnode.id=1\nlisteners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:1\n"+
-		"controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@127.0.0.1:1\nlog.dirs=%s\n", data)
-	if err := os.WriteFile(properties, []byte(text), 0o644); err != nil {
+	kafka := apachekafka.Node{ID: 1, Address: ports.Address(t), Controllers: []string{ports.Address(t)}, LogDirs: []string{data}}
+	if _, err := jars.Prepare(filepath.Join(dir, "s.properties"), kafka); err != nil {
 		t.Fatal(err)
 	}
-	jars.Run(t, "", "kafka.tools.StorageTool", "format", "-t", "4L6g3nShT-eMCtK--X86sw", "-c", properties)
 	before := tree(t, data)
 	err := node.Refused(t, node.Options{Data: data})
 	if err == nil || !strings.Contains(err.Error(), "Kafka") || !strings.Contains(err.Error(), data) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -74,17 +75,18 @@ func wrongStoresStopANode(t *testing.T, b Bucket, data string) {
 // runUntil repeats a moldau command line until its output contains want.
 func runUntil(ctx context.Context, t *testing.T, input, line, want string) {
 	t.Helper()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for last := ""; ; <-tick.C {
+	last := ""
+	err := wait.Until(ctx, func() error {
 		cmd := exec.CommandContext(ctx, node.Binary(t), strings.Fields(line)...)
 		cmd.Stdin = strings.NewReader(input)
 		out, err := cmd.CombinedOutput()
 		if err != nil {
-			t.Fatalf("moldau %s: %v: %s\nprevious output: %s", line, err, out, last)
+			return wait.Abort(fmt.Errorf("%w: %s", err, out))
 		}
-		if last = string(out); strings.Contains(last, want) {
-			return
-		}
+		last = string(out)
+		return wait.Expect(strings.Contains(last, want), "want %q", want)
+	})
+	if err != nil {
+		t.Fatalf("moldau %s: %v\nprevious output: %s", line, err, last)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -157,7 +158,7 @@ func TestServicesEnforceACLs(t *testing.T) {
 	} {
 		status, response := c.who.do(c.method, c.url, c.body)
 		if c.who == byToken && strings.TrimSpace(response) == "[]" { // this registry sees the other registry's writes with a delay
-			await(t, "the second registry has a subject", func() bool {
+			wait.True(t, waitTimeout, "the second registry has a subject", func() bool {
 				status, response = c.who.do(c.method, c.url, c.body)
 				return strings.TrimSpace(response) != "[]"
 			})

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
+	"github.com/moldau/moldau/tests/framework"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 	"github.com/moldau/moldau/tests/framework/node"
 )
@@ -60,7 +62,7 @@ func TestDocumentedDelegationTokens(t *testing.T) {
 		t.Errorf("the list must have the id and not the HMAC:\n%s", out)
 	}
 	sh.run("moldau token renew --user bob --for 1ms " + token.ID)
-	await(t, "the token expires before the controller removes it", func() bool {
+	wait.True(t, waitTimeout, "the token expires before the controller removes it", func() bool {
 		out, _ := sh.try(asToken + "alice topic list")
 		return strings.Contains(out, "the delegation token has expired")
 	})
@@ -71,7 +73,7 @@ func TestDocumentedDelegationTokens(t *testing.T) {
 	}
 	for principal, request := range map[string]string{"root": "CreateDelegationToken", "bob": "RenewDelegationToken", "alice": "SaslAuthenticate"} {
 		entry := fmt.Sprintf(`"principal":"User:%s","host":"127.0.0.1","request":"%s","resource":"DELEGATION_TOKEN","name":"%s"`, principal, request, token.ID)
-		await(t, "the audit log has "+entry, func() bool { return strings.Contains(sh.run("cat "+audit), entry) })
+		wait.True(t, waitTimeout, "the audit log has "+entry, func() bool { return strings.Contains(sh.run("cat "+audit), entry) })
 	}
 	if text := sh.run("cat "+audit) + n.Log(); strings.Contains(text, token.HMAC) || strings.Contains(text, "openssl-rand") {
 		t.Error("a log contains the HMAC or the secret key")
@@ -115,8 +117,9 @@ var tokenSteps = [][3]string{
 func TestDelegationTokenToolMatchesKafka(t *testing.T) {
 	peer.Heavy(t)
 	settings := []string{"delegation.token.secret.key=secret", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512"}
-	kafka, _ := kafkajvm.StartServer(t, "SASL_PLAINTEXT", append(settings, tokenSettings...)...)
-	theirs, ours := runTokenSteps(t, kafka), runTokenSteps(t, startWithTokens(t, settings...).Kafka)
+	config := framework.Config{SASL: true, Properties: append(settings, tokenSettings...)}
+	theirs := runTokenSteps(t, framework.StartKafka(t, config).Address())
+	ours := runTokenSteps(t, framework.StartMoldau(t, config).Address())
 	for i, step := range tokenSteps {
 		if ours[i] != theirs[i] {
 			t.Errorf("%s %s:\nMoldau: %s\nKafka:  %s", step[0], step[1], ours[i], theirs[i])
@@ -127,7 +130,7 @@ func TestDelegationTokenToolMatchesKafka(t *testing.T) {
 // runTokenSteps returns the result of each step without ids, HMACs and dates.
 func runTokenSteps(t *testing.T, address string) (results []string) {
 	jars, sh := kafkajvm.Tools(t), tokenTerminal(t, address)
-	await(t, "the ACLs are created", func() bool {
+	wait.True(t, waitTimeout, "the ACLs are created", func() bool {
 		_, err := sh.try("moldau acl add --allow bob --operation create-tokens --user-principal carol; moldau acl add --allow eve --operation describe-tokens --user-principal carol")
 		return err == nil
 	})

@@ -1,10 +1,12 @@
 package security
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/internal/security/kerberos/kdctest"
+	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -12,7 +14,7 @@ import (
 // names.
 func TestKafkaToolsWithKerberos(t *testing.T) {
 	t.Parallel()
-	k, port := kdctest.Start(t, "EXAMPLE.COM"), freePort(t)
+	k, port := kdctest.Start(t, "EXAMPLE.COM"), strconv.Itoa(ports.Number(t))
 	node.Start(t, kerberosNode(k, port, k.Add("kafka/localhost")))
 	const common = "security.protocol=SASL_PLAINTEXT\nsasl.kerberos.service.name=kafka\n"
 	login, topics := k.JAAS("alice", k.Add("alice")), "moldau kafka-topics --bootstrap-server localhost:"+port

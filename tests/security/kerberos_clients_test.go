@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/moldau/moldau/internal/security/kerberos/kdctest"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 	"github.com/moldau/moldau/tests/framework/node"
 )
@@ -38,7 +40,7 @@ var ticketCases = []struct{ cache, service, rejection string }{
 }
 
 func startKerberized(t *testing.T) kerberized {
-	k, port := kdctest.Start(t, "EXAMPLE.COM"), freePort(t)
+	k, port := kdctest.Start(t, "EXAMPLE.COM"), strconv.Itoa(ports.Number(t))
 	c := kerberized{kdc: k, sh: newTerminal(t, k.Env()...), address: "localhost:" + port, keytab: k.Add("alice", "+requires_preauth")}
 	c.Node = node.Start(t, kerberosNode(k, port, k.Add("kafka/localhost"), "connections.max.reauth.ms=3600000"))
 	k.Add("other/localhost")

@@ -8,12 +8,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/moldau/moldau/internal/security/kerberos/kdctest"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -107,15 +110,6 @@ func httpBody(t *testing.T, url string) string {
 	return string(body)
 }
 
-func freePort(t *testing.T) string {
-	address, err := node.FreeAddress()
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, port, _ := net.SplitHostPort(address)
-	return port
-}
-
 // Three nodes with their own principals authenticate to each other as the page describes.
 func TestDocumentedKerberos(t *testing.T) {
 	t.Parallel()
@@ -127,7 +121,7 @@ func TestDocumentedKerberos(t *testing.T) {
 	local := []string{"/etc/moldau/", sh.dir + "/", `"admin.keytab"`, `"` + sh.dir + `/admin.keytab"`}
 	for i := 1; i <= node.Nodes; i++ {
 		name, host := fmt.Sprintf("kafka%d.example.com", i), fmt.Sprint("127.0.0.", i)
-		local = append(local, name+":9092", host+":"+freePort(t), name+":9093", host+":"+freePort(t), name, host)
+		local = append(local, name+":9092", host+":"+strconv.Itoa(ports.Number(t)), name+":9093", host+":"+strconv.Itoa(ports.Number(t)), name, host)
 	}
 	here := strings.NewReplacer(local...)
 	blocks := pageBlocks(t, "configure-kerberos.md", 6)
@@ -151,7 +145,7 @@ func TestDocumentedKerberos(t *testing.T) {
 		out, _ := sh.try("moldau cluster status --command-config " + client)
 		return strings.Contains(out, "3 of 3 brokers")
 	}
-	await(t, "three brokers are in service", whole)
+	wait.True(t, waitTimeout, "three brokers are in service", whole)
 	sh.run(here.Replace(blocks[2] + blocks[5]))
 	if log := nodes[0].Log(); !strings.Contains(log, "keytab reloaded") {
 		t.Errorf("node 1 has not logged its new key:\n%s", log)
@@ -161,7 +155,7 @@ func TestDocumentedKerberos(t *testing.T) {
 	sh.run(here.Replace("kadmin.local ktremove -k /etc/moldau/kafka1.example.com.keytab kafka/kafka1.example.com old"))
 	nodes[0].Kill()
 	nodes[0] = node.Start(t, options[0])
-	await(t, "node 1 is in service again", whole)
+	wait.True(t, waitTimeout, "node 1 is in service again", whole)
 	sh.run("moldau topic create all -r 3 -p 3 --config min.insync.replicas=3 --command-config " + client + "; seq 30 | moldau produce all --command-config " + client + "\n# prints: produced 30 records")
 
 	k.Add("other/127.0.0.1")
@@ -193,10 +187,10 @@ func TestKerberosProblemsPreventStartup(t *testing.T) {
 	t.Parallel()
 	k := kdctest.Start(t, "EXAMPLE.COM")
 	for want, o := range map[string]node.Options{
-		"cannot read the keytab":                     kerberosNode(k, freePort(t), k.Path("missing")),
-		"has no key for kafka/localhost@EXAMPLE.COM": kerberosNode(k, freePort(t), k.Add("kafka/other")),
-		"is not a keytab":                            kerberosNode(k, freePort(t), k.Config),
-		"invalid rule":                               kerberosNode(k, freePort(t), k.Add("kafka/localhost"), "sasl.kerberos.principal.to.local.rules=RULE:x"),
+		"cannot read the keytab":                     kerberosNode(k, strconv.Itoa(ports.Number(t)), k.Path("missing")),
+		"has no key for kafka/localhost@EXAMPLE.COM": kerberosNode(k, strconv.Itoa(ports.Number(t)), k.Add("kafka/other")),
+		"is not a keytab":                            kerberosNode(k, strconv.Itoa(ports.Number(t)), k.Config),
+		"invalid rule":                               kerberosNode(k, strconv.Itoa(ports.Number(t)), k.Add("kafka/localhost"), "sasl.kerberos.principal.to.local.rules=RULE:x"),
 	} {
 		o.Data = t.TempDir()
 		if err := node.Refused(t, o); !strings.Contains(fmt.Sprint(err), want) {
@@ -208,7 +202,7 @@ func TestKerberosProblemsPreventStartup(t *testing.T) {
 // A service stores its state with Kerberos, and with a delegation token that was created with
 // Kerberos, as Spark and Flink create theirs.
 func TestServiceWithKerberosAndToken(t *testing.T) {
-	k, port := kdctest.Start(t, "EXAMPLE.COM"), freePort(t)
+	k, port := kdctest.Start(t, "EXAMPLE.COM"), strconv.Itoa(ports.Number(t))
 	node.Start(t, kerberosNode(k, port, k.Add("kafka/localhost"), "sasl.enabled.mechanisms=GSSAPI,SCRAM-SHA-512", "delegation.token.secret.key=secret"))
 	t.Setenv("KRB5_CONFIG", k.Config)
 	alice := k.Add("alice")

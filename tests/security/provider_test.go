@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/tests/framework"
 )
 
 // oauthServer is the npm package and version of the OAuth provider.
@@ -19,17 +19,7 @@ const oauthServer = "oauth2-mock-server@9.4.0"
 // provider is installed once into the repository's bin/peers directory.
 func startProvider(t *testing.T) string {
 	t.Helper()
-	root, err := node.Root()
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := filepath.Join(root, "bin", "peers", "oauth")
-	if _, err := os.Stat(filepath.Join(dir, "node_modules", "oauth2-mock-server")); err != nil {
-		cmd := exec.Command(peer.Program(t, "npm"), "install", "--prefix", dir, "--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline", oauthServer)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			peer.Skip(t, "oauth2-mock-server", string(out))
-		}
-	}
+	dir := framework.NPM(t, "oauth", oauthServer)
 	cmd := exec.Command(peer.Program(t, "node"), filepath.Join("testdata", "provider.mjs"), dir+"/")
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()

@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -120,10 +122,7 @@ func TestRollingMigrationToTLS(t *testing.T) {
 	var own [node.Nodes + 1]*strings.Replacer
 	var over []string // the second listeners
 	for id := int32(1); id <= node.Nodes; id++ {
-		address, err := node.FreeAddress()
-		if err != nil {
-			t.Fatal(err)
-		}
+		address := ports.Address(t)
 		over = append(over, address)
 		own[id] = strings.NewReplacer("0.0.0.0:9092", c.Node(id).Kafka, "0.0.0.0:9093", c.Node(id).Controller, "0.0.0.0:9094", address,
 			"certs/node1", fmt.Sprintf("%s/certs/node%d", dir, id), "certs/ca", dir+"/certs/ca")
@@ -147,7 +146,7 @@ func TestRollingMigrationToTLS(t *testing.T) {
 			if err := c.Restart(id); err != nil {
 				t.Fatalf("%s, node %d: %v", round, id, err)
 			}
-			await(t, "all replicas are in sync", func() bool { return inSync(t, by()) })
+			wait.True(t, waitTimeout, "all replicas are in sync", func() bool { return inSync(t, by()) })
 		}
 	}
 	open := []kgo.Opt{kgo.SeedBrokers(c.Kafka()...)}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -146,7 +147,7 @@ func TestEveryRoute(t *testing.T) {
 	}
 	defer client.Close()
 	for _, kind := range []string{"registry", "connect"} {
-		await(t, "the cluster confirms the address of "+kind, func() bool {
+		wait.True(t, waitTimeout, "the cluster confirms the address of "+kind, func() bool {
 			return admin.LocalService(t.Context(), client, []string{s.node.Kafka}, kind) == s.urls[kind]
 		})
 	}
@@ -171,7 +172,7 @@ func TestEveryRoute(t *testing.T) {
 		`"User:root","host":"127.0.0.1","request":"connect POST /connectors","resource":"Connector","name":"second","allowed":true`,
 		`"User:bob","host":"127.0.0.1","request":"connect DELETE /connectors/{name}","resource":"Connector","name":"orders","allowed":false`,
 	} {
-		await(t, "the audit log has "+want, func() bool { return strings.Contains(s.auditLog(), want) })
+		wait.True(t, waitTimeout, "the audit log has "+want, func() bool { return strings.Contains(s.auditLog(), want) })
 	}
 
 	s.moldau("acl", "add", "--allow", "bob", "--operation", "describe", "--cluster")
@@ -179,7 +180,7 @@ func TestEveryRoute(t *testing.T) {
 		status, _ := s.call("bob", "POST", s.urls["balancer"]+"/kafkacruisecontrol/rebalance?skip_hard_goal_check=true"+query, "")
 		return status
 	}
-	await(t, "bob sees a plan", func() bool { return rebalance("") == http.StatusOK })
+	wait.True(t, waitTimeout, "bob sees a plan", func() bool { return rebalance("") == http.StatusOK })
 	if status := rebalance("&dryrun=false"); status != http.StatusForbidden {
 		t.Errorf("executing a plan without the Alter permission got status %d", status)
 	}
@@ -189,7 +190,7 @@ func TestEveryRoute(t *testing.T) {
 		status, _ := s.call("bob", "POST", s.urls["console"]+"/api/clusters/-/topics/payroll/records", `{"value":"tea"}`)
 		return status
 	}
-	await(t, "bob writes a record", func() bool { return write() == http.StatusOK })
+	wait.True(t, waitTimeout, "bob writes a record", func() bool { return write() == http.StatusOK })
 	s.setUser("bob", "another password")
 	if status := write(); status != http.StatusUnauthorized {
 		t.Errorf("a write with the previous password got status %d", status)

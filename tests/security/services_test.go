@@ -12,21 +12,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // waitTimeout limits the wait for an asynchronous event.
 const waitTimeout = 90 * time.Second
-
-// await polls until f returns true.
-func await(t testing.TB, what string, f func() bool) {
-	t.Helper()
-	for began := time.Now(); !f(); time.Sleep(50 * time.Millisecond) {
-		if time.Since(began) > waitTimeout {
-			t.Fatalf("%s: not after %s", what, waitTimeout)
-		}
-	}
-}
 
 // A service that runs inside a node with authentication and ACLs needs no configuration. It has its
 // own user, and its callers have the same permissions as on the cluster. The audit log is written
@@ -60,7 +51,7 @@ func TestServicesOfASecuredNode(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	ready, url := regexp.MustCompile(`registry: .*msg=ready url=(\S+)`), ""
-	await(t, "the registry is ready", func() bool {
+	wait.True(t, waitTimeout, "the registry is ready", func() bool {
 		if found := ready.FindStringSubmatch(n.Log()); found != nil {
 			url = found[1]
 		}
@@ -84,14 +75,14 @@ func TestServicesOfASecuredNode(t *testing.T) {
 		return resp.StatusCode
 	}
 	const schema = `{"schema":"\"string\""}`
-	await(t, "alice registers a schema", func() bool { return ask(http.MethodPost, "/subjects/s/versions", "alice", schema) == http.StatusOK })
+	wait.True(t, waitTimeout, "alice registers a schema", func() bool { return ask(http.MethodPost, "/subjects/s/versions", "alice", schema) == http.StatusOK })
 	for user, want := range map[string]int{"": http.StatusUnauthorized, "bob": http.StatusForbidden, "alice": http.StatusOK} {
 		if got := ask(http.MethodGet, "/subjects", user, ""); got != want {
 			t.Errorf("%q got status %d, want %d", user, got, want)
 		}
 	}
 	out := ""
-	await(t, "the audit is in its topic", func() bool {
+	wait.True(t, waitTimeout, "the audit is in its topic", func() bool {
 		var err error
 		out, err = moldau("audit", "verify", "--topic", "audit")
 		return err == nil && strings.HasPrefix(out, "node 1: ")

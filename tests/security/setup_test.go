@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -40,10 +42,7 @@ func TestDocumentedSingleServer(t *testing.T) {
 		t.Fatalf("the page has %d blocks, want commands, settings and commands", len(blocks))
 	}
 	dir := t.TempDir()
-	clients, err := node.FreeAddress()
-	if err != nil {
-		t.Fatal(err)
-	}
+	clients := ports.Address(t)
 	here := strings.NewReplacer("0.0.0.0:9092", clients, "kafka.example.com:9092", clients, "kafka.example.com", "127.0.0.1", "127.0.0.1:9093", "127.0.0.1:0", "=certs/", "="+dir+"/certs/")
 	shell := func(script, stdin string) string {
 		t.Helper()
@@ -95,10 +94,7 @@ func newPageCluster(t *testing.T) *pageCluster {
 	pairs := []string{"kafka$i.example.com", "127.0.0.1", "=certs/", "=" + c.dir + "/certs/", "/etc/kafka/", c.dir + "/certs/", "/var/log/moldau/", c.dir + "/"}
 	for i := range node.Nodes {
 		for _, port := range []int{9093, 9092} {
-			address, err := node.FreeAddress()
-			if err != nil {
-				t.Fatal(err)
-			}
+			address := ports.Address(t)
 			pairs, c.clients[i] = append(pairs, fmt.Sprintf("kafka%d.example.com:%d", i+1, port), address), address
 		}
 	}
@@ -147,7 +143,7 @@ func (c *pageCluster) start(settings string, flags ...string) {
 func (c *pageCluster) serves(variables string) {
 	c.t.Helper()
 	login := "export " + variables + "\n"
-	await(c.t, "three brokers are in service", func() bool { return strings.Contains(c.shell(login+"moldau cluster status"), "3 of 3 brokers") })
+	wait.True(c.t, waitTimeout, "three brokers are in service", func() bool { return strings.Contains(c.shell(login+"moldau cluster status"), "3 of 3 brokers") })
 	if out := c.shell(login + "moldau topic create t -r 3; echo tea | moldau produce t"); !strings.Contains(out, "produced 1 record") {
 		c.t.Error(out)
 	}
@@ -170,7 +166,7 @@ func TestDocumentedMutualTLS(t *testing.T) {
 		for name in kafka1 kafka2 kafka3 kafka-admin; do moldau cert issue $name --host 127.0.0.1; mv certs/$name.pem certs/$name.p12; done`)
 	c.start(blocks[0])
 	c.serves("MOLDAU_COMMAND_CONFIG=" + c.file("client.properties", blocks[1]))
-	await(t, "the audit log names the topic's creator", func() bool {
+	wait.True(t, waitTimeout, "the audit log names the topic's creator", func() bool {
 		return strings.Contains(c.shell("cat audit?.jsonl"), `"principal":"User:kafka-admin","host":"127.0.0.1","request":"CreateTopics"`)
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // The shell, the console and psql act as their user.
@@ -24,7 +25,7 @@ func TestSQLClientsHaveTheirUsersACLs(t *testing.T) {
 		s.moldau("sql", "--sql", s.urls["sql"], "-e", "CREATE STREAM "+name+" (v STRING) WITH (KAFKA_TOPIC='"+name+"', VALUE_FORMAT='JSON', PARTITIONS=1); INSERT INTO "+name+" VALUES ('tea');")
 	}
 	s.moldau("acl", "add", "--allow", "bob", "--operation", "read", "--topic", "orders")
-	await(t, "bob reads orders", func() bool { return psql("bob", passwordOf("bob"), "SELECT * FROM orders") == "tea\n" })
+	wait.True(t, waitTimeout, "bob reads orders", func() bool { return psql("bob", passwordOf("bob"), "SELECT * FROM orders") == "tea\n" })
 	shell, _ := s.run([]string{"MOLDAU_USER=bob", "MOLDAU_PASSWORD=" + passwordOf("bob")}, "sql", "--sql", s.urls["sql"], "-e", "SELECT * FROM payroll")
 	_, console := s.call("bob", "POST", s.urls["console"]+"/api/clusters/-/sql", `{"ksql":"SELECT * FROM payroll"}`)
 	for _, c := range [][2]string{
@@ -39,7 +40,7 @@ func TestSQLClientsHaveTheirUsersACLs(t *testing.T) {
 			t.Errorf("got %q, want %q", c[0], c[1])
 		}
 	}
-	await(t, "the audit log has the denial", func() bool {
+	wait.True(t, waitTimeout, "the audit log has the denial", func() bool {
 		return strings.Contains(s.auditLog(), `"User:bob","host":"127.0.0.1","request":"sql postgres","allowed":false`)
 	})
 }

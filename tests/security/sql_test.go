@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // The caller's ACLs decide what a SQL statement may read and write, although the service's own user
@@ -78,7 +80,7 @@ func TestSQLStatements(t *testing.T) {
 	if status, response := send("root", "CREATE STREAM merged AS SELECT n FROM texts UNION ALL SELECT pay FROM payroll;"); status != http.StatusBadRequest || !strings.Contains(response, "DEAD_LETTER_TOPIC") {
 		t.Errorf("a query with the dead-letter topic of one source: got %d %s", status, response)
 	}
-	await(t, "the audit log has the denied statement", func() bool {
+	wait.True(t, waitTimeout, "the audit log has the denied statement", func() bool {
 		return strings.Contains(s.auditLog(), `"User:bob","host":"127.0.0.1","request":"sql POST /ksql","resource":"SQL","name":"drop table SUMS","allowed":false`)
 	})
 }

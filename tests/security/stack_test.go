@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -61,7 +62,7 @@ func (s *stack) start(nodeSettings string, serviceSettings map[string]string) {
 	s.setUser("bob", passwordOf("bob"))
 	for name := range s.urls {
 		ready := regexp.MustCompile(name + `: .*msg=ready url=(\S+)`)
-		await(s.t, name+" is ready", func() bool {
+		wait.True(s.t, waitTimeout, name+" is ready", func() bool {
 			if found := ready.FindStringSubmatch(s.node.Log()); found != nil {
 				s.urls[name] = found[1]
 			}
@@ -120,7 +121,7 @@ func (s *stack) call(user, method, url, body string) (status int, response strin
 func (s *stack) eventually(method, url, body, want string) {
 	s.t.Helper()
 	last := ""
-	await(s.t, method+" "+url, func() bool {
+	wait.True(s.t, waitTimeout, method+" "+url, func() bool {
 		status, response := s.call("root", method, url, body)
 		if status >= http.StatusBadRequest && response != last {
 			last = response

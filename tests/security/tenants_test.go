@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -79,7 +80,7 @@ func (n sharedNode) client(user string, opts ...kgo.Opt) *kgo.Client {
 
 // awaitMetric waits until the node exports a line that matches pattern.
 func (n sharedNode) awaitMetric(pattern string) {
-	await(n.t, pattern, func() bool {
+	wait.True(n.t, waitTimeout, pattern, func() bool {
 		resp, err := http.Get("http://" + n.HTTP + "/metrics")
 		if err != nil {
 			n.t.Fatal(err)
@@ -176,7 +177,7 @@ func TestTenantStorageLimit(t *testing.T) {
 	if deleted, err := kadm.NewClient(producer).DeleteRecords(t.Context(), firstThree); err != nil || deleted.Error() != nil {
 		t.Fatal(err, deleted.Error())
 	}
-	await(t, "the tenant can write again", func() bool { return write() == nil })
+	wait.True(t, waitTimeout, "the tenant can write again", func() bool { return write() == nil })
 }
 
 // A request above the produce rate reaches the log in several steps. Every batch must be stored.
@@ -223,11 +224,11 @@ func TestTenantStorageLimitHoldsDeadLetters(t *testing.T) {
 	if err := n.client("root").ProduceSync(t.Context(), &kgo.Record{Topic: "jobs"}, &kgo.Record{Topic: "dlq.jobs"}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the tenant is full", func() bool { return strings.Contains(n.succeeds("root", "tenant usage dlq"), "(full)") })
+	wait.True(t, waitTimeout, "the tenant is full", func() bool { return strings.Contains(n.succeeds("root", "tenant usage dlq"), "(full)") })
 	n.succeeds("root", "consume jobs --share --group workers -n 1 --ack reject")
-	await(t, "the log names the limit", func() bool { return strings.Contains(n.Log(), "tenant dlq has reached its storage limit") })
+	wait.True(t, waitTimeout, "the log names the limit", func() bool { return strings.Contains(n.Log(), "tenant dlq has reached its storage limit") })
 	n.succeeds("root", "tenant update dlq --max-bytes none")
-	await(t, "the dead letter is written", func() bool { return strings.Contains(n.Log(), "dead-letters-resumed") })
+	wait.True(t, waitTimeout, "the dead letter is written", func() bool { return strings.Contains(n.Log(), "dead-letters-resumed") })
 }
 
 func TestTenantConnectionLimit(t *testing.T) {
@@ -246,11 +247,11 @@ func TestTenantConnectionLimit(t *testing.T) {
 	if err := ping(n.client("bob")); err != nil {
 		t.Errorf("another user: %v", err)
 	}
-	await(t, "the log names the limit", func() bool { return strings.Contains(n.Log(), "tenant pay has reached its limit of connections") })
+	wait.True(t, waitTimeout, "the log names the limit", func() bool { return strings.Contains(n.Log(), "tenant pay has reached its limit of connections") })
 	n.awaitMetric(`moldau_tenant_connections{tenant="pay"} 2`)
 	n.awaitMetric(`moldau_tenant_rejected_connections_total{tenant="pay"} [1-9]`)
 	first.Close()
-	await(t, "a closed connection makes room", func() bool { return ping(third) == nil })
+	wait.True(t, waitTimeout, "a closed connection makes room", func() bool { return ping(third) == nil })
 }
 
 // Members manage the subjects of their tenant, and cannot reach any other.
@@ -263,7 +264,7 @@ func TestTenantSubjects(t *testing.T) {
 	n := startSharedNode(t, "--with", "registry="+properties)
 	n.succeeds("root", "tenant create pay --member alice")
 	var ready []string
-	await(t, "the registry is ready", func() bool {
+	wait.True(t, waitTimeout, "the registry is ready", func() bool {
 		ready = regexp.MustCompile(`registry: .*msg=ready url=(\S+)`).FindStringSubmatch(n.Log())
 		return ready != nil
 	})

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -51,14 +52,11 @@ func run(t testing.TB, s *node.ServiceProcess, statements string) string {
 func awaitRows(t testing.TB, s *node.ServiceProcess, query string, want ...string) {
 	t.Helper()
 	slices.Sort(want)
-	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) { // the polling interval
+	wait.For(t, waitTimeout, func() error {
 		text, err := post(s.URL+"/query-stream", query)
 		got := strings.Split(strings.TrimSpace(text), "\n")[1:]
-		if slices.Sort(got); err == nil && slices.Equal(got, want) {
-			return
-		}
-		if time.Since(began) > waitTimeout {
-			t.Fatalf("%s returns %v and the error %v, want %v", query, got, err, want)
-		}
-	}
+		slices.Sort(got)
+		ok := err == nil && slices.Equal(got, want)
+		return wait.Expect(ok, "%s returns %v and the error %v, want %v", query, got, err, want)
+	})
 }

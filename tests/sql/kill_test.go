@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -110,17 +111,16 @@ func produce(t *testing.T, cluster *node.Cluster) (stop func() int64) {
 // awaitProgress waits until a server returns all rows of a table twice, with different counts.
 func awaitProgress(t *testing.T, s *node.ServiceProcess) {
 	t.Helper()
-	for began, first := time.Now(), ""; ; time.Sleep(100 * time.Millisecond) { // the polling interval
+	first := ""
+	wait.For(t, waitTimeout, func() error {
 		text, err := post(s.URL+"/query-stream", "SELECT n FROM sums;")
 		_, rows, _ := strings.Cut(text, "\n")
 		if err == nil && !strings.Contains(rows, "error") && rows != "" {
 			if first != "" && rows != first {
-				return
+				return nil
 			}
 			first = rows
 		}
-		if time.Since(began) > waitTimeout {
-			t.Fatalf("the table does not change: %s, %v", text, err)
-		}
-	}
+		return fmt.Errorf("the table does not change: %s, %v", text, err)
+	})
 }

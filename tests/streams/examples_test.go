@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -71,10 +72,7 @@ type example struct {
 }
 
 func run(t *testing.T, program, brokers string) *example {
-	address, err := node.FreeAddress()
-	if err != nil {
-		t.Fatal(err)
-	}
+	address := ports.Address(t)
 	var log bytes.Buffer
 	cmd := exec.Command(program, "-b", brokers, "-listen", address)
 	cmd.Stderr = &log

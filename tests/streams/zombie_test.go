@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/streams"
 	"github.com/moldau/moldau/streams/disk"
 	"github.com/moldau/moldau/tests/framework/node"
@@ -183,14 +184,17 @@ func (c *counted) read() {
 // awaitCommit waits until the application has committed all records that were sent.
 func (c *counted) awaitCommit() {
 	c.t.Helper()
-	ticks := time.NewTicker(20 * time.Millisecond)
-	defer ticks.Stop()
-	for done := int64(0); done < c.sent; <-ticks.C {
+	var done int64
+	err := wait.Until(c.ctx, func() error {
 		offsets, err := kadm.NewClient(c.cl).FetchOffsets(c.ctx, "counting")
 		if err != nil {
-			c.t.Fatalf("%d of %d records were committed: %v", done, c.sent, err)
+			return wait.Abort(err)
 		}
 		done = 0
 		offsets.Each(func(o kadm.OffsetResponse) { done += max(0, o.At) })
+		return wait.Expect(done >= c.sent, "the group lags")
+	})
+	if err != nil {
+		c.t.Fatalf("%d of %d records were committed: %v", done, c.sent, err)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
 func writeFile(t *testing.T, path, text string) string {
@@ -28,7 +30,7 @@ func MosquittoProgram(t *testing.T, name string) string {
 // arguments are more lines of mosquitto.conf.
 func Mosquitto(t *testing.T, lines ...string) *Server {
 	t.Helper()
-	program, dir, at := MosquittoProgram(t, "mosquitto"), t.TempDir(), port(t)
+	program, dir, at := MosquittoProgram(t, "mosquitto"), t.TempDir(), ports.Number(t)
 	config := writeFile(t, filepath.Join(dir, "mosquitto.conf"), strings.Join(append([]string{
 		"user root", "persistence true", "persistence_location " + dir + "/", "max_queued_messages 0", "allow_anonymous true", "set_tcp_nodelay true", "log_dest none",
 		"listener " + strconv.Itoa(at) + " 127.0.0.1",
@@ -47,10 +49,10 @@ func RedisCLI(t *testing.T) string {
 // port.
 func Redis(t *testing.T, options ...string) *Server {
 	t.Helper()
-	program, dir, at := need(t, "/usr/local/lib/devices/bin/redis-server", "/usr/bin/redis-server"), t.TempDir(), port(t)
+	program, dir, at := need(t, "/usr/local/lib/devices/bin/redis-server", "/usr/bin/redis-server"), t.TempDir(), ports.Number(t)
 	args := []string{"--port", strconv.Itoa(at), "--bind", "127.0.0.1", "--dir", dir, "--save", "", "--appendonly", "yes"}
 	for _, option := range options {
-		args = append(args, strings.NewReplacer("{port}", strconv.Itoa(at), "{free}", strconv.Itoa(port(t))).Replace(option))
+		args = append(args, strings.NewReplacer("{port}", strconv.Itoa(at), "{free}", strconv.Itoa(ports.Number(t))).Replace(option))
 	}
 	return serve(t, at, dir, func() *exec.Cmd { return exec.Command(program, args...) }, syscall.SIGKILL, nil)
 }
@@ -77,7 +79,7 @@ public class Catalog {
 func IcebergCatalog(t *testing.T) *Server {
 	t.Helper()
 	jars, java := filepath.Dir(need(t, "/usr/local/lib/iceberg-catalog/iceberg-core-*.jar")), need(t, "/usr/bin/java", "/usr/local/bin/java")
-	dir, at := t.TempDir(), port(t)
+	dir, at := t.TempDir(), ports.Number(t)
 	source := writeFile(t, filepath.Join(dir, "Catalog.java"), catalogSource)
 	return serve(t, at, dir, func() *exec.Cmd {
 		return exec.Command(java, "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", jars+"/*", source, strconv.Itoa(at), "file://"+dir)

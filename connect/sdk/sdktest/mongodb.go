@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
+
+	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
 // MongoDB starts a MongoDB server that accepts the commands for injecting faults. The variable MONGOD
@@ -27,7 +29,7 @@ func MongoRouter(t *testing.T, configServers string) *Server {
 func startMongo(t *testing.T, name, dir string, options []string) *Server {
 	t.Helper()
 	daemon := need(t, filepath.Join(filepath.Dir(cmp.Or(os.Getenv("MONGOD"), "/usr/local/lib/mongodb/bin/mongod")), name))
-	at := port(t)
+	at := ports.Number(t)
 	return serve(t, at, dir, func() *exec.Cmd {
 		return exec.Command(daemon, append([]string{
 			"--port", strconv.Itoa(at), "--bind_ip", "127.0.0.1", "--nounixsocket", "--quiet",

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
+
+	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
 // MariaDB starts a MariaDB server. The user "test" has the password "secret" and all privileges.
@@ -27,7 +29,7 @@ func MariaDBWithBinlog(t *testing.T, options ...string) *Server {
 func startMariaDB(t *testing.T, options ...string) *Server {
 	t.Helper()
 	daemon := need(t, "/usr/sbin/mariadbd", "/usr/sbin/mysqld")
-	dir, at := sharedDir(t), port(t)
+	dir, at := sharedDir(t), ports.Number(t)
 	run(t, as(t, "mysql", dir, exec.Command(need(t, "/usr/bin/mariadb-install-db"), "--no-defaults", "--datadir="+dir, "--auth-root-authentication-method=normal", "--skip-test-db")))
 	setup := mysqlSetup(t, dir)
 	return serve(t, at, dir, func() *exec.Cmd {
@@ -60,7 +62,7 @@ func MySQLWithBinlog(t *testing.T, options ...string) *Server {
 
 func startMySQL(t *testing.T, daemon string, options ...string) *Server {
 	t.Helper()
-	dir, at := sharedDir(t), port(t)
+	dir, at := sharedDir(t), ports.Number(t)
 	common := []string{"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--innodb-flush-method=nosync", "--performance-schema=OFF", "--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=OFF"}
 	run(t, as(t, "nobody", dir, exec.Command(daemon, append(common, "--initialize-insecure")...)))
 	return serve(t, at, dir, func() *exec.Cmd {

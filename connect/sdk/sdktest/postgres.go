@@ -3,7 +3,6 @@ package sdktest
 import (
 	"bytes"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"os/user"
@@ -12,6 +11,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // Server is a server process that a test has started.
@@ -20,17 +22,6 @@ type Server struct {
 	Dir  string
 	// Stop stops the server. Start restarts it with the same data.
 	Stop, Start func()
-}
-
-// port returns a free TCP port.
-func port(t *testing.T) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
 }
 
 // need returns the path of a binary, or skips the test if it is missing. If REQUIRE_PEERS is set,
@@ -96,15 +87,15 @@ const startTime = 4 * time.Minute
 // await waits until a server accepts connections.
 func await(t *testing.T, port int, ready func() bool, out *bytes.Buffer) {
 	t.Helper()
-	for began := time.Now(); time.Since(began) < startTime; time.Sleep(20 * time.Millisecond) { // the polling interval
-		if c, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
-			_ = c.Close() // only a probe
-			if ready == nil || ready() {
-				return
-			}
+	err := wait.Every(startTime, 20*time.Millisecond, func() error {
+		if err := ports.Probe(fmt.Sprint("127.0.0.1:", port)); err != nil {
+			return err
 		}
+		return wait.Expect(ready == nil || ready(), "it listens, but is not ready")
+	})
+	if err != nil {
+		t.Fatalf("the server did not start %v\n%s", err, out)
 	}
-	t.Fatalf("the server did not start:\n%s", out)
 }
 
 // serve runs a server until the test ends.
@@ -149,7 +140,7 @@ func PostgresVersion(t *testing.T, major int) *Server {
 func startPostgres(t *testing.T, binary string) *Server {
 	t.Helper()
 	bin := filepath.Dir(binary)
-	dir, at := sharedDir(t), port(t)
+	dir, at := sharedDir(t), ports.Number(t)
 	run(t, as(t, "postgres", dir, exec.Command(filepath.Join(bin, "initdb"), "-D", dir, "-U", "postgres", "-A", "trust", "--no-sync", "-E", "UTF8", "--locale=C.UTF-8")))
 	return serve(t, at, dir, func() *exec.Cmd {
 		return as(t, "postgres", dir, exec.Command(filepath.Join(bin, "postgres"), "-D", dir, "-p", strconv.Itoa(at), "-h", "127.0.0.1", "-k", "",
@@ -171,7 +162,7 @@ func OpenSearch(t *testing.T) *Server {
 	}
 	archive := need(t, home+"/.m2/repository/org/opensearch/distribution/integ-test-zip/opensearch/*/opensearch-*.zip")
 	java := need(t, "/usr/lib/jvm/temurin-2*/bin/java", "/usr/lib/jvm/*/bin/java")
-	dir, at, inner := sharedDir(t), port(t), port(t)
+	dir, at, inner := sharedDir(t), ports.Number(t), ports.Number(t)
 	run(t, exec.Command("unzip", "-q", archive, "*/lib/*.jar", "*/agent/*bootstrap*.jar", "*/config/*", "*/modules/transport-netty4/*", "-x", "*/lib/tools/*", "-d", dir))
 	root, err := filepath.Glob(dir + "/opensearch-*")
 	if err != nil || len(root) != 1 {

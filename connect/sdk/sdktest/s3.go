@@ -17,6 +17,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
 // MinIO starts a MinIO server that has no buckets. The access key is "test" and the secret key is
@@ -27,7 +29,7 @@ func MinIO(t *testing.T) *Server {
 		t.Skip("MinIO is installed from conda-forge, and micromamba is not available")
 	}
 	program := need(t, "/usr/local/lib/minio/bin/minio", "/usr/local/bin/minio", "/usr/bin/minio")
-	dir, at, console := sharedDir(t), port(t), port(t)
+	dir, at, console := sharedDir(t), ports.Number(t), ports.Number(t)
 	return serve(t, at, dir, func() *exec.Cmd {
 		c := exec.Command(program, "server", "--quiet", "--address", "127.0.0.1:"+strconv.Itoa(at), "--console-address", "127.0.0.1:"+strconv.Itoa(console), dir)
 		c.Env = append(os.Environ(), "HOME="+dir, "MINIO_ROOT_USER=test", "MINIO_ROOT_PASSWORD=secret-word", "MINIO_BROWSER=off", "MINIO_UPDATE=off")
@@ -44,7 +46,7 @@ func MinIO(t *testing.T) *Server {
 func SeaweedFS(t *testing.T) *Server {
 	t.Helper()
 	program := need(t, "/usr/local/lib/seaweedfs/bin/weed", "/usr/local/bin/weed", "/usr/bin/weed")
-	dir, at := sharedDir(t), port(t)
+	dir, at := sharedDir(t), ports.Number(t)
 	identities := filepath.Join(dir, "s3.json")
 	if err := os.WriteFile(identities, []byte(`{"identities": [
 		{"name": "test", "credentials": [{"accessKey": "test", "secretKey": "secret-word"}], "actions": ["Admin"]},
@@ -55,7 +57,7 @@ func SeaweedFS(t *testing.T) *Server {
 		"-s3", "-s3.config=" + identities, "-s3.port=" + strconv.Itoa(at), "-s3.port.iceberg=0",
 		"-s3.localSocket=" + filepath.Join(dir, "s3.sock"), "-filer.localSocket=" + filepath.Join(dir, "filer.sock")}
 	for _, name := range []string{"master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port", "filer.port.grpc", "s3.port.grpc"} {
-		args = append(args, fmt.Sprintf("-%s=%d", name, port(t)))
+		args = append(args, fmt.Sprintf("-%s=%d", name, ports.Number(t)))
 	}
 	return serve(t, at, dir, func() *exec.Cmd {
 		c := exec.Command(program, args...)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/clock/sysclock"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 const (
@@ -92,18 +93,9 @@ func start(t *testing.T, cluster *kfake.Cluster, name string, heartbeat time.Dur
 	return m
 }
 
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(testTimeout); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 func (m *testMember) await(t *testing.T, assignment string) (g *Generation) {
 	t.Helper()
-	eventually(t, "assignment "+assignment, func() bool {
+	wait.True(t, testTimeout, "assignment "+assignment, func() bool {
 		g = m.last.Load()
 		return g != nil && string(g.Assignment) == assignment
 	})
@@ -137,7 +129,7 @@ func TestPausedMemberIsNotActive(t *testing.T) {
 		t.Error("the member is active after its session timed out")
 	}
 	m.Rejoin()
-	eventually(t, "a new lease", m.Active)
+	wait.True(t, testTimeout, "a new lease", m.Active)
 }
 
 func TestEvictedMemberRejoins(t *testing.T) {
@@ -151,7 +143,7 @@ func TestEvictedMemberRejoins(t *testing.T) {
 	if _, err := leave.RequestWith(t.Context(), client); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "Lost", func() bool { return m.losses.Load() > 0 })
+	wait.True(t, testTimeout, "Lost", func() bool { return m.losses.Load() > 0 })
 	if g := m.await(t, "a of 1"); g.MemberID == first.MemberID {
 		t.Error("the member kept its ID")
 	}
@@ -178,12 +170,12 @@ func TestErrorsOutlastSession(t *testing.T) {
 				return resp, nil, true
 			})
 			m.Rejoin()
-			eventually(t, "two failures", func() bool { return failures.Load() >= 2 })
+			wait.True(t, testTimeout, "two failures", func() bool { return failures.Load() >= 2 })
 			if m.losses.Load() != 0 {
 				t.Fatal("Lost was called within the session timeout")
 			}
 			m.clock.offset.Add(int64(2 * sessionTimeout))
-			eventually(t, "Lost", func() bool { return m.losses.Load() > 0 })
+			wait.True(t, testTimeout, "Lost", func() bool { return m.losses.Load() > 0 })
 		})
 	}
 }
@@ -193,7 +185,7 @@ func TestRejectedAssignment(t *testing.T) {
 	m.await(t, "a of 1")
 	m.reject.Store(true)
 	m.Rejoin()
-	eventually(t, "Lost", func() bool { return m.losses.Load() > 0 })
+	wait.True(t, testTimeout, "Lost", func() bool { return m.losses.Load() > 0 })
 	m.reject.Store(false)
 	m.await(t, "a of 1")
 }

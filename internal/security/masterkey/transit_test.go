@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -16,6 +15,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 func clearVaultEnv(t *testing.T) {
@@ -43,12 +44,7 @@ func startVault(t *testing.T) *vault {
 	if program == "" {
 		peer.Skip(t, "vault", "not installed")
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	v := &vault{t: t, address: l.Addr().String()}
-	l.Close()
+	v := &vault{t: t, address: ports.Address(t)}
 	cmd := exec.Command(program, "server", "-dev", "-dev-no-store-token", "-dev-root-token-id=root", "-dev-listen-address="+v.address, "-config="+write(t, "disable_clustering = true\n"))
 	cmd.Env = []string{"HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH")}
 	if err := cmd.Start(); err != nil {
@@ -59,14 +55,11 @@ func startVault(t *testing.T) *vault {
 		cmd.Wait()
 	}
 	t.Cleanup(v.stop)
-	for tries := 0; ; tries++ {
-		if _, err := v.try("sys/mounts/keys/transit", `{"type":"transit"}`); err == nil {
-			return v
-		} else if tries == 1200 {
-			t.Fatal(err)
-		}
-		time.Sleep(100 * time.Millisecond) // the server has no other signal that it is ready
-	}
+	wait.For(t, 2*time.Minute, func() error {
+		_, err := v.try("sys/mounts/keys/transit", `{"type":"transit"}`)
+		return err
+	})
+	return v
 }
 
 func (v *vault) try(route, body string) (token string, err error) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -20,6 +19,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/plan"
 	"github.com/moldau/moldau/sql/internal/sqltest"
@@ -38,7 +39,7 @@ func TestServer(t *testing.T) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(broker))
 	must(t, err)
 	defer cl.Close()
-	s, err := sqltest.Start([]string{broker}, t.Output(), "moldau.http.log=none", "ksql.streams.auto.offset.reset=earliest", "ksql.schema.registry.url=http://"+freeAddress(t))
+	s, err := sqltest.Start([]string{broker}, t.Output(), "moldau.http.log=none", "ksql.streams.auto.offset.reset=earliest", "ksql.schema.registry.url=http://"+ports.Address(t))
 	must(t, err)
 	defer func() { must(t, s.Stop()) }()
 	for _, source := range sources {
@@ -72,15 +73,10 @@ func TestServer(t *testing.T) {
 // await calls read until it returns the expected rows.
 func (tr *trial) await(t *testing.T, want []string, read func() []string) {
 	t.Helper()
-	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) { // the polling interval
+	wait.For(t, settleTimeout, func() error {
 		text := tr.difference(read(), want)
-		if text == "" {
-			return
-		}
-		if time.Since(began) > settleTimeout {
-			t.Fatal(text)
-		}
-	}
+		return wait.Expect(text == "", "%s", text)
+	})
 }
 
 // topicReader returns a function that returns the rows that a query has committed so far.
@@ -128,16 +124,9 @@ func query(t *testing.T, s *sqltest.Server, statement string) (rows []string) {
 	return rows
 }
 
-func freeAddress(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	defer l.Close()
-	return l.Addr().String()
-}
-
 // startBroker starts the binary that MOLDAU_BINARY names, or else builds one. It returns the address.
 func startBroker(t *testing.T) string {
-	dir, address := t.TempDir(), freeAddress(t)
+	dir, address := t.TempDir(), ports.Address(t)
 	binary := cmp.Or(os.Getenv("MOLDAU_BINARY"), filepath.Join(dir, "moldau"))
 	if os.Getenv("MOLDAU_BINARY") == "" {
 		if out, err := exec.Command("go", "build", "-o", binary, "github.com/moldau/moldau/cmd/moldau").CombinedOutput(); err != nil {
@@ -145,16 +134,12 @@ func startBroker(t *testing.T) string {
 		}
 	}
 	cmd := exec.CommandContext(t.Context(), binary, "start", "--data", filepath.Join(dir, "data"), "--listen", address,
-		"--controller-listen", freeAddress(t), "--http", freeAddress(t), "--set", "group.initial.rebalance.delay.ms=0")
+		"--controller-listen", ports.Address(t), "--http", ports.Address(t), "--set", "group.initial.rebalance.delay.ms=0")
 	must(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // the context kills the process
 	cl, err := kgo.NewClient(kgo.SeedBrokers(address))
 	must(t, err)
 	defer cl.Close()
-	for began := time.Now(); cl.Ping(t.Context()) != nil; time.Sleep(50 * time.Millisecond) { // the polling interval
-		if time.Since(began) > settleTimeout {
-			t.Fatal("the broker did not start")
-		}
-	}
+	wait.For(t, settleTimeout, func() error { return cl.Ping(t.Context()) })
 	return address
 }

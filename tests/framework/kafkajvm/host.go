@@ -34,7 +34,7 @@ var toolsHost = sync.OnceValue(func() *host {
 	if err != nil {
 		return &host{err: err}
 	}
-	return startHost(Jars{dir: dir, java: "java"})
+	return startHost(jarsIn(dir))
 })
 
 // A toolResult is the output and exit status of a tool.
@@ -69,10 +69,10 @@ func (j Jars) run(stdin, class string, args []string) (toolResult, bool) {
 }
 
 func startHost(j Jars) *host {
-	source := filepath.Join(j.dir, "Host.java")
+	source := filepath.Join(j.Jars, "Host.java")
 	// Test packages run concurrently, so write the file atomically.
 	if old, err := os.ReadFile(source); err != nil || !bytes.Equal(old, hostSource) {
-		tmp, err := os.CreateTemp(j.dir, "Host.*.tmp")
+		tmp, err := os.CreateTemp(j.Jars, "Host.*.tmp")
 		if err != nil {
 			return &host{err: err}
 		}

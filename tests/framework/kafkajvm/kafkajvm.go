@@ -5,22 +5,20 @@ package kafkajvm
 import (
 	"bytes"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/apachekafka"
+	"github.com/moldau/moldau/internal/testkit/install"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // Jars is a directory of Kafka jars.
 type Jars struct {
-	dir, java string
-	quiet     bool         // logging is off
-	host      func() *host // returns the shared JVM; if nil, each main class gets its own JVM
+	apachekafka.Launcher
+	host func() *host // returns the shared JVM; if nil, each main class gets its own JVM
 }
 
 // Tools fetches the jars of Kafka's tools (4.3.1), or skips the test if Java or Maven is missing.
@@ -72,13 +70,18 @@ func Protobuf(t testing.TB) Jars {
 func get(t testing.TB, fetch func() (string, error)) Jars {
 	t.Helper()
 	peer.Heavy(t)
-	java := peer.Program(t, "java")
+	peer.Program(t, "java")
 	peer.Program(t, "mvn")
 	dir, err := fetch()
 	if err != nil {
 		peer.Skip(t, "kafka", err.Error())
 	}
-	return Jars{dir: dir, java: java}
+	return jarsIn(dir)
+}
+
+// jarsIn limits the heap and the compiler of each JVM, because tests share the host.
+func jarsIn(dir string) Jars {
+	return Jars{Launcher: apachekafka.Launcher{Jars: dir, Flags: []string{"-Xmx512m", "-XX:TieredStopAtLevel=1"}}}
 }
 
 var (
@@ -90,56 +93,13 @@ var (
 	fetchProto   = sync.OnceValues(func() (string, error) { return fetch("protobuf", "protobuf-3.25.5") })
 )
 
-// fetch copies the dependencies of a POM to a directory below bin/peers. Test packages run
-// concurrently, so each downloads into its own directory and then renames it.
+// fetch copies the dependencies of a POM to a directory below bin/peers.
 func fetch(pom, name string) (string, error) {
 	root, err := node.Root()
 	if err != nil {
 		return "", err
 	}
-	peers := filepath.Join(root, "bin", "peers")
-	dir := filepath.Join(peers, name)
-	if _, err := os.Stat(filepath.Join(dir, "complete")); err == nil {
-		return dir, nil
-	}
-	if err := os.MkdirAll(peers, 0o755); err != nil {
-		return "", err
-	}
-	tmp, err := os.MkdirTemp(peers, name+".")
-	if err != nil {
-		return "", err
-	}
-	defer os.RemoveAll(tmp)
-	cmd := exec.Command("mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory="+tmp)
-	cmd.Dir = filepath.Join(root, "tests", "peers", "java", pom)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("fetch jars: %w: %s", err, lastLine(out))
-	}
-	if err := os.WriteFile(filepath.Join(tmp, "complete"), nil, 0o644); err != nil {
-		return "", err
-	}
-	if err := os.Rename(tmp, dir); err != nil {
-		if _, done := os.Stat(filepath.Join(dir, "complete")); done != nil {
-			return "", err
-		}
-	}
-	return dir, nil
-}
-
-func lastLine(b []byte) string {
-	lines := strings.Split(strings.TrimSpace(string(b)), "\n")
-	return lines[len(lines)-1]
-}
-
-// Command returns a command that runs the main class with args. The heap is limited, because tests
-// share the host.
-func (j Jars) Command(class string, args ...string) *exec.Cmd {
-	level := "WARN"
-	if j.quiet {
-		level = "OFF"
-	}
-	all := append([]string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-Dlog4j2.level=" + level, "-cp", j.dir + "/*", class}, args...)
-	return exec.Command(j.java, all...)
+	return install.Jars(root, name, pom)
 }
 
 // Run runs the main class to completion and returns its standard output.

@@ -34,7 +34,7 @@ type Session struct {
 func NewSession(t testing.TB) *Session {
 	t.Helper()
 	jars := Tools(t)
-	jars.quiet = true
+	jars.Flags = append(jars.Flags, "-Dlog4j2.level=OFF")
 	h := startHost(jars)
 	if h.err != nil {
 		t.Fatal(h.err)

@@ -7,13 +7,13 @@ import (
 
 var fetchTiered = sync.OnceValues(func() (string, error) { return fetch("tiered", "kafka-storage-test-fixtures-4.4.0") })
 
-// TieredStorage returns the properties for StartServer that enable tiered storage in a temporary
+// TieredStorage returns the properties for Kafka that enable tiered storage in a temporary
 // directory, with the plugin LocalTieredStorage.
 func TieredStorage(t testing.TB) []string {
 	t.Helper()
 	return []string{
 		"remote.log.storage.system.enable=true",
-		"remote.log.storage.manager.class.path=" + get(t, fetchTiered).dir + "/*",
+		"remote.log.storage.manager.class.path=" + get(t, fetchTiered).Jars + "/*",
 		"remote.log.storage.manager.class.name=org.apache.kafka.server.log.remote.storage.LocalTieredStorage",
 		"remote.log.metadata.manager.listener.name=PLAINTEXT",
 		"remote.log.manager.task.interval.ms=200",

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,10 +11,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
 const (
@@ -25,11 +24,6 @@ const (
 	Nodes = 3
 	// nodesMax is the number of nodes in a cluster with separate roles.
 	nodesMax = 2 * Nodes
-	// Ports are chosen below the ephemeral range, so that no outgoing connection takes a port while
-	// its node is down.
-	portFirst, portCount = 12000, 20000
-	// startsMax is the maximum number of attempts to start a cluster on new ports.
-	startsMax = 5
 )
 
 // Cluster is a cluster of node processes, identified by node ID. It is not safe for concurrent use.
@@ -92,15 +86,9 @@ func (c *Cluster) ids() []int32 {
 
 func startCluster(t testing.TB, c *Cluster) *Cluster {
 	t.Helper()
-	var err error
-	for range startsMax {
-		if err = c.allocate(); err == nil {
-			err = c.Restart(c.ids()...)
-		}
-		if err == nil || !strings.Contains(err.Error(), "address already in use") {
-			break
-		}
-		c.KillAll()
+	err := c.allocate()
+	if err == nil {
+		err = c.Restart(c.ids()...)
 	}
 	t.Cleanup(func() {
 		c.KillAll()
@@ -130,10 +118,7 @@ func (c *Cluster) allocate() error {
 			addresses = addresses[:1]
 		}
 		for _, address := range addresses {
-			var err error
-			if *address, err = FreeAddress(); err != nil {
-				return err
-			}
+			*address = ports.Address(c.t)
 		}
 		if err := c.wired(id, &at); err != nil {
 			return err
@@ -156,29 +141,13 @@ func (c *Cluster) wired(id int32, at *location) (err error) {
 	return err
 }
 
-// claimedFor is how long a port stays reserved. Its node may not be listening yet, or may be down.
-const claimedFor = 10 * time.Minute
-
-// FreeAddress returns an unused address that no other caller in any process has received. It
-// reserves the port with a UDP socket, which does not block a TCP listener.
+// FreeAddress reserves an address until the process exits. A test calls ports.Address instead.
 func FreeAddress() (string, error) {
-	var last error
-	for range 100 {
-		address := fmt.Sprintf("127.0.0.1:%d", portFirst+rand.IntN(portCount))
-		claim, err := net.ListenPacket("udp", address)
-		if err != nil {
-			last = err
-			continue
-		}
-		time.AfterFunc(claimedFor, func() { _ = claim.Close() })
-		l, err := net.Listen("tcp", address)
-		if err != nil {
-			last = err
-			continue
-		}
-		return address, l.Close()
+	addresses, err := ports.Reserve(1)
+	if err != nil {
+		return "", err
 	}
-	return "", last
+	return addresses[0], nil
 }
 
 // voters returns the value of controller.quorum.voters.

@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/moldau/moldau/internal/testkit/install"
 )
 
 // readyTimeout is how long a node may take to print its ready line. It is generous, because a busy
@@ -67,10 +69,13 @@ func buildCommand(module, command string) (string, error) {
 	cmd := exec.Command("go", "build", "-o", path, "./"+command)
 	cmd.Dir = filepath.Join(root, module)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build %s: %w\n%s", command, err, out)
-	}
-	return path, nil
+	// Of several concurrent test processes, the first links the command, and the others find it up to date.
+	return path, install.Locked(path, func() error {
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("build %s: %w\n%s", command, err, out)
+		}
+		return nil
+	})
 }
 
 // Root returns the repository's root directory.
@@ -113,6 +118,14 @@ type Options struct {
 
 	log *logBuffer    // shared with earlier processes; a new buffer by default
 	pid *atomic.Int64 // receives the PID as soon as the process starts
+}
+
+// SetFlags returns a --set flag for each property of the form name=value.
+func SetFlags(properties ...string) (flags []string) {
+	for _, property := range properties {
+		flags = append(flags, "--set", property)
+	}
+	return flags
 }
 
 // Start runs a node on free ports and waits for its ready line. It is killed

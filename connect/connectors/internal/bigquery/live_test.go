@@ -3,6 +3,7 @@ package bigquery
 import (
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/moldau/moldau/connect/connectors/internal/livetest"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/testkit/fakes/fakebigquery"
+	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
 func warehouse(t *testing.T, config map[string]string) (livetest.Warehouse, *api) {
@@ -46,7 +48,7 @@ func TestRealService(t *testing.T) {
 // TestEmulator runs the sink against bqemulator, which serves gRPC with Google's library and runs the
 // journal query. The emulator has no change data capture, and cannot write to an added column.
 func TestEmulator(t *testing.T) {
-	rest, storage := livetest.Port(t), livetest.Port(t)
+	rest, storage := strconv.Itoa(ports.Number(t)), strconv.Itoa(ports.Number(t))
 	c := livetest.Python(t, "bqemulator", "-c", startEmulator, "start", "--rest-host", "127.0.0.1", "--grpc-host", "127.0.0.1", "--rest-port", rest, "--grpc-port", storage)
 	livetest.Serve(t, c, rest, storage)
 	config := fakebigquery.Start(t).Config() // the fake issues the tokens

@@ -8,12 +8,10 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +19,8 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // Config returns the connector properties in the JSON file that an environment variable names. It
@@ -149,19 +149,11 @@ func Python(t *testing.T, name string, args ...string) *exec.Cmd {
 	return c
 }
 
-// Port returns a free TCP port.
-func Port(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
-}
+// startTimeout is how long an emulator may take to listen on a busy host.
+const startTimeout = 5 * time.Minute
 
-// Serve runs a command from Python until the test ends. It returns when the ports accept connections.
-func Serve(t *testing.T, c *exec.Cmd, ports ...string) {
+// Serve runs a command from Python until the test ends. It returns when the listed ports accept connections.
+func Serve(t *testing.T, c *exec.Cmd, listening ...string) {
 	t.Helper()
 	var output strings.Builder
 	c.Stdout, c.Stderr, c.Dir = &output, &output, t.TempDir()
@@ -175,16 +167,12 @@ func Serve(t *testing.T, c *exec.Cmd, ports ...string) {
 			t.Log(output.String()[max(0, output.Len()-3000):])
 		}
 	})
-	for len(ports) > 0 {
-		conn, err := net.Dial("tcp", "127.0.0.1:"+ports[0])
-		switch {
-		case err == nil:
-			_ = conn.Close() // only a probe
-			ports = ports[1:]
-		case len(exited) > 0:
-			t.Fatal("the emulator did not start")
-		default:
-			time.Sleep(100 * time.Millisecond) // another process can only be polled for readiness
-		}
+	for _, port := range listening {
+		wait.For(t, startTimeout, func() error {
+			if len(exited) > 0 {
+				t.Fatal("the emulator did not start")
+			}
+			return ports.Probe("127.0.0.1:" + port)
+		})
 	}
 }

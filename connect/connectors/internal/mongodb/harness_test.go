@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // TestServer runs the tests that can share one replica set. Each test has its own database.
@@ -43,17 +44,8 @@ func replicaSet(t *testing.T, servers ...*sdktest.Server) string {
 	return uri + "replicaSet=rs"
 }
 
-// eventually repeats f until it succeeds. Other processes can only be polled.
-func eventually(t *testing.T, f func() error) {
-	t.Helper()
-	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) { // the polling interval
-		if err := f(); err == nil {
-			return
-		} else if time.Since(began) > 2*time.Minute {
-			t.Fatal(err)
-		}
-	}
-}
+// waitTimeout limits each wait. It is not a performance assertion.
+const waitTimeout = 2 * time.Minute
 
 // database is a connection to one database.
 type database struct {
@@ -65,7 +57,7 @@ type database struct {
 func connect(t *testing.T, uri, name string) *database {
 	t.Helper()
 	d := &database{T: t, uri: uri, name: name}
-	eventually(t, func() error {
+	wait.For(t, waitTimeout, func() error {
 		options, err := wire.ParseURI(uri)
 		if err == nil {
 			d.conn, err = wire.Dial(t.Context(), options, true)

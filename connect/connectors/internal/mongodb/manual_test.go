@@ -3,12 +3,13 @@ package mongodb_test
 import (
 	"bufio"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
 // binary returns the binary that MOLDAU_BINARY names, or builds it.
@@ -23,19 +24,10 @@ func (d *database) binary() string {
 	return path
 }
 
-func (d *database) freeAddress() string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		d.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
-
 // startNode runs a node until the test ends, and returns its address.
 func (d *database) startNode(binary string) string {
-	broker := d.freeAddress()
-	node := exec.CommandContext(d.Context(), binary, "start", "--data", d.TempDir(), "--listen", broker, "--controller-listen", d.freeAddress(), "--http", d.freeAddress())
+	broker := ports.Address(d)
+	node := exec.CommandContext(d.Context(), binary, "start", "--data", d.TempDir(), "--listen", broker, "--controller-listen", ports.Address(d), "--http", ports.Address(d))
 	out, err := node.StdoutPipe()
 	if err == nil {
 		err = node.Start()

@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/secure"
 )
 
@@ -25,7 +26,7 @@ func TestFailover(t *testing.T) {
 		t.Fatal(err)
 	}
 	fromSecondary := "mongodb.connection.string=" + uri + "&readPreference=secondary"
-	eventually(t, func() error { // a secondary acknowledges a write before it applies it
+	wait.For(t, waitTimeout, func() error { // a secondary acknowledges a write before it applies it
 		if got := summary(catchUp(d.debezium(fromSecondary))); got != "r1" {
 			return fmt.Errorf("the secondary delivers %q", got)
 		}
@@ -36,7 +37,7 @@ func TestFailover(t *testing.T) {
 	defer secondary.Close()
 	d.expect(append(primary.Read(1), secondary.Read(1)...), "r1 r1")
 	d.in("admin").run(`{replSetStepDown: 120, secondaryCatchUpPeriodSecs: 60}`)
-	eventually(t, func() error {
+	wait.For(t, waitTimeout, func() error {
 		err := sink.TryPut(keyed(`|{_id: 2}`))
 		if err != nil && !sdk.IsRetriable(err) {
 			t.Fatal(err)

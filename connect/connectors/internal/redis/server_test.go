@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 type node struct {
@@ -35,7 +36,7 @@ func (n node) do(args ...string) (reply any) {
 	must(n.t, err)
 	c := &client{server: s}
 	defer c.reset()
-	await(n.t, func() bool {
+	wait.True(n.t, waitTimeout, "the expected state of the server", func() bool {
 		replies, err := c.run(n.t.Context(), []keyed{{args[min(1, len(args)-1)], args}})
 		must(n.t, err)
 		reply = replies[0]
@@ -45,14 +46,8 @@ func (n node) do(args ...string) (reply any) {
 	return reply
 }
 
-func await(t *testing.T, done func() bool) {
-	t.Helper()
-	for began := time.Now(); !done(); time.Sleep(20 * time.Millisecond) { // another process can only be polled
-		if time.Since(began) > 2*time.Minute {
-			t.Fatal("the server did not reach the expected state")
-		}
-	}
-}
+// waitTimeout limits each wait. It is not a performance assertion.
+const waitTimeout = 2 * time.Minute
 
 func (n node) bench(properties string) *sdktest.Bench {
 	return sdktest.New(n.t, Sink(), n.With(properties))
@@ -160,7 +155,7 @@ func TestCluster(t *testing.T) {
 	a.do("CLUSTER", "SET-CONFIG-EPOCH", "1")
 	a.do("CLUSTER", "MEET", "127.0.0.1", fmt.Sprint(b.Port), pairs(b.do("CONFIG", "GET", "cluster-port"))["cluster-port"])
 	for _, n := range []node{a, b} {
-		await(t, func() bool { return strings.Contains(n.do("CLUSTER", "INFO").(string), "cluster_state:ok") })
+		wait.True(t, waitTimeout, "the expected state of the server", func() bool { return strings.Contains(n.do("CLUSTER", "INFO").(string), "cluster_state:ok") })
 	}
 	conntest.WantProblem(t, Sink(), a.Config, "redis.cluster", "must be true")
 	cluster := node{a.Server, a.With("redis.cluster=true"), t}
@@ -172,7 +167,7 @@ func TestCluster(t *testing.T) {
 		n.do("CLUSTER", "SETSLOT", fmt.Sprint(slotOf("b")), "NODE", b.do("CLUSTER", "MYID").(string))
 	}
 	b.do("CLUSTER", "BUMPEPOCH")
-	await(t, func() bool {
+	wait.True(t, waitTimeout, "the expected state of the server", func() bool {
 		err := task.Put(t.Context(), records[1:])
 		if !sdk.IsRetriable(err) {
 			must(t, err)

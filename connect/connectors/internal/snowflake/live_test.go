@@ -18,6 +18,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -26,6 +27,7 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/testkit/fakes"
 	"github.com/moldau/moldau/internal/testkit/fakes/fakesnowflake"
+	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
 func warehouse(t *testing.T, config map[string]string) (livetest.Warehouse, *api) {
@@ -63,7 +65,7 @@ func TestRealService(t *testing.T) {
 // only the older parameter offsetToken, and it has no default pipes, and it describes only tables.
 func TestEmulator(t *testing.T) {
 	t.Parallel()
-	port := livetest.Port(t)
+	port := strconv.Itoa(ports.Number(t))
 	livetest.Serve(t, livetest.Python(t, "snowduck", "-c", "from snowduck.server.server import main; main()", "--host", "127.0.0.1", "--port", port), port)
 	config := fakesnowflake.Start(t).Config()
 	config[urlKey] = fakes.Serve(t, &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {

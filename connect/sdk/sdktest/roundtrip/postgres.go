@@ -11,6 +11,7 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib" // the driver pgx
 
 	"github.com/moldau/moldau/connect/sdk/sdktest"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // Postgres starts a PostgreSQL server.
@@ -79,15 +80,12 @@ func (s *postgresServer) open(ctx context.Context, c *Case) (err error) {
 }
 
 // close drops the replication slots as soon as the server has noticed that the worker is dead.
-func (s *postgresServer) close(ctx context.Context, c *Case) (err error) {
-	for range 600 {
-		if _, err = s.admin.ExecContext(ctx, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = $1", c.From.Name); err == nil {
-			break
-		}
-		// A slot stays active until the server notices that its client is gone, which it does not announce.
-		time.Sleep(100 * time.Millisecond)
-	}
-	return err
+func (s *postgresServer) close(ctx context.Context, c *Case) error {
+	// A slot stays active until the server notices that its client is gone, which it does not announce.
+	return wait.Every(time.Minute, 100*time.Millisecond, func() error {
+		_, err := s.admin.ExecContext(ctx, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = $1", c.From.Name)
+		return err
+	})
 }
 
 // postgresTable draws the options of a table, and returns the statements that create the table.

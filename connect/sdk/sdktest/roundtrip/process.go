@@ -1,12 +1,13 @@
 package roundtrip
 
 import (
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // process is a running moldau command.
@@ -74,20 +75,10 @@ func serve(t *testing.T, binary string, ready func() error, args ...string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(p.kill)
-	// Another process can only be polled for readiness.
-	for began := time.Now(); ready() != nil; time.Sleep(50 * time.Millisecond) {
-		if p.exited() || time.Since(began) > 4*time.Minute {
-			t.Fatalf("moldau %s did not start:\n%s", args[0], p.tail())
+	wait.For(t, 4*time.Minute, func() error {
+		if p.exited() {
+			t.Fatalf("moldau %s has exited:\n%s", args[0], p.tail())
 		}
-	}
-}
-
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
+		return wait.Expect(ready() == nil, "moldau %s did not start:\n%s", args[0], p.tail())
+	})
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/retry"
+	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
 // Source describes a source connector.
@@ -89,7 +90,7 @@ type cluster struct {
 }
 
 func startCluster(t *testing.T, binary string) *cluster {
-	c, registry := &cluster{brokers: freeAddress(t)}, freeAddress(t)
+	c, registry := &cluster{brokers: ports.Address(t)}, ports.Address(t)
 	c.registry = "http://" + registry
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.brokers))
 	if err != nil {
@@ -98,7 +99,7 @@ func startCluster(t *testing.T, binary string) *cluster {
 	t.Cleanup(client.Close)
 	c.admin = kadm.NewClient(client)
 	serve(t, binary, func() error { return client.Ping(t.Context()) },
-		"start", "--data", t.TempDir(), "--listen", c.brokers, "--controller-listen", freeAddress(t), "--http", freeAddress(t),
+		"start", "--data", t.TempDir(), "--listen", c.brokers, "--controller-listen", ports.Address(t), "--http", ports.Address(t),
 		"--set", "group.min.session.timeout.ms=100", "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1")
 	serve(t, binary, func() error {
 		response, err := http.Get(c.registry + "/subjects")

@@ -4,7 +4,6 @@ package kdctest
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +12,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // startTimeout is how long Start waits for the KDC to listen.
@@ -32,7 +33,7 @@ type KDC struct {
 func Start(t testing.TB, realm string) *KDC {
 	t.Helper()
 	server := peer.Program(t, "krb5kdc")
-	k := &KDC{Realm: realm, Address: reserve(t), t: t, dir: t.TempDir()}
+	k := &KDC{Realm: realm, Address: ports.Address(t), t: t, dir: t.TempDir()}
 	k.Config = k.Path("krb5.conf")
 	k.Configure("")
 	k.write("kdc.conf", fmt.Sprintf(`[kdcdefaults]
@@ -62,31 +63,8 @@ default = FILE:%[3]s/kdc.log
 		}
 	})
 	// The KDC does not announce that it is ready, so it is polled.
-	for deadline := time.Now().Add(startTimeout); ; time.Sleep(5 * time.Millisecond) {
-		conn, err := net.Dial("tcp", k.Address)
-		if err == nil {
-			_ = conn.Close() // nothing was written
-			return k
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the KDC does not listen: %v", err)
-		}
-	}
-}
-
-// reserve returns an address whose TCP port is free. A UDP socket holds the port until the test
-// ends, which keeps other tests from choosing it.
-func reserve(t testing.TB) string {
-	for {
-		udp, err := net.ListenPacket("udp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = udp.Close() }) // nothing was written
-		if tcp, err := net.Listen("tcp", udp.LocalAddr().String()); err == nil && tcp.Close() == nil {
-			return udp.LocalAddr().String()
-		}
-	}
+	wait.For(t, startTimeout, func() error { return ports.Probe(k.Address) })
+	return k
 }
 
 // Configure rewrites krb5.conf with additional text at its end.
