@@ -2,7 +2,6 @@ package broker_test
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -18,11 +17,11 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/clock/manual"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/net/memnet"
 	"github.com/moldau/moldau/net/transport"
 )
@@ -86,29 +85,14 @@ func (c *cluster) begin(id int32, properties ...config.Property) *node {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	n := &node{t: c.t, net: c.net, fs: fsys, events: newTestLog(c.t), ended: make(chan error, 1)}
-	n.broker, err = broker.New(broker.Config{
-		Restore:  c.restore,
-		Settings: settings, FS: n.fs, Network: cmp.Or[transport.Network](c.nodeNet, c.net), Clock: clk, Entropy: manual.NewEntropy(c.seed + 1000*uint64(uint32(id))),
-		Events: n.events, Shards: 1, Tuning: c.tuning, Store: c.store, MasterKey: c.masters[id],
+	n := newNode(c.t, c.seed+1000*uint64(uint32(id)), broker.Config{
+		Settings: settings, FS: fsys, Network: cmp.Or[transport.Network](c.nodeNet, c.net), Clock: clk,
+		Shards: 1, Tuning: c.tuning, Store: c.store, MasterKey: c.masters[id], Restore: c.restore,
 	})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	n.cancel = cancel
+	n.net = c.net
 	c.nodes[id] = n
-	go func() { n.ended <- n.broker.Run(ctx) }()
+	n.begin()
 	return n
-}
-
-func (n *node) awaitReady() {
-	n.t.Helper()
-	select {
-	case <-n.broker.Ready():
-	case err := <-n.ended:
-		n.t.Fatalf("the node did not start: %v", err)
-	}
 }
 
 // voters starts three nodes with both roles and waits until they are ready.
@@ -169,12 +153,7 @@ func (n *node) activeController() int32 {
 // await waits until holds returns true.
 func (c *cluster) await(what string, holds func() bool) {
 	c.t.Helper()
-	for i := 0; !holds(); i++ {
-		if i == 2000 {
-			c.t.Fatalf("%s does not come about", what)
-		}
-		sysclock.New().Sleep(10*time.Millisecond, nil)
-	}
+	wait.True(c.t, 20*time.Second, what, holds)
 }
 
 func (c *client) hasTopic(name string) bool {

@@ -24,6 +24,7 @@ import (
 	"github.com/moldau/moldau/disk/faultfs"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 var errDisk = errors.New("input/output error")
@@ -682,13 +683,10 @@ func TestHungSyncStallsItsDirectoryOnly(t *testing.T) {
 		}
 	}
 	release()
-	for deadline := time.Now().Add(testTimeout); ; {
-		if got, err := c.readAll("t", hung); err == nil && len(got) == 2 {
-			break
-		} else if time.Now().After(deadline) {
-			t.Fatalf("after the sync returned: %v, %v", got, err)
-		}
-	}
+	wait.For(t, testTimeout, func() error {
+		got, err := c.readAll("t", hung)
+		return wait.Expect(err == nil && len(got) == 2, "after the sync returned: %v, %v", got, err)
+	})
 	n.stop()
 }
 

@@ -1,16 +1,14 @@
 package broker_test
 
 import (
-	"context"
+	"bytes"
+	"encoding/binary"
 	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
-	"time"
-
-	"bytes"
-	"encoding/binary"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -19,10 +17,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/clock/manual"
-	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/net/memnet"
 )
 
 // testTimeout is the longest that a test waits for anything. It is not a performance requirement.
@@ -57,28 +52,12 @@ func (l *eventLog) String() string {
 // launch starts a node and returns its startup error, if any.
 func launch(t *testing.T, fsys vfs.FS, seed uint64, events event.Sink, properties ...config.Property) (*node, error) {
 	t.Helper()
-	settings, _, err := config.Load(append([]config.Property{{Name: "log.dirs", Value: "data"}}, properties...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	clk := sysclock.New()
-	n := &node{t: t, net: memnet.New(clk), fs: fsys, ended: make(chan error, 1)}
-	n.broker, err = broker.New(broker.Config{
-		Settings: settings, FS: fsys, Network: n.net, Clock: clk, Entropy: manual.NewEntropy(seed), Events: events, Shards: 2,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	n.cancel = cancel
-	go func() { n.ended <- n.broker.Run(ctx) }()
-	select {
-	case <-n.broker.Ready():
-		return n, nil
-	case err := <-n.ended:
-		cancel()
+	n := newNode(t, seed, broker.Config{Settings: nodeSettings(t, properties...), FS: fsys, Events: events})
+	n.begin()
+	if ready, err := n.started(); !ready {
 		return nil, err
 	}
+	return n, nil
 }
 
 // quit stops a node whose clean shutdown may fail.
@@ -208,10 +187,7 @@ func (c *client) findCoordinator(group string) {
 	c.t.Helper()
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.Version, req.CoordinatorKeys = 4, []string{group}
-	for deadline := time.Now().Add(testTimeout); time.Now().Before(deadline); {
-		if c.roundTrip(req).(*kmsg.FindCoordinatorResponse).Coordinators[0].ErrorCode == 0 {
-			return
-		}
-	}
-	c.t.Fatalf("no coordinator of %s", group)
+	c.eventually("the coordinator of "+group, func() bool {
+		return c.roundTrip(req).(*kmsg.FindCoordinatorResponse).Coordinators[0].ErrorCode == 0
+	})
 }

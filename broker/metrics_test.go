@@ -2,7 +2,6 @@ package broker_test
 
 import (
 	"bufio"
-	"context"
 	"encoding/binary"
 	"io"
 	"net/http"
@@ -20,13 +19,12 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/observe"
-	"github.com/moldau/moldau/clock/manual"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/disk/faultfs"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/net/memnet"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // processMetrics are exported by the command that runs the node, and are covered by its tests.
@@ -100,31 +98,22 @@ func newMetricsWorld(t *testing.T, more ...config.Property) *metricsWorld {
 
 func newMetricsWorldWith(t *testing.T, store object.Store, more ...config.Property) *metricsWorld {
 	t.Helper()
-	settings, _, err := config.Load(append([]config.Property{
+	settings := nodeSettings(t, append([]config.Property{
 		twoDirs, {Name: "socket.request.max.bytes", Value: "1048576"}, {Name: "moldau.request.memory.bytes", Value: "4194304"},
 		{Name: "broker.session.timeout.ms", Value: "60000"}, {Name: "offsets.topic.num.partitions", Value: "1"},
 		{Name: "group.initial.rebalance.delay.ms", Value: "0"},
 		{Name: "default.replication.factor", Value: "1"}, {Name: "offsets.topic.replication.factor", Value: "1"},
 		{Name: "transaction.state.log.num.partitions", Value: "1"}, {Name: "transaction.state.log.replication.factor", Value: "1"},
 		{Name: "log.cleaner.backoff.ms", Value: "0"},
-	}, more...))
-	if err != nil {
-		t.Fatal(err)
-	}
+	}, more...)...)
 	clk := sysclock.New()
 	mem := memfs.New()
-	w := &metricsWorld{
-		node: &node{t: t, net: memnet.New(clk), ended: make(chan error, 1)},
-		mem:  mem, fs: faultfs.New(mem, clk), seen: map[string]map[float64]bool{},
-	}
+	w := &metricsWorld{mem: mem, fs: faultfs.New(mem, clk), seen: map[string]map[float64]bool{}}
 	events := observe.NewCounter(&eventLog{})
-	w.broker, err = broker.New(broker.Config{
-		Settings: settings, FS: w.fs, Network: w.net, Clock: clk, Entropy: manual.NewEntropy(7), Events: events, Shards: 2,
+	w.node = newNode(t, 7, broker.Config{
+		Settings: settings, FS: w.fs, Clock: clk, Events: events,
 		Tuning: broker.Tuning{GroupsEvery: time.Millisecond, Tier: quickTier}, Store: store,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	w.documented()
 	l, err := w.net.Listen("metrics:0")
 	if err != nil {
@@ -166,14 +155,8 @@ func (w *metricsWorld) documented() {
 
 func (w *metricsWorld) run() {
 	w.t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
-	w.cancel = cancel
-	go func() { w.ended <- w.broker.Run(ctx) }()
-	select {
-	case <-w.broker.Ready():
-	case err := <-w.ended:
-		w.t.Fatalf("the node did not start: %v", err)
-	}
+	w.begin()
+	w.awaitReady()
 }
 
 // scrape reads /metrics once.
@@ -234,14 +217,10 @@ func (w *metricsWorld) value(name, labels string) float64 { return w.last[name][
 // await scrapes until holds returns true.
 func (w *metricsWorld) await(what string, holds func() bool) {
 	w.t.Helper()
-	for deadline := time.Now().Add(testTimeout); ; {
-		if w.scrape(); holds() {
-			return
-		}
-		if time.Now().After(deadline) {
-			w.t.Fatalf("%s: not in %s", what, testTimeout)
-		}
-	}
+	wait.True(w.t, testTimeout, what, func() bool {
+		w.scrape()
+		return holds()
+	})
 }
 
 // want scrapes and checks the given series.

@@ -22,7 +22,6 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/clock/manual"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/disk/vfs"
@@ -109,33 +108,75 @@ func startIncarnation(t *testing.T, fsys vfs.FS, seed uint64, properties ...conf
 
 func startTuned(t *testing.T, fsys vfs.FS, seed uint64, tuning broker.Tuning, properties ...config.Property) *node {
 	t.Helper()
-	settings, _, err := config.Load(append([]config.Property{{Name: "log.dirs", Value: "data"}}, properties...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return startSettings(t, fsys, seed, tuning, settings, nil)
+	return startSettings(t, fsys, seed, tuning, nodeSettings(t, properties...), nil)
 }
 
 func startSettings(t *testing.T, fsys vfs.FS, seed uint64, tuning broker.Tuning, settings *config.Broker, notice func(audit.Entry)) *node {
 	t.Helper()
-	clk := clock.Clock(sysclock.New())
-	n := &node{t: t, net: memnet.New(clk), fs: fsys, events: newTestLog(t), ended: make(chan error, 1)}
-	var err error
-	n.broker, err = broker.New(broker.Config{
-		Settings: settings, FS: fsys, Network: n.net, Clock: clk, Entropy: manual.NewEntropy(seed), Events: n.events, Shards: 2, Tuning: tuning, Notice: notice,
-	})
+	n := newNode(t, seed, broker.Config{Settings: settings, FS: fsys, Tuning: tuning, Notice: notice})
+	n.begin()
+	n.awaitReady()
+	return n
+}
+
+// nodeSettings loads properties. The default log directory is "data".
+func nodeSettings(t *testing.T, properties ...config.Property) *config.Broker {
+	t.Helper()
+	settings, _, err := config.Load(append([]config.Property{{Name: "log.dirs", Value: "data"}}, properties...))
 	if err != nil {
 		t.Fatal(err)
 	}
+	return settings
+}
+
+// newNode builds a node without starting it. By default, the node has the system clock, its own network, a
+// testLog and two shards. A caller that sets cfg.Network also sets the net field, which clients use.
+func newNode(t *testing.T, seed uint64, cfg broker.Config) *node {
+	t.Helper()
+	n := &node{t: t, fs: cfg.FS, ended: make(chan error, 1)}
+	if cfg.Clock == nil {
+		cfg.Clock = sysclock.New()
+	}
+	if cfg.Network == nil {
+		n.net = memnet.New(cfg.Clock)
+		cfg.Network = n.net
+	}
+	if cfg.Events == nil {
+		n.events = newTestLog(t)
+		cfg.Events = n.events
+	}
+	cfg.Entropy, cfg.Shards = manual.NewEntropy(seed), cmp.Or(cfg.Shards, 2)
+	var err error
+	n.broker, err = broker.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+// begin runs the node without waiting for it.
+func (n *node) begin() {
 	ctx, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
 	go func() { n.ended <- n.broker.Run(ctx) }()
+}
+
+// started waits until the node is ready or has exited.
+func (n *node) started() (ready bool, err error) {
 	select {
 	case <-n.broker.Ready():
+		return true, nil
 	case err := <-n.ended:
-		t.Fatalf("the node did not start: %v", err)
+		n.cancel()
+		return false, err
 	}
-	return n
+}
+
+func (n *node) awaitReady() {
+	n.t.Helper()
+	if ready, err := n.started(); !ready {
+		n.t.Fatalf("the node did not start: %v", err)
+	}
 }
 
 func (n *node) stop() {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // anyAge allows test records with arbitrarily old timestamps.
@@ -246,15 +246,7 @@ func TestProduceWithoutAcks(t *testing.T) {
 	}
 	// Nothing signals when the records are durable, and the latest offset covers only durable
 	// records.
-	for deadline := time.Now().Add(testTimeout); ; {
-		end := c.listOffset("t", 0, -1).Offset
-		if end == 3 {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the log ends at %d behind three batches that were sent before", end)
-		}
-	}
+	wait.Equal(t, testTimeout, 3, func() int64 { return c.listOffset("t", 0, -1).Offset })
 	send("nowhere")
 	if k, err := c.conn.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("after an error without acks: %d bytes, %v, want the end of the connection", k, err)

@@ -24,11 +24,7 @@ func TestRetentionCheckInterval(t *testing.T) {
 	if p := c.produce("t", 0, -1, records(t, batch.CodecNone, "old")); p.ErrorCode != 0 {
 		t.Fatal(kafka.ErrorCode(p.ErrorCode))
 	}
-	for deadline := time.Now().Add(testTimeout); c.listOffset("t", 0, -2).Offset != 1; {
-		if time.Now().After(deadline) {
-			t.Fatal("what has expired is still there")
-		}
-	}
+	c.eventually("the deletion of the expired record", func() bool { return c.listOffset("t", 0, -2).Offset == 1 })
 }
 
 // A commit that does not become durable within offsets.commit.timeout.ms gets a response, even if

@@ -3,12 +3,11 @@ package broker_test
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
-	"github.com/moldau/moldau/clock/sysclock"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // Acknowledgement types.
@@ -28,13 +27,7 @@ func acks(first, last int64, types ...int8) shareAck {
 // eventually repeats a request until done returns true.
 func (c *client) eventually(what string, done func() bool) {
 	c.t.Helper()
-	for range 6000 {
-		if done() {
-			return
-		}
-		sysclock.New().Sleep(10*time.Millisecond, nil)
-	}
-	c.t.Fatalf("timed out waiting for %s", what)
+	wait.True(c.t, testTimeout, what, done)
 }
 
 // sharer is a member of a share group that reads partition 0 of one topic.
