@@ -120,6 +120,7 @@ func (c *cluster) properties(n Node) []string {
 	return append([]string{
 		"listeners=" + listeners,
 		"listener.security.protocol.map=" + protocols,
+		"inter.broker.listener.name=PLAINTEXT", // otherwise Kafka connects to itself without SASL
 		"offsets.topic.num.partitions=1",
 		"transaction.state.log.num.partitions=1",
 		"share.coordinator.state.topic.num.partitions=1",

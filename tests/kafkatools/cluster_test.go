@@ -76,7 +76,7 @@ func startNode(t *testing.T, start framework.Starter) *cluster {
 		"listener.name.sasl.plain.sasl.jaas.config=" + login + `plain.PlainLoginModule required user_admin="secret" user_eve="secret";`,
 		"listener.name.sasl.scram-sha-256.sasl.jaas.config=" + login + "scram.ScramLoginModule required;",
 		"listener.name.sasl.scram-sha-512.sasl.jaas.config=" + login + "scram.ScramLoginModule required;",
-		"group.streams.initial.rebalance.delay.ms=0", "inter.broker.listener.name=PLAINTEXT",
+		"group.streams.initial.rebalance.delay.ms=0",
 	}
 	c := start(t, framework.Config{Listeners: map[string]string{"SASL": "SASL_SSL", "MTLS": "SSL"}, Properties: properties})
 	v["BROKER"], v["CONTROLLER"] = c.Address(), c.Controller()
