@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 	"github.com/moldau/moldau/tests/framework/node"
 )
@@ -56,7 +57,10 @@ func javaConsoleEveryCodec(t *testing.T, n *node.Node, _ int) {
 	}
 }
 
-func TestJavaPerfTools(t *testing.T) { everywhere(t, javaPerfTools) }
+func TestJavaPerfTools(t *testing.T) {
+	peer.Heavy(t)
+	everywhere(t, javaPerfTools)
+}
 
 // perfRecords is the number of records produced and consumed with each codec.
 const perfRecords = 20000

@@ -18,8 +18,9 @@ func three(t *testing.T) (*node.Cluster, *node.Node) {
 }
 
 // everywhere runs a test against one node and against three. The test receives a bootstrap node and
-// the number of nodes.
+// the number of nodes. It runs in parallel with other tests.
 func everywhere(t *testing.T, test func(t *testing.T, n *node.Node, nodes int)) {
+	t.Parallel()
 	t.Run("one", func(t *testing.T) { test(t, node.Start(t, node.Options{Flags: quickGroups}), 1) })
 	t.Run("three", func(t *testing.T) {
 		_, n := three(t)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -66,10 +67,11 @@ func killWorkers(t *testing.T, support string) {
 	for i := range kills {
 		if i%3 == 0 { // every third worker gets to run; the others are killed during startup
 			// Poll, because the worker process does not signal when its task is running.
-			for began := time.Now(); !runs(worker.URL, "r"); time.Sleep(20 * time.Millisecond) {
-				if time.Since(began) > waitTimeout {
-					t.Fatalf("worker %d does not get its task", i)
-				}
+			err := wait.Every(waitTimeout, 20*time.Millisecond, func() error {
+				return wait.Expect(runs(worker.URL, "r"), "worker %d does not get its task", i)
+			})
+			if err != nil {
+				t.Fatal(err)
 			}
 		} else {
 			// A random delay lets the kill hit any phase of joining.

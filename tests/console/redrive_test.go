@@ -26,6 +26,7 @@ type redriven struct {
 // TestRedriveDeletesWhatItSent checks that records are deleted from a dead letter queue only if
 // they and all earlier records were sent.
 func TestRedriveDeletesWhatItSent(t *testing.T) {
+	t.Parallel()
 	n := node.Start(t, node.Options{})
 	url := node.Service(t, "console", n.Kafka, "schema.registry.url=", "connect.url=") + "/api/clusters/this%20cluster/topics/jobs.dlq/redrive?"
 	client, err := kgo.NewClient(kgo.SeedBrokers(n.Kafka), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.TransactionalID("jobs"))

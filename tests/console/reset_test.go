@@ -13,6 +13,7 @@ import (
 
 // TestResetSelectsPartitions resets a group that has committed in only one of three partitions.
 func TestResetSelectsPartitions(t *testing.T) {
+	t.Parallel()
 	n := node.Start(t, node.Options{})
 	client, err := kgo.NewClient(kgo.SeedBrokers(n.Kafka))
 	if err != nil {

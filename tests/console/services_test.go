@@ -93,6 +93,7 @@ func TestSchemasAndConnectors(t *testing.T) {
 
 // TestReadOnly checks that a read-only console rejects changes but allows compatibility checks.
 func TestReadOnly(t *testing.T) {
+	t.Parallel()
 	n := node.Start(t, node.Options{})
 	registry := node.Service(t, "registry", n.Kafka)
 	url := node.Service(t, "console", n.Kafka, "schema.registry.url="+registry, "connect.url=", "moldau.console.read-only=true") + "/api/clusters/this%20cluster"

@@ -15,6 +15,7 @@ import (
 // The console shows a share group, and resets and deletes its offsets. The consume command explains
 // why it cannot join a group of another type.
 func TestShareGroupInTools(t *testing.T) {
+	t.Parallel()
 	n := node.Start(t, node.Options{Flags: []string{"--set", "share.coordinator.state.topic.num.partitions=1", "--set", "offsets.topic.num.partitions=1"}})
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

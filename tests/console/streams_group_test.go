@@ -18,6 +18,7 @@ import (
 
 // The command line, the console and the metrics show the tasks and the lag of a streams group.
 func TestStreamsGroupInTools(t *testing.T) {
+	t.Parallel()
 	n := node.Start(t, node.Options{Flags: []string{"--set", "group.streams.initial.rebalance.delay.ms=0", "--set", "group.streams.assignment.interval.ms=0", "--set", "offsets.topic.num.partitions=1"}})
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

@@ -183,6 +183,7 @@ func (l *ledger) compact(topic string) {
 }
 
 func TestTransactions(t *testing.T) {
+	t.Parallel()
 	n := node.Start(t, node.Options{Flags: []string{"--set", quickCleaner}})
 	checkTransactions(t, n.Kafka, "http://"+strings.TrimPrefix(n.HTTP, "http://"))
 }

@@ -54,7 +54,7 @@ func export(t *testing.T) string {
 // load, a console and a Connect worker.
 func TestDashboardsShowSomething(t *testing.T) {
 	prometheus := peer.Program(t, "prometheus")
-	n := node.Start(t, node.Options{Flags: []string{"--set", "moldau.store.url=file://" + t.TempDir()}})
+	n := node.Start(t, node.Options{Flags: node.SetFlags("moldau.store.url=file://"+t.TempDir(), "group.initial.rebalance.delay.ms=0")})
 	if out, err := exec.Command(node.Binary(t), "topic", "create", "tiered", "-c", "remote.storage.enable=true", "--brokers", n.Kafka).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

@@ -53,6 +53,7 @@ func (c *caller) do(method, url, body string) (status int, response string) {
 // A service can authenticate callers itself, by certificate or token. The cluster's ACLs for that
 // user name then apply in the Schema Registry, Connect and the console.
 func TestServicesEnforceACLs(t *testing.T) {
+	t.Parallel()
 	dir, now, a, provider := t.TempDir(), time.Now(), &authority{t: t}, newIDP(t)
 	file := func(name string, b []byte) string {
 		path := filepath.Join(dir, name)

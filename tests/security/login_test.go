@@ -79,6 +79,7 @@ func (p *idp) token(t *testing.T, begins, ends time.Time) string {
 
 // Clients authenticate with each mechanism. Invalid credentials produce a non-retriable error code.
 func TestMechanisms(t *testing.T) {
+	t.Parallel()
 	provider := newIDP(t)
 	password := filepath.Join(t.TempDir(), "password")
 	if err := os.WriteFile(password, []byte("secret\n"), 0o600); err != nil {

@@ -1,6 +1,7 @@
 package security
 
 import (
+	"cmp"
 	"io/fs"
 	"net/http"
 	"os"
@@ -77,11 +78,13 @@ func registered(t *testing.T) (routes []string) {
 			}
 			source, err := os.ReadFile(path)
 			isService = isService || strings.Contains(string(source), "return service.Definition{")
-			for _, m := range literal.FindAllStringSubmatch(string(source), -1) {
-				if m[1] == "" {
-					m[1] = http.MethodGet
+			for line := range strings.Lines(string(source)) {
+				if !strings.Contains(line, `"`) || !strings.Contains(line, "/") {
+					continue // the expression is too slow for every line of the repository
 				}
-				found = append(found, service+" "+m[1]+" "+m[2]+m[3]+m[4])
+				for _, m := range literal.FindAllStringSubmatch(line, -1) {
+					found = append(found, service+" "+cmp.Or(m[1], http.MethodGet)+" "+m[2]+m[3]+m[4])
+				}
 			}
 			return err
 		})

@@ -23,6 +23,7 @@ const waitTimeout = 90 * time.Second
 // own user, and its callers have the same permissions as on the cluster. The audit log is written
 // to a topic.
 func TestServicesOfASecuredNode(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	file := func(name, text string) string {
 		path := filepath.Join(dir, name)

@@ -37,6 +37,7 @@ func setUp(t *testing.T, name string) (blocks []string) {
 // The documented single-server configuration secures a node as described and produces the
 // documented output.
 func TestDocumentedSingleServer(t *testing.T) {
+	t.Parallel()
 	blocks := setUp(t, "One node with SCRAM passwords")
 	if len(blocks) != 3 {
 		t.Fatalf("the page has %d blocks, want commands, settings and commands", len(blocks))

@@ -22,6 +22,7 @@ const timeout = 2 * time.Minute
 
 // TestExamples runs each example against a node, and waits for the output that its README shows.
 func TestExamples(t *testing.T) {
+	t.Parallel()
 	root, err := node.Root()
 	if err != nil {
 		t.Fatal(err)
@@ -31,7 +32,7 @@ func TestExamples(t *testing.T) {
 		t.Fatalf("%d examples, %v", len(pages), err)
 	}
 	programs := t.TempDir()
-	build := exec.Command("go", "build", "-o", programs+string(filepath.Separator), "./streams/examples/...")
+	build := exec.Command("go", "build", "-ldflags=-s", "-o", programs+string(filepath.Separator), "./streams/examples/...")
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

@@ -66,7 +66,7 @@ func buildCommand(module, command string) (string, error) {
 		return "", err
 	}
 	path := filepath.Join(root, "bin", filepath.Base(command)+"-test")
-	cmd := exec.Command("go", "build", "-o", path, "./"+command)
+	cmd := exec.Command("go", "build", "-ldflags=-w", "-o", path, "./"+command)
 	cmd.Dir = filepath.Join(root, module)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	// Of several concurrent test processes, the first links the command, and the others find it up to date.

@@ -47,7 +47,7 @@ func ReleasedSource(t testing.TB, commit string) string {
 func Build(t testing.TB, dir, target string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "program")
-	build := exec.Command("go", "build", "-o", path, target)
+	build := exec.Command("go", "build", "-ldflags=-w", "-o", path, target)
 	build.Dir, build.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v: %s", build.Args, err, out)
