@@ -31,7 +31,10 @@ const (
 // codecs returns Kafka's names for the compression codecs.
 func codecs() []string { return []string{"none", "gzip", "snappy", "lz4", "zstd"} }
 
-func TestJavaConsoleEveryCodec(t *testing.T) { everywhere(t, javaConsoleEveryCodec) }
+func TestJavaConsoleEveryCodec(t *testing.T) {
+	peer.Heavy(t)
+	everywhere(t, javaConsoleEveryCodec)
+}
 
 func javaConsoleEveryCodec(t *testing.T, n *node.Node, _ int) {
 	jars := kafkajvm.Tools(t)
@@ -98,7 +101,10 @@ func javaPerfTools(t *testing.T, n *node.Node, _ int) {
 	}
 }
 
-func TestJavaAdminTools(t *testing.T) { everywhere(t, javaAdminTools) }
+func TestJavaAdminTools(t *testing.T) {
+	peer.Heavy(t)
+	everywhere(t, javaAdminTools)
+}
 
 func javaAdminTools(t *testing.T, n *node.Node, nodes int) {
 	jars := kafkajvm.Tools(t)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 	"github.com/moldau/moldau/tests/framework/node"
 )
@@ -24,7 +25,10 @@ const (
 
 // Kafka Streams counts exactly once (exactly_once_v2) although it is killed while processing. Each
 // count of each key appears once and in order.
-func TestStreamsCountExactlyOnce(t *testing.T) { everywhere(t, streamsCountExactlyOnce) }
+func TestStreamsCountExactlyOnce(t *testing.T) {
+	peer.Heavy(t)
+	everywhere(t, streamsCountExactlyOnce)
+}
 
 func streamsCountExactlyOnce(t *testing.T, n *node.Node, _ int) {
 	jars := kafkajvm.Streams(t)
