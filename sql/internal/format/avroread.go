@@ -1,6 +1,7 @@
 package format
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/moldau/moldau/internal/codec/avrobin"
@@ -166,7 +167,7 @@ func (r *avroReader) plain(w *schema.AvroType) avroRead {
 	case "boolean":
 		return func() row.Value { return row.Bool(r.in.Boolean()) }
 	case "int":
-		return func() row.Value { return row.Int(int64(int32(r.in.Long()))) }
+		return r.int
 	case "long":
 		return func() row.Value { return row.Int(r.in.Long()) }
 	case "float":
@@ -183,6 +184,14 @@ func (r *avroReader) plain(w *schema.AvroType) avroRead {
 	return func() row.Value { return row.Bytes(r.in.Bytes()) }
 }
 
+func (r *avroReader) int() row.Value {
+	n := r.in.Long()
+	if n != int64(int32(n)) {
+		r.in.Fail(errors.New("an Avro int is out of range: the value was written with a different schema"))
+	}
+	return row.Int(n)
+}
+
 func (r *avroReader) skip(w *schema.AvroType, depth int) {
 	if depth > depthMax {
 		r.in.Fail(errTooDeep)
@@ -190,7 +199,9 @@ func (r *avroReader) skip(w *schema.AvroType, depth int) {
 	switch w.Kind {
 	case "boolean":
 		r.in.Boolean()
-	case "int", "long", "enum":
+	case "int":
+		r.int()
+	case "long", "enum":
 		r.in.Long()
 	case "float":
 		r.in.Float()

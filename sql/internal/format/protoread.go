@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 
@@ -139,6 +140,10 @@ type protoField struct {
 	absent   row.Value   // the value if the message does not have the field
 	repeated bool        // the field is an array or a map
 	elems    []row.Value // the elements so far
+	// merges means that the field is a single message. Protobuf merges its occurrences, which is the
+	// same as reading their concatenation.
+	merges bool
+	merged []byte // the occurrences so far, or nil
 }
 
 func compileProtoMessage(d protoreflect.MessageDescriptor, t *types.Type, used []bool, a *arena) (*protoMessage, error) {
@@ -164,6 +169,7 @@ func (f *protoField) compile(a *arena) (err error) {
 	case f.repeated:
 		err = fmt.Errorf("cannot read a repeated field as %s", f.t.Kind)
 	default:
+		f.merges = f.field.Message() != nil
 		f.read, err = protoElementReader(f.field, f.t, a)
 		if err == nil && (!f.field.HasPresence() || f.field.HasDefault() || f.field.ContainingMessage().IsMapEntry() && f.field.Message() == nil) {
 			f.absent, err = f.read(defaultItem(f.field))
@@ -195,7 +201,8 @@ func defaultItem(f protoreflect.FieldDescriptor) protoItem {
 func (m *protoMessage) read(data []byte) (row.Value, error) {
 	cells := m.arena.nulls(len(m.t.Fields))
 	for _, f := range m.fields {
-		if f.elems = f.elems[:0]; f.keep && f.inner < 0 {
+		f.elems, f.merged = f.elems[:0], nil
+		if f.keep && f.inner < 0 {
 			cells[f.index] = f.absent
 		}
 	}
@@ -212,6 +219,11 @@ func (m *protoMessage) read(data []byte) (row.Value, error) {
 		}
 	}
 	for _, f := range m.fields {
+		if f.merged != nil {
+			if err := m.set(f, protoItem{data: f.merged}, cells); err != nil {
+				return row.Null, inField(string(f.field.Name()), err)
+			}
+		}
 		if f.repeated && f.keep {
 			elems := m.arena.nulls(len(f.elems))
 			copy(elems, f.elems)
@@ -241,6 +253,26 @@ func (m *protoMessage) store(f *protoField, item protoItem, cells []row.Value) e
 		}
 		return nil
 	}
+	if f.inner >= 0 { // a branch of a oneof replaces the other branches
+		for _, other := range m.fields {
+			if other != f && other.index == f.index {
+				other.merged = nil
+			}
+		}
+	}
+	switch {
+	case !f.merges:
+		return m.set(f, item, cells)
+	case f.merged == nil:
+		f.merged = slices.Clip(item.data) // so that append does not overwrite the record
+	default:
+		f.merged = append(f.merged, item.data...)
+	}
+	return nil
+}
+
+// set reads one element of a field.
+func (m *protoMessage) set(f *protoField, item protoItem, cells []row.Value) error {
 	v, err := f.read(item)
 	switch {
 	case err != nil, !f.keep:
@@ -271,9 +303,9 @@ func protoElementReader(f protoreflect.FieldDescriptor, t *types.Type, a *arena)
 		return func(item protoItem) (row.Value, error) { return inner.read(item.data) }, err
 	case wrapped(m) != nil:
 		inner, err := protoElementReader(wrapped(m), t, a)
-		return bundledReader(func(parts *bundledParts) (row.Value, error) { return inner(parts[0]) }), err
+		return bundledReader(m, func(parts *bundledParts) (row.Value, error) { return inner(parts[0]) }), err
 	case m.FullName() == decimalMessage && t.Kind == types.KindDecimal:
-		return bundledReader(func(parts *bundledParts) (row.Value, error) { return fitDecimal(parts[0].data, parts.int32(2), t) }), nil
+		return bundledReader(m, func(parts *bundledParts) (row.Value, error) { return fitDecimal(parts[0].data, parts.int32(2), t) }), nil
 	default:
 		read, class = protoTimeReader(m)
 	}
@@ -327,8 +359,14 @@ type bundledParts [4]protoItem
 
 func (p *bundledParts) int32(i int) int { return int(int32(p[i].bits)) }
 
-func bundledReader(build func(*bundledParts) (row.Value, error)) protoRead {
+func bundledReader(m protoreflect.MessageDescriptor, build func(*bundledParts) (row.Value, error)) protoRead {
 	parts := new(bundledParts)
+	var wires [len(parts)]protowire.Type // a field with another wire type is an unknown field
+	for i := range wires {
+		if f := m.Fields().ByNumber(protowire.Number(i + 1)); f != nil {
+			wires[i] = wireType(f)
+		}
+	}
 	return func(message protoItem) (row.Value, error) {
 		*parts = bundledParts{}
 		for data := message.data; len(data) > 0; {
@@ -336,7 +374,8 @@ func bundledReader(build func(*bundledParts) (row.Value, error)) protoRead {
 			if size < 0 {
 				return row.Null, errProtobuf
 			}
-			if data = data[size:]; int(item.number) <= len(parts) {
+			data = data[size:]
+			if int(item.number) <= len(parts) && item.wire == wires[item.number-1] {
 				parts[item.number-1] = item
 			}
 		}
@@ -350,16 +389,16 @@ func protoTimeReader(m protoreflect.MessageDescriptor) (protoRead, scalarClass) 
 	const nanosPerMilli = int(time.Millisecond)
 	switch m.FullName() {
 	case timestampMessage:
-		return bundledReader(func(p *bundledParts) (row.Value, error) {
+		return bundledReader(m, func(p *bundledParts) (row.Value, error) {
 			return row.Int(int64(p[0].bits)*1000 + int64(p.int32(1)/nanosPerMilli)), nil
 		}), int64Class
 	case dateMessage:
-		return bundledReader(func(p *bundledParts) (row.Value, error) {
+		return bundledReader(m, func(p *bundledParts) (row.Value, error) {
 			day := time.Date(p.int32(0), time.Month(p.int32(1)), p.int32(2), 0, 0, 0, 0, time.UTC)
 			return row.Int(day.UnixMilli() / row.MillisPerDay), nil
 		}), int32Class
 	case timeMessage:
-		return bundledReader(func(p *bundledParts) (row.Value, error) {
+		return bundledReader(m, func(p *bundledParts) (row.Value, error) {
 			return row.Int(int64(((p.int32(0)*60+p.int32(1))*60+p.int32(2))*1000 + p.int32(3)/nanosPerMilli)), nil
 		}), int32Class
 	}
