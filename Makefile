@@ -11,6 +11,8 @@ AREAS := $(shell awk '/^[a-z]/ { print $$1 }' .ci/suites)
 TARGETS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 # The packages that have files with the build tag "explore".
 EXPLORED := ./internal/simhook/guard ./broker/replica ./sim/explore
+# The variables that name the directories of other projects' test suites.
+OUTSIDE := KAFKA_TESTS KSQL_TESTS KARAPACE_SOURCE DEBEZIUM_EXAMPLES STRIMZI_EXAMPLES
 FUZZTIME ?= 10s
 BENCH ?= .
 ARGS ?=
@@ -21,7 +23,7 @@ export CGO_ENABLED ?= 0
 # Go recompiles everything when the flags differ, so all targets use the flags of the binary.
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
 
-.PHONY: $(shell awk -F: '/^[a-z-]+:/ { print $$1 }' Makefile) $(AREAS:%=test-%) bin/sim
+.PHONY: $(shell awk -F: '/^[a-z-]+:/ { print $$1 }' Makefile) $(AREAS:%=test-%) bin/sim bin/tools/verify
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-zA-Z-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' Makefile
@@ -48,8 +50,20 @@ clean: ## remove build outputs, but not data
 
 ##@ Test
 
-test: ## unit tests, one end-to-end test per feature, and 100 simulator seeds
-	@SIM_SEEDS=1-100 .ci/test $(PACKAGES)
+test: ## unit tests, one end-to-end test per feature, and one simulator seed per scenario
+	@.ci/test -short $(PACKAGES)
+
+test-long: ## the tests that make test shortens or skips: exhaustive crash tests, and the simulator's engines
+	go test -vet=off -timeout 30m $$(git grep -l 'testing\.Short()' -- '*.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
+
+test-purego: ## the tests of the decompressors without assembly, as on arm64
+	go test -vet=off -tags purego ./broker/batch/...
+
+verify: bin/tools/verify ## everything that CI does not run; takes hours and resumes (ONLY=area,kind,area/kind)
+	@$(foreach name,$(OUTSIDE),$(if $($(name)),$(name)="$(abspath $($(name)))")) exec bin/tools/verify -only "$(ONLY)" -fuzztime $(FUZZTIME)
+
+bin/tools/verify:
+	@cd tools && GOWORK=off go build -o ../$@ ./verify
 
 test-AREA: ## all tests of one area, including the heavy ones (run it to list the areas)
 	@echo "replace AREA with one of: $(AREAS)"; exit 1

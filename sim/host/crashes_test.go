@@ -15,6 +15,9 @@ import (
 // including power losses. The guest's memory must not grow. The wasm engine runs only a few dozen
 // crashes.
 func TestHundredsOfCrashes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds a guest")
+	}
 	t.Chdir("../..") // the guest is built from the module's root
 	for _, c := range []struct {
 		kind     engine.Kind
@@ -25,8 +28,8 @@ func TestHundredsOfCrashes(t *testing.T) {
 		{engine.Wasm, 45 * time.Second, fewEnds},
 	} {
 		t.Run(c.kind.String(), func(t *testing.T) {
-			if testing.Short() {
-				c.duration, c.least = time.Minute, fewEnds
+			if c.kind == engine.Wasm {
+				peer.Heavy(t)
 			}
 			o := &options{out: t.TempDir(), jobs: 1, events: eventsMaxDefault, reads: readsMaxDefault}
 			var out bytes.Buffer

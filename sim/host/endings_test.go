@@ -15,6 +15,9 @@ import (
 // reported as broken. The exit status, the summary line and the saved files must show that, with
 // the guest's stacks.
 func TestBadEndings(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds a guest")
+	}
 	kind, _, err := engine.Choose("")
 	if err != nil {
 		t.Fatal(err)
@@ -71,6 +74,9 @@ func mustReplay(t *testing.T, file, record string) {
 // report names the budget and the time, and has all stacks. The same run within its budgets is
 // checked normally.
 func TestBudgets(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds a guest")
+	}
 	t.Chdir("../..") // the guest is built from the module's root
 	dir := t.TempDir()
 	for _, c := range []struct {

@@ -45,6 +45,7 @@ type options struct {
 	file      string // the scenario file
 	shrink    bool
 	timeline  bool
+	names     bool          // plants: only print the names
 	blind     bool          // plants: ignore the bugs' scenarios and checkers
 	budget    time.Duration // plants: CPU time per bug in a blind search
 	guards    bool          // explore: disable rules
@@ -83,6 +84,7 @@ func parseOptions(args []string, errs io.Writer) (*options, error) {
 	f.StringVar(&o.file, "file", "", "run: replay a scenario file that -shrink saved")
 	f.BoolVar(&o.shrink, "shrink", false, "run, plants: remove faults, operations, clients and nodes while a violation remains")
 	f.BoolVar(&o.timeline, "timeline", false, "run: write timeline.html even if the run does not fail")
+	f.BoolVar(&o.names, "names", false, "plants: print the names of the bugs and exit")
 	f.BoolVar(&o.blind, "blind", false, "plants: search all scenarios, and accept any failure that the bug causes")
 	f.DurationVar(&o.budget, "budget", blindBudgetDefault, "plants: CPU time per bug in a blind search; mutants: CPU time of the simulator per mutant, one minute by default")
 	f.BoolVar(&o.guards, "guards", false, "explore: disable each rule of the replication contract in turn")
@@ -139,6 +141,8 @@ func (o *options) supportedBy(command string) error {
 	switch {
 	case o.blind && (command != "plants" || o.shrink):
 		return errors.New("-blind is supported only by plants, without -shrink")
+	case o.names && command != "plants":
+		return errors.New("-names is supported only by plants")
 	case command == "run":
 	case o.plant != "" || o.file != "" || o.timeline:
 		return errors.New("-plant, -file and -timeline are supported only by run")

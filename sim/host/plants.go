@@ -36,6 +36,12 @@ func runPlants(ctx context.Context, o *options, out io.Writer) (int, error) {
 			plants = append(plants, p)
 		}
 	}
+	if o.names {
+		for _, p := range plants {
+			fmt.Fprintln(out, p.Name)
+		}
+		return exitOK, nil
+	}
 	blind, plants := splitBlind(o, plants)
 	if len(o.seeds) == 0 {
 		for seed := range uint64(plantSeeds) {

@@ -7,14 +7,22 @@ import (
 
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/sim/engine"
+	"github.com/moldau/moldau/sim/plant"
 )
+
+func TestListPlants(t *testing.T) {
+	var out bytes.Buffer
+	status := host(t.Context(), []string{"plants", "-names"}, &out, &out)
+	names := strings.Fields(out.String())
+	if status != exitOK || len(names) != len(plant.All()) || names[0] != plant.All()[0].Name {
+		t.Errorf("status %d\n%s", status, out.String())
+	}
+}
 
 // A bug that affects both the broker's encoding and its decoding of batches is detected, because
 // the clients have an independent implementation of the format.
 func TestMistakeMadeBothWays(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds two guests, half a minute each")
-	}
+	peer.Heavy(t) // builds two guests
 	if _, note, err := engine.Choose(""); err != nil {
 		t.Fatal(err)
 	} else if note != "" {

@@ -28,6 +28,9 @@ const seeds = 100
 // build builds this package as a guest for an engine, or skips the test.
 func build(t *testing.T, kind engine.Kind) *engine.Guest {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("builds a guest")
+	}
 	if kind == engine.Native {
 		if chosen, note, err := engine.Choose(""); err != nil || chosen != kind {
 			peer.Skip(t, "native engine", fmt.Sprint(note, err))
@@ -206,6 +209,7 @@ func TestGuestSeesNothing(t *testing.T) {
 
 // TestCover checks that an instrumented guest writes its counters to the given directory.
 func TestCover(t *testing.T) {
+	peer.Heavy(t) // builds two instrumented guests
 	for _, kind := range []engine.Kind{engine.Native, engine.Wasm} {
 		g, err := engine.Build(t.Context(), engine.Config{Engine: kind, Package: "./sim/selftest", Dir: root, Cover: []string{"./sim/..."}})
 		if errors.Is(err, overlay.ErrUnknownToolchain) {

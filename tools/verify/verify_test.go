@@ -1,0 +1,216 @@
+package main
+
+import (
+	"context"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func shell(t *testing.T, script string) {
+	t.Helper()
+	if out, err := exec.Command("bash", "-ec", script).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", script, err, out)
+	}
+}
+
+func write(t *testing.T, path, text string) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(text), 0o755); err != nil {
+		t.Fatal(err)
+	}
+}
+
+const commit = "git add . && git -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m change"
+
+// enterRepository changes to a new repository with one commit.
+func enterRepository(t *testing.T) {
+	t.Chdir(t.TempDir())
+	write(t, ".gitignore", "/out\n/bin\n")
+	write(t, ".ci/skips", "ignore generates a file\noptional no account\n")
+	shell(t, "echo 1 >source; mkdir out; git init -q; "+commit)
+}
+
+func fake(name string, scripts ...string) step {
+	s := step{name: name}
+	for _, script := range scripts {
+		s.commands = append(s.commands, command{"bash", "-c", script})
+	}
+	return s
+}
+
+func expectText(t *testing.T, text string, patterns ...string) {
+	t.Helper()
+	for _, pattern := range patterns {
+		if !regexp.MustCompile(pattern).MatchString(text) {
+			t.Errorf("%q is missing in\n%s", pattern, text)
+		}
+	}
+}
+
+func expectRun(ctx context.Context, t *testing.T, steps []step, want int, patterns ...string) {
+	t.Helper()
+	var out strings.Builder
+	if status, err := runSteps(ctx, steps, &out); status != want {
+		t.Errorf("status %d, want %d: %v\n%s", status, want, err, &out)
+	}
+	expectText(t, out.String(), patterns...)
+}
+
+func TestResults(t *testing.T) {
+	enterRepository(t)
+	t.Setenv("ONLY", "a")
+	t.Setenv("SUITE", "nowhere")
+	for _, c := range []struct {
+		step    step
+		status  int
+		pattern string
+	}{
+		{fake("a", `[[ -z $ONLY && $MOLDAU_BINARY = /* ]]`), exitPassed, `a +passed +\w+s +1 of 1`},
+		{fake("a/b", "echo out; echo err >&2; false", "echo next"), exitFailed, `a/b +FAILED .* 1 of 2.*\nlast +passed`},
+		{fake("a", "exit 77"), exitIncomplete, `a +not run`},
+		{fake("a"), exitFailed, `no commands`},
+		{step{name: "a", commands: commands("true -json")}, exitIncomplete, `no test ran`},
+		{step{name: "a", commands: commands("false"), essential: true}, exitFailed, `last +not run`},
+		{step{name: "a", programs: []string{"no-such-peer"}}, exitIncomplete, `no-such-peer is not installed`},
+		{step{name: "a", variable: "NO_SUITE", optional: true}, exitPassed, `a +not run`},
+		{step{name: "a", variable: "NO_SUITE"}, exitIncomplete, `NO_SUITE is not set`},
+		{step{name: "a", variable: "SUITE", optional: true}, exitFailed, `SUITE: open nowhere`},
+	} {
+		expectRun(t.Context(), t, []step{c.step, fake("last", "true")}, c.status, c.pattern)
+	}
+	expectText(t, string(must(os.ReadFile("out/verify/a-b.log"))), "\nout\nerr\n== .*\nnext\n")
+}
+
+func TestResumesOnlyOnTheSameTree(t *testing.T) {
+	enterRepository(t)
+	steps := []step{fake("peers", "printf p >>out/ran"),
+		fake("a", "printf a >>out/ran", "printf f >>out/ran; false", "printf n >>out/ran; exit 77")}
+	steps[0].always = true
+	for _, c := range []struct{ change, want string }{
+		{"", "pafn"},
+		{"", "pfn"},
+		{commit, "pafn"},
+		{"echo 2 >source", "pafn"},
+		{"echo 3 >source; git add source", "pafn"},
+		{"echo 1 >'new file'", "pafn"},
+		{"echo 2 >'new file'", "pafn"},
+		{"mv 'new file' renamed", "pafn"},
+		{"printf torn >>out/verify/passed", "pfn"},
+	} {
+		shell(t, "rm -f out/ran; "+c.change)
+		expectRun(t.Context(), t, steps, exitFailed)
+		if got := string(must(os.ReadFile("out/ran"))); got != c.want {
+			t.Errorf("after %q: ran %s, want %s", c.change, got, c.want)
+		}
+	}
+}
+
+func TestChangeDuringTheRunIsNotRecorded(t *testing.T) {
+	enterRepository(t)
+	check := fake("check", "grep 2 source")
+	expectRun(t.Context(), t, []step{fake("edit", "echo 2 >source"), check}, exitIncomplete, "tree changed")
+	shell(t, "git checkout source")
+	expectRun(t.Context(), t, []step{check}, exitFailed)
+}
+
+func TestOneRunAtATime(t *testing.T) {
+	enterRepository(t)
+	defer must(openJournal()).file.Close()
+	expectRun(t.Context(), t, nil, exitError)
+}
+
+// The children ignore SIGTERM, and one has its own process group. They hold a pipe open while they run.
+func TestInterruptionStopsTheChildren(t *testing.T) {
+	enterRepository(t)
+	shell(t, "mkfifo out/pipe")
+	const child = `(trap '' TERM; printf x; sleep 120; printf survived) & `
+	steps := []step{
+		fake("a", "true", "[[ -p out/pipe ]] || exit 0; trap 'exit 0' TERM; exec >out/pipe; "+child+"set -m; "+child+"wait"),
+		fake("b", ":"),
+	}
+	ctx, interrupt := context.WithCancel(t.Context())
+	rest := make(chan []byte)
+	go func() {
+		pipe := must(os.Open("out/pipe"))
+		defer pipe.Close()
+		must(io.ReadFull(pipe, make([]byte, 2)))
+		interrupt()
+		rest <- must(io.ReadAll(pipe))
+	}()
+	expectRun(ctx, t, steps, exitIncomplete, `a +not run .*1 of 2 commands passed, interrupted`, `b +not run`)
+	if text := <-rest; len(text) > 0 {
+		t.Errorf("a child %s", text)
+	}
+	shell(t, "rm out/pipe")
+	expectRun(t.Context(), t, steps, exitPassed, `2 of 2 commands passed \(1 earlier\)`)
+}
+
+// TestModule runs the real go command on a small module.
+func TestModule(t *testing.T) {
+	enterRepository(t)
+	write(t, "go.mod", "module m\ngo 1.26\n")
+	write(t, "Makefile", "build:\n\tmkdir -p bin; touch bin/moldau\n")
+	write(t, ".ci/peers", "#!/bin/sh\n")
+	write(t, ".ci/suites", "# comment\none ./a/...\n")
+	write(t, "ab/a_test.go", "package a\nimport \"testing\"\nfunc FuzzOther(f *testing.F) {}")
+	write(t, "a/b/a_test.go", `package a
+import "testing"
+func TestBare(t *testing.T) { t.Run("sub", func(t *testing.T) { t.SkipNow() }) }
+func TestPeer(t *testing.T) { t.Log("generates a file"); t.Skip("no kcat\nat all") }
+func TestIgnored(t *testing.T) { t.Skip("generates a file") }
+func TestOptional(t *testing.T) { t.Skip("no account") }`)
+	var out strings.Builder
+	if status, err := verify(t.Context(), "heavy", "1x", &out); status != exitIncomplete {
+		t.Errorf("status %d: %v", status, err)
+	}
+	expectText(t, out.String(), `one/heavy +not run`, "2 passed, 0 failed, 1 not run",
+		`not run\n.*TestBare/sub: \n.*TestPeer: no kcat\n\n`, `\(optional\)\n.*TestOptional: no account\n\n`)
+
+	const cached = "go test -json -vet=off -run=Ignored ./a/b"
+	shell(t, cached)
+	expectRun(t.Context(), t, []step{{name: "a", commands: commands(cached)}}, exitIncomplete, "test cache")
+
+	steps := plan(must(loadAreas(t.Context())), "1x")
+	for only, want := range map[string]string{
+		"one": "one/heavy one/race", "race": "one/race other/race", "fuzz, one/race": "one/race other/fuzz",
+		"sql": "sql/ksql optional", "ksql": "sql/ksql", "one,typo": "", "one/fuzz": "",
+	} {
+		selected, err := selectSteps(steps, only)
+		var names []string
+		for _, s := range selected {
+			names = append(names, s.name)
+			if s.optional {
+				names = append(names, "optional")
+			}
+		}
+		if got := strings.Join(names, " "); got != want || (err != nil) != (want == "") {
+			t.Errorf("ONLY=%s selects %q, want %q: %v", only, got, want, err)
+		}
+	}
+	write(t, ".ci/suites", "one ./moved\n")
+	if _, err := loadAreas(t.Context()); err == nil {
+		t.Error("a pattern without packages is accepted")
+	}
+}
+
+func TestThisRepository(t *testing.T) {
+	t.Chdir("../..")
+	t.Setenv("GOWORK", "")
+	must(loadSkipRules())
+	must(selectSteps(plan(must(loadAreas(t.Context())), "1x"), "cluster/heavy,sql/race,broker/fuzz"))
+}
