@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
@@ -18,6 +19,7 @@ const firstFormat = "1b15d4d"
 // TestRollingUpgrade upgrades three nodes of the first release one by one while a compacted topic is written to.
 // No node compacts it before the last one is upgraded; then all do, and every key keeps its newest value.
 func TestRollingUpgrade(t *testing.T) {
+	peer.Heavy(t) // builds another release
 	ctx, cancel := context.WithTimeout(context.Background(), 2*waitTimeout)
 	defer cancel()
 	const topic = "compacted"
