@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"go/types"
 	"slices"
 	"strings"
 
@@ -22,7 +23,7 @@ func compareAPI(released, current string) ([]string, error) {
 		return nil, err
 	}
 	var changes []string
-	inMovedTypes := followAliases(before, after)
+	inMovedTypes := followMoves(before, after)
 	for _, change := range slices.Concat(inMovedTypes, apidiff.ModuleChanges(before, after).Changes) {
 		if !change.Compatible {
 			changes = append(changes, "api "+strings.TrimPrefix(strings.ReplaceAll(change.Message, before.Path+"/", ""), "./"))
@@ -44,7 +45,7 @@ func loadModule(dir string) (*apidiff.Module, error) {
 		if len(p.Errors) > 0 {
 			return nil, fmt.Errorf("load %s: %w", p.PkgPath, p.Errors[0])
 		}
-		if p.Name != "main" && !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
+		if p.Name != "main" && !isInternal(p.PkgPath) {
 			module.Path = p.Module.Path
 			module.Packages = append(module.Packages, p.Types)
 		}
@@ -53,4 +54,41 @@ func loadModule(dir string) (*apidiff.Module, error) {
 		return nil, errors.New("no importable packages in " + dir)
 	}
 	return module, nil
+}
+
+func isInternal(path string) bool { return slices.Contains(strings.Split(path, "/"), "internal") }
+
+// findAdditions lists the importable names that the release does not have. Each becomes permanent with
+// the next release, so added.txt must list it.
+func findAdditions(released, current string) ([]string, error) {
+	added, err := removed(current, released, exportedNames)
+	for i := range added {
+		added[i] = "new name " + strings.TrimSuffix(added[i], removedSuffix)
+	}
+	return added, err
+}
+
+// exportedNames returns the importable names of a module, including fields and methods.
+func exportedNames(root string) (set, error) {
+	module, err := loadModule(root)
+	if err != nil {
+		return nil, err
+	}
+	items := set{}
+	for _, p := range module.Packages {
+		for _, name := range p.Scope().Names() {
+			object := p.Scope().Lookup(name)
+			if !object.Exported() {
+				continue
+			}
+			name = strings.TrimPrefix(p.Path(), module.Path+"/") + "." + name
+			items[name] = true
+			if _, isType := object.(*types.TypeName); isType {
+				for _, member := range members(object.Type()) {
+					items[name+"."+member.Name()] = true
+				}
+			}
+		}
+	}
+	return items, nil
 }

@@ -9,6 +9,13 @@ import (
 	"testing"
 )
 
+// lifeSource declares internal types that the API exposes, one of them through the other.
+const lifeSource = `package life
+type Life struct{}
+type Cause[T any] struct{ Value T; Code int }
+func (*Life) End(func(Cause[string])) {}
+`
+
 // release is a small source tree with one item of each kind that the checks compare.
 var release = map[string]string{
 	"go.mod": "module example.com/m\n\ngo 1.26\n",
@@ -28,6 +35,14 @@ type Same struct{ Min, Max int }
 func (*Same) Len() int { return 0 }
 type Less struct{ Min int }
 `,
+	"exposed/exposed.go": `package exposed
+import life "example.com/m/internal/life"
+type Config struct{ Lives map[string][]*life.Life }
+func New() *life.Life { return nil }
+`,
+	"internal/life/life.go":           lifeSource,
+	"internal/base/life/life.go":      lifeSource,
+	"internal/less/life/life.go":      strings.Replace(lifeSource, "Code int", "", 1),
 	"docs/reference/configuration.md": "| Name | Default |\n|---|---|\n| `log.dirs` | data |\n",
 	"docs/reference/metrics.md":       "| Metric | Type | Labels |\n|---|---|---|\n| kafka_size | gauge | partition, topic |\n",
 	"cmd/moldau/main.go": `package main
@@ -73,6 +88,13 @@ func TestChecksFindIncompatibleChanges(t *testing.T) {
 		{"api", declared, aliased + "Same", ""},
 		{"api", declared, aliased + "Less", "moved.Range.Max: removed"},
 		{"api", declared, aliased + "Less", "moved.(*Range).Len: removed"},
+		{"api", "m/internal/life", "m/internal/base/life", ""},
+		{"api", "m/internal/life", "m/internal/less/life", "life.Cause.Code: removed"},
+		{"api", "*Life) End", "*Life) Stop", "life.(*Life).End: removed"},
+		{"api", "New() *life.Life", "New() *life.Cause[int]", "exposed.New: changed"},
+		{"additions", "func Open", "func Close() {}\nfunc Open", "new name lib.Close"},
+		{"additions", "Info struct{", "Info struct{ Age int;", "new name lib.Info.Age"},
+		{"additions", "Hidden", "Other", ""},
 		{"commands", "  topic       ", "  subject     ", "command moldau topic: removed"},
 		{"commands", "topic, topics", "topic", "alias topics"},
 		{"commands", "--force", "--yes", "--force without a value"},

@@ -1,8 +1,9 @@
-// Command compat checks that the working tree is backward compatible with the latest release.
+// Command compat checks that the working tree is backward compatible with the releases.
 //
 // It compares the two trees' Go API, commands, flags, properties, metrics, routes, environment
 // variables and JSON fields. It prints each incompatible change, and exits with status 1 if there
-// is one that exceptions.txt does not list. Run it with `make compat`.
+// is one that exceptions.txt does not list, or a new importable name that added.txt does not list.
+// Run it with `make compat`.
 package main
 
 import (
@@ -17,11 +18,15 @@ import (
 	"strings"
 )
 
-// latestRelease is the commit that the working tree must remain compatible with.
-const latestRelease = "dc31c2af"
+// releases lists the commits that the working tree must remain compatible with, the latest first. The
+// first release, 1b15d4d, guarantees only its data format, which the broker's tests check.
+const releases = "bcc8939c,dc31c2af"
 
 //go:embed exceptions.txt
 var exceptions string
+
+//go:embed added.txt
+var added string
 
 // A check returns the incompatible changes between two source trees, one line for each.
 type check struct {
@@ -30,31 +35,39 @@ type check struct {
 }
 
 func checks() []check {
-	return []check{{"api", compareAPI}, {"commands", compareCommands}, {"reference", compareReferences}, {"names", compareNames}}
+	return []check{
+		{"api", compareAPI}, {"additions", findAdditions}, {"commands", compareCommands},
+		{"reference", compareReferences}, {"names", compareNames},
+	}
 }
 
 func main() {
 	root := flag.String("root", ".", "root directory of the repository")
-	release := flag.String("release", latestRelease, "commit to compare with")
-	only := flag.String("only", "", "run only this check: api, commands, reference or names")
+	commits := flag.String("release", releases, "commits to compare with, separated by commas, the latest first")
+	only := flag.String("only", "", "run only this check: api, additions, commands, reference or names")
 	flag.Parse()
-	changes, err := run(*root, *release, *only)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "compat:", err)
+	selected := slices.DeleteFunc(checks(), func(c check) bool { return *only != "" && c.name != *only })
+	if len(selected) == 0 {
+		fmt.Fprintf(os.Stderr, "compat: unknown check %q\n", *only)
 		os.Exit(2)
 	}
-	if len(changes) > 0 {
-		fmt.Printf("%s\n\n%d incompatible changes since %s; see docs/upgrading.md for the policy\n", strings.Join(changes, "\n"), len(changes), *release)
-		os.Exit(1)
+	for release := range strings.SplitSeq(*commits, ",") {
+		changes, err := run(*root, release, selected)
+		if err != nil {
+			fmt.Fprintln(os.Stderr, "compat:", err)
+			os.Exit(2)
+		}
+		if len(changes) > 0 {
+			fmt.Printf("%s\n\n%d changes since %s; see docs/upgrading.md for the policy, and tools/compat/added.txt for new names\n",
+				strings.Join(changes, "\n"), len(changes), release)
+			os.Exit(1)
+		}
+		fmt.Println("no incompatible changes since", release)
+		selected = slices.DeleteFunc(selected, func(c check) bool { return c.name == "additions" })
 	}
-	fmt.Println("no incompatible changes since", *release)
 }
 
-func run(root, release, only string) ([]string, error) {
-	selected := slices.DeleteFunc(checks(), func(c check) bool { return only != "" && c.name != only })
-	if len(selected) == 0 {
-		return nil, fmt.Errorf("unknown check %q", only)
-	}
+func run(root, release string, selected []check) ([]string, error) {
 	current, err := filepath.Abs(root)
 	if err != nil {
 		return nil, err
@@ -75,7 +88,7 @@ func run(root, release, only string) ([]string, error) {
 		}
 		changes = append(changes, found...)
 	}
-	return withoutExceptions(changes, exceptions), nil
+	return withoutExceptions(changes, exceptions+"\n"+added), nil
 }
 
 // export writes the files of a commit to dir.
@@ -116,6 +129,8 @@ func environment() []string {
 // A set holds descriptions of released items, such as "flag moldau start --data string".
 type set map[string]bool
 
+const removedSuffix = ": removed or changed"
+
 // removed extracts a set from each of two inputs, and lists the items that only the first one has.
 // An empty first set is an error, because it means that the extraction is broken.
 func removed(released, current string, extract func(string) (set, error)) ([]string, error) {
@@ -133,7 +148,7 @@ func removed(released, current string, extract func(string) (set, error)) ([]str
 	var changes []string
 	for item := range before {
 		if !after[item] {
-			changes = append(changes, item+": removed or changed")
+			changes = append(changes, item+removedSuffix)
 		}
 	}
 	slices.Sort(changes)

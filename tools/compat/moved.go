@@ -3,60 +3,150 @@ package main
 import (
 	"go/token"
 	"go/types"
+	"reflect"
+	"slices"
+	"strings"
 
 	"golang.org/x/exp/apidiff"
+	"golang.org/x/tools/go/types/typeutil"
 )
 
-// followAliases handles each released type that has moved to another package and left an alias.
-// Such a move is compatible, but apidiff identifies types by package and name and would report it.
+// followMoves handles the types that can change their package or name compatibly: a type that leaves
+// an alias, and an internal type that the API exposes but that users cannot name. apidiff identifies
+// types by package and name, so it would report such a move.
 //
-// followAliases gives the released type the package and name of the alias's target, so that apidiff
-// treats the two as the same type. Because apidiff then no longer compares their fields and methods,
-// followAliases does that and returns the changes.
-func followAliases(before, after *apidiff.Module) (changes []apidiff.Change) {
-	type move struct {
-		name     string
-		pkg      *types.Package
-		from, to *types.Named
-	}
+// followMoves gives the released type the package and name of the type that has taken its place, so
+// that apidiff treats the two as the same type. Because apidiff then does not compare their fields and
+// methods, followMoves does that and returns the changes.
+func followMoves(before, after *apidiff.Module) (changes []apidiff.Change) {
 	current := map[string]*types.Package{}
 	for _, p := range after.Packages {
 		current[p.Path()] = p
 	}
-	var moves []move
+	m := matcher{module: before.Path, visited: map[*types.Named]bool{}}
 	for _, p := range before.Packages {
-		for _, name := range p.Scope().Names() {
-			from, to := namedType(p, name), namedType(current[p.Path()], name)
-			if token.IsExported(name) && from != nil && to != nil && from.Obj().Pkg() != nil && to.Obj().Pkg() != nil &&
-				from.Obj().Pkg().Path() != to.Obj().Pkg().Path() {
-				moves = append(moves, move{name, p, from, to})
-			}
+		if current[p.Path()] != nil {
+			m.matchPackages(p, current[p.Path()])
 		}
 	}
-	for _, m := range moves {
-		target := m.to.Obj()
-		*m.from.Obj() = *types.NewTypeName(token.NoPos, target.Pkg(), target.Name(), m.from)
+	for _, move := range m.moves {
+		target := move.to.Obj()
+		*move.from.Obj() = *types.NewTypeName(token.NoPos, target.Pkg(), target.Name(), move.from)
 	}
-	for _, m := range moves {
-		report := apidiff.Changes(packageWith(m.pkg, m.name, m.from), packageWith(m.pkg, m.name, m.to))
+	for _, move := range m.moves {
+		name := strings.ToUpper(move.name[:1]) + move.name[1:] // apidiff skips unexported types
+		report := apidiff.Changes(packageWith(move.pkg, name, move.from), packageWith(move.pkg, name, move.to))
 		for _, change := range report.Changes {
-			change.Message = m.pkg.Path() + "." + change.Message
+			change.Message = move.pkg.Path() + "." + change.Message
 			changes = append(changes, change)
 		}
 	}
 	return changes
 }
 
-// namedType returns the defined type that name denotes in p, or nil. p may be nil.
-func namedType(p *types.Package, name string) *types.Named {
-	if p == nil {
-		return nil
+// A move pairs a released type, which had the given package and name, with its successor.
+type move struct {
+	pkg      *types.Package
+	name     string
+	from, to *types.Named
+}
+
+// A matcher walks two APIs in parallel and collects the moves. A type gets only one successor, so
+// apidiff reports a type that was split.
+type matcher struct {
+	module  string
+	visited map[*types.Named]bool
+	moves   []move
+}
+
+func (m *matcher) matchPackages(before, after *types.Package) {
+	for _, name := range before.Scope().Names() {
+		old, now := before.Scope().Lookup(name), after.Scope().Lookup(name)
+		if !old.Exported() || now == nil {
+			continue
+		}
+		from, to := namedType(old), namedType(now)
+		if from != nil && to != nil && !isInternal(from.Obj().Pkg().Path()) && from.Obj().Pkg().Path() != to.Obj().Pkg().Path() {
+			m.moves = append(m.moves, move{before, name, from, to})
+		}
+		m.match(old.Type(), now.Type())
 	}
-	object, ok := p.Scope().Lookup(name).(*types.TypeName)
-	if !ok {
-		return nil
+}
+
+// match visits two types that have the same position in the APIs.
+func (m *matcher) match(old, now types.Type) {
+	old, now = types.Unalias(old), types.Unalias(now)
+	if reflect.TypeOf(old) != reflect.TypeOf(now) {
+		return
 	}
+	switch from := old.(type) {
+	case *types.Named:
+		to := now.(*types.Named)
+		for i := range min(from.TypeArgs().Len(), to.TypeArgs().Len()) {
+			m.match(from.TypeArgs().At(i), to.TypeArgs().At(i))
+		}
+		m.matchNamed(from.Origin(), to.Origin())
+	case *types.Map:
+		m.match(from.Key(), now.(*types.Map).Key())
+		m.match(from.Elem(), now.(*types.Map).Elem())
+	case container:
+		m.match(from.Elem(), now.(container).Elem())
+	case *types.Signature:
+		m.match(from.Params(), now.(*types.Signature).Params())
+		m.match(from.Results(), now.(*types.Signature).Results())
+	case *types.Tuple:
+		to := now.(*types.Tuple)
+		for i := range min(from.Len(), to.Len()) {
+			m.match(from.At(i).Type(), to.At(i).Type())
+		}
+	case *types.Struct, *types.Interface:
+		m.matchMembers(old, now)
+	}
+}
+
+// container is a pointer, slice, array or channel type.
+type container interface{ Elem() types.Type }
+
+func (m *matcher) matchNamed(from, to *types.Named) {
+	pkg := from.Obj().Pkg()
+	if m.visited[from] || pkg == nil || to.Obj().Pkg() == nil || !strings.HasPrefix(pkg.Path(), m.module+"/") {
+		return
+	}
+	m.visited[from] = true
+	if isInternal(pkg.Path()) {
+		m.moves = append(m.moves, move{pkg, from.Obj().Name(), from, to})
+	}
+	m.match(from.Underlying(), to.Underlying())
+	m.matchMembers(from, to)
+}
+
+func (m *matcher) matchMembers(old, now types.Type) {
+	for _, member := range members(old) {
+		if successor, _, _ := types.LookupFieldOrMethod(now, true, nil, member.Name()); successor != nil {
+			m.match(member.Type(), successor.Type())
+		}
+	}
+}
+
+// members returns the exported fields and methods of a type.
+func members(t types.Type) (list []types.Object) {
+	if s, ok := t.Underlying().(*types.Struct); ok {
+		for field := range s.Fields() {
+			list = append(list, field)
+		}
+	}
+	for _, method := range typeutil.IntuitiveMethodSet(t, nil) {
+		list = append(list, method.Obj())
+	}
+	return slices.DeleteFunc(list, func(o types.Object) bool { return !o.Exported() })
+}
+
+// namedType returns the defined type of a package that object denotes, or nil.
+func namedType(object types.Object) *types.Named {
 	named, _ := types.Unalias(object.Type()).(*types.Named)
+	if _, isType := object.(*types.TypeName); !isType || named == nil || named.Obj().Pkg() == nil {
+		return nil
+	}
 	return named
 }
 

@@ -31,7 +31,10 @@ func compareNames(released, current string) ([]string, error) {
 
 // namesIn returns the names in the Go files that are part of the product.
 func namesIn(root string) (set, error) {
-	skipped := []string{"bench", "bin", "dist", "internal/lint", "linearizability", "out", "sim", "tests", "tools"}
+	skipped := []string{
+		"bench", "bin", "dist", "internal/lint", "internal/testkit", "linearizability", "out", "sim", "tests", "tools",
+		"internal/fakes", "internal/firstrelease", "internal/peer", // the releases' paths of internal/testkit
+	}
 	items := set{}
 	tree := os.DirFS(root)
 	err := fs.WalkDir(tree, ".", func(path string, entry fs.DirEntry, err error) error {
