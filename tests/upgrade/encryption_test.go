@@ -14,8 +14,7 @@ import (
 
 // TestReleasedDataIsEncryptedAfterwards upgrades the sample and enables encryption in one start.
 func TestReleasedDataIsEncryptedAfterwards(t *testing.T) {
-	dir := t.TempDir()
-	tar(t, "-xzf", testdata(t, release+".tar.gz"), "-C", dir)
+	dir := unpack(t, second)
 	data, key := filepath.Join(dir, "data"), filepath.Join(t.TempDir(), "master.key")
 	var n *node.Node
 	expect := func(command, want string) {

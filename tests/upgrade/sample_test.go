@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,9 +14,28 @@ import (
 	"github.com/moldau/moldau/tests/framework/node"
 )
 
-const release = "dc31c2af"
+// The commits of the releases that have a sample.
+const second, third = "dc31c2af", "bcc8939c"
 
-var writeSample = flag.Bool("write-sample", false, "create testdata/"+release+".tar.gz with the programs of that commit")
+var (
+	writeSample   = flag.Bool("write-sample", false, "create testdata/"+third+".tar.gz with the programs of that commit")
+	releaseBinary = flag.String("release-binary", "", "path of the binary of "+third+"; by default, the tests build it")
+)
+
+// latestRelease returns the binary of the latest release.
+func latestRelease(t *testing.T) string {
+	if *releaseBinary != "" {
+		return *releaseBinary
+	}
+	return node.Released(t, third)
+}
+
+// unpack returns a new directory with the sample of a release.
+func unpack(t *testing.T, release string) string {
+	dir := t.TempDir()
+	tar(t, "-xzf", testdata(t, release+".tar.gz"), "-C", dir)
+	return dir
+}
 
 const (
 	orderV1 = `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}`
@@ -38,14 +56,15 @@ func tar(t *testing.T, args ...string) {
 	}
 }
 
-// TestWriteSample creates the sample. It runs only with -write-sample.
+// TestWriteSample creates the sample of the latest release. It runs only with -write-sample. The
+// sample of the second release has the same contents, except for those of writeThirdRelease.
 func TestWriteSample(t *testing.T) {
 	if !*writeSample {
 		t.Skip("run with -write-sample")
 	}
-	source, dir, archive := node.ReleasedSource(t, release), t.TempDir(), testdata(t, release+".tar.gz")
+	source, dir, archive := node.ReleasedSource(t, third), t.TempDir(), testdata(t, third+".tar.gz")
 	counter := node.Build(t, source, testdata(t, "counter/main.go"))
-	s := start(t, node.Build(t, source, "./cmd/moldau"), dir)
+	s := start(t, latestRelease(t), dir)
 
 	s.run("", "topic create payments orders lines clicks totals hourly")
 	s.run("", "topic create prices -c cleanup.policy=compact -c max.message.bytes=500000")
@@ -81,23 +100,27 @@ func TestWriteSample(t *testing.T) {
 	s.readUntil("hourly", prefix("ada@09:00=1"))
 	stop()
 
-	for _, service := range []*node.ServiceProcess{s.connect, s.registry} {
-		must(t, service.Process.Signal(syscall.SIGTERM))
-		_, err := service.Process.Wait()
-		must(t, err)
-	}
-	must(t, s.node.Stop())
+	s.stop()
+	writeThirdRelease(t, s.binary, dir)
 	tar(t, "-czf", archive, "--owner=0", "--group=0", "--numeric-owner", "-C", dir, ".")
 }
 
 // TestReleasedDataOpens starts the current programs on the sample. They must return everything that
 // the release stored, and continue from it.
 func TestReleasedDataOpens(t *testing.T) {
-	dir := t.TempDir()
-	tar(t, "-xzf", testdata(t, release+".tar.gz"), "-C", dir)
 	counter := node.Build(t, ".", testdata(t, "counter/main.go"))
-	s := start(t, node.Binary(t), dir)
+	t.Run(second, func(t *testing.T) {
+		checkSecondRelease(t, start(t, node.Binary(t), unpack(t, second)), counter)
+	})
+	t.Run(third, func(t *testing.T) {
+		s := startThird(t, node.Binary(t), unpack(t, third))
+		checkSecondRelease(t, s, counter)
+		s.continueThirdRelease(1)
+	})
+}
 
+// checkSecondRelease checks the data that both samples have.
+func checkSecondRelease(t *testing.T, s *system, counter string) {
 	// The broker's logs and metadata.
 	s.expect("consume prices -e -f %k=%v,", "tea=3,rice=2,tea=4,")
 	s.expect("consume prices -e -g billing -f %o:%k=%v,", "2:tea=4,")
@@ -116,11 +139,7 @@ func TestReleasedDataOpens(t *testing.T) {
 
 	// Connect's configuration, status and offset topics. The source must resume after its last line.
 	s.expect("connector status lines", "PAUSED")
-	file, err := os.OpenFile("lines.txt", os.O_APPEND|os.O_WRONLY, 0)
-	must(t, err)
-	_, err = file.WriteString("three\n")
-	must(t, err)
-	must(t, file.Close())
+	s.appendLine("three")
 	s.run("", "connector resume lines")
 	if got, want := s.readUntil("lines", prefix("=three")), []string{"=one", "=two", "=three"}; !slices.Equal(got, want) {
 		t.Errorf("the source wrote %q, want %q", got, want)

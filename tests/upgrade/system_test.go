@@ -28,15 +28,23 @@ type system struct {
 	dir, binary       string
 	node              *node.Node
 	registry, connect *node.ServiceProcess
+	sql               *node.ServiceProcess // nil unless startThird has started the system
 }
 
-// start runs binary on the sample in dir. Nothing expires, so that the sample's age does not matter.
+// start runs binary on the sample in dir, as a node, a Schema Registry and a Connect worker.
 func start(t *testing.T, binary, dir string, properties ...string) *system {
+	s := startNode(t, binary, dir, nil, properties...)
+	s.registry = node.StartService(t, "registry", s.node.Kafka)
+	s.connect = node.StartService(t, "connect", s.node.Kafka, "offset.storage.partitions=2", "status.storage.partitions=2", "offset.flush.interval.ms=100")
+	return s
+}
+
+// startNode starts only the node. Nothing expires, so that the sample's age does not matter.
+func startNode(t *testing.T, binary, dir string, flags []string, properties ...string) *system {
 	t.Setenv("MOLDAU_BINARY", binary)
 	t.Chdir(dir) // the connector's file has a relative path
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	t.Cleanup(cancel)
-	var flags []string
 	for _, property := range append([]string{
 		"log.retention.ms=-1", "log.cleaner.delete.retention.ms=3000000000000", "offsets.retention.minutes=2147483647",
 		"group.initial.rebalance.delay.ms=0",
@@ -47,9 +55,28 @@ func start(t *testing.T, binary, dir string, properties ...string) *system {
 	}
 	s := &system{t: t, ctx: ctx, dir: dir, binary: binary}
 	s.node = node.Start(t, node.Options{Data: filepath.Join(dir, "data"), Flags: flags})
-	s.registry = node.StartService(t, "registry", s.node.Kafka)
-	s.connect = node.StartService(t, "connect", s.node.Kafka, "offset.storage.partitions=2", "status.storage.partitions=2", "offset.flush.interval.ms=100")
 	return s
+}
+
+// stop stops the services and the node cleanly.
+func (s *system) stop() {
+	for _, service := range []*node.ServiceProcess{s.sql, s.connect, s.registry} {
+		if service != nil {
+			must(s.t, service.Process.Signal(syscall.SIGTERM))
+			_, err := service.Process.Wait()
+			must(s.t, err)
+		}
+	}
+	must(s.t, s.node.Stop())
+}
+
+// appendLine adds a line to the file that the source connector reads.
+func (s *system) appendLine(line string) {
+	file, err := os.OpenFile("lines.txt", os.O_APPEND|os.O_WRONLY, 0)
+	must(s.t, err)
+	_, err = file.WriteString(line + "\n")
+	must(s.t, err)
+	must(s.t, file.Close())
 }
 
 // run runs a moldau command line with the given input, and returns its output with single spaces
@@ -64,7 +91,10 @@ func (s *system) run(input, line string) string {
 // try is like run, but returns a failure.
 func (s *system) try(input, line string) (string, error) {
 	cmd := exec.CommandContext(s.ctx, s.binary, strings.Fields(line)...)
-	cmd.Env = append(os.Environ(), "MOLDAU_BROKERS="+s.node.Kafka, "MOLDAU_REGISTRY="+s.registry.URL, "MOLDAU_CONNECT="+s.connect.URL)
+	cmd.Env = append(os.Environ(), "MOLDAU_BROKERS="+s.node.Kafka)
+	if s.registry != nil {
+		cmd.Env = append(cmd.Env, "MOLDAU_REGISTRY="+s.registry.URL, "MOLDAU_CONNECT="+s.connect.URL)
+	}
 	var stderr bytes.Buffer
 	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &stderr
 	out, err := cmd.Output()
@@ -79,6 +109,14 @@ func (s *system) expect(line, want string) {
 	s.t.Helper()
 	if got := s.run("", line); !strings.Contains(got, want) {
 		s.t.Errorf("moldau %s:\n got %s\nwant %s", line, got, want)
+	}
+}
+
+// expectFailure checks that a command line fails with a message that contains want.
+func (s *system) expectFailure(line, want string) {
+	s.t.Helper()
+	if out, err := s.try("", line); err == nil || !strings.Contains(err.Error(), want) {
+		s.t.Fatalf("moldau %s: got %q and the error %v, want an error with %q", line, out, err, want)
 	}
 }
 
