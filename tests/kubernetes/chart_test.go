@@ -159,9 +159,14 @@ func TestChartLifecycle(t *testing.T) {
 
 	t.Log("upgrade from the latest release")
 	r.image = r.CurrentImage(t)
+	if err := r.apply("finalizeLevel=3"); err == nil || !strings.Contains(err.Error(), "in a separate upgrade") {
+		t.Fatalf("a finalization together with a new image: %v", err)
+	}
 	r.deploy()
 	load.Progress()
-	r.moldau("cluster status", "level 2")
+	r.moldau("cluster status", "finalization of level 3 is pending")
+	r.deploy("finalizeLevel=3")
+	r.moldau("cluster status", ", level 3")
 	r.moldau("config describe broker 1", "604800000")
 	if _, brokers := r.metadata(client...); strings.Count(brokers, "/"+Zone) != 3 {
 		t.Errorf("the brokers are %s, want three in the rack %s", brokers, Zone)

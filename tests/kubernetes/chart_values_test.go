@@ -55,6 +55,7 @@ func TestChartPassesLintAndServerValidation(t *testing.T) {
 		{"moldau", "", "node.id=2"},
 		{"single", "{replicas: 1, controllers: 1, podDisruptionBudget: {enabled: false}, rack: {enabled: false}}", "automountServiceAccountToken: false"},
 		{"large", "{replicas: 12, controllers: 5, rack: {label: kubernetes.io/hostname}, clusterDomain: corp.internal}", ".svc.corp.internal:9093"},
+		{"finalize", secure + "finalizeLevel: 3", "--level=3"},
 		{"services", chartServices + monitored, "kind: PodMonitor"},
 		{longest, secure + chartServices + monitored + "external: {type: LoadBalancer, domain: example.com}", "scheme: https"},
 		{"node-port", fmt.Sprintf("auth: {enabled: true}\nexternal: {type: NodePort, nodePort: %d}", chartNodePort()), "${kubernetes:address}"},

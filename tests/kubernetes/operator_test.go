@@ -62,14 +62,15 @@ func operatorUpgrades(t *testing.T, o operated, image string) {
 	if images := slices.Compact(strings.Fields(o.Get("pods", "{.items[*].spec.containers[0].image}"))); !slices.Equal(images, []string{image}) {
 		t.Errorf("the pods have the images %v", images)
 	}
-	client := o.admin()
-	Eventually(t, "the cluster level", func() error {
-		cluster, err := client.DescribeCluster(t.Context(), admin.ClusterOptions{})
-		if err == nil && (cluster.Level == nil || *cluster.Level < 2) {
-			err = errors.New("the level has not risen")
-		}
-		return err
-	})
+	const levels = "{.status.level}/{.status.pendingLevel}"
+	o.Await(o.object(), levels, "2/3")
+	o.set("finalizeLevel", "3")
+	o.Await(o.object(), levels, "3/")
+	state, err := o.admin().Levels(t.Context())
+	must(t, err)
+	if state.Level == nil || *state.Level != 3 {
+		t.Error("the brokers do not report level 3")
+	}
 }
 
 func operatorScales(t *testing.T, o operated) {

@@ -20,6 +20,9 @@ controllers: 3
 drainedNodes: []
 # Allows an upgrade while a node is not ready, although Kubernetes may then stop a second node.
 allowDowntime: false
+# The cluster level to finalize, which prevents a rollback. Set it in a separate upgrade, when all pods run the new image.
+# 0 finalizes nothing. A new cluster starts at the newest level.
+finalizeLevel: 0
 
 # Broker properties, such as log.retention.hours: 72. A change restarts the nodes one at a time.
 config: {}

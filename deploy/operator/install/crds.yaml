@@ -118,6 +118,13 @@ spec:
                 - Retain
                 - Delete
                 type: string
+              finalizeLevel:
+                description: finalizeLevel is the cluster level to finalize when all
+                  pods are up to date. Older images cannot run afterwards.
+                format: int32
+                maximum: 32767
+                minimum: 0
+                type: integer
               image:
                 description: image is the Moldau container image. Changing it starts
                   a rolling upgrade.
@@ -341,6 +348,10 @@ spec:
                 items:
                   type: string
                 type: array
+              level:
+                description: level is the cluster level.
+                format: int32
+                type: integer
               nodes:
                 items:
                   properties:
@@ -371,6 +382,11 @@ spec:
                 description: observedGeneration is the generation of the spec that
                   the conditions describe.
                 format: int64
+                type: integer
+              pendingLevel:
+                description: pendingLevel is a higher level that the image supports.
+                  Set finalizeLevel to it to complete the upgrade.
+                format: int32
                 type: integer
               readyNodes:
                 description: readyNodes is the number of ready pods and the number

@@ -81,3 +81,18 @@ The arguments are the root context and the number of nodes that stay.
 {{- end -}}
 {{- end -}}
 {{- end -}}
+
+{{/* Rejects a higher finalizeLevel while the nodes or a service have not rolled out the image. The controller checks only the nodes. */}}
+{{- define "moldau.checkFinalize" -}}
+{{- $name := include "moldau.name" . }}{{ $image := (include "moldau.container" . | fromYaml).image -}}
+{{- $nodes := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+{{- if gt (int .Values.finalizeLevel) (dig "metadata" "annotations" "moldau/finalize-level" "0" $nodes | int) -}}
+{{- range $service := append (include "moldau.services" . | splitList " " | compact) "" -}}
+{{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace (print $name "-" $service | trimSuffix "-") -}}
+{{- if or (ne (first .spec.template.spec.containers).image $image) (lt (int .status.updatedReplicas) (int .spec.replicas)) -}}
+{{- fail (printf "the pods of %s do not all run %s yet: raise finalizeLevel in a separate upgrade, after the rollout" .metadata.name $image) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}

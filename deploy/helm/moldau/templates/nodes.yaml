@@ -28,6 +28,7 @@ metadata:
     moldau/controllers: {{ quote $v.controllers }}
     moldau/protocol: {{ include "moldau.protocol" . }}
     moldau/size: {{ quote $v.persistence.size }}
+    moldau/finalize-level: {{ $v.finalizeLevel | int | quote }}
 spec:
   replicas: {{ $v.replicas }}
   serviceName: {{ $name }}-nodes

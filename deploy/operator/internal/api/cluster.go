@@ -15,6 +15,8 @@ import (
 type ClusterSpec struct {
 	// Image is the Moldau container image. Changing it starts a rolling upgrade.
 	Image string `json:"image" schema:"minLength=1"`
+	// FinalizeLevel is the cluster level to finalize when all pods are up to date. Older images cannot run afterwards.
+	FinalizeLevel int32 `json:"finalizeLevel,omitempty" schema:"minimum=0 maximum=32767"`
 	// ImagePullSecrets are the Secrets that give access to the image.
 	ImagePullSecrets []resource.ObjectName `json:"imagePullSecrets,omitempty"`
 	// Pools are the groups of nodes that share their roles and their pod settings.
@@ -126,6 +128,10 @@ type ClusterStatus struct {
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
 	// ClusterID is set when the cluster has bootstrapped.
 	ClusterID string `json:"clusterId,omitempty"`
+	// Level is the cluster level.
+	Level int32 `json:"level,omitempty"`
+	// PendingLevel is a higher level that the image supports. Set finalizeLevel to it to complete the upgrade.
+	PendingLevel int32 `json:"pendingLevel,omitempty"`
 	// BootstrapServers is the address for clients in the Kubernetes cluster.
 	BootstrapServers string `json:"bootstrapServers,omitempty"`
 	// ReadyNodes is the number of ready pods and the number of wanted nodes, as in 3/3.

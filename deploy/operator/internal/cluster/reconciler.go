@@ -173,6 +173,9 @@ func (p *pass) run(ctx context.Context) (decide.Step, error) {
 		step = decide.Next(p.state)
 	}
 	p.fail(p.apply(ctx, p.DisruptionBudget(decide.MinAvailable(p.state, step))))
+	if step.Action == decide.Done {
+		return step, p.syncLevel(ctx)
+	}
 	return step, p.execute(ctx, &step)
 }
 
