@@ -103,7 +103,13 @@ func run(ctx context.Context, h *service.Host) error {
 		mux.Handle("/api/sign-in/", signIn)
 		mux.Handle("/api/sign-out", signIn)
 	}
-	mux.Handle("/api/", api.New(asks))
+	handler := api.New(asks)
+	defer func() {
+		if err := handler.Close(); err != nil {
+			h.Logger.Warn("the console stopped before its reassignments were complete", "error", err)
+		}
+	}()
+	mux.Handle("/api/", handler)
 	mux.Handle("/", web.HandlerAt(h.Settings.Text("moldau.console.url")))
 	h.Ready()
 	return h.Serve(ctx, mux)

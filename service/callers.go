@@ -35,7 +35,7 @@ type Caller struct {
 	// that the cluster validates.
 	Name string
 	// Client is a Kafka client that acts as the caller, so the cluster's ACLs apply. It is valid
-	// until the HTTP request completes.
+	// until the HTTP request completes, unless the handler calls Retain.
 	Client *kgo.Client
 
 	// who and rules are used to authorize a caller that the cluster cannot authenticate. For other
@@ -68,6 +68,21 @@ func (c *Caller) Authorization() string {
 		return ""
 	}
 	return c.header
+}
+
+// Retain keeps Client valid for work that continues after the request. Call it during the request, and
+// call release when the work is complete. The context ends with release, or when the cluster rejects
+// the caller's credentials. The Caller may be nil.
+func (c *Caller) Retain() (ctx context.Context, release func()) {
+	if c == nil {
+		return context.WithCancel(context.Background())
+	}
+	c.using.Add(1)
+	ctx, cancel := context.WithCancel(c.valid)
+	return ctx, sync.OnceFunc(func() {
+		cancel()
+		c.using.Done()
+	})
 }
 
 type callerKey struct{}

@@ -130,7 +130,7 @@ func (a *App) run(ctx context.Context) error {
 		return err
 	}
 	defer cl.Close()
-	if err := a.prepare(ctx, kadm.NewClient(cl)); err != nil {
+	if err := a.prepare(ctx, cl); err != nil {
 		return whileRunning(ctx, err)
 	}
 	if err := a.openLocalState(ctx, kadm.NewClient(cl)); err != nil {
@@ -169,7 +169,7 @@ func (a *App) run(ctx context.Context) error {
 			return why
 		}
 		if errors.Is(err, errMoreTopics) {
-			if err := a.prepare(ctx, kadm.NewClient(cl)); err != nil {
+			if err := a.prepare(ctx, cl); err != nil {
 				return whileRunning(ctx, err)
 			}
 			continue

@@ -1,7 +1,6 @@
 package streams
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
@@ -24,7 +24,8 @@ const startTimeout = 30 * time.Second
 const additionalRetentionMs = 24 * 60 * 60 * 1000
 
 // prepare finds the topics, counts their partitions and creates the internal topics.
-func (a *App) prepare(ctx context.Context, adm *kadm.Client) error {
+func (a *App) prepare(ctx context.Context, cl *kgo.Client) error {
+	adm := kadm.NewClient(cl)
 	given, err := a.given(ctx, adm)
 	if err != nil {
 		return err
@@ -47,7 +48,7 @@ func (a *App) prepare(ctx context.Context, adm *kadm.Client) error {
 	a.sizeInputs(ctx, adm)
 	var unconfigured []string // topics that may reject or replace timestamps
 	create := func(topic string, partitions int32, config map[string]string) error {
-		configured, err := a.create(ctx, adm, topic, partitions, config)
+		configured, err := a.create(ctx, cl, topic, partitions, config)
 		if !configured && (topic != a.cfg.DeadLetters || topic == defaultDeadLetters(plan.App)) { // other applications may share the topic
 			unconfigured = append(unconfigured, topic)
 		}
@@ -199,21 +200,17 @@ func changelogConfig(spec *engine.StoreSpec) map[string]string {
 
 // create creates a topic, or checks that the existing topic has the right number of partitions.
 // configured reports that it created the topic with the properties of anyTimestamp.
-func (a *App) create(ctx context.Context, adm *kadm.Client, topic string, partitions int32, config map[string]string) (configured bool, err error) {
-	values := map[string]*string{}
+func (a *App) create(ctx context.Context, cl *kgo.Client, topic string, partitions int32, config map[string]string) (configured bool, err error) {
+	adm, values := kadm.NewClient(cl), map[string]string{}
 	if a.ownSize > 0 {
-		values[maxMessageBytes] = kadm.StringPtr(fmt.Sprint(a.ownSize))
+		values[maxMessageBytes] = fmt.Sprint(a.ownSize)
 	}
-	for k, v := range config { //det:ok copies a map
-		values[k] = &v
-	}
+	maps.Copy(values, config)
 	all := maps.Clone(values)
-	for k, v := range anyTimestamp() { //det:ok copies a map
-		all[k] = &v
-	}
-	request := func(values map[string]*string) error {
-		r, err := adm.CreateTopic(ctx, partitions, a.cfg.Replication, values, topic)
-		return cmp.Or(err, r.Err)
+	maps.Copy(all, anyTimestamp())
+	request := func(values map[string]string) error {
+		spec := topicadmin.Spec{Name: topic, Partitions: partitions, Replicas: a.cfg.Replication, Configs: values}
+		return topicadmin.Create(ctx, cl, spec)
 	}
 	err = request(all)
 	configured = err == nil

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/kafkaclient/compression"
 )
@@ -116,18 +117,11 @@ func createTopic(ctx context.Context, client *kgo.Client, topic string, g topicG
 			g.replicas = min(g.replicas, int16(len(brokers)))
 		}
 	}
-	configs := map[string]*string{}
-	for name, value := range g.configs { //det:ok the result is a map
-		configs[name] = &value
+	spec := topicadmin.Spec{Name: topic, Partitions: g.partitions, Replicas: g.replicas, Configs: g.configs}
+	if err := topicadmin.Ensure(ctx, client, spec); err != nil {
+		return fmt.Errorf("create topic %s: %w", topic, explainDenied(err, "Create", topic))
 	}
-	made, err := admin.CreateTopics(ctx, g.partitions, g.replicas, configs, topic)
-	if err == nil {
-		err = made[topic].Err
-	}
-	if err == nil || errors.Is(err, kerr.TopicAlreadyExists) {
-		return nil
-	}
-	return fmt.Errorf("create topic %s: %w", topic, explainDenied(err, "Create", topic))
+	return nil
 }
 
 // override is an overridden property of a producer, consumer or admin client.

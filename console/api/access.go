@@ -3,12 +3,11 @@ package api
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
 )
@@ -26,34 +25,9 @@ type rule struct {
 	Permission string `json:"permission"` // allow or deny
 }
 
-// describeACLs returns all ACLs of the cluster.
-func describeACLs(r *request) (list []acl.Rule, err error) {
-	req := kmsg.NewPtrDescribeACLsRequest()
-	req.ResourceType, req.ResourcePatternType, req.Operation, req.PermissionType = 1, 1, 1, 1
-	resp, err := req.RequestWith(r.Context(), r.client)
-	if err != nil {
-		return nil, err
-	}
-	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-		if resp.ErrorMessage != nil && !errors.Is(err, kerr.SecurityDisabled) {
-			err = withMessage(err, *resp.ErrorMessage)
-		}
-		return nil, err
-	}
-	for _, res := range resp.Resources {
-		for _, e := range res.ACLs {
-			list = append(list, acl.Rule{
-				Resource: acl.ResourceType(res.ResourceType), Name: res.ResourceName, Pattern: acl.Pattern(res.ResourcePatternType),
-				Principal: e.Principal, Host: e.Host, Operation: acl.Operation(e.Operation), Permission: acl.Permission(e.PermissionType),
-			})
-		}
-	}
-	return list, nil
-}
-
 // rules returns all ACLs in their JSON form, sorted.
 func rules(r *request) (list []rule, err error) {
-	described, err := describeACLs(r)
+	described, err := r.admin().ListACLs(r.Context())
 	for _, d := range described {
 		list = append(list, rule{
 			d.Principal, d.Host, strings.ToLower(d.Resource.String()), d.Name, strings.ToLower(d.Pattern.String()),
@@ -78,13 +52,9 @@ func access(r *request) (any, error) {
 		Mechanisms []string `json:"mechanisms"`
 	}
 	users := []user{}
-	scrams, err := r.admin.DescribeUserSCRAMs(r.Context())
-	for _, s := range scrams.Sorted() {
-		u := user{Name: s.User}
-		for _, c := range s.CredInfos {
-			u.Mechanisms = append(u.Mechanisms, c.Mechanism.String())
-		}
-		users = append(users, u)
+	listed, err := r.admin().ListUsers(r.Context())
+	for _, u := range listed {
+		users = append(users, user{u.User, slices.Sorted(maps.Keys(u.Mechanisms))})
 	}
 	result["users"], result["usersError"] = users, errorText(err)
 	type quota struct {
@@ -93,7 +63,7 @@ func access(r *request) (any, error) {
 		Values map[string]float64 `json:"values"`
 	}
 	quotas := []quota{}
-	described, err := r.admin.DescribeClientQuotas(r.Context(), false, nil)
+	described, err := r.admin().ListQuotas(r.Context())
 	for _, q := range described {
 		var parts []string
 		one := quota{Of: map[string]string{}, Values: map[string]float64{}}
@@ -123,9 +93,10 @@ func orEmpty[T any](list []T) []T {
 }
 
 // parseRule reads and validates the ACL in the request body.
-func parseRule(r *request) (out rule, resource acl.ResourceType, operation acl.Operation, err error) {
+func parseRule(r *request) (parsed acl.Rule, err error) {
+	var out rule
 	if err := body(r, &out); err != nil {
-		return out, 0, 0, err
+		return parsed, err
 	}
 	resource, ok := acl.ParseResourceType(out.Resource)
 	operation, known := acl.ParseOperation(out.Operation)
@@ -148,61 +119,33 @@ func parseRule(r *request) (out rule, resource acl.ResourceType, operation acl.O
 		err = badRequest("a principal is required")
 	}
 	r.about = fmt.Sprintf("%s: %s %s %s %s", out.Principal, out.Permission, out.Operation, out.Resource, out.Name)
-	return out, resource, operation, err
-}
-
-func codes(of rule) (pattern kmsg.ACLResourcePatternType, permission kmsg.ACLPermissionType) {
-	pattern, permission = kmsg.ACLResourcePatternType(acl.Literal), kmsg.ACLPermissionType(acl.Allow)
-	if of.Pattern == "prefixed" {
-		pattern = kmsg.ACLResourcePatternType(acl.Prefixed)
+	parsed = acl.Rule{
+		Resource: resource, Name: out.Name, Pattern: acl.Literal,
+		Principal: out.Principal, Host: out.Host, Operation: operation, Permission: acl.Allow,
 	}
-	if of.Permission == "deny" {
-		permission = kmsg.ACLPermissionType(acl.Deny)
+	if out.Pattern == "prefixed" {
+		parsed.Pattern = acl.Prefixed
 	}
-	return pattern, permission
+	if out.Permission == "deny" {
+		parsed.Permission = acl.Deny
+	}
+	return parsed, err
 }
 
 func addRule(r *request) (any, error) {
-	of, resource, operation, err := parseRule(r)
+	parsed, err := parseRule(r)
 	if err != nil {
 		return nil, err
 	}
-	req, c := kmsg.NewPtrCreateACLsRequest(), kmsg.NewCreateACLsRequestCreation()
-	c.ResourceType, c.ResourceName, c.Principal, c.Host, c.Operation = kmsg.ACLResourceType(resource), of.Name, of.Principal, of.Host, kmsg.ACLOperation(operation)
-	c.ResourcePatternType, c.PermissionType = codes(of)
-	req.Creations = append(req.Creations, c)
-	resp, err := req.RequestWith(r.Context(), r.client)
-	if err != nil {
-		return nil, err
-	}
-	for _, res := range resp.Results {
-		if err = kerr.ErrorForCode(res.ErrorCode); err != nil && res.ErrorMessage != nil {
-			err = withMessage(err, *res.ErrorMessage)
-		}
-	}
-	return nil, err
+	return nil, r.admin().CreateACLs(r.Context(), []acl.Rule{parsed})
 }
 
 func removeRule(r *request) (any, error) {
-	of, resource, operation, err := parseRule(r)
+	parsed, err := parseRule(r)
 	if err != nil {
 		return nil, err
 	}
-	req, f := kmsg.NewPtrDeleteACLsRequest(), kmsg.NewDeleteACLsRequestFilter()
-	f.ResourceType, f.ResourceName, f.Principal, f.Host, f.Operation = kmsg.ACLResourceType(resource), &of.Name, &of.Principal, &of.Host, kmsg.ACLOperation(operation)
-	f.ResourcePatternType, f.PermissionType = codes(of)
-	req.Filters = append(req.Filters, f)
-	resp, err := req.RequestWith(r.Context(), r.client)
-	if err != nil {
-		return nil, err
-	}
-	removed := 0
-	for _, res := range resp.Results {
-		if err = kerr.ErrorForCode(res.ErrorCode); err != nil && res.ErrorMessage != nil {
-			err = withMessage(err, *res.ErrorMessage)
-		}
-		removed += len(res.MatchingACLs)
-	}
+	removed, err := r.admin().DeleteACLs(r.Context(), []acl.Rule{parsed})
 	if err == nil && removed == 0 {
 		err = httpError{404, "the ACL does not exist"}
 	}
@@ -221,40 +164,21 @@ func setUser(r *request) (any, error) {
 	if params.Name == "" || params.Password == "" {
 		return nil, badRequest("a username and a password are required")
 	}
-	var up []kadm.UpsertSCRAM
-	for _, mechanism := range []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512} {
-		up = append(up, kadm.UpsertSCRAM{User: params.Name, Mechanism: mechanism, Iterations: 8192, Password: params.Password})
-	}
-	resp, err := r.admin.AlterUserSCRAMs(r.Context(), nil, up)
-	if err != nil {
-		return nil, err
-	}
-	return nil, resp.Error()
+	return nil, r.admin().SetPassword(r.Context(), params.Name, params.Password)
 }
 
 func removeUser(r *request) (any, error) {
 	name := r.URL.Query().Get("name")
 	r.about = name
-	known, err := r.admin.DescribeUserSCRAMs(r.Context(), name)
-	if err != nil {
-		return nil, err
-	}
-	var del []kadm.DeleteSCRAM
-	for _, c := range known[name].CredInfos {
-		del = append(del, kadm.DeleteSCRAM{User: name, Mechanism: c.Mechanism})
-	}
-	if len(del) == 0 {
+	err := r.admin().DeleteUser(r.Context(), name, false)
+	if errors.Is(err, kerr.ResourceNotFound) {
 		return nil, httpError{404, "the user does not exist"}
 	}
-	resp, err := r.admin.AlterUserSCRAMs(r.Context(), del, nil)
-	if err != nil {
-		return nil, err
-	}
-	return nil, resp.Error()
+	return nil, err
 }
 
 // checkAccess reports whether the ACLs allow a principal to perform an operation, and names the
-// deciding ACL. It cannot see super users, which are part of the broker configuration.
+// deciding ACL. It sees super users only if the caller may describe the broker configuration.
 func checkAccess(r *request) (any, error) {
 	q := r.URL.Query()
 	resource, known := acl.ParseResourceType(q.Get("resource"))
@@ -267,18 +191,19 @@ func checkAccess(r *request) (any, error) {
 	if !ok {
 		who = acl.User(name)
 	}
-	list, err := describeACLs(r)
+	a, err := r.admin().Authorizer(r.Context())
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return map[string]any{"allowed": true, "why": aclsDisabled}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	a := acl.Authorizer{Rules: acl.Compile(list)}
 	d := a.Explain(acl.Caller{Principal: who, Host: q.Get("host")}, operation, resource, q.Get("name"))
 	why := "No ACL allows this operation. The broker properties super.users and allow.everyone.if.no.acl.found may still allow it."
 	if d.Rule != nil {
 		why = d.Rule.String()
+	} else if d.Allowed {
+		why = "The broker property super.users or allow.everyone.if.no.acl.found allows this operation."
 	}
 	return map[string]any{"allowed": d.Allowed, "why": why}, nil
 }

@@ -40,7 +40,7 @@ func (a *activity) add(c Change) {
 func (a *API) activities(r *request) (any, error) {
 	all := r.client == r.cluster.Client
 	if !all {
-		_, err := describeACLs(r) // requires Describe on the cluster
+		_, err := r.admin().ListACLs(r.Context()) // requires Describe on the cluster
 		all = err == nil || errors.Is(err, kerr.SecurityDisabled)
 	}
 	me := callerName(r.Context())

@@ -11,6 +11,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,6 +20,8 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/console/records"
 	"github.com/moldau/moldau/console/watch"
+	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/service"
 )
 
@@ -81,6 +84,7 @@ type API struct {
 	Config
 	activity activity
 	probes   probes
+	mover    mover
 	mux      *http.ServeMux
 }
 
@@ -104,7 +108,7 @@ func (a *API) routes() {
 	a.read("/topics", topics)
 	a.read("/topics/{topic}", topic)
 	a.read("/topics/{topic}/settings", topicSettings)
-	a.read("/topics/{topic}/moves", moves)
+	a.read("/topics/{topic}/moves", listMoves)
 	a.read("/topics/{topic}/writers", producers)
 	a.change("POST /topics", "created topic", createTopic)
 	a.change("DELETE /topics/{topic}", "deleted topic", deleteTopic)
@@ -156,8 +160,8 @@ func (a *API) routes() {
 type request struct {
 	*http.Request
 	cluster *Cluster
-	client  *kgo.Client // has the credentials to use for this caller
-	admin   *kadm.Client
+	client  *kgo.Client  // has the credentials to use for this caller
+	reader  *kadm.Client // reads what only the console shows
 	api     *API
 	about   string // the changed resource, for the activity log
 }
@@ -195,7 +199,18 @@ func (a *API) request(r *http.Request) (*request, error) {
 			return nil, cmp.Or[error](err, httpError{http.StatusForbidden, "access denied: additional clusters require the Describe permission on the cluster that you signed in to"})
 		}
 	}
-	return &request{Request: r, cluster: c, client: client, admin: kadm.NewClient(client), api: a}, nil
+	return &request{Request: r, cluster: c, client: client, reader: kadm.NewClient(client), api: a}, nil
+}
+
+// admin returns the client that performs all administrative changes.
+func (r *request) admin() *admin.Client { return admin.NewClient(r.client, adminTimeout) }
+
+// adminTimeout limits an administrative operation.
+const adminTimeout = time.Minute
+
+// bounded returns the context for an operation that retries until its context ends.
+func (r *request) bounded() (context.Context, context.CancelFunc) {
+	return timeout.Context(r.Context(), r.api.Clock, adminTimeout)
 }
 
 // read registers a GET route that responds with the result of f.
@@ -375,7 +390,9 @@ func status(err error) int {
 	switch {
 	case errors.As(err, &p):
 		return p.status
-	case !errors.As(err, &code):
+	case errors.Is(err, admin.ErrGroupNotEmpty):
+		return http.StatusConflict
+	case !errors.As(admin.FirstFailure(err), &code):
 		return http.StatusBadGateway
 	}
 	switch code {
@@ -394,16 +411,19 @@ func status(err error) int {
 
 // errorText returns the message that users see for err.
 func errorText(err error) string {
+	var rejected *admin.Error
 	var code *kerr.Error
 	switch {
 	case err == nil:
 		return ""
-	case errors.Is(err, context.DeadlineExceeded):
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, admin.ErrTimeout):
 		return "the request to the cluster timed out"
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed), errors.Is(err, kerr.ClusterAuthorizationFailed):
 		return "access denied: " + err.Error()
 	case errors.As(err, &code) && err.Error() == code.Error():
 		return code.Description + " (" + code.Message + ")"
+	case errors.As(err, &rejected) && err.Error() == rejected.Error():
+		return rejected.Message
 	}
 	return err.Error()
 }

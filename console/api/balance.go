@@ -6,7 +6,7 @@ import (
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/balance"
 	"github.com/moldau/moldau/internal/balance/clusterload"
-	replicamoves "github.com/moldau/moldau/internal/balance/moves"
+	"github.com/moldau/moldau/internal/balance/moves"
 	"github.com/moldau/moldau/internal/balance/moves/executor"
 	"github.com/moldau/moldau/internal/base/timeout"
 )
@@ -36,7 +36,7 @@ func balancePlan(r *request) (any, error) {
 	}
 	result := map[string]any{"plan": balance.Compute(cluster, balance.Options{}).Summarize(shownMovesMax, 0)}
 	if len(running) > 0 {
-		p := replicamoves.Progress{Moves: running[:min(len(running), shownMovesMax)], Running: len(running)}
+		p := moves.Progress{Moves: running[:min(len(running), shownMovesMax)], Running: len(running)}
 		for _, m := range running {
 			p.BytesCopied, p.BytesTotal = p.BytesCopied+m.BytesCopied, p.BytesTotal+m.BytesTotal
 		}

@@ -38,7 +38,7 @@ func (r *request) withGaps(configs kadm.ResourceConfigs, names ...string) map[st
 	if len(others) == 0 {
 		return gaps // an empty set would mean all topics
 	}
-	described, err := r.admin.DescribeProducers(r.Context(), others)
+	described, err := r.reader.DescribeProducers(r.Context(), others)
 	described.EachPartition(func(part kadm.DescribedProducersPartition) {
 		gaps[part.Topic] = gaps[part.Topic] || part.Err != nil || slices.ContainsFunc(part.ActiveProducers.Sorted(), isTransactional)
 	})
@@ -53,7 +53,7 @@ func (r *request) withGaps(configs kadm.ResourceConfigs, names ...string) map[st
 
 // mayHaveGaps is like withGaps for one topic.
 func (r *request) mayHaveGaps(topic string) bool {
-	configs, _ := r.admin.DescribeTopicConfigs(r.Context(), topic) // withGaps handles a missing configuration
+	configs, _ := r.reader.DescribeTopicConfigs(r.Context(), topic) // withGaps handles a missing configuration
 	return r.withGaps(configs, topic)[topic]
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/console/offsets"
 	"github.com/moldau/moldau/console/records"
 	"github.com/moldau/moldau/console/watch"
-	"github.com/moldau/moldau/internal/admin/groupinfo"
+	"github.com/moldau/moldau/internal/admin"
 )
 
 type groupRow struct {
@@ -132,7 +132,7 @@ func resetOffsets(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	moves, err := offsets.Plan(r.Context(), r.admin, selected, target)
+	moves, err := offsets.Plan(r.Context(), r.reader, selected, target)
 	if err != nil {
 		return nil, err
 	}
@@ -153,11 +153,13 @@ func resetOffsets(r *request) (any, error) {
 	if len(g.Members) > 0 && g.State != "Empty" {
 		return nil, httpError{http.StatusConflict, fmt.Sprintf("the group has %s: stop all consumers before resetting offsets", plural(len(g.Members), "member"))}
 	}
-	if g.Type == groupinfo.Share {
-		altered, err := r.admin.AlterShareGroupOffsets(r.Context(), g.Name, offsets.Commits(moves))
-		return result, cmp.Or(err, altered.Error())
+	plan := make([]admin.OffsetReset, len(moves))
+	for i, m := range moves {
+		plan[i] = admin.OffsetReset{Topic: m.Topic, Partition: m.Partition, NewOffset: m.To}
 	}
-	return result, r.admin.CommitAllOffsets(r.Context(), g.Name, offsets.Commits(moves))
+	ctx, cancel := r.bounded()
+	defer cancel()
+	return result, r.admin().CommitReset(ctx, g.Name, plan)
 }
 
 // partitionsToReset returns the partitions of a topic, or of all topics of the group if topic is
@@ -220,19 +222,15 @@ func deleteOffsets(r *request) (any, error) {
 	if len(of) == 0 {
 		return nil, httpError{http.StatusNotFound, fmt.Sprintf("the group has no committed offsets for topic %q", topic)}
 	}
-	if g.Type == groupinfo.Share {
-		deleted, err := r.admin.DeleteShareGroupOffsets(r.Context(), g.Name, topic)
-		return nil, cmp.Or(err, deleted.Error())
-	}
-	resp, err := r.admin.DeleteOffsets(r.Context(), g.Name, of)
-	if err != nil {
-		return nil, err
-	}
-	return nil, resp.Error()
+	ctx, cancel := r.bounded()
+	defer cancel()
+	return nil, r.admin().DeleteOffsets(ctx, g.Name, g.Type, of)
 }
 
 func deleteGroup(r *request) (any, error) {
 	r.about = r.URL.Query().Get("name")
-	_, err := r.admin.DeleteGroup(r.Context(), r.about)
-	return nil, err
+	ctx, cancel := r.bounded()
+	defer cancel()
+	_, err := r.admin().DeleteGroups(ctx, admin.DeleteGroupsOptions{}, r.about)
+	return nil, admin.FirstFailure(err)
 }

@@ -287,7 +287,7 @@ func visible(r *request, p *watch.Picture) (*watch.Picture, error) {
 	if r.client == r.cluster.Client {
 		return p, nil
 	}
-	listed, err := r.admin.ListTopicsWithInternal(r.Context())
+	listed, err := r.reader.ListTopicsWithInternal(r.Context())
 	if err != nil {
 		return nil, err
 	}
@@ -304,7 +304,7 @@ func visible(r *request, p *watch.Picture) (*watch.Picture, error) {
 			seen.Transactions = append(seen.Transactions, watch.Transaction{Topics: topics, Age: t.Age})
 		}
 	}
-	groups, err := r.admin.ListGroups(r.Context())
+	groups, err := r.reader.ListGroups(r.Context())
 	for name, g := range p.Groups { //det:ok copies a map into a map
 		if _, ok := groups[name]; ok {
 			seen.Groups[name] = g.Within(seen.Topics)

@@ -30,7 +30,7 @@ func producers(r *request) (any, error) {
 	for _, p := range t.Partitions {
 		of.Add(t.Name, p.Number)
 	}
-	described, err := r.admin.DescribeProducers(r.Context(), of)
+	described, err := r.reader.DescribeProducers(r.Context(), of)
 	if err != nil {
 		return nil, err
 	}

@@ -39,12 +39,5 @@ func setQuota(r *request) (any, error) {
 		}
 		entry.Ops = append(entry.Ops, op)
 	}
-	resp, err := r.admin.AlterClientQuotas(r.Context(), []kadm.AlterClientQuotaEntry{entry})
-	if err != nil {
-		return nil, err
-	}
-	for _, one := range resp {
-		err = withMessage(one.Err, one.ErrMessage)
-	}
-	return nil, err
+	return nil, r.admin().AlterQuota(r.Context(), entry, false)
 }

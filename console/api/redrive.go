@@ -150,7 +150,7 @@ func (a *API) redrive(r *request, out *lines) (err error) {
 		if state.Unknown > 0 {
 			return fmt.Errorf("nothing was deleted: %s not sent because the target topic is unknown or does not exist", messagesWere(state.Unknown))
 		}
-		if err := remove(r, acked); err != nil {
+		if err := r.admin().DeleteRecords(r.Context(), acked); err != nil {
 			return fmt.Errorf("all messages were sent, but deleting them from the dead letter queue failed: %w", err)
 		}
 		state.Removed = len(acked) > 0
@@ -178,19 +178,6 @@ func checkRemovable(r *request) error {
 		return badRequest("messages can be deleted only if the redrive starts at the oldest message (from=oldest)")
 	}
 	return nil
-}
-
-// remove deletes the records before the given offsets. All of those records were sent and
-// acknowledged.
-func remove(r *request, acked kadm.Offsets) error {
-	if len(acked) == 0 {
-		return nil // an empty list of topics would mean all topics
-	}
-	resp, err := r.admin.DeleteRecords(r.Context(), acked)
-	if err != nil {
-		return err
-	}
-	return resp.Error()
 }
 
 // producePaced produces records at no more than rate per second, and calls sent for each

@@ -1,112 +1,82 @@
 package api
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/internal/balance"
+	"github.com/moldau/moldau/internal/balance/clusterload"
+	"github.com/moldau/moldau/internal/balance/moves"
+	"github.com/moldau/moldau/internal/balance/moves/executor"
+	"github.com/moldau/moldau/internal/base/timeout"
 )
-
-// planReplicas returns the new replicas of the partitions that change: see balance.Resize. If
-// allowed is not empty, only those nodes are used.
-func planReplicas(partitions []watch.Partition, nodes []watch.Node, replicas int, allowed []int32) (map[int32][]int32, error) {
-	resize := balance.Resize{Factor: replicas, Allowed: allowed, Load: map[int32]int{}}
-	for _, n := range nodes {
-		resize.Brokers, resize.Load[n.ID] = append(resize.Brokers, balance.Broker{ID: n.ID, Rack: n.Rack}), n.Replicas
-	}
-	var list []balance.Partition
-	for _, p := range partitions {
-		list = append(list, balance.Partition{Partition: p.Number, Replicas: p.Replicas, ISR: p.ISR, Leader: p.Leader})
-	}
-	changes, err := resize.Plan(list)
-	if err != nil {
-		return nil, badRequest(err.Error())
-	}
-	plan := map[int32][]int32{}
-	for _, m := range changes {
-		plan[m.Partition] = m.To
-	}
-	return plan, nil
-}
-
-// currentAssignment returns a topic's partitions with their current replicas. The snapshot may be
-// outdated if a reassignment was started or canceled since it was taken.
-func currentAssignment(r *request, t *watch.Topic) ([]watch.Partition, error) {
-	details, err := r.fetchTopics(t.Name)
-	if err != nil {
-		return nil, err
-	}
-	now := details[t.Name]
-	if now.Err != nil {
-		return nil, now.Err
-	}
-	partitions := slices.Clone(t.Partitions)
-	for i, p := range partitions {
-		if at, ok := now.Partitions[p.Number]; ok {
-			partitions[i].Leader, partitions[i].Replicas, partitions[i].ISR = at.Leader, at.Replicas, at.ISR
-		}
-	}
-	return partitions, nil
-}
 
 // changeReplicas changes the replication factor of a topic. With the query parameter dry, it only
 // returns the plan.
 func changeReplicas(r *request) (any, error) {
 	var params struct {
 		Replicas int     `json:"replicas"`
-		Nodes    []int32 `json:"nodes"` // eligible brokers; empty means all
+		Nodes    []int32 `json:"nodes"`    // eligible brokers; empty means all
+		Throttle int64   `json:"throttle"` // bytes per second for each broker; 0 means no throttle
 	}
 	if err := body(r, &params); err != nil {
 		return nil, err
 	}
-	t, p, err := r.findTopic()
+	t, _, err := r.findTopic()
+	switch {
+	case err != nil:
+		return nil, err
+	case params.Replicas < 1:
+		return nil, badRequest(fmt.Sprintf("invalid replication factor %d: must be positive", params.Replicas))
+	case params.Throttle < 0:
+		return nil, badRequest(fmt.Sprintf("invalid throttle %d: must not be negative", params.Throttle))
+	}
+	ctx, cancel := r.bounded()
+	defer cancel()
+	sample, err := clusterload.ReadPlacement(ctx, r.admin())
 	if err != nil {
 		return nil, err
 	}
-	partitions, err := currentAssignment(r, t)
-	if err != nil {
-		return nil, err
+	if slices.ContainsFunc(sample.Cluster.Partitions, func(p balance.Partition) bool { return p.Topic == t.Name && p.Fixed }) {
+		return nil, errReassigning
 	}
-	plan, err := planReplicas(partitions, p.Nodes, params.Replicas, params.Nodes)
+	ofTopic := func(key moves.Key) bool { return key.Topic == t.Name }
+	plan, err := balance.ResizePlan(sample.Cluster, ofTopic, params.Replicas, params.Nodes)
 	if err != nil {
-		return nil, err
+		return nil, badRequest(err.Error())
 	}
+	if r.URL.Query().Get("dry") == "" && len(plan) > 0 {
+		err = r.api.mover.start(ctx, r, plan, params.Throttle)
+	}
+	return describePlan(plan), err
+}
+
+// describePlan returns the moves of a plan and the number of bytes that they copy.
+func describePlan(plan []moves.Move) any {
 	type move struct {
 		Partition int32   `json:"partition"`
 		From      []int32 `json:"from"`
 		To        []int32 `json:"to"`
 	}
-	var req kadm.AlterPartitionAssignmentsReq
-	moves, bytes := []move{}, int64(0)
-	for _, part := range partitions {
-		to, ok := plan[part.Number]
-		if !ok {
-			continue
-		}
-		moves = append(moves, move{part.Number, part.Replicas, to})
-		for _, id := range to {
-			if !slices.Contains(part.Replicas, id) {
-				bytes += max(part.Bytes, 0)
+	list, bytes := []move{}, int64(0)
+	for _, m := range plan {
+		list = append(list, move{m.Partition, m.From, m.To})
+		for _, id := range m.To {
+			if !slices.Contains(m.From, id) {
+				bytes += m.Bytes
 			}
 		}
-		req.Assign(t.Name, part.Number, to)
 	}
-	result := map[string]any{"moves": moves, "bytes": bytes}
-	if r.URL.Query().Get("dry") != "" || len(moves) == 0 {
-		return result, nil
-	}
-	resp, err := r.admin.AlterPartitionAssignments(r.Context(), req)
-	if err != nil {
-		return nil, err
-	}
-	return result, resp.Error()
+	return map[string]any{"moves": list, "bytes": bytes}
 }
 
-// moves returns the ongoing reassignments of a topic and their progress.
-func moves(r *request) (any, error) {
+// listMoves returns the ongoing reassignments of a topic and their progress.
+func listMoves(r *request) (any, error) {
 	t, _, err := r.findTopic()
 	if err != nil {
 		return nil, err
@@ -115,7 +85,7 @@ func moves(r *request) (any, error) {
 	for _, p := range t.Partitions {
 		of.Add(t.Name, p.Number)
 	}
-	resp, err := r.admin.ListPartitionReassignments(r.Context(), of)
+	resp, err := r.reader.ListPartitionReassignments(r.Context(), of)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +98,7 @@ func moves(r *request) (any, error) {
 	}
 	out, sizes := []move{}, map[int32]map[int32]int64{}
 	if len(resp.Sorted()) > 0 {
-		dirs, _ := r.admin.DescribeAllLogDirs(r.Context(), of) // the reassignments are useful even without sizes
+		dirs, _ := r.reader.DescribeAllLogDirs(r.Context(), of) // the reassignments are useful even without sizes
 		for _, dir := range dirs.Sorted() {
 			for _, p := range dir.Topics.Sorted() {
 				if sizes[p.Partition] == nil {
@@ -149,33 +119,48 @@ func moves(r *request) (any, error) {
 		}
 		out = append(out, one)
 	}
-	return map[string]any{"moves": out, "of": len(t.Partitions)}, nil
+	result := map[string]any{"moves": out, "of": len(t.Partitions)}
+	if run := r.api.mover.find(r); run != nil {
+		result["run"] = run.status.Load()
+	}
+	return result, nil
 }
 
-// stopMoves cancels the ongoing reassignments of a topic.
+// stopMoves cancels the reassignments of a topic and removes their throttles, including those that
+// another client has started.
 func stopMoves(r *request) (any, error) {
 	t, _, err := r.findTopic()
 	if err != nil {
 		return nil, err
 	}
-	var of kadm.TopicsSet
-	for _, p := range t.Partitions {
-		of.Add(t.Name, p.Number)
-	}
-	under, err := r.admin.ListPartitionReassignments(r.Context(), of)
+	// The throttles must be removed even if the browser disconnects.
+	ctx, cancel := timeout.Context(context.WithoutCancel(r.Context()), r.api.Clock, adminTimeout)
+	defer cancel()
+	stopped, err := r.api.mover.stop(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	var req kadm.AlterPartitionAssignmentsReq
-	for _, m := range under.Sorted() {
-		req.CancelAssign(t.Name, m.Partition)
+	active, err := executor.Active(ctx, r.admin())
+	if err != nil {
+		return nil, err
 	}
-	if len(req) == 0 {
+	active = slices.DeleteFunc(active, func(m moves.Move) bool { return m.Topic != t.Name })
+	if len(active) == 0 {
+		if stopped {
+			return nil, nil
+		}
 		return nil, httpError{http.StatusNotFound, "no reassignment is in progress"}
 	}
-	resp, err := r.admin.AlterPartitionAssignments(r.Context(), req)
-	if err != nil {
-		return nil, err
+	canceled := make(chan struct{})
+	close(canceled)
+	_, err = executor.Run(ctx, r.admin(), active, executor.Options{Clock: r.api.Clock, Cancel: canceled})
+	return nil, unlessCanceled(err)
+}
+
+// unlessCanceled returns nil for the error of a successful cancellation, and other errors unchanged.
+func unlessCanceled(err error) error {
+	if errors.Is(err, executor.ErrCanceled) {
+		return nil
 	}
-	return nil, resp.Error()
+	return err
 }

@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 )
 
 type setting struct {
@@ -36,8 +38,8 @@ func describeConfigs(r *request, of kmsg.ConfigResourceType, name string, own km
 		return nil, fmt.Errorf("the cluster returned no configuration for %s", name)
 	}
 	one := resp.Resources[0]
-	if err := kerr.ErrorForCode(one.ErrorCode); err != nil {
-		return nil, withMessage(err, textOr(one.ErrorMessage))
+	if err := topicadmin.CodeError(one.ErrorCode, one.ErrorMessage); err != nil {
+		return nil, err
 	}
 	out := []setting{}
 	for _, c := range one.Configs {
@@ -82,21 +84,13 @@ func (c *settingsChange) alter() (out []kadm.AlterConfig) {
 }
 
 func changeTopicSettings(r *request) (any, error) {
+	return nil, changeSettings(r, admin.TopicResource(r.PathValue("topic")))
+}
+
+func changeSettings(r *request, of admin.ConfigResource) error {
 	var params settingsChange
 	if err := body(r, &params); err != nil {
-		return nil, err
+		return err
 	}
-	alter := r.admin.AlterTopicConfigs
-	if r.URL.Query().Get("dry") != "" {
-		alter = r.admin.ValidateAlterTopicConfigs
-	}
-	resp, err := alter(r.Context(), params.alter(), r.PathValue("topic"))
-	if err != nil {
-		return nil, err
-	}
-	one, err := resp.On(r.PathValue("topic"), nil)
-	if err != nil {
-		return nil, err
-	}
-	return nil, withMessage(one.Err, one.ErrMessage)
+	return r.admin().EditConfigs(r.Context(), of, params.alter(), r.URL.Query().Get("dry") != "")
 }

@@ -2,14 +2,13 @@ package api
 
 import (
 	"errors"
-	"time"
 
 	"github.com/moldau/moldau/internal/admin"
 )
 
 // tenants returns the tenants with their limits and usage.
 func tenants(r *request) (any, error) {
-	list, err := admin.NewClient(r.client, time.Minute).ListTenants(r.Context())
+	list, err := r.admin().ListTenants(r.Context())
 	if err != nil && !errors.Is(err, admin.ErrTenantsUnsupported) {
 		return nil, err
 	}

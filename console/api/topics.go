@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/moldau/moldau/console/watch"
+	"github.com/moldau/moldau/internal/admin"
 )
 
 // pageSize is the number of rows in one page of a list.
@@ -94,7 +95,7 @@ func (r *request) decorate(rows []topicRow, at int64) {
 	if len(names) == 0 {
 		return
 	}
-	configs, _ := r.admin.DescribeTopicConfigs(r.Context(), names...) // the list is useful even without configurations
+	configs, _ := r.reader.DescribeTopicConfigs(r.Context(), names...) // the list is useful even without configurations
 	gaps := r.withGaps(configs, names...)
 	for i := range rows {
 		rows[i].AtMost = rows[i].Records > 0 && gaps[rows[i].Name]
@@ -118,7 +119,7 @@ func (r *request) decorate(rows []topicRow, at int64) {
 // fetchTopics requests fresh metadata for the named topics, or for all topics if none are named. It
 // requests the authorized operations too, because that bypasses the client's metadata cache.
 func (r *request) fetchTopics(names ...string) (kadm.TopicDetails, error) {
-	return r.admin.ListTopicsWithInternal(kadm.WithAuthorizedOps(r.Context()), names...)
+	return r.reader.ListTopicsWithInternal(kadm.WithAuthorizedOps(r.Context()), names...)
 }
 
 // findTopic returns the request's topic if the caller may describe it.
@@ -191,31 +192,16 @@ func createTopic(r *request) (any, error) {
 		return nil, err
 	}
 	r.about = params.Name
-	settings := map[string]*string{}
-	for name, value := range params.Settings { //det:ok copies a map into a map
-		settings[name] = &value
+	spec := admin.TopicSpec{
+		Partitions: cmp.Or(params.Partitions, -1), ReplicationFactor: cmp.Or(params.Replicas, -1), Configs: params.Settings,
 	}
-	if params.Partitions == 0 {
-		params.Partitions = -1
-	}
-	if params.Replicas == 0 {
-		params.Replicas = -1
-	}
-	made, err := r.admin.CreateTopic(r.Context(), params.Partitions, params.Replicas, settings, params.Name)
-	return map[string]any{"name": made.Topic}, withMessage(err, made.ErrMessage)
-}
-
-// withMessage returns an error with the broker's error message, if that adds to the error code.
-func withMessage(err error, message string) error {
-	if err == nil || message == "" || strings.Contains(err.Error(), message) {
-		return err
-	}
-	return httpError{status(err), message}
+	_, err := r.admin().CreateTopics(r.Context(), spec, params.Name)
+	return map[string]any{"name": params.Name}, admin.FirstFailure(err)
 }
 
 func deleteTopic(r *request) (any, error) {
-	gone, err := r.admin.DeleteTopic(r.Context(), r.PathValue("topic"))
-	return nil, withMessage(err, gone.ErrMessage)
+	_, err := r.admin().DeleteTopics(r.Context(), false, r.PathValue("topic"))
+	return nil, admin.FirstFailure(err)
 }
 
 func addPartitions(r *request) (any, error) {
@@ -225,24 +211,15 @@ func addPartitions(r *request) (any, error) {
 	if err := body(r, &params); err != nil {
 		return nil, err
 	}
-	resp, err := r.admin.UpdatePartitions(r.Context(), params.Count, r.PathValue("topic"))
-	if err != nil {
-		return nil, err
-	}
-	one := resp[r.PathValue("topic")]
-	return nil, withMessage(one.Err, one.ErrMessage)
+	return nil, r.admin().GrowTopic(r.Context(), r.PathValue("topic"), params.Count, false)
 }
 
 // emptyTopic deletes all records up to the current end offsets.
 func emptyTopic(r *request) (any, error) {
 	name := r.PathValue("topic")
-	ends, err := r.admin.ListEndOffsets(r.Context(), name)
+	ends, err := r.reader.ListEndOffsets(r.Context(), name)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := r.admin.DeleteRecords(r.Context(), ends.Offsets())
-	if err != nil {
-		return nil, err
-	}
-	return nil, resp.Error()
+	return nil, r.admin().DeleteRecords(r.Context(), ends.Offsets())
 }

@@ -40,9 +40,34 @@ func sortKey(r acl.Rule) string {
 	return fmt.Sprint(r.Resource, "\x00", r.Name, "\x00", r.Pattern, r.Principal, "\x00", r.Permission, r.Operation, r.Host)
 }
 
-// CreateACLs creates ACLs. It returns the error of the first ACL that the
-// cluster rejects. The other ACLs may have been created.
+// aclsMax is the maximum number of ACLs in one request.
+const aclsMax = 500
+
+// ACLBatches splits ACLs into the contents of requests. The ACLs with the given permission come first.
+func ACLBatches(rules []acl.Rule, first acl.Permission) [][]acl.Rule {
+	var early, late []acl.Rule
+	for _, r := range rules {
+		if r.Permission == first {
+			early = append(early, r)
+		} else {
+			late = append(late, r)
+		}
+	}
+	return slices.AppendSeq(slices.Collect(slices.Chunk(early, aclsMax)), slices.Chunk(late, aclsMax))
+}
+
+// CreateACLs creates ACLs. It returns the error of the first ACL that the cluster rejects. It creates
+// the denying ACLs first, so that a failure never leaves more access than all ACLs together grant.
 func (c *Client) CreateACLs(ctx context.Context, rules []acl.Rule) error {
+	for _, batch := range ACLBatches(rules, acl.Deny) {
+		if err := c.createACLs(ctx, batch); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Client) createACLs(ctx context.Context, rules []acl.Rule) error {
 	req := kmsg.NewPtrCreateACLsRequest()
 	for _, r := range rules {
 		e := kmsg.NewCreateACLsRequestCreation()
@@ -54,6 +79,9 @@ func (c *Client) CreateACLs(ctx context.Context, rules []acl.Rule) error {
 	if err != nil {
 		return RequestError(err, "")
 	}
+	if len(resp.Results) != len(rules) {
+		return fmt.Errorf("the response has %d results for %d ACLs", len(resp.Results), len(rules))
+	}
 	for i, res := range resp.Results {
 		if err := codeError(res.ErrorCode, res.ErrorMessage); err != nil {
 			return fmt.Errorf("%s: %w", rules[i], err)
@@ -62,8 +90,20 @@ func (c *Client) CreateACLs(ctx context.Context, rules []acl.Rule) error {
 	return nil
 }
 
-// DeleteACLs deletes the ACLs that match rules exactly, and returns their number.
+// DeleteACLs deletes the ACLs that match rules exactly, and returns their number. It deletes the
+// denying ACLs last.
 func (c *Client) DeleteACLs(ctx context.Context, rules []acl.Rule) (deleted int, err error) {
+	for _, batch := range ACLBatches(rules, acl.Allow) {
+		n, err := c.deleteACLs(ctx, batch)
+		deleted += n
+		if err != nil {
+			return deleted, err
+		}
+	}
+	return deleted, nil
+}
+
+func (c *Client) deleteACLs(ctx context.Context, rules []acl.Rule) (deleted int, err error) {
 	req := kmsg.NewPtrDeleteACLsRequest()
 	for _, r := range rules {
 		e := kmsg.NewDeleteACLsRequestFilter()
@@ -94,14 +134,14 @@ func (c *Client) Authorizer(ctx context.Context) (*acl.Authorizer, error) {
 		return nil, err
 	}
 	authorizer := &acl.Authorizer{Rules: acl.Compile(rules)}
-	cluster, err := c.describeBrokers(ctx)
+	brokers, err := c.BrokerIDs(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if len(cluster.Brokers) == 0 {
+	if len(brokers) == 0 {
 		return authorizer, nil
 	}
-	configs, err := c.brokerConfigs(ctx, cluster.Brokers[0].NodeID)
+	configs, err := c.brokerConfigs(ctx, brokers[0])
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Client performs administrative operations on a cluster. It is safe for
@@ -31,6 +32,14 @@ func NewClient(client *kgo.Client, timeout time.Duration) *Client {
 
 // Kafka returns the underlying franz-go client.
 func (c *Client) Kafka() *kgo.Client { return c.raw }
+
+// Request sends one request within the client's timeout. It implements kmsg.Requestor.
+func (c *Client) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	ctx, cancel := c.Bound(ctx)
+	defer cancel()
+	resp, err := c.raw.Request(ctx, req)
+	return resp, RequestError(err, "")
+}
 
 // Close closes the underlying franz-go client.
 func (c *Client) Close() { c.raw.Close() }

@@ -172,7 +172,7 @@ func (c *Client) BrokerIDs(ctx context.Context) ([]int32, error) {
 // caller is not authorized to describe them.
 func (c *Client) brokerConfigs(ctx context.Context, id int32) (map[string]string, error) {
 	described, err := c.adm.DescribeBrokerConfigs(ctx, id)
-	if err != nil {
+	if err != nil && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return nil, RequestError(err, "")
 	}
 	values := map[string]string{}

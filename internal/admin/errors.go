@@ -13,19 +13,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 )
 
 // ErrTimeout is returned when an operation does not complete in time.
 var ErrTimeout = errors.New("timed out")
 
 // Error is an error code returned by a broker.
-type Error struct {
-	Code    *kerr.Error
-	Message string // from the broker, or the standard description of the code
-}
-
-func (e *Error) Error() string { return e.Code.Message + ": " + e.Message }
-func (e *Error) Unwrap() error { return e.Code }
+type Error = topicadmin.Error
 
 // An ExplainedError has a message that is ready to be shown to a user. Cause
 // returns such an error instead of the system error that it wraps.
@@ -68,7 +64,7 @@ func RequestError(err error, message string) error {
 	case errors.As(err, &converted):
 		return err
 	case errors.As(err, &code):
-		return &Error{code, cmp.Or(message, code.Description)}
+		return &Error{Code: code, Message: cmp.Or(message, code.Description)}
 	}
 	return Cause(err)
 }
@@ -81,7 +77,7 @@ func IsUnsupported(err error) bool {
 
 // codeError returns the error for the error code of a response, or nil.
 func codeError(code int16, message *string) error {
-	return RequestError(kerr.ErrorForCode(code), orEmpty(message))
+	return topicadmin.CodeError(code, message)
 }
 
 // changeError converts the error of a request that modifies the cluster. If no
@@ -151,4 +147,13 @@ func (e *PartialError) Is(target error) bool {
 func IsPartial(err error) bool {
 	_, ok := err.(*PartialError) // not errors.As: an operation that wraps a PartialError has no results
 	return ok
+}
+
+// FirstFailure returns the first failure of a *PartialError, and other errors unchanged. It suits an
+// operation on a single resource.
+func FirstFailure(err error) error {
+	if partial, ok := errors.AsType[*PartialError](err); ok {
+		return partial.Failures[0].Err
+	}
+	return err
 }

@@ -222,3 +222,17 @@ func (c *Client) checkEmpty(ctx context.Context, name string) error {
 	}
 	return nil
 }
+
+// DeleteOffsets deletes the committed offsets of a group of the given type. A share group loses the
+// offsets of all partitions of the topics.
+func (c *Client) DeleteOffsets(ctx context.Context, group, groupType string, partitions kadm.TopicsSet) error {
+	err := Retry(ctx, func() error {
+		if groupType == groupinfo.Share {
+			results, err := c.adm.DeleteShareGroupOffsets(ctx, group, partitions.Topics()...)
+			return cmp.Or(err, results.Error())
+		}
+		results, err := c.adm.DeleteOffsets(ctx, group, partitions)
+		return cmp.Or(err, results.Error())
+	})
+	return RequestError(err, "")
+}

@@ -61,6 +61,11 @@ type VoterChange struct {
 // controller knows that state, so the request uses a short timeout. The error is
 // ErrQuorumDenied or ErrNoQuorum.
 func (c *Client) DescribeQuorum(ctx context.Context) (*Quorum, error) {
+	return c.DescribeQuorumAt(ctx, c.seed)
+}
+
+// DescribeQuorumAt is like DescribeQuorum, but does not depend on the first seed broker.
+func (c *Client) DescribeQuorumAt(ctx context.Context, to kmsg.Requestor) (*Quorum, error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	topic := kmsg.NewDescribeQuorumRequestTopic()
 	topic.Topic = "__cluster_metadata"
@@ -68,7 +73,7 @@ func (c *Client) DescribeQuorum(ctx context.Context) (*Quorum, error) {
 	req.Topics = append(req.Topics, topic)
 	ctx, cancel := context.WithTimeout(ctx, BrokerTimeout(c.timeout))
 	defer cancel()
-	resp, err := req.RequestWith(ctx, c.seed)
+	resp, err := req.RequestWith(ctx, to)
 	if err == nil && resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code {
 		return nil, ErrQuorumDenied
 	}

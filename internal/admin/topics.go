@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 )
 
 // Topic describes a topic. Only DescribeTopics sets Partitions and Configs.
@@ -141,25 +143,39 @@ type TopicSpec struct {
 // CreateTopics creates topics and returns the new topics, sorted by name. The
 // error may be a *PartialError.
 func (c *Client) CreateTopics(ctx context.Context, spec TopicSpec, names ...string) ([]Topic, error) {
-	configs := map[string]*string{}
-	for name, value := range spec.Configs {
-		configs[name] = &value
+	var specs []topicadmin.Spec
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		specs = append(specs, topicadmin.Spec{
+			Name: name, Partitions: spec.Partitions, Replicas: spec.ReplicationFactor, Configs: spec.Configs,
+		})
 	}
-	responses, err := c.adm.CreateTopics(ctx, spec.Partitions, spec.ReplicationFactor, configs, names...)
+	results, err := c.CreateEach(ctx, specs, false)
 	if err != nil {
 		return nil, changeError(err)
 	}
 	var failed PartialError
 	created := []Topic{}
-	for _, r := range responses.Sorted() {
+	for _, r := range results {
 		switch {
 		case r.Err == nil:
-			created = append(created, Topic{Topic: r.Topic, TopicID: encodeID(r.ID), NumPartitions: int(r.NumPartitions), ReplicationFactor: int(r.ReplicationFactor)})
+			created = append(created, Topic{
+				Topic: r.Name, TopicID: encodeID(r.ID), NumPartitions: int(r.Partitions), ReplicationFactor: int(r.Replicas),
+			})
 		case !spec.IfNotExists || !errors.Is(r.Err, kerr.TopicAlreadyExists):
-			failed.Add("create topic "+r.Topic, r.Err, r.ErrMessage)
+			failed.Add("create topic "+r.Name, r.Err, "")
 		}
 	}
 	return created, failed.Err()
+}
+
+// CreateEach is topicadmin.CreateAll with the client's timeout for each batch.
+func (c *Client) CreateEach(ctx context.Context, specs []topicadmin.Spec, validateOnly bool) ([]topicadmin.Result, error) {
+	return topicadmin.CreateAll(ctx, c, topicadmin.Options{Timeout: c.timeout, ValidateOnly: validateOnly}, specs)
+}
+
+// GrowTopic raises the number of partitions of a topic to count.
+func (c *Client) GrowTopic(ctx context.Context, name string, count int, validateOnly bool) error {
+	return topicadmin.Grow(ctx, c, topicadmin.Options{Timeout: c.timeout, ValidateOnly: validateOnly}, name, count)
 }
 
 // DeleteTopics deletes topics and returns the sorted names of the deleted
@@ -193,30 +209,42 @@ type TopicChange struct {
 // for which both steps succeeded. The error may be a *PartialError.
 func (c *Client) AlterTopics(ctx context.Context, change TopicChange, names ...string) ([]string, error) {
 	var failed PartialError
-	bad := map[string]bool{}
-	if len(change.Configs) > 0 {
-		responses, err := c.adm.AlterTopicConfigs(ctx, change.Configs, names...)
-		if err != nil {
-			return nil, changeError(err)
+	altered := []string{}
+	for _, name := range names {
+		var err error
+		op := "alter topic "
+		if len(change.Configs) > 0 {
+			err = c.EditConfigs(ctx, TopicResource(name), change.Configs, false)
 		}
-		for _, r := range responses {
-			if r.Err != nil {
-				bad[r.Name] = true
-				failed.Add("alter topic "+r.Name, r.Err, r.ErrMessage)
-			}
+		if err == nil && change.Partitions > 0 {
+			op = "add partitions to topic "
+			err = c.GrowTopic(ctx, name, change.Partitions, false)
+		}
+		switch {
+		case err == nil:
+			altered = append(altered, name)
+		case codeName(err) == "":
+			return nil, changeError(err)
+		default:
+			failed.Add(op+name, err, "")
 		}
 	}
-	if change.Partitions > 0 {
-		responses, err := c.adm.UpdatePartitions(ctx, change.Partitions, names...)
-		if err != nil {
-			return nil, changeError(err)
-		}
-		for _, r := range responses.Sorted() {
-			if r.Err != nil {
-				bad[r.Topic] = true
-				failed.Add("add partitions to topic "+r.Topic, r.Err, r.ErrMessage)
-			}
-		}
+	return altered, failed.Err()
+}
+
+// TopicResource returns the config resource of a topic.
+func TopicResource(name string) ConfigResource {
+	return ConfigResource{Type: kmsg.ConfigResourceTypeTopic, Name: name}
+}
+
+// DeleteRecords deletes the records before the given offsets.
+func (c *Client) DeleteRecords(ctx context.Context, before kadm.Offsets) error {
+	if len(before) == 0 {
+		return nil // an empty list of topics would mean all topics
 	}
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return bad[name] }), failed.Err()
+	results, err := c.adm.DeleteRecords(ctx, before)
+	if err != nil {
+		return changeError(err)
+	}
+	return RequestError(results.Error(), "")
 }

@@ -2,7 +2,6 @@ package declare
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,27 +11,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/moldau/moldau/internal/admin"
 )
-
-// request sends one request to the cluster within the timeout of the client.
-func request[Response kmsg.Response](ctx context.Context, t *Target, req kmsg.Request) (typed Response, err error) {
-	ctx, cancel := t.Admin.Bound(ctx)
-	defer cancel()
-	resp, err := t.Admin.Kafka().Request(ctx, req)
-	if err != nil {
-		return typed, admin.RequestError(err, "")
-	}
-	return resp.(Response), nil
-}
-
-// codeError returns the error for the error code of a response, or nil.
-func codeError(code int16, message *string) error {
-	return admin.RequestError(kerr.ErrorForCode(code), *cmp.Or(message, new("")))
-}
 
 // Service is the REST API of a Schema Registry or of a Connect worker.
 type Service struct {

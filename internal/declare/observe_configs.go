@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/declare/resource"
 )
 
@@ -56,12 +57,12 @@ func (o *observer) describe(ctx context.Context, kind kmsg.ConfigResourceType, r
 		for _, name := range batch {
 			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name, ConfigNames: names})
 		}
-		resp, err := request[*kmsg.DescribeConfigsResponse](ctx, o.Target, req)
+		resp, err := req.RequestWith(ctx, o.Admin)
 		if err != nil {
 			return err
 		}
 		for _, r := range resp.Resources {
-			if err := codeError(r.ErrorCode, r.ErrorMessage); err == nil {
+			if err := topicadmin.CodeError(r.ErrorCode, r.ErrorMessage); err == nil {
 				f(r.ResourceName, r.Configs)
 			} else if !errors.Is(err, kerr.UnknownTopicOrPartition) {
 				return fmt.Errorf("describe %s: %w", admin.ConfigResource{Type: kind, Name: r.ResourceName}, err)
@@ -115,7 +116,7 @@ func inMilliseconds(name, value string) string {
 func (o *observer) readBrokers(ctx context.Context) error {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{}
-	resp, err := request[*kmsg.MetadataResponse](ctx, o.Target, req)
+	resp, err := req.RequestWith(ctx, o.Admin)
 	if err != nil {
 		return err
 	}
@@ -176,7 +177,7 @@ func (o *observer) listConfigs(ctx context.Context) ([]string, error) {
 	}
 	req := kmsg.NewPtrListConfigResourcesRequest()
 	req.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeGroupConfig), int8(kmsg.ConfigResourceTypeClientMetrics)}
-	resp, err := request[*kmsg.ListConfigResourcesResponse](ctx, o.Target, req)
+	resp, err := req.RequestWith(ctx, o.Admin)
 	if admin.IsUnsupported(err) {
 		return names, nil // the cluster is older than both types
 	} else if err != nil {
@@ -189,7 +190,7 @@ func (o *observer) listConfigs(ctx context.Context) ([]string, error) {
 			names = append(names, resource.ConfigClientMetrics+" "+r.Name)
 		}
 	}
-	return names, codeError(resp.ErrorCode, nil)
+	return names, topicadmin.CodeError(resp.ErrorCode, nil)
 }
 
 func (o *observer) readConfig(ctx context.Context, id string, c *configs) (err error) {

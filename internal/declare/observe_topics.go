@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/balance/moves"
 )
 
@@ -30,7 +31,7 @@ func (o *observer) readTopics(ctx context.Context) error {
 			req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 		}
 	}
-	resp, err := request[*kmsg.MetadataResponse](ctx, o.Target, req)
+	resp, err := req.RequestWith(ctx, o.Admin)
 	if err != nil {
 		return err
 	}
@@ -40,7 +41,7 @@ func (o *observer) readTopics(ctx context.Context) error {
 	}
 	o.topics = map[string]*topicState{}
 	for _, t := range resp.Topics {
-		switch err := codeError(t.ErrorCode, nil); {
+		switch err := topicadmin.CodeError(t.ErrorCode, nil); {
 		case t.Topic == nil || errors.Is(err, kerr.UnknownTopicOrPartition) || !o.covers(ID{Topic, *t.Topic}):
 		case err != nil:
 			return fmt.Errorf("describe topic %s: %w", *t.Topic, err)
@@ -67,7 +68,7 @@ func newTopicState(t *kmsg.MetadataResponseTopic, targets map[moves.Key]int) *to
 // reassignments returns the final number of replicas of each partition that is being reassigned.
 // Until a reassignment completes, the metadata lists both the old and the new replicas.
 func (o *observer) reassignments(ctx context.Context) (map[moves.Key]int, error) {
-	resp, err := request[*kmsg.ListPartitionReassignmentsResponse](ctx, o.Target, kmsg.NewPtrListPartitionReassignmentsRequest())
+	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, o.Admin)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +81,7 @@ func (o *observer) reassignments(ctx context.Context) (map[moves.Key]int, error)
 	if resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code {
 		return nil, nil // such a caller cannot change replicas either
 	}
-	return targets, codeError(resp.ErrorCode, resp.ErrorMessage)
+	return targets, topicadmin.CodeError(resp.ErrorCode, resp.ErrorMessage)
 }
 
 // readTopicConfigs reads synonyms, which are large, only for the topics that lose the override of a hazard.

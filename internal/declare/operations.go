@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -86,35 +85,31 @@ func (op deleteCredentials) run(ctx context.Context, t *Target) error {
 	return t.Admin.DeleteCredentials(ctx, op.user, op.mechanisms)
 }
 
-// aclBatch is the number of ACLs in one request.
-const aclBatch = 500
-
 type createACLs struct{ rules []acl.Rule }
 
 // run creates the denying ACLs first, so that a failure never leaves more access than the files grant.
 func (op createACLs) run(ctx context.Context, t *Target) error {
-	return inBatches(ctx, t, op.rules, []acl.Permission{acl.Deny, acl.Allow}, t.Admin.CreateACLs)
+	return inBatches(ctx, t, admin.ACLBatches(op.rules, acl.Deny), t.Admin.CreateACLs)
 }
 
 type deleteACLs struct{ rules []acl.Rule }
 
 // run deletes the denying ACLs last.
 func (op deleteACLs) run(ctx context.Context, t *Target) error {
-	return inBatches(ctx, t, op.rules, []acl.Permission{acl.Allow, acl.Deny}, func(ctx context.Context, rules []acl.Rule) error {
+	return inBatches(ctx, t, admin.ACLBatches(op.rules, acl.Allow), func(ctx context.Context, rules []acl.Rule) error {
 		_, err := t.Admin.DeleteACLs(ctx, rules)
 		return err
 	})
 }
 
-func inBatches(ctx context.Context, t *Target, rules []acl.Rule, order []acl.Permission, send func(context.Context, []acl.Rule) error) error {
-	for _, permission := range order {
-		selected := slices.DeleteFunc(slices.Clone(rules), func(r acl.Rule) bool { return r.Permission != permission })
-		for batch := range slices.Chunk(selected, aclBatch) {
-			bounded, cancel := t.Admin.Bound(ctx)
-			err := send(bounded, batch)
-			if cancel(); err != nil {
-				return err
-			}
+// inBatches gives each batch its own timeout.
+func inBatches(ctx context.Context, t *Target, batches [][]acl.Rule, send func(context.Context, []acl.Rule) error) error {
+	for _, batch := range batches {
+		bounded, cancel := t.Admin.Bound(ctx)
+		err := send(bounded, batch)
+		cancel()
+		if err != nil {
+			return err
 		}
 	}
 	return nil

@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
@@ -162,36 +164,26 @@ func (g Generation) SourceOf(clusterID string, from *Topic, entropy clock.Entrop
 	return mirrorapi.Source{ClusterID: clusterID, TopicID: from.IDText(), Generation: fmt.Sprintf("%s:%d:%x", g.Mirror, g.Round, random)}.String()
 }
 
-// Creation returns the request for a mirror topic of from. CopyConfigs sets its other properties.
-func Creation(from *Topic, source string, replicas int) kmsg.CreateTopicsRequestTopic {
-	t := kmsg.CreateTopicsRequestTopic{Topic: from.Name, NumPartitions: int32(len(from.Partitions)), ReplicationFactor: int16(replicas)}
-	for _, set := range [][2]string{{mirrorapi.StateConfig, string(mirrorapi.Starting)}, {mirrorapi.SourceConfig, source}, {"cleanup.policy", from.Configs["cleanup.policy"].Value}} {
-		if set[1] != "" {
-			t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: set[0], Value: &set[1]})
-		}
+// Creation describes a mirror topic of from. CopyConfigs sets its other properties.
+func Creation(from *Topic, source string, replicas int) topicadmin.Spec {
+	configs := map[string]string{mirrorapi.StateConfig: string(mirrorapi.Starting), mirrorapi.SourceConfig: source}
+	if policy := from.Configs["cleanup.policy"].Value; policy != "" {
+		configs["cleanup.policy"] = policy
 	}
-	return t
+	partitions := int32(len(from.Partitions))
+	return topicadmin.Spec{Name: from.Name, Partitions: partitions, Replicas: int16(replicas), Configs: configs}
 }
 
 // Create creates topics, and returns the errors.
-func (c *Cluster) Create(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic) (errs []error) {
-	const partitionsMax = 5000 // in one request, which the controller limits
-	for len(topics) > 0 {
-		n, partitions := 1, topics[0].NumPartitions
-		for ; n < min(len(topics), resourcesMax) && partitions+topics[n].NumPartitions <= partitionsMax; n++ {
-			partitions += topics[n].NumPartitions
+func (c *Cluster) Create(ctx context.Context, topics []topicadmin.Spec) (errs []error) {
+	results, err := topicadmin.CreateAll(ctx, c.Client, topicadmin.Options{Timeout: time.Minute}, topics)
+	for _, r := range results {
+		if r.Err != nil {
+			errs = append(errs, fmt.Errorf("cannot create topic %s: %w", r.Name, r.Err))
 		}
-		req := kmsg.NewPtrCreateTopicsRequest()
-		req.Topics, topics = topics[:n], topics[n:]
-		resp, err := req.RequestWith(ctx, c.Client)
-		if err != nil {
-			return append(errs, fmt.Errorf("cannot create topics: %w", err))
-		}
-		for _, t := range resp.Topics {
-			if err := Error(t.ErrorCode, t.ErrorMessage); err != nil {
-				errs = append(errs, fmt.Errorf("cannot create topic %s: %w", t.Topic, err))
-			}
-		}
+	}
+	if err != nil {
+		errs = append(errs, fmt.Errorf("cannot create topics: %w", err))
 	}
 	return errs
 }

@@ -53,12 +53,16 @@ function partitions(c, path) {
     toast('Reassignment canceled. Unfinished partitions keep their original replicas.');
     await reassignments.refresh();
   };
-  const reassignments = poll(c, () => c.get(path + '/moves'), (/** @type {Reassignments} */ { moves, of }) => {
-    if (!moves.length) return null;
+  const reassignments = poll(c, () => c.get(path + '/moves'), (/** @type {Reassignments} */ { moves, of, run }) => {
+    const failure = run?.error ? h('p', { class: 'error' }, `The last reassignment failed: ${run.error}`) : null;
+    if (!moves.length && !run?.active) return failure;
     const copied = moves.reduce((n, m) => n + m.copied, 0), total = moves.reduce((n, m) => n + m.bytes, 0);
     return h('div', { class: 'note moving' },
       h('div', null, `Reassigning ${moves.length} of ${count(of, 'partition')}: ${bytes(copied)} of ${bytes(total)} copied. `,
-        h('progress', { max: 1, value: total ? copied / total : 0, 'aria-label': 'Reassignment progress' })),
+        run?.pending ? `${count(run.pending, 'partition')} waiting. ` : null,
+        run?.throttle ? `Throttle: ${bytes(run.throttle)}/s. ` : null,
+        run?.slowed ? `Slowed: ${run.slowed}. ` : null,
+        h('progress', { max: 1, value: total ? copied / total : 0, 'aria-label': 'Reassignment progress' }), failure),
       c.readOnly ? null : asyncButton('Cancel reassignment', cancel));
   }, 2000);
   const { box } = poll(c, () => c.get(path), (/** @type {Topic} */ t) => [
@@ -170,6 +174,7 @@ async function changeReplicas(c, path) {
   dialog('Change replication factor', (close) => {
     const brokers = (nodes ?? []).map(({ id, rack }) => ({ id, rack, checkbox: h('input', { type: 'checkbox', checked: true }) }));
     const factor = h('input', { type: 'number', min: 1, max: brokers.length, value: t.replicas, required: true, autofocus: true });
+    const throttle = h('input', { type: 'number', min: 0, step: 'any', placeholder: 'Unlimited' });
     const plan = h('div', { class: 'plan', 'aria-live': 'polite' }, h('p', { class: 'muted' }, 'Change the replication factor or the brokers to preview the reassignment.'));
     const body = () => {
       const selected = brokers.filter((b) => b.checkbox.checked).map((b) => b.id);
@@ -195,8 +200,9 @@ async function changeReplicas(c, path) {
     };
     const fields = h('div', { class: 'stack', oninput: preview }, field('Replication factor', factor), brokers.length > 1 ? h('fieldset', null, h('legend', null, 'Eligible brokers'),
       brokers.map((b) => h('label', { class: 'check' }, b.checkbox, `${b.id}${b.rack ? ` (rack ${b.rack})` : ''}`))) : null);
-    return form('Reassign', [fields, plan], async () => {
-      await c.send('POST', path + '/replicas', body());
+    const limit = field('Throttle (MB/s)', throttle, 'Maximum rate at which each broker copies replicas.');
+    return form('Reassign', [fields, limit, plan], async () => {
+      await c.send('POST', path + '/replicas', { ...body(), throttle: Math.ceil(Number(throttle.value) * 1e6) });
       close();
       navigate(link(c, 'topics', t.name, 'partitions'));
     }, button('Cancel', close));

@@ -104,7 +104,8 @@
  */
 
 /** @typedef {{writers: {id: number, epoch: number, partitions: number, last: number, open: boolean}[], total: number}} Producers */
-/** @typedef {{moves: {partition: number, copied: number, bytes: number}[], of: number}} Reassignments */
+/** @typedef {{active: boolean, pending: number, throttle: number, slowed?: string, error?: string}} ReassignmentRun */
+/** @typedef {{moves: {partition: number, copied: number, bytes: number}[], of: number, run?: ReassignmentRun}} Reassignments */
 /** @typedef {{moves: {partition: number, from: number[], to: number[]}[], bytes: number}} ReassignmentPlan */
 
 // Messages.

@@ -48,6 +48,22 @@ type counters struct {
 // Read returns the current state of a cluster. It fails if a broker that is in service does not
 // report its log directories, because a plan must not be based on missing sizes.
 func Read(ctx context.Context, client *admin.Client, on clock.Clock) (*Sample, error) {
+	s, err := ReadPlacement(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	s.at = on.Mono()
+	s.readOffsets(ctx, client.Kafka())
+	s.readGroups(ctx, client.Kafka())
+	if err := s.readMaintenance(ctx, client); err != nil {
+		return nil, err
+	}
+	s.sortBrokers()
+	return s, ctx.Err()
+}
+
+// ReadPlacement is like Read, but omits the offsets, the groups and the maintenance state.
+func ReadPlacement(ctx context.Context, client *admin.Client) (*Sample, error) {
 	s := &Sample{index: map[key]int{}}
 	raw := client.Kafka()
 	for _, read := range []func(context.Context, *kgo.Client) error{s.readMetadata, s.readReassignments, s.readLogDirs} {
@@ -55,15 +71,13 @@ func Read(ctx context.Context, client *admin.Client, on clock.Clock) (*Sample, e
 			return nil, err
 		}
 	}
-	s.at = on.Mono()
-	s.readOffsets(ctx, raw)
-	s.readGroups(ctx, raw)
 	s.readFencedBrokers(ctx, raw)
-	if err := s.readMaintenance(ctx, client); err != nil {
-		return nil, err
-	}
-	slices.SortFunc(s.Cluster.Brokers, func(a, b balance.Broker) int { return cmp.Compare(a.ID, b.ID) })
+	s.sortBrokers()
 	return s, ctx.Err()
+}
+
+func (s *Sample) sortBrokers() {
+	slices.SortFunc(s.Cluster.Brokers, func(a, b balance.Broker) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 func failure(what string, err error) error {

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 )
 
 const (
@@ -77,27 +79,10 @@ func (r *Reader) Prepare(ctx context.Context) (Info, error) {
 }
 
 func (r *Reader) create(ctx context.Context, partitions int32, brokers int) error {
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.TimeoutMillis = 10_000
-	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = r.cfg.Topic, partitions, r.cfg.Replicas
-	if topic.ReplicationFactor == 0 {
-		topic.ReplicationFactor = int16(min(brokers, replicasMax))
-	}
-	config := kmsg.NewCreateTopicsRequestTopicConfig()
-	config.Name, config.Value = cleanupPolicy, kmsg.StringPtr(compact)
-	topic.Configs = append(topic.Configs, config)
-	req.Topics = append(req.Topics, topic)
-	resp, err := req.RequestWith(ctx, r.client)
-	if err != nil {
-		return err
-	}
-	for _, t := range resp.Topics {
-		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
-			return err
-		}
-	}
-	return nil
+	return topicadmin.Create(ctx, r.client, topicadmin.Spec{
+		Name: r.cfg.Topic, Partitions: partitions, Replicas: cmp.Or(r.cfg.Replicas, int16(min(brokers, replicasMax))),
+		Configs: map[string]string{cleanupPolicy: compact},
+	})
 }
 
 // ensureCompacted sets cleanup.policy=compact on the topic. It only logs a warning

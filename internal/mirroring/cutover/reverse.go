@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
@@ -148,7 +149,7 @@ func (o *Operator) recreate(ctx context.Context, p *plan, source string) error {
 	creation := mirroring.Creation(p.from, source, p.to.Replicas)
 	for _, name := range slices.Sorted(maps.Keys(p.to.Configs)) {
 		if c := p.to.Configs[name]; c.Explicit && name != "cleanup.policy" && !strings.HasPrefix(name, mirrorapi.ConfigPrefix) {
-			creation.Configs = append(creation.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &c.Value})
+			creation.Configs[name] = c.Value
 		}
 	}
 	req := kmsg.NewPtrDeleteTopicsRequest()
@@ -160,5 +161,5 @@ func (o *Operator) recreate(ctx context.Context, p *plan, source string) error {
 	if err != nil {
 		return fmt.Errorf("cannot delete topic %s: %w", p.Topic, err)
 	}
-	return errors.Join(o.Target.Create(ctx, []kmsg.CreateTopicsRequestTopic{creation})...)
+	return errors.Join(o.Target.Create(ctx, []topicadmin.Spec{creation})...)
 }

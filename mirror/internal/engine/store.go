@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/mirror/internal/setting"
@@ -39,15 +38,17 @@ func (s *store) prepare(ctx context.Context) error {
 	if err != nil || topics[mirrorinfo.Topic].Err == nil {
 		return err
 	}
-	t := kmsg.CreateTopicsRequestTopic{Topic: mirrorinfo.Topic, NumPartitions: 1, ReplicationFactor: -1}
-	for _, set := range [][2]string{
-		{"cleanup.policy", "compact"}, {"segment.bytes", "8388608"}, {"max.message.bytes", "8388608"}, {"segment.ms", "300000"}, {"delete.retention.ms", "600000"},
-		{"moldau.durability", "sync"}, // other brokers reject this property
-	} {
-		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: set[0], Value: &set[1]})
+	configs := map[string]string{
+		"cleanup.policy": "compact", "segment.bytes": "8388608", "max.message.bytes": "8388608",
+		"segment.ms": "300000", "delete.retention.ms": "600000",
+		"moldau.durability": "sync", // other brokers reject this property
 	}
-	errs := slices.DeleteFunc(s.target.Create(ctx, []kmsg.CreateTopicsRequestTopic{t}), func(err error) bool { return errors.Is(err, kerr.TopicAlreadyExists) })
-	if err = errors.Join(errs...); errors.Is(err, kerr.InvalidConfig) {
+	spec := topicadmin.Spec{Name: mirrorinfo.Topic, Partitions: 1, Replicas: -1, Configs: configs}
+	err = errors.Join(s.target.Create(ctx, []topicadmin.Spec{spec})...)
+	if errors.Is(err, kerr.TopicAlreadyExists) {
+		return nil
+	}
+	if errors.Is(err, kerr.InvalidConfig) {
 		return fmt.Errorf("%w: %w", errNotMoldau, err)
 	}
 	return err

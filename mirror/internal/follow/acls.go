@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
@@ -20,16 +22,16 @@ import (
 
 // rule is an ACL. It is stored as JSON, with the numbers of Kafka's protocol.
 type rule struct {
-	Resource   int8   `json:"resource"`
-	Name       string `json:"name"`
-	Pattern    int8   `json:"pattern"`
-	Principal  string `json:"principal"`
-	Host       string `json:"host"`
-	Operation  int8   `json:"operation"`
-	Permission int8   `json:"permission"`
+	Resource   acl.ResourceType `json:"resource"`
+	Name       string           `json:"name"`
+	Pattern    acl.Pattern      `json:"pattern"`
+	Principal  string           `json:"principal"`
+	Host       string           `json:"host"`
+	Operation  acl.Operation    `json:"operation"`
+	Permission acl.Permission   `json:"permission"`
 }
 
-// compareRules sorts rules that deny before rules that allow, which is the order of their creation.
+// compareRules sorts rules that deny before rules that allow.
 func compareRules(a, b rule) int {
 	return cmp.Or(cmp.Compare(a.Permission, b.Permission), cmp.Compare(a.Resource, b.Resource), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Pattern, b.Pattern),
 		cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.Host, b.Host), cmp.Compare(a.Operation, b.Operation))
@@ -164,66 +166,26 @@ func (f *Follower) reconcileACLs(ctx context.Context, missing []rule, obsolete f
 }
 
 func listACLs(ctx context.Context, c *mirroring.Cluster) (rules []rule, err error) {
-	req := kmsg.NewPtrDescribeACLsRequest()
-	req.ResourceType, req.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
-	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-	resp, err := req.RequestWith(ctx, c.Client)
-	if err != nil {
-		return nil, err
-	}
-	for _, r := range resp.Resources {
-		for _, a := range r.ACLs {
-			rules = append(rules, rule{int8(r.ResourceType), r.ResourceName, int8(r.ResourcePatternType), a.Principal, a.Host, int8(a.Operation), int8(a.PermissionType)})
-		}
+	all, err := admin.NewClient(c.Client, c.Timeout).ListACLs(ctx)
+	for _, r := range all {
+		rules = append(rules, rule(r))
 	}
 	slices.SortFunc(rules, compareRules)
-	return rules, mirroring.Error(resp.ErrorCode, resp.ErrorMessage)
+	return rules, err
 }
-
-// aclsMax is the maximum number of ACLs in one request.
-const aclsMax = 1000
 
 func createACLs(ctx context.Context, c *mirroring.Cluster, rules []rule) error {
-	for chunk := range slices.Chunk(rules, aclsMax) {
-		req := kmsg.NewPtrCreateACLsRequest()
-		for _, r := range chunk {
-			req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
-				ResourceType: kmsg.ACLResourceType(r.Resource), ResourceName: r.Name, ResourcePatternType: kmsg.ACLResourcePatternType(r.Pattern),
-				Principal: r.Principal, Host: r.Host, Operation: kmsg.ACLOperation(r.Operation), PermissionType: kmsg.ACLPermissionType(r.Permission),
-			})
-		}
-		resp, err := req.RequestWith(ctx, c.Client)
-		for i := 0; err == nil && i < min(len(resp.Results), len(chunk)); i++ {
-			if err = mirroring.Error(resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage); err != nil {
-				err = fmt.Errorf("the ACL of %s for %s: %w", chunk[i].Principal, chunk[i].Name, err)
-			}
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return admin.NewClient(c.Client, c.Timeout).CreateACLs(ctx, toACLs(rules))
 }
 
-// deleteACLs deletes rules that allow before rules that deny.
 func deleteACLs(ctx context.Context, c *mirroring.Cluster, rules []rule) error {
-	rules = slices.Clone(rules)
-	slices.Reverse(rules)
-	for chunk := range slices.Chunk(rules, aclsMax) {
-		req := kmsg.NewPtrDeleteACLsRequest()
-		for _, r := range chunk {
-			req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
-				ResourceType: kmsg.ACLResourceType(r.Resource), ResourceName: &r.Name, ResourcePatternType: kmsg.ACLResourcePatternType(r.Pattern),
-				Principal: &r.Principal, Host: &r.Host, Operation: kmsg.ACLOperation(r.Operation), PermissionType: kmsg.ACLPermissionType(r.Permission),
-			})
-		}
-		resp, err := req.RequestWith(ctx, c.Client)
-		for i := 0; err == nil && i < len(resp.Results); i++ {
-			err = mirroring.Error(resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage)
-		}
-		if err != nil {
-			return err
-		}
+	_, err := admin.NewClient(c.Client, c.Timeout).DeleteACLs(ctx, toACLs(rules))
+	return err
+}
+
+func toACLs(rules []rule) (converted []acl.Rule) {
+	for _, r := range rules {
+		converted = append(converted, acl.Rule(r))
 	}
-	return nil
+	return converted
 }

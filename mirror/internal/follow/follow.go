@@ -10,9 +10,8 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
@@ -90,8 +89,7 @@ func (f *Follower) intact(source, target *mirroring.Catalog) (topics []*mirrorin
 
 // create creates the missing topics and partitions, and reports whether it has tried to.
 func (f *Follower) create(ctx context.Context, source, target *mirroring.Catalog) (changed bool, problems []error) {
-	var topics []kmsg.CreateTopicsRequestTopic
-	grow := kmsg.NewPtrCreatePartitionsRequest()
+	var topics []topicadmin.Spec
 	for _, from := range source.Topics {
 		switch t := target.Topic(from.Name); {
 		case from.Err != nil:
@@ -105,20 +103,14 @@ func (f *Follower) create(ctx context.Context, source, target *mirroring.Catalog
 		case !Owns(f.Settings.Name, source, t) && t.State() != mirrorapi.Reversing:
 			problems = append(problems, fmt.Errorf("topic %s is not copied, because the target has its own topic with that name: delete that topic, or add it to topics.exclude", t.Name))
 		case t.State() == mirrorapi.Following && t.Mismatch(source) == "" && len(from.Partitions) > len(t.Partitions):
-			grow.Topics = append(grow.Topics, kmsg.CreatePartitionsRequestTopic{Topic: t.Name, Count: int32(len(from.Partitions))})
+			changed = true
+			if err := topicadmin.Grow(ctx, f.Target.Client, topicadmin.Options{}, t.Name, len(from.Partitions)); err != nil {
+				problems = append(problems, fmt.Errorf("cannot add partitions to topic %s: %w", t.Name, err))
+			}
 		}
 	}
 	problems = append(problems, f.Target.Create(ctx, topics)...)
-	if len(grow.Topics) > 0 {
-		resp, err := grow.RequestWith(ctx, f.Target.Client)
-		for i := 0; err == nil && i < len(resp.Topics); i++ {
-			if t := &resp.Topics[i]; t.ErrorCode != 0 {
-				problems = append(problems, fmt.Errorf("cannot add partitions to topic %s: %w", t.Topic, mirroring.Error(t.ErrorCode, t.ErrorMessage)))
-			}
-		}
-		problems = append(problems, err)
-	}
-	return len(topics)+len(grow.Topics) > 0, problems
+	return changed || len(topics) > 0, problems
 }
 
 func (f *Follower) replicas(from *mirroring.Topic, target *mirroring.Catalog) int {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 	"github.com/moldau/moldau/mirror/internal/mm2/state"
@@ -122,8 +123,8 @@ func (s *session) prepareTopics(ctx context.Context, topics []link.Topic) (targe
 }
 
 func (s *session) grow(ctx context.Context, remote string, count int) error {
-	results, err := s.to.Admin.UpdatePartitions(ctx, count, remote)
-	if err = cmp.Or(err, results[remote].Err); err != nil && !errors.Is(err, kerr.InvalidPartitions) { // another flow may have added them
+	err := topicadmin.Grow(ctx, s.to.Client, topicadmin.Options{}, remote, count)
+	if err != nil && !errors.Is(err, kerr.InvalidPartitions) { // another flow may have added them
 		return fmt.Errorf("cannot add partitions to topic %s in cluster %s: %w", remote, s.Target, err)
 	}
 	return nil

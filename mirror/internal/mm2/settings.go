@@ -8,11 +8,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
@@ -100,12 +103,10 @@ func (f *flow) alterConfigs(ctx context.Context, source, target kadm.ResourceCon
 	if len(changes) == 0 {
 		return nil
 	}
-	results, err := f.target.control.Admin.AlterTopicConfigs(ctx, changes, remote)
-	if err == nil && len(results) > 0 && results[0].Err != nil {
-		err = fmt.Errorf("%w (%s)", results[0].Err, results[0].ErrMessage)
-	}
-	return err
+	return adminOf(f.target.control).EditConfigs(ctx, admin.TopicResource(remote), changes, false)
 }
+
+func adminOf(c *link.Client) *admin.Client { return admin.NewClient(c.Client, time.Minute) }
 
 // syncACLs copies the literal ACLs of the copied topics, as MirrorMaker does. Only the flow may write
 // to a remote topic, so it omits the permission Write, and reduces All to Read. It deletes no ACL.
@@ -114,50 +115,28 @@ func (f *flow) syncACLs(ctx context.Context) error {
 	if len(topics) == 0 {
 		return err
 	}
-	describe := kmsg.NewPtrDescribeACLsRequest()
-	describe.ResourceType, describe.ResourcePatternType = kmsg.ACLResourceTypeTopic, kmsg.ACLResourcePatternTypeLiteral
-	describe.Operation, describe.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-	found, err := describe.RequestWith(ctx, f.source.control)
-	if err == nil {
-		err = link.Error(found.ErrorCode, found.ErrorMessage)
-	}
+	found, err := adminOf(f.source.control).ListACLs(ctx)
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("cannot read the ACLs of cluster %s: %w", f.Source, err)
 	}
-	create := kmsg.NewPtrCreateACLsRequest()
-	for _, resource := range found.Resources {
-		if _, copied := slices.BinarySearch(topics, resource.ResourceName); copied {
-			create.Creations = append(create.Creations, remoteACLs(f.remote(resource.ResourceName), resource.ACLs)...)
+	var rules []acl.Rule
+	for _, r := range found {
+		_, copied := slices.BinarySearch(topics, r.Name)
+		allow := r.Permission == acl.Allow
+		if !copied || r.Resource != acl.Topic || r.Pattern != acl.Literal || allow && r.Operation == acl.Write {
+			continue
 		}
+		if allow && r.Operation == acl.All {
+			r.Operation = acl.Read
+		}
+		r.Name = f.remote(r.Name)
+		rules = append(rules, r)
 	}
-	if len(create.Creations) == 0 {
-		return nil
-	}
-	created, err := create.RequestWith(ctx, f.target.control)
-	for i := 0; err == nil && i < len(created.Results); i++ {
-		err = link.Error(created.Results[i].ErrorCode, created.Results[i].ErrorMessage)
-	}
-	if err != nil {
+	if err := adminOf(f.target.control).CreateACLs(ctx, rules); err != nil {
 		return fmt.Errorf("cannot create ACLs in cluster %s: %w", f.Target, err)
 	}
 	return nil
-}
-
-func remoteACLs(remote string, acls []kmsg.DescribeACLsResponseResourceACL) (out []kmsg.CreateACLsRequestCreation) {
-	for _, a := range acls {
-		allow := a.PermissionType == kmsg.ACLPermissionTypeAllow
-		if allow && a.Operation == kmsg.ACLOperationAll {
-			a.Operation = kmsg.ACLOperationRead
-		}
-		if !allow || a.Operation != kmsg.ACLOperationWrite {
-			out = append(out, kmsg.CreateACLsRequestCreation{
-				ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: remote, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
-				Principal: a.Principal, Host: a.Host, Operation: a.Operation, PermissionType: a.PermissionType,
-			})
-		}
-	}
-	return out
 }

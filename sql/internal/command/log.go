@@ -17,10 +17,10 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/kafkaclient/statetopic"
 	"github.com/moldau/moldau/service"
 )
@@ -97,12 +97,13 @@ func New(h *service.Host, topic string, apply func(Command) error) (l *Log, err 
 // Prepare creates the topic if it does not exist, and returns the cluster ID. It must succeed before
 // the other methods are called. Compaction removes nothing from the topic, because each record has its own key.
 func (l *Log) Prepare(ctx context.Context, replicas int16) (clusterID string, err error) {
-	configs := map[string]*string{
-		"cleanup.policy": new("compact"), "max.message.bytes": new(strconv.Itoa(recordBytesMax)),
-		"min.insync.replicas": new(strconv.Itoa(min(2, int(replicas+1)/2))), "unclean.leader.election.enable": new("false"),
+	configs := map[string]string{
+		"cleanup.policy": "compact", "max.message.bytes": strconv.Itoa(recordBytesMax),
+		"min.insync.replicas": strconv.Itoa(min(2, int(replicas+1)/2)), "unclean.leader.election.enable": "false",
 	}
-	resp, err := kadm.NewClient(l.producer).CreateTopic(ctx, 1, replicas, configs, l.topic)
-	if err = cmp.Or(err, resp.Err); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+	spec := topicadmin.Spec{Name: l.topic, Partitions: 1, Replicas: replicas, Configs: configs}
+	err = topicadmin.Ensure(ctx, l.producer, spec)
+	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return "", fmt.Errorf("cannot create the command topic %s: %w", l.topic, err)
 	}
 	if l.reader == nil { // a consumer that starts before its topic exists finds the topic late

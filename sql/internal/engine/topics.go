@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/httpclient/sibling"
 	"github.com/moldau/moldau/sql/internal/exec"
 	"github.com/moldau/moldau/sql/internal/plan"
@@ -139,13 +140,9 @@ func (e *Engine) createTopic(ctx context.Context, spec plan.TopicSpec) error {
 	if info, err := describeTopic(ctx, e.client, spec.Name); err != nil || info.Exists {
 		return err
 	}
-	configs := map[string]*string{}
-	for name, value := range spec.Configs { //det:ok copies a map
-		configs[name] = &value
-	}
-	resp, err := kadm.NewClient(e.callerClient(ctx)).CreateTopic(ctx, spec.Partitions, spec.Replicas, configs, spec.Name)
-	if err = cmp.Or(err, resp.Err); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
-		return fmt.Errorf("cannot create the topic %s: %w", spec.Name, explained(err, resp.ErrMessage))
+	topic := topicadmin.Spec{Name: spec.Name, Partitions: spec.Partitions, Replicas: spec.Replicas, Configs: spec.Configs}
+	if err := topicadmin.Ensure(ctx, e.callerClient(ctx), topic); err != nil {
+		return fmt.Errorf("cannot create the topic %s: %w", spec.Name, err)
 	}
 	for {
 		info, err := describeTopic(ctx, e.client, spec.Name)
@@ -153,14 +150,6 @@ func (e *Engine) createTopic(ctx context.Context, spec plan.TopicSpec) error {
 			return cmp.Or(err, ctx.Err())
 		}
 	}
-}
-
-// explained adds the broker's message to an error code.
-func explained(err error, message string) error {
-	if message == "" {
-		return err
-	}
-	return fmt.Errorf("%w (%s)", err, message)
 }
 
 // startsLatest returns a function that reports whether a new query skips the existing records of a

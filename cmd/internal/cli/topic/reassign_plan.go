@@ -53,7 +53,7 @@ func (r *reassignment) plan(ctx context.Context, a *clikit.App, client *admin.Cl
 	case r.file != "":
 		plan, err = readPlan(r.file, a.In)
 	case r.resize:
-		plan, err = r.resizePlan(cluster, selected)
+		plan, err = balance.ResizePlan(cluster, r.selects, r.factor, r.toBrokers)
 	default:
 		plan, err = r.explicitPlan(selected)
 	}
@@ -68,29 +68,6 @@ func (r *reassignment) plan(ctx context.Context, a *clikit.App, client *admin.Cl
 	}
 	warnMinISR(ctx, a, client, plan)
 	return plan, checkDirs(ctx, client, plan)
-}
-
-func (r *reassignment) resizePlan(cluster balance.Cluster, selected []balance.Partition) (plan []moves.Move, err error) {
-	if _, err := cluster.Mark(r.toBrokers, func(*balance.Broker) {}); err != nil {
-		return nil, err
-	}
-	resize := balance.Resize{Brokers: cluster.Brokers, Allowed: r.toBrokers, Load: map[int32]int{}}
-	for _, p := range cluster.Partitions {
-		for _, id := range p.Replicas {
-			resize.Load[id]++
-		}
-	}
-	for i, p := range selected {
-		if resize.Factor = r.factor; r.factor == 0 {
-			resize.Factor = len(p.Replicas)
-		}
-		more, err := resize.Plan(selected[i : i+1])
-		if err != nil {
-			return nil, err
-		}
-		plan = append(plan, more...)
-	}
-	return plan, nil
 }
 
 // explicitPlan returns the moves for --replicas and --log-dir. A log directory

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/acl"
@@ -22,6 +21,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/cmd/internal/node/services"
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/tlshost"
@@ -177,9 +177,9 @@ func (c *copier) connect(ctx context.Context, node *services.Login) (*kgo.Client
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	retention := "-1" // audits are reviewed long after the events
-	_, err = kadm.NewClient(to).CreateTopic(ctx, 1, -1, map[string]*string{"retention.ms": &retention}, c.topic)
-	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+	configs := map[string]string{"retention.ms": "-1"} // audits are reviewed long after the events
+	err = topicadmin.Ensure(ctx, to, topicadmin.Spec{Name: c.topic, Partitions: 1, Replicas: -1, Configs: configs})
+	if err != nil {
 		to.Close()
 		return nil, fmt.Errorf("create topic %s: %w", c.topic, err)
 	}

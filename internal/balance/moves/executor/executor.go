@@ -38,6 +38,8 @@ type Options struct {
 	Interval time.Duration
 	// Progress, if set, is called on Run's goroutine after each observation.
 	Progress func(moves.Progress)
+	// Started, if set, is called once, when the cluster has accepted the first requests.
+	Started func()
 	// Closing Cancel rolls back the running moves and skips the pending moves.
 	Cancel <-chan struct{}
 	// Closing Drain skips the pending moves and lets the running moves complete.
@@ -70,7 +72,14 @@ func Run(ctx context.Context, client *admin.Client, plan []moves.Move, opts Opti
 	}
 	opts.Interval = cmp.Or(opts.Interval, 500*time.Millisecond)
 	r := &run{client, opts, scheduler, newThrottles(client)}
-	err = r.repeat(ctx, func() (bool, error) { err := r.step(ctx); return scheduler.Progress().Finished(), err })
+	err = r.repeat(ctx, func() (bool, error) {
+		err := r.step(ctx)
+		if err == nil && opts.Started != nil {
+			opts.Started()
+			opts.Started = nil
+		}
+		return scheduler.Progress().Finished(), err
+	})
 	if ctx.Err() == nil {
 		if left := r.repeat(ctx, func() (bool, error) { return r.throttles.remove(ctx) }); left != nil && err == nil {
 			err = fmt.Errorf("cannot remove the throttles: %w", left)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/mirror/internal/mm2/batches"
 	"github.com/moldau/moldau/mirror/internal/mm2/state"
 )
@@ -183,5 +184,5 @@ func (c *Client) produce(ctx context.Context, topic string, batch []byte) error 
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return errors.New("the response omits the partition")
 	}
-	return Error(resp.Topics[0].Partitions[0].ErrorCode, resp.Topics[0].Partitions[0].ErrorMessage)
+	return topicadmin.CodeError(resp.Topics[0].Partitions[0].ErrorCode, resp.Topics[0].Partitions[0].ErrorMessage)
 }

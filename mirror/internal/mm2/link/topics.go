@@ -5,13 +5,14 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/mirror/internal/mm2/config"
 )
 
@@ -115,26 +116,21 @@ type NewTopic struct {
 // Create creates topics in a cluster with the given number of brokers, and returns the errors by
 // topic. An existing topic is not an error.
 func (c *Client) Create(ctx context.Context, brokers int, topics []NewTopic) (map[string]error, error) {
-	req := kmsg.NewPtrCreateTopicsRequest()
-	for _, t := range topics {
-		one := kmsg.NewCreateTopicsRequestTopic()
-		one.Topic, one.NumPartitions, one.ReplicationFactor = t.Name, t.Partitions, t.Replicas.Count
+	specs := make([]topicadmin.Spec, len(topics))
+	for i, t := range topics {
+		specs[i] = topicadmin.Spec{Name: t.Name, Partitions: t.Partitions, Replicas: t.Replicas.Count, Configs: t.Configs}
 		if !t.Replicas.Given {
-			one.ReplicationFactor = int16(min(int(t.Replicas.Count), brokers))
+			specs[i].Replicas = int16(min(int(t.Replicas.Count), brokers))
 		}
-		for _, name := range slices.Sorted(maps.Keys(t.Configs)) {
-			one.Configs = append(one.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: new(t.Configs[name])})
-		}
-		req.Topics = append(req.Topics, one)
 	}
-	resp, err := req.RequestWith(ctx, c.Client)
+	results, err := topicadmin.CreateAll(ctx, c.Client, topicadmin.Options{Timeout: time.Minute}, specs)
 	if err != nil {
 		return nil, fmt.Errorf("cannot create topics in cluster %s: %w", c.Alias, err)
 	}
 	failed := map[string]error{}
-	for _, t := range resp.Topics {
-		if err := Error(t.ErrorCode, t.ErrorMessage); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
-			failed[t.Topic] = fmt.Errorf("cannot create topic %s in cluster %s: %w", t.Topic, c.Alias, err)
+	for _, r := range results {
+		if r.Err != nil && !errors.Is(r.Err, kerr.TopicAlreadyExists) {
+			failed[r.Name] = fmt.Errorf("cannot create topic %s in cluster %s: %w", r.Name, c.Alias, r.Err)
 		}
 	}
 	return failed, nil
@@ -166,13 +162,4 @@ func (c *Client) Ensure(ctx context.Context, t NewTopic) (Topic, error) {
 			return found, errors.Join(err, failed[t.Name])
 		}
 	}
-}
-
-// Error returns the error of a response with the broker's message, or nil.
-func Error(code int16, message *string) error {
-	err := kerr.ErrorForCode(code)
-	if err != nil && message != nil && *message != "" {
-		return fmt.Errorf("%w (%s)", err, *message)
-	}
-	return err
 }

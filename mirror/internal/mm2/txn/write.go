@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/mirror/internal/mm2/batches"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 	"github.com/moldau/moldau/mirror/internal/mm2/state"
@@ -190,7 +191,7 @@ func (p *Producer) settle(r *request, failed map[*Write]bool) error {
 	for _, w := range r.writes {
 		result, err := results[w.Partition], r.err
 		if result != nil {
-			err = link.Error(result.ErrorCode, result.ErrorMessage)
+			err = topicadmin.CodeError(result.ErrorCode, result.ErrorMessage)
 		} else if err == nil {
 			err = errors.New("the response omits the partition")
 		}
