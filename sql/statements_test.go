@@ -158,9 +158,11 @@ func TestConnectors(t *testing.T) {
 		if r.Method == http.MethodPost {
 			if created <- string(body); len(created) == 2 {
 				w.WriteHeader(http.StatusConflict)
+				response = `{"error_code":409,"message":"Connector OUT already exists"}`
 			}
 		} else if !ok {
 			w.WriteHeader(http.StatusNotFound)
+			response = `{"error_code":404,"message":"not found"}`
 		}
 		fmt.Fprint(w, response)
 	}))

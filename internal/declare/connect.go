@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/httpclient/connectclient"
+	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 	"github.com/moldau/moldau/internal/security/redact"
 )
 
@@ -24,43 +25,24 @@ type connectorState struct {
 	failed   bool   // the connector or a task has failed
 }
 
-// connectorStatus is the status of a connector in the REST API.
-type connectorStatus struct {
-	Connector partStatus
-	Tasks     []partStatus
-}
-
-type partStatus struct{ State, Trace string }
-
-// callWorker is like call, but repeats a request that the workers reject during a rebalance.
-func (t *Target) callWorker(ctx context.Context, method, path string, body, result any) error {
-	retries, cancel := t.Admin.Bound(ctx)
-	defer cancel()
-	for {
-		err := t.Connect.call(ctx, method, path, body, result)
-		if statusOf(err) != http.StatusConflict || strings.Contains(err.Error(), "already exists") || !pause(retries, pollInterval) {
-			return err
-		}
-	}
-}
-
 func (o *observer) readConnectors(ctx context.Context) error {
 	if o.Connect == nil {
 		o.unsupported[Connector] = errors.New("the address of a Connect worker is unknown: pass --connect")
 		return nil
 	}
 	// The expanded list omits a connector that has no status yet, so each connector is read separately.
-	var names []string
-	if err := o.callWorker(ctx, http.MethodGet, "/connectors", nil, &names); err != nil {
+	names, err := o.Connect.Names(ctx)
+	if err != nil {
 		return err
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return !o.covers(ID{Connector, name}) })
-	configs, statuses := make([]map[string]string, len(names)), make([]connectorStatus, len(names))
-	err := each(len(names), func(i int) error {
-		if err := o.callWorker(ctx, http.MethodGet, route("connectors", names[i], "config"), nil, &configs[i]); err != nil {
-			return unlessAbsent(err)
+	configs, statuses := make([]map[string]string, len(names)), make([]connectclient.Status, len(names))
+	err = each(len(names), func(i int) (err error) {
+		configs[i], err = o.Connect.Config(ctx, names[i])
+		if err == nil {
+			statuses[i], err = o.Connect.Status(ctx, names[i])
 		}
-		return unlessAbsent(o.callWorker(ctx, http.MethodGet, route("connectors", names[i], "status"), nil, &statuses[i]))
+		return jsonapi.UnlessAbsent(err)
 	})
 	if err != nil {
 		return err
@@ -79,7 +61,7 @@ func (o *observer) readConnectors(ctx context.Context) error {
 		if state := strings.ToLower(statuses[i].Connector.State); state == resource.Paused || state == resource.Stopped {
 			c.state = state
 		}
-		c.failed = slices.ContainsFunc(append(statuses[i].Tasks, statuses[i].Connector), func(p partStatus) bool { return p.State == failedState })
+		c.failed = slices.ContainsFunc(append(statuses[i].Tasks, statuses[i].Connector), func(p connectclient.State) bool { return p.State == failedState })
 		o.connectors[name] = c
 	}
 	for _, name := range sortedKeys(o.want.objects[Connector]) {
@@ -99,8 +81,7 @@ func connectorSetting(name, value string, isPassword bool) setting {
 // worker does not describe the class, only the names and values of properties identify secrets.
 func (o *observer) readPasswordProperties(ctx context.Context, class string) map[string]bool {
 	if o.passwordProperties[class] == nil {
-		var definitions []struct{ Name, Type string }
-		_ = o.callWorker(ctx, http.MethodGet, route("connector-plugins", class, "config"), nil, &definitions)
+		definitions, _ := o.Connect.Properties(ctx, class)
 		o.passwordProperties[class] = map[string]bool{}
 		for _, d := range definitions {
 			o.passwordProperties[class][d.Name] = d.Type == "PASSWORD"
@@ -119,33 +100,40 @@ type updateConnector struct {
 
 func (op updateConnector) run(ctx context.Context, t *Target) error {
 	if op.create {
-		body := map[string]any{"name": op.name, "config": op.config}
-		if op.state != resource.Running { // the connector must not process records before it is paused
-			body["initial_state"] = strings.ToUpper(op.state)
-		}
-		if err := t.callWorker(ctx, http.MethodPost, "/connectors", body, nil); err != nil {
+		// The initial state keeps a paused connector from processing records.
+		if _, err := t.Connect.Create(ctx, op.name, strings.ToUpper(op.state), op.config); err != nil {
 			return err
 		}
 		return op.await(ctx, t)
 	}
-	verbs := map[string]string{resource.Running: "resume", resource.Paused: "pause", resource.Stopped: "stop"}
-	steps := []string{verbs[op.state], "config"} // a connector that must stop never runs with the new configuration
+	// A connector that must stop never runs with the new configuration.
+	steps := []func(context.Context, *Target) error{op.changeState, op.configure}
 	if op.state == resource.Running {
 		slices.Reverse(steps) // a connector that resumes never runs with the old configuration
 	}
 	for _, step := range steps {
-		var body any
-		if step == "config" {
-			body = op.config
-		}
-		if step == "" || step == "config" && op.config == nil {
-			continue
-		}
-		if err := t.callWorker(ctx, http.MethodPut, route("connectors", op.name, step), body, nil); err != nil {
+		if err := step(ctx, t); err != nil {
 			return err
 		}
 	}
 	return op.await(ctx, t)
+}
+
+func (op updateConnector) changeState(ctx context.Context, t *Target) error {
+	if op.state == "" {
+		return nil
+	}
+	actions := map[string]connectclient.Action{
+		resource.Running: connectclient.Resume, resource.Paused: connectclient.Pause, resource.Stopped: connectclient.Stop,
+	}
+	return t.Connect.ChangeState(ctx, op.name, actions[op.state])
+}
+
+func (op updateConnector) configure(ctx context.Context, t *Target) (err error) {
+	if op.config != nil {
+		_, err = t.Connect.Configure(ctx, op.name, op.config)
+	}
+	return err
 }
 
 // await waits until the connector reports its new state.
@@ -153,8 +141,8 @@ func (op updateConnector) await(ctx context.Context, t *Target) error {
 	limit, cancel := t.Admin.Bound(ctx)
 	defer cancel()
 	for op.state != "" {
-		var status connectorStatus
-		switch err := unlessAbsent(t.callWorker(ctx, http.MethodGet, route("connectors", op.name, "status"), nil, &status)); {
+		status, err := t.Connect.Status(ctx, op.name)
+		switch err := jsonapi.UnlessAbsent(err); {
 		case err != nil || strings.EqualFold(status.Connector.State, op.state):
 			return err
 		case status.Connector.State == failedState && op.create:
@@ -172,16 +160,8 @@ func (op updateConnector) verify(ctx context.Context, t *Target, r *resource.Res
 	if op.config == nil {
 		return nil, nil
 	}
-	var result struct {
-		Configs []struct {
-			Value struct {
-				Name   string
-				Errors []string
-			}
-		}
-	}
-	err = t.callWorker(ctx, http.MethodPut, route("connector-plugins", strings.TrimSpace(op.config[classProperty]), "config", "validate"), op.config, &result)
-	if statusOf(err) != 0 {
+	result, err := t.Connect.Validate(ctx, op.config)
+	if jsonapi.StatusOf(err) != 0 {
 		return resource.Problems{r.Problemf("spec.class", "%v", err)}, nil
 	}
 	for _, c := range result.Configs {
@@ -195,5 +175,5 @@ func (op updateConnector) verify(ctx context.Context, t *Target, r *resource.Res
 type deleteConnector struct{ name string }
 
 func (op deleteConnector) run(ctx context.Context, t *Target) error {
-	return unlessAbsent(t.callWorker(ctx, http.MethodDelete, route("connectors", op.name), nil, nil))
+	return jsonapi.UnlessAbsent(t.Connect.Delete(ctx, op.name))
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/moldau/moldau/internal/balance/moves"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/httpclient/connectclient"
+	"github.com/moldau/moldau/internal/httpclient/registryclient"
 )
 
 // ErrNoSecret matches the error of Options.Secrets for a source that does not exist.
@@ -20,7 +22,8 @@ var ErrNoSecret = errors.New("the secret does not exist")
 type Target struct {
 	Admin *admin.Client
 	// Registry and Connect are nil if the address of the service is unknown.
-	Registry, Connect *Service
+	Registry *registryclient.Client
+	Connect  *connectclient.Client
 	// CheckPassword reports whether a user can authenticate with a password. If it is nil or fails,
 	// the passwords of existing users cannot be compared.
 	CheckPassword func(ctx context.Context, user, mechanism, password string) (bool, error)

@@ -10,6 +10,8 @@ import (
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/httpclient/jsonapi"
+	"github.com/moldau/moldau/internal/httpclient/registryclient"
 	"github.com/moldau/moldau/internal/protocol/tenant"
 )
 
@@ -141,7 +143,7 @@ func (e *exporter) topics() {
 	}
 }
 
-func (e *exporter) subjects(ctx context.Context, registry *Service) error {
+func (e *exporter) subjects(ctx context.Context, registry *registryclient.Client) error {
 	subjects := selected(e, Schema, e.have.subjects)
 	specs := make([]*resource.SchemaSpec, len(subjects))
 	err := each(len(subjects), func(i int) (err error) {
@@ -159,8 +161,8 @@ func (e *exporter) subjects(ctx context.Context, registry *Service) error {
 }
 
 // exportSubject includes the IDs, which records contain, and the version numbers, which references contain.
-func exportSubject(ctx context.Context, s *Service, subject string) (*resource.SchemaSpec, error) {
-	settings, err := s.settings(ctx, subject)
+func exportSubject(ctx context.Context, s *registryclient.Client, subject string) (*resource.SchemaSpec, error) {
+	settings, err := readSettings(ctx, s, subject)
 	if err != nil {
 		return nil, err
 	}
@@ -170,18 +172,15 @@ func exportSubject(ctx context.Context, s *Service, subject string) (*resource.S
 			spec.Config[name] = resource.Value{Text: setting.value}
 		}
 	}
-	numbers, err := s.versions(ctx, subject)
+	numbers, err := s.Versions(ctx, subject, false)
 	for _, number := range slices.Sorted(slices.Values(numbers)) {
-		v, err := s.version(ctx, subject, number)
+		v, err := s.Version(ctx, subject, number, false)
 		if err != nil {
 			return nil, err
 		}
-		spec.Versions = append(spec.Versions, resource.SchemaVersion{
-			ID: &v.ID, Version: &v.Version, Type: v.Type, Schema: v.Schema, References: v.References,
-			Metadata: strings.TrimPrefix(string(v.Metadata), "null"), RuleSet: strings.TrimPrefix(string(v.RuleSet), "null"),
-		})
+		spec.Versions = append(spec.Versions, versionOf(v))
 	}
-	return spec, err
+	return spec, jsonapi.UnlessAbsent(err)
 }
 
 // principals exports users, ACLs and quotas. A SCRAM user's resource includes the user's ACLs and quota.

@@ -200,7 +200,7 @@ func (o *observer) readConfig(ctx context.Context, id string, c *configs) (err e
 		if o.Registry == nil {
 			c.unsupported = errNoRegistry
 		} else {
-			c.own, err = o.Registry.settings(ctx, "")
+			c.own, err = readSettings(ctx, o.Registry, "")
 		}
 		return err
 	case resource.ConfigTopicPolicy:

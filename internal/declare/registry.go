@@ -6,13 +6,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/httpclient/jsonapi"
+	"github.com/moldau/moldau/internal/httpclient/registryclient"
 )
 
 var errNoRegistry = errors.New("the address of the Schema Registry is unknown: pass --registry")
@@ -22,32 +24,34 @@ const importMode = "IMPORT"
 // subjectState is the observed state of a subject.
 type subjectState struct {
 	settings map[string]setting
-	latest   int32        // 0 if the subject has no versions
-	found    []schemaBody // for each declared version; the zero value if it is not registered
+	latest   int32          // 0 if the subject has no versions
+	found    []registration // for each declared version; the zero value if it is not registered
 }
 
-// schemaBody is a schema in the REST API.
-type schemaBody struct {
-	ID         int32                      `json:"id,omitempty"`
-	Version    int32                      `json:"version,omitempty"`
-	Type       string                     `json:"schemaType,omitempty"`
-	Schema     string                     `json:"schema"`
-	References []resource.SchemaReference `json:"references,omitempty"`
-	Metadata   json.RawMessage            `json:"metadata,omitempty"`
-	RuleSet    json.RawMessage            `json:"ruleSet,omitempty"`
-}
+// registration holds the numbers of a registered schema.
+type registration struct{ ID, Version int32 }
 
 // bodyOf returns the contents of a version, without its numbers.
-func bodyOf(v resource.SchemaVersion) schemaBody {
-	return schemaBody{Type: v.Type, Schema: v.Schema, References: v.References, Metadata: json.RawMessage(v.Metadata), RuleSet: json.RawMessage(v.RuleSet)}
+func bodyOf(v resource.SchemaVersion) registryclient.Schema {
+	body := registryclient.Schema{
+		Type: v.Type, Schema: v.Schema, Metadata: registryclient.Object(v.Metadata), RuleSet: registryclient.Object(v.RuleSet),
+	}
+	for _, r := range v.References {
+		body.References = append(body.References, registryclient.Reference{Name: r.Name, Subject: r.Subject, Version: int(r.Version)})
+	}
+	return body
 }
 
-// unlessAbsent returns nil for the status 404, and other errors unchanged.
-func unlessAbsent(err error) error {
-	if statusOf(err) == http.StatusNotFound {
-		return nil
+// versionOf converts a registered schema, including its numbers.
+func versionOf(s registryclient.Schema) resource.SchemaVersion {
+	v := resource.SchemaVersion{
+		ID: new(int32(s.ID)), Version: new(int32(s.Version)),
+		Type: s.Type, Schema: s.Schema, Metadata: string(s.Metadata), RuleSet: string(s.RuleSet),
 	}
-	return err
+	for _, r := range s.References {
+		v.References = append(v.References, resource.SchemaReference{Name: r.Name, Subject: r.Subject, Version: int32(r.Version)})
+	}
+	return v
 }
 
 func (o *observer) readSubjects(ctx context.Context) error {
@@ -55,8 +59,8 @@ func (o *observer) readSubjects(ctx context.Context) error {
 		o.unsupported[Schema] = errNoRegistry
 		return nil
 	}
-	var existing []string // listing also proves that the address belongs to a registry
-	if err := o.Registry.call(ctx, http.MethodGet, "/subjects", nil, &existing); err != nil {
+	existing, err := o.Registry.Subjects(ctx) // listing also proves that the address belongs to a registry
+	if err != nil {
 		return err
 	}
 	o.subjects = map[string]*subjectState{}
@@ -64,12 +68,12 @@ func (o *observer) readSubjects(ctx context.Context) error {
 	for _, name := range slices.Concat(existing, names) {
 		o.subjects[name] = &subjectState{}
 	}
-	var global struct{ CompatibilityLevel string }
-	_ = o.Registry.call(ctx, http.MethodGet, "/config", nil, &global) // the caller may have permissions only for its subjects
-	o.globalCompatibility = global.CompatibilityLevel
+	// The caller may have permissions only for its subjects.
+	global, _ := o.Registry.Settings(ctx, registryclient.Config, "", false)
+	o.globalCompatibility = global.Text("compatibilityLevel")
 	return each(len(names), func(i int) error {
 		spec := o.want.objects[Schema][names[i]].from.Spec.(*resource.SchemaSpec)
-		if err := o.Registry.readSubject(ctx, names[i], spec.Versions, o.subjects[names[i]]); err != nil {
+		if err := readSubject(ctx, o.Registry, names[i], spec.Versions, o.subjects[names[i]]); err != nil {
 			return fmt.Errorf("subject %s: %w", names[i], err)
 		}
 		return nil
@@ -77,61 +81,53 @@ func (o *observer) readSubjects(ctx context.Context) error {
 }
 
 // readSubject lets the registry look up each version, because only the registry knows which texts are equivalent.
-func (s *Service) readSubject(ctx context.Context, subject string, versions []resource.SchemaVersion, state *subjectState) (err error) {
-	if state.settings, err = s.settings(ctx, subject); err != nil {
+func readSubject(ctx context.Context, s *registryclient.Client, subject string, versions []resource.SchemaVersion, state *subjectState) (err error) {
+	if state.settings, err = readSettings(ctx, s, subject); err != nil {
 		return err
 	}
-	state.found = make([]schemaBody, len(versions))
-	numbers, err := s.versions(ctx, subject)
+	state.found = make([]registration, len(versions))
+	numbers, err := s.Versions(ctx, subject, false)
 	if len(numbers) == 0 {
-		return err
+		return jsonapi.UnlessAbsent(err)
 	}
-	state.latest = slices.Max(numbers)
+	state.latest = int32(slices.Max(numbers))
 	for i, v := range versions {
-		if v.Version != nil && slices.Contains(numbers, *v.Version) { // a subject can have the same schema twice
-			stored, err := s.version(ctx, subject, *v.Version)
+		if v.Version != nil && slices.Contains(numbers, int(*v.Version)) { // a subject can have the same schema twice
+			stored, err := s.Version(ctx, subject, int(*v.Version), false)
 			if err != nil {
 				return err
 			}
-			if stored.ID == *v.ID && stored.Schema == v.Schema && slices.Equal(stored.References, v.References) {
-				state.found[i] = stored
+			if stored.ID == int(*v.ID) && stored.Schema == v.Schema && slices.Equal(stored.References, bodyOf(v).References) {
+				state.found[i] = registration{*v.ID, *v.Version}
 				continue
 			}
 		}
-		err := s.call(ctx, http.MethodPost, route("subjects", subject), bodyOf(v), &state.found[i])
-		if unlessAbsent(err) != nil && statusOf(err) != http.StatusUnprocessableEntity { // a reference may not exist yet
+		found, err := s.LookUp(ctx, subject, bodyOf(v), false)
+		state.found[i] = registration{int32(found.ID), int32(found.Version)}
+		if jsonapi.UnlessAbsent(err) != nil && jsonapi.StatusOf(err) != http.StatusUnprocessableEntity { // a reference may not exist yet
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *Service) versions(ctx context.Context, subject string) (numbers []int32, err error) {
-	err = s.call(ctx, http.MethodGet, route("subjects", subject, "versions"), nil, &numbers)
-	return numbers, unlessAbsent(err)
-}
-
-func (s *Service) version(ctx context.Context, subject string, number int32) (body schemaBody, err error) {
-	err = s.call(ctx, http.MethodGet, route("subjects", subject, "versions", strconv.Itoa(int(number))), nil, &body)
-	return body, err
-}
-
-// settings returns the configuration and the mode of a subject, or the global ones for the empty subject.
-func (s *Service) settings(ctx context.Context, subject string) (map[string]setting, error) {
-	all := map[string]json.RawMessage{}
-	for _, path := range []string{route("config", subject), route("mode", subject)} {
-		if err := unlessAbsent(s.call(ctx, http.MethodGet, path, nil, &all)); err != nil {
+// readSettings returns the configuration and the mode of a subject, or the global ones for the empty subject.
+func readSettings(ctx context.Context, s *registryclient.Client, subject string) (map[string]setting, error) {
+	all := registryclient.Settings{}
+	for _, section := range []registryclient.Section{registryclient.Config, registryclient.Mode} {
+		values, err := s.Settings(ctx, section, subject, false)
+		if jsonapi.UnlessAbsent(err) != nil {
 			return nil, err
 		}
+		maps.Copy(all, values)
 	}
 	settings := map[string]setting{}
 	for name, raw := range all {
-		value := string(raw)
+		value := all.Text(name)
 		if name == "compatibilityLevel" {
 			name = compatibilitySetting
 		}
-		if _, known := resource.RegistrySettingIsText(name); value != "null" && (known || name == compatibilitySetting || name == modeSetting) {
-			_ = json.Unmarshal(raw, &value) // a value that is not a string stays JSON text
+		if _, known := resource.RegistrySettingIsText(name); string(raw) != "null" && (known || name == compatibilitySetting || name == modeSetting) {
 			settings[name] = setting{value: value}
 		}
 	}
@@ -171,26 +167,26 @@ func (op *updateSubject) run(ctx context.Context, t *Target) (err error) {
 		v := op.versions[0]
 		body, mode := bodyOf(v.SchemaVersion), working
 		if v.ID != nil && !isReadOnly(working) {
-			body.ID, body.Version, mode = *v.ID, *v.Version, importMode
+			body.ID, body.Version, mode = int(*v.ID), int(*v.Version), importMode
 		}
 		if err := op.setMode(ctx, s, mode); err != nil {
 			return err
 		}
-		if err := s.call(ctx, http.MethodPost, route("subjects", op.subject, "versions"), body, nil); err != nil {
+		if _, err := s.Register(ctx, op.subject, body, false); err != nil {
 			return fmt.Errorf("%s: %w", v.path, err)
 		}
 	}
 	return nil
 }
 
-func (op *updateSubject) setMode(ctx context.Context, s *Service, mode string) (err error) {
+func (op *updateSubject) setMode(ctx context.Context, s *registryclient.Client, mode string) (err error) {
 	switch mode {
 	case op.mode:
 		return nil
 	case "":
-		err = s.call(ctx, http.MethodDelete, route("mode", op.subject), nil, nil)
+		err = s.Reset(ctx, registryclient.Mode, op.subject)
 	default:
-		err = s.call(ctx, http.MethodPut, route("mode", op.subject)+"?force=true", map[string]string{"mode": mode}, nil)
+		err = s.Set(ctx, registryclient.Mode, op.subject, map[string]any{"mode": mode}, true)
 	}
 	if err == nil {
 		op.mode = mode
@@ -199,10 +195,10 @@ func (op *updateSubject) setMode(ctx context.Context, s *Service, mode string) (
 }
 
 // configure writes the settings other than the mode. The API can remove only all settings together.
-func (op *updateSubject) configure(ctx context.Context, s *Service) error {
+func (op *updateSubject) configure(ctx context.Context, s *registryclient.Client) error {
 	edits := slices.DeleteFunc(slices.Clone(op.edits), func(e kadm.AlterConfig) bool { return e.Name == modeSetting })
 	if slices.ContainsFunc(edits, func(e kadm.AlterConfig) bool { return e.Op == kadm.DeleteConfig }) {
-		if err := unlessAbsent(s.call(ctx, http.MethodDelete, route("config", op.subject), nil, nil)); err != nil {
+		if err := jsonapi.UnlessAbsent(s.Reset(ctx, registryclient.Config, op.subject)); err != nil {
 			return err
 		}
 	}
@@ -215,7 +211,7 @@ func (op *updateSubject) configure(ctx context.Context, s *Service) error {
 		}
 	}
 	if len(edits) > 0 && len(body) > 0 {
-		if err := s.call(ctx, http.MethodPut, route("config", op.subject), body, nil); err != nil {
+		if err := s.Set(ctx, registryclient.Config, op.subject, body, false); err != nil {
 			return err
 		}
 	}
@@ -225,17 +221,13 @@ func (op *updateSubject) configure(ctx context.Context, s *Service) error {
 
 // verify returns the reasons why the registry would reject the versions. It can check the
 // compatibility of only the first new version, and only at the current level.
-func (op *updateSubject) verify(ctx context.Context, s *Service, r *resource.Resource, levelsChange bool) (problems resource.Problems, err error) {
+func (op *updateSubject) verify(ctx context.Context, s *registryclient.Client, r *resource.Resource, levelsChange bool) (problems resource.Problems, err error) {
 	for i, v := range op.versions {
 		if v.ID != nil { // an import is not checked for compatibility, and its ID is checked when it is registered
 			continue
 		}
-		var result struct {
-			Compatible bool `json:"is_compatible"`
-			Messages   []string
-		}
-		err := s.call(ctx, http.MethodPost, route("compatibility", "subjects", op.subject, "versions")+"?verbose=true", bodyOf(v.SchemaVersion), &result)
-		switch status := statusOf(err); {
+		result, err := s.Check(ctx, op.subject, registryclient.Latest, bodyOf(v.SchemaVersion))
+		switch status := jsonapi.StatusOf(err); {
 		case status == http.StatusUnprocessableEntity && len(v.References) == 0:
 			problems = append(problems, r.Problemf(v.path, "%v", err))
 		case status == 0 && err != nil:
@@ -251,5 +243,6 @@ func (op *updateSubject) verify(ctx context.Context, s *Service, r *resource.Res
 type deleteSubject struct{ subject string }
 
 func (op deleteSubject) run(ctx context.Context, t *Target) error {
-	return unlessAbsent(t.Registry.call(ctx, http.MethodDelete, route("subjects", op.subject), nil, nil))
+	_, err := t.Registry.DeleteSubject(ctx, op.subject, false)
+	return jsonapi.UnlessAbsent(err)
 }

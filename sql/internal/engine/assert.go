@@ -3,18 +3,16 @@ package engine
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/entity"
 	"github.com/moldau/moldau/sql/internal/setting"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
-	"github.com/moldau/moldau/sql/internal/upstream"
 )
 
 // assertPause is the delay between two checks of an assertion.
@@ -74,22 +72,30 @@ func (s *Session) assertSchema(ctx context.Context, stmt *ast.AssertSchema) (ent
 		return nil, err
 	}
 	result := &entity.AssertSchema{Head: entity.Head{Type: "assert_schema"}, ID: stmt.ID, Exists: !stmt.NotExists}
-	what, path := "the schema", "/subjects/"+url.PathEscape(stmt.Subject)+"/versions"
+	what := "the schema"
 	if stmt.Subject != "" {
 		result.Subject, what = &stmt.Subject, what+" with the subject "+stmt.Subject
 	}
 	if stmt.ID != nil {
-		what, path = fmt.Sprintf("%s with the ID %d", what, *stmt.ID), fmt.Sprintf("/schemas/ids/%d/subjects", *stmt.ID)
+		what = fmt.Sprintf("%s with the ID %d", what, *stmt.ID)
 	}
 	return result, s.assert(ctx, stmt.Timeout, setting.AssertSchema, func(ctx context.Context) (string, error) {
-		var found []any // versions or subjects
-		if err := s.e.registry.Call(ctx, http.MethodGet, path, nil, &found); err != nil && upstream.StatusOf(err) != http.StatusNotFound {
+		exists, err := s.e.schemaExists(ctx, stmt)
+		if jsonapi.UnlessAbsent(err) != nil {
 			return "", err
 		}
-		exists := len(found) > 0 && (stmt.ID == nil || stmt.Subject == "" || slices.Contains(found, any(stmt.Subject)))
 		if exists == stmt.NotExists {
 			return what + existence(exists), nil
 		}
 		return "", nil
 	})
+}
+
+func (e *Engine) schemaExists(ctx context.Context, stmt *ast.AssertSchema) (bool, error) {
+	if stmt.ID == nil {
+		versions, err := e.registryClient().Versions(ctx, stmt.Subject, false)
+		return len(versions) > 0, err
+	}
+	subjects, err := e.registryClient().SubjectsOf(ctx, int(*stmt.ID), "", false)
+	return len(subjects) > 0 && (stmt.Subject == "" || slices.Contains(subjects, stmt.Subject)), err
 }

@@ -5,38 +5,40 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"net/url"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/httpclient/connectclient"
+	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/entity"
 	"github.com/moldau/moldau/sql/internal/setting"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
-	"github.com/moldau/moldau/sql/internal/upstream"
 )
 
-// callConnect sends a request to Connect as the caller. It first applies the rule of Moldau's
+// workerRetryTimeout is how long a statement waits for a rebalance of the Connect workers.
+const workerRetryTimeout = 5 * time.Second
+
+// worker returns a client that calls Connect as the caller. It first applies the rule of Moldau's
 // Connect, because the worker may not authenticate its callers.
-func (e *Engine) callConnect(ctx context.Context, method, path string, body, result any) error {
-	op := kmsg.ACLOperation(opWrite)
-	if method == http.MethodGet {
-		op = opRead
-	}
+func (e *Engine) worker(ctx context.Context, op kmsg.ACLOperation) (*connectclient.Client, error) {
 	if err := e.require(ctx, op, e.settings[setting.ConnectTopic]); err != nil {
-		return err
+		return nil, err
 	}
-	err := e.connect.Call(ctx, method, path, body, result)
-	if err != nil && upstream.StatusOf(err) == 0 {
-		return classified{Unavailable, err}
-	}
-	return err
+	return connectclient.New(e.connect.Endpoint(), e.host.Clock, workerRetryTimeout), nil
 }
 
-func connectorPath(name string) string {
-	return "/connectors/" + strings.ReplaceAll(url.PathEscape(name), ".", "%2E")
+// workerError converts an error of the Connect client, which may be nil.
+func workerError(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case jsonapi.StatusOf(err) == 0:
+		return classified{Unavailable, err}
+	}
+	return fmt.Errorf("the connect service rejected the request: %w", err)
 }
 
 func (e *Engine) createConnector(ctx context.Context, stmt *ast.CreateConnector) (entity.Entity, error) {
@@ -44,10 +46,13 @@ func (e *Engine) createConnector(ctx context.Context, stmt *ast.CreateConnector)
 	for _, p := range stmt.With {
 		config[p.Name] = p.Value.Text
 	}
-	result := &entity.CreatedConnector{Head: entity.Head{Type: "connector_info"}}
-	err := e.callConnect(ctx, http.MethodPost, "/connectors", map[string]any{"name": name, "config": config}, &result.Info)
-	if upstream.StatusOf(err) != http.StatusConflict || e.callConnect(ctx, http.MethodGet, connectorPath(name), nil, nil) != nil { // a rebalance has that status too
-		return result, err
+	worker, err := e.worker(ctx, opWrite)
+	if err != nil {
+		return nil, err
+	}
+	info, err := worker.Create(ctx, name, "RUNNING", config)
+	if !connectclient.AlreadyExists(err) {
+		return &entity.CreatedConnector{Head: entity.Head{Type: "connector_info"}, Info: info}, workerError(err)
 	}
 	exists := "the connector " + name + " already exists"
 	if stmt.IfNotExists {
@@ -58,9 +63,13 @@ func (e *Engine) createConnector(ctx context.Context, stmt *ast.CreateConnector)
 
 func (e *Engine) dropConnector(ctx context.Context, stmt *ast.DropConnector) (entity.Entity, error) {
 	name := stmt.Name.Name
-	err := e.callConnect(ctx, http.MethodDelete, connectorPath(name), nil, nil)
-	if upstream.StatusOf(err) != http.StatusNotFound {
-		return &entity.DroppedConnector{Head: entity.Head{Type: "drop_connector"}, Name: name}, err
+	worker, err := e.worker(ctx, opWrite)
+	if err != nil {
+		return nil, err
+	}
+	err = worker.Delete(ctx, name)
+	if jsonapi.StatusOf(err) != http.StatusNotFound {
+		return &entity.DroppedConnector{Head: entity.Head{Type: "drop_connector"}, Name: name}, workerError(err)
 	}
 	missing := "the connector " + name + " does not exist"
 	if stmt.IfExists {
@@ -69,19 +78,14 @@ func (e *Engine) dropConnector(ctx context.Context, stmt *ast.DropConnector) (en
 	return nil, sqlerr.New(sqlerr.UnknownObject, stmt.Name, "%s", missing)
 }
 
-// connectorInfo is the part of Connect's description of a connector that the engine uses.
-type connectorInfo struct {
-	Config map[string]string
-	Type   string
-}
-
 func (e *Engine) showConnectors(ctx context.Context, kind ast.ShowKind) (entity.Entity, error) {
-	var all map[string]struct {
-		Info   connectorInfo
-		Status entity.ConnectorStatus
-	}
-	if err := e.callConnect(ctx, http.MethodGet, "/connectors?expand=info&expand=status", nil, &all); err != nil {
+	worker, err := e.worker(ctx, opRead)
+	if err != nil {
 		return nil, err
+	}
+	all, err := worker.List(ctx, true)
+	if err != nil {
+		return nil, workerError(err)
 	}
 	only := map[ast.ShowKind]string{ast.ShowSourceConnectors: "source", ast.ShowSinkConnectors: "sink"}[kind]
 	list := &entity.Connectors{Head: entity.Head{Type: "connector_list"}}
@@ -94,15 +98,10 @@ func (e *Engine) showConnectors(ctx context.Context, kind ast.ShowKind) (entity.
 }
 
 // summarize returns the state of a connector with the number of its tasks that run.
-func summarize(status entity.ConnectorStatus) string {
-	state, running := status.Connector.State, 0
+func summarize(status connectclient.Status) string {
+	state, running := status.Connector.State, status.RunningTasks()
 	if state != "RUNNING" {
 		return state
-	}
-	for _, t := range status.Tasks {
-		if t.State == "RUNNING" {
-			running++
-		}
 	}
 	if running == 0 && len(status.Tasks) > 0 {
 		state = "WARNING"
@@ -111,33 +110,39 @@ func summarize(status entity.ConnectorStatus) string {
 }
 
 func (e *Engine) showPlugins(ctx context.Context) (entity.Entity, error) {
-	var plugins []struct{ Class, Type, Version string }
-	err := e.callConnect(ctx, http.MethodGet, "/connector-plugins", nil, &plugins)
+	worker, err := e.worker(ctx, opRead)
+	if err != nil {
+		return nil, err
+	}
+	plugins, err := worker.Plugins(ctx)
 	list := &entity.Plugins{Head: entity.Head{Type: "connector_plugins_list"}}
 	for _, p := range plugins {
-		list.Plugins = append(list.Plugins, entity.Plugin(p))
+		list.Plugins = append(list.Plugins, entity.Plugin{Class: p.Class, Type: p.Type, Version: p.Version})
 	}
-	return list, err
+	return list, workerError(err)
 }
 
 func (e *Engine) describeConnector(ctx context.Context, name string) (entity.Entity, error) {
 	d := &entity.ConnectorDescription{Head: entity.Head{Type: "connector_description"}}
-	var info connectorInfo
-	err := e.callConnect(ctx, http.MethodGet, connectorPath(name), nil, &info)
-	if upstream.StatusOf(err) == http.StatusNotFound {
-		return nil, sqlerr.New(sqlerr.UnknownObject, nil, "the connector %s does not exist", name)
-	} else if err != nil {
+	worker, err := e.worker(ctx, opRead)
+	if err != nil {
 		return nil, err
 	}
-	var active map[string]struct{ Topics []string }
-	for _, err := range []error{
-		e.callConnect(ctx, http.MethodGet, connectorPath(name)+"/status", nil, &d.Status), e.callConnect(ctx, http.MethodGet, connectorPath(name)+"/topics", nil, &active),
-	} {
+	info, err := worker.Info(ctx, name)
+	if jsonapi.StatusOf(err) == http.StatusNotFound {
+		return nil, sqlerr.New(sqlerr.UnknownObject, nil, "the connector %s does not exist", name)
+	} else if err != nil {
+		return nil, workerError(err)
+	}
+	status, statusErr := worker.Status(ctx, name)
+	d.Status = entity.ConnectorStatus{Name: status.Name, Connector: status.Connector, Tasks: status.Tasks, Type: status.Type}
+	topics, topicsErr := worker.Topics(ctx, name)
+	for _, err := range []error{statusErr, topicsErr} {
 		if err != nil { // a new connector has no status yet
 			d.Warnings = append(d.Warnings, entity.Warning{Message: err.Error()})
 		}
 	}
-	d.Class, d.Topics = info.Config["connector.class"], active[name].Topics
+	d.Class, d.Topics = info.Config["connector.class"], topics
 	sources, err := e.Sources(ctx)
 	for _, s := range sources {
 		if err == nil && slices.Contains(d.Topics, s.Topic) {

@@ -13,7 +13,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"regexp"
 	"strings"
 	"sync"
@@ -25,6 +24,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/retry"
+	"github.com/moldau/moldau/internal/httpclient/jsonapi"
+	"github.com/moldau/moldau/internal/httpclient/registryclient"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sql/internal/command"
@@ -213,10 +214,14 @@ func (e *Engine) callerClient(ctx context.Context) *kgo.Client {
 	return e.client
 }
 
+func (e *Engine) registryClient() *registryclient.Client {
+	return &registryclient.Client{Endpoint: e.registry.Endpoint()}
+}
+
 // deleteSubjects deletes the schemas of a topic.
 func (e *Engine) deleteSubjects(ctx context.Context, subjects []string) error {
 	for _, subject := range subjects {
-		if err := e.registry.Call(ctx, http.MethodDelete, "/subjects/"+subject, nil, nil); err != nil && upstream.StatusOf(err) != http.StatusNotFound {
+		if _, err := e.registryClient().DeleteSubject(ctx, subject, false); jsonapi.UnlessAbsent(err) != nil {
 			return err
 		}
 	}

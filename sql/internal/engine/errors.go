@@ -8,11 +8,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 	"github.com/moldau/moldau/internal/httpclient/sibling"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
-	"github.com/moldau/moldau/sql/internal/upstream"
 	"github.com/moldau/moldau/streams"
 )
 
@@ -54,7 +54,7 @@ func ClassOf(err error) Class {
 	if c, ok := errors.AsType[classified](err); ok {
 		return c.class
 	}
-	status := upstream.StatusOf(err)
+	status := jsonapi.StatusOf(err)
 	if e, ok := errors.AsType[*serde.Error](err); ok {
 		status = e.Status
 	}

@@ -1,6 +1,10 @@
 package entity
 
-import "encoding/json"
+import (
+	"encoding/json"
+
+	"github.com/moldau/moldau/internal/httpclient/connectclient"
+)
 
 // CreatedConnector ("connector_info") is the result of CREATE CONNECTOR. Info is Connect's response.
 type CreatedConnector struct {
@@ -59,9 +63,4 @@ type ConnectorStatus struct {
 }
 
 // WorkState is the state of a connector or of one of its tasks.
-type WorkState struct {
-	ID     *int   `json:"id,omitempty"`
-	State  string `json:"state"`
-	Worker string `json:"worker_id"`
-	Trace  string `json:"trace,omitempty"`
-}
+type WorkState = connectclient.State

@@ -5,14 +5,8 @@
 package upstream
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"encoding/base64"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
 	"net/http"
 	"strings"
 
@@ -20,6 +14,7 @@ import (
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/httpclient"
+	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 	"github.com/moldau/moldau/internal/httpclient/sibling"
 	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sql/internal/setting"
@@ -74,54 +69,7 @@ func (s *Service) Client() *http.Client {
 	return httpclient.Over(s, 0)
 }
 
-// Error is an error response of a service.
-type Error struct {
-	Status  int
-	Message string
-}
-
-func (e *Error) Error() string { return e.Message }
-
-// StatusOf returns the HTTP status of an error response, or 0 for any other error.
-func StatusOf(err error) int {
-	if e, ok := errors.AsType[*Error](err); ok {
-		return e.Status
-	}
-	return 0
-}
-
-// Call sends a request with a JSON body, unless body is nil, and decodes the response into result,
-// unless result is nil.
-func (s *Service) Call(ctx context.Context, method, path string, body, result any) error {
-	var payload io.Reader
-	if body != nil {
-		data, err := json.Marshal(body)
-		if err != nil {
-			return err
-		}
-		payload = bytes.NewReader(data)
-	}
-	req, err := http.NewRequestWithContext(ctx, method, Placeholder+path, payload)
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := s.RoundTrip(req)
-	if err != nil {
-		return fmt.Errorf("cannot reach the %s service: %w", s.kind, err)
-	}
-	defer resp.Body.Close()
-	d := json.NewDecoder(io.LimitReader(resp.Body, responseBytesMax))
-	if resp.StatusCode >= http.StatusMultipleChoices {
-		var e struct{ Message string }
-		_ = d.Decode(&e) // the status remains if the body is not JSON
-		return &Error{resp.StatusCode, fmt.Sprintf("the %s service rejected the request: %s", s.kind, cmp.Or(e.Message, resp.Status))}
-	}
-	if result == nil {
-		return nil
-	}
-	if err := d.Decode(result); err != nil {
-		return fmt.Errorf("cannot decode the response of the %s service: %w", s.kind, err)
-	}
-	return nil
+// Endpoint returns the REST API of the service.
+func (s *Service) Endpoint() jsonapi.Endpoint {
+	return jsonapi.Endpoint{Name: "the " + s.kind + " service", URL: Placeholder, HTTP: s.Client(), BytesMax: responseBytesMax}
 }

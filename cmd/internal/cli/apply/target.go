@@ -3,7 +3,6 @@ package apply
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -12,9 +11,6 @@ import (
 	"github.com/moldau/moldau/internal/declare"
 	"github.com/moldau/moldau/internal/declare/resource"
 )
-
-// workerTimeout is the minimum timeout of a request to a worker, which may contact a database before it responds.
-const workerTimeout = 30 * time.Second
 
 // services holds the flags that select the services of a cluster.
 type services struct {
@@ -38,27 +34,24 @@ func registryConfig() declare.ID {
 func (s *services) target(client *admin.Client, kinds []declare.Kind, registrySettings bool) (t *declare.Target, err error) {
 	t = &declare.Target{Admin: client, CheckPassword: s.app.Connector().CheckPassword, Caller: s.app.Connector().Principal()}
 	if registrySettings || slices.Contains(kinds, declare.Schema) {
-		if t.Registry, err = s.service(clikit.RegistryFlag(), s.registry, s.app.Timeout); err != nil {
+		t.Registry, err = findService(s.app, clikit.RegistryFlag(), s.registry, s.app.RegistryClient)
+		if err != nil {
 			return nil, err
 		}
 	}
 	if slices.Contains(kinds, declare.Connector) {
-		t.Connect, err = s.service(clikit.ConnectFlag(), s.connect, max(s.app.Timeout, workerTimeout))
+		t.Connect, err = findService(s.app, clikit.ConnectFlag(), s.connect, s.app.ConnectClient)
 	}
 	return t, err
 }
 
-// service returns nil if the address of the service is unknown.
-func (s *services) service(flag clikit.ServiceFlag, value string, timeout time.Duration) (*declare.Service, error) {
-	address, err := flag.Find(s.app, value)
+// findService returns nil if the address of the service is unknown.
+func findService[C any](a *clikit.App, flag clikit.ServiceFlag, value string, open func(string) (*C, error)) (*C, error) {
+	address, err := flag.Find(a, value)
 	if address == "" {
 		return nil, err
 	}
-	u, client, err := flag.Client(s.app, address, timeout)
-	if err != nil {
-		return nil, err
-	}
-	return &declare.Service{URL: u.String(), HTTP: client}, nil
+	return open(address)
 }
 
 func kindList() string {

@@ -1,16 +1,16 @@
 package schema
 
 import (
+	"context"
 	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/httpclient/jsonapi"
+	"github.com/moldau/moldau/internal/httpclient/registryclient"
 )
 
 // schemaDeletion holds the arguments of the delete command.
@@ -39,7 +39,7 @@ func (s *schemas) deleteCommand() *cobra.Command {
 		if *dryRun {
 			do, did = d.preview, "would delete"
 		}
-		versions, err := do(r)
+		versions, err := do(c.Context(), r)
 		if err != nil {
 			return err
 		}
@@ -53,29 +53,26 @@ func (s *schemas) deleteCommand() *cobra.Command {
 }
 
 // run performs the deletion and returns the deleted versions.
-func (d *schemaDeletion) run(r *registryClient) (versions []int, err error) {
-	query := url.Values{"permanent": {strconv.FormatBool(d.permanent)}}
+func (d *schemaDeletion) run(ctx context.Context, r *registryclient.Client) (versions []int, err error) {
 	if d.whole {
-		err = r.call(http.MethodDelete, []string{"subjects", d.subject}, query, nil, &versions)
-		return versions, err
+		return r.DeleteSubject(ctx, d.subject, d.permanent)
 	}
-	versions = make([]int, 1)
-	return versions, r.call(http.MethodDelete, []string{"subjects", d.subject, "versions", versionPath(d.version)}, query, nil, &versions[0])
+	version, err := r.DeleteVersion(ctx, d.subject, d.version, d.permanent)
+	return []int{version}, err
 }
 
 // preview returns the versions that run would delete. The REST API has no dry run, so preview
 // performs the registry's checks of the versions, the mode and the references.
-func (d *schemaDeletion) preview(r *registryClient) (versions []int, err error) {
-	var live []int
-	if err := r.call(http.MethodGet, []string{"subjects", d.subject, "versions"}, nil, nil, &live); err != nil && errorCode(err) != noSubject {
+func (d *schemaDeletion) preview(ctx context.Context, r *registryclient.Client) (versions []int, err error) {
+	live, err := r.Versions(ctx, d.subject, false)
+	if err != nil && jsonapi.CodeOf(err) != registryclient.NoSubject {
 		return nil, err
 	}
-	withDeleted := url.Values{"deleted": {"true"}}
 	if d.whole {
-		err = r.call(http.MethodGet, []string{"subjects", d.subject, "versions"}, withDeleted, nil, &versions)
+		versions, err = r.Versions(ctx, d.subject, true)
 	} else {
-		var one registeredSchema
-		err = r.call(http.MethodGet, []string{"subjects", d.subject, "versions", versionPath(d.version)}, withDeleted, nil, &one)
+		var one registryclient.Schema
+		one, err = r.Version(ctx, d.subject, d.version, true)
 		versions = []int{one.Version}
 	}
 	if err != nil {
@@ -90,11 +87,11 @@ func (d *schemaDeletion) preview(r *registryClient) (versions []int, err error) 
 	case !d.permanent:
 		versions = stillLive
 	}
-	if mode := r.modeOf(d.subject); strings.HasPrefix(mode, "READONLY") {
+	if mode := modeOf(ctx, r, d.subject); strings.HasPrefix(mode, "READONLY") {
 		return nil, fmt.Errorf("%s is in mode %s", d.subject, mode)
 	}
 	for _, version := range versions {
-		if err := d.checkUnreferenced(r, version); err != nil {
+		if err := d.checkUnreferenced(ctx, r, version); err != nil {
 			return nil, err
 		}
 	}
@@ -102,16 +99,14 @@ func (d *schemaDeletion) preview(r *registryClient) (versions []int, err error) 
 }
 
 // checkUnreferenced fails if a schema that is not being deleted references the version.
-func (d *schemaDeletion) checkUnreferenced(r *registryClient, version int) error {
-	query := url.Values{"deleted": {strconv.FormatBool(d.permanent)}}
-	var ids []int
-	if err := r.call(http.MethodGet, []string{"subjects", d.subject, "versions", strconv.Itoa(version), "referencedby"}, query, nil, &ids); err != nil {
+func (d *schemaDeletion) checkUnreferenced(ctx context.Context, r *registryclient.Client, version int) error {
+	ids, err := r.ReferencedBy(ctx, d.subject, version, d.permanent)
+	if err != nil {
 		return err
 	}
-	query.Set("subject", d.subject) // IDs are scoped to the subject's context
 	for _, id := range ids {
-		var subjects []string
-		if err := r.call(http.MethodGet, []string{"schemas", "ids", strconv.Itoa(id), "subjects"}, query, nil, &subjects); err != nil {
+		subjects, err := r.SubjectsOf(ctx, id, d.subject, d.permanent)
+		if err != nil {
 			return err
 		}
 		for _, by := range subjects {

@@ -1,8 +1,8 @@
 package schema
 
 import (
+	"context"
 	"fmt"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/httpclient/registryclient"
 )
 
 func (s *schemas) diffCommand() *cobra.Command {
@@ -28,13 +29,13 @@ func (s *schemas) diffCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		one, err := r.version(subject, version)
+		one, err := r.Version(c.Context(), subject, version, false)
 		if err != nil {
 			return err
 		}
 		name := fmt.Sprintf("%s:%d", subject, one.Version)
 		if len(args) == 1 {
-			return s.diffToPrevious(r, subject, one)
+			return s.diffToPrevious(c.Context(), r, subject, one)
 		}
 		if _, err := os.Stat(args[1]); err == nil || args[1] == "-" {
 			text, err := file.read(s.app, args[1])
@@ -44,10 +45,10 @@ func (s *schemas) diffCommand() *cobra.Command {
 			return s.printDiff(name, one.Schema, args[1], text.Schema)
 		}
 		_, version, err = subjectVersion(subject + ":" + args[1])
-		if err != nil || version == latestVersion && args[1] != "latest" {
+		if err != nil || version == registryclient.Latest && args[1] != "latest" {
 			return clikit.Usagef("%q is neither a version nor a file", args[1])
 		}
-		other, err := r.version(subject, version)
+		other, err := r.Version(c.Context(), subject, version, false)
 		if err != nil {
 			return err
 		}
@@ -57,9 +58,9 @@ func (s *schemas) diffCommand() *cobra.Command {
 }
 
 // diffToPrevious compares a version with the closest earlier version that is not deleted.
-func (s *schemas) diffToPrevious(r *registryClient, subject string, one *registeredSchema) error {
-	var versions []int
-	if err := r.call(http.MethodGet, []string{"subjects", subject, "versions"}, nil, nil, &versions); err != nil {
+func (s *schemas) diffToPrevious(ctx context.Context, r *registryclient.Client, subject string, one registryclient.Schema) error {
+	versions, err := r.Versions(ctx, subject, false)
+	if err != nil {
 		return err
 	}
 	name := fmt.Sprintf("%s:%d", subject, one.Version)
@@ -67,7 +68,7 @@ func (s *schemas) diffToPrevious(r *registryClient, subject string, one *registe
 	if len(versions) == 0 {
 		return s.printDiff("nothing", "", name, one.Schema)
 	}
-	old, err := r.version(subject, slices.Max(versions))
+	old, err := r.Version(ctx, subject, slices.Max(versions), false)
 	if err != nil {
 		return err
 	}

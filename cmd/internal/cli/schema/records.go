@@ -10,7 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/httpclient/registryclient"
 	"github.com/moldau/moldau/serde"
+	"github.com/moldau/moldau/serde/schema"
 )
 
 // latestSchema is the value of --schema when no file is given.
@@ -41,11 +43,7 @@ func (e *Encoding) Encoders(ctx context.Context, a *clikit.App, topic string) (v
 	if e.value == "" && e.key == "" {
 		return nil, nil, nil
 	}
-	r, err := newRegistryClient(a, e.registry)
-	if err != nil {
-		return nil, nil, err
-	}
-	records, err := r.records()
+	records, err := newSerde(a, e.registry)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -62,7 +60,7 @@ func (e *Encoding) encoder(ctx context.Context, a *clikit.App, records *serde.Re
 	var id serde.ID
 	var codec *serde.Codec
 	if from == latestSchema {
-		latest, err := records.Version(ctx, subject, latestVersion)
+		latest, err := records.Version(ctx, subject, registryclient.Latest)
 		if err != nil {
 			return nil, fmt.Errorf("get the latest schema of %s: %w", subject, err)
 		}
@@ -73,7 +71,7 @@ func (e *Encoding) encoder(ctx context.Context, a *clikit.App, records *serde.Re
 		if err != nil {
 			return nil, err
 		}
-		if id, err = records.Register(ctx, subject, text.Type, text.Schema); err != nil {
+		if id, err = records.Register(ctx, subject, schema.Type(text.Type), text.Schema); err != nil {
 			return nil, fmt.Errorf("register %s as %s: %w", from, subject, err)
 		}
 		if codec, err = records.Codec(ctx, id); err != nil {
@@ -101,11 +99,7 @@ type Decoder func(*kgo.Record) (*kgo.Record, error)
 
 // NewDecoder returns a Decoder that uses the registry at the given address.
 func NewDecoder(a *clikit.App, registry string) (Decoder, error) {
-	r, err := newRegistryClient(a, registry)
-	if err != nil {
-		return nil, err
-	}
-	records, err := r.records()
+	records, err := newSerde(a, registry)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +147,7 @@ func (d keyDecoder) decode(key []byte) ([]byte, error) {
 		return key, nil
 	}
 	codec, err := d.records.Codec(context.Background(), id)
-	if errorCode(err) == noSchema {
+	if failure, ok := errors.AsType[*serde.Error](err); ok && failure.Code == registryclient.NoSchema {
 		if len(d.unknown) >= unknownIDsMax {
 			clear(d.unknown)
 		}

@@ -2,42 +2,19 @@ package schema
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/httpclient/registryclient"
 	"github.com/moldau/moldau/serde/schema"
 )
-
-// latestVersion selects the latest version of a subject.
-const latestVersion = -1
-
-// registeredSchema is a version of a subject, as the REST API represents it.
-type registeredSchema struct {
-	Subject    string             `json:"subject,omitempty"`
-	Version    int                `json:"version,omitempty"`
-	ID         int                `json:"id,omitempty"`
-	GUID       string             `json:"guid,omitempty"`
-	Type       schema.Type        `json:"schemaType,omitempty"`
-	References []schema.Reference `json:"references,omitempty"`
-	Metadata   *schema.Metadata   `json:"metadata,omitempty"`
-	Rules      *schema.RuleSet    `json:"ruleSet,omitempty"`
-	Schema     string             `json:"schema,omitempty"`
-}
-
-// kind returns the schema type. Older registries omit the type for Avro.
-func (r *registeredSchema) kind() string {
-	if r.Type == "" {
-		return string(schema.Avro)
-	}
-	return string(r.Type)
-}
 
 // schemas holds the state that the schema subcommands share.
 type schemas struct {
@@ -54,39 +31,26 @@ func Command(a *clikit.App) *cobra.Command {
 	return c
 }
 
-func (s *schemas) client() (*registryClient, error) { return newRegistryClient(s.app, s.registry) }
+func (s *schemas) client() (*registryclient.Client, error) { return s.app.RegistryClient(s.registry) }
 
 // subjectVersion parses SUBJECT[:VERSION]. The default is the latest version. A subject may itself
 // contain colons.
 func subjectVersion(text string) (subject string, version int, err error) {
 	at := strings.LastIndex(text, ":")
 	if at <= 0 || at == len(text)-1 {
-		return text, latestVersion, nil
+		return text, registryclient.Latest, nil
 	}
 	if text[at+1:] == "latest" {
-		return text[:at], latestVersion, nil
+		return text[:at], registryclient.Latest, nil
 	}
 	version, err = strconv.Atoi(text[at+1:])
 	if err != nil { // the colon belongs to a context name
-		return text, latestVersion, nil
+		return text, registryclient.Latest, nil
 	}
 	if version <= 0 {
 		return "", 0, clikit.Usagef("invalid version in %q: must be a positive number or latest", text)
 	}
 	return text[:at], version, nil
-}
-
-func versionPath(version int) string {
-	if version == latestVersion {
-		return "latest"
-	}
-	return strconv.Itoa(version)
-}
-
-// version returns a version of a subject.
-func (r *registryClient) version(subject string, version int) (*registeredSchema, error) {
-	out := &registeredSchema{}
-	return out, r.call(http.MethodGet, []string{"subjects", subject, "versions", versionPath(version)}, nil, nil, out)
 }
 
 func (s *schemas) listCommand() *cobra.Command {
@@ -98,29 +62,20 @@ func (s *schemas) listCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		query := url.Values{"latestOnly": {"true"}, "deleted": {strconv.FormatBool(deleted)}, "subjectPrefix": {":*:"}}
+		prefix := ":*:" // all contexts
 		if len(args) == 1 {
-			query.Set("subjectPrefix", args[0])
+			prefix = args[0]
 		}
-		all := []registeredSchema{}
-		for { // the registry limits the size of a page
-			var some []registeredSchema
-			query.Set("offset", strconv.Itoa(len(all)))
-			if err := r.call(http.MethodGet, []string{"schemas"}, query, nil, &some); err != nil {
-				return err
-			}
-			// A registry that ignores the offset repeats its first page.
-			if len(some) == 0 || len(all) > 0 && some[0].Subject == all[0].Subject && some[0].Version == all[0].Version {
-				break
-			}
-			all = append(all, some...)
+		all, err := r.LatestVersions(c.Context(), prefix, deleted)
+		if err != nil {
+			return err
 		}
 		if s.app.JSON() {
 			return s.app.PrintJSON(all)
 		}
 		var rows [][]string
 		for _, one := range all {
-			rows = append(rows, []string{one.Subject, strconv.Itoa(one.Version), strconv.Itoa(one.ID), one.kind()})
+			rows = append(rows, []string{one.Subject, strconv.Itoa(one.Version), strconv.Itoa(one.ID), cmp.Or(one.Type, string(schema.Avro))})
 		}
 		return s.app.Table([]string{"SUBJECT", "VERSION", "ID", "TYPE"}, rows)
 	}
@@ -139,14 +94,14 @@ func (s *schemas) getCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		one := &registeredSchema{}
+		var one registryclient.Schema
 		if id != 0 {
-			err = r.call(http.MethodGet, []string{"schemas", "ids", strconv.Itoa(id)}, nil, nil, one)
+			one, err = r.ByID(c.Context(), id)
 		} else {
 			var subject string
 			var version int
 			if subject, version, err = subjectVersion(args[0]); err == nil {
-				one, err = r.version(subject, version)
+				one, err = r.Version(c.Context(), subject, version, false)
 			}
 		}
 		if err != nil {
@@ -186,18 +141,15 @@ func (s *schemas) registerCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		query := url.Values{"normalize": {strconv.FormatBool(normalize)}}
 		if dryRun {
-			return s.dryRun(r, args[0], query, text)
+			return s.dryRun(c.Context(), r, args[0], normalize, text)
 		}
-		var done registeredSchema
-		if err := r.call(http.MethodPost, []string{"subjects", args[0], "versions"}, query, text, &done); err != nil {
+		done, err := r.Register(c.Context(), args[0], *text, normalize)
+		if err == nil && done.Version == 0 { // older registries return only the ID
+			done, err = r.LookUp(c.Context(), args[0], *text, normalize)
+		}
+		if err != nil {
 			return err
-		}
-		if done.Version == 0 { // older registries return only the ID
-			if err := r.call(http.MethodPost, []string{"subjects", args[0]}, query, text, &done); err != nil {
-				return err
-			}
 		}
 		done.Subject, done.Schema = args[0], ""
 		if s.app.JSON() {
@@ -226,47 +178,34 @@ func (s *schemas) checkCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.check(r, subject, version, text)
+		return s.check(c.Context(), r, subject, version, text)
 	}
 	return c
 }
 
-// compatibility is the result of a compatibility check.
-type compatibility struct {
-	Compatible bool     `json:"is_compatible"`
-	Messages   []string `json:"messages"`
-}
-
 // dryRun predicts the result of a registration. A schema that the subject already has is always
 // accepted. A new schema requires the mode READWRITE.
-func (s *schemas) dryRun(r *registryClient, subject string, query url.Values, text *schemaText) error {
-	var found registeredSchema
-	if r.call(http.MethodPost, []string{"subjects", subject}, query, text, &found) == nil && found.Subject == subject {
-		return s.printCompatibility(subject, compatibility{true, []string{}})
+func (s *schemas) dryRun(ctx context.Context, r *registryclient.Client, subject string, normalize bool, text *registryclient.Schema) error {
+	found, err := r.LookUp(ctx, subject, *text, normalize)
+	if err == nil && found.Subject == subject {
+		return s.printCompatibility(subject, registryclient.Compatibility{Compatible: true, Messages: []string{}})
 	}
-	if mode := r.modeOf(subject); mode != "" && mode != "READWRITE" {
-		return s.printCompatibility(subject, compatibility{false, []string{subject + " is in mode " + mode}})
+	if mode := modeOf(ctx, r, subject); mode != "" && mode != "READWRITE" {
+		return s.printCompatibility(subject, registryclient.Compatibility{Messages: []string{subject + " is in mode " + mode}})
 	}
-	return s.check(r, subject, latestVersion, text)
+	return s.check(ctx, r, subject, registryclient.Latest, text)
 }
 
 // modeOf returns the effective mode of a subject, or "" if the registry does not return one.
-func (r *registryClient) modeOf(subject string) string {
-	var in struct{ Mode string }
-	if r.call(http.MethodGet, []string{"mode", subject}, url.Values{"defaultToGlobal": {"true"}}, nil, &in) != nil {
-		return ""
-	}
-	return in.Mode
+func modeOf(ctx context.Context, r *registryclient.Client, subject string) string {
+	settings, _ := r.Settings(ctx, registryclient.Mode, subject, true)
+	return settings.Text("mode")
 }
 
 // check runs a compatibility check and prints the result.
-func (s *schemas) check(r *registryClient, subject string, version int, text *schemaText) error {
-	path := []string{"compatibility", "subjects", subject, "versions"}
-	if version != latestVersion {
-		path = append(path, strconv.Itoa(version))
-	}
-	var result compatibility
-	if err := r.call(http.MethodPost, path, url.Values{"verbose": {"true"}}, text, &result); err != nil {
+func (s *schemas) check(ctx context.Context, r *registryclient.Client, subject string, version int, text *registryclient.Schema) error {
+	result, err := r.Check(ctx, subject, version, *text)
+	if err != nil {
 		return err
 	}
 	return s.printCompatibility(subject, result)
@@ -274,7 +213,7 @@ func (s *schemas) check(r *registryClient, subject string, version int, text *sc
 
 // printCompatibility prints the result of a check. It returns an error if the schema is
 // incompatible.
-func (s *schemas) printCompatibility(subject string, result compatibility) error {
+func (s *schemas) printCompatibility(subject string, result registryclient.Compatibility) error {
 	if s.app.JSON() {
 		if err := s.app.PrintJSON(result); err != nil || result.Compatible {
 			return err

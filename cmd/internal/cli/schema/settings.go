@@ -1,24 +1,16 @@
 package schema
 
 import (
-	"net/http"
-	"net/url"
+	"context"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/httpclient/jsonapi"
+	"github.com/moldau/moldau/internal/httpclient/registryclient"
 )
-
-// settingPath returns the path of a global setting, or of a subject's setting.
-func settingPath(kind string, args []string) []string {
-	if len(args) > 0 && args[0] != "" {
-		return []string{kind, args[0]}
-	}
-	return []string{kind}
-}
 
 func (s *schemas) compatCommand() *cobra.Command {
 	var all, reset bool
@@ -30,8 +22,8 @@ func (s *schemas) compatCommand() *cobra.Command {
 	c.Flags().BoolVar(&all, "all", false, "change the global setting instead of a subject's")
 	c.Flags().BoolVar(&reset, "reset", false, "delete the subject's setting, so that the global setting applies")
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		return s.setting(setting{
-			command: "compat", path: "config", set: "compatibility", get: "compatibilityLevel", none: noLevel,
+		return s.setting(c.Context(), setting{
+			command: "compat", section: registryclient.Config, set: "compatibility", get: "compatibilityLevel", none: registryclient.NoConfig,
 			values: []string{"none", "backward", "forward", "full", "backward_transitive", "forward_transitive", "full_transitive"},
 		}, args, all, reset)
 	}
@@ -48,8 +40,8 @@ func (s *schemas) modeCommand() *cobra.Command {
 	c.Flags().BoolVar(&reset, "reset", false, "delete the subject's setting, so that the global setting applies")
 	c.Flags().BoolVar(&force, "force", false, "switch to import mode even if schemas exist")
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		return s.setting(setting{
-			command: "mode", path: "mode", set: "mode", get: "mode", none: noMode, query: url.Values{"force": {strconv.FormatBool(force)}},
+		return s.setting(c.Context(), setting{
+			command: "mode", section: registryclient.Mode, set: "mode", get: "mode", none: registryclient.NoMode, force: force,
 			values: []string{"readwrite", "readonly", "readonly_override", "import"},
 		}, args, all, reset)
 	}
@@ -60,13 +52,13 @@ func (s *schemas) modeCommand() *cobra.Command {
 type setting struct {
 	command  string
 	values   []string // the valid values
-	path     string
+	section  registryclient.Section
 	set, get string // the field names in a request and in a response
 	none     int    // the error code for a subject without its own setting
-	query    url.Values
+	force    bool
 }
 
-func (s *schemas) setting(what setting, args []string, all, reset bool) error {
+func (s *schemas) setting(ctx context.Context, what setting, args []string, all, reset bool) error {
 	r, err := s.client()
 	if err != nil {
 		return err
@@ -77,27 +69,28 @@ func (s *schemas) setting(what setting, args []string, all, reset bool) error {
 	if len(args) > 2 || reset && len(args) != 1 {
 		return clikit.Usagef("expected one subject or --all, and at most one value")
 	}
-	path := settingPath(what.path, args)
-	var result map[string]any
+	subject := ""
+	if len(args) > 0 {
+		subject = args[0]
+	}
 	switch {
 	case reset:
-		if err := r.call(http.MethodDelete, path, nil, nil, nil); err != nil {
-			return err
-		}
+		err = r.Reset(ctx, what.section, subject)
 	case len(args) == 2:
-		if err := r.call(http.MethodPut, path, what.query, map[string]string{what.set: strings.ToUpper(args[1])}, nil); err != nil {
-			return err
-		}
+		err = r.Set(ctx, what.section, subject, map[string]any{what.set: strings.ToUpper(args[1])}, what.force)
 	}
-	own := true
-	err = r.call(http.MethodGet, settingPath(what.path, args), nil, nil, &result)
-	if errorCode(err) == what.none {
-		if len(args) == 1 && !reset && slices.Contains(what.values, strings.ToLower(args[0])) &&
-			errorCode(r.call(http.MethodGet, []string{"subjects", args[0], "versions"}, nil, nil, nil)) == noSubject {
-			return clikit.Usagef("subject %q does not exist; to change the global setting, run: moldau schema %s --all %s", args[0], what.command, args[0])
+	if err != nil {
+		return err
+	}
+	result, err := r.Settings(ctx, what.section, subject, false)
+	own := jsonapi.CodeOf(err) != what.none
+	if !own {
+		if len(args) == 1 && !reset && slices.Contains(what.values, strings.ToLower(subject)) {
+			if _, err := r.Versions(ctx, subject, false); jsonapi.CodeOf(err) == registryclient.NoSubject {
+				return clikit.Usagef("subject %q does not exist; to change the global setting, run: moldau schema %s --all %s", subject, what.command, subject)
+			}
 		}
-		own = false
-		err = r.call(http.MethodGet, settingPath(what.path, args), url.Values{"defaultToGlobal": {"true"}}, nil, &result)
+		result, err = r.Settings(ctx, what.section, subject, true)
 	}
 	if err != nil {
 		return err
@@ -106,9 +99,9 @@ func (s *schemas) setting(what setting, args []string, all, reset bool) error {
 		return s.app.PrintJSON(result)
 	}
 	if own {
-		s.app.Printlnf("%v", result[what.get])
+		s.app.Printlnf("%v", result.Text(what.get))
 	} else {
-		s.app.Printlnf("%v (global default)", result[what.get])
+		s.app.Printlnf("%v (global default)", result.Text(what.get))
 	}
 	return nil
 }

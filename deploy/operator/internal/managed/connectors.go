@@ -2,19 +2,15 @@ package managed
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
-	"net/url"
 	"strings"
 
-	"github.com/moldau/moldau/internal/declare"
 	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/httpclient/connectclient"
 )
 
-// statusBytesMax limits the response with the status of a connector.
-const statusBytesMax = 4 << 20
+// workerBytesMax limits the size of a response from a Connect worker.
+const workerBytesMax = 16 << 20
 
 // connectorWarnings lists the fields of a spec that the operator ignores.
 func connectorWarnings(spec *resource.ConnectorSpec) (warnings []string) {
@@ -28,28 +24,12 @@ func connectorWarnings(spec *resource.ConnectorSpec) (warnings []string) {
 }
 
 // checkConnector returns an error if a connector or one of its tasks has failed or has no worker.
-func checkConnector(ctx context.Context, service *declare.Service, name string) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, service.URL+"/connectors/"+url.PathEscape(name)+"/status", nil)
+func checkConnector(ctx context.Context, worker *connectclient.Client, name string) error {
+	status, err := worker.Status(ctx, name)
 	if err != nil {
-		return err
-	}
-	response, err := service.HTTP.Do(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("cannot read the status of the connector: %s", response.Status)
-	}
-	type state struct{ State, Trace string }
-	var status struct {
-		Connector state
-		Tasks     []state
-	}
-	if err := json.NewDecoder(io.LimitReader(response.Body, statusBytesMax)).Decode(&status); err != nil {
 		return fmt.Errorf("cannot read the status of the connector: %w", err)
 	}
-	for n, s := range append([]state{status.Connector}, status.Tasks...) {
+	for n, s := range append([]connectclient.State{status.Connector}, status.Tasks...) {
 		if s.State == "RUNNING" || s.State == "PAUSED" || s.State == "STOPPED" {
 			continue
 		}

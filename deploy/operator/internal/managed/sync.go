@@ -13,12 +13,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
-	"github.com/moldau/moldau/internal/declare"
-	"github.com/moldau/moldau/internal/declare/resource"
-
+	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/deploy/operator/internal/access"
 	"github.com/moldau/moldau/deploy/operator/internal/api"
 	"github.com/moldau/moldau/deploy/operator/internal/render"
+	"github.com/moldau/moldau/internal/declare"
+	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/httpclient/connectclient"
+	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 )
 
 // errNoCluster matches the error for a resource whose cluster or Connect workers do not exist.
@@ -176,7 +178,9 @@ func (s *shared) target(ctx context.Context, i *item, name string) (*declare.Tar
 		if spec.Connect == nil {
 			return nil, fmt.Errorf("spec.connect of the KafkaCluster %s %w", name, errNoCluster)
 		}
-		target.Connect = &declare.Service{URL: names.ConnectURL(), HTTP: login.HTTP()}
+		target.Connect = connectclient.New(jsonapi.Endpoint{
+			Name: "the worker at " + names.ConnectURL(), URL: names.ConnectURL(), HTTP: login.HTTP(), BytesMax: workerBytesMax,
+		}, sysclock.New(), access.Timeout)
 	}
 	// A topic without spec.replicas would get too few replicas while the brokers are still registering.
 	if i.status.Name == "" && i.object.GetDeletionTimestamp() == nil && !slices.ContainsFunc(cluster.Status.Nodes, func(n api.NodeStatus) bool { return n.Settled }) {

@@ -1,12 +1,10 @@
 package console
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -18,6 +16,8 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/httpclient"
+	"github.com/moldau/moldau/internal/httpclient/jsonapi"
+	"github.com/moldau/moldau/internal/httpclient/registryclient"
 	"github.com/moldau/moldau/internal/security/redact"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"
@@ -136,11 +136,11 @@ func (r *registry) encoder(ctx context.Context, kind schema.Type, topic, field s
 	}, err
 }
 
-// definition is the body of a request that registers or looks up a schema.
+// definition is a schema to register or look up.
 type definition struct {
-	Schema     string             `json:"schema"`
-	Type       schema.Type        `json:"schemaType"`
-	References []schema.Reference `json:"references"`
+	Schema     string
+	Type       schema.Type
+	References []schema.Reference
 }
 
 func (r *registry) schemaID(ctx context.Context, kind schema.Type, topic, field string) (id serde.ID, err error) {
@@ -209,26 +209,11 @@ func recordSubject(strategy, topic string, d definition) (string, error) {
 
 // lookUp returns the ID of a schema that is registered already.
 func (r *registry) lookUp(ctx context.Context, subject string, d definition) (id serde.ID, err error) {
-	body, err := json.Marshal(d)
-	if err != nil {
-		return id, err
+	client := registryclient.Client{Endpoint: jsonapi.Endpoint{Name: "the registry", URL: r.url, HTTP: r.http}}
+	wanted := registryclient.Schema{Schema: d.Schema, Type: string(d.Type)}
+	for _, reference := range d.References {
+		wanted.References = append(wanted.References, registryclient.Reference(reference))
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.url+"/subjects/"+url.PathEscape(subject), bytes.NewReader(body))
-	if err != nil {
-		return id, err
-	}
-	req.Header.Set("Content-Type", "application/vnd.schemaregistry.v1+json")
-	resp, err := r.http.Do(req)
-	if err != nil {
-		return id, admin.Cause(err)
-	}
-	defer resp.Body.Close()
-	var found struct {
-		ID      int32
-		Message string
-	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, 64<<20)).Decode(&found); err != nil || resp.StatusCode != http.StatusOK {
-		return id, fmt.Errorf("the registry responded with %s: %s", resp.Status, found.Message)
-	}
-	return serde.ID{Number: found.ID}, nil
+	found, err := client.LookUp(ctx, subject, wanted, false)
+	return serde.ID{Number: int32(found.ID)}, err
 }
