@@ -60,18 +60,20 @@ func TestReplicasMove(t *testing.T) {
 	write(t, c.Seeds(), "heavy", values...)
 
 	b := open(t, node.Service(t, "console", c.Seeds(), "schema.registry.url=", "connect.url=", "moldau.console.refresh.ms=200"))
-	change := func(replicas, shows string) {
+	change := func(replicas, throttle, shows string) {
 		t.Helper()
 		b.press("Change replication factor")
 		b.fill("Replication factor", replicas)
 		b.see(shows)
+		b.fill("Throttle (MB/s)", throttle)
 		b.press("Reassign")
 	}
 	b.visit("topics", "heavy", "partitions")
-	change("4", "invalid replication factor 4")
+	change("4", "1", "invalid replication factor 4")
 	b.see("invalid replication factor 4")
 	b.press("Cancel")
-	change("3", "2 partitions will be reassigned")
+	change("3", "0.001", "2 partitions will be reassigned")
+	b.see("Throttle:")
 	b.see("Reassigning 2 of 2 partitions")
 	b.screenshot("moving")
 	b.press("Cancel reassignment")
@@ -85,7 +87,7 @@ func TestReplicasMove(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	change("3", "2 partitions will be reassigned")
+	change("3", "100", "2 partitions will be reassigned")
 	b.until("all replicas in sync", `[...document.querySelectorAll('tbody tr')].filter((tr) => tr.cells[3]?.textContent.split(',').length === 3).length === 2`)
 	b.checkNoErrors()
 }
