@@ -173,6 +173,9 @@ func (d *denied) Error() string {
 	return fmt.Sprintf("%s may not %s %s %s", d.who, strings.ToLower(d.op.String()), strings.ToLower(d.on.String()), d.name)
 }
 
+// Explained makes package admin keep the message.
+func (*denied) Explained() {}
+
 // Unwrap returns the error that a broker would have returned.
 func (d *denied) Unwrap() error {
 	return cmp.Or(map[acl.ResourceType]*kerr.Error{

@@ -56,14 +56,15 @@ func Cause(err error) error {
 
 // RequestError converts an error of the client library. If err holds a Kafka
 // error code, the result is an *Error with the broker's message, which may be
-// empty. Otherwise the result is Cause(err).
+// empty. For other errors and for an ExplainedError, the result is Cause(err).
 func RequestError(err error, message string) error {
 	var converted *Error
+	var explained ExplainedError
 	var code *kerr.Error
 	switch {
 	case errors.As(err, &converted):
 		return err
-	case errors.As(err, &code):
+	case errors.As(err, &code) && !errors.As(err, &explained):
 		return &Error{Code: code, Message: cmp.Or(message, code.Description)}
 	}
 	return Cause(err)

@@ -74,10 +74,13 @@ func (c *Client) DescribeQuorumAt(ctx context.Context, to kmsg.Requestor) (*Quor
 	ctx, cancel := context.WithTimeout(ctx, BrokerTimeout(c.timeout))
 	defer cancel()
 	resp, err := req.RequestWith(ctx, to)
-	if err == nil && resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code {
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return nil, ErrQuorumDenied
 	}
-	if err != nil || resp.ErrorCode != 0 || len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
+	if err != nil || len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
 		return nil, ErrNoQuorum
 	}
 	p := resp.Topics[0].Partitions[0]

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/admin"
@@ -39,7 +40,8 @@ func (s savedRates) marker() string { return markerPrefix + strings.Join(s[:], "
 
 // setRates sets a broker's rates and its marker.
 func (t *throttles) setRates(ctx context.Context, id int32, rates [2]int64) error {
-	if _, known := t.saved[id]; !known {
+	_, known := t.saved[id]
+	if !known {
 		saved, _, err := t.operatorRates(ctx, id)
 		if err != nil {
 			return err
@@ -53,6 +55,9 @@ func (t *throttles) setRates(ctx context.Context, id int32, rates [2]int64) erro
 		}
 	}
 	if err := t.alter(ctx, admin.BrokerResource(id), changes...); err != nil {
+		if !known && errors.Is(err, kerr.ClusterAuthorizationFailed) {
+			delete(t.saved, id) // restoring the rates would be denied too, and the replicas would stay listed
+		}
 		return err
 	}
 	t.rates[id] = rates
