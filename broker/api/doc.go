@@ -54,7 +54,6 @@
 //   - Metadata: topics that are requested by ID are returned in request order.
 //   - DescribeConfigs, DescribeGroups, OffsetFetch: a duplicate entry appears once in the response
 //     (Kafka repeats it, regardless of its size).
-//   - Share groups are not supported and return UNSUPPORTED_VERSION.
 //   - CreateTopics: the returned configuration includes moldau.durability. A rejected topic has a
 //     null configuration, and a validate-only topic has no ID.
 //   - ElectLeaders: a request for all partitions lists only the partitions for which an election

@@ -17,6 +17,7 @@ type importRule struct {
 var (
 	services            = []string{"service", "serde", "registry", "connect", "console", "sql", "mirror", "balancer", "streams", "connect/sdk"}
 	servers             = []string{"registry", "connect", "console", "sql", "mirror", "balancer"}
+	handlers            = []string{"broker/api", "broker/internal/access", "broker/internal/fetchsession"}
 	stateMachines       = []string{"broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window"}
 	purePackages        = []string{"broker/batch", "broker/seglog", "broker/metarecord", "broker/metaimage", "broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window", "broker/quota", "broker/internal/tenancy", "broker/internal/telemetry", "broker/internal/tier/format", "broker/internal/tier/policy"}
 	realImplementations = []string{"disk/osfs", "net/tcp", "clock/sysclock", "disk/object/s3store", "disk/object/storeurl", "internal/base/sleep"}
@@ -52,9 +53,9 @@ var forbiddenImports = [...]importRule{
 		"the log only executes decisions that the state machines above it make"},
 	{[]string{"broker/seglog"}, []string{"broker/metaimage", "broker/metarecord"},
 		"a log must be readable and recoverable without the cluster metadata"},
-	{[]string{"broker/api"}, []string{"broker/controller", "broker/quorum", "broker/raftmeta"},
+	{handlers, []string{"broker/controller", "broker/quorum", "broker/raftmeta"},
 		"handlers reach the controller through its protocol, so that a local and a remote controller behave the same"},
-	{[]string{"broker/api"}, []string{"disk/vfs"},
+	{handlers, []string{"disk/vfs"},
 		"handlers read the log through the extents that a shard planned, never by path"},
 	{[]string{"broker/server"}, []string{"broker/shard", "broker/replica", "broker/controller", "broker/group", "broker/coord", "broker/metaimage", "broker/seglog"},
 		"the server only transports frames; the handlers interpret them"},
