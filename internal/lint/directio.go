@@ -19,7 +19,7 @@ var directIOAllowed = []string{
 	"internal/simhook/simcore", "sim/overlay", "sim/engine", "sim/selftest", "sim/host", "sim/plant", "sim/internal/mutant", "sim/internal/inventory", "clock/sysclock", "net/tcp", "disk/osfs", "disk/object/s3store", "cmd", "tests", "tools", "bench", "internal/lint", "streams",
 	"connect/connectors", "connect/sdk/sdktest", "internal/kafkaclient/wake",
 	// Like streams, these use the runtime's time and randomness, which the simulator replaces.
-	"sql/internal/engine", "sql/internal/rest", "sql/internal/function", "sql/internal/wasm",
+	"sql/internal/engine", "sql/internal/rest", "sql/internal/function", "sql/internal/wasm", "internal/java/regex", "internal/java/timefmt",
 	"sql/internal/ksqltest", "sql/internal/sqltest", // test harnesses
 	"internal/admin", "internal/declare", "internal/clikit", "internal/base/sleep",
 	"internal/security/kerberos/system", "internal/security/kerberos/kdctest", "internal/security/masterkey",

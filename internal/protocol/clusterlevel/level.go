@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -45,8 +44,8 @@ func Read(ctx context.Context, broker kmsg.Requestor) (State, error) {
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "moldau", "1"
 	req.UnknownTags.Set(tag, nil)
 	resp, err := req.RequestWith(ctx, broker)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
+	if err == nil && resp.ErrorCode != 0 { // the broker imports this package, and does not link package kerr
+		err = fmt.Errorf("ApiVersions returned error code %d", resp.ErrorCode)
 	}
 	if err != nil {
 		return State{}, fmt.Errorf("read the cluster level: %w", err)
