@@ -76,8 +76,7 @@ func (u *Uplink) checkNamed() {
 			patience = max(patience, u.cfg.RegistrationTimeout)
 		}
 		if elsewhere || foreign.addr != "" && u.cfg.Clock.Mono().Sub(began) >= patience {
-			u.state.update(func() { u.state.failed = foreign })
-			u.cfg.OnFailure(foreign)
+			u.fail(foreign)
 			return
 		}
 		if !u.wait(&b, "cluster", errors.New("no configured controller has confirmed its cluster id"), nil) {

@@ -91,8 +91,7 @@ func (t *duplicate) observe(u *Uplink, err error) bool {
 // failAsDuplicate stops the node because another node has held its id for too long.
 func (u *Uplink) failAsDuplicate() {
 	err := fmt.Errorf("%w (initial.broker.registration.timeout.ms is %d)", errDuplicate, u.cfg.RegistrationTimeout.Milliseconds())
-	u.state.update(func() { u.state.failed = err })
-	u.cfg.OnFailure(err)
+	u.fail(err)
 }
 
 func (u *Uplink) sendEnrollment(req *kmsg.ControllerRegistrationRequest) error {

@@ -37,8 +37,7 @@ func (u *Uplink) session() {
 			var fatal fatalError
 			switch {
 			case errors.As(err, &fatal):
-				u.state.update(func() { u.state.failed = err })
-				u.cfg.OnFailure(err)
+				u.fail(err)
 				return
 			case err != nil:
 				if !u.wait(&b, "registration", err, u.cfg.Elected) {

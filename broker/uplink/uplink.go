@@ -267,6 +267,13 @@ var errTakenForActive = fmt.Errorf("%w; another node with this id may be active"
 // backoff is the delay between attempts. It doubles up to a maximum.
 type backoff struct{ next time.Duration }
 
+// fail stops the node. The node learns the cause before the waiting callers do, because its startup
+// would otherwise end with a less specific error.
+func (u *Uplink) fail(err error) {
+	u.cfg.OnFailure(err)
+	u.state.update(func() { u.state.failed = err })
+}
+
 // wait sleeps for the backoff, and returns false if the uplink was closed. It returns early if
 // another controller becomes active or elected is signaled.
 func (u *Uplink) wait(b *backoff, request string, err error, elected <-chan struct{}) bool {
