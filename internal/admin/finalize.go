@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 )
 
@@ -74,10 +75,8 @@ func (c *Client) awaitLevel(ctx context.Context, level int16) error {
 		if err == nil && state.Allows(level) {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, retryBackoff) != nil {
 			return fmt.Errorf("level %d is finalized, but the broker does not report it yet: %w", level, Cause(ctx.Err()))
-		case <-time.After(retryBackoff):
 		}
 	}
 }

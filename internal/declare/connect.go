@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/internal/declare/resource"
 	"github.com/moldau/moldau/internal/httpclient/connectclient"
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"
@@ -148,7 +149,7 @@ func (op updateConnector) await(ctx context.Context, t *Target) error {
 		case status.Connector.State == failedState && op.create:
 			reason, _, _ := strings.Cut(status.Connector.Trace, "\n")
 			return fmt.Errorf("the connector was created and has failed: %s", reason)
-		case !pause(limit, pollInterval):
+		case sleep.For(limit, pollInterval) != nil:
 			return fmt.Errorf("the worker accepted the change, but the connector is not %s yet", op.state)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/balance/moves"
 	"github.com/moldau/moldau/internal/base/retry"
+	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/internal/declare/resource"
 	"github.com/moldau/moldau/internal/httpclient/connectclient"
 	"github.com/moldau/moldau/internal/httpclient/registryclient"
@@ -82,16 +83,6 @@ const pollInterval = 100 * time.Millisecond
 // awaitIntervalMax is the longest pause between two checks of a plan's result.
 const awaitIntervalMax = 5 * time.Second
 
-// pause waits for d, and reports whether ctx is still live.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
-}
-
 // Await waits until the target shows the result of an executed plan, because brokers learn of changes
 // asynchronously. It returns the changes that are still missing when ctx ends.
 func Await(ctx context.Context, t *Target, plan *Plan) (missing []*Change, err error) {
@@ -105,7 +96,7 @@ func Await(ctx context.Context, t *Target, plan *Plan) (missing []*Change, err e
 				return nil, nil
 			}
 		}
-		if !pause(ctx, delay) {
+		if sleep.For(ctx, delay) != nil {
 			if len(missing) > 0 {
 				return missing, nil
 			}

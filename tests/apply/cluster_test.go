@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/tests/framework"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // withSASL returns the properties of a broker with SCRAM, and with a super user that uses PLAIN.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // awaitInSync waits until all replicas of topics are in sync.

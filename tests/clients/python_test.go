@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/tests/confluent"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 func TestConfluentKafkaEveryCodecAndGroups(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // TestSeparateRoles runs three controllers and three brokers, configured with flags and with Kafka

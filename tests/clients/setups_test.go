@@ -3,7 +3,7 @@ package clients
 import (
 	"testing"
 
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // quickGroups disables the initial rebalance delay.

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const (

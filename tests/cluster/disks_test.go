@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const fetchBytesMax = 4 << 20

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/linearizability"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // recorder keeps the history of a run. Its methods may be called concurrently.

@@ -15,9 +15,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/wait"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // steadyLoad sends numbered records with the default client settings, and measures their latency.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/install"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/tests/framework"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // JavaScript returns a Node.js command that runs script with the Schema Registry client available.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/sdk/sdktest"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/wait"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // TestDevicesHowTo runs the connectors of the how-to page, and kills the worker while they copy.

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // mirrorSettings is an mm2.properties file that mirrors cluster a to cluster b with exactly-once

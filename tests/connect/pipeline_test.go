@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/sdk/sdktest"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // pipeline returns the shell blocks of docs/how-to/build-a-pipeline.md and their expected output.

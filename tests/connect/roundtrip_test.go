@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/connect/sdk/sdktest/roundtrip"
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 var (

@@ -17,9 +17,9 @@ import (
 	"github.com/moldau/moldau/internal/testkit/fakes/fakebigquery"
 	"github.com/moldau/moldau/internal/testkit/fakes/fakeredshift"
 	"github.com/moldau/moldau/internal/testkit/fakes/fakesnowflake"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/wait"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // TestMySQLToWarehouses runs the connector files of docs/how-to/load-a-warehouse.md in a worker

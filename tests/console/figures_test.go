@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // These tests are benchmarks and need an idle host. `make console-figures` runs them.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/tests/framework"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // TestOnApacheKafka checks that the console works with an Apache Kafka broker.

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // throttled throttles replication, so that the test can observe a reassignment in progress.

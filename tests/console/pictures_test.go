@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // `make console-pictures` retakes the README's screenshots, which show a simulated online shop.

@@ -19,8 +19,8 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // provider is a fake OpenID Connect provider that authenticates every user as alice. It issues a

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // The command line, the console and the metrics show the tasks and the lag of a streams group.

@@ -23,10 +23,10 @@ import (
 	"github.com/moldau/moldau/console/api"
 	"github.com/moldau/moldau/console/records"
 	"github.com/moldau/moldau/console/watch"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const quickCleaner = "log.cleaner.backoff.ms=100"

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // TestConsoleYields checks that all threads of the console have a low priority and that it uses at

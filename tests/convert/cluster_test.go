@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/testkit/apachekafka"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // waitTimeout limits every wait. It is not a performance assertion.

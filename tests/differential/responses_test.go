@@ -9,8 +9,8 @@ import (
 	"os/exec"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/tests/framework"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // noRetentionCheck postpones Kafka's first retention check, which would otherwise run 30 seconds

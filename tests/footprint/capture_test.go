@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/connect/sdk/sdktest"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // TestFiguresCapture measures the CPU time of `moldau connect run` with postgres-source and its default

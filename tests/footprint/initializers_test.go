@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // work is what package initializers allocate. A thousand allocations take about 0.25 ms.

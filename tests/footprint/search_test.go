@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // TestFiguresSearch measures the CPU time of the console's process while it scans a topic for its last

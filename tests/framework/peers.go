@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/install"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // Python returns an interpreter that has the packages, or skips the test. name identifies the installation.

@@ -18,10 +18,10 @@ import (
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/admin/adminclient"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/secure"
 	"github.com/moldau/moldau/tests/framework"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // timeout limits each wait. It is generous, because a busy host must not fail a test.

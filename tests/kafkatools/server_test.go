@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const clusterID = "MkU3OEVBNTcwNTJENDM2Qg"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // Compose files rely on kafka-topics to wait until the broker is reachable.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/balance/moves"
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 const (

@@ -20,8 +20,8 @@ import (
 	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 func as(user string) kgo.Opt {

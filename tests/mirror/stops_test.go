@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // While the mirror is down, the source loses records in every way. Each partition stops, and nothing

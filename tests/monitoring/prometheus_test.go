@@ -20,9 +20,9 @@ import (
 
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/deploy/monitoring"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/ports"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 const scrapeTimeout = 3 * time.Minute

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/tests/framework"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // cluster runs commands against brokers that have two log directories each.

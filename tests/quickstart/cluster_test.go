@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/internal/testkit/wait"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // cluster is a running `make cluster` and its output.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // TestGoInstall checks that `go install MODULE/cmd/moldau@VERSION` works, using a proxy that serves

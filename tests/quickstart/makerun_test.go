@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // If the data directory holds unrelated files, `make run` writes nothing to it. The error names the

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/sdk/sdktest"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/tests/framework"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // pipelinePage needs OpenSearch and S3. TestPipeline in tests/connect runs it.

@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/tests/confluent"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // Confluent's unmodified Python client works with all three formats, schema references and schema

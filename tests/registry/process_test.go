@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // waitTimeout limits every wait, allowing for a busy host.

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // A node keeps running and stops cleanly after the reader of its log output is gone.

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/tests/confluent"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // The listeners of a secured node, in configuration order.

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/security/kerberos/kdctest"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/ports"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // Kafka's tools authenticate with Kerberos through a JAAS line, and through the files that KAFKA_OPTS

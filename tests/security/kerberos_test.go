@@ -14,10 +14,10 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/security/kerberos/kdctest"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/internal/testkit/wait"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // pageBlocks returns the code blocks of a how-to page, with the replacements applied.

@@ -26,8 +26,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // idp is an OAuth provider for this test.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // plantedConnectors returns connector configurations with secrets in every kind of place. The

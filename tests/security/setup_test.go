@@ -9,9 +9,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/internal/testkit/wait"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // setUp returns the code blocks of an example configuration in docs/how-to/secure-a-cluster.md.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // planted is part of every secret that a stack has.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // Users, ACLs and quotas created with Kafka's tools take effect and appear in moldau's commands,

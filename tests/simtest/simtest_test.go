@@ -17,10 +17,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/sim/simtest"
 	"github.com/moldau/moldau/tests/confluent"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 func must(t *testing.T, err error) {

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/ports"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // timeout is generous, so that a busy host does not fail the test.

@@ -16,10 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/streams"
 	"github.com/moldau/moldau/streams/disk"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // instanceEnv is the environment variable that passes the brokers to an instance process.

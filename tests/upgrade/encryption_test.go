@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // TestReleasedDataIsEncryptedAfterwards upgrades the sample and enables encryption in one start.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/protocol/clusterlevel"
-	"github.com/moldau/moldau/tests/framework/node"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 // allowsNewFormats reads the level as a service does.

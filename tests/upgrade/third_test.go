@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/ports"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // queries has an aggregate in memory, and one whose state is large enough to move to disk.

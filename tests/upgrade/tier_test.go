@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // TestReleasedDataCanBeTiered moves a log of the release to an object store, and reads it from there

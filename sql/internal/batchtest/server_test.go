@@ -1,15 +1,11 @@
 package batchtest
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -18,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/internal/testkit/wait"
@@ -34,7 +31,7 @@ const settleTimeout = time.Minute
 func TestServer(t *testing.T) {
 	peer.Heavy(t)
 	first, last := seeds(t, 1, 120)
-	events, pg, broker := newEvents(first), newOracle(t), startBroker(t)
+	events, pg, broker := newEvents(first), newOracle(t), node.Start(t, node.Options{Flags: node.SetFlags("group.initial.rebalance.delay.ms=0")}).Kafka
 	pg.load(t, events)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(broker))
 	must(t, err)
@@ -122,24 +119,4 @@ func query(t *testing.T, s *sqltest.Server, statement string) (rows []string) {
 		rows = append(rows, format(r))
 	}
 	return rows
-}
-
-// startBroker starts the binary that MOLDAU_BINARY names, or else builds one. It returns the address.
-func startBroker(t *testing.T) string {
-	dir, address := t.TempDir(), ports.Address(t)
-	binary := cmp.Or(os.Getenv("MOLDAU_BINARY"), filepath.Join(dir, "moldau"))
-	if os.Getenv("MOLDAU_BINARY") == "" {
-		if out, err := exec.Command("go", "build", "-o", binary, "github.com/moldau/moldau/cmd/moldau").CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
-	}
-	cmd := exec.CommandContext(t.Context(), binary, "start", "--data", filepath.Join(dir, "data"), "--listen", address,
-		"--controller-listen", ports.Address(t), "--http", ports.Address(t), "--set", "group.initial.rebalance.delay.ms=0")
-	must(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() }) // the context kills the process
-	cl, err := kgo.NewClient(kgo.SeedBrokers(address))
-	must(t, err)
-	defer cl.Close()
-	wait.For(t, settleTimeout, func() error { return cl.Ping(t.Context()) })
-	return address
 }

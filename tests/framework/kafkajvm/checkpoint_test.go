@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // Apache Kafka's decoder reads every record type in a Moldau checkpoint, including those with

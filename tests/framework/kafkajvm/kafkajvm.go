@@ -11,8 +11,8 @@ import (
 
 	"github.com/moldau/moldau/internal/testkit/apachekafka"
 	"github.com/moldau/moldau/internal/testkit/install"
+	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
-	"github.com/moldau/moldau/tests/framework/node"
 )
 
 // Jars is a directory of Kafka jars.

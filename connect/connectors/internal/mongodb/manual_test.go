@@ -1,7 +1,6 @@
 package mongodb_test
 
 import (
-	"bufio"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -9,38 +8,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/node"
 )
-
-// binary returns the binary that MOLDAU_BINARY names, or builds it.
-func (d *database) binary() string {
-	path := os.Getenv("MOLDAU_BINARY")
-	if path == "" {
-		path = filepath.Join(d.TempDir(), "moldau")
-		if out, err := exec.Command("go", "build", "-o", path, "github.com/moldau/moldau/cmd/moldau").CombinedOutput(); err != nil {
-			d.Fatalf("%v\n%s", err, out)
-		}
-	}
-	return path
-}
-
-// startNode runs a node until the test ends, and returns its address.
-func (d *database) startNode(binary string) string {
-	broker := ports.Address(d)
-	node := exec.CommandContext(d.Context(), binary, "start", "--data", d.TempDir(), "--listen", broker, "--controller-listen", ports.Address(d), "--http", ports.Address(d))
-	out, err := node.StdoutPipe()
-	if err == nil {
-		err = node.Start()
-	}
-	if err != nil {
-		d.Fatal(err)
-	}
-	d.Cleanup(func() { _ = node.Wait() }) // the end of the context kills the node
-	if _, err := bufio.NewReader(out).ReadString('\n'); err != nil {
-		d.Fatalf("the node did not become ready: %v", err)
-	}
-	return broker
-}
 
 // manual runs the configurations of the how-to page in the binary, on a generated collection.
 func manual(d *database) {
@@ -48,8 +17,8 @@ func manual(d *database) {
 	if err != nil {
 		d.Fatal(err)
 	}
-	binary, dir := d.binary(), d.TempDir()
-	broker := d.startNode(binary)
+	binary, dir := node.Binary(d), d.TempDir()
+	broker := node.Start(d, node.Options{}).Kafka
 	var files []string
 	for _, block := range regexp.MustCompile("(?s)```properties\n(name=(\\S+).*?)```").FindAllStringSubmatch(string(page), -1) {
 		files = append(files, filepath.Join(dir, block[2]+".properties"))

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/internal/bson"
+
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 var streamed = flag.Int("documents", 900, "the number of documents that TestServer/speed streams")
@@ -16,8 +18,8 @@ var streamed = flag.Int("documents", 900, "the number of documents that TestServ
 // speed streams the documents of testdata/peers/run.sh through the binary, and logs the rate. It needs
 // no JVM.
 func speed(d *database) {
-	binary, file := d.binary(), filepath.Join(d.TempDir(), "orders.properties")
-	broker := d.startNode(binary)
+	binary, file := node.Binary(d), filepath.Join(d.TempDir(), "orders.properties")
+	broker := node.Start(d, node.Options{}).Kafka
 	config := fmt.Sprintf("name=orders\nconnector.class=mongodb-source\nmongodb.connection.string=%s\ncollection.include.list=%s.orders\ntopic.prefix=db\n", d.uri, d.name)
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		d.Fatal(err)

@@ -141,15 +141,6 @@ func (c *Cluster) wired(id int32, at *location) (err error) {
 	return err
 }
 
-// FreeAddress reserves an address until the process exits. A test calls ports.Address instead.
-func FreeAddress() (string, error) {
-	addresses, err := ports.Reserve(1)
-	if err != nil {
-		return "", err
-	}
-	return addresses[0], nil
-}
-
 // voters returns the value of controller.quorum.voters.
 func (c *Cluster) voters() string {
 	var all []string
