@@ -58,7 +58,7 @@ func (c *Client) PlanReset(ctx context.Context, group string, partitions kadm.To
 		committed, err = c.adm.FetchOffsets(ctx, group)
 		return cmp.Or(err, committed.Error())
 	})
-	if errors.Is(err, kerr.GroupIDNotFound) { // also the error for a share group
+	if (err == nil && len(committed) == 0) || errors.Is(err, kerr.GroupIDNotFound) { // it may be a share group
 		committed, err = c.offsetsOf(ctx, group)
 	}
 	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
