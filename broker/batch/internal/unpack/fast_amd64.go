@@ -2,6 +2,8 @@
 
 package unpack
 
+import "golang.org/x/sys/cpu"
+
 // Each fast loop continues at dst[d:] and src[s:], and returns the positions of the first element that
 // it has not decoded. For deflate, s counts bits.
 
@@ -14,11 +16,9 @@ func snappyFast(dst, src []byte, d, s int) (nextD, nextS int)
 //go:noescape
 func inflateBMI2(t *tables, dst, src []byte, d, s int) (nextD, nextS int)
 
-func hasBMI2() bool
-
-// inflateLoop returns the fastest loop for this CPU. The query is slow on a virtual machine.
+// inflateLoop returns the fastest loop for this CPU.
 func inflateLoop() fastLoop {
-	if hasBMI2() {
+	if cpu.X86.HasBMI2 {
 		return inflateBMI2
 	}
 	return inflatePortable

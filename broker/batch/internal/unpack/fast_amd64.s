@@ -271,19 +271,3 @@ done:
 
 return:
 	RET
-
-// func hasBMI2() bool
-TEXT ·hasBMI2(SB), NOSPLIT, $0-1
-	MOVB  $0, ret+0(FP)
-	XORL  AX, AX
-	CPUID
-	CMPL  AX, $7
-	JB    return
-	MOVL  $7, AX
-	XORL  CX, CX
-	CPUID
-	BTL   $8, BX
-	SETCS ret+0(FP)
-
-return:
-	RET
