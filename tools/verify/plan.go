@@ -101,6 +101,11 @@ func outsideSuites() []step {
 		}
 		return s
 	}
+	// make test-ksql accepts a part of the suite, which must not count as a pass here.
+	ksql := suite("sql/ksql", "KSQL_TESTS", nil, "make test-ksql")
+	for _, part := range []string{"query-validation-tests", "rest-query-validation-tests", "sql-tests"} {
+		ksql.commands = append(ksql.commands, command{"ls", "-d", os.Getenv(ksql.variable) + "/" + part})
+	}
 	java := []string{"javac", "mvn", "python3"}
 	return []step{
 		suite("broker/kafka", "KAFKA_TESTS", java, ".ci/kafka-tests core"),
@@ -108,7 +113,7 @@ func outsideSuites() []step {
 		suite("clients/strimzi", "STRIMZI_EXAMPLES", nil, heavyTest+"-run=Strimzi ./tests/apply"),
 		suite("connect/debezium", "DEBEZIUM_EXAMPLES", nil, heavyTest+"-run=^TestDebeziumExamples$ ./connect"),
 		suite("registry/karapace", "KARAPACE_SOURCE", nil, heavyTest+"-run=^TestKarapace$ ./tests/registry"),
-		suite("sql/ksql", "KSQL_TESTS", nil, "make test-ksql"),
+		ksql,
 	}
 }
 
