@@ -38,9 +38,11 @@ type mover struct {
 type moveRun struct {
 	cluster   *Cluster
 	first     moves.Key // the first partition of the plan
-	throttled bool
+	throttle  int64
 	rollBack  func() // cancels the moves and removes the throttles
 	abandon   func() // leaves the cluster as it is
+	handOver  func() // submits all remaining moves to the cluster
+	canceling atomic.Bool
 	status    atomic.Pointer[runStatus]
 	done      chan struct{}
 	err       error // valid when done is closed
@@ -53,9 +55,40 @@ type runStatus struct {
 	Throttle int64  `json:"throttle"`
 	Slowed   string `json:"slowed,omitempty"`
 	Error    string `json:"error,omitempty"`
+
+	remaining []moves.Move // pending or running
 }
 
 func (run *moveRun) finished() bool { return !run.status.Load().Active }
+
+// conflictsWith reports whether a run would replace the rate of another run.
+func (run *moveRun) conflictsWith(other *moveRun) bool {
+	return other.cluster == run.cluster && !other.finished() && min(run.throttle, other.throttle) > 0 && run.throttle != other.throttle
+}
+
+func (run *moveRun) report(p moves.Progress) {
+	status := runStatus{Active: true, Pending: p.Pending, Throttle: p.Throttle, Slowed: p.Slowed}
+	for _, m := range p.Moves {
+		if m.State == moves.Pending || m.State == moves.Running {
+			status.remaining = append(status.remaining, m.Move)
+		}
+	}
+	run.status.Store(&status)
+}
+
+// submitRemaining starts all remaining moves, so that the cluster completes them without the console.
+func (run *moveRun) submitRemaining(ctx context.Context, r *request) error {
+	targets := map[moves.Key][]int32{}
+	remaining := run.status.Load().remaining
+	for _, m := range remaining {
+		targets[m.Key()] = m.To
+	}
+	results, err := r.admin().Reassign(ctx, targets)
+	for _, m := range remaining {
+		err = cmp.Or(err, results[m.Key()])
+	}
+	return err
+}
 
 // sameTopic reports whether a run reassigns the topic of the request.
 func (r *request) sameTopic(run *moveRun) bool {
@@ -80,6 +113,9 @@ func (m *mover) add(r *request, run *moveRun) error {
 	switch {
 	case slices.ContainsFunc(m.runs, r.sameTopic):
 		return errReassigning
+	case slices.ContainsFunc(m.runs, run.conflictsWith):
+		return httpError{http.StatusConflict, "another topic is being reassigned with a different throttle, and a broker has " +
+			"only one: use the same throttle, or wait for that reassignment"}
 	case len(m.runs) >= runsMax:
 		return httpError{http.StatusTooManyRequests, fmt.Sprintf("the console is already reassigning %d topics", runsMax)}
 	}
@@ -91,12 +127,18 @@ func (m *mover) add(r *request, run *moveRun) error {
 // requests. If ctx ends before that, the run is canceled.
 func (m *mover) start(ctx context.Context, r *request, plan []moves.Move, throttle int64) error {
 	runCtx, release := service.CallerOf(ctx).Retain()
+	execution, handOver := context.WithCancel(runCtx)
 	canceled, started := make(chan struct{}), make(chan struct{})
 	run := &moveRun{
-		cluster: r.cluster, first: plan[0].Key(), throttled: throttle > 0,
-		rollBack: sync.OnceFunc(func() { close(canceled) }), abandon: release, done: make(chan struct{}),
+		cluster: r.cluster, first: plan[0].Key(), throttle: throttle,
+		abandon: release, handOver: handOver, done: make(chan struct{}),
 	}
-	run.status.Store(&runStatus{Active: true})
+	run.rollBack = func() {
+		if !run.canceling.Swap(true) {
+			close(canceled)
+		}
+	}
+	run.status.Store(&runStatus{Active: true, remaining: plan})
 	if err := m.add(r, run); err != nil {
 		release()
 		return err
@@ -104,13 +146,14 @@ func (m *mover) start(ctx context.Context, r *request, plan []moves.Move, thrott
 	go func() {
 		defer close(run.done)
 		defer release()
-		_, err := executor.Run(runCtx, r.admin(), plan, executor.Options{
+		_, err := executor.Run(execution, r.admin(), plan, executor.Options{
 			Limits: moves.Limits{Throttle: throttle}, Clock: r.api.Clock, Cancel: canceled,
-			Started: func() { close(started) },
-			Progress: func(p moves.Progress) {
-				run.status.Store(&runStatus{Active: true, Pending: p.Pending, Throttle: p.Throttle, Slowed: p.Slowed})
-			},
+			Started:  func() { close(started) },
+			Progress: run.report, KeepOtherThrottles: true,
 		})
+		if execution.Err() != nil && runCtx.Err() == nil {
+			err = run.submitRemaining(runCtx, r)
+		}
 		run.finish(r, err, started)
 	}()
 	select {
@@ -168,7 +211,7 @@ func (m *mover) stop(ctx context.Context, r *request) (stopped bool, err error) 
 
 // Close stops the reassignments that users have started, and returns an error for each that is
 // incomplete. It cancels those with a throttle, which would otherwise stay in the cluster. The cluster
-// completes the running moves of the others. Call Close after the last request.
+// completes the others. Call Close after the last request.
 func (a *API) Close() error {
 	a.mover.mu.Lock()
 	runs := slices.DeleteFunc(slices.Clone(a.mover.runs), (*moveRun).finished)
@@ -176,10 +219,10 @@ func (a *API) Close() error {
 	ctx, cancel := timeout.Context(context.Background(), a.Clock, closeTimeout)
 	defer cancel()
 	for _, run := range runs {
-		if run.throttled {
+		if run.throttle > 0 || run.canceling.Load() {
 			run.rollBack()
 		} else {
-			run.abandon()
+			run.handOver()
 		}
 	}
 	var errs []error

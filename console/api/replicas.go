@@ -66,11 +66,7 @@ func describePlan(plan []moves.Move) any {
 	list, bytes := []move{}, int64(0)
 	for _, m := range plan {
 		list = append(list, move{m.Partition, m.From, m.To})
-		for _, id := range m.To {
-			if !slices.Contains(m.From, id) {
-				bytes += m.Bytes
-			}
-		}
+		bytes += m.Bytes * int64(len(without(m.To, m.From)))
 	}
 	return map[string]any{"moves": list, "bytes": bytes}
 }
@@ -119,11 +115,22 @@ func listMoves(r *request) (any, error) {
 		}
 		out = append(out, one)
 	}
-	result := map[string]any{"moves": out, "of": len(t.Partitions)}
+	result := map[string]any{"of": len(t.Partitions)}
 	if run := r.api.mover.find(r); run != nil {
-		result["run"] = run.status.Load()
+		status := run.status.Load()
+		result["run"] = status
+		for _, m := range status.remaining { // clients take an empty list for the end
+			if _, listed := resp[t.Name][m.Partition]; !listed {
+				out = append(out, move{Partition: m.Partition, Adding: without(m.To, m.From), Removing: without(m.From, m.To)})
+			}
+		}
 	}
+	result["moves"] = out
 	return result, nil
+}
+
+func without(ids, others []int32) []int32 {
+	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(others, id) })
 }
 
 // stopMoves cancels the reassignments of a topic and removes their throttles, including those that

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"crypto/rand"
+	"encoding/json"
 	"os"
 	"slices"
 	"strings"
@@ -42,9 +43,7 @@ func TestThrottleIsSetAndRemoved(t *testing.T) {
 	cluster := node.StartCluster(t, authorizerFlags()...)
 	c := startSecured(t, cluster.Seeds())
 	c.expect(`root POST /topics {"name":"heavy","partitions":1,"replicas":1}`, "200", "")
-	value := make([]byte, 500_000)
-	rand.Read(value) // incompressible
-	write(t, cluster.Seeds(), "heavy", slices.Repeat([]string{string(value)}, 40)...)
+	fillHeavy(t, cluster)
 	const reassign, cancel, list = " POST /topics/heavy/replicas ", " DELETE /topics/heavy/moves", " GET /topics/heavy/moves"
 	const slow = reassign + `{"replicas":3,"throttle":1000}`
 	start := func() {
@@ -92,4 +91,49 @@ func TestThrottleIsSetAndRemoved(t *testing.T) {
 	c.await("root"+list, `{"active":false,"pending":0,"throttle":0}`)
 	c.awaitMoves(false, 0, 0)
 	c.await("root POST /topics/heavy/replicas?dry=1 "+`{"replicas":3}`, `"moves":[]`)
+}
+
+// TestConcurrentReassignments checks that reassignments neither disturb each other nor stay incomplete.
+func TestConcurrentReassignments(t *testing.T) {
+	cluster := node.StartCluster(t, authorizerFlags()...)
+	c := startSecured(t, cluster.Seeds())
+	for _, topic := range []string{
+		`"heavy","partitions":1`, `"light","partitions":1`, `"wide","partitions":60`,
+		`"manual","partitions":1,"settings":{"leader.replication.throttled.replicas":"0:1"}`,
+	} {
+		c.expect(`root POST /topics {"replicas":1,"name":`+topic+`}`, "200", "")
+	}
+	fillHeavy(t, cluster)
+	c.await(`root POST /topics/wide/replicas?dry=1 {"replicas":2}`, `"partition":59`)
+
+	t.Log("a move without a throttle leaves other throttles alone")
+	c.expect(`root POST /topics/light/replicas {"replicas":2}`, "200", `"to"`)
+	c.await("root GET /topics/light/moves", `"active":false`)
+	c.expect("root GET /topics/manual/settings", "200", `"0:1"`)
+
+	t.Log("a second rate is rejected")
+	c.expect(`root POST /topics/heavy/replicas {"replicas":3,"throttle":1000}`, "200", `"to"`)
+	c.expect(`root POST /topics/manual/replicas {"replicas":3,"throttle":2000}`, "409", "different throttle")
+
+	t.Log("waiting moves are listed, and survive the console")
+	c.expect(`root POST /topics/wide/replicas {"replicas":2}`, "200", `"to"`)
+	var listed struct {
+		Moves []any
+		Run   struct{ Pending int }
+	}
+	err := json.Unmarshal([]byte(strings.TrimPrefix(c.send("root GET /topics/wide/moves"), "200 ")), &listed)
+	if err != nil || len(listed.Moves) < listed.Run.Pending {
+		t.Errorf("%d moves are listed, and %d are pending: %v", len(listed.Moves), listed.Run.Pending, err)
+	}
+	if err := c.Process.Signal(os.Interrupt); err != nil {
+		t.Fatal(err)
+	}
+	startSecured(t, cluster.Seeds()).await(`root POST /topics/wide/replicas?dry=1 {"replicas":2}`, `"moves":[]`)
+}
+
+// fillHeavy writes enough data for a throttled move to outlast a test.
+func fillHeavy(t *testing.T, cluster *node.Cluster) {
+	value := make([]byte, 500_000)
+	rand.Read(value) // incompressible
+	write(t, cluster.Seeds(), "heavy", slices.Repeat([]string{string(value)}, 40)...)
 }

@@ -40,6 +40,8 @@ type Options struct {
 	Progress func(moves.Progress)
 	// Started, if set, is called once, when the cluster has accepted the first requests.
 	Started func()
+	// KeepOtherThrottles makes a run that has set no throttle leave all throttles in place.
+	KeepOtherThrottles bool
 	// Closing Cancel rolls back the running moves and skips the pending moves.
 	Cancel <-chan struct{}
 	// Closing Drain skips the pending moves and lets the running moves complete.
@@ -80,7 +82,7 @@ func Run(ctx context.Context, client *admin.Client, plan []moves.Move, opts Opti
 		}
 		return scheduler.Progress().Finished(), err
 	})
-	if ctx.Err() == nil {
+	if ctx.Err() == nil && (r.throttles.began || !opts.KeepOtherThrottles) {
 		if left := r.repeat(ctx, func() (bool, error) { return r.throttles.remove(ctx) }); left != nil && err == nil {
 			err = fmt.Errorf("cannot remove the throttles: %w", left)
 		}
