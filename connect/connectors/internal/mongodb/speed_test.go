@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/internal/bson"
-
 	"github.com/moldau/moldau/internal/testkit/node"
 )
 
