@@ -125,7 +125,8 @@ func (r *Permissions) May(op acl.Operation, t acl.ResourceType, name string) boo
 	}
 	may := r.by.Allowed(r.who, op, t, name)
 	if n := r.trail; n != nil {
-		if n.last = (auditResource{of: t, name: name}); may && len(n.allowed) < allowedMax {
+		n.last = auditResource{of: t, name: name}
+		if may && len(n.allowed) < allowedMax {
 			n.allowed = append(n.allowed, n.last)
 		}
 	}

@@ -112,7 +112,8 @@ func (l *TenantLimiter) AdmitMember(req *server.Request) error {
 		l.Clock.Sleep(rejectedConnectionDelay, c.Closed())
 		return server.Refused{Text: fmt.Sprintf("tenant %s has reached its limit of connections or of new connections per second", t.Name)}
 	}
-	if c.Tenant = t.Name; wait > 0 {
+	c.Tenant = t.Name
+	if wait > 0 {
 		defer req.Waited(req.Now())
 		l.Clock.Sleep(wait, c.Closed())
 	}

@@ -124,7 +124,8 @@ func (s *Cache) Begin(r *Request) (Context, kafka.ErrorCode) {
 		x.End()
 		return Context{}, kafka.ErrFetchSessionTopicIDError
 	}
-	if fs.epoch++; fs.epoch <= 0 { // the epoch wraps around to 1
+	fs.epoch++
+	if fs.epoch <= 0 { // the epoch wraps around to 1
 		mark.Hit("session.epoch-wrapped")
 		fs.epoch = 1
 	}

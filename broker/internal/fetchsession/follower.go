@@ -75,7 +75,8 @@ func (s *Follower) Begin(r *Request, broker int32, brokerEpoch int64) kafka.Erro
 	case r.SessionEpoch != s.epoch || len(s.parts) > s.all.cfg.PartitionsMax:
 		return kafka.ErrInvalidFetchSessionEpoch
 	}
-	if s.epoch++; s.epoch <= 0 { // the epoch wraps around to 1
+	s.epoch++
+	if s.epoch <= 0 { // the epoch wraps around to 1
 		s.epoch = 1
 	}
 	return kafka.ErrNone

@@ -46,10 +46,10 @@ func cases(otherServer string) []testCase {
 		{"quoted secret", respond(401, quoted), "invalid_client"},
 		{"long error", respond(400, `{"error":"`+strings.Repeat("long ", 10_000)+`"}`), "long"},
 		{"too large", respond(200, "access_token=granted"+strings.Repeat("x", 1<<20)), "larger than"},
-		{"307 on the server", http.RedirectHandler("/moved", 307), ""},
-		{"302 on the server", http.RedirectHandler("/moved", 302), "redirect"},
-		{"307 to another server", http.RedirectHandler(otherServer, 307), "redirect"},
-		{"redirect loop", http.RedirectHandler("/token", 307), "redirect"},
+		{"307 on the server", http.RedirectHandler("/moved", http.StatusTemporaryRedirect), ""},
+		{"302 on the server", http.RedirectHandler("/moved", http.StatusFound), "redirect"},
+		{"307 to another server", http.RedirectHandler(otherServer, http.StatusTemporaryRedirect), "redirect"},
+		{"redirect loop", http.RedirectHandler("/token", http.StatusTemporaryRedirect), "redirect"},
 	}
 }
 
