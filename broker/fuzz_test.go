@@ -94,7 +94,7 @@ func FuzzRequest(f *testing.F) {
 	f.Cleanup(target.stop)
 	f.Fuzz(func(t *testing.T, controller bool, key, version int16, body []byte) {
 		if len(body) > fuzzBodyMax || tooBig(key, version, body) {
-			t.Skip()
+			return
 		}
 		n := target.node(t)
 		addr := n.broker.Addr()
@@ -129,7 +129,7 @@ func FuzzFrames(f *testing.F) {
 	f.Cleanup(target.stop)
 	f.Fuzz(func(t *testing.T, stream []byte) {
 		if len(stream) > fuzzBodyMax {
-			t.Skip()
+			return
 		}
 		n := target.node(t)
 		exchange(t, n, n.broker.Addr(), stream, false)
