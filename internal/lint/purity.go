@@ -21,6 +21,10 @@ var impureImports = []string{
 	"golang.org/x/sys", "golang.org/x/sync",
 }
 
+// pureImports lists the exceptions to impureImports. Log attributes are plain values, and CPU features
+// only select between implementations with the same results.
+var pureImports = []string{"log/slog", "golang.org/x/sys/cpu"}
+
 // impureNames lists the impure names in packages that are otherwise allowed.
 var impureNames = map[string][]string{
 	"log/slog": {
@@ -84,7 +88,7 @@ func (p *purity) file(file *ast.File) {
 	for _, spec := range file.Imports {
 		path := importPath(spec)
 		for _, banned := range impureImports {
-			if within(path, banned) && path != "log/slog" { // its attributes are plain values
+			if within(path, banned) && !slices.Contains(pureImports, path) {
 				p.report(spec, "pure package imports %s", path)
 			}
 		}
