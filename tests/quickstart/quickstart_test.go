@@ -113,8 +113,14 @@ func interrupt(t *testing.T, cmd *exec.Cmd, lines <-chan string, log *bytes.Buff
 	if _, err := os.Stat(filepath.Join(data, ".kafka_cleanshutdown")); err != nil {
 		t.Errorf("no clean stop: %v", err)
 	}
-	if strings.Contains(log.String(), "level=WARN") || strings.Contains(log.String(), "connection-refused") {
-		t.Errorf("the quick start logged a warning:\n%s", log)
+	for line := range strings.Lines(log.String()) {
+		// `make run` tries the default ports of the services, which any program on the host may be using.
+		if strings.Contains(line, "the default port is in use") {
+			continue
+		}
+		if strings.Contains(line, "level=WARN") || strings.Contains(line, "connection-refused") {
+			t.Errorf("the quick start logged a warning: %s", line)
+		}
 	}
 	if t.Failed() {
 		t.Logf("log of the node:\n%s", log)

@@ -15,7 +15,7 @@ func TestSQLClientsHaveTheirUsersACLs(t *testing.T) {
 	program := peer.Program(t, "psql")
 	t.Parallel()
 	s := &stack{t: t, dir: t.TempDir()}
-	s.start("", map[string]string{"sql": "moldau.sql.postgres.listener=127.0.0.1:0"})
+	s.start("", nil)
 	address := regexp.MustCompile(`PostgreSQL clients" address=(\S+)`).FindStringSubmatch(s.node.Log())[1]
 	psql := func(user, password, statement string) string {
 		out, _ := exec.Command(program, "-X", "-At", "postgres://"+user+":"+password+"@"+address+"/moldau", "-c", statement).CombinedOutput() // the output has the error

@@ -46,7 +46,11 @@ func (s *stack) start(nodeSettings string, serviceSettings map[string]string) {
 		s.urls["mirror"] = ""
 	}
 	for name := range s.urls {
-		with = append(with, name+"="+s.file(name+".properties", "listeners=http://127.0.0.1:0\nmoldau.http.log=all\nmoldau.log.level=debug\n"+serviceSettings[name]))
+		settings := "listeners=http://127.0.0.1:0\nmoldau.http.log=all\nmoldau.log.level=debug\n"
+		if name == "sql" {
+			settings += "moldau.sql.postgres.listener=127.0.0.1:0\n"
+		}
+		with = append(with, name+"="+s.file(name+".properties", settings+serviceSettings[name]))
 	}
 	s.node = node.Start(s.t, node.Options{Flags: []string{
 		"--first-user", "root", "--first-user-password-file", s.file("root.password", passwordOf("root")), "--with", strings.Join(with, ","),
