@@ -37,7 +37,7 @@ func (b *Broker) onMistakenIdentity(m *raftmeta.Mistaken) {
 		return
 	}
 	b.abandonDirectory(fmt.Sprintf("node %d at %s lists this node as a voter of cluster %s. This node's log directory %s was empty, so it bootstrapped a new cluster, %s, which it has abandoned. "+
-		"Check that the disk is mounted. If the data is lost, empty the log directories and start the node with --node-id %d --join %s",
+		"Check that the disk is mounted. If the data is lost, start the node with new log directories and --node-id %d --join %s",
 		m.From.Node, m.Address, m.ClusterID, b.cfg.Settings.MetadataDir, m.OwnClusterID, m.Self.Node, m.Address))
 }
 

@@ -51,6 +51,7 @@ func TestStoreIsCheckedAtStartup(t *testing.T) {
 	}
 	w.disks[1] = memfs.New()
 	want("another cluster's bucket", "it belongs to the cluster")
+	want("the loss of all disks", "start with new log directories, --restore with this URL")
 	w.store, w.properties = nil, append(w.properties, config.Property{Name: "remote.log.storage.system.enable", Value: "true"})
 	want("Kafka's property alone", "set moldau.store.url")
 }

@@ -250,7 +250,7 @@ func (a *App) checkPartitions(ctx context.Context, adm *kadm.Client, topic strin
 	}
 	if n != partitions && topic != a.cfg.DeadLetters {
 		return fmt.Errorf("the topic %s has %d partitions, but the application needs %d because its input gained partitions. "+
-			"Keys would not find their state; use another application id, or delete the internal topics and restart", topic, n, partitions)
+			"Keys would not find their state; use another application id, or delete the internal topics, which discards the state, and restart", topic, n, partitions)
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func (b *Broker) newClusterWarning(holds func(dir string) bool) string {
 		return ""
 	}
 	return fmt.Sprintf("node %d bootstraps a new cluster because neither controller.quorum.voters nor controller.quorum.bootstrap.servers is set: "+
-		"to join an existing cluster instead, stop the node, delete the contents of %s, and set one of these properties", b.NodeID, strings.Join(b.LogDirs, " and "))
+		"if the node has run before, check that its disk is mounted; to join an existing cluster, stop the node, move the contents of %s away, and set one of these properties", b.NodeID, strings.Join(b.LogDirs, " and "))
 }
 
 // noUsersWarning returns a warning if all clients must authenticate with PLAIN and the

@@ -31,7 +31,7 @@ func alerts() []alert {
 			"", ""},
 		{"MoldauLogDirectoryFailed", `kafka_log_logmanager_offlinelogdirectorycount > 0`, "0m", "critical", "{{ $labels.instance }} has an offline log directory",
 			"A write or fsync failed on the disk, and the node does not retry such failures. The replicas in the log directory are offline, and other nodes take over as leaders.",
-			"Check the disk. Replace it or remove the directory from log.dirs, then restart the node. The node replicates the missing data from the leaders.",
+			"Check the disk, and restart the node if the disk works again. Otherwise replace the disk or remove the directory from log.dirs. The node then replicates the missing data from the leaders. Keep the old disk until every partition has a leader.",
 			`kafka_log_logmanager_offlinelogdirectorycount{instance="a"}`, `instance="a"`},
 		{"MoldauCopiesOutOfSync", `sum by (instance) (kafka_server_replicamanager_underreplicatedpartitions) > 0`, "5m", "warning", "{{ $labels.instance }} leads {{ $value }} under-replicated partitions",
 			"At least one replica of these partitions is out of sync. Another failure may make them unavailable for writes.",

@@ -76,7 +76,7 @@ func PrepareRestore(ctx context.Context, cfg RestoreConfig) (*Restorer, error) {
 	case err != nil:
 		return nil, err
 	case cfg.Restore == nil && stage == restore.Started:
-		return nil, fmt.Errorf("the restore into %s is incomplete: start the node with the same --restore flags, or empty its log directories", set.MetadataDir)
+		return nil, fmt.Errorf("the restore into %s is incomplete: start the node with the same --restore flags, or use new log directories", set.MetadataDir)
 	case cfg.Restore == nil || stage == restore.Completed:
 		return nil, nil
 	case stage == restore.NotStarted:
@@ -101,7 +101,7 @@ func PrepareRestore(ctx context.Context, cfg RestoreConfig) (*Restorer, error) {
 func (r *Restorer) checkEmpty() error {
 	for _, dir := range append([]string{r.cfg.Settings.MetadataDir}, r.cfg.Settings.LogDirs...) {
 		if _, err := r.cfg.FS.Stat(dir + "/" + seglog.MetaPropertiesFile); err == nil {
-			return fmt.Errorf("cannot restore into %s, which belongs to a cluster: use empty directories, or start without --restore", dir)
+			return fmt.Errorf("cannot restore into %s, which belongs to a cluster: start without --restore to keep using that cluster, or restore into new log directories", dir)
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -163,7 +163,7 @@ func (r *Restorer) Metadata() []metarecord.Record {
 // CheckNoRestore returns an error if the cluster expects the node to restore partitions.
 func CheckNoRestore(set *config.Broker, img *metaimage.Image) error {
 	if pending := len(restore.Pending(img, set.NodeID)); pending > 0 && set.IsBroker {
-		return fmt.Errorf("the cluster was restored from a backup, and node %d must download %d partitions: empty its log directories and start it with the --restore flags of the other nodes", set.NodeID, pending)
+		return fmt.Errorf("the cluster was restored from a backup, and node %d must download %d partitions: start it with new log directories and the --restore flags of the other nodes", set.NodeID, pending)
 	}
 	return nil
 }
@@ -176,7 +176,7 @@ func (r *Restorer) Download(
 	set := r.cfg.Settings
 	origin, restored := catalog.OriginOf(img)
 	if !restored {
-		return false, errors.New("cannot restore: a controller without --restore has bootstrapped an empty cluster: empty the log directories of all nodes, and start each with --restore")
+		return false, errors.New("cannot restore: a controller without --restore has bootstrapped this cluster: check that --voters and --join list only the new cluster's nodes, and start each of those with new log directories and --restore")
 	}
 	if !set.IsBroker || len(restore.Pending(img, set.NodeID)) == 0 {
 		return false, nil
@@ -209,7 +209,7 @@ func (r *Restorer) checkDownload(ctx context.Context, clusterID string, origin c
 	}
 	if !same {
 		return fmt.Errorf("the cluster is being restored from the restore point at %s of cluster %s, but this node's flags select another: "+
-			"continue with the earlier flags or --at %[1]s, or empty the log directories of all nodes and start each with the new flags", origin.Point.Time(), origin.Cluster)
+			"continue with the earlier flags or --at %[1]s, or start each node of the new cluster with new log directories and the new flags", origin.Point.Time(), origin.Cluster)
 	}
 	if r.cfg.Store == nil {
 		return nil

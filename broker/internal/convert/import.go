@@ -77,7 +77,7 @@ func (im *importer) checkOwner() error {
 	case exporting:
 		im.report.reject("an export of this node is incomplete: run 'moldau export-to-kafka' again")
 	case kafkaLog && state.Imported:
-		im.report.reject("Kafka was started after the import, and has created another metadata log: delete %s", im.metadata(raftmeta.Folder))
+		im.report.reject("Kafka was started after the import, and has created another metadata log: if Moldau has run since the import, its metadata is in %s, so keep a copy; to import again, move that directory away", im.metadata(raftmeta.Folder))
 	case kafkaLog:
 	case state.Imported || raftLog || im.properties[im.Settings.MetadataDir].Unvoted:
 		if im.report.Unchanged = true; !im.Check { // a killed process may not have synced its rename

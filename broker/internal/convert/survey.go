@@ -167,7 +167,7 @@ func (l *partitionLog) addSegment(s *segment) error {
 	case !errors.As(err, &invalid):
 		return err
 	case errors.Is(err, errOldFormat):
-		l.problem = fmt.Sprintf("%s/%s has messages in a format older than v2: delete the old records, or copy the topic to a new topic", l.path, s.file())
+		l.problem = fmt.Sprintf("%s/%s has messages in a format older than v2: copy the topic to a new topic, or delete the old records if you do not need them", l.path, s.file())
 	case l.mayBeTorn() && !errors.Is(err, errOrder):
 		l.torn, s.torn = fmt.Sprintf("%s: %v", s.file(), invalid), true
 	default:
@@ -176,7 +176,7 @@ func (l *partitionLog) addSegment(s *segment) error {
 	return nil
 }
 
-const repairAdvice = "if the partition has another in-sync replica, delete this directory and let Kafka copy the replica again"
+const repairAdvice = "if the partition has another in-sync replica, move this directory out of the log directory, and let Kafka copy the replica again"
 
 // mayBeTorn reports whether a crash can have lost the data after the current end.
 func (l *partitionLog) mayBeTorn() bool { return !l.clean && l.end >= l.synced }

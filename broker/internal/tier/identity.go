@@ -102,8 +102,10 @@ func (s *Service) identify(c *remote.Client) error {
 // checkMarker returns an error if the name is that of another cluster's marker.
 func checkMarker(name, clusterID string) error {
 	if cluster, _, _ := strings.Cut(name[len(markerPrefix):], "."); cluster != clusterID {
-		return fmt.Errorf("%w: it belongs to the cluster %s, and this is the cluster %s: use another bucket or prefix, or empty this one if that cluster no longer exists",
-			errWrongStore, cluster, clusterID)
+		return fmt.Errorf("%w: it belongs to the cluster %s, and this is the cluster %s. Keep the store, because it may hold that cluster's only backup. "+
+			"If this node belongs to that cluster, mount its disk, or --join the cluster with new log directories. "+
+			"If all disks of that cluster are lost, start with new log directories, --restore with this URL, and a new moldau.store.url. "+
+			"For a separate cluster, use another bucket or prefix", errWrongStore, cluster, clusterID)
 	}
 	return nil
 }

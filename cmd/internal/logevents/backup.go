@@ -54,7 +54,7 @@ func backupEvents() []Event {
 			Level:   "ERROR",
 			Meaning: "An object of a tiered partition is missing or corrupt in the backup, and `--allow-partial` restores the cluster without it. Consumers get `KAFKA_STORAGE_ERROR` at its offsets.",
 			Attrs:   []Attr{{Key: "topic"}, {Key: "partition"}, {Key: "error"}},
-			Action:  "Move the consumers past the object, or delete the records up to its end.",
+			Action:  "If the bucket has an intact version of the object, put it back and restore again. Otherwise move the consumers past the object. Deleting the records up to its end also deletes all earlier records.",
 		},
 		{
 			Name:    "retention-paused",

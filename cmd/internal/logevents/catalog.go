@@ -431,8 +431,8 @@ func diskEvents() []Event {
 			Level:   "ERROR",
 			Meaning: "An append failed because the file system is full.",
 			Attrs:   []Attr{{Key: "dir"}, {Key: "topic"}, {Key: "partition"}, {Key: "offset"}},
-			Action: "Free space by deleting topics or records or by shortening retention, or enlarge the disk. Appends resume " +
-				"automatically.",
+			Action: "Enlarge the disk, or move replicas to another disk. Otherwise delete topics or records that you do not need, or " +
+				"shorten their retention. Appends resume automatically.",
 		},
 		{
 			Name:  "appends-refused",
@@ -498,14 +498,14 @@ func diskEvents() []Event {
 			Meaning: "A partition directory is unknown to the metadata, or the metadata places its replica in another log " +
 				"directory. The broker leaves it untouched.",
 			Attrs:  []Attr{{Key: "topic"}, {Key: "partition"}, {Key: "topic_id"}},
-			Action: "Inspect the directory with `moldau dump`, and delete it if you do not need its records.",
+			Action: "Check that the node has the right disks and metadata, because the directory may hold the only copy. Inspect it with `moldau dump`, and delete it only if you do not need its records.",
 		},
 		{
 			Name:    "stray-set-aside",
 			Level:   "WARN",
 			Meaning: "A stray partition directory had the name that a new topic needs, and was renamed.",
 			Attrs:   []Attr{{Key: "topic"}, {Key: "partition"}, {Key: "topic_id"}, {"path", "the directory's new path"}},
-			Action:  "Delete the directory if you do not need its records.",
+			Action:  "Inspect the directory with `moldau dump`, and delete it only if you do not need its records.",
 		},
 	}
 }
@@ -647,7 +647,7 @@ func retentionEvents() []Event {
 			Meaning: "A log cannot be compacted, for example because it is corrupt. The log cleaner skips it until it is " +
 				"repaired, its start offset advances or the node restarts.",
 			Attrs:  []Attr{{Key: "topic"}, {Key: "partition"}, {Key: "error"}},
-			Action: "Delete the unreadable records, or fix the cause in `error` and restart the node. The log keeps growing until then.",
+			Action: "Run `moldau topic verify`, which repairs corruption, or fix the cause in `error` and restart the node. As a last resort, delete the records up to the unreadable batch, which also deletes all earlier keys. The log keeps growing until then.",
 		},
 	}
 }

@@ -46,7 +46,7 @@ func tierEvents() []Event {
 			Level:   "WARN",
 			Meaning: "The object store has objects of a topic that the cluster's metadata does not contain. They are never deleted automatically.",
 			Attrs:   []Attr{store, {"prefix", "the prefix of the objects"}},
-			Action:  "If the metadata was not replaced by an older copy, delete the objects.",
+			Action:  "Keep the objects if the metadata was replaced by an older copy, because they may be the only copy of the topic. Delete them only if you do not need the topic and no restore point has it.",
 		},
 	}
 }

@@ -176,7 +176,7 @@ func (p *pass) describe(ctx context.Context, c *admin.Client) error {
 		return err
 	}
 	if known := p.status.ClusterID; known != "" && known != id {
-		return fmt.Errorf("the nodes belong to cluster %s instead of %s: restore the volumes, or delete the KafkaCluster and its volume claims", id, known)
+		return fmt.Errorf("the nodes belong to cluster %s instead of %s: restore the original volumes; if they are lost, restore a backup into a new cluster; deleting the volume claims destroys their data", id, known)
 	}
 	_, partitions, err := c.Placement(ctx)
 	if err != nil {
