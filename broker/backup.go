@@ -1,8 +1,6 @@
 package broker
 
 import (
-	"errors"
-
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/internal/backup"
 	"github.com/moldau/moldau/broker/metaimage"
@@ -10,32 +8,29 @@ import (
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
-func (b *Broker) backupSettings() config.Backup { return config.ResolveBackup(b.cfg.Settings.Layers()) }
-
-// startBackup starts this broker's part in backups, if they are enabled.
+// startBackup starts this broker's part in backups, if the node or the cluster has a store. The
+// cluster's policy decides whether backups are taken.
 func (b *Broker) startBackup() {
-	if !b.backupSettings().Enabled {
+	if b.cfg.Store == nil && b.holder.Load().Entry(metaimage.EntryStoreID) == nil {
 		return
 	}
 	b.backup.Store(backup.Start(backup.Config{
-		NodeID: b.cfg.Settings.NodeID, Settings: b.backupSettings(), Store: b.cfg.Store, ObjectBytes: b.cfg.Tuning.BackupObjectBytes,
+		NodeID: b.cfg.Settings.NodeID, Settings: config.ResolveBackup(b.cfg.Settings.Layers()), Store: b.tier.Store(), ObjectBytes: b.cfg.Tuning.BackupObjectBytes,
 		Clock: b.cfg.Clock, Entropy: b.cfg.Entropy, Events: b.cfg.Events, Life: b.life,
 		Manager: b.manager.Load(), Metadata: b.holder, Controller: b.uplink, Send: b.courier.Send,
-		Keys: b.keys,
+		Keys: b.keys, MasterKey: b.cfg.MasterKey,
 	}))
 }
-
-var errBackupDisabled = errors.New("backups are disabled: set moldau.backup.enable=true and moldau.store.url on all brokers")
 
 // serveBackup implements api.Config.Backup.
 func (b *Broker) serveBackup(op backupapi.Op, body []byte) (result any, err error) {
 	switch s := b.backup.Load(); {
-	case s != nil:
-		result, err = s.Serve(op, body)
-	case op == backupapi.OpStatus:
+	case op == backupapi.OpStatus && (s == nil || !s.Enabled()):
 		result = backupapi.Status{Coordinator: -1, AgeMs: -1}
+	case s == nil:
+		return nil, backup.ErrDisabled
 	default:
-		return nil, errBackupDisabled
+		result, err = s.Serve(op, body)
 	}
 	if status, ok := result.(backupapi.Status); ok {
 		status.RetentionPaused = config.RetentionPaused(b.layers(b.holder.Load(), ""))
@@ -47,19 +42,21 @@ func (b *Broker) serveBackup(op backupapi.Op, body []byte) (result any, err erro
 // deletionImage returns the image from which tiered storage decides what it may delete, or nil if
 // it may delete nothing. Backups refer to the objects of tiered topics.
 func (b *Broker) deletionImage() *metaimage.Image {
-	if !b.backupSettings().Enabled {
-		return b.holder.Load()
+	s := b.backup.Load()
+	if s == nil {
+		return nil
 	}
-	if s := b.backup.Load(); s != nil {
-		return s.OldestImage()
-	}
-	return nil
+	return s.DeletionImage()
 }
 
 func (b *Broker) snapshotBackup(s *observe.Backup, img *metaimage.Image) {
-	if service := b.backup.Load(); service != nil {
+	service := b.backup.Load()
+	if service != nil && service.Enabled() {
 		x := service.Stats()
-		*s = observe.Backup{Enabled: true, Age: x.Age, Interval: b.backupSettings().Interval, Partial: x.Partial, UploadedBytes: x.UploadedBytes, Failures: x.Failures}
+		*s = observe.Backup{
+			Enabled: true, Age: x.Age, Interval: x.Interval, Partial: x.Partial, VerifyFailed: x.VerifyFailed,
+			UploadedBytes: x.UploadedBytes, Failures: x.Failures,
+		}
 	}
 	s.RetentionPaused = config.RetentionPaused(b.layers(img, ""))
 }

@@ -264,7 +264,7 @@ func TestDamagedBackupIsReportedAndReplaced(t *testing.T) {
 			bucket.Corrupt(name, 65)
 		}
 	}
-	if v := c.verifyBackup(point); len(v.Problems) != 1 || !strings.Contains(v.Problems[0], "partition t-0") {
+	if v := c.verifyBackup(point); len(v.Problems) != 1 || !strings.Contains(v.Problems[0], "partition t-0, offsets 0 to 0") {
 		t.Errorf("verification of a corrupt backup: %+v", v)
 	}
 	if v := c.verifyBackup(c.backUp(backupapi.Now{Full: true})); len(v.Problems) > 0 || v.Partitions != 1 || v.Bytes != v.TotalBytes {

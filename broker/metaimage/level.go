@@ -57,6 +57,10 @@ const (
 	// LevelMirrors allows mirror topics, which every leader must keep read-only, and the marker that
 	// resets producer state.
 	LevelMirrors = third
+
+	// LevelBackupPolicy is supported by the brokers that declare their backup policy in the metadata.
+	// Older brokers ignore those entries, so the cluster need not have this level.
+	LevelBackupPolicy = fourth
 )
 
 // LevelNewest is the highest level that this binary supports.
@@ -77,6 +81,16 @@ func (l Level) MetadataVersion() int16 {
 
 // Level returns the cluster level.
 func (m *Image) Level() Level { return m.level }
+
+// Level returns the highest cluster level that the broker supports.
+func (b *Broker) Level() Level {
+	for _, f := range b.Features {
+		if f.Name == FeatureLevels {
+			return Level(f.MaxSupportedVersion)
+		}
+	}
+	return LevelNone
+}
 
 // applyLevel applies the cluster level in a metadata.version record.
 func (e *editor) applyLevel(r *metarecord.FeatureLevel) error {

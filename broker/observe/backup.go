@@ -4,10 +4,11 @@ import "time"
 
 // Backup holds a broker's metrics of backups and restores.
 type Backup struct {
-	// Enabled is moldau.backup.enable. The metrics of backups are exported only if it is set.
+	// Enabled reports that the cluster takes backups. Their metrics are exported only then.
 	Enabled       bool
 	Age, Interval time.Duration
 	Partial       bool
+	VerifyFailed  bool
 	UploadedBytes uint64
 	Failures      uint64
 
@@ -22,13 +23,17 @@ func (e emitter) backup(b *Backup) {
 		return
 	}
 	const name = "moldau_backup_"
-	partial := 0.0
+	partial, failed := 0.0, 0.0
 	if b.Partial {
 		partial = 1
 	}
+	if b.VerifyFailed {
+		failed = 1
+	}
 	e.gauge(name+"age_seconds", "Age of the newest whole restore point, or the time since the broker started if there is none.", b.Age.Seconds())
-	e.gauge(name+"interval_seconds", "The value of moldau.backup.interval.ms.", b.Interval.Seconds())
+	e.gauge(name+"interval_seconds", "The cluster's value of moldau.backup.interval.ms.", b.Interval.Seconds())
 	e.gauge(name+"partial", "1 if the newest restore point does not cover all partitions.", partial)
+	e.gauge(name+"verification_failed", "1 from a failed verification of a restore point until a verification of the newest restore point succeeds.", failed)
 	e.counter(name+"uploaded_bytes_total", "Bytes of records that this broker uploaded for backups.", b.UploadedBytes)
 	e.counter(name+"failures_total", "Backups that failed while this broker coordinated them.", b.Failures)
 }

@@ -28,7 +28,7 @@ func backupStatus(r *request, stale bool) *backupapi.Status {
 	return &s
 }
 
-// addBackup warns about overdue backups and paused retention. s may be nil.
+// addBackup warns about overdue or damaged backups and paused retention. s may be nil.
 func (v *Verdict) addBackup(s *backupapi.Status) {
 	switch {
 	case s == nil:
@@ -37,6 +37,9 @@ func (v *Verdict) addBackup(s *backupapi.Status) {
 		v.add("warn", "There is no whole backup yet: "+s.Error, "nodes", "")
 	case s.Enabled && s.AgeMs > s.IntervalMs+backupWarningMs:
 		v.add("warn", fmt.Sprintf("The newest whole backup is %s old. %s", formatDuration(s.AgeMs), s.Error), "nodes", "")
+	}
+	if s.VerifyError != "" {
+		v.add("warn", "The verification of a backup failed: "+s.VerifyError, "nodes", "")
 	}
 	if s.RetentionPaused {
 		v.add("warn", "Retention is paused, as it is after a restore. To resume it, delete the broker default moldau.retention.paused.", "nodes", "")

@@ -8,10 +8,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/broker/internal/backup/archive"
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
+	"github.com/moldau/moldau/broker/internal/tier"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/disk/object"
 )
 
 const (
@@ -32,6 +35,8 @@ type coordinator struct {
 	lastHold time.Duration
 	// full is set while the next cut must not use the extents of its base.
 	full bool
+	// suspect is set if the base was damaged, so that earlier restore points may be damaged too.
+	suspect bool
 }
 
 // coordinate takes cuts whenever this broker is the coordinator.
@@ -42,7 +47,8 @@ func (s *Service) coordinate() {
 	defer timer.Stop()
 	c := &coordinator{s: s}
 	for s.ctx.Err() == nil {
-		if coordinatorOf(s.cfg.Metadata.Load()) != s.cfg.NodeID {
+		r := s.rules()
+		if !r.policy.Enabled || coordinatorOf(r.img) != s.cfg.NodeID {
 			c = &coordinator{s: s}
 			s.update(func(v *view) { *v = view{failures: v.failures} })
 			select {
@@ -56,7 +62,7 @@ func (s *Service) coordinate() {
 		if s.ctx.Err() != nil {
 			return
 		}
-		pause := began.Add(s.cfg.Settings.Interval).Sub(s.cfg.Clock.Mono())
+		pause := began.Add(s.interval()).Sub(s.cfg.Clock.Mono())
 		if wanted := s.finished(err); wanted || err != nil && !errors.As(err, new(partialError)) {
 			pause = min(pause, retryPauseMax)
 		}
@@ -70,10 +76,13 @@ func (s *Service) coordinate() {
 }
 
 func (c *coordinator) retryPause() time.Duration {
-	return min(c.s.cfg.Settings.Interval/retriesPerInterval, retryPauseMax)
+	return min(c.s.interval()/retriesPerInterval, retryPauseMax)
 }
 
-var errNotCoordinator = errors.New("this broker is no longer the backup coordinator")
+var (
+	errNotCoordinator = errors.New("this broker is no longer the backup coordinator")
+	errOldNodes       = errors.New("not all nodes support backups: upgrade the nodes that run an older version")
+)
 
 // cut takes one cut. It tries to cover all partitions, except those that the base is missing too.
 func (c *coordinator) cut(began clock.Mono) error {
@@ -82,11 +91,21 @@ func (c *coordinator) cut(began clock.Mono) error {
 		if err != nil {
 			return err
 		}
-		if c.s.begin(c.base.sequence) {
+		full, requested := c.s.begin(c.base.sequence)
+		if full {
 			c.full = true
 			clear(c.base.drafts)
 		}
-		last := attempt >= wholeAttempts && c.s.cfg.Clock.Mono().Sub(began) >= c.s.cfg.Settings.Interval
+		if requested || c.suspect {
+			c.suspect = false
+			c.s.verifyNewest(0)
+			img = c.s.cfg.Metadata.Load()
+		}
+		err = c.markDamage(img)
+		if err != nil {
+			return err
+		}
+		last := attempt >= wholeAttempts && c.s.cfg.Clock.Mono().Sub(began) >= c.s.interval()
 		x, err := c.capture(img, last || len(c.base.stale) > 0)
 		if err == nil {
 			logs, problem := c.copyLogs(x)
@@ -102,30 +121,53 @@ func (c *coordinator) cut(began clock.Mono) error {
 	}
 }
 
-// catchUp returns the committed metadata, and loads the newest cut unless that is the base.
+// catchUp returns the committed metadata, and makes sure that the base is the newest cut.
 func (c *coordinator) catchUp() (*metaimage.Image, error) {
-	offset, err := c.s.cfg.Controller.Committed(requestTimeout)
+	// Tiered storage must see the policy before the first hold, or it may delete what the cut names.
+	err := c.s.declare()
 	if err != nil {
 		return nil, err
 	}
-	img, err := c.s.awaitImage(requestTimeout, func(img *metaimage.Image) bool { return img.Offset() >= offset })
-	switch {
-	case err != nil:
+	img, err := c.s.committedImage()
+	if err != nil {
 		return nil, err
-	case coordinatorOf(img) != c.s.cfg.NodeID:
-		return nil, errNotCoordinator
-	case img.Level() < metaimage.LevelStore:
-		return nil, errors.New("not all nodes support backups: upgrade the nodes that run an older version")
-	case c.base == nil || c.base.version != img.NextEntry(catalog.EntryState, nil).Version:
-		c.base, err = c.s.loadBase(img)
 	}
-	return img, err
+	policy, _ := catalog.PolicyOf(img)
+	if !policy.Enabled || coordinatorOf(img) != c.s.cfg.NodeID {
+		return nil, errNotCoordinator
+	}
+	err = c.s.checkStore(img)
+	if errors.Is(err, tier.ErrWrongStore) || errors.Is(err, object.ErrNoBucket) {
+		c.base = nil
+		c.s.update(func(v *view) { v.setPoints(nil) })
+	}
+	if err != nil {
+		return nil, err
+	}
+	return img, c.refreshBase(img)
+}
+
+// refreshBase loads the newest cut, unless that is the base and the store still has its head.
+func (c *coordinator) refreshBase(img *metaimage.Image) (err error) {
+	b := c.base
+	if b != nil && b.version == img.NextEntry(catalog.EntryState, nil).Version {
+		if len(b.logs) == 0 { // the next cut does not depend on the base
+			return nil
+		}
+		_, err = c.s.archive.Read(c.s.ctx, b.state.Head)
+		if !archive.Damaged(err) {
+			return err
+		}
+	}
+	c.base, c.suspect, err = c.s.loadBase(img)
+	return err
 }
 
 // copyLogs performs step 4 of a cut. It returns a Log for every partition, and the first reason why
 // one is stale.
 func (c *coordinator) copyLogs(x *instant) (logs []catalog.Log, problem error) {
 	b, jobs := c.base, map[int32][]catalog.Job{}
+	lost := damageOf(x.img)
 	planned := map[kafka.TopicPartition][]catalog.Extent{}
 	for id, p := range partitionsOf(x.img) {
 		n, ok := x.notes[id]
@@ -136,7 +178,7 @@ func (c *coordinator) copyLogs(x *instant) (logs []catalog.Log, problem error) {
 		if !drafted && !c.full {
 			have = b.logs[id].Extents
 		}
-		kept, job := catalog.Plan(have, n, b.sequence, int64(c.s.packedBytesMax()/4))
+		kept, job := catalog.Plan(lost.usable(c.s.archive.Cluster, have), n, b.sequence, int64(c.s.packedBytesMax()/4))
 		if planned[id] = kept; job.From < n.End {
 			jobs[p.Leader] = append(jobs[p.Leader], job)
 		}

@@ -1,7 +1,8 @@
 // Package backup takes a cluster's continuous backups (ADR 0043). A backup is a series of cuts. A
 // cut is the state of all logs and of the metadata at one instant.
 //
-// Every broker runs a Service. The unfenced broker with the lowest ID is also the coordinator, and
+// Every broker with a store runs a Service, and follows the policy in the metadata (ADR 0078).
+// The unfenced broker with the lowest ID is also the coordinator, and
 // takes each cut in these steps:
 //
 //  1. Hold. All leaders note the ends of their logs, and then acknowledge no later records.
@@ -14,6 +15,8 @@
 // Two coordinators may run concurrently. The commit succeeds only for a cut that continues the
 // newest cut, which keeps the invariant of package catalog and makes deletion safe. Package
 // sim/explore/cuts has a model of these rules.
+//
+// The coordinator also verifies the newest restore point regularly (ADR 0079).
 //
 // Package archive accesses the store, and package restore rebuilds a cluster from a cut.
 package backup

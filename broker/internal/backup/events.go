@@ -1,6 +1,10 @@
 package backup
 
-import "log/slog"
+import (
+	"log/slog"
+
+	"github.com/moldau/moldau/broker/internal/backup/catalog"
+)
 
 // Failed reports that a backup failed or does not cover all partitions.
 type Failed struct{ Err error }
@@ -37,3 +41,34 @@ func (ExpiryFailed) Level() slog.Level { return slog.LevelWarn }
 
 // Attrs implements event.Event.
 func (e ExpiryFailed) Attrs() []slog.Attr { return []slog.Attr{slog.Any("error", e.Err)} }
+
+// PolicyDiffers reports that the cluster's backup policy overrides this broker's properties.
+type PolicyDiffers struct{ Cluster catalog.Policy }
+
+// Kind implements event.Event.
+func (PolicyDiffers) Kind() string { return "backup-policy-differs" }
+
+// Level returns slog.LevelWarn.
+func (PolicyDiffers) Level() slog.Level { return slog.LevelWarn }
+
+// Attrs implements event.Event.
+func (e PolicyDiffers) Attrs() []slog.Attr {
+	return []slog.Attr{slog.Int64("interval_ms", e.Cluster.IntervalMs), slog.Int64("retention_ms", e.Cluster.RetentionMs)}
+}
+
+// VerifyFailed reports that a restore point is damaged, or could not be read as a restore would.
+type VerifyFailed struct {
+	Point int64
+	Err   error
+}
+
+// Kind implements event.Event.
+func (VerifyFailed) Kind() string { return "backup-verification-failed" }
+
+// Level returns slog.LevelError.
+func (VerifyFailed) Level() slog.Level { return slog.LevelError }
+
+// Attrs implements event.Event.
+func (e VerifyFailed) Attrs() []slog.Attr {
+	return []slog.Attr{slog.Int64("number", e.Point), slog.Any("error", e.Err)}
+}

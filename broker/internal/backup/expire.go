@@ -13,31 +13,40 @@ import (
 // listPage is the number of objects in one listing request.
 const listPage = 1000
 
-// OldestImage returns the metadata of the oldest kept cut, or of an older cut, or nil if it is not
-// known yet. Tiered storage must keep the objects that this image or a later one names.
-func (s *Service) OldestImage() *metaimage.Image { return s.oldestImage.Load() }
-
 // expire follows the oldest kept cut. Every broker loads its metadata, and the coordinator deletes
 // what only older cuts need.
 func (s *Service) expire() {
 	var loaded, swept backupapi.Point
+	wasDue := false
 	for s.cfg.Clock.Sleep(s.expiryInterval(), s.ctx.Done()) {
-		img := s.cfg.Metadata.Load()
-		state, err := catalog.StateOf(img)
-		if oldest := state.Oldest; err == nil && oldest.Sequence > 0 {
+		r := s.rules()
+		state, err := catalog.StateOf(r.img)
+		oldest := state.Oldest
+		// A release must be due twice, because a broker that has just started declares its policy late.
+		due := err == nil && s.releaseDue(r, state)
+		switch {
+		case due && wasDue:
+			err = s.releaseTiered(r.img, state)
+		case err != nil || !r.protected || oldest.Sequence == 0:
+		default:
 			if oldest != loaded {
-				if err = s.loadOldest(oldest); err == nil {
-					loaded = oldest
-				}
+				err = s.loadOldest(oldest)
 			}
-			if err == nil && oldest != swept && coordinatorOf(img) == s.cfg.NodeID {
-				if err = s.sweep(oldest); err == nil {
+			if err != nil {
+				break
+			}
+			loaded = oldest
+			if oldest != swept && coordinatorOf(r.img) == s.cfg.NodeID {
+				err = s.sweep(r.img, oldest)
+				if err == nil {
 					swept = oldest
 				}
 			}
 		}
+		wasDue = due
 		// An error is expected if the cut has expired during the attempt.
-		if now, _ := catalog.StateOf(s.cfg.Metadata.Load()); err != nil && s.ctx.Err() == nil && now.Oldest == state.Oldest {
+		now, _ := catalog.StateOf(s.cfg.Metadata.Load())
+		if err != nil && s.ctx.Err() == nil && now.Oldest == oldest {
 			s.cfg.Events.Emit(ExpiryFailed{Err: err})
 		}
 	}
@@ -57,8 +66,12 @@ func (s *Service) loadOldest(oldest backupapi.Point) error {
 
 // sweep deletes the restore points before the oldest kept cut, and then the objects that no kept
 // or future cut can name.
-func (s *Service) sweep(oldest backupapi.Point) error {
+func (s *Service) sweep(img *metaimage.Image, oldest backupapi.Point) error {
 	a := s.archive
+	err := s.checkStore(img)
+	if err != nil {
+		return err
+	}
 	cut, err := a.Open(s.ctx, oldest)
 	if err != nil {
 		return err
@@ -67,7 +80,7 @@ func (s *Service) sweep(oldest backupapi.Point) error {
 	if err != nil {
 		return err
 	}
-	points, err := a.Points(s.ctx)
+	points, marks, err := a.List(s.ctx)
 	if err != nil {
 		return err
 	}
@@ -75,6 +88,11 @@ func (s *Service) sweep(oldest backupapi.Point) error {
 	for _, p := range points {
 		if p.Sequence < oldest.Sequence {
 			names = append(names, p.Name(a.Cluster))
+		}
+	}
+	for _, m := range marks {
+		if m.To < oldest.Sequence {
+			names = append(names, m.Name(a.Cluster))
 		}
 	}
 	if err := s.deleteAll(names); err != nil {

@@ -1,19 +1,19 @@
 package backup
 
 import (
-	"errors"
 	"fmt"
 	"iter"
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/broker/internal/backup/archive"
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
+	"github.com/moldau/moldau/broker/internal/backup/restore"
 	"github.com/moldau/moldau/broker/internal/keyring"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
@@ -47,43 +47,50 @@ func (b *base) setLogs(logs []catalog.Log) {
 	}
 }
 
+// listPoints reads the restore points of a base from the store.
+func (s *Service) listPoints(b *base) error {
+	points, err := s.archive.Points(s.ctx)
+	if err != nil {
+		return err
+	}
+	b.points = points
+	s.update(func(v *view) { v.setPoints(points) })
+	return nil
+}
+
 // loadBase reads the cut that an image names. If that cut is lost, the next cut is a full copy.
-func (s *Service) loadBase(img *metaimage.Image) (b *base, err error) {
+func (s *Service) loadBase(img *metaimage.Image) (b *base, lost bool, err error) {
 	b = &base{version: img.NextEntry(catalog.EntryState, nil).Version}
 	b.setLogs(nil)
-	if b.state, err = catalog.StateOf(img); err != nil {
-		return nil, err
+	b.state, err = catalog.StateOf(img)
+	if err == nil {
+		err = s.listPoints(b)
 	}
-	if b.points, err = s.archive.Points(s.ctx); err != nil {
-		return nil, err
+	if err != nil {
+		return nil, false, err
 	}
-	s.update(func(v *view) { v.setPoints(b.points) })
 	b.sequence = b.state.Newest.Sequence + 1
 	if n := len(b.points); n > 0 && b.points[n-1].Sequence >= b.sequence {
 		// Older metadata was put back. Its leader epochs may be used again, so no extent is valid.
 		b.sequence = b.points[n-1].Sequence + 1
-		return b, nil
+		return b, false, nil
 	}
 	if b.state.Newest.Sequence == 0 {
-		return b, nil
+		return b, false, nil
 	}
 	var logs []catalog.Log
 	cut, err := s.archive.OpenAt(s.ctx, b.state.Head)
 	if err == nil {
 		logs, err = cut.ReadLogs(s.ctx)
 	}
-	if damaged(err) {
+	lost = archive.Damaged(err)
+	if lost {
 		s.cfg.Events.Emit(Failed{Err: fmt.Errorf("the newest backup is damaged, so all logs are uploaded again: %w", err)})
 	} else if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	b.setLogs(logs)
-	return b, nil
-}
-
-// damaged reports whether err means that a stored object is missing or corrupt.
-func damaged(err error) bool {
-	return errors.Is(err, object.ErrNotFound) || errors.Is(err, object.ErrShort) || errors.Is(err, catalog.ErrCorrupt)
+	return b, lost, nil
 }
 
 // publish performs step 5 of a cut. problem is the reason why a log is stale.
@@ -112,16 +119,37 @@ func (c *coordinator) publish(x *instant, logs []catalog.Log, problem error) err
 	}
 	b.state, b.version, b.sequence, b.pages, c.full = state, b.version+1, b.sequence+1, pages, false
 	b.setLogs(logs)
+	point := head.Point
+	point.Damaged, err = s.markCut(x.img, logs, point.Sequence)
+	if err != nil {
+		return err
+	}
 	// The point is written last, so that only committed cuts can be restored.
 	if err := s.archive.Put(s.ctx, head.Point.Name(s.archive.Cluster), catalog.Encode(at)); err != nil {
 		return err
 	}
-	b.points = append(slices.DeleteFunc(b.points, func(p backupapi.Point) bool { return p.Sequence < state.Oldest.Sequence }), head.Point)
+	b.points = append(slices.DeleteFunc(b.points, func(p backupapi.Point) bool { return p.Sequence < state.Oldest.Sequence }), point)
 	s.update(func(v *view) { v.setPoints(b.points); v.missing = head.Missing })
 	if head.Point.Partial {
 		return partialError{missing, problem}
 	}
 	return nil
+}
+
+// markCut marks a new cut that needs a lost piece, which only the tier or a stale log can cause.
+func (s *Service) markCut(img *metaimage.Image, logs []catalog.Log, sequence int64) (damaged bool, err error) {
+	d := damageOf(img)
+	if d.Point == 0 {
+		return false, nil
+	}
+	parts, err := restore.Partitions(img, logs, func(kafka.TopicPartition) bool { return true })
+	if err == nil {
+		damaged, err = s.needs(parts, &d)
+	}
+	if damaged {
+		err = s.archive.Mark(s.ctx, backupapi.Range{From: sequence, To: sequence})
+	}
+	return damaged, err
 }
 
 // partialError is the outcome of a cut that was published without some partitions.
@@ -176,14 +204,14 @@ func (c *coordinator) oldestKept() backupapi.Point {
 		return b.state.Oldest
 	}
 	b.expiredAt = s.cfg.Clock.Mono().Add(s.expiryInterval())
-	return catalog.OldestKept(b.points, b.state.Oldest, now-s.cfg.Settings.RetentionMs, pinned)
+	return catalog.OldestKept(b.points, b.state.Oldest, now-s.rules().policy.RetentionMs, pinned)
 }
 
 // expiryInterval returns the interval at which expired cuts are deleted. Each deletion lists the
 // objects of the oldest kept cut.
 func (s *Service) expiryInterval() time.Duration {
 	const longestMs = 10 * 60 * 1000
-	return time.Duration(min(s.cfg.Settings.RetentionMs/4, longestMs)) * time.Millisecond
+	return time.Duration(min(s.rules().policy.RetentionMs/4, longestMs)) * time.Millisecond
 }
 
 // partitionsOf yields all partitions of an image in a fixed order.

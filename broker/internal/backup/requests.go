@@ -21,6 +21,9 @@ const (
 	opNow                                   // backupapi.OpNow, forwarded to the coordinator
 )
 
+// ErrDisabled means that the cluster takes no backups.
+var ErrDisabled = errors.New("backups are disabled: set moldau.backup.enable=true and moldau.store.url on all brokers")
+
 // Serve handles a request that the caller has authorized. It blocks for a few seconds at most,
 // unless the store is slow to list restore points.
 func (s *Service) Serve(op backupapi.Op, body []byte) (any, error) {
@@ -60,6 +63,9 @@ func decoded[Request, Result any](body []byte, handle func(Request) (Result, err
 
 // forward sends a client's request to the coordinator.
 func (s *Service) forward(op backupapi.Op, body any) (backupapi.Status, error) {
+	if !s.Enabled() {
+		return backupapi.Status{}, ErrDisabled
+	}
 	to := coordinatorOf(s.cfg.Metadata.Load())
 	if to < 0 {
 		return backupapi.Status{}, errors.New("no broker is available to coordinate backups")

@@ -13,7 +13,9 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/internal/backup/archive"
+	"github.com/moldau/moldau/broker/internal/keyring"
 	"github.com/moldau/moldau/broker/internal/seal"
+	"github.com/moldau/moldau/broker/internal/tier"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metaimage/published"
@@ -41,7 +43,7 @@ type Controller interface {
 	Time(wall int64, now clock.Mono) (ms int64, skewed bool)
 }
 
-// Config configures a Service. All fields except Keys and ObjectBytes are required.
+// Config configures a Service. All fields except Keys, MasterKey and ObjectBytes are required.
 type Config struct {
 	NodeID   int32
 	Settings config.Backup
@@ -58,6 +60,8 @@ type Config struct {
 	Send func(to int32, req kmsg.Request, done func(kmsg.Response))
 	// Keys encrypts the metadata in a backup. It is nil if the node has no master key.
 	Keys *seal.Keys
+	// MasterKey opens the key ring in the store for a verification.
+	MasterKey keyring.Master
 	// ObjectBytes replaces objectBytesDefault if it is not 0.
 	ObjectBytes int
 }
@@ -75,7 +79,8 @@ type Service struct {
 	verifications runner[backupapi.Verification]
 	pauses        pauses
 	uploadedBytes atomic.Uint64
-	oldestImage   atomic.Pointer[metaimage.Image]
+	oldestImage   atomic.Pointer[metaimage.Image] // of the oldest kept cut or an older one; nil until it is loaded
+	cachedRules   atomic.Pointer[rules]
 
 	wake chan struct{} // starts a cut before the interval has passed
 	mu   sync.Mutex
@@ -95,6 +100,8 @@ func Start(cfg Config) *Service {
 	}
 	s.wg.Go(s.coordinate)
 	s.wg.Go(s.expire)
+	s.wg.Go(s.followPolicy)
+	s.wg.Go(s.verifyRegularly)
 	return s
 }
 
@@ -141,6 +148,21 @@ func (s *Service) awaitImage(timeout time.Duration, ok func(*metaimage.Image) bo
 			return nil, s.ctx.Err()
 		}
 	}
+}
+
+// committedImage returns an image with all metadata that was committed before the call.
+func (s *Service) committedImage() (*metaimage.Image, error) {
+	offset, err := s.cfg.Controller.Committed(requestTimeout)
+	if err != nil {
+		return nil, err
+	}
+	return s.awaitImage(requestTimeout, func(img *metaimage.Image) bool { return img.Offset() >= offset })
+}
+
+// checkStore returns an error unless this broker's store is the one that the metadata names. Every
+// cut and every deletion begins with it.
+func (s *Service) checkStore(img *metaimage.Image) error {
+	return tier.CheckMarker(s.ctx, s.archive.Retrying(), img)
 }
 
 // commit sets an entry to its next version, and returns an image that contains the change.

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -22,6 +23,12 @@ type view struct {
 	// the full copy that a client has requested begins.
 	wanted int64
 	full   bool
+	// requested is set until the attempt after a client's request begins.
+	requested bool
+
+	// verifiedMs is the time of the last verification, and verifyProblem is its error.
+	verifiedMs    int64
+	verifyProblem string
 
 	problem  string
 	failures uint64
@@ -44,10 +51,14 @@ func (s *Service) update(change func(*view)) {
 	change(&s.view)
 }
 
-// begin records that an attempt at a cut begins. It reports whether a full copy was requested.
-func (s *Service) begin(sequence int64) (full bool) {
-	s.update(func(v *view) { v.attempted, full, v.full = sequence, v.full, false })
-	return full
+// begin records that an attempt at a cut begins. It reports whether a client has requested a full
+// copy, or any cut.
+func (s *Service) begin(sequence int64) (full, requested bool) {
+	s.update(func(v *view) {
+		full, requested = v.full, v.requested
+		v.attempted, v.full, v.requested = sequence, false, false
+	})
+	return full, requested
 }
 
 // finished records and logs the outcome of a cut. It reports whether a client waits for another.
@@ -85,17 +96,22 @@ const failuresPerEvent = 60
 
 // status returns the coordinator's status. If now is not nil, it also starts a cut.
 func (s *Service) status(now *backupapi.Now) (status backupapi.Status, err error) {
-	img := s.cfg.Metadata.Load()
-	state, err := catalog.StateOf(img)
-	if err != nil {
+	r := s.rules()
+	state, err := catalog.StateOf(r.img)
+	switch {
+	case err != nil:
 		return status, err
-	}
-	if coordinatorOf(img) != s.cfg.NodeID {
+	case !r.policy.Enabled:
+		return status, ErrDisabled
+	case coordinatorOf(r.img) != s.cfg.NodeID:
 		return status, errNotCoordinator
 	}
+	_, enabledBy := catalog.PolicyOf(r.img)
+	found := damageOf(r.img)
 	s.update(func(v *view) {
 		status = backupapi.Status{
-			Enabled: true, Coordinator: s.cfg.NodeID, IntervalMs: s.cfg.Settings.Interval.Milliseconds(), AgeMs: -1,
+			Enabled: true, Coordinator: s.cfg.NodeID, IntervalMs: r.policy.IntervalMs, RetentionMs: r.policy.RetentionMs, EnabledBy: enabledBy,
+			AgeMs: -1, VerifiedMs: v.verifiedMs, VerifyError: cmp.Or(v.verifyProblem, found.Problem),
 			Newest: v.newest, NewestWhole: v.whole, Missing: v.missing, UploadedBytes: v.uploadedBytes, Error: v.problem, Failures: v.failures,
 		}
 		if !v.listed && state.Whole.Sequence > 0 {
@@ -103,19 +119,24 @@ func (s *Service) status(now *backupapi.Now) (status backupapi.Status, err error
 		}
 		if now != nil {
 			v.wanted, v.full = max(v.attempted, state.Newest.Sequence)+1, v.full || now.Full
-			status.Wanted = v.wanted
+			status.Wanted, v.requested = v.wanted, true
 		}
 	})
 	if wall, _ := s.wall(); status.NewestWhole != nil {
 		status.AgeMs = max(wall-status.NewestWhole.TimeMs, 0)
 	}
 	if now != nil {
-		select {
-		case s.wake <- struct{}{}:
-		default:
-		}
+		s.wakeCoordinator()
 	}
 	return status, nil
+}
+
+// wakeCoordinator starts a cut before the interval has passed, if this broker is the coordinator.
+func (s *Service) wakeCoordinator() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
 }
 
 // list returns the restore points that are kept.
@@ -135,6 +156,9 @@ type Stats struct {
 	Partial       bool
 	UploadedBytes uint64
 	Failures      uint64
+	Interval      time.Duration
+	// VerifyFailed reports known damage, or that the last verification could not read the backup.
+	VerifyFailed bool
 }
 
 // Stats returns the current metrics. Only the coordinator knows whether the restore point of a
@@ -142,9 +166,12 @@ type Stats struct {
 func (s *Service) Stats() Stats {
 	state, _ := catalog.StateOf(s.cfg.Metadata.Load()) // an unreadable state counts as no backup
 	stats := Stats{Age: s.cfg.Clock.Mono().Sub(s.started), Partial: state.Newest.Partial, UploadedBytes: s.uploadedBytes.Load()}
+	stats.Interval = s.interval()
+	damaged := s.cfg.Metadata.Load().Entry(catalog.EntryDamage) != nil
 	whole := &state.Whole
 	s.update(func(v *view) {
-		if stats.Failures = v.failures; v.listed {
+		stats.Failures, stats.VerifyFailed = v.failures, damaged || v.verifyProblem != ""
+		if v.listed {
 			whole = v.whole
 		}
 	})

@@ -6,25 +6,30 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/internal/backup/archive"
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
-	"github.com/moldau/moldau/broker/internal/tier/format"
-	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/internal/backup/restore"
+	"github.com/moldau/moldau/broker/internal/keyring"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
-// problemsMax is the maximum number of problems that a verification reports.
+// problemsMax is the maximum number of problems that a verification lists.
 const problemsMax = 100
 
-// verify starts or polls a verification.
+// verify starts or polls a client's verification, which reads everything.
 func (s *Service) verify(r backupapi.Verify) (backupapi.Verification, error) {
 	if r.Point != nil {
 		s.verifications.start(s.ctx, r.ID, func(ctx context.Context, t *task[backupapi.Verification]) (backupapi.Verification, error) {
-			v := &verifier{s: s, task: t, Verification: backupapi.Verification{Point: *r.Point, Done: true}}
-			err := v.record("the index", v.run(ctx))
-			slices.Sort(v.Problems)
+			v := &verifier{s: s, read: &t.bytes, total: &t.total}
+			err := v.run(ctx, *r.Point)
+			if err == nil && len(v.Problems) == 0 {
+				err = s.unmark(ctx, r.Point.Sequence)
+			}
+			if v.reported {
+				_, _ = s.forward(opNow, backupapi.Now{}) // otherwise the next regular cut replaces the damage
+			}
 			return v.Verification, err
 		})
 	}
@@ -40,71 +45,148 @@ func (s *Service) verify(r backupapi.Verify) (backupapi.Verification, error) {
 	return v, nil
 }
 
-// verifier reads everything that the restore of a point reads.
+// unmark lists an intact restore point as such, unless tiered storage may delete its objects.
+func (s *Service) unmark(ctx context.Context, sequence int64) error {
+	if !s.rules().protected {
+		return nil
+	}
+	return s.archive.Unmark(ctx, sequence)
+}
+
+// verifier reads a restore point as a restore does: with only the store and the master key.
 type verifier struct {
-	s    *Service
-	task *task[backupapi.Verification]
+	s *Service
+	// sample is nil if the verifier reads everything.
+	sample      *sample
+	read, total *atomic.Int64 // the progress in bytes
+	// reported is set if the verifier has found new damage and has committed it.
+	reported bool
 
-	mu sync.Mutex // guards Problems
+	mu sync.Mutex // guards the following fields
 	backupapi.Verification
+	found    damage
+	unlisted int // problems beyond problemsMax
 }
 
-func (v *verifier) run(ctx context.Context) error {
-	cut, err := v.s.archive.Open(ctx, v.Point)
-	if err != nil {
+// run verifies a restore point, and records the result in the metadata. Missing and corrupt objects
+// are Problems, and not errors.
+func (v *verifier) run(ctx context.Context, point backupapi.Point) error {
+	before := v.s.cfg.Metadata.Load()
+	v.Point, v.Done = point, true
+	err := v.readPoint(ctx, damageOf(before))
+	if archive.Damaged(err) {
+		v.Problems = append(v.Problems, "the index: "+err.Error())
+	} else if err != nil {
 		return err
 	}
-	img, err := cut.ReadImage(ctx, v.s.cfg.Keys.OpenBlob)
-	if err != nil {
-		return err
+	if len(v.Problems) == 0 {
+		v.Point.Damaged = false
+		return v.s.clearDamage(before, point)
 	}
-	logs, err := cut.ReadLogs(ctx)
-	if err != nil {
-		return err
+	slices.Sort(v.Problems)
+	if v.unlisted > 0 {
+		v.Problems = append(v.Problems, fmt.Sprintf("%d more ranges of offsets are missing or corrupt", v.unlisted))
 	}
-	v.Partitions, v.Missing = len(logs), cut.Missing
-	for i := range logs {
-		p := img.Partition(logs[i].ID)
-		if p == nil {
-			return fmt.Errorf("%w: partition %s is not in the metadata", catalog.ErrCorrupt, logs[i].ID)
-		}
-		if v.task.total.Add(catalog.Bytes(logs[i].Extents)); archive.TieredRoot(p) != nil {
-			v.task.total.Add(p.Root.Bytes)
-		}
-	}
-	return archive.Each(ctx, len(logs), func(ctx context.Context, i int) error { return v.partition(ctx, img, &logs[i]) })
+	v.found.Point, v.found.Problem = point.Sequence, v.Problems[0]
+	v.reported, err = v.s.reportDamage(v.found, point.Damaged)
+	v.Point.Damaged = true
+	return err
 }
 
-func (v *verifier) partition(ctx context.Context, img *metaimage.Image, l *catalog.Log) error {
-	name := "partition " + partitionName(img, l.ID)
-	for i := range l.Extents {
-		err := v.s.archive.Batches(ctx, &l.Extents[i], func(*batch.Header, []byte) error { return nil })
-		if err := v.record(name, err); err != nil {
+func (v *verifier) readPoint(ctx context.Context, known damage) error {
+	a := v.s.archive
+	cut, err := a.Open(ctx, v.Point)
+	if err != nil {
+		return err
+	}
+	keys, _, err := keyring.Restore(ctx, a.Retrying(), a.Cluster, v.s.cfg.MasterKey)
+	if err != nil {
+		return err
+	}
+	_, parts, err := restore.Load(ctx, cut, keys)
+	if err != nil {
+		return err
+	}
+	v.Partitions, v.Missing = len(parts), cut.Missing
+	skip := func(restore.Piece) bool { return false }
+	if v.sample != nil {
+		err = v.sample.prepare(ctx, parts, known)
+		if err != nil {
 			return err
 		}
-		v.task.bytes.Add(l.Extents[i].Length)
+		skip = func(p restore.Piece) bool { return v.hasEnough(p, &known) || !v.sample.includes(p) }
 	}
-	root := archive.TieredRoot(img.Partition(l.ID))
-	if root == nil {
-		return nil
+	for i := range parts {
+		v.total.Add(parts[i].Bytes())
 	}
-	return v.record(name, v.s.archive.Tiered(ctx, root, func(*format.Ref) bool { return false }, func(err error) error { return err }, func(ref *format.Ref, _ []byte) error {
-		if !ref.IsPage() {
-			v.task.bytes.Add(ref.Bytes)
-		}
-		return nil
-	}))
+	return archive.Each(ctx, len(parts), func(ctx context.Context, i int) error {
+		lost := func(p restore.Piece, err error) error { return v.record(&parts[i], p, err) }
+		return restore.Reader{Source: a, Skip: skip, Lost: lost, Progress: func(n int64) { v.read.Add(n) }}.Check(ctx, &parts[i])
+	})
 }
 
-// record adds a missing or corrupt object to the problems. It returns any other error.
-func (v *verifier) record(what string, err error) error {
-	if !damaged(err) && !errors.Is(err, format.ErrCorrupt) {
-		return err
-	}
+// hasEnough reports whether the loss of a piece would not change the result of a sample.
+func (v *verifier) hasEnough(p restore.Piece, known *damage) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if len(v.Problems) < problemsMax {
-		v.Problems = append(v.Problems, what+": "+err.Error())
+	if len(v.Problems) > 0 && known.has(p) {
+		return true
 	}
+	if p.Tiered {
+		return len(v.found.Tiered) > piecesMax
+	}
+	return len(v.found.Extents) > piecesMax
+}
+
+func (v *verifier) record(part *restore.Partition, p restore.Piece, err error) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if p.Tiered {
+		v.found.Tiered = append(v.found.Tiered, p)
+	} else {
+		v.found.Extents = append(v.found.Extents, p)
+	}
+	if len(v.Problems) == problemsMax {
+		v.unlisted++
+		return nil
+	}
+	v.Problems = append(v.Problems, fmt.Sprintf("partition %s, offsets %d to %d: %v", part.Name(), p.From, p.To-1, err))
 	return nil
+}
+
+// verifyRegularly verifies a sample of the newest restore point while this broker is the coordinator.
+func (s *Service) verifyRegularly() {
+	for s.cfg.Clock.Sleep(s.cfg.Settings.VerifyInterval, s.ctx.Done()) {
+		r := s.rules()
+		if r.policy.Enabled && coordinatorOf(r.img) == s.cfg.NodeID && s.verifyNewest(s.cfg.Settings.VerifyBytes) {
+			s.wakeCoordinator()
+		}
+	}
+}
+
+// verifyNewest verifies that the objects of the newest restore point exist, and reads about budget
+// bytes of them. It reports whether it has found new damage.
+func (s *Service) verifyNewest(budget int64) bool {
+	var newest *backupapi.Point
+	s.update(func(v *view) { newest = v.newest })
+	if newest == nil {
+		return false
+	}
+	v := &verifier{s: s, sample: &sample{s: s, budget: budget}, read: new(atomic.Int64), total: new(atomic.Int64)}
+	err := v.run(s.ctx, *newest)
+	state, _ := catalog.StateOf(s.cfg.Metadata.Load())
+	if s.ctx.Err() != nil || errors.Is(err, errExpired) || newest.Sequence < state.Oldest.Sequence {
+		return false
+	}
+	now, _ := s.wall()
+	s.update(func(view *view) {
+		view.verifiedMs, view.verifyProblem = now, ""
+		if err != nil {
+			view.verifyProblem = err.Error()
+		}
+	})
+	if err != nil {
+		s.cfg.Events.Emit(VerifyFailed{Point: newest.Sequence, Err: err})
+	}
+	return v.reported
 }

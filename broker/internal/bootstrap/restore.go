@@ -37,8 +37,8 @@ type Restore struct {
 	// AtText is the text from which AtMs was computed, or empty. It identifies a relative time, for
 	// which AtMs differs between the nodes and between their attempts.
 	AtText string
-	// AllowPartial accepts a restore point that does not cover all partitions, and omits damaged
-	// objects of tiered topics.
+	// AllowPartial accepts a restore point that does not cover all partitions, and omits the records
+	// whose objects are missing or corrupt.
 	AllowPartial bool
 	// Brokers lists the brokers that receive the partitions. If it is empty, the voters do.
 	Brokers []int32
@@ -123,9 +123,9 @@ func (r *Restorer) restoreRecords(ctx context.Context) ([]metarecord.Record, err
 	if err != nil {
 		return nil, err
 	}
-	img, err := cut.ReadImage(ctx, keys.OpenBlob)
+	img, _, err := restore.Load(ctx, cut, keys)
 	if err != nil {
-		return nil, err
+		return nil, restore.AdviseEarlier(cut.Point, err)
 	}
 	if r.cfg.Store == nil && slices.Contains(brokers, r.cfg.Settings.NodeID) && restore.HasTiered(img) {
 		return nil, restore.ErrNoStore
@@ -205,7 +205,7 @@ func (r *Restorer) checkDownload(ctx context.Context, clusterID string, origin c
 			return err
 		}
 		point, err := backupapi.Newest(points, flags.AtMs)
-		same = err == nil && point == origin.Point
+		same = err == nil && point.Sequence == origin.Point.Sequence
 	}
 	if !same {
 		return fmt.Errorf("the cluster is being restored from the restore point at %s of cluster %s, but this node's flags select another: "+

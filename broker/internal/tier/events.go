@@ -10,7 +10,7 @@ import (
 
 // needsOperator reports whether a retry is unlikely to fix an error.
 func needsOperator(err error) bool {
-	return remote.Damaged(err) || object.Misconfigured(err) || errors.Is(err, errWrongStore) || errors.Is(err, errNoStore) || errors.Is(err, errOlderMetadata)
+	return remote.Damaged(err) || object.Misconfigured(err) || errors.Is(err, ErrWrongStore) || errors.Is(err, errNoStore) || errors.Is(err, errOlderMetadata)
 }
 
 // StoreUnavailable reports that the store cannot be used.

@@ -30,11 +30,30 @@ const (
 	claimPause = 20 * time.Millisecond
 )
 
-// errWrongStore means that the store is not the one that the cluster uses.
-var errWrongStore = errors.New("wrong object store")
+// ErrWrongStore means that the store is not the one that the cluster uses.
+var ErrWrongStore = errors.New("wrong object store")
 
-func (s *Service) marker(storeID []byte) string {
-	return markerPrefix + s.cfg.ClusterID + "." + string(storeID)
+func marker(clusterID string, storeID []byte) string {
+	return markerPrefix + clusterID + "." + string(storeID)
+}
+
+func missingMarker(name string) error {
+	return fmt.Errorf("%w: it does not contain the object %s: use the URL that the cluster has used so far, or copy all objects from there. "+
+		"If those objects are permanently lost, create this object with any content, and run moldau backup now --full", ErrWrongStore, name)
+}
+
+// CheckMarker returns an error unless a store has the marker that an image names, if it names one.
+func CheckMarker(ctx context.Context, store object.Store, img *metaimage.Image) error {
+	id := img.Entry(metaimage.EntryStoreID)
+	if id == nil {
+		return CheckOwner(ctx, store, img.ClusterID())
+	}
+	name := marker(img.ClusterID(), id.Value)
+	_, err := store.Get(ctx, name, 0, object.ToEnd)
+	if errors.Is(err, object.ErrNotFound) {
+		return missingMarker(name)
+	}
+	return err
 }
 
 // Check verifies at startup that the node can use the store, and claims it for a cluster that has
@@ -60,7 +79,7 @@ func (s *Service) Check(ctx context.Context) error {
 	switch {
 	case err == nil || errors.Is(err, errNoClaim):
 		return nil
-	case object.Misconfigured(err) || errors.Is(err, errWrongStore):
+	case object.Misconfigured(err) || errors.Is(err, ErrWrongStore):
 		return fmt.Errorf("cannot use moldau.store.url %s: %w", s.cfg.Store, err)
 	case established || s.cfg.Image().Entry(metaimage.EntryStoreID) != nil:
 		return nil // verifyLoop reports the outage
@@ -88,13 +107,13 @@ func (s *Service) checkUnused(img *metaimage.Image) error {
 func (s *Service) identify(c *remote.Client) error {
 	id := s.cfg.Image().Entry(metaimage.EntryStoreID)
 	if id != nil {
-		if _, err := c.Get(s.marker(id.Value), 0, object.ToEnd); !errors.Is(err, object.ErrNotFound) {
+		if _, err := c.Get(marker(s.cfg.ClusterID, id.Value), 0, object.ToEnd); !errors.Is(err, object.ErrNotFound) {
 			return err
 		}
 	}
 	err := c.Each(markerPrefix, func(name string) error { return checkMarker(name, s.cfg.ClusterID) })
 	if err == nil && id != nil {
-		err = fmt.Errorf("%w: it does not contain the object %s: use the URL that the cluster has used so far, or copy all objects from there", errWrongStore, s.marker(id.Value))
+		err = missingMarker(marker(s.cfg.ClusterID, id.Value))
 	}
 	return err
 }
@@ -105,7 +124,7 @@ func checkMarker(name, clusterID string) error {
 		return fmt.Errorf("%w: it belongs to the cluster %s, and this is the cluster %s. Keep the store, because it may hold that cluster's only backup. "+
 			"If this node belongs to that cluster, mount its disk, or --join the cluster with new log directories. "+
 			"If all disks of that cluster are lost, start with new log directories, --restore with this URL, and a new moldau.store.url. "+
-			"For a separate cluster, use another bucket or prefix", errWrongStore, cluster, clusterID)
+			"For a separate cluster, use another bucket or prefix", ErrWrongStore, cluster, clusterID)
 	}
 	return nil
 }
@@ -149,12 +168,12 @@ func (s *Service) claim(c *remote.Client) error {
 		return fmt.Errorf("%w, because some nodes run an older version", errNoClaim)
 	}
 	id := []byte(kafka.NewUUID(s.cfg.Entropy).String())
-	if err := c.Put(s.marker(id), []byte(markerText)); err != nil {
+	if err := c.Put(marker(s.cfg.ClusterID, id), []byte(markerText)); err != nil {
 		return err
 	}
 	entry := metarecord.Entry{Key: metaimage.EntryStoreID, Version: 1, Value: id}
 	if _, err := s.cfg.Commit(&metarecord.NoOp{Entries: []metarecord.Entry{entry}}, s.tuning.RequestTimeout); errors.Is(err, kafka.ErrInvalidUpdateVersion) {
-		_ = c.Delete(s.marker(id)) // an unused marker of this cluster is harmless
+		_ = c.Delete(marker(s.cfg.ClusterID, id)) // an unused marker of this cluster is harmless
 	} else if err != nil {
 		return fmt.Errorf("%w: %w", errNoClaim, err)
 	}

@@ -86,6 +86,9 @@ func (s *Service) resolve(img *metaimage.Image) {
 // Settings returns the broker's current configuration.
 func (s *Service) Settings() *config.Tier { return s.settings.Load() }
 
+// Store returns the node's store. If the node has none, every request fails with the remedy.
+func (s *Service) Store() object.Store { return s.client.Store }
+
 // Reader returns the reader of tiered offsets.
 func (s *Service) Reader() *remote.Reader { return s.reader }
 

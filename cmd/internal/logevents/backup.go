@@ -29,6 +29,20 @@ func backupEvents() []Event {
 			Action:  "Check that the credentials may list and delete objects.",
 		},
 		{
+			Name:    "backup-policy-differs",
+			Level:   "WARN",
+			Meaning: "The cluster takes backups with another policy than this broker's `moldau.backup.*` properties describe. The broker follows the cluster.",
+			Attrs:   []Attr{{"interval_ms", "the cluster's interval"}, {"retention_ms", "the cluster's retention"}},
+			Action:  "Give all brokers the same properties. `moldau backup status` lists the brokers that have enabled backups.",
+		},
+		{
+			Name:    "backup-verification-failed",
+			Level:   "ERROR",
+			Meaning: "A restore point needs an object that is missing or corrupt, or it could not be read with the store and the master key.",
+			Attrs:   []Attr{{"number", "the number of the restore point"}, {Key: "error"}},
+			Action:  "See [Damaged restore points](../how-to/restore-a-cluster.md#damaged-restore-points).",
+		},
+		{
 			Name:    "restore-progress",
 			Level:   "INFO",
 			Meaning: "The node is downloading its partitions from a backup. It logs this event every five seconds.",
@@ -39,7 +53,7 @@ func backupEvents() []Event {
 			Name:    "restore-downloaded",
 			Level:   "INFO",
 			Meaning: "The node has downloaded its partitions. It builds their indexes and then joins the cluster.",
-			Attrs:   progress,
+			Attrs:   append(progress, Attr{"omitted", "the number of `restore-object-omitted` events since the node started"}),
 			Action:  "None.",
 		},
 		{
@@ -52,9 +66,13 @@ func backupEvents() []Event {
 		{
 			Name:    "restore-object-omitted",
 			Level:   "ERROR",
-			Meaning: "An object of a tiered partition is missing or corrupt in the backup, and `--allow-partial` restores the cluster without it. Consumers get `KAFKA_STORAGE_ERROR` at its offsets.",
-			Attrs:   []Attr{{Key: "topic"}, {Key: "partition"}, {Key: "error"}},
-			Action:  "If the bucket has an intact version of the object, put it back and restore again. Otherwise move the consumers past the object. Deleting the records up to its end also deletes all earlier records.",
+			Meaning: "An object is missing or corrupt in the backup, and `--allow-partial` restores the cluster without its records. Consumers skip their offsets, or get `KAFKA_STORAGE_ERROR` if the object is tiered.",
+			Attrs: []Attr{
+				{Key: "topic"}, {Key: "partition"}, {"from", "the first lost offset"}, {"to", "the offset after the last lost offset"},
+				{"tiered", "whether the object belongs to tiered storage"},
+				{"aborted_producers", "the producers whose transactions were open at the first lost offset, and were aborted"}, {Key: "error"},
+			},
+			Action: "If the bucket has an intact version of the object, put it back and restore again. Otherwise write the lost records again if their source still has them, and move the consumers past a tiered object.",
 		},
 		{
 			Name:    "retention-paused",

@@ -61,7 +61,7 @@ tests:
               instance: "a"
             exp_annotations:
               summary: "a has an offline log directory"
-              description: "A write or fsync failed on the disk, and the node does not retry such failures. The replicas in the log directory are offline, and other nodes take over as leaders. Check the disk. Replace it or remove the directory from log.dirs, then restart the node. The node replicates the missing data from the leaders."
+              description: "A write or fsync failed on the disk, and the node does not retry such failures. The replicas in the log directory are offline, and other nodes take over as leaders. Check the disk, and restart the node if the disk works again. Otherwise replace the disk or remove the directory from log.dirs. The node then replicates the missing data from the leaders. Keep the old disk until every partition has a leader."
   - interval: 30s
     input_series:
       - series: "kafka_server_replicamanager_underreplicatedpartitions{instance=\"a\"}"
@@ -237,6 +237,21 @@ tests:
             exp_annotations:
               summary: "The newest whole backup is 2h 46m 39s old"
               description: "A whole backup is more than five minutes overdue. A restore would lose everything that was written since the last one. Run `moldau backup status`, which shows the cause. Start the offline brokers, or restore the access to the object store."
+  - interval: 30s
+    input_series:
+      - series: "moldau_backup_verification_failed{instance=\"a\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauBackupVerificationFailed
+      - eval_time: 20m
+        alertname: MoldauBackupVerificationFailed
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+            exp_annotations:
+              summary: "A backup failed its verification"
+              description: "A restore point needs an object that is missing or corrupt, or the broker could not read it with the store and the master key. Run `moldau backup status`, which shows the cause. Find out what changes the store, for example a lifecycle rule. Then run `moldau backup now` and `moldau backup verify`."
   - interval: 30s
     input_series:
       - series: "moldau_retention_paused{instance=\"a\"}"

@@ -36,7 +36,11 @@ type Status struct {
 	// Coordinator is the broker that takes the cuts.
 	Coordinator int32 `json:"coordinator"`
 	IntervalMs  int64 `json:"intervalMs"`
-	// Newest is the newest restore point, and NewestWhole is the newest that is not partial.
+	// RetentionMs is the cluster's retention of restore points, and EnabledBy lists the brokers that
+	// have declared moldau.backup.enable=true.
+	RetentionMs int64   `json:"retentionMs,omitempty"`
+	EnabledBy   []int32 `json:"enabledBy,omitempty"`
+	// Newest is the newest restore point, and NewestWhole is the newest that is whole.
 	Newest      *Point `json:"newest,omitempty"`
 	NewestWhole *Point `json:"newestWhole,omitempty"`
 	// AgeMs is the age of NewestWhole, or -1 if there is none.
@@ -48,6 +52,10 @@ type Status struct {
 	// Error is the reason why the last backup failed or was partial. Failures counts the failures.
 	Error    string `json:"error,omitempty"`
 	Failures uint64 `json:"failures"`
+	// VerifiedMs is the time of the coordinator's last verification, or 0. VerifyError describes the
+	// damage that was last found, or why that verification could not read the backup.
+	VerifiedMs  int64  `json:"verifiedMs,omitempty"`
+	VerifyError string `json:"verifyError,omitempty"`
 	// Wanted is set in the response to OpNow. Every restore point with at least this sequence
 	// number begins after the request.
 	Wanted int64 `json:"wanted,omitempty"`

@@ -1,6 +1,7 @@
 package backupapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,7 @@ import (
 	"github.com/moldau/moldau/disk/object"
 )
 
-// Point is a restore point. Its object's name contains all its fields.
+// Point is a restore point. Its object's name contains all its fields except Damaged.
 type Point struct {
 	// Sequence increases with each backup of a cluster.
 	Sequence int64 `json:"sequence"`
@@ -19,10 +20,22 @@ type Point struct {
 	TimeMs int64 `json:"timeMs"`
 	// Partial reports that some partitions could not take part and have an older state.
 	Partial bool `json:"partial"`
+	// Damaged reports that the point needs an object that is missing or corrupt.
+	Damaged bool `json:"damaged,omitempty"`
 }
 
-// Kind returns "whole" or "partial".
+// Whole reports whether the point is neither partial nor damaged.
+func (p Point) Whole() bool { return !p.Partial && !p.Damaged }
+
+// Kind returns "whole", "partial" or "damaged".
 func (p Point) Kind() string {
+	if p.Damaged {
+		return "damaged"
+	}
+	return p.coverage()
+}
+
+func (p Point) coverage() string {
 	if p.Partial {
 		return "partial"
 	}
@@ -41,24 +54,58 @@ func pointsPrefix(cluster string) string { return Prefix(cluster) + "points/" }
 
 // Name returns the name of the point's object. Names sort by sequence number.
 func (p Point) Name(cluster string) string {
-	return fmt.Sprintf("%s%012d-%d.%s", pointsPrefix(cluster), p.Sequence, p.TimeMs, p.Kind())
+	return fmt.Sprintf("%s%012d-%d.%s", pointsPrefix(cluster), p.Sequence, p.TimeMs, p.coverage())
+}
+
+// Range is a mark for the damaged restore points with the sequence numbers From to To. Its object
+// is stored next to the points, where the third release ignores it.
+type Range struct{ From, To int64 }
+
+// Contains reports whether a sequence number is in the range.
+func (r Range) Contains(sequence int64) bool { return r.From <= sequence && sequence <= r.To }
+
+// Name returns the name of the mark's object.
+func (r Range) Name(cluster string) string {
+	return fmt.Sprintf("%s%012d-%012d.damaged", pointsPrefix(cluster), r.From, r.To)
 }
 
 // Points lists the restore points of a cluster, oldest first.
 func Points(ctx context.Context, store object.Store, cluster string) ([]Point, error) {
+	points, _, err := List(ctx, store, cluster)
+	return points, err
+}
+
+// List is like Points, and also returns the marks.
+func List(ctx context.Context, store object.Store, cluster string) (points []Point, marks []Range, err error) {
 	objects, err := object.ListAll(ctx, store, pointsPrefix(cluster))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	points := []Point{}
+	points = []Point{}
 	for _, o := range objects {
-		p := Point{Partial: strings.HasSuffix(o.Name, ".partial")}
-		_, err := fmt.Sscanf(strings.TrimPrefix(o.Name, pointsPrefix(cluster)), "%d-%d.", &p.Sequence, &p.TimeMs)
-		if err == nil && p.Name(cluster) == o.Name {
-			points = append(points, p)
+		var first, second int64
+		_, err := fmt.Sscanf(strings.TrimPrefix(o.Name, pointsPrefix(cluster)), "%d-%d.", &first, &second)
+		point, mark := Point{Sequence: first, TimeMs: second, Partial: strings.HasSuffix(o.Name, ".partial")}, Range{first, second}
+		switch {
+		case err != nil:
+		case o.Name == point.Name(cluster):
+			points = append(points, point)
+		case o.Name == mark.Name(cluster):
+			marks = append(marks, mark)
 		}
 	}
-	return points, nil
+	for _, mark := range marks {
+		mark.Apply(points)
+	}
+	return points, marks, nil
+}
+
+// Apply sets Damaged in the points of the range. The points must be in ascending order.
+func (r Range) Apply(points []Point) {
+	i, _ := slices.BinarySearchFunc(points, r.From, func(p Point, from int64) int { return cmp.Compare(p.Sequence, from) })
+	for ; i < len(points) && points[i].Sequence <= r.To; i++ {
+		points[i].Damaged = true
+	}
 }
 
 // clustersMax is the maximum number of top-level names that FindCluster examines.
@@ -111,10 +158,10 @@ func Newest(points []Point, atMs int64) (Point, error) {
 	return Point{}, fmt.Errorf("there is no restore point at or before %s: the oldest is at %s", formatTime(atMs), points[0].Time())
 }
 
-// NewestWhole returns the newest point that is not partial and has at most the sequence number.
+// NewestWhole returns the newest point that is whole and has at most the sequence number.
 func NewestWhole(points []Point, sequence int64) (p Point, ok bool) {
 	for _, p := range slices.Backward(points) {
-		if !p.Partial && p.Sequence <= sequence {
+		if p.Whole() && p.Sequence <= sequence {
 			return p, true
 		}
 	}

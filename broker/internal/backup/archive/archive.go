@@ -23,6 +23,8 @@ const (
 	// The pause before a retry doubles from backoffMin to backoffMax.
 	backoffMin = 20 * time.Millisecond
 	backoffMax = 5 * time.Second
+	// corruptReadsMax is the number of reads after which wrong bytes count as a corrupt object.
+	corruptReadsMax = 6
 	// Lanes is the number of requests that a long operation keeps in flight.
 	Lanes = 8
 )
@@ -38,9 +40,13 @@ type Archive struct {
 
 // call sends a request for about size bytes until it succeeds or fails permanently.
 func (a *Archive) call(ctx context.Context, size int64, request func(context.Context) error) (err error) {
+	corrupt := 0
 	for attempt := range retry.Between(backoffMin, backoffMax).Attempts(a.Clock, ctx.Done()) {
 		err = a.attempt(ctx, timeoutMin+time.Duration(size/bytesPerSecondMin)*time.Second, request)
-		permanent := object.Misconfigured(err) || errors.Is(err, object.ErrNotFound)
+		if Damaged(err) {
+			corrupt++
+		}
+		permanent := object.Misconfigured(err) || errors.Is(err, object.ErrNotFound) || corrupt == corruptReadsMax
 		if err == nil || permanent || attempt >= a.Attempts {
 			break
 		}

@@ -33,7 +33,7 @@ func (a *Archive) Open(ctx context.Context, p backupapi.Point) (*Cut, error) {
 		return nil, err
 	}
 	c, err := a.OpenAt(ctx, at)
-	if err == nil && c.Point != p {
+	if err == nil && c.Point.Name(a.Cluster) != p.Name(a.Cluster) {
 		return nil, fmt.Errorf("%s belongs to restore point %d: %w", p.Name(a.Cluster), c.Point.Sequence, catalog.ErrCorrupt)
 	}
 	return c, err

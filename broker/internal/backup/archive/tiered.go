@@ -2,7 +2,6 @@ package archive
 
 import (
 	"context"
-	"errors"
 
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/internal/tier/format"
@@ -22,8 +21,8 @@ func TieredRoot(p *metaimage.Partition) *metarecord.Root {
 
 // Tiered reads and verifies the objects of a root. It calls visit concurrently with the content of
 // each. The manifest counts as a page. It omits the data objects for which skip returns true. For
-// a missing or corrupt data object it calls damaged, and continues if that returns nil.
-func (a *Archive) Tiered(ctx context.Context, root *metarecord.Root, skip func(*format.Ref) bool, damaged func(error) error, visit func(*format.Ref, []byte) error) error {
+// a missing or corrupt object it calls damaged, and continues if that returns nil.
+func (a *Archive) Tiered(ctx context.Context, root *metarecord.Root, skip func(*format.Ref) bool, damaged func(*format.Ref, error) error, visit func(*format.Ref, []byte) error) error {
 	if root.Manifest == "" {
 		return nil
 	}
@@ -35,7 +34,9 @@ func (a *Archive) Tiered(ctx context.Context, root *metarecord.Root, skip func(*
 			m, err = format.DecodeManifest(b, lists[0].End)
 			return err
 		})
-		if err == nil {
+		if Damaged(err) {
+			m, err = &format.Manifest{}, damaged(&lists[0], err)
+		} else if err == nil {
 			err = visit(&lists[0], data)
 		}
 		if err != nil {
@@ -52,8 +53,8 @@ func (a *Archive) Tiered(ctx context.Context, root *metarecord.Root, skip func(*
 	return Each(ctx, len(objects), func(ctx context.Context, i int) error {
 		ref := &objects[i]
 		data, err := a.get(ctx, prefix+ref.Name, 0, ref.Size(), func(b []byte) error { return checkTiered(ref, b) })
-		if errors.Is(err, object.ErrNotFound) || errors.Is(err, object.ErrShort) || errors.Is(err, format.ErrCorrupt) {
-			return damaged(err)
+		if Damaged(err) {
+			return damaged(ref, err)
 		} else if err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/internal/base/invariant"
@@ -42,6 +43,8 @@ const (
 	EntryState = EntryPrefix + "state"
 	// EntryHold is written during each hold. The image that contains it is the cut's metadata.
 	EntryHold = EntryPrefix + "hold"
+	// EntryDamage holds the findings of verifications.
+	EntryDamage = EntryPrefix + "damage"
 	// EntryOrigin holds the Origin of a restored cluster.
 	EntryOrigin = EntryPrefix + "origin"
 )
@@ -55,6 +58,9 @@ type State struct {
 	Whole backupapi.Point
 	// Oldest is the oldest cut that is kept. It limits all deletions in the store.
 	Oldest backupapi.Point
+	// Released reports that backups were disabled, and that tiered storage no longer keeps objects
+	// for the restore points. The next cut clears it.
+	Released bool `json:",omitempty"`
 }
 
 // Origin identifies the backup from which a cluster was restored.
@@ -85,7 +91,7 @@ func OriginOf(img *metaimage.Image) (o Origin, ok bool) {
 // format is the version of all encodings in this package.
 const format = 1
 
-// Encode encodes a Head, Ref, State or Origin: | CRC-32C of the rest u32 | format u8 | JSON |.
+// Encode encodes the JSON form of a value: | CRC-32C of the rest u32 | format u8 | JSON |.
 func Encode(v any) []byte {
 	text, err := json.Marshal(v)
 	invariant.Check(err == nil, "encode %T: %v", v, err)
@@ -107,10 +113,15 @@ func Decode(b []byte, v any) error {
 
 // OldestKept returns the oldest of the points that must be kept: the point that covers the time
 // cutoffMs, the newest whole point, and the point with the sequence number pinned, unless that is
-// 0. The result is not older than current.
+// 0. The result is not older than current. Damage is ignored, because every later point may have it
+// too, and nothing would expire.
 func OldestKept(points []backupapi.Point, current backupapi.Point, cutoffMs, pinned int64) backupapi.Point {
 	if len(points) == 0 {
 		return current
+	}
+	points = slices.Clone(points)
+	for i := range points {
+		points[i].Damaged = false
 	}
 	limit := points[len(points)-1].Sequence
 	if whole, ok := backupapi.NewestWhole(points, limit); ok {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,7 +17,6 @@ import (
 	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/disk/object"
@@ -39,29 +39,20 @@ type Config struct {
 	Events  event.Sink
 	// Log returns the configuration of a topic's logs.
 	Log func(topic string) seglog.Config
-	// AllowPartial omits the tiered data objects that are missing or corrupt.
+	// AllowPartial omits the records whose objects are missing or corrupt.
 	AllowPartial bool
 }
 
 // download is one run of Download.
 type download struct {
 	Config
-	bytes, partitions atomic.Int64
+	bytes, partitions, omitted atomic.Int64
 }
 
 // partition is a partition to download.
 type partition struct {
-	catalog.Log
-	topic string
-	root  *metarecord.Root // nil unless it is tiered
-	dir   string           // its log directory
-}
-
-func (p *partition) bytes() int64 {
-	if p.root != nil {
-		return catalog.Bytes(p.Extents) + p.root.Bytes
-	}
-	return catalog.Bytes(p.Extents)
+	Partition
+	dir string // its log directory
 }
 
 // Download writes the Pending partitions into log directories that are not open, in Kafka's format.
@@ -84,7 +75,7 @@ func Download(ctx context.Context, cfg Config) error {
 	}
 	progress := Progress{Cluster: origin.Cluster, Point: origin.Point, TotalPartitions: int64(len(parts))}
 	for i := range parts {
-		progress.TotalBytes += parts[i].bytes()
+		progress.TotalBytes += parts[i].Bytes()
 	}
 	stop := d.report(ctx, progress)
 	defer stop()
@@ -97,7 +88,7 @@ func Download(ctx context.Context, cfg Config) error {
 		}
 	}
 	progress.Bytes, progress.Partitions = progress.TotalBytes, progress.TotalPartitions
-	d.Events.Emit(Downloaded{progress})
+	d.Events.Emit(Downloaded{progress, d.omitted.Load()})
 	return nil
 }
 
@@ -107,25 +98,17 @@ func (d *download) plan(ctx context.Context, origin catalog.Origin) (parts []par
 	if err != nil {
 		return nil, err
 	}
-	all, err := cut.ReadLogs(ctx)
+	logs, err := cut.ReadLogs(ctx)
 	if err != nil {
 		return nil, err
 	}
-	logs := make(map[kafka.TopicPartition]catalog.Log, len(all))
-	for _, l := range all {
-		logs[l.ID] = l
+	pending, err := Partitions(d.Image, logs, func(id kafka.TopicPartition) bool { return d.Image.Partition(id).InELR(d.NodeID) })
+	if err != nil {
+		return nil, err
 	}
 	loads := make([]int64, len(d.LogDirs))
-	for _, id := range Pending(d.Image, d.NodeID) {
-		l, ok := logs[id]
-		if !ok {
-			return nil, fmt.Errorf("restore point %d has no partition %s: %w", origin.Point.Sequence, id, catalog.ErrCorrupt)
-		}
-		p := partition{Log: l, topic: d.Image.Topic(id.Topic).Name, root: archive.TieredRoot(d.Image.Partition(id))}
-		if p.root != nil { // the root of a stale log may be newer than the log
-			p.Start = max(p.Start, p.root.Next())
-			p.End = max(p.End, p.Start)
-		}
+	for _, next := range pending {
+		p := partition{Partition: next}
 		least := 0
 		for i := range loads {
 			if loads[i] < loads[least] {
@@ -155,14 +138,14 @@ func (d *download) report(ctx context.Context, p Progress) (stop func()) {
 // partition restores one partition. A finished log does not prove that the store has the tiered
 // objects, because an earlier run may have used another store.
 func (d *download) partition(ctx context.Context, p *partition) (err error) {
-	if p.root != nil {
-		err = d.copyTiered(ctx, p.root)
+	if p.Root != nil {
+		err = d.copyTiered(ctx, p)
 	}
 	if err == nil {
 		err = d.ensureLog(ctx, p)
 	}
 	if err != nil {
-		return fmt.Errorf("partition %s: %w", seglog.FolderName(p.topic, p.ID.Partition), err)
+		return fmt.Errorf("partition %s: %w", p.Name(), err)
 	}
 	d.partitions.Add(1)
 	return nil
@@ -171,7 +154,7 @@ func (d *download) partition(ctx context.Context, p *partition) (err error) {
 // ensureLog writes the log of a partition, unless an earlier run has finished it.
 func (d *download) ensureLog(ctx context.Context, p *partition) error {
 	for _, dir := range d.LogDirs {
-		if _, err := d.FS.Stat(dir + "/" + seglog.FolderName(p.topic, p.ID.Partition)); err == nil {
+		if _, err := d.FS.Stat(dir + "/" + p.Name()); err == nil {
 			p.dir = dir
 			d.bytes.Add(catalog.Bytes(p.Extents))
 			return nil
@@ -183,12 +166,12 @@ func (d *download) ensureLog(ctx context.Context, p *partition) error {
 }
 
 // copyTiered copies the objects of a root into the restored cluster's store.
-func (d *download) copyTiered(ctx context.Context, root *metarecord.Root) error {
+func (d *download) copyTiered(ctx context.Context, p *partition) error {
 	if d.Store == nil {
 		return ErrNoStore
 	}
 	to := &archive.Archive{Store: d.Store, Clock: d.Source.Clock, Cluster: d.Image.ClusterID(), Attempts: storeAttempts}
-	prefix := format.Prefix(to.Cluster, root.ID())
+	prefix := format.Prefix(to.Cluster, p.ID)
 	copied, err := object.ListAll(ctx, to.Retrying(), prefix)
 	if err != nil {
 		return err
@@ -197,26 +180,34 @@ func (d *download) copyTiered(ctx context.Context, root *metarecord.Root) error 
 	for _, o := range copied {
 		sizes[o.Name] = o.Size
 	}
-	skip := func(ref *format.Ref) bool {
-		if sizes[prefix+ref.Name] != ref.Size() {
-			return false
-		}
-		d.bytes.Add(ref.Bytes)
-		return true
-	}
-	damaged := func(err error) error {
-		if !d.AllowPartial {
-			return fmt.Errorf("%w: repair the object, or add --allow-partial to restore the cluster without it", err)
-		}
-		d.Events.Emit(ObjectOmitted{Topic: d.Image.Topic(root.ID().Topic).Name, Partition: root.ID().Partition, Err: err})
+	reader := d.reader(func(piece Piece, err error) error {
+		d.omit(p, piece, nil, err)
 		return nil
-	}
-	return d.Source.Tiered(ctx, root, skip, damaged, func(ref *format.Ref, data []byte) error {
-		if !ref.IsPage() {
-			defer d.bytes.Add(ref.Bytes)
-		}
-		return to.Put(ctx, prefix+ref.Name, data)
 	})
+	reader.Skip = func(piece Piece) bool {
+		finished := sizes[prefix+path.Base(piece.Object)] == piece.Size
+		if finished {
+			d.bytes.Add(piece.Size)
+		}
+		return finished
+	}
+	return reader.Tiered(ctx, &p.Partition, func(ref *format.Ref, data []byte) error { return to.Put(ctx, prefix+ref.Name, data) })
+}
+
+// reader returns a Reader that reads everything, and calls lost only with AllowPartial.
+func (d *download) reader(lost func(Piece, error) error) Reader {
+	if !d.AllowPartial {
+		lost = func(p Piece, err error) error {
+			return fmt.Errorf("%w: put an intact version of the object back, or add --allow-partial to restore the cluster without the offsets %d to %d", err, p.From, p.To-1)
+		}
+	}
+	return Reader{Source: d.Source, Skip: func(Piece) bool { return false }, Lost: lost, Progress: func(n int64) { d.bytes.Add(n) }}
+}
+
+// omit reports the offsets of a partition that are not restored.
+func (d *download) omit(p *partition, piece Piece, aborted []int64, cause error) {
+	d.omitted.Add(1)
+	d.Events.Emit(ObjectOmitted{Topic: p.Topic, Piece: piece, Aborted: aborted, Err: cause})
 }
 
 // ErrNoStore means that a node without an object store tried to restore tiered topics.
@@ -240,8 +231,8 @@ func (d *download) finishDir(dir string, parts []partition) error {
 	var starts, ends []seglog.OffsetEntry
 	for i := range parts {
 		if p := &parts[i]; p.dir == dir {
-			starts = append(starts, seglog.OffsetEntry{Topic: p.topic, Partition: p.ID.Partition, Offset: p.Start})
-			ends = append(ends, seglog.OffsetEntry{Topic: p.topic, Partition: p.ID.Partition, Offset: p.End})
+			starts = append(starts, seglog.OffsetEntry{Topic: p.Topic, Partition: p.ID.Partition, Offset: p.Start})
+			ends = append(ends, seglog.OffsetEntry{Topic: p.Topic, Partition: p.ID.Partition, Offset: p.End})
 		}
 	}
 	// writeFile syncs the log directory, which also makes the partition directories durable.

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"fmt"
 	"log/slog"
 
 	"github.com/moldau/moldau/internal/protocol/backupapi"
@@ -30,10 +31,18 @@ func (e Progress) Attrs() []slog.Attr {
 }
 
 // Downloaded reports that a node has downloaded its part of a backup.
-type Downloaded struct{ Progress }
+type Downloaded struct {
+	Progress
+	Omitted int64 // the number of ObjectOmitted events of this run
+}
 
 // Kind implements event.Event.
 func (Downloaded) Kind() string { return "restore-downloaded" }
+
+// Attrs implements event.Event.
+func (e Downloaded) Attrs() []slog.Attr {
+	return append(e.Progress.Attrs(), slog.Int64("omitted", e.Omitted))
+}
 
 // NotPinned reports that a restore could not ask the source cluster to keep the restore point.
 type NotPinned struct{ Err error }
@@ -47,11 +56,13 @@ func (NotPinned) Level() slog.Level { return slog.LevelWarn }
 // Attrs implements event.Event.
 func (e NotPinned) Attrs() []slog.Attr { return []slog.Attr{slog.Any("error", e.Err)} }
 
-// ObjectOmitted reports that a restore has left out a damaged object of a tiered partition.
+// ObjectOmitted reports that a restore has left out the offsets of a missing or corrupt piece.
 type ObjectOmitted struct {
-	Topic     string
-	Partition int32
-	Err       error
+	Topic string
+	Piece Piece
+	// Aborted lists the producers whose transactions were open before the piece.
+	Aborted []int64
+	Err     error
 }
 
 // Kind implements event.Event.
@@ -62,7 +73,10 @@ func (ObjectOmitted) Level() slog.Level { return slog.LevelError }
 
 // Attrs implements event.Event.
 func (e ObjectOmitted) Attrs() []slog.Attr {
-	return []slog.Attr{slog.String("topic", e.Topic), slog.Int("partition", int(e.Partition)), slog.Any("error", e.Err)}
+	return []slog.Attr{
+		slog.String("topic", e.Topic), slog.Int("partition", int(e.Piece.ID.Partition)), slog.Int64("from", e.Piece.From), slog.Int64("to", e.Piece.To),
+		slog.Bool("tiered", e.Piece.Tiered), slog.String("aborted_producers", fmt.Sprint(e.Aborted)), slog.Any("error", e.Err),
+	}
 }
 
 // RetentionPaused reports that time and size limits delete no records.

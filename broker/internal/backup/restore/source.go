@@ -58,8 +58,11 @@ func Select(ctx context.Context, a *archive.Archive, atMs int64, allowPartial bo
 		return nil, fmt.Errorf("cluster %s in %s: %w", a.Cluster, a.Store, err)
 	}
 	cut, err := a.Open(ctx, point)
-	if err != nil || !point.Partial || allowPartial {
-		return cut, err
+	if err != nil {
+		return nil, AdviseEarlier(point, err)
+	}
+	if !point.Partial || allowPartial {
+		return cut, nil
 	}
 	const named = 10
 	missing := strings.Join(cut.Missing[:min(len(cut.Missing), named)], ", ")
@@ -71,4 +74,13 @@ func Select(ctx context.Context, a *archive.Archive, atMs int64, allowPartial bo
 		choice = "or use --at " + whole.Time() + " for the newest whole restore point"
 	}
 	return nil, fmt.Errorf("the restore point at %s is partial and has an older state of %s: restore it with --allow-partial, %s", point.Time(), missing, choice)
+}
+
+// AdviseEarlier adds the remedy to err if the index of a restore point is damaged.
+func AdviseEarlier(point backupapi.Point, err error) error {
+	if !archive.Damaged(err) {
+		return err
+	}
+	return fmt.Errorf("the index of the restore point at %s is damaged: %w: put an intact version of the object back, "+
+		"or select an earlier restore point, for example with --at %d", point.Time(), err, point.TimeMs-1)
 }

@@ -19,10 +19,12 @@ const (
 	writeBytes = 1 << 20
 )
 
+var errDisplaced = errors.New("the abort markers for a lost object need more offsets than that object had")
+
 // writeLog creates the directory of a partition. Recovery builds its indexes and producer state.
 func (d *download) writeLog(ctx context.Context, p *partition) (err error) {
-	name := seglog.FolderName(p.topic, p.ID.Partition)
-	w := &segmentWriter{fs: d.FS, dir: p.dir + "/" + stagingDir + "/" + name, cfg: d.Log(p.topic), open: map[int64]int16{}}
+	name := p.Name()
+	w := &segmentWriter{fs: d.FS, dir: p.dir + "/" + stagingDir + "/" + name, cfg: d.Log(p.Topic), open: map[int64]int16{}}
 	defer func() {
 		if w.file != nil {
 			err = errors.Join(err, w.file.Close())
@@ -31,19 +33,20 @@ func (d *download) writeLog(ctx context.Context, p *partition) (err error) {
 	if err := errors.Join(d.FS.RemoveAll(w.dir), d.FS.MkdirAll(w.dir)); err != nil {
 		return err
 	}
-	for i := range p.Extents {
-		err := d.Source.Batches(ctx, &p.Extents[i], func(h *batch.Header, b []byte) error {
-			if h.NextOffset() <= p.Start {
-				return nil
-			}
-			return w.append(h, b)
-		})
-		if err != nil {
-			return err
-		}
-		d.bytes.Add(p.Extents[i].Length)
+	lost := func(piece Piece, cause error) error {
+		d.omit(p, piece, slices.Sorted(maps.Keys(w.open)), cause)
+		return w.skip(piece)
 	}
-	if p.Stale && !d.mirrored(p.topic) {
+	err = d.reader(lost).Log(ctx, &p.Partition, func(h *batch.Header, b []byte) error {
+		if h.BaseOffset < w.next {
+			return lost(Piece{ID: p.ID, From: h.BaseOffset, To: h.NextOffset(), epoch: h.LeaderEpoch}, errDisplaced)
+		}
+		return w.append(h, b)
+	})
+	if err != nil {
+		return err
+	}
+	if p.Stale && !d.mirrored(p.Topic) {
 		if err := w.abortOpen(); err != nil {
 			return err
 		}
@@ -66,6 +69,7 @@ type segmentWriter struct {
 
 	file        vfs.File // the active segment, or nil
 	first, last batch.Header
+	next        int64 // the offset after the last batch, or 0
 	written     int64
 	buffer      []byte
 	// open maps the producers with an open transaction to their epochs.
@@ -86,7 +90,8 @@ func (w *segmentWriter) append(h *batch.Header, b []byte) (err error) {
 		}
 		w.first = *h
 	}
-	if w.last = *h; h.IsControl() {
+	w.last, w.next = *h, h.NextOffset()
+	if h.IsControl() {
 		delete(w.open, h.ProducerID)
 	} else if h.IsTransactional() {
 		w.open[h.ProducerID] = h.ProducerEpoch
@@ -116,21 +121,38 @@ func (w *segmentWriter) closeSegment() error {
 	return err
 }
 
-// abortOpen ends the open transactions of a stale log. Their coordinators are newer than the log
-// and may never send a marker, which would block read_committed consumers.
+// skip writes empty batches for the offsets of a lost piece, which consumers skip like compacted
+// records. It first aborts the open transactions, because the piece may have had their markers. The
+// producer's next commit would otherwise expose aborted records.
+func (w *segmentWriter) skip(lost Piece) error {
+	err := w.abortOpen()
+	for from := max(lost.From, w.next); err == nil && from < lost.To; from = w.next {
+		empty := make([]byte, batch.HeaderSize)
+		batch.PutEmpty(empty, from, min(lost.To-1, from+math.MaxInt32-1), lost.epoch)
+		err = w.appendEncoded(empty)
+	}
+	return err
+}
+
+func (w *segmentWriter) appendEncoded(b []byte) error {
+	h, err := batch.ParseHeader(b)
+	if err != nil {
+		return err
+	}
+	return w.append(&h, b)
+}
+
+// abortOpen ends the open transactions. The coordinators of a stale log are newer than the log and
+// may never send a marker, which would block read_committed consumers.
 func (w *segmentWriter) abortOpen() error {
 	for _, id := range slices.Sorted(maps.Keys(w.open)) {
 		options := batch.BuilderOptions{
-			BaseOffset: w.last.NextOffset(), LeaderEpoch: w.last.LeaderEpoch,
+			BaseOffset: w.next, LeaderEpoch: w.last.LeaderEpoch,
 			Producer: &batch.Producer{ID: id, Epoch: w.open[id], BaseSequence: batch.NoSequence},
 		}
 		b, err := batch.EncodeControl(options, w.last.MaxTimestamp, batch.Control{Type: batch.ControlAbort, EndTxn: &batch.EndTxnMarker{}})
-		if err != nil {
-			return err
-		}
-		h, err := batch.ParseHeader(b)
 		if err == nil {
-			err = w.append(&h, b)
+			err = w.appendEncoded(b)
 		}
 		if err != nil {
 			return err

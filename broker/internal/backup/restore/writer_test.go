@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/internal/backup/archive"
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/metaimage"
@@ -28,7 +29,7 @@ func restoreOne(t *testing.T, fsys vfs.FS, stale bool) []byte {
 	source := &archive.Archive{Store: &simstore.Client{Bucket: &simstore.Bucket{}}, Clock: sysclock.New(), Cluster: "c"}
 	e := catalog.Extent{Ref: catalog.NewRef(catalog.Object{Sequence: 1}, 0, raw), From: 5, To: 6}
 	d := &download{Config: Config{Source: source, Image: metaimage.New("c"), FS: fsys, LogDirs: []string{"data"}, Log: func(string) seglog.Config { return seglog.DefaultConfig() }}}
-	parts := []partition{{Log: catalog.Log{Start: 5, End: 6, Stale: stale, Extents: []catalog.Extent{e}}, topic: "t", dir: "data"}}
+	parts := []partition{{Partition: Partition{Log: catalog.Log{Start: 5, End: 6, Stale: stale, Extents: []catalog.Extent{e}}, Topic: "t"}, dir: "data"}}
 	err = errors.Join(err, buildErr, fsys.MkdirAll("data"), fsys.SyncDir("."),
 		source.Put(t.Context(), e.Name("c"), raw), d.partition(t.Context(), &parts[0]), d.finishDir("data", parts))
 	if err != nil {
@@ -78,4 +79,45 @@ func TestOpenTransactionOfAStaleLogIsAborted(t *testing.T) {
 	if marker, err := seglog.ReadBatch(&h, b); marker.Marker != seglog.MarkerAbort || h.BaseOffset != 6 || h.ProducerID != 7 || h.ProducerEpoch != 2 {
 		t.Errorf("the log ends with %+v: %v", marker, err)
 	}
+}
+
+// Two transactions are open before a lost piece with one offset. Their markers displace a record.
+func TestLostPieceAbortsAllOpenTransactions(t *testing.T) {
+	source := &archive.Archive{Store: &simstore.Client{Bucket: &simstore.Bucket{}}, Clock: sysclock.New(), Cluster: "c"}
+	p := partition{Partition: Partition{Log: catalog.Log{Start: 5, End: 10}, Topic: "t"}, dir: "data"}
+	for offset := int64(5); offset < 10; offset++ {
+		b := batch.NewBuilder(batch.BuilderOptions{BaseOffset: offset, Producer: &batch.Producer{ID: offset}, Transactional: offset < 7})
+		err := b.Append(batch.NewRecord{Value: []byte("v")})
+		raw, buildErr := b.Build(nil)
+		e := catalog.Extent{Ref: catalog.NewRef(catalog.Object{Sequence: offset}, 0, raw), From: offset, To: offset + 1}
+		p.Extents = append(p.Extents, e)
+		if offset != 7 {
+			err = errors.Join(err, source.Put(t.Context(), e.Name("c"), raw))
+		}
+		if err != nil || buildErr != nil {
+			t.Fatal(err, buildErr)
+		}
+	}
+	disk, omitted := memfs.New(), &omissions{}
+	d := &download{Config: Config{Source: source, FS: disk, Events: omitted, AllowPartial: true, Log: func(string) seglog.Config { return seglog.DefaultConfig() }}}
+	err := d.writeLog(t.Context(), &p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for rest, _ := vfs.ReadFile(disk, segment, 1<<20); len(rest) > 0 && err == nil; {
+		var h batch.Header
+		h, _, rest, err = batch.Next(rest)
+		got = append(got, fmt.Sprint(h.BaseOffset, h.ProducerID, h.IsControl()))
+	}
+	if fmt.Sprint(got, *omitted) != "[5 5 false 6 6 false 7 5 true 8 6 true 9 9 false] [7 8 [5 6] 8 9 []]" {
+		t.Errorf("batches %q, omissions %q: %v", got, *omitted, err)
+	}
+}
+
+type omissions []string
+
+func (o *omissions) Emit(e event.Event) {
+	x := e.(ObjectOmitted)
+	*o = append(*o, fmt.Sprint(x.Piece.From, x.Piece.To, x.Aborted))
 }

@@ -43,6 +43,18 @@ func printStatus(a *clikit.App, s *backupapi.Status) {
 	if s.Enabled {
 		a.Printlnf("broker %d takes a backup every %s", s.Coordinator, age(s.IntervalMs))
 	}
+	if len(s.EnabledBy) > 0 {
+		a.Printlnf("restore points are kept for %s; the brokers %v have enabled backups", age(s.RetentionMs), s.EnabledBy)
+	}
+	switch {
+	case s.VerifyError != "":
+		a.Printlnf("a verification failed: %s", clikit.Printable(s.VerifyError))
+	case s.VerifiedMs > 0:
+		a.Printlnf("the last verification succeeded %s ago", age(time.Now().UnixMilli()-s.VerifiedMs))
+	}
+	if s.Newest != nil && s.Newest.Damaged {
+		a.Printlnf("the newest backup (%s) is damaged; 'moldau backup verify' lists the lost offsets", s.Newest.Time())
+	}
 	if s.UploadedBytes > 0 {
 		a.Printlnf("the backup in progress has uploaded %s", clikit.FormatSize(s.UploadedBytes))
 	}
@@ -122,11 +134,11 @@ func nowCommand(a *clikit.App) *cobra.Command {
 	c := &cobra.Command{
 		Use: "now", Short: "Take a backup and wait until it is stored", Args: cobra.NoArgs,
 		Long: `Take a backup and wait until it is stored. It contains everything that was acknowledged
-before the command started. The command fails if the backup is partial.
+before the command started. The command fails if the backup is partial or damaged.
 
 --timeout limits each request, and not the backup.`,
 	}
-	c.Flags().BoolVar(&full, "full", false, "upload all logs again, for example after 'moldau backup verify' has found damage")
+	c.Flags().BoolVar(&full, "full", false, "upload all logs again, instead of only their new records")
 	c.RunE = func(*cobra.Command, []string) error {
 		return withProgress(a, func(ctx context.Context, client *admin.Client, report func(string)) error {
 			s, err := client.BackUpNow(ctx, full, func(s backupapi.Status) {
@@ -136,6 +148,9 @@ before the command started. The command fails if the backup is partial.
 				a.Printlnf("stored a %s backup at %s", s.Newest.Kind(), s.Newest.Time())
 				return nil
 			})
+			if err == nil && s.Newest.Damaged {
+				return errors.New("the backup needs an object that is missing or corrupt: 'moldau backup verify' lists the lost offsets")
+			}
 			if err == nil && s.Newest.Partial {
 				return fmt.Errorf("the backup has an older state of %s: 'moldau backup status' shows the cause", strings.Join(s.Missing, ", "))
 			}
@@ -150,7 +165,11 @@ func verifyCommand(a *clikit.App) *cobra.Command {
 	c := &cobra.Command{
 		Use: "verify", Short: "Check that a restore point can be restored", Args: cobra.NoArgs,
 		Long: `Check that a restore point can be restored. A broker downloads everything that a restore
-would, including tiered data, and verifies all checksums and offsets.
+would, including tiered data, and verifies all checksums and offsets. It decrypts the backup
+with the master key and the key ring in the store.
+
+If objects are missing or corrupt, the cluster lists the restore points that need them as
+damaged, and uploads the affected local logs again.
 
 --timeout limits each request, and not the verification.`,
 		Example: "  moldau backup verify\n  moldau backup verify --at -1h",
@@ -174,7 +193,7 @@ would, including tiered data, and verifies all checksums and offsets.
 				report("verified " + clikit.FormatSize(v.Bytes) + " of " + clikit.FormatSize(v.TotalBytes))
 			})
 			if err = a.Print(v, err, func() error { printVerification(a, &v); return nil }); err == nil && len(v.Problems) > 0 {
-				return errors.New("the backup is damaged: take a new one with 'moldau backup now --full'; that cannot replace the objects of tiered topics")
+				return errors.New("the backup is damaged: take a new one with 'moldau backup now'; that cannot replace the objects of tiered topics")
 			}
 			return err
 		})

@@ -23,7 +23,7 @@ func (r *restoreFlags) add(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVar(&r.url, "restore", "", "build a new cluster from the backup in this object store, which was the old cluster's moldau.store.url")
 	f.StringVar(&r.at, "at", "", "restore the newest restore point up to this time: a date, Unix milliseconds, or a duration such as -1h")
-	f.BoolVar(&r.AllowPartial, "allow-partial", false, "restore the restore point even if it has an older state of some partitions")
+	f.BoolVar(&r.AllowPartial, "allow-partial", false, "restore the restore point even if it has an older state of some partitions, and omit the records whose objects are damaged")
 	f.Int32SliceVar(&r.Brokers, "restore-brokers", nil, "IDs of the brokers that receive the restored partitions (default: the voters)")
 	f.StringVar(&r.Cluster, "source-cluster", "", "ID of the cluster to restore, if the store has the backups of several")
 }

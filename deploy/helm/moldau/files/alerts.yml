@@ -33,7 +33,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} has an offline log directory"
-          description: "A write or fsync failed on the disk, and the node does not retry such failures. The replicas in the log directory are offline, and other nodes take over as leaders. Check the disk. Replace it or remove the directory from log.dirs, then restart the node. The node replicates the missing data from the leaders."
+          description: "A write or fsync failed on the disk, and the node does not retry such failures. The replicas in the log directory are offline, and other nodes take over as leaders. Check the disk, and restart the node if the disk works again. Otherwise replace the disk or remove the directory from log.dirs. The node then replicates the missing data from the leaders. Keep the old disk until every partition has a leader."
       - alert: MoldauCopiesOutOfSync
         expr: sum by (instance) (kafka_server_replicamanager_underreplicatedpartitions) > 0
         for: 5m
@@ -122,6 +122,14 @@ groups:
         annotations:
           summary: "The newest whole backup is {{ $value | humanizeDuration }} old"
           description: "A whole backup is more than five minutes overdue. A restore would lose everything that was written since the last one. Run `moldau backup status`, which shows the cause. Start the offline brokers, or restore the access to the object store."
+      - alert: MoldauBackupVerificationFailed
+        expr: max(moldau_backup_verification_failed) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A backup failed its verification"
+          description: "A restore point needs an object that is missing or corrupt, or the broker could not read it with the store and the master key. Run `moldau backup status`, which shows the cause. Find out what changes the store, for example a lifecycle rule. Then run `moldau backup now` and `moldau backup verify`."
       - alert: MoldauRetentionPaused
         expr: max(moldau_retention_paused) > 0
         for: 15m

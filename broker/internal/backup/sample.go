@@ -1,0 +1,65 @@
+package backup
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/moldau/moldau/broker/internal/backup/catalog"
+	"github.com/moldau/moldau/broker/internal/backup/restore"
+	"github.com/moldau/moldau/broker/internal/tier/format"
+	"github.com/moldau/moldau/disk/object"
+)
+
+// sampledTieredMax is the number of tiered partitions in a sample, in addition to those with known
+// damage. Each costs a listing and the reads of its manifest.
+const sampledTieredMax = 100
+
+// sample selects the pieces that a regular verification reads: those that were damaged before,
+// those that a listing does not show, and random others up to a budget. It needs no stored
+// position, so all pieces are equally likely after any restart.
+type sample struct {
+	s      *Service
+	budget int64
+
+	known damage
+	sizes map[string]int64 // of the listed objects
+	total int64            // the size of the candidates
+	spent atomic.Int64
+}
+
+// prepare lists the objects. It removes the roots of the tiered partitions that are not sampled.
+func (x *sample) prepare(ctx context.Context, parts []restore.Partition, known damage) error {
+	a := x.s.archive
+	x.known, x.sizes = known, map[string]int64{}
+	prefixes := []string{catalog.DataPrefix(a.Cluster)}
+	first := int(x.s.newID() % uint64(max(len(parts), 1)))
+	for i := range parts {
+		p := &parts[(first+i)%len(parts)]
+		if len(prefixes) > sampledTieredMax && !known.hasTiered(p.ID) {
+			p.Root = nil
+		}
+		if p.Root != nil {
+			prefixes = append(prefixes, format.Prefix(a.Cluster, p.ID))
+		}
+		x.total += p.Bytes()
+	}
+	for _, prefix := range prefixes {
+		objects, err := object.ListAll(ctx, a.Retrying(), prefix)
+		if err != nil {
+			return err
+		}
+		for _, o := range objects {
+			x.sizes[o.Name] = o.Size
+		}
+	}
+	return nil
+}
+
+// includes reports whether a piece must be read. A listing may be stale, so only a read proves a loss.
+func (x *sample) includes(p restore.Piece) bool {
+	if x.sizes[p.Object] < p.Position+p.Size || x.known.has(p) || x.total <= x.budget {
+		return true
+	}
+	drawn := int64(x.s.newID()%uint64(x.total)) < x.budget
+	return drawn && x.spent.Add(p.Size)-p.Size < x.budget
+}
