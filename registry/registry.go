@@ -47,6 +47,7 @@ func transactionalID(group, topic string) string { return "moldau-registry-" + g
 func settings() []service.Setting {
 	rows := []service.Setting{
 		{Name: "kafkastore.topic", Default: "_schemas", Doc: "Topic that stores the schemas."},
+		{Name: "kafkastore.topic.replication.factor", Kind: service.Number, Default: "3", Doc: "Replication factor of the schemas topic. If the cluster has fewer brokers, the topic gains replicas as brokers join."},
 		{Name: "kafkastore.timeout.ms", Kind: service.Millis, Default: "10000", Doc: "Timeout for a write to the schemas topic."},
 		{Name: "kafkastore.init.timeout.ms", Kind: service.Millis, Default: "60000", Doc: "How long to wait for the cluster at startup."},
 		{Name: "schema.registry.group.id", Default: "schema-registry", Doc: "Group in which the instances elect their leader."},
@@ -66,7 +67,7 @@ func settings() []service.Setting {
 		{Name: "inter.instance.listener.name", Doc: "Name of the listener that other instances use."},
 	}
 	for _, name := range []string{
-		"debug", "response.mediatype.default", "response.mediatype.preferred", "kafkastore.topic.replication.factor", "kafkastore.write.max.retries",
+		"debug", "response.mediatype.default", "response.mediatype.preferred", "kafkastore.write.max.retries",
 		"kafkagroup.rebalance.timeout.ms", "schema.cache.size", "schema.cache.expiry.secs", "schema.canonicalize.on.consume", "compression.enable",
 		"shutdown.graceful.ms", "request.logger.name",
 	} {

@@ -40,7 +40,7 @@ const (
 type Config struct {
 	Topic      string
 	Partitions int32
-	Replicas   int16 // 0 means three, or the number of brokers if there are fewer
+	Replicas   int16 // 0 means one replica per broker up to three, including brokers that join later
 	Client     func(opts ...kgo.Opt) (*kgo.Client, error)
 	// CloseClient closes a client that Client created. Only Claim needs it.
 	CloseClient func(*kgo.Client)

@@ -14,8 +14,6 @@ import (
 )
 
 const (
-	// replicasMax is the default replication factor if the cluster has enough brokers.
-	replicasMax = 3
 	// createAttemptsMax limits how often Prepare looks for a topic that another process has just created.
 	createAttemptsMax = 100
 
@@ -80,7 +78,7 @@ func (r *Reader) Prepare(ctx context.Context) (Info, error) {
 
 func (r *Reader) create(ctx context.Context, partitions int32, brokers int) error {
 	return topicadmin.Create(ctx, r.client, topicadmin.Spec{
-		Name: r.cfg.Topic, Partitions: partitions, Replicas: cmp.Or(r.cfg.Replicas, int16(min(brokers, replicasMax))),
+		Name: r.cfg.Topic, Partitions: partitions, Replicas: cmp.Or(r.cfg.Replicas, int16(min(brokers, r.cfg.ReplicasMax))),
 		Configs: map[string]string{cleanupPolicy: compact},
 	})
 }

@@ -1,6 +1,7 @@
 package statetopic
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/kafkaclient/replication"
 )
 
 // retryBackoff is the delay before a failed request is retried.
@@ -28,8 +30,11 @@ type Config struct {
 	// topic that has more.
 	Partitions int32
 	// Replicas is the replication factor with which Prepare creates the topic. Zero
-	// means three, or the number of brokers if there are fewer.
+	// means ReplicasMax, or the number of brokers if there are fewer; Run then raises
+	// the replication factor as brokers join.
 	Replicas int16
+	// ReplicasMax applies if Replicas is zero. Its default is three.
+	ReplicasMax int
 
 	// NewClient creates a Kafka client with the given options. The caller closes the client.
 	NewClient func(opts ...kgo.Opt) (*kgo.Client, error)
@@ -69,6 +74,7 @@ type position struct {
 
 // New returns a Reader. It does not wait for the cluster.
 func New(cfg Config) (*Reader, error) {
+	cfg.ReplicasMax = cmp.Or(cfg.ReplicasMax, replication.DefaultFactor)
 	start := kgo.NewOffset().AtStart()
 	consume := kgo.ConsumeTopics(cfg.Topic)
 	if cfg.Partitions == 0 {
@@ -91,6 +97,11 @@ func New(cfg Config) (*Reader, error) {
 // errors, except that it fails if the topic was truncated or recreated; see
 // [Config.ResumeAfterTruncation].
 func (r *Reader) Run(ctx context.Context) (fatal error) {
+	if r.cfg.Replicas == 0 {
+		defer replication.Start(ctx, replication.Config{
+			Client: r.client, Clock: r.cfg.Clock, Logger: r.cfg.Logger, Topics: []string{r.cfg.Topic}, Factor: r.cfg.ReplicasMax,
+		})()
+	}
 	for ctx.Err() == nil && fatal == nil {
 		fetches := r.client.PollFetches(ctx)
 		fetches.EachPartition(r.read)

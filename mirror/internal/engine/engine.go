@@ -16,7 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/kafkaclient/membership"
+	"github.com/moldau/moldau/internal/kafkaclient/replication"
 	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/mirror/internal/copier"
 	"github.com/moldau/moldau/mirror/internal/follow"
 	"github.com/moldau/moldau/mirror/internal/setting"
@@ -109,6 +111,9 @@ func (e *Engine) Run(ctx context.Context) error {
 	if err := e.prepare(ctx); err != nil {
 		return err
 	}
+	defer replication.Start(ctx, replication.Config{
+		Client: e.admin.Target.Client, Clock: e.host.Clock, Logger: e.host.Logger, Topics: []string{mirrorinfo.Topic},
+	})()
 	var all sync.WaitGroup
 	all.Go(func() { e.member.Run(ctx) })
 	all.Go(func() { e.follow(ctx) })

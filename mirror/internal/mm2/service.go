@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/kafkaclient/replication"
 	"github.com/moldau/moldau/mirror/internal/mm2/config"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 	"github.com/moldau/moldau/mirror/internal/mm2/state"
@@ -67,6 +68,14 @@ func run(ctx context.Context, h *service.Host, c *config.Config) error {
 	var all sync.WaitGroup
 	defer all.Wait()
 	defer cancel()
+	for _, one := range c.Clusters {
+		topics := c.DefaultedTopics(one.Alias)
+		if len(topics) > 0 {
+			defer replication.Start(ctx, replication.Config{
+				Client: clusters[one.Alias].control.Client, Clock: h.Clock, Logger: h.Logger.With("cluster", one.Alias), Topics: topics,
+			})()
+		}
+	}
 	var flows collector
 	for _, one := range c.Flows {
 		f := newFlow(h, c, one, clusters[one.Source], clusters[one.Target])

@@ -107,7 +107,10 @@ func (l *Log) Prepare(ctx context.Context, replicas int16) (clusterID string, er
 		return "", fmt.Errorf("cannot create the command topic %s: %w", l.topic, err)
 	}
 	if l.reader == nil { // a consumer that starts before its topic exists finds the topic late
-		if l.reader, err = statetopic.New(statetopic.Config{Topic: l.topic, NewClient: l.host.Client, Clock: l.host.Clock, Logger: l.host.Logger, Apply: l.read}); err != nil {
+		l.reader, err = statetopic.New(statetopic.Config{
+			Topic: l.topic, Replicas: replicas, NewClient: l.host.Client, Clock: l.host.Clock, Logger: l.host.Logger, Apply: l.read,
+		})
+		if err != nil {
 			return "", err
 		}
 	}

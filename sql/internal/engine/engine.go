@@ -19,7 +19,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -60,7 +59,6 @@ type Engine struct {
 	life      context.Context
 	stop      context.CancelCauseFunc
 	clusterID string
-	replicas  int16
 	stateDir  string // "" keeps all state in memory
 
 	state    atomic.Pointer[state]
@@ -139,6 +137,7 @@ func (e *Engine) Run(ctx context.Context, serve func(context.Context) error) err
 	defer e.stop(nil)
 	err := e.persist(e.prepare)
 	if err == nil {
+		defer e.raiseReplicas()()
 		e.workers.Go(func() { e.stop(e.log.Run(e.life)) })
 		err = e.persist(e.log.CatchUp)
 	}
@@ -177,14 +176,11 @@ func (e *Engine) persist(step func(context.Context) error) error {
 }
 
 func (e *Engine) prepare(ctx context.Context) error {
-	cluster, err := kadm.NewClient(e.client).BrokerMetadata(ctx)
+	replicas, err := e.replicas(ctx)
 	if err != nil {
-		return fmt.Errorf("cannot reach the cluster: %w", err)
+		return err
 	}
-	if e.replicas = int16(e.settings.Number(setting.Replicas)); e.replicas <= 0 {
-		e.replicas = int16(min(3, max(1, len(cluster.Brokers))))
-	}
-	if e.clusterID, err = e.log.Prepare(ctx, e.replicas); err != nil {
+	if e.clusterID, err = e.log.Prepare(ctx, replicas); err != nil {
 		return err
 	}
 	e.stateDir = e.findStateDir()

@@ -57,7 +57,11 @@ func (l *processingLog) start(ctx context.Context) error {
 	if !declare && !e.settings.Truth(setting.LogTopicCreate) {
 		return nil
 	}
-	if err := e.createTopic(ctx, plan.TopicSpec{Name: l.topic, Partitions: 1, Replicas: e.replicas}); err != nil {
+	replicas, err := e.replicas(ctx)
+	if err != nil {
+		return err
+	}
+	if err := e.createTopic(ctx, plan.TopicSpec{Name: l.topic, Partitions: 1, Replicas: replicas}); err != nil {
 		return err
 	}
 	if declare && e.state.Load().next == 0 {

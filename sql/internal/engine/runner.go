@@ -154,7 +154,11 @@ func (r *runner) runOnce(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	app, err := streams.NewApp(topology.Topology, r.config(topology))
+	replicas, err := r.e.replicas(ctx)
+	if err != nil {
+		return err
+	}
+	app, err := streams.NewApp(topology.Topology, r.config(topology, replicas))
 	if err != nil {
 		return err
 	}
@@ -167,10 +171,10 @@ func (r *runner) runOnce(ctx context.Context) (err error) {
 	return app.Run(ctx)
 }
 
-func (r *runner) config(t *exec.Topology) streams.Config {
+func (r *runner) config(t *exec.Topology, replicas int16) streams.Config {
 	e := r.e
 	cfg := streams.Config{
-		Brokers: e.host.Brokers, Client: append(e.host.ClientOptions(), kgo.FetchMaxBytes(fetchBytesMax)), Advertise: e.url, Replication: e.replicas,
+		Brokers: e.host.Brokers, Client: append(e.host.ClientOptions(), kgo.FetchMaxBytes(fetchBytesMax)), Advertise: e.url, Replication: replicas,
 		AtLeastOnce: strings.EqualFold(r.settings[setting.Guarantee], "at_least_once"), CommitEvery: r.settings.Millis(setting.CommitEvery),
 		Standbys: int(r.settings.Number(setting.Standbys)), IdleEvery: idleEvery, OnFailure: t.OnFailure, DeadLetters: t.DeadLetters,
 		Logger: slog.New(queryLog{e.host.Logger.With("query", r.id).Handler(), r}),

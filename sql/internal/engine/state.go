@@ -168,6 +168,9 @@ func (s *state) after(cmd command.Command, prefix string) (*state, error) {
 	return next, nil
 }
 
+// queryInfix follows the service's prefix in an application ID.
+const queryInfix = "query_"
+
 // applicationID returns the Streams application ID of a query. It ends with the number of the command
 // that started the query, so that no two queries ever share offsets or state. It has no hyphen after
 // the prefix, because a hyphen separates it from the rest of an internal topic's name.
@@ -179,7 +182,7 @@ func applicationID(prefix, queryID string, number int64) string {
 		}
 		return '_'
 	}, strings.TrimSuffix(queryID, suffix))
-	return prefix + "query_" + id[:min(len(id), queryIDLenMax)] + suffix
+	return prefix + queryInfix + id[:min(len(id), queryIDLenMax)] + suffix
 }
 
 // apply publishes the state after a command. Only the reader of the command topic calls it.

@@ -107,7 +107,7 @@ var serverSettings = sync.OnceValue(func() []service.Setting {
 		{Name: ServiceID, Default: "default_", Doc: "Name of the group of servers that share streams, tables and queries."},
 		{Name: Advertised, Doc: "URL at which the other servers reach this server. The default is the first listener."},
 		{Name: PostgresListener, Doc: "Address for PostgreSQL clients, as host:port, or none. The default is 127.0.0.1:5433, or a free port if that one is in use. It has the authentication and the TLS settings of the HTTP listeners."},
-		{Name: Replicas, Kind: service.Number, Default: "0", Doc: "Replication factor of the command topic, changelogs and repartition topics. 0 means three, or the number of brokers if there are fewer."},
+		{Name: Replicas, Kind: service.Number, Default: "0", Doc: "Replication factor of the command topic, changelogs and repartition topics. 0 means one replica per broker up to three, including brokers that join later."},
 		{Name: StateDir, Doc: "Directory for state stores that are too large for memory. The default is moldau/sql in the user's cache directory."},
 		{Name: Compression, Default: "snappy", OneOf: []string{"none", "gzip", "snappy", "lz4", "zstd"}, Doc: "Compression of the records that persistent queries write: none, gzip, snappy, lz4 or zstd."},
 		{Name: StoreKind, Default: "rocksDB", OneOf: []string{"rocksDB", "in_memory"}, Doc: "With in_memory, state stores never move to disk."},

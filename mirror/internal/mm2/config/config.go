@@ -5,11 +5,13 @@ package config
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 )
 
 // BandwidthMin is the lowest bandwidth limit, in bytes per second. At this rate a batch of 1 MiB
@@ -53,6 +55,26 @@ type Replicas struct {
 	Count int16 // -1 selects the broker's default
 	// Given is false for a default value, which is lowered to the number of brokers.
 	Given bool
+}
+
+// DefaultedTopics returns the internal topics in a cluster whose replication factor is not configured.
+func (c *Config) DefaultedTopics(alias string) []string {
+	given := map[string]bool{}
+	add := func(target string, replicas Replicas, topics ...string) {
+		for _, topic := range topics {
+			if target == alias {
+				given[topic] = given[topic] || replicas.Given
+			}
+		}
+	}
+	for _, f := range c.Flows {
+		add(f.Target, f.OffsetsReplicas, f.OffsetsTopic, f.RunsTopic(), mirrorinfo.Topic)
+		add(f.Target, f.CheckpointReplicas, f.Policy.Checkpoints(f.Source))
+	}
+	for _, beat := range c.Heartbeats {
+		add(beat.Target, beat.Replicas, HeartbeatsTopic)
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(given)), func(topic string) bool { return given[topic] })
 }
 
 // Flow describes the copying from one cluster to another. A zero interval disables its activity.

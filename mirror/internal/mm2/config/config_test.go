@@ -134,3 +134,12 @@ func TestTopicNames(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultedTopics(t *testing.T) {
+	c := mustParse(t, base+"checkpoints.topic.replication.factor=1\n")
+	const want = "_moldau-mirror heartbeats mm2-offset-runs.A.internal mm2-offsets.A.internal"
+	got := strings.Join(c.DefaultedTopics("B"), " ")
+	if got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
