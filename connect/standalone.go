@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -59,10 +60,12 @@ func (s *Standalone) run(ctx context.Context, h *service.Host) error {
 	if _, err := distributed.Reach(ctx, h, client); err != nil {
 		return err
 	}
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
 	offsets := worker.NewOffsets()
 	offsetLog, err := journal.Open(ctx, journal.Config{
 		Topic: set.Text("offset.storage.topic"), Partitions: int32(set.Number("offset.storage.partitions")), Replicas: int16(set.Number("offset.storage.replication.factor")),
-		Client: h.Client, Clock: h.Clock, Logger: h.Logger, Take: offsets.Take,
+		Client: h.Client, Clock: h.Clock, Logger: h.Logger, Replaced: fail, Take: offsets.Take,
 	})
 	if err != nil {
 		return err
@@ -103,7 +106,7 @@ func (s *Standalone) run(ctx context.Context, h *service.Host) error {
 	defer stop()
 	all.Go(func() { offsetLog.Run(reading) })
 	if err := s.start(ctx, h, w); err != nil {
-		return err
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	defer w.StopAll()
 	h.Ready()
@@ -122,7 +125,7 @@ func (s *Standalone) run(ctx context.Context, h *service.Host) error {
 			s.Progress(counts)
 		}
 		if !running {
-			return nil
+			return context.Cause(ctx)
 		}
 		if s.Idle > 0 && h.Clock.Mono().Sub(clock.Mono(last.Load())) > s.Idle {
 			if err := s.idleResult(ctx, h, w, down); err != nil {

@@ -125,29 +125,19 @@ func run(ctx context.Context, h *service.Host) error {
 		host: h, journal: journal, transactional: transactionalID(group, journal.topic), timeout: set.Millis("kafkastore.timeout.ms"),
 		changed: make(chan struct{}),
 	}}
-	ctx, stop := context.WithCancel(ctx)
+	ctx, stop := context.WithCancelCause(ctx)
 	var all sync.WaitGroup
 	defer all.Wait()
-	defer stop()
-	var failed error
-	all.Go(func() {
-		if failed = journal.reader.Run(ctx); failed != nil {
-			stop()
-		}
-	})
+	defer stop(nil)
+	all.Go(func() { stop(journal.reader.Run(ctx)) })
 	if err := r.load(ctx); err != nil {
-		stop()
-		all.Wait()
-		return cmp.Or(failed, err)
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	h.Ready() // reads are served now; writes wait for the first election
 	if err := r.join(ctx, &all, group); err != nil {
 		return err
 	}
-	err = h.Serve(ctx, api.New(api.Config{Store: state, Core: r, HTTP: h.Peers(), Logger: h.Logger, ClusterID: clusterID, GroupID: group, Subjects: r}))
-	stop()
-	all.Wait()
-	return cmp.Or(failed, err)
+	return h.Serve(ctx, api.New(api.Config{Store: state, Core: r, HTTP: h.Peers(), Logger: h.Logger, ClusterID: clusterID, GroupID: group, Subjects: r}))
 }
 
 // prepareTopic connects to the cluster and prepares the topic. It retries until limit has passed.

@@ -42,7 +42,7 @@ func TestACLCache(t *testing.T) {
 		t.Fatal(err)
 	}
 	clock := manual.New()
-	h := &Host{Life: t.Context(), Clock: clock, Dial: new(net.Dialer).DialContext, Logger: slog.New(slog.DiscardHandler), Brokers: cluster.ListenAddrs(), Settings: settings, def: &def}
+	h := &Host{Life: t.Context(), Clock: clock, Dial: new(net.Dialer).DialContext, Logger: slog.New(slog.DiscardHandler), Brokers: cluster.ListenAddrs(), Settings: settings, def: &def, clients: &clients{}}
 	book, err := newACLCache(h)
 	if err != nil {
 		t.Fatal(err)

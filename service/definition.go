@@ -58,7 +58,7 @@ type Definition struct {
 	// an authorizer. It is nil if the service needs none.
 	Rights func(*Settings) []acl.Rule
 	// Run runs the service. It returns nil after ctx is canceled, or an error if it cannot
-	// continue.
+	// continue. It is called again, with a new Host, if a state topic was replaced.
 	Run func(ctx context.Context, h *Host) error
 }
 

@@ -26,7 +26,8 @@
 //  4. Assign the directory a layer in internal/lint and describe it in docs/ARCHITECTURE.md.
 //
 // Use internal/kafkaclient/membership to elect a leader and internal/kafkaclient/statetopic to read state from a compacted
-// topic.
+// topic. If the topic's reader fails, cancel the context of Serve with the error as its cause, and
+// return the error. The service is then run again, and reads the topic from its start.
 //
 // # Rules for services
 //

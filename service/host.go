@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/kafkaclient/statetopic"
 )
 
 // Host provides a running service with its settings, Kafka clients and HTTP server.
@@ -39,9 +40,9 @@ type Host struct {
 	def        *Definition
 	edges      Edges
 	httpServer *httpServer
-	clients    clients
+	clients    *clients
 	peerTLS    func() *tls.Config // for outgoing HTTP connections
-	once       sync.Once
+	once       *sync.Once         // announces the first readiness
 }
 
 // Run runs a service until ctx is canceled. The HTTP server starts immediately. Until the service
@@ -50,6 +51,7 @@ func Run(ctx context.Context, def *Definition, settings *Settings, edges Edges) 
 	h := &Host{
 		Life: edges.Life, Clock: edges.Clock, Entropy: edges.Entropy, Dial: edges.Dial, Listen: edges.Listen,
 		ReadFile: edges.ReadFile, Logger: edges.Logger, Settings: settings, def: def, edges: edges,
+		clients: &clients{}, once: new(sync.Once),
 	}
 	bootstrap, err := settings.bootstrap()
 	if err != nil {
@@ -80,8 +82,8 @@ func Run(ctx context.Context, def *Definition, settings *Settings, edges Edges) 
 		err = errors.Join(err, <-serving)
 		h.clients.close(h.Clock)
 	}()
-	err = def.Run(ctx, h)
-	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+	err = h.runService(ctx)
+	if ctx.Err() != nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.Cause(ctx))) {
 		return nil
 	}
 	if err == nil && ctx.Err() == nil {
@@ -147,14 +149,21 @@ func (h *Host) announce() {
 func (h *Host) Unready(why string) { h.httpServer.report(why) }
 
 // Serve serves requests with handler until ctx is canceled. Then it waits for the requests in
-// progress.
+// progress. If the cause of the cancellation is a replaced state topic, it first cancels them.
 func (h *Host) Serve(ctx context.Context, handler http.Handler) error {
-	h.httpServer.use(handler)
+	requests := newRevocable(handler)
+	h.httpServer.use(requests)
 	h.announce()
 	select {
 	case <-ctx.Done():
 	case <-h.httpServer.failed:
 		return errors.New("the HTTP server stopped")
+	}
+	cause := context.Cause(ctx)
+	if errors.Is(cause, statetopic.ErrReplaced) {
+		h.httpServer.suspend(cause)
+		requests.revoke(h)
+		return cause
 	}
 	h.httpServer.drain(h.Clock, h.Settings.Millis("moldau.http.stop.ms"))
 	return nil

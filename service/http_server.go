@@ -163,6 +163,12 @@ func (f *httpServer) serve() error {
 
 func (f *httpServer) use(handler http.Handler) { f.handler.Store(&handler) }
 
+// suspend rejects requests until the next call of use.
+func (f *httpServer) suspend(cause error) {
+	f.report("reloading the state: " + cause.Error())
+	f.handler.Store(nil)
+}
+
 func (f *httpServer) report(unreadyReason string) { f.unreadyReason.Store(&unreadyReason) }
 
 // state returns the reason why the service is not ready, or "" if it is ready.
@@ -248,11 +254,15 @@ func (f *httpServer) admit(w http.ResponseWriter, r *http.Request) {
 	}
 	handler := f.handler.Load()
 	if handler == nil {
-		w.Header().Set("Retry-After", "1")
-		Refuse(w, http.StatusServiceUnavailable, http.StatusServiceUnavailable, "the service is not ready: "+f.publicState())
+		refuseUnready(w, f.publicState())
 		return
 	}
 	f.callers.serve(w, r, *handler)
+}
+
+func refuseUnready(w http.ResponseWriter, reason string) {
+	w.Header().Set("Retry-After", "1")
+	Refuse(w, http.StatusServiceUnavailable, http.StatusServiceUnavailable, "the service is not ready: "+reason)
 }
 
 func probe(w http.ResponseWriter, unreadyReason string) {

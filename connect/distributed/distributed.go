@@ -152,6 +152,8 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors) err
 	if err != nil {
 		return err
 	}
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
 	offsets := worker.NewOffsets()
 	var herd *herder.Herder
 	state := herder.NewStore(func(r herder.Restart) { herd.Restart(r) })
@@ -160,7 +162,7 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors) err
 	open := func(kind string, partitions int64, take func(key, value []byte, at int64)) (*journal.Journal, error) {
 		return journal.Open(ctx, journal.Config{
 			Topic: set.Text(kind + ".storage.topic"), Partitions: int32(partitions), Replicas: int16(set.Number(kind + ".storage.replication.factor")),
-			Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: logger, Take: take,
+			Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: logger, Health: h, Replaced: fail, Take: take,
 		})
 	}
 	configLog, err := open("config", 1, state.TakeConfig)
@@ -226,7 +228,7 @@ func load(ctx context.Context, h *service.Host, j *journal.Journal) error {
 	for {
 		err := j.Barrier(ctx)
 		if err == nil || ctx.Err() != nil || errors.Is(err, kerr.TopicAuthorizationFailed) {
-			return cmp.Or(ctx.Err(), err)
+			return cmp.Or(context.Cause(ctx), err)
 		}
 		h.Unready("reading " + j.Topic + ": " + err.Error())
 		h.Logger.Warn("still waiting to read the topic", "topic", j.Topic, "error", err)

@@ -36,7 +36,7 @@ const (
 	deliveryTimeout = 30 * time.Second
 )
 
-// Config configures a Journal. All fields except Replicas and CloseClient are required.
+// Config configures a Journal. All fields except Replicas, CloseClient, Health and Replaced are required.
 type Config struct {
 	Topic      string
 	Partitions int32
@@ -46,6 +46,11 @@ type Config struct {
 	CloseClient func(*kgo.Client)
 	Clock       clock.Clock
 	Logger      *slog.Logger
+	// Health is unready while the topic does not exist.
+	Health statetopic.Health
+	// Replaced, if set, is called when Run stops because the topic was recreated or truncated. The state
+	// that Take has built is then wrong, and the caller must discard it and the Journal.
+	Replaced func(error)
 	// Take receives each record and its offset, one record at a time. A nil value is a tombstone.
 	Take func(key, value []byte, at int64)
 }
@@ -68,7 +73,7 @@ func Open(ctx context.Context, c Config) (*Journal, error) {
 	keys := &keyTracker{take: c.Take, partitions: map[int32]*partitionKeys{}}
 	var err error
 	j.reader, err = statetopic.New(statetopic.Config{
-		Topic: c.Topic, Partitions: c.Partitions, Replicas: c.Replicas, Clock: c.Clock, Logger: c.Logger, ResumeAfterTruncation: true,
+		Topic: c.Topic, Partitions: c.Partitions, Replicas: c.Replicas, Clock: c.Clock, Logger: c.Logger, Health: c.Health,
 		NewClient: func(opts ...kgo.Opt) (_ *kgo.Client, err error) {
 			j.client, err = c.Client(append(producerOpts(), opts...)...)
 			return j.client, err
@@ -127,9 +132,12 @@ func (j *Journal) release() {
 	}
 }
 
-// Run reads the topic until ctx is canceled.
+// Run reads the topic until ctx is canceled or the topic is replaced.
 func (j *Journal) Run(ctx context.Context) {
-	_ = j.reader.Run(ctx) // cannot fail with ResumeAfterTruncation
+	err := j.reader.Run(ctx)
+	if err != nil && j.Replaced != nil {
+		j.Replaced(err)
+	}
 }
 
 // CatchUp returns nil when Take has received all records that the topic currently holds,

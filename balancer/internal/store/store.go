@@ -78,7 +78,7 @@ func New(h *service.Host, topic string) (s *Store, err error) {
 	if s.producer, err = h.Client(kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0)); err != nil {
 		return nil, err
 	}
-	s.reader, err = statetopic.New(statetopic.Config{Topic: topic, NewClient: h.Client, Clock: h.Clock, Logger: h.Logger, Apply: s.apply})
+	s.reader, err = statetopic.New(statetopic.Config{Topic: topic, NewClient: h.Client, Clock: h.Clock, Logger: h.Logger, Health: h, Apply: s.apply})
 	return s, err
 }
 

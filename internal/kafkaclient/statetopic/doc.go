@@ -19,4 +19,7 @@
 // Compaction can overtake a reader that falls behind for longer than
 // delete.retention.ms. It removes a tombstone that the reader has not seen, and the
 // reader then keeps a deleted entry. Set [Config.Rebuilder] to protect against this.
+//
+// A topic that is recreated or truncated, as in a failback, makes the state wrong.
+// The reader then fails with [ErrReplaced], and the service must start again.
 package statetopic

@@ -39,10 +39,7 @@ type Info struct {
 // If the error is [ErrCleanupPolicy], the returned Info is valid.
 func (r *Reader) Prepare(ctx context.Context) (Info, error) {
 	for attempt := 1; ; attempt++ {
-		req, topic := kmsg.NewPtrMetadataRequest(), kmsg.NewMetadataRequestTopic()
-		topic.Topic = kmsg.StringPtr(r.cfg.Topic)
-		req.Topics = append(req.Topics, topic)
-		meta, err := req.RequestWith(ctx, r.client)
+		meta, topic, err := r.describe(ctx)
 		if err != nil {
 			return Info{}, err
 		}
@@ -50,17 +47,17 @@ func (r *Reader) Prepare(ctx context.Context) (Info, error) {
 		if meta.ClusterID != nil {
 			info.ClusterID = *meta.ClusterID
 		}
-		if len(meta.Topics) == 1 && meta.Topics[0].ErrorCode == 0 {
-			if info.Partitions = int32(len(meta.Topics[0].Partitions)); r.cfg.Partitions == 0 && info.Partitions != 1 {
+		if topic.ErrorCode == 0 {
+			if info.Partitions = int32(len(topic.Partitions)); r.cfg.Partitions == 0 && info.Partitions != 1 {
 				return Info{}, fmt.Errorf("topic %s has %d partitions: it must have exactly one", r.cfg.Topic, info.Partitions)
 			}
-			r.partitions = info.Partitions
+			r.partitions, r.id = info.Partitions, topic.TopicID
 			if err := r.ensureCompacted(ctx); err != nil {
 				return info, fmt.Errorf("%w: %w", ErrCleanupPolicy, err)
 			}
 			return info, nil
 		}
-		err = r.create(ctx, info.Partitions, len(meta.Brokers))
+		r.id, err = r.create(ctx, info.Partitions, len(meta.Brokers))
 		if err == nil {
 			r.client.ForceMetadataRefresh()
 			if info.Partitions > 0 {
@@ -76,11 +73,29 @@ func (r *Reader) Prepare(ctx context.Context) (Info, error) {
 	}
 }
 
-func (r *Reader) create(ctx context.Context, partitions int32, brokers int) error {
-	return topicadmin.Create(ctx, r.client, topicadmin.Spec{
+// describe requests the metadata of the topic, without creating the topic.
+func (r *Reader) describe(ctx context.Context) (*kmsg.MetadataResponse, *kmsg.MetadataResponseTopic, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &r.cfg.Topic}}
+	resp, err := req.RequestWith(ctx, r.client)
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(resp.Topics) != 1 {
+		return nil, nil, fmt.Errorf("the metadata omits topic %s", r.cfg.Topic)
+	}
+	return resp, &resp.Topics[0], nil
+}
+
+func (r *Reader) create(ctx context.Context, partitions int32, brokers int) (id [16]byte, err error) {
+	results, err := topicadmin.CreateAll(ctx, r.client, topicadmin.Options{}, []topicadmin.Spec{{
 		Name: r.cfg.Topic, Partitions: partitions, Replicas: cmp.Or(r.cfg.Replicas, int16(min(brokers, r.cfg.ReplicasMax))),
 		Configs: map[string]string{cleanupPolicy: compact},
-	})
+	}})
+	if err != nil {
+		return id, err
+	}
+	return results[0].ID, results[0].Err
 }
 
 // ensureCompacted sets cleanup.policy=compact on the topic. It only logs a warning

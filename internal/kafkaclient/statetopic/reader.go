@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
@@ -47,10 +45,8 @@ type Config struct {
 	Aborted func(partition int32)
 	// Rebuilder, if set, makes the reader start over when compaction may have overtaken it.
 	Rebuilder Rebuilder
-	// ResumeAfterTruncation selects what happens if the reader's position no longer
-	// exists because the topic was truncated or recreated. By default Run fails,
-	// because the state may be wrong. If it is true, Run continues at the first offset.
-	ResumeAfterTruncation bool
+	// Health, if set, is unready while the topic does not exist.
+	Health Health
 }
 
 // Reader follows a state topic. Except for Prepare and Run, its methods may be called concurrently.
@@ -58,7 +54,12 @@ type Reader struct {
 	cfg        Config
 	client     *kgo.Client
 	partitions int32           // set by Prepare
+	id         [16]byte        // set by Prepare; zero if the cluster has no topic IDs
 	passes     map[int32]*pass // used only by Run, and only with a Rebuilder
+	rejections streak          // of the topic ID; used only by Run
+
+	valid context.Context // canceled by fail, with a cause that wraps ErrReplaced
+	fail  context.CancelCauseFunc
 
 	mu        sync.Mutex
 	positions map[int32]*position
@@ -80,48 +81,46 @@ func New(cfg Config) (*Reader, error) {
 	if cfg.Partitions == 0 {
 		consume = kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{cfg.Topic: {0: start}})
 	}
-	reset := kgo.NoResetOffset()
-	if cfg.ResumeAfterTruncation {
-		reset = start
-	}
-	// Control records are kept because a transaction marker is often the last offset of a partition.
-	client, err := cfg.NewClient(consume, kgo.ConsumeStartOffset(start), kgo.ConsumeResetOffset(reset),
-		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
+	// Control records are kept because a transaction marker is often the last offset of a partition. With a
+	// reset offset, the client reports each loss of records that it has read as an ErrDataLoss.
+	client, err := cfg.NewClient(consume, kgo.ConsumeStartOffset(start), kgo.ConsumeResetOffset(start),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.KeepRetryableFetchErrors())
 	if err != nil {
 		return nil, err
 	}
-	return &Reader{cfg: cfg, client: client, passes: map[int32]*pass{}, positions: map[int32]*position{}}, nil
+	r := &Reader{cfg: cfg, client: client, passes: map[int32]*pass{}, positions: map[int32]*position{}}
+	r.valid, r.fail = context.WithCancelCause(context.Background())
+	return r, nil
 }
 
-// Run reads the topic until ctx is canceled, and then returns nil. It retries
-// errors, except that it fails if the topic was truncated or recreated; see
-// [Config.ResumeAfterTruncation].
-func (r *Reader) Run(ctx context.Context) (fatal error) {
+// Run reads the topic until ctx is canceled, and then returns nil. It retries errors,
+// and waits for a deleted topic to return. It fails only with [ErrReplaced].
+func (r *Reader) Run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(r.valid, cancel)()
 	if r.cfg.Replicas == 0 {
 		defer replication.Start(ctx, replication.Config{
 			Client: r.client, Clock: r.cfg.Clock, Logger: r.cfg.Logger, Topics: []string{r.cfg.Topic}, Factor: r.cfg.ReplicasMax,
 		})()
 	}
-	for ctx.Err() == nil && fatal == nil {
+	for ctx.Err() == nil && r.valid.Err() == nil {
 		fetches := r.client.PollFetches(ctx)
+		r.handleErrors(ctx, fetches)
 		fetches.EachPartition(r.read)
-		fetches.EachError(func(_ string, _ int32, err error) {
-			switch {
-			case ctx.Err() != nil:
-			case errors.Is(err, kerr.OffsetOutOfRange) && !r.cfg.ResumeAfterTruncation:
-				fatal = fmt.Errorf("topic %s was truncated or recreated while it was being read: %w", r.cfg.Topic, err)
-			default:
-				r.cfg.Logger.Warn("cannot read the topic", "topic", r.cfg.Topic, "error", err)
-				r.cfg.Clock.Sleep(retryBackoff, ctx.Done())
-			}
-		})
 	}
-	return fatal
+	return context.Cause(r.valid)
 }
 
 // read applies one batch of records.
 func (r *Reader) read(batch kgo.FetchTopicPartition) {
-	if len(batch.Records) == 0 {
+	if len(batch.Records) == 0 || r.valid.Err() != nil {
+		return
+	}
+	r.rejections = streak{}
+	next, _ := r.Position(batch.Partition)
+	if r.cfg.Rebuilder == nil && next > 0 && next < batch.LogStartOffset {
+		r.invalidate(fmt.Errorf("the offsets %d to %d were deleted before they were read", next, batch.LogStartOffset-1))
 		return
 	}
 	visible := true

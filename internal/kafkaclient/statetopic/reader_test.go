@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -310,14 +309,5 @@ func TestRebuildAfterMissedTombstone(t *testing.T) {
 	expect("b", 4)
 	if f.resets != 1 {
 		t.Errorf("got %d resets, want 1", f.resets)
-	}
-}
-
-func TestTruncationFailsRun(t *testing.T) {
-	f := newFixture(t, nil)
-	f.prepare()
-	f.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: topic, Err: kerr.OffsetOutOfRange, Count: -1})
-	if err := f.Run(f.ctx); !errors.Is(err, kerr.OffsetOutOfRange) {
-		t.Errorf("got %v, want OFFSET_OUT_OF_RANGE", err)
 	}
 }

@@ -46,25 +46,38 @@ func (r *Reader) Await(ctx context.Context, offsets Offsets) error {
 		for next, progress := r.Position(partition); next < offsets[partition]; next, progress = r.Position(partition) {
 			select {
 			case <-progress:
+			case <-r.valid.Done():
+				return context.Cause(r.valid)
 			case <-ctx.Done():
 				return fmt.Errorf("read %s up to offset %d: %w", r.cfg.Topic, offsets[partition], ctx.Err())
 			}
 		}
 	}
-	return nil
+	return context.Cause(r.valid)
 }
 
 // Barrier calls write and waits until the reader has applied the written records.
 // The state then includes every earlier record of the partitions that were written to.
 // It returns [ErrStalled] if the reader makes no progress for 20 seconds.
 func (r *Reader) Barrier(ctx context.Context, write WriteFunc) error {
+	if r.valid.Err() != nil {
+		return context.Cause(r.valid)
+	}
+	before := make([]int64, r.partitions)
+	for partition := range before {
+		before[partition], _ = r.Position(int32(partition))
+	}
 	written, err := write(ctx)
 	if err != nil {
 		return err
 	}
 	ends := make([]int64, r.partitions)
 	for partition := range ends {
-		ends[partition] = written[int32(partition)]
+		end := written[int32(partition)]
+		if end > 0 && end <= before[partition] {
+			r.invalidate(fmt.Errorf("a new record of partition %d has offset %d, which has already been read", partition, end-1))
+		}
+		ends[partition] = end
 	}
 	return r.reach(ctx, ends, func() error { return nil })
 }
@@ -116,8 +129,8 @@ func (r *Reader) CatchUp(ctx context.Context, barrier WriteFunc) error {
 func (r *Reader) reach(ctx context.Context, ends []int64, onStall func() error) error {
 	for stalls := 0; ; {
 		progress := r.behind(ends)
-		if progress == nil {
-			return nil
+		if progress == nil || r.valid.Err() != nil {
+			return context.Cause(r.valid)
 		}
 		if ctx.Err() != nil {
 			return fmt.Errorf("read %s: %w", r.cfg.Topic, ctx.Err())
@@ -156,13 +169,15 @@ func (r *Reader) behind(ends []int64) <-chan struct{} {
 	return nil
 }
 
-// stalled reports whether stallTimeout passes before progress is closed or ctx is canceled.
+// stalled reports whether stallTimeout passes before progress is closed, the reader fails or ctx is canceled.
 func (r *Reader) stalled(ctx context.Context, progress <-chan struct{}) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
 		select {
 		case <-progress:
+			cancel()
+		case <-r.valid.Done():
 			cancel()
 		case <-ctx.Done():
 		}

@@ -54,8 +54,18 @@ func (s *store) prepare(ctx context.Context) error {
 	return err
 }
 
-// put writes the value of a key. A nil value deletes the key.
+// put writes the value of a key. A nil value deletes the key. If the topic was deleted or recreated, put
+// fails and prepares the topic for the next call. The reports are written again anyway.
 func (s *store) put(ctx context.Context, key string, value []byte) error {
+	err := s.produce(ctx, key, value)
+	if errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) {
+		err = errors.Join(err, s.prepare(ctx))
+		s.producer.PurgeTopicsFromClient(mirrorinfo.Topic) // the client never adopts a new topic ID
+	}
+	return err
+}
+
+func (s *store) produce(ctx context.Context, key string, value []byte) error {
 	done := make(chan error, 1)
 	s.producer.Produce(ctx, &kgo.Record{Key: []byte(key), Value: value}, func(_ *kgo.Record, err error) { done <- err })
 	select {

@@ -108,7 +108,7 @@ func (l *Log) Prepare(ctx context.Context, replicas int16) (clusterID string, er
 	}
 	if l.reader == nil { // a consumer that starts before its topic exists finds the topic late
 		l.reader, err = statetopic.New(statetopic.Config{
-			Topic: l.topic, Replicas: replicas, NewClient: l.host.Client, Clock: l.host.Clock, Logger: l.host.Logger, Apply: l.read,
+			Topic: l.topic, Replicas: replicas, NewClient: l.host.Client, Clock: l.host.Clock, Logger: l.host.Logger, Health: l.host, Apply: l.read,
 		})
 		if err != nil {
 			return "", err
