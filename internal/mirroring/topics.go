@@ -157,11 +157,25 @@ func (t *Topic) Generation() (g Generation) {
 	return g
 }
 
+// Supersedes reports whether t was promoted from its namesake in source after that topic's own promotion,
+// so that t has the newer records. A nil topic supersedes nothing.
+func (t *Topic) Supersedes(from *Topic, source *Catalog) bool {
+	return t != nil && t.Source().ClusterID == source.ClusterID && t.Generation().Round > from.Generation().Round
+}
+
 // SourceOf returns a new value of mirrorapi.SourceConfig for a topic that follows from.
 func (g Generation) SourceOf(clusterID string, from *Topic, entropy clock.Entropy) string {
 	var random [4]byte
 	entropy.Read(random[:])
 	return mirrorapi.Source{ClusterID: clusterID, TopicID: from.IDText(), Generation: fmt.Sprintf("%s:%d:%x", g.Mirror, g.Round, random)}.String()
+}
+
+// ReplicasFor returns the default replication factor of a mirror topic of from in the cluster c.
+func (c *Catalog) ReplicasFor(from *Topic) int {
+	if from.Replicas < c.Brokers || c.Brokers >= 3 {
+		return max(min(from.Replicas, c.Brokers), 1)
+	}
+	return -1 // the cluster's default, because its metadata omits the brokers that are offline
 }
 
 // Creation describes a mirror topic of from. CopyConfigs sets its other properties.

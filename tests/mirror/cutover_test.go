@@ -150,3 +150,49 @@ func TestFailoverAndFailback(t *testing.T) {
 	awaitCopies(t, primary, standby, "orders")
 	must(t, same(standby.read("orders", 0), "0:a 4:b 6:c"))
 }
+
+// A topic that was deleted by mistake returns from the standby, and the standby follows it again.
+func TestDeletedTopicReturns(t *testing.T) {
+	t.Parallel()
+	primary, standby := start(t), start(t)
+	primary.create("orders", 2, "retention.ms=123456789")
+	primary.write("orders", 1, "a", "b")
+	primary.commit("billing", "orders", 1, 1)
+	runMirror(t, primary, standby)
+	awaitCopies(t, primary, standby, "orders")
+	wait.For(t, waitTimeout, func() error { return same(standby.committed("billing", "orders", 1), "1 note") })
+	deleteTopic := func() {
+		_, err := primary.DeleteTopic(t.Context(), "orders")
+		must(t, err)
+	}
+	deleteTopic()
+	save := "--save=" + t.TempDir()
+	contains(t, rejected(t, "reverse", standby, primary, save), "run 'moldau mirror failover' for it first")
+	back := runMirror(t, standby, primary, "name=back")
+	wait.For(t, waitTimeout, func() error {
+		return same(primary.status().Lag, mirrorinfo.Lag{State: mirrorinfo.Idle, Records: -1, Ms: -1})
+	})
+	contains(t, operate(t, "status", standby, primary), "idle, 1 instance, no topic is being copied")
+
+	operate(t, "failover", primary, standby)
+	primary.awaitReason("orders", mirrorinfo.Stopped, "run 'moldau mirror reverse'")
+	contains(t, operate(t, "status", standby, primary), "stopped, 1 instance, lag of 3 records") // with the promotion's marker
+	contains(t, get(t, back.URL+"/metrics"), `moldau_mirror_lag_records{mirror="back",topic="orders"} 3`)
+	primary.create("orders", 1) // as a client might
+	contains(t, rejected(t, "reverse", standby, primary, save), "the target has a newer topic with that name")
+	deleteTopic()
+	contains(t, operate(t, "reverse", standby, primary, save, "--dry-run"), "would recreate topic orders")
+	contains(t, operate(t, "reverse", standby, primary, save), "recreated topic orders", "reversed 1 topic")
+	operate(t, "promote", standby, primary)
+	stop(t, back)
+	write(t, primary.newClient(), "orders", 1, "c")
+	must(t, errors.Join(same(primary.read("orders", 1), "0:a 1:b 4:c"), same(primary.config("orders", "retention.ms"), "123456789")))
+	must(t, same(connect(t, primary.address).committed("billing", "orders", 1), "1 note"))
+
+	standby.awaitReason("orders", mirrorinfo.Stopped, "run 'moldau mirror reverse'")
+	if strings.Contains(rejected(t, "reverse", standby, primary, save), "delete") {
+		t.Error("the message suggests deleting the topic with the newest records")
+	}
+	operate(t, "reverse", primary, standby, save)
+	wait.For(t, waitTimeout, func() error { return same(standby.read("orders", 1), "0:a 1:b 4:c") })
+}

@@ -1,7 +1,7 @@
 // The Mirrors page: the mirrors that write to this cluster, with their state and lag.
 /** @import { Child } from './dom.js' */
 /** @import { Context } from './page.js' */
-/** @import { Mirror, MirrorTopic } from './types.js' */
+/** @import { Mirror, MirrorLag, MirrorTopic } from './types.js' */
 import { h } from './dom.js';
 import { count, duration, number } from './format.js';
 import { empty, link, poll, table } from './page.js';
@@ -15,6 +15,7 @@ const states = {
   unattended: { text: 'Not reporting', tag: 'bad' },
   retrying: { text: 'Retrying', tag: 'warn' },
   paused: { text: 'Paused', tag: 'warn' },
+  idle: { text: 'No topics', tag: 'warn' },
   following: { text: 'Following', tag: 'on' },
   promoted: { text: 'Promoted', tag: '' },
 };
@@ -33,13 +34,19 @@ const stateTag = (state) => h('span', { class: 'tag ' + (states[state]?.tag ?? '
 
 const lagColumns = [{ text: 'Lag (messages)', class: 'num hide-s' }, { text: 'Lag (time)', class: 'num' }];
 
+/** @param {MirrorLag} lag A lag of zero is known only while the mirror follows. */
+function lagCells({ state, lagRecords, lagMs }) {
+  const following = state === 'following';
+  return [following || lagRecords > 0 ? number(lagRecords) : '–', following || lagMs > 0 ? duration(lagMs) : '–'];
+}
+
 /** @param {Mirror[]} mirrors */
 function mirrorTable(mirrors) {
   const head = ['Mirror', 'State', { text: 'Topics', class: 'num hide-s' }, { text: 'Instances', class: 'num hide-s' }, ...lagColumns];
   return table(head, mirrors.map((m) => [
     [h('b', { class: 'wrap' }, m.name), h('div', { class: 'muted wrap' }, 'from ' + m.source)],
     [stateTag(m.state), m.problems?.length ? [' ', h('span', { class: 'tag warn' }, count(m.problems.length, 'problem'))] : null],
-    number(m.topics.length), number(m.instances.length), number(m.lagRecords), duration(m.lagMs),
+    number(m.topics.length), number(m.instances.length), ...lagCells(m),
   ]), { label: 'Mirrors' });
 }
 
@@ -48,7 +55,7 @@ function details(c, mirror) {
   const order = Object.keys(states);
   const topics = mirror.topics.toSorted((a, b) => order.indexOf(a.state) - order.indexOf(b.state) || b.lagMs - a.lagMs || b.lagRecords - a.lagRecords);
   const rows = topics.slice(0, topicsMax).map((t) => [
-    [h('a', { class: 'wrap', href: link(c, 'topics', t.topic) }, t.topic), reasons(t)], stateTag(t.state), number(t.lagRecords), duration(t.lagMs),
+    [h('a', { class: 'wrap', href: link(c, 'topics', t.topic) }, t.topic), reasons(t)], stateTag(t.state), ...lagCells(t),
   ]);
   return [
     h('h2', { class: 'section wrap' }, mirror.name),

@@ -30,13 +30,20 @@ type Operator struct {
 // ErrNoTopics reports that no topic is in a state to which an operation applies.
 var ErrNoTopics = errors.New("no mirror topic matches")
 
-// describe returns the selected topics of both clusters.
+// describe returns the selected topics of the target, and their namesakes in the source.
 func (o *Operator) describe(ctx context.Context) (source, target *mirroring.Catalog, err error) {
+	return o.describeBoth(ctx, nil)
+}
+
+// describeBoth is like describe, but returns the source's topics that match, unless match is nil.
+func (o *Operator) describeBoth(ctx context.Context, match regex.Matcher) (source, target *mirroring.Catalog, err error) {
 	if target, err = o.describeTarget(ctx); err != nil {
 		return nil, nil, err
 	}
-	inTarget := func(name string) (bool, error) { return target.Topic(name) != nil, nil }
-	if source, err = o.Source.Describe(ctx, inTarget, mirroring.Configs()...); err != nil {
+	if match == nil {
+		match = func(name string) (bool, error) { return target.Topic(name) != nil, nil }
+	}
+	if source, err = o.Source.Describe(ctx, match, mirroring.Configs()...); err != nil {
 		return nil, nil, fmt.Errorf("describe the source: %w", err)
 	}
 	if source.ClusterID == target.ClusterID {

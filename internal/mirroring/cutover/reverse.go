@@ -1,6 +1,7 @@
 package cutover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,15 +46,20 @@ type Archive interface {
 }
 
 // Reverse makes the topics of the target, which is a former source, follow the topics that were promoted
-// from them. It stores the records that only the target has in archive before it removes them. mirror
-// is the name of the mirror that will copy the topics.
+// from them. It stores the records that only the target has in archive before it removes them, and it
+// recreates the topics that the target has deleted. mirror is the name of the mirror that will copy the
+// topics.
 func (o *Operator) Reverse(ctx context.Context, mirror string, archive Archive) (result Reversal, err error) {
 	result = Reversal{Topics: []ReversedTopic{}, Clamped: []Clamp{}, Warnings: []string{}}
-	source, target, err := o.describe(ctx)
+	source, target, err := o.describeBoth(ctx, o.Topics)
 	if err != nil {
 		return result, err
 	}
 	topics, err := reversible(source, target)
+	deleted, warnings := deletedTopics(source, target)
+	if err == nil && len(topics)+len(deleted) == 0 {
+		err = fmt.Errorf("%w: %s", ErrNoTopics, cmp.Or(strings.Join(warnings, "; "), "the source has no topic that was promoted from a writable topic of the target"))
+	}
 	if err == nil && !o.DryRun {
 		err = o.freeze(ctx, topics)
 	}
@@ -81,16 +87,29 @@ func (o *Operator) Reverse(ctx context.Context, mirror string, archive Archive) 
 	if result.Clamped, result.Warnings, err = o.clamp(ctx, nil, ends); err != nil {
 		return result, err
 	}
+	result.Warnings = append(result.Warnings, warnings...)
 	for _, p := range plans {
 		if !o.DryRun {
-			generation := mirroring.Generation{Mirror: mirror, Round: p.from.Generation().Round + 1}
-			if err := o.follow(ctx, p, generation.SourceOf(source.ClusterID, p.from, o.Entropy)); err != nil {
+			if err := o.follow(ctx, p, o.reversedSource(mirror, source, p.from)); err != nil {
 				return result, err
 			}
 		}
 		result.Topics = append(result.Topics, p.ReversedTopic)
 	}
+	for _, from := range deleted {
+		if !o.DryRun {
+			if err := o.restore(ctx, mirror, source, target, from); err != nil {
+				return result, err
+			}
+		}
+		result.Topics = append(result.Topics, ReversedTopic{Topic: from.Name, Recreated: "it was deleted"})
+	}
 	return result, nil
+}
+
+// reversedSource returns the value of mirrorapi.SourceConfig for a topic that follows the promoted topic from.
+func (o *Operator) reversedSource(mirror string, source *mirroring.Catalog, from *mirroring.Topic) string {
+	return mirroring.Generation{Mirror: mirror, Round: from.Generation().Round + 1}.SourceOf(source.ClusterID, from, o.Entropy)
 }
 
 // reversible returns the target's topics from which a topic of the source was promoted.
@@ -103,14 +122,11 @@ func reversible(source, target *mirroring.Catalog) (topics []*mirroring.Topic, e
 			return nil, fmt.Errorf("describe topic %s in the source: %w", t.Name, from.Err)
 		case from.State() != mirrorapi.Promoted || from.Source().ClusterID != target.ClusterID || from.Source().TopicID != t.IDText():
 		case t.State().ReadOnly() && t.State() != mirrorapi.Reversing:
-		case t.Source().ClusterID == source.ClusterID && t.Generation().Round > from.Generation().Round:
+		case t.Supersedes(from, source):
 			return nil, fmt.Errorf("topic %s was last promoted in the target, so it has the newer records: exchange the source and the target", t.Name)
 		default:
 			topics = append(topics, t)
 		}
-	}
-	if len(topics) == 0 {
-		return nil, fmt.Errorf("%w: the source has no topic that was promoted from a writable topic of the target", ErrNoTopics)
 	}
 	return topics, nil
 }

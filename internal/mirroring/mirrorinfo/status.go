@@ -19,6 +19,8 @@ const (
 	Promoted State = "promoted"
 	// Following means that records are being copied.
 	Following State = "following"
+	// Idle means that a running mirror has no topics.
+	Idle State = "idle"
 	// Paused means that the topic is being created, promoted or reversed.
 	Paused State = "paused"
 	// Retrying means that a cluster is unavailable. Copying resumes automatically.
@@ -30,7 +32,7 @@ const (
 )
 
 func worse(a, b State) State {
-	order := []State{Promoted, Following, Paused, Retrying, Unattended, Stopped}
+	order := []State{Promoted, Following, Idle, Paused, Retrying, Unattended, Stopped}
 	if slices.Index(order, b) > slices.Index(order, a) {
 		return b
 	}
@@ -57,7 +59,8 @@ type Groups struct {
 	Exclude string `json:"groupsExclude,omitempty"`
 }
 
-// Lag is the state and the lag of a partition, or the summary of several partitions.
+// Lag is the state and the lag of a partition, or the summary of several partitions. Records and Ms
+// are -1 for a mirror without topics.
 type Lag struct {
 	State State `json:"state"`
 	// Records is the number of offsets that the source was last known to have and the target does not.
@@ -77,6 +80,8 @@ type TopicStatus struct {
 	Generation string `json:"generation,omitempty"`
 	Lag
 	Partitions []PartitionStatus `json:"partitions"`
+	// Uncopied reports that the mirror selects the source's topic, but no mirror topic follows it.
+	Uncopied bool `json:"uncopied,omitempty"`
 }
 
 // PartitionStatus describes one partition. An offset is -1 if it is unknown.
@@ -92,6 +97,11 @@ type PartitionStatus struct {
 	SourceEpoch int32 `json:"sourceEpoch"`
 }
 
+// UnknownPartition returns the status of a partition whose offsets are unknown.
+func UnknownPartition(partition int32, state State, reason string) PartitionStatus {
+	return PartitionStatus{Partition: partition, Lag: Lag{State: state}, SourceEnd: -1, TargetEnd: -1, Reason: reason, SourceEpoch: -1}
+}
+
 // Report is the value of an instance's record in Topic.
 type Report struct {
 	Name   string `json:"name"`
@@ -103,6 +113,9 @@ type Report struct {
 	Exited   bool          `json:"exited,omitempty"`
 	Problems []string      `json:"problems,omitempty"`
 	Topics   []TopicReport `json:"topics"`
+	// Uncopied lists the selected topics that no mirror topic follows. Only the leader reports them, with all
+	// partitions. They take precedence over Topics.
+	Uncopied []TopicReport `json:"uncopied,omitempty"`
 }
 
 // TopicReport is the part of a Report about one topic.
@@ -140,21 +153,34 @@ func (r *Report) running(nowMs int64) bool { return !r.Exited && nowMs-r.TimeMs 
 func merge(reports []Report, nowMs int64) Status {
 	s := Status{Name: reports[0].Name, Source: reports[0].Source, Groups: reports[0].Groups, Instances: []string{}, Topics: []TopicStatus{}}
 	index := map[string]int{}
-	for _, t := range reports[0].Topics {
-		index[t.Topic] = len(s.Topics)
-		s.Topics = append(s.Topics, TopicStatus{Topic: t.Topic, Generation: t.Generation, Partitions: make([]PartitionStatus, min(max(t.Count, 0), partitionsMax))})
+	list := func(topics []TopicReport, uncopied bool) {
+		for _, t := range topics {
+			if _, listed := index[t.Topic]; listed {
+				continue
+			}
+			index[t.Topic] = len(s.Topics)
+			partitions := make([]PartitionStatus, min(max(t.Count, 0), partitionsMax))
+			s.Topics = append(s.Topics, TopicStatus{Topic: t.Topic, Generation: t.Generation, Partitions: partitions, Uncopied: uncopied})
+		}
 	}
+	for i := range reports {
+		if i == 0 || reports[i].running(nowMs) {
+			list(reports[i].Uncopied, true)
+		}
+	}
+	list(reports[0].Topics, false)
 	for i := range reports {
 		r := &reports[i]
 		if r.running(nowMs) {
 			s.Instances, s.Problems = append(s.Instances, r.URL), append(s.Problems, r.Problems...)
 		}
-		for _, t := range r.Topics {
+		for _, t := range slices.Concat(r.Uncopied, r.Topics) {
 			if at, ok := index[t.Topic]; ok && s.Topics[at].Generation == t.Generation {
 				s.Topics[at].adopt(t.Partitions, r, nowMs)
 			}
 		}
 	}
+	slices.SortFunc(s.Topics, func(a, b TopicStatus) int { return cmp.Compare(a.Topic, b.Topic) })
 	slices.Sort(s.Instances)
 	slices.Sort(s.Problems)
 	s.Problems = slices.Compact(s.Problems)
@@ -163,7 +189,8 @@ func merge(reports []Report, nowMs int64) Status {
 		s.add(s.Topics[i].Lag)
 	}
 	if len(s.Topics) == 0 {
-		if s.State = Following; len(s.Instances) == 0 {
+		s.Lag = Lag{State: Idle, Records: -1, Ms: -1}
+		if len(s.Instances) == 0 {
 			s.State = Unattended
 		}
 	}
@@ -190,7 +217,7 @@ func (t *TopicStatus) summarize() {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		if p.State == "" {
-			*p = PartitionStatus{Partition: int32(i), Lag: Lag{State: Unattended}, SourceEnd: -1, TargetEnd: -1, SourceEpoch: -1}
+			*p = UnknownPartition(int32(i), Unattended, "")
 		}
 		t.add(p.Lag)
 	}
@@ -204,7 +231,7 @@ func (s *Status) MarkPromoted(promoted func(topic string) bool) {
 	}
 	for i := range s.Topics {
 		t := &s.Topics[i]
-		if promoted(t.Topic) {
+		if promoted(t.Topic) && !t.Uncopied {
 			t.Lag = Lag{State: Promoted}
 			for j := range t.Partitions {
 				t.Partitions[j].Lag, t.Partitions[j].Reason = t.Lag, ""

@@ -30,3 +30,17 @@ func TestMerge(t *testing.T) {
 		}
 	}
 }
+
+// Only the leader reports an uncopied topic, and another instance may have the newest report.
+func TestMergeUncopied(t *testing.T) {
+	promoted := []TopicReport{{Topic: "t", Generation: "g", Count: 1, Partitions: []PartitionStatus{{Lag: Lag{State: Promoted}}}}}
+	want := Lag{State: Stopped, Records: 7, Ms: 5}
+	s := Merge([]Report{
+		{TimeMs: 2, Topics: promoted},
+		{TimeMs: 1, Topics: promoted, Uncopied: []TopicReport{{Topic: "t", Count: 1, Partitions: []PartitionStatus{{Lag: want}}}}},
+	}, 3)[0]
+	s.MarkPromoted(func(string) bool { return true })
+	if s.Lag != want || len(s.Topics) != 1 {
+		t.Errorf("got %+v, want one topic with %+v", s, want)
+	}
+}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/kafkaclient/membership"
 	"github.com/moldau/moldau/internal/kafkaclient/replication"
 	"github.com/moldau/moldau/internal/mirroring"
@@ -42,8 +43,11 @@ type Engine struct {
 
 	mu       sync.Mutex
 	share    share
-	view     *view    // nil before the target was described
-	problems []string // of the latest step of the follower
+	view     *view                    // nil before the target was described
+	problems []string                 // of the latest step of the follower
+	uncopied []mirrorinfo.TopicReport // likewise
+	// waiting holds the time since which each topic is paused or has no mirror topic.
+	waiting map[string]clock.Mono
 }
 
 // share is the part of the work that belongs to an instance.
@@ -205,6 +209,7 @@ func (e *Engine) follow(ctx context.Context) {
 	var f *follow.Follower
 	for e.wait(ctx, e.elected) {
 		var problems []string
+		var uncopied []mirrorinfo.TopicReport
 		if !e.leads() {
 			f = nil
 		} else {
@@ -214,10 +219,11 @@ func (e *Engine) follow(ctx context.Context) {
 			for _, err := range f.Step(ctx) {
 				problems = append(problems, err.Error())
 			}
+			uncopied = f.Uncopied
 		}
 		if ctx.Err() == nil {
 			e.mu.Lock()
-			e.problems = problems
+			e.problems, e.uncopied = problems, uncopied
 			e.mu.Unlock()
 		}
 	}

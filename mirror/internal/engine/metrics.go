@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"slices"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
@@ -44,7 +46,12 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 		r = &mirrorinfo.Report{}
 	}
 	gauge(c.problems, float64(len(r.Problems)))
-	for _, t := range r.Topics {
+	seen := map[string]bool{}
+	for _, t := range slices.Concat(r.Uncopied, r.Topics) {
+		if seen[t.Topic] {
+			continue
+		}
+		seen[t.Topic] = true
 		var records, ms int64
 		count := map[mirrorinfo.State]int{}
 		for _, p := range t.Partitions {

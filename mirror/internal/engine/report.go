@@ -28,7 +28,7 @@ const (
 func (e *Engine) status() *mirrorinfo.Report {
 	now := e.host.Clock.Mono()
 	e.mu.Lock()
-	v, problems := e.view, slices.Clone(e.problems)
+	v, problems, uncopied := e.view, slices.Clone(e.problems), e.uncopied
 	e.mu.Unlock()
 	if v == nil {
 		return nil
@@ -42,8 +42,8 @@ func (e *Engine) status() *mirrorinfo.Report {
 			}
 			s, warning, copied := e.copier.Status(t.Name, ref.Partition, now)
 			if !copied {
-				s = mirrorinfo.PartitionStatus{Partition: ref.Partition, SourceEnd: -1, TargetEnd: -1, SourceEpoch: -1}
-				if s.State, s.Reason = mirrorinfo.Paused, "the topic is "+string(t.State()); t.State() == mirrorapi.Promoted {
+				s = mirrorinfo.UnknownPartition(ref.Partition, mirrorinfo.Paused, "the topic is "+string(t.State()))
+				if t.State() == mirrorapi.Promoted {
 					s.State, s.Reason = mirrorinfo.Promoted, ""
 				}
 			}
@@ -53,10 +53,34 @@ func (e *Engine) status() *mirrorinfo.Report {
 		}
 		r.Topics = append(r.Topics, topic)
 	}
+	for _, t := range uncopied {
+		t.Partitions = slices.Clone(t.Partitions)
+		r.Uncopied = append(r.Uncopied, t)
+	}
+	e.addWaitingTimes(r, now)
 	if r.Problems = problems; len(problems) > problemsMax {
 		r.Problems = append(problems[:problemsMax], fmt.Sprintf("%d further problems", len(problems)-problemsMax))
 	}
 	return r
+}
+
+// addWaitingTimes sets the lag in time of the partitions that the copier does not have.
+func (e *Engine) addWaitingTimes(r *mirrorinfo.Report, now clock.Mono) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	waiting := map[string]clock.Mono{}
+	for i, t := range slices.Concat(r.Topics, r.Uncopied) {
+		since, known := e.waiting[t.Topic]
+		if !known {
+			since = now
+		}
+		for j := range t.Partitions {
+			if i >= len(r.Topics) || t.Partitions[j].State == mirrorinfo.Paused {
+				waiting[t.Topic], t.Partitions[j].Ms = since, max(now.Sub(since).Milliseconds(), 1)
+			}
+		}
+	}
+	e.waiting = waiting
 }
 
 // reporter writes the reports of one instance.

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/mirror/internal/setting"
 )
@@ -28,6 +29,10 @@ type Follower struct {
 	Changed func()
 	// Store durably writes a value to mirrorinfo.Topic.
 	Store func(ctx context.Context, key string, value []byte) error
+
+	// Uncopied describes the selected topics that had no mirror topic when Step last reached both clusters.
+	// Step replaces the slice and never changes it afterwards.
+	Uncopied []mirrorinfo.TopicReport
 
 	offsets mirroring.OffsetCopier
 	acls    aclCopier
@@ -59,6 +64,7 @@ func (f *Follower) Step(ctx context.Context) (problems []error) {
 		}
 		f.Changed()
 	}
+	problems = append(problems, f.findUncopied(ctx, source, target)...)
 	topics := f.intact(source, target)
 	problems = append(problems, f.Target.CopyConfigs(ctx, source, topics)...)
 	if f.Settings.ACLs { // before the first records, which an ACL may protect
@@ -94,14 +100,12 @@ func (f *Follower) create(ctx context.Context, source, target *mirroring.Catalog
 		switch t := target.Topic(from.Name); {
 		case from.Err != nil:
 			problems = append(problems, fmt.Errorf("cannot describe topic %s in the source: %w", from.Name, from.Err))
-		case from.State() != mirrorapi.None && from.Source().ClusterID == target.ClusterID && (t == nil || !t.State().ReadOnly()): // copied in the other direction
+		case fromTarget(from, t, target):
 		case t == nil:
 			topics = append(topics, mirroring.Creation(from, mirroring.Generation{Mirror: f.Settings.Name}.SourceOf(source.ClusterID, from, f.Entropy), f.replicas(from, target)))
 			f.Logger.Info("creating a mirror topic", "topic", from.Name, "partitions", len(from.Partitions))
 		case t.Err != nil:
 			problems = append(problems, fmt.Errorf("cannot describe topic %s in the target: %w", t.Name, t.Err))
-		case !Owns(f.Settings.Name, source, t) && t.State() != mirrorapi.Reversing:
-			problems = append(problems, fmt.Errorf("topic %s is not copied, because the target has its own topic with that name: delete that topic, or add it to topics.exclude", t.Name))
 		case t.State() == mirrorapi.Following && t.Mismatch(source) == "" && len(from.Partitions) > len(t.Partitions):
 			changed = true
 			if err := topicadmin.Grow(ctx, f.Target.Client, topicadmin.Options{}, t.Name, len(from.Partitions)); err != nil {
@@ -117,10 +121,7 @@ func (f *Follower) replicas(from *mirroring.Topic, target *mirroring.Catalog) in
 	if f.Settings.ReplicationFactor > 0 {
 		return f.Settings.ReplicationFactor
 	}
-	if from.Replicas < target.Brokers || target.Brokers >= 3 {
-		return max(min(from.Replicas, target.Brokers), 1)
-	}
-	return -1 // the target's default, because its metadata omits the brokers that are offline
+	return target.ReplicasFor(from)
 }
 
 // start moves new mirror topics to the log start offsets of their sources, and lets them follow. A topic

@@ -31,6 +31,8 @@ Moldau. The command makes the former source's topics read-only, saves the record
 only they have, and truncates those records. Then run a mirror with the same --from and
 --to. If the command is interrupted, run it again.
 
+A topic that the former source has deleted is recreated, and the mirror copies it back.
+
 The records are saved in the format of 'moldau consume --format json', in a new file.`,
 		Example: "  moldau mirror reverse --from standby:9092 --to primary:9092 --save lost-records",
 	}

@@ -23,7 +23,8 @@ func statusCommand(a *clikit.App, def *service.Definition) *cobra.Command {
 The command reads the reports that the mirrors store in the target every second, so it
 also works while the source or the mirror is down. LAG is the number of offsets that
 the source was last known to be ahead. SECONDS is the time since the target last had
-everything that the source had.`,
+everything that the source had. LAG is empty if it is unknown. A selected topic that
+has no mirror topic lags by all its records.`,
 		Example: "  moldau mirror status --to moldau:9092\n  moldau mirror status --topics orders --partitions",
 	}
 	f := newClusterFlags(a, def, c, false)
@@ -58,17 +59,36 @@ func printStatus(a *clikit.App, all []mirrorinfo.Status, partitions bool) error 
 		for _, line := range slices.Concat(reasons(s), s.Problems) {
 			a.Printlnf("%s", clikit.Printable(line))
 		}
-		a.Printlnf("%s", clikit.Printable(fmt.Sprintf("mirror %s from %s: %s, %s, lag of %s and %s s",
-			s.Name, s.Source, s.State, clikit.Count(len(s.Instances), "instance"), clikit.Count(int(s.Records), "record"), seconds(s.Ms))))
+		a.Printlnf("%s", clikit.Printable(fmt.Sprintf("mirror %s from %s: %s, %s, %s",
+			s.Name, s.Source, s.State, clikit.Count(len(s.Instances), "instance"), describeLag(s.Lag))))
 	}
 	return nil
+}
+
+// describeLag summarizes the lag of a mirror. It reports no records only while the mirror follows.
+func describeLag(lag mirrorinfo.Lag) string {
+	switch {
+	case lag.Records < 0 || lag.State == mirrorinfo.Promoted:
+		return "no topic is being copied"
+	case records(lag) == "":
+		return fmt.Sprintf("lag of %s s and an unknown number of records", seconds(lag.Ms))
+	}
+	return fmt.Sprintf("lag of %s and %s s", clikit.Count(int(lag.Records), "record"), seconds(lag.Ms))
+}
+
+// records returns the lag in records, or "" if the source may have records that the mirror has not seen.
+func records(lag mirrorinfo.Lag) string {
+	if lag.Records == 0 && lag.State != mirrorinfo.Following {
+		return ""
+	}
+	return clikit.Itoa(lag.Records)
 }
 
 func seconds(ms int64) string { return strings.TrimSuffix(fmt.Sprintf("%.1f", float64(ms)/1000), ".0") }
 
 func topicRows(s *mirrorinfo.Status) (rows [][]string) {
 	for _, t := range s.Topics {
-		rows = append(rows, []string{t.Topic, clikit.Itoa(len(t.Partitions)), string(t.State), clikit.Itoa(t.Records), seconds(t.Ms)})
+		rows = append(rows, []string{t.Topic, clikit.Itoa(len(t.Partitions)), string(t.State), records(t.Lag), seconds(t.Ms)})
 	}
 	return rows
 }
@@ -82,7 +102,7 @@ func partitionRows(s *mirrorinfo.Status) (rows [][]string) {
 	}
 	for _, t := range s.Topics {
 		for _, p := range t.Partitions {
-			rows = append(rows, []string{t.Topic, clikit.Itoa(p.Partition), string(p.State), offset(p.SourceEnd), offset(p.TargetEnd), clikit.Itoa(p.Records), seconds(p.Ms)})
+			rows = append(rows, []string{t.Topic, clikit.Itoa(p.Partition), string(p.State), offset(p.SourceEnd), offset(p.TargetEnd), records(p.Lag), seconds(p.Ms)})
 		}
 	}
 	return rows
@@ -94,7 +114,7 @@ func reasons(s *mirrorinfo.Status) (lines []string) {
 	affected := map[string][]string{}
 	for _, t := range s.Topics {
 		for _, p := range t.Partitions {
-			if p.Reason == "" {
+			if p.Reason == "" || t.Uncopied && p.State == mirrorinfo.Stopped { // the problems have that reason
 				continue
 			}
 			if affected[p.Reason] == nil {

@@ -1,0 +1,38 @@
+package cutover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/moldau/moldau/internal/admin/topicadmin"
+	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
+)
+
+// deletedTopics returns the source's topics that were promoted from a topic which the target no longer
+// has. The warnings name such topics that cannot be reversed yet.
+func deletedTopics(source, target *mirroring.Catalog) (deleted []*mirroring.Topic, warnings []string) {
+	for _, from := range source.Topics {
+		t := target.Topic(from.Name)
+		switch {
+		case t == nil && from.Err != nil:
+			warnings = append(warnings, fmt.Sprintf("cannot describe topic %s in the source: %v", from.Name, from.Err))
+		case from.State() == mirrorapi.None || from.Source().ClusterID != target.ClusterID:
+		case t == nil && from.State() == mirrorapi.Promoted:
+			deleted = append(deleted, from)
+		case t == nil:
+			warnings = append(warnings, fmt.Sprintf("topic %s is still a mirror topic in the source: run 'moldau mirror failover' for it first", from.Name))
+		case from.Source().TopicID != t.IDText() && !t.State().ReadOnly() && !t.Supersedes(from, source):
+			warnings = append(warnings, fmt.Sprintf("topic %s is not reversed, because the target has a newer topic with that name: "+
+				"to replace that topic, save its records, delete it and run the command again", t.Name))
+		}
+	}
+	return deleted, warnings
+}
+
+// restore creates an empty mirror topic in place of a deleted topic.
+func (o *Operator) restore(ctx context.Context, mirror string, source, target *mirroring.Catalog, from *mirroring.Topic) error {
+	creation := mirroring.Creation(from, o.reversedSource(mirror, source, from), target.ReplicasFor(from))
+	return errors.Join(o.Target.Create(ctx, []topicadmin.Spec{creation})...)
+}
