@@ -209,7 +209,9 @@ type TierState struct {
 	LastStable, HighWatermark, LEO int64
 	// Segments are the leader's segments that end above the root's end, and the active segment.
 	Segments []seglog.Segment
-	Now      Times
+	// LocalTimestamps holds seglog.Log.LocalTimestamp for each of Segments.
+	LocalTimestamps []int64
+	Now             Times
 }
 
 // TierState returns the current state.
@@ -221,11 +223,14 @@ func (r *Replica) TierState(now Times) TierState {
 	if !r.leading {
 		return s
 	}
-	segments := r.log.Segments()
-	for s.Root != nil && len(segments) > 1 && segments[1].Base <= s.Root.Next() {
-		segments = segments[1:]
+	segments, first := r.log.Segments(), 0
+	for s.Root != nil && first+1 < len(segments) && segments[first+1].Base <= s.Root.Next() {
+		first++
 	}
-	s.Segments = slices.Clone(segments)
+	s.Segments = slices.Clone(segments[first:])
+	for n := first; n < len(segments); n++ {
+		s.LocalTimestamps = append(s.LocalTimestamps, r.log.LocalTimestamp(n))
+	}
 	return s
 }
 

@@ -36,7 +36,8 @@ type Log struct {
 	producers *ProducerTable
 	undo      ring.Ring[undo]
 	tail      tail
-	closing   bool // the next append starts a new segment
+	closing   bool  // the next append starts a new segment
+	appended  int64 // wall ms of the last append, or 0 if there was none since the log was opened
 }
 
 // NewLog returns a log with the state that recovery found.
@@ -75,6 +76,7 @@ func (l *Log) Append(nowWall int64, b Batch, leaderEpoch int32, data buffer.Slic
 // and chooses the position.
 func (l *Log) open(nowWall, size, last, maxTimestamp int64) Op {
 	op := Op{Kind: OpAppend}
+	l.appended = nowWall
 	u := l.undo.Push()
 	u.first, u.end, u.segment, u.epochs, u.producer.id = l.next, l.next, *l.active(), l.epochs, -1
 	if a := l.active(); a.Base != l.next && (l.closing || a.full(&l.cfg, nowWall, size, last, maxTimestamp)) {

@@ -24,15 +24,30 @@ type Expiry struct {
 // segments below the log start offset.
 func (l *Log) Expired(nowWall, hw int64) Expiry {
 	if !l.cfg.Delete {
-		return l.expired(nowWall, hw, -1, -1)
+		return l.expired(nowWall, hw, -1, -1, nil)
 	}
-	return l.expired(nowWall, hw, l.cfg.RetentionMs, l.cfg.RetentionBytes)
+	return l.expired(nowWall, hw, l.cfg.RetentionMs, l.cfg.RetentionBytes, l.largestTimestamp)
 }
 
 // ExpiredLocally is like Expired for a tiered log. It applies the local retention limits to the
-// segments that end at or below upTo.
+// segments that end at or below upTo, and measures their age from LocalTimestamp.
 func (l *Log) ExpiredLocally(nowWall, upTo, retentionMs, retentionBytes int64) Expiry {
-	return l.expired(nowWall, upTo, retentionMs, retentionBytes)
+	return l.expired(nowWall, upTo, retentionMs, retentionBytes, l.LocalTimestamp)
+}
+
+// LocalTimestamp returns the wall time from which a tiered log measures the age of segment n, for
+// uploads and the local retention. It is the largest timestamp, but not later than the last append.
+// A record with a future timestamp would otherwise keep all later segments on the disk.
+func (l *Log) LocalTimestamp(n int) int64 {
+	s := &l.segments[n]
+	appended := max(s.Created, l.appended)
+	if n < len(l.segments)-1 {
+		appended = l.segments[n+1].Created
+	}
+	if s.MaxTimestamp < 0 {
+		return appended
+	}
+	return min(s.MaxTimestamp, appended)
 }
 
 // Epochs returns the leader epochs from the log start offset on.
@@ -53,10 +68,11 @@ func (l *Log) ReadableSize() int64 {
 
 // BelowStart is like Expired for a replica that does not apply retention itself. It returns only
 // segments below the log start offset.
-func (l *Log) BelowStart() Expiry { return l.expired(0, l.logStart, -1, -1) }
+func (l *Log) BelowStart() Expiry { return l.expired(0, l.logStart, -1, -1, nil) }
 
-// expired implements Expired. A limit of -1 does not apply.
-func (l *Log) expired(nowWall, hw, retentionMs, retentionBytes int64) Expiry {
+// expired implements Expired. A limit of -1 does not apply. timestamp returns the time from which
+// retentionMs is measured for a segment.
+func (l *Log) expired(nowWall, hw, retentionMs, retentionBytes int64, timestamp func(n int) int64) Expiry {
 	x := Expiry{LogStart: l.logStart}
 	surplus := int64(0) // bytes above the size limit
 	if retentionBytes >= 0 {
@@ -72,7 +88,7 @@ func (l *Log) expired(nowWall, hw, retentionMs, retentionBytes int64) Expiry {
 			break
 		}
 		oversize := retentionBytes >= 0 && surplus >= s.Size
-		old := retentionMs >= 0 && nowWall-l.largestTimestamp(n) > retentionMs
+		old := retentionMs >= 0 && nowWall-timestamp(n) > retentionMs
 		if !oversize && !old && end > l.logStart {
 			break
 		}

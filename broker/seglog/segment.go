@@ -77,7 +77,10 @@ func (s *Segment) full(cfg *Config, nowWall, size, last, maxTimestamp int64) boo
 		return false
 	}
 	age := nowWall - s.Created
-	if s.FirstTimestamp >= 0 {
+	switch {
+	case s.FirstTimestamp > nowWall: // a future timestamp must not keep the segment open
+		age = max(age, maxTimestamp-s.FirstTimestamp)
+	case s.FirstTimestamp >= 0:
 		age = maxTimestamp - s.FirstTimestamp
 	}
 	return s.Size > cfg.SegmentBytes-size ||

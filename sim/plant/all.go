@@ -111,7 +111,7 @@ func single() []Plant {
 		{
 			Name: "retention-too-early", Scenario: "retention", By: []string{"retention"},
 			About: "segments are deleted at half of the retention time",
-			Edits: []Edit{{"broker/seglog/retention.go", "nowWall-l.largestTimestamp(n) > retentionMs", "nowWall-l.largestTimestamp(n) > retentionMs/2"}},
+			Edits: []Edit{{"broker/seglog/retention.go", "nowWall-timestamp(n) > retentionMs", "nowWall-timestamp(n) > retentionMs/2"}},
 		},
 		{
 			Name: "retention-below-size", Scenario: "retention", By: []string{"retention"},

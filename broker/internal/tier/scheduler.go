@@ -133,7 +133,10 @@ func (c *scheduler) round() {
 }
 
 func logOf(st *replica.TierState) *policy.Log {
-	l := &policy.Log{Root: st.Root, LastStable: st.LastStable, HighWatermark: st.HighWatermark, End: st.LEO, Segments: st.Segments}
+	l := &policy.Log{
+		Root: st.Root, LastStable: st.LastStable, HighWatermark: st.HighWatermark, End: st.LEO,
+		Segments: st.Segments, LocalTimestamps: st.LocalTimestamps,
+	}
 	if !st.Now.Astray {
 		l.Wall = st.Now.Wall
 	}

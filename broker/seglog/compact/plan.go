@@ -58,7 +58,7 @@ func Make(c *Config, l *Log, now int64) Plan {
 		if end > l.Stable || c.LagMin > 0 && s.MaxTimestamp > now-c.LagMin {
 			break
 		}
-		oldest = min(oldest, dirtySince(s))
+		oldest = min(oldest, dirtySince(s, now))
 		p.Dirty += s.Size
 		p.To = end
 	}
@@ -70,9 +70,11 @@ func Make(c *Config, l *Log, now int64) Plan {
 
 // dirtySince returns the wall time from which a segment's compaction lag is measured. A segment
 // that was cleaned on its own or replicated from a cleaned log may start with an empty batch, which
-// has no timestamp.
-func dirtySince(s *seglog.Segment) int64 {
+// has no timestamp. A future timestamp must not postpone the compaction.
+func dirtySince(s *seglog.Segment, now int64) int64 {
 	switch {
+	case s.FirstTimestamp > now:
+		return s.Created
 	case s.FirstTimestamp >= 0:
 		return s.FirstTimestamp
 	case s.MaxTimestamp >= 0:
@@ -83,7 +85,7 @@ func dirtySince(s *seglog.Segment) int64 {
 
 // Overdue reports whether a segment has records that exceed the topic's maximum compaction lag.
 func (c *Config) Overdue(s *seglog.Segment, now int64) bool {
-	return s.Size > 0 && dirtySince(s) < now-c.LagMax
+	return s.Size > 0 && dirtySince(s, now) < now-c.LagMax
 }
 
 // Ratio returns the dirty fraction of the log.

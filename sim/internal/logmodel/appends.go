@@ -118,7 +118,10 @@ func (e *episode) checkPlacement(l *log, s seglog.Segment, batches []*entry, ap 
 		newest = max(newest, b.timestamp)
 	}
 	full := s.Size+int64(len(ap.Data.Bytes)) > c.SegmentBytes || s.IndexEntries >= c.IndexBytes/8 || s.TimeEntries >= c.IndexBytes/12-1
-	age := newest - s.FirstTimestamp
+	age, now := newest-s.FirstTimestamp, e.clock.Wall()
+	if s.FirstTimestamp > now { // unlike in Kafka, a future timestamp does not keep the segment open
+		age = max(age, now-s.Created)
+	}
 	must, may := s.Size > 0 && (full || age > c.SegmentMs), s.Size > 0 && (full || age > c.SegmentMs-c.SegmentJitterMs)
 	e.require(ap.Roll != nil && may || ap.Roll == nil && !must, "%v: the append at offset %d to %+v has the roll %+v", l, ap.FirstOffset, s, ap.Roll)
 	if ap.Roll != nil {

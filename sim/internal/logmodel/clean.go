@@ -72,7 +72,11 @@ func (e *episode) checkPlan(l *log, j *logdir.CleanJob) {
 			want.Clean += s.Size
 		} else if end <= l.stable() && (c.LagMin == 0 || j.Now-s.MaxTimestamp >= c.LagMin) {
 			want.Dirty, want.To = want.Dirty+s.Size, end
-			overdue, known = overdue || j.Now-s.FirstTimestamp > c.LagMax, known && s.FirstTimestamp >= 0
+			since := s.FirstTimestamp
+			if since > j.Now {
+				since = s.Created
+			}
+			overdue, known = overdue || j.Now-since > c.LagMax, known && s.FirstTimestamp >= 0
 		} else {
 			break
 		}

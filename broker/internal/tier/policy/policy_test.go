@@ -14,7 +14,8 @@ import (
 func threeSegments(lastStable int64) *policy.Log {
 	return &policy.Log{
 		Root: &metarecord.Root{Tiered: true}, LastStable: lastStable, HighWatermark: 25, End: 25, Wall: 1000,
-		Segments: []seglog.Segment{{Base: 0, Size: 100, MaxTimestamp: 100}, {Base: 10, Size: 100, MaxTimestamp: 500}, {Base: 20, Size: 50, MaxTimestamp: 900}},
+		Segments:        []seglog.Segment{{Base: 0, Size: 100, MaxTimestamp: 100}, {Base: 10, Size: 100, MaxTimestamp: 500}, {Base: 20, Size: 50, MaxTimestamp: 900}},
+		LocalTimestamps: []int64{100, 500, 900},
 	}
 }
 
@@ -38,6 +39,19 @@ func TestUploads(t *testing.T) {
 		if got := policy.Uploads(threeSegments(c.lastStable), &c.set, c.overdue, c.urgent); !slices.Equal(got, c.want) {
 			t.Errorf("%s: objects end at %v, want %v", c.name, got, c.want)
 		}
+	}
+}
+
+// A future timestamp delays no upload, but it does protect its records from retention.
+func TestFutureTimestamp(t *testing.T) {
+	l := threeSegments(25)
+	l.Segments[0].MaxTimestamp = 1_000_000
+	set := policy.Settings{RetentionMs: 50, RetentionBytes: -1, LocalRetentionMs: 50, CopyLagMs: 50, CopyLagBytes: -1}
+	if got := policy.Uploads(l, &set, false, false); !slices.Equal(got, []int64{10, 20, 25}) {
+		t.Errorf("objects end at %v, want one for each segment", got)
+	}
+	if got := policy.StartWithoutStore(l, &set); got != 0 {
+		t.Errorf("the log starts at %d, want 0", got)
 	}
 }
 

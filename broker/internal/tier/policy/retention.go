@@ -29,6 +29,15 @@ func (l *Log) unique(i int) int64 {
 	return l.Segments[i].Size
 }
 
+// age returns the time since the newest record of segment i.
+func (l *Log) age(i int) int64 {
+	newest := l.Segments[i].MaxTimestamp
+	if newest < 0 {
+		newest = l.Segments[min(i+1, len(l.Segments)-1)].Created
+	}
+	return l.Wall - newest
+}
+
 // Drop reports whether the next object or page has expired as a whole. If so, it raises Start.
 func (r *Retention) Drop(ref *format.Ref) bool {
 	newest := ref.MaxTimestamp

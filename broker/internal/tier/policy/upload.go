@@ -19,6 +19,9 @@ type Log struct {
 	LastStable, HighWatermark, End int64
 	// Segments are the segments that end above Root.Next(), and the active segment.
 	Segments []seglog.Segment
+	// LocalTimestamps holds, for each segment, the time from which the copy lag and the local
+	// retention are measured. Unlike a record's timestamp, it is never later than the last append.
+	LocalTimestamps []int64
 	// Wall is the current time. It is 0 if the clock is skewed, so that nothing counts as old.
 	Wall int64
 }
@@ -29,15 +32,6 @@ func (l *Log) end(i int) int64 {
 		return l.Segments[i+1].Base
 	}
 	return l.End
-}
-
-// age returns the time since the newest record of segment i.
-func (l *Log) age(i int) int64 {
-	newest := l.Segments[i].MaxTimestamp
-	if newest < 0 {
-		newest = l.Segments[min(i+1, len(l.Segments)-1)].Created
-	}
-	return l.Wall - newest
 }
 
 // Uploads returns the ascending offsets at which the objects that are due end. All are at most the
@@ -61,8 +55,9 @@ func Uploads(l *Log, set *Settings, overdue, urgent bool) (ends []int64) {
 			continue
 		}
 		closed := i+1 < len(l.Segments) && end == l.end(i)
-		lagged := set.CopyLagMs > 0 && l.age(i) >= set.CopyLagMs || set.CopyLagBytes > 0 && newer >= set.CopyLagBytes
-		expired := set.LocalRetentionMs >= 0 && l.age(i) > set.LocalRetentionMs
+		age := l.Wall - l.LocalTimestamps[i]
+		lagged := set.CopyLagMs > 0 && age >= set.CopyLagMs || set.CopyLagBytes > 0 && newer >= set.CopyLagBytes
+		expired := set.LocalRetentionMs >= 0 && age > set.LocalRetentionMs
 		if !(closed && (lagged || !delays) || expired || overdue && !delays) {
 			break
 		}
