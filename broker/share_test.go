@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -145,6 +146,35 @@ func TestShareResetReplacesLoadedState(t *testing.T) {
 	a.leave()
 	c.roundTrip(alterShareOffset("g", "t", 0, 1))
 	n.client().joinShare("g", "b", "t").await("1-2#1")
+}
+
+// The lag counts neither deleted records nor complete records, even if no member fetches after the
+// deletion.
+func TestShareLagOmitsDeletedRecords(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.tuning.GroupsEvery = time.Millisecond
+	defer c.stopAll()
+	n := c.begin(1, shareProperties()...)
+	n.awaitReady()
+	cl := n.queue()
+	cl.enqueue(records(t, batch.CodecNone, "a", "b", "c", "d", "e", "f"))
+	m := cl.joinShare("g", "a", "t")
+	m.await("0-5#1")
+	m.ack(acks(0, 0, ackRelease), acks(1, 3, ackAccept), acks(4, 5, ackRelease))
+	for _, step := range []struct{ logStart, lag int64 }{{0, 3}, {1, 2}, {3, 2}, {5, 1}, {6, 0}} {
+		cl.roundTrip(&kmsg.DeleteRecordsRequest{TimeoutMillis: 10_000, Topics: []kmsg.DeleteRecordsRequestTopic{
+			{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: step.logStart}}},
+		}})
+		if _, lag := m.progress(); lag != step.lag {
+			t.Errorf("from offset %d: the lag is %d, want %d", step.logStart, lag, step.lag)
+		}
+		c.await(fmt.Sprint("a lag metric of ", step.lag), func() bool {
+			var s observe.Snapshot
+			n.broker.Snapshot(&s)
+			return len(s.Groups) == 1 && s.Groups[0].Records == step.lag
+		})
+	}
 }
 
 func TestShareSkipsDeletedRecords(t *testing.T) {

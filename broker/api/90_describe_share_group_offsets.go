@@ -24,7 +24,7 @@ type (
 
 // describeShareGroupOffsets handles DescribeShareGroupOffsets (key 90). v1 adds the lag (KIP-1226).
 // The group coordinator lists the partitions if the request does not, the share coordinators have
-// the start offsets, and the leaders have the end offsets.
+// the start offsets, and the leaders have the ranges of the logs.
 func (h *Handler) describeShareGroupOffsets(req *server.Request, r *kmsg.DescribeShareGroupOffsetsRequest) kmsg.Response {
 	defer req.Waited(req.Now())
 	resp := kmsg.NewPtrDescribeShareGroupOffsetsResponse()
@@ -118,33 +118,85 @@ func (h *Handler) shareOffsets(g *shareOffsetsGroup) (rows []ShareOffset) {
 	return rows
 }
 
-// addShareLag asks the leaders for the end offsets. The lag of a partition stays unknown if its
-// leader does not respond.
+// withoutDeleted moves the rows past the records that retention or DeleteRecords has deleted. The
+// stored state follows only when a member fetches. It omits a row whose leader or share coordinator
+// does not respond.
+func (h *Handler) withoutDeleted(rows []ShareOffset) (out []ShareOffset) {
+	starts := h.askLeaders(rows, replica.TimestampEarliest)
+	var ops []state.Op
+	var recount []ShareOffset
+	for _, row := range rows {
+		start, known := starts[row.On]
+		if !known {
+			continue
+		}
+		deleted := start > row.Start
+		row.Start = max(row.Start, start)
+		if !deleted || row.Complete == 0 {
+			out = append(out, row)
+			continue
+		}
+		// Only the whole state shows which complete records remain. Without a leader epoch, the read fences no leader.
+		key := state.Key{Group: row.Group, TopicPartition: row.On}
+		ops = append(ops, state.Op{Verb: kmsg.ReadShareGroupState, Key: key, Snapshot: state.Snapshot{LeaderEpoch: state.None}})
+		recount = append(recount, row)
+	}
+	for i, r := range h.shares.Do(ops) {
+		if r.Code == kafka.ErrNone {
+			row := recount[i]
+			row.Start = max(row.Start, r.Start)
+			row.Complete = r.CompleteFrom(row.Start)
+			out = append(out, row)
+		}
+	}
+	return out
+}
+
+// addShareLag fills in the lag. The lag of a partition stays unknown if its leader does not respond.
 func (h *Handler) addShareLag(rows []ShareOffset) {
+	rows = h.withoutDeleted(rows)
+	ends := h.askLeaders(rows, replica.TimestampLatest)
+	for _, row := range rows {
+		end, known := ends[row.On]
+		switch {
+		case !known:
+		case end == 0 && row.unused: // as in Kafka, a group has no offset in a partition that never had a record
+			row.out.StartOffset = -1
+		default:
+			row.out.Lag = max(0, end-row.Start-row.Complete)
+		}
+	}
+}
+
+// askLeaders sends ListOffsets requests for the partitions of the rows, and returns the offsets that
+// the leaders report.
+func (h *Handler) askLeaders(rows []ShareOffset, timestamp int64) map[kafka.TopicPartition]int64 {
 	img := h.cfg.Manager.Image()
 	requests := map[int32]*kmsg.ListOffsetsRequest{}
 	var leaders []int32
-	asked := map[listedPartition][]ShareOffset{}
+	asked := map[listedPartition]kafka.TopicPartition{}
 	for _, row := range rows {
 		p := img.Partition(row.On)
 		if p == nil || p.Leader == metaimage.NoLeader {
 			continue
 		}
 		key := listedPartition{img.Topic(row.On.Topic).Name, p.ID}
-		if asked[key] = append(asked[key], row); len(asked[key]) > 1 {
+		if _, repeated := asked[key]; repeated {
 			continue
 		}
+		asked[key] = row.On
 		if requests[p.Leader] == nil {
 			requests[p.Leader], leaders = &kmsg.ListOffsetsRequest{Version: 1, ReplicaID: -1}, append(leaders, p.Leader)
 		}
 		requests[p.Leader].Topics = append(requests[p.Leader].Topics, kmsg.ListOffsetsRequestTopic{
-			Topic: key.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: p.ID, Timestamp: replica.TimestampLatest}},
+			Topic: key.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: p.ID, Timestamp: timestamp}},
 		})
 	}
 	responses := make(chan kmsg.Response, len(leaders))
 	for _, to := range leaders {
 		h.cfg.Send(to, requests[to], func(resp kmsg.Response) { responses <- resp })
 	}
+	offsets := map[kafka.TopicPartition]int64{}
 	for range leaders {
 		resp, ok := life.Receive(h.cfg.Life, responses).(*kmsg.ListOffsetsResponse)
 		if !ok {
@@ -152,18 +204,13 @@ func (h *Handler) addShareLag(rows []ShareOffset) {
 		}
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
-				for _, row := range asked[listedPartition{t.Topic, p.Partition}] {
-					switch {
-					case p.ErrorCode != 0:
-					case p.Offset == 0 && row.unused: // as in Kafka, a group has no offset in a partition that never had a record
-						row.out.StartOffset = -1
-					default:
-						row.out.Lag = max(0, p.Offset-row.Start-row.Complete)
-					}
+				if p.ErrorCode == 0 {
+					offsets[asked[listedPartition{t.Topic, p.Partition}]] = p.Offset
 				}
 			}
 		}
 	}
+	return offsets
 }
 
 // ShareOffsets returns the progress of the share groups that this broker coordinates. It omits the
@@ -186,5 +233,5 @@ func (h *Handler) ShareOffsets(atMost int) (rows []ShareOffset) {
 			rows = append(rows, h.shareOffsets(&g)...)
 		}
 	}
-	return rows
+	return h.withoutDeleted(rows)
 }

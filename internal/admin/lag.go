@@ -76,6 +76,9 @@ func groupWithLag(g *groupinfo.Group, starts, ends kadm.ListedOffsets) Group {
 	for _, lag := range l.Lag.Sorted() {
 		if n, ok := g.Incomplete(lag.Topic, lag.Partition); ok {
 			lag.Lag = min(lag.Lag, n)
+			if lag.Start.Err == nil { // Apache Kafka also counts deleted records
+				lag.Lag = min(lag.Lag, max(lag.End.Offset-lag.Start.Offset, 0))
+			}
 			l.Lag[lag.Topic][lag.Partition] = lag
 		}
 	}

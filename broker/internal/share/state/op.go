@@ -43,6 +43,16 @@ type Snapshot struct {
 	Batches []Batch
 }
 
+// CompleteFrom returns the number of offsets, from an offset on, whose delivery is complete.
+func (s Snapshot) CompleteFrom(offset int64) (n int64) {
+	for _, b := range s.Batches {
+		if b.State.Complete() && b.Last >= offset {
+			n += b.Last - max(b.First, offset) + 1
+		}
+	}
+	return n
+}
+
 // Op is an operation on one share partition.
 type Op struct {
 	// Verb is the API key of the request that performs the operation.
