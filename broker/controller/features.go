@@ -106,19 +106,41 @@ func (m *Machine) checkFeatureUpdate(req *kmsg.UpdateFeaturesRequest, u *kmsg.Up
 	case level < now && u.Feature == metaimage.FeatureMetadataVersion:
 		return kafka.ErrInvalidUpdateVersion, fmt.Sprintf("Unsupported metadata.version downgrade from %d to %d. Refusing to perform the requested downgrade because it might delete metadata information.", now, level)
 	}
+	if why := m.nodeWithout(u.Feature, level); why != "" && level != now {
+		return invalid("%s", why)
+	}
+	return kafka.ErrNone, ""
+}
+
+// nodeWithout describes a node that may not support a level of a feature, or returns "". A stopped
+// node counts with its last registration, because it may return with the same version.
+func (m *Machine) nodeWithout(feature string, level int16) string {
 	for id, b := range m.img.Brokers() {
-		for _, f := range b.Features {
-			if f.Name == u.Feature && (level < f.MinSupportedVersion || level > f.MaxSupportedVersion) {
-				return invalid("Broker %d only supports versions %d-%d", id, f.MinSupportedVersion, f.MaxSupportedVersion)
-			}
+		if least, most := rangeOf(b.Features, feature); level < least || level > most {
+			return fmt.Sprintf("Broker %d only supports versions %d-%d", id, least, most)
 		}
 	}
 	for id, c := range m.img.Controllers() {
-		for _, f := range c.Features {
-			if f.Name == u.Feature && level != now && (level < f.MinSupportedVersion || level > f.MaxSupportedVersion) {
-				return invalid("Controller %d only supports versions %d-%d", id, f.MinSupportedVersion, f.MaxSupportedVersion)
-			}
+		least, most := rangeOf(c.Features, feature)
+		if id != m.cfg.NodeID && (level < least || level > most) {
+			return fmt.Sprintf("Controller %d only supports versions %d-%d", id, least, most)
 		}
 	}
-	return kafka.ErrNone, ""
+	for _, id := range m.voters {
+		if id != m.cfg.NodeID && m.img.Controller(id) == nil {
+			return fmt.Sprintf("controller %d has not registered, and may not support this feature", id)
+		}
+	}
+	return ""
+}
+
+// rangeOf returns the levels of a feature that a registration supports. A node that does not list
+// the feature supports only level 0.
+func rangeOf[F metarecord.BrokerFeature | metarecord.ControllerFeature](features []F, name string) (least, most int16) {
+	for _, listed := range features {
+		if f := metarecord.BrokerFeature(listed); f.Name == name {
+			return f.MinSupportedVersion, f.MaxSupportedVersion
+		}
+	}
+	return 0, 0
 }

@@ -85,10 +85,39 @@ func TestFinalize(t *testing.T) {
 	}
 }
 
-func TestUpdateFeaturesChecksControllers(t *testing.T) {
-	const name = metaimage.FeatureMetadataVersion
-	m := activeWith(t, testConfig(), atLevel(metaimage.LevelNone, 30), controllerWith(2, name, 30))
-	if records, message := updateFeature(m, name, 33, upgradeOnly, false); records > 0 || !strings.Contains(message, "Controller 2 only") {
-		t.Errorf("got %d records and the error %q", records, message)
+// Every node must support a new level of a feature. The active controller is node 1.
+func TestUpdateFeaturesChecksAllNodes(t *testing.T) {
+	const name = metaimage.FeatureShareVersion
+	stoppedBroker := func(feature string, level int16) metarecord.Record {
+		r := brokerRecord(2, true)
+		r.Features = []metarecord.BrokerFeature{{Name: feature, MaxSupportedVersion: level}}
+		return r
+	}
+	for _, c := range []struct {
+		name      string
+		other     metarecord.Record
+		voters    []int32
+		rejection string
+	}{
+		{name: "upgraded broker", other: stoppedBroker(name, 2), voters: []int32{1}},
+		{name: "upgraded controller", other: controllerWith(2, name, 2), voters: []int32{1, 2}},
+		{name: "outdated registration of the active controller", other: controllerWith(1, name, 1)},
+		{name: "old broker", other: stoppedBroker(name, 1), rejection: "Broker 2 only supports versions 0-1"},
+		{name: "broker without the feature", other: stoppedBroker("other", 2), rejection: "Broker 2 only supports versions 0-0"},
+		{name: "old controller", other: controllerWith(2, name, 1), rejection: "Controller 2 only supports versions 0-1"},
+		{name: "controller without the feature", other: controllerWith(2, "other", 2), rejection: "Controller 2 only supports versions 0-0"},
+		{name: "unknown voter", other: controllerWith(2, name, 2), voters: []int32{1, 2, 3}, rejection: "controller 3 has not registered"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			m := activeWith(t, testConfig(), atLevel(metaimage.LevelNewest, 0), &metarecord.FeatureLevel{Name: name, FeatureLevel: 1}, c.other)
+			m.SetVoters(c.voters)
+			if _, message := updateFeature(m, name, 1, upgradeOnly, false); message != "" {
+				t.Errorf("the current level is rejected: %s", message)
+			}
+			records, message := updateFeature(m, name, 2, upgradeOnly, false)
+			if !strings.Contains(message, c.rejection) || (records == 0) != (c.rejection != "") {
+				t.Errorf("got %d records and the error %q, want the error %q", records, message, c.rejection)
+			}
+		})
 	}
 }

@@ -2,7 +2,6 @@ package controller
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/broker/metaimage"
@@ -109,9 +108,6 @@ func atLevel(l metaimage.Level, metadataVersion int16) *metarecord.FeatureLevel 
 
 // levelOf returns the highest cluster level in a registration's features.
 func levelOf[F metarecord.BrokerFeature | metarecord.ControllerFeature](features []F) metaimage.Level {
-	i := slices.IndexFunc(features, func(f F) bool { return metarecord.BrokerFeature(f).Name == metaimage.FeatureLevels })
-	if i < 0 {
-		return metaimage.LevelNone
-	}
-	return metaimage.Level(metarecord.BrokerFeature(features[i]).MaxSupportedVersion)
+	_, most := rangeOf(features, metaimage.FeatureLevels)
+	return metaimage.Level(most)
 }

@@ -44,10 +44,12 @@ func (w *world) updateFeatures() {
 		return u
 	}), featureUpdatesMax)
 	items := names(req.FeatureUpdates, func(u featureUpdate) string { return u.Feature })
+	voters := mostly(w, nil, []int32{0}, []int32{0, 1})
+	w.active.SetVoters(voters)
 	var found causes
 	for i, u := range req.FeatureUpdates {
 		if found == nil { // the response has the first error
-			found = when(slices.Index(items, u.Feature) < i, kafka.ErrInvalidRequest).or(!w.mayUpdate(req.Version, u), kafka.ErrInvalidUpdateVersion)
+			found = when(slices.Index(items, u.Feature) < i, kafka.ErrInvalidRequest).or(!w.mayUpdate(req.Version, u, voters), kafka.ErrInvalidUpdateVersion)
 		}
 	}
 	if len(items) > featureUpdatesMax {
@@ -71,18 +73,31 @@ func (w *world) updateFeatures() {
 	}
 }
 
-func (w *world) mayUpdate(version int16, u featureUpdate) bool {
+func (w *world) mayUpdate(version int16, u featureUpdate, voters []int32) bool {
 	level, now, down := u.MaxVersionLevel, w.feature(u.Feature), u.AllowDowngrade || u.UpgradeType > 1
 	switch {
 	case version > 0 && (u.UpgradeType < 1 || u.UpgradeType > 3):
 	case !slices.ContainsFunc(w.cfg.Supported, func(f controller.FeatureRange) bool { return f.Name == u.Feature && f.Min <= level && level <= f.Max }):
 	case w.level < metaimage.LevelGroupProtocols && slices.Contains(protocolFeatures, u.Feature):
 	case level < now && (!down || u.Feature == metaimage.FeatureMetadataVersion), level > now && down:
-	case u.Feature == metaimage.FeatureGroupVersion && w.brokersWith(func(b *broker) bool { return b.groupVersionMax < level }) != 0:
+	case level != now && u.Feature == metaimage.FeatureGroupVersion && w.brokersWith(func(b *broker) bool { return b.groupVersionMax < level }) != 0:
+	case level != now && !w.controllersSupport(level, voters):
 	default:
 		return true
 	}
 	return false
+}
+
+// controllersSupport reports whether the other controllers support a level of a Kafka feature. Their
+// registrations list none of those features, so they support only level 0.
+func (w *world) controllersSupport(level int16, voters []int32) bool {
+	for id := range int32(2) {
+		registered := w.facts[controllerFact(id)] != nil
+		if id != w.active.id && (registered && level > 0 || !registered && slices.Contains(voters, id)) {
+			return false
+		}
+	}
+	return true
 }
 
 // finalize checks that an operator can raise the cluster level only if all nodes support it.

@@ -60,6 +60,11 @@ func (w *world) registration(p *peer) *kmsg.BrokerRegistrationRequest {
 	if p.level > metaimage.LevelNone {
 		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: metaimage.FeatureLevels, MaxSupportedVersion: int16(p.level)})
 	}
+	for _, f := range w.cfg.Supported {
+		if f.Name != metaimage.FeatureMetadataVersion && f.Name != metaimage.FeatureGroupVersion {
+			req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MinSupportedVersion: f.Min, MaxSupportedVersion: f.Max})
+		}
+	}
 	if w.level >= metaimage.LevelGroupProtocols && w.oneIn(10) {
 		req.Features[1].MaxSupportedVersion = 0
 	}
