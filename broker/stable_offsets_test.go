@@ -2,6 +2,7 @@ package broker_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -87,6 +88,20 @@ func TestStableOffsetsNeedConfirmedLeadership(t *testing.T) {
 	cl.wantNoStableOffset()
 }
 
+// One record confirms the offsets of all groups of a coordinator.
+func TestStableOffsetsOfSeveralGroups(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	defer c.stopAll()
+	cl, _ := c.replicatedCoordinator(false)
+	c.await("a request that writes one record", func() bool {
+		end := cl.groupsEnd(0)
+		req := &kmsg.OffsetFetchRequest{Version: 8, RequireStable: true, Groups: []kmsg.OffsetFetchRequestGroup{{Group: "a"}, {Group: testGroup}, {Group: "b"}}}
+		groups := cl.roundTrip(req).(*kmsg.OffsetFetchResponse).Groups
+		return len(groups) == 3 && len(groups[1].Topics) == 1 && groups[2].Group == "b" && cl.groupsEnd(0) == end+1
+	})
+}
+
 // With too few in-sync replicas, the controller confirms the leadership.
 func TestStableOffsetsWithoutAppends(t *testing.T) {
 	t.Parallel()
@@ -106,4 +121,30 @@ func TestStableOffsetsWithoutAppends(t *testing.T) {
 	}
 	c.stop(1)
 	cl.wantNoStableOffset()
+}
+
+// A controller that confirms a leadership may have been replaced too, so it commits a record first.
+func TestConfirmationCommitsMetadata(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	defer c.stopAll()
+	c.voters(config.Property{Name: "transaction.state.log.num.partitions", Value: "1"})
+	clients := []*client{c.nodes[1].client(), c.nodes[2].client(), c.nodes[3].client()}
+	rejected := func() bool { // a fatal error, which the coordinator confirms like stable offsets
+		clients[0].roundTrip(&kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "unknown", CoordinatorType: 1})
+		return slices.ContainsFunc(clients, func(cl *client) bool {
+			resp := cl.roundTrip(&kmsg.EndTxnRequest{Version: 3, TransactionalID: "unknown"}).(*kmsg.EndTxnResponse)
+			return kafka.ErrorCode(resp.ErrorCode) == kafka.ErrInvalidProducerIDMapping
+		})
+	}
+	committed := func() int64 { return c.nodes[1].describeQuorum().Topics[0].Partitions[0].HighWatermark }
+	c.await("a coordinator", rejected)
+	const checks = 10
+	before := committed()
+	for range checks {
+		c.await("a rejection", rejected)
+	}
+	if got := committed() - before; got < checks {
+		t.Errorf("%d checks have committed %d metadata records", checks, got)
+	}
 }

@@ -553,10 +553,11 @@ func (b *Broker) synced() {
 // broker is still the leader.
 const catchUpWaitMax = time.Second
 
-// catchUp is like synced with a shorter timeout. It reports whether the broker caught up.
+// catchUp is like synced with a shorter timeout, and does not trust a replaced controller. It reports
+// whether the broker caught up.
 func (b *Broker) catchUp() bool {
 	until := b.cfg.Clock.Mono().Add(catchUpWaitMax)
-	want, err := b.uplink.Committed(catchUpWaitMax)
+	want, err := b.uplink.Confirmed(catchUpWaitMax)
 	if err != nil {
 		return false
 	}

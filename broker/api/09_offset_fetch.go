@@ -10,9 +10,10 @@ import (
 	"github.com/moldau/moldau/broker/shard"
 )
 
-// groupFetch is the part of an OffsetFetch request for one group.
+// groupFetch is the part of an OffsetFetch request for the groups of one coordinator.
 type groupFetch struct {
 	body        *kmsg.OffsetFetchRequest
+	indexes     []int         // the position of each group in the whole request
 	coordinator *shard.Handle // nil if it is not on this broker
 	unconfirmed bool          // see coord.Request
 	resp        *kmsg.OffsetFetchResponse
@@ -48,21 +49,33 @@ func (h *Handler) offsetFetch(req *server.Request, r *kmsg.OffsetFetchRequest) k
 		return parts[0].resp
 	}
 	resp := kmsg.NewPtrOffsetFetchResponse()
+	resp.Groups = make([]kmsg.OffsetFetchResponseGroup, len(r.Groups))
 	for _, p := range parts {
-		resp.Groups = append(resp.Groups, p.resp.Groups...)
+		for i, index := range p.indexes {
+			resp.Groups[index] = p.resp.Groups[i]
+		}
 	}
 	return resp
 }
 
-// splitOffsetFetch returns one part for each group of a request.
+// splitOffsetFetch returns one part for each coordinator, so that one record confirms all of its groups.
 func (h *Handler) splitOffsetFetch(r *kmsg.OffsetFetchRequest) (parts []*groupFetch) {
 	if r.Version < 8 {
 		return []*groupFetch{{body: r, coordinator: h.coordinatorOf(r.Group)}}
 	}
-	for _, g := range r.Groups {
-		one := *r
-		one.Groups = []kmsg.OffsetFetchRequestGroup{g}
-		parts = append(parts, &groupFetch{body: &one, coordinator: h.coordinatorOf(g.Group)})
+	byCoordinator := map[*shard.Handle]*groupFetch{}
+	for i, g := range r.Groups {
+		coordinator := h.coordinatorOf(g.Group)
+		p := byCoordinator[coordinator]
+		if p == nil {
+			body := *r
+			body.Groups = nil
+			p = &groupFetch{body: &body, coordinator: coordinator}
+			byCoordinator[coordinator] = p
+			parts = append(parts, p)
+		}
+		p.body.Groups = append(p.body.Groups, g)
+		p.indexes = append(p.indexes, i)
 	}
 	return parts
 }

@@ -94,7 +94,7 @@ retries.
 
 **Producer state.** Every replica retains a producer's state for ´producer.id.expiration.ms´. If a replica was offline while the
 producer's records were deleted, it gets the state from the leader. In Kafka, such a replica treats a retried batch as new when it
-becomes the leader.
+becomes the leader. As in Kafka, a replica that rebuilds the state from a compacted log misses an epoch whose markers have expired.
 
 **Concurrent transactions.** If a transaction is being completed, the next request for its transactional ID waits for up to one second.
 The broker returns ´CONCURRENT_TRANSACTIONS´ only after that time. Kafka returns the error immediately, and clients retry.

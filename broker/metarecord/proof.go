@@ -23,7 +23,7 @@ const (
 	tagDuplicate    = 10000 // BrokerRegistration response: another process runs on the same log directories
 	tagMetadata     = 10000 // ControllerRegistration request: the id of its metadata directory
 	tagLevel        = 10000 // ApiVersions request and response: the cluster level; see metaimage.Level
-	tagAll          = 10000 // Fetch request of the metadata log: the high watermark must cover all committed records
+	tagAll          = 10000 // Fetch request of the metadata log, DescribeQuorum request: the high watermark must cover all committed records
 )
 
 // Proof holds the results of a broker's log recovery. The broker sends it with its registration,
@@ -144,6 +144,15 @@ func SetAll(req *kmsg.FetchRequest) { req.UnknownTags.Set(tagAll, nil) }
 // All reports whether SetAll was called. The tag has no value, because a value would alias the
 // frame's buffer, which may already hold another request.
 func All(req *kmsg.FetchRequest) bool {
+	_, ok := tagOf(&req.UnknownTags, tagAll)
+	return ok
+}
+
+// SetConfirmed is like SetAll for a DescribeQuorum request. Older controllers ignore it.
+func SetConfirmed(req *kmsg.DescribeQuorumRequest) { req.UnknownTags.Set(tagAll, nil) }
+
+// Confirmed reports whether SetConfirmed was called.
+func Confirmed(req *kmsg.DescribeQuorumRequest) bool {
 	_, ok := tagOf(&req.UnknownTags, tagAll)
 	return ok
 }

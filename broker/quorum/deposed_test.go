@@ -15,6 +15,28 @@ import (
 // TestDeposedReturnsNoHighWatermark checks that a controller that was deposed without noticing does
 // not return its log end as the high watermark. An active controller does.
 func TestDeposedReturnsNoHighWatermark(t *testing.T) {
+	t.Run("Fetch", func(t *testing.T) {
+		testDeposed(t, func(n *node) int64 {
+			img := n.holder.Load()
+			req := fetchRequest(img.Offset()+1, img.Epoch(), time.Millisecond)
+			metarecord.SetAll(req)
+			return n.call(req).(*kmsg.FetchResponse).Topics[0].Partitions[0].HighWatermark
+		})
+	})
+	t.Run("DescribeQuorum", func(t *testing.T) {
+		testDeposed(t, func(n *node) int64 {
+			req := kmsgDescribe()
+			metarecord.SetConfirmed(req)
+			p := n.call(req).(*kmsg.DescribeQuorumResponse).Topics[0].Partitions[0]
+			if p.ErrorCode != 0 {
+				return -1
+			}
+			return p.HighWatermark
+		})
+	})
+}
+
+func testDeposed(t *testing.T, highWatermark func(*node) int64) {
 	synctest.Test(t, func(t *testing.T) {
 		n, peer, id := startWithPeer(t, func(*Config) {})
 		defer n.q.Kill()
@@ -25,18 +47,12 @@ func TestDeposedReturnsNoHighWatermark(t *testing.T) {
 		if err := n.q.inst.Load().raft.AddVoter(id, raft.ServerAddress(id), 0, 0).Error(); err != nil {
 			t.Fatal(err)
 		}
-		all := func() *kmsg.FetchResponseTopicPartition {
-			img := n.holder.Load()
-			req := fetchRequest(img.Offset()+1, img.Epoch(), time.Millisecond)
-			metarecord.SetAll(req)
-			return &n.call(req).(*kmsg.FetchResponse).Topics[0].Partitions[0]
-		}
-		if p := all(); p.HighWatermark != n.holder.Load().Offset()+1 {
-			t.Errorf("the active controller returned high watermark %d, but its log ends at %d", p.HighWatermark, n.holder.Load().Offset()+1)
+		if got := highWatermark(n); got != n.holder.Load().Offset()+1 {
+			t.Errorf("the active controller returned high watermark %d, but its log ends at %d", got, n.holder.Load().Offset()+1)
 		}
 		close(deposed)
-		if p := all(); p.HighWatermark >= 0 {
-			t.Errorf("the deposed controller returned high watermark %d", p.HighWatermark)
+		if got := highWatermark(n); got >= 0 {
+			t.Errorf("the deposed controller returned high watermark %d", got)
 		}
 	})
 }

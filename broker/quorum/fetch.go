@@ -62,7 +62,7 @@ func (l *loop) fetch(req *kmsg.FetchRequest, reply func(kmsg.Response)) {
 	f := parkedFetch{req: req, reply: reply, until: l.cfg.Clock.Mono().Add(wait)}
 	switch {
 	case l.needsConfirmation(f):
-		l.leadership.unconfirmed = append(l.leadership.unconfirmed, f)
+		l.afterConfirmation(req, func() { l.completeFetch(f) })
 	case wait == 0 || l.fetchReady(req, p) || len(l.parked) >= parkedFetchMax:
 		l.completeFetch(f)
 	default:
@@ -225,7 +225,7 @@ func (l *loop) completeParked(due func(parkedFetch) bool) {
 		case !due(p):
 			kept = append(kept, p)
 		case l.needsConfirmation(p):
-			l.leadership.unconfirmed = append(l.leadership.unconfirmed, p)
+			l.afterConfirmation(p.req, func() { l.completeFetch(p) })
 		default:
 			l.completeFetch(p)
 		}

@@ -31,8 +31,8 @@ type leadership struct {
 	waiting []waiting
 	// propagating holds the replies whose records are committed but have not reached all brokers.
 	propagating []waiting
-	// unconfirmed holds the fetches that wait for leadership to be confirmed. See confirm.
-	unconfirmed []parkedFetch
+	// unconfirmed holds the reads that wait for leadership to be confirmed. See confirm.
+	unconfirmed []waiting
 	next        int64 // offset of the next record
 }
 
@@ -124,11 +124,8 @@ func (l *loop) resign() {
 	o := l.leadership
 	l.leadership = nil
 	l.machine.Resign()
-	for _, w := range append(o.waiting, o.propagating...) {
+	for _, w := range slices.Concat(o.waiting, o.propagating, o.unconfirmed) {
 		w.reply(controller.NotController(w.req))
-	}
-	for _, p := range o.unconfirmed {
-		l.completeFetch(p)
 	}
 	mark.Hit("quorum.deposed")
 	l.cfg.Events.Emit(OfficeLost{Node: l.cfg.Machine.NodeID, Epoch: o.epoch, Waiting: len(o.waiting)})
@@ -191,7 +188,17 @@ func (l *loop) handle(r request) {
 	}
 }
 
-// confirm commits a no-op record and then completes the unconfirmed fetches. A controller can lose
+// afterConfirmation calls respond when the leadership is confirmed or has ended. A standby has nothing
+// to confirm. A single voter needs no confirmation, because no other node can lead.
+func (l *loop) afterConfirmation(req kmsg.Request, respond func()) {
+	if l.leadership == nil || l.inst.Load().voters() <= 1 {
+		respond()
+		return
+	}
+	l.leadership.unconfirmed = append(l.leadership.unconfirmed, waiting{req: req, reply: func(kmsg.Response) { respond() }})
+}
+
+// confirm commits a no-op record and then completes the unconfirmed reads. A controller can lose
 // leadership without noticing, for example during a process pause. In that case nothing that it
 // proposes is committed.
 func (l *loop) confirm() {
@@ -200,8 +207,9 @@ func (l *loop) confirm() {
 	}
 	before := l.machine.Image()
 	d := l.machine.Confirm()
-	for _, p := range l.leadership.unconfirmed {
-		l.leadership.waiting = append(l.leadership.waiting, waiting{after: d.After, req: p.req, reply: func(kmsg.Response) { l.completeFetch(p) }})
+	for _, w := range l.leadership.unconfirmed {
+		w.after = d.After
+		l.leadership.waiting = append(l.leadership.waiting, w)
 	}
 	l.leadership.unconfirmed = nil
 	l.propose(d.Records, before, l.cfg.Clock.Wall())

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/controller"
+	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/clock/middle"
 	"github.com/moldau/moldau/internal/base/invariant"
@@ -179,7 +180,12 @@ func (l *loop) serve(r request) {
 	case *kmsg.FetchRequest:
 		l.fetch(req, r.reply)
 	case *kmsg.DescribeQuorumRequest:
-		r.reply(l.describeQuorum(req))
+		respond := func() { r.reply(l.describeQuorum(req)) }
+		if metarecord.Confirmed(req) {
+			l.afterConfirmation(req, respond)
+		} else {
+			respond()
+		}
 	case *kmsg.DescribeClusterRequest:
 		r.reply(l.describeCluster(req))
 	case *kmsg.AddRaftVoterRequest:

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metarecord"
 )
 
 // ErrTimeout means that no active controller responded in time. The request may or may not have
@@ -46,10 +47,21 @@ func (u *Uplink) Forward(req kmsg.Request, timeout time.Duration) (kmsg.Response
 // Committed queries the active controller for the offset of the last committed metadata record. No
 // earlier response depends on a later record.
 func (u *Uplink) Committed(timeout time.Duration) (int64, error) {
+	return u.committed(kmsg.NewPtrDescribeQuorumRequest(), timeout)
+}
+
+// Confirmed is like Committed, but a controller that was replaced without noticing cannot respond.
+// In a quorum of several voters, it costs a record in the metadata log.
+func (u *Uplink) Confirmed(timeout time.Duration) (int64, error) {
+	req := kmsg.NewPtrDescribeQuorumRequest()
+	metarecord.SetConfirmed(req)
+	return u.committed(req, timeout)
+}
+
+func (u *Uplink) committed(req *kmsg.DescribeQuorumRequest, timeout time.Duration) (int64, error) {
 	topic := kmsg.NewDescribeQuorumRequestTopic()
 	topic.Topic = kafka.MetadataTopicName
 	topic.Partitions = append(topic.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
-	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Topics = append(req.Topics, topic)
 	resp, err := u.Forward(req, timeout)
 	if err != nil {
