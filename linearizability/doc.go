@@ -26,6 +26,8 @@
 // operation is missing, the verdict is "broken", because a checker without input would pass
 // trivially.
 //
+// docs/simulation-allowances.md lists what the checkers permit, and why.
+//
 // Several checkers deliberately detect the same fault in different ways, so they also check each
 // other. All state is keyed by topic ID, because a topic name may be reused.
 //
@@ -187,10 +189,8 @@
 //   - producers that get a fatal error although they were neither replaced nor timed out;
 //   - partitions that end with a producer epoch that a completed transaction has closed.
 //
-// The anomalies checker detects reads of aborted or open transactions. A replaced coordinator may
-// reject a producer only if the controller that it consults may also have been replaced. The
-// checker assumes that clients compute correct results. If any clock was skewed, it assumes that
-// any transaction may have timed out.
+// The anomalies checker detects reads of aborted or open transactions. The checker assumes that
+// clients compute correct results. It adds the skew of the clocks to the age of a transaction.
 //
 // # shares
 //

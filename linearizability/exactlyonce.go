@@ -299,7 +299,7 @@ func (x *exactlyOnce) fenced() {
 	}
 	for _, op := range x.ops {
 		if op.Kind == history.KindInitProducerID && op.Producer != nil && op.Producer.Renewal && slices.Contains(fatalCodes, op.Code) &&
-			!x.byFormer(op) && !x.replaced(op, inits[op.Producer.TransactionalID]) && !x.forgotten(op, inits[op.Producer.TransactionalID]) {
+			!x.replaced(op, inits[op.Producer.TransactionalID]) && !x.forgotten(op, inits[op.Producer.TransactionalID]) {
 			x.violation("fenced-for-nothing", []*history.Op{op}, "the coordinator rejected a recovering producer with code %d, although no other producer replaced it", op.Code)
 		}
 	}
@@ -314,7 +314,7 @@ func (x *exactlyOnce) fenced() {
 			if by == nil {
 				continue
 			}
-			if x.byFormer(op) || x.forgotten(op, inits[by.Producer.TransactionalID]) {
+			if x.byFormerLeader(op) || x.forgotten(op, inits[by.Producer.TransactionalID]) {
 				continue
 			}
 			if !x.replaced(op, inits[by.Producer.TransactionalID]) && !x.expired(op, t.began, inits[by.Producer.TransactionalID]) {
@@ -347,31 +347,10 @@ func (x *exactlyOnce) producerOf(op *history.Op) int64 {
 	return op.Txn.ProducerID
 }
 
-// transactionsTopic is the topic of the transaction coordinators. formerMax is how long a paused or
-// partitioned coordinator or controller may be unaware that it was replaced.
-const (
-	transactionsTopic = "__transaction_state"
-	formerMax         = 15_000_000_000 // ns
-)
-
-// byFormer reports whether an operation may have been rejected by a replaced coordinator that could
-// not detect its replacement. A partition leader may also have consulted such a coordinator.
-func (x *exactlyOnce) byFormer(op *history.Op) bool {
-	newest := map[int32]*history.Event{}
-	for _, event := range x.events {
-		if event.At <= op.Return && event.Kind == history.EventLeads && event.Lead.Topic == transactionsTopic {
-			newest[event.Partition] = event
-		}
-	}
-	current, lately := false, false
-	for _, event := range newest {
-		current, lately = current || event.Node == op.Node, lately || op.Return-event.At < formerMax
-	}
-	if op.Produce == nil {
-		return len(newest) > 0 && !current && x.mayBeMisled(op.Node, op.Return)
-	}
-	p := x.byKey[history.TopicPartition{Topic: op.Topic, Partition: op.Partition}]
-	return lately && x.mayBeMisled(op.Node, op.Return) || x.staleLeader(p, op.Node, op.Return)
+// byFormerLeader reports whether a batch was rejected by a replaced leader, which may have missed a
+// marker.
+func (x *exactlyOnce) byFormerLeader(op *history.Op) bool {
+	return op.Produce != nil && x.staleLeader(x.byKey[history.TopicPartition{Topic: op.Topic, Partition: op.Partition}], op.Node, op.Return)
 }
 
 // replaced reports whether another producer may have initialized the transactional ID after the
@@ -407,11 +386,14 @@ func (x *exactlyOnce) forgotten(op *history.Op, inits []*history.Op) bool {
 // expired reports whether a transaction may have timed out. Clocks may run fast, and a new
 // coordinator measures the timeout from a timestamp that another clock produced.
 func (x *exactlyOnce) expired(op *history.Op, began int64, inits []*history.Op) bool {
-	age := op.Return - began
-	for _, init := range inits {
-		if init.Producer.ExpiresNs > 0 && age*10 >= init.Producer.ExpiresNs*8 {
-			return true
+	var behindMs, aheadMs int64
+	for _, e := range x.events {
+		if e.Kind == history.EventClock && e.At <= op.Return {
+			behindMs, aheadMs = max(behindMs, -e.SkewMs), max(aheadMs, e.SkewMs)
 		}
 	}
-	return slices.ContainsFunc(x.events, func(e *history.Event) bool { return e.Kind == history.EventClock && e.SkewMs != 0 && e.At <= op.Return })
+	ageMs := (op.Return-began)/1e6 + behindMs + aheadMs
+	return slices.ContainsFunc(inits, func(init *history.Op) bool {
+		return init.Producer.ExpiresNs > 0 && ageMs*10 >= init.Producer.ExpiresNs/1e6*8
+	})
 }

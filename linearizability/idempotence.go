@@ -20,22 +20,10 @@ func checkIdempotence(r *run) {
 	r.nextProducerIDs()
 	r.transactionalIDs()
 	for _, event := range r.events {
-		if event.Kind == history.EventForgotten && !(r.deposed(event) && r.mayBeMisled(event.Node, event.At)) {
+		if event.Kind == history.EventForgotten {
 			r.violation("forgotten", nil, "%s rejected %s at %s as if the producer were unknown", r.name(history.TopicPartition{Topic: event.Topic, Partition: event.Partition}), event.Name, seconds(event.At))
 		}
 	}
-}
-
-// deposed reports whether a node other than the event's node was the partition leader at the time
-// of the event.
-func (r *run) deposed(event *history.Event) bool {
-	leader := event.Node
-	for _, e := range r.events {
-		if e.Kind == history.EventLeader && e.Name != history.StaleLeader && e.At <= event.At && e.Topic == event.Topic && e.Partition == event.Partition {
-			leader = e.Node
-		}
-	}
-	return leader != event.Node
 }
 
 // producerEpoch identifies one epoch of a producer.

@@ -46,20 +46,6 @@ func (r *run) votes() {
 // metadataTopic is the topic that the active controller leads.
 const metadataTopic = "__cluster_metadata"
 
-// mayBeMisled reports whether a node that contacted the active controller at the given time may
-// have reached a replaced controller. A controller that resumes from a pause responds briefly
-// before it learns of its successor. This is possible shortly after a controller change, and on the
-// node that was the previous controller.
-func (r *run) mayBeMisled(node int32, at int64) bool {
-	var before, newest *history.Event
-	for _, event := range r.events {
-		if event.At <= at && event.Kind == history.EventLeads && event.Lead.Topic == metadataTopic && (newest == nil || newest.Node != event.Node) {
-			before, newest = newest, event
-		}
-	}
-	return before != nil && (before.Node == node || at-newest.At < formerMax)
-}
-
 // activeControllers checks that a controller becomes active at most once per term. A controller
 // that restarts must not resume its term.
 func (r *run) activeControllers() {

@@ -20,8 +20,8 @@ func (r *run) checkAlarm(n *world.Node, e event.Event) {
 	if !slices.Contains(diskAlarms[:], e.Kind()) {
 		return
 	}
-	// A script may damage disks without the injector, and a key service or an object store may fail.
-	if p := &r.plan; !r.drewFaults || p.CopiesLostMax > 0 || p.Secrets != nil || p.Store != nil {
+	// A script may damage disks without the injector, and a key service may fail.
+	if p := &r.plan; !r.drewFaults || p.CopiesLostMax > 0 || p.Secrets != nil {
 		return
 	}
 	if !r.mayFillDisks() && r.disksSound() && r.losses.none(true) {

@@ -33,7 +33,8 @@ func (r *run) newLedger() *truth.Ledger {
 		},
 		MayHaveLost: func(p probe.Partition, synced bool) bool {
 			deleted := slices.ContainsFunc(r.recorder.Topics(), func(t *workload.Topic) bool { return t.ID == p.TopicID && t.Gone() })
-			return deleted || !r.losses.none(!synced) || r.newestImage().Topic(p.TopicID) == nil
+			intact := r.losses.noneOf(partitionKey{p.Topic, p.Index}, !synced, r.world.Nodes())
+			return deleted || !intact || r.newestImage().Topic(p.TopicID) == nil
 		},
 	})
 }

@@ -65,6 +65,13 @@ func (l *log) former() map[int64]bool {
 	return ids
 }
 
+// lostWithMarker reports whether recovery has missed a producer's epoch, whose only trace was a marker
+// that compaction has removed. As in Kafka, the producer is then unknown or has an earlier epoch.
+func (l *log) lostWithMarker(p *producer, recovered []seglog.ProducerEntry) bool {
+	known := slices.ContainsFunc(recovered, func(x seglog.ProducerEntry) bool { return x.ProducerID == p.id && x.Epoch >= p.epoch })
+	return len(p.batches) == 0 && l.expired[p.marker] && !known
+}
+
 // blur prepares a truncation to an offset. The log forgets a producer that loses all its cached batches.
 func (l *log) blur(offset int64) {
 	l.rough = true

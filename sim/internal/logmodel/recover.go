@@ -121,8 +121,7 @@ func (e *episode) accept(l *log, st *seglog.State) {
 	l.creating, l.refused, l.truncateTo, l.restartAt = false, false, -1, -1
 	l.epoch++
 	for _, p := range l.producers() {
-		traceless := len(p.batches) == 0 && l.expired[p.marker] // compaction may have emptied its only batch
-		if traceless || l.forgetful && (len(p.batches) == 0 || (*last(p.batches)).BaseOffset < l.start) {
+		if l.lostWithMarker(p, st.Producers) || l.forgetful && (len(p.batches) == 0 || (*last(p.batches)).BaseOffset < l.start) {
 			l.vague[p.id] = true
 		}
 	}
