@@ -144,6 +144,7 @@ SIM = $(if $(SEED),$(if $(SEEDS),$(error set SEED or SEEDS, not both)))$(if $(SE
 	$(if $(PLANT),-plant $(PLANT)) $(if $(FILE),-file "$(FILE)") $(if $(filter-out 0,$(SHRINK)),-shrink) $(if $(filter-out 0,$(TIMELINE)),-timeline)
 
 bin/sim:
+	@echo "building the simulator" >&2
 	@go build -o bin/sim ./sim/host
 
 sim: bin/sim ## simulate a cluster, its clients and faults from a seed (SHRINK=1, TIMELINE=1, PLANT=name, FILE=scenario.json)

@@ -116,7 +116,9 @@ func newRunner(ctx context.Context, o *options, kind string, out io.Writer) (*ru
 			return nil, err
 		}
 	}
+	finish := showProgress(os.Stderr, "building the simulated cluster, which takes minutes the first time")
 	guest, err := engine.Build(ctx, c)
+	finish()
 	if err != nil {
 		return nil, err
 	}

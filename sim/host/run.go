@@ -30,6 +30,9 @@ func (r *runner) batch(ctx context.Context, jobs []job, keepGoing bool, out io.W
 	var failures []string     // repeated before the summary, because the reports are long
 	var violations []*outcome // to shrink
 	err := r.each(ctx, jobs, func(o *outcome) bool {
+		if len(jobs) == 1 {
+			r.introduce(out, o)
+		}
 		fmt.Fprintln(out, o.line())
 		t.add(o)
 		if o.status() != exitOK {

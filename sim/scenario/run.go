@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/sim/internal/aim"
 	"github.com/moldau/moldau/sim/internal/bounds"
 	"github.com/moldau/moldau/sim/internal/replay"
+	"github.com/moldau/moldau/sim/internal/setup"
 	"github.com/moldau/moldau/sim/internal/trial"
 	"github.com/moldau/moldau/sim/internal/truth"
 	"github.com/moldau/moldau/sim/schedule"
@@ -87,6 +88,7 @@ type Done struct {
 	Acked     int64            `json:"acked"`
 	Marks     map[string]int64 `json:"marks"`
 	Reads     int64            `json:"reads"`
+	Setup     setup.Summary    `json:"setup"`
 	// Record describes the parts of the run that shrinking can remove. The guest writes it on a
 	// separate line.
 	Record replay.Record `json:"-"`
@@ -287,7 +289,7 @@ func (r *run) done() Done {
 	counts := r.recorder.Counts()
 	d := Done{
 		VirtualNs: r.recorder.Now(), Nodes: len(r.world.Nodes()), Events: r.meter.Events(), Faults: r.world.Struck(), Requests: counts.Requests, Ops: counts.Ops, Acked: counts.OK,
-		Marks: map[string]int64{}, Reads: r.meter.Reads(), Record: r.record,
+		Marks: map[string]int64{}, Reads: r.meter.Reads(), Setup: r.summary(), Record: r.record,
 	}
 	r.ledger.Checks(d.Marks)
 	for _, m := range r.world.Marks.All() {

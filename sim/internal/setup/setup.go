@@ -1,0 +1,10 @@
+package setup
+
+// Summary describes what the seed chose for a run, in words for the user.
+type Summary struct {
+	Cluster  string   `json:"cluster"`
+	Topics   []string `json:"topics"`
+	Features []string `json:"features"`
+	Clients  []string `json:"clients"`
+	Faults   []string `json:"faults"`
+}
