@@ -40,7 +40,7 @@
 // even though another node may have kept the record.
 //
 // The check is stricter if the history records elections (Header.Elections). A power loss alone
-// then excuses nothing, but an unclean election of the partition does. Corruption of a partition
+// then excuses only acks 1 on the leader. Other records need an unclean election. Corruption of a partition
 // excuses all later losses, because it may be detected late. Records with the same leader epoch and
 // offset must be equal, regardless of faults.
 //

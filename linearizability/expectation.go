@@ -19,7 +19,8 @@ type Expectation struct {
 //
 // A process kill alone excuses nothing, because the kernel keeps the written data. The fault
 // injector records damage when it corrupts more data than the guarantee must survive. If the
-// history records elections (Header.Elections), a power loss alone excuses nothing.
+// history records elections (Header.Elections), a power loss alone excuses only acks 1, and only
+// on the leader.
 var expectations = map[history.Durability]map[int16]Expectation{
 	history.DurabilitySync: {
 		-1: {Kept: true, LostBy: []history.EventKind{history.EventDamage, history.EventUnclean}},

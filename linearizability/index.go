@@ -222,11 +222,20 @@ func (x *index) excused(p *partition, e Expectation, from, to int64) bool {
 		if event.Kind == history.EventDamage && event.Topic != "" {
 			since = 0 // records written after the corruption may also be lost when it is detected
 		}
-		if event.At <= to && affects(event, p) && slices.Contains(e.LostBy, event.Kind) && x.mayExcuse(event) && (event.At >= since || x.effectiveUntil(p, n) >= since) {
+		if event.At > to || !affects(event, p) || !slices.Contains(e.LostBy, event.Kind) {
+			continue
+		}
+		if (x.mayExcuse(event) || x.emptiesLeaderCache(p, e, event)) && (event.At >= since || x.effectiveUntil(p, n) >= since) {
 			return true
 		}
 	}
 	return false
+}
+
+// emptiesLeaderCache reports whether an event is a power loss of the leader, and the guarantee depends
+// on the leader alone. The same node may be elected again, so no change of leader shows the loss.
+func (x *index) emptiesLeaderCache(p *partition, e Expectation, event *history.Event) bool {
+	return event.Kind == history.EventPowerLoss && slices.Contains(e.LostBy, history.EventLeader) && !x.staleLeader(p, event.Node, event.At)
 }
 
 // effectiveUntil returns the time until which event n has an effect. That is the event's own time,
