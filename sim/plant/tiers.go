@@ -9,7 +9,7 @@ func tiers() []Plant {
 			Name: "tier-counts-bytes-twice", Scenario: "tiered", By: []string{"retention"},
 			About: "segments that are in both tiers count twice toward retention.bytes (KAFKA-20732)",
 			Edits: []Edit{
-				{"broker/replica/tier.go", "segments[1].Base <= s.Root.Next() {", "segments[1].Base < 0 {"},
+				{"broker/replica/tier.go", "segments[first+1].Base <= s.Root.Next() {", "segments[first+1].Base < 0 {"},
 				{tierDir + "policy/retention.go", "r.surplus += l.unique(i)", "r.surplus += l.Segments[i].Size"},
 			},
 		},
