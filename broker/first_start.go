@@ -93,5 +93,8 @@ func (b *Broker) completeRestore() error {
 	if config.RetentionPaused(b.layers(b.holder.Load(), "")) {
 		b.cfg.Events.Emit(restore.RetentionPaused{})
 	}
+	if restore.IsDrill(b.holder.Load()) {
+		b.cfg.Events.Emit(restore.Drill{})
+	}
 	return b.restoring.Complete()
 }

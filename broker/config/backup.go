@@ -1,6 +1,10 @@
 package config
 
-import "time"
+import (
+	"time"
+
+	"github.com/moldau/moldau/internal/protocol/backupapi"
+)
 
 // RetentionPausedProperty is the property that a restore sets, so that retention does not delete
 // the restored records.
@@ -22,6 +26,8 @@ func backupEntries() []Entry {
 			Doc: "The size of the random sample of records that each regular verification downloads. With 0, it only reads the index and checks that the objects exist."},
 		{Name: RetentionPausedProperty, Type: Boolean, Scope: ScopeBroker, Default: value("false"), Dynamic: Cluster, Importance: Low,
 			Doc: "Whether retention.ms and retention.bytes are suspended for all topics. A restore sets it as the cluster-wide default."},
+		{Name: backupapi.DrillProperty, Type: Boolean, Scope: ScopeBroker, Default: value("false"), Dynamic: Cluster, Importance: Low,
+			Doc: "Whether the cluster is a restored copy of a cluster that may still be running. A restore sets it as the cluster-wide default. Connect then pauses the restored connectors once, and mirrors do not start."},
 	}
 }
 

@@ -50,7 +50,8 @@ func requiredACLs(set *service.Settings) []acl.Rule {
 	transactions := service.Right(acl.All, acl.TransactionalID, set.Text("group.id"))
 	transactions.Pattern = acl.Prefixed
 	leader := service.Right(acl.All, acl.TransactionalID, herder.LeaderID(set.Text("group.id")))
-	all := []acl.Rule{service.Right(acl.All, acl.Group, set.Text("group.id")), sinks, transactions, leader}
+	drills := service.Right(acl.DescribeConfigs, acl.Cluster, acl.ClusterName)
+	all := []acl.Rule{service.Right(acl.All, acl.Group, set.Text("group.id")), sinks, transactions, leader, drills}
 	for _, kind := range []string{"config", "offset", "status"} {
 		all = append(all, service.Right(acl.All, acl.Topic, set.Text(kind+".storage.topic")))
 	}
@@ -165,7 +166,8 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors) err
 			Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: logger, Health: h, Replaced: fail, Take: take,
 		})
 	}
-	configLog, err := open("config", 1, state.TakeConfig)
+	guard := &drillGuard{clusterID: clusterID, state: state}
+	configLog, err := open("config", 1, guard.takeConfig)
 	if err != nil {
 		return err
 	}
@@ -208,6 +210,10 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors) err
 		if err := load(ctx, h, j); err != nil {
 			return err
 		}
+	}
+	err = guard.pause(ctx, h, client, configLog)
+	if err != nil {
+		return err
 	}
 	followLevels(h, state, levels) // as in Kafka Connect, earlier requests do not apply to a new worker
 	working, end := context.WithCancel(ctx)

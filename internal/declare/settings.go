@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/internal/security/redact"
 )
@@ -124,5 +125,6 @@ func isTransient(name, value string) bool {
 // a config would disturb the operation, so it stays although a resource does not list it.
 func isOperational(name string) bool {
 	return isTransient(name, "") || strings.HasSuffix(name, ".replication.throttled.rate") ||
-		name == "replica.alter.log.dirs.io.max.bytes.per.second" || name == "cordoned.log.dirs" || name == "moldau.retention.paused"
+		name == "replica.alter.log.dirs.io.max.bytes.per.second" || name == "cordoned.log.dirs" || name == "moldau.retention.paused" ||
+		name == backupapi.DrillProperty
 }

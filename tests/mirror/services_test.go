@@ -4,11 +4,13 @@ import (
 	"errors"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/node"
+	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
@@ -110,4 +112,20 @@ func TestRegistryReloadsTruncatedTopic(t *testing.T) {
 	awaitStatus(t, http.StatusNotFound, "GET", registry+"/subjects/lost/versions", "")
 	register(t, registry, "new", "float")
 	must(t, same(strings.TrimSpace(get(t, registry+"/subjects")), `["kept","new"]`))
+}
+
+func TestMirrorWaitsDuringDrill(t *testing.T) {
+	t.Parallel()
+	from, to := start(t), start(t)
+	from.create("orders", 1)
+	moldau(t, "config", "alter", "broker", "--config", "moldau.drill=true", "-b", to.address)
+	address := ports.Address(t)
+	mirror := exec.CommandContext(t.Context(), node.Binary(t), "mirror", "run", "--from", from.address, "--to", to.address, "--listen", address, "--set", "sync.interval.ms=100")
+	must(t, mirror.Start())
+	t.Cleanup(func() { _ = mirror.Wait() })
+	awaitStatus(t, http.StatusOK, "GET", "http://"+address+"/healthz", "")
+	wait.For(t, waitTimeout, func() error { return same(strings.Contains(get(t, "http://"+address+"/readyz"), "is a drill"), true) })
+	must(t, same(to.config("orders", "moldau.mirror.state"), ""))
+	moldau(t, "config", "alter", "broker", "--delete", "moldau.drill", "-b", to.address)
+	awaitCopies(t, from, to, "orders")
 }

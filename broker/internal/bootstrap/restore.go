@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/event"
@@ -42,6 +43,9 @@ type Restore struct {
 	AllowPartial bool
 	// Brokers lists the brokers that receive the partitions. If it is empty, the voters do.
 	Brokers []int32
+	// Drill keeps the restored connectors and mirrors paused. Without it, they are paused only if the
+	// original cluster may still be writing to Store.
+	Drill bool
 }
 
 // at returns the value for catalog.Origin.At.
@@ -131,7 +135,21 @@ func (r *Restorer) restoreRecords(ctx context.Context) ([]metarecord.Record, err
 		return nil, restore.ErrNoStore
 	}
 	records := restore.Records(img, cut.Point, r.cfg.Restore.at(), brokers, keys.Shredded)
-	return append(slices.DeleteFunc(records, keyring.IsRecord), ring...), nil
+	drill, err := r.isDrill(ctx, img)
+	if drill {
+		records = append(records, restore.DrillRecord())
+	}
+	return append(slices.DeleteFunc(records, keyring.IsRecord), ring...), err
+}
+
+// isDrill implements Restore.Drill. img is the metadata of the restore point.
+func (r *Restorer) isDrill(ctx context.Context, img *metaimage.Image) (bool, error) {
+	if r.cfg.Restore.Drill || !restore.MayHaveServices(img) {
+		return r.cfg.Restore.Drill, nil
+	}
+	policy, _ := catalog.PolicyOf(img) // absent from the backups of earlier releases
+	interval := cmp.Or(time.Duration(policy.IntervalMs)*time.Millisecond, config.ResolveBackup(r.cfg.Settings.Layers()).Interval)
+	return restore.SourceRuns(ctx, r.source, interval, r.cfg.Events)
 }
 
 // restoreBrokers returns the brokers of the restored cluster, in ascending order.

@@ -75,6 +75,20 @@ func backupEvents() []Event {
 			Action: "If the bucket has an intact version of the object, put it back and restore again. Otherwise write the lost records again if their source still has them, and move the consumers past a tiered object.",
 		},
 		{
+			Name:    "restore-watching-source",
+			Level:   "INFO",
+			Meaning: "The newest restore point is recent, so the restore waits for another to find out whether the original cluster is still running.",
+			Attrs:   []Attr{{Key: "limit"}},
+			Action:  "None. With `--drill`, the restore does not wait.",
+		},
+		{
+			Name:    "restore-drill",
+			Level:   "WARN",
+			Meaning: "`moldau.drill` is set, because the restore had `--drill` or the original cluster may still be running. The restored connectors and mirrors are paused.",
+			Attrs:   []Attr{{Key: "remedy"}},
+			Action:  "If this cluster replaces the original one, resume the connectors, and run `moldau config alter broker --delete moldau.drill`.",
+		},
+		{
 			Name:    "retention-paused",
 			Level:   "WARN",
 			Meaning: "`moldau.retention.paused` is set, as it is after a restore. Time and size limits delete no records.",

@@ -16,6 +16,9 @@ import (
 // tag is the number of the tagged field in requests and responses.
 const tag = 10100
 
+// DrillProperty is the cluster-wide broker property that marks a restored cluster as a drill.
+const DrillProperty = "moldau.drill"
+
 // Op is the kind of a request.
 type Op byte
 

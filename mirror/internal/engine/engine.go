@@ -16,10 +16,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/kafkaclient/drill"
 	"github.com/moldau/moldau/internal/kafkaclient/membership"
 	"github.com/moldau/moldau/internal/kafkaclient/replication"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/mirror/internal/copier"
 	"github.com/moldau/moldau/mirror/internal/follow"
 	"github.com/moldau/moldau/mirror/internal/setting"
@@ -133,12 +135,33 @@ func (e *Engine) Run(ctx context.Context) error {
 func (e *Engine) prepare(ctx context.Context) error {
 	for {
 		err := e.store.prepare(ctx)
+		if err == nil {
+			err = e.awaitEndOfDrill(ctx)
+		}
 		if err == nil || errors.Is(err, errNotMoldau) || ctx.Err() != nil {
 			return err
 		}
 		e.host.Unready("waiting for the target cluster: " + err.Error())
 		e.host.Logger.Warn("the target cluster is not available yet", "brokers", strings.Join(e.host.Brokers, ","), "error", err)
 		e.host.Clock.Sleep(time.Second, ctx.Done())
+	}
+}
+
+// awaitEndOfDrill waits while the target is a drill.
+func (e *Engine) awaitEndOfDrill(ctx context.Context) error {
+	const reason = "the target is a drill, so the mirror is paused; to resume it, run: moldau config alter broker --delete " + backupapi.DrillProperty
+	for logged := false; ; logged = true {
+		active, err := drill.Active(ctx, e.admin.Target.Client)
+		if err != nil || !active {
+			return err
+		}
+		e.host.Unready(reason)
+		if !logged {
+			e.host.Logger.Warn(reason)
+		}
+		if !e.host.Clock.Sleep(e.settings.Interval, ctx.Done()) {
+			return ctx.Err()
+		}
 	}
 }
 

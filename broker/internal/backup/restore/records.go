@@ -63,7 +63,7 @@ const storeEntries = "store/"
 func portable(r metarecord.Record) bool {
 	switch r := r.(type) {
 	case *metarecord.Config:
-		return metaimage.ResourceType(r.ResourceType) != metaimage.ResourceBroker || r.ResourceName == ""
+		return metaimage.ResourceType(r.ResourceType) != metaimage.ResourceBroker || r.ResourceName == "" && r.Name != backupapi.DrillProperty
 	case *metarecord.NoOp:
 		return !slices.ContainsFunc(r.Roots, func(root metarecord.Root) bool { return !root.Tiered }) &&
 			!slices.ContainsFunc(r.Entries, func(e metarecord.Entry) bool {

@@ -24,6 +24,7 @@ func (r *restoreFlags) add(c *cobra.Command) {
 	f.StringVar(&r.url, "restore", "", "build a new cluster from the backup in this object store, which was the old cluster's moldau.store.url")
 	f.StringVar(&r.at, "at", "", "restore the newest restore point up to this time: a date, Unix milliseconds, or a duration such as -1h")
 	f.BoolVar(&r.AllowPartial, "allow-partial", false, "restore the restore point even if it has an older state of some partitions, and omit the records whose objects are damaged")
+	f.BoolVar(&r.Drill, "drill", false, "keep the restored connectors and mirrors paused, as they are if the original cluster is still running")
 	f.Int32SliceVar(&r.Brokers, "restore-brokers", nil, "IDs of the brokers that receive the restored partitions (default: the voters)")
 	f.StringVar(&r.Cluster, "source-cluster", "", "ID of the cluster to restore, if the store has the backups of several")
 }
@@ -31,7 +32,7 @@ func (r *restoreFlags) add(c *cobra.Command) {
 // open returns the restore that the flags describe, or nil without --restore.
 func (r *restoreFlags) open(c *cobra.Command) (_ *broker.Restore, err error) {
 	if r.url == "" {
-		for _, name := range []string{"at", "allow-partial", "restore-brokers", "source-cluster"} {
+		for _, name := range []string{"at", "allow-partial", "drill", "restore-brokers", "source-cluster"} {
 			if c.Flags().Changed(name) {
 				return nil, clikit.Usagef("--%s requires --restore", name)
 			}
