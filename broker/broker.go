@@ -129,6 +129,7 @@ type Broker struct {
 	pendingUsage pendingUsage
 	placements   *placements // directory assignments not yet sent to the controller
 
+	reserve   *raftmeta.Reserve              // used only by a controller
 	backup    atomic.Pointer[backup.Service] // nil unless the node or the cluster has a store
 	restoring *bootstrap.Restorer            // nil unless this start is part of a restore
 	// downloaded is set if this start has written the logs from a backup and synced them.

@@ -44,6 +44,7 @@ func (b *Broker) start(ctx context.Context) error {
 	set := b.cfg.Settings
 	b.encryption.starting = ctx
 	b.corrupt = make(chan struct{}, 1)
+	b.reserve = raftmeta.NewReserve(b.cfg.FS, set.MetadataDir, b.cfg.Tuning.metadataReserveBytes())
 	if err := b.listen(); err != nil {
 		return err
 	}
@@ -70,6 +71,9 @@ func (b *Broker) start(ctx context.Context) error {
 	}
 	if err := b.startUplink(ctx); err != nil {
 		return err
+	}
+	if set.IsController {
+		b.wg.Go(b.keepMetadataReserve)
 	}
 	if err := b.restoreLogs(ctx); err != nil {
 		return err
@@ -179,7 +183,7 @@ func (b *Broker) prepareDirectories() error {
 
 func (b *Broker) storeConfig() raftmeta.StoreConfig {
 	return raftmeta.StoreConfig{
-		FS: b.cfg.FS, Clock: b.cfg.Clock, LogDir: b.cfg.Settings.MetadataDir,
+		FS: b.cfg.FS, Clock: b.cfg.Clock, LogDir: b.cfg.Settings.MetadataDir, Reserve: b.reserve,
 		OnFailure: func(err error) { b.fail(fmt.Errorf("metadata log: %w", err)) },
 	}
 }

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
@@ -57,6 +58,11 @@ func (t *Tuning) disk(c logdir.Config) logdir.Config {
 	c.DirectFilesMax, c.HandlesMax = t.DirectFilesMax, t.HandlesMax
 	c.MarksBytes, c.MarksInterval, c.BackgroundSyncInterval = t.MarksBytes, t.MarksInterval, t.BackgroundSyncInterval
 	return c
+}
+
+// metadataReserveBytes returns the size of the metadata log's reserve, which shrinks with the journal.
+func (t *Tuning) metadataReserveBytes() int64 {
+	return cmp.Or(t.JournalBlockBytes/2, metadataReserveBytes)
 }
 
 // topic applies the tuning to a topic's configuration.

@@ -22,6 +22,9 @@ type StoreConfig struct {
 	// OnFailure is called for the first failed write or sync. The node must stop. It may be called
 	// from any goroutine and must not block.
 	OnFailure func(error)
+	// Reserve, if not nil, provides space for the log and the vote on a full disk. Snapshots do not
+	// use it, because one could exhaust it.
+	Reserve *Reserve
 }
 
 // Store combines a node's three Raft stores. The lock on the log directory ensures that only one
@@ -66,14 +69,14 @@ func OpenStore(cfg StoreConfig) (st *Store, err error) {
 	if err != nil {
 		return st, err
 	}
-	if st.Stable, err = openStable(cfg.FS, dir, st.guard, !log && !metas); err != nil {
+	if st.Stable, err = openStable(cfg.Reserve.over(cfg.FS), dir, st.guard, !log && !metas); err != nil {
 		return st, err
 	}
 	term, err := st.Stable.GetUint64([]byte("CurrentTerm"))
 	if err != nil {
 		return st, err
 	}
-	if st.Log, err = openLog(cfg.FS, dir, st.guard, term == 0 && !metas); err != nil {
+	if st.Log, err = openLog(cfg.Reserve.over(cfg.FS), dir, st.guard, term == 0 && !metas); err != nil {
 		return st, err
 	}
 	if st.Snapshots, err = openSnapshots(cfg.FS, dir, st.guard); err != nil {

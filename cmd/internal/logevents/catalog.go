@@ -225,6 +225,14 @@ func controllerEvents() []Event {
 			Action: "Check the disk of the metadata directory.",
 		},
 		{
+			Name:  "metadata-reserve-low",
+			Level: "WARN",
+			Meaning: "The disk of the metadata log is full, so the node cannot refill the space that it reserves for that log. " +
+				"Metadata changes fail when the reserve is exhausted.",
+			Attrs:  []Attr{{Key: "error"}},
+			Action: "See [Full disk](../how-to/recover-from-failures.md#full-disk).",
+		},
+		{
 			Name:    "metadata-snapshot-written",
 			Level:   "INFO",
 			Meaning: "The controller wrote a snapshot of the metadata.",
