@@ -6,6 +6,7 @@ func backupEvents() []Event {
 		{"partial", "whether the backup has an older state of some partitions"},
 		{"partitions", "the finished partitions"}, {"total_partitions", "the partitions that this node downloads"},
 		{"bytes", "the downloaded bytes"}, {"total_bytes", "the bytes that this node downloads"},
+		{"omitted", "the number of `restore-object-omitted` events since the node started"},
 	}
 	return []Event{
 		{
@@ -53,7 +54,7 @@ func backupEvents() []Event {
 			Name:    "restore-downloaded",
 			Level:   "INFO",
 			Meaning: "The node has downloaded its partitions. It builds their indexes and then joins the cluster.",
-			Attrs:   append(progress, Attr{"omitted", "the number of `restore-object-omitted` events since the node started"}),
+			Attrs:   progress,
 			Action:  "None.",
 		},
 		{

@@ -87,8 +87,8 @@ func Download(ctx context.Context, cfg Config) error {
 			return fmt.Errorf("log directory %s: %w", dir, err)
 		}
 	}
-	progress.Bytes, progress.Partitions = progress.TotalBytes, progress.TotalPartitions
-	d.Events.Emit(Downloaded{progress, d.omitted.Load()})
+	progress.Bytes, progress.Partitions, progress.Omitted = progress.TotalBytes, progress.TotalPartitions, d.omitted.Load()
+	d.Events.Emit(Downloaded{progress})
 	return nil
 }
 
@@ -128,7 +128,7 @@ func (d *download) report(ctx context.Context, p Progress) (stop func()) {
 	d.Events.Emit(p)
 	wg.Go(func() {
 		for d.Source.Clock.Sleep(progressInterval, ctx.Done()) {
-			p.Bytes, p.Partitions = d.bytes.Load(), d.partitions.Load()
+			p.Bytes, p.Partitions, p.Omitted = d.bytes.Load(), d.partitions.Load(), d.omitted.Load()
 			d.Events.Emit(p)
 		}
 	})

@@ -13,6 +13,7 @@ type Progress struct {
 	Point                       backupapi.Point
 	Partitions, TotalPartitions int64
 	Bytes, TotalBytes           int64
+	Omitted                     int64 // the number of ObjectOmitted events of this run
 }
 
 // Kind implements event.Event.
@@ -26,23 +27,15 @@ func (e Progress) Attrs() []slog.Attr {
 	return []slog.Attr{
 		slog.String("source_cluster", e.Cluster), slog.String("restore_point", e.Point.Time()), slog.Bool("partial", e.Point.Partial),
 		slog.Int64("partitions", e.Partitions), slog.Int64("total_partitions", e.TotalPartitions),
-		slog.Int64("bytes", e.Bytes), slog.Int64("total_bytes", e.TotalBytes),
+		slog.Int64("bytes", e.Bytes), slog.Int64("total_bytes", e.TotalBytes), slog.Int64("omitted", e.Omitted),
 	}
 }
 
 // Downloaded reports that a node has downloaded its part of a backup.
-type Downloaded struct {
-	Progress
-	Omitted int64 // the number of ObjectOmitted events of this run
-}
+type Downloaded struct{ Progress }
 
 // Kind implements event.Event.
 func (Downloaded) Kind() string { return "restore-downloaded" }
-
-// Attrs implements event.Event.
-func (e Downloaded) Attrs() []slog.Attr {
-	return append(e.Progress.Attrs(), slog.Int64("omitted", e.Omitted))
-}
 
 // NotPinned reports that a restore could not ask the source cluster to keep the restore point.
 type NotPinned struct{ Err error }
