@@ -7,6 +7,7 @@
 //
 //   - A comparison with NULL is false, and the sum of no values is 0.
 //   - A persistent query drops a row whose grouping value is NULL.
+//   - A persistent table has no row whose only key column is NULL.
 //   - A persistent query has no row for an aggregate without GROUP BY until it reads a row.
 //   - A persistent query keeps an empty group over a declared table.
 //

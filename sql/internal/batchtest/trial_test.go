@@ -199,9 +199,25 @@ func (o oracle) rows(t *testing.T, tr *trial) (list []string) {
 		t.Fatalf("%s\n%v", tr.batch, err)
 	}
 	for _, r := range all {
+		if tr.hasNullKey(r) {
+			continue
+		}
 		list = append(list, format(map[string]any{"K": r["k"], "G": r["g"], "N": r["n"], "M": r["m"], "C": r["c"]}))
 	}
 	return list
+}
+
+// hasNullKey reports whether a persistent table would have to store a row of the batch query without a key.
+func (tr *trial) hasNullKey(r map[string]any) bool {
+	if tr.plan.Mode != plan.Persistent || tr.plan.Sink.Kind != catalog.Table {
+		return false
+	}
+	keys := tr.plan.Sink.Schema.With(types.RoleKey)
+	if len(keys) != 1 {
+		return false
+	}
+	value, selected := r[strings.ToLower(keys[0].Name)]
+	return selected && value == nil
 }
 
 // difference describes how two results differ, or returns "".

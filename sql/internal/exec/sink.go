@@ -83,6 +83,9 @@ func gather(into, from row.Row, positions []int) row.Row {
 	return into
 }
 
+// errNullKey reports a row that a compacted topic would reject, and that readers of a table would skip.
+var errNullKey = errors.New("the key of the result is NULL, so the table cannot store the row")
+
 func (b *builder) sink(n *plan.Sink) {
 	w, err := newWriter(n.Source, b.env, n.Shared)
 	b.errs = append(b.errs, err)
@@ -94,6 +97,7 @@ func (b *builder) sink(n *plan.Sink) {
 		return func(r record) { emit(item{Value: r.row, Time: r.time, Null: r.null, NoKey: r.nokey}) }
 	})
 	keys, values := make(row.Row, len(n.Key)), make(row.Row, len(n.Value))
+	needsKey := n.Source.Kind == catalog.Table && len(n.Key) > 0
 	streams.Transform(s, func(task streams.Task, emit func(streams.Item[[]byte, []byte])) func(item) {
 		return func(it item) {
 			var key, value []byte
@@ -103,6 +107,13 @@ func (b *builder) sink(n *plan.Sink) {
 				if key != nil && n.Source.Windowed() {
 					key = appendWindow(key, n.Source.Window, it.Value[n.KeyLen:])
 				}
+			}
+			if key == nil && err == nil && needsKey {
+				if !it.Null {
+					b.problem(errNullKey)
+				}
+				task.Drop()
+				return
 			}
 			if !it.Null && err == nil {
 				value, err = w.encode(w.value, "value", gather(values, it.Value, n.Value))
