@@ -31,8 +31,23 @@ var Servers = map[string]func(*testing.T) Bucket{"MinIO": MinIO, "SeaweedFS": Se
 // MinIO starts MinIO and creates the bucket.
 func MinIO(t *testing.T) Bucket { return create(t, sdktest.MinIO(t)) }
 
-// SeaweedFS starts SeaweedFS and creates the bucket.
-func SeaweedFS(t *testing.T) Bucket { return create(t, sdktest.SeaweedFS(t)) }
+// SeaweedFS starts SeaweedFS, creates the bucket, and waits until it accepts writes without a delay.
+// A new server adds no volumes for 15 seconds. It accepts the first write, and holds the second until then.
+func SeaweedFS(t *testing.T) Bucket {
+	t.Helper()
+	b, key := create(t, sdktest.SeaweedFS(t)), aws.String("warm-up")
+	for range 2 {
+		_, err := b.Client.PutObject(t.Context(), &s3.PutObjectInput{Bucket: aws.String(Name), Key: key, Body: strings.NewReader("x")})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, err := b.Client.DeleteObject(t.Context(), &s3.DeleteObjectInput{Bucket: aws.String(Name), Key: key})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
 
 func create(t *testing.T, server *sdktest.Server) Bucket {
 	t.Helper()
