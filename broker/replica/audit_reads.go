@@ -45,7 +45,7 @@ func (r *Replica) auditFetch(f Fetch, a *FetchAnswer) {
 	case f.Offset < r.logStart(), f.Offset > r.leo:
 		want = kafka.ErrOffsetOutOfRange
 		invariant.Expect(r.leading == (a.LogStart == -1), "replica: only a follower returns its log start offset with OFFSET_OUT_OF_RANGE")
-	case !r.leading && f.Offset > r.hw:
+	case !r.leading && f.Offset > r.hw, f.ReadCommitted && r.truncating:
 		want = kafka.ErrOffsetNotAvailable
 	case f.Offset < r.log.LogStart():
 		invariant.Expect(a.Available == 0 && (a.Remote == nil || a.Plan.From == f.Offset && a.Plan.UpTo <= r.visibleEnd(f.ReadCommitted)), "replica: a remote read is wrong")

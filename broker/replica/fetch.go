@@ -41,6 +41,8 @@ func (r *Replica) Fetch(f Fetch) (answer FetchAnswer) {
 		return rejected
 	case f.Offset > r.hw && !r.leading:
 		return fetchError(kafka.ErrOffsetNotAvailable)
+	case f.ReadCommitted && r.truncating: // the truncation may reopen transactions
+		return fetchError(kafka.ErrOffsetNotAvailable)
 	}
 	upTo := a.HighWatermark
 	if f.ReadCommitted {

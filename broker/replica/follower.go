@@ -296,6 +296,7 @@ func (r *Replica) truncated(now Times, d seglog.Done, ready *Ready) {
 	}
 	if d.Last != nil {
 		r.log.Truncated(d.UpTo, *d.Last)
+		r.log.Producers().Restore(d.Producers)
 		r.startDurable, r.hw = min(r.startDurable, d.UpTo), min(r.hw, d.UpTo)
 	} else {
 		r.startDurable, r.hw = d.UpTo, d.UpTo

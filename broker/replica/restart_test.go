@@ -148,3 +148,38 @@ func TestNewReplicaDiscardsAnOldCompactedLog(t *testing.T) {
 		})
 	}
 }
+
+// TestTruncationReopensATransaction truncates a committed marker. No read_committed consumer may read the
+// records of its transaction, during the truncation or after it.
+func TestTruncationReopensATransaction(t *testing.T) {
+	f := followerOfFive(seglog.State{})
+	var ready Ready
+	f.Apply(Times{}, outOfSync(), &ready)
+	ask, _ := f.NextAsk()
+	f.Fetched(Times{}, Answer{Ask: ask, Diverging: EpochEnd{Epoch: 1, Offset: 4}}, &ready)
+	fetch := Fetch{CurrentLeaderEpoch: 2, LastFetchedEpoch: NoEpoch, ReadCommitted: true, MaxBytes: 100}
+	if a := f.Fetch(fetch); a.Code != kafka.ErrOffsetNotAvailable {
+		t.Errorf("a fetch during the truncation returns %+v", a)
+	}
+	f.Done(Times{}, seglog.Done{
+		Kind: seglog.Truncated, UpTo: 4, Last: new(seglog.EmptySegment(0, 0)),
+		Producers: &seglog.RestoredProducers{IDs: []int64{7}, Entries: []seglog.ProducerEntry{{ProducerID: 7, LastOffset: 3, FirstTxnOffset: 3}}},
+	}, &ready)
+	if a := f.Fetch(fetch); a.Code != kafka.ErrNone || a.LastStable != 3 {
+		t.Errorf("a fetch after the truncation returns %+v", a)
+	}
+}
+
+// followerOfFive returns a replica on node 2 with the state st and five committed records of leader epoch 1.
+func followerOfFive(st seglog.State) *Replica {
+	cfg := testConfig()
+	cfg.NodeID = 2
+	st.End, st.HighWatermark, st.Segments, st.Epochs = 5, 5, []seglog.Segment{seglog.EmptySegment(0, 0)}, []seglog.EpochStart{{Epoch: 1}}
+	st.Evidence.Clean, st.Evidence.LastEpoch, st.Evidence.End = true, 1, 5
+	return New(cfg, st)
+}
+
+// outOfSync returns a role in which node 1 leads and node 2 is not in the ISR.
+func outOfSync() Role {
+	return Role{Leader: 1, LeaderEpoch: 2, PartitionEpoch: 2, ISR: []int32{1, 3}, Replicas: []int32{1, 2, 3}, BrokerEpochs: []int64{10, 20, 30}, MinISR: 1}
+}

@@ -196,7 +196,8 @@ func (l *Log) Durable(upTo int64) {
 func (l *Log) Outstanding() int { return l.undo.Len() }
 
 // Truncated records that an OpTruncate truncated the log to the offset to. last is the current
-// state of the new last segment. Producers keep the cached batches below to.
+// state of the new last segment. Producers keep the cached batches below to, and the caller then
+// restores Done.Producers.
 //
 // REQUIRES: nothing is Outstanding; to is above the log start offset (a log that loses all records
 // uses RestartAt instead).

@@ -141,6 +141,8 @@ type Done struct {
 	// Last is the current state of the new last segment if the completion is the Truncated of an
 	// OpTruncate. UpTo is then the end of that segment. For Exchanged, Last is the new segment.
 	Last *Segment
+	// Producers is the argument for ProducerTable.Restore after an OpTruncate.
+	Producers *RestoredProducers
 }
 
 // ReadPlan is the range that a state machine allows a fetch to read. The I/O side looks up the

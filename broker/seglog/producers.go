@@ -236,7 +236,8 @@ func (t *ProducerTable) makeRoom() []*producer {
 
 // Truncate drops the batches at or above offset. It removes a producer that loses all of its cached
 // batches. As after a deletion, that producer may continue at any sequence number. A producer of
-// which only a marker is known stays, because that marker may be below offset.
+// which only a marker is known stays, because that marker may be below offset. See Restore for
+// the exact state.
 func (t *ProducerTable) Truncate(offset int64) {
 	for _, x := range t.truncateTxns(offset) {
 		mark.Hit("log.marker-truncated")

@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/compact"
+	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
@@ -192,9 +193,14 @@ func (c *cleaning) batches(i int, show func(batch.Header, []byte) error) error {
 		return err
 	}
 	defer release()
-	s := &c.v.Segments[i]
-	next, partial := s.Base, 0
-	for at := int64(0); at < s.Size; {
+	return c.batchesAt(f, i, 0, c.v.Segments[i].Base, show)
+}
+
+// batchesAt is like batches for the open file f. It starts at the position at, where the batch with the
+// offset next begins.
+func (c *cleaning) batchesAt(f vfs.File, i int, at, next int64, show func(batch.Header, []byte) error) error {
+	s, partial := &c.v.Segments[i], 0
+	for at < s.Size {
 		n := c.room(partial, partial+int(s.Size-at))
 		if got, err := f.ReadAt(c.buf[partial:n], at); got < n-partial {
 			return c.v.p.wrapRead(fmt.Errorf("%s at %d: %w", f.Name(), at, cmp.Or(err, io.ErrUnexpectedEOF)))

@@ -49,7 +49,7 @@ type Dir struct {
 	closing      bool
 	brokerPrev   int64 // broker epoch of the previous clean shutdown, or -1
 
-	callers   sync.WaitGroup // calls that create or remove directories; Close waits for them
+	callers   sync.WaitGroup // calls that create or remove directories, and replays; Close waits for them
 	exchanges sync.WaitGroup // running cleaner exchanges; Close waits for them first
 
 	orderLists    sync.Pool // of *[]Order, between Submit and the append lane

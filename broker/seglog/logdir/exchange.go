@@ -143,7 +143,7 @@ func (v *CleanView) block(first, last int) error {
 		segs := p.segments()
 		at := slices.Index(segs, v.segs[first])
 		same := at >= 0 && at+last-first < len(segs) && slices.Equal(segs[at:at+last-first], v.segs[first:last])
-		if !same || p.cuts.Load() != v.Cuts || p.deleted.Load() || t.lost || t.exchanging {
+		if !same || p.cuts.Load() != v.Cuts || p.deleted.Load() || t.lost || t.exchanging || t.producerCut != nil {
 			return
 		}
 		t.exchanging, err = true, nil

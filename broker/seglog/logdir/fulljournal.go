@@ -9,12 +9,17 @@ import "slices"
 // awaitJournal makes truncations wait for journal space.
 func (l *lane) awaitJournal(cuts []cutOp) {
 	for i := range cuts {
-		p := cuts[i].p
-		p.lane.queue = slices.Insert(p.lane.queue, 0, cuts[i].op)
-		p.lane.waits = true
-		l.waiting = append(l.waiting, p)
+		l.postpone(&cuts[i])
 	}
 	l.d.ordersWait.Store(true)
+}
+
+// postpone returns a truncation to the front of its partition's queue, where it waits.
+func (l *lane) postpone(o *cutOp) {
+	t := &o.p.lane
+	t.queue = slices.Insert(t.queue, 0, o.op)
+	t.waits = true
+	l.waiting = append(l.waiting, o.p)
 }
 
 // retryWaiting retries the waiting truncations and voids.
@@ -35,7 +40,7 @@ func (l *lane) cancelWaiting(p *Partition) {
 	p.lane.queue, p.lane.waits = p.lane.queue[1:], false
 }
 
-// endWaits retries one last time, and fails the operations for which the journal still has no room.
+// endWaits retries one last time, and fails the operations that still wait.
 func (l *lane) endWaits() {
 	l.retryWaiting()
 	for _, p := range l.waiting {

@@ -27,7 +27,7 @@ type lane struct {
 	touched []*Partition // partitions with operations left in this turn
 	changed []*Partition // partitions changed since the last marks
 	cuts    []cutOp      // truncations of this turn, executed together
-	waiting []*Partition // partitions whose truncations wait for journal space
+	waiting []*Partition // partitions whose truncations wait for journal space or for a replay
 	voids   []void       // voids that wait for journal space
 	calls   []func(*lane)
 	handed  []*Partition // partitions with an item for the committer
@@ -35,6 +35,7 @@ type lane struct {
 	writing writing      // the writes of such a turn
 	spare   []*item
 	bufs    [][]byte
+	replays chan struct{} // one element for each running replay of producer state
 }
 
 // laneInboxMax is the limit for Put. Operations arrive through Offer, because the request memory

@@ -14,6 +14,8 @@ type laneState struct {
 	start     int64            // requested log start offset
 	epochs    seglog.EpochCache
 	producers *seglog.ProducerTable // nil until a producer id is seen
+	// producerCut is the replay that the waiting truncation has started, or nil.
+	producerCut *producerCut
 
 	unsynced []*segment // `os` topics: segments written since the last background sync started
 	syncing  []*segment // segments of the last background sync, which may still be running
@@ -25,7 +27,7 @@ type laneState struct {
 	queue      []seglog.Op // operations of this turn that are not yet executed
 	touched    bool        // in the turn's list
 	exchanging bool        // an exchange is running: truncations and deletions wait
-	waits      bool        // the first operation is a truncation that waits for journal space
+	waits      bool        // the first operation is a truncation that waits for journal space or for a replay
 	changed    bool        // changed since the last marks, and in the lane's list
 	used       bool        // a clean shutdown must write its files: it changed since Open or was found incomplete
 	rejecting  bool        // after a failed write, until OpResume
@@ -95,6 +97,18 @@ func (t *laneState) takeProducer(h *batch.Header, bytes []byte) (seglog.AbortedT
 	}
 	txn, ok := t.producers.Append(&b)
 	return txn, ok, nil
+}
+
+// cutProducers applies a truncation to the producer state.
+func (t *laneState) cutProducers(restored *seglog.RestoredProducers) {
+	t.producerCut = nil
+	if t.producers == nil && restored != nil {
+		t.producers = seglog.NewProducerTable(0, nil)
+	}
+	if t.producers != nil {
+		t.producers.Truncate(t.end)
+		t.producers.Restore(restored)
+	}
 }
 
 // expire applies an OpExpire at the high watermark hw, and reports whether it removed a producer.

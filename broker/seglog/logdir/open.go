@@ -43,7 +43,7 @@ func Open(cfg Config) (*Dir, error) {
 	d.lock = lock
 	d.committer = newCommitter(d)
 	d.background = newBackground(d)
-	d.lane = &lane{d: d, in: inbox.New[laneMsg](laneInboxMax), done: make(chan struct{})}
+	d.lane = &lane{d: d, in: inbox.New[laneMsg](laneInboxMax), done: make(chan struct{}), replays: make(chan struct{}, replaysMax)}
 	if err := d.recover(); err != nil {
 		return nil, errors.Join(fmt.Errorf("recover log directory %s: %w", cfg.Path, err), d.closeFiles(), lock.Close())
 	}

@@ -17,7 +17,9 @@ type cutOp struct {
 	op   seglog.Op      // its Offset is the new log end offset
 	last seglog.Segment // OpTruncate: the truncated segment in its final state
 
-	damage error // set if corruption hides the truncation point
+	damage    error        // set if corruption hides the truncation point
+	producers *producerCut // OpTruncate
+	blocking  bool         // the append lane waits for a replay of the producer state
 }
 
 func (o *cutOp) restart() bool { return o.op.Kind == seglog.OpRestartAt }
@@ -54,9 +56,12 @@ func (l *lane) cut() {
 		cuts[i].p.cuts.Add(1)
 		cuts[i].p.lane.logged = true
 	}
-	err := durable.Parallel(len(cuts), l.d.cfg.SyncLanes, func(i int) error { return cuts[i].locate() })
+	err := durable.Parallel(len(cuts), l.d.cfg.SyncLanes, func(i int) error { return cuts[i].prepare() })
 	if err == nil {
-		cuts = l.failDamaged(cuts)
+		cuts = l.awaitReplays(l.failDamaged(cuts))
+	}
+	if len(cuts) == 0 {
+		return
 	}
 	if err == nil {
 		err = durable.Parallel(len(cuts), l.d.cfg.SyncLanes, func(i int) error { return l.d.writeRestartProducers(&cuts[i]) })
@@ -99,7 +104,7 @@ func (l *lane) cut() {
 		d := seglog.Done{Kind: seglog.Truncated, UpTo: o.op.Offset}
 		if !o.restart() {
 			last := *o.p.lane.active()
-			d.Last = &last
+			d.Last, d.Producers = &last, o.producers.restored
 		}
 		l.addCompletion(o.p, d)
 		l.change(o.p)
@@ -115,6 +120,15 @@ func (l *lane) failDamaged(cuts []cutOp) []cutOp {
 		}
 	}
 	return slices.DeleteFunc(cuts, func(o cutOp) bool { return o.damage != nil })
+}
+
+// prepare finds the truncation point and the producer state there.
+func (o *cutOp) prepare() error {
+	err := o.locate()
+	if err != nil {
+		return err
+	}
+	return o.prepareProducers()
 }
 
 // locate finds the truncation point, which is before the batch that contains the offset. It skips
@@ -246,9 +260,7 @@ func (d *Dir) cutFiles(o *cutOp) error {
 	if err := p.lowerCleaned(t.end); err != nil {
 		return err
 	}
-	if t.producers != nil {
-		t.producers.Truncate(t.end)
-	}
+	t.cutProducers(o.producers.restored)
 	unlinked := (*segment).unlinked
 	t.syncing, t.unsynced = slices.DeleteFunc(t.syncing, unlinked), slices.DeleteFunc(t.unsynced, unlinked)
 	for _, s := range t.syncing { // a background sync reports nothing for a log that was truncated in the meantime

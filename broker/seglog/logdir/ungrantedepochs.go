@@ -161,7 +161,7 @@ func (p *Partition) saveFrom(segment, position int64) (bytes int64, saved string
 // resulting state.
 func (d *Dir) cutNow(p *Partition, op seglog.Op) (st seglog.State, err error) {
 	gone := d.lane.call(func(l *lane) {
-		l.cuts = append(l.cuts, cutOp{p: p, op: op})
+		l.cuts = append(l.cuts, cutOp{p: p, op: op, blocking: true})
 		l.cut()
 		t := &p.lane
 		if t.waits {

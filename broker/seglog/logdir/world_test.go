@@ -267,6 +267,7 @@ func (l *testLog) truncate(to int64) {
 	}
 	if l.cut(seglog.Op{Kind: seglog.OpTruncate, Offset: to}, to) {
 		l.log.Truncated(l.last.UpTo, *l.last.Last)
+		l.log.Producers().Restore(l.last.Producers)
 	}
 }
 

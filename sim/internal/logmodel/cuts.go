@@ -48,6 +48,7 @@ func (e *episode) truncated(l *log, d seglog.Done) {
 		return
 	}
 	l.machine.Truncated(d.UpTo, *d.Last)
+	l.machine.Producers().Restore(d.Producers)
 	l.cut(d.UpTo)
 	l.truncateTo = -1
 }
