@@ -71,7 +71,7 @@ func (d *Dir) recover() error {
 	found, err := recovery.Run(recovery.Config{
 		Dir: d.cfg.Path, Disk: d.disk, Clock: d.cfg.Clock, Events: d.cfg.Events, Worker: recoveryWorker{d},
 		Lanes: d.cfg.RecoveryLanes, DirectFilesMax: d.cfg.fewFiles(),
-		BlockBytes: d.cfg.JournalBlockBytes, BlocksMax: d.committer.j.blocksMax(),
+		BlockBytes: d.cfg.JournalBlockBytes, BlocksMax: d.committer.j.blocksMax(), HasReserve: !d.cfg.lazyJournal,
 	})
 	if err != nil {
 		return err

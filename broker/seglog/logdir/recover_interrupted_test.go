@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/disk/vfs"
 )
 
 // killedBefore runs do, and returns the disk that a kill leaves before the first call that matches.
@@ -46,6 +47,30 @@ func dirSyncAfter(dir string, first func(memfs.Call) bool) func(memfs.Call) bool
 // TestRepairOfAKilledRecoveryIsSynced kills a recovery that has truncated a torn write. The next recovery
 // finds nothing to repair, but the torn write must not return with a power loss.
 func TestRepairOfAKilledRecoveryIsSynced(t *testing.T) {
+	testKilledRecovery(t, func(*world) {})
+}
+
+// TestKilledRecoveryOnAFullDisk is like TestRepairOfAKilledRecoveryIsSynced, but the first recovery cannot
+// create moldau.recovery.tmp. The second recovery can.
+func TestKilledRecoveryOnAFullDisk(t *testing.T) {
+	testKilledRecovery(t, func(w *world) {
+		must(t, durable.AppendTo(w.fs, testRoot+"/"+durable.ReserveFile, []byte{0}, 0, false))
+		w.cfg.FS, w.cfg.lazyJournal = noRecoveryFile{w.fs}, false
+	})
+}
+
+// noRecoveryFile is a file system that has no space for moldau.recovery.tmp.
+type noRecoveryFile struct{ vfs.FS }
+
+func (f noRecoveryFile) Create(name string) (vfs.File, error) {
+	if strings.Contains(name, "moldau.recovery") {
+		return nil, vfs.ErrNoSpace
+	}
+	return f.FS.Create(name)
+}
+
+// testKilledRecovery calls prepare before the first recovery.
+func testKilledRecovery(t *testing.T, prepare func(*world)) {
 	for _, suffix := range []string{seglog.LogSuffix, seglog.TxnIndexSuffix, seglog.TimeIndexSuffix} {
 		t.Run(suffix, func(t *testing.T) {
 			s := newSequence(t, 0)
@@ -60,6 +85,7 @@ func TestRepairOfAKilledRecoveryIsSynced(t *testing.T) {
 			if err := errors.Join(err, durable.AppendTo(s.fs, name, torn, intact.Size, false), s.w.d.disk.SyncNamed(name, durable.PromiseRecovered)); err != nil {
 				t.Fatal(err)
 			}
+			prepare(s.w)
 			killed := killedBefore(t, s.fs, callOn(memfs.OpSync, name), func() { reopen(t, s.w) })
 			reopenOn(t, s.w, killed)
 			for seed := range uint64(20) {

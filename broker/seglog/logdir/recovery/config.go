@@ -23,6 +23,8 @@ type Config struct {
 	DirectFilesMax int
 	// BlockBytes is the size of a journal block, and BlocksMax is the maximum number of blocks.
 	BlockBytes, BlocksMax int64
+	// HasReserve is set if the disk worker keeps durable.ReserveFile.
+	HasReserve bool
 }
 
 // Worker is the interface through which recovery calls the disk worker, which owns the journal, the
