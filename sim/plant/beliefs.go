@@ -15,6 +15,11 @@ func beliefs() []Plant {
 			Edits: []Edit{{"broker/seglog/producer.go", "= e.CoordinatorEpoch, e.Timestamp,", "= -1, e.Timestamp,"}},
 		},
 		{
+			Name: "truncated-marker-stays", Scenario: "unclean-transactions", By: append(by, "anomalies"),
+			About: "a truncation does not reopen a transaction whose marker was below the high watermark",
+			Edits: []Edit{{"broker/seglog/logdir/truncateproducers.go", "if e == nil || e.Marker != r.marker || e.Reopens == nil || e.Reopens.FirstTxnOffset >= end {\n\t\t\treturn false", "if e == nil || e.Marker != r.marker || e.Reopens == nil || e.Reopens.FirstTxnOffset >= end {\n\t\t\treturn e == nil || e.Reopens == nil"}},
+		},
+		{
 			Name: "sleeping-producer-cleaned", Scenario: "compacted-replicas", By: append(by, "idempotence"),
 			About: "the cleaner removes the last batch of an idle producer, so a replica that copies the log does not know the producer",
 			Edits: []Edit{{"broker/seglog/compact/filter.go", "\tif f.isLast(h) {\n", "\tif f.isLast(h) && h.IsTransactional() {\n"}},

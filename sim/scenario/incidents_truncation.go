@@ -1,6 +1,11 @@
 package scenario
 
 import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -74,5 +79,41 @@ func missedElection() Scenario {
 			s.sleepAbout(fenced)
 			short.Kill()
 			s.sleepAbout(while)
+		})
+}
+
+// uncleanTransactions makes unclean elections remove committed markers and batches.
+func uncleanTransactions() Scenario {
+	p := incident{brokers: 3, minInsync: 1, unclean: true, own: []config.Property{
+		{Name: "transaction.state.log.num.partitions", Value: "1"},
+		{Name: "transaction.state.log.replication.factor", Value: "3"},
+		{Name: "transaction.state.log.min.isr", Value: "1"},
+		{Name: "request.timeout.ms", Value: "6000"},
+	}}
+	p.more = func(draw *rand.Rand, topics []*workload.Topic) (clients []workload.Actor) {
+		for range 3 {
+			clients = append(clients, workload.Jobs{
+				Outputs: topics, Every: 50 * time.Millisecond, Timeout: time.Second, Single: true,
+				Transactions: workload.Transactions{Expires: time.Second, ValueBytes: 64, Aborts: 500, Lapses: 200},
+			})
+		}
+		return clients
+	}
+	return p.scenario("unclean-transactions",
+		"an unclean election removes committed markers and batches: the replicas that truncate them reopen the transactions and restore the producers",
+		func(s *Stage, leader *world.Node, others []*world.Node) {
+			for _, n := range others {
+				n.Kill()
+			}
+			s.sleepAbout(2 * while)
+			leader.Kill()
+			s.begin(others[0])
+			s.sleepAbout(fenced)
+			s.begin(leader)
+			s.sleepAbout(fenced)
+			if s.Rand.IntN(2) == 0 {
+				others[0].Kill()
+				s.sleepAbout(fenced)
+			}
 		})
 }

@@ -178,6 +178,7 @@ func Clusters() []Scenario {
 		encrypted(),
 		selfRepair(),
 		tiered(), tieredTransactions(), tieredUnclean(),
+		uncleanTransactions(),
 		together(), idExpiry(),
 		quorumChanges(),
 	}

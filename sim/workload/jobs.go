@@ -13,6 +13,9 @@ type Jobs struct {
 	// Sleep, if not zero, makes the producer stay. After a third of its transactions it sleeps for
 	// about this long, until Env.Calm, and then continues with the same ID and epoch.
 	Sleep time.Duration
+	// Single gives each transaction its own producer. As in Kafka, the marker of a producer's next
+	// transaction would also end a transaction whose marker an unclean election has removed.
+	Single bool
 }
 
 // Run implements Actor.
@@ -27,7 +30,7 @@ func (a Jobs) Run(env *Env) {
 		}
 		a.transact(x)
 		switch leaves := env.Rand.IntN(3) > 0; {
-		case a.Sleep == 0 && leaves:
+		case a.Single, a.Sleep == 0 && leaves:
 			x.reset()
 		case a.Sleep > 0 && !leaves:
 			env.sleepIdle(a.Sleep)

@@ -72,15 +72,13 @@ func (l *log) lostWithMarker(p *producer, recovered []seglog.ProducerEntry) bool
 	return len(p.batches) == 0 && l.expired[p.marker] && !known
 }
 
-// blur prepares a truncation to an offset. The log forgets a producer that loses all its cached batches.
+// blur prepares a truncation to an offset. The log may forget an affected producer only if retention or
+// the cleaner has removed the batches from which it would restore that producer.
 func (l *log) blur(offset int64) {
 	l.rough = true
-	entries := l.machine.Producers().Entries()
 	for _, b := range l.from(offset) {
-		keeps := slices.ContainsFunc(entries, func(x seglog.ProducerEntry) bool {
-			return x.ProducerID == b.ProducerID && x.LastOffset >= 0 && cached(&x)[0].LastOffset < offset
-		})
-		if b.ProducerID >= 0 && !keeps {
+		removed := slices.ContainsFunc(l.below(max(l.start, l.indexed)), func(x *entry) bool { return x.ProducerID == b.ProducerID })
+		if b.ProducerID >= 0 && removed {
 			l.vague[b.ProducerID] = true
 		}
 	}

@@ -1,10 +1,6 @@
 package truth
 
-import (
-	"slices"
-
-	"github.com/moldau/moldau/internal/simhook/probe"
-)
+import "github.com/moldau/moldau/internal/simhook/probe"
 
 // allowances records where the producer state of a partition may legitimately be incomplete. Most
 // apply to all replicas, because replicas pass their producer state on.
@@ -17,12 +13,9 @@ type allowances struct {
 	// settled holds, by node, the offset from which the replica's state must be exact. A replica that
 	// is copying a compacted log has not seen each producer's last batch yet.
 	settled map[int32]int64
-	// restarted is the highest offset at which a log has restarted. A transaction that began below it
-	// may appear to begin with its first batch from there.
+	// restarted is the highest offset below which a log may not have seen the batches of a transaction.
+	// A transaction that began below it may appear to begin with its first batch from there.
 	restarted int64
-	// rewound is set once committed markers were truncated, after an unclean election. Their
-	// transactions do not reopen, because no coordinator would end them again.
-	rewound bool
 	// outdated is set once a replica may have recovered an earlier state of the forgotten producers.
 	outdated bool
 	// producersMax is the number of producers beyond which a replica may evict any idle producer.
@@ -33,31 +26,32 @@ func (p *partition) allowForgetting(producer int64) {
 	p.forgotten[producer], p.shortened[producer] = p.ledger.serial, true
 }
 
-// allowTruncation allows a replica to forget the producers that have no cached batch below an offset.
-func (r *observer) allowTruncation(to, hw int64) {
-	for _, x := range r.source.Producers() {
-		if len(x.Batches) == 0 || x.Batches[0].Last >= to {
-			r.p.allowForgetting(x.ID)
-		} else if x.Batches[len(x.Batches)-1].Last >= to {
-			r.p.shortened[x.ID] = true
+// allowTruncation allows for a replica that restores the producers of its truncated batches from a
+// snapshot and from the remaining batches. As in Kafka, a snapshot has only one batch per producer,
+// and nothing restores a batch that retention or the cleaner has removed.
+func (r *replica) allowTruncation(to, hw int64) {
+	p := r.p
+	below := new(derivation).at(r.tip.at(to - 1))
+	for _, b := range r.tip.since(to) {
+		if b.producer < 0 {
+			continue
 		}
-	}
-	r.allowRewind(to, hw)
-}
-
-// allowRewind notes if a replica removes markers from below its high watermark.
-func (r *replica) allowRewind(to, hw int64) {
-	if slices.ContainsFunc(r.tip.since(to), func(b *batch) bool { return b.marker != undecided && b.base < hw }) {
-		r.p.rewound = true
+		p.shortened[b.producer] = true
+		x := below[b.producer]
+		if p.compacted || x != nil && x.defining().base < r.state.Start {
+			p.allowForgetting(b.producer)
+		}
+		if b.marker != undecided && b.first != nil && b.base < hw && (p.compacted || b.first.base < r.state.Start) {
+			p.restarted = max(p.restarted, to)
+		}
 	}
 }
 
 // allowRestart allows for a log that restarts with the producer state below an offset. The leader or
 // the replica itself derives that state from its cached batches.
-func (r *replica) allowRestart(at, hw int64) {
+func (r *replica) allowRestart(at int64) {
 	p := r.p
 	p.restarted, p.settled[r.Node] = max(p.restarted, at), at
-	r.allowRewind(at, hw)
 	p.allowWithout(r.tip, at)
 	if leader := p.leaders[r.state.LeaderEpoch]; leader != nil {
 		p.allowWithout(leader.tip, at)

@@ -182,9 +182,6 @@ func int64At(b []byte, at int) int64 { return int64(binary.BigEndian.Uint64(b[at
 // is set, each aborted transaction that still has records must have an entry that covers them.
 func (r *replica) checkAborts(index []byte, log *stored, complete bool) {
 	p := r.p
-	if p.rewound {
-		return
-	}
 	listed := map[*batch]int64{}
 	for e := range slices.Chunk(index, abortEntry) {
 		producer, first, last, stable := int64At(e, 2), int64At(e, 10), int64At(e, 18), int64At(e, 26)

@@ -18,6 +18,14 @@ type producer struct {
 	batches []*batch // the data batches of its latest epoch
 }
 
+// defining returns the batch or marker that determines the producer's epoch and sequence number.
+func (x *producer) defining() *batch {
+	if len(x.batches) > 0 {
+		return x.batches[len(x.batches)-1]
+	}
+	return x.latest
+}
+
 // derivation holds the producer state at a tip.
 type derivation struct {
 	tip       *batch
@@ -55,7 +63,7 @@ func (d *derivation) at(tip *batch) map[int64]*producer {
 
 // derivable reports whether the producer state at tip must be exact on a node.
 func (p *partition) derivable(node int32, tip *batch) bool {
-	return tip != nil && tip.branch.whole && tip.end >= p.settled[node] && !p.mirrored && !p.rewound
+	return tip != nil && tip.branch.whole && tip.end >= p.settled[node] && !p.mirrored
 }
 
 // checkProducers compares the producer state in memory with the path.
@@ -106,13 +114,9 @@ func (p *partition) compareProducers(holder string, tip *batch, want map[int64]*
 // producerError describes how a producer's state differs from the true state. It returns "" if the
 // difference is allowed.
 func (p *partition) producerError(want *producer, got *probe.Producer, cached int) string {
-	defining := want.latest
-	if n := len(want.batches); n > 0 {
-		defining = want.batches[n-1]
-	}
 	forgotten := p.forgotten[got.ID]
 	switch {
-	case defining.serial <= forgotten && (p.compacted || p.outdated || len(got.Batches) == 0):
+	case want.defining().serial <= forgotten && (p.compacted || p.outdated || len(got.Batches) == 0):
 		return ""
 	case p.compacted && len(want.batches) == 0 && got.Epoch < want.latest.producerEpoch:
 		return "" // as in Kafka, the marker that started the epoch may have expired

@@ -153,7 +153,7 @@ func (r *observer) apply(op probe.Op, hw int64) {
 		r.allowTruncation(op.Offset, hw)
 		r.cuts++
 	case probe.Restart:
-		r.allowRestart(op.Offset, hw)
+		r.allowRestart(op.Offset)
 		r.tip = nil
 		r.cuts++
 	case probe.Expire:
