@@ -59,7 +59,7 @@ func (r *Replica) auditStep(was stepView, requests int, ready *Ready) {
 	invariant.Expect(r.hw <= r.leo && r.durable <= r.leo && (r.truncating || r.leo <= r.log.Next() && r.startDurable <= r.log.LogStart()), "replica: the offsets are out of order")
 	invariant.Expect(r.hw >= was.HighWatermark || r.truncating || was.truncating, "replica: the high watermark falls without a truncation")
 	invariant.Expect(r.leading == (r.role.Leader == r.cfg.NodeID) || !r.leading && (r.truncating || r.role.Root != nil || r.role.Mirror != nil), "replica: the role is not taken")
-	invariant.Expect(!r.outdated || r.startUnverified || r.inISR(r.cfg.NodeID), "replica: an outdated log reports its position")
+	invariant.Expect(!r.outdated || !r.inISROrELR(), "replica: a member of the ISR or ELR may discard its log")
 	if r.leading {
 		r.auditFollowers()
 	} else {

@@ -13,9 +13,9 @@ import (
 //
 // The encoding omits request tokens, the number of the latest attempt (see Attempt), and the times
 // of the next checks for retention, idle producers and rejected batches. It also omits state that
-// only speeds up reads or suppresses repeated disk-full events.
+// only speeds up reads or suppresses repeated disk-full events, or that matters only for compacted batches.
 func (r *Replica) AppendState(b []byte, now clock.Mono) []byte {
-	b = append(b, bits(r.offline, r.full, r.truncating, r.leading, r.isr.inFlight, r.isr.unsure, r.isr.renew, r.role.Recovering), byte(r.standing)|bits(r.startUnverified, r.outdated)<<4)
+	b = append(b, bits(r.offline, r.full, r.truncating, r.leading, r.isr.inFlight, r.isr.unsure, r.isr.renew, r.role.Recovering), byte(r.standing)|bits(r.startUnverified)<<4)
 	if r.offline {
 		return b[:len(b)-1]
 	}

@@ -104,7 +104,7 @@ func (r *Replica) Fetched(now Times, a Answer, ready *Ready) {
 	case a.Code != kafka.ErrNone:
 		a.Data.Release()
 		ready.Backoff = true
-	case r.outdated:
+	case r.outdated && r.hasRemovals(&a):
 		mark.Hit("replica.restart-outdated-copy")
 		a.Data.Release()
 		r.restart(now, a.LogStart, nil, ready)
@@ -130,6 +130,15 @@ func (r *Replica) Fetched(now Times, a Answer, ready *Ready) {
 		}
 	}
 	r.advance(now, ready)
+}
+
+// hasRemovals reports whether a response has a batch from which the cleaner has removed records. Such a
+// batch is below the leader's high watermark or from an earlier leader epoch. A follower that is missing it
+// cannot be joining the ISR, so it may discard its log (rule L5).
+func (r *Replica) hasRemovals(a *Answer) bool {
+	return slices.ContainsFunc(a.Batches, func(b seglog.Batch) bool {
+		return b.Compacted && (b.LastOffset() < a.HighWatermark || b.LeaderEpoch < r.role.LeaderEpoch)
+	})
 }
 
 // beginBelow restarts an empty log at the base offset of the first batch from the leader. That

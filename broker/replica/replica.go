@@ -22,8 +22,10 @@ type Replica struct {
 	// reports no position until the leader has returned its log start offset.
 	startUnverified bool
 	// outdated is set if the log may have records whose tombstones or markers the leader has removed;
-	// see mayMissRemovals. It implies startUnverified. The log restarts with the leader's next response.
+	// see mayMissRemovals. The log restarts if it must continue with a compacted batch.
 	outdated bool
+	// copying is set if this log has never been in the ISR.
+	copying bool
 
 	role       Role
 	leading    bool
@@ -78,7 +80,7 @@ func New(cfg Config, st seglog.State) *Replica {
 		cfg: cfg, log: seglog.NewLog(cfg.Log, st), standing: seglog.Classify(cfg.Durability, st.Evidence),
 		startUnverified: seglog.Classify(kafka.DurabilitySync, st.Evidence) == seglog.Damaged,
 		role:            Role{Leader: -1, LeaderEpoch: NoEpoch, PartitionEpoch: -1},
-		hw:              hw, leo: st.End, durable: st.End, startDurable: st.LogStart, leaderHW: -1,
+		hw:              hw, leo: st.End, durable: st.End, startDurable: st.LogStart, leaderHW: -1, copying: st.Copying,
 	}
 	r.log.Producers().HighWatermark(hw)
 	return r

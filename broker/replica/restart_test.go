@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
@@ -108,42 +109,52 @@ func TestRestartedLogKnowsProducers(t *testing.T) {
 	}
 }
 
-// TestNewReplicaDiscardsAnOldCompactedLog checks when a replica that a reassignment adds may continue
-// its log. The leader may have removed tombstones and markers that the log is missing.
+// TestNewReplicaDiscardsAnOldCompactedLog checks when a replica outside the ISR may continue its log. The
+// leader may have removed tombstones and markers that the log is missing.
 func TestNewReplicaDiscardsAnOldCompactedLog(t *testing.T) {
+	added := func(r *Role) { r.CopiesCompacted, r.Leader = true, 3 }
+	elected := func(r *Role) { r.Leader = 3 }
+	refilled, damaged := seglog.State{Copying: true}, seglog.State{Evidence: seglog.Evidence{Recorded: seglog.Damaged}}
+	compacted := seglog.Batch{BaseOffset: 5, LeaderEpoch: 1, Compacted: true}
 	for _, c := range []struct {
 		name     string
+		state    seglog.State
 		change   func(*Role)
+		next     seglog.Batch
 		restarts bool
 	}{
-		{"the next image", func(r *Role) { r.PartitionEpoch = 3 }, false},
-		{"skipped images", func(r *Role) { r.PartitionEpoch = 4 }, true},
-		{"skipped images of one leader epoch", func(r *Role) { r.LeaderEpoch, r.PartitionEpoch = 2, 4 }, false},
-		{"a new leader", func(r *Role) { r.Leader, r.PartitionEpoch = 3, 3 }, true},
-		{"a topic without compaction", func(r *Role) { r.PartitionEpoch, r.CopiesCompacted = 9, false }, false},
-		{"a replica in the ISR", func(r *Role) { r.PartitionEpoch, r.ISR = 9, []int32{1, 2} }, false},
-		{"a replica in the ELR", func(r *Role) { r.PartitionEpoch, r.ELR = 9, []int32{2} }, false},
+		{"a new replica with the same leader", seglog.State{}, func(r *Role) { r.CopiesCompacted = true }, compacted, false},
+		{"skipped images", seglog.State{}, func(r *Role) { r.CopiesCompacted, r.PartitionEpoch = true, 4 }, compacted, true},
+		{"skipped images of one leader epoch", seglog.State{}, func(r *Role) { r.CopiesCompacted, r.LeaderEpoch, r.PartitionEpoch = true, 2, 4 }, compacted, false},
+		{"a new replica with a new leader", seglog.State{}, added, compacted, true},
+		{"a refilled disk", refilled, elected, compacted, true},
+		{"a damaged log", damaged, func(*Role) {}, compacted, true},
+		{"a former member of the ISR", seglog.State{}, elected, compacted, false},
+		{"a complete batch", refilled, elected, seglog.Batch{BaseOffset: 5, LeaderEpoch: 1}, false},
+		{"a committed batch of this epoch", refilled, elected, seglog.Batch{BaseOffset: 5, LeaderEpoch: 3, Compacted: true}, true},
+		{"an uncommitted gap of a mirror", refilled, elected, seglog.Batch{BaseOffset: 5, LastOffsetDelta: 4, LeaderEpoch: 3, Compacted: true}, false},
+		{"a replica in the ISR", refilled, func(r *Role) { r.Leader, r.ISR = 3, []int32{2, 3} }, compacted, false},
+		{"a replica in the ELR", refilled, func(r *Role) { r.Leader, r.ELR = 3, []int32{2} }, compacted, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			cfg := testConfig()
-			cfg.NodeID = 2
-			f := New(cfg, seglog.State{
-				End: 5, HighWatermark: 5, Segments: []seglog.Segment{seglog.EmptySegment(0, 0)}, Epochs: []seglog.EpochStart{{Epoch: 1}},
-				Evidence: seglog.Evidence{Clean: true, LastEpoch: 1, End: 5},
-			})
+			f, role := followerOfFive(c.state), outOfSync()
 			var ready Ready
-			role := Role{Leader: 1, LeaderEpoch: 2, PartitionEpoch: 2, ISR: []int32{1, 3}, Replicas: []int32{1, 2, 3}, BrokerEpochs: []int64{10, 20, 30}, MinISR: 1}
 			f.Apply(Times{}, role, &ready)
-			role.CopiesCompacted, role.LeaderEpoch = true, 3
+			role.LeaderEpoch, role.PartitionEpoch = 3, 3
 			c.change(&role)
 			f.Apply(Times{}, role, &ready)
 			ask, _ := f.NextAsk()
-			if hidden := ask.Durable < 0; hidden != c.restarts {
-				t.Errorf("the replica reports the durable end %d", ask.Durable)
+			c.next.ProducerID, c.next.Size = -1, batch.HeaderSize
+			f.Fetched(Times{}, Answer{
+				Ask: ask, HighWatermark: 9, Diverging: EpochEnd{Epoch: -1, Offset: -1},
+				Batches: []seglog.Batch{c.next}, Data: buffer.Own(make([]byte, batch.HeaderSize)),
+			}, &ready)
+			want := seglog.OpAppend
+			if c.restarts {
+				want = seglog.OpRestartAt
 			}
-			f.Fetched(Times{}, Answer{Ask: ask, HighWatermark: 9, Diverging: EpochEnd{Epoch: -1, Offset: -1}}, &ready)
-			if got := slices.ContainsFunc(ready.Ops, func(op seglog.Op) bool { return op.Kind == seglog.OpRestartAt && op.Offset == 0 }); got != c.restarts {
-				t.Errorf("the log restarts: %t, want %t", got, c.restarts)
+			if len(ready.Ops) != 1 || ready.Ops[0].Kind != want {
+				t.Errorf("the operations are %+v, want one of kind %d", ready.Ops, want)
 			}
 		})
 	}

@@ -23,10 +23,8 @@ func (r *Replica) Apply(now Times, role Role, ready *Ready) {
 	}
 	newEpoch := role.LeaderEpoch > r.role.LeaderEpoch
 	newPartition := newEpoch || role.PartitionEpoch > r.role.PartitionEpoch
-	// Removing a replica starts a leader epoch. No leader counts this log in a new epoch yet, so no
-	// proposal can add it to the ISR after it was discarded (rule L4).
-	if newEpoch && r.mayMissRemovals(&role) {
-		r.outdated, r.startUnverified = true, true
+	if newEpoch && r.mayMissRemovals(&role) { // removing a replica also starts a leader epoch
+		r.outdated = true
 	}
 	r.rootChanged(&role, ready)
 	r.role = role.clone()
@@ -39,7 +37,7 @@ func (r *Replica) Apply(now Times, role Role, ready *Ready) {
 	r.outdated = r.outdated && !r.inISROrELR()
 	r.takeRole(now, newEpoch, ready)
 	if r.inISR(r.cfg.NodeID) && !slices.Contains(r.role.Doubted, r.cfg.NodeID) {
-		r.standing, r.startUnverified = seglog.Intact, false // added to the ISR, or elected
+		r.standing, r.startUnverified, r.copying = seglog.Intact, false, false // added to the ISR, or elected
 	}
 	r.rewind(now, ready)
 	r.followRoot(ready)
@@ -47,14 +45,15 @@ func (r *Replica) Apply(now Times, role Role, ready *Ready) {
 	r.propose(now, ready)
 }
 
-// mayMissRemovals reports whether the log of a new replica cannot be continued under the given role.
-// Cleaners keep tombstones and markers only for the replicas that a partition has. The log may be left
-// from an earlier assignment, whose end is in an image that this process has not seen. Or the log comes
-// from an earlier leader that had cleaned less than the new leader.
+// mayMissRemovals reports whether the leader of the given role may have removed tombstones or markers
+// that this log needs (ADR 0076). Cleaners keep them only above the end that a replica had when it left
+// the ISR. A new, refilled or damaged log may end earlier. Its records are then safe only if they all come
+// from the current leader. A new replica's log may also be left from an earlier assignment, whose end is in
+// an image that this process has not seen.
 func (r *Replica) mayMissRemovals(role *Role) bool {
-	self := r.cfg.NodeID
-	return role.CopiesCompacted && r.log.Next() > r.log.LogStart() && !slices.Contains(role.ISR, self) && !slices.Contains(role.ELR, self) &&
-		(role.PartitionEpoch > r.role.PartitionEpoch+1 || role.Leader != r.role.Leader)
+	incomplete := role.CopiesCompacted || r.copying || r.standing == seglog.Damaged
+	otherSource := role.Leader != r.role.Leader || role.PartitionEpoch > r.role.PartitionEpoch+1
+	return incomplete && otherSource && r.log.Next() > r.log.LogStart()
 }
 
 // clone returns a copy that shares nothing with the image. Its slices are never modified, so clones

@@ -102,8 +102,8 @@ type Role struct {
 	Doubted []int32
 	// Recovering reports that LeaderRecoveryState is RECOVERING.
 	Recovering bool
-	// CopiesCompacted reports that the topic is compacted, and that a reassignment is adding this
-	// replica.
+	// CopiesCompacted reports that a reassignment is adding this replica. The log that it copies may be
+	// compacted under any current cleanup policy.
 	CopiesCompacted bool
 	// BrokerEpoch is the epoch under which this process registered, or 0 if it is unknown. A role
 	// is ignored if its image has a different epoch for this broker (rule L1).

@@ -16,6 +16,7 @@ type Batch struct {
 	MaxTimestamp    int64 // ms, -1 for none
 	AppendTime      bool  // timestamp type LogAppendTime
 	Empty           bool  // compaction removed all records, so the timestamp belongs to no record
+	Compacted       bool  // some of its offsets have no record
 
 	ProducerID    int64 // -1 for none
 	ProducerEpoch int16
@@ -67,6 +68,7 @@ func BatchOf(h *batch.Header) Batch {
 		MaxTimestamp:    h.MaxTimestamp,
 		AppendTime:      h.TimestampType() == batch.LogAppendTime,
 		Empty:           h.Count == 0,
+		Compacted:       h.Count <= h.LastOffsetDelta,
 		ProducerID:      h.ProducerID,
 		ProducerEpoch:   h.ProducerEpoch,
 		BaseSequence:    h.BaseSequence,

@@ -126,7 +126,7 @@ func (s *Scanner) Step(chunk []byte) (Scanned, int, error) {
 	if err != nil {
 		return Scanned{}, 0, s.cut(CutHeader, "%v", err)
 	}
-	if !s.cleaned && h.Count <= h.LastOffsetDelta && s.validate(&d) == nil {
+	if !s.cleaned && d.Compacted && s.validate(&d) == nil {
 		s.reachCleaned()
 	}
 	scanned, err := s.Batch(&d)

@@ -7,6 +7,10 @@ import "fmt"
 // doubtful" or "standing: damaged".
 const StandingFile = "moldau.standing"
 
+// CopyingFile is an empty file in the directory of a log that was created outside the ISR and has not
+// joined it yet (ADR 0076).
+const CopyingFile = "moldau.copying"
+
 // EncodeStanding returns the contents of StandingFile.
 func EncodeStanding(s Standing) []byte {
 	return []byte("version: 0\nstanding: " + s.String() + "\n")

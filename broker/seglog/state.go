@@ -14,6 +14,8 @@ type State struct {
 	// truncation point.
 	HighWatermark int64
 	Evidence      Evidence
+	// Copying is set if the partition directory has CopyingFile.
+	Copying bool
 }
 
 // Segment is the in-memory description of a log segment. A log has at least one segment. Segments

@@ -26,6 +26,7 @@ type Handle struct {
 	key   uint64                           // identifies the replica in disk worker completions
 
 	standing seglog.Standing // owned by the Manager: the result of recovery, until it is cleared
+	copying  bool            // owned by the Manager: the log has seglog.CopyingFile
 
 	damaged atomic.Bool // corruption that requires a restart was reported
 	lost    atomic.Bool // reported to the controller as lost; the replica does not lead until the next start

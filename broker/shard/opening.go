@@ -66,7 +66,7 @@ func (m *Manager) openAll(img *metaimage.Image, ids []kafka.TopicPartition) {
 			m.notCreated(topic.Name, id, err)
 			continue
 		}
-		create[dir] = append(create[dir], logdir.Spec{Topic: topic.Name, ID: id, Options: cfg.Options})
+		create[dir] = append(create[dir], m.spec(img, id, cfg))
 	}
 	if len(unreported) > 0 {
 		m.cfg.Place(unreported)
@@ -78,6 +78,11 @@ func (m *Manager) openAll(img *metaimage.Image, ids []kafka.TopicPartition) {
 		}
 	}
 	m.recordLifted()
+}
+
+// spec describes a new log. Unless the partition is new too, the log must copy the leader's.
+func (m *Manager) spec(img *metaimage.Image, id kafka.TopicPartition, cfg TopicConfig) logdir.Spec {
+	return logdir.Spec{Topic: img.Topic(id.Topic).Name, ID: id, Options: cfg.Options, Copying: !img.Partition(id).InISR(m.cfg.NodeID)}
 }
 
 // create creates empty replicas and assigns them to shards. If the disk is full or stalled, the
@@ -115,7 +120,7 @@ func (m *Manager) adopt(img *metaimage.Image, r recovered, cfg TopicConfig) {
 	cfg.Replica.ID, cfg.Replica.Topic = r.id, r.topic
 	h := m.assignShard(img, part, replica.New(m.nextIncarnation(cfg.Replica), st), cfg, r.topic, r.id)
 	if h != nil {
-		h.standing = seglog.Classify(cfg.Options.Durability, st.Evidence)
+		h.standing, h.copying = seglog.Classify(cfg.Options.Durability, st.Evidence), st.Copying
 		m.liftStanding(h, img.Partition(r.id))
 	}
 }
@@ -186,7 +191,7 @@ func (m *Manager) created(dir *logdir.Dir, specs []logdir.Spec, parts []*logdir.
 	st := logdir.EmptyState(m.cfg.Clock.Wall())
 	var unwanted []*logdir.Partition
 	img := m.next.Load()
-	for _, part := range parts {
+	for i, part := range parts {
 		topic, id := part.Topic(), part.ID()
 		p := img.Partition(id)
 		if p == nil || !p.HasReplica(m.cfg.NodeID) || m.cfg.Directory(p.DirectoryOf(m.cfg.NodeID)) != dir {
@@ -196,7 +201,12 @@ func (m *Manager) created(dir *logdir.Dir, specs []logdir.Spec, parts []*logdir.
 		cfg := m.topic(img, topic)
 		part.SetOptions(cfg.Options) // the options may have changed while the disk was stalled
 		cfg.Replica.ID, cfg.Replica.Topic = id, topic
-		m.assignShard(img, part, replica.New(m.nextIncarnation(cfg.Replica), st), cfg, topic, id)
+		st.Copying = specs[i].Copying
+		h := m.assignShard(img, part, replica.New(m.nextIncarnation(cfg.Replica), st), cfg, topic, id)
+		if h != nil {
+			h.copying = st.Copying
+			m.liftStanding(h, p)
+		}
 		m.markCreated(topic, id)
 	}
 	m.delete(dir, unwanted)

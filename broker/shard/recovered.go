@@ -70,7 +70,7 @@ func (m *Manager) openLost(img *metaimage.Image, dir *logdir.Dir, id kafka.Topic
 			m.forget(r) // its directory is reused
 		}
 	}
-	m.create(dir, []logdir.Spec{{Topic: topic, ID: id, Options: cfg.Options}})
+	m.create(dir, []logdir.Spec{m.spec(img, id, cfg)})
 }
 
 // clearName sets aside the partition directories of another topic with the same name. Either that

@@ -16,7 +16,7 @@ func (m *Manager) role(img *metaimage.Image, topic string, p *metaimage.Partitio
 		Recovering: p.Recovery == metaimage.Recovering, BrokerEpoch: m.cfg.BrokerEpoch(),
 		Tiered: m.topic(img, topic).Settings.Tiered, Root: p.Root, Mirror: m.mirrorRole(img, topic, p.ID),
 	}
-	r.CopiesCompacted = slices.Contains(p.Adding, m.cfg.NodeID) && m.topic(img, topic).Settings.Compacted
+	r.CopiesCompacted = slices.Contains(p.Adding, m.cfg.NodeID)
 	r.BrokerEpochs, r.Addable = make([]int64, len(p.Replicas)), make([]bool, len(p.Replicas))
 	for i, id := range p.Replicas {
 		r.BrokerEpochs[i] = -1
@@ -50,13 +50,13 @@ func (m *Manager) applyBrokers(img *metaimage.Image, d *metaimage.Delta) {
 }
 
 // liftStanding resets a doubtful or damaged standing to intact once the image shows that the
-// replica leads or is in the ISR, without a mark (rule S5).
+// replica leads or is in the ISR, without a mark (rule S5). That also ends the first copy of a log.
 func (m *Manager) liftStanding(h *Handle, p *metaimage.Partition) {
 	_, doubted := p.DoubtOf(m.cfg.NodeID)
-	if h.standing == seglog.Intact || doubted || p.Leader != m.cfg.NodeID && !p.InISR(m.cfg.NodeID) {
+	if h.standing == seglog.Intact && !h.copying || doubted || p.Leader != m.cfg.NodeID && !p.InISR(m.cfg.NodeID) {
 		return
 	}
-	h.standing = seglog.Intact
+	h.standing, h.copying = seglog.Intact, false
 	m.lifted[h.Dir()] = append(m.lifted[h.Dir()], h.Partition())
 }
 

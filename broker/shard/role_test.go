@@ -39,24 +39,31 @@ func TestRoleOfALeader(t *testing.T) {
 	}
 }
 
-// TestRoleOfANewReplica checks that only a replica that a reassignment adds to a compacted topic may
-// discard its log.
+// TestRoleOfANewReplica checks that a replica that a reassignment adds may discard its log, even if the
+// topic is not compacted now.
 func TestRoleOfANewReplica(t *testing.T) {
 	w := newWorld(t, memfs.New(), 1)
 	defer w.close()
-	configure := w.manager.cfg.Topic
-	w.manager.cfg.Topic = func(img *metaimage.Image, topic string) TopicConfig {
-		c := configure(img, topic)
-		c.Settings.Compacted = topic == "compacted"
-		return c
-	}
-	for _, c := range []struct {
-		topic  string
-		adding int32
-		want   bool
-	}{{"compacted", testNode, true}, {"compacted", testNode + 1, false}, {"plain", testNode, false}} {
-		if r := w.manager.role(w.img, c.topic, &metaimage.Partition{Adding: []int32{c.adding}}); r.CopiesCompacted != c.want {
-			t.Errorf("%+v: CopiesCompacted is %t", c, r.CopiesCompacted)
+	for _, adding := range []int32{testNode, testNode + 1} {
+		r := w.manager.role(w.img, "plain", &metaimage.Partition{Adding: []int32{adding}})
+		if r.CopiesCompacted != (adding == testNode) {
+			t.Errorf("with the new replica %d, CopiesCompacted is %t", adding, r.CopiesCompacted)
 		}
+	}
+}
+
+// TestLogIsACopyUntilItJoins creates one log in the ISR and one outside it.
+func TestLogIsACopyUntilItJoins(t *testing.T) {
+	w := newWorld(t, memfs.New(), 1)
+	defer w.close()
+	first, refilled := w.create(0, 1)[0], w.replicated(2)
+	if first.copying || !refilled.copying {
+		t.Errorf("copying is %t for the first replica, and %t outside the ISR", first.copying, refilled.copying)
+	}
+	joined := metarecord.NewPartitionChange()
+	joined.PartitionID, joined.TopicID, joined.ISR = 0, topicID(1), []int32{testNode, 2}
+	w.apply(joined)
+	if refilled.copying {
+		t.Error("a member of the ISR is still copying")
 	}
 }

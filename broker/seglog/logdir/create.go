@@ -16,6 +16,8 @@ type Spec struct {
 	Topic string
 	ID    kafka.TopicPartition
 	Options
+	// Copying creates seglog.CopyingFile, which stays until the standing is set to Intact.
+	Copying bool
 }
 
 // Create creates empty partitions, whose logs start at offset 0 with EmptyState, and returns once
@@ -54,7 +56,7 @@ func (d *Dir) Create(specs []Spec) ([]*Partition, error) {
 		err = durable.Parallel(len(parts), d.cfg.SyncLanes, func(i int) error { return d.checkNoPartitionDir(parts[i]) })
 	}
 	if err == nil {
-		err = d.createPartitionDirs(parts)
+		err = d.createPartitionDirs(parts, specs)
 	}
 	if err == nil {
 		// P1: without its directory entry, nothing written to the partition directory would be
@@ -127,8 +129,8 @@ func (d *Dir) checkNoPartitionDir(p *Partition) error {
 
 // createPartitionDirs creates the partitions' directories. If the disk is full it removes them
 // again, so that the next attempt can succeed.
-func (d *Dir) createPartitionDirs(parts []*Partition) error {
-	err := durable.Parallel(len(parts), d.cfg.SyncLanes, func(i int) error { return d.createPartitionDir(parts[i]) })
+func (d *Dir) createPartitionDirs(parts []*Partition, specs []Spec) error {
+	err := durable.Parallel(len(parts), d.cfg.SyncLanes, func(i int) error { return d.createPartitionDir(parts[i], specs[i].Copying) })
 	if errors.Is(err, vfs.ErrNoSpace) {
 		for _, p := range parts {
 			if !d.Lost(p.topic, p.id) { // a lost partition's directory may hold damaged records
@@ -140,13 +142,19 @@ func (d *Dir) createPartitionDirs(parts []*Partition) error {
 }
 
 // createPartitionDir creates a partition's directory and its partition.metadata.
-func (d *Dir) createPartitionDir(p *Partition) error {
+func (d *Dir) createPartitionDir(p *Partition, copying bool) error {
 	if err := d.cfg.FS.MkdirAll(p.path()); err != nil {
 		return err
 	}
 	if d.Lost(p.topic, p.id) {
 		if err := d.clearLostDir(p); err != nil {
 			return fmt.Errorf("save the contents of %s: %w", p.path(), err)
+		}
+	}
+	if copying { // FillFolder syncs the entry
+		err := durable.AppendTo(d.cfg.FS, p.path()+"/"+seglog.CopyingFile, nil, 0, true)
+		if err != nil {
+			return err
 		}
 	}
 	f, err := d.cfg.FS.Create(p.path() + "/" + seglog.PartitionMetadataFile)

@@ -132,3 +132,26 @@ func TestKillWhileAFormerPartitionIsCreated(t *testing.T) {
 		recovers(killed.CrashClone(rand.New(rand.NewPCG(seed, 9))))
 	}
 }
+
+// TestCopyingFile checks that the file survives a power loss, until the standing is cleared.
+func TestCopyingFile(t *testing.T) {
+	fsys := memfs.New()
+	w := newWorld(t, fsys, nil)
+	w.open()
+	defer w.d.Close(false, 0)
+	id := kafka.TopicPartition{Topic: topicID(0)}
+	parts, err := w.d.Create([]Spec{{Topic: "t0", ID: id, Options: syncOptions(), Copying: true}})
+	must(t, err)
+	must(t, fsys.SyncDir("/"))
+	for seed := range uint64(10) {
+		_, states := reopenOn(t, w, fsys.CrashClone(rand.New(rand.NewPCG(seed, 1))))
+		if !states[id].Copying {
+			t.Fatalf("seed %d: the log is not a copy after a power loss", seed)
+		}
+	}
+	must(t, parts[0].SetStanding(seglog.Intact))
+	_, states := reopenClone(t, w)
+	if states[id].Copying {
+		t.Error("the log is still a copy")
+	}
+}

@@ -54,7 +54,11 @@ func (p *Partition) setStanding(s seglog.Standing) error {
 	}
 	var err error
 	if s == seglog.Intact {
-		err = d.cfg.FS.Remove(p.path() + "/" + seglog.StandingFile)
+		// This removal needs no sync. A file that reappears is removed again.
+		err = durable.IgnoreMissing(d.cfg.FS.Remove(p.path() + "/" + seglog.CopyingFile))
+		if err == nil {
+			err = d.cfg.FS.Remove(p.path() + "/" + seglog.StandingFile)
+		}
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}

@@ -257,7 +257,7 @@ func (c *producerCut) replayFrom(i int, before []seglog.ProducerEntry) ([]seglog
 	// earlier segments show whether the transaction still has records.
 	open := i > 0 && table.FirstUnstable() >= 0
 	err = c.read(i, 0, base, c.end, func(h batch.Header, raw []byte) error {
-		if open && h.Count <= h.LastOffsetDelta {
+		if open && seglog.BatchOf(&h).Compacted {
 			return errCleaned
 		}
 		err := scanner.Begin(seglog.EmptySegment(h.BaseOffset, 0))

@@ -76,7 +76,7 @@ func (d *Dir) cutUngranted(r *Recovered, n int) (bytes int64, saved string, st s
 		return 0, "", st, err
 	}
 	st.HighWatermark = min(max(r.State.HighWatermark, st.LogStart), st.End)
-	st.Evidence = cut.evidence
+	st.Evidence, st.Copying = cut.evidence, r.State.Copying
 	return bytes, saved, st, nil
 }
 

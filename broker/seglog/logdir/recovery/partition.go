@@ -82,6 +82,7 @@ func (r *Root) Recover(f Folder) (Log, error) {
 	out.ID = p.id
 	out.State, err = p.run()
 	out.Waiting, out.Below = p.waiting, p.below
+	_, out.State.Copying = p.names[seglog.CopyingFile]
 	_, out.Corrupt = p.names[seglog.CorruptFile]
 	out.Incomplete = err == nil && p.incomplete(&out.State)
 	if err != nil {
