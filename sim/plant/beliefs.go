@@ -25,6 +25,11 @@ func beliefs() []Plant {
 			Edits: []Edit{{"broker/seglog/compact/filter.go", "\tif f.isLast(h) {\n", "\tif f.isLast(h) && h.IsTransactional() {\n"}},
 		},
 		{
+			Name: "refilled-log-continues", Scenario: "compacted-disk-lost", By: by,
+			About: "a replica on a replaced disk continues its copy from a leader that has removed more tombstones",
+			Edits: []Edit{{"broker/replica/role.go", "role.CopiesCompacted || r.copying ||", "role.CopiesCompacted ||"}},
+		},
+		{
 			Name: "tombstones-stay", Scenario: "compaction", By: by,
 			About: "the cleaner never removes an expired tombstone",
 			Edits: []Edit{{"broker/seglog/compact/filter.go", "!f.rules.Tail && cleaned && f.rules.past(horizon)", "f.rules.Tail && f.rules.End < 0 && cleaned && f.rules.past(horizon)"}},

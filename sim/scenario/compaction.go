@@ -1,10 +1,14 @@
 package scenario
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/net/simnet"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
@@ -93,4 +97,54 @@ func compactedReplicas() Scenario {
 			}
 		},
 	}
+}
+
+// compactedDiskLost makes a broker copy a log from two leaders, of which only the second has compacted it.
+func compactedDiskLost() Scenario {
+	return Scenario{
+		Name:  "compacted-disk-lost",
+		About: "a broker refills a replaced disk, and its next leader has removed tombstones whose records it has already copied: no deleted record returns",
+		Plan: func(d *Draw) Plan {
+			nodes := shape{nodes: 4, voters: 1, dedicated: true}.nodeConfigs(d.Rand)
+			cleaning(d.Rand, nodes)
+			for i := range nodes {
+				nodes[i].Own = append(nodes[i].Own,
+					config.Property{Name: "log.cleaner.enable", Value: fmt.Sprint(i != 1)},
+					config.Property{Name: "replica.fetch.max.bytes", Value: "1000"},
+					config.Property{Name: "leader.imbalance.check.interval.seconds", Value: "1"},
+				)
+			}
+			topics := compacted(d.Rand, replicated(d.Rand, 1, 3, 2))
+			topics[0].Partitions, topics[0].Durability = 3, history.DurabilitySync
+			topics[0].Keys, topics[0].Tombstones, topics[0].TombstonesMs, topics[0].LagMs = 500, 2, 0, 0
+			return Plan{
+				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Faults: d.swarm("net-fragments"), CopiesLostMax: 1, FullSize: true,
+				Clients: func(topics []*workload.Topic) []workload.Actor {
+					steady := workload.Producer{
+						Topics: topics, Acks: -1, RecordsMax: 3, ValueBytes: 32, PartsMax: 3, InFlight: 1, Every: 40 * time.Millisecond, Timeout: clientTimeout,
+					}
+					return []workload.Actor{steady, reader(d.Rand, topics)}
+				},
+				Script: func(s *Stage) {
+					for s.next(s.between(5*time.Second, 8*time.Second)) {
+						s.refillFromTwo(s.World.Nodes()[2+s.Rand.IntN(2)], s.World.Nodes()[1])
+					}
+				},
+			}
+		},
+	}
+}
+
+// refillFromTwo replaces the disks of n, and stops the broker first while n slowly copies its logs.
+func (s *Stage) refillFromTwo(n, first *world.Node) {
+	s.World.Trace("inject", "disk-lost: "+n.Host)
+	n.PowerLoss()
+	s.wipe(n)
+	undo := s.link(first, n, func(l *simnet.Link) { l.Delay = 100 * time.Millisecond })
+	s.begin(n)
+	s.sleepAbout(fenced)
+	first.Kill()
+	undo()
+	s.sleepAbout(while)
+	s.healAll()
 }

@@ -178,7 +178,7 @@ func Clusters() []Scenario {
 		encrypted(),
 		selfRepair(),
 		tiered(), tieredTransactions(), tieredUnclean(),
-		uncleanTransactions(),
+		uncleanTransactions(), compactedDiskLost(),
 		together(), idExpiry(),
 		quorumChanges(),
 	}

@@ -70,9 +70,8 @@ func transactionTopics(draw *rand.Rand, nodes []world.NodeConfig) []workload.Top
 		cleaning(draw, nodes)
 		outputs := compacted(draw, topics[1:])
 		for i := range outputs {
-			// Markers expire too. Tombstones would also expire, and a replica that was offline for
-			// longer could retain the deleted records, so there are none.
-			outputs[i].Tombstones, outputs[i].TombstonesMs, outputs[i].Keys = 0, OneOf[int64](draw, 0, 2000), OneOf(draw, 0, 200)
+			// Tombstones and markers expire.
+			outputs[i].TombstonesMs, outputs[i].Keys = OneOf[int64](draw, 0, 2000), OneOf(draw, 0, 200)
 		}
 	}
 	return topics

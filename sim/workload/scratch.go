@@ -56,8 +56,7 @@ type scratch struct {
 	env    *Env
 	writer records.Writer
 	keys   int
-	// switches is set if the cleanup policy sometimes excludes compaction. Tombstones then never expire,
-	// because a new replica is protected from missing them only while the topic is compacted.
+	// switches is set if the cleanup policy sometimes excludes compaction.
 	switches bool
 	// large is set if the topic allows batches above the brokers' default limits, and is not throttled.
 	large bool
@@ -114,9 +113,7 @@ func (s *scratch) findOrCreate() {
 	if len(s.client.brokers) > 1 && draw.IntN(3) == 0 {
 		settings["unclean.leader.election.enable"] = "true"
 	}
-	if !s.switches {
-		settings["delete.retention.ms"] = pick(draw, "0", "1000")
-	}
+	settings["delete.retention.ms"] = pick(draw, "0", "1000")
 	t := kmsg.CreateTopicsRequestTopic{Topic: ScratchTopic, NumPartitions: pick[int32](draw, 1, 1, 2), ReplicationFactor: int16(len(s.anyReplicas()))}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: new(settings[name])})
