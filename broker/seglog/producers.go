@@ -236,8 +236,8 @@ func (t *ProducerTable) makeRoom() []*producer {
 
 // Truncate drops the batches at or above offset. It removes a producer that loses all of its cached
 // batches. As after a deletion, that producer may continue at any sequence number. A producer of
-// which only a marker is known stays, because that marker may be below offset. See Restore for
-// the exact state.
+// which only a marker is known stays, because that marker may be below a positive offset. See
+// Restore for the exact state.
 func (t *ProducerTable) Truncate(offset int64) {
 	for _, x := range t.truncateTxns(offset) {
 		mark.Hit("log.marker-truncated")
@@ -246,7 +246,7 @@ func (t *ProducerTable) Truncate(offset int64) {
 		t.open = insertTxn(t.open, txn{producer: x.producer, first: x.first, last: -1, began: x.began})
 	}
 	for id, p := range t.producers { //det:ok entries are independent
-		if p.truncate(offset) && p.n == 0 && p.txnFirst < 0 {
+		if offset == 0 || p.truncate(offset) && p.n == 0 && p.txnFirst < 0 {
 			delete(t.producers, id)
 		}
 	}

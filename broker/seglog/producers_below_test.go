@@ -62,3 +62,12 @@ func TestFullTableKeepsTheProducerOfAnUncommittedMarker(t *testing.T) {
 		t.Errorf("the table holds %+v, want the producers 7 and 9", got)
 	}
 }
+
+// TestNoProducerPrecedesOffsetZero covers the state from which recovery replays a truncated log.
+func TestNoProducerPrecedesOffsetZero(t *testing.T) {
+	table := NewProducerTable(0, nil)
+	table.Append(&Batch{BaseOffset: 5, ProducerID: 7, ProducerEpoch: 1, BaseSequence: -1, Transactional: true, Control: true, Marker: MarkerAbort})
+	if got := table.Below(0); len(got) > 0 {
+		t.Errorf("the producers below offset 0 are %+v", got)
+	}
+}

@@ -46,12 +46,6 @@ type producerCut struct {
 	running bool // owned by the append lane
 }
 
-// removedBatches describes the batches of one producer that a truncation removes.
-type removedBatches struct {
-	marker int64 // offset of the first marker, or -1
-	whole  bool  // they include the first batch that the producer has written
-}
-
 // prepareProducers finds the producer state after the truncation, unless that takes long. It runs
 // while the append lane waits.
 func (o *cutOp) prepareProducers() error {
@@ -141,7 +135,7 @@ func (c *producerCut) find(mayReplay bool) error {
 	before := c.before.Entries()
 	ids := slices.Collect(maps.Keys(removed)) //det:ok sorted below
 	state := seglog.ProducersBelow(before, c.end)
-	lost := slices.DeleteFunc(slices.Clone(ids), func(id int64) bool { return removed[id].undone(entryOf(before, id), c.end) })
+	lost := slices.DeleteFunc(slices.Clone(ids), func(id int64) bool { return cachesState(entryOf(before, id), removed[id], c.end) })
 	var replayed []seglog.ProducerEntry
 	if all || len(lost) > 0 {
 		if !mayReplay {
@@ -182,17 +176,17 @@ func entryOf(entries []seglog.ProducerEntry, id int64) *seglog.ProducerEntry {
 	return &entries[i]
 }
 
-// undone reports whether the producer's current state e, which may be nil, includes its state below
-// end.
-func (r removedBatches) undone(e *seglog.ProducerEntry, end int64) bool {
-	if r.marker >= 0 {
-		if e == nil || e.Marker != r.marker || e.Reopens == nil || e.Reopens.FirstTxnOffset >= end {
+// cachesState reports whether a producer's current state e, which may be nil, includes its state below
+// end. marker is the offset of its first marker from end on, or -1.
+func cachesState(e *seglog.ProducerEntry, marker, end int64) bool {
+	if e == nil {
+		return false
+	}
+	if marker >= 0 {
+		if e.Reopens == nil || e.Marker != marker || e.Reopens.FirstTxnOffset >= end {
 			return false
 		}
 		e = e.Reopens
-	}
-	if r.whole || e == nil {
-		return r.whole
 	}
 	if len(e.Earlier) > 0 {
 		return e.Earlier[0].LastOffset < end
@@ -200,24 +194,25 @@ func (r removedBatches) undone(e *seglog.ProducerEntry, end int64) bool {
 	return e.LastOffset >= 0 && e.LastOffset < end
 }
 
-// readRemoved reads the batches that the truncation removes. all reports that any producer may be
-// affected, because a batch is corrupt or resets the producers.
-func (c *producerCut) readRemoved() (removed map[int64]removedBatches, all bool, err error) {
-	removed = map[int64]removedBatches{}
+// readRemoved reads the batches that the truncation removes. removed holds, for each of their producers,
+// the offset of its first marker or -1. all reports that any producer may be affected, because a batch is
+// corrupt or resets the producers.
+func (c *producerCut) readRemoved() (removed map[int64]int64, all bool, err error) {
+	removed = map[int64]int64{}
 	err = c.read(c.segment, c.size, c.end, c.v.End, func(h batch.Header, raw []byte) error {
 		b, err := seglog.ReadBatch(&h, raw)
 		if err != nil || b.ProducerID < 0 {
 			return err
 		}
 		all = all || b.ResetsProducers()
-		r, seen := removed[b.ProducerID]
+		marker, seen := removed[b.ProducerID]
 		if !seen {
-			r = removedBatches{marker: -1, whole: !b.Transactional && b.ProducerEpoch == 0 && b.BaseSequence == 0}
+			marker = -1
 		}
-		if b.Control && r.marker < 0 {
-			r.marker = b.BaseOffset
+		if b.Control && marker < 0 {
+			marker = b.BaseOffset
 		}
-		removed[b.ProducerID] = r
+		removed[b.ProducerID] = marker
 		return nil
 	})
 	if errors.Is(err, ErrCorrupt) {
