@@ -165,11 +165,14 @@ func (a *anomalies) step(prefix string, from, to int64, before, op *history.Op) 
 	if to > from && skipped < 0 {
 		return
 	}
-	by, until := a.at[skipped], op.Return
+	by, since, until := a.at[skipped], before.Invoke, op.Return
 	if skipped >= 0 {
 		until = max(until, by.op.Return) // the offset may have been rewritten since
 	}
-	if a.excused(a.p, a.p.committed(), before.Invoke, until) {
+	if skipped >= 0 && a.transactional {
+		since = min(since, by.op.Invoke) // a marker may have taken the offset of a lost record
+	}
+	if a.excused(a.p, a.p.committed(), since, until) {
 		return
 	}
 	if to <= from {

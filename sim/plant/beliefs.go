@@ -17,7 +17,7 @@ func beliefs() []Plant {
 		{
 			Name: "truncated-marker-stays", Scenario: "unclean-transactions", By: append(by, "anomalies"),
 			About: "a truncation does not reopen a transaction whose marker was below the high watermark",
-			Edits: []Edit{{"broker/seglog/logdir/truncateproducers.go", "if e == nil || e.Marker != r.marker || e.Reopens == nil || e.Reopens.FirstTxnOffset >= end {\n\t\t\treturn false", "if e == nil || e.Marker != r.marker || e.Reopens == nil || e.Reopens.FirstTxnOffset >= end {\n\t\t\treturn e == nil || e.Reopens == nil"}},
+			Edits: []Edit{{"broker/seglog/logdir/truncateproducers.go", "e.Reopens.FirstTxnOffset >= end {\n\t\t\treturn false", "e.Reopens.FirstTxnOffset >= end {\n\t\t\treturn e.Reopens == nil"}},
 		},
 		{
 			Name: "sleeping-producer-cleaned", Scenario: "compacted-replicas", By: append(by, "idempotence"),

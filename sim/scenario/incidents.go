@@ -35,6 +35,7 @@ type incident struct {
 	minInsync  int
 	durability history.Durability
 	unclean    bool
+	markers    bool              // the topic has transactions
 	slow       bool              // disks are slow, so much data is written but not synced
 	copiesLost int               // see Plan
 	own        []config.Property // properties of each node
@@ -50,6 +51,9 @@ func (p incident) scenario(name, about string, scene func(s *Stage, leader *worl
 		Plan: func(d *Draw) Plan {
 			topics := replicated(d.Rand, 1, int16(p.brokers), p.minInsync)
 			topics[0].Partitions, topics[0].Unclean, topics[0].Durability = 1, p.unclean, history.DurabilitySync
+			if p.markers {
+				topics[0].Transactional, topics[0].AppendTime = true, false
+			}
 			if p.durability != "" {
 				topics[0].Durability = p.durability
 			}

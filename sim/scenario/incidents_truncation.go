@@ -84,7 +84,7 @@ func missedElection() Scenario {
 
 // uncleanTransactions makes unclean elections remove committed markers and batches.
 func uncleanTransactions() Scenario {
-	p := incident{brokers: 3, minInsync: 1, unclean: true, own: []config.Property{
+	p := incident{brokers: 3, minInsync: 1, unclean: true, markers: true, own: []config.Property{
 		{Name: "transaction.state.log.num.partitions", Value: "1"},
 		{Name: "transaction.state.log.replication.factor", Value: "3"},
 		{Name: "transaction.state.log.min.isr", Value: "1"},
@@ -115,5 +115,27 @@ func uncleanTransactions() Scenario {
 				others[0].Kill()
 				s.sleepAbout(fenced)
 			}
+			s.healAll()
+			s.abortHanging(s.Topics[0])
 		})
+}
+
+// abortAttemptsMax limits the attempts of abortHanging.
+const abortAttemptsMax = 50
+
+// abortHanging acts as an operator after an unclean election. It continues after the script has stopped,
+// because the final reads need the last stable offset to advance.
+func (s *Stage) abortHanging(topic *workload.Topic) {
+	env := s.Env("aborts")
+	env.Stop = nil
+	operator := workload.NewOperator(env, operatorWait)
+	defer operator.Close()
+	for range abortAttemptsMax {
+		s.World.Sleep(instants, nil)
+		err := operator.AbortOpen(topic, 0)
+		if err == nil {
+			return
+		}
+		s.World.Trace("operator", err.Error())
+	}
 }

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -257,4 +258,39 @@ func (o *Operator) Replicas(topic *Topic, partition int32) (all, inSync []int32)
 		}
 	}
 	return nil, nil
+}
+
+// AbortOpen aborts all open transactions of a partition without their coordinators (KIP-664).
+func (o *Operator) AbortOpen(topic *Topic, partition int32) error {
+	o.client.refresh([]*Topic{topic})
+	_, l := o.client.lead(topic, partition)
+	if l == nil {
+		return errNoResponse
+	}
+	name, partitions := topic.Spec.Name, []int32{partition}
+	call := l.roundTrip(&kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: name, Partitions: partitions}}}, o.client.limit)
+	if call.err != nil {
+		return call.err
+	}
+	described := call.resp.(*kmsg.DescribeProducersResponse).Topics[0].Partitions[0]
+	req := &kmsg.WriteTxnMarkersRequest{Version: 1}
+	for _, p := range described.ActiveProducers {
+		if p.CurrentTxnStartOffset >= 0 {
+			req.Markers = append(req.Markers, kmsg.WriteTxnMarkersRequestMarker{
+				ProducerID: p.ProducerID, ProducerEpoch: int16(p.ProducerEpoch), CoordinatorEpoch: p.CoordinatorEpoch,
+				Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: name, Partitions: partitions}},
+			})
+		}
+	}
+	if len(req.Markers) == 0 {
+		return codeError("describe producers", described.ErrorCode, described.ErrorMessage)
+	}
+	call = l.roundTrip(req, o.client.limit)
+	err := call.err
+	if err == nil {
+		for _, m := range call.resp.(*kmsg.WriteTxnMarkersResponse).Markers {
+			err = cmp.Or(err, codeError("abort", m.Topics[0].Partitions[0].ErrorCode, nil))
+		}
+	}
+	return err
 }

@@ -38,7 +38,7 @@ func (r *replica) allowTruncation(to, hw int64) {
 		}
 		p.shortened[b.producer] = true
 		x := below[b.producer]
-		if p.compacted || x != nil && x.defining().base < r.state.Start {
+		if p.compacted || r.state.Start > 0 && (x == nil || x.defining().base < r.state.Start) {
 			p.allowForgetting(b.producer)
 		}
 		if b.marker != undecided && b.first != nil && b.base < hw && (p.compacted || b.first.base < r.state.Start) {
