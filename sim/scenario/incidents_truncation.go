@@ -132,7 +132,7 @@ func (s *Stage) abortHanging(topic *workload.Topic) {
 	defer operator.Close()
 	for range abortAttemptsMax {
 		s.World.Sleep(instants, nil)
-		err := operator.AbortOpen(topic, 0)
+		err := operator.AbortOpen(topic, 0, s.forcedAbort)
 		if err == nil {
 			return
 		}

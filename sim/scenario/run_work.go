@@ -136,9 +136,10 @@ func (r *run) stage(injector *fault.Injector, stop <-chan struct{}) *Stage {
 		Discard: func(n *world.Node, t *workload.Topic, partition int32) error {
 			return r.discard(n, partitionKey{t.Spec.Name, partition})
 		},
-		Controller: func() *world.Node { return r.world.Node(r.leads.controller()) },
-		InOffice:   r.leads.isActive,
-		Env:        func(name string) *workload.Env { return r.env(name, stop) },
+		Controller:  func() *world.Node { return r.world.Node(r.leads.controller()) },
+		InOffice:    r.leads.isActive,
+		forcedAbort: r.ledger.ForcedAbort,
+		Env:         func(name string) *workload.Env { return r.env(name, stop) },
 		Kept: func(why string, within time.Duration, topics ...*workload.Topic) {
 			r.promise(within)
 			mark := history.Event{Kind: history.EventKept, Node: history.Unknown, Name: why, DeadlineNs: int64(within)}

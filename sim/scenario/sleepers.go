@@ -46,6 +46,9 @@ func sleeperLike(draw *rand.Rand, actor workload.Actor) (kind string, sleeper wo
 			return "producer", workload.Sleeper{Topic: OneOf(draw, a.Topics...), Sleep: sleep, Timeout: a.Timeout}
 		}
 	case workload.Jobs:
+		if a.Single {
+			return "", nil
+		}
 		a.IDs, a.Sleep, a.Endings = []string{"sleeper"}, sleep, nil
 		return "transactional producer", a
 	case workload.Member:

@@ -260,8 +260,9 @@ func (o *Operator) Replicas(topic *Topic, partition int32) (all, inSync []int32)
 	return nil, nil
 }
 
-// AbortOpen aborts all open transactions of a partition without their coordinators (KIP-664).
-func (o *Operator) AbortOpen(topic *Topic, partition int32) error {
+// AbortOpen aborts all open transactions of a partition without their coordinators (KIP-664). It first
+// calls announce for each of them.
+func (o *Operator) AbortOpen(topic *Topic, partition int32, announce func(producer int64, epoch int16)) error {
 	o.client.refresh([]*Topic{topic})
 	_, l := o.client.lead(topic, partition)
 	if l == nil {
@@ -276,6 +277,7 @@ func (o *Operator) AbortOpen(topic *Topic, partition int32) error {
 	req := &kmsg.WriteTxnMarkersRequest{Version: 1}
 	for _, p := range described.ActiveProducers {
 		if p.CurrentTxnStartOffset >= 0 {
+			announce(p.ProducerID, int16(p.ProducerEpoch))
 			req.Markers = append(req.Markers, kmsg.WriteTxnMarkersRequestMarker{
 				ProducerID: p.ProducerID, ProducerEpoch: int16(p.ProducerEpoch), CoordinatorEpoch: p.CoordinatorEpoch,
 				Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: name, Partitions: partitions}},

@@ -92,6 +92,9 @@ func outcomeOf(x *probe.Transaction) outcome {
 func (r *replica) checkMarker(b *batch) {
 	l := r.p.ledger
 	l.checks["markers"]++
+	if l.forced[decision{b.producer, b.producerEpoch, b.marker}] {
+		return
+	}
 	if slices.ContainsFunc(l.decisions[decision{b.producer, b.producerEpoch, b.marker}], func(at located) bool { return at.p.isCommitted(at.b) }) {
 		return
 	}

@@ -54,6 +54,7 @@ type Ledger struct {
 	corrupt    map[string]bool      // by the name of the partition; "" means all
 	jumps      map[int32]int        // of each node's clock
 	decisions  map[decision][]located
+	forced     map[decision]bool // the aborts that an operator has requested
 	checks     map[string]int64
 }
 
@@ -67,8 +68,15 @@ type registration struct {
 func New(cfg Config) *Ledger {
 	return &Ledger{
 		cfg: cfg, processes: map[registration]int{}, corrupt: map[string]bool{}, jumps: map[int32]int{},
-		decisions: map[decision][]located{}, checks: map[string]int64{},
+		decisions: map[decision][]located{}, forced: map[decision]bool{}, checks: map[string]int64{},
 	}
+}
+
+// ForcedAbort allows an abort marker that an operator writes without a coordinator.
+func (l *Ledger) ForcedAbort(producer int64, epoch int16) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.forced[decision{producer, epoch, aborted}] = true
 }
 
 // Corrupted excuses all violations in the partition with the given directory name, because a fault
