@@ -25,7 +25,7 @@ func beliefs() []Plant {
 			Edits: []Edit{{"broker/seglog/compact/filter.go", "\tif f.isLast(h) {\n", "\tif f.isLast(h) && h.IsTransactional() {\n"}},
 		},
 		{
-			Name: "refilled-log-continues", Scenario: "compacted-disk-lost", By: by,
+			Name: "refilled-log-continues", Scenario: "compacted-disk-lost", By: append(by, "log-order"),
 			About: "a replica on a replaced disk continues its copy from a leader that has removed more tombstones",
 			Edits: []Edit{{"broker/replica/role.go", "role.CopiesCompacted || r.copying ||", "role.CopiesCompacted ||"}},
 		},
