@@ -91,7 +91,8 @@ func (l *load) round() error {
 // advanceOffset checks that the offset of the previous round is not lost, and commits the next.
 func (l *load) advanceOffset() error {
 	// A new client finds the coordinator again. franz-go 1.22 keeps sending OffsetFetch to a stopped one.
-	groups, err := kadm.NewOptClient(kgo.SeedBrokers(l.seeds...))
+	// Its first request can reach a node that is stopping, which franz-go would take for a wrong configuration.
+	groups, err := kadm.NewOptClient(kgo.SeedBrokers(l.seeds...), kgo.AlwaysRetryEOF())
 	if err != nil {
 		return err
 	}
