@@ -143,7 +143,7 @@ func holdsLog(fsys vfs.FS, dir string) (bool, error) {
 	}
 	return len(infos) == 0 || slices.ContainsFunc(infos, func(info vfs.Info) bool {
 		_, _, segment := seglog.ParseFileName(info.Name)
-		return segment || info.Name == seglog.PartitionMetadataFile
+		return segment || info.Name == seglog.PartitionMetadataFile || info.Name == seglog.CopyingFile
 	}), nil
 }
 

@@ -16,7 +16,7 @@ import (
 // creationSpecs returns three partitions of a topic.
 func creationSpecs() (specs []Spec) {
 	for i := range int32(3) {
-		specs = append(specs, Spec{Topic: "same", ID: kafka.TopicPartition{Topic: topicID(7), Partition: i}, Options: syncOptions()})
+		specs = append(specs, Spec{Topic: "same", ID: kafka.TopicPartition{Topic: topicID(7), Partition: i}, Options: syncOptions(), Copying: i == 1})
 	}
 	return specs
 }

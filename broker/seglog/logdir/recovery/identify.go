@@ -35,11 +35,20 @@ func (p *partition) identify() (unfinished bool, invalid, err error) {
 }
 
 // creationInterrupted reports whether the directory looks like an interrupted creation: b, its
-// partition.metadata, is incomplete, and it has no other files.
+// partition.metadata, is incomplete, and it is unused.
 func (p *partition) creationInterrupted(b []byte) bool {
-	_, begun := p.names[seglog.PartitionMetadataFile]
-	others := len(p.names) > 1 || len(p.names) == 1 && !begun
-	return !others && len(bytes.TrimRight(b, "\x00")) < len(seglog.EncodePartitionMetadata(kafka.UUID{}))
+	return p.unused() && len(bytes.TrimRight(b, "\x00")) < len(seglog.EncodePartitionMetadata(kafka.UUID{}))
+}
+
+// unused reports whether the directory has only files that its creation writes.
+func (p *partition) unused() bool {
+	created := 0
+	for _, name := range []string{seglog.PartitionMetadataFile, seglog.CopyingFile} {
+		if _, found := p.names[name]; found {
+			created++
+		}
+	}
+	return len(p.names) == created
 }
 
 // syncMetadata makes partition.metadata durable, unless the marks prove that it is: they list a
@@ -48,7 +57,7 @@ func (p *partition) creationInterrupted(b []byte) bool {
 // entry is synced at the end of recovery.
 func (p *partition) syncMetadata() error {
 	// The marks may describe a former log of the partition, whose deletion is in the journal.
-	recreated := len(p.names) == 1 && len(p.Journal.Items[p.id]) > 0
+	recreated := p.unused() && len(p.Journal.Items[p.id]) > 0
 	if p.Clean || p.Marks[p.id] != nil && !recreated {
 		return nil
 	}
