@@ -37,6 +37,10 @@ func (r *Replica) NextAsk() (Ask, bool) {
 	if !r.following() || r.full || r.truncating || r.log.Outstanding() > 0 {
 		return Ask{}, false
 	}
+	return r.ask(), true
+}
+
+func (r *Replica) ask() Ask {
 	durable, start := r.reportable()
 	if r.needsRestart() {
 		start = -1
@@ -45,7 +49,7 @@ func (r *Replica) NextAsk() (Ask, bool) {
 		Leader: r.role.Leader, LeaderEpoch: r.role.LeaderEpoch, Offset: max(r.leo, r.fetchFrom), LastEpoch: r.log.EpochBefore(r.leo),
 		Durable: durable, DurableEpoch: r.log.EpochBefore(durable), LogStart: start,
 		HighWatermark: r.hw, Incarnation: r.cfg.Incarnation,
-	}, true
+	}
 }
 
 // needsRestart reports whether the log is empty and has no record of what preceded its start:
@@ -90,6 +94,9 @@ func (r *Replica) Fetched(now Times, a Answer, ready *Ready) {
 		defer r.auditStep(r.view(ready), 0, ready)
 	}
 	ask, ok := r.NextAsk()
+	if !ok && r.rolling() && a.onlyOffsets() { // the leader does not send these offsets again
+		ask, ok = r.ask(), true
+	}
 	if !ok || !r.current(&ask, &a.Ask) {
 		mark.Hit("replica.stale-fetch-response")
 		a.Data.Release()
@@ -130,6 +137,16 @@ func (r *Replica) Fetched(now Times, a Answer, ready *Ready) {
 		}
 	}
 	r.advance(now, ready)
+}
+
+// rolling reports whether a follower that may not fetch waits only for a new, empty segment.
+func (r *Replica) rolling() bool {
+	return r.following() && !r.full && !r.truncating && !r.startUnverified && r.log.Next() == r.leo
+}
+
+// onlyOffsets reports whether a response has nothing but the high watermark and the log start offset.
+func (a *Answer) onlyOffsets() bool {
+	return a.Code == kafka.ErrNone && a.Diverging.Epoch < 0 && len(a.Batches) == 0
 }
 
 // hasRemovals reports whether a response has a batch from which the cleaner has removed records. Such a
