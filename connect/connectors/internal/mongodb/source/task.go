@@ -234,6 +234,9 @@ func (t *task) AtEnd(ctx context.Context) (_ bool, err error) {
 		}
 	}
 	at := tokenTime(t.at.token)
+	if t.conn.Router() { // a router can return a token with the time of a write before that write's event
+		at = lastWrite(t.at.token)
+	}
 	if !t.idle || at != 0 && at < t.goal {
 		return false, nil
 	}

@@ -46,11 +46,11 @@ func Dial(ctx context.Context, o *Options, writing bool) (*Conn, error) {
 		c.Close()
 		return nil, err
 	}
-	if tags := o.tagSets(); c.router() && mode != "primary" && tags != nil {
+	if tags := o.tagSets(); c.Router() && mode != "primary" && tags != nil {
 		c.preference = bson.D("mode", mode, "tags", bson.A(tags...)).Value()
-	} else if c.router() && mode != "primary" {
+	} else if c.Router() && mode != "primary" {
 		c.preference = bson.D("mode", mode).Value()
-	} else if !c.router() && !writing { // the member has been selected already
+	} else if !c.Router() && !writing { // the member has been selected already
 		c.preference = bson.D("mode", "primaryPreferred").Value()
 	}
 	return c, nil
@@ -151,17 +151,18 @@ func (c *Conn) helloCommand() bson.Doc {
 	return bson.D("isMaster", 1)
 }
 
-func (c *Conn) router() bool { return c.Hello.Get("msg").Text() == "isdbgrid" }
+// Router reports whether the server is the mongos of a sharded cluster.
+func (c *Conn) Router() bool { return c.Hello.Get("msg").Text() == "isdbgrid" }
 
 // Standalone reports whether the server is neither a member of a replica set nor a router.
-func (c *Conn) Standalone() bool { return !c.router() && c.Hello.Get("setName").Type == bson.Missing }
+func (c *Conn) Standalone() bool { return !c.Router() && c.Hello.Get("setName").Type == bson.Missing }
 
 // rank returns 0 for an ideal server, a larger number for a fallback, and -1 for an unusable server.
 func (c *Conn) rank() int {
 	const fallback = 1 << 16 // after all tag sets
 	primary := c.Hello.Get("ismaster").True() || c.Hello.Get("isWritablePrimary").True()
 	switch set := c.options.Values.Get("replicaset"); {
-	case c.router():
+	case c.Router():
 		return 0
 	case set != "" && set != c.Hello.Get("setName").Text():
 		return -1
@@ -211,7 +212,7 @@ func (c *Conn) Verify(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if c.Hello = hello; c.rank() < 0 || c.rank() > before || !c.router() && !c.options.is("directconnection") && hello.Get("primary").Type == bson.Missing {
+	if c.Hello = hello; c.rank() < 0 || c.rank() > before || !c.Router() && !c.options.is("directconnection") && hello.Get("primary").Type == bson.Missing {
 		return &Error{Code: Network, Message: "the role of " + c.address + " in the replica set has changed"}
 	}
 	return nil
