@@ -18,7 +18,7 @@ func (b *Broker) startBackup() {
 		NodeID: b.cfg.Settings.NodeID, Settings: config.ResolveBackup(b.cfg.Settings.Layers()), Store: b.tier.Store(), ObjectBytes: b.cfg.Tuning.BackupObjectBytes,
 		Clock: b.cfg.Clock, Entropy: b.cfg.Entropy, Events: b.cfg.Events, Life: b.life,
 		Manager: b.manager.Load(), Metadata: b.holder, Controller: b.uplink, Send: b.courier.Send,
-		Keys: b.keys, MasterKey: b.cfg.MasterKey,
+		Keys: b.keys, MasterKey: b.cfg.MasterKey, Keeper: b.encryption.keeper,
 	}))
 }
 

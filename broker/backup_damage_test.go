@@ -145,6 +145,76 @@ func TestBackupsNeedTheirTieredObjects(t *testing.T) {
 	}
 }
 
+// tryBackUp takes a backup of any kind.
+func (c *client) tryBackUp(now backupapi.Now) backupapi.Point {
+	c.t.Helper()
+	var began, s backupapi.Status
+	c.eventually("a backup coordinator", func() bool { return c.backupRequest(backupapi.OpNow, now, &began) == nil })
+	c.eventually("a backup", func() bool {
+		s = c.backupStatus()
+		return s.Newest != nil && s.Newest.Sequence >= began.Wanted
+	})
+	return *s.Newest
+}
+
+func TestBackupInAnEmptiedStoreChecksTheTier(t *testing.T) {
+	w := newTierWorld(t, backedUp("log.retention.ms=-1")...)
+	w.createTopic("t", 1, tieredTopic()...)
+	w.write(0, segmentRecords+1)
+	w.awaitOffset(-4, segmentRecords)
+	w.backUp(backupapi.Now{})
+	for _, name := range w.bucket.Bucket.Names() {
+		if !strings.Contains(name, "cluster-ids/") {
+			w.bucket.Bucket.Lose(name)
+		}
+	}
+	for _, full := range []bool{true, false} {
+		point := w.tryBackUp(backupapi.Now{Full: full})
+		if w.kindOf(point) != "damaged" || !w.verificationFailed(1) {
+			t.Fatalf("point %d is %s: %+v", point.Sequence, w.kindOf(point), w.backupStatus())
+		}
+	}
+	deleteTopics(w.client)
+	w.backUp(backupapi.Now{})
+}
+
+func TestNewestWholeBackupOutlivesDamagedOnes(t *testing.T) {
+	w := newTierWorld(t, backedUp("log.retention.ms=-1", "moldau.backup.retention.ms=1000")...)
+	w.createTopic("t", 1, tieredTopic()...)
+	whole := w.backUp(backupapi.Now{})
+	w.write(0, 2*segmentRecords+1)
+	w.awaitOffset(-4, 2*segmentRecords)
+	w.bucket.Bucket.Lose(w.bucket.objects("-0.data")[0])
+	damaged := w.tryBackUp(backupapi.Now{Full: true})
+	w.eventually("twice the retention time", func() bool { return w.tryBackUp(backupapi.Now{}).TimeMs > damaged.TimeMs+2000 })
+	if w.kindOf(whole) != "whole" || w.kindOf(damaged) != "damaged" {
+		t.Fatalf("the points are %s and %s", w.kindOf(whole), w.kindOf(damaged))
+	}
+	w.deleteRecords("t", 0, segmentRecords)
+	w.eventually("the expiry", func() bool {
+		return w.tryBackUp(backupapi.Now{}).Whole() && w.kindOf(damaged) == "absent" && !w.verificationFailed(1)
+	})
+}
+
+func TestOnlyAClientsVerificationNeedsTheKeyServer(t *testing.T) {
+	t.Parallel()
+	source, _ := newBackupCluster(t)
+	server := source.giveKeys(1)[1]
+	c := source.single(backedUp()...)
+	c.createTopic("t", 1, "retention.ms=-1")
+	c.backUp(backupapi.Now{})
+	server.set(true, 1)
+	point := c.backUp(backupapi.Now{})
+	s := c.backupStatus()
+	if s.VerifiedMs == 0 || s.VerifyError != "" {
+		t.Errorf("status %+v", s)
+	}
+	c.eventually("the key server's error", func() bool {
+		err := c.backupRequest(backupapi.OpVerify, backupapi.Verify{ID: 1, Point: &point}, new(backupapi.Verification))
+		return strings.Contains(fmt.Sprint(err), "the key server is down")
+	})
+}
+
 // The broker has the keys in memory, but a restore has only the ring in the store.
 func TestVerificationNeedsTheStoredKeyRing(t *testing.T) {
 	t.Parallel()
@@ -222,6 +292,11 @@ func TestRestoreOmitsADamagedManifestOnRequest(t *testing.T) {
 	restored := restoredFrom(t, bucket, broker.Restore{AllowPartial: true})
 	c := restored.single(backedUp()...)
 	c.requireValues("intact", "a")
+	c.tryBackUp(backupapi.Now{})
+	first := c.restorePoints()[0]
+	if !first.Damaged {
+		t.Errorf("the restored cluster's first point is %s", first.Kind())
+	}
 	if !bytes.Contains(c.fetch("t", 0, segmentRecords).RecordBatches, []byte(tieredValue(segmentRecords))) || !restored.nodes[1].events.has("from=0 to=10 tiered=true") {
 		t.Error("the local record is lost, or the lost offsets are not listed")
 	}

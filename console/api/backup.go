@@ -34,7 +34,7 @@ func (v *Verdict) addBackup(s *backupapi.Status) {
 	case s == nil:
 		return
 	case s.Enabled && s.AgeMs < 0 && s.Error != "":
-		v.add("warn", "There is no whole backup yet: "+s.Error, "nodes", "")
+		v.add("warn", "There is no whole backup: "+s.Error, "nodes", "")
 	case s.Enabled && s.AgeMs > s.IntervalMs+backupWarningMs:
 		v.add("warn", fmt.Sprintf("The newest whole backup is %s old. %s", formatDuration(s.AgeMs), s.Error), "nodes", "")
 	}

@@ -106,6 +106,10 @@ func (c *coordinator) publish(x *instant, logs []catalog.Log, problem error) err
 		}
 	}
 	head.Point.Partial = missing > 0
+	damaged, err := c.checkCut(x.img, logs)
+	if err != nil {
+		return err
+	}
 	at, pages, err := c.writeIndex(&head, x.img, logs)
 	if err != nil {
 		return err
@@ -120,7 +124,10 @@ func (c *coordinator) publish(x *instant, logs []catalog.Log, problem error) err
 	b.state, b.version, b.sequence, b.pages, c.full = state, b.version+1, b.sequence+1, pages, false
 	b.setLogs(logs)
 	point := head.Point
-	point.Damaged, err = s.markCut(x.img, logs, point.Sequence)
+	if damaged {
+		point.Damaged = true
+		err = s.archive.Mark(s.ctx, backupapi.Range{From: point.Sequence, To: point.Sequence})
+	}
 	if err != nil {
 		return err
 	}
@@ -136,20 +143,22 @@ func (c *coordinator) publish(x *instant, logs []catalog.Log, problem error) err
 	return nil
 }
 
-// markCut marks a new cut that needs a lost piece, which only the tier or a stale log can cause.
-func (s *Service) markCut(img *metaimage.Image, logs []catalog.Log, sequence int64) (damaged bool, err error) {
-	d := damageOf(img)
-	if d.Point == 0 {
+// checkCut reports whether the next cut needs a lost piece, which only the tier or a stale log can
+// cause. Unless the cut continues an undamaged restore point, it verifies the tiered objects.
+func (c *coordinator) checkCut(img *metaimage.Image, logs []catalog.Log) (damaged bool, err error) {
+	b, d := c.base, damageOf(img)
+	continues := !c.full && len(b.logs) > 0 && len(b.points) > 0 && !b.points[len(b.points)-1].Damaged
+	if continues && d.Point == 0 {
 		return false, nil
 	}
 	parts, err := restore.Partitions(img, logs, func(kafka.TopicPartition) bool { return true })
-	if err == nil {
-		damaged, err = s.needs(parts, &d)
+	if err == nil && d.Point != 0 {
+		damaged, err = c.s.needs(parts, &d)
 	}
-	if damaged {
-		err = s.archive.Mark(s.ctx, backupapi.Range{From: sequence, To: sequence})
+	if err != nil || damaged || continues {
+		return damaged, err
 	}
-	return damaged, err
+	return c.s.verifyTiered(parts, b.sequence)
 }
 
 // partialError is the outcome of a cut that was published without some partitions.

@@ -2,8 +2,10 @@ package backup
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 
+	"github.com/moldau/moldau/broker/internal/backup/archive"
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/internal/backup/restore"
 	"github.com/moldau/moldau/broker/internal/tier/format"
@@ -31,11 +33,11 @@ type sample struct {
 func (x *sample) prepare(ctx context.Context, parts []restore.Partition, known damage) error {
 	a := x.s.archive
 	x.known, x.sizes = known, map[string]int64{}
-	prefixes := []string{catalog.DataPrefix(a.Cluster)}
+	var prefixes []string
 	first := int(x.s.newID() % uint64(max(len(parts), 1)))
 	for i := range parts {
 		p := &parts[(first+i)%len(parts)]
-		if len(prefixes) > sampledTieredMax && !known.hasTiered(p.ID) {
+		if len(prefixes) >= sampledTieredMax && !known.hasTiered(p.ID) {
 			p.Root = nil
 		}
 		if p.Root != nil {
@@ -43,16 +45,20 @@ func (x *sample) prepare(ctx context.Context, parts []restore.Partition, known d
 		}
 		x.total += p.Bytes()
 	}
-	for _, prefix := range prefixes {
-		objects, err := object.ListAll(ctx, a.Retrying(), prefix)
-		if err != nil {
-			return err
-		}
+	if slices.ContainsFunc(parts, func(p restore.Partition) bool { return len(p.Extents) > 0 }) {
+		prefixes = append(prefixes, catalog.DataPrefix(a.Cluster))
+	}
+	listings := make([][]object.Info, len(prefixes))
+	err := archive.Each(ctx, len(prefixes), func(ctx context.Context, i int) (err error) {
+		listings[i], err = object.ListAll(ctx, a.Retrying(), prefixes[i])
+		return err
+	})
+	for _, objects := range listings {
 		for _, o := range objects {
 			x.sizes[o.Name] = o.Size
 		}
 	}
-	return nil
+	return err
 }
 
 // includes reports whether a piece must be read. A listing may be stale, so only a read proves a loss.

@@ -60,8 +60,10 @@ type Config struct {
 	Send func(to int32, req kmsg.Request, done func(kmsg.Response))
 	// Keys encrypts the metadata in a backup. It is nil if the node has no master key.
 	Keys *seal.Keys
-	// MasterKey opens the key ring in the store for a verification.
+	// MasterKey opens the key ring in the store for a client's verification.
 	MasterKey keyring.Master
+	// Keeper opens that ring for the cluster's own verifications.
+	Keeper *keyring.Keeper
 	// ObjectBytes replaces objectBytesDefault if it is not 0.
 	ObjectBytes int
 }

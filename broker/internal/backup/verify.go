@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/internal/backup/restore"
 	"github.com/moldau/moldau/broker/internal/keyring"
+	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
@@ -53,7 +54,8 @@ func (s *Service) unmark(ctx context.Context, sequence int64) error {
 	return s.archive.Unmark(ctx, sequence)
 }
 
-// verifier reads a restore point as a restore does: with only the store and the master key.
+// verifier reads a restore point as a restore does: with only the store and the master key. A
+// sample never calls the master key.
 type verifier struct {
 	s *Service
 	// sample is nil if the verifier reads everything.
@@ -83,12 +85,17 @@ func (v *verifier) run(ctx context.Context, point backupapi.Point) error {
 		v.Point.Damaged = false
 		return v.s.clearDamage(before, point)
 	}
+	return v.report()
+}
+
+// report commits the problems, of which there must be at least one.
+func (v *verifier) report() (err error) {
 	slices.Sort(v.Problems)
 	if v.unlisted > 0 {
 		v.Problems = append(v.Problems, fmt.Sprintf("%d more ranges of offsets are missing or corrupt", v.unlisted))
 	}
-	v.found.Point, v.found.Problem = point.Sequence, v.Problems[0]
-	v.reported, err = v.s.reportDamage(v.found, point.Damaged)
+	v.found.Point, v.found.Problem = v.Point.Sequence, v.Problems[0]
+	v.reported, err = v.s.reportDamage(v.found, v.Point.Damaged)
 	v.Point.Damaged = true
 	return err
 }
@@ -99,7 +106,7 @@ func (v *verifier) readPoint(ctx context.Context, known damage) error {
 	if err != nil {
 		return err
 	}
-	keys, _, err := keyring.Restore(ctx, a.Retrying(), a.Cluster, v.s.cfg.MasterKey)
+	keys, err := v.storedKeys(ctx)
 	if err != nil {
 		return err
 	}
@@ -108,9 +115,22 @@ func (v *verifier) readPoint(ctx context.Context, known damage) error {
 		return err
 	}
 	v.Partitions, v.Missing = len(parts), cut.Missing
+	return v.readPartitions(ctx, parts, known)
+}
+
+func (v *verifier) storedKeys(ctx context.Context) (*seal.Keys, error) {
+	a := v.s.archive
+	if v.sample != nil {
+		return v.s.cfg.Keeper.Stored(ctx, a.Retrying(), a.Cluster)
+	}
+	keys, _, err := keyring.Restore(ctx, a.Retrying(), a.Cluster, v.s.cfg.MasterKey)
+	return keys, err
+}
+
+func (v *verifier) readPartitions(ctx context.Context, parts []restore.Partition, known damage) error {
 	skip := func(restore.Piece) bool { return false }
 	if v.sample != nil {
-		err = v.sample.prepare(ctx, parts, known)
+		err := v.sample.prepare(ctx, parts, known)
 		if err != nil {
 			return err
 		}
@@ -121,7 +141,7 @@ func (v *verifier) readPoint(ctx context.Context, known damage) error {
 	}
 	return archive.Each(ctx, len(parts), func(ctx context.Context, i int) error {
 		lost := func(p restore.Piece, err error) error { return v.record(&parts[i], p, err) }
-		return restore.Reader{Source: a, Skip: skip, Lost: lost, Progress: func(n int64) { v.read.Add(n) }}.Check(ctx, &parts[i])
+		return restore.Reader{Source: v.s.archive, Skip: skip, Lost: lost, Progress: func(n int64) { v.read.Add(n) }}.Check(ctx, &parts[i])
 	})
 }
 
@@ -152,6 +172,30 @@ func (v *verifier) record(part *restore.Partition, p restore.Piece, err error) e
 	}
 	v.Problems = append(v.Problems, fmt.Sprintf("partition %s, offsets %d to %d: %v", part.Name(), p.From, p.To-1, err))
 	return nil
+}
+
+// verifyTiered verifies that all tiered objects of an unpublished cut exist, and commits a finding.
+func (s *Service) verifyTiered(parts []restore.Partition, sequence int64) (damaged bool, err error) {
+	var tiered []restore.Partition
+	for _, p := range parts {
+		if p.Root != nil {
+			p.Extents = nil
+			tiered = append(tiered, p)
+		}
+	}
+	v := &verifier{s: s, read: new(atomic.Int64), total: new(atomic.Int64)}
+	v.Point.Sequence = sequence
+	for chunk := range slices.Chunk(tiered, sampledTieredMax) {
+		v.sample = &sample{s: s}
+		err = v.readPartitions(s.ctx, chunk, damage{})
+		if err != nil {
+			return false, err
+		}
+	}
+	if len(v.Problems) == 0 {
+		return false, nil
+	}
+	return true, v.report()
 }
 
 // verifyRegularly verifies a sample of the newest restore point while this broker is the coordinator.

@@ -146,10 +146,15 @@ func (r *ring) forReading(ctx context.Context, master Master) (*seal.Keys, error
 	if err != nil {
 		return nil, err
 	}
+	return r.readingKeys(), nil
+}
+
+// readingKeys is forReading for an open ring.
+func (r *ring) readingKeys() *seal.Keys {
 	keys, view := seal.NewKeys(nil), r.view()
 	view.Sealing = nil
 	keys.Set(view)
-	return keys, nil
+	return keys
 }
 
 // OpenFile returns Keys that open the data of the ring in a NodeFile or a ClusterFile.

@@ -39,7 +39,7 @@ func backupEvents() []Event {
 		{
 			Name:    "backup-verification-failed",
 			Level:   "ERROR",
-			Meaning: "A restore point needs an object that is missing or corrupt, or it could not be read with the store and the master key.",
+			Meaning: "A restore point needs an object that is missing or corrupt, or it could not be read with the store and the key ring.",
 			Attrs:   []Attr{{"number", "the number of the restore point"}, {Key: "error"}},
 			Action:  "See [Damaged restore points](../how-to/restore-a-cluster.md#damaged-restore-points).",
 		},
@@ -72,8 +72,10 @@ func backupEvents() []Event {
 				{Key: "topic"}, {Key: "partition"}, {"from", "the first lost offset"}, {"to", "the offset after the last lost offset"},
 				{"tiered", "whether the object belongs to tiered storage"},
 				{"aborted_producers", "the producers whose transactions were open at the first lost offset, and were aborted"}, {Key: "error"},
+				{"remedy", "only for `__transaction_state`"},
 			},
-			Action: "If the bucket has an intact version of the object, put it back and restore again. Otherwise write the lost records again if their source still has them, and move the consumers past a tiered object.",
+			Action: "If the bucket has an intact version of the object, put it back and restore again. Otherwise write the lost records again if their source still has them, and move the consumers past a tiered object. " +
+				"If the topic is `__transaction_state`, transactions can hang in any topic: run `moldau txn find-hanging --older 1s` before you start the applications, and abort them.",
 		},
 		{
 			Name:    "restore-watching-source",

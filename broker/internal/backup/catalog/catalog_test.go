@@ -94,6 +94,18 @@ func TestOldestKept(t *testing.T) {
 	}
 }
 
+func TestOldestKeptWithDamage(t *testing.T) {
+	points := []backupapi.Point{{Sequence: 1}, {Sequence: 2}, {Sequence: 3, Damaged: true}, {Sequence: 4, Damaged: true}}
+	got := OldestKept(points, points[0], 99, 0)
+	if got != points[1] {
+		t.Errorf("the newest whole point expires: %+v", got)
+	}
+	got = OldestKept(points[2:], backupapi.Point{Sequence: 3}, 99, 0)
+	if got != (backupapi.Point{Sequence: 4}) {
+		t.Errorf("without a whole point: %+v", got)
+	}
+}
+
 func FuzzDecodeLogs(f *testing.F) {
 	f.Add(AppendLog(nil, &Log{Start: 15, End: 30, Stale: true, Extents: []Extent{extent(10, 20, 1), extent(20, 30, 2)}}))
 	f.Add(AppendLog(nil, &Log{End: 30, Extents: []Extent{extent(0, 10, 1), extent(20, 30, 2)}}))

@@ -113,18 +113,22 @@ func Decode(b []byte, v any) error {
 
 // OldestKept returns the oldest of the points that must be kept: the point that covers the time
 // cutoffMs, the newest whole point, and the point with the sequence number pinned, unless that is
-// 0. The result is not older than current. Damage is ignored, because every later point may have it
-// too, and nothing would expire.
+// 0. The result is not older than current. If no point is whole, damage is ignored, because waiting
+// would protect nothing.
 func OldestKept(points []backupapi.Point, current backupapi.Point, cutoffMs, pinned int64) backupapi.Point {
 	if len(points) == 0 {
 		return current
 	}
+	limit := points[len(points)-1].Sequence
+	whole, ok := backupapi.NewestWhole(points, limit)
 	points = slices.Clone(points)
 	for i := range points {
 		points[i].Damaged = false
 	}
-	limit := points[len(points)-1].Sequence
-	if whole, ok := backupapi.NewestWhole(points, limit); ok {
+	if !ok {
+		whole, ok = backupapi.NewestWhole(points, limit)
+	}
+	if ok {
 		limit = whole.Sequence
 	} else if current.Sequence > 0 && !current.Partial { // the listing omits it
 		return current

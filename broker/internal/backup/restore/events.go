@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
@@ -66,10 +67,14 @@ func (ObjectOmitted) Level() slog.Level { return slog.LevelError }
 
 // Attrs implements event.Event.
 func (e ObjectOmitted) Attrs() []slog.Attr {
-	return []slog.Attr{
+	attrs := []slog.Attr{
 		slog.String("topic", e.Topic), slog.Int("partition", int(e.Piece.ID.Partition)), slog.Int64("from", e.Piece.From), slog.Int64("to", e.Piece.To),
 		slog.Bool("tiered", e.Piece.Tiered), slog.String("aborted_producers", fmt.Sprint(e.Aborted)), slog.Any("error", e.Err),
 	}
+	if e.Topic == kafka.TransactionsTopicName {
+		attrs = append(attrs, slog.String("remedy", "transactions can hang in any topic; before you start the applications, run: moldau txn find-hanging --older 1s"))
+	}
+	return attrs
 }
 
 // RetentionPaused reports that time and size limits delete no records.

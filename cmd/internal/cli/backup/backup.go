@@ -36,7 +36,7 @@ func printStatus(a *clikit.App, s *backupapi.Status) {
 	case !s.Enabled:
 		a.Printlnf("backups are disabled (moldau.backup.enable)")
 	case s.NewestWhole == nil:
-		a.Printlnf("there is no whole backup yet")
+		a.Printlnf("there is no whole backup")
 	default:
 		a.Printlnf("the newest whole backup is %s old (%s)", age(s.AgeMs), s.NewestWhole.Time())
 	}
@@ -54,6 +54,10 @@ func printStatus(a *clikit.App, s *backupapi.Status) {
 	}
 	if s.Newest != nil && s.Newest.Damaged {
 		a.Printlnf("the newest backup (%s) is damaged; 'moldau backup verify' lists the lost offsets", s.Newest.Time())
+		if s.NewestWhole != nil {
+			a.Printlnf("the newest whole backup and all later ones do not expire, so the store grows; " +
+				"to end that, put the lost objects back, or delete their records or their topic, and run 'moldau backup now'")
+		}
 	}
 	if s.UploadedBytes > 0 {
 		a.Printlnf("the backup in progress has uploaded %s", clikit.FormatSize(s.UploadedBytes))
