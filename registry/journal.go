@@ -28,6 +28,7 @@ func newJournal(h *service.Host, s *store.Store, topic string) (*journal, error)
 	l := &loader{visible: s, target: s.Empty()}
 	reader, err := statetopic.New(statetopic.Config{
 		Topic: topic, NewClient: h.Client, Clock: h.Clock, Logger: h.Logger, Health: h, Rebuilder: l,
+		Reloading: h.Reloading, ReadsMirror: true,
 		ReplicasMax: int(max(h.Settings.Number("kafkastore.topic.replication.factor"), 0)),
 		Apply: func(r *kgo.Record) {
 			if err := l.target.Apply(store.Record{Key: r.Key, Value: r.Value}, r.Timestamp.UnixMilli()); err != nil {

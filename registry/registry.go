@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/registry/api"
 	"github.com/moldau/moldau/registry/compat"
 	"github.com/moldau/moldau/registry/store"
@@ -32,12 +33,13 @@ func Service() service.Definition {
 	}
 }
 
-// requiredACLs returns the ACLs for the schemas topic, the group and the transactional ID.
+// requiredACLs returns the ACLs for the schemas topic, the group, the transactional ID and the reports of mirrors.
 func requiredACLs(set *service.Settings) []acl.Rule {
 	topic, group := set.Text("kafkastore.topic"), set.Text("schema.registry.group.id")
 	return []acl.Rule{
 		service.Right(acl.All, acl.Topic, topic), service.Right(acl.All, acl.Group, group),
 		service.Right(acl.All, acl.TransactionalID, transactionalID(group, topic)),
+		service.Right(acl.Read, acl.Topic, mirrorinfo.Topic),
 	}
 }
 
@@ -167,15 +169,14 @@ func (r *registry) load(ctx context.Context) error {
 		return err
 	}
 	defer plain.close()
-	for {
+	for reported := ""; ; {
 		err := r.journal.barrier(ctx, plain)
 		if errors.Is(err, kerr.TopicAuthorizationFailed) {
 			r.host.Logger.Warn("not authorized to write a barrier; the first responses may miss recent changes", "topic", r.journal.topic, "error", err)
 			err = r.journal.reader.CatchUp(ctx, nil)
 		}
 		if errors.Is(err, kerr.PolicyViolation) {
-			r.host.Logger.Info("the topic is read-only, as a mirror topic is; changes fail until it is promoted", "topic", r.journal.topic)
-			err = r.journal.reader.CatchUp(ctx, nil)
+			err = r.loadMirror(ctx, plain.client)
 		}
 		if err == nil {
 			break
@@ -184,7 +185,10 @@ func (r *registry) load(ctx context.Context) error {
 			return ctx.Err()
 		}
 		r.host.Unready("reading " + r.journal.topic + ": " + err.Error())
-		r.host.Logger.Warn("still waiting to read the topic", "topic", r.journal.topic, "error", err)
+		if err.Error() != reported {
+			reported = err.Error()
+			r.host.Logger.Warn("still waiting to read the topic", "topic", r.journal.topic, "error", err)
+		}
 		r.host.Clock.Sleep(10*retryBackoff, ctx.Done())
 	}
 	r.host.Logger.Info("read", "topic", r.journal.topic, "versions", r.journal.store.Size(), "took", r.host.Clock.Mono().Sub(began))

@@ -27,7 +27,8 @@
 //
 // Use internal/kafkaclient/membership to elect a leader and internal/kafkaclient/statetopic to read state from a compacted
 // topic. If the topic's reader fails, cancel the context of Serve with the error as its cause, and
-// return the error. The service is then run again, and reads the topic from its start.
+// return the error. The service is then run again, and reads the topic from its start. Pass
+// Host.Reloading to the reader, so that it waits for a missing topic instead of creating it.
 //
 // # Rules for services
 //

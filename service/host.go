@@ -36,6 +36,9 @@ type Host struct {
 	URL string
 	// Metrics registers the service's own collectors.
 	Metrics prometheus.Registerer
+	// Reloading is set if the service runs again because a state topic was replaced. The service must
+	// then not create its topics, because an empty topic would take the place of a restored one.
+	Reloading bool
 
 	def        *Definition
 	edges      Edges

@@ -19,8 +19,8 @@ const reloadBackoff = 500 * time.Millisecond
 // runService calls Definition.Run, and calls it again whenever a state topic was replaced. The HTTP server
 // keeps its addresses, and responds with status 503 in between. See docs/adr/0081-reload-state.md.
 func (h *Host) runService(ctx context.Context) error {
-	for {
-		err := h.runOnce(ctx)
+	for reloading := false; ; reloading = true {
+		err := h.runOnce(ctx, reloading)
 		if !errors.Is(err, statetopic.ErrReplaced) {
 			return err
 		}
@@ -33,10 +33,11 @@ func (h *Host) runService(ctx context.Context) error {
 }
 
 // runOnce runs the service with a Host whose Kafka clients and collectors end with the run.
-func (h *Host) runOnce(ctx context.Context) error {
+func (h *Host) runOnce(ctx context.Context, reloading bool) error {
 	collectors := &scopedRegisterer{Registerer: h.Metrics}
 	defer collectors.unregisterAll()
 	run := *h
+	run.Reloading = reloading
 	run.Metrics, run.clients = collectors, &clients{security: h.clients.security}
 	defer run.clients.close(h.Clock)
 	return h.def.Run(ctx, &run)

@@ -163,7 +163,7 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors) err
 	open := func(kind string, partitions int64, take func(key, value []byte, at int64)) (*journal.Journal, error) {
 		return journal.Open(ctx, journal.Config{
 			Topic: set.Text(kind + ".storage.topic"), Partitions: int32(partitions), Replicas: int16(set.Number(kind + ".storage.replication.factor")),
-			Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: logger, Health: h, Replaced: fail, Take: take,
+			Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: logger, Health: h, Reloading: h.Reloading, Replaced: fail, Take: take,
 		})
 	}
 	guard := &drillGuard{clusterID: clusterID, state: state}

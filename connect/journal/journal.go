@@ -36,7 +36,7 @@ const (
 	deliveryTimeout = 30 * time.Second
 )
 
-// Config configures a Journal. All fields except Replicas, CloseClient, Health and Replaced are required.
+// Config configures a Journal. All fields except Replicas, CloseClient, Health, Reloading and Replaced are required.
 type Config struct {
 	Topic      string
 	Partitions int32
@@ -48,6 +48,8 @@ type Config struct {
 	Logger      *slog.Logger
 	// Health is unready while the topic does not exist.
 	Health statetopic.Health
+	// Reloading makes Open wait until the topic exists and is writable, instead of creating it.
+	Reloading bool
 	// Replaced, if set, is called when Run stops because the topic was recreated or truncated. The state
 	// that Take has built is then wrong, and the caller must discard it and the Journal.
 	Replaced func(error)
@@ -73,7 +75,7 @@ func Open(ctx context.Context, c Config) (*Journal, error) {
 	keys := &keyTracker{take: c.Take, partitions: map[int32]*partitionKeys{}}
 	var err error
 	j.reader, err = statetopic.New(statetopic.Config{
-		Topic: c.Topic, Partitions: c.Partitions, Replicas: c.Replicas, Clock: c.Clock, Logger: c.Logger, Health: c.Health,
+		Topic: c.Topic, Partitions: c.Partitions, Replicas: c.Replicas, Clock: c.Clock, Logger: c.Logger, Health: c.Health, Reloading: c.Reloading,
 		NewClient: func(opts ...kgo.Opt) (_ *kgo.Client, err error) {
 			j.client, err = c.Client(append(producerOpts(), opts...)...)
 			return j.client, err

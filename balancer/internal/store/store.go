@@ -78,11 +78,13 @@ func New(h *service.Host, topic string) (s *Store, err error) {
 	if s.producer, err = h.Client(kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0)); err != nil {
 		return nil, err
 	}
-	s.reader, err = statetopic.New(statetopic.Config{Topic: topic, NewClient: h.Client, Clock: h.Clock, Logger: h.Logger, Health: h, Apply: s.apply})
+	s.reader, err = statetopic.New(statetopic.Config{
+		Topic: topic, NewClient: h.Client, Clock: h.Clock, Logger: h.Logger, Health: h, Reloading: h.Reloading, Apply: s.apply,
+	})
 	return s, err
 }
 
-// Prepare creates the topic if it does not exist. It must succeed before Run is called.
+// Prepare creates the topic if it does not exist, except in a reload. It must succeed before Run is called.
 func (s *Store) Prepare(ctx context.Context) error {
 	_, err := s.reader.Prepare(ctx)
 	if errors.Is(err, statetopic.ErrCleanupPolicy) {

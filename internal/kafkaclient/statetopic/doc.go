@@ -21,5 +21,6 @@
 // reader then keeps a deleted entry. Set [Config.Rebuilder] to protect against this.
 //
 // A topic that is recreated or truncated, as in a failback, makes the state wrong.
-// The reader then fails with [ErrReplaced], and the service must start again.
+// The reader then fails with [ErrReplaced], and the service must start again
+// with [Config.Reloading].
 package statetopic

@@ -33,13 +33,17 @@ type Info struct {
 
 // Prepare creates the topic if it does not exist. If it exists with another cleanup
 // policy, Prepare changes the policy to compact, because Kafka's default policy
-// deletes records after a week.
+// deletes records after a week. With [Config.Reloading], it waits for the topic instead of creating it.
 //
 // Call Prepare before all other methods. It may be called again after an error.
 // If the error is [ErrCleanupPolicy], the returned Info is valid.
 func (r *Reader) Prepare(ctx context.Context) (Info, error) {
+	describe := r.describe
+	if r.cfg.Reloading {
+		describe = r.awaitRestored
+	}
 	for attempt := 1; ; attempt++ {
-		meta, topic, err := r.describe(ctx)
+		meta, topic, err := describe(ctx)
 		if err != nil {
 			return Info{}, err
 		}
@@ -101,30 +105,23 @@ func (r *Reader) create(ctx context.Context, partitions int32, brokers int) (id 
 // ensureCompacted sets cleanup.policy=compact on the topic. It only logs a warning
 // if the client is not authorized to read the topic's configuration.
 func (r *Reader) ensureCompacted(ctx context.Context) error {
-	topic, admin := r.cfg.Topic, kadm.NewClient(r.client)
-	described, err := admin.DescribeTopicConfigs(ctx, topic)
-	if err == nil {
-		_, err = described.On(topic, func(c *kadm.ResourceConfig) error { return c.Err })
-	}
+	topic := r.cfg.Topic
+	configs, err := r.configs(ctx)
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
 		r.cfg.Logger.Warn("not authorized to check that the topic is compacted; if it is not, retention will delete the stored state", "topic", topic, "error", err)
 		return nil
 	}
+	policy, listed := configs[cleanupPolicy]
+	if err != nil || !listed || policy == compact {
+		return err
+	}
+	altered, err := kadm.NewClient(r.client).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: cleanupPolicy, Value: kmsg.StringPtr(compact)}}, topic)
+	if err == nil {
+		_, err = altered.On(topic, func(c *kadm.AlterConfigsResponse) error { return c.Err })
+	}
 	if err != nil {
-		return fmt.Errorf("describe the configuration of topic %s: %w", topic, err)
+		return fmt.Errorf("change %s of topic %s from %s to %s: %w", cleanupPolicy, topic, policy, compact, err)
 	}
-	for _, config := range described[0].Configs {
-		if config.Key != cleanupPolicy || config.MaybeValue() == compact {
-			continue
-		}
-		altered, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: cleanupPolicy, Value: kmsg.StringPtr(compact)}}, topic)
-		if err == nil {
-			_, err = altered.On(topic, func(c *kadm.AlterConfigsResponse) error { return c.Err })
-		}
-		if err != nil {
-			return fmt.Errorf("change %s of topic %s from %s to %s: %w", cleanupPolicy, topic, config.MaybeValue(), compact, err)
-		}
-		r.cfg.Logger.Warn("changed the topic's cleanup policy to compact, because retention would have deleted the stored state", "topic", topic, cleanupPolicy, config.MaybeValue())
-	}
+	r.cfg.Logger.Warn("changed the topic's cleanup policy to compact, because retention would have deleted the stored state", "topic", topic, cleanupPolicy, policy)
 	return nil
 }

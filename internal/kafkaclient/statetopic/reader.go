@@ -47,6 +47,11 @@ type Config struct {
 	Rebuilder Rebuilder
 	// Health, if set, is unready while the topic does not exist.
 	Health Health
+	// Reloading is set if the service runs again after [ErrReplaced]. Prepare then never creates the
+	// topic. It waits until the topic exists and is not a read-only mirror topic.
+	Reloading bool
+	// ReadsMirror makes Prepare accept a read-only mirror topic although Reloading is set.
+	ReadsMirror bool
 }
 
 // Reader follows a state topic. Except for Prepare and Run, its methods may be called concurrently.

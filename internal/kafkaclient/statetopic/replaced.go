@@ -114,11 +114,10 @@ func (r *Reader) verifyTopic(ctx context.Context) {
 
 // reportMissing repeats the reason at each attempt, because other parts of the service also set its readiness.
 func (r *Reader) reportMissing(attempts int) {
-	const remedy = "restore it from a backup or a standby cluster; a restart of the service creates an empty topic"
 	if attempts == missingAttempts {
-		r.cfg.Logger.Error("the service's topic was deleted: "+remedy, "topic", r.cfg.Topic)
+		r.cfg.Logger.Error("the service's topic was deleted: "+missingRemedy, "topic", r.cfg.Topic)
 	}
 	if attempts >= missingAttempts && r.cfg.Health != nil {
-		r.cfg.Health.Unready("topic " + r.cfg.Topic + " was deleted: " + remedy)
+		r.cfg.Health.Unready(r.missingReason())
 	}
 }

@@ -84,6 +84,13 @@ type TopicStatus struct {
 	Uncopied bool `json:"uncopied,omitempty"`
 }
 
+// CaughtUp reports whether a running mirror has copied all records that the source is known to have.
+func (t *TopicStatus) CaughtUp() bool {
+	return t.State == Following && !slices.ContainsFunc(t.Partitions, func(p PartitionStatus) bool {
+		return p.SourceEnd < 0 || p.TargetEnd < p.SourceEnd
+	})
+}
+
 // PartitionStatus describes one partition. An offset is -1 if it is unknown.
 type PartitionStatus struct {
 	Partition int32 `json:"partition"`

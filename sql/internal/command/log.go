@@ -94,7 +94,7 @@ func New(h *service.Host, topic string, apply func(Command) error) (l *Log, err 
 	return l, err
 }
 
-// Prepare creates the topic if it does not exist, and returns the cluster ID. It must succeed before
+// Prepare creates the topic if it does not exist, except in a reload, and returns the cluster ID. It must succeed before
 // the other methods are called. Compaction removes nothing from the topic, because each record has its own key.
 func (l *Log) Prepare(ctx context.Context, replicas int16) (clusterID string, err error) {
 	configs := map[string]string{
@@ -102,13 +102,16 @@ func (l *Log) Prepare(ctx context.Context, replicas int16) (clusterID string, er
 		"min.insync.replicas": strconv.Itoa(min(2, int(replicas+1)/2)), "unclean.leader.election.enable": "false",
 	}
 	spec := topicadmin.Spec{Name: l.topic, Partitions: 1, Replicas: replicas, Configs: configs}
-	err = topicadmin.Ensure(ctx, l.producer, spec)
+	if !l.host.Reloading {
+		err = topicadmin.Ensure(ctx, l.producer, spec)
+	}
 	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return "", fmt.Errorf("cannot create the command topic %s: %w", l.topic, err)
 	}
 	if l.reader == nil { // a consumer that starts before its topic exists finds the topic late
 		l.reader, err = statetopic.New(statetopic.Config{
 			Topic: l.topic, Replicas: replicas, NewClient: l.host.Client, Clock: l.host.Clock, Logger: l.host.Logger, Health: l.host, Apply: l.read,
+			Reloading: l.host.Reloading,
 		})
 		if err != nil {
 			return "", err
@@ -143,6 +146,9 @@ func (l *Log) Err() error {
 
 // CatchUp returns when the commands that the topic holds have been applied.
 func (l *Log) CatchUp(ctx context.Context) error { return l.reader.CatchUp(ctx, nil) }
+
+// Load is like CatchUp, but fails while the topic is a read-only mirror topic, whose later commands may still be missing.
+func (l *Log) Load(ctx context.Context) error { return l.reader.Load(ctx) }
 
 // Append writes a command and returns when this server has applied it. After an error other than
 // ErrFenced, the command may still take effect.

@@ -139,7 +139,7 @@ func (e *Engine) Run(ctx context.Context, serve func(context.Context) error) err
 	if err == nil {
 		defer e.raiseReplicas()()
 		e.workers.Go(func() { e.stop(e.log.Run(e.life)) })
-		err = e.persist(e.log.CatchUp)
+		err = e.persist(e.log.Load)
 	}
 	if err == nil {
 		e.reconcile()
@@ -156,7 +156,7 @@ func (e *Engine) Run(ctx context.Context, serve func(context.Context) error) err
 	return err
 }
 
-// persist retries a step of the start until it succeeds or the engine stops.
+// persist retries a step until it succeeds or the engine stops.
 func (e *Engine) persist(step func(context.Context) error) error {
 	delays := retry.Between(100*time.Millisecond, 5*time.Second)
 	for pause := delays.Next(0); ; pause = delays.Next(pause) {
@@ -170,7 +170,7 @@ func (e *Engine) persist(step func(context.Context) error) error {
 			return fmt.Errorf("the service's user needs all operations on topics, groups and transactional IDs with the prefix %s: %w", e.prefix, err)
 		}
 		e.host.Unready(err.Error())
-		e.host.Logger.Warn("cannot start yet", "error", err, "again_in", pause)
+		e.host.Logger.Warn("cannot continue yet", "error", err, "again_in", pause)
 		e.host.Clock.Sleep(pause, e.life.Done())
 	}
 }

@@ -61,10 +61,14 @@ func (l *processingLog) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := e.createTopic(ctx, plan.TopicSpec{Name: l.topic, Partitions: 1, Replicas: replicas}); err != nil {
+	empty := e.state.Load().next == 0
+	if empty || !e.host.Reloading { // in a failback, the topic may return after the command topic
+		err = e.createTopic(ctx, plan.TopicSpec{Name: l.topic, Partitions: 1, Replicas: replicas})
+	}
+	if err != nil {
 		return err
 	}
-	if declare && e.state.Load().next == 0 {
+	if declare && empty {
 		s := e.NewSession()
 		stmts, err := s.ParseScript(fmt.Sprintf("CREATE STREAM IF NOT EXISTS %s (%s) WITH (KAFKA_TOPIC=%s, KEY_FORMAT='KAFKA', VALUE_FORMAT='JSON');",
 			ast.QuoteName(identifier(e.settings[setting.LogStreamName])), logColumns, ast.QuoteString(l.topic)))

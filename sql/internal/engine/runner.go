@@ -58,9 +58,29 @@ func (e *Engine) supervise() {
 	for {
 		select {
 		case <-e.reconcile().replaced:
+			e.awaitCurrent()
 		case <-e.life.Done():
 			return
 		}
+	}
+}
+
+// awaitCurrent waits while the command topic is a read-only mirror topic. A failback that truncates nothing
+// causes no reload, and the commands that then arrive may start a query which a later command terminates.
+func (e *Engine) awaitCurrent() {
+	attempts := 0
+	err := e.persist(func(ctx context.Context) error {
+		attempts++
+		return e.log.Load(ctx)
+	})
+	if e.life.Err() != nil {
+		return
+	}
+	if err != nil {
+		e.host.Logger.Warn("cannot check the command topic", "error", err)
+	}
+	if attempts > 1 {
+		e.host.Ready()
 	}
 }
 

@@ -57,6 +57,7 @@ that a node grants with --with. The arguments are the service's name and its fla
 {{- if eq $service "registry" -}}
 {{- $topic := dig "kafkastore.topic" "_schemas" $config }}{{ $group := dig "schema.registry.group.id" "schema-registry" $config }}
 - [--operation=all, "--topic={{ $topic }}", "--group={{ $group }}", "--transactional-id=moldau-registry-{{ $group }}-{{ $topic }}"]
+- [--operation=read, --topic=_moldau-mirror]
 {{- else if eq $service "connect" -}}
 {{- $group := dig "group.id" "connect-cluster" $config }}
 - - --operation=all
