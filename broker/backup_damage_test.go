@@ -181,14 +181,15 @@ func TestBackupInAnEmptiedStoreChecksTheTier(t *testing.T) {
 func TestNewestWholeBackupOutlivesDamagedOnes(t *testing.T) {
 	w := newTierWorld(t, backedUp("log.retention.ms=-1", "moldau.backup.retention.ms=1000")...)
 	w.createTopic("t", 1, tieredTopic()...)
-	whole := w.backUp(backupapi.Now{})
+	w.backUp(backupapi.Now{})
 	w.write(0, 2*segmentRecords+1)
 	w.awaitOffset(-4, 2*segmentRecords)
 	w.bucket.Bucket.Lose(w.bucket.objects("-0.data")[0])
 	damaged := w.tryBackUp(backupapi.Now{Full: true})
 	w.eventually("twice the retention time", func() bool { return w.tryBackUp(backupapi.Now{}).TimeMs > damaged.TimeMs+2000 })
-	if w.kindOf(whole) != "whole" || w.kindOf(damaged) != "damaged" {
-		t.Fatalf("the points are %s and %s", w.kindOf(whole), w.kindOf(damaged))
+	points := w.restorePoints()
+	if !points[0].Whole() || w.kindOf(damaged) != "damaged" {
+		t.Fatalf("the restore points are %+v", points)
 	}
 	w.deleteRecords("t", 0, segmentRecords)
 	w.eventually("the expiry", func() bool {
