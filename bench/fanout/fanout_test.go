@@ -21,19 +21,25 @@ func TestCounts(t *testing.T) {
 	if len(cells) != 8 || emitted != 8 {
 		t.Fatalf("%d cells, %d emitted", len(cells), emitted)
 	}
+	usesJournal := false
 	for _, c := range cells {
 		if c.Turns != 3 || c.AcksPerS <= 0 || !c.Plain && c.BareP50Ms < c.AddedMs || c.AckP99Ms < c.AddedMs {
 			t.Errorf("%+v", c)
 		}
 		// The journal also commits for its own maintenance, so there may be commits without
-		// appends.
-		appended := uint64(c.Turns * c.Partitions * valueBytes)
-		if journal := !c.Plain; c.Partitions == 8 && journal != (c.JournalBytes > appended) {
+		// appends. Any single turn may be synced directly, for example while the journal waits for a block.
+		appends := uint64(c.Turns * c.Partitions)
+		journaled := appends - min(c.DirectSyncs, appends)
+		if c.JournalBytes < journaled*valueBytes || c.Plain && c.Partitions == 8 && c.JournalBytes > appends*valueBytes {
 			t.Errorf("bytes through the journal: %+v", c)
 		}
+		usesJournal = usesJournal || c.Partitions == 8 && journaled > 0
 		if c.Plain && c.DirectSyncs != uint64(c.Turns*c.Partitions) {
 			t.Errorf("plain syncs: %+v", c)
 		}
+	}
+	if !usesJournal {
+		t.Errorf("no append went through the journal: %+v", cells)
 	}
 }
 
