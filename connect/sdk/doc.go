@@ -21,6 +21,7 @@
 //  4. Mark transient errors with Retriable. Report a record that can never be written with
 //     Task.Reject; the user's errors.tolerance setting decides whether the task fails. Report a
 //     record that the configuration drops on purpose with Task.Skip. Never drop a record silently.
+//     Report work that a running task cannot do, such as one table, with Task.ReportProblem.
 //
 // Use Task.Now and Task.Sleep for time, so that tests do not have to wait. Package sdktest tests a
 // connector with crashes, restarts and a hostile destination.

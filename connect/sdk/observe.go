@@ -53,3 +53,27 @@ func (t *Task) Retrying(cause error) {
 		t.Observer.Retried(cause)
 	}
 }
+
+// ProblemObserver is an optional interface for an Observer. The worker implements it.
+type ProblemObserver interface {
+	// SetProblem sets the text of a named problem. An empty text clears the problem.
+	SetProblem(name, text string)
+}
+
+// ReportProblem reports that the task keeps running but does not do all of its work, for example
+// because it cannot capture one table. The worker logs the text, shows it in the task's status and
+// counts it in a metric, until ClearProblem is called or the task stops. A task that restarts must
+// therefore report its problems again.
+//
+// The name identifies the problem within the task, and is not shown. A second call with the same name
+// replaces the text. The text should name the object and the cause, such as "table shop.orders is not
+// captured: the user lacks the SELECT privilege". Any goroutine may call ReportProblem. It does not
+// block, and repeating a call costs little.
+func (t *Task) ReportProblem(name, text string) {
+	if o, ok := t.Observer.(ProblemObserver); ok {
+		o.SetProblem(name, text)
+	}
+}
+
+// ClearProblem withdraws a problem. It does nothing if the problem has not been reported.
+func (t *Task) ClearProblem(name string) { t.ReportProblem(name, "") }

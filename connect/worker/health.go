@@ -21,8 +21,11 @@ const (
 
 // report records and publishes the state of the task.
 func (r *run) report(state State, trace string) {
+	r.statusMu.Lock()
+	defer r.statusMu.Unlock()
 	r.state.Store(&state)
-	r.Report(r.id, state, trace)
+	r.reason = trace
+	r.publishLocked(state)
 }
 
 // opened reports that the task has started. A task that restarts after a failure keeps the state

@@ -26,6 +26,10 @@ type observer struct {
 	mu     sync.Mutex
 	gauges map[sdk.Gauge]float64
 	logs   [skipReasons]skipLog
+
+	problems map[string]string // texts by name
+	queued   bool              // a goroutine is about to publish the problems
+	closed   bool              // the task has stopped
 }
 
 // skipLog limits the log lines about the records that are skipped for one reason.

@@ -37,6 +37,8 @@ type Stats struct {
 	// Retrying is true while a call to the connector has failed for some time with transient errors,
 	// or while the cluster has not acknowledged a write for some time.
 	Retrying bool
+	// Problems is the number of problems that the connector currently reports.
+	Problems int
 	// Skipped holds the number of skipped records, indexed by SkipReason. It excludes dead letters.
 	Skipped                         [skipDeadLetter]int64
 	DeadLetters, DeadLetterFailures int64
@@ -63,7 +65,7 @@ func (w *Worker) Stats() map[TaskID]Stats {
 			s.State = *state
 		}
 		if o := r.lastObserver.Load(); o != nil {
-			s.Gauges = o.currentGauges()
+			s.Gauges, s.Problems = o.currentGauges(), len(o.currentProblems())
 		}
 		out[id] = s
 	}

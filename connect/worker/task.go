@@ -33,7 +33,7 @@ type task struct {
 
 func (r *run) newTask(plan *Plan) (t *task, err error) {
 	t = &task{run: r, plan: plan, topics: map[string]bool{}}
-	t.observer = &observer{task: t, gauges: map[sdk.Gauge]float64{}}
+	t.observer = &observer{task: t, gauges: map[sdk.Gauge]float64{}, problems: map[string]string{}}
 	t.chain, _ = transform.Compile(plan.raw) // already validated with the plan
 	o := convert.Options{HTTP: r.HTTP}
 	if t.key, err = plan.converter("key.converter", o); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/connect/journal"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/base/longlock"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/base/timeout"
 )
@@ -102,6 +103,8 @@ type run struct {
 	log      *slog.Logger
 	rejected bool // the cluster rejected a record of the last run, so the next run must find that record
 
+	statusMu     longlock.Lock // orders the reports of the state
+	reason       string        // the trace of the last report, without the problems; guarded by statusMu
 	state        atomic.Pointer[State]
 	recovering   atomic.Bool // the task has failed and has not made progress since
 	retrying     atomic.Bool // the status shows the error of a call that is being retried
@@ -242,6 +245,7 @@ func (r *run) once(ctx context.Context) (plan *Plan, err error) {
 	if err != nil {
 		return plan, err
 	}
+	defer t.observer.close()
 	defer t.observer.logOmitted(0)
 	defer t.watchWrites(ctx)()
 	if plan.Connector.Kind == sdk.Source {

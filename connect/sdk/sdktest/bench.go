@@ -52,6 +52,7 @@ func New(t *testing.T, c *sdk.Connector, config map[string]string) *Bench {
 }
 
 func (b *Bench) task() *sdk.Task {
+	b.observed.forgetProblems()
 	config, _ := sdk.NewConfig(b.Connector.Config, b.Config)
 	log := slog.DiscardHandler
 	if testing.Verbose() {

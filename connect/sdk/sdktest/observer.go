@@ -1,6 +1,7 @@
 package sdktest
 
 import (
+	"maps"
 	"slices"
 	"sync"
 
@@ -15,10 +16,11 @@ type Skip struct {
 
 // observer records the measurements and events of a Bench's tasks.
 type observer struct {
-	mu      sync.Mutex
-	gauges  map[sdk.Gauge]float64
-	skipped []Skip
-	retries int
+	mu       sync.Mutex
+	gauges   map[sdk.Gauge]float64
+	skipped  []Skip
+	retries  int
+	problems map[string]string
 }
 
 func (o *observer) SetGauge(g sdk.Gauge, value float64) {
@@ -40,6 +42,32 @@ func (o *observer) Retried(error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.retries++
+}
+
+func (o *observer) SetProblem(name, text string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.problems == nil {
+		o.problems = map[string]string{}
+	}
+	o.problems[name] = text
+	if text == "" {
+		delete(o.problems, name)
+	}
+}
+
+// forgetProblems clears the problems, as the worker does when a task restarts.
+func (o *observer) forgetProblems() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	clear(o.problems)
+}
+
+// Problems returns the texts of the problems that the latest task reports, by name.
+func (b *Bench) Problems() map[string]string {
+	b.observed.mu.Lock()
+	defer b.observed.mu.Unlock()
+	return maps.Clone(b.observed.problems)
 }
 
 // Gauge returns the last value that a task reported for a gauge, and whether there is such a value.

@@ -20,10 +20,12 @@ export function show(c) {
     if (!names.length) return empty('No connectors yet. Source connectors copy data from other systems into topics, and sink connectors copy data out.', create());
     return table(['Connector', 'State', 'Tasks', { text: 'Type', class: 'hide-s' }, { text: 'Class', class: 'hide-s' }], names.map((name) => {
       const { status, info } = connectors[name], failed = status.tasks.filter((t) => t.state === 'FAILED' || (t.state === 'RESTARTING' && t.trace)).length;
+      const troubled = status.tasks.filter((t) => t.state === 'RUNNING' && t.trace).length;
       return [
         h('a', { href: link(c, 'connectors', name) }, h('b', { class: 'wrap' }, name)),
         stateTag(status.connector.state),
-        failed ? h('span', { class: 'tag bad' }, `${failed} of ${status.tasks.length} failed`) : count(status.tasks.length, 'task'),
+        failed ? h('span', { class: 'tag bad' }, `${failed} of ${status.tasks.length} failed`)
+          : troubled ? h('span', { class: 'tag warn' }, `${troubled} of ${status.tasks.length} with problems`) : count(status.tasks.length, 'task'),
         info.type ?? status.type,
         h('small', { class: 'wrap' }, info.config['connector.class']),
       ];

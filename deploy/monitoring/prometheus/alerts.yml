@@ -274,6 +274,14 @@ groups:
         annotations:
           summary: "Connector {{ $labels.connector }} has {{ $value }} tasks that are retrying"
           description: "A task receives transient errors from its external system and makes no progress. Run `moldau connector status NAME` to see the error, and check the external system."
+      - alert: MoldauConnectTaskProblem
+        expr: sum by (connector) (moldau_connect_task_problems) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Connector {{ $labels.connector }} reports {{ $value }} problems"
+          description: "A task is running, but does not do all of its work. For example, it cannot capture one of its tables. Run `moldau connector status NAME` to see the problems and their causes."
       - alert: MoldauConnectRecordsSkipped
         expr: sum by (connector) (increase(moldau_connect_skipped_records_total{reason="error"}[10m])) > 0
         for: 0m

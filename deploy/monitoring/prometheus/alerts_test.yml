@@ -544,6 +544,22 @@ tests:
               description: "A task receives transient errors from its external system and makes no progress. Run `moldau connector status NAME` to see the error, and check the external system."
   - interval: 30s
     input_series:
+      - series: "moldau_connect_task_problems{connector=\"c\",task=\"0\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauConnectTaskProblem
+      - eval_time: 20m
+        alertname: MoldauConnectTaskProblem
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              connector: "c"
+            exp_annotations:
+              summary: "Connector c reports 9999 problems"
+              description: "A task is running, but does not do all of its work. For example, it cannot capture one of its tables. Run `moldau connector status NAME` to see the problems and their causes."
+  - interval: 30s
+    input_series:
       - series: "moldau_connect_skipped_records_total{connector=\"c\",task=\"0\",reason=\"error\"}"
         values: "0+1x60"
     alert_rule_test:

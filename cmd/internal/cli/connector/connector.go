@@ -62,7 +62,11 @@ func (s *connectors) listCommand() *cobra.Command {
 		}
 		var rows [][]string
 		for _, one := range out {
-			rows = append(rows, []string{one.Name, one.Type, one.Connector.State, fmt.Sprintf("%d of %d running", one.RunningTasks(), len(one.Tasks))})
+			tasks := fmt.Sprintf("%d of %d running", one.RunningTasks(), len(one.Tasks))
+			if slices.ContainsFunc(one.Tasks, func(t connectclient.State) bool { return t.State == "RUNNING" && t.Trace != "" }) {
+				tasks += ", with problems"
+			}
+			rows = append(rows, []string{one.Name, one.Type, one.Connector.State, tasks})
 		}
 		return s.app.Table([]string{"CONNECTOR", "TYPE", "STATE", "TASKS"}, rows)
 	})
@@ -164,7 +168,11 @@ func (s *connectors) statusCommand() *cobra.Command {
 		}
 		rows := [][]string{{"connector", status.Connector.State, status.Connector.Worker, status.Connector.Trace}}
 		for _, t := range status.Tasks {
-			rows = append(rows, []string{"task " + strconv.Itoa(*t.ID), t.State, t.Worker, t.Trace})
+			lines := strings.Split(t.Trace, "\n")
+			rows = append(rows, []string{"task " + strconv.Itoa(*t.ID), t.State, t.Worker, lines[0]})
+			for _, line := range lines[1:] {
+				rows = append(rows, []string{"", "", "", line})
+			}
 		}
 		return s.app.Table([]string{"PART", "STATE", "WORKER", "REASON"}, rows)
 	})
