@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -179,10 +178,7 @@ func logicalLong(l logical.Type, s *sdk.Schema, value any) (int64, error) {
 
 func logicalBytes(t *schema.AvroType, l logical.Type, s *sdk.Schema, value any) ([]byte, error) {
 	from, _ := original(s)
-	copied := from == l // a stored value is copied without a check
-	if copied {
-		l.Precision = math.MaxInt32
-	}
+	copied := from == l // a stored string is copied without a check
 	switch v := value.(type) {
 	case sdk.Decimal:
 		if l.IsDecimal() {

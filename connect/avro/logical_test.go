@@ -60,6 +60,8 @@ func TestAppendConverts(t *testing.T) {
 		{millis, debezium, int64(1), `error: more than 3 digits`},
 		{date, sdk.TimestampSchema(), at, `error: time of day`},
 		{date, nil, int64(1 << 40), `error: out of range`},
+		{`"string"`, nil, "\xff", `error: not valid UTF-8`},
+		{`{"type":"map","values":"long"}`, nil, map[string]any{"\xff": int64(1)}, `error: not valid UTF-8`},
 		{uuid, nil, "abc", `error: use the form`},
 		{`"long"`, nil, price, `error: has a fraction`},
 		{`"int"`, nil, 1.5, `error: has a fraction`},
@@ -89,12 +91,27 @@ func TestAppendConverts(t *testing.T) {
 	}
 }
 
-// TestRead checks the values that sinks receive, and that an Avro file holds the same bytes. That
-// includes stored values that do not fit their logical type.
+func TestReadRejects(t *testing.T) {
+	for _, c := range [][3]string{
+		{decimal, "\x0a12.34", "more than 10 digits"},
+		{`{"type":"fixed","name":"F","size":1,"logicalType":"decimal","precision":1}`, "\x0a", "more than 1 digits"},
+		{`{"type":"map","values":"null"}`, "\x02\x02\xff\x00", "not valid UTF-8"},
+	} {
+		root := parse(t, c[0]).Root
+		s, err := avro.SchemaOf(root)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if value, err := avro.Read(root, s, []byte(c[1])); !strings.Contains(fmt.Sprint(err), c[2]) {
+			t.Errorf("%s: got %v (%v), want an error with %q", c[0], value, err, c[2])
+		}
+	}
+}
+
+// TestRead checks the values that sinks receive, and that an Avro file holds the same bytes.
 func TestRead(t *testing.T) {
 	for _, c := range [][3]string{
 		{decimal, "\x04\x04\xd2", "sdk.Decimal 12.34"},
-		{decimal, "\x0a12.34", "sdk.Decimal 2112952860.68"},
 		{uuid, "\x06abc", "string abc"},
 		{micros, "\x02", "int64 1"},
 		{`{"type":"bytes","logicalType":"big-decimal"}`, "\x08\x04\x04\xd2\x04", "string 12.34"},

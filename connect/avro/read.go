@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/codec/avrobin"
+	"github.com/moldau/moldau/internal/codec/logical"
 	"github.com/moldau/moldau/serde/schema"
 )
 
@@ -44,11 +45,7 @@ func (r *reader) value(t *schema.AvroType, s *sdk.Schema, depth int) any {
 	case "boolean":
 		return r.Boolean()
 	case "string":
-		b := r.Bytes()
-		if !utf8.Valid(b) {
-			r.Fail(fmt.Errorf("the string %.30q is not valid UTF-8", b))
-		}
-		return string(b)
+		return r.text()
 	case "bytes":
 		return r.bytes(t, s, r.Bytes())
 	case "fixed":
@@ -62,7 +59,7 @@ func (r *reader) value(t *schema.AvroType, s *sdk.Schema, depth int) any {
 	case "map":
 		m := map[string]any{}
 		r.Items(func() {
-			name := string(r.Bytes())
+			name := r.text()
 			m[name] = r.value(t.Items, s.Elem, depth+1)
 		})
 		return m
@@ -80,6 +77,16 @@ func (r *reader) value(t *schema.AvroType, s *sdk.Schema, depth int) any {
 
 const valueDepthMax = 200
 
+func (r *reader) text() string {
+	b := r.Bytes()
+	if !utf8.Valid(b) {
+		r.Fail(notUTF8(b))
+	}
+	return string(b)
+}
+
+func notUTF8(b []byte) error { return fmt.Errorf("the string %.30q is not valid UTF-8", b) }
+
 func (r *reader) bytes(t *schema.AvroType, s *sdk.Schema, b []byte) any {
 	if s.Type == sdk.String { // see setLogical
 		text, ok := logicalOf(t).FormatBytes(b)
@@ -96,7 +103,12 @@ func (r *reader) bytes(t *schema.AvroType, s *sdk.Schema, b []byte) any {
 		r.Fail(err)
 		return nil
 	}
-	return sdk.Decimal{Unscaled: sdk.FromTwosComplement(b), Scale: scale}
+	d := sdk.Decimal{Unscaled: sdk.FromTwosComplement(b), Scale: scale}
+	// Without the parameter, the precision is the one that Confluent's converter declares for any decimal.
+	if l := logicalOf(t); s.Parameters[precisionParameter] != "" && logical.Decimal(d).Precision() > l.Precision {
+		r.Fail(fmt.Errorf("the bytes %.30x are not a valid %s: the number has more than %d digits", b, l, l.Precision))
+	}
+	return d
 }
 
 func (r *reader) union(t *schema.AvroType, s *sdk.Schema, depth int) any {

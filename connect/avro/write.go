@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/codec/avrobin"
@@ -86,6 +87,9 @@ func Append(to []byte, t *schema.AvroType, s *sdk.Schema, value any) ([]byte, er
 			}
 			text = []byte(text.(string))
 		}
+		if t.Kind == "string" && !utf8.Valid(text.([]byte)) {
+			return to, notUTF8(text.([]byte))
+		}
 		return avrobin.AppendBytes(to, text.([]byte)), nil
 	case "fixed":
 		b, ok := value.([]byte)
@@ -121,6 +125,9 @@ func Append(to []byte, t *schema.AvroType, s *sdk.Schema, value any) ([]byte, er
 		to = avrobin.AppendItemsStart(to, len(m))
 		var err error
 		for _, name := range sdk.SortedKeys(m) {
+			if !utf8.ValidString(name) {
+				return to, notUTF8([]byte(name))
+			}
 			to = avrobin.AppendBytes(to, name)
 			if to, err = Append(to, t.Items, elemOf(s), m[name]); err != nil {
 				return to, err

@@ -74,6 +74,9 @@ func (f *partitioner) of(r *sdk.Record) (string, error) {
 			if !ok {
 				return "", fmt.Errorf("the value has no field %s", name)
 			}
+			if value == nil {
+				value = "null"
+			}
 			text, err := sdk.Cast(value, sdk.String)
 			if err != nil {
 				return "", err
@@ -124,7 +127,11 @@ func (f *partitioner) time(r *sdk.Record) (time.Time, error) {
 func fieldOf(value any, name string) (any, bool) {
 	switch v := value.(type) {
 	case *sdk.Struct:
-		return v.Get(name), v.Schema.Field(name) >= 0
+		at := v.Schema.Field(name)
+		if at >= 0 && v.Schema.Fields[at].Schema.Optional { // an explicit null stays null
+			return v.Values[at], true
+		}
+		return v.Get(name), at >= 0
 	case map[string]any:
 		inner, ok := v[name]
 		return inner, ok

@@ -3,7 +3,17 @@ package s3
 import (
 	"testing"
 	"time"
+
+	"github.com/moldau/moldau/connect/sdk"
 )
+
+func TestExplicitNullPartition(t *testing.T) {
+	s := &sdk.Schema{Type: sdk.Object, Fields: []sdk.Field{{Name: "region", Schema: &sdk.Schema{Type: sdk.String, Optional: true, Default: "eu"}}}}
+	f := &partitioner{kind: "Field", fields: []string{"region"}}
+	if got, err := f.of(&sdk.Record{Value: sdk.Data{Schema: s, Value: sdk.NewStruct(s)}}); got != "region=null" || err != nil {
+		t.Errorf("got %s, %v", got, err)
+	}
+}
 
 func TestPathPatternKeepsObjectNames(t *testing.T) {
 	p, err := pathPattern("YYYY/u/M/d/D/'Hour w'=H/S")

@@ -18,6 +18,7 @@ import (
 // The prefixes of the properties for one table, and of the table properties of new tables.
 const (
 	tablePrefix  = "iceberg.table."
+	roundKey     = "iceberg.tables.round-values"
 	createPrefix = "iceberg.tables.auto-create-props."
 )
 
@@ -42,7 +43,7 @@ func Sink() *sdk.Connector {
 		},
 		Adapt: func(class string, values map[string]string) {
 			if strings.Contains(class, "IcebergSink") {
-				for _, key := range []string{"iceberg.tables.ignore-unknown-fields", "iceberg.tables.replace-null-with-default"} {
+				for _, key := range []string{"iceberg.tables.ignore-unknown-fields", roundKey} {
 					values[key] = cmp.Or(values[key], "true")
 				}
 			}
@@ -88,7 +89,8 @@ func tableKeys() []sdk.Key {
 		flag("schema-force-optional", "Whether new columns are optional even if their fields are required."),
 		flag("schema-case-insensitive", "Whether fields match columns regardless of case."),
 		flag("ignore-unknown-fields", "Whether to drop fields without a column instead of rejecting their records. The default is true for the Java class names."),
-		flag("replace-null-with-default", "Whether to write the default value of an optional field instead of null. The default is true for the Java class names."),
+		flag("replace-null-with-default", "Whether to write the default value of an optional field instead of null."),
+		flag("round-values", "Whether to round a value that its column cannot hold exactly instead of rejecting its record. The default is true for the Java class names."),
 		{Name: "iceberg.tables.default-partition-by", Group: "Tables", Doc: "The partition fields of new tables, such as region,day(created),bucket(id, 16)."},
 		{Name: "iceberg.tables.default-id-columns", Type: sdk.List, Group: "Tables", Doc: "The identifier fields of new tables. The sink does not use them for upserts."},
 		{Name: "iceberg.tables.default-commit-branch", Default: mainBranch, Group: "Commits", Doc: "The branch to commit to."},

@@ -23,6 +23,8 @@ type rules struct {
 	evolve, ignoreCase, forceOptional, defaultForNull bool
 	// ignore is called for a field that has no column. If it is nil, such a field is an error.
 	ignore func(name string)
+	// rounded is called for a column that rounds a value. If it is nil, such a value is an error.
+	rounded func(f *field)
 }
 
 var (
@@ -78,6 +80,11 @@ func (e *encoder) put(f *field, d sdk.Data, l levels) error {
 		return errNarrow
 	}
 	value, err := f.Type.convert(d)
+	if e.rounded != nil && errors.Is(err, tabular.ErrInexact) {
+		if value, err = f.Type.convert(f.Type.round(d)); err == nil {
+			e.rounded(f)
+		}
+	}
 	if err != nil {
 		return fmt.Errorf("type %s: %w", f.Type, err)
 	}

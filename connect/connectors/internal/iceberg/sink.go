@@ -16,7 +16,7 @@ const (
 	rowOverheadBytes = 128
 	// tablesMax is the number of tables at which a task commits and discards their metadata.
 	tablesMax = 1000
-	// ignoredMax is the maximum number of ignored fields that a task logs.
+	// ignoredMax is the maximum number of ignored fields, and of rounded columns, that a task logs.
 	ignoredMax = 1000
 )
 
@@ -29,6 +29,7 @@ type sink struct {
 	encoder encoder
 	tables  map[tableName]*table
 	ignored map[string]bool
+	rounded map[string]bool
 	puts    int // the number of calls of Put
 
 	bytes int64     // the size of the buffered rows
@@ -40,13 +41,16 @@ type sink struct {
 
 func openSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 	c := t.Config
-	s := &sink{Task: t, tables: map[tableName]*table{}, ignored: map[string]bool{}, next: map[sdk.TopicPartition]int64{}, safe: map[sdk.TopicPartition]int64{}}
+	s := &sink{Task: t, tables: map[tableName]*table{}, ignored: map[string]bool{}, rounded: map[string]bool{}, next: map[sdk.TopicPartition]int64{}, safe: map[sdk.TopicPartition]int64{}}
 	s.encoder.rules = rules{
 		evolve: c.Bool("iceberg.tables.evolve-schema-enabled"), ignoreCase: c.Bool("iceberg.tables.schema-case-insensitive"),
 		forceOptional: c.Bool("iceberg.tables.schema-force-optional"), defaultForNull: c.Bool("iceberg.tables.replace-null-with-default"),
 	}
 	if c.Bool("iceberg.tables.ignore-unknown-fields") {
 		s.encoder.ignore = s.logIgnored
+	}
+	if c.Bool(roundKey) {
+		s.encoder.rounded = s.logRounded
 	}
 	var wrong []sdk.Problem
 	if s.router, wrong = newRouter(c); wrong != nil {
@@ -64,6 +68,13 @@ func (s *sink) logIgnored(name string) {
 	if !s.ignored[name] && len(s.ignored) < ignoredMax {
 		s.ignored[name] = true
 		s.Logger.Warn("dropping a field that has no column, because iceberg.tables.ignore-unknown-fields is true", "field", name)
+	}
+}
+
+func (s *sink) logRounded(f *field) {
+	if !s.rounded[f.Name] && len(s.rounded) < ignoredMax {
+		s.rounded[f.Name] = true
+		s.Logger.Warn("rounding the values that a column cannot hold exactly, because "+roundKey+" is true", "column", f.Name, "type", f.Type.String())
 	}
 }
 

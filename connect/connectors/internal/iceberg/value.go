@@ -81,6 +81,10 @@ func (t *dataType) convert(d sdk.Data) ([]byte, error) {
 			return nil, errors.New("the string is not a UUID")
 		}
 	}
+	d, err := t.coerce(d)
+	if err != nil {
+		return nil, err
+	}
 	rules := t.rules()
 	converted, err := rules.Convert(d)
 	if err != nil {

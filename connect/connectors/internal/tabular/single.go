@@ -1,6 +1,10 @@
 package tabular
 
-import "github.com/moldau/moldau/connect/sdk"
+import (
+	"strings"
+
+	"github.com/moldau/moldau/connect/sdk"
+)
 
 // Convert converts a single value to the Go type of the column's kind. The value must not be null,
 // and the column must not be a Record.
@@ -19,6 +23,9 @@ func IsInstant(s *sdk.Schema) bool {
 	}
 	return s.Name == sdk.TimestampName || s.Name == debeziumZoned
 }
+
+// HasUnit reports whether a schema says that its numbers are dates, times or timestamps.
+func HasUnit(s *sdk.Schema) bool { return strings.HasPrefix(logicalName(s), "io.debezium.time.") }
 
 // IsNull reports whether a value is nil or a nil struct.
 func IsNull(value any) bool { return isNull(value) }

@@ -60,7 +60,7 @@ func (c *Column) toTimestamp(s *sdk.Schema, value any) (any, error) {
 	case t.Year() < 1 || t.Year() > 9999:
 		return nil, errRange
 	case c.rounds(int64(t.Nanosecond())), c.Kind == Date && !t.Truncate(day).Equal(t):
-		return nil, errInexact
+		return nil, ErrInexact
 	}
 	return t, nil
 }
@@ -90,7 +90,7 @@ func (c *Column) toTime(s *sdk.Schema, value any) (any, error) {
 		return nil, errRange
 	}
 	if c.rounds(n * int64(unit)) {
-		return nil, errInexact
+		return nil, ErrInexact
 	}
 	return time.Duration(n) * unit, nil
 }

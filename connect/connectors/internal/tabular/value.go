@@ -19,11 +19,13 @@ import (
 // numberTextMax is the maximum length of a string that is parsed as a number.
 const numberTextMax = 400
 
+// ErrInexact reports that a column cannot hold all digits of a value.
+var ErrInexact = errors.New("the column would round the value")
+
 // The errors never contain the value, because they are logged.
 var (
-	errInexact = errors.New("the column would round the value")
-	errRange   = errors.New("the value is out of range")
-	errUTF8    = errors.New("the string is not valid UTF-8")
+	errRange = errors.New("the value is out of range")
+	errUTF8  = errors.New("the string is not valid UTF-8")
 )
 
 func typeError(value any) error { return fmt.Errorf("cannot convert this value of type %T", value) }
@@ -119,7 +121,7 @@ func number(s *sdk.Schema, value any) (sdk.Decimal, error) {
 func rescale(d sdk.Decimal, scale int32) (sdk.Decimal, error) {
 	out := d.Rescale(scale)
 	if scale < d.Scale && out.Rescale(d.Scale).Unscaled.Cmp(d.Unscaled) != 0 {
-		return out, errInexact
+		return out, ErrInexact
 	}
 	return out, nil
 }
@@ -158,11 +160,11 @@ func (c *Column) toFloat(s *sdk.Schema, value any) (any, error) {
 		f, _ = strconv.ParseFloat(d.String(), 64) // the comparison detects an overflow
 		back, err := number(nil, f)
 		if scale := max(d.Scale, back.Scale); err != nil || back.Rescale(scale).Unscaled.Cmp(d.Rescale(scale).Unscaled) != 0 {
-			return nil, errInexact
+			return nil, ErrInexact
 		}
 	}
 	if c.Bits == 32 && !math.IsNaN(f) && widen(float32(f)) != f {
-		return nil, errInexact
+		return nil, ErrInexact
 	}
 	return f, nil
 }
