@@ -8,15 +8,17 @@ import (
 
 	"github.com/moldau/moldau/connect/sdk/sdktest/roundtrip"
 	"github.com/moldau/moldau/internal/testkit/node"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 var (
 	seeds       = flag.String("seeds", "1-3", "the seeds of the round trip, as N or FIRST-LAST")
 	seedTimeout = flag.Duration("seed-timeout", 0, "how long a difference may remain unchanged in the round trip (default 2m)")
+	lifeEvents  = flag.String("events", "", "the events that the tests of the other side's life draw from, separated by commas (default all)")
 )
 
-// TestRoundTrip copies generated tables through topics. MOLDAU_BINARY selects another binary.
-func TestRoundTrip(t *testing.T) {
+// seedRange returns the value of -seeds.
+func seedRange(t *testing.T) (first, last uint64) {
 	from, to, isRange := strings.Cut(*seeds, "-")
 	if !isRange {
 		to = from
@@ -26,6 +28,12 @@ func TestRoundTrip(t *testing.T) {
 	if err != nil || err2 != nil || last < first {
 		t.Fatalf("invalid seeds %q: must be N or FIRST-LAST", *seeds)
 	}
+	return first, last
+}
+
+// TestRoundTrip copies generated tables through topics. MOLDAU_BINARY selects another binary.
+func TestRoundTrip(t *testing.T) {
+	first, last := seedRange(t)
 	run := func(t *testing.T, engine *roundtrip.Engine, sources ...roundtrip.Source) {
 		roundtrip.Test{Binary: node.Binary(t), Engine: engine, Sources: sources, Sink: roundtrip.SQLSink(), First: first, Last: last, Timeout: *seedTimeout}.Run(t)
 	}
@@ -41,4 +49,32 @@ func TestRoundTrip(t *testing.T) {
 		t.Parallel()
 		run(t, roundtrip.MySQL(t), roundtrip.Binlog())
 	})
+}
+
+// newLife returns a Life with the values of the flags.
+func newLife(t *testing.T) roundtrip.Life {
+	peer.Heavy(t)
+	life := roundtrip.Life{Binary: node.Binary(t), Timeout: *seedTimeout}
+	life.First, life.Last = seedRange(t)
+	for _, event := range strings.FieldsFunc(*lifeEvents, func(r rune) bool { return r == ',' }) {
+		life.Only = append(life.Only, roundtrip.Event(event))
+	}
+	return life
+}
+
+// TestDatabaseLife copies generated tables while their server fails over, freezes, or is restored.
+func TestDatabaseLife(t *testing.T) {
+	for _, test := range []struct {
+		name   string
+		engine func(*testing.T) *roundtrip.Engine
+		source roundtrip.Source
+	}{
+		{"postgres", roundtrip.Postgres, roundtrip.Capture()}, {"binlog", roundtrip.MySQL, roundtrip.Binlog()}, {"polling", roundtrip.Postgres, roundtrip.Polling()},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			life := newLife(t)
+			life.Open = test.engine(t).Subjects(t, roundtrip.SQLSink(), test.source)
+			life.Run(t)
+		})
+	}
 }

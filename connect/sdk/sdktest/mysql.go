@@ -29,15 +29,13 @@ func MariaDBWithBinlog(t *testing.T, options ...string) *Server {
 func startMariaDB(t *testing.T, options ...string) *Server {
 	t.Helper()
 	daemon := need(t, "/usr/sbin/mariadbd", "/usr/sbin/mysqld")
-	dir, at := sharedDir(t), ports.Number(t)
-	run(t, as(t, "mysql", dir, exec.Command(need(t, "/usr/bin/mariadb-install-db"), "--no-defaults", "--datadir="+dir, "--auth-root-authentication-method=normal", "--skip-test-db")))
-	setup := mysqlSetup(t, dir)
-	return serve(t, at, dir, func() *exec.Cmd {
-		return as(t, "mysql", dir, exec.Command(daemon, append([]string{
-			"--no-defaults", "--datadir=" + dir, "--socket=" + filepath.Join(dir, "s"), "--port=" + strconv.Itoa(at), "--bind-address=127.0.0.1", "--init-file=" + setup,
-			"--innodb-buffer-pool-size=32M", "--innodb-flush-log-at-trx-commit=0",
-		}, options...)...))
-	}, syscall.SIGTERM, nil)
+	dir := sharedDir(t)
+	common := []string{"--innodb-buffer-pool-size=32M", "--innodb-log-file-size=16M", "--innodb-flush-log-at-trx-commit=0"}
+	install := append([]string{"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--auth-root-authentication-method=normal", "--skip-test-db"}, common...)
+	run(t, as(t, "mysql", dir, exec.Command(need(t, "/usr/bin/mariadb-install-db"), install...)))
+	s := stoppedMySQL(t, daemon, "mysql", dir, slices.Concat(common, options))
+	s.Start()
+	return s
 }
 
 // MySQL starts the MySQL server whose mysqld binary the variable MYSQLD names, with the same user and
@@ -62,14 +60,27 @@ func MySQLWithBinlog(t *testing.T, options ...string) *Server {
 
 func startMySQL(t *testing.T, daemon string, options ...string) *Server {
 	t.Helper()
-	dir, at := sharedDir(t), ports.Number(t)
-	common := []string{"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--innodb-flush-method=nosync", "--performance-schema=OFF", "--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=OFF"}
-	run(t, as(t, "nobody", dir, exec.Command(daemon, append(common, "--initialize-insecure")...)))
-	return serve(t, at, dir, func() *exec.Cmd {
-		return as(t, "nobody", dir, exec.Command(daemon, slices.Concat(common, options, []string{
-			"--socket=" + filepath.Join(dir, "s"), "--port=" + strconv.Itoa(at), "--bind-address=127.0.0.1", "--mysqlx=OFF", "--init-file=" + mysqlSetup(t, dir),
-		})...))
+	dir := sharedDir(t)
+	common := []string{"--innodb-flush-method=nosync", "--performance-schema=OFF", "--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=OFF"}
+	run(t, as(t, "nobody", dir, exec.Command(daemon, append([]string{"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--initialize-insecure"}, common...)...)))
+	s := stoppedMySQL(t, daemon, "nobody", dir, slices.Concat(common, []string{"--mysqlx=OFF"}, options))
+	s.Start()
+	return s
+}
+
+// stoppedMySQL returns a MySQL or MariaDB server whose data is in the subdirectory data.
+func stoppedMySQL(t *testing.T, daemon, user, dir string, options []string) *Server {
+	at := ports.Number(t)
+	s := stopped(t, at, dir, func() *exec.Cmd {
+		return as(t, user, dir, exec.Command(daemon, append([]string{
+			"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--socket=" + filepath.Join(dir, "s"), "--port=" + strconv.Itoa(at),
+			"--bind-address=127.0.0.1", "--init-file=" + mysqlSetup(t, dir),
+		}, options...)...))
 	}, syscall.SIGTERM, nil)
+	s.with = func(t *testing.T, dir string, more []string) *Server {
+		return stoppedMySQL(t, daemon, user, dir, slices.Concat(options, more))
+	}
+	return s
 }
 
 // mysqlSetup writes the statements that create the user and the database, and returns their file.

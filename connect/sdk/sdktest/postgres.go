@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"testing"
@@ -22,6 +23,10 @@ type Server struct {
 	Dir  string
 	// Stop stops the server. Start restarts it with the same data.
 	Stop, Start func()
+
+	process *os.Process // nil while the server is stopped
+	// with returns a stopped server of the same kind for other files. It is nil if Copy is not supported.
+	with func(t *testing.T, dir string, options []string) *Server
 }
 
 // need returns the path of a binary, or skips the test if it is missing. If REQUIRE_PEERS is set,
@@ -101,6 +106,13 @@ func await(t *testing.T, port int, ready func() bool, out *bytes.Buffer) {
 // serve runs a server until the test ends.
 func serve(t *testing.T, port int, dir string, command func() *exec.Cmd, end os.Signal, ready func() bool) *Server {
 	t.Helper()
+	s := stopped(t, port, dir, command, end, ready)
+	s.Start()
+	return s
+}
+
+// stopped is like serve, but does not start the server.
+func stopped(t *testing.T, port int, dir string, command func() *exec.Cmd, end os.Signal, ready func() bool) *Server {
 	s := &Server{Port: port, Dir: dir}
 	var c *exec.Cmd
 	s.Start = func() {
@@ -110,17 +122,18 @@ func serve(t *testing.T, port int, dir string, command func() *exec.Cmd, end os.
 		if err := c.Start(); err != nil {
 			t.Fatal(err)
 		}
+		s.process = c.Process
 		await(t, port, ready, &out)
 	}
 	s.Stop = func() {
 		if c != nil {
+			s.Thaw()
 			_ = c.Process.Signal(end) // it may have exited already
 			_ = c.Wait()              // reports the signal
-			c = nil
+			c, s.process = nil, nil
 		}
 	}
 	t.Cleanup(s.Stop)
-	s.Start()
 	return s
 }
 
@@ -140,14 +153,27 @@ func PostgresVersion(t *testing.T, major int) *Server {
 func startPostgres(t *testing.T, binary string) *Server {
 	t.Helper()
 	bin := filepath.Dir(binary)
-	dir, at := sharedDir(t), ports.Number(t)
+	dir := sharedDir(t)
 	run(t, as(t, "postgres", dir, exec.Command(filepath.Join(bin, "initdb"), "-D", dir, "-U", "postgres", "-A", "trust", "--no-sync", "-E", "UTF8", "--locale=C.UTF-8")))
-	return serve(t, at, dir, func() *exec.Cmd {
-		return as(t, "postgres", dir, exec.Command(filepath.Join(bin, "postgres"), "-D", dir, "-p", strconv.Itoa(at), "-h", "127.0.0.1", "-k", "",
-			"-c", "wal_level=logical", "-c", "fsync=off", "-c", "max_connections=150", "-c", "max_replication_slots=20", "-c", "max_wal_senders=20", "-c", "shared_buffers=32MB"))
+	s := stoppedPostgres(t, bin, dir, nil)
+	s.Start()
+	return s
+}
+
+func stoppedPostgres(t *testing.T, bin, dir string, options []string) *Server {
+	at := ports.Number(t)
+	s := stopped(t, at, dir, func() *exec.Cmd {
+		return as(t, "postgres", dir, exec.Command(filepath.Join(bin, "postgres"), append([]string{
+			"-D", dir, "-p", strconv.Itoa(at), "-h", "127.0.0.1", "-k", "", "-c", "wal_level=logical", "-c", "fsync=off", "-c", "max_connections=150",
+			"-c", "max_replication_slots=20", "-c", "max_wal_senders=20", "-c", "shared_buffers=32MB", "-c", "max_prepared_transactions=10",
+		}, options...)...))
 	}, syscall.SIGINT, func() bool {
 		return exec.Command(filepath.Join(bin, "pg_isready"), "-h", "127.0.0.1", "-p", strconv.Itoa(at)).Run() == nil
 	})
+	s.with = func(t *testing.T, dir string, more []string) *Server {
+		return stoppedPostgres(t, bin, dir, slices.Concat(options, more))
+	}
+	return s
 }
 
 // OpenSearch starts an OpenSearch server without security, from the integration test archive in the

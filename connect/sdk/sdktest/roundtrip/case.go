@@ -49,7 +49,8 @@ type Case struct {
 	bystander bool     // the database has the table bystander, which is not captured
 	mayReject []string // words of the errors with which the source may reject the tables
 	mayWarn   string   // the warning with which the source may omit a table
-	history   []string
+	ordinary  bool     // no table has an option that the source may reject
+	history   *[]string
 }
 
 // Database is a database on the server of an Engine.
@@ -82,7 +83,7 @@ type Column struct {
 
 func newCase(e *Engine, sources []Source, seed uint64, lane int) *Case {
 	r := rand.New(rand.NewPCG(seed, 0))
-	c := &Case{Engine: e, Name: fmt.Sprint(e.name, seed), Random: r, lane: lane, Format: [...]string{"json", "avro", "protobuf"}[seed%3]}
+	c := &Case{Engine: e, Name: fmt.Sprint(e.name, seed), Random: r, lane: lane, history: new([]string), Format: [...]string{"json", "avro", "protobuf"}[seed%3]}
 	c.source, c.encoding = pick(r, sources), pick(r, e.encodings)
 	c.Changes, c.Micros, c.NaN = c.source.Changes, r.IntN(3) > 0, r.IntN(8) == 0
 	if c.plain = r.IntN(3) == 0; c.plain {
@@ -128,7 +129,7 @@ func (c *Case) newColumn(key bool) Column {
 
 func (c *Case) note(text string) {
 	const shownBytes = 600
-	c.history = append(c.history, strings.ToValidUTF8(text[:min(len(text), shownBytes)], ""))
+	*c.history = append(*c.history, strings.ToValidUTF8(text[:min(len(text), shownBytes)], ""))
 }
 
 // exec runs statements in the source database, in one transaction. A statement must not fail,
@@ -148,9 +149,12 @@ func (c *Case) exec(ctx context.Context, statements ...string) error {
 }
 
 // open creates the databases and the tables, with their first rows.
-func (c *Case) open(ctx context.Context) error {
+func (c *Case) open(ctx context.Context, destination *Engine) (err error) {
 	c.note(fmt.Sprintf("-- %s, %s", c.Format, c.encoding.name))
-	if err := c.Engine.open(ctx, c); err != nil {
+	if c.From, err = c.Engine.open(ctx, c, 0); err != nil {
+		return err
+	}
+	if c.To, err = destination.open(ctx, c, 1); err != nil {
 		return err
 	}
 	for _, t := range c.Tables {

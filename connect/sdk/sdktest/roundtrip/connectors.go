@@ -122,20 +122,31 @@ func compareSQL(ctx context.Context, c *Case, t *Table) error {
 	if err != nil {
 		return err
 	}
-	for i := range min(len(got), len(want)) {
-		if got[i][t.Keys] != want[i][t.Keys] {
-			return fmt.Errorf("it has row %s instead of row %s, and %d rows instead of %d", got[i][t.Keys], want[i][t.Keys], len(got), len(want))
-		}
-		for j, column := range t.Columns {
-			if got[i][j] != want[i][j] {
-				return fmt.Errorf("row %s: column %s of the type %s has %.100s, want %.100s", want[i][t.Keys], column.Name, column.Type, got[i][j], want[i][j])
-			}
+	surplus := map[string]bool{}
+	for _, row := range got {
+		surplus[strings.Join(row, ",")] = true
+	}
+	for _, row := range want {
+		if !surplus[strings.Join(row, ",")] {
+			return fmt.Errorf("%w; it has %d rows, want %d", describeMissing(t, row, got), len(got), len(want))
 		}
 	}
 	if len(got) != len(want) {
-		return fmt.Errorf("it has %d rows, want %d", len(got), len(want))
+		return fmt.Errorf("%w: it has %d rows, want %d", ErrSurplus, len(got), len(want))
 	}
 	return nil
+}
+
+// describeMissing describes a row that is not among the rows of a copy.
+func describeMissing(t *Table, want []string, rows [][]string) error {
+	for _, got := range rows {
+		for i, column := range t.Columns {
+			if got[t.Keys] == want[t.Keys] && got[i] != want[i] {
+				return fmt.Errorf("row %s: column %s of the type %s has %.100s, want %.100s", want[t.Keys], column.Name, column.Type, got[i], want[i])
+			}
+		}
+	}
+	return fmt.Errorf("row %s is missing", want[t.Keys])
 }
 
 // Rows returns the columns of t from the named table, in the order of RowColumn. Each value is NULL

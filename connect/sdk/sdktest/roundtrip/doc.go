@@ -9,4 +9,7 @@
 //
 // Capture, Binlog, Polling and SQLSink describe the built-in SQL connectors. To test another connector,
 // pair its own Source or Sink with one of them.
+//
+// A Life also draws from what happens to the external systems, such as a failover or a restore. It
+// works with any connector: a Subject supplies the writes, the comparison and the events.
 package roundtrip

@@ -2,9 +2,13 @@ package roundtrip
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"strings"
+	"testing"
 	"time"
+
+	"github.com/moldau/moldau/connect/sdk/sdktest"
 )
 
 // Engine is a running database server, with the types and table options to draw from.
@@ -12,10 +16,16 @@ type Engine struct {
 	name, quote string
 	encodings   []encoding
 	types       []columnType
-	row, time   columnType                               // the types of RowColumn and TimeColumn
-	shown       string                                   // the default of columnType.shown, with <column> and <type>
-	open, close func(ctx context.Context, c *Case) error // open sets c.From and c.To
+	row, time   columnType                                                     // the types of RowColumn and TimeColumn
+	shown       string                                                         // the default of columnType.shown, with <column> and <type>
+	open        func(ctx context.Context, c *Case, side int) (Database, error) // side 0 is the source
+	close       func(ctx context.Context, c *Case) error
 	create      func(c *Case, t *Table) []string
+
+	server *sdktest.Server
+	admin  *sql.DB
+	at     func(t *testing.T, port int) *Engine // returns the engine for a copy of the server
+	life   operations
 }
 
 // encoding is a character set, and a text that it can hold.

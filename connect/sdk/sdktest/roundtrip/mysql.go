@@ -21,7 +21,14 @@ func MySQL(t *testing.T) *Engine {
 	if os.Getenv("MYSQLD") != "" {
 		start = sdktest.MySQLWithBinlog
 	}
-	port := start(t).Port
+	server := start(t)
+	e := mysqlAt(t, server.Port)
+	e.server = server
+	return e
+}
+
+func mysqlAt(t *testing.T, port int) *Engine {
+	t.Helper()
 	connect := func(name string) (Database, error) {
 		db, err := sql.Open("mysql", fmt.Sprintf("test:secret@tcp(127.0.0.1:%d)/%s?time_zone='%%2B00:00'", port, name))
 		return Database{DB: db, Name: name, URL: fmt.Sprintf("jdbc:mysql://127.0.0.1:%d/%s", port, name), User: "test", Password: "secret", Port: port}, err
@@ -35,17 +42,13 @@ func MySQL(t *testing.T) *Engine {
 		name: "mysql", quote: "`", types: mysqlTypes(), row: columnType{name: "BIGINT"}, time: columnType{name: "DATETIME", shown: mysqlMoment},
 		encodings: []encoding{{"utf8mb4", "žluť 😀"}, {"latin1", "Müller €"}, {"cp1251", "Привет"}, {"utf16", "日本語 😀"}},
 		shown:     "CONVERT(<column> USING utf8mb4)", create: mysqlTable,
-		open: func(ctx context.Context, c *Case) (err error) {
-			for side, to := range []*Database{&c.From, &c.To} {
-				name := fmt.Sprint(c.Name, "_", side)
-				if _, err = admin.ExecContext(ctx, "CREATE DATABASE "+name+" CHARACTER SET "+c.encoding.name); err == nil {
-					*to, err = connect(name)
-				}
-				if err != nil {
-					return err
-				}
+		admin: admin.DB, at: mysqlAt, life: mysqlOperations(),
+		open: func(ctx context.Context, c *Case, side int) (Database, error) {
+			name := fmt.Sprint(c.Name, "_", side)
+			if _, err := admin.ExecContext(ctx, "CREATE DATABASE "+name+" CHARACTER SET "+c.encoding.name); err != nil {
+				return Database{}, err
 			}
-			return nil
+			return connect(name)
 		},
 		close: func(ctx context.Context, c *Case) (err error) {
 			for side := 0; side < 2 && err == nil; side++ {

@@ -17,13 +17,21 @@ import (
 // Postgres starts a PostgreSQL server.
 func Postgres(t *testing.T) *Engine {
 	t.Helper()
-	s := &postgresServer{port: sdktest.Postgres(t).Port}
+	server := sdktest.Postgres(t)
+	e := postgresAt(t, server.Port)
+	if _, err := e.admin.ExecContext(t.Context(), "CREATE ROLE restricted LOGIN REPLICATION"); err != nil {
+		t.Fatal(err)
+	}
+	e.server = server
+	return e
+}
+
+func postgresAt(t *testing.T, port int) *Engine {
+	t.Helper()
+	s := &postgresServer{port: port}
 	admin, err := s.connect("postgres")
 	if err == nil {
 		t.Cleanup(func() { _ = admin.Close() }) // the server stops next
-		_, err = admin.ExecContext(t.Context(), "CREATE ROLE restricted LOGIN REPLICATION")
-	}
-	if err == nil {
 		err = admin.QueryRowContext(t.Context(), "SELECT current_setting('server_version_num')::int / 10000").Scan(&s.version)
 	}
 	if err != nil {
@@ -34,6 +42,7 @@ func Postgres(t *testing.T) *Engine {
 		name: "postgres", quote: `"`, types: postgresTypes(s.version), row: columnType{name: "bigint"}, time: columnType{name: "timestamp"},
 		encodings: []encoding{{"UTF8", "žluť 😀"}, {"UTF8", "日本語"}, {"LATIN1", "Müller"}, {"WIN1251", "Привет"}, {"EUC_JP", "日本語"}},
 		shown:     "CAST(<column> AS <type>)::text", open: s.open, close: s.close, create: postgresTable,
+		admin: admin.DB, at: postgresAt, life: postgresOperations(),
 	}
 }
 
@@ -52,31 +61,29 @@ const postgresSetup = `CREATE EXTENSION hstore; CREATE TYPE mood AS ENUM ('sad',
 	CREATE TYPE pair AS (a int, b text); ALTER DATABASE %[1]s SET search_path = app, public; GRANT CREATE ON DATABASE %[1]s TO restricted`
 
 // open reuses the databases of the lane, because a new database costs more than a seed.
-func (s *postgresServer) open(ctx context.Context, c *Case) (err error) {
-	for side, to := range []*Database{&c.From, &c.To} {
-		name := strings.ToLower(fmt.Sprintf("d%d_%d_%s", c.lane, side, c.encoding.name))
-		if *to, err = s.connect(name); err != nil {
-			return err
-		}
-		var exists bool
-		err = s.admin.QueryRowContext(ctx, "SELECT EXISTS (SELECT FROM pg_database WHERE datname = $1)", name).Scan(&exists)
-		if err == nil && !exists {
-			if _, err = s.admin.ExecContext(ctx, fmt.Sprintf("CREATE DATABASE %s ENCODING '%s' LOCALE 'C' TEMPLATE template0", name, c.encoding.name)); err == nil {
-				_, err = to.ExecContext(ctx, fmt.Sprintf(postgresSetup, name))
-			}
-		}
-		if err == nil {
-			_, err = to.ExecContext(ctx, `SET search_path = app, public; DROP PUBLICATION IF EXISTS dbz_publication, dbz_publication_inserts;
-				DROP SCHEMA IF EXISTS app CASCADE; CREATE SCHEMA app; GRANT ALL ON SCHEMA app TO restricted`)
-		}
-		if err != nil {
-			return err
+func (s *postgresServer) open(ctx context.Context, c *Case, side int) (Database, error) {
+	name := strings.ToLower(fmt.Sprintf("d%d_%d_%s", c.lane, side, c.encoding.name))
+	db, err := s.connect(name)
+	if err != nil {
+		return db, err
+	}
+	var exists bool
+	err = s.admin.QueryRowContext(ctx, "SELECT EXISTS (SELECT FROM pg_database WHERE datname = $1)", name).Scan(&exists)
+	if err == nil && !exists {
+		if _, err = s.admin.ExecContext(ctx, fmt.Sprintf("CREATE DATABASE %s ENCODING '%s' LOCALE 'C' TEMPLATE template0", name, c.encoding.name)); err == nil {
+			_, err = db.ExecContext(ctx, fmt.Sprintf(postgresSetup, name))
 		}
 	}
-	if c.bystander = c.Random.IntN(4) == 0; c.bystander {
-		return c.exec(ctx, "CREATE TABLE bystander AS SELECT 1 AS n")
+	if err == nil {
+		_, err = db.ExecContext(ctx, `SET search_path = app, public; DROP PUBLICATION IF EXISTS dbz_publication, dbz_publication_inserts;
+			DROP SCHEMA IF EXISTS app CASCADE; CREATE SCHEMA app; GRANT ALL ON SCHEMA app TO restricted`)
 	}
-	return nil
+	if err == nil && side == 0 && c.Random.IntN(4) == 0 {
+		c.bystander = true
+		c.note("CREATE TABLE bystander")
+		_, err = db.ExecContext(ctx, "CREATE TABLE app.bystander AS SELECT 1 AS n")
+	}
+	return db, err
 }
 
 // close drops the replication slots as soon as the server has noticed that the worker is dead.
@@ -92,7 +99,11 @@ func (s *postgresServer) close(ctx context.Context, c *Case) error {
 func postgresTable(c *Case, t *Table) []string {
 	columns, keys := c.definitions(t, true)
 	kind, include, suffix, more := "TABLE", "", "", ""
-	switch c.Random.IntN(32) {
+	option := c.Random.IntN(32)
+	if c.ordinary && (option == 4 || option >= 10 && option <= 13) {
+		option = -1
+	}
+	switch option {
 	case 0, 1, 2:
 		more = "ALTER TABLE <t> REPLICA IDENTITY FULL"
 	case 3, 15:

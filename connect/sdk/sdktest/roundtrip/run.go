@@ -36,7 +36,7 @@ type Sink struct {
 	// Configure prepares the destination and returns the connector's properties, without topics.
 	Configure func(ctx context.Context, c *Case) (map[string]string, error)
 	// Compare returns an error that describes a difference between a table and its copy. The test
-	// calls Compare until it returns nil.
+	// calls Compare until it returns nil. The error wraps ErrSurplus if the copy lacks only deletes.
 	Compare func(ctx context.Context, c *Case, t *Table) error
 }
 
@@ -61,22 +61,27 @@ const lanes = 12
 func (test Test) Run(t *testing.T) {
 	test.Timeout = cmp.Or(test.Timeout, 2*time.Minute)
 	cluster := startCluster(t, test.Binary)
+	runSeeds(t, test.First, test.Last, lanes, func(t *testing.T, seed uint64, lane int) {
+		c := newCase(test.Engine, test.Sources, seed, lane)
+		r := &run{Test: test, Case: c, cluster: cluster, t: t, dir: t.TempDir()}
+		if err := r.play(t.Context()); err != nil {
+			t.Errorf("%v\n%s\nworker log:\n%s", err, strings.Join(*c.history, "\n"), r.worker.tail())
+		}
+	})
+}
+
+// runSeeds runs each seed as a subtest, in a number of concurrent lanes.
+func runSeeds(t *testing.T, first, last uint64, lanes int, play func(t *testing.T, seed uint64, lane int)) {
 	seeds := make(chan uint64)
 	var all sync.WaitGroup
 	for lane := range lanes {
 		all.Go(func() {
 			for seed := range seeds {
-				t.Run(fmt.Sprint(seed), func(t *testing.T) {
-					c := newCase(test.Engine, test.Sources, seed, lane)
-					r := &run{Test: test, Case: c, cluster: cluster, t: t, dir: t.TempDir()}
-					if err := r.play(t.Context()); err != nil {
-						t.Errorf("%v\n%s\nworker log:\n%s", err, strings.Join(c.history, "\n"), r.worker.tail())
-					}
-				})
+				t.Run(fmt.Sprint(seed), func(t *testing.T) { play(t, seed, lane) })
 			}
 		})
 	}
-	for seed := test.First; seed <= test.Last; seed++ {
+	for seed := first; seed <= last; seed++ {
 		seeds <- seed
 	}
 	close(seeds)
@@ -86,7 +91,7 @@ func (test Test) Run(t *testing.T) {
 // cluster is a broker and a Schema Registry.
 type cluster struct {
 	brokers, registry string
-	admin             *kadm.Client
+	client            *kgo.Client
 }
 
 func startCluster(t *testing.T, binary string) *cluster {
@@ -97,7 +102,7 @@ func startCluster(t *testing.T, binary string) *cluster {
 		t.Fatal(err)
 	}
 	t.Cleanup(client.Close)
-	c.admin = kadm.NewClient(client)
+	c.client = client
 	serve(t, binary, func() error { return client.Ping(t.Context()) },
 		"start", "--data", t.TempDir(), "--listen", c.brokers, "--controller-listen", ports.Address(t), "--http", ports.Address(t),
 		"--set", "group.min.session.timeout.ms=100", "--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=1")
@@ -132,7 +137,7 @@ func (r *run) play(ctx context.Context) (err error) {
 		}
 		err = errors.Join(err, r.Case.close(ctx))
 	}()
-	if err := r.Case.open(ctx); err != nil {
+	if err := r.Case.open(ctx, r.Test.Engine); err != nil {
 		return err
 	}
 	if err := r.configure(ctx); err != nil {
@@ -168,27 +173,39 @@ func (r *run) play(ctx context.Context) (err error) {
 	return r.settle(ctx)
 }
 
-// configure creates the topics and writes the files of the connectors.
+// connectors creates the topics, and returns the properties of the source and of the sink.
+func (c *Case) connectors(ctx context.Context, to Sink, client *kgo.Client, registry string) (map[string]map[string]string, error) {
+	source, topics := c.source.Configure(c)
+	c.Topics = topics
+	sink, err := to.Configure(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	created, err := kadm.NewClient(client).CreateTopics(ctx, 1, 1, nil, topics...)
+	if err := cmp.Or(err, created.Error()); err != nil {
+		return nil, err
+	}
+	source, sink = maps.Clone(source), maps.Clone(sink)
+	sink["topics"], sink["consumer.override.session.timeout.ms"] = strings.Join(topics, ","), "4000"
+	for _, properties := range []map[string]string{source, sink} {
+		for _, side := range []string{"key.converter", "value.converter"} {
+			if properties[side] = c.Format; c.Format != "json" {
+				properties[side+".schema.registry.url"] = registry
+			}
+		}
+	}
+	return map[string]map[string]string{"source": source, "sink": sink}, nil
+}
+
+// configure writes the files of the connectors.
 func (r *run) configure(ctx context.Context) error {
-	source, topics := r.source.Configure(r.Case)
-	r.Topics = topics
-	sink, err := r.Sink.Configure(ctx, r.Case)
+	connectors, err := r.connectors(ctx, r.Sink, r.client, r.registry)
 	if err != nil {
 		return err
 	}
-	created, err := r.admin.CreateTopics(ctx, 1, 1, nil, topics...)
-	if err := cmp.Or(err, created.Error()); err != nil {
-		return err
-	}
-	sink["topics"], sink["consumer.override.session.timeout.ms"] = strings.Join(topics, ","), "4000"
 	for _, name := range []string{"source", "sink"} {
-		properties := maps.Clone(map[string]map[string]string{"source": source, "sink": sink}[name])
+		properties := connectors[name]
 		properties["restart.max"], properties["errors.retry.timeout"] = "0", "60000" // a busy registry may time out
-		for _, side := range []string{"key.converter", "value.converter"} {
-			if properties[side] = r.Format; r.Format != "json" {
-				properties[side+".schema.registry.url"] = r.registry
-			}
-		}
 		text, err := json.Marshal(map[string]any{"name": r.Name + "-" + name, "config": properties})
 		if err == nil {
 			err = os.WriteFile(filepath.Join(r.dir, name+".json"), text, 0o600)
@@ -196,7 +213,7 @@ func (r *run) configure(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		r.history = append(r.history, "-- "+string(text))
+		*r.history = append(*r.history, "-- "+string(text))
 	}
 	return nil
 }
@@ -235,24 +252,38 @@ func (r *run) settle(ctx context.Context) error {
 	}
 	r.note("-- compare")
 	for _, t := range r.Tables {
-		last, since := "", time.Now()
-		delays := retry.Between(20*time.Millisecond, 320*time.Millisecond)
-		for pause := delays.Next(0); ; pause = delays.Next(pause) {
-			// The destination database announces no changes, so it is polled.
-			time.Sleep(pause)
-			difference := r.Sink.Compare(ctx, r.Case, t)
-			if difference == nil {
-				break
-			}
-			if err := r.failure(); err != nil {
-				return err
-			}
-			if difference.Error() != last {
-				last, since = difference.Error(), time.Now()
-			} else if time.Since(since) > r.Timeout {
+		err := converge(r.Timeout, r.failure, func() error {
+			if difference := r.Sink.Compare(ctx, r.Case, t); difference != nil {
 				return fmt.Errorf("the copy of %s differs: %w", t.Name, difference)
 			}
+			return nil
+		})
+		if err != nil {
+			return err
 		}
 	}
 	return r.failure()
+}
+
+// converge calls compare until it returns nil. It gives up if failure returns an error, or if the
+// difference remains unchanged for the timeout.
+func converge(timeout time.Duration, failure, compare func() error) error {
+	last, since := "", time.Now()
+	delays := retry.Between(20*time.Millisecond, 320*time.Millisecond)
+	for pause := delays.Next(0); ; pause = delays.Next(pause) {
+		// The destination announces no changes, so it is polled.
+		time.Sleep(pause)
+		difference := compare()
+		if difference == nil {
+			return nil
+		}
+		if err := failure(); err != nil {
+			return err
+		}
+		if difference.Error() != last {
+			last, since = difference.Error(), time.Now()
+		} else if time.Since(since) > timeout {
+			return difference
+		}
+	}
 }
