@@ -1,8 +1,13 @@
 package broker
 
 import (
+	"errors"
+	"time"
+
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/internal/backup"
+	"github.com/moldau/moldau/broker/internal/backup/catalog"
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
@@ -20,6 +25,20 @@ func (b *Broker) startBackup() {
 		Manager: b.manager.Load(), Metadata: b.holder, Controller: b.uplink, Send: b.courier.Send,
 		Keys: b.keys, MasterKey: b.cfg.MasterKey, Keeper: b.encryption.keeper,
 	}))
+}
+
+var errBackupNotStarted = errors.New("the broker has not started its part in backups")
+
+// readBackup implements repair.Config.Backup.
+func (b *Broker) readBackup(id kafka.TopicPartition, from int64, timeout time.Duration) ([]byte, int64, error) {
+	s := b.backup.Load()
+	switch {
+	case s != nil:
+		return s.Batches(id, from, timeout)
+	case b.holder.Load().Entry(catalog.EntryState) != nil:
+		return nil, 0, errBackupNotStarted
+	}
+	return nil, 0, nil
 }
 
 // serveBackup implements api.Config.Backup.

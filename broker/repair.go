@@ -17,6 +17,7 @@ func (b *Broker) startRepair() {
 		NodeID: b.cfg.Settings.NodeID, Clock: b.cfg.Clock, Events: b.cfg.Events, Dirs: b.dirs, Manager: b.manager.Load(),
 		Wake: b.corrupt, Stop: b.stop, Send: b.courier.Send, Controller: b.uplink, Exclusively: b.cleaner.Load().Exclusively,
 		Settings: func() config.Scrub { return config.ResolveScrub(b.layers(b.manager.Load().Image(), "")) },
+		Backup:   b.readBackup,
 		Remote: func(root *metarecord.Root, plan seglog.ReadPlan, timeout time.Duration) (*logdir.Extent, error) {
 			return b.tier.Reader().ReadWithin(root, plan, timeout)
 		},

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"encoding/json"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
@@ -18,15 +20,28 @@ func (h *Handler) backup(req *server.Request, r *kmsg.DescribeClusterRequest) km
 	if !ok || h.cfg.Backup == nil {
 		return nil
 	}
+	var may access.Permissions
 	if req != nil {
-		if may := h.accessFor(req); !may.MayCluster(backupPermission(op)) {
-			may.AuditDenied(req.Key)
-			return access.DeniedResponse(r, acl.Cluster)
+		may = h.accessFor(req)
+	}
+	if !may.MayCluster(backupPermission(op)) {
+		may.AuditDenied(r.Key())
+		return access.DeniedResponse(r, acl.Cluster)
+	}
+	var restore backupapi.PlanRequest // a backupapi.Read has the same field for its topic
+	if op == backupapi.OpPlan || op == backupapi.OpRead {
+		_ = json.Unmarshal(body, &restore) // the service rejects an invalid body
+		if !may.May(acl.Read, acl.Topic, restore.Topic) {
+			may.AuditDenied(r.Key())
+			return errorresponse.New(r, kafka.ErrTopicAuthorizationFailed, "a restore requires Read on the topic in the backup")
 		}
 	}
 	result, err := h.cfg.Backup(op, body)
 	if err != nil {
 		return errorresponse.New(r, kafka.ErrUnknownServerError, err.Error())
+	}
+	if plan, ok := result.(backupapi.Plan); ok && plan.Done && !restore.DryRun {
+		may.AuditRestore(restore.Topic, restore.As, plan.Point.Time())
 	}
 	return backupapi.NewResponse(result)
 }
@@ -36,7 +51,7 @@ func backupPermission(op backupapi.Op) acl.Operation {
 	switch op {
 	case backupapi.OpStatus, backupapi.OpList:
 		return acl.Describe
-	case backupapi.OpNow, backupapi.OpVerify:
+	case backupapi.OpNow, backupapi.OpVerify, backupapi.OpPlan, backupapi.OpRead:
 		return acl.Alter
 	}
 	return acl.ClusterAction

@@ -10,6 +10,9 @@ import (
 // beyond LEO, both return OFFSET_OUT_OF_RANGE (rule L6). A consumer that sends no leader epoch may
 // take a follower for the leader and reset its position, so it gets NOT_LEADER_OR_FOLLOWER instead.
 func (r *Replica) Fetch(f Fetch) (answer FetchAnswer) {
+	if r.restoring() {
+		return fetchError(kafka.ErrOffsetNotAvailable)
+	}
 	if invariant.Enabled {
 		defer r.auditFetch(f, &answer)
 	}

@@ -33,6 +33,11 @@ const fillersMax = 64
 
 func (r *Replica) readOnly() bool { return r.role.Mirror != nil && r.role.Mirror.State.ReadOnly() }
 
+// restoring reports whether the topic is an unfinished restore, which consumers must not see (ADR 0077).
+func (r *Replica) restoring() bool {
+	return r.role.Mirror != nil && mirrorapi.Restoring(r.role.Mirror.State, r.role.Mirror.Source)
+}
+
 // produceMirrored handles a mirror's operation, or any other write to a mirror topic.
 func (r *Replica) produceMirrored(now Times, p *Produce, ready *Ready) {
 	code, message := r.checkLeader(p)
@@ -45,6 +50,8 @@ func (r *Replica) produceMirrored(now Times, p *Produce, ready *Ready) {
 	case p.Coordinator && p.Batch.Control:
 		// The transaction is from before the topic became a mirror topic. The source's markers end it,
 		// and an error would block the coordinator.
+	case r.restoring():
+		code, message = kafka.ErrPolicyViolation, fmt.Sprintf("the restore of topic %s is not finished: if moldau backup restore was interrupted, run it again", r.cfg.Topic)
 	default:
 		code, message = kafka.ErrPolicyViolation, fmt.Sprintf("topic %s is a read-only mirror topic: write to its source, or run moldau mirror promote", r.cfg.Topic)
 	}

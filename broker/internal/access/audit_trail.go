@@ -64,6 +64,18 @@ func (r *Permissions) AuditChange(req kmsg.Request, resp kmsg.Response) {
 	}
 }
 
+// AuditRestore logs that the caller begins or continues to restore a topic under the name as.
+func (r *Permissions) AuditRestore(topic, as, point string) {
+	if r.trail == nil {
+		return
+	}
+	settings := "point=" + point + ",as=" + as
+	r.trail.to(audit.Entry{
+		Principal: r.who.Principal.String(), Host: r.who.Host, Request: "RestoreTopic", Resource: acl.Topic.String(), Name: topic,
+		Allowed: true, Settings: settings[:min(len(settings), settingsMax)],
+	})
+}
+
 func (n *auditTrail) log(who acl.Caller, key int16, a auditResource, allowed bool) {
 	e := audit.Entry{Principal: who.Principal.String(), Host: who.Host, Request: kmsg.NameForKey(key), Resource: a.kind, Name: a.name, Allowed: allowed, Settings: a.settings}
 	if a.err != kafka.ErrNone {

@@ -16,7 +16,8 @@
 // newest cut, which keeps the invariant of package catalog and makes deletion safe. Package
 // sim/explore/cuts has a model of these rules.
 //
-// The coordinator also verifies the newest restore point regularly (ADR 0079).
+// The coordinator also verifies restore points regularly (ADR 0079). Any broker reads them for the
+// restore of a topic (ADR 0077), and for the repair of its replicas (ADR 0082).
 //
 // Package archive accesses the store, and package restore rebuilds a cluster from a cut.
 package backup

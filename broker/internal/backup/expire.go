@@ -19,6 +19,8 @@ func (s *Service) expire() {
 	var loaded, swept backupapi.Point
 	wasDue := false
 	for s.cfg.Clock.Sleep(s.expiryInterval(), s.ctx.Done()) {
+		s.snapshot.Store(nil) // frees the memory after a restore or a repair
+		s.newestLogs.Store(nil)
 		r := s.rules()
 		state, err := catalog.StateOf(r.img)
 		oldest := state.Oldest

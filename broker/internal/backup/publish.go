@@ -212,6 +212,10 @@ func (c *coordinator) oldestKept() backupapi.Point {
 		s.cfg.Events.Emit(ExpiryFailed{Err: err})
 		return b.state.Oldest
 	}
+	_, restoring := unfinishedRestores(s.cfg.Metadata.Load())
+	if restoring > 0 && (pinned == 0 || restoring < pinned) {
+		pinned = restoring
+	}
 	b.expiredAt = s.cfg.Clock.Mono().Add(s.expiryInterval())
 	return catalog.OldestKept(b.points, b.state.Oldest, now-s.rules().policy.RetentionMs, pinned)
 }

@@ -25,7 +25,7 @@ const (
 var ErrDisabled = errors.New("backups are disabled: set moldau.backup.enable=true and moldau.store.url on all brokers")
 
 // Serve handles a request that the caller has authorized. It blocks for a few seconds at most,
-// unless the store is slow to list restore points.
+// unless the store is slow to list restore points or to return batches.
 func (s *Service) Serve(op backupapi.Op, body []byte) (any, error) {
 	switch op {
 	case backupapi.OpStatus:
@@ -36,6 +36,10 @@ func (s *Service) Serve(op backupapi.Op, body []byte) (any, error) {
 		return s.list()
 	case backupapi.OpVerify:
 		return decoded(body, s.verify)
+	case backupapi.OpPlan:
+		return decoded(body, s.plan)
+	case backupapi.OpRead:
+		return decoded(body, s.read)
 	case opPing:
 		return nil, nil
 	case opHold:

@@ -13,6 +13,8 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/internal/backup/archive"
+	"github.com/moldau/moldau/broker/internal/backup/catalog"
+	"github.com/moldau/moldau/broker/internal/backup/restore"
 	"github.com/moldau/moldau/broker/internal/keyring"
 	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/internal/tier"
@@ -38,7 +40,7 @@ const (
 
 // Controller is the broker's client for the active controller. See uplink.Uplink.
 type Controller interface {
-	Committed(timeout time.Duration) (int64, error)
+	Confirmed(timeout time.Duration) (int64, error)
 	Commit(p *metarecord.NoOp, timeout time.Duration) ([]kafka.ErrorCode, error)
 	Time(wall int64, now clock.Mono) (ms int64, skewed bool)
 }
@@ -79,6 +81,9 @@ type Service struct {
 
 	uploads       runner[uploaded]
 	verifications runner[backupapi.Verification]
+	plans         runner[backupapi.Plan]
+	snapshot      atomic.Pointer[restore.Snapshot] // the last one that a restore has read, or nil
+	newestLogs    atomic.Pointer[cutLogs]          // of the last cut that a repair has read, or nil
 	pauses        pauses
 	uploadedBytes atomic.Uint64
 	oldestImage   atomic.Pointer[metaimage.Image] // of the oldest kept cut or an older one; nil until it is loaded
@@ -100,6 +105,7 @@ func Start(cfg Config) *Service {
 		cfg: cfg, ctx: ctx, stop: func() { cancel(); forget() }, wake: make(chan struct{}, 1), started: cfg.Clock.Mono(),
 		archive: &archive.Archive{Store: cfg.Store, Clock: cfg.Clock, Cluster: cfg.Metadata.Load().ClusterID(), Attempts: storeAttempts},
 	}
+	s.plans.keep = concurrentPlans - 1
 	s.wg.Go(s.coordinate)
 	s.wg.Go(s.expire)
 	s.wg.Go(s.followPolicy)
@@ -112,6 +118,7 @@ func (s *Service) Close() {
 	s.stop()
 	s.uploads.close()
 	s.verifications.close()
+	s.plans.close()
 	s.wg.Wait()
 }
 
@@ -154,11 +161,17 @@ func (s *Service) awaitImage(timeout time.Duration, ok func(*metaimage.Image) bo
 
 // committedImage returns an image with all metadata that was committed before the call.
 func (s *Service) committedImage() (*metaimage.Image, error) {
-	offset, err := s.cfg.Controller.Committed(requestTimeout)
+	offset, err := s.cfg.Controller.Confirmed(requestTimeout)
 	if err != nil {
 		return nil, err
 	}
 	return s.awaitImage(requestTimeout, func(img *metaimage.Image) bool { return img.Offset() >= offset })
+}
+
+// expired reports whether the objects of a restore point may have been deleted.
+func (s *Service) expired(p backupapi.Point) bool {
+	state, _ := catalog.StateOf(s.cfg.Metadata.Load()) // an unreadable state deletes nothing
+	return p.Sequence < state.Oldest.Sequence
 }
 
 // checkStore returns an error unless this broker's store is the one that the metadata names. Every

@@ -122,6 +122,7 @@ func (s *Service) status(now *backupapi.Now) (status backupapi.Status, err error
 			status.Wanted, v.requested = v.wanted, true
 		}
 	})
+	status.Restoring, _ = unfinishedRestores(r.img)
 	if wall, _ := s.wall(); status.NewestWhole != nil {
 		status.AgeMs = max(wall-status.NewestWhole.TimeMs, 0)
 	}

@@ -1,5 +1,5 @@
 // Package repair finds corrupt bytes in a broker's replicas and replaces them with the copies of
-// other replicas, while the broker runs (ADR 0047).
+// other replicas or of the object store, while the broker runs (ADR 0047, ADR 0082).
 //
 // Package logdir isolates corrupt bytes as holes, which no read returns. The Service learns of new
 // holes from logdir, hands over the leadership, and fills each hole in the cheapest safe way:

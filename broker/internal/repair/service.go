@@ -51,6 +51,8 @@ type Config struct {
 	Exclusively func(job func(pace func(bytes int) error))
 	// Remote reads from the object store; see remote.Reader.ReadWithin.
 	Remote func(*metarecord.Root, seglog.ReadPlan, time.Duration) (*logdir.Extent, error)
+	// Backup reads from the newest backup; see backup.Service.Batches.
+	Backup func(id kafka.TopicPartition, from int64, timeout time.Duration) (batches []byte, next int64, err error)
 }
 
 // Controller is the broker's link to the active controller.

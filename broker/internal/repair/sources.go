@@ -2,6 +2,7 @@ package repair
 
 import (
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -13,6 +14,8 @@ import (
 const (
 	// pieceBytes is the size of the batches in one read or response.
 	pieceBytes = 1 << 20
+	// backupTimeout limits a read of the backup, which downloads its index and a whole extent.
+	backupTimeout = time.Minute
 	// objectStore stands for the object store in a list of brokers.
 	objectStore = -1
 )
@@ -52,7 +55,7 @@ type copied struct {
 }
 
 // copyOf returns the copy of a range that starts at from and ends at or below upTo. It tries the other
-// replicas, and then the object store. Only the last batch may extend beyond upTo.
+// replicas, tiered storage, and then the backup. Only the last batch may extend beyond upTo.
 func (a *attempt) copyOf(from, upTo int64, maxBytes int) copied {
 	resume := upTo
 	for _, b := range a.peers() {
@@ -61,7 +64,7 @@ func (a *attempt) copyOf(from, upTo int64, maxBytes int) copied {
 			continue
 		}
 		if c := a.accept(resp.Data, from, upTo); len(c.batches) > 0 {
-			c.compacted = (resp.Compacted || a.h.Settings().Compacted || a.v.Cleaned > from) && upTo > a.v.Start
+			c.compacted = (resp.Compacted || a.compactedAt(from)) && upTo > a.v.Start
 			return c
 		}
 		if resp.Next > from {
@@ -74,7 +77,31 @@ func (a *attempt) copyOf(from, upTo int64, maxBytes int) copied {
 	if c := a.accept(a.readRemote(from, maxBytes), from, upTo); len(c.batches) > 0 {
 		return c
 	}
+	batches, next := a.readBackup(from)
+	if c := a.accept(batches, from, upTo); len(c.batches) > 0 {
+		c.compacted = a.compactedAt(from)
+		return c
+	}
+	if next > from {
+		resume = min(resume, next)
+	}
 	return copied{next: resume, missing: true}
+}
+
+// compactedAt reports whether a copy of the offsets from this one on may have other records than this log.
+func (a *attempt) compactedAt(from int64) bool { return a.h.Settings().Compacted || a.v.Cleaned > from }
+
+// readBackup returns the backup's batches from an offset on, and the next offset at which it may have
+// others. The backup has them under the same topic ID, but perhaps from another leader epoch.
+func (a *attempt) readBackup(from int64) (batches []byte, next int64) {
+	if slices.Contains(a.unreachable, objectStore) {
+		return nil, 0
+	}
+	batches, next, err := a.s.cfg.Backup(a.h.ID, from, backupTimeout)
+	if err != nil {
+		a.unreachable = append(a.unreachable, objectStore)
+	}
+	return batches, next
 }
 
 // accept returns the batches that can stand in this log at the offset from and start below upTo. The

@@ -62,6 +62,8 @@ func (o *Operator) describeTarget(ctx context.Context) (*mirroring.Catalog, erro
 			return nil, fmt.Errorf("describe topic %s in the target: %w", t.Name, t.Err)
 		}
 	}
+	// A promotion would make an unfinished restore look complete.
+	target.Topics = slices.DeleteFunc(target.Topics, func(t *mirroring.Topic) bool { return t.Source().ClusterID == mirrorapi.BackupSource })
 	return target, nil
 }
 

@@ -23,12 +23,14 @@ const DrillProperty = "moldau.drill"
 type Op byte
 
 // The requests of clients. OpStatus and OpList require Describe on the cluster, and the others
-// require Alter.
+// require Alter. OpPlan and OpRead also require Read on the topic.
 const (
 	OpStatus Op = 1 // no body; returns a Status
 	OpList   Op = 2 // no body; returns []Point
 	OpNow    Op = 3 // takes a Now; returns a Status
 	OpVerify Op = 4 // takes a Verify; returns a Verification
+	OpPlan   Op = 5 // takes a PlanRequest; returns a Plan
+	OpRead   Op = 6 // takes a Read; returns Batches
 	// OpInternal is the first of the requests between brokers, which require ClusterAction.
 	OpInternal Op = 64
 )
@@ -62,6 +64,8 @@ type Status struct {
 	// Wanted is set in the response to OpNow. Every restore point with at least this sequence
 	// number begins after the request.
 	Wanted int64 `json:"wanted,omitempty"`
+	// Restoring names the topics whose restore is not finished.
+	Restoring []string `json:"restoring,omitempty"`
 	// RetentionPaused is the value of moldau.retention.paused.
 	RetentionPaused bool `json:"retentionPaused"`
 }

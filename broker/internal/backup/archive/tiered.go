@@ -7,7 +7,6 @@ import (
 	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
-	"github.com/moldau/moldau/disk/object"
 )
 
 // TieredRoot returns the root of a partition whose older records are in the tier, or nil. A backup
@@ -29,11 +28,7 @@ func (a *Archive) Tiered(ctx context.Context, root *metarecord.Root, skip func(*
 	prefix := format.Prefix(a.Cluster, root.ID())
 	var objects []format.Ref
 	for lists := []format.Ref{{Name: root.Manifest, End: root.End}}; len(lists) > 0; lists = lists[1:] {
-		var m *format.Manifest
-		data, err := a.get(ctx, prefix+lists[0].Name, 0, object.ToEnd, func(b []byte) (err error) {
-			m, err = format.DecodeManifest(b, lists[0].End)
-			return err
-		})
+		m, data, err := a.manifest(ctx, prefix, &lists[0])
 		if Damaged(err) {
 			m, err = &format.Manifest{}, damaged(&lists[0], err)
 		} else if err == nil {

@@ -17,7 +17,7 @@ import (
 
 // Command returns the backup command.
 func Command(a *clikit.App) *cobra.Command {
-	return clikit.Parent("backup", "List, take and verify backups", statusCommand(a), listCommand(a), nowCommand(a), verifyCommand(a))
+	return clikit.Parent("backup", "List, take, verify and restore backups", statusCommand(a), listCommand(a), nowCommand(a), verifyCommand(a), restoreCommand(a))
 }
 
 func statusCommand(a *clikit.App) *cobra.Command {
@@ -67,6 +67,9 @@ func printStatus(a *clikit.App, s *backupapi.Status) {
 	}
 	if s.Error != "" {
 		a.Printlnf("last error: %s", clikit.Printable(s.Error))
+	}
+	for _, topic := range s.Restoring {
+		a.Printlnf("the restore of topic %s is not finished, and its restore point does not expire; if 'moldau backup restore' was interrupted, run it again", topic)
 	}
 	if s.RetentionPaused {
 		a.Printlnf("retention is paused; to resume it, run: moldau config alter broker --delete moldau.retention.paused")
