@@ -1,12 +1,14 @@
 package broker
 
 import (
+	"context"
 	"errors"
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/internal/backup"
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
+	"github.com/moldau/moldau/broker/internal/convert"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/observe"
@@ -25,6 +27,16 @@ func (b *Broker) startBackup() {
 		Manager: b.manager.Load(), Metadata: b.holder, Controller: b.uplink, Send: b.courier.Send,
 		Keys: b.keys, MasterKey: b.cfg.MasterKey, Keeper: b.encryption.keeper,
 	}))
+}
+
+// checkImportedStore keeps an imported cluster out of the store that it used before an export. It must
+// precede the first key ring.
+func (b *Broker) checkImportedStore(ctx context.Context) error {
+	img := b.holder.Load()
+	if b.cfg.Store == nil || !b.cfg.Settings.IsBroker || !convert.Imported(img) || img.Entry(metaimage.EntryStoreID) != nil {
+		return nil
+	}
+	return backup.CheckImported(ctx, backup.Config{Store: b.cfg.Store, Clock: b.cfg.Clock, Metadata: b.holder, Controller: b.uplink})
 }
 
 var errBackupNotStarted = errors.New("the broker has not started its part in backups")

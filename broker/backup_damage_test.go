@@ -197,7 +197,7 @@ func TestNewestWholeBackupOutlivesDamagedOnes(t *testing.T) {
 	})
 }
 
-func TestOnlyAClientsVerificationNeedsTheKeyServer(t *testing.T) {
+func TestBackupsDoNotNeedTheKeyServer(t *testing.T) {
 	t.Parallel()
 	source, _ := newBackupCluster(t)
 	server := source.giveKeys(1)[1]

@@ -376,6 +376,47 @@ func TestBackupRequestsNeedPermissions(t *testing.T) {
 	}
 }
 
+func TestRestoreOfATopicNeedsPermissions(t *testing.T) {
+	t.Parallel()
+	c, in := newACLCluster(t)
+	defer c.stopAll()
+	admin, alice := in(1, "node"), in(1, "alice")
+	denied := func(topic string, want kafka.ErrorCode) bool {
+		code := func(op backupapi.Op, body any) kafka.ErrorCode {
+			return kafka.ErrorCode(alice.roundTrip(backupapi.NewRequest(op, body)).(*kmsg.DescribeClusterResponse).ErrorCode)
+		}
+		return code(backupapi.OpPlan, backupapi.PlanRequest{Topic: topic}) == want && code(backupapi.OpRead, backupapi.Read{Topic: topic}) == want
+	}
+	allow := func(kind kmsg.ACLResourceType, name string, op kmsg.ACLOperation) {
+		admin.roundTrip(&kmsg.CreateACLsRequest{Version: 3, Creations: []kmsg.CreateACLsRequestCreation{{
+			ResourceType: kind, ResourceName: name, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+			Principal: "User:alice", Host: "*", Operation: op, PermissionType: kmsg.ACLPermissionTypeAllow,
+		}}})
+	}
+	allow(kmsg.ACLResourceTypeTopic, "t", kmsg.ACLOperationRead)
+	alice.eventually("a denial", func() bool { return denied("t", kafka.ErrClusterAuthorizationFailed) })
+	allow(kmsg.ACLResourceTypeCluster, "kafka-cluster", kmsg.ACLOperationAlter)
+	alice.eventually("the error of a cluster without backups", func() bool { return denied("t", kafka.ErrUnknownServerError) })
+	if !denied("other", kafka.ErrTopicAuthorizationFailed) {
+		t.Error("another topic may be read")
+	}
+}
+
+func TestUnfinishedRestoreKeepsItsRestorePoint(t *testing.T) {
+	t.Parallel()
+	source, _ := newBackupCluster(t)
+	c := source.single(backedUp("moldau.backup.retention.ms=1000")...)
+	point := c.backUp(backupapi.Now{})
+	c.createTopic("t", 1, "moldau.mirror.state=starting", "moldau.mirror.source="+backupapi.TopicRestore{TopicID: "x", Point: point, At: "1/2 3:4"}.Source())
+	later := c.backUp(backupapi.Now{})
+	c.eventually("twice the retention time", func() bool { return c.backUp(backupapi.Now{}).TimeMs > later.TimeMs+2000 })
+	if c.kindOf(point) != "whole" || !slices.Equal(c.backupStatus().Restoring, []string{"t"}) {
+		t.Fatalf("the restore point is %s", c.kindOf(point))
+	}
+	c.roundTrip(&kmsg.DeleteTopicsRequest{Version: 5, TopicNames: []string{"t"}, TimeoutMillis: 10_000})
+	c.eventually("the expiry", func() bool { return c.backUp(backupapi.Now{}).Sequence > 0 && c.kindOf(point) == "absent" })
+}
+
 // The backup keeps the objects of a tiered topic that the source has deleted since.
 func TestRestoreOfATieredTopic(t *testing.T) {
 	w := newTierWorld(t, backedUp("log.retention.ms=-1")...)

@@ -81,6 +81,9 @@ func (b *Broker) start(ctx context.Context) error {
 	if err := b.rejectSecondCluster(ctx); err != nil {
 		return err
 	}
+	if err := b.checkImportedStore(ctx); err != nil {
+		return err
+	}
 	if err := b.startKeys(ctx); err != nil {
 		return err
 	}

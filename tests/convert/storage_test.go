@@ -78,6 +78,24 @@ func TestTieredAndEncrypted(t *testing.T) {
 	c.expect("Moldau after the import", state)
 }
 
+// The key ring of the imported cluster would hide the ring that the earlier backups need.
+func TestImportNeedsANewStore(t *testing.T) {
+	c, state := tieredAndEncrypted(t)
+	flags := slices.Clone(c.flags)
+	c.flags = append(c.flags, "--decrypt")
+	c.onAll(false, "is exported", "export-to-kafka")
+	c.flags = nil
+	c.importAll()
+	c.flags = flags
+	if out, err := c.moldau(c.members[0], "start", "--http", ""); err == nil || !strings.Contains(out, "from before this cluster was exported") {
+		t.Fatalf("start with the old store: %v\n%s", err, out)
+	}
+	_, store := c.storagePaths()
+	check(t, os.Rename(store, store+".old"))
+	c.startMoldau()
+	c.expect("Moldau with a new store", state)
+}
+
 func TestTieredAndEncryptedOnKafka(t *testing.T) {
 	kafka := kafkajvm.Server(t)
 	c, state := exportTieredAndEncrypted(t)

@@ -151,6 +151,25 @@ func TestReleasedBackupIsRestored(t *testing.T) {
 	s.expect("cluster finalize", "finalized level 3")
 }
 
+// TestTopicsOfReleasedBackupAreRestored reads only restore points that the release has written, in a
+// cluster that is not finalized.
+func TestTopicsOfReleasedBackupAreRestored(t *testing.T) {
+	dir := unpack(t, third)
+	s := startNode(t, node.Binary(t), dir, nil, append(storage(dir), "moldau.backup.retention.ms=3000000000000")...)
+	const at = " --at 1798532972583"
+	s.run("", "topic delete secrets archive payments prices")
+	for _, topic := range []string{"secrets", "archive", "payments", "prices --groups"} {
+		s.expect("backup restore --topic "+topic+at, "restored topic")
+	}
+	s.expect("consume secrets -e", "classified-old-key classified-0")
+	s.expect("consume archive -e", "classified-0")
+	if got := s.run("", "consume payments -e --read-committed"); got != "first second" {
+		t.Errorf("the committed payments are %q", got)
+	}
+	s.expect("group describe billing", "prices 0 2 ")
+	s.expect("cluster status", "level 2")
+}
+
 // TestServicesRollBack alternates between this version and the release. Each must continue from what
 // the other has stored. Extend it with each feature that stores something below the newest level.
 func TestServicesRollBack(t *testing.T) {

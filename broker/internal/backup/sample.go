@@ -22,6 +22,7 @@ const sampledTieredMax = 100
 type sample struct {
 	s      *Service
 	budget int64
+	round  *round // nil unless the sample shares its work with others
 
 	known damage
 	sizes map[string]int64 // of the listed objects
@@ -32,32 +33,40 @@ type sample struct {
 // prepare lists the objects. It removes the roots of the tiered partitions that are not sampled.
 func (x *sample) prepare(ctx context.Context, parts []restore.Partition, known damage) error {
 	a := x.s.archive
-	x.known, x.sizes = known, map[string]int64{}
+	shared := x.round
+	if shared == nil {
+		shared = newRound()
+	}
 	var prefixes []string
 	first := int(x.s.newID() % uint64(max(len(parts), 1)))
 	for i := range parts {
 		p := &parts[(first+i)%len(parts)]
-		if len(prefixes) >= sampledTieredMax && !known.hasTiered(p.ID) {
+		prefix := format.Prefix(a.Cluster, p.ID)
+		switch {
+		case p.Root == nil:
+		case len(prefixes) >= sampledTieredMax && !known.hasTiered(p.ID), x.budget == 0 && shared.intact[prefix+p.Root.Manifest]:
 			p.Root = nil
-		}
-		if p.Root != nil {
-			prefixes = append(prefixes, format.Prefix(a.Cluster, p.ID))
+		default:
+			prefixes, shared.pending = append(prefixes, prefix), append(shared.pending, prefix+p.Root.Manifest)
 		}
 		x.total += p.Bytes()
 	}
 	if slices.ContainsFunc(parts, func(p restore.Partition) bool { return len(p.Extents) > 0 }) {
 		prefixes = append(prefixes, catalog.DataPrefix(a.Cluster))
 	}
+	prefixes = slices.DeleteFunc(prefixes, func(prefix string) bool { return shared.listed[prefix] })
 	listings := make([][]object.Info, len(prefixes))
 	err := archive.Each(ctx, len(prefixes), func(ctx context.Context, i int) (err error) {
 		listings[i], err = object.ListAll(ctx, a.Retrying(), prefixes[i])
 		return err
 	})
-	for _, objects := range listings {
+	for i, objects := range listings {
+		shared.listed[prefixes[i]] = true
 		for _, o := range objects {
-			x.sizes[o.Name] = o.Size
+			shared.sizes[o.Name] = o.Size
 		}
 	}
+	x.known, x.sizes = known, shared.sizes
 	return err
 }
 

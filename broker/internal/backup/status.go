@@ -29,6 +29,8 @@ type view struct {
 	// verifiedMs is the time of the last verification, and verifyProblem is its error.
 	verifiedMs    int64
 	verifyProblem string
+	// roundProblem is the error of the last check of the master key and of older restore points.
+	roundProblem string
 
 	problem  string
 	failures uint64
@@ -111,7 +113,7 @@ func (s *Service) status(now *backupapi.Now) (status backupapi.Status, err error
 	s.update(func(v *view) {
 		status = backupapi.Status{
 			Enabled: true, Coordinator: s.cfg.NodeID, IntervalMs: r.policy.IntervalMs, RetentionMs: r.policy.RetentionMs, EnabledBy: enabledBy,
-			AgeMs: -1, VerifiedMs: v.verifiedMs, VerifyError: cmp.Or(v.verifyProblem, found.Problem),
+			AgeMs: -1, VerifiedMs: v.verifiedMs, VerifyError: cmp.Or(v.verifyProblem, v.roundProblem, found.Problem),
 			Newest: v.newest, NewestWhole: v.whole, Missing: v.missing, UploadedBytes: v.uploadedBytes, Error: v.problem, Failures: v.failures,
 		}
 		if !v.listed && state.Whole.Sequence > 0 {
@@ -171,7 +173,7 @@ func (s *Service) Stats() Stats {
 	damaged := s.cfg.Metadata.Load().Entry(catalog.EntryDamage) != nil
 	whole := &state.Whole
 	s.update(func(v *view) {
-		stats.Failures, stats.VerifyFailed = v.failures, damaged || v.verifyProblem != ""
+		stats.Failures, stats.VerifyFailed = v.failures, damaged || v.verifyProblem != "" || v.roundProblem != ""
 		if v.listed {
 			whole = v.whole
 		}

@@ -115,7 +115,7 @@ func (s *Service) snapshotOf(ctx context.Context, point backupapi.Point) (*resto
 func (s *Service) read(r backupapi.Read) (b backupapi.Batches, err error) {
 	snapshot, err := s.snapshotOf(s.ctx, r.Point)
 	if err == nil {
-		b.Data, err = snapshot.Read(s.ctx, r, int64(s.cfg.ObjectBytes/2))
+		b.Data, err = snapshot.Read(s.ctx, r, s.cfg.ObjectBytes/readsPerObject)
 	}
 	if err != nil && s.expired(r.Point) {
 		err = errors.Join(errExpired, err)

@@ -2,14 +2,12 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/moldau/moldau/broker/internal/backup/archive"
-	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/internal/backup/restore"
 	"github.com/moldau/moldau/broker/internal/keyring"
 	"github.com/moldau/moldau/broker/internal/seal"
@@ -196,41 +194,4 @@ func (s *Service) verifyTiered(parts []restore.Partition, sequence int64) (damag
 		return false, nil
 	}
 	return true, v.report()
-}
-
-// verifyRegularly verifies a sample of the newest restore point while this broker is the coordinator.
-func (s *Service) verifyRegularly() {
-	for s.cfg.Clock.Sleep(s.cfg.Settings.VerifyInterval, s.ctx.Done()) {
-		r := s.rules()
-		if r.policy.Enabled && coordinatorOf(r.img) == s.cfg.NodeID && s.verifyNewest(s.cfg.Settings.VerifyBytes) {
-			s.wakeCoordinator()
-		}
-	}
-}
-
-// verifyNewest verifies that the objects of the newest restore point exist, and reads about budget
-// bytes of them. It reports whether it has found new damage.
-func (s *Service) verifyNewest(budget int64) bool {
-	var newest *backupapi.Point
-	s.update(func(v *view) { newest = v.newest })
-	if newest == nil {
-		return false
-	}
-	v := &verifier{s: s, sample: &sample{s: s, budget: budget}, read: new(atomic.Int64), total: new(atomic.Int64)}
-	err := v.run(s.ctx, *newest)
-	state, _ := catalog.StateOf(s.cfg.Metadata.Load())
-	if s.ctx.Err() != nil || errors.Is(err, errExpired) || newest.Sequence < state.Oldest.Sequence {
-		return false
-	}
-	now, _ := s.wall()
-	s.update(func(view *view) {
-		view.verifiedMs, view.verifyProblem = now, ""
-		if err != nil {
-			view.verifyProblem = err.Error()
-		}
-	})
-	if err != nil {
-		s.cfg.Events.Emit(VerifyFailed{Point: newest.Sequence, Err: err})
-	}
-	return v.reported
 }

@@ -28,6 +28,9 @@ const (
 	zkPreparing = 2
 )
 
+// Imported reports whether a cluster was imported from Kafka.
+func Imported(img *metaimage.Image) bool { return img.Entry(originKey) != nil }
+
 // origin is the state of the Kafka cluster that an export restores.
 type origin struct {
 	// Features holds the finalized feature levels, including metadata.version.

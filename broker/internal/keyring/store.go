@@ -57,6 +57,12 @@ func (k *Keeper) Stored(ctx context.Context, store object.Store, clusterID strin
 	return nil, fmt.Errorf("%w: key ring %d in %s differs from the cluster's", seal.ErrKey, r.Version, store)
 }
 
+// HasStored reports whether an object store has a ring of a cluster.
+func HasStored(ctx context.Context, store object.Store, clusterID string) (bool, error) {
+	found, err := store.List(ctx, storePrefix(clusterID), "", 1)
+	return len(found) > 0, err
+}
+
 // newestStored returns the newest ring of a cluster in an object store, or nil.
 func newestStored(ctx context.Context, store object.Store, clusterID string) (*ring, error) {
 	all, err := object.ListAll(ctx, store, storePrefix(clusterID))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"sync"
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/internal/backup/archive"
@@ -15,6 +16,14 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
+	"github.com/moldau/moldau/internal/simhook/bound"
+)
+
+const (
+	// readsPerDownload is the number of reads that one download from a tiered object serves.
+	readsPerDownload = 8
+	// restsMax is the number of partitions whose downloads are kept.
+	restsMax = 8
 )
 
 // Snapshot is the loaded index of a restore point, from which single partitions are read (ADR 0077).
@@ -26,6 +35,9 @@ type Snapshot struct {
 	keys   *seal.Keys
 	img    *metaimage.Image
 	topics map[string][]Partition // indexed by partition
+
+	mu    sync.Mutex
+	rests map[kafka.TopicPartition][]byte // the downloaded batches that Read has not returned yet
 }
 
 // OpenSnapshot loads the index of a restore point. keys may be nil.
@@ -116,9 +128,8 @@ func (s *Snapshot) configs(topic string) map[string]string {
 	return configs
 }
 
-// Read returns decrypted batches, of which the first contains the offset. It reads one extent, or
-// about tieredBytes of a tiered object.
-func (s *Snapshot) Read(ctx context.Context, r backupapi.Read, tieredBytes int64) (plain []byte, err error) {
+// Read returns about maxBytes of decrypted batches, of which the first contains the offset.
+func (s *Snapshot) Read(ctx context.Context, r backupapi.Read, maxBytes int) (plain []byte, err error) {
 	parts, err := s.partitions(r.Topic)
 	if err != nil {
 		return nil, err
@@ -127,16 +138,11 @@ func (s *Snapshot) Read(ctx context.Context, r backupapi.Read, tieredBytes int64
 		return nil, fmt.Errorf("topic %s has no partition %d in the restore point", r.Topic, r.Partition)
 	}
 	p := &parts[r.Partition]
-	var stored []byte
-	switch e := ExtentAt(&p.Log, r.Offset); {
-	case p.Root != nil && p.Root.Start <= r.Offset && r.Offset < p.Root.End:
-		stored, err = s.source.TieredFrom(ctx, p.Root, r.Offset, tieredBytes)
-	case e != nil && e.From <= r.Offset:
-		stored, err = s.source.Read(ctx, e.Ref)
-	default:
-		err = fmt.Errorf("%w: no object has this offset", catalog.ErrCorrupt)
+	stored := s.takeRest(p.ID, r.Offset)
+	if stored == nil {
+		stored, err = s.download(ctx, p, r.Offset, int64(maxBytes)*readsPerDownload)
 	}
-	for stored = From(stored, r.Offset); err == nil && len(stored) > 0; {
+	for stored = From(stored, r.Offset); err == nil && len(stored) > 0 && len(plain) < maxBytes; {
 		var b []byte
 		_, b, stored, err = batch.Next(stored)
 		if err == nil {
@@ -146,7 +152,43 @@ func (s *Snapshot) Read(ctx context.Context, r backupapi.Read, tieredBytes int64
 	if err != nil {
 		return nil, fmt.Errorf("partition %s, offset %d: %w", p.Name(), r.Offset, err)
 	}
+	s.keepRest(p.ID, stored)
 	return plain, nil
+}
+
+// download reads the extent that contains an offset, or about tieredBytes of its tiered object.
+func (s *Snapshot) download(ctx context.Context, p *Partition, offset, tieredBytes int64) ([]byte, error) {
+	switch e := ExtentAt(&p.Log, offset); {
+	case p.Root != nil && p.Root.Start <= offset && offset < p.Root.End:
+		return s.source.TieredFrom(ctx, p.Root, offset, tieredBytes)
+	case e != nil && e.From <= offset:
+		return s.source.Read(ctx, e.Ref)
+	}
+	return nil, fmt.Errorf("%w: no object has this offset", catalog.ErrCorrupt)
+}
+
+// takeRest returns the rest of a partition's last download if it begins at the offset, or nil.
+func (s *Snapshot) takeRest(id kafka.TopicPartition, offset int64) []byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	rest := s.rests[id]
+	delete(s.rests, id)
+	h, _, _, err := batch.Next(rest)
+	if err != nil || h.BaseOffset != offset {
+		return nil
+	}
+	return rest
+}
+
+func (s *Snapshot) keepRest(id kafka.TopicPartition, rest []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.rests == nil || len(s.rests) >= bound.Of("backup.rests", restsMax, 1, 2) {
+		s.rests = map[kafka.TopicPartition][]byte{}
+	}
+	if len(rest) > 0 {
+		s.rests[id] = rest
+	}
 }
 
 // ExtentAt returns the first extent of a log that ends above an offset, or nil.
