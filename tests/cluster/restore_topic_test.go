@@ -161,7 +161,7 @@ func TestRestoreTopic(t *testing.T) {
 	s.expectFailure("backup restore --topic secret --at "+at, "was shredded")
 	log, err := os.ReadFile(s.dir + "/audit")
 	s.check(err)
-	if !strings.Contains(string(log), `"request":"RestoreTopic","resource":"Topic","name":"prices"`) {
+	if !strings.Contains(string(log), `"request":"RestoreTopic","resource":"TOPIC","name":"prices"`) {
 		t.Errorf("the audit log has no restore:\n%s", log)
 	}
 }

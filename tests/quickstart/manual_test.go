@@ -27,6 +27,7 @@ var nodeFlags = map[string][]string{
 	"manage-acls.md":       withAuthorizer,
 	"manage-tenants.md":    withAuthorizer,
 	"restore-a-cluster.md": {"--set", "moldau.store.url=file://$PWD/backups", "--set", "moldau.backup.enable=true"},
+	"restore-a-topic.md":   {"--set", "moldau.store.url=file://$PWD/backups", "--set", "moldau.backup.enable=true"},
 	"tiered-storage.md":    {"--set", "moldau.store.url=file://$PWD/store"},
 }
 
