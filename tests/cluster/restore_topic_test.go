@@ -198,7 +198,8 @@ func TestRestoreTopicIsInterrupted(t *testing.T) {
 		hook := &afterWrites{call: cancel}
 		hook.left.Store(requests)
 		client := s.client(kgo.WithHooks(hook))
-		r, err := topicrestore.Prepare(ctx, &mirroring.Cluster{Client: client, Clock: sysclock.New(), Timeout: time.Minute}, topicrestore.Options{Topic: "t", As: name, Groups: true})
+		cluster := &mirroring.Cluster{Client: client, Clock: sysclock.New(), Timeout: time.Minute}
+		r, err := topicrestore.Prepare(ctx, cluster, sysclock.Entropy{}, topicrestore.Options{Topic: "t", As: name, Groups: true})
 		if err == nil {
 			err = r.Run(ctx, func(int) {})
 		}

@@ -119,7 +119,7 @@ func (c *partitionCopy) read(ctx context.Context, offset int64) ([]byte, error) 
 	err := c.cluster.Retry(ctx, []*mirroring.Call{c.call}, func([]*mirroring.Call) {
 		c.call.Err = kerr.LeaderNotAvailable
 		if c.call.Leader >= 0 {
-			c.call.Err = c.request(ctx, c.cluster.Client.Broker(int(c.call.Leader)), backupapi.OpRead, request, &batches)
+			c.call.Err = send(ctx, c.cluster.Client.Broker(int(c.call.Leader)), backupapi.OpRead, request, &batches)
 		}
 	})
 	var failure brokerError

@@ -3,16 +3,17 @@ package topicrestore
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
@@ -49,13 +50,15 @@ type Restore struct {
 
 // Prepare plans a restore, or the rest of an unfinished one. It changes nothing. The plan is not Done
 // if the topic is complete, and only the properties of the restore remain to be removed.
-func Prepare(ctx context.Context, c *mirroring.Cluster, o Options) (*Restore, error) {
+func Prepare(ctx context.Context, c *mirroring.Cluster, entropy clock.Entropy, o Options) (*Restore, error) {
 	target, err := c.Lookup(ctx, o.As)
 	if err != nil {
 		return nil, fmt.Errorf("describe topic %s: %w", o.As, err)
 	}
 	r := &Restore{Topic: o.Topic, As: o.As, Resumed: target != nil, cluster: c, target: target}
-	request := backupapi.PlanRequest{ID: rand.Uint64(), Start: true, Topic: o.Topic, AtMs: o.AtMs, Groups: o.Groups, As: o.As, DryRun: o.DryRun}
+	var id [8]byte
+	entropy.Read(id[:])
+	request := backupapi.PlanRequest{ID: binary.BigEndian.Uint64(id[:]), Start: true, Topic: o.Topic, AtMs: o.AtMs, Groups: o.Groups, As: o.As, DryRun: o.DryRun}
 	var earlier backupapi.TopicRestore
 	if r.Resumed {
 		earlier, err = resumable(target, o)
@@ -111,7 +114,7 @@ func (r *Restore) requestPlan(ctx context.Context, request backupapi.PlanRequest
 		return errors.New("the cluster has no available broker")
 	}
 	for ; !r.Done; request.Start = false {
-		err := r.request(ctx, brokers[0], backupapi.OpPlan, request, &r.Plan)
+		err := send(ctx, brokers[0], backupapi.OpPlan, request, &r.Plan)
 		if err != nil {
 			return err
 		}
@@ -119,9 +122,7 @@ func (r *Restore) requestPlan(ctx context.Context, request backupapi.PlanRequest
 	return nil
 }
 
-func (r *Restore) request(ctx context.Context, to kmsg.Requestor, op backupapi.Op, body, result any) error {
-	ctx, cancel := context.WithTimeout(ctx, r.cluster.Timeout)
-	defer cancel()
+func send(ctx context.Context, to kmsg.Requestor, op backupapi.Op, body, result any) error {
 	resp, err := backupapi.NewRequest(op, body).RequestWith(ctx, to)
 	switch {
 	case err != nil:

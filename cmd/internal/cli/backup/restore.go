@@ -52,7 +52,7 @@ it again to continue. To restore a whole cluster, use 'moldau start --restore'.
 			return err
 		}
 		return withProgress(a, func(ctx context.Context, client *admin.Client, report func(string)) error {
-			r, err := topicrestore.Prepare(ctx, &mirroring.Cluster{Client: client.Kafka(), Clock: sysclock.New(), Timeout: a.Timeout}, o)
+			r, err := topicrestore.Prepare(ctx, &mirroring.Cluster{Client: client.Kafka(), Clock: sysclock.New(), Timeout: a.Timeout}, sysclock.Entropy{}, o)
 			if err != nil {
 				err = clikit.Hint(err, kerr.InvalidReplicationFactor, "select another replication factor with --replicas")
 				return clikit.Hint(err, kerr.InvalidConfig, "--config replaces a config of the backup")
