@@ -117,10 +117,13 @@ func TestRestoreTopic(t *testing.T) {
 	s.run("", "tenant create shop --prefix shop. --member alice")
 	s.run("", "topic create shop.orders -p 3 -c remote.storage.enable=true -c segment.bytes=1048576 -c local.retention.bytes=1")
 	s.run("", "topic create prices -c cleanup.policy=compact -c segment.ms=1 -c min.cleanable.dirty.ratio=0")
-	s.run("", "topic create secret")
+	s.run("", "topic create secret emptied")
+	s.run("a\nb\n", "produce emptied")
+	s.deleteRecords("emptied", 0, 2)
 	abortLast := s.transact("shop.orders", 9, 300_000)
 	s.run("a\nb\nc\n", "produce shop.orders -p 2")
 	s.deleteRecords("shop.orders", 2, 1)
+	s.deleteRecords("shop.orders", 1, 2)
 	s.run("", "group reset readers --topic shop.orders --to-offset 2")
 	s.run("classified\n", "produce secret")
 	wait.For(t, time.Minute, func() error {
@@ -155,6 +158,11 @@ func TestRestoreTopic(t *testing.T) {
 	s.run("", "backup restore --topic prices --as old --at "+at)
 	if got := s.records("old", 0); !strings.HasSuffix(got, prices[len(prices)-1]) {
 		t.Errorf("the compacted topic has %q, want %q", got, prices)
+	}
+	s.run("", "backup restore --topic emptied --as empty")
+	s.run("c\n", "produce empty")
+	if got := s.records("empty", 0); !strings.HasPrefix(got, "3:") {
+		t.Errorf("the topic without records continues with %q", got)
 	}
 	s.run("", "keys generate --add "+s.dir+"/key")
 	s.run("", "keys shred secret")

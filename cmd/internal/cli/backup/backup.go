@@ -240,14 +240,18 @@ func withProgress(a *clikit.App, run func(ctx context.Context, client *admin.Cli
 	return a.WithAdmin(func(_ context.Context, client *admin.Client) error {
 		ctx, stop := clikit.Interruptible()
 		defer stop()
-		last := time.Now()
-		return run(ctx, client, func(text string) {
-			if time.Since(last) >= progressInterval {
-				last = time.Now()
-				fmt.Fprintln(a.Err, text)
-			}
-		})
+		return run(ctx, client, newReporter(a))
 	})
+}
+
+func newReporter(a *clikit.App) func(string) {
+	last := time.Now()
+	return func(text string) {
+		if time.Since(last) >= progressInterval {
+			last = time.Now()
+			fmt.Fprintln(a.Err, text)
+		}
+	}
 }
 
 func age(ms int64) string {

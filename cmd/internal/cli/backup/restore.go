@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock/sysclock"
-	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/mirroring/topicrestore"
@@ -51,31 +51,44 @@ it again to continue. To restore a whole cluster, use 'moldau start --restore'.
 		if err != nil {
 			return err
 		}
-		return withProgress(a, func(ctx context.Context, client *admin.Client, report func(string)) error {
-			r, err := topicrestore.Prepare(ctx, &mirroring.Cluster{Client: client.Kafka(), Clock: sysclock.New(), Timeout: a.Timeout}, sysclock.Entropy{}, o)
-			if err != nil {
-				err = clikit.Hint(err, kerr.InvalidReplicationFactor, "select another replication factor with --replicas")
-				return clikit.Hint(err, kerr.InvalidConfig, "--config replaces a config of the backup")
-			}
-			if len(r.Stale) > 0 && !allowPartial {
-				return fmt.Errorf("the restore point at %s is partial and has an older state of %s: select a whole one with --at, or add --allow-partial",
-					r.Point.Time(), strings.Join(r.Stale, ", "))
-			}
-			if !a.JSON() && r.Done {
-				err = printPlan(a, r)
-			}
-			if err == nil && !o.DryRun {
-				err = runRestore(ctx, r, report)
-			}
-			return a.Print(r, err, func() error {
-				if !o.DryRun {
-					a.Printlnf("restored topic %s", r.As)
-				}
-				return nil
-			})
-		})
+		return restoreTopic(a, o, allowPartial)
 	}
 	return c
+}
+
+// downloadTimeoutMin is the least time that a broker gets for a request, which may wait for the store.
+const downloadTimeoutMin = time.Minute
+
+func restoreTopic(a *clikit.App, o topicrestore.Options, allowPartial bool) error {
+	ctx, stop := clikit.Interruptible()
+	defer stop()
+	const longest = 15 * time.Minute // that franz-go allows
+	client, err := a.Dial(ctx, kgo.RequestTimeoutOverhead(min(max(a.Timeout, downloadTimeoutMin), longest)))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	r, err := topicrestore.Prepare(ctx, &mirroring.Cluster{Client: client, Clock: sysclock.New(), Timeout: a.Timeout}, sysclock.Entropy{}, o)
+	if err != nil {
+		err = clikit.Hint(err, kerr.InvalidReplicationFactor, "select another replication factor with --replicas")
+		return clikit.Hint(err, kerr.InvalidConfig, "--config replaces a config of the backup")
+	}
+	if len(r.Stale) > 0 && !allowPartial {
+		return fmt.Errorf("the restore point at %s is partial and has an older state of %s: select a whole one with --at, or add --allow-partial",
+			r.Point.Time(), strings.Join(r.Stale, ", "))
+	}
+	if !a.JSON() && r.Done {
+		err = printPlan(a, r)
+	}
+	if err == nil && !o.DryRun {
+		err = runRestore(ctx, r, newReporter(a))
+	}
+	return a.Print(r, err, func() error {
+		if !o.DryRun {
+			a.Printlnf("restored topic %s", r.As)
+		}
+		return nil
+	})
 }
 
 func completeOptions(o *topicrestore.Options, configs []string) (err error) {
