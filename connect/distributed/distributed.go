@@ -79,7 +79,7 @@ func settings() []service.Setting {
 		{Name: "session.timeout.ms", Kind: service.Millis, Default: "10000", Doc: "Time without heartbeats after which a worker's tasks are reassigned."},
 		{Name: "heartbeat.interval.ms", Kind: service.Millis, Default: "3000", Doc: "Interval between heartbeats to the group coordinator."},
 		{Name: "rebalance.timeout.ms", Kind: service.Millis, Default: "60000", Doc: "How long workers may take to rejoin the group during a rebalance."},
-		{Name: "config.providers.allowed.paths", Kind: service.List, Doc: "Directories from which ${file:…} and ${dir:…} may read. If empty, all directories are allowed."},
+		{Name: "config.providers.allowed.paths", Kind: service.List, Doc: "Directories from which ${file:…}, ${dir:…} and MongoDB connection strings may read. If empty, all directories are allowed."},
 	}
 	for _, side := range []string{"key", "value"} {
 		for _, key := range converterSettings() {

@@ -61,8 +61,19 @@ func PartitionKey(partition map[string]any) string {
 	return string(text)
 }
 
+// Host is what the worker's operator lets a connector use of the worker's host.
+type Host struct {
+	// ReadFile reads a file that a connection string names. If it is nil, any file may be read.
+	ReadFile func(name string) ([]byte, error)
+	// Identity permits the use of the host's own cloud credentials and of its metadata service.
+	Identity bool
+}
+
 // Config is the validated configuration of a connector.
 type Config struct {
+	// Host is set by the worker.
+	Host Host
+
 	keys   []Key
 	values map[string]string
 }

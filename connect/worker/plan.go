@@ -296,7 +296,7 @@ func (w *Worker) Divide(ctx context.Context, given map[string]string) ([]map[str
 	if err != nil {
 		return nil, err
 	}
-	plan, wrong := NewPlan(w.Connectors, w.Converters, resolved)
+	plan, wrong := w.plan(resolved)
 	hides := newRedactor(plan, resolved, secrets)
 	if len(wrong) > 0 {
 		return nil, errors.New(hides.hide(wrong[0].Key + ": " + wrong[0].Text))

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/java/properties"
 )
 
@@ -21,6 +22,17 @@ type Secrets struct {
 	// Declared resolves references with the providers that the worker declares. If it is nil, the
 	// providers are file, dir and env.
 	Declared func(provider, path, key string) (string, error)
+	// HostIdentity is the value of sdk.Host.Identity.
+	HostIdentity bool
+}
+
+// plan compiles a resolved configuration, and tells the connector what it may use of the host.
+func (w *Worker) plan(resolved map[string]string) (*Plan, []sdk.Problem) {
+	p, wrong := NewPlan(w.Connectors, w.Converters, resolved)
+	if p != nil && w.Secrets != nil {
+		p.Own.Host = sdk.Host{ReadFile: w.Secrets.ReadAllowed, Identity: w.Secrets.HostIdentity}
+	}
+	return p, wrong
 }
 
 var reference = regexp.MustCompile(`\$\{([a-zA-Z]+):([^}:]*)(?::([^}]*))?\}`)

@@ -91,7 +91,7 @@ func (w *Worker) Validate(ctx context.Context, given map[string]string) *Validat
 		v.Problems = append(v.Problems, sdk.Problem{Key: keyOfError(err, given), Text: err.Error()})
 		resolved = given
 	}
-	plan, wrong := NewPlan(w.Connectors, w.Converters, resolved)
+	plan, wrong := w.plan(resolved)
 	v.Problems = append(v.Problems, wrong...)
 	var keys []sdk.Key
 	if plan != nil {

@@ -236,7 +236,7 @@ func (r *run) once(ctx context.Context) (plan *Plan, err error) {
 	if err != nil {
 		return nil, err
 	}
-	plan, wrong := NewPlan(r.Connectors, r.Converters, resolved)
+	plan, wrong := r.plan(resolved)
 	r.redactor = newRedactor(plan, resolved, secrets)
 	if len(wrong) > 0 {
 		return plan, fmt.Errorf("%s: %s", wrong[0].Key, wrong[0].Text)

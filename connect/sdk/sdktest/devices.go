@@ -57,6 +57,15 @@ func Redis(t *testing.T, options ...string) *Server {
 	return serve(t, at, dir, func() *exec.Cmd { return exec.Command(program, args...) }, syscall.SIGKILL, nil)
 }
 
+// RedisSentinel starts a sentinel with a configuration file, which the sentinel rewrites.
+func RedisSentinel(t *testing.T, file string) *Server {
+	t.Helper()
+	program, at := need(t, "/usr/local/lib/devices/bin/redis-server", "/usr/bin/redis-server"), ports.Number(t)
+	return serve(t, at, filepath.Dir(file), func() *exec.Cmd {
+		return exec.Command(program, file, "--sentinel", "--port", strconv.Itoa(at), "--bind", "127.0.0.1")
+	}, syscall.SIGKILL, nil)
+}
+
 // catalogSource serves the REST handlers of Apache Iceberg over a catalog in memory.
 const catalogSource = `import org.apache.iceberg.rest.*;
 import org.eclipse.jetty.servlet.*;

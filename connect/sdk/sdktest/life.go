@@ -54,7 +54,7 @@ func (s *Server) Backup(t *testing.T) (restore func()) {
 }
 
 // Copy returns a stopped server with a copy of the files, another port, and further options. It
-// restarts a running server. Copy supports PostgreSQL, MySQL and MariaDB.
+// restarts a running server. Copy supports PostgreSQL, MySQL, MariaDB and MongoDB.
 func (s *Server) Copy(t *testing.T, options ...string) *Server {
 	t.Helper()
 	if s.with == nil {

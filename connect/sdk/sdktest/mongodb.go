@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"testing"
 
@@ -16,21 +17,33 @@ import (
 // the server. With --replSet, the caller must initiate the replica set.
 func MongoDB(t *testing.T, options ...string) *Server {
 	t.Helper()
-	dir := t.TempDir()
-	return startMongo(t, "mongod", dir, append([]string{"--dbpath", dir, "--wiredTigerCacheSizeGB", "0.25"}, options...))
+	s := stoppedMongod(t, t.TempDir(), options)
+	s.Start()
+	return s
+}
+
+func stoppedMongod(t *testing.T, dir string, options []string) *Server {
+	t.Helper()
+	s := stoppedMongo(t, "mongod", dir, append([]string{"--dbpath", dir, "--wiredTigerCacheSizeGB", "0.25"}, options...))
+	s.with = func(t *testing.T, dir string, more []string) *Server {
+		return stoppedMongod(t, dir, slices.Concat(options, more))
+	}
+	return s
 }
 
 // MongoRouter starts the router of a sharded cluster. configServers has the form SET/host:port.
 func MongoRouter(t *testing.T, configServers string) *Server {
 	t.Helper()
-	return startMongo(t, "mongos", t.TempDir(), []string{"--configdb", configServers})
+	s := stoppedMongo(t, "mongos", t.TempDir(), []string{"--configdb", configServers})
+	s.Start()
+	return s
 }
 
-func startMongo(t *testing.T, name, dir string, options []string) *Server {
+func stoppedMongo(t *testing.T, name, dir string, options []string) *Server {
 	t.Helper()
 	daemon := need(t, filepath.Join(filepath.Dir(cmp.Or(os.Getenv("MONGOD"), "/usr/local/lib/mongodb/bin/mongod")), name))
 	at := ports.Number(t)
-	return serve(t, at, dir, func() *exec.Cmd {
+	return stopped(t, at, dir, func() *exec.Cmd {
 		return exec.Command(daemon, append([]string{
 			"--port", strconv.Itoa(at), "--bind_ip", "127.0.0.1", "--nounixsocket", "--quiet",
 			"--setParameter", "enableTestCommands=1", "--setParameter", "diagnosticDataCollectionEnabled=false",

@@ -24,6 +24,7 @@ func TestInvalidConfigurations(t *testing.T) {
 		{sink, "connection.uri=" + uri + "?tls=yes", "must be true or false"},
 		{sink, "connection.uri=" + uri + "?tsl=true", "option tsl is invalid"},
 		{sink, "connection.uri=" + uri + "?authMechanism=GSSAPI", "use SCRAM-SHA-256"},
+		{sink, "connection.uri=" + uri + "?tlsPrivateKeyFile=/missing", "not supported"},
 		{sink, "connection.ssl.truststore=/missing", "/missing"},
 		{sink, "database=a.b", "not a valid name"},
 		{sink, "delete.on.null.values=true", "must be FullKeyStrategy"},

@@ -7,7 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/connect/connectors/internal/mongodb/wire"
+	"go.mongodb.org/mongo-driver/v2/mongo"
+	"go.mongodb.org/mongo-driver/v2/mongo/options"
+
+	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
 	"github.com/moldau/moldau/connect/connectors/mongodb"
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
@@ -25,7 +28,8 @@ func TestServer(t *testing.T) {
 		run  func(*database)
 	}{
 		{"shop", matchesJava}, {"kills", roundTrips}, {"lost", lostHistory}, {"faults", sourceFaults}, {"dropped", droppedCollection}, {"large", largeEvents},
-		{"signals", incrementalSnapshot}, {"modes", startModes}, {"models", writeModels}, {"hostile", hostileDestination}, {"manual", manual}, {"speed", speed},
+		{"signals", incrementalSnapshot}, {"modes", startModes}, {"models", writeModels}, {"hostile", hostileDestination},
+		{"filters", changedFilters}, {"renames", renames}, {"transactions", transactions}, {"retries", retryableWrites}, {"manual", manual}, {"speed", speed},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(connect(t, uri, test.name)) })
 	}
@@ -50,7 +54,7 @@ const waitTimeout = 2 * time.Minute
 // database is a connection to one database.
 type database struct {
 	*testing.T
-	conn      *wire.Conn
+	conn      *client.Conn
 	uri, name string
 }
 
@@ -58,9 +62,9 @@ func connect(t *testing.T, uri, name string) *database {
 	t.Helper()
 	d := &database{T: t, uri: uri, name: name}
 	wait.For(t, waitTimeout, func() error {
-		options, err := wire.ParseURI(uri)
+		o, err := client.ParseURI(uri)
 		if err == nil {
-			d.conn, err = wire.Dial(t.Context(), options, true)
+			d.conn, err = client.Dial(t.Context(), o, true)
 		}
 		return err
 	})
@@ -102,6 +106,30 @@ func (d *database) insert(collection, documents string) {
 func (d *database) all(collection string) []bson.Doc {
 	d.Helper()
 	return d.run(`{find: %q, sort: {_id: 1}, batchSize: 100000}`, collection).Get("cursor", "firstBatch").Docs()
+}
+
+// transaction runs commands in a transaction, and returns the function that commits or aborts it.
+func (d *database) transaction(commit bool, commands ...bson.Doc) (end func()) {
+	check := func(err error) {
+		if err != nil {
+			d.Fatal(err)
+		}
+	}
+	c, err := mongo.Connect(options.Client().ApplyURI(d.uri))
+	check(err)
+	session, err := c.StartSession()
+	check(err)
+	check(session.StartTransaction())
+	for _, command := range commands {
+		check(c.Database(d.name).RunCommand(mongo.NewSessionContext(d.Context(), session), []byte(command)).Err())
+	}
+	return func() {
+		if commit {
+			check(session.CommitTransaction(d.Context()))
+		}
+		session.EndSession(d.Context())
+		check(c.Disconnect(d.Context()))
+	}
 }
 
 // fail injects a fault into the connectors' commands. mode is "off", "alwaysOn" or {times: N}.

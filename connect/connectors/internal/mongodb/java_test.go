@@ -9,7 +9,6 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/mongodb"
 	"github.com/moldau/moldau/connect/convert"
-	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 )
@@ -29,14 +28,7 @@ func (d *database) script(name string) {
 			d.do(d.parse(line))
 			continue
 		}
-		session := []any{"lsid", bson.D("id", bson.OfBinary(4, []byte("sixteen bytes id"))), "txnNumber", int64(1), "autocommit", false}
-		for i, command := range d.parse("{all: " + line + "}").Get("all").Docs() {
-			if i == 0 {
-				command = command.With("startTransaction", true)
-			}
-			d.do(command.With(session...))
-		}
-		d.in("admin").do(bson.D("commitTransaction", 1).With(session...))
+		d.transaction(true, d.parse("{all: "+line+"}").Get("all").Docs()...)()
 	}
 }
 

@@ -125,7 +125,7 @@ func (g *generator) write(n int) {
 		}
 		statements = append(statements, statement)
 	}
-	response, err := g.conn.RunBatch(g.Context(), g.name, bson.D(name, g.collection, "ordered", false, "writeConcern", bson.D("w", 1)), list, statements)
+	response, err := g.conn.Run(g.Context(), g.name, bson.D(name, g.collection, "ordered", false, "writeConcern", bson.D("w", 1), list, bson.A(statements...)))
 	if err != nil {
 		g.Fatal(err)
 	}

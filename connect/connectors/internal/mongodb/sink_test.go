@@ -103,3 +103,14 @@ func hostileDestination(d *database) {
 		}.Run(d.T)
 	}
 }
+
+// retryableWrites checks that the driver repeats a write, and that the server applies the write concern.
+func retryableWrites(d *database) {
+	d.fail(`{times: 1}`, `failCommands: ["update"], closeConnection: true`)
+	if err := d.sink("collection=c").TryPut(keyed(`|{_id: 1}`)); err != nil {
+		d.Error(err)
+	}
+	d.fail(`{times: 1}`, `failCommands: ["update"], closeConnection: true`)
+	d.expectError(d.sink("collection=c", "connection.uri="+d.uri+"&appName=connector&retryWrites=FALSE").TryPut(keyed(`|{_id: 1}`)), "connection")
+	d.expectError(d.sink("collection=c", "connection.uri="+d.uri+"&w=2").TryPut(keyed(`|{_id: 2}`)), "write concern is not satisfied")
+}

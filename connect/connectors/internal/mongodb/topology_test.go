@@ -67,6 +67,36 @@ func TestShardedCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.expect(catchUp(b), "c3")
+
+	d.in("admin").run(`{shardCollection: "shop.keys", key: {"at.region": 1, n: 1}}`)
+	d.insert("keys", `{_id: 1, n: 5, at: {region: "a"}}, {_id: 2, n: 6}`)
+	native := d.native("collection=keys", "startup.mode=copy_existing")
+	copied := catchUp(native)
+	d.run(`{update: "keys", updates: [{q: {}, u: {$set: {x: 1}}, multi: true}]}`)
+	changed := catchUp(native)
+	if len(copied) != 2 || len(changed) != 2 {
+		t.Fatalf("got %d documents and %d changes", len(copied), len(changed))
+	}
+	for _, r := range copied {
+		if r.Key.Value != changed[0].Key.Value && r.Key.Value != changed[1].Key.Value {
+			t.Errorf("the copy has the key %v, but the changes have %v and %v", r.Key.Value, changed[0].Key.Value, changed[1].Key.Value)
+		}
+	}
+
+	other := sdktest.MongoDB(t, "--replSet", "other", "--shardsvr")
+	connect(t, "mongodb://"+address(other)+"/?directConnection=true", "admin").run(`{replSetInitiate: {_id: "other", members: [{_id: 0, host: %q}]}}`, address(other))
+	d.in("admin").run(`{addShard: "other/%s"}`, address(other))
+	d.in("admin").run(`{shardCollection: "shop.moves", key: {region: "hashed"}}`)
+	var lines []string
+	for _, region := range "abcdef" {
+		lines = append(lines, fmt.Sprintf(`|{_id: 1, region: "%c"}`, region), fmt.Sprintf(`|{_id: "%c", region: "a"}`, region))
+	}
+	if err := d.sink("collection=moves").TryPut(keyed(lines...)); err != nil {
+		t.Fatal(err)
+	}
+	if all := d.all("moves"); len(all) != 7 || all[0].Get("region").Text() != "f" {
+		t.Errorf("got %d documents, the first of which is %s", len(all), relaxed(all[0]))
+	}
 }
 
 func TestSecurity(t *testing.T) {
@@ -104,6 +134,16 @@ func TestSecurity(t *testing.T) {
 	reader := []string{"topic.prefix=db", "mongodb.connection.string=" + uri(""), "mongodb.user=a,b=c", "mongodb.password=old"}
 	d.expect(catchUp(d.debezium(append(reader, "capture.scope=database", "capture.target=shop")...)), "r1")
 	d.expectError(d.sink("connection.uri="+uri("a,b=c:old@")).TryPut(keyed(`|{}`)), "role readWrite on the database shop")
+	revoked := d.debezium(append(reader, "capture.scope=database", "capture.target=shop")...).Open()
+	defer revoked.Close()
+	revoked.Read(1)
+	d.in("admin").run(`{revokeRolesFromUser: "a,b=c", roles: [{role: "read", db: "shop"}]}`)
+	_, err = drain(revoked)
+	d.expectError(err, "role read on the database shop")
+
+	d.in("shop").run(`{createRole: "narrow", roles: [], privileges: [{resource: {db: "shop", collection: "c"}, actions: ["find", "changeStream"]}]}`)
+	d.in("admin").run(`{grantRolesToUser: "a,b=c", roles: [{role: "narrow", db: "shop"}]}`)
+	d.expect(catchUp(d.debezium(append(reader, "capture.scope=collection", "capture.target=shop.c")...)), "r1")
 	for property, want := range map[string]string{
 		"capture.scope=deployment": "role readAnyDatabase", "mongodb.password=hunter2": "check the credentials", "mongodb.authsource=shop": "database shop (authSource)",
 		"mongodb.connection.string=mongodb://" + address(server) + "/?tls=true": "unknown authority",

@@ -1,32 +1,26 @@
 package redis
 
 import (
-	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/redis/rueidis"
+
+	"github.com/moldau/moldau/connect/connectors/internal/tcpclient"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
-const slotCount = 16384
+const bufferBytes = 64 << 10
 
-// client sends commands to a standalone server or to the primaries of a cluster.
-type client struct {
-	server *server
-	conns  map[string]*conn
-	owners []slotRange // empty until the client has connected
-	known  []string    // the primaries of the last topology, in case the configured servers are down
-}
-
-// slotRange is a range of hash slots and the address of their primary.
-type slotRange struct {
-	first, last int64
-	address     string
-}
+// command is the name and the arguments of a command.
+type command []string
 
 // keyed is a command and the key that determines its server.
 type keyed struct {
@@ -34,141 +28,168 @@ type keyed struct {
 	command command
 }
 
-// hashTag returns the part of a key that determines its slot.
-func hashTag(key string) string {
-	_, rest, _ := strings.Cut(key, "{")
-	if tag, _, closed := strings.Cut(rest, "}"); closed && tag != "" {
-		return tag
-	}
-	return key
+// client sends commands through rueidis. It must be reset after an error.
+type client struct {
+	server *server
+	driver rueidis.Client // nil until the client has connected
+	// life ends with reset or with the context of a call. Its end closes all sockets, so that no write
+	// follows.
+	life  context.Context
+	end   context.CancelFunc
+	known []string // the nodes of the last topology, in case the configured servers are down
+	nodes nodes
 }
 
-// slotOf returns the hash slot of a key, which is derived from its CRC-16/XMODEM.
-func slotOf(key string) int64 {
-	var crc uint16
-	for _, b := range []byte(hashTag(key)) {
-		crc ^= uint16(b) << 8
-		for range 8 {
-			crc = crc<<1 ^ crc>>15*0x1021
-		}
+func (c *client) options(addresses []string) rueidis.ClientOption {
+	s, life := c.server, c.life
+	dialer := tcpclient.Guarded(s.host, s.timeout)
+	return rueidis.ClientOption{
+		InitAddress: addresses, Username: s.user, Password: s.password, SelectDB: s.database, TLSConfig: s.tls, Dialer: *dialer, ConnWriteTimeout: s.timeout,
+		Sentinel:          rueidis.SentinelOption{MasterSet: s.master, Username: s.sentinelUser, Password: s.sentinelPassword, TLSConfig: s.tls, Dialer: *dialer},
+		ForceSingleClient: !s.cluster,
+		// With these settings, the client needs no privilege for CLIENT or CLUSTER SHARDS.
+		AlwaysRESP2: true, DisableCache: true, ClientSetInfo: rueidis.DisableClientSetInfo,
+		// The worker retries, and one connection to each server keeps the order.
+		DisableRetry: true, PipelineMultiplex: -1, ClusterOption: rueidis.ClusterOption{MaxMovedRedirections: redirectsMax},
+		ReadBufferEachConn: bufferBytes, WriteBufferEachConn: bufferBytes, RingScaleEachConn: 4,
+		DialCtxFn: func(_ context.Context, address string, d *net.Dialer, config *tls.Config) (conn net.Conn, err error) {
+			if config == nil {
+				conn, err = d.DialContext(life, "tcp", address)
+			} else {
+				conn, err = (&tls.Dialer{NetDialer: d, Config: config}).DialContext(life, "tcp", address)
+			}
+			if err == nil {
+				context.AfterFunc(life, func() { _ = conn.Close() }) // every command that counts has its reply
+			}
+			return conn, err
+		},
 	}
-	return int64(crc % slotCount)
 }
 
-func (c *client) conn(ctx context.Context, address string) (*conn, error) {
-	if to := c.conns[address]; to != nil {
-		return to, nil
-	}
-	to, err := dial(ctx, c.server, address)
+func newDriver(options rueidis.ClientOption) (rueidis.Client, error) {
+	driver, err := rueidis.NewClient(options)
 	if err == nil {
-		c.conns[address] = to
+		return driver, nil
 	}
-	return to, err
+	if driver != nil {
+		driver.Close()
+	}
+	if rueidis.IsRedisNil(err) || hasCode(err, "ERR No such master") {
+		return nil, fmt.Errorf("the sentinels do not monitor a primary with the name %s", options.Sentinel.MasterSet)
+	}
+	return nil, classify(fmt.Errorf("cannot connect to %s: %w", strings.Join(options.InitAddress, ", "), err))
+}
+
+var errNoCluster = errors.New("the server is not part of a cluster")
+
+func (c *client) connect() (err error) {
+	addresses := slices.Concat(c.server.addresses, c.known)
+	slices.Sort(addresses)
+	options := c.options(slices.Compact(addresses))
+	if c.server.cluster { // the cluster client accepts no negative value
+		options.PipelineMultiplex = 0
+	}
+	c.driver, err = newDriver(options)
+	if err != nil || !c.server.cluster {
+		return err
+	}
+	if c.driver.Mode() != rueidis.ClientModeCluster {
+		return errNoCluster
+	}
+	c.known = slices.Sorted(maps.Keys(c.driver.Nodes()))
+	return nil
 }
 
 // reset closes the connections and discards the topology.
 func (c *client) reset() {
-	for _, to := range c.conns { //det:ok all connections are closed
-		to.close()
+	if c.end != nil {
+		c.end()
 	}
-	c.conns, c.owners = map[string]*conn{}, nil
+	if c.driver != nil {
+		c.driver.Close()
+	}
+	c.nodes.close()
+	c.driver, c.life, c.end = nil, nil, nil
 }
 
-// connect reads the topology from the first server that responds.
-func (c *client) connect(ctx context.Context) (err error) {
-	if len(c.owners) > 0 {
-		return nil
+// run executes commands, waits for the replicas, and returns the replies. The commands for one key run
+// in order.
+func (c *client) run(ctx context.Context, commands []keyed) ([]rueidis.RedisResult, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, sdk.Retriable(err)
 	}
-	for _, address := range slices.Concat(c.server.addresses, c.known) {
+	if c.life == nil || c.life.Err() != nil {
 		c.reset()
-		var to *conn
-		if to, err = c.conn(ctx, address); err == nil && c.server.cluster {
-			err = c.readSlots(ctx, to)
-		} else if err == nil {
-			c.owners = []slotRange{{0, slotCount - 1, address}}
-		}
-		if err == nil {
-			break
+		c.life, c.end = context.WithCancel(context.Background())
+	}
+	defer context.AfterFunc(ctx, c.end)()
+	if c.driver == nil {
+		if err := c.connect(); err != nil {
+			return nil, err
 		}
 	}
-	return err
+	if c.server.cluster && (c.server.replicas > 0 || repeatsKey(commands)) {
+		return c.runByNode(commands)
+	}
+	batch := make([]rueidis.Completed, len(commands), len(commands)+1)
+	for i, k := range commands {
+		batch[i] = c.driver.B().Arbitrary(k.command...).Build()
+		if c.server.cluster {
+			batch[i] = batch[i].SetSlot(k.key)
+		}
+	}
+	return c.pipeline(c.driver, batch)
 }
 
-func (c *client) readSlots(ctx context.Context, from *conn) error {
-	reply, err := from.call(ctx, command{"CLUSTER", "SLOTS"})
-	if err != nil {
-		return err
+// pipeline sends commands. WAIT covers only the writes of its own connection, so it is part of the pipeline.
+func (c *client) pipeline(to rueidis.Client, batch []rueidis.Completed) ([]rueidis.RedisResult, error) {
+	s, count := c.server, len(batch)
+	if s.replicas > 0 {
+		batch = append(batch, to.B().Arbitrary("WAIT", strconv.FormatInt(s.replicas, 10), strconv.FormatInt(s.waitMs, 10)).Build())
 	}
-	ranges, _ := reply.([]any)
-	if len(ranges) == 0 {
-		return sdk.Retriable(errors.New("the Redis cluster has no assigned slots"))
-	}
-	element := func(array any, i int) any {
-		if all, _ := array.([]any); i < len(all) {
-			return all[i]
+	ctx, cancel := context.WithTimeout(c.life, s.timeout)
+	defer cancel()
+	replies := to.DoMulti(ctx, batch...)
+	for _, reply := range replies {
+		if err := reply.NonRedisError(); err != nil {
+			return nil, classify(fmt.Errorf("no response from Redis at %s: %w", strings.Join(slices.Sorted(maps.Keys(to.Nodes())), ", "), err))
 		}
-		return nil
 	}
-	seed, _, _ := net.SplitHostPort(from.address) // the address has been dialed
-	c.known = nil
-	for _, r := range ranges {
-		first, _ := element(r, 0).(int64)
-		last, _ := element(r, 1).(int64)
-		host, _ := element(element(r, 2), 0).(string)
-		address := net.JoinHostPort(cmp.Or(host, seed), fmt.Sprint(element(element(r, 2), 1)))
-		if c.owners = append(c.owners, slotRange{first, last, address}); !slices.Contains(c.known, address) {
-			c.known = append(c.known, address)
-		}
+	// A server that has executed nothing may be a replica, which does not accept WAIT.
+	if s.replicas == 0 || !slices.ContainsFunc(replies[:count], func(r rueidis.RedisResult) bool { return errorOf(r) == nil }) {
+		return replies[:count], nil
+	}
+	n, err := replies[count].AsInt64()
+	if err == nil && n < s.replicas {
+		err = fmt.Errorf("only %d replicas confirmed the write, but redis.wait.replicas is %d", n, s.replicas)
+	}
+	if hasCode(err, "UNBLOCKED", "ERR WAIT cannot be used with replica") { // the server has just become a replica
+		return nil, sdk.Retriable(err)
+	}
+	return replies[:count], classify(err)
+}
+
+// errorOf returns the error in a reply, or nil.
+func errorOf(reply rueidis.RedisResult) error {
+	if err := reply.Error(); !rueidis.IsRedisNil(err) {
+		return classify(err)
 	}
 	return nil
 }
 
-// run executes commands and returns their replies. The commands for one key run in order.
-func (c *client) run(ctx context.Context, commands []keyed) ([]any, error) {
-	if err := c.connect(ctx); err != nil {
-		return nil, err
+// classify marks the errors of the network, and the transient errors of a server, as retriable.
+func classify(err error) error {
+	_, replied := errors.AsType[*rueidis.RedisError](err)
+	if !replied || hasCode(err, "LOADING", "BUSY", "READONLY", "OOM", "MISCONF", "NOREPLICAS", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN", "MOVED", "ASK") {
+		return sdk.Retriable(err)
 	}
-	indexes := map[string][]int{}
-	for i, k := range commands {
-		owner := 0
-		if c.server.cluster {
-			slot := slotOf(k.key)
-			if owner = slices.IndexFunc(c.owners, func(r slotRange) bool { return r.first <= slot && slot <= r.last }); owner < 0 {
-				return nil, sdk.Retriable(fmt.Errorf("no server of the Redis cluster owns slot %d", slot))
-			}
-		}
-		indexes[c.owners[owner].address] = append(indexes[c.owners[owner].address], i)
-	}
-	replies := make([]any, len(commands))
-	for _, address := range sdk.SortedKeys(indexes) {
-		var batch []command
-		for _, i := range indexes[address] {
-			batch = append(batch, commands[i].command)
-		}
-		received, err := c.runAt(ctx, address, batch)
-		if err != nil {
-			return nil, err
-		}
-		for n, i := range indexes[address] {
-			replies[i] = received[n]
-		}
-	}
-	return replies, nil
+	return err
 }
 
-// runAt executes commands on one server, and waits for its replicas.
-func (c *client) runAt(ctx context.Context, address string, commands []command) ([]any, error) {
-	to, err := c.conn(ctx, address)
-	if err != nil {
-		return nil, err
-	}
-	replies, err := to.pipeline(ctx, commands)
-	if err != nil || c.server.replicas == 0 {
-		return replies, err
-	}
-	reply, err := to.call(ctx, command{"WAIT", fmt.Sprint(c.server.replicas), fmt.Sprint(c.server.waitMs)})
-	if n, _ := reply.(int64); err == nil && n < c.server.replicas {
-		err = sdk.Retriable(fmt.Errorf("only %d replicas of %s confirmed the write, but redis.wait.replicas is %d", n, address, c.server.replicas))
-	}
-	return replies, err
+// hasCode reports whether err is an error reply with one of the codes.
+func hasCode(err error, codes ...string) bool {
+	e, ok := errors.AsType[*rueidis.RedisError](err)
+	return ok && slices.ContainsFunc(codes, func(code string) bool {
+		return strings.HasPrefix(e.Error(), strings.TrimPrefix(code, "ERR ")) // rueidis removes that prefix
+	})
 }

@@ -21,6 +21,20 @@ if #ARGV > n then redis.call('HDEL', KEYS[1], unpack(ARGV, n + 1)) end
 if ARGV[1] ~= '0' then redis.call('EXPIRE', KEYS[1], ARGV[1]) end
 return 0`
 
+// A connection that has changed nothing has no writes for WAIT to confirm. A repeated delete changes
+// nothing, although its first attempt may be unconfirmed. With redis.wait.replicas, the sink therefore
+// uses scripts that always write.
+const (
+	deleteScript = `if redis.call('DEL', KEYS[1]) == 0 then
+  redis.call('SET', KEYS[1], '')
+  redis.call('DEL', KEYS[1])
+end
+return 0`
+	// nullsScript deletes the fields in its arguments after the first two, as hashScript does.
+	nullsScript = `if #ARGV > 2 then redis.call('HSET', KEYS[1], ARGV[3], '') end
+` + hashScript
+)
+
 // streamScript appends the records that the stored position does not include, by the rules of
 // tabular.Position, and returns the number of other records. Its keys are the stream and the hash of
 // positions. Its arguments are the field of the position and the maximum length, and for each
@@ -119,6 +133,10 @@ func fieldsOf(d sdk.Data, update bool) (pairs, nulls []string, err error) {
 // update returns the command that writes or deletes a string or a hash.
 func (s *sink) update(r *sdk.Record, ttl string) (keyed, error) {
 	key, err := s.keyOf(r)
+	waits := s.client.server.replicas > 0
+	if tabular.IsNull(r.Value.Value) && waits {
+		return keyed{key, command{"EVAL", deleteScript, "1", key}}, err
+	}
 	if err != nil || tabular.IsNull(r.Value.Value) {
 		return keyed{key, command{"DEL", key}}, err
 	}
@@ -133,7 +151,11 @@ func (s *sink) update(r *sdk.Record, ttl string) (keyed, error) {
 	if ttl == "0" && len(nulls) == 0 && len(pairs) > 0 {
 		return keyed{key, append(command{"HSET", key}, pairs...)}, err
 	}
-	return keyed{key, append(append(command{"EVAL", hashScript, "1", key, ttl, strconv.Itoa(len(pairs))}, pairs...), nulls...)}, err
+	script := hashScript
+	if waits && len(pairs) == 0 {
+		script = nullsScript
+	}
+	return keyed{key, append(append(command{"EVAL", script, "1", key, ttl, strconv.Itoa(len(pairs))}, pairs...), nulls...)}, err
 }
 
 // entry returns the arguments of streamScript for one record.

@@ -9,8 +9,10 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/tcpclient"
@@ -26,14 +28,17 @@ func Sink() *sdk.Connector {
 		Name: "redis-sink", Classes: []string{"com.redis.kafka.connect.RedisSinkConnector", "com.github.jcustenborder.kafka.connect.redis.RedisSinkConnector"}, Kind: sdk.Sink,
 		About: "writes strings, hashes or stream entries to Redis",
 		Config: []sdk.Key{
-			{Name: "redis.uri", Group: "Connection", Doc: "The server, as redis://USER:PASSWORD@HOST:PORT/DATABASE, or rediss:// for TLS. It takes precedence over redis.host and redis.port."},
-			{Name: "redis.host", Also: []string{"redis.hosts"}, Type: sdk.List, Default: "localhost", Group: "Connection", Doc: "The server, as HOST or HOST:PORT. A cluster may have several entries."},
+			{Name: "redis.uri", Group: "Connection", Doc: "The server, as redis://USER:PASSWORD@HOST:PORT/DATABASE, or rediss:// for TLS. For Sentinel, use redis-sentinel://PASSWORD@HOST:PORT,HOST:PORT/DATABASE#PRIMARY or rediss-sentinel://. It takes precedence over redis.host and redis.port."},
+			{Name: "redis.host", Also: []string{"redis.hosts"}, Type: sdk.List, Default: "localhost", Group: "Connection", Doc: "The server, as HOST or HOST:PORT. A cluster may have several entries. With redis.sentinel.master, the entries are the sentinels."},
 			{Name: "redis.port", Type: sdk.Number, Default: "6379", Min: 1, Max: 65535, Group: "Connection", Doc: "The port of a host that has no port."},
 			{Name: "redis.database", Type: sdk.Number, Default: "0", Min: 0, Max: 1 << 30, Group: "Connection", Doc: "The database number."},
 			{Name: "redis.cluster", Type: sdk.Bool, Default: "false", Group: "Connection", Doc: "Whether the server is part of a Redis Cluster."},
 			{Name: "redis.client.mode", OneOf: []string{"Standalone", "Cluster"}, Group: "Connection", Doc: "An alternative to redis.cluster."},
 			{Name: "redis.username", Group: "Connection", Doc: "The ACL user."},
 			{Name: "redis.password", Type: sdk.Password, Group: "Connection", Doc: "The password."},
+			{Name: "redis.sentinel.master", Group: "Connection", Doc: "The name of the primary that the sentinels monitor."},
+			{Name: "redis.sentinel.username", Group: "Connection", Doc: "The ACL user of the sentinels."},
+			{Name: "redis.sentinel.password", Type: sdk.Password, Group: "Connection", Doc: "The password of the sentinels."},
 			{Name: "redis.timeout", Type: sdk.Long, Default: "30", Min: 1, Max: 3600, Group: "Connection", Doc: "How long to wait for a connection or a batch of commands, in seconds."},
 			{Name: "redis.tls", Also: []string{"redis.ssl.enabled"}, Type: sdk.Bool, Default: "false", Group: "TLS", Doc: "Whether to use TLS."},
 			{Name: "redis.insecure", Type: sdk.Bool, Default: "false", Group: "TLS", Doc: "Whether to accept any server certificate."},
@@ -75,18 +80,23 @@ func kindOf(c *sdk.Config) string {
 
 // server describes how to reach Redis.
 type server struct {
-	addresses                []string
-	user, password, database string
-	tls                      *tls.Config // nil without TLS
-	cluster                  bool
-	timeout                  time.Duration
-	replicas, waitMs         int64
+	addresses                      []string
+	user, password                 string
+	database                       int
+	master                         string // the name of the primary if addresses are sentinels
+	sentinelUser, sentinelPassword string
+	host                           sdk.Host
+	tls                            *tls.Config // nil without TLS
+	cluster                        bool
+	timeout                        time.Duration
+	replicas, waitMs               int64
 }
 
 // serverOf returns the configured server, or an error and the property that causes it.
 func serverOf(c *sdk.Config) (s *server, key string, err error) {
 	s = &server{
-		user: c.Text("redis.username"), password: c.Text("redis.password"), database: fmt.Sprint(c.Number("redis.database")),
+		user: c.Text("redis.username"), password: c.Text("redis.password"), database: int(c.Number("redis.database")), host: c.Host,
+		master: c.Text("redis.sentinel.master"), sentinelUser: c.Text("redis.sentinel.username"), sentinelPassword: c.Text("redis.sentinel.password"),
 		cluster: c.Bool("redis.cluster") || c.Lower("redis.client.mode") == "cluster",
 		timeout: time.Duration(c.Number("redis.timeout")) * time.Second, replicas: c.Number("redis.wait.replicas"), waitMs: c.Number("redis.wait.timeout"),
 	}
@@ -101,11 +111,13 @@ func serverOf(c *sdk.Config) (s *server, key string, err error) {
 		if err := s.parseURI(uri); err != nil {
 			return nil, "redis.uri", err
 		}
-		secure = secure || strings.HasPrefix(strings.ToLower(uri), "rediss:")
+		secure = secure || strings.HasPrefix(strings.ToLower(uri), "rediss")
 	}
 	switch {
-	case len(s.addresses) == 0, len(s.addresses) > 1 && !s.cluster:
-		return nil, "redis.host", errors.New("must name one server, unless redis.cluster is true")
+	case s.cluster && s.master != "":
+		return nil, "redis.cluster", errors.New("must be false with Sentinel")
+	case len(s.addresses) == 0, len(s.addresses) > 1 && !s.cluster && s.master == "":
+		return nil, "redis.host", errors.New("must name one server, unless redis.cluster is true or redis.sentinel.master is set")
 	case secure:
 		s.tls, err = tlsConfig(c)
 	case c.Text("redis.cacert")+c.Text("redis.key.file")+c.Text("redis.key.cert") != "":
@@ -114,15 +126,44 @@ func serverOf(c *sdk.Config) (s *server, key string, err error) {
 	return s, "redis.tls", err
 }
 
+// uriParts matches the text before the hosts of a URI, the hosts, and the rest.
+var uriParts = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^((?i:rediss?(?:-sentinel)?)://(?:[^/?#]*@)?)([^/?#]*)(.*)$`)
+})
+
 func (s *server) parseURI(uri string) error {
-	u, err := url.Parse(uri)
-	if err != nil || u.Hostname() == "" || u.Scheme != "redis" && u.Scheme != "rediss" || u.RawQuery != "" {
-		return errors.New("must be redis://USER:PASSWORD@HOST:PORT/DATABASE or start with rediss://; parameters and Sentinel are not supported")
+	errForm := errors.New("must be redis://USER:PASSWORD@HOST:PORT/DATABASE or start with rediss://, redis-sentinel:// or rediss-sentinel://; the only parameter is sentinelMasterId")
+	parts := uriParts().FindStringSubmatch(uri)
+	if parts == nil {
+		return errForm
 	}
-	s.addresses, s.database = []string{net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379"))}, cmp.Or(strings.Trim(u.Path, "/"), s.database)
-	if _, err := strconv.ParseUint(s.database, 10, 31); err != nil {
+	u, err := url.Parse(parts[1] + "host" + parts[3]) // package url accepts only one host
+	if err != nil {
+		return errForm
+	}
+	port, query, sentinel := "6379", u.Query(), strings.HasSuffix(u.Scheme, "-sentinel")
+	if sentinel {
+		port, s.master = "26379", cmp.Or(u.Fragment, query.Get("sentinelMasterId"), s.master)
+		query.Del("sentinelMasterId")
+	}
+	if len(query) > 0 {
+		return errForm
+	} else if sentinel && s.master == "" {
+		return errors.New("must end with # and the name of the primary that Sentinel monitors")
+	}
+	s.addresses = nil
+	for host := range strings.SplitSeq(parts[2], ",") {
+		one, err := url.Parse("//" + host)
+		if err != nil || one.Hostname() == "" {
+			return errForm
+		}
+		s.addresses = append(s.addresses, net.JoinHostPort(one.Hostname(), cmp.Or(one.Port(), port)))
+	}
+	database, err := strconv.ParseUint(cmp.Or(strings.Trim(u.Path, "/"), strconv.Itoa(s.database)), 10, 31)
+	if err != nil {
 		return errors.New("the path must be a database number")
 	}
+	s.database = int(database)
 	if password, ok := u.User.Password(); ok {
 		s.user, s.password = cmp.Or(s.user, u.User.Username()), cmp.Or(s.password, password)
 	} else { // as in Java clients, a single word is the password
@@ -173,11 +214,13 @@ func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 
 // probe checks that the server is reachable and has the configured mode.
 func probe(ctx context.Context, s *server) (key string, err error) {
-	c := &client{server: s}
+	single := *s
+	single.replicas = 0 // the check writes nothing
+	c := &client{server: &single}
 	defer c.reset()
-	var replies []any
-	if replies, err = c.run(ctx, []keyed{{command: command{"PING"}}, {command: command{"CLUSTER", "KEYSLOT", "a"}}}); err == nil {
-		if _, clustered := replies[1].(int64); clustered && !s.cluster {
+	replies, err := c.run(ctx, []keyed{{"a", command{"PING"}}, {"b", command{"CLUSTER", "KEYSLOT", "a"}}})
+	if err == nil {
+		if errorOf(replies[1]) == nil && !s.cluster {
 			return "redis.cluster", errors.New("must be true, because the server is part of a cluster")
 		}
 		if err = errorOf(replies[0]); hasCode(err, "NOPERM") { // the sink does not need PING
@@ -185,9 +228,11 @@ func probe(ctx context.Context, s *server) (key string, err error) {
 		}
 	}
 	switch {
+	case hasCode(err, "NOAUTH", "WRONGPASS", "ERR AUTH") && s.master != "":
+		return "redis.password", fmt.Errorf("check redis.password and redis.sentinel.password, and their user names: %w", err)
 	case hasCode(err, "NOAUTH", "WRONGPASS", "ERR AUTH"):
 		return "redis.password", fmt.Errorf("check redis.username and redis.password: %w", err)
-	case hasCode(err, "ERR This instance has cluster support"):
+	case errors.Is(err, errNoCluster), hasCode(err, "ERR This instance has cluster support"):
 		return "redis.cluster", errors.New("must be false, because the server is not part of a cluster")
 	}
 	return "redis.host", err

@@ -1,9 +1,7 @@
 package redis
 
 import (
-	"bufio"
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/connect/connectors/internal/conntest"
@@ -12,21 +10,15 @@ import (
 
 var must = conntest.Check
 
-func FuzzReply(f *testing.F) {
-	for _, seed := range []string{"+OK\r\n", "*2\r\n$1\r\na\r\n:-1\r\n", "$-1\r\n", "$99999999999\r\n", "HTTP/1.1 400\r\n", "\n"} {
-		f.Add(seed)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		if _, err := readReply(bufio.NewReader(strings.NewReader(text)), 0); err == nil && !strings.ContainsAny(text[:1], "+-:$*") {
-			t.Errorf("accepted %q", text)
-		}
-	})
-}
-
-func TestSlots(t *testing.T) {
-	for key, want := range map[string]int64{"123456789": 0x31c3, "foo": 12182, "{foo}:x": 12182, "a{foo}{b}": 12182} {
-		if got := slotOf(key); got != want {
-			t.Errorf("%s: got slot %d, want %d", key, got, want)
+func TestURIs(t *testing.T) {
+	for uri, want := range map[string]string{
+		"REDIS://p%40ss@[::1]": "[[::1]:6379] 0  p@ss", "redis://u:a@b@127.0.0.1:1/3": "[127.0.0.1:1] 3  a@b",
+		"redis-sentinel://s@127.0.0.1,127.0.0.2:1/2#main": "[127.0.0.1:26379 127.0.0.2:1] 2 main s", "redis-sentinel://127.0.0.1?sentinelMasterId=m": "[127.0.0.1:26379] 0 m ",
+	} {
+		var s server
+		must(t, s.parseURI(uri))
+		if got := fmt.Sprintf("%v %d %s %s", s.addresses, s.database, s.master, s.password); got != want {
+			t.Errorf("%s: got %q, want %q", uri, got, want)
 		}
 	}
 }

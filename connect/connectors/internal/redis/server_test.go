@@ -38,11 +38,16 @@ func (n node) do(args ...string) (reply any) {
 	defer c.reset()
 	wait.True(n.t, waitTimeout, "the expected state of the server", func() bool {
 		replies, err := c.run(n.t.Context(), []keyed{{args[min(1, len(args)-1)], args}})
+		if err == nil {
+			reply, _ = replies[0].ToAny()
+			err = errorOf(replies[0])
+		}
+		if hasCode(err, "LOADING") {
+			return false
+		}
 		must(n.t, err)
-		reply = replies[0]
-		return !hasCode(errorOf(reply), "LOADING")
+		return true
 	})
-	must(n.t, errorOf(reply))
 	return reply
 }
 
@@ -164,7 +169,7 @@ func TestCluster(t *testing.T) {
 	must(t, task.Put(t.Context(), records[:1]))
 	a.do("DEL", "{b}:0")
 	for _, n := range []node{b, a} { // the slot moves while the task knows the old owner
-		n.do("CLUSTER", "SETSLOT", fmt.Sprint(slotOf("b")), "NODE", b.do("CLUSTER", "MYID").(string))
+		n.do("CLUSTER", "SETSLOT", fmt.Sprint(a.do("CLUSTER", "KEYSLOT", "b")), "NODE", b.do("CLUSTER", "MYID").(string))
 	}
 	b.do("CLUSTER", "BUMPEPOCH")
 	wait.True(t, waitTimeout, "the expected state of the server", func() bool {
@@ -177,6 +182,7 @@ func TestCluster(t *testing.T) {
 	if got := b.do("HGET", "{b}:1", "id"); got != "1" {
 		t.Errorf("got %v", got)
 	}
+	migrating(a, b, cluster)
 	roundTrip(cluster, 2)
 }
 

@@ -112,7 +112,7 @@ func (s *sink) writeStream(ctx context.Context, from sdk.TopicPartition, entries
 	if err != nil {
 		return 0, fmt.Errorf("cannot append to the stream %s: %w", entries[0].key, err)
 	}
-	if skipped, _ := replies[0].(int64); skipped > 0 && !s.reported {
+	if skipped, _ := replies[0].AsInt64(); skipped > 0 && !s.reported {
 		s.reported = true
 		s.Logger.Warn("skipping records that the stream has already received; to load them again, use another connector name", "stream", entries[0].key, "topic", from.Topic, "partition", from.Partition)
 	}

@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/moldau/moldau/connect/sdk"
@@ -34,6 +36,30 @@ func TLS(c *sdk.Config, names map[string]string, read func(file string) ([]byte,
 		pairs = append(pairs, setting, names[setting])
 	}
 	return nil, errors.New(strings.NewReplacer(pairs...).Replace(err.Error()))
+}
+
+// metadata holds the addresses at which clouds hand out the credentials of a host.
+var metadata = []string{"169.254.169.0/24", "169.254.170.0/24", "100.100.100.200/32", "fd00:ec2::/64", "fd20:ce::254/128"}
+
+// CheckAddress returns an error for the address of a metadata service, unless the operator permits
+// connectors to use the host's identity.
+func CheckAddress(host sdk.Host, address string) error {
+	at, err := netip.ParseAddrPort(address)
+	if err != nil || host.Identity {
+		return err
+	}
+	for _, prefix := range metadata {
+		if netip.MustParsePrefix(prefix).Contains(at.Addr().Unmap().WithZone("")) {
+			return fmt.Errorf("%s is the address of a cloud's metadata service, which requires connector.host.identity.enable=true in the worker", at.Addr())
+		}
+	}
+	return nil
+}
+
+// Guarded returns a dialer that applies CheckAddress after it has resolved a name. It is for drivers,
+// which also connect to the addresses that a server names.
+func Guarded(host sdk.Host, timeout time.Duration) *net.Dialer {
+	return &net.Dialer{Timeout: timeout, Control: func(_, address string, _ syscall.RawConn) error { return CheckAddress(host, address) }}
 }
 
 // Dial connects to a server, with TLS unless config is nil. Its errors are retriable.

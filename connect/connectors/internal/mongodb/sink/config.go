@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
-	"github.com/moldau/moldau/connect/connectors/internal/mongodb/wire"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -45,7 +44,7 @@ func Connector() *sdk.Connector {
 			return client.Problems("connection.uri", check(ctx, c))
 		},
 		OpenSink: func(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
-			options, err := client.Options(t.Config)
+			options, err := client.ReadOptions(t.Config)
 			return &task{Task: t, options: options, mappings: map[string]*mapping{}}, err
 		},
 	}
@@ -145,11 +144,11 @@ func check(ctx context.Context, c *sdk.Config) error {
 			return err
 		}
 	}
-	options, err := client.Options(c)
+	options, err := client.ReadOptions(c)
 	if err != nil {
 		return err
 	}
-	conn, err := wire.Dial(ctx, options, true)
+	conn, err := client.Dial(ctx, options, true)
 	conn.Close()
 	return err
 }

@@ -97,7 +97,7 @@ func (m *mapping) plan(record *sdk.Record, now time.Time) (namespace string, wri
 		writes, err = m.writeValue(r, now)
 	}
 	for _, w := range writes {
-		if size := max(len(w.statement.Get("u").Data), len(w.statement)-16<<10); size > documentMax || w.command == insertCommand && len(w.statement) > documentMax {
+		if len(w.document) > documentMax || len(w.filter)+len(w.document) > documentMax+15<<10 { // a statement may be 16 KB larger
 			return "", nil, errors.New("the document is larger than MongoDB's limit of 16 MB")
 		}
 	}
@@ -167,7 +167,7 @@ func (m *mapping) writeValue(r *message, now time.Time) ([]write, error) {
 	}
 	switch m.model {
 	case "insertonedefaultstrategy":
-		return []write{{command: insertCommand, statement: withID(id, fields)}}, nil
+		return []write{{document: withID(id, fields)}}, nil
 	case "updateonedefaultstrategy":
 		return []write{update(q, bson.D("$set", fields), true)}, nil
 	case "updateonetimestampsstrategy", "updateonebusinesskeytimestampstrategy":

@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"time"
 
+	"go.mongodb.org/mongo-driver/v2/mongo"
+
 	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
-	"github.com/moldau/moldau/connect/connectors/internal/mongodb/wire"
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
 )
@@ -24,8 +25,8 @@ const (
 
 type task struct {
 	*sdk.Task
-	options  *wire.Options
-	conn     *wire.Conn
+	options  *client.Options
+	conn     *client.Conn
 	mappings map[string]*mapping
 }
 
@@ -35,6 +36,7 @@ type step struct {
 	record    int // the index in the records of Put
 	namespace string
 	problem   error
+	alone     bool // the write needs a request of its own
 }
 
 func (t *task) Put(ctx context.Context, records []sdk.Record) error {
@@ -94,8 +96,8 @@ func (t *task) report(ctx context.Context, r sdk.Record, problem error) error {
 func (t *task) batchLength(steps []step) int {
 	limit, size := cmp.Or(int(t.Config.Number("max.batch.size")), writesMax), 0
 	for n, s := range steps {
-		size += len(s.statement)
-		if n > 0 && (n == limit || size > requestMax || s.command != steps[0].command || s.namespace != steps[0].namespace) {
+		size += len(s.filter) + len(s.document)
+		if n > 0 && (n == limit || size > requestMax || !s.sharesCommand(&steps[0].write) || s.alone || steps[0].alone || s.problem != nil || s.namespace != steps[0].namespace) {
 			return n
 		}
 	}
@@ -105,25 +107,23 @@ func (t *task) batchLength(steps []step) int {
 // send runs one request, and returns the number of steps that are complete. If MongoDB rejects the data of
 // the next step, send stores the reason in that step.
 func (t *task) send(ctx context.Context, steps []step) (int, error) {
-	response, err := t.run(ctx, steps)
-	if failure := response.Get("writeConcernError").Doc(); err == nil && failure != nil {
-		err = fmt.Errorf("the write concern is not satisfied: %w", wire.ErrorOf(failure))
-	}
-	if err != nil {
-		return 0, t.failed(steps[0].namespace, err)
-	}
-	failures := response.Get("writeErrors").Docs()
-	if failures == nil {
+	n, failure := t.run(ctx, steps)
+	code := client.Code(failure)
+	switch {
+	case failure == nil:
 		return len(steps), nil
-	}
-	n, failure := int(failures[0].Get("index").Int()), wire.ErrorOf(failures[0])
-	if n < 0 || n >= len(steps) {
-		return 0, failure
+	case code == client.InvalidOptions && len(steps) > 1: // MongoDB changes a shard key only in a request with one write
+		for i := range steps {
+			steps[i].alone = n < 0 || i == n
+		}
+		return max(n, 0), nil
+	case n < 0:
+		return 0, t.failed(steps[0].namespace, failure)
 	}
 	switch s := &steps[n]; {
-	case s.delta && (failure.Code == wire.PathNotViable || failure.Code == wire.BadValue):
+	case s.delta && (code == client.PathNotViable || code == client.BadValue):
 		s.problem = skip("a field of an update does not apply, because the document has a newer structure")
-	case s.command == insertCommand && failure.Code == wire.DuplicateKey:
+	case s.filter == nil && code == client.DuplicateKey:
 		same, err := t.stored(ctx, s)
 		if err != nil {
 			return n, t.failed(s.namespace, err)
@@ -131,7 +131,7 @@ func (t *task) send(ctx context.Context, steps []step) (int, error) {
 			return n + 1, nil
 		}
 		s.problem = failure
-	case isDataError(failure.Code):
+	case isDataError(code):
 		s.problem = failure
 	default:
 		return n, t.failed(s.namespace, failure)
@@ -143,7 +143,7 @@ func (t *task) send(ctx context.Context, steps []step) (int, error) {
 // that a fault of the server does not send valid records to the dead letter queue.
 func isDataError(code int64) bool {
 	switch code {
-	case wire.BadValue, wire.PathNotViable, wire.DuplicateKey, wire.TooLarge:
+	case client.BadValue, client.PathNotViable, client.DuplicateKey, client.TooLarge:
 	case 9, 14, 15, 22, 40, 54, 66: // parsing, types, nesting, conflicting paths and immutable fields
 	case 52, 53, 55, 56, 57: // invalid names and IDs
 	case 121, 171, 16755, 17280, 17419, 17420: // schema validation, indexes and sizes
@@ -156,38 +156,36 @@ func isDataError(code int64) bool {
 func (t *task) failed(namespace string, err error) error {
 	t.conn.Close()
 	t.conn = nil
-	if database, _ := wire.SplitNamespace(namespace); wire.Code(err) == wire.Unauthorized {
+	if database, _ := client.SplitNamespace(namespace); client.Code(err) == client.Unauthorized {
 		return fmt.Errorf("grant the user the role readWrite on the database %s: %w", database, err)
 	}
 	return fmt.Errorf("cannot write to %s: %w", namespace, err)
 }
 
-func (t *task) run(ctx context.Context, steps []step) (_ bson.Doc, err error) {
+func (t *task) run(ctx context.Context, steps []step) (rejected int, err error) {
 	if err := ctx.Err(); err != nil {
-		return nil, err
+		return -1, err
 	}
 	if t.conn == nil {
-		if t.conn, err = wire.Dial(ctx, t.options, true); err != nil {
-			return nil, err
+		if t.conn, err = client.Dial(ctx, t.options, true); err != nil {
+			return -1, err
 		}
 	}
 	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopGrace, cancel) })()
-	statements := make([]bson.Doc, len(steps))
+	models := make([]mongo.WriteModel, len(steps))
 	for i := range steps {
-		statements[i] = steps[i].statement
+		models[i] = steps[i].model()
 	}
-	database, collection := wire.SplitNamespace(steps[0].namespace)
-	c := steps[0].command
-	return t.conn.RunBatch(patient, database, bson.D(c.name, collection, "ordered", true, "writeConcern", t.options.WriteConcern()), c.list, statements)
+	return t.conn.Write(patient, steps[0].namespace, models)
 }
 
 // stored reports whether the collection has exactly the document of an insert.
 func (t *task) stored(ctx context.Context, s *step) (bool, error) {
-	database, collection := wire.SplitNamespace(s.namespace)
-	found, err := t.conn.Query(ctx, database, bson.D("find", collection, "filter", bson.D("_id", bson.D("$eq", s.statement.Get("_id"))), "singleBatch", true))
-	return err == nil && len(found.Batch) == 1 && found.Batch[0].Value().Equal(s.statement.Value()), err
+	database, collection := client.SplitNamespace(s.namespace)
+	found, err := t.conn.Query(ctx, database, bson.D("find", collection, "filter", bson.D("_id", bson.D("$eq", s.document.Get("_id"))), "singleBatch", true))
+	return err == nil && len(found.Batch) == 1 && found.Batch[0].Value().Equal(s.document.Value()), err
 }
 
 // Flush does nothing, because Put waits for the write concern.

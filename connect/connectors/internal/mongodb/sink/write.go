@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	driverbson "go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo"
+
 	"github.com/moldau/moldau/connect/internal/bson"
 )
 
@@ -12,21 +15,31 @@ const documentMax = 16 << 20
 
 var errNoKey = errors.New("the record has none of the fields that identify its document")
 
-// command is a write command and the name of its list of statements.
-type command struct{ name, list string }
-
-var (
-	insertCommand = command{"insert", "documents"}
-	updateCommand = command{"update", "updates"}
-	deleteCommand = command{"delete", "deletes"}
-)
-
-// write is one statement of a command.
+// write is one statement. An insert has no filter, and a delete has no document.
 type write struct {
-	command   command
-	statement bson.Doc
+	filter, document bson.Doc
+	// modifies is set if document holds update operators.
+	modifies, upsert bool
 	// delta is set for the description of an update, which may not apply to a newer document.
 	delta bool
+}
+
+// model returns the write in the driver's form.
+func (w *write) model() mongo.WriteModel {
+	switch {
+	case w.filter == nil:
+		return &mongo.InsertOneModel{Document: driverbson.Raw(w.document)}
+	case w.document == nil:
+		return &mongo.DeleteOneModel{Filter: driverbson.Raw(w.filter)}
+	case w.modifies:
+		return &mongo.UpdateOneModel{Filter: driverbson.Raw(w.filter), Update: driverbson.Raw(w.document), Upsert: &w.upsert}
+	}
+	return &mongo.ReplaceOneModel{Filter: driverbson.Raw(w.filter), Replacement: driverbson.Raw(w.document), Upsert: &w.upsert}
+}
+
+// sharesCommand reports whether two writes are both inserts, both deletes or both updates.
+func (w *write) sharesCommand(other *write) bool {
+	return (w.filter == nil) == (other.filter == nil) && (w.document == nil) == (other.document == nil)
 }
 
 // filter matches the fields of key exactly. It wraps each value in $eq, so that MongoDB cannot interpret
@@ -72,7 +85,7 @@ func hasOperator(d bson.Doc) bool {
 }
 
 func update(filter, change bson.Doc, upsert bool) write {
-	return write{command: updateCommand, statement: bson.D("q", filter, "u", change, "upsert", upsert)}
+	return write{filter: filter, document: change, modifies: true, upsert: upsert}
 }
 
 // replace replaces or inserts a document.
@@ -82,11 +95,11 @@ func replace(filter, d bson.Doc) ([]write, error) {
 			return nil, fmt.Errorf("the name of the top-level field %.50q starts with $: rename the field", name)
 		}
 	}
-	return []write{update(filter, d, true)}, nil
+	return []write{{filter: filter, document: d.Value().Doc(), upsert: true}}, nil
 }
 
 func remove(filter bson.Doc) []write {
-	return []write{{command: deleteCommand, statement: bson.D("q", filter, "limit", 1)}}
+	return []write{{filter: filter}}
 }
 
 // withID returns a document whose first field is the given _id. MongoDB stores documents in that order.

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/moldau/moldau/connect/connectors/internal/mongodb/wire"
+	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
 )
@@ -15,7 +15,7 @@ import (
 // record of the last document carries the offset that completes the copy.
 type copier struct {
 	remaining []string // the collections that are not complete
-	cursor    *wire.Cursor
+	cursor    *client.Cursor
 	base      map[string]any // the offset fields that do not change within a collection
 
 	held          bson.Doc
@@ -25,7 +25,7 @@ type copier struct {
 // scan starts reading a collection in the order of _id. It reads only data that a majority of the members
 // has, and that includes every write before the stream's position. Otherwise a write could be missing
 // from both the copy and the stream.
-func (t *task) scan(ctx context.Context, namespace string, after bson.Value, stages []bson.Doc, batch int) (*wire.Cursor, error) {
+func (t *task) scan(ctx context.Context, namespace string, after bson.Value, stages []bson.Doc, batch int) (*client.Cursor, error) {
 	pipeline := []bson.Doc{bson.D("$sort", bson.D("_id", 1))}
 	if after.Type != bson.Missing { // unlike a plain $gt, $expr also compares values of different types
 		pipeline = slices.Insert(pipeline, 0, bson.D("$match", bson.D("$expr", bson.D("$gt", bson.A[any]("$_id", bson.D("$literal", after))))))
@@ -38,7 +38,7 @@ func (t *task) scan(ctx context.Context, namespace string, after bson.Value, sta
 	if at := max(now, lastWrite(t.at.token)); at != 0 {
 		concern = concern.With("afterClusterTime", bson.Of64(bson.Timestamp, at))
 	}
-	database, collection := wire.SplitNamespace(namespace)
+	database, collection := client.SplitNamespace(namespace)
 	cursor, err := t.conn.Query(ctx, database, bson.D(
 		"aggregate", collection, "pipeline", bson.A(append(pipeline, stages...)...), "cursor", bson.D("batchSize", batch), "allowDiskUse", true, "readConcern", concern))
 	if err != nil {
@@ -47,10 +47,36 @@ func (t *task) scan(ctx context.Context, namespace string, after bson.Value, sta
 	return cursor, nil
 }
 
-// readCopy returns the next records of the initial copy.
+// isUncopied reports whether the rest of the current copy includes a collection.
+func (t *task) isUncopied(namespace string) bool {
+	return namespace >= t.at.namespace && t.wantsCopy(namespace) && (t.ledger == nil || t.ledger.isPending(namespace))
+}
+
+// startCopy opens the cursor for the rest of a collection.
+func (t *task) startCopy(ctx context.Context, namespace string) (*client.Cursor, error) {
+	var after bson.Value
+	if namespace == t.at.namespace {
+		after = t.at.after
+	}
+	key, err := t.shardKey(ctx, namespace)
+	if err != nil {
+		return nil, err
+	}
+	return t.scan(ctx, namespace, after, t.copyStages(namespace, key), t.batch)
+}
+
+// finishCopy moves the position to the end of the copy.
+func (t *task) finishCopy() {
+	if t.at.copying && t.ledger != nil && t.ledger.finishCopy() {
+		t.reconciled = false
+	}
+	t.at.copying, t.at.namespace, t.at.after = false, "", bson.Value{}
+}
+
+// readCopy returns the next records of a copy.
 func (t *task) readCopy(ctx context.Context) (out []sdk.Record, err error) {
 	if t.copier == nil {
-		names, err := t.collections(ctx, t.conn, func(name string) bool { return name >= t.at.namespace && t.wantsCopy(name) }, nil)
+		names, err := t.collections(ctx, t.conn, t.isUncopied, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -59,13 +85,10 @@ func (t *task) readCopy(ctx context.Context) (out []sdk.Record, err error) {
 	c := t.copier
 	for len(out) == 0 && len(c.remaining) > 0 {
 		namespace := c.remaining[0]
-		switch {
-		case c.cursor != nil:
+		if c.cursor != nil {
 			err = c.cursor.Fetch(ctx, t.batch, 0)
-		case namespace == t.at.namespace:
-			c.cursor, err = t.scan(ctx, namespace, t.at.after, t.copyStages(namespace), t.batch)
-		default:
-			c.cursor, err = t.scan(ctx, namespace, bson.Value{}, t.copyStages(namespace), t.batch)
+		} else {
+			c.cursor, err = t.startCopy(ctx, namespace)
 		}
 		if err != nil {
 			return nil, err
@@ -86,8 +109,9 @@ func (t *task) readCopy(ctx context.Context) (out []sdk.Record, err error) {
 	}
 	before := len(out)
 	if out, err = t.release(ctx, out, ""); err == nil {
-		t.at, t.copier, t.unsaved = position{token: t.at.token}, nil, len(out) == before
-		t.Logger.Info("the initial copy is complete")
+		t.finishCopy()
+		t.copier, t.unsaved = nil, t.unsaved || len(out) == before
+		t.Logger.Info("the copy is complete")
 	}
 	return out, err
 }
@@ -106,7 +130,10 @@ func (t *task) release(ctx context.Context, out []sdk.Record, next string) (_ []
 	if out, err = t.appendCopied(ctx, out, c.heldNamespace, c.held, marker); err != nil {
 		return out[:start], err
 	}
-	t.at.copying, t.at.after = next != "", t.copiedID(c.held)
+	t.at.after = t.copiedID(c.held)
+	if next == "" {
+		t.finishCopy()
+	}
 	if c.base == nil || !t.at.copying || t.at.namespace != c.heldNamespace {
 		t.at.namespace = c.heldNamespace
 		c.base = t.currentOffset()

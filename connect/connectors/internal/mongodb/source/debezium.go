@@ -7,7 +7,6 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/debezium"
 	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
-	"github.com/moldau/moldau/connect/connectors/internal/mongodb/wire"
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
 )
@@ -125,8 +124,8 @@ func compileDebezium(t *sdk.Task) (p *plan, err error) {
 	return p, err
 }
 
-func debeziumOptions(c *sdk.Config) (*wire.Options, error) {
-	o, err := wire.ParseURI(c.Text(debeziumURI))
+func debeziumOptions(c *sdk.Config) (*client.Options, error) {
+	o, err := client.ParseURI(c.Text(debeziumURI))
 	if err != nil {
 		return nil, err
 	}
@@ -153,10 +152,10 @@ func (p *plan) readScope(c *sdk.Config) error {
 	if scope == "deployment" {
 		return nil
 	}
-	if p.database, p.collection = wire.SplitNamespace(c.Text("capture.target")); p.database == "" || (scope == "collection") != (p.collection != "") {
+	if p.database, p.collection = client.SplitNamespace(c.Text("capture.target")); p.database == "" || (scope == "collection") != (p.collection != "") {
 		return client.Blame("capture.target", errors.New("must name a database for capture.scope=database, and database.collection for capture.scope=collection"))
 	}
-	if database, _ := wire.SplitNamespace(p.signalCollection); database != "" && (database != p.database || p.collection != "") {
+	if database, _ := client.SplitNamespace(p.signalCollection); database != "" && (database != p.database || p.collection != "") {
 		return client.Blame("signal.data.collection", errors.New("the signal collection is outside capture.scope: widen the scope, or use the signal channel kafka"))
 	}
 	return nil
@@ -172,6 +171,8 @@ func (p *plan) readStreamOptions(c *sdk.Config, names nameFilter) error {
 		p.streamOptions = p.streamOptions.With("fullDocumentBeforeChange", "whenAvailable")
 	}
 	p.pipeline, _ = parsePipeline(c.Text("cursor.pipeline")) // validated already
+	p.userPipeline, p.nameStage = slices.Clone(p.pipeline), names.stage("")
+	p.listed = append(listedNames(c), p.listedScope()...)
 	switch stage := names.stage(p.signalCollection); c.Lower("cursor.pipeline.order") {
 	case "internal_first":
 		p.pipeline = slices.Insert(p.pipeline, 0, stage)

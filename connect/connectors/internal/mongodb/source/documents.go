@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
-	"github.com/moldau/moldau/connect/connectors/internal/mongodb/wire"
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
 )
@@ -49,10 +48,10 @@ func (f *documents) captures(string) bool { return true }
 func (f *documents) wantsCopy(namespace string) bool { return f.copied.MatchString(namespace) }
 
 // copyStages presents each document as an insert event, so that the user's pipeline applies to it.
-func (f *documents) copyStages(namespace string) []bson.Doc {
-	database, collection := wire.SplitNamespace(namespace)
+func (f *documents) copyStages(namespace string, shardKey bson.Doc) []bson.Doc {
+	database, collection := client.SplitNamespace(namespace)
 	event := bson.D(
-		"_id", bson.D("_id", "$_id", "copyingData", true), "operationType", "insert", "documentKey", bson.D("_id", "$_id"), "fullDocument", "$$ROOT",
+		"_id", bson.D("_id", "$_id", "copyingData", true), "operationType", "insert", "documentKey", documentKey(shardKey), "fullDocument", "$$ROOT",
 		"ns", bson.D("$literal", bson.D("db", database, "coll", collection)))
 	return slices.Concat(f.copyPipeline, []bson.Doc{bson.D("$replaceRoot", bson.D("newRoot", event))}, f.pipeline)
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/debezium"
 	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
-	"github.com/moldau/moldau/connect/connectors/internal/mongodb/wire"
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
 )
@@ -104,7 +103,7 @@ func (f *envelopes) collection(namespace string) *collection {
 	if known {
 		return c
 	}
-	if database, name := wire.SplitNamespace(namespace); f.captures(namespace) {
+	if database, name := client.SplitNamespace(namespace); f.captures(namespace) {
 		topic := debezium.Topic(f.Config, database, name)
 		c = &collection{topic: topic, database: database, name: name, fields: f.fields.of(database, name)}
 		c.key = &sdk.Schema{Type: sdk.Object, Name: topic + ".Key", Fields: []sdk.Field{{Name: "id", Schema: sdk.Required(sdk.String)}}}
@@ -126,7 +125,7 @@ func (f *envelopes) wantsCopy(namespace string) bool {
 	return f.captures(namespace) && (f.snapshots == nil || f.snapshots.Match(namespace))
 }
 
-func (f *envelopes) copyStages(namespace string) []bson.Doc {
+func (f *envelopes) copyStages(namespace string, _ bson.Doc) []bson.Doc {
 	return []bson.Doc{bson.D("$match", f.queries[namespace])}
 }
 

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
-	"github.com/moldau/moldau/connect/connectors/internal/mongodb/wire"
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
 )
@@ -41,8 +40,35 @@ func newNameFilter(c *sdk.Config) (nameFilter, error) {
 	return f, nil
 }
 
+// listedName is an entry of collection.include.list, or the collection of the scope.
+type listedName struct {
+	text    string
+	pattern *regexp.Regexp
+}
+
+func listedNames(c *sdk.Config) (names []listedName) {
+	for _, text := range c.List("collection.include.list") {
+		expression := "(?i)" + text
+		if c.Lower("filters.match.mode") == "literal" {
+			expression = regexp.QuoteMeta(text)
+		}
+		if pattern, err := regexp.Compile("^(?:" + expression + ")$"); err == nil { // a group may span several entries
+			names = append(names, listedName{text, pattern})
+		}
+	}
+	return names
+}
+
+func (p *plan) listedScope() []listedName {
+	if p.collection == "" {
+		return nil
+	}
+	name := p.database + "." + p.collection
+	return []listedName{{name, regexp.MustCompile("^" + regexp.QuoteMeta(strings.ToValidUTF8(name, "")) + "$")}}
+}
+
 func (f nameFilter) allows(namespace string) bool {
-	database, _ := wire.SplitNamespace(namespace)
+	database, _ := client.SplitNamespace(namespace)
 	return !slices.ContainsFunc(f, func(r nameRule) bool {
 		if r.database {
 			return r.pattern.MatchString(database) != r.include
@@ -63,7 +89,7 @@ func (f nameFilter) stage(signalCollection string) bson.Doc {
 		matches := bson.D("$regexMatch", bson.D("input", input, "regex", r.pattern.String()))
 		conditions = append(conditions, bson.D("$eq", bson.A[any](matches, r.include)))
 	}
-	database, collection := wire.SplitNamespace(signalCollection)
+	database, collection := client.SplitNamespace(signalCollection)
 	return bson.D("$match", bson.D("$or", bson.A(
 		bson.D("$expr", bson.D("$and", bson.A(conditions...))),
 		bson.D("operationType", bson.D("$in", bson.A("rename", "invalidate"))),

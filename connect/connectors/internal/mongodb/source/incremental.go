@@ -6,13 +6,17 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/debezium"
-	"github.com/moldau/moldau/connect/connectors/internal/mongodb/wire"
+	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
-// executeDocument executes a document of the signal collection. Its data is a document or JSON text.
-func (t *task) executeDocument(ctx context.Context, d bson.Doc) error {
+// readSignal executes an insert into the signal collection. Its data is a document or JSON text.
+func (t *task) readSignal(ctx context.Context, e *event) error {
+	if e.operation != "insert" || t.signalCollection == "" || e.namespace != t.signalCollection {
+		return nil
+	}
+	d := e.after.Doc()
 	relaxed, data := bson.JSON{Mode: bson.Relaxed}, d.Get("data")
 	signal := debezium.Signal{ID: relaxed.Text(d.Get("_id")), Type: d.Get("type").Text(), Data: data.TextBytes()}
 	if data.Type == bson.Document {
@@ -56,8 +60,9 @@ func (t *task) chunkIsDue() bool {
 func (t *task) readChunk(ctx context.Context) (out []sdk.Record, err error) {
 	job := t.queue.Jobs[0]
 	cursor, err := t.scanChunk(ctx, job)
-	if err != nil && !wire.Transient(err) { // the signal would fail again after each restart
+	if err != nil && !client.Transient(err) { // the signal would fail again after each restart
 		t.Logger.Error("abandoning a snapshot", "collection", job.Table, "error", err)
+		t.announce(job.Table, "has an abandoned snapshot: "+err.Error())
 		t.queue.Finish()
 		return nil, nil
 	} else if err != nil {
@@ -75,6 +80,7 @@ func (t *task) readChunk(ctx context.Context) (out []sdk.Record, err error) {
 	}
 	if n := len(cursor.Batch); n == 0 || n < t.chunk && cursor.Done() {
 		t.queue.Finish()
+		t.notices.keep(func(n notice) bool { return n.Collection != job.Table || job.Filter != "" })
 		t.Logger.Info("the snapshot is complete", "collection", job.Table)
 	} else {
 		t.queue.After = []string{encodeID(cursor.Batch[n-1].Get("_id"))}
@@ -84,7 +90,7 @@ func (t *task) readChunk(ctx context.Context) (out []sdk.Record, err error) {
 	return out, nil
 }
 
-func (t *task) scanChunk(ctx context.Context, job debezium.Job) (_ *wire.Cursor, err error) {
+func (t *task) scanChunk(ctx context.Context, job debezium.Job) (_ *client.Cursor, err error) {
 	var after bson.Value
 	if len(t.queue.After) > 0 {
 		if after, err = decodeID(t.queue.After[0]); err != nil {

@@ -90,11 +90,12 @@ func compileNative(t *sdk.Task) (p *plan, err error) {
 			return nil, client.Blame(startTimeKey, err)
 		}
 	}
-	if p.options, err = client.Options(c); err != nil {
+	if p.options, err = client.ReadOptions(c); err != nil {
 		return nil, err
 	}
 	p.partition = map[string]any{"ns": p.partitionName(c)}
 	p.pipeline, _ = parsePipeline(c.Text("pipeline")) // validated already
+	p.keysHaveShardKey, p.listed = true, p.listedScope()
 	f := &documents{Task: t, pipeline: slices.DeleteFunc(slices.Clone(p.pipeline), func(stage bson.Doc) bool { return stage.Get(splitStage).Type != bson.Missing })}
 	if f.copied, err = regexp.Compile(c.Text(copyPrefix + "namespace.regex")); err != nil {
 		return nil, client.Blame(copyPrefix+"namespace.regex", err)

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/moldau/moldau/connect/connectors/internal/mongodb/wire"
+	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
 )
@@ -14,12 +14,16 @@ import (
 // plan is the compiled configuration of a source.
 type plan struct {
 	format
-	options   *wire.Options
+	options   *client.Options
 	partition map[string]any
 
-	database, collection string     // the scope of the stream; "" means all
-	streamOptions        bson.Doc   // for the $changeStream stage
-	pipeline             []bson.Doc // the stages after it
+	database, collection string       // the scope of the stream; "" means all
+	streamOptions        bson.Doc     // for the $changeStream stage
+	pipeline             []bson.Doc   // the stages after it
+	userPipeline         []bson.Doc   // the user's part of pipeline
+	nameStage            bson.Doc     // the stage that selects the collections by name, or nil
+	listed               []listedName // the collections that the user has asked for
+	keysHaveShardKey     bool         // the key of a record is the field documentKey of its event
 	collation            bson.Value
 	startAt              bson.Value // where to start without an offset; missing means now
 
@@ -43,7 +47,7 @@ type format interface {
 	// captures reports whether the connector delivers the changes of a collection.
 	captures(namespace string) bool
 	// copyStages returns the stages that select and shape the documents of the initial copy.
-	copyStages(namespace string) []bson.Doc
+	copyStages(namespace string, shardKey bson.Doc) []bson.Doc
 	// copiedID returns the _id for a result of these stages. It returns the zero Value if the stages may
 	// change the order.
 	copiedID(result bson.Doc) bson.Value

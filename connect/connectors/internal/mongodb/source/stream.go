@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
 )
@@ -85,22 +86,26 @@ func (t *task) convertBatch(ctx context.Context) (out []sdk.Record, err error) {
 		if e.token == nil {
 			return out, errors.New("an event has no resume token: the pipeline must not change the field _id")
 		}
-		if err := t.notice(ctx, &e); err != nil {
+		if t.startedAt != nil && !follows(e.token, t.startedAt) {
+			continue
+		}
+		if err := t.readSignal(ctx, &e); err != nil {
 			return out, err
 		}
 		start := len(out)
 		if out, err = t.appendEvent(ctx, out, &e); err != nil {
 			return out[:start], err
 		}
-		if t.at.token = e.token; len(out) > start {
+		t.advance(&e)
+		if len(out) > start {
 			t.stamp(out[start:], t.currentOffset())
 		}
 	}
-	if t.stream.Token != nil && t.split == nil {
-		t.at.token = t.stream.Token
+	if t.stream.Token != nil && t.split == nil && (t.startedAt == nil || t.stream.Done() || follows(t.stream.Token, t.at.token)) {
+		t.at.token, t.at.rewinds, t.at.names, t.byTime = t.stream.Token, false, t.names, false
 	}
 	if t.stream.Done() { // the stream was invalidated; the next poll starts after that event
-		t.stream = nil
+		t.stream, t.at.quiet = nil, t.at.token
 	}
 	if t.idle {
 		t.SetGauge(sdk.SourceLag, 0)
@@ -110,21 +115,42 @@ func (t *task) convertBatch(ctx context.Context) (out []sdk.Record, err error) {
 	return out, nil
 }
 
-func (t *task) fetch(ctx context.Context) (err error) {
-	if now := t.Now(); now.Sub(t.verifiedAt) >= idleInterval {
-		if err := t.conn.Verify(ctx); err != nil {
-			return err
-		}
-		t.verifiedAt = now
+// advance moves the position after an event.
+func (t *task) advance(e *event) {
+	t.track(e)
+	t.at.token, t.at.quiet, t.at.rewinds, t.at.names, t.byTime = e.token, e.token, false, t.names, false
+	if changesDocument(e.operation) {
+		t.at.witness = e.token
 	}
+}
+
+func (t *task) fetch(ctx context.Context) (err error) {
 	if t.stream == nil {
-		if t.stream, err = t.watch(ctx, t.conn, t.at); err != nil || t.stream.Done() {
+		if t.stream, err = t.openStream(ctx); err != nil || t.stream.Done() {
 			return err
 		}
+	}
+	if err := t.stream.Verify(); err != nil {
+		return err
 	}
 	err = t.stream.Fetch(ctx, t.batch, min(t.wait, time.Second))
 	t.fetchedAt = t.Now()
 	return err
+}
+
+// openStream opens the stream at the position. If it starts at a time, it also returns the earlier events
+// with that time, which convertBatch skips.
+func (t *task) openStream(ctx context.Context) (*client.Cursor, error) {
+	switch {
+	case t.at.rewinds:
+		t.startedAt = t.at.quiet
+	case t.byTime:
+		t.startedAt = t.at.token
+	default:
+		t.startedAt = nil
+		return t.watch(ctx, t.conn, t.at.token, bson.Value{})
+	}
+	return t.watch(ctx, t.conn, nil, bson.Of64(bson.Timestamp, tokenTime(t.startedAt)))
 }
 
 // join collects the fragments of a split event. It returns the complete event with the token of its last
@@ -144,22 +170,4 @@ func (t *task) join(d, part bson.Doc) bson.Doc {
 	}
 	d, t.split = t.split, nil
 	return d
-}
-
-// notice executes signals, and warns about operations that change documents without an event for each.
-func (t *task) notice(ctx context.Context, e *event) error {
-	switch e.operation {
-	case "insert":
-		if t.signalCollection != "" && e.namespace == t.signalCollection {
-			return t.executeDocument(ctx, e.after.Doc())
-		}
-	case "drop", "rename":
-		if t.captures(e.namespace) {
-			t.warnings.Log(t.Logger, "the collection %s was dropped or renamed; MongoDB reports no deletes for its documents", e.namespace)
-		}
-		if to := e.doc.Get("to", "db").Text() + "." + e.doc.Get("to", "coll").Text(); e.operation == "rename" && t.captures(to) {
-			t.warnings.Log(t.Logger, "the collection %s was renamed to %s; MongoDB reports no inserts for its documents, so take a snapshot to deliver them", e.namespace, to)
-		}
-	}
-	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/moldau/moldau/connect/connectors/internal/mongodb/wire"
+	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
 	"github.com/moldau/moldau/connect/convert"
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
@@ -53,7 +53,7 @@ func BenchmarkStream(b *testing.B) {
 		if err := received.Validate(); err != nil {
 			b.Fatal(err)
 		}
-		t.stream = &wire.Cursor{Batch: received.Get("nextBatch").Docs()}
+		t.stream = &client.Cursor{Batch: received.Get("nextBatch").Docs()}
 		records, err := t.convertBatch(b.Context())
 		if err != nil || len(records) != count {
 			b.Fatal(len(records), err)

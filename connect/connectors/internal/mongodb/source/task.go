@@ -5,18 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"strings"
 	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/debezium"
 	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
-	"github.com/moldau/moldau/connect/connectors/internal/mongodb/wire"
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
-// idleInterval is how often an idle task stores its resume token and verifies the server's role. The
-// token of an idle stream advances, and an old token would drop out of the oplog.
+// idleInterval is how often an idle task stores its resume token. The token of
+// an idle stream advances, and an old token would drop out of the oplog.
 const idleInterval = 10 * time.Second
 
 // task is a running source. After an error, it discards the connection and everything that it has
@@ -25,25 +23,34 @@ type task struct {
 	*sdk.Task
 	*plan
 	at position
+	// ledger is nil until the collections have been listed, and if there are too many.
+	ledger  *ledger
+	notices notices
 
-	conn   *wire.Conn
-	stream *wire.Cursor
-	copier *copier
-	split  bson.Doc // the fragments of an event that have been received
+	conn      *client.Conn
+	stream    *client.Cursor
+	copier    *copier
+	startedAt bson.Doc // the token up to which the events of stream are skipped, or nil
+	split     bson.Doc // the fragments of an event that have been received
+
+	names        string          // the digest of the names of the connected deployment
+	reconciled   bool            // the ledger and the status match the server's collections
+	awaits       bool            // a listed collection does not exist
+	byTime       bool            // the pipeline removes the event of the token, so the stream must start at its time
+	created      map[string]bool // the collections that were listed before the stream has shown their origin
+	lastInserted string          // the collection of the last insert event
 
 	queue       debezium.Queue
 	signalTopic *debezium.SignalTopic
-	warnings    debezium.Warnings
 
-	stored     map[string]any // the offset of the last record
-	unsaved    bool           // an offset must be stored before the next record
-	idle       bool           // the last batch of the stream was empty
-	chunked    bool           // the last poll read a chunk of an incremental snapshot
-	goal       int64          // the cluster time that AtEnd waits for, or 0
-	fetchedAt  time.Time
-	storedAt   time.Time
-	verifiedAt time.Time
-	beatAt     time.Time
+	stored    map[string]any // the offset of the last record
+	unsaved   bool           // an offset must be stored before the next record
+	idle      bool           // the last batch of the stream was empty
+	chunked   bool           // the last poll read a chunk of an incremental snapshot
+	goal      int64          // the cluster time that AtEnd waits for, or 0
+	fetchedAt time.Time
+	storedAt  time.Time
+	beatAt    time.Time
 }
 
 func open(ctx context.Context, env *sdk.Task, compile func(*sdk.Task) (*plan, error)) (sdk.SourceTask, error) {
@@ -51,7 +58,7 @@ func open(ctx context.Context, env *sdk.Task, compile func(*sdk.Task) (*plan, er
 	if err != nil {
 		return nil, err
 	}
-	t := &task{Task: env, plan: p, storedAt: env.Now()}
+	t := &task{Task: env, plan: p, storedAt: env.Now(), created: map[string]bool{}}
 	stored, err := t.findOffset()
 	if err == nil {
 		err = t.restorePosition(stored)
@@ -64,8 +71,12 @@ func open(ctx context.Context, env *sdk.Task, compile func(*sdk.Task) (*plan, er
 		return nil, err
 	}
 	if err := t.connect(ctx); err != nil {
-		return nil, errors.Join(t.explain(err), t.Close())
+		t.disconnect()
+		if !t.restartIfLost(err) {
+			return nil, errors.Join(t.explain(err), t.Close())
+		}
 	}
+	t.showNotices(t.Now())
 	t.stored = t.currentOffset()
 	return t, nil
 }
@@ -94,7 +105,20 @@ func (t *task) restorePosition(stored map[string]any) (err error) {
 	if t.at, err = t.restore(stored); err != nil {
 		return err
 	}
+	if text, ok := stored[ledgerName].(string); ok {
+		if t.ledger, err = parseLedger(text); err != nil {
+			return err
+		}
+	}
+	t.notices.restore(stored)
+	t.at.restoreHistory(stored)
+	if t.ledger != nil && t.ledger.scope != t.scopeDigest() { // the witness may be outside the new scope
+		t.at.witness = nil
+	}
 	if !t.at.copying || !t.copies || t.at.token == nil {
+		if t.copiesAlways { // a copy without a ledger includes every collection
+			t.ledger = nil
+		}
 		t.at.copying = t.copiesAlways || t.at.copying && t.copies
 		return nil
 	}
@@ -105,18 +129,33 @@ func (t *task) restorePosition(stored map[string]any) (err error) {
 	return err
 }
 
-// connect dials if necessary. It also takes the first resume token.
+// connect dials if necessary, and then verifies the server's history. It also takes the first resume
+// token, and brings the ledger up to date.
 func (t *task) connect(ctx context.Context) (err error) {
 	if t.conn == nil {
 		if t.conn, err = t.dial(ctx); err != nil {
 			return err
 		}
-		t.verifiedAt = t.Now()
+		t.reconciled = false
+		if t.at.copying || !t.copiesOnly {
+			if err := t.verifyHistory(ctx); err != nil {
+				return err
+			}
+		}
 	}
-	if t.at.token != nil {
+	if t.at.token == nil {
+		if err := t.takeToken(ctx); err != nil {
+			return err
+		}
+	}
+	if t.reconciled {
 		return nil
 	}
-	stream, err := t.watch(ctx, t.conn, t.at)
+	return t.reconcile(ctx)
+}
+
+func (t *task) takeToken(ctx context.Context) error {
+	stream, err := t.watch(ctx, t.conn, nil, t.at.since)
 	if err != nil {
 		return err
 	}
@@ -124,7 +163,10 @@ func (t *task) connect(ctx context.Context) (err error) {
 	if stream.Token == nil {
 		return errors.New("the server returned no resume token: the connector requires MongoDB's change streams")
 	}
-	t.at.token, t.unsaved = stream.Token, true
+	t.at.token, t.at.quiet, t.unsaved = stream.Token, stream.Token, true
+	if t.at.copying {
+		return t.findWitness(ctx)
+	}
 	return nil
 }
 
@@ -146,14 +188,15 @@ func (t *task) Poll(ctx context.Context) ([]sdk.Record, error) {
 		}
 	}
 	now := t.Now()
+	t.showNotices(now)
 	if len(out) > 0 {
 		t.goal = 0
 	}
-	if t.heartbeat > 0 && !t.at.copying && !t.unsaved && now.Sub(t.beatAt) >= t.heartbeat {
+	if t.heartbeat > 0 && t.at.token != nil && !t.at.copying && !t.unsaved && now.Sub(t.beatAt) >= t.heartbeat {
 		t.beatAt, out = now, append(out, t.heartbeatRecord(t.at.token))
 		t.stamp(out[len(out)-1:], t.currentOffset())
 	}
-	if len(out) == 0 && (t.unsaved || t.queue.Unsaved || now.Sub(t.storedAt) >= idleInterval) {
+	if len(out) == 0 && t.at.token != nil && (t.unsaved || t.queue.Unsaved || now.Sub(t.storedAt) >= idleInterval) {
 		out = []sdk.Record{{}}
 		t.stamp(out, t.currentOffset())
 		t.unsaved, t.queue.Unsaved, t.storedAt = false, false, now
@@ -186,12 +229,27 @@ func (t *task) fail(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return nil
-	case isLost(err) && t.restartsWhenLost:
-		t.Logger.Error("the oplog no longer contains the connector's position, so changes are lost; starting again at the end of the oplog", "copy", t.copies, "error", err)
-		t.at = position{copying: t.copies}
+	case isTruncated(err) && t.at.rewinds: // only the earlier start is lost
+		t.at.rewinds, t.at.names = false, t.names
+		return nil
+	case isTokenMissing(err) && !t.byTime: // verifyHistory has found the event without the pipeline
+		t.byTime = true
+		return nil
+	case t.restartIfLost(err):
 		return nil
 	}
 	return t.explain(err)
+}
+
+// restartIfLost discards a position from which the server cannot continue, if the configuration permits it.
+func (t *task) restartIfLost(err error) bool {
+	if !isLost(err) || !t.restartsWhenLost {
+		return false
+	}
+	t.Logger.Error("the server cannot continue from the connector's position, so changes are lost; starting again at the end of the oplog", "copy", t.copies, "error", err)
+	t.at, t.ledger, t.byTime = position{copying: t.copies}, nil, false
+	t.announce("", "the connector has lost its position and started again, so its topics may lack deletes and other changes: "+err.Error())
+	return true
 }
 
 // currentOffset returns the offset of the position.
@@ -203,6 +261,13 @@ func (t *task) currentOffset() map[string]any {
 	if t.at.copying && t.at.after.Type != bson.Missing {
 		offset[copyIDName] = encodeID(t.at.after)
 	}
+	if t.ledger != nil {
+		offset[ledgerName] = t.ledger.text()
+	}
+	if t.notices.encoded != nil {
+		offset[noticesName] = t.notices.encoded
+	}
+	t.at.addHistory(offset)
 	maps.Copy(offset, t.queue.Fields)
 	t.signalTopic.AddOffsets(offset)
 	return offset
@@ -223,7 +288,7 @@ func (t *task) stamp(group []sdk.Record, offset map[string]any) {
 // record. An empty batch does not prove this, because the server may be scanning other changes.
 func (t *task) AtEnd(ctx context.Context) (_ bool, err error) {
 	switch {
-	case t.at.copying || t.unsaved || t.conn == nil || len(t.queue.Jobs) > 0 && !t.queue.Paused:
+	case t.at.copying || t.unsaved || t.conn == nil || !t.reconciled || t.at.rewinds && !t.copiesOnly || len(t.queue.Jobs) > 0 && !t.queue.Paused:
 		return false, nil
 	case t.copiesOnly:
 		return true, nil
@@ -253,23 +318,18 @@ func (t *task) Close() error {
 	return nil
 }
 
-// isLost reports whether the server cannot resume from the position. A pipeline that changes the _id of
-// an event causes an error with one of the same codes.
-func isLost(err error) bool {
-	code := wire.Code(err)
-	return code == wire.HistoryLost || code == wire.StreamFatal && strings.Contains(err.Error(), "resume token was not found")
-}
-
 // explain adds the remedy to an error.
 func (p *plan) explain(err error) error {
-	switch code := wire.Code(err); {
+	switch code := client.Code(err); {
+	case errors.Is(err, errOtherHistory):
+		return fmt.Errorf("%w: connect to the original deployment, or else reset the connector's offsets or set %s", err, p.lostRemedy)
 	case isLost(err):
 		return fmt.Errorf("the oplog no longer contains the connector's position, so changes are lost: reset the connector's offsets or set %s, and enlarge the oplog: %w", p.lostRemedy, err)
-	case code == wire.Unauthorized && p.database == "":
+	case code == client.Unauthorized && p.database == "":
 		return fmt.Errorf("grant the user the role readAnyDatabase, or limit the connector to one database: %w", err)
-	case code == wire.Unauthorized:
+	case code == client.Unauthorized:
 		return fmt.Errorf("grant the user the role read on the database %s: %w", p.database, err)
-	case code == wire.TooLarge:
+	case code == client.TooLarge:
 		return fmt.Errorf("an event is larger than 16 MB: set cursor.oversize.handling.mode=split for mongodb-source, or end the pipeline with %s: %w", splitStage, err)
 	}
 	return client.Classify(err)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/connectors/internal/debezium"
-	"github.com/moldau/moldau/connect/connectors/internal/mongodb/wire"
+	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/sdk"
 )
@@ -73,7 +73,7 @@ func (m *topicMap) of(namespace string) string {
 }
 
 func (m *topicMap) undecorated(namespace string) string {
-	database, collection := wire.SplitNamespace(namespace)
+	database, collection := client.SplitNamespace(namespace)
 	if topic := m.names[namespace]; topic != "" {
 		return topic
 	}

@@ -1,11 +1,9 @@
-// Package client converts the connection properties of the MongoDB connectors to client options.
 package client
 
 import (
 	"errors"
 	"slices"
 
-	"github.com/moldau/moldau/connect/connectors/internal/mongodb/wire"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -17,7 +15,7 @@ func URIKey(name string) sdk.Key {
 	return sdk.Key{
 		Name: name, Type: sdk.Password, Need: true, Group: Group, Doc: "The connection string, such as mongodb://user:password@host:27017/?replicaSet=rs0.",
 		Check: func(value string) error {
-			_, err := wire.ParseURI(value)
+			_, err := ParseURI(value)
 			return err
 		},
 	}
@@ -35,9 +33,9 @@ func Keys(more ...sdk.Key) []sdk.Key {
 	}, more)
 }
 
-// Options reads the properties of Keys.
-func Options(c *sdk.Config) (*wire.Options, error) {
-	o, err := wire.ParseURI(c.Text("connection.uri"))
+// ReadOptions reads the properties of Keys.
+func ReadOptions(c *sdk.Config) (*Options, error) {
+	o, err := ParseURI(c.Text("connection.uri"))
 	if err != nil {
 		return nil, err
 	}
@@ -46,8 +44,10 @@ func Options(c *sdk.Config) (*wire.Options, error) {
 	return o, nil
 }
 
-// ReadStores reads the properties prefix+keystore and prefix+truststore, and their passwords.
-func ReadStores(o *wire.Options, c *sdk.Config, prefix, passwordSuffix string) {
+// ReadStores reads the properties prefix+keystore and prefix+truststore, their passwords, and what the
+// worker permits.
+func ReadStores(o *Options, c *sdk.Config, prefix, passwordSuffix string) {
+	o.Host = c.Host
 	for _, store := range []string{"keystore", "truststore"} {
 		o.Stores["ssl."+store+".location"], o.Stores["ssl."+store+".password"] = c.Text(prefix+store), c.Text(prefix+store+passwordSuffix)
 	}
@@ -55,7 +55,7 @@ func ReadStores(o *wire.Options, c *sdk.Config, prefix, passwordSuffix string) {
 
 // Classify marks a transient error as retriable.
 func Classify(err error) error {
-	if wire.Transient(err) {
+	if Transient(err) {
 		return sdk.Retriable(err)
 	}
 	return err

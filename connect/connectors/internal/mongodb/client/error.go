@@ -1,11 +1,15 @@
-package wire
+package client
 
 import (
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 	"strings"
 
-	"github.com/moldau/moldau/connect/internal/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo"
+	"go.mongodb.org/mongo-driver/v2/x/mongo/driver"
+	"go.mongodb.org/mongo-driver/v2/x/mongo/driver/auth"
 )
 
 // Error codes of MongoDB. Network is the code of errors that did not come from a server.
@@ -15,6 +19,7 @@ const (
 	Unauthorized         = 13
 	AuthenticationFailed = 18
 	PathNotViable        = 28
+	InvalidOptions       = 72
 	StreamFatal          = 280
 	HistoryLost          = 286
 	TooLarge             = 10334
@@ -28,13 +33,24 @@ type Error struct {
 	labeled bool // the server has marked the error as resumable or retryable
 }
 
-// ErrorOf reads a failed response, a write error or a write concern error.
-func ErrorOf(d bson.Doc) *Error {
-	e := &Error{Code: d.Get("code").Int(), Message: d.Get("errmsg").Text()}
-	for _, label := range d.Get("errorLabels").List() {
-		e.labeled = e.labeled || label.Text() == "ResumableChangeStreamError" || strings.HasPrefix(label.Text(), "Retryable")
+// convert returns an *Error for an error of the driver that comes from a server or from the network.
+func convert(err error) error {
+	if e, ok := errors.AsType[mongo.CommandError](err); ok && e.Code != 0 {
+		labeled := slices.ContainsFunc(e.Labels, func(label string) bool {
+			return label == "ResumableChangeStreamError" || strings.HasPrefix(label, "Retryable")
+		})
+		return &Error{Code: int64(e.Code), Message: e.Message, labeled: labeled}
 	}
-	return e
+	if e, ok := errors.AsType[driver.Error](err); ok && e.Code != 0 { // from a handshake
+		return &Error{Code: int64(e.Code), Message: e.Message}
+	}
+	if e, ok := errors.AsType[*auth.Error](err); ok && !errors.As(err, new(net.Error)) && !mongo.IsNetworkError(err) {
+		return fmt.Errorf("cannot authenticate: %w", e)
+	}
+	if err == nil || errors.As(err, new(mongo.MarshalError)) {
+		return err
+	}
+	return &Error{Code: Network, Message: "the connection to MongoDB failed: " + err.Error()}
 }
 
 func (e *Error) Error() string {

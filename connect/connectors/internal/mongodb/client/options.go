@@ -1,8 +1,7 @@
-package wire
+package client
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/internal/bson"
+	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/secure"
 )
 
@@ -30,19 +30,31 @@ type Options struct {
 	Values url.Values
 	// Stores holds Kafka's ssl.* properties for keystores and truststores.
 	Stores map[string]string
+	// Host is what the worker permits.
+	Host sdk.Host
 }
 
-// supported lists the options that the client implements, and ignored lists the options that concern
-// only connection pools, monitoring and performance.
+// The options of a connection string. The driver receives those in forwarded as they are. This package
+// interprets those in adapted, and those in ignored have no effect.
 const (
-	supported = " appname authmechanism authsource connecttimeoutms directconnection journal loadbalanced readpreference readpreferencetags replicaset " +
-		"serverselectiontimeoutms sockettimeoutms srvservicename ssl tls tlscafile tlscertificatekeyfile tlscertificatekeyfilepassword " +
+	forwarded = " appname authmechanismproperties authsource compressors replicaset "
+	switches  = " directconnection journal loadbalanced retryreads retrywrites ssl tls "
+	adapted   = " authmechanism connecttimeoutms heartbeatfrequencyms localthresholdms maxstalenessseconds readpreference readpreferencetags " +
+		"serverselectiontimeoutms sockettimeoutms srvservicename tlscafile tlscertificatekeyfile tlscertificatekeyfilepassword " +
 		"tlsallowinvalidcertificates tlsallowinvalidhostnames sslinvalidhostnameallowed tlsinsecure w wtimeoutms "
-	ignored = " compressors heartbeatfrequencyms localthresholdms maxconnecting maxidletimems maxlifetimems maxpoolsize maxstalenessseconds minpoolsize " +
-		"readconcernlevel retryreads retrywrites servermonitoringmode srvmaxhosts timeoutms uuidrepresentation waitqueuemultiple waitqueuetimeoutms zlibcompressionlevel "
+	ignored = " maxconnecting maxidletimems maxlifetimems maxpoolsize minpoolsize readconcernlevel servermonitoringmode srvmaxhosts timeoutms " +
+		"tlsdisableocspendpointcheck uuidrepresentation waitqueuemultiple waitqueuetimeoutms zlibcompressionlevel "
 )
 
-// ParseURI parses a connection string. Its errors do not contain the password.
+// The authentication mechanisms that need special treatment.
+const (
+	x509 = "MONGODB-X509"
+	aws  = "MONGODB-AWS"
+	oidc = "MONGODB-OIDC"
+)
+
+// ParseURI parses a connection string. Its errors do not contain the password. Unlike the driver's
+// parser, it reads no file and no DNS record, and it accepts the spellings of MongoDB's Java driver.
 func ParseURI(text string) (*Options, error) {
 	scheme, rest, _ := strings.Cut(strings.TrimSpace(text), "://")
 	if scheme != "mongodb" && scheme != "mongodb+srv" {
@@ -66,7 +78,7 @@ func ParseURI(text string) (*Options, error) {
 	for _, pair := range strings.FieldsFunc(query, func(r rune) bool { return r == '&' || r == ';' }) {
 		name, escaped, _ := strings.Cut(pair, "=")
 		value, err := url.PathUnescape(escaped)
-		if name = strings.ToLower(name); err != nil || !strings.Contains(supported+ignored, " "+name+" ") {
+		if name = strings.ToLower(name); err != nil || !strings.Contains(forwarded+switches+adapted+ignored, " "+name+" ") {
 			if strings.Contains(name, "@") {
 				return nil, errors.New("the character ? must be percent-encoded in the password")
 			}
@@ -97,8 +109,8 @@ func (o *Options) check() error {
 		}
 	}
 	switch mechanism := o.mechanism(); {
-	case !slices.Contains([]string{"", "DEFAULT", scramSHA1, scramSHA256, x509, plain}, mechanism):
-		return fmt.Errorf("the authentication mechanism %s is not supported: use SCRAM-SHA-256, SCRAM-SHA-1, MONGODB-X509 or PLAIN", mechanism)
+	case !slices.Contains([]string{"", "DEFAULT", "SCRAM-SHA-1", "SCRAM-SHA-256", "PLAIN", x509, aws, oidc}, mechanism):
+		return fmt.Errorf("the authentication mechanism %s is not supported: use SCRAM-SHA-256, SCRAM-SHA-1, MONGODB-X509, MONGODB-AWS, MONGODB-OIDC or PLAIN", mechanism)
 	case o.readMode() == "":
 		return errors.New("readPreference must be primary, primaryPreferred, secondary, secondaryPreferred or nearest")
 	case o.Values.Get("w") == "0":
@@ -130,20 +142,6 @@ func (o *Options) readMode() string {
 	return ""
 }
 
-// tagSets returns the alternatives of readPreferenceTags, in order of preference.
-func (o *Options) tagSets() (sets []bson.Doc) {
-	for _, text := range o.Values["readpreferencetags"] {
-		var set bson.Builder
-		for pair := range strings.SplitSeq(text, ",") {
-			if name, value, ok := strings.Cut(pair, ":"); ok {
-				set.Add(name, bson.Of(value))
-			}
-		}
-		sets = append(sets, set.Doc())
-	}
-	return sets
-}
-
 // WriteConcern returns the write concern of the connection string. The default is a majority, so that
 // a failover does not roll back an acknowledged write.
 func (o *Options) WriteConcern() bson.Doc {
@@ -173,7 +171,7 @@ func (o *Options) TLS() (*tls.Config, error) {
 	if !enabled {
 		return nil, nil
 	}
-	config, err := secure.Source{Read: os.ReadFile, Get: func(name string) (string, bool) {
+	config, err := secure.Source{Read: o.readFile, Get: func(name string) (string, bool) {
 		if name == "ssl.endpoint.identification.algorithm" { // an empty value disables the check
 			return "", o.is("tlsallowinvalidhostnames") || o.is("sslinvalidhostnameallowed")
 		}
@@ -185,45 +183,10 @@ func (o *Options) TLS() (*tls.Config, error) {
 	return config, err
 }
 
-// resolver looks up the records of a mongodb+srv:// name. *net.Resolver implements it.
-type resolver interface {
-	LookupSRV(ctx context.Context, service, proto, name string) (string, []*net.SRV, error)
-	LookupTXT(ctx context.Context, name string) ([]string, error)
-}
-
-// seeds returns the addresses to contact first. For an SRV name, it also adds the options from DNS.
-func (o *Options) seeds(ctx context.Context, dns resolver) (addresses []string, err error) {
-	if !o.SRV {
-		for _, host := range o.Hosts {
-			addresses = append(addresses, withPort(host))
-		}
-		return addresses, nil
+// readFile reads a keystore or a truststore. The worker decides about the files of a connection string.
+func (o *Options) readFile(name string) ([]byte, error) {
+	if o.Host.ReadFile != nil && (name == o.Values.Get("tlscafile") || name == o.Values.Get("tlscertificatekeyfile")) {
+		return o.Host.ReadFile(name)
 	}
-	name := o.Hosts[0]
-	_, records, err := dns.LookupSRV(ctx, cmp.Or(o.Values.Get("srvservicename"), "mongodb"), "tcp", name)
-	if err != nil {
-		return nil, err
-	}
-	domain := "." + name
-	if strings.Count(name, ".") >= 2 {
-		domain = name[strings.Index(name, "."):]
-	}
-	for _, r := range records {
-		host := strings.ToLower(strings.TrimSuffix(r.Target, "."))
-		if !strings.HasSuffix(host, domain) { // a forged record must not receive the credentials
-			return nil, fmt.Errorf("the SRV record of %s names the host %s, which is in another domain", name, host)
-		}
-		addresses = append(addresses, net.JoinHostPort(host, strconv.Itoa(int(r.Port))))
-	}
-	texts, err := dns.LookupTXT(ctx, name)
-	if failure := (*net.DNSError)(nil); err != nil && (!errors.As(err, &failure) || !failure.IsNotFound) {
-		return nil, err
-	}
-	for pair := range strings.SplitSeq(strings.Join(texts, "&"), "&") {
-		option, value, _ := strings.Cut(pair, "=")
-		if option = strings.ToLower(option); !o.Values.Has(option) && (option == "authsource" || option == "replicaset" || option == "loadbalanced") {
-			o.Values.Set(option, value)
-		}
-	}
-	return addresses, nil
+	return os.ReadFile(name)
 }
