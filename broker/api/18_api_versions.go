@@ -1,12 +1,15 @@
 package api
 
 import (
+	"strings"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/server"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
 // The API keys that need special parsing or handling.
@@ -79,8 +82,18 @@ func (h *Handler) apiVersions(req *server.Request, r *kmsg.ApiVersionsRequest) k
 	}
 	req.Conn.SoftwareName, req.Conn.SoftwareVersion = clientText(r.ClientSoftwareName), clientText(r.ClientSoftwareVersion)
 	resp.ApiKeys = h.rules.apiKeys()
-	h.rules.addFeatures(r, resp, h.cfg.Manager.Image())
+	img := h.cfg.Manager.Image()
+	h.rules.addFeatures(r, resp, img)
+	if backupapi.HasDrill(&r.UnknownTags) && isDrill(img) {
+		backupapi.MarkDrill(&resp.UnknownTags)
+	}
 	return resp
+}
+
+// isDrill needs no permission, because every service must be able to recognize a drill.
+func isDrill(img *metaimage.Image) bool {
+	marked, _ := img.Config(metaimage.Resource{Type: metaimage.ResourceBroker}, backupapi.DrillProperty)
+	return strings.EqualFold(strings.TrimSpace(marked.Value), "true")
 }
 
 // bootstrapCheck validates the client's software name and version, and the cluster and node IDs

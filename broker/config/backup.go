@@ -27,7 +27,7 @@ func backupEntries() []Entry {
 		{Name: RetentionPausedProperty, Type: Boolean, Scope: ScopeBroker, Default: value("false"), Dynamic: Cluster, Importance: Low,
 			Doc: "Whether retention.ms and retention.bytes are suspended for all topics. A restore sets it as the cluster-wide default."},
 		{Name: backupapi.DrillProperty, Type: Boolean, Scope: ScopeBroker, Default: value("false"), Dynamic: Cluster, Importance: Low,
-			Doc: "Whether the cluster is a restored copy of a cluster that may still be running. A restore sets it as the cluster-wide default. Connect then pauses the restored connectors once, and mirrors do not start."},
+			Doc: "Whether the cluster is a restored copy of a cluster that may still be running. A restore sets it as the cluster-wide default. Connect then pauses the restored connectors once, and standalone connectors, mirrors and MirrorMaker flows do not start."},
 	}
 }
 

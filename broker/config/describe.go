@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/internal/protocol/ownership"
 	"github.com/moldau/moldau/internal/security/redact"
 )
 
@@ -90,7 +91,7 @@ func describeOthers(layers [3]brokerLayer, names []string) (out []Description) {
 func describe(l *Layers, entries []*Entry, names []string) []Description {
 	var out []Description
 	for _, e := range entries {
-		if e.Internal || l.unsetMirrorEntry(e) || names != nil && !slices.Contains(names, e.Name) {
+		if e.Internal || l.unsetMirrorEntry(e) || l.unsetReplicaTarget(e) || names != nil && !slices.Contains(names, e.Name) {
 			continue
 		}
 		f := l.effective(e)
@@ -157,4 +158,9 @@ func shown(e *Entry, text string) string {
 		return redact.URL(text)
 	}
 	return text
+}
+
+// unsetReplicaTarget reports whether e is ownership.ReplicasProperty, and the topic does not set it.
+func (l *Layers) unsetReplicaTarget(e *Entry) bool {
+	return e.Name == ownership.ReplicasProperty && len(l.synonyms(e)) == 0
 }

@@ -1,11 +1,15 @@
 package config
 
+import "github.com/moldau/moldau/internal/protocol/ownership"
+
 // moldauEntries returns the properties that Kafka does not have.
 func moldauEntries() []Entry {
 	return []Entry{
 		{Name: "moldau.durability", Type: String, Scope: ScopeTopic, Default: value("sync"), Valid: oneOf{"sync", "os"}, Importance: High,
 			Synonyms: []Synonym{{"moldau.durability", 1}},
 			Doc:      "When a write is acknowledged. With sync, the write is on stable storage. With os, it is in the operating system's page cache, as in Kafka. The value cannot be changed after the topic is created."},
+		{Name: ownership.ReplicasProperty, Type: Int, Scope: ScopeTopic, Default: value("0"), Valid: atLeast{0}, Dynamic: Cluster, Importance: Low,
+			Doc: "The number of replicas up to which the controller raises the topic as brokers join. It rejects reassignments below that number. With 0, it does neither. Services set it on their own topics, unless it is set."},
 		{Name: "moldau.durability", Type: String, Scope: ScopeBroker, Default: value("sync"), Valid: oneOf{"sync", "os"}, Importance: High,
 			Doc: "The default durability of new topics. With sync, writes are acknowledged when they are on stable storage. With os, they are acknowledged when they are in the page cache, as in Kafka."},
 		{Name: "moldau.compression.validate", Type: Boolean, Scope: ScopeTopic, Default: value("true"), Dynamic: Cluster, Importance: Low,

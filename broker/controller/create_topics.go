@@ -110,6 +110,9 @@ func (c *creation) create(requested *kmsg.CreateTopicsRequestTopic, res *kmsg.Cr
 	if rejected := c.x.checkTiering(requested.Topic, TopicPolicy{}, c.x.m.cfg.Configs.TopicPolicy(layers)); rejected != nil {
 		return rejected
 	}
+	if rejected := c.x.checkReplicaTarget(values); rejected != nil {
+		return rejected
+	}
 	if rejected := c.x.checkNewMirror(requested.Topic, values); rejected != nil {
 		return rejected
 	}

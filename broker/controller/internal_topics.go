@@ -14,23 +14,33 @@ import (
 const raiseChangesMax = 1000
 
 // raiseInternal starts reassignments that raise internal topics to the default replication factor,
-// once there are enough brokers.
+// and other topics to their targets, once there are enough brokers.
 func (m *Machine) raiseInternal() []metarecord.Record {
 	x := m.newBuilder()
 	for _, name := range m.cfg.RaisedTopics {
 		if topic := m.img.TopicByName(name); topic != nil {
-			x.raise(topic)
+			x.raise(topic, x.defaultTarget())
+		}
+	}
+	for _, name := range m.targetedTopics() {
+		if topic := m.img.TopicByName(name); topic != nil && !slices.Contains(m.cfg.RaisedTopics, name) {
+			x.raise(topic, x.reachableTarget(name))
 		}
 	}
 	return x.records
 }
 
-func (x *decisionBuilder) raise(topic *metaimage.Topic) {
+func (x *decisionBuilder) defaultTarget() int {
 	brokers, _ := usableBrokers(x.img)
 	want := min(int(x.m.defaultReplicationFactor()), len(brokers))
 	if x.m.cfg.DefaultReplicationFactor == 0 && want == 2 {
-		return // a third broker usually follows, and everything would be copied twice
+		return 0 // a third broker usually follows, and everything would be copied twice
 	}
+	return want
+}
+
+func (x *decisionBuilder) raise(topic *metaimage.Topic, want int) {
+	brokers, _ := usableBrokers(x.img)
 	short := func(p *metaimage.Partition) bool {
 		return len(p.Replicas) < want && !p.Reassigned() && p.Leader != metaimage.NoLeader
 	}

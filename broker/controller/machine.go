@@ -49,6 +49,9 @@ type Machine struct {
 	// one entry per topic, because deleting a topic changes the configs and resets the cache.
 	policies    map[kafka.UUID]policy
 	policyImage *metaimage.Image
+	// targeted caches the result of targetedTopics for the configs of targetImage.
+	targeted    []string
+	targetImage *metaimage.Image
 	// mutations tracks the controller mutation quota of clients and of the current request.
 	mutations mutations
 	tokens    tokens

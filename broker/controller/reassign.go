@@ -93,6 +93,9 @@ func (x *decisionBuilder) reassign(topic *metaimage.Topic, name string, requeste
 		if rejected := x.checkNewFactor(name, p.Factor(), len(target)); rejected != nil {
 			return rejected
 		}
+		if rejected := x.checkShrinking(name, p.Factor(), len(target)); rejected != nil {
+			return rejected
+		}
 	}
 	c := x.newChange(topic, p)
 	c.retarget(x.img, target)

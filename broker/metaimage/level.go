@@ -61,6 +61,8 @@ const (
 	// LevelBackupPolicy is supported by the brokers that declare their backup policy in the metadata.
 	// Older brokers ignore those entries, so the cluster need not have this level.
 	LevelBackupPolicy = fourth
+	// LevelReplicaTargets allows the topic property with which the controller raises a replication factor.
+	LevelReplicaTargets = fourth
 )
 
 // LevelNewest is the highest level that this binary supports.

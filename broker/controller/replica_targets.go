@@ -1,0 +1,59 @@
+package controller
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/internal/protocol/ownership"
+)
+
+// This file implements ownership.ReplicasProperty (ADR 0080).
+
+// targetedTopics returns the topics that have the property. It searches only after configs have changed.
+func (m *Machine) targetedTopics() []string {
+	if m.targetImage != nil && m.targetImage.SameConfigs(m.img) {
+		m.targetImage = m.img
+		return m.targeted
+	}
+	m.targeted, m.targetImage = nil, m.img
+	for key := range m.img.ConfigsOfType(metaimage.ResourceTopic) {
+		if key.Key == ownership.ReplicasProperty {
+			m.targeted = append(m.targeted, key.Name)
+		}
+	}
+	return m.targeted
+}
+
+// reachableTarget returns the number of replicas that a topic's property asks of the usable brokers, or 0.
+// The topic's policy takes precedence.
+func (x *decisionBuilder) reachableTarget(topic string) int {
+	v, _ := x.img.Config(metaimage.Resource{Type: metaimage.ResourceTopic, Name: topic}, ownership.ReplicasProperty)
+	target, err := strconv.Atoi(strings.TrimSpace(v.Value))
+	if err != nil {
+		return 0
+	}
+	brokers, _ := usableBrokers(x.img)
+	want := min(target, len(brokers))
+	for want > 0 && x.checkNewFactor(topic, 0, want) != nil {
+		want--
+	}
+	return want
+}
+
+// checkReplicaTarget rejects the property while an older release may have to read it.
+func (x *decisionBuilder) checkReplicaTarget(s Settings) *apiError {
+	if _, set := s.Get(ownership.ReplicasProperty); set && x.img.Level() < metaimage.LevelReplicaTargets {
+		return apiErrorf(kafka.ErrInvalidConfig, "%s requires cluster level %d. Run moldau cluster finalize.", ownership.ReplicasProperty, metaimage.LevelReplicaTargets)
+	}
+	return nil
+}
+
+// checkShrinking rejects a removal of replicas that the controller would undo.
+func (x *decisionBuilder) checkShrinking(topic string, before, after int) *apiError {
+	if after >= before || after >= x.reachableTarget(topic) {
+		return nil
+	}
+	return apiErrorf(kafka.ErrInvalidReplicationFactor, "The controller would add the replicas again. Set %s=%d on topic %s first.", ownership.ReplicasProperty, after, topic)
+}

@@ -1,0 +1,14 @@
+// Package ownership names the properties with which one tool tells the others that it owns a setting. See
+// docs/adr/0087-one-owner-per-setting.md.
+package ownership
+
+const (
+	// ReplicasProperty is the topic property that gives the controller the topic's replication factor. The
+	// controller adds replicas up to its value, and rejects their removal.
+	ReplicasProperty = "moldau.replication.factor.target"
+	// ThrottlePrefix starts a custom broker config that is set while replica moves own the broker's rates.
+	ThrottlePrefix = "moldau.throttle.saved."
+	// OperatorPrefix starts a custom cluster-wide config. The name of a property that the Kubernetes
+	// operator owns follows. Names carry the information, because brokers hide the values of custom configs.
+	OperatorPrefix = "moldau.operator.owns."
+)
