@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/internal/httpclient"
+	"github.com/moldau/moldau/internal/kafkaclient/drill"
 	"github.com/moldau/moldau/service"
 )
 
@@ -58,6 +59,10 @@ func (s *Standalone) run(ctx context.Context, h *service.Host) error {
 		return err
 	}
 	if _, err := distributed.Reach(ctx, h, client); err != nil {
+		return err
+	}
+	err = drill.Await(ctx, client, h.Clock, func() { h.Logger.Warn("this cluster is a drill, so the connectors are paused; " + drill.Remedy) })
+	if err != nil {
 		return err
 	}
 	ctx, fail := context.WithCancelCause(ctx)

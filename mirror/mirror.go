@@ -42,7 +42,7 @@ func run(ctx context.Context, h *service.Host) error {
 
 // requiredACLs returns the ACLs for the target. ACLs cannot express the mirror's regular expressions.
 func requiredACLs(set *service.Settings) []acl.Rule {
-	rules := []acl.Rule{service.Right(acl.Read, acl.Group, "*"), service.Right(acl.DescribeConfigs, acl.Cluster, acl.ClusterName)}
+	rules := []acl.Rule{service.Right(acl.Read, acl.Group, "*")}
 	for _, op := range []acl.Operation{acl.Create, acl.Read, acl.Write, acl.Alter, acl.AlterConfigs} {
 		rules = append(rules, service.Right(op, acl.Topic, "*"))
 	}

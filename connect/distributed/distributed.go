@@ -50,8 +50,7 @@ func requiredACLs(set *service.Settings) []acl.Rule {
 	transactions := service.Right(acl.All, acl.TransactionalID, set.Text("group.id"))
 	transactions.Pattern = acl.Prefixed
 	leader := service.Right(acl.All, acl.TransactionalID, herder.LeaderID(set.Text("group.id")))
-	drills := service.Right(acl.DescribeConfigs, acl.Cluster, acl.ClusterName)
-	all := []acl.Rule{service.Right(acl.All, acl.Group, set.Text("group.id")), sinks, transactions, leader, drills}
+	all := []acl.Rule{service.Right(acl.All, acl.Group, set.Text("group.id")), sinks, transactions, leader}
 	for _, kind := range []string{"config", "offset", "status"} {
 		all = append(all, service.Right(acl.All, acl.Topic, set.Text(kind+".storage.topic")))
 	}
@@ -160,10 +159,12 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors) err
 	state := herder.NewStore(func(r herder.Restart) { herd.Restart(r) })
 	levels := newLevels(h, state, connectors)
 	logger := levels.Logger()
+	ran := hasRun(ctx, client, set.Text("status.storage.topic")) // with an empty offsets topic, source connectors would start from the beginning
 	open := func(kind string, partitions int64, take func(key, value []byte, at int64)) (*journal.Journal, error) {
 		return journal.Open(ctx, journal.Config{
 			Topic: set.Text(kind + ".storage.topic"), Partitions: int32(partitions), Replicas: int16(set.Number(kind + ".storage.replication.factor")),
-			Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: logger, Health: h, Reloading: h.Reloading, Replaced: fail, Take: take,
+			Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: logger, Health: h, Replaced: fail, Take: take,
+			Reloading: h.Reloading || ran,
 		})
 	}
 	guard := &drillGuard{clusterID: clusterID, state: state}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -18,17 +19,18 @@ import (
 type Group struct {
 	Name    string
 	Active  bool // it has members
+	Share   bool // its offsets are the start offsets of a share group
 	Offsets kadm.Offsets
 }
 
 // groupsMax is the maximum number of groups in one OffsetFetch request.
 const groupsMax = 500
 
-// Groups returns the consumer and streams groups that match, sorted by name. shares lists the share
-// groups, whose state is not a set of offsets. With an error, it returns the groups that it could read.
-func (c *Cluster) Groups(ctx context.Context, match regex.Matcher) (groups []Group, shares []string, err error) {
+// Groups returns the consumer, streams and share groups that match, sorted by name. With an error, it
+// returns the groups that it could read.
+func (c *Cluster) Groups(ctx context.Context, match regex.Matcher) (groups []Group, err error) {
 	listed, err := c.Admin().ListGroups(ctx)
-	var names []string
+	var names, shares []string
 	for _, g := range listed.Sorted() {
 		selected, matchErr := match(g.Group)
 		switch {
@@ -51,16 +53,79 @@ func (c *Cluster) Groups(ctx context.Context, match regex.Matcher) (groups []Gro
 			}
 			offsets := r.Fetched.Offsets()
 			offsets.KeepFunc(func(o kadm.Offset) bool { return o.At >= 0 })
-			state := strings.ToLower(listed[name].State)
-			groups = append(groups, Group{Name: name, Active: state != "" && state != "empty" && state != "dead", Offsets: offsets})
+			groups = append(groups, Group{Name: name, Active: isActive(listed[name]), Offsets: offsets})
 		}
 	}
-	return groups, shares, err
+	for chunk := range slices.Chunk(shares, groupsMax) {
+		described, failed := c.Admin().DescribeShareGroupOffsets(ctx, chunk...)
+		for _, name := range chunk {
+			d, ok := described[name]
+			if !ok {
+				d.Err = cmp.Or(failed, errNoResponse)
+			}
+			if failed := cmp.Or(d.Err, d.Offsets.Error()); failed != nil && !errors.Is(failed, kerr.GroupIDNotFound) {
+				err = cmp.Or(err, fmt.Errorf("group %s: %w", name, failed))
+				continue
+			}
+			g := Group{Name: name, Active: isActive(listed[name]), Share: true}
+			d.Offsets.Each(func(o kadm.ShareOffset) {
+				if o.StartOffset >= 0 {
+					g.Offsets.AddOffset(o.Topic, o.Partition, o.StartOffset, -1)
+				}
+			})
+			groups = append(groups, g)
+		}
+	}
+	slices.SortFunc(groups, func(a, b Group) int { return cmp.Compare(a.Name, b.Name) })
+	return groups, err
+}
+
+func isActive(g kadm.ListedGroup) bool {
+	return !slices.Contains([]string{"", "empty", "dead"}, strings.ToLower(g.State))
+}
+
+// FindGroup returns the group with a name in a sorted list, or a group without a name.
+func FindGroup(groups []Group, name string) Group {
+	i, found := slices.BinarySearchFunc(groups, name, func(g Group, name string) int { return cmp.Compare(g.Name, name) })
+	if !found {
+		return Group{}
+	}
+	return groups[i]
+}
+
+// GroupNames returns the sorted and distinct names of the selected groups.
+func GroupNames(groups []Group, selected func(Group) bool) (names []string) {
+	for _, g := range groups {
+		if selected(g) {
+			names = append(names, g.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// DeleteGroup deletes a group without members. A missing group is no error.
+func (c *Cluster) DeleteGroup(ctx context.Context, group string) error {
+	_, err := c.Admin().DeleteGroup(ctx, group)
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return nil
+	}
+	return err
+}
+
+// DeleteOffsets deletes offsets of a group without members.
+func (c *Cluster) DeleteOffsets(ctx context.Context, g Group, partitions kadm.TopicsSet) error {
+	if g.Share { // these requests name only topics
+		deleted, err := c.Admin().DeleteShareGroupOffsets(ctx, g.Name, slices.Sorted(maps.Keys(partitions))...)
+		return cmp.Or(err, deleted.Error())
+	}
+	deleted, err := c.Admin().DeleteOffsets(ctx, g.Name, partitions)
+	return cmp.Or(err, deleted.Error())
 }
 
 // Commit commits offsets for a group without members. It drops their leader epochs, which belong to
-// another cluster or to truncated records.
-func (c *Cluster) Commit(ctx context.Context, group string, offsets []kadm.Offset) error {
+// another cluster or to truncated records. A share group forgets its acknowledgements beyond the offsets.
+func (c *Cluster) Commit(ctx context.Context, g Group, offsets []kadm.Offset) (err error) {
 	if len(offsets) == 0 {
 		return nil
 	}
@@ -69,17 +134,20 @@ func (c *Cluster) Commit(ctx context.Context, group string, offsets []kadm.Offse
 		o.LeaderEpoch = -1
 		all.Add(o)
 	}
-	if err := c.Admin().CommitAllOffsets(ctx, group, all); err != nil {
-		return fmt.Errorf("cannot commit the offsets of group %s: %w", group, err)
+	if g.Share {
+		altered, failed := c.Admin().AlterShareGroupOffsets(ctx, g.Name, all)
+		err = cmp.Or(failed, altered.Error())
+	} else {
+		err = c.Admin().CommitAllOffsets(ctx, g.Name, all)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot commit the offsets of group %s: %w", g.Name, err)
 	}
 	return nil
 }
 
 // OffsetCopier copies the offsets of groups. It remembers what it has committed.
 type OffsetCopier struct {
-	// All commits even the offsets that the target already has, so that they do not expire soon.
-	All bool
-
 	copied map[offsetKey]int64
 }
 
@@ -91,28 +159,18 @@ type offsetKey struct {
 // Copy commits the offsets of the source's groups in the target, and returns the errors. It covers the
 // partitions in ends, and limits the offsets to those ends. It skips groups with members in the target.
 func (o *OffsetCopier) Copy(ctx context.Context, target *Cluster, source []Group, ends Offsets) (errs []error) {
-	find := func(groups []Group, name string) (Group, bool) {
-		i, found := slices.BinarySearchFunc(groups, name, func(g Group, name string) int { return cmp.Compare(g.Name, name) })
-		if !found {
-			return Group{}, false
-		}
-		return groups[i], true
-	}
-	existing, _, err := target.Groups(ctx, func(name string) (bool, error) {
-		_, found := find(source, name)
-		return found, nil
-	})
+	existing, err := target.Groups(ctx, func(name string) (bool, error) { return FindGroup(source, name).Name != "", nil })
 	if err != nil {
 		return []error{fmt.Errorf("cannot read the target's group offsets: %w", err)}
 	}
 	copied := map[offsetKey]int64{}
 	for _, from := range source {
-		to, _ := find(existing, from.Name)
+		to := FindGroup(existing, from.Name)
 		if to.Active {
 			continue
 		}
 		changes := o.changes(from, to, ends, copied)
-		if err := target.Commit(ctx, from.Name, changes); err != nil {
+		if err := target.Commit(ctx, from, changes); err != nil {
 			errs = append(errs, err)
 			continue
 		}
@@ -141,7 +199,7 @@ func (o *OffsetCopier) changes(from, to Group, ends Offsets, copied map[offsetKe
 			copied[key] = have.At
 		}
 		switch {
-		case exists && have.At == want.At && have.Metadata == want.Metadata && !o.All:
+		case exists && have.At == want.At && have.Metadata == want.Metadata:
 		case !exists || want.At >= have.At || own || from.Active:
 			changes = append(changes, want)
 		}

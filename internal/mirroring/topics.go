@@ -14,26 +14,13 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/admin/topicadmin"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
-// essentialConfigs returns the properties that decide which records a topic keeps and accepts. They are
-// copied even if they come from the source's defaults, because the target's defaults may differ.
-func essentialConfigs() []string {
-	return []string{"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms", "message.timestamp.type", "max.message.bytes"}
-}
-
-// copiedConfigs returns all properties that are copied. The others, such as those of tiered storage
-// and replication throttles, describe one cluster.
-func copiedConfigs() []string {
-	return append(essentialConfigs(), "compression.type", "compression.gzip.level", "compression.lz4.level", "compression.zstd.level", "flush.messages", "flush.ms",
-		"index.interval.bytes", "max.compaction.lag.ms", "message.timestamp.after.max.ms", "message.timestamp.before.max.ms", "min.cleanable.dirty.ratio",
-		"min.insync.replicas", "segment.bytes", "segment.index.bytes", "segment.jitter.ms", "segment.ms", "unclean.leader.election.enable")
-}
-
 // Configs returns the names of the copied properties and of the properties of mirror topics.
 func Configs() []string {
-	return append(copiedConfigs(), mirrorapi.StateConfig, mirrorapi.SourceConfig, mirrorapi.EndsConfig)
+	return append(mirrorinfo.CopiedConfigs(), mirrorapi.StateConfig, mirrorapi.SourceConfig, mirrorapi.EndsConfig)
 }
 
 // Change sets properties of a topic. An empty value deletes a property.
@@ -127,10 +114,10 @@ func (c *Cluster) CopyConfigs(ctx context.Context, source *Catalog, topics []*To
 
 func configChanges(from, to *Topic) map[string]string {
 	set := map[string]string{}
-	for i, name := range copiedConfigs() {
+	for i, name := range mirrorinfo.CopiedConfigs() {
 		want, known := from.Configs[name]
 		switch have := to.Configs[name]; {
-		case known && want.Value != "" && (want.Explicit || i < len(essentialConfigs())):
+		case known && want.Value != "" && (want.Explicit || i < len(mirrorinfo.EssentialConfigs())):
 			if have != (Config{want.Value, true}) {
 				set[name] = want.Value
 			}

@@ -58,7 +58,7 @@ func (s *site) read(ctx context.Context) (*contents, error) {
 			c.logs[ref.String()] = l
 		}
 	}
-	groups, _, err := s.Groups(ctx, regex.Equal(group))
+	groups, err := s.Groups(ctx, regex.Equal(group))
 	for _, g := range groups {
 		for _, o := range g.Offsets.Sorted() {
 			c.offsets[partitionName(o.Topic, o.Partition)] = o.At

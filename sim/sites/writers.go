@@ -121,7 +121,7 @@ func (o *Operator) maintain(from, to *site, draw *rand.Rand) {
 		}
 		return offsets
 	}
-	_ = from.Commit(ctx, group, ends(from, mirroring.LastStable()).Sorted())
+	_ = from.Commit(ctx, mirroring.Group{Name: group}, ends(from, mirroring.LastStable()).Sorted())
 	if draw.IntN(6) > 0 {
 		return
 	}

@@ -21,8 +21,10 @@ import (
 type Operator struct {
 	mirroring.Link
 	Entropy clock.Entropy
-	// Topics and Groups select the topics to act on and the groups whose offsets Promote copies.
+	// Topics and Groups select the topics to act on and the groups that Promote and Reverse carry over.
 	Topics, Groups regex.Matcher
+	// ACLs makes Promote and Reverse carry over the ACLs.
+	ACLs bool
 	// DryRun makes an operation return its result without changing anything.
 	DryRun bool
 }

@@ -16,9 +16,11 @@ import (
 type Promotion struct {
 	Topics []PromotedTopic `json:"topics"`
 	// Aborted lists the transactions of which only a part had arrived.
-	Aborted  []Transaction `json:"abortedTransactions"`
-	Clamped  []Clamp       `json:"clampedOffsets"`
-	Warnings []string      `json:"warnings"`
+	Aborted []Transaction `json:"abortedTransactions"`
+	Clamped []Clamp       `json:"clampedOffsets"`
+	// Changes describes what was done to groups and ACLs, other than advancing offsets.
+	Changes  []string `json:"changes"`
+	Warnings []string `json:"warnings"`
 }
 
 // PromotedTopic is a topic that has become writable.
@@ -40,7 +42,7 @@ type Clamp struct {
 }
 
 func newPromotion() Promotion {
-	return Promotion{Topics: []PromotedTopic{}, Aborted: []Transaction{}, Clamped: []Clamp{}, Warnings: []string{}}
+	return Promotion{Topics: []PromotedTopic{}, Aborted: []Transaction{}, Clamped: []Clamp{}, Changes: []string{}, Warnings: []string{}}
 }
 
 // Failover makes mirror topics writable without contacting their source.
@@ -125,7 +127,7 @@ func (o *Operator) open(ctx context.Context, topics []*mirroring.Topic, ends mir
 // clamp moves the target's group offsets into the given ranges. It commits the other offsets of those
 // partitions again, which restarts their retention.
 func (o *Operator) clamp(ctx context.Context, starts, ends mirroring.Offsets) (clamped []Clamp, warnings []string, err error) {
-	groups, _, err := o.Target.Groups(ctx, regex.All)
+	groups, err := o.Target.Groups(ctx, regex.All)
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the group offsets: %w", err)
 	}
@@ -151,7 +153,7 @@ func (o *Operator) clamp(ctx context.Context, starts, ends mirroring.Offsets) (c
 			continue
 		}
 		if !o.DryRun {
-			if err := o.Target.Commit(ctx, g.Name, offsets); err != nil {
+			if err := o.Target.Commit(ctx, g, offsets); err != nil {
 				return clamped, warnings, err
 			}
 		}

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
@@ -21,8 +19,8 @@ const quietPeriod = time.Second
 // ErrLag reports that the target did not catch up with the source in time.
 var ErrLag = errors.New("the mirror has not caught up")
 
-// Promote waits until mirror topics have everything that their sources have, copies the configurations
-// and group offsets once more, and makes the topics writable. While it waits, it passes the reason to
+// Promote waits until mirror topics have everything that their sources have, copies the configurations,
+// groups and ACLs once more, and makes the topics writable. While it waits, it passes the reason to
 // progress. If the source grows during the promotion, it returns both the result and an error.
 func (o *Operator) Promote(ctx context.Context, wait time.Duration, progress func(string)) (Promotion, error) {
 	result := newPromotion()
@@ -188,27 +186,17 @@ func (o *Operator) compareTails(ctx context.Context, source *mirroring.Catalog, 
 	return nil
 }
 
-// copySettings copies the configurations and the group offsets for the last time.
+// copySettings copies the configurations, the groups and the ACLs for the last time.
 func (o *Operator) copySettings(ctx context.Context, source *mirroring.Catalog, topics []*mirroring.Topic, ends mirroring.Offsets, result *Promotion) error {
-	groups, shares, err := o.Source.Groups(kadm.RequireStable(ctx), o.Groups)
-	if err != nil {
-		return fmt.Errorf("read the source's group offsets: %w", err)
-	}
-	for _, g := range groups {
-		if g.Active && slices.ContainsFunc(topics, func(t *mirroring.Topic) bool { return len(g.Offsets[t.Name]) > 0 }) {
-			result.Warnings = append(result.Warnings, fmt.Sprintf("group %s still has members in the source, and its later commits are not copied", g.Name))
+	if !o.DryRun {
+		for _, err := range o.Target.CopyConfigs(ctx, source, topics) {
+			result.Warnings = append(result.Warnings, err.Error())
 		}
 	}
-	for _, name := range shares {
-		result.Warnings = append(result.Warnings, fmt.Sprintf("the state of share group %s is not copied", name))
-	}
-	if o.DryRun {
-		return nil
-	}
-	for _, err := range o.Target.CopyConfigs(ctx, source, topics) {
-		result.Warnings = append(result.Warnings, err.Error())
-	}
-	return errors.Join((&mirroring.OffsetCopier{All: true}).Copy(ctx, o.Target, groups, ends)...)
+	c := carrier{Operator: o, source: source, topics: topics, ends: ends, mirror: topics[0].Generation().Mirror}
+	err := c.carry(ctx)
+	result.Changes, result.Warnings = append(result.Changes, c.changes...), append(result.Warnings, c.warnings...)
+	return err
 }
 
 // ErrIncomplete reports that topics were promoted although the source may have further records.

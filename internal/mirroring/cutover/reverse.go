@@ -19,9 +19,11 @@ import (
 
 // Reversal is the result of Reverse.
 type Reversal struct {
-	Topics   []ReversedTopic `json:"topics"`
-	Clamped  []Clamp         `json:"clampedOffsets"`
-	Warnings []string        `json:"warnings"`
+	Topics  []ReversedTopic `json:"topics"`
+	Clamped []Clamp         `json:"clampedOffsets"`
+	// Changes describes what was done to groups and ACLs, other than advancing offsets.
+	Changes  []string `json:"changes"`
+	Warnings []string `json:"warnings"`
 	// File is for the caller, which names the file of its Archive.
 	File string `json:"file,omitempty"`
 }
@@ -50,7 +52,7 @@ type Archive interface {
 // recreates the topics that the target has deleted. mirror is the name of the mirror that will copy the
 // topics.
 func (o *Operator) Reverse(ctx context.Context, mirror string, archive Archive) (result Reversal, err error) {
-	result = Reversal{Topics: []ReversedTopic{}, Clamped: []Clamp{}, Warnings: []string{}}
+	result = Reversal{Topics: []ReversedTopic{}, Clamped: []Clamp{}, Changes: []string{}, Warnings: []string{}}
 	source, target, err := o.describeBoth(ctx, o.Topics)
 	if err != nil {
 		return result, err
@@ -87,7 +89,12 @@ func (o *Operator) Reverse(ctx context.Context, mirror string, archive Archive) 
 	if result.Clamped, result.Warnings, err = o.clamp(ctx, nil, ends); err != nil {
 		return result, err
 	}
-	result.Warnings = append(result.Warnings, warnings...)
+	c := carrier{Operator: o, source: source, topics: topics, ends: ends, mirror: mirror, reversing: true}
+	err = c.carry(ctx) // before the topics follow, because another attempt would skip them
+	result.Changes, result.Warnings = append(result.Changes, c.changes...), append(result.Warnings, append(warnings, c.warnings...)...)
+	if err != nil {
+		return result, err
+	}
 	for _, p := range plans {
 		if !o.DryRun {
 			if err := o.follow(ctx, p, o.reversedSource(mirror, source, p.from)); err != nil {
@@ -104,7 +111,25 @@ func (o *Operator) Reverse(ctx context.Context, mirror string, archive Archive) 
 		}
 		result.Topics = append(result.Topics, ReversedTopic{Topic: from.Name, Recreated: "it was deleted"})
 	}
+	if !o.DryRun {
+		for _, err := range o.copyReversedConfigs(ctx, source, result.Topics) {
+			result.Warnings = append(result.Warnings, err.Error())
+		}
+	}
 	return result, nil
+}
+
+// copyReversedConfigs must be the last step, because the plan of another attempt depends on the old
+// cleanup.policy. The mirror completes it after a failure.
+func (o *Operator) copyReversedConfigs(ctx context.Context, source *mirroring.Catalog, reversed []ReversedTopic) []error {
+	var topics []*mirroring.Topic
+	for _, t := range reversed {
+		topics = append(topics, &mirroring.Topic{Name: t.Topic, Configs: map[string]mirroring.Config{}})
+	}
+	if err := o.Target.DescribeConfigs(ctx, topics, mirroring.Configs()); err != nil {
+		return []error{fmt.Errorf("cannot copy the topic configurations: %w", err)}
+	}
+	return o.Target.CopyConfigs(ctx, source, topics)
 }
 
 // reversedSource returns the value of mirrorapi.SourceConfig for a topic that follows the promoted topic from.

@@ -53,10 +53,11 @@ type Status struct {
 	Topics   []TopicStatus `json:"topics"`
 }
 
-// Groups holds a mirror's properties groups and groups.exclude.
+// Groups holds a mirror's properties groups, groups.exclude and sync.acls.
 type Groups struct {
 	Include string `json:"groups"`
 	Exclude string `json:"groupsExclude,omitempty"`
+	ACLs    bool   `json:"syncAcls,omitempty"`
 }
 
 // Lag is the state and the lag of a partition, or the summary of several partitions. Records and Ms

@@ -21,7 +21,6 @@ import (
 	"github.com/moldau/moldau/internal/kafkaclient/replication"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
-	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/mirror/internal/copier"
 	"github.com/moldau/moldau/mirror/internal/follow"
 	"github.com/moldau/moldau/mirror/internal/setting"
@@ -134,11 +133,11 @@ func (e *Engine) Run(ctx context.Context) error {
 // prepare waits for the target. The source may be unavailable for any time.
 func (e *Engine) prepare(ctx context.Context) error {
 	for {
-		err := e.store.prepare(ctx)
+		err := e.admin.Target.PrepareStore(ctx)
 		if err == nil {
 			err = e.awaitEndOfDrill(ctx)
 		}
-		if err == nil || errors.Is(err, errNotMoldau) || ctx.Err() != nil {
+		if err == nil || errors.Is(err, mirroring.ErrNotMoldau) || ctx.Err() != nil {
 			return err
 		}
 		e.host.Unready("waiting for the target cluster: " + err.Error())
@@ -149,20 +148,11 @@ func (e *Engine) prepare(ctx context.Context) error {
 
 // awaitEndOfDrill waits while the target is a drill.
 func (e *Engine) awaitEndOfDrill(ctx context.Context) error {
-	const reason = "the target is a drill, so the mirror is paused; to resume it, run: moldau config alter broker --delete " + backupapi.DrillProperty
-	for logged := false; ; logged = true {
-		active, err := drill.Active(ctx, e.admin.Target.Client)
-		if err != nil || !active {
-			return err
-		}
+	const reason = "the target is a drill, so the mirror is paused; " + drill.Remedy
+	return drill.Await(ctx, e.admin.Target.Client, e.host.Clock, func() {
 		e.host.Unready(reason)
-		if !logged {
-			e.host.Logger.Warn(reason)
-		}
-		if !e.host.Clock.Sleep(e.settings.Interval, ctx.Done()) {
-			return ctx.Err()
-		}
-	}
+		e.host.Logger.Warn(reason)
+	})
 }
 
 func (e *Engine) newMember() (*membership.Member, error) {
@@ -237,7 +227,7 @@ func (e *Engine) follow(ctx context.Context) {
 			f = nil
 		} else {
 			if f == nil {
-				f = &follow.Follower{Link: e.admin, Settings: e.settings, Entropy: e.host.Entropy, Logger: e.host.Logger, Store: e.store.put, Changed: func() { wake(e.outdated) }}
+				f = &follow.Follower{Link: e.admin, Settings: e.settings, Entropy: e.host.Entropy, Logger: e.host.Logger, Changed: func() { wake(e.outdated) }}
 			}
 			for _, err := range f.Step(ctx) {
 				problems = append(problems, err.Error())

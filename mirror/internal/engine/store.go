@@ -3,12 +3,10 @@ package engine
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/mirroring"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/mirror/internal/setting"
@@ -29,37 +27,12 @@ func newStore(h *service.Host, target *mirroring.Cluster, settings setting.Value
 	return &store{target, producer}, err
 }
 
-var errNotMoldau = errors.New("the target does not support mirror topics: it must be a Moldau cluster; moldau mirror maker copies to other clusters")
-
-// prepare checks the target, and creates the topic if it does not exist. Its segments are small, because
-// every status command reads the whole topic.
-func (s *store) prepare(ctx context.Context) error {
-	topics, err := s.target.Admin().ListTopics(ctx, mirrorinfo.Topic)
-	if err != nil || topics[mirrorinfo.Topic].Err == nil {
-		return err
-	}
-	configs := map[string]string{
-		"cleanup.policy": "compact", "segment.bytes": "8388608", "max.message.bytes": "8388608",
-		"segment.ms": "300000", "delete.retention.ms": "600000",
-		"moldau.durability": "sync", // other brokers reject this property
-	}
-	spec := topicadmin.Spec{Name: mirrorinfo.Topic, Partitions: 1, Replicas: -1, Configs: configs}
-	err = errors.Join(s.target.Create(ctx, []topicadmin.Spec{spec})...)
-	if errors.Is(err, kerr.TopicAlreadyExists) {
-		return nil
-	}
-	if errors.Is(err, kerr.InvalidConfig) {
-		return fmt.Errorf("%w: %w", errNotMoldau, err)
-	}
-	return err
-}
-
 // put writes the value of a key. A nil value deletes the key. If the topic was deleted or recreated, put
 // fails and prepares the topic for the next call. The reports are written again anyway.
 func (s *store) put(ctx context.Context, key string, value []byte) error {
 	err := s.produce(ctx, key, value)
 	if errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) {
-		err = errors.Join(err, s.prepare(ctx))
+		err = errors.Join(err, s.target.PrepareStore(ctx))
 		s.producer.PurgeTopicsFromClient(mirrorinfo.Topic) // the client never adopts a new topic ID
 	}
 	return err

@@ -8,7 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/admin/topicadmin"
@@ -27,15 +30,14 @@ type Follower struct {
 	Logger   *slog.Logger
 	// Changed reports that the mirror has further partitions to copy. It must not block.
 	Changed func()
-	// Store durably writes a value to mirrorinfo.Topic.
-	Store func(ctx context.Context, key string, value []byte) error
 
 	// Uncopied describes the selected topics that had no mirror topic when Step last reached both clusters.
 	// Step replaces the slice and never changes it afterwards.
 	Uncopied []mirrorinfo.TopicReport
 
 	offsets mirroring.OffsetCopier
-	acls    aclCopier
+	seen    *mirrorinfo.Seen // nil before it was read
+	acls    mirroring.ACLCopier
 }
 
 // Owns reports whether a topic of the target belongs to the mirror with a name and a source. source may
@@ -66,13 +68,34 @@ func (f *Follower) Step(ctx context.Context) (problems []error) {
 	}
 	problems = append(problems, f.findUncopied(ctx, source, target)...)
 	topics := f.intact(source, target)
+	if len(topics) == 0 {
+		f.seen = nil // a reversal adds to it
+		return problems
+	}
 	problems = append(problems, f.Target.CopyConfigs(ctx, source, topics)...)
+	if err := f.loadSeen(ctx, source); err != nil {
+		return append(problems, err)
+	}
 	if f.Settings.ACLs { // before the first records, which an ACL may protect
-		problems = append(problems, f.copyACLs(ctx, source, target))
+		problems = append(problems, f.copyACLs(ctx, source, target)...)
 	}
 	problems = append(problems, f.start(ctx, source, topics))
 	problems = append(problems, f.copyOffsets(ctx, topics)...)
 	return slices.DeleteFunc(problems, func(err error) bool { return err == nil })
+}
+
+// loadSeen reads what the target remembers of the source, unless it is known.
+func (f *Follower) loadSeen(ctx context.Context, source *mirroring.Catalog) error {
+	if f.seen != nil && f.seen.Source == source.ClusterID {
+		return nil
+	}
+	values, err := mirrorinfo.Values(ctx, f.Target.Client)
+	if err != nil {
+		return err
+	}
+	f.seen = mirrorinfo.SeenIn(values, source.ClusterID)
+	f.acls = mirroring.ACLCopier{Link: f.Link, Mirror: f.Settings.Name, Seen: f.seen}
+	return nil
 }
 
 func (f *Follower) describeTarget(ctx context.Context) (*mirroring.Catalog, error) {
@@ -153,7 +176,7 @@ func (f *Follower) copyOffsets(ctx context.Context, topics []*mirroring.Topic) (
 	if len(topics) == 0 {
 		return nil
 	}
-	groups, _, err := f.Source.Groups(ctx, f.Settings.Groups)
+	groups, err := f.Source.Groups(ctx, f.Settings.Groups)
 	if err != nil {
 		problems = append(problems, fmt.Errorf("cannot read the source's group offsets: %w", err))
 	}
@@ -174,5 +197,23 @@ func (f *Follower) copyOffsets(ctx context.Context, topics []*mirroring.Topic) (
 		}
 		ends[call.Topic] = append(ends[call.Topic], call.End)
 	}
+	copied := mirroring.GroupNames(groups, func(g mirroring.Group) bool {
+		return slices.ContainsFunc(g.Offsets.Sorted(), func(o kadm.Offset) bool { return ends[o.Topic] != nil })
+	})
+	expired, err := f.expiredGroups(ctx, groups)
+	problems = append(problems, err, f.Target.RememberGroups(ctx, f.seen, copied, expired))
 	return append(problems, f.offsets.Copy(ctx, f.Target, groups, ends)...)
+}
+
+// expiredGroups returns the remembered groups that neither cluster has any more.
+func (f *Follower) expiredGroups(ctx context.Context, source []mirroring.Group) ([]string, error) {
+	gone := slices.DeleteFunc(slices.Sorted(maps.Keys(f.seen.Groups)), func(name string) bool { return mirroring.FindGroup(source, name).Name != "" })
+	if len(gone) == 0 {
+		return nil, nil
+	}
+	listed, err := f.Target.Admin().ListGroups(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("cannot list the target's groups: %w", err)
+	}
+	return slices.DeleteFunc(gone, func(name string) bool { return listed[name].Group != "" }), nil
 }

@@ -52,6 +52,9 @@ func newFlow(h *service.Host, all *config.Config, c *config.Flow, source, target
 
 // run takes part in the flow's election, and works while this instance is elected.
 func (f *flow) run(ctx context.Context) {
+	for _, c := range []cluster{f.target, f.source} {
+		awaitEndOfDrill(ctx, f.host, c, func(err error) { f.board.report(copyJob, err) })
+	}
 	client := f.target.Client()
 	defer client.Close()
 	changed := make(chan struct{}, 1)
@@ -95,15 +98,19 @@ func (f *flow) work(ctx context.Context, active func() bool) {
 	grace, cancel := outlive(ctx, f.host, stopTimeout)
 	defer cancel()
 	var jobs sync.WaitGroup
-	jobs.Go(func() { f.every(ctx, "checkpoints", f.Checkpoints, newCheckpointer(f).emit) })
-	jobs.Go(func() { f.every(ctx, "group offsets", f.SyncGroups, newCheckpointer(f).syncGroups) })
+	jobs.Go(func() { f.every(ctx, "checkpoints", f.Checkpoints, f.unlessDrill(newCheckpointer(f).emit)) })
+	jobs.Go(func() { f.every(ctx, "group offsets", f.SyncGroups, f.unlessDrill(newCheckpointer(f).syncGroups)) })
 	jobs.Go(func() { f.every(ctx, "configurations", f.SyncConfigs, f.syncConfigs) })
 	jobs.Go(func() { f.every(ctx, "ACLs", f.SyncACLs, f.syncACLs) })
 	jobs.Go(func() { f.every(ctx, "status", f.Status, f.publish) })
 	for backoff := sessionBackoffMin; ctx.Err() == nil; backoff = retry.Between(sessionBackoffMin, sessionBackoffMax).Next(backoff) {
 		if active() {
 			s := newSession(f)
-			if err := s.run(ctx, grace); ctx.Err() == nil {
+			err := checkDrill(ctx, f.target, f.source)
+			if err == nil {
+				err = s.run(ctx, grace)
+			}
+			if ctx.Err() == nil {
 				f.board.report(copyJob, err)
 			}
 			if s.commits > 0 {

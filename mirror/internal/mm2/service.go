@@ -52,6 +52,7 @@ func Load(given []properties.Property, targets []string) (*service.Definition, *
 type cluster struct {
 	*link.Link
 	control *link.Client
+	drill   *drillCheck
 }
 
 func run(ctx context.Context, h *service.Host, c *config.Config) error {
@@ -61,7 +62,7 @@ func run(ctx context.Context, h *service.Host, c *config.Config) error {
 		if err != nil {
 			return err
 		}
-		clusters[one.Alias] = cluster{l, l.Client()}
+		clusters[one.Alias] = cluster{l, l.Client(), &drillCheck{alias: one.Alias}}
 		defer clusters[one.Alias].control.Close()
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -84,17 +85,21 @@ func run(ctx context.Context, h *service.Host, c *config.Config) error {
 	}
 	h.Metrics.MustRegister(flows)
 	for _, beat := range c.Heartbeats {
-		all.Go(func() { emitHeartbeats(ctx, h, clusters[beat.Target].control, beat) })
+		all.Go(func() { emitHeartbeats(ctx, h, clusters[beat.Source], clusters[beat.Target], beat) })
 	}
 	h.Ready() // an edge site must start while its link is down
 	return h.Serve(ctx, http.NotFoundHandler())
 }
 
 // emitHeartbeats writes heartbeats to the target. Every instance does so, without an election.
-func emitHeartbeats(ctx context.Context, h *service.Host, target *link.Client, beat config.Heartbeat) {
+func emitHeartbeats(ctx context.Context, h *service.Host, source, target cluster, beat config.Heartbeat) {
 	topic, failing := link.Compacted(config.HeartbeatsTopic, 1, beat.Replicas), false
+	awaitEndOfDrill(ctx, h, source, func(error) {}) // the flows report it
 	for {
-		err := target.Append(ctx, topic, []*kgo.Record{state.Heartbeat(beat.Source, beat.Target, h.Clock.Wall())})
+		err := checkDrill(ctx, target)
+		if err == nil {
+			err = target.control.Append(ctx, topic, []*kgo.Record{state.Heartbeat(beat.Source, beat.Target, h.Clock.Wall())})
+		}
 		if err != nil && !failing && ctx.Err() == nil {
 			h.Logger.Warn("cannot emit heartbeats", "flow", beat.Source+"->"+beat.Target, "error", err)
 		}

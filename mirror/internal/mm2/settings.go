@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
+	"github.com/moldau/moldau/internal/protocol/ownership"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 )
 
@@ -32,11 +33,16 @@ func (f *flow) copiedConfigs(c kadm.ResourceConfig, defaults bool) (map[string]s
 		if err != nil {
 			return nil, fmt.Errorf("property %s: %w", one.Key, err)
 		}
-		if (own || inherited) && one.Value != nil && !one.Sensitive && !excluded && !strings.HasPrefix(one.Key, mirrorapi.ConfigPrefix) {
+		if (own || inherited) && one.Value != nil && !one.Sensitive && !excluded && !hasOtherOwner(one.Key) {
 			out[one.Key] = *one.Value
 		}
 	}
 	return out, nil
+}
+
+// hasOtherOwner reports whether a mirror, replica moves or the controller own a property in each cluster.
+func hasOtherOwner(name string) bool {
+	return strings.HasPrefix(name, mirrorapi.ConfigPrefix) || strings.HasSuffix(name, ".replication.throttled.replicas") || name == ownership.ReplicasProperty
 }
 
 // copiedTopics returns the source topics whose settings the flow copies.

@@ -71,7 +71,7 @@ func Of(set *service.Settings) (v Values, err error) {
 	topics, notTopics, schemas := match(mirroring.TopicMatcher, "topics"), match(mirroring.TopicMatcher, "topics.exclude"), set.Text("schemas.topic")
 	groups, notGroups := match(mirroring.Matcher, "groups"), match(mirroring.Matcher, "groups.exclude")
 	v = Values{
-		GroupPatterns: mirrorinfo.Groups{Include: set.Text("groups"), Exclude: set.Text("groups.exclude")},
+		GroupPatterns: mirrorinfo.Groups{Include: set.Text("groups"), Exclude: set.Text("groups.exclude"), ACLs: set.Truth("sync.acls")},
 		Name:          set.Text("name"), ACLs: set.Truth("sync.acls"), Interval: duration("sync.interval.ms", 50),
 		Topics:            regex.Any(topics, regex.Equal(schemas)).Except(notTopics),
 		Groups:            groups.Except(notGroups),

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/cmd/internal/node/services"
@@ -147,30 +148,39 @@ func (f *clusterFlags) dial(ctx context.Context, brokers string, properties map[
 	return &mirroring.Cluster{Client: client, Clock: sysclock.New(), Timeout: f.app.Timeout}, err
 }
 
-// groups returns the function that selects groups: that of the file, or else that of the mirrors which
-// have reported the selected topics.
-func (f *clusterFlags) groups(ctx context.Context, o *cutover.Operator) (regex.Matcher, error) {
-	if f.config != "" {
-		return include("groups", cmp.Or(f.target["groups"], ".*"), f.target["groups.exclude"])
+// selectSettings sets the operator's groups and ACLs: those of the file, or else those of the mirrors which
+// have reported the selected topics to a cluster. promoted includes the reports of promoted topics.
+func (f *clusterFlags) selectSettings(ctx context.Context, o *cutover.Operator, reported *mirroring.Cluster, promoted bool) (err error) {
+	chosen := mirrorinfo.Groups{Include: cmp.Or(f.target["groups"], ".*"), Exclude: f.target["groups.exclude"], ACLs: !strings.EqualFold(f.target["sync.acls"], "false")}
+	if f.config == "" {
+		patterns, err := reportedSettings(ctx, o, reported, promoted)
+		switch {
+		case promoted && errors.Is(err, kerr.TopicAuthorizationFailed):
+			fmt.Fprintf(f.app.Err, "warning: groups and ACLs are not carried over; use --config to select them: %v\n", err)
+			chosen = mirrorinfo.Groups{}
+		case err != nil:
+			return err
+		case len(patterns) > 1:
+			return errors.New("the mirrors of these topics copy different groups or ACLs: select one mirror with --config or --topics")
+		case len(patterns) == 1:
+			chosen = patterns[0]
+		}
 	}
-	all, err := mirrorinfo.Read(ctx, o.Target.Client, o.Target.Clock.Wall())
-	var patterns []mirrorinfo.Groups
+	o.ACLs = chosen.ACLs
+	o.Groups, err = include("groups", chosen.Include, chosen.Exclude)
+	return err
+}
+
+func reportedSettings(ctx context.Context, o *cutover.Operator, reported *mirroring.Cluster, promoted bool) (patterns []mirrorinfo.Groups, err error) {
+	all, err := mirrorinfo.Read(ctx, reported.Client, reported.Clock.Wall())
 	for _, s := range all {
 		topics, err := selectTopics(s, o.Topics)
 		if err != nil {
 			return nil, err
 		}
-		if slices.ContainsFunc(topics, func(t mirrorinfo.TopicStatus) bool { return t.State != mirrorinfo.Promoted }) {
+		if slices.ContainsFunc(topics, func(t mirrorinfo.TopicStatus) bool { return promoted || t.State != mirrorinfo.Promoted }) {
 			patterns = append(patterns, s.Groups)
 		}
 	}
-	switch patterns = slices.Compact(patterns); {
-	case err != nil:
-		return nil, err
-	case len(patterns) > 1:
-		return nil, errors.New("the mirrors of these topics copy different groups: select one mirror with --config or --topics")
-	case len(patterns) == 0:
-		return regex.All, nil
-	}
-	return include("groups", patterns[0].Include, patterns[0].Exclude)
+	return slices.Compact(patterns), err
 }

@@ -24,15 +24,15 @@ func promoteCommand(a *clikit.App, def *service.Definition) *cobra.Command {
 		Long: `Wait until there is no lag, and make mirror topics writable.
 
 Stop the source's producers and consumers first, and keep the mirror running. The command
-waits until the target has all records and no open transaction, and copies the group
-offsets for the last time. Then start the clients with the target's address.`,
+waits until the target has all records and no open transaction, and carries over the final
+state of configurations, groups and ACLs. Then start the clients with the target's address.`,
 		Example: "  moldau mirror promote --from kafka:9092 --to moldau:9092 --topics 'orders.*'",
 	}
 	f, dryRun := newClusterFlags(a, def, c, true), clikit.DryRunFlag(c)
 	wait := c.Flags().Duration("wait", 5*time.Minute, "maximum time to wait until there is no lag")
 	c.RunE = func(*cobra.Command, []string) error {
-		return f.with(func(ctx context.Context, o *cutover.Operator) (err error) {
-			if o.Groups, err = f.groups(ctx, o); err != nil {
+		return f.with(func(ctx context.Context, o *cutover.Operator) error {
+			if err := f.selectSettings(ctx, o, o.Target, false); err != nil {
 				return err
 			}
 			report := progress(a)
@@ -102,7 +102,7 @@ func printPromotion(a *clikit.App, p cutover.Promotion, dryRun bool) error {
 		}
 		err := a.Table([]string{"TOPIC", "PARTITIONS", "OFFSETS"}, rows)
 		printAborted(a.Out, p.Aborted, verb(dryRun, "abort", "aborted"))
-		printNotes(a, p.Clamped, p.Warnings, dryRun)
+		printNotes(a, p.Clamped, p.Changes, p.Warnings, dryRun)
 		a.Printlnf("%s %s", verb(dryRun, "promote", "promoted"), clikit.Count(len(p.Topics), "topic"))
 		return err
 	})
@@ -122,9 +122,13 @@ func printAborted(w io.Writer, list []cutover.Transaction, action string) {
 	}
 }
 
-func printNotes(a *clikit.App, clamped []cutover.Clamp, warnings []string, dryRun bool) {
+func printNotes(a *clikit.App, clamped []cutover.Clamp, changes, warnings []string, dryRun bool) {
 	for _, c := range clamped {
 		a.Printlnf("%s group %s in %s-%d from offset %d to %d", verb(dryRun, "move", "moved"), clikit.Printable(c.Group), c.Topic, c.Partition, c.From, c.To)
+	}
+	for _, c := range changes {
+		action, rest, _ := strings.Cut(clikit.Printable(c), " ")
+		a.Printlnf("%s %s", verb(dryRun, action, action+"d"), rest) // all these verbs end in e
 	}
 	for _, w := range warnings {
 		a.Printlnf("warning: %s", clikit.Printable(w))

@@ -28,8 +28,9 @@ func reverseCommand(a *clikit.App, def *service.Definition) *cobra.Command {
 
 --from is the cluster that was promoted, and --to is its former source, which must be
 Moldau. The command makes the former source's topics read-only, saves the records that
-only they have, and truncates those records. Then run a mirror with the same --from and
---to. If the command is interrupted, run it again.
+only they have, and truncates those records. It carries over the configurations, groups
+and ACLs. Then run a mirror with the same --from and --to. If the command is interrupted,
+run it again.
 
 A topic that the former source has deleted is recreated, and the mirror copies it back.
 
@@ -44,6 +45,9 @@ The records are saved in the format of 'moldau consume --format json', in a new 
 			mirror := cmp.Or(*name, f.target["name"], "default")
 			if err := mirroring.CheckName(mirror); err != nil {
 				return clikit.Usagef("%v", err)
+			}
+			if err := f.selectSettings(ctx, o, o.Source, true); err != nil {
+				return err
 			}
 			saved := &archive{dir: *dir}
 			defer saved.close()
@@ -77,7 +81,7 @@ func printReversal(a *clikit.App, r cutover.Reversal, dryRun bool) error {
 			a.Printlnf("%s topic %s to copy it from its start, because %s", verb(dryRun, "recreate", "recreated"), t.Topic, t.Recreated)
 		}
 	}
-	printNotes(a, r.Clamped, r.Warnings, dryRun)
+	printNotes(a, r.Clamped, r.Changes, r.Warnings, dryRun)
 	if r.File != "" {
 		a.Printlnf("the saved records are in %s", r.File)
 	}

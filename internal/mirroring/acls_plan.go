@@ -1,0 +1,185 @@
+package mirroring
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/java/regex"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
+)
+
+type rule = mirrorinfo.ACL
+
+// everyone is the principal that matches all users.
+const everyone = "User:*"
+
+// compareRules sorts rules that deny before rules that allow.
+func compareRules(a, b rule) int {
+	return cmp.Or(cmp.Compare(a.Permission, b.Permission), cmp.Compare(a.Resource, b.Resource), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Pattern, b.Pattern),
+		cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.Host, b.Host), cmp.Compare(a.Operation, b.Operation))
+}
+
+func has(sorted []rule, r rule) bool {
+	_, found := slices.BinarySearchFunc(sorted, r, compareRules)
+	return found
+}
+
+// without returns the rules of a that are not in the sorted list b.
+func without(a, b []rule) []rule {
+	return slices.DeleteFunc(slices.Clone(a), func(r rule) bool { return has(b, r) })
+}
+
+// ACLScope decides which ACLs follow the source.
+type ACLScope struct {
+	Selected regex.Matcher
+	// Target has all topics of the target.
+	Target *Catalog
+	// Topics lists the topics that follow the source, sorted by name.
+	Topics []string
+	// Split means that applications already run in the target, and depend on its ACLs.
+	Split bool
+	// Final also deletes the ACLs that the target had before the mirror, if the source has deleted them.
+	Final bool
+
+	err error // the first error of Selected, after which no ACL may change
+}
+
+// WrittenInTarget reports whether the applications of a topic run in the target, although one of the two
+// clusters has mirrored the topic from the other.
+func WrittenInTarget(t *Topic, source, target *Catalog) bool {
+	if t.Source().ClusterID == source.ClusterID && (t.State() == mirrorapi.Stopping || t.State() == mirrorapi.Promoted) {
+		return true
+	}
+	from := source.Topic(t.Name)
+	return from != nil && from.Source().ClusterID == target.ClusterID && !t.State().ReadOnly()
+}
+
+func (s *ACLScope) selected(topic string) (ok bool) {
+	if s.err == nil {
+		ok, s.err = s.Selected(topic)
+	}
+	return ok
+}
+
+// copies reports whether an ACL of the source belongs in the target. ACLs on the cluster do not, because
+// they would make the source's administrators administrators of the target.
+func (s *ACLScope) copies(r rule) bool {
+	switch {
+	case r.Resource == acl.Group || r.Resource == acl.TransactionalID:
+		return true
+	case r.Resource == acl.Cluster:
+		return r.Operation == acl.IdempotentWrite
+	case r.Resource != acl.Topic:
+		return false
+	case r.Pattern == acl.Prefixed:
+		return s.selected(r.Name) || s.selected(r.Name+"x") || slices.ContainsFunc(s.Topics, func(t string) bool { return strings.HasPrefix(t, r.Name) })
+	}
+	return r.Name == acl.Everything || s.ofOneTopic(r) || s.selected(r.Name) && s.Target.Topic(r.Name) == nil && r.Name != mirrorinfo.Topic
+}
+
+// ofOneTopic reports whether an ACL applies only to a topic that follows the source.
+func (s *ACLScope) ofOneTopic(r rule) bool {
+	_, found := slices.BinarySearch(s.Topics, r.Name)
+	return found && r.Resource == acl.Topic && r.Pattern == acl.Literal
+}
+
+// ACLPlan lists the changes of the target's ACLs.
+type ACLPlan struct {
+	Create, Delete []mirrorinfo.ACL
+	// Withheld explains the changes that only an administrator of the target may make.
+	Withheld []string
+	// Shared explains the deletions that are not copied because of ACLScope.Split.
+	Shared []string
+
+	followed []rule // the ACLs in scope that both clusters have afterwards
+}
+
+// plan compares sorted lists of ACLs. created lists those that the mirror has created.
+func (s *ACLScope) plan(source, target, created []rule, seen map[rule]bool) (p ACLPlan) {
+	guard := newLockoutGuard(target)
+	for _, r := range source {
+		switch {
+		case !s.copies(r):
+		case has(target, r):
+			p.followed = append(p.followed, r)
+		case s.Split && seen[r] && !s.ofOneTopic(r): // it was deleted in the target
+		case r.Resource == acl.Cluster && !guard.clusterHasACL: // with allow.everyone.if.no.acl.found, it would close the cluster
+		case guard.deniesAdministrator(r):
+			p.Withheld = append(p.Withheld, fmt.Sprintf("the ACL (%s) is not copied, because it could lock out the mirror or an administrator", acl.Rule(r)))
+		default:
+			p.Create, p.followed = append(p.Create, r), append(p.followed, r)
+		}
+	}
+	var gone []rule
+	for _, r := range without(target, source) {
+		switch {
+		case !has(created, r) && !(s.Final && seen[r] && s.copies(r)):
+		case !s.Split || s.ofOneTopic(r):
+			gone = append(gone, r)
+		default:
+			p.Shared = append(p.Shared, fmt.Sprintf("the source has deleted the ACL (%s), but it stays, because applications in the target may need it", acl.Rule(r)))
+		}
+	}
+	rest := &acl.Authorizer{Rules: acl.Compile(toACLs(without(target, gone)))}
+	for _, r := range gone {
+		if guard.needs(r, has(created, r), rest) {
+			p.Withheld = append(p.Withheld, fmt.Sprintf("the source has deleted the ACL (%s), but it stays, because the mirror or an administrator may need it", acl.Rule(r)))
+		} else {
+			p.Delete = append(p.Delete, r)
+		}
+	}
+	return p
+}
+
+// lockoutGuard protects the principals that may alter the target. Whoever copies ACLs is one of them, or
+// a super user, whom no ACL can lock out.
+type lockoutGuard struct {
+	administrators []string
+	clusterHasACL  bool
+}
+
+func newLockoutGuard(target []rule) (g lockoutGuard) {
+	for _, r := range target {
+		g.clusterHasACL = g.clusterHasACL || r.Resource == acl.Cluster
+		if r.Resource == acl.Cluster && r.Permission == acl.Allow && (r.Operation == acl.Alter || r.Operation == acl.All) {
+			g.administrators = append(g.administrators, r.Principal)
+		}
+	}
+	return g
+}
+
+// mirrorUses reports whether a mirror or a cutover accesses resources of the ACL's type.
+func mirrorUses(r rule) bool { return r.Resource == acl.Topic || r.Resource == acl.Group }
+
+func (g lockoutGuard) deniesAdministrator(r rule) bool {
+	if r.Permission != acl.Deny || !mirrorUses(r) {
+		return false
+	}
+	if r.Principal == everyone {
+		return r.Host == acl.Everything && len(g.administrators) > 0
+	}
+	return slices.Contains(g.administrators, r.Principal)
+}
+
+// needs reports whether an administrator would lose a permission with an ACL, after which only rest
+// remains. The mirror has worked without the ACLs for everyone that it has created.
+func (g lockoutGuard) needs(r rule, created bool, rest *acl.Authorizer) bool {
+	if r.Permission != acl.Allow || !mirrorUses(r) || r.Principal == everyone && created {
+		return false
+	}
+	return slices.ContainsFunc(g.administrators, func(name string) bool {
+		who, _ := acl.ParsePrincipal(name) // the cluster has validated it
+		return (r.Principal == name || r.Principal == everyone) && !rest.Allowed(acl.Caller{Principal: who, Host: r.Host}, r.Operation, r.Resource, r.Name)
+	})
+}
+
+func toACLs(rules []rule) (converted []acl.Rule) {
+	for _, r := range rules {
+		converted = append(converted, acl.Rule(r))
+	}
+	return converted
+}
