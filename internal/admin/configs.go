@@ -88,6 +88,9 @@ func (c *Client) DescribeConfigs(ctx context.Context, r ConfigResource) ([]Confi
 // broker, and deferred is true: the controller stores them until the broker
 // returns. Log levels can be changed only while the broker is running.
 func (c *Client) AlterConfigs(ctx context.Context, r ConfigResource, changes []kadm.AlterConfig) (deferred bool, err error) {
+	if err := c.checkOwner(ctx, r, changes); err != nil {
+		return false, err
+	}
 	resp, err := alterConfigsRequest(r, changes).RequestWith(ctx, c.raw)
 	if deferred = isUnknownBroker(err); deferred {
 		if r.Type == kmsg.ConfigResourceTypeBrokerLogger {
@@ -112,6 +115,9 @@ func (c *Client) AlterConfigs(ctx context.Context, r ConfigResource, changes []k
 // EditConfigs is like AlterConfigs for a resource that is in service. If validateOnly is true, the
 // cluster checks the changes without applying them.
 func (c *Client) EditConfigs(ctx context.Context, r ConfigResource, changes []kadm.AlterConfig, validateOnly bool) error {
+	if err := c.checkOwner(ctx, r, changes); err != nil {
+		return err
+	}
 	req := alterConfigsRequest(r, changes)
 	req.ValidateOnly = validateOnly
 	resp, err := req.RequestWith(ctx, c.raw)

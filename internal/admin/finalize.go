@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/sleep"
@@ -91,4 +92,17 @@ func (c *Client) UnregisterController(ctx context.Context, id int32) error {
 		return changeError(err)
 	}
 	return codeError(resp.ErrorCode, resp.ErrorMessage)
+}
+
+// ForgetController is like UnregisterController for a node that has left the cluster, and reports whether it
+// was registered as a controller. A cluster that cannot unregister controllers has no finalization either.
+func (c *Client) ForgetController(ctx context.Context, id int32) (found bool, err error) {
+	err = c.UnregisterController(ctx, id)
+	if errors.Is(err, kerr.ControllerIDNotRegistered) || IsUnsupported(err) {
+		return false, nil
+	}
+	if err != nil {
+		return false, fmt.Errorf("cannot unregister controller %d: %w", id, err)
+	}
+	return true, nil
 }

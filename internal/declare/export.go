@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -108,6 +109,7 @@ func (e *exporter) config(id ID, settings map[string]setting, guess bool) resour
 func (e *exporter) configs() {
 	for _, id := range selected(e, Config, e.have.configs) {
 		spec := &resource.ConfigSpec{Config: e.config(ID{Config, id}, e.have.configs[id].own, false)}
+		maps.DeleteFunc(spec.Config, func(name string, _ resource.Value) bool { return e.have.configs[id].owner(name) != "" })
 		if spec.Type, spec.Name = splitConfigName(id); spec.Type == resource.ConfigRegistry && spec.Config[modeSetting].Text == "READWRITE" {
 			delete(spec.Config, modeSetting)
 		}

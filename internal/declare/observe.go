@@ -34,6 +34,7 @@ type observed struct {
 	subjects   map[string]*subjectState
 	connectors map[string]connectorState
 
+	mirroredACLs        map[acl.Rule]bool
 	globalCompatibility string
 	passwordProperties  map[string]map[string]bool // by connector class
 }
@@ -171,7 +172,10 @@ func (o *observer) readACLs(ctx context.Context) error {
 	for _, r := range rules {
 		o.acls[r.Principal] = append(o.acls[r.Principal], r)
 	}
-	return err
+	if err != nil || !o.scope.has(ACL) {
+		return err
+	}
+	return o.readMirroredACLs(ctx)
 }
 
 func (o *observer) readQuotas(ctx context.Context) error {

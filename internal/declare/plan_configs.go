@@ -26,7 +26,7 @@ func (p *planner) planConfigs() {
 // planConfig compares one config. An object without a resource removes all properties.
 func (p *planner) planConfig(name string, o *object, have *configs) {
 	configType, _ := splitConfigName(name)
-	by := comparison{equal: sameConfig, kept: func(property string) bool {
+	by := comparison{equal: sameConfig, owner: have.owner, kept: func(property string) bool {
 		// Kafka sets the cluster's min.insync.replicas for eligible leader replicas, and rejects its removal.
 		return isOperational(property) || configType == resource.ConfigCluster && property == "min.insync.replicas"
 	}}

@@ -100,7 +100,7 @@ func (p *planner) deleteCredentials(name string, mechanisms []string) {
 	p.add(c)
 }
 
-// indispensable returns the reason why the caller may depend on the credentials or ACLs of a principal, or "".
+// indispensable returns the reason why the caller or a service may depend on the credentials or ACLs of a principal, or "".
 func (p *planner) indispensable(principal string) string {
 	administers := slices.ContainsFunc(p.have.acls[principal], func(r acl.Rule) bool {
 		return r.Resource == acl.Cluster && r.Permission == acl.Allow && (r.Operation == acl.Alter || r.Operation == acl.All)
@@ -108,6 +108,8 @@ func (p *planner) indispensable(principal string) string {
 	switch {
 	case principal == p.caller:
 		return "this command runs as that principal"
+	case isServiceUser(principal):
+		return "a node maintains it for a service"
 	case administers && (p.caller == "" || principal == "User:*" && !slices.Contains(p.have.superUsers, p.caller)):
 		return "this command may depend on its permission to alter the cluster"
 	}
@@ -138,6 +140,10 @@ func (p *planner) planACLs() {
 		if o != nil {
 			extra = subtract(extra, o.rules)
 		}
+		if slices.ContainsFunc(extra, p.have.isMirrored) && p.prunes(id) {
+			p.keep(id, "a mirror copies some of them from its source")
+		}
+		extra = slices.DeleteFunc(extra, p.have.isMirrored)
 		switch reason := p.indispensable(principal); {
 		case len(extra) == 0:
 		case !p.prunes(id):

@@ -156,3 +156,19 @@ func TestPruningSparesPossibleSuperUsers(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestSettingsOfOtherOwners(t *testing.T) {
+	for name, c := range map[string]struct{ marker, property string }{
+		"the operator":  {"moldau.operator.owns.log.retention.ms", "log.retention.ms"},
+		"replica moves": {"moldau.throttle.saved.none.none.none", "leader.replication.throttled.rate"},
+	} {
+		own := map[string]setting{c.marker: {unknown: true}, c.property: {value: "7"}}
+		have := &observed{configs: map[string]*configs{"cluster": {own: own}}}
+		for _, config := range []string{"", c.property + ": 8"} {
+			got := planText(t, "Config", "name: c", "type: cluster, config: {"+config+"}", have)
+			if !strings.HasPrefix(got, noChanges) || strings.Contains(got, "unchanged, because") != (config != "") {
+				t.Errorf("%s, with {%s}: %s", name, config, got)
+			}
+		}
+	}
+}

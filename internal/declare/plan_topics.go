@@ -58,6 +58,8 @@ func (p *planner) updateTopic(name string, o *object, have *topicState) {
 	var losses []string
 	switch n := spec.Partitions; {
 	case n == nil || *n == have.partitions:
+	case have.isMirror():
+		p.warnf(o.from, "spec.partitions", "left the number of partitions unchanged, because %s", mirrorOwns)
 	case *n < have.partitions:
 		p.failf(o.from, "spec.partitions", "cannot reduce the partitions from %d to %d: Kafka can only add partitions", have.partitions, *n)
 	default:
@@ -85,7 +87,7 @@ func (p *planner) updateTopic(name string, o *object, have *topicState) {
 			losses = append(losses, "replicas are deleted, so the topic survives fewer failures")
 		}
 	}
-	edits, changed := p.diff(o, have.own, comparison{equal: sameConfig, kept: staysWithTopic})
+	edits, changed := p.diff(o, have.own, comparison{equal: sameConfig, kept: staysWithTopic, owner: have.owner})
 	if op.configs, fields = edits, append(fields, changed...); len(fields) == 0 {
 		return
 	}

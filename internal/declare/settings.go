@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
+	"github.com/moldau/moldau/internal/protocol/ownership"
 	"github.com/moldau/moldau/internal/security/redact"
 )
 
@@ -19,10 +20,15 @@ type comparison struct {
 	equal func(name, want, have string) bool
 	// kept reports whether a property stays although the resource does not list it. It may be nil.
 	kept func(name string) bool
+	// owner explains which other tool owns a property, or returns "". It may be nil.
+	owner func(name string) string
 }
 
 // diff returns the edits that turn have into the settings of o, and their masked description.
 func (p *planner) diff(o *object, have map[string]setting, by comparison) (edits []kadm.AlterConfig, fields []Field) {
+	if by.owner == nil {
+		by.owner = func(string) string { return "" }
+	}
 	for _, name := range sortedKeys(o.settings) {
 		want := o.settings[name]
 		old, exists := have[name]
@@ -32,7 +38,10 @@ func (p *planner) diff(o *object, have map[string]setting, by comparison) (edits
 		case want.unknown:
 		case old.unknown && !p.opts.UpdateSecrets:
 			p.warnf(o.from, "spec.config."+name, "left %s unchanged, because the cluster does not reveal it; %s", name, updateSecretsHint)
-		case !exists || old.unknown || !by.equal(name, want.value, old.value):
+		case exists && !old.unknown && by.equal(name, want.value, old.value):
+		case by.owner(name) != "":
+			p.warnf(o.from, "spec.config."+name, "left %s unchanged, because %s", name, by.owner(name))
+		default:
 			edits = append(edits, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: &want.value})
 			secret := want.secret || old.secret
 			f := Field{Name: name, New: shown(name, want.value, secret)}
@@ -43,7 +52,7 @@ func (p *planner) diff(o *object, have map[string]setting, by comparison) (edits
 		}
 	}
 	for _, name := range sortedKeys(have) {
-		if _, listed := o.settings[name]; !listed && (by.kept == nil || !by.kept(name)) {
+		if _, listed := o.settings[name]; !listed && by.owner(name) == "" && (by.kept == nil || !by.kept(name)) {
 			edits = append(edits, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name})
 			fields = append(fields, Field{Name: name, Old: shown(name, have[name].value, have[name].secret)})
 		}
@@ -118,13 +127,12 @@ func splitList(text string) (list []string) {
 // isTransient reports whether a config records the progress of an operation. An export omits such a config.
 func isTransient(name, value string) bool {
 	return strings.HasSuffix(name, ".replication.throttled.replicas") && value != "*" || name == "moldau.maintenance" ||
-		strings.HasPrefix(name, mirrorapi.ConfigPrefix) || strings.HasPrefix(name, "moldau.throttle.saved.")
+		strings.HasPrefix(name, mirrorapi.ConfigPrefix) || strings.HasPrefix(name, ownership.ThrottlePrefix) || strings.HasPrefix(name, ownership.OperatorPrefix) ||
+		name == "moldau.retention.paused" || name == backupapi.DrillProperty
 }
 
-// isOperational reports whether reassignments, mirrors, drains or restores set a config. Removing such
+// isOperational reports whether reassignments, mirrors, drains, restores or services set a config. Removing such
 // a config would disturb the operation, so it stays although a resource does not list it.
 func isOperational(name string) bool {
-	return isTransient(name, "") || strings.HasSuffix(name, ".replication.throttled.rate") ||
-		name == "replica.alter.log.dirs.io.max.bytes.per.second" || name == "cordoned.log.dirs" || name == "moldau.retention.paused" ||
-		name == backupapi.DrillProperty
+	return isTransient(name, "") || isRate(name) || name == "cordoned.log.dirs" || name == ownership.ReplicasProperty
 }

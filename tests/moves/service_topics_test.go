@@ -43,17 +43,29 @@ func TestServiceTopicsGainReplicas(t *testing.T) {
 	client := c.client()
 	c.awaitReplicas(client, 3, "_schemas", "connect-configs", "connect-offsets", "_moldau-balancer", "_moldau-mirror", "_moldau-sql-s_commands", "_moldau-sql-squery_1-changelog")
 	c.awaitReplicas(client, 1, "pinned", "connect-status", "orders")
+
+	shrink := []string{"topic", "reassign", "_schemas", "--replication-factor", "1"}
+	if out, err := c.command(shrink...).CombinedOutput(); err == nil || !strings.Contains(string(out), "Set moldau.replication.factor.target=1") {
+		t.Fatalf("replicas that the controller would add again were removed: %v: %s", err, out)
+	}
+	c.moldau("", "topic", "alter", "_schemas", "-c", "moldau.replication.factor.target=1")
+	c.moldau("", shrink...)
+	c.awaitReplicas(client, 1, "_schemas")
 }
 
 func TestRaiseOnMoldau(t *testing.T) {
 	t.Parallel()
-	raise(t, framework.StartMoldau)
+	c, _ := raise(t, framework.StartMoldau)
+	c.awaitReplicas(c.client(), 3, "denied") // the controller raises it
 }
 
-func TestRaiseOnApacheKafka(t *testing.T) { raise(t, framework.StartKafka) }
+func TestRaiseOnApacheKafka(t *testing.T) {
+	_, log := raise(t, framework.StartKafka)
+	wait.For(t, raiseTimeout, func() error { return wait.Expect(log.denials.Load() >= 2, "the denial is not reported and retried") })
+}
 
 // raise runs two instances while brokers join and are cordoned, and then denies the reassignments.
-func raise(t *testing.T, start framework.Starter) {
+func raise(t *testing.T, start framework.Starter) (*cluster, *warnings) {
 	nodes := start(t, framework.Config{Properties: []string{
 		"allow.everyone.if.no.acl.found=true", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 	}})
@@ -98,11 +110,11 @@ func raise(t *testing.T, start framework.Starter) {
 		return wait.Expect(errors.Is(err, kerr.ClusterAuthorizationFailed), "reassignments are not denied: %v", err)
 	})
 	run("denied")
-	wait.For(t, raiseTimeout, func() error { return wait.Expect(log.denials.Load() >= 2, "the denial is not reported and retried") })
+	return c, log
 }
 
-func (c *cluster) client() *kgo.Client {
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.seed), kgo.MetadataMinAge(10*time.Millisecond))
+func (c *cluster) client(opts ...kgo.Opt) *kgo.Client {
+	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(c.seed), kgo.MetadataMinAge(10*time.Millisecond))...)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -1,7 +1,8 @@
 // Package replication raises the replication factor of a service's own topics as brokers join the
 // cluster. It works with any Kafka cluster. See docs/adr/0080-service-topics.md.
 //
-// Every instance of a service runs it, without an election. A reassignment keeps all existing
+// It leaves that to the controller if it can. Otherwise every instance of a service reassigns the topics,
+// without an election. A reassignment keeps all existing
 // replicas, and the same cluster state gives the same plan, so concurrent instances do no harm.
 package replication
 
@@ -97,7 +98,7 @@ func (r *raiser) run(ctx context.Context) {
 		}
 		delay = retry.Between(pollInterval, recheckInterval).Next(delay)
 		if errors.Is(err, kerr.ClusterAuthorizationFailed) {
-			err = fmt.Errorf("%w; run 'moldau topic reassign' as an administrator, or grant the service's user Alter on the cluster", err)
+			err = fmt.Errorf("%w; run 'moldau topic reassign' as an administrator, or grant the service's user Alter on the cluster; after 'moldau cluster finalize', AlterConfigs on the topics is enough", err)
 		}
 		r.Logger.Warn("cannot raise the replication factor of the service's topics", "topics", r.Topics, "error", err, "again_in", delay)
 	}
@@ -134,8 +135,13 @@ func (r *raiser) check(ctx context.Context) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	short := shortPartitions(cluster, r.Factor)
 	err = r.raiseMinInsync(ctx, cluster)
+	rest, failed := r.delegate(ctx, cluster.Partitions)
+	if failed != nil {
+		return false, errors.Join(err, failed)
+	}
+	cluster.Partitions = rest
+	short := shortPartitions(cluster, r.Factor)
 	if len(short) == 0 {
 		return !r.majorityDue || len(cluster.Brokers) < DefaultFactor, err
 	}
@@ -223,5 +229,8 @@ func (r *raiser) raiseMinInsync(ctx context.Context, cluster balance.Cluster) er
 	topic := admin.ConfigResource{Type: kmsg.ConfigResourceTypeTopic, Name: r.Majority}
 	_, err := r.admin.AlterConfigs(ctx, topic, []kadm.AlterConfig{{Name: "min.insync.replicas", Value: new("2")}})
 	r.majorityDue = err != nil
+	if errors.Is(err, admin.ErrMirrorOwns) { // until the promotion
+		return nil
+	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/admin/topicadmin"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 const (
@@ -52,7 +53,8 @@ func (r *Reader) Prepare(ctx context.Context) (Info, error) {
 			info.ClusterID = *meta.ClusterID
 		}
 		if topic.ErrorCode == 0 {
-			if info.Partitions = int32(len(topic.Partitions)); r.cfg.Partitions == 0 && info.Partitions != 1 {
+			info.Partitions = int32(len(topic.Partitions))
+			if r.cfg.Partitions == 0 && info.Partitions != 1 {
 				return Info{}, fmt.Errorf("topic %s has %d partitions: it must have exactly one", r.cfg.Topic, info.Partitions)
 			}
 			r.partitions, r.id = info.Partitions, topic.TopicID
@@ -114,6 +116,10 @@ func (r *Reader) ensureCompacted(ctx context.Context) error {
 	policy, listed := configs[cleanupPolicy]
 	if err != nil || !listed || policy == compact {
 		return err
+	}
+	if mirrorapi.State(configs[mirrorapi.StateConfig]).ReadOnly() {
+		r.cfg.Logger.Warn("the mirror topic is not compacted, so retention will delete the stored state; change its policy in the source", "topic", topic, cleanupPolicy, policy)
+		return nil
 	}
 	altered, err := kadm.NewClient(r.client).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: cleanupPolicy, Value: kmsg.StringPtr(compact)}}, topic)
 	if err == nil {

@@ -14,7 +14,7 @@ import (
 )
 
 // missingRemedy tells the operator what to do about a deleted topic.
-const missingRemedy = "restore it from a backup or a standby cluster; a restart of the service creates an empty topic"
+const missingRemedy = "restore it from a backup or a standby cluster; to continue without its state, create it again with cleanup.policy=compact and its number of partitions"
 
 // Load is CatchUp without a barrier, for a service that acts on its state. It fails while the topic is a
 // read-only mirror topic, because the end of that topic can be any point in the history of the state.

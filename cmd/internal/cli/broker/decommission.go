@@ -19,7 +19,8 @@ func decommissionCommand(a *clikit.App) *cobra.Command {
 		Long: `Drain brokers, remove them from the metadata quorum, wait until you stop them, and
 unregister them. If the command is interrupted, run it again to continue.
 
-A node that is only a controller is removed from the metadata quorum.`,
+A node that is only a controller is removed from the metadata quorum and unregistered.
+If it is still running, it registers again: stop it, and run the command again.`,
 		Example: "  moldau broker decommission 4 5 --throttle 50MB",
 	}
 	d.register(c)
@@ -58,7 +59,8 @@ func forEach(ctx context.Context, ids []int32, steps ...func(context.Context, in
 	return nil
 }
 
-// onlyControllers returns the nodes among ids that are voters or observers, and not brokers.
+// onlyControllers returns the nodes among ids that are voters or observers, and not brokers. A stopped
+// controller is neither, and shows only by having a registration to remove.
 func (d *drain) onlyControllers(ctx context.Context, ids []int32) ([]int32, error) {
 	ctx, cancel := d.client.Bound(ctx)
 	defer cancel()
@@ -86,9 +88,20 @@ func (d *drain) onlyControllers(ctx context.Context, ids []int32) ([]int32, erro
 		return nil, err
 	}
 	members := slices.Concat(quorum.Voters, quorum.Observers)
-	return slices.DeleteFunc(others, func(id int32) bool {
-		return !slices.ContainsFunc(members, func(r admin.QuorumReplica) bool { return r.ReplicaID == id })
-	}), nil
+	var controllers []int32
+	for _, id := range others {
+		found := slices.ContainsFunc(members, func(r admin.QuorumReplica) bool { return r.ReplicaID == id })
+		if !found && !*d.dryRun {
+			found, err = d.client.ForgetController(ctx, id)
+			if err != nil {
+				return nil, err
+			}
+		}
+		if found {
+			controllers = append(controllers, id)
+		}
+	}
+	return controllers, nil
 }
 
 func (d *drain) describeController(_ context.Context, id int32) error {
@@ -96,8 +109,17 @@ func (d *drain) describeController(_ context.Context, id int32) error {
 	return nil
 }
 
-func (d *drain) releaseController(_ context.Context, id int32) error {
+func (d *drain) releaseController(ctx context.Context, id int32) error {
+	ctx, cancel := d.client.Bound(ctx)
+	defer cancel()
+	registered, err := d.client.ForgetController(ctx, id)
+	if err != nil {
+		return err
+	}
 	sayf(d.a, "node %d is not a broker and does not vote; you can stop it", id)
+	if registered {
+		moving.Notef(d.a, "unregistered controller %d; if it is still running, run the command again after you have stopped it", id)
+	}
 	return nil
 }
 
@@ -155,6 +177,9 @@ func (d *drain) unregister(ctx context.Context, id int32) error {
 	}
 	ctx, cancel := d.client.Bound(ctx)
 	defer cancel()
+	if _, err := d.client.ForgetController(ctx, id); err != nil { // first, because another attempt needs the broker
+		return err
+	}
 	if err := d.client.UnregisterBroker(ctx, id); err != nil {
 		return fmt.Errorf("cannot unregister broker %d: %w", id, err)
 	}

@@ -19,11 +19,13 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/audit"
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/cmd/internal/node/services"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/base/sleep"
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/kafkaclient/replication"
 	"github.com/moldau/moldau/internal/security/tlshost"
 	"github.com/moldau/moldau/secure"
 	"github.com/moldau/moldau/secure/client"
@@ -83,6 +85,9 @@ func (c *copier) follow(ctx context.Context, node *services.Login) error {
 		return err
 	}
 	defer to.Close()
+	defer replication.Start(ctx, replication.Config{
+		Client: to, Clock: sysclock.New(), Logger: c.logger, Topics: []string{c.topic}, Factor: int(node.Config.DefaultReplicationFactor),
+	})()
 	last, err := c.lastHash(ctx, to)
 	if err != nil {
 		return err

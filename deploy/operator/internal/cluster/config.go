@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/protocol/ownership"
 )
 
 // syncDynamicConfig sets the cluster-wide dynamic properties of the spec. It resets the properties
@@ -35,10 +36,14 @@ func (p *pass) syncDynamicConfig(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot read the dynamic configuration: %w", err)
 	}
-	if changes, changed := configChanges(wanted, managed, current); len(changes) > 0 {
+	changes, changed := configChanges(wanted, managed, current)
+	changes = append(changes, markerChanges(wanted, managed, current)...)
+	if len(changes) > 0 {
 		if _, err := p.admin.AlterConfigs(ctx, defaults, changes); err != nil {
 			return fmt.Errorf("cannot change the dynamic configuration: %w", err)
 		}
+	}
+	if len(changed) > 0 {
 		p.event(ctx, corev1.EventTypeNormal, "Reconfigured", "changed "+strings.Join(changed, ", ")+" without a restart")
 	}
 	p.status.DynamicConfig = names
@@ -61,4 +66,20 @@ func configChanges(wanted map[string]string, managed []string, current []admin.C
 		names = append(names, name)
 	}
 	return changes, names
+}
+
+// markerChanges returns the changes that mark the wanted properties as the operator's, so that moldau apply
+// leaves them unchanged.
+func markerChanges(wanted map[string]string, managed []string, current []admin.ConfigEntry) (changes []kadm.AlterConfig) {
+	for _, name := range managed {
+		_, keep := wanted[name]
+		marker := ownership.OperatorPrefix + name
+		switch marked := slices.ContainsFunc(current, func(e admin.ConfigEntry) bool { return e.Name == marker }); {
+		case keep && !marked:
+			changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: marker, Value: new("true")})
+		case marked && !keep:
+			changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: marker})
+		}
+	}
+	return changes
 }

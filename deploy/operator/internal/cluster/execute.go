@@ -31,6 +31,9 @@ func (p *pass) perform(ctx context.Context, step *decide.Step) error {
 	case decide.CreateVolume:
 		return p.kube.Create(ctx, p.Volume(p.node(id), step.Record))
 	case decide.DeleteVolume:
+		if err := p.forgetController(ctx, id); err != nil { // the claim is the last trace of the node
+			return err
+		}
 		return p.remove(ctx, p.claims[id])
 	case decide.SetRecord:
 		return p.setRecord(ctx, id, step.Record)

@@ -73,7 +73,7 @@ func Run(ctx context.Context, client *admin.Client, plan []moves.Move, opts Opti
 		return moves.Progress{}, err
 	}
 	opts.Interval = cmp.Or(opts.Interval, 500*time.Millisecond)
-	r := &run{client, opts, scheduler, newThrottles(client)}
+	r := &run{client, opts, scheduler, newThrottles(client, plan)}
 	err = r.repeat(ctx, func() (bool, error) {
 		err := r.step(ctx)
 		if err == nil && opts.Started != nil {
@@ -112,6 +112,7 @@ func (r *run) repeat(ctx context.Context, step func() (done bool, err error)) er
 		}
 		if r.opts.Progress != nil {
 			progress := r.scheduler.Progress()
+			progress.Slowed = cmp.Or(progress.Slowed, r.throttles.yielded)
 			if err != nil {
 				progress.Slowed = "retrying: " + err.Error()
 			}

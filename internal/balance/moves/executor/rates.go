@@ -15,13 +15,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/balance/moves"
+	"github.com/moldau/moldau/internal/protocol/ownership"
 )
 
 const (
 	// markerPrefix starts the name of a marker. A marker is a custom broker config that the executor
 	// sets and deletes in the same request as its rates, so that any run can restore the operator's
 	// rates. The name holds those rates, because brokers hide the values of custom configs.
-	markerPrefix = "moldau.throttle.saved."
+	markerPrefix = ownership.ThrottlePrefix
 	// noRate stands for a rate that the operator has not set.
 	noRate = "none"
 )
@@ -60,8 +62,54 @@ func (t *throttles) setRates(ctx context.Context, id int32, rates [2]int64) erro
 		}
 		return err
 	}
-	t.rates[id] = rates
+	t.rates[id], t.written[id] = rates, rates[0]
 	return nil
+}
+
+// share sets the rates of a broker that also takes part in the moves of another run. The lower replication
+// rate applies, so each run raises only a rate that it has set itself.
+func (t *throttles) share(ctx context.Context, id int32, rates [2]int64) error {
+	bounded, cancel := t.client.Bound(ctx)
+	defer cancel()
+	configs, err := t.client.DescribeConfigs(bounded, admin.BrokerResource(id))
+	if err != nil {
+		return err
+	}
+	var current int64
+	marked := false
+	for _, e := range configs {
+		marked = marked || strings.HasPrefix(e.Name, markerPrefix)
+		if e.Name == rateNames[0] && e.Value != nil && e.Source == kmsg.ConfigSourceDynamicBrokerConfig.String() {
+			current, _ = strconv.ParseInt(strings.TrimSpace(*e.Value), 10, 64) // the broker has validated it
+		}
+	}
+	if !marked || current == 0 || rates[0] == 0 || current > rates[0] || current == t.written[id] {
+		if marked && (current == rates[0] || rates[0] == 0) && t.rates[id] == rates {
+			return nil
+		}
+		return t.setRates(ctx, id, rates)
+	}
+	delete(t.rates, id) // it is set when the other moves end
+	if current < rates[0] {
+		t.yielded = fmt.Sprintf("other moves limit broker %d to %d bytes per second", id, current)
+	}
+	if rates[1] == 0 {
+		return nil
+	}
+	return t.alter(ctx, admin.BrokerResource(id), kadm.AlterConfig{Op: kadm.SetConfig, Name: rateNames[2], Value: new(strconv.FormatInt(rates[1], 10))})
+}
+
+// sharedBrokers returns the brokers of the reassignments that are not in this run's plan.
+func (t *throttles) sharedBrokers(o *moves.Observation) map[int32]bool {
+	shared := map[int32]bool{}
+	for key, p := range o.Partitions { //det:ok builds a set
+		if len(p.Adding) > 0 && !t.planned[key] {
+			for _, id := range p.Replicas {
+				shared[id] = true
+			}
+		}
+	}
+	return shared
 }
 
 // operatorRates returns the rates in a broker's marker, or its dynamic rates if it has no marker.

@@ -40,12 +40,20 @@ type throttles struct {
 	listed   map[list][]string    // the entries that this run may have added
 	saved    map[int32]savedRates // the operator's rates, for each broker whose rates this run may have set
 	rates    map[int32][2]int64   // the replication rate and the disk rate that are known to be set
+	written  map[int32]int64      // the replication rate that this run has set last
+	planned  map[moves.Key]bool
+	// yielded describes a lower rate of another run that applied in the last step.
+	yielded string
 }
 
-func newThrottles(client *admin.Client) throttles {
+func newThrottles(client *admin.Client, plan []moves.Move) throttles {
+	planned := map[moves.Key]bool{}
+	for _, m := range plan {
+		planned[m.Key()] = true
+	}
 	return throttles{
 		client: client, wildcard: map[list]bool{}, listed: map[list][]string{},
-		saved: map[int32]savedRates{}, rates: map[int32][2]int64{},
+		saved: map[int32]savedRates{}, rates: map[int32][2]int64{}, written: map[int32]int64{}, planned: planned,
 	}
 }
 
@@ -78,6 +86,7 @@ func (t *throttles) read(ctx context.Context, partitions map[moves.Key]moves.Par
 
 // apply makes the cluster's throttles match want. If no move needs a throttle, it changes nothing.
 func (t *throttles) apply(ctx context.Context, want moves.Throttles, o *moves.Observation) error {
+	t.yielded = ""
 	if len(want.Receivers) == 0 {
 		return nil
 	}
@@ -98,11 +107,18 @@ func (t *throttles) apply(ctx context.Context, want moves.Throttles, o *moves.Ob
 			clear(t.rates) // another run may have removed the rates while no replica was moving
 		}
 	}
+	shared, rates := t.sharedBrokers(o), [2]int64{want.Rate, want.DiskRate}
 	for _, id := range o.Brokers {
-		if rates := [2]int64{want.Rate, want.DiskRate}; brokers[id] && o.Latency[id] > 0 && t.rates[id] != rates {
-			if err := t.setRates(ctx, id, rates); err != nil {
-				return err
-			}
+		var err error
+		switch {
+		case !brokers[id] || o.Latency[id] <= 0:
+		case shared[id]:
+			err = t.share(ctx, id, rates)
+		case t.rates[id] != rates:
+			err = t.setRates(ctx, id, rates)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	for _, l := range slices.SortedFunc(maps.Keys(t.listed), compareLists) {
