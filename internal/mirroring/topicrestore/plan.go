@@ -169,7 +169,7 @@ func (r *Restore) checkGroups(ctx context.Context) error {
 	if len(names) == 0 {
 		return nil
 	}
-	groups, _, err := r.cluster.Groups(ctx, func(name string) (bool, error) {
+	groups, err := r.cluster.Groups(ctx, func(name string) (bool, error) {
 		_, found := slices.BinarySearch(names, name)
 		return found, nil
 	})

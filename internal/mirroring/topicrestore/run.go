@@ -96,7 +96,7 @@ func (r *Restore) finish(ctx context.Context) error {
 		byGroup[o.Group] = append(byGroup[o.Group], kadm.Offset{Topic: r.As, Partition: o.Partition, At: at, Metadata: o.Metadata})
 	}
 	for _, group := range r.Groups() {
-		err = r.cluster.Commit(ctx, group, byGroup[group])
+		err = r.cluster.Commit(ctx, mirroring.Group{Name: group}, byGroup[group])
 		if err != nil {
 			return err
 		}
