@@ -16,6 +16,8 @@ func clientSettings() []service.Setting {
 		{Name: "consumer.auto.offset.reset", OneOf: []string{"earliest", "latest"}, Doc: "Where a sink starts without a committed offset: earliest (the default) or latest."},
 		{Name: "consumer.isolation.level", OneOf: []string{"read_committed", "read_uncommitted"}, Doc: "Which transactional records a sink reads: read_committed (the default) or read_uncommitted."},
 		{Name: "consumer.session.timeout.ms", Kind: service.Millis, Doc: "Time without heartbeats after which the partitions of a sink task are reassigned."},
+		{Name: "consumer.max.poll.records", Kind: service.Number, Doc: "Maximum number of records that a sink receives at a time. The default is 5000."},
+		{Name: "consumer.max.poll.interval.ms", Kind: service.Millis, Doc: "How long a rebalance waits for a sink task. A batch is sized to take a tenth of that time. The default is five minutes."},
 		{Name: "consumer.fetch.max.wait.ms", Kind: service.Millis, Doc: "How long a broker may wait for records before it responds to a sink."},
 		{Name: "consumer.fetch.min.bytes", Kind: service.Number, Doc: "Number of bytes for which a broker waits before it responds to a sink."},
 		{Name: "consumer.max.partition.fetch.bytes", Kind: service.Number, Doc: "Maximum number of bytes that a sink fetches from a partition in one request."},

@@ -83,17 +83,37 @@ type Acknowledging interface {
 	CommitDue() bool
 }
 
+// Confirming is an optional interface for Acknowledging sources that do not need their stored offsets
+// to resume. It halves the time until the external system receives an acknowledgement.
+type Confirming interface {
+	// Confirm reports that Kafka has all records that Poll has returned. If CommitDue is true, the
+	// worker calls Confirm instead of storing the offsets immediately.
+	Confirm(ctx context.Context) error
+}
+
 // SinkTask writes records to an external system. The worker calls one method at a time.
 type SinkTask interface {
 	// Put receives the next records, in offset order within each partition. If Put fails after it
-	// has written some records, it should wrap the error with Partly.
+	// has written some records, it should wrap the error with Partly. After any other error that is
+	// not retriable, the worker commits only offsets that Flush returns explicitly.
+	//
+	// The worker cancels ctx when the task stops or may have lost its partitions. Put and Flush must
+	// then stop writing.
 	Put(ctx context.Context, records []Record) error
 	// Flush writes the records that Put has buffered. It returns, for each partition, the offset
 	// from which to resume after a restart. A nil map means that all records passed to Put are
-	// durable. After an error that is not retriable, the worker commits nothing more.
+	// durable. After an error that is not retriable, the worker commits nothing more. If the
+	// destination confirms records late, return the offsets that are confirmed instead of waiting.
 	Flush(ctx context.Context) (map[TopicPartition]int64, error)
 	// Close stops the task. Records that were not flushed are delivered again.
 	Close() error
+}
+
+// Drainer is an optional interface for sink tasks whose Flush can leave records unconfirmed.
+type Drainer interface {
+	// Drain makes all buffered records durable, regardless of the sink's thresholds. The worker calls
+	// it before Flush when a run ends because no records remain.
+	Drain(ctx context.Context) error
 }
 
 // PartitionCloser is an optional interface for sink tasks that keep state for each partition.

@@ -29,10 +29,12 @@ type partly struct {
 }
 
 func (p partly) Unwrap() error { return p.error }
+func (p partly) Written() int  { return p.written }
 
 // Partly wraps the error of a Put that partially succeeded. The first written records were written
 // or rejected, and the remaining records were not touched. The worker does not deliver the written
-// records again.
+// records again. A sink that buffers must still hold all records that it has not made durable,
+// because the worker commits them after the next Flush.
 func Partly(written int, err error) error {
 	if err == nil {
 		return nil

@@ -30,6 +30,8 @@ type Record struct {
 	Headers    []Header
 	// Time is the record's timestamp. The worker sets it if a source does not.
 	Time time.Time
+	// LogAppendTime means that the broker has set the Time of a sink record.
+	LogAppendTime bool
 
 	// SourcePartition identifies the origin of a source record, such as a file or a database.
 	// SourceOffset is the position in that partition from which to resume after this record. Both

@@ -22,20 +22,55 @@ func (s *sinkRun) flush(ctx context.Context) error {
 	if s.flushErr != nil { // the sink may have discarded its buffer, so a second Flush proves nothing
 		return s.flushErr
 	}
-	s.flushed = s.Clock.Mono()
+	defer func() { s.flushed.Store(int64(s.Clock.Mono())) }() // a slow Flush must leave time for Put
 	var confirmed map[sdk.TopicPartition]int64
 	if err := s.attempt(ctx, retryTimeout, func() (err error) {
-		if confirmed, err = s.to.Flush(ctx); err != nil && !sdk.IsRetriable(err) && ctx.Err() == nil {
+		defer s.calling("flushing")()
+		if confirmed, err = s.flushOnce(ctx); err != nil && !sdk.IsRetriable(err) && ctx.Err() == nil {
 			s.flushErr = err
 		}
 		return err
 	}); err != nil {
 		return err
 	}
+	if confirmed == nil && s.putErr != nil { // the failed Put may have discarded the sink's buffer
+		return s.putErr
+	}
 	if err := s.flushDeadLetters(ctx); err != nil {
 		return err
 	}
 	return cmp.Or(s.commit(ctx, s.safeOffsets(confirmed)), s.holds.err())
+}
+
+// flushOnce calls Flush. If the worker waits for the end of the records, it calls Drain first.
+func (s *sinkRun) flushOnce(ctx context.Context) (map[sdk.TopicPartition]int64, error) {
+	if to, ok := s.to.(sdk.Drainer); ok && s.draining.Load() {
+		if err := to.Drain(ctx); err != nil {
+			return nil, err
+		}
+	}
+	s.draining.Store(false) // AtEnd repeats its request while records remain
+	return s.to.Flush(ctx)
+}
+
+// flushOwned flushes if the task still owns its partitions.
+func (s *sinkRun) flushOwned(ctx context.Context) error {
+	if !s.uncommitted() { // the sink has nothing to write
+		return s.flush(ctx)
+	}
+	return s.owning(ctx, func() error { return s.flush(ctx) })
+}
+
+// uncommitted reports whether the sink has received records whose offsets are not committed.
+func (s *sinkRun) uncommitted() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for tp, offered := range s.offered { //det:ok any partition decides
+		if offered > s.done[tp] {
+			return true
+		}
+	}
+	return false
 }
 
 // safeOffsets returns the offsets that may be committed and are not committed yet. confirmed is the
@@ -81,6 +116,7 @@ func (s *sinkRun) commit(ctx context.Context, offsets map[sdk.TopicPartition]int
 	case failed != nil:
 		return fmt.Errorf("commit offsets: %w", explainDenied(failed, "Read", "being consumed"))
 	}
+	s.rejoins.Store(0)
 	s.log.Debug("committed offsets", "offsets", offsets)
 	s.mu.Lock()
 	defer s.mu.Unlock()

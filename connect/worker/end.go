@@ -16,8 +16,9 @@ import (
 )
 
 // AtEnd reports whether all tasks are caught up. A source is caught up if its last poll reached the
-// end of its input and all its records are stored. A sink is caught up if it has accepted every
-// record in its topics. A task that is not running is not caught up.
+// end of its input and all its records are stored. A sink is caught up if it has confirmed every
+// record in its topics. A task that is not running is not caught up. Once only buffered records remain,
+// AtEnd tells the sinks to write them.
 func (w *Worker) AtEnd(ctx context.Context) (bool, error) {
 	sinks := map[string][]*sinkRun{}
 	w.mu.Lock()
@@ -38,7 +39,24 @@ func (w *Worker) AtEnd(ctx context.Context) (bool, error) {
 			return false, err
 		}
 	}
-	return true, nil
+	ended := true
+	for _, name := range sdk.SortedKeys(sinks) {
+		for _, to := range sinks[name] {
+			if to.uncommitted() || to.writes.Load() != to { // the task may just have failed
+				to.drain()
+				ended = false
+			}
+		}
+	}
+	return ended, nil
+}
+
+// drain makes the next flush write the buffered records.
+func (s *sinkRun) drain() {
+	s.draining.Store(true)
+	if !s.drained.Swap(true) {
+		s.log.Info("waiting for the sink to confirm its last records")
+	}
 }
 
 func (s *sourceRun) atEnd() bool { return s.ended.Load() && !s.open.Load() && s.pending.settled() }

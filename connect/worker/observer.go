@@ -28,6 +28,7 @@ type observer struct {
 	logs   [skipReasons]skipLog
 
 	problems map[string]string // texts by name
+	stall    string            // the reason why the task makes no progress
 	queued   bool              // a goroutine is about to publish the problems
 	closed   bool              // the task has stopped
 }
@@ -64,6 +65,7 @@ func (o *observer) Skipped(r sdk.Record, reason string) {
 // Retried implements sdk.Observer.
 func (o *observer) Retried(cause error) {
 	o.task.counters.retries.Add(1)
+	o.task.call.markRetried()
 	o.task.log.Warn("retrying after a transient error", "error", o.task.hide(cause.Error()))
 }
 

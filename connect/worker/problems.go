@@ -2,6 +2,7 @@ package worker
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
@@ -59,7 +60,7 @@ func (o *observer) close() {
 	defer o.task.statusMu.Unlock()
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.closed = true
+	o.closed, o.stall = true, ""
 	clear(o.problems)
 }
 
@@ -77,14 +78,13 @@ func (o *observer) currentProblems() (texts []string) {
 // problem.
 func (r *run) publishLocked(state State) {
 	var lines []string
+	var stall string
 	if o := r.lastObserver.Load(); o != nil {
-		lines = o.currentProblems()
+		lines, stall = o.currentProblems(), o.currentStall()
 	}
 	if more := len(lines) - problemLinesMax; more > 0 {
 		lines = append(lines[:problemLinesMax], fmt.Sprintf("The worker's log lists %d more problems.", more))
 	}
-	if r.reason != "" {
-		lines = append([]string{r.reason}, lines...)
-	}
+	lines = slices.DeleteFunc(append([]string{r.reason, stall}, lines...), func(line string) bool { return line == "" })
 	r.Report(r.id, state, strings.Join(lines, "\n"))
 }

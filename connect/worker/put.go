@@ -3,6 +3,7 @@ package worker
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -48,7 +49,12 @@ func (s *sinkRun) put(ctx context.Context, raw []*kgo.Record) error {
 func (s *sinkRun) putOnce(ctx context.Context, records []sdk.Record, raw []*kgo.Record, origins []int) (written int, err error) {
 	s.sinkMu.Lock()
 	defer s.sinkMu.Unlock()
+	done := s.calling("writing a batch")
 	err = s.to.Put(ctx, records)
+	done()
+	if _, partly := errors.AsType[partialError](err); err != nil && !partly && !sdk.IsRetriable(err) && ctx.Err() == nil && s.holds.err() == nil {
+		s.putErr = err
+	}
 	if written = len(records); err != nil {
 		if written = sdk.Written(err); written < 0 || written > len(records) {
 			written = 0
@@ -62,6 +68,12 @@ func (s *sinkRun) putOnce(ctx context.Context, records []sdk.Record, raw []*kgo.
 		written = at
 	}
 	return written, cmp.Or(err, held)
+}
+
+// partialError is the result of sdk.Partly.
+type partialError interface {
+	error
+	Written() int
 }
 
 // firstHeld returns the index of the first record that a hold blocks, or len(raw).
@@ -98,6 +110,7 @@ func (s *sinkRun) convert(ctx context.Context, all []*kgo.Record) (out []sdk.Rec
 	for i, raw := range all {
 		s.seen(raw.Topic)
 		r := sdk.Record{Topic: raw.Topic, Partition: raw.Partition, Offset: raw.Offset, Time: raw.Timestamp, Origin: raw, From: partitionOf(raw), TopicID: s.topicIDs[raw.Topic]}
+		r.LogAppendTime = raw.Attrs.TimestampType() == 1
 		stage, keep := "", true
 		failed := s.attempt(ctx, 0, func() (err error) {
 			stage, err = s.decode(ctx, raw, &r)

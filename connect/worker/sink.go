@@ -1,15 +1,16 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/connect/sdk"
@@ -17,7 +18,6 @@ import (
 )
 
 const (
-	pollRecordsMax = 5000
 	// metadataTime is the metadata refresh interval, which determines how soon new topics and
 	// partitions are discovered.
 	metadataTime = 30 * time.Second
@@ -31,35 +31,44 @@ const (
 // sinkRun is the state of a running sink task.
 type sinkRun struct {
 	*task
-	client         *kgo.Client
-	to             sdk.SinkTask
-	began, flushed clock.Mono
-	topicIDs       map[string][16]byte // the IDs in the last fetch of each topic
-	missing        map[string]bool     // topics that do not exist
-	sinkMu         longlock.Lock       // serializes calls to the sink, since partitions may be revoked during the final flush
-	flushErr       error               // the permanent error of a Flush; guarded by sinkMu
+	client   *kgo.Client
+	to       sdk.SinkTask
+	began    clock.Mono
+	limit    batchLimit
+	lease    *lease
+	owned    context.Context     // canceled when the lease interrupts the task, but not when the task is stopped
+	draining atomic.Bool         // the next flush must write all buffered records
+	drained  atomic.Bool         // draining has been requested at least once
+	topicIDs map[string][16]byte // the IDs in the last fetch of each topic
+	missing  map[string]bool     // topics that do not exist
+	sinkMu   longlock.Lock       // serializes calls to the sink, since partitions may be revoked during the final flush
+	flushErr error               // the permanent error of a Flush; guarded by sinkMu
+	putErr   error               // the error of a Put that left the sink in an unknown state; guarded by sinkMu
+	flushed  atomic.Int64        // the clock.Mono at which the last flush ended
 
 	mu      sync.Mutex
 	next    map[sdk.TopicPartition]int64 // offset after the last record that was put or skipped
 	offered map[sdk.TopicPartition]int64 // offset after the last record that was passed to Put
 	done    map[sdk.TopicPartition]int64 // committed offsets
 	joined  bool                         // the group has assigned partitions, or none, to this task
-	err     error                        // error of a flush during a revocation
 }
 
 func newSinkRun(t *task) *sinkRun {
-	return &sinkRun{
-		task: t, topicIDs: map[string][16]byte{}, missing: map[string]bool{}, began: t.Clock.Mono(), flushed: t.Clock.Mono(),
-		next: map[sdk.TopicPartition]int64{}, offered: map[sdk.TopicPartition]int64{}, done: map[sdk.TopicPartition]int64{},
+	interval := t.plan.consumerMillis("max.poll.interval.ms", pollInterval)
+	s := &sinkRun{
+		task: t, topicIDs: map[string][16]byte{}, missing: map[string]bool{}, began: t.Clock.Mono(),
+		limit: batchLimit{int(t.plan.consumerNumber("max.poll.records", pollRecordsMax)), interval / 10},
+		lease: &lease{clock: t.Clock, session: t.plan.consumerMillis("session.timeout.ms", sessionTimeout), rebalance: interval},
+		next:  map[sdk.TopicPartition]int64{}, offered: map[sdk.TopicPartition]int64{}, done: map[sdk.TopicPartition]int64{},
 	}
+	s.lease.heartbeat = s.confirmAssignment
+	s.flushed.Store(int64(s.began))
+	s.batch = min(cmp.Or(s.batch, s.limit.first()), s.limit.recordsMax)
+	return s
 }
 
 // sinkGroup returns the consumer group of a sink's tasks, named as in Kafka Connect.
 func sinkGroup(connector string) string { return "connect-" + connector }
-
-// errEvicted reports that the group has removed a sink task, usually because its session expired.
-// Another task may own its partitions, so the task must discard the records that it has fetched.
-var errEvicted = errors.New("the task has lost its partitions")
 
 // isRebalance reports whether the group rejected a request because its membership has changed.
 func isRebalance(err error) bool {
@@ -71,11 +80,23 @@ func (r *run) sink(ctx context.Context, t *task) (err error) {
 	s := newSinkRun(t)
 	t.given.ConfirmAssignment = s.confirmAssignment
 	defer t.closeDeadLetters()
-	if s.to, err = t.plan.Connector.OpenSink(ctx, t.given); err != nil {
+	done := t.calling("starting")
+	s.to, err = t.plan.Connector.OpenSink(ctx, t.given)
+	done()
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.to.Close()) }()
+	writing, stopWriting := context.WithCancelCause(ctx)
+	owned, disown := context.WithCancelCause(r.Life)
+	s.owned, s.lease.interrupt = owned, func(cause error) {
+		disown(cause)
+		stopWriting(cause)
+	}
+	defer disown(nil)
 	opts := []kgo.Opt{
+		kgo.SessionTimeout(s.lease.session), kgo.RebalanceTimeout(s.lease.rebalance), kgo.HeartbeatInterval(s.lease.tick()),
+		kgo.OnPartitionsCallbackBlocked(func(context.Context, *kgo.Client) { s.lease.setBlocked(true) }),
 		kgo.ClientID("connector-consumer-" + r.id.String()), kgo.ConsumerGroup(sinkGroup(r.id.Connector)), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.Balancers(kgo.CooperativeStickyBalancer()),
 		kgo.OnPartitionsAssigned(s.assigned), kgo.OnPartitionsRevoked(s.revoked), kgo.OnPartitionsLost(s.lost), kgo.MetadataMaxAge(metadataTime),
@@ -93,18 +114,26 @@ func (r *run) sink(ctx context.Context, t *task) (err error) {
 		return err
 	}
 	defer r.CloseClient(s.client)
+	defer s.client.AllowRebalance() // only after the last commit, which a rebalance would reject
+	defer s.forget()
+	go s.lease.watch(s.owned)
 	r.writes.Store(s)
 	defer r.writes.Store(nil)
 	t.opened()
-	for ctx.Err() == nil {
-		if err := s.step(ctx); err != nil && ctx.Err() == nil {
-			if late := s.finish(); late != nil && !errors.Is(err, late) {
-				r.log.Warn("records that were already written may be delivered again", "error", r.hide(late.Error()))
-			}
-			return err
-		}
+	for err == nil && writing.Err() == nil {
+		err = s.step(writing)
 	}
-	return s.finish()
+	if writing.Err() != nil {
+		err = context.Cause(s.owned) // nil if the task is stopped
+	}
+	if errors.Is(err, errEvicted) || s.owned.Err() != nil && !errors.Is(err, errTooSlow) {
+		return err
+	}
+	late := s.finish()
+	if err != nil && late != nil && !errors.Is(err, late) {
+		r.log.Warn("records that were already written may be delivered again", "error", r.hide(late.Error()))
+	}
+	return cmp.Or(err, late)
 }
 
 // finish commits the offsets of the written records so that they are not redelivered, even if the
@@ -112,20 +141,20 @@ func (r *run) sink(ctx context.Context, t *task) (err error) {
 func (s *sinkRun) finish() error {
 	last, cancel := s.within(s.StopTime)
 	defer cancel()
-	defer s.forget()
-	return s.flush(last)
+	return s.flushOwned(last)
 }
 
 // step delivers the available records and flushes periodically.
 func (s *sinkRun) step(ctx context.Context) error {
+	s.lease.setBlocked(false)
+	s.client.AllowRebalance()
 	wait, cancel := context.WithCancel(ctx)
 	go func() {
 		s.Clock.Sleep(pollTime, wait.Done())
 		cancel()
 	}()
-	fetches := s.client.PollRecords(wait, pollRecordsMax)
+	fetches := s.client.PollRecords(wait, s.batch)
 	cancel()
-	defer s.client.AllowRebalance()
 	for _, f := range fetches.Errors() {
 		switch {
 		case errors.Is(f.Err, context.Canceled), errors.Is(f.Err, context.DeadlineExceeded):
@@ -141,28 +170,44 @@ func (s *sinkRun) step(ctx context.Context) error {
 		}
 	}
 	s.mu.Lock()
-	err, joined := s.err, s.joined
+	joined := s.joined
 	s.mu.Unlock()
-	if err != nil {
+	if err := ctx.Err(); err != nil {
 		return err
 	}
 	fetches.EachTopic(func(t kgo.FetchTopic) { s.topicIDs[t.Topic] = t.TopicID })
 	fetches.EachPartition(s.checkPosition)
 	records := fetches.Records()
-	if err := s.put(ctx, records); err != nil {
+	if len(records) > 0 {
+		if err := s.owning(ctx, func() error { return s.putTimed(ctx, records) }); err != nil {
+			return err
+		}
+	} else if err := s.holds.err(); err != nil { // a dead letter has failed
 		return err
+	} else if joined && s.Clock.Mono().Sub(s.began) >= joinTime {
+		s.rejoins.Store(0)
 	}
 	if !joined && s.Clock.Mono().Sub(s.began) < joinTime { // the record that failed the last run may still arrive
 		s.idleSince = s.Clock.Mono()
 	}
 	confirm := len(records) > 0 && s.recovering.Load()
-	if since := s.Clock.Mono().Sub(s.flushed); confirm || since > s.FlushInterval || len(records) == 0 && since > idleFlush {
-		if err := s.flush(ctx); err != nil {
+	if since := s.Clock.Mono().Sub(clock.Mono(s.flushed.Load())); confirm || since > s.FlushInterval || len(records) == 0 && since > idleFlush {
+		if err := s.flushOwned(ctx); err != nil {
 			return err
 		}
 	}
 	s.progressed(confirm)
 	return nil
+}
+
+// putTimed delivers records, and adapts the size of the next batch to the time that they took.
+func (s *sinkRun) putTimed(ctx context.Context, records []*kgo.Record) error {
+	began := s.Clock.Mono()
+	err := s.put(ctx, records)
+	if next := s.limit.after(s.batch, len(records), s.Clock.Mono().Sub(began)); err == nil || next < s.batch {
+		s.batch = next
+	}
+	return err
 }
 
 // checkPosition detects that the consumer did not continue where the last poll ended.
@@ -175,7 +220,7 @@ func (s *sinkRun) checkPosition(p kgo.FetchTopicPartition) {
 	case next < 0:
 	case first < next: // the sink must not mistake the new records for records that it has written
 		s.log.Warn("the partition was truncated; reading it again", "topic", p.Topic, "partition", p.Partition, "expected", next, "offset", first)
-		s.lost(s.Life, nil, map[string][]int32{p.Topic: {p.Partition}})
+		s.closePartitions(map[string][]int32{p.Topic: {p.Partition}})
 	case first > next && p.LogStartOffset > next:
 		s.log.Warn("retention deleted offsets that the sink has not read", "topic", p.Topic, "partition", p.Partition, "expected", next, "offset", first)
 	}
@@ -187,31 +232,9 @@ func (s *sinkRun) assigned(context.Context, *kgo.Client, map[string][]int32) {
 	s.joined = true
 }
 
-// confirmAssignment implements sdk.Task.ConfirmAssignment with a heartbeat. The client does not
-// give up partitions during Put or Flush, so a valid member still owns the partitions of its sink.
-func (s *sinkRun) confirmAssignment(ctx context.Context) error {
-	req := kmsg.NewPtrHeartbeatRequest()
-	req.Group = sinkGroup(s.id.Connector)
-	req.MemberID, req.Generation = s.client.GroupMetadata()
-	resp, err := req.RequestWith(ctx, s.client)
-	if err != nil {
-		return sdk.Retriable(err)
-	}
-	switch err := kerr.ErrorForCode(resp.ErrorCode); {
-	case err == nil, errors.Is(err, kerr.RebalanceInProgress):
-		return nil
-	case kerr.IsRetriable(err), errors.Is(err, kerr.IllegalGeneration): // a cooperative rebalance may just have completed
-		return sdk.Retriable(err)
-	case errors.Is(err, kerr.UnknownMemberID):
-		return fmt.Errorf("%w: %w", errEvicted, err)
-	default:
-		return fmt.Errorf("cannot confirm that the task owns its partitions: %w", err)
-	}
-}
-
 // revoked flushes the records of partitions before they move to another task. The client calls it
 // between polls, never during one.
-func (s *sinkRun) revoked(ctx context.Context, _ *kgo.Client, gone map[string][]int32) {
+func (s *sinkRun) revoked(_ context.Context, _ *kgo.Client, gone map[string][]int32) {
 	if len(gone) == 0 {
 		return
 	}
@@ -219,16 +242,29 @@ func (s *sinkRun) revoked(ctx context.Context, _ *kgo.Client, gone map[string][]
 	nothing := len(s.next) == 0
 	s.mu.Unlock()
 	if !nothing {
-		if err := s.flush(ctx); err != nil {
-			s.mu.Lock()
-			s.err = errors.Join(s.err, err)
-			s.mu.Unlock()
+		s.lease.setBlocked(true)
+		if err := s.flushOwned(s.owned); err != nil {
+			s.sinkMu.Lock()
+			s.flushErr = err // the buffer may hold records of these partitions, so no flush may follow
+			s.sinkMu.Unlock()
+			s.lease.interrupt(err)
 		}
+		s.lease.setBlocked(false)
 	}
-	s.lost(ctx, nil, gone)
+	s.closePartitions(gone)
 }
 
+// lost handles partitions that another task may already own. The task restarts if that is the only way
+// to keep their records from being written.
 func (s *sinkRun) lost(_ context.Context, _ *kgo.Client, gone map[string][]int32) {
+	if s.uncommitted() && (s.partitionCloser() == nil || s.lease.addWriters(0) > 0) {
+		s.lease.interrupt(errEvicted)
+	}
+	s.closePartitions(gone)
+}
+
+// closePartitions discards the state of partitions.
+func (s *sinkRun) closePartitions(gone map[string][]int32) {
 	var tps []sdk.TopicPartition
 	s.mu.Lock()
 	for topic, partitions := range gone { //det:ok every partition is removed
@@ -241,18 +277,22 @@ func (s *sinkRun) lost(_ context.Context, _ *kgo.Client, gone map[string][]int32
 		}
 	}
 	s.mu.Unlock()
-	var closePartitions func([]sdk.TopicPartition)
+	if closePartitions := s.partitionCloser(); closePartitions != nil {
+		s.sinkMu.Lock()
+		defer s.sinkMu.Unlock()
+		closePartitions(tps)
+	}
+}
+
+// partitionCloser returns the sink's method that discards the records of partitions, or nil.
+func (s *sinkRun) partitionCloser() func([]sdk.TopicPartition) {
 	switch to := s.to.(type) {
 	case sdk.PartitionCloser:
-		closePartitions = to.ClosePartitions
+		return to.ClosePartitions
 	case interface{ Lost([]sdk.TopicPartition) }: // the deprecated sdk.Partitions
-		closePartitions = to.Lost
-	default:
-		return
+		return to.Lost
 	}
-	s.sinkMu.Lock()
-	defer s.sinkMu.Unlock()
-	closePartitions(tps)
+	return nil
 }
 
 // forget clears the pending offsets so that closing the client does not flush again.

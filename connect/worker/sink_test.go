@@ -43,6 +43,9 @@ func TestOneAtATime(t *testing.T) {
 		}
 		s := newSinkRun(task)
 		s.to, s.next[place], s.offered[place] = to, 5, 5
+		var interrupted error
+		s.owned, s.lease.heartbeat = t.Context(), func(context.Context) error { return nil }
+		s.lease.interrupt = func(cause error) { interrupted = cause }
 		go func() {
 			if err := s.flush(t.Context()); err != nil {
 				t.Error(err)
@@ -56,8 +59,8 @@ func TestOneAtATime(t *testing.T) {
 		}
 		close(to.release)
 		synctest.Wait()
-		if n := to.calls.Load(); n != 3 || s.err != nil {
-			t.Errorf("%d calls in all, %v", n, s.err)
+		if n := to.calls.Load(); n != 3 || interrupted != nil {
+			t.Errorf("%d calls in all, %v", n, interrupted)
 		}
 	})
 }

@@ -68,13 +68,17 @@ func (r *run) source(ctx context.Context, t *task) (err error) {
 	if err := r.OffsetLog.Barrier(ctx); err != nil {
 		return fmt.Errorf("read the offsets: %w", err)
 	}
-	if s.from, err = t.plan.Connector.OpenSource(ctx, t.given); err != nil {
+	done := t.calling("starting")
+	s.from, err = t.plan.Connector.OpenSource(ctx, t.given)
+	done()
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.from.Close()) }()
 	r.reads.Store(s)
 	defer r.reads.Store(nil)
 	t.opened()
+	ctx = context.WithValue(ctx, pollKey{}, true)
 	for ctx.Err() == nil {
 		// The final flush must not commit the records of a transaction without their offsets.
 		if err := s.step(ctx); err != nil && (ctx.Err() == nil || s.open.Load() && s.taken) {
@@ -132,6 +136,12 @@ func (s *sourceRun) step(ctx context.Context) error {
 		return err
 	}
 	s.moved(moved)
+	if from, ok := s.from.(sdk.Confirming); ok && waits && s.pendingErr == nil && s.pending.settled() {
+		if err := from.Confirm(ctx); err != nil {
+			return err
+		}
+		waits = false
+	}
 	if waits || s.due(len(records)) {
 		if err := s.flush(ctx); err != nil {
 			return err
@@ -175,6 +185,7 @@ func (s *sourceRun) poll(ctx context.Context) (records []sdk.Record, err error) 
 		}()
 	}
 	err = s.attempt(ctx, retryTimeout, func() (err error) {
+		defer s.calling("waiting for its source")()
 		if records, err = s.from.Poll(ctx); err == nil && s.holds.err() != nil {
 			records, err = s.pollToRejection(ctx, records)
 		}
@@ -320,7 +331,10 @@ func (s *sourceRun) notifySource(ctx context.Context) error {
 	if s.unreported == nil {
 		return nil
 	}
-	err := s.attempt(ctx, retryTimeout, func() error { return s.from.Commit(ctx, s.unreported) })
+	err := s.attempt(ctx, retryTimeout, func() error {
+		defer s.calling("confirming offsets to its source")()
+		return s.from.Commit(ctx, s.unreported)
+	})
 	if err == nil {
 		s.unreported = nil
 	}

@@ -35,7 +35,7 @@ func (b *backlog) advance() bool {
 
 // watchWrites reports in the log, the status and the metrics that a record, a dead letter or an offset
 // waits for the cluster. The client retries such a write without a time limit and without an error.
-// After stop has returned, nothing more is reported.
+// It also reports a stalled call to the connector. After stop has returned, nothing more is reported.
 func (t *task) watchWrites(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
@@ -45,6 +45,7 @@ func (t *task) watchWrites(ctx context.Context) (stop func()) {
 			if stalled := !t.unacknowledged.advance(); t.stalled.Swap(stalled) != stalled {
 				t.reportStall(stalled)
 			}
+			t.observer.setStall(t.stall())
 		}
 	}()
 	return func() {

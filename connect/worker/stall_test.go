@@ -25,6 +25,7 @@ func TestStalledWrite(t *testing.T) {
 		trace.Store("")
 		w := New(Config{}, Edges{Clock: sysclock.New(), Report: func(_ TaskID, _ State, text string) { trace.Store(text) }})
 		task := &task{run: &run{Worker: w, log: slog.New(slog.NewTextHandler(&log, nil))}}
+		task.observer = &observer{task: task}
 		w.running[task.id] = task.run
 		stop := task.watchWrites(t.Context())
 		expectAfter := func(d time.Duration, want string) {

@@ -37,6 +37,9 @@ type Stats struct {
 	// Retrying is true while a call to the connector has failed for some time with transient errors,
 	// or while the cluster has not acknowledged a write for some time.
 	Retrying bool
+	// Stalled is true while a call to the connector has not returned for some time, or while a sink
+	// keeps losing its partitions.
+	Stalled bool
 	// Problems is the number of problems that the connector currently reports.
 	Problems int
 	// Skipped holds the number of skipped records, indexed by SkipReason. It excludes dead letters.
@@ -65,7 +68,7 @@ func (w *Worker) Stats() map[TaskID]Stats {
 			s.State = *state
 		}
 		if o := r.lastObserver.Load(); o != nil {
-			s.Gauges, s.Problems = o.currentGauges(), len(o.currentProblems())
+			s.Gauges, s.Problems, s.Stalled = o.currentGauges(), len(o.currentProblems()), o.currentStall() != ""
 		}
 		out[id] = s
 	}

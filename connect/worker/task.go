@@ -24,6 +24,8 @@ type task struct {
 	observer           *observer
 	holds              holds
 	unacknowledged     backlog
+	call               call
+	stallTime          time.Duration
 	idleSince          clock.Mono      // when the task last started or received records
 	topics             map[string]bool // topics already reported
 
@@ -32,7 +34,10 @@ type task struct {
 }
 
 func (r *run) newTask(plan *Plan) (t *task, err error) {
-	t = &task{run: r, plan: plan, topics: map[string]bool{}}
+	t = &task{run: r, plan: plan, topics: map[string]bool{}, stallTime: stallTime}
+	if plan.Connector.Kind == sdk.Sink { // twice the intended duration of a batch
+		t.stallTime = max(stallTime, plan.consumerMillis("max.poll.interval.ms", pollInterval)/5)
+	}
 	t.observer = &observer{task: t, gauges: map[sdk.Gauge]float64{}, problems: map[string]string{}}
 	t.chain, _ = transform.Compile(plan.raw) // already validated with the plan
 	o := convert.Options{HTTP: r.HTTP}
@@ -48,7 +53,7 @@ func (r *run) newTask(plan *Plan) (t *task, err error) {
 	t.given = &sdk.Task{
 		Connector: r.id.Connector, ID: r.id.Task, Config: plan.Own, Logger: r.log,
 		Now:     func() time.Time { return time.UnixMilli(r.Clock.Wall()) },
-		Sleep:   func(ctx context.Context, d time.Duration) bool { return r.Clock.Sleep(d, ctx.Done()) },
+		Sleep:   t.sleep,
 		Offset:  func(partition map[string]any) map[string]any { return r.Offsets.lookup(r.id.Connector, partition) },
 		Offsets: func() []sdk.Offset { return r.Offsets.Of(r.id.Connector) },
 		Reject:  t.reject, Observer: t.observer,

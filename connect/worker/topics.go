@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -157,6 +158,13 @@ func (p *Plan) options(clientKind string) (opts []kgo.Opt) {
 	return opts
 }
 
+func checkRange(name, value string, least int64) error {
+	if n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 32); err != nil || n < least {
+		return fmt.Errorf("Invalid value %s for configuration %s: must be an integer from %d to %d", value, name, least, math.MaxInt32)
+	}
+	return nil
+}
+
 func clientOption(clientKind, name, value string) (kgo.Opt, error) {
 	number := func(make func(n int64) kgo.Opt) (kgo.Opt, error) {
 		n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
@@ -197,9 +205,11 @@ func clientOption(clientKind, name, value string) (kgo.Opt, error) {
 		return number(func(n int64) kgo.Opt { return kgo.FetchMaxWait(time.Duration(n) * time.Millisecond) })
 	case "consumer max.partition.fetch.bytes":
 		return number(func(n int64) kgo.Opt { return kgo.FetchMaxPartitionBytes(int32(n)) })
-	case "consumer session.timeout.ms":
-		return number(func(n int64) kgo.Opt { return kgo.SessionTimeout(time.Duration(n) * time.Millisecond) })
-	case "consumer max.poll.records", "consumer max.poll.interval.ms", "producer acks", "producer buffer.memory", "producer retries", "producer max.in.flight.requests.per.connection", "producer enable.idempotence":
+	case "consumer max.poll.records":
+		return nil, checkRange(name, value, 1) // see Plan.consumerNumber
+	case "consumer session.timeout.ms", "consumer max.poll.interval.ms":
+		return nil, checkRange(name, value, 100) // the minimum of the Kafka client
+	case "producer acks", "producer buffer.memory", "producer retries", "producer max.in.flight.requests.per.connection", "producer enable.idempotence":
 		return nil, nil // records are always acknowledged by all in-sync replicas, and in order
 	}
 	return nil, fmt.Errorf("%s.override.%s is not supported", clientKind, name)

@@ -102,7 +102,9 @@ type run struct {
 	redactor
 	log      *slog.Logger
 	rejected bool // the cluster rejected a record of the last run, so the next run must find that record
+	batch    int  // the number of records for the next Put; 0 before the first run
 
+	rejoins      atomic.Int32  // the number of rejoins since the sink last made progress
 	statusMu     longlock.Lock // orders the reports of the state
 	reason       string        // the trace of the last report, without the problems; guarded by statusMu
 	state        atomic.Pointer[State]
@@ -183,7 +185,8 @@ func (r *run) supervise(ctx context.Context) {
 	for restarts := int64(0); ; restarts++ {
 		began := r.Clock.Mono()
 		plan, err := r.once(ctx)
-		for errors.Is(err, errEvicted) && ctx.Err() == nil { // not a failure, so restart.max does not apply
+		for (errors.Is(err, errEvicted) || errors.Is(err, errTooSlow)) && ctx.Err() == nil { // not a failure, so restart.max does not apply
+			r.rejoins.Add(1)
 			r.log.Warn("the task rejoins its group", "error", r.hide(err.Error()))
 			if r.Clock.Sleep(rejoinDelay, ctx.Done()) {
 				plan, err = r.once(ctx)

@@ -166,8 +166,11 @@ func (p *process) exchange(ctx context.Context, method string, text []byte) (lin
 				return nil, p.outputEnded(method)
 			}
 			line, lines = next, nil
-		case <-canceled: // a plugin that completes the request can still flush and commit
-			canceled, graceOver = nil, time.After(graceTime)
+		case <-canceled:
+			if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) && !errors.Is(cause, context.DeadlineExceeded) {
+				return nil, fmt.Errorf("was killed during %s: %w", method, cause) // another task may own the partitions
+			}
+			canceled, graceOver = nil, time.After(graceTime) // a plugin that completes the request can still flush and commit
 		case <-graceOver:
 			return nil, fmt.Errorf("did not respond to %s in time and was killed", method)
 		case <-expired:

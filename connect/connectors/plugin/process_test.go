@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/connect/connectors/internal/conntest"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 )
@@ -117,6 +118,18 @@ func TestPartialPut(t *testing.T) {
 	b := script(t, sdk.Sink, `echo '{"id":2,"error":{"kind":"retriable","message":"busy","index":2}}'; read -r request`, nil)
 	if err := b.TryPut(sdktest.Records("t", sdktest.Changing(3)...)); !sdk.IsRetriable(err) || sdk.Written(err) != 2 {
 		t.Errorf("got %v after %d records", err, sdk.Written(err))
+	}
+}
+
+// After a fatal error, the plugin's flush would succeed without the records that it has discarded.
+func TestNoFlushAfterFatalPut(t *testing.T) {
+	b := script(t, sdk.Sink, `echo '{"id":2,"error":{"kind":"fatal","message":"down","index":2}}'; read -r request; echo '{"id":3,"result":{}}'`, nil)
+	task := conntest.OpenSink(t, b.Connector, b.Config)
+	if err := task.Put(t.Context(), sdktest.Records("t", sdktest.Changing(3)...)); err == nil {
+		t.Fatal("Put succeeded")
+	}
+	if _, err := task.Flush(t.Context()); !strings.Contains(fmt.Sprint(err), "down") {
+		t.Errorf("Flush returned %v", err)
 	}
 }
 

@@ -29,6 +29,7 @@ type sink struct {
 	task    *sdk.Task
 	process *process
 	codec   codec
+	fatal   error // a fatal error of put, after which the plugin's buffer is unknown
 }
 
 func (p *plugin) openSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
@@ -79,6 +80,9 @@ func (s *sink) put(ctx context.Context, records []sdk.Record) (int, error) {
 		return len(batch), nil
 	}
 	reported, ok := errors.AsType[*failure](err)
+	if ok && reported.Kind == kindFatal {
+		s.fatal = err
+	}
 	if !ok || reported.Index == nil {
 		return 0, err
 	}
@@ -126,8 +130,11 @@ func (s *sink) convert(ctx context.Context, r *sdk.Record) (out sinkRecord, size
 	return out, size + len(out.Key) + len(out.Value), nil
 }
 
-// Flush fails if the process has died, because its buffered records are lost.
+// Flush fails if the process has died or put has failed fatally, because buffered records may be lost.
 func (s *sink) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, error) {
+	if s.fatal != nil {
+		return nil, s.fatal
+	}
 	return nil, s.process.call(ctx, "flush", struct{}{}, &struct{}{})
 }
 

@@ -210,6 +210,14 @@ func (s *sink) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, error) 
 	return out, nil
 }
 
+// Drain implements sdk.Drainer. The following Flush completes the objects.
+func (s *sink) Drain(context.Context) error {
+	for _, p := range s.partitions { //det:ok the entries are independent
+		p.full = p.full || p.records > 0
+	}
+	return nil
+}
+
 // ClosePartitions discards the open objects of partitions that were assigned to other tasks.
 func (s *sink) ClosePartitions(partitions []sdk.TopicPartition) {
 	ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)

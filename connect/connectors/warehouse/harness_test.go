@@ -47,10 +47,14 @@ func (s service) bench(t *testing.T, properties string) *sdktest.Bench {
 // open starts a task that fails on any rejected record.
 func (s service) open(t *testing.T, properties string) sdk.SinkTask {
 	t.Helper()
+	return s.openWith(t, properties, time.Now, func(ctx context.Context, _ time.Duration) bool { return ctx.Err() == nil })
+}
+
+func (s service) openWith(t *testing.T, properties string, now func() time.Time, sleep func(context.Context, time.Duration) bool) sdk.SinkTask {
+	t.Helper()
 	config, _ := sdk.NewConfig(s.connector.Config, s.with(properties))
 	task, err := s.connector.OpenSink(t.Context(), &sdk.Task{
-		Connector: "test", Config: config, Logger: slog.New(slog.DiscardHandler), Now: time.Now,
-		Sleep:  func(ctx context.Context, _ time.Duration) bool { return ctx.Err() == nil },
+		Connector: "test", Config: config, Logger: slog.New(slog.DiscardHandler), Now: now, Sleep: sleep,
 		Reject: func(_ context.Context, _ sdk.Record, reason error) error { return reason },
 	})
 	check(t, err)
@@ -96,9 +100,31 @@ func bigQuery(t *testing.T) (service, *fakebigquery.Server) {
 	return s, fake
 }
 
+// draining is a sink whose Flush waits for all records, as the shared tests require.
+type draining struct {
+	sdk.SinkTask
+	sdk.PartitionCloser
+}
+
+func (d draining) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, error) {
+	if err := d.SinkTask.(sdk.Drainer).Drain(ctx); err != nil {
+		return nil, err
+	}
+	return d.SinkTask.Flush(ctx)
+}
+
 func snowflake(t *testing.T) (service, *fakesnowflake.Server) {
 	fake := fakesnowflake.Start(t)
-	return service{warehouse.SnowflakeSink(), fake.Config(), "snowflake.upsert.enabled=true", fake.Rows, fake.Drop}, fake
+	c := warehouse.SnowflakeSink()
+	open := c.OpenSink
+	c.OpenSink = func(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
+		task, err := open(ctx, t)
+		if err != nil {
+			return nil, err
+		}
+		return draining{task, task.(sdk.PartitionCloser)}, nil
+	}
+	return service{c, fake.Config(), "snowflake.upsert.enabled=true", fake.Rows, fake.Drop}, fake
 }
 
 func redshift(t *testing.T) (service, *fakeredshift.Server) {

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
@@ -55,6 +57,45 @@ func TestSnowflakeNeverCommits(t *testing.T) {
 	server := sdktest.Hostile(t, fake, onlyFor("status", sdktest.Respond("", 200, "{}")))
 	server.Inject()
 	wantError(t, s.bench(t, "snowflake.commit.timeout.ms=1 snowflake.url.name="+server.URL).TryPut(numbered("t", 1)), "did not commit")
+}
+
+// With Snowflake's latency and rate limit, a task sends without waiting, and confirms only the
+// committed rows.
+func TestSnowflakeLatency(t *testing.T) {
+	s, fake := snowflake(t)
+	var clock fakes.Clock
+	fake.SetClock(clock.Now)
+	task, records := s.openWith(t, "", clock.Now, clock.Sleep).(draining).SinkTask, numbered("t", 300)
+	for i := range records {
+		records[i].LogAppendTime, records[i].Value.Value.(object)["text"] = true, strings.Repeat("x", 30_000) // a request is compressed
+	}
+	var safe map[sdk.TopicPartition]int64
+	for batch := range slices.Chunk(records, 10) {
+		check(t, task.Put(t.Context(), batch))
+		var err error
+		safe, err = task.Flush(t.Context())
+		if check(t, err); safe == nil || safe[records[0].From] != int64(len(fake.Rows("t"))) {
+			t.Fatalf("confirmed %v of %d rows", safe, len(fake.Rows("t")))
+		}
+		clock.Advance(time.Second)
+	}
+	if safe[records[0].From] < 200 || clock.Slept() != 30*time.Second {
+		t.Errorf("confirmed %v after %s", safe, clock.Slept())
+	}
+	check(t, task.(sdk.Drainer).Drain(t.Context()))
+	s.expect(t, "t", "id", numbers(300)...)
+	if metadata := fake.Rows("t")[0]["RECORD_METADATA"]; !strings.Contains(metadata, `"LogAppendTime":1700000000000`) {
+		t.Error(metadata)
+	}
+}
+
+// Tables whose names differ only in case have different pipes.
+func TestSnowflakeQuotesPipes(t *testing.T) {
+	s, _ := snowflake(t)
+	check(t, s.bench(t, "").TryPut(numbered("ORDERS", 1)))
+	check(t, s.bench(t, "").TryPut(numbered("orders", 2)))
+	s.expect(t, "ORDERS", "id", "0")
+	s.expect(t, "orders", "id", "0", "1")
 }
 
 // One task survives expired tokens, an invalidated channel and the rate limit, with 25 MB of rows.

@@ -43,6 +43,7 @@ type emitter struct {
 func (e emitter) task(s worker.Stats) {
 	e.states("task_status", "1 for the current state of a task, and 0 for the other states.", s.State, worker.Restarting)
 	e.emit("task_retrying", "1 while a task has been retrying a call for more than five seconds.", oneIf(s.Retrying))
+	e.emit("task_stalled", "1 while a task makes no progress although it has not failed.", oneIf(s.Stalled))
 	e.emit("task_problems", "Number of problems that a running task reports in its status.", float64(s.Problems))
 	e.emit("task_failures_total", "Number of times that a task has failed.", float64(s.Failures))
 	e.emit("retries_total", "Number of operations that a task has repeated after a transient error.", float64(s.Retries))

@@ -160,6 +160,9 @@ func (s *sink) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, error) 
 	return maps.Clone(s.safe), nil
 }
 
+// Drain implements sdk.Drainer.
+func (s *sink) Drain(ctx context.Context) error { return s.commit(ctx) }
+
 // ClosePartitions discards the buffered rows of partitions. Their next owner reads them again.
 func (s *sink) ClosePartitions(partitions []sdk.TopicPartition) {
 	for _, p := range partitions {

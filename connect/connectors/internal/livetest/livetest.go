@@ -121,14 +121,22 @@ func (w Warehouse) deliver(ctx context.Context, records []sdk.Record) error {
 	for {
 		err = task.Put(ctx, records)
 		if records = records[sdk.Written(err):]; err == nil {
-			records = nil
-			_, err = task.Flush(ctx)
+			records, err = nil, drain(ctx, task)
 		}
 		if !sdk.IsRetriable(err) || !env.Sleep(ctx, time.Second) {
 			return err
 		}
 		slog.Warn("retrying", "error", err)
 	}
+}
+
+// drain makes all records durable.
+func drain(ctx context.Context, task sdk.SinkTask) error {
+	if d, ok := task.(sdk.Drainer); ok {
+		return d.Drain(ctx)
+	}
+	_, err := task.Flush(ctx)
+	return err
 }
 
 // Python returns a command that runs Python in the named virtual environment. The environments are

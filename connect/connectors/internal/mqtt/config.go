@@ -32,10 +32,7 @@ func Source() *sdk.Connector {
 		Check:    checkSource,
 		Warn:     warnSource,
 		Tasks: func(_ context.Context, c *sdk.Config, tasks int) ([]map[string]string, error) {
-			if !slices.ContainsFunc(c.List("mqtt.topics"), isShared) { // every task would receive every message
-				tasks = 1
-			}
-			return slices.Repeat([]map[string]string{{}}, tasks), nil
+			return slices.Repeat([]map[string]string{{}}, taskCount(c, tasks)), nil
 		},
 		OpenSource: openSource,
 	}
@@ -100,12 +97,15 @@ func seconds(c *sdk.Config, key string) time.Duration {
 }
 
 // clientID returns an identifier that differs between tasks and is the same after a restart.
-func clientID(t *sdk.Task) string {
+func clientID(t *sdk.Task) string { return clientIDOf(t, t.ID) }
+
+// clientIDOf returns the identifier of a task of the same connector.
+func clientIDOf(t *sdk.Task, task int) string {
 	given := t.Config.Text("mqtt.client.id")
-	if given != "" && t.ID == 0 {
+	if given != "" && task == 0 {
 		return given
 	}
-	return fmt.Sprintf("%s-%d", cmp.Or(given, "moldau-"+t.Connector), t.ID)
+	return fmt.Sprintf("%s-%d", cmp.Or(given, "moldau-"+t.Connector), task)
 }
 
 func parseURI(uri string) (address string, secure bool, err error) {

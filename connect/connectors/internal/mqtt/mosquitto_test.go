@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/connect/connectors/internal/conntest"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
+	"github.com/moldau/moldau/internal/testkit/fakes"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
@@ -210,6 +211,74 @@ func TestSharedSubscription(t *testing.T) {
 	}
 	if len(seen) != 101 {
 		t.Errorf("got %d different messages", len(seen))
+	}
+}
+
+// After tasks.max is lowered, the first task receives the queue of a removed task, and all later
+// messages. A task that returns subscribes again.
+func TestRemovedTask(t *testing.T) {
+	for _, version := range []string{"3.1.1", "5"} {
+		t.Run(version, func(t *testing.T) {
+			b := mosquitto(t)
+			var clock fakes.Clock
+			bench := b.source(t, "")
+			open := func(id, tasks int) *sdktest.Source {
+				task := conntest.Task(Source(), b.With(fmt.Sprint("mqtt.topics=$share/g/t/+ mqtt.version=", version, " tasks.max=", tasks)))
+				task.ID, task.Now = id, clock.Now
+				task.Config, _ = sdk.NewConfig(append(Source().Config, sdk.Key{Name: "tasks.max", Type: sdk.Number}), task.Config.Map())
+				task.Offset = func(p map[string]any) map[string]any { return bench.Offsets[sdk.PartitionKey(p)] }
+				task.Offsets = func() (all []sdk.Offset) {
+					if p := (map[string]any{"client.id": "moldau-test-1"}); task.Offset(p) != nil {
+						all = append(all, sdk.Offset{Partition: p})
+					}
+					return all
+				}
+				opened, err := openSource(t.Context(), task)
+				check(t, err)
+				return &sdktest.Source{Bench: bench, Task: opened}
+			}
+			publish := func() {
+				check(t, b.sink(t, "mqtt.client.id=sink mqtt.topic=t/${key}").TryPut(conntest.Numbered("t", 100)))
+			}
+			for id := range 2 {
+				s := open(id, 2)
+				s.Wait()
+				s.Close()
+			}
+			publish()
+			s := open(0, 1)
+			s.Read(100)
+			publish()
+			s.Read(100)
+			check(t, s.Task.Commit(t.Context(), bench.Offsets))
+			stored := bench.Offsets[sdk.PartitionKey(map[string]any{"client.id": "moldau-test-1"})]
+			clock.Advance(drainTime)
+			if s.Wait(); len(bench.Offsets) != 1 {
+				t.Errorf("the offsets are %v", bench.Offsets)
+			}
+			s.Close()
+			bench.Offsets[sdk.PartitionKey(map[string]any{"client.id": "moldau-test-1"})] = stored // as if the deletion was lost
+			s = open(1, 2)
+			defer s.Close()
+			publish()
+			s.Read(50)
+		})
+	}
+}
+
+// The status reports the messages that Mosquitto drops when its queue is full.
+func TestDroppedMessages(t *testing.T) {
+	b := mosquitto(t, "max_queued_messages 200")
+	bench := b.source(t, "mqtt.version=3.1.1")
+	s := bench.Open()
+	defer s.Close()
+	check(t, b.sink(t, "mqtt.client.id=sink").TryPut(conntest.Numbered("t", 300)))
+	if s.Read(220); len(bench.Problems()) != 0 {
+		t.Error(bench.Problems())
+	}
+	check(t, b.sink(t, "mqtt.client.id=sink").TryPut(conntest.Numbered("t", 1)))
+	if s.Read(1); !strings.Contains(fmt.Sprint(bench.Problems()), "probably dropped messages") {
+		t.Errorf("the problems are %v", bench.Problems())
 	}
 }
 

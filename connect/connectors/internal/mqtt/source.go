@@ -13,6 +13,8 @@ import (
 const (
 	// pollTime is how long Poll waits for the first message.
 	pollTime = 250 * time.Millisecond
+	// gatherTime is how long Poll waits for more messages with MQTT 3.1.1.
+	gatherTime = time.Millisecond
 	// pollBytesMax is the size of the messages after which Poll returns.
 	pollBytesMax = 4 << 20
 )
@@ -34,6 +36,10 @@ type source struct {
 	ready         []sdk.Record // the records for the next Poll
 	unacked       []unacked    // the messages of this connection, in the order of arrival
 	inFlight      map[uint16]bool
+	gaps          gaps
+	idle          bool // the last Poll returned no message
+	retired       []*retired
+	scanned       time.Time // when the task last looked for retired sessions
 	schemas       struct{ text, bytes, number, flag *sdk.Schema }
 }
 
@@ -45,10 +51,19 @@ type unacked struct {
 }
 
 func openSource(ctx context.Context, t *sdk.Task) (sdk.SourceTask, error) {
+	s := newSource(t, clientID(t))
+	if err := s.connect(ctx); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// newSource returns the reader of a session, in the state of its stored offset.
+func newSource(t *sdk.Task, clientID string) *source {
 	c := t.Config
 	s := &source{
 		Task: t, qos: byte(c.Number("mqtt.qos")), inFlight: map[uint16]bool{},
-		session: session{clientID(t), c.Bool("mqtt.clean.session.enabled"), uint32(c.Number("mqtt.session.expiry.seconds"))},
+		session: session{clientID, c.Bool("mqtt.clean.session.enabled"), uint32(c.Number("mqtt.session.expiry.seconds"))},
 		filters: slices.DeleteFunc(c.List("mqtt.topics"), func(f string) bool { return t.ID > 0 && !isShared(f) }),
 	}
 	s.schemas.text, s.schemas.bytes, s.schemas.number, s.schemas.flag = sdk.Required(sdk.String), sdk.Required(sdk.Bytes), sdk.Required(sdk.Int32), sdk.Required(sdk.Boolean)
@@ -57,10 +72,7 @@ func openSource(ctx context.Context, t *sdk.Task) (sdk.SourceTask, error) {
 	s.sequence, _ = stored["sequence"].(int64)
 	s.subscribed, _ = stored["filters"].([]any)
 	s.subscribedQoS, _ = stored["qos"].(int64)
-	if err := s.connect(ctx); err != nil {
-		return nil, errors.Join(err, s.Close())
-	}
-	return s, nil
+	return s
 }
 
 func (s *source) connect(ctx context.Context) (err error) {
@@ -75,7 +87,9 @@ func (s *source) connect(ctx context.Context) (err error) {
 		wanted[i] = f
 	}
 	unchanged := s.subscribedQoS == int64(s.qos) && slices.EqualFunc(s.subscribed, s.filters, func(a any, b string) bool { return a == b })
-	if s.conn.resumed && unchanged && !s.conn.v5 { // a new subscription would deliver the retained messages again
+	// A new subscription would deliver the retained messages again. The other tasks have only shared
+	// subscriptions, which have no retained messages, and which the first task may have removed.
+	if s.conn.resumed && unchanged && !s.conn.v5 && s.ID == 0 {
 		return nil
 	}
 	if err := s.subscribe(ctx); err != nil {
@@ -111,6 +125,11 @@ func (s *source) subscribe(ctx context.Context) error {
 			return fmt.Errorf("the broker grants only QoS %d for %s: lower mqtt.qos", granted[i], f)
 		}
 	}
+	return s.dropOldFilters(ctx)
+}
+
+// dropOldFilters removes the subscriptions that the session should no longer have.
+func (s *source) dropOldFilters(ctx context.Context) error {
 	for _, old := range s.subscribed {
 		if f, _ := old.(string); f != "" && !slices.Contains(s.filters, f) {
 			if _, err := s.request(ctx, packet{typeUnsubscribe, 2, appendString(appendProperties([]byte{0, 2}, s.conn.v5, nil), f)}, typeUnsubAck); err != nil {
@@ -156,6 +175,7 @@ func (s *source) receive(ctx context.Context) (packet, error) {
 		return p, err
 	}
 	if s.sequence++; m.qos > 0 {
+		s.checkGap(&m)
 		s.unacked, s.inFlight[m.id] = append(s.unacked, unacked{s.sequence, m.id, m.qos}), true
 	}
 	s.ready = append(s.ready, s.record(&m))
@@ -195,7 +215,11 @@ func (s *source) record(m *message) sdk.Record {
 
 func (s *source) Poll(ctx context.Context) ([]sdk.Record, error) {
 	if len(s.ready) == 0 {
-		if err := s.read(ctx); err != nil {
+		wait := pollTime
+		if len(s.retired) > 0 {
+			wait = drainPollTime
+		}
+		if err := s.read(ctx, wait); err != nil {
 			s.disconnect()
 			if len(s.ready) == 0 || !sdk.IsRetriable(err) {
 				return nil, err
@@ -203,32 +227,70 @@ func (s *source) Poll(ctx context.Context) ([]sdk.Record, error) {
 			s.Retrying(err) // the broker does not repeat the received messages that have QoS 0
 		}
 	}
+	s.readRetired(ctx)
 	records := s.ready
-	s.ready = nil
+	s.ready, s.idle = nil, !slices.ContainsFunc(records, func(r sdk.Record) bool { return r.Topic != "" })
 	return records, nil
 }
 
-// read receives the messages that have arrived.
-func (s *source) read(ctx context.Context) error {
+// read waits for a message, and receives the messages that have arrived.
+func (s *source) read(ctx context.Context, wait time.Duration) error {
 	if s.conn == nil {
 		return s.connect(ctx)
 	}
-	more, err := s.conn.await(ctx, pollTime)
-	for size := 0; more && err == nil && size < pollBytesMax && len(s.ready) < inFlightMax && ctx.Err() == nil; more = s.conn.in.Buffered() > 0 {
+	defer s.reportGaps()
+	more, err := s.conn.await(ctx, wait)
+	gathered := s.conn.v5 // MQTT 5 lets the client choose a large window
+	for size := 0; more && err == nil && size < pollBytesMax && len(s.ready) < inFlightMax && ctx.Err() == nil; {
 		var p packet
 		p, err = s.receive(ctx)
 		size += len(p.body)
+		if more = s.conn.in.Buffered() > 0; !more && err == nil && !gathered && len(s.unacked) > 0 {
+			gathered = true
+			more, err = s.gather(ctx)
+		}
 	}
 	return err
 }
 
+// gather waits briefly for the rest of the broker's window of unacknowledged messages. A broker that
+// uses Nagle's algorithm holds them back until TCP has acknowledged the first message, which any
+// packet from the client does.
+func (s *source) gather(ctx context.Context) (more bool, err error) {
+	if err := s.conn.send(ctx, packet{kind: typePingReq}); err != nil {
+		return false, err
+	}
+	return s.conn.await(ctx, gatherTime)
+}
+
 // CommitDue implements sdk.Acknowledging. A broker stops sending when it has too many
 // unacknowledged messages, and the limit may be as low as 10.
-func (s *source) CommitDue() bool { return len(s.unacked) > 0 }
+func (s *source) CommitDue() bool {
+	return len(s.unacked) > 0 || slices.ContainsFunc(s.retired, func(r *retired) bool { return len(r.unacked) > 0 })
+}
+
+// Confirm implements sdk.Confirming.
+func (s *source) Confirm(ctx context.Context) error {
+	s.acknowledge(ctx, s.sequence)
+	for _, r := range s.retired {
+		r.acknowledge(ctx, r.sequence)
+	}
+	return nil
+}
 
 // Commit acknowledges the messages that Kafka has stored.
 func (s *source) Commit(ctx context.Context, stored map[string]map[string]any) error {
 	sequence, _ := stored[sdk.PartitionKey(s.partition)]["sequence"].(int64)
+	s.acknowledge(ctx, sequence)
+	for _, r := range s.retired {
+		sequence, _ = stored[sdk.PartitionKey(r.partition)]["sequence"].(int64)
+		r.acknowledge(ctx, sequence)
+	}
+	return nil
+}
+
+// acknowledge acknowledges the messages up to a sequence number.
+func (s *source) acknowledge(ctx context.Context, sequence int64) {
 	var acks []packet
 	for ; len(s.unacked) > 0 && s.unacked[0].sequence <= sequence; s.unacked = s.unacked[1:] {
 		m, kind := s.unacked[0], byte(typePubAck)
@@ -238,13 +300,12 @@ func (s *source) Commit(ctx context.Context, stored map[string]map[string]any) e
 		acks = append(acks, acknowledgement(kind, m.id))
 	}
 	if len(acks) == 0 {
-		return nil
+		return
 	}
 	if err := s.conn.send(ctx, acks...); err != nil { // the next Poll reconnects
 		s.Retrying(err)
 		s.disconnect()
 	}
-	return nil
 }
 
 // disconnect closes the connection. The broker delivers the unacknowledged messages again, and
@@ -253,11 +314,14 @@ func (s *source) disconnect() {
 	if s.conn != nil {
 		s.conn.close()
 	}
-	s.conn, s.unacked = nil, nil
+	s.conn, s.unacked, s.gaps.run = nil, nil, 0
 	clear(s.inFlight)
 }
 
 func (s *source) Close() error {
 	s.disconnect()
+	for _, r := range s.retired {
+		r.disconnect()
+	}
 	return nil
 }

@@ -7,10 +7,14 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
+
+	"github.com/klauspost/compress/zstd"
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/connectors/internal/tabular"
@@ -20,10 +24,20 @@ import (
 // requestBytesMax is Snowflake's limit for the rows of one request.
 const requestBytesMax = 4_000_000
 
+// compressBytesMin is the size from which a request is compressed. Snowflake limits the throughput of a
+// channel by the compressed size.
+const compressBytesMin = 256 << 10
+
+var compressor = sync.OnceValue(func() *zstd.Encoder {
+	e, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest)) // the option is valid
+	return e
+})
+
 // line is an encoded row, and the position of its route after the row.
 type line struct {
 	text     []byte
 	position tabular.Position
+	offset   int64 // of the record
 }
 
 // channel is the state of one route.
@@ -35,9 +49,10 @@ type channel struct {
 	opened       bool // the channel has been opened at least once
 	progress     tabular.Progress
 
-	lines  []line // the rows that Snowflake has not committed
-	sent   int    // the number of leading lines that were appended since the channel was opened
-	sentAt time.Time
+	lines   []line // the rows that Snowflake has not committed
+	sent    int    // the number of leading lines that were appended since the channel was opened
+	sentAt  time.Time
+	movedAt time.Time // when Snowflake last committed a row, or received the first row that it has not committed
 
 	skipped int64 // the number of rows that Snowflake had skipped when the task opened the channel
 	// suspect includes the last row that Snowflake had skipped by then, and reason is its error.
@@ -45,6 +60,9 @@ type channel struct {
 	reason  string
 	stored  storedRows
 }
+
+// problem returns the name under which the task reports that the channel is stuck.
+func (c *channel) problem() string { return fmt.Sprint(c.Route) }
 
 // status is the status of a channel. The two error counts are the same value in different responses.
 type status struct {
@@ -85,8 +103,20 @@ func parseToken(token string, now time.Time) (p tabular.Position, err error) {
 }
 
 func (a *api) pipePath(pipe string) string {
-	return "/databases/" + url.PathEscape(a.database) + "/schemas/" + url.PathEscape(a.schema) + "/pipes/" + url.PathEscape(pipe)
+	return "/databases/" + pathSegment(a.database) + "/schemas/" + pathSegment(a.schema) + "/pipes/" + pathSegment(pipe)
 }
+
+// pathSegment encodes a name for a path. Snowflake parses the segment as a SQL identifier, which would
+// fold an unquoted name to upper case.
+func pathSegment(name string) string {
+	if !plainName.MatchString(name) {
+		name = quote(name)
+	}
+	return url.PathEscape(name)
+}
+
+// plainName matches the names that need no quotes, including those of their default pipes.
+var plainName = regexp.MustCompile(`^[A-Z_][A-Z0-9_$]*(-STREAMING)?$`)
 
 // open opens a channel. Snowflake fences the previous writer and discards its uncommitted rows.
 func (s *sink) open(ctx context.Context, c *channel) error {
@@ -145,6 +175,10 @@ func (s *sink) confirm(c *channel, status *status) error {
 	for ; n < len(c.lines) && committed.Includes(c.lines[n].position); n++ {
 		s.buffered -= len(c.lines[n].text)
 	}
+	if n > 0 {
+		c.movedAt = s.Now()
+		s.ClearProblem(c.problem())
+	}
 	c.lines, c.sent = slices.Delete(c.lines, 0, n), max(c.sent-n, 0)
 	return nil
 }
@@ -182,12 +216,20 @@ func (s *sink) append(ctx context.Context, c *channel) error {
 	var response struct {
 		Continuation string `json:"next_continuation_token"`
 	}
+	header := http.Header{"Content-Type": {"application/x-ndjson"}}
+	if len(body) >= compressBytesMin {
+		body = compressor().EncodeAll(body, nil)
+		header.Set("Content-Encoding", "zstd")
+	}
 	path := "/data" + s.api.pipePath(c.pipe) + "/channels/" + url.PathEscape(c.name) + "/rows?" + query.Encode()
-	if err := s.api.stream(ctx, http.MethodPost, path, http.Header{"Content-Type": {"application/x-ndjson"}}, body, &response); err != nil {
+	if err := s.api.stream(ctx, http.MethodPost, path, header, body, &response); err != nil {
 		return err
 	}
 	if response.Continuation == "" {
 		return sdk.Retriable(errors.New("the response has no continuation token"))
+	}
+	if c.sent == 0 {
+		c.movedAt = s.Now()
 	}
 	c.continuation, c.sent, c.sentAt = response.Continuation, end, s.Now()
 	return nil

@@ -84,7 +84,10 @@ func (o metadataOptions) metadata(r *sdk.Record, now time.Time) tabular.Field {
 		m["partition"], m["offset"] = r.From.Partition, r.Offset
 	}
 	if o.createTime && r.Time.UnixMilli() >= 0 {
-		m["CreateTime"] = r.Time.UnixMilli()
+		m["CreateTime"] = r.Time.UnixMilli() // lookUp needs it for both types of timestamps
+		if r.LogAppendTime {
+			m["LogAppendTime"] = r.Time.UnixMilli()
+		}
 	}
 	if o.pushTime {
 		m["SnowflakeConnectorPushTime"] = now.UnixMilli()

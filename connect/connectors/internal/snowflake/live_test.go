@@ -27,28 +27,33 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/testkit/fakes"
 	"github.com/moldau/moldau/internal/testkit/fakes/fakesnowflake"
+	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
 func warehouse(t *testing.T, config map[string]string) (livetest.Warehouse, *api) {
-	config[normalizationKey], config[sanitizationKey] = "true", "true"
 	c, _ := sdk.NewConfig(Sink().Config, config)
 	a, err := newAPI(c, time.Now)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(a.Close)
+	nameOf := func(topic string) string { return tableFor(topic, nil, c.Bool(sanitizationKey)) }
+	columns := `SELECT "id", "name" FROM `
+	if c.Bool(normalizationKey) {
+		columns = "SELECT ID, NAME FROM "
+	}
 	return livetest.Warehouse{
 		Connector: Sink(), Config: config, Upserts: map[string]string{upsertKey: "true"},
 		Read: func(table string) (out []string, err error) { // runs in the user's default warehouse
-			rows, err := a.execute(t.Context(), "SELECT ID, NAME FROM "+a.qualified(sanitize(table)))
+			rows, err := a.execute(t.Context(), columns+a.qualified(nameOf(table)))
 			for _, row := range rows {
 				out = append(out, row["id"]+" "+row["name"])
 			}
 			return out, err
 		},
 		Drop: func(table string) {
-			name := sanitize(table)
+			name := nameOf(table)
 			for _, object := range []string{"VIEW " + a.qualified(name), "TABLE " + a.qualified(name), "TABLE " + a.qualified(name+changesSuffix)} {
 				_, _ = a.execute(t.Context(), "DROP "+object) // only some of them exist
 			}
@@ -61,6 +66,21 @@ func TestRealService(t *testing.T) {
 	w.Run(t)
 }
 
+// The test for the real service passes against the fake, with the default settings.
+func TestRealServiceTestWithFake(t *testing.T) {
+	peer.Heavy(t)
+	t.Parallel()
+	fake := fakesnowflake.Start(t)
+	w, _ := warehouse(t, fake.Config())
+	w.Read = func(table string) (out []string, err error) {
+		for _, row := range fake.Rows(table) {
+			out = append(out, row["id"]+" "+row["name"])
+		}
+		return out, nil
+	}
+	w.Run(t)
+}
+
 // TestEmulator runs the sink against snowduck. A proxy makes up for the gaps of the emulator: it knows
 // only the older parameter offsetToken, and it has no default pipes, and it describes only tables.
 func TestEmulator(t *testing.T) {
@@ -68,6 +88,7 @@ func TestEmulator(t *testing.T) {
 	port := strconv.Itoa(ports.Number(t))
 	livetest.Serve(t, livetest.Python(t, "snowduck", "-c", "from snowduck.server.server import main; main()", "--host", "127.0.0.1", "--port", port), port)
 	config := fakesnowflake.Start(t).Config()
+	config[normalizationKey], config[sanitizationKey] = "true", "true" // the emulator does not parse quoted names in paths
 	config[urlKey] = fakes.Serve(t, &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(&url.URL{Scheme: "http", Host: "127.0.0.1:" + port})
 		r.Out.URL.Path, r.Out.URL.RawPath = strings.Replace(r.Out.URL.Path, "-STREAMING", "", 1), ""

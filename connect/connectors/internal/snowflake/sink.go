@@ -27,7 +27,8 @@ type sink struct {
 	api      *api
 	tables   *tabular.Tables
 	channels map[tabular.Route]*channel
-	buffered int // the size of all uncommitted rows
+	buffered int                          // the size of all uncommitted rows
+	next     map[sdk.TopicPartition]int64 // the offset after the last record of each partition
 
 	destinations map[string]destination // by topic
 	rules        []tableRule
@@ -51,7 +52,7 @@ func openSink(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 		return nil, err
 	}
 	s := &sink{
-		Task: t, api: a, channels: map[tabular.Route]*channel{}, destinations: map[string]destination{}, binary: c.Lower(binaryKey),
+		Task: t, api: a, next: map[sdk.TopicPartition]int64{}, channels: map[tabular.Route]*channel{}, destinations: map[string]destination{}, binary: c.Lower(binaryKey),
 		schematizes: c.Bool(schematizationKey), upserts: c.Bool(upsertKey), ignoresTombstones: c.Lower("behavior.on.null.values") == "ignore",
 		options: metadataOptions{
 			all: c.Bool("snowflake.metadata.all"), topic: c.Bool("snowflake.metadata.topic"), offset: c.Bool("snowflake.metadata.offset.and.partition"),
@@ -67,9 +68,9 @@ func openSink(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 }
 
 func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
-	return s.tables.Put(ctx, records, func(r *sdk.Record) error { return s.add(ctx, r) }, func() error {
+	err := s.tables.Put(ctx, records, func(r *sdk.Record) error { return s.add(ctx, r) }, func() error {
 		if s.buffered >= bufferBytesMax {
-			return s.commit(ctx)
+			return s.waitFor(ctx, bufferBytesMax/2)
 		}
 		for _, c := range s.pending() {
 			if s.Now().Sub(c.sentAt) < sendInterval {
@@ -81,6 +82,13 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 		}
 		return nil
 	})
+	if err != nil {
+		records = records[:sdk.Written(err)]
+	}
+	for i := range records {
+		s.next[records[i].From] = records[i].Offset + 1
+	}
+	return err
 }
 
 // add buffers the row for a record.
@@ -125,7 +133,7 @@ func (s *sink) add(ctx context.Context, r *sdk.Record) error {
 	if len(text) > requestBytesMax {
 		return tabular.Invalid("the row has %d bytes, but the limit is %d", len(text), requestBytesMax)
 	}
-	c.progress, c.lines, s.buffered = progress, append(c.lines, line{text, progress.Position}), s.buffered+len(text)
+	c.progress, c.lines, s.buffered = progress, append(c.lines, line{text, progress.Position, r.Offset}), s.buffered+len(text)
 	return nil
 }
 
@@ -216,26 +224,32 @@ func (s *sink) pending() []*channel {
 	return channels
 }
 
-// commit sends all rows, and waits until Snowflake has committed them.
-func (s *sink) commit(ctx context.Context) error {
-	for began := s.Now(); ; {
-		for _, c := range s.pending() {
-			if err := s.send(ctx, c); err != nil {
-				return err
-			}
-		}
-		if err := s.poll(ctx, s.pending()); err != nil {
+// advance sends all rows, and releases those that Snowflake has committed. It does not wait.
+func (s *sink) advance(ctx context.Context) error {
+	for _, c := range s.pending() {
+		if err := s.send(ctx, c); err != nil {
 			return err
 		}
-		waiting := s.pending()
-		if len(waiting) == 0 {
-			return nil
+	}
+	err := s.poll(ctx, s.pending())
+	if err != nil {
+		return err
+	}
+	for _, c := range s.pending() {
+		if s.Now().Sub(c.movedAt) > s.Config.Millis(commitTimeoutKey) {
+			err = fmt.Errorf("Snowflake did not commit the rows of channel %s within %s", c.name, commitTimeoutKey)
+			s.ReportProblem(c.problem(), err.Error())
+			c.continuation = ""
 		}
-		if s.Now().Sub(began) > s.Config.Millis(commitTimeoutKey) {
-			for _, c := range waiting {
-				c.continuation = ""
-			}
-			return sdk.Retriable(fmt.Errorf("Snowflake did not commit the rows of channel %s within %s", waiting[0].name, commitTimeoutKey))
+	}
+	return sdk.Retriable(err)
+}
+
+// waitFor waits until at most the given number of bytes are uncommitted.
+func (s *sink) waitFor(ctx context.Context, bytes int) error {
+	for {
+		if err := s.advance(ctx); err != nil || s.buffered <= bytes {
+			return err
 		}
 		if !s.Sleep(ctx, pollInterval) {
 			return ctx.Err()
@@ -247,9 +261,21 @@ func (s *sink) retry(ctx context.Context, f func() error) error {
 	return hosted.Retry(ctx, s.Task, s.Config.Number("snowflake.max.retries"), retryBackoff, f)
 }
 
+// Flush returns the offsets that Snowflake has committed so far. A commit takes up to ten seconds, in
+// which the task continues to send rows.
 func (s *sink) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, error) {
-	return nil, s.commit(ctx)
+	if err := s.advance(ctx); err != nil || s.buffered == 0 {
+		return nil, err
+	}
+	safe := maps.Clone(s.next)
+	for _, c := range s.pending() {
+		safe[c.From] = min(safe[c.From], c.lines[0].offset)
+	}
+	return safe, nil
 }
+
+// Drain implements sdk.Drainer.
+func (s *sink) Drain(ctx context.Context) error { return s.waitFor(ctx, 0) }
 
 func (s *sink) ClosePartitions(partitions []sdk.TopicPartition) {
 	for route, c := range s.channels { //det:ok channels are independent
@@ -257,8 +283,12 @@ func (s *sink) ClosePartitions(partitions []sdk.TopicPartition) {
 			for _, l := range c.lines {
 				s.buffered -= len(l.text)
 			}
+			s.ClearProblem(c.problem())
 			delete(s.channels, route)
 		}
+	}
+	for _, p := range partitions {
+		delete(s.next, p)
 	}
 }
 

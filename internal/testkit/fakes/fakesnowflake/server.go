@@ -4,7 +4,7 @@
 //
 // Like the service, the fake commits rows some time after it has accepted them, discards uncommitted
 // rows when a channel is reopened, skips invalid rows, and drops fields that have no column. Its time
-// is the number of status requests.
+// is the number of status requests, unless it has a clock.
 package fakesnowflake
 
 import (
@@ -40,6 +40,7 @@ type Server struct {
 	skip     func(fakes.Row) bool
 
 	suspended bool
+	now       func() time.Time // nil unless SetClock was called
 }
 
 // Start starts a fake that runs until the test ends.
@@ -66,6 +67,9 @@ func (s *Server) locked(f func()) {
 	f()
 }
 
+// SetClock gives the fake the commit latency and the rate limit of the service.
+func (s *Server) SetClock(now func() time.Time) { s.locked(func() { s.now = now }) }
+
 // ExpireTokens invalidates all scoped tokens.
 func (s *Server) ExpireTokens() { s.locked(func() { clear(s.tokens) }) }
 
@@ -90,7 +94,7 @@ func (s *Server) Invalidate() {
 // SetOffsetToken creates a channel of a table's default pipe with a committed offset token.
 func (s *Server) SetOffsetToken(table, name, token string) {
 	s.locked(func() {
-		s.channels[strings.ToUpper(table+"-STREAMING/"+name)] = &channel{name: strings.ToUpper(name), committed: token, table: s.tables[table]}
+		s.channels[channelKey(table+"-STREAMING", name)] = &channel{name: strings.ToUpper(name), committed: token, table: s.tables[table]}
 	})
 }
 

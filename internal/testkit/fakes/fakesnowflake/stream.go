@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/klauspost/compress/zstd"
@@ -15,8 +17,12 @@ import (
 	"github.com/moldau/moldau/internal/testkit/fakes"
 )
 
+// CommitLatency is the upper end of the documented time until rows are committed.
+const CommitLatency = 10 * time.Second
+
 const (
-	requestBytesMax = 4 << 20
+	requestsPerSecond = 10 // for each channel
+	requestBytesMax   = 4 << 20
 	// batchesMax stands for the rate limit: a channel rejects a request if it has this many uncommitted
 	// requests, and then commits them.
 	batchesMax = 10
@@ -28,7 +34,8 @@ type channel struct {
 	client, sequence int
 	invalid          bool
 	batches          []batch
-	polled           int // the number of batches at the last status request
+	requests         []time.Time // the appends of the last second, by Server.now
+	polled           int         // the number of batches at the last status request
 
 	committed, errorBound, lastError string
 	inserted, errors                 int
@@ -37,7 +44,10 @@ type channel struct {
 type batch struct {
 	lines [][]byte
 	token string
+	at    time.Time // by Server.now
 }
+
+func channelKey(pipe, name string) string { return pipe + "/" + strings.ToUpper(name) }
 
 func (c *channel) continuation() string { return fmt.Sprintf("%d_%d", c.client, c.sequence) }
 
@@ -51,14 +61,18 @@ func (c *channel) status(pipe string) fakes.Object {
 	}
 }
 
-var streamPath = regexp.MustCompile(`(?i)^/v2/streaming(/data)?/databases/` + Database + `/schemas/` + Schema + `/pipes/([^/:]+)(?::(bulk-channel-status|pipe-info)|/channels/([^/]+)(/rows)?)$`)
+var streamPath = regexp.MustCompile(`^/v2/streaming(/data)?/databases/(?:(?i:` + Database + `)|"` + Database + `")/schemas/(?:(?i:` + Schema + `)|"` + Schema + `")/pipes/([^/:]+)(?::(bulk-channel-status|pipe-info)|/channels/([^/]+)(/rows)?)$`)
 
 func (s *Server) stream(r *http.Request, body []byte) (int, any) {
 	m := streamPath.FindStringSubmatch(r.URL.Path)
 	if m == nil {
 		return failure(http.StatusNotFound, "390404", "Not found.")
 	}
-	pipe, key := m[2], strings.ToUpper(m[2]+"/"+m[4])
+	pipe := strings.ToUpper(m[2]) // the segment is a SQL identifier
+	if quoted, ok := strings.CutPrefix(m[2], `"`); ok {
+		pipe = strings.ReplaceAll(strings.TrimSuffix(quoted, `"`), `""`, `"`)
+	}
+	key := channelKey(pipe, m[4])
 	name, isDefault := strings.CutSuffix(pipe, "-STREAMING")
 	if !isDefault {
 		name = s.pipes[pipe]
@@ -108,15 +122,43 @@ func (s *Server) append(c *channel, r *http.Request, body []byte) (int, any) {
 		return failure(http.StatusBadRequest, "STALE_CONTINUATION_TOKEN_SEQUENCER", "Channel sequencer in the continuation token is stale. Please reopen the channel")
 	case !bytes.HasSuffix(body, []byte("\n")) || !utf8.Valid(body):
 		return failure(http.StatusBadRequest, "ERR_MALFORMED_REQUEST", "Each row must be UTF-8 and end with a newline.")
-	case len(c.batches) >= batchesMax:
+	case s.now != nil && !c.admit(s.now()):
+		return failure(http.StatusTooManyRequests, "ERR_RATE_LIMITED", "Too many requests.")
+	case s.now == nil && len(c.batches) >= batchesMax:
 		s.commit(c, len(c.batches))
 		return failure(http.StatusTooManyRequests, "ERR_RATE_LIMITED", "Too many requests.")
 	}
-	c.batches, c.sequence = append(c.batches, batch{bytes.Split(body[:len(body)-1], []byte("\n")), r.URL.Query().Get("endOffsetToken")}), c.sequence+1
+	b := batch{lines: bytes.Split(body[:len(body)-1], []byte("\n")), token: r.URL.Query().Get("endOffsetToken")}
+	if s.now != nil {
+		b.at = s.now()
+	}
+	c.batches, c.sequence = append(c.batches, b), c.sequence+1
 	return http.StatusOK, fakes.Object{"next_continuation_token": c.continuation()}
 }
 
-// statuses commits the requests that were pending at the previous status request.
+// admit enforces the rate limit of a channel.
+func (c *channel) admit(now time.Time) bool {
+	c.requests = slices.DeleteFunc(c.requests, func(at time.Time) bool { return now.Sub(at) >= time.Second })
+	if len(c.requests) >= requestsPerSecond {
+		return false
+	}
+	c.requests = append(c.requests, now)
+	return true
+}
+
+// due returns the number of batches that are old enough to commit. Without a clock, those are the
+// batches that were pending at the previous status request.
+func (s *Server) due(c *channel) (n int) {
+	if s.now == nil {
+		return min(c.polled, len(c.batches))
+	}
+	for n < len(c.batches) && s.now().Sub(c.batches[n].at) >= CommitLatency {
+		n++
+	}
+	return n
+}
+
+// statuses commits the requests that are due.
 func (s *Server) statuses(pipe string, t *table, body []byte) (int, any) {
 	var request struct {
 		Names []string `json:"channel_names"`
@@ -124,8 +166,8 @@ func (s *Server) statuses(pipe string, t *table, body []byte) (int, any) {
 	_ = json.Unmarshal(body, &request) // an invalid request names no channel
 	statuses := fakes.Object{}
 	for _, name := range request.Names {
-		if c := s.channels[strings.ToUpper(pipe+"/"+name)]; c != nil && c.name == name && c.table == t {
-			s.commit(c, min(c.polled, len(c.batches)))
+		if c := s.channels[channelKey(pipe, name)]; c != nil && c.name == name && c.table == t {
+			s.commit(c, s.due(c))
 			c.polled, statuses[name] = len(c.batches), c.status(pipe)
 		}
 	}
