@@ -274,6 +274,14 @@ groups:
         annotations:
           summary: "Connector {{ $labels.connector }} has {{ $value }} tasks that are retrying"
           description: "A task receives transient errors from its external system and makes no progress. Run `moldau connector status NAME` to see the error, and check the external system."
+      - alert: MoldauConnectTaskStalled
+        expr: sum by (connector) (moldau_connect_task_stalled) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Connector {{ $labels.connector }} has {{ $value }} tasks that make no progress"
+          description: "A task waits for an external system that does not respond, or keeps losing its partitions before it can commit. Run `moldau connector status NAME` to see the reason, and check the external system. For a slow sink, see docs/how-to/run-connect.md."
       - alert: MoldauConnectTaskProblem
         expr: sum by (connector) (moldau_connect_task_problems) > 0
         for: 5m

@@ -544,6 +544,22 @@ tests:
               description: "A task receives transient errors from its external system and makes no progress. Run `moldau connector status NAME` to see the error, and check the external system."
   - interval: 30s
     input_series:
+      - series: "moldau_connect_task_stalled{connector=\"c\",task=\"0\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauConnectTaskStalled
+      - eval_time: 20m
+        alertname: MoldauConnectTaskStalled
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              connector: "c"
+            exp_annotations:
+              summary: "Connector c has 9999 tasks that make no progress"
+              description: "A task waits for an external system that does not respond, or keeps losing its partitions before it can commit. Run `moldau connector status NAME` to see the reason, and check the external system. For a slow sink, see docs/how-to/run-connect.md."
+  - interval: 30s
+    input_series:
       - series: "moldau_connect_task_problems{connector=\"c\",task=\"0\"}"
         values: "9999x60"
     alert_rule_test:
