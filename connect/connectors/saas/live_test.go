@@ -53,7 +53,7 @@ func (s service) salesforce(t *testing.T) {
 	sink.Strict = true
 	defer put(t, sink, jsonRecords(t, fmt.Sprintf("%q -> null", name)))
 	put(t, sink, jsonRecords(t, fmt.Sprintf(`%q -> {"LastName": %[1]q}`, name), fmt.Sprintf(`%q -> {"MailingCity": %[1]q, "Birthdate": "1969-12-31"}`, name)))
-	s.await(t, saas.SalesforceBulkSource(), []string{"salesforce.object=Contact", "salesforce.since=" + since, "timestamp.delay.interval.ms=5000"}, name+","+name+",1969-12-31", "LastName", "MailingCity", "Birthdate")
+	s.await(t, saas.SalesforceBulkSource(), []string{"salesforce.object=Contact", "salesforce.since=" + since}, name+","+name+",1969-12-31", "LastName", "MailingCity", "Birthdate")
 	s.await(t, saas.SalesforceCDCSource(), []string{"salesforce.cdc.name=ContactChangeEvent", "salesforce.initial.start=all"}, "updated,"+name+",1969-12-31", "_EventType", "MailingCity", "Birthdate")
 	put(t, sdktest.New(t, saas.SalesforceEventSink(), with(s.config, "salesforce.platform.event.name=Order__e")), jsonRecords(t, fmt.Sprintf(`{"Number__c": %q}`, name)))
 	s.await(t, saas.SalesforceEventSource(), []string{"salesforce.platform.event.name=Order__e", "salesforce.initial.start=all"}, name, "Number__c")

@@ -1,6 +1,7 @@
 package saas_test
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -109,6 +110,47 @@ func TestSalesforceSinkStopsAtInvalidRecord(t *testing.T) {
 	expect(t, column(f.Contacts(), "LastName"), "b")
 	put(t, b, jsonRecords(t, `{"_EventType": "deleted", "Id": "`+id+`"}`, `{"_EventType": "deleted", "Id": "`+id+`"}`))
 	expect(t, len(f.Contacts()), 0)
+}
+
+func TestSalesforceSinkAssignmentRules(t *testing.T) {
+	t.Parallel()
+	for rules, want := range map[string]string{"none": " ", "insert": "assigned ", "all": "assigned assigned"} {
+		f := fakesalesforce.Start(t)
+		f.AddField("Owner__c")
+		option := "salesforce.assignment.rules=" + rules
+		put(t, sdktest.New(t, saas.SalesforceSink(), with(f.Config(), "salesforce.object=Contact", option)), jsonRecords(t, `{"LastName": "a"}`))
+		put(t, sdktest.New(t, saas.SalesforceSink(), upsertConfig(f, option)), jsonRecords(t, `"b" -> {"LastName": "b"}`))
+		expect(t, column(f.Contacts(), "Owner__c"), want)
+	}
+}
+
+func TestSalesforceSinkCreateOnlyField(t *testing.T) {
+	t.Parallel()
+	f := fakesalesforce.Start(t)
+	f.AddCreateOnlyField("Parent__c")
+	b := sdktest.New(t, saas.SalesforceSink(), upsertConfig(f))
+	b.Strict = true
+	put(t, b, jsonRecords(t, `"a" -> {"LastName": "old", "Parent__c": "p"}`, `"a" -> {"LastName": "new", "Parent__c": "p"}`, `"b" -> {"LastName": "b", "Parent__c": "q"}`))
+	expect(t, column(f.Contacts(), "LastName")+" "+column(f.Contacts(), "Parent__c"), "new b p q")
+}
+
+// Tolerated invalid records cost few of the organization's daily requests.
+func TestSalesforceSinkRequestBudget(t *testing.T) {
+	t.Parallel()
+	var texts []string
+	for i := range 1000 {
+		texts = append(texts, fmt.Sprintf(`"%d" -> %s`, i, cmp.Or(map[int]string{3: `{"FirstName": "a"}`, 7: `"text"`}[i%10], `{"LastName": "a"}`)))
+	}
+	for properties, want := range map[string]int{
+		"behavior.on.api.errors=ignore": 5, "behavior.on.api.errors=fail": 7,
+		"salesforce.use.custom.id.field=false salesforce.custom.id.field.name=": 12,
+	} {
+		f := fakesalesforce.Start(t)
+		b := sdktest.New(t, saas.SalesforceSink(), upsertConfig(f, strings.Fields(properties)...))
+		before := f.Requests() + 1 // the task describes the object
+		put(t, b, jsonRecords(t, texts...))
+		expect(t, fmt.Sprint(len(f.Contacts()), len(b.Rejected)+len(b.Skipped()), f.Requests()-before), fmt.Sprint(800, 200, want))
+	}
 }
 
 // TestSalesforceSinkLimits writes and deletes more records than one request and one URL can hold.

@@ -103,11 +103,48 @@ func TestSalesforceBulkPolling(t *testing.T) {
 	f.Change("UPDATE", fakes.Row{"New__c": "x"}, ids[0])
 	f.Change("DELETE", nil, ids[1])
 	f.Advance(3 * time.Hour) // the token expires
-	expect(t, show(s.Read(3), "LastName", "_EventType", "New__c"), "late,created, n1,deleted, n0,updated,x")
+	expect(t, show(s.Read(3), "LastName", "_EventType", "New__c"), "n0,updated,x n1,deleted, late,created,")
+	expect(t, f.Jobs(), 1)
 	f.Limit(true)
 	if _, err := failure(t, s); !sdk.IsRetriable(err) {
 		t.Errorf("the daily limit must be retriable: %v", err)
 	}
+}
+
+// Idle polls use no query jobs, and many changes use one.
+func TestSalesforceBulkJobBudget(t *testing.T) {
+	t.Parallel()
+	f := fakesalesforce.Start(t)
+	f.SetLatency(200 * time.Millisecond)
+	createContacts(f, 1)
+	f.Advance(time.Hour)
+	s := sdktest.New(t, saas.SalesforceBulkSource(), bulkConfig(f)).Open()
+	defer s.Close()
+	s.Read(1)
+	before := f.Requests()
+	for range 5 {
+		f.Advance(30 * time.Second)
+		s.Wait()
+	}
+	expect(t, fmt.Sprint(f.Jobs(), f.Requests()-before), "1 10")
+	createContacts(f, 2001)
+	f.Advance(time.Hour)
+	expect(t, fmt.Sprint(distinct(s.Read(2001), "Id"), f.Jobs()), "2001 2")
+}
+
+func TestSalesforceObjectWithoutBulkAPI(t *testing.T) {
+	t.Parallel()
+	f := fakesalesforce.Start(t)
+	f.DisableBulk()
+	createContacts(f, 120)
+	f.Advance(time.Hour)
+	b := sdktest.New(t, saas.SalesforceBulkSource(), bulkConfig(f))
+	s := b.Open()
+	s.Read(50)
+	s.Close()
+	s = b.Open() // repeats the scan
+	defer s.Close()
+	expect(t, distinct(s.Read(120), "Id"), 120)
 }
 
 func TestSalesforceBulkJobIsGone(t *testing.T) {
@@ -230,7 +267,7 @@ func TestSalesforceExpiredPosition(t *testing.T) {
 		s.Wait()
 	}
 	awaitPosition(f, s)
-	expect(t, show(s.Read(2), "LastName", "_EventType"), "n1,created n0,deleted")
+	expect(t, show(s.Read(2), "LastName", "_EventType"), "n0,deleted n1,created")
 }
 
 func TestSalesforceSubscriptionKeepsFailing(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/connect/connectors/internal/conntest"
 	"github.com/moldau/moldau/connect/connectors/saas"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
@@ -198,5 +199,29 @@ func TestServiceNowValidation(t *testing.T) {
 		"servicenow.table=Incident": "not a label", "servicenow.query=a=1^NQb=2": "remove NQ", "servicenow.timestamp.field=modified": "sys_created_on",
 	} {
 		expectText(t, problems(t, saas.ServiceNowSource(), with(f.Config(), "kafka.topic=t", property)), want)
+	}
+}
+
+// A task uses one session, and one request for each record. It starts a new session when needed.
+func TestServiceNowSinkBudget(t *testing.T) {
+	t.Parallel()
+	f := fakeservicenow.Start(t)
+	task := conntest.OpenSink(t, saas.ServiceNowSink(), f.Config())
+	f.Set(fakeservicenow.Quirks{Latency: 250 * time.Millisecond, RequestsPerHour: 20})
+	records := jsonRecords(t, slices.Repeat([]string{`{"number": "1"}`}, 25)...)
+	err := task.Put(t.Context(), records)
+	expect(t, fmt.Sprint(sdk.Written(err), sdk.IsRetriable(err), f.Sessions()), "20 true 1")
+	f.Advance(time.Hour)
+	conntest.Check(t, task.Put(t.Context(), records[20:]))
+	expect(t, fmt.Sprint(len(f.Rows()), f.Sessions()), "25 2")
+}
+
+func TestServiceNowRangeACL(t *testing.T) {
+	t.Parallel()
+	for _, field := range []string{"sys_updated_on", "sys_id"} {
+		f := fakeservicenow.Start(t)
+		f.Save(fakes.Row{}, 0)
+		f.Set(fakeservicenow.Quirks{Unqueryable: field})
+		expectText(t, problems(t, saas.ServiceNowSource(), with(f.Config(), "kafka.topic=t")), field+", which requires passing the query_range ACL")
 	}
 }

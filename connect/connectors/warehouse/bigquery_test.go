@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
+	"github.com/moldau/moldau/internal/testkit/fakes"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
@@ -105,6 +108,67 @@ func TestBigQueryExistingTable(t *testing.T) {
 	keyed[0].Key.Value = object{"id": int64(1)}
 	wantError(t, s.bench(t, s.upserts).TryPut(keyed), "ADD PRIMARY KEY (ID) NOT ENFORCED")
 	wantError(t, s.bench(t, "autoCreateTables=false").TryPut(numbered("u", 1)), "autoCreateTables=true")
+}
+
+func TestBigQueryDeleteWithRequiredColumns(t *testing.T) {
+	s, fake := bigQuery(t)
+	fields := `{"name":"id","type":"INTEGER","mode":"REQUIRED"},{"name":"r","type":"RECORD","mode":"REQUIRED","fields":[{"name":"a","type":"STRING","mode":"REQUIRED"}]}`
+	for _, kind := range strings.Fields("STRING BYTES INTEGER FLOAT BOOLEAN TIMESTAMP DATE TIME DATETIME GEOGRAPHY NUMERIC JSON") {
+		fields += fmt.Sprintf(`,{"name":"a_%s","type":%[1]q,"mode":"REQUIRED"}`, kind)
+	}
+	fake.Create(t, `{"tableReference":{"tableId":"t"},"tableConstraints":{"primaryKey":{"columns":["id"]}},"schema":{"fields":[`+fields+`]}}`)
+	check(t, deliver(t.Context(), s.open(t, s.upserts), events("t", 1, "")))
+	s.expect(t, "t", "id")
+}
+
+// Rows that omit a column with a default share a connection and a request. An explicit null stays null.
+func TestBigQueryDefaultColumn(t *testing.T) {
+	s, fake := bigQuery(t)
+	fake.SetLag(0)
+	fake.Create(t, `{"tableReference":{"tableId":"t"},"schema":{"fields":[{"name":"id","type":"INTEGER"},{"name":"note","type":"STRING","defaultValueExpression":"'x'"}]}}`)
+	records := numbered("t", 200)
+	for i := 0; i < len(records); i += 2 {
+		records[i].Value.Value.(object)["note"] = "y"
+	}
+	records[100].Value.Value.(object)["note"] = nil
+	check(t, deliver(t.Context(), s.open(t, ""), records))
+	s.expect(t, "t", "note", slices.Concat(slices.Repeat([]string{"x"}, 100), slices.Repeat([]string{"y"}, 99), []string{"NULL"})...)
+	if calls, entries := fake.Calls("AppendRows"), len(fake.Rows("_moldau_journal")); calls != 2 || entries != 4 {
+		t.Errorf("%d connections and %d journal entries", calls, entries)
+	}
+}
+
+// Throttling costs no new streams. A request whose response was lost is repeated without later rows.
+func TestBigQueryThrottling(t *testing.T) {
+	for _, applied := range []bool{false, true} {
+		s, fake := bigQuery(t)
+		fake.SetLag(0)
+		fake.SetFault(func(method, resource string) (int, bool) {
+			return map[bool]int{true: 8}[method == "AppendRows" && strings.Contains(resource, "/t/")], applied
+		})
+		task, records := s.open(t, ""), numbered("t", 4)
+		wantError(t, deliver(t.Context(), task, records[:2]), "injected fault")
+		fake.SetFault(nil)
+		check(t, deliver(t.Context(), task, records[2:]))
+		if s.expect(t, "t", "id", numbers(4)...); fake.Calls("CreateWriteStream") != 1 {
+			t.Errorf("created %d streams", fake.Calls("CreateWriteStream"))
+		}
+	}
+}
+
+// With the default retries, a task outlasts the time until its new tables are writable. The journal
+// does not inherit the dataset's table expiration.
+func TestBigQueryLatency(t *testing.T) {
+	s, fake := bigQuery(t)
+	var clock fakes.Clock
+	fake.SetClock(&clock)
+	fake.ExpireNewTables()
+	delete(s.config, "bigQueryRetryWait")
+	check(t, deliver(t.Context(), s.openWith(t, "", time.Now, clock.Sleep), numbered("t", 3)))
+	s.expect(t, "t", "id", numbers(3)...)
+	if journal := string(fake.Definition("_moldau_journal")); clock.Slept() < time.Minute || strings.Contains(journal, "expirationTime") {
+		t.Errorf("after %s, the journal is %s", clock.Slept(), journal)
+	}
 }
 
 func TestBigQueryNewTables(t *testing.T) {

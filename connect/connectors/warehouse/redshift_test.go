@@ -6,9 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/moldau/moldau/internal/testkit/fakes"
 	"github.com/moldau/moldau/internal/testkit/fakes/fakeredshift"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
@@ -18,6 +20,7 @@ func TestRedshift(t *testing.T) {
 	suite(t, s)
 	for name, test := range map[string]func(*testing.T, service, *fakeredshift.Server){
 		"types": redshiftTypes, "hostile": redshiftHostile, "existing table": redshiftExistingTable, "validation": redshiftValidation,
+		"latency": redshiftLatency, "names and long values": redshiftLimits,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, s, fake) })
 	}
@@ -84,6 +87,34 @@ func redshiftExistingTable(t *testing.T, s service, fake *fakeredshift.Server) {
 	s.expect(t, "existing", "code n price", "žž|NULL|1.5")
 	check(t, s.bench(t, s.upserts+" insert.mode=insert").TryPut(events("appended", 1, "a", "", "b", "c")))
 	s.expect(t, "appended", "name", "b", "c")
+}
+
+// Upserts with an optional field take seconds, not a statement for each record. A task recreates an
+// offsets table that was dropped.
+func redshiftLatency(t *testing.T, s service, fake *fakeredshift.Server) {
+	task, records := s.open(t, "insert.mode=upsert pk.mode=record_value pk.fields=id offsets.table=own"), numbered("optional", 201)
+	for i := 0; i < len(records); i += 2 {
+		records[i].Value.Value.(object)["note"] = "x"
+	}
+	check(t, deliver(t.Context(), task, records[:1]))
+	fake.Exec("DROP TABLE own")
+	var clock fakes.Clock
+	fake.SetClock(&clock)
+	defer fake.SetClock(nil)
+	check(t, deliver(t.Context(), task, records[1:]))
+	if s.expect(t, "optional", "id", numbers(201)...); clock.Slept() > 10*time.Second {
+		t.Errorf("the statements took %s", clock.Slept())
+	}
+}
+
+func redshiftLimits(t *testing.T, s service, fake *fakeredshift.Server) {
+	before, _ := fake.Files()
+	b := s.bench(t, "")
+	check(t, b.TryPut(schemaless("limits", object{"id": int64(0), "XMin": true}, object{"id": int64(1), "b": make([]byte, 40_000)}, object{"id": int64(2), "oid": true})))
+	s.expect(t, "limits", "id", "1")
+	if copied, _ := fake.Files(); copied != before+1 || len(b.Rejected) != 2 || !strings.Contains(fmt.Sprint(b.Rejected), "system column") {
+		t.Errorf("copied %d files, rejected %v", copied-before, b.Rejected)
+	}
 }
 
 func redshiftValidation(t *testing.T, s service, _ *fakeredshift.Server) {

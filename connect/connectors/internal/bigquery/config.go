@@ -128,7 +128,7 @@ func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 	if _, err := a.Token.Get(ctx); err != nil {
 		return problem("keyfile", err.Error())
 	}
-	_, err = a.location(ctx)
+	a.region, err = a.location(ctx)
 	switch status := hosted.AsError(err).Status; {
 	case status == http.StatusNotFound:
 		return problem("defaultDataset", fmt.Sprintf("project %s has no dataset %s: create it", a.project, a.dataset))

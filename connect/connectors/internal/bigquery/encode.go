@@ -3,6 +3,7 @@ package bigquery
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -24,29 +25,51 @@ const (
 
 // format determines the descriptor of a row. One connection carries rows of only one format.
 type format struct {
-	layout *tabular.Layout
-	// omitted has a nonzero byte for each column that the descriptor omits, so that BigQuery uses the
-	// column's default value. It is empty if there is no such column.
-	omitted string
+	layout  *tabular.Layout
 	changes bool // the rows have the pseudocolumns of upserts
 }
 
-func formatOf(row *tabular.Row, changes bool) format {
-	var omitted []byte
-	for i := range row.Layout.Columns {
-		if row.Layout.Columns[i].HasDefault && !row.Has(i) {
-			if omitted == nil {
-				omitted = make([]byte, len(row.Values))
-			}
-			omitted[i] = 1
+// missing lists the columns with a default value for which a row has no value. Protobuf has no null,
+// so a request must say for each such column whether a missing value means the default or null.
+type missing struct{ omitted, null []string }
+
+func missingOf(row *tabular.Row) (m missing) {
+	for i, value := range row.Values {
+		c := &row.Layout.Columns[i]
+		switch elements, _ := value.([]any); {
+		case !c.HasDefault || c.Kind == tabular.Unsupported || row.Delete:
+		case !row.Has(i):
+			m.omitted = append(m.omitted, c.Name)
+		case value == nil, c.Repeated && len(elements) == 0:
+			m.null = append(m.null, c.Name)
 		}
 	}
-	return format{row.Layout, string(omitted), changes}
+	return m
+}
+
+// merge adds the columns of another row. It fails if one request cannot hold both.
+func (m *missing) merge(other missing) bool {
+	in := func(names []string) func(string) bool {
+		return func(name string) bool { return slices.Contains(names, name) }
+	}
+	if slices.ContainsFunc(other.omitted, in(m.null)) || slices.ContainsFunc(other.null, in(m.omitted)) {
+		return false
+	}
+	add := func(to, names []string) []string {
+		for _, name := range names {
+			if !slices.Contains(to, name) {
+				to = append(to, name)
+			}
+		}
+		return to
+	}
+	m.omitted, m.null = add(m.omitted, other.omitted), add(m.null, other.null)
+	return true
 }
 
 // descriptor returns the encoded DescriptorProto.
 func (f format) descriptor() hosted.Message {
-	m := describeMessage("Row", f.layout, f.omitted)
+	m := describeMessage("Row", f.layout)
 	if f.changes {
 		m = m.With(2, describeField("_CHANGE_TYPE", changeTypeField, labelOptional, typeString))
 		m = m.With(2, describeField("_CHANGE_SEQUENCE_NUMBER", sequenceField, labelOptional, typeString))
@@ -60,10 +83,10 @@ func describeField(name string, number, label, kind int64) hosted.Message {
 
 // describeMessage describes a layout. BigQuery requires a descriptor that contains the types of its
 // nested messages.
-func describeMessage(name string, l *tabular.Layout, omitted string) hosted.Message {
+func describeMessage(name string, l *tabular.Layout) hosted.Message {
 	m := hosted.Message{}.WithText(1, name)
 	for i, c := range l.Columns {
-		if c.Kind == tabular.Unsupported || omitted != "" && omitted[i] != 0 {
+		if c.Kind == tabular.Unsupported {
 			continue
 		}
 		label := int64(labelOptional)
@@ -76,7 +99,7 @@ func describeMessage(name string, l *tabular.Layout, omitted string) hosted.Mess
 			for l.Find(nested) >= 0 { // types and fields share a namespace
 				nested += "_"
 			}
-			m, field = m.With(3, describeMessage(nested, c.Fields, "")), field.WithText(6, nested)
+			m, field = m.With(3, describeMessage(nested, c.Fields)), field.WithText(6, nested)
 		}
 		m = m.With(2, field)
 	}

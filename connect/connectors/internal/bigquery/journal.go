@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net/http"
 	"strconv"
 	"time"
 
@@ -64,6 +65,12 @@ func (j *journal) create(ctx context.Context) error {
 			"timePartitioning": object{"type": "DAY", "expirationMs": strconv.FormatInt(journalRetention.Milliseconds(), 10)},
 			"clustering":       object{"fields": []string{"route"}},
 		})
+		if err == nil {
+			l, err = store{api: j.api}.Describe(ctx, j.table)
+		}
+	}
+	if err == nil && l != nil && l.Native.(*resource).ExpirationTime != "" { // from the dataset's default for new tables
+		err = j.api.call(ctx, http.MethodPatch, j.api.path(j.table), nil, object{"expirationTime": nil}, new(resource))
 	}
 	if j.created = err == nil; err != nil {
 		return fmt.Errorf("cannot create the journal table %s: %w", j.table, err)
@@ -80,7 +87,7 @@ func (j *journal) write(ctx context.Context, entries []entry) error {
 			row := encodeRow(j.layout, []any{entries[0].route, entries[0].stream, entries[0].step, string(text)})
 			rows, size = append(rows, row), size+len(row)
 		}
-		if err := j.writer.append(ctx, format{layout: j.layout}, rows, noOffset); err != nil {
+		if err := j.writer.append(ctx, format{layout: j.layout}, appendRequest{rows: rows, offset: noOffset}); err != nil {
 			j.created = j.created && !isGone(err)
 			return fmt.Errorf("cannot write to the journal table %s: %w", j.table, lagging(err))
 		}

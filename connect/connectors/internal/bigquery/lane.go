@@ -16,6 +16,7 @@ const concurrencyMax = 16
 type row struct {
 	record  sdk.Record
 	format  format
+	missing missing
 	message hosted.Message
 	// position is the position of the route after this row. It is set if the row is admitted.
 	position tabular.Position
@@ -37,6 +38,9 @@ type lane struct {
 	written  tabular.Position
 	offset   int64 // the number of rows in the stream
 	step     int64
+	// unsettled is the size of the announced batch while its outcome is unknown. Only the identical
+	// batch may follow, because BigQuery recognizes a repetition by its offset alone.
+	unsettled int
 
 	rejected  []int64 // see entry.Rejected
 	delivered int64   // the offset after the last record that the task has received
@@ -55,24 +59,30 @@ func (l *lane) resume(last entry) {
 // abandon discards the stream, whose row count is unknown. The next write takes the route over again.
 func (l *lane) abandon() {
 	l.writer.close()
-	l.owned, l.stream, l.offset, l.step = false, "", 0, 0
+	l.owned, l.stream, l.offset, l.step, l.unsettled = false, "", 0, 0, 0
 }
 
-// batch returns the leading rows that fit into one request.
-func (l *lane) batch() []row {
+// batch returns the leading rows that fit into one request, and the columns that get their defaults.
+func (l *lane) batch() (rows []row, defaults []string) {
+	var all missing
 	size := 0
-	for i, r := range l.rows {
-		if size += len(r.message) + rowOverhead; i > 0 && (size > requestBytesMax || r.format != l.rows[0].format) {
-			return l.rows[:i]
+	if rows = l.rows; l.unsettled > 0 {
+		rows = rows[:l.unsettled]
+	}
+	for i, r := range rows {
+		size += len(r.message) + rowOverhead
+		if i > 0 && (size > requestBytesMax || r.format != rows[0].format) || !all.merge(r.missing) {
+			return rows[:i], all.omitted
 		}
 	}
-	return l.rows
+	return rows, all.omitted
 }
 
 // announce returns the journal entry for the next batch.
 func (l *lane) announce() entry {
 	l.step++
-	batch := l.batch()
+	batch, _ := l.batch()
+	l.unsettled = len(batch)
 	return entry{
 		route: l.name, stream: l.stream, step: l.step, Rejected: l.rejected,
 		Rows: l.offset + int64(len(batch)), Before: l.written, After: batch[len(batch)-1].position,
@@ -81,8 +91,8 @@ func (l *lane) announce() entry {
 
 // advance removes the batch that BigQuery has appended.
 func (l *lane) advance() {
-	n := len(l.batch())
-	l.written, l.offset = l.rows[n-1].position, l.offset+int64(n)
+	n := l.unsettled
+	l.written, l.offset, l.unsettled = l.rows[n-1].position, l.offset+int64(n), 0
 	l.rows, l.admitted = slices.Delete(l.rows, 0, n), l.admitted-n
 }
 

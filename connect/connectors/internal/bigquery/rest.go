@@ -24,6 +24,8 @@ type api struct {
 	*hosted.Client
 	project, dataset string
 	rest, storage    string // URLs
+	// region is the location of queries. It may be empty if they name a table.
+	region string
 }
 
 func newAPI(c *sdk.Config, now func() time.Time) (*api, error) {
@@ -84,6 +86,9 @@ type queryResult struct {
 // query runs a query whose parameter @routes is an array of strings, and returns all rows.
 func (a *api) query(ctx context.Context, text string, routes []string) (rows [][]string, err error) {
 	request := map[string]any{"query": text, "useLegacySql": false, "useQueryCache": false}
+	if a.region != "" {
+		request["location"] = a.region
+	}
 	if routes != nil {
 		values := make([]map[string]string, len(routes))
 		for i, route := range routes {

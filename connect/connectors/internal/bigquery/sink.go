@@ -65,6 +65,11 @@ func (s *sink) add(ctx context.Context, r *sdk.Record) error {
 	if err != nil {
 		return err
 	}
+	if bound.Delete {
+		if err := fillRequired(bound.Layout, bound.Values, s.Now()); err != nil {
+			return tabular.Invalid("table %s: %w", table, err)
+		}
+	}
 	message := encodeRow(bound.Layout, bound.Values)
 	if s.upserts {
 		if len(bound.Layout.Keys) == 0 {
@@ -84,7 +89,7 @@ func (s *sink) add(ctx context.Context, r *sdk.Record) error {
 		return tabular.Invalid("the row has %d bytes, but the limit is %d", len(message), requestBytesMax)
 	}
 	l := s.laneFor(tabular.Route{Table: table, From: r.From}, bound.Layout.Native.(*resource).CreationTime)
-	l.rows, l.delivered = append(l.rows, row{record: *r, format: formatOf(&bound, s.upserts), message: message}), r.Offset+1
+	l.rows, l.delivered = append(l.rows, row{record: *r, format: format{bound.Layout, s.upserts}, missing: missingOf(&bound), message: message}), r.Offset+1
 	return nil
 }
 

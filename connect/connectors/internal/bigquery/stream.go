@@ -112,20 +112,27 @@ type writer struct {
 	format format
 }
 
-// append appends rows at an offset. It succeeds if an earlier attempt has appended them.
-func (w *writer) append(ctx context.Context, f format, rows []hosted.Message, offset int64) error {
+// appendRequest holds the rows for an offset of a stream.
+type appendRequest struct {
+	rows     []hosted.Message
+	defaults []string // the columns in which a missing value means the column's default
+	offset   int64
+}
+
+// append appends rows. It succeeds if an earlier attempt has appended them.
+func (w *writer) append(ctx context.Context, f format, r appendRequest) error {
 	if w.format != f {
 		w.close()
 	}
 	reused := w.call != nil
-	response, err := w.exchange(ctx, f, rows, offset)
+	response, err := w.exchange(ctx, f, r)
 	if reused && sdk.IsRetriable(err) { // BigQuery closes idle connections
-		response, err = w.exchange(ctx, f, rows, offset)
+		response, err = w.exchange(ctx, f, r)
 	}
 	switch {
 	case err != nil:
 	case response.Get(4) != nil:
-		if err = parseRowErrors(response.All(4), len(rows)); !sdk.IsRetriable(err) {
+		if err = parseRowErrors(response.All(4), len(r.rows)); !sdk.IsRetriable(err) {
 			return err
 		}
 	case response.Get(2) != nil:
@@ -133,14 +140,14 @@ func (w *writer) append(ctx context.Context, f format, rows []hosted.Message, of
 	case response.Get(1) == nil:
 		err = sdk.Retriable(errors.New("the response to an append request has no result"))
 	}
-	if err == nil || offset != noOffset && hosted.AsStatus(err).Code == hosted.AlreadyExists {
+	if err == nil || r.offset != noOffset && hosted.AsStatus(err).Code == hosted.AlreadyExists {
 		return nil
 	}
 	w.close() // only a new connection sees a new column
 	return err
 }
 
-func (w *writer) exchange(ctx context.Context, f format, rows []hosted.Message, offset int64) (response hosted.Message, err error) {
+func (w *writer) exchange(ctx context.Context, f format, r appendRequest) (response hosted.Message, err error) {
 	var data, serialized hosted.Message
 	request := hosted.Message{}.WithText(1, w.stream)
 	if w.call == nil {
@@ -149,10 +156,14 @@ func (w *writer) exchange(ctx context.Context, f format, rows []hosted.Message, 
 		}
 		w.format, data, request = f, data.With(1, hosted.Message{}.With(1, f.descriptor())), request.WithText(6, "moldau")
 	}
-	if offset != noOffset {
-		request = request.With(2, hosted.Message{}.WithInt(1, offset))
+	if r.offset != noOffset {
+		request = request.With(2, hosted.Message{}.WithInt(1, r.offset))
 	}
-	for _, row := range rows {
+	for _, column := range r.defaults { // missing_value_interpretations
+		const defaultValue = 2
+		request = request.With(7, hosted.Message{}.WithText(1, column).WithInt(2, defaultValue))
+	}
+	for _, row := range r.rows {
 		serialized = serialized.With(1, row)
 	}
 	if response, err = w.call.Exchange(ctx, request.With(4, data.With(2, serialized))); err != nil {

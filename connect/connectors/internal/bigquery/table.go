@@ -31,9 +31,9 @@ type object = map[string]any
 
 // resource is the part of a table resource that the connector reads.
 type resource struct {
-	Etag, CreationTime string
-	Schema             struct{ Fields []any }
-	TableConstraints   struct{ PrimaryKey struct{ Columns []string } }
+	Etag, CreationTime, ExpirationTime string
+	Schema                             struct{ Fields []any }
+	TableConstraints                   struct{ PrimaryKey struct{ Columns []string } }
 }
 
 // store implements tabular.Store.

@@ -82,7 +82,8 @@ func (s *sink) admit(ctx context.Context, l *lane) error {
 // send appends the next batch of a lane. It repeats the identical request, which BigQuery recognizes
 // by its offset or by its sequence numbers.
 func (s *sink) send(ctx context.Context, l *lane) error {
-	batch, offset := l.batch(), l.offset
+	batch, defaults := l.batch()
+	offset := l.offset
 	messages := make([]hosted.Message, len(batch))
 	for i, r := range batch {
 		if messages[i] = r.message; s.upserts {
@@ -90,7 +91,7 @@ func (s *sink) send(ctx context.Context, l *lane) error {
 		}
 	}
 	return s.retry(ctx, func() error {
-		err := l.writer.append(ctx, batch[0].format, messages, offset)
+		err := l.writer.append(ctx, batch[0].format, appendRequest{messages, defaults, offset})
 		if offset != noOffset && isGone(err) { // the stream has expired, so a repetition is useless
 			return err
 		}
@@ -105,13 +106,15 @@ func (s *sink) conclude(ctx context.Context, l *lane, err error) error {
 		return nil
 	}
 	if rejected, ok := err.(rowErrors); ok {
+		l.unsettled = 0
 		return s.rejectRows(ctx, l, rejected)
 	}
 	s.tables.Forget(l.Table)
-	if !s.upserts {
+	unusable := isGone(err) || storageCode(err) == streamFinalized || hosted.AsStatus(err).Code == hosted.OutOfRange
+	if !s.upserts && (unusable || !sdk.IsRetriable(err)) { // new streams have a quota, so throttling keeps the stream
 		l.abandon()
 	}
-	if isGone(err) || storageCode(err) == streamFinalized || hosted.AsStatus(err).Code == hosted.OutOfRange {
+	if unusable {
 		err = sdk.Retriable(err) // with a new stream
 	}
 	return fmt.Errorf("cannot write to table %s: %w", l.Table, err)

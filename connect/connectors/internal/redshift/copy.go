@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/moldau/moldau/connect/sdk"
@@ -21,9 +22,11 @@ import (
 
 // bucket is the S3 bucket that holds the files for COPY.
 type bucket struct {
-	client  *s3.Client
-	name    string
-	timeout time.Duration
+	client     *s3.Client
+	name       string
+	timeout    time.Duration
+	encryption types.ServerSideEncryption
+	kmsKey     *string
 }
 
 func newBucket(ctx context.Context, c *sdk.Config) (*bucket, error) {
@@ -35,7 +38,16 @@ func newBucket(ctx context.Context, c *sdk.Config) (*bucket, error) {
 	}
 	endpoint := c.Text("store.url")
 	client := s3client.New(cfg, s3client.Options{Endpoint: endpoint, PathStyle: endpoint != ""})
-	return &bucket{client, c.Text(bucketKey), c.Millis(timeoutKey)}, nil
+	b := &bucket{client: client, name: c.Text(bucketKey), timeout: c.Millis(timeoutKey)}
+	switch key := c.Text("s3.sse.kms.key.id"); {
+	case key != "":
+		b.encryption, b.kmsKey = types.ServerSideEncryptionAwsKms, &key
+	case c.Lower("s3.ssea.name") == "aes256":
+		b.encryption = types.ServerSideEncryptionAes256
+	default:
+		b.encryption = types.ServerSideEncryption(c.Lower("s3.ssea.name"))
+	}
+	return b, nil
 }
 
 func (b *bucket) check(ctx context.Context) error {
@@ -46,7 +58,7 @@ func (b *bucket) check(ctx context.Context) error {
 func (b *bucket) put(ctx context.Context, key string, body []byte) error {
 	limited, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
-	_, err := b.client.PutObject(limited, &s3.PutObjectInput{Bucket: &b.name, Key: &key, Body: bytes.NewReader(body)})
+	_, err := b.client.PutObject(limited, &s3.PutObjectInput{Bucket: &b.name, Key: &key, Body: bytes.NewReader(body), ServerSideEncryption: b.encryption, SSEKMSKeyId: b.kmsKey})
 	if err == nil {
 		return nil
 	}

@@ -1,8 +1,10 @@
 package redshift
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/livetest"
 	"github.com/moldau/moldau/connect/sdk"
@@ -37,6 +39,17 @@ func exercise(t *testing.T, config map[string]string) {
 			}
 		},
 	}.Run(t)
+	if config[bucketKey] == "" {
+		return
+	}
+	table := fmt.Sprint("moldau_test_long_", time.Now().UnixMilli())
+	b := sdktest.New(t, Sink(), config)
+	b.Strict = true
+	long := map[string]any{"b": make([]byte, varcharMax), "j": []any{strings.Repeat("x", varcharMax/2), strings.Repeat("y", varcharMax/2)}}
+	err := b.TryPut(sdktest.Records(table, sdk.Data{Value: long})) // both values exceed a VARCHAR as text
+	if _, dropErr := query("DROP TABLE " + table); err != nil || dropErr != nil {
+		t.Error(err, dropErr)
+	}
 }
 
 func TestRealService(t *testing.T) { exercise(t, livetest.Config(t, "MOLDAU_TEST_REDSHIFT")) }

@@ -16,11 +16,30 @@ import (
 type offsets struct {
 	*database
 	table, connector string
+	exists           bool // the last transaction has found the table
 }
 
 // begin starts a transaction and locks the table. The lock precedes every read, so the transaction's
 // snapshot includes all earlier writers, and no serializable isolation violation can occur among them.
 func (o *offsets) begin(ctx context.Context) error {
+	if err := o.connect(ctx); err != nil {
+		return err
+	}
+	cached := o.exists // SVV_COLUMNS can be slow, because it includes the external catalogs
+	if !cached {
+		if err := o.create(ctx); err != nil {
+			return err
+		}
+	}
+	err := o.exec(ctx, "BEGIN", "LOCK "+o.qualified(o.table))
+	if o.exists = err == nil; cached && sqlState(err) == "42P01" { // the table was dropped
+		return o.begin(ctx)
+	}
+	return err
+}
+
+// create creates the table unless it exists.
+func (o *offsets) create(ctx context.Context) error {
 	l, err := o.Describe(ctx, o.table)
 	if err == nil && l == nil {
 		err = o.exec(ctx, "CREATE TABLE IF NOT EXISTS "+o.qualified(o.table)+" (connector VARCHAR(1024) NOT NULL, target VARCHAR(1024) NOT NULL, topic VARCHAR(256) NOT NULL, "+
@@ -32,7 +51,7 @@ func (o *offsets) begin(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot use the offsets table %s: %w", o.table, err)
 	}
-	return o.exec(ctx, "BEGIN", "LOCK "+o.qualified(o.table))
+	return nil
 }
 
 // read returns the positions of the connector.

@@ -100,48 +100,65 @@ func (r *row) key() string {
 	return string(key)
 }
 
-// run is a sequence of rows that one group of statements applies: first the deletes, then the
-// writes. All writes have the same columns, so columns that a record does not have keep their values
-// or get their defaults.
-type run struct {
-	deletes, writes []*row
-}
+// run is a group of rows with the same columns that one statement applies. They are all deletes or all
+// writes. Columns that a record does not have keep their values or get their defaults.
+type run []*row
 
-// plan divides rows into runs. If replaces is set, a run keeps only the last write of each key,
-// because MERGE fails if a key occurs twice.
+// plan divides rows into few runs, because each statement is slow. If replaces is set, the runs have
+// one write for each key, because MERGE fails if a key occurs twice.
 func plan(rows []*row, replaces bool) (runs []run) {
-	if len(rows) > 0 && len(rows[0].Keys) == 0 { // the order of plain inserts is irrelevant
-		rows = slices.Clone(rows)
-		slices.SortStableFunc(rows, func(a, b *row) int { return strings.Compare(a.Shape, b.Shape) })
-	}
 	for len(rows) > 0 {
-		n, shape := 0, ""
-		for ; n < len(rows); n++ {
-			r := rows[n]
-			if r.Layout != rows[0].Layout || !slices.Equal(r.Keys, rows[0].Keys) || !r.Delete && shape != "" && r.Shape != shape {
-				break
-			}
-			if !r.Delete {
-				shape = r.Shape
-			}
+		n := slices.IndexFunc(rows, func(r *row) bool { return r.Layout != rows[0].Layout || !slices.Equal(r.Keys, rows[0].Keys) })
+		if n < 0 {
+			n = len(rows)
 		}
-		runs, rows = append(runs, reduce(rows[:n], replaces)), rows[n:]
+		deletes, writes := reduce(rows[:n], replaces)
+		if rows = rows[n:]; len(deletes) > 0 {
+			runs = append(runs, deletes)
+		}
+		byShape := map[string]int{}
+		for _, r := range writes {
+			if _, known := byShape[r.Shape]; !known {
+				byShape[r.Shape], runs = len(runs), append(runs, nil)
+			}
+			runs[byShape[r.Shape]] = append(runs[byShape[r.Shape]], r)
+		}
 	}
 	return runs
 }
 
-// reduce removes the rows that a later row of the run deletes or replaces.
-func reduce(rows []*row, replaces bool) (out run) {
-	deleted, written := map[string]bool{}, map[string]bool{}
+// reduce returns deletes, and writes that follow them in any order, with the same effect as the rows.
+func reduce(rows []*row, replaces bool) (deletes, writes []*row) {
+	deleted, written := map[string]bool{}, map[string]int{}
 	for _, r := range slices.Backward(rows) {
-		switch key := r.key(); {
+		key := r.key()
+		switch at, repeated := written[key]; {
 		case deleted[key]:
 		case r.Delete:
-			out.deletes, deleted[key] = append(out.deletes, r), true
-		case !replaces || !written[key]:
-			out.writes, written[key] = append(out.writes, r), true
+			deletes, deleted[key] = append(deletes, r), true
+		case replaces && repeated:
+			writes[at] = writes[at].over(r)
+		default:
+			written[key], writes = len(writes), append(writes, r)
 		}
 	}
-	slices.Reverse(out.writes)
-	return out
+	slices.Reverse(writes)
+	return deletes, writes
+}
+
+// over returns r with the columns that only an earlier row for the same key sets. It modifies neither
+// row, because a transaction may be repeated.
+func (r *row) over(earlier *row) *row {
+	if r.Shape == earlier.Shape {
+		return r
+	}
+	merged, shape := *r, []byte(r.Shape)
+	merged.Values = slices.Clone(r.Values)
+	for i := range shape {
+		if !r.Has(i) {
+			merged.Values[i], shape[i] = earlier.Values[i], earlier.Shape[i]
+		}
+	}
+	merged.Shape = string(shape)
+	return &merged
 }

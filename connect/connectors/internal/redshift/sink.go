@@ -40,9 +40,9 @@ func openSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.offsets = &offsets{s.db, table, t.Connector}
+	s.offsets = &offsets{database: s.db, table: table, connector: t.Connector}
 	s.tables = &tabular.Tables{
-		Task: t, Store: store{s.db, s.offsets}, Mapping: tabular.Mapping{Name: fold, Declare: declare, ColumnsMax: columnsMax},
+		Task: t, Store: store{s.db, s.offsets}, Mapping: tabular.Mapping{Name: columnName, Declare: declare, ColumnsMax: columnsMax},
 		Create: tabular.Enabled(c, "auto.create"), Add: tabular.Enabled(c, "auto.evolve"), Relax: tabular.Permission{Remedy: "Redshift cannot drop NOT NULL, so recreate the column without it"},
 	}
 	if c.Text(bucketKey) != "" {

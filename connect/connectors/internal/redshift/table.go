@@ -37,6 +37,16 @@ func fold(name string) (string, error) {
 	}, name), nil
 }
 
+// columnName returns the name of the column for a field.
+func columnName(field string) (string, error) {
+	name, err := fold(field)
+	switch name {
+	case "oid", "tableoid", "xmin", "cmin", "xmax", "cmax", "ctid":
+		return "", fmt.Errorf("Redshift reserves the name %s for a system column: rename the field with the ReplaceField transform", name)
+	}
+	return name, err
+}
+
 // store implements tabular.Store.
 type store struct {
 	*database

@@ -67,16 +67,10 @@ func (s *sink) admit(table string, positions map[tabular.Route]*tabular.Progress
 // apply applies a run to a table. Redshift's MERGE allows no alias for the target, no condition on
 // its clauses, and only one action for matched rows.
 func (s *sink) apply(ctx context.Context, target string, run run) error {
-	if len(run.deletes) > 0 {
-		first := run.deletes[0]
-		if err := s.throughStage(ctx, target, first.Keys, run.deletes, "DELETE FROM "+target+" USING "+stage+" WHERE "+match(target, first)); err != nil {
-			return err
-		}
+	first := run[0]
+	if first.Delete {
+		return s.throughStage(ctx, target, first.Keys, run, "DELETE FROM "+target+" USING "+stage+" WHERE "+match(target, first))
 	}
-	if len(run.writes) == 0 {
-		return nil
-	}
-	first := run.writes[0]
 	var columns, others []int
 	for i := range first.Values {
 		if first.Has(i) {
@@ -90,12 +84,12 @@ func (s *sink) apply(ctx context.Context, target string, run run) error {
 	switch s.mode {
 	case "upsert":
 		values := list(first, columns, ", ", func(name string) string { return stage + "." + name })
-		return s.throughStage(ctx, target, columns, run.writes, "MERGE INTO "+target+" USING "+stage+" ON "+match(target, first)+
+		return s.throughStage(ctx, target, columns, run, "MERGE INTO "+target+" USING "+stage+" ON "+match(target, first)+
 			" WHEN MATCHED THEN UPDATE SET "+set+" WHEN NOT MATCHED THEN INSERT ("+names(first, columns)+") VALUES ("+values+")")
 	case "update":
-		return s.throughStage(ctx, target, columns, run.writes, "UPDATE "+target+" SET "+set+" FROM "+stage+" WHERE "+match(target, first))
+		return s.throughStage(ctx, target, columns, run, "UPDATE "+target+" SET "+set+" FROM "+stage+" WHERE "+match(target, first))
 	}
-	return s.load(ctx, target, columns, run.writes)
+	return s.load(ctx, target, columns, run)
 }
 
 // list formats the quoted names of columns, and joins the results.
@@ -130,7 +124,7 @@ func (s *sink) throughStage(ctx context.Context, target string, columns []int, r
 // load inserts rows into a table.
 func (s *sink) load(ctx context.Context, table string, columns []int, rows []*row) error {
 	table += " (" + names(rows[0], columns) + ")"
-	if s.bucket != nil && len(rows) >= copyRowsMin {
+	if s.bucket != nil && (len(rows) >= copyRowsMin || slices.ContainsFunc(rows, hasLongLiteral)) {
 		return s.copy(ctx, table, columns, rows)
 	}
 	for len(rows) > 0 {
@@ -146,6 +140,14 @@ func (s *sink) load(ctx context.Context, table string, columns []int, rows []*ro
 		}
 	}
 	return nil
+}
+
+// hasLongLiteral reports whether a value is too long for the VARCHAR argument of FROM_HEX or JSON_PARSE.
+func hasLongLiteral(r *row) bool {
+	return slices.ContainsFunc(r.Values, func(value any) bool {
+		text, _ := value.(string)
+		return len(text) > varcharMax
+	})
 }
 
 func (s *sink) appendValues(to []byte, columns []int, r *row) []byte {

@@ -6,8 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/connect/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -20,15 +23,16 @@ type saveResult struct {
 	}
 }
 
-// send makes one attempt to write the unfinished rows before the first invalid row. Unless it returns
-// an error, it marks at least one row as done or invalid, or finds a record ID.
+// send makes one attempt to write the unfinished rows. It stops at the first invalid row if that row may
+// fail the task. Unless it returns an error, it marks at least one row as done or invalid, finds a record
+// ID, or removes fields from a row.
 func (s *sink) send(ctx context.Context, all []*row) error {
 	var rows, unresolved []*row
 	for _, r := range all {
-		if r.err != nil {
+		if r.err != nil && !s.tolerant {
 			break
 		}
-		if r.done {
+		if r.done || r.err != nil {
 			continue
 		}
 		if rows = append(rows, r); r.id == "" && (r.operation == opUpdate || r.operation == opDelete) {
@@ -43,13 +47,21 @@ func (s *sink) send(ctx context.Context, all []*row) error {
 	}
 	var results []saveResult
 	method, resource, body := s.request(rows)
-	if err := s.api.call(ctx, method, resource, body, &results); err != nil {
+	if err := s.api.decode(ctx, hosted.Request{Method: method, URL: resource, Body: body, Header: s.assignment(rows[0].operation)}, &results); err != nil {
 		return err
 	}
 	if len(results) != len(rows) {
 		return sdk.Retriable(fmt.Errorf("sent %d records to Salesforce, but received %d results", len(rows), len(results)))
 	}
-	return settle(rows, results)
+	return s.settle(rows, results)
+}
+
+// assignment returns the header that decides whether the assignment rules run. Without it, any update
+// of a lead, a case or an account could change its owner.
+func (s *sink) assignment(operation string) http.Header {
+	rules := s.Config.Lower(assignmentKey)
+	run := rules == "all" || rules == opInsert && operation == opInsert
+	return http.Header{"Sforce-Auto-Assign": {strings.ToUpper(strconv.FormatBool(run))}}
 }
 
 func (s *sink) request(rows []*row) (method, resource string, body any) {
@@ -59,7 +71,8 @@ func (s *sink) request(rows []*row) (method, resource string, body any) {
 			r.fields["Id"] = r.id
 		}
 	}
-	body = map[string]any{"allOrNone": true, "records": records}
+	// A partial success saves a request. Inserts cannot be repeated, so they succeed together.
+	body = map[string]any{"allOrNone": !s.tolerant || rows[0].operation == opInsert, "records": records}
 	switch rows[0].operation {
 	case opDelete:
 		return http.MethodDelete, "composite/sobjects?allOrNone=false&ids=" + url.QueryEscape(strings.Join(ids, ",")), nil
@@ -72,7 +85,7 @@ func (s *sink) request(rows []*row) (method, resource string, body any) {
 }
 
 // settle marks the rows according to their results. Rows that were rolled back stay unfinished.
-func settle(rows []*row, results []saveResult) (failure error) {
+func (s *sink) settle(rows []*row, results []saveResult) (failure error) {
 	progress := false
 	for i, r := range rows {
 		if results[i].Success {
@@ -87,6 +100,8 @@ func settle(rows []*row, results []saveResult) (failure error) {
 		case e.StatusCode == "ALL_OR_NONE_OPERATION_ROLLED_BACK":
 		case e.StatusCode == "ENTITY_IS_DELETED" && r.operation == opDelete:
 			r.done, progress = true, true
+		case e.StatusCode == "INVALID_FIELD_FOR_INSERT_UPDATE" && r.operation == opUpsert && s.omitCreateOnly(r, e.Fields):
+			progress = true
 		case transient(e.StatusCode), strings.Contains(e.Message, "UNABLE_TO_LOCK_ROW"): // a trigger reports the lock under another code
 			failure = sdk.Retriable(err)
 		case e.StatusCode == "CANNOT_INSERT_UPDATE_ACTIVATE_ENTITY" && strings.Contains(e.Message, "entity type cannot be"):
@@ -101,6 +116,29 @@ func settle(rows []*row, results []saveResult) (failure error) {
 	return failure
 }
 
+// omitCreateOnly handles an upsert that has failed because of the given fields. If they can be set only
+// at creation, the record exists, so omitCreateOnly removes all such fields and returns true.
+func (s *sink) omitCreateOnly(r *row, failed []string) (omitted bool) {
+	createOnly := func(name string) bool {
+		f := s.object.field(name)
+		return f != nil && f.Createable && !f.Updateable && f != s.external
+	}
+	if len(failed) == 0 || slices.ContainsFunc(failed, func(name string) bool { return !createOnly(name) }) {
+		return false
+	}
+	for _, name := range sdk.SortedKeys(r.fields) {
+		if !createOnly(name) {
+			continue
+		}
+		delete(r.fields, name)
+		if omitted = true; !s.warned[name] {
+			s.warned[name] = true
+			s.Logger.Warn("omitting a field from updates, because it can be set only when a record is created", "object", s.object.Name, "field", name)
+		}
+	}
+	return omitted
+}
+
 // resolve finds the record IDs for the external IDs of the rows.
 func (s *sink) resolve(ctx context.Context, rows []*row) error {
 	literals := make([]string, len(rows))
@@ -112,11 +150,7 @@ func (s *sink) resolve(ctx context.Context, rows []*row) error {
 	ids := map[string][]string{}
 	query := fmt.Sprintf("SELECT Id,%s FROM %s WHERE %[1]s IN (%[3]s)", s.external.Name, s.object.Name, strings.Join(literals, ","))
 	for resource := "query?q=" + url.QueryEscape(query); ; {
-		var page struct {
-			Done           bool
-			NextRecordsURL string
-			Records        []map[string]any
-		}
+		var page queryPage
 		if err := s.api.call(ctx, http.MethodGet, resource, nil, &page); err != nil {
 			return err
 		}

@@ -51,6 +51,7 @@ const (
 	ignoreKey           = "salesforce.ignore.fields"
 	ignoreReferencesKey = "salesforce.ignore.reference.fields"
 	onErrorKey          = "behavior.on.api.errors"
+	assignmentKey       = "salesforce.assignment.rules"
 	onNullKey           = "behavior.on.null.values"
 
 	defaultVersion = "62.0"
@@ -62,7 +63,7 @@ func BulkSource() *sdk.Connector {
 		Name: "salesforce-bulk-source", Kind: sdk.Source, About: "copies a Salesforce object and polls it for changes",
 		Classes: []string{"io.confluent.connect.salesforce.SalesforceBulkApiSourceConnector"}, Check: checkBulk, OpenSource: openBulk,
 		Config: append(topicKeys("false"), objectDefinition(), pageRowsDefinition(), hosted.SinceKey(sinceKey),
-			sdk.Key{Name: intervalKey, Type: sdk.Long, Default: "30000", Min: 8700, Max: math.MaxInt32, Group: "Source", Doc: "The time between two queries, in milliseconds. Salesforce allows 10,000 query jobs a day."},
+			sdk.Key{Name: intervalKey, Type: sdk.Long, Default: "30000", Min: 8700, Max: math.MaxInt32, Group: "Source", Doc: "The time between two queries, in milliseconds."},
 			sdk.Key{Name: delayKey, Type: sdk.Long, Default: "120000", Max: math.MaxInt32, Group: "Source", Doc: "The minimum age of a change, in milliseconds. It must exceed the duration of the longest transaction."}),
 	})
 }
@@ -96,11 +97,17 @@ func Sink() *sdk.Connector {
 		Name: "salesforce-sink", Kind: sdk.Sink, About: "writes records to a Salesforce object",
 		Classes: []string{"io.confluent.salesforce.SalesforceSObjectSinkConnector", "io.confluent.connect.salesforce.SalesforceBulkApiSinkConnector"},
 		Check:   checkSink, OpenSink: openSink,
+		Adapt: func(class string, values map[string]string) {
+			if strings.Contains(class, "BulkApi") && values[assignmentKey] == "" { // bulk jobs run the rules only on request
+				values[assignmentKey] = "none"
+			}
+		},
 		Config: append(sinkKeys(), objectDefinition(),
 			sdk.Key{Name: operationKey, Default: opInsert, OneOf: []string{opInsert, opUpdate, opUpsert, opDelete}, Group: "Sink", Doc: "The operation for records without the field _EventType."},
 			flag(overrideKey, "Sink", "Whether "+operationKey+" also applies to records with the field _EventType."),
 			flag(useExternalKey, "Sink", "Whether an external ID identifies the records."),
 			sdk.Key{Name: externalKey, Group: "Sink", Doc: "The external ID field."},
+			sdk.Key{Name: assignmentKey, Default: opInsert, OneOf: []string{"none", opInsert, "all"}, Group: "Sink", Doc: "The writes that run the assignment rules: none, inserts without an external ID, or all. The default is none for the class name of the Bulk API sink."},
 			flag(ignoreReferencesKey, "Sink", "Whether to omit the fields that refer to other records."),
 			sdk.Key{Name: onNullKey, Default: "ignore", OneOf: []string{"ignore", opDelete, "fail"}, Group: "Sink", Doc: "The action for a tombstone."}),
 	})

@@ -40,7 +40,8 @@ func (c cursor) addTo(offset map[string]any) map[string]any {
 
 func textOf(value any) string { text, _ := value.(string); return text }
 
-// scan reads the rows of an object with a Bulk API 2.0 query.
+// scan reads the rows of an object with a Bulk API 2.0 query, or with a REST query if there are few
+// changes or the Bulk API does not support the object.
 type scan struct {
 	task   *sdk.Task
 	api    *session
@@ -53,6 +54,9 @@ type scan struct {
 	// offset returns the source offset for a cursor.
 	offset func(cursor) map[string]any
 
+	counted bool   // countChanges has succeeded
+	rest    string // the next page of the REST query, or empty
+
 	cursor
 	complete bool
 	wait     time.Duration
@@ -61,10 +65,21 @@ type scan struct {
 // next returns the records of the next page, or no records while the job runs. done reports whether
 // the page is the last.
 func (s *scan) next(ctx context.Context) (records []sdk.Record, done bool, err error) {
-	if s.job == "" {
-		if err := s.start(ctx); err != nil {
+	if s.job == "" && !s.initial && !s.counted {
+		if done, err = s.countChanges(ctx); done || err != nil {
+			return nil, done, err
+		}
+		s.counted = true
+	}
+	if s.job == "" && s.rest == "" {
+		if err := s.start(ctx); hosted.AsError(err).Code == "INVALIDENTITY" {
+			s.rest = restQuery(s.selectAll())
+		} else if err != nil {
 			return nil, false, err
 		}
+	}
+	if s.rest != "" {
+		return s.restPage(ctx)
 	}
 	if !s.complete {
 		err = s.await(ctx)
@@ -79,16 +94,23 @@ func (s *scan) next(ctx context.Context) (records []sdk.Record, done bool, err e
 	return records, done, err
 }
 
-func (s *scan) start(ctx context.Context) error {
-	query, conditions := "SELECT "+strings.Join(s.object.columns(), ",")+" FROM "+s.object.Name, s.conditions
+func (s *scan) selectAll() string { return s.query(strings.Join(s.object.columns(), ",")) }
+
+// query returns the SOQL query for the rows of the scan.
+func (s *scan) query(columns string) string {
+	query, conditions := "SELECT "+columns+" FROM "+s.object.Name, s.conditions
 	if s.initial && s.object.field("IsDeleted") != nil {
 		conditions = append(slices.Clone(conditions), "IsDeleted = false")
 	}
 	if len(conditions) > 0 {
 		query += " WHERE " + strings.Join(conditions, " AND ")
 	}
+	return query
+}
+
+func (s *scan) start(ctx context.Context) error {
 	var job struct{ ID string }
-	if err := s.api.call(ctx, http.MethodPost, "jobs/query", map[string]string{"operation": "queryAll", "query": query}, &job); err != nil {
+	if err := s.api.call(ctx, http.MethodPost, "jobs/query", map[string]string{"operation": "queryAll", "query": s.selectAll()}, &job); err != nil {
 		return fmt.Errorf("cannot query %s: %w", s.object.Name, err)
 	}
 	if job.ID == "" {
@@ -157,7 +179,7 @@ func (s *scan) page(ctx context.Context) (records []sdk.Record, done bool, err e
 
 func (s *scan) eventType(values map[string]any) string {
 	switch {
-	case values["IsDeleted"] == "true":
+	case values["IsDeleted"] == "true", values["IsDeleted"] == true:
 		return deleted
 	case s.initial || values["CreatedDate"] == values["LastModifiedDate"]:
 		return created

@@ -188,7 +188,11 @@ func (s *session) do(ctx context.Context, r hosted.Request) (*hosted.Response, e
 
 // call sends a request and decodes the JSON response into result.
 func (s *session) call(ctx context.Context, method, resource string, body, result any) error {
-	resp, err := s.do(ctx, hosted.Request{Method: method, URL: resource, Body: body})
+	return s.decode(ctx, hosted.Request{Method: method, URL: resource, Body: body}, result)
+}
+
+func (s *session) decode(ctx context.Context, r hosted.Request, result any) error {
+	resp, err := s.do(ctx, r)
 	if err != nil {
 		return err
 	}

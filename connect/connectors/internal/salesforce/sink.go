@@ -28,6 +28,8 @@ type sink struct {
 	external *field
 	ignored  map[string]bool // by lower-case name
 	warned   map[string]bool
+	// tolerant means that an invalid record is known not to fail the task.
+	tolerant bool
 }
 
 func checkSink(ctx context.Context, c *sdk.Config) []sdk.Problem {
@@ -48,6 +50,7 @@ func checkSink(ctx context.Context, c *sdk.Config) []sdk.Problem {
 
 func openSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 	s := &sink{Task: t, api: newSession(t.Config, t.Now), ignored: map[string]bool{}, warned: map[string]bool{}}
+	s.tolerant = t.Config.Lower(onErrorKey) != "fail"
 	for _, name := range append(t.Config.List(ignoreKey), objectTypeField, eventTypeField, replayField, headerField) {
 		s.ignored[strings.ToLower(name)] = true
 	}
@@ -98,7 +101,7 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 			r, described = s.parse(record), true
 		}
 		key, size := strings.ToLower(r.key), len(url.QueryEscape(quote(r.key)+","))
-		mixed := slices.ContainsFunc(batch, func(other *row) bool { return !other.done && other.operation != r.operation })
+		mixed := r.err == nil && slices.ContainsFunc(batch, func(other *row) bool { return !other.done && other.err == nil && other.operation != r.operation })
 		if mixed || len(batch) >= batchMax || key != "" && keys[key] || keyBytes+size > lookupBytesMax {
 			if err := flush(i); err != nil {
 				return err
@@ -109,8 +112,8 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 	return flush(len(records))
 }
 
-// write writes or rejects the rows in order, and returns how many it has handled. It sends no row
-// that follows a rejected row, so a task that restarts at the rejected row inserts nothing twice.
+// write writes or rejects the rows in order, and returns how many it has handled. Unless errors are
+// tolerated, it sends no row that follows a rejected row, so a task that restarts there inserts nothing twice.
 func (s *sink) write(ctx context.Context, rows []*row) (handled int, err error) {
 	for handled < len(rows) {
 		switch r := rows[handled]; {
@@ -121,6 +124,7 @@ func (s *sink) write(ctx context.Context, rows []*row) (handled int, err error) 
 			if err := s.Reject(ctx, r.record, r.err); err != nil {
 				return handled, err
 			}
+			s.tolerant = true
 		default:
 			if err := withRetries(ctx, s.Task, func() error { return s.send(ctx, rows[handled:]) }); err != nil {
 				return handled, err

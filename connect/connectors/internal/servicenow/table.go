@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -28,11 +29,13 @@ type table struct {
 	url    string
 	header http.Header
 	clock  hosted.Clock
+	// cookies holds the session. Without it, the instance would create a session for each request.
+	cookies map[string]*http.Cookie
 }
 
 func newTable(c *sdk.Config, now func() time.Time) *table {
 	base := strings.TrimRight(c.Text(urlKey), "/")
-	t := &table{client: hosted.NewClient("ServiceNow", c.Millis(timeoutKey)), url: base + "/api/now/table/" + c.Text(tableKey), clock: hosted.Clock{Local: now}}
+	t := &table{client: hosted.NewClient("ServiceNow", c.Millis(timeoutKey)), url: base + "/api/now/table/" + c.Text(tableKey), clock: hosted.Clock{Local: now}, cookies: map[string]*http.Cookie{}}
 	t.client.Explain = func(body []byte) (code, message string) {
 		var e struct {
 			Error struct{ Message, Detail string }
@@ -70,6 +73,21 @@ func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 	if name := c.Text(timestampKey); name != "" && len(rows) > 0 && rows[0][name] == nil {
 		return []sdk.Problem{{Key: timestampKey, Text: "the table has no readable field " + name + ": grant access, or use another field, such as sys_created_on"}}
 	}
+	return checkRange(ctx, t, c.Text(timestampKey))
+}
+
+// checkRange verifies that the instance applies the range conditions of a source. It ignores or rejects
+// a condition that a query_range ACL denies.
+func checkRange(ctx context.Context, t *table, field string) []sdk.Problem {
+	if field == "" { // a sink
+		return nil
+	}
+	for _, c := range [][2]string{{field, "9000-01-01 00:00:00"}, {"sys_id", strings.Repeat("z", 32)}} {
+		_, total, err := t.list(ctx, url.Values{"sysparm_query": {c[0] + ">" + c[1]}, "sysparm_limit": {"1"}})
+		if status := hosted.AsError(err).Status; total > 0 || status == http.StatusBadRequest || status == http.StatusForbidden {
+			return []sdk.Problem{{Key: tableKey, Text: "the instance does not apply a range condition: check that the user may query by " + c[0] + ", which requires passing the query_range ACL of that field"}}
+		}
+	}
 	return nil
 }
 
@@ -80,11 +98,16 @@ func (t *table) do(ctx context.Context, method, id string, query url.Values, bod
 		target += "/" + url.PathEscape(id)
 	}
 	query.Set("sysparm_exclude_reference_link", "true")
-	resp, err := t.client.Do(ctx, hosted.Request{Method: method, URL: target + "?" + query.Encode(), Header: t.header, Body: body})
+	resp, err := t.client.Do(ctx, hosted.Request{Method: method, URL: target + "?" + query.Encode(), Header: t.headers(), Body: body})
+	if err != nil && len(t.cookies) > 0 && hosted.AsError(err).Status == http.StatusUnauthorized { // the session has ended
+		clear(t.cookies)
+		return t.do(ctx, method, id, query, body, result)
+	}
 	if err != nil {
 		return nil, err
 	}
 	t.clock.Observe(resp.Header)
+	t.keepCookies(resp.Header)
 	if result == nil && resp.Status == http.StatusNoContent {
 		return resp, nil
 	}
@@ -99,6 +122,28 @@ func (t *table) do(ctx context.Context, method, id string, query url.Values, bod
 		return nil, sdk.Retriable(fmt.Errorf("the response is not from the Table API: check %s, and whether the instance is hibernating", urlKey))
 	}
 	return resp, nil
+}
+
+// cookiesMax is the maximum number of cookies that a task keeps.
+const cookiesMax = 32
+
+func (t *table) keepCookies(header http.Header) {
+	for _, c := range (&http.Response{Header: header}).Cookies() {
+		delete(t.cookies, c.Name)
+		if c.Value != "" && c.MaxAge >= 0 && len(t.cookies) < cookiesMax {
+			t.cookies[c.Name] = c
+		}
+	}
+}
+
+// headers returns the credentials and the cookies.
+func (t *table) headers() http.Header {
+	r := &http.Request{Header: http.Header{}}
+	maps.Copy(r.Header, t.header)
+	for _, name := range sdk.SortedKeys(t.cookies) {
+		r.AddCookie(t.cookies[name])
+	}
+	return r.Header
 }
 
 // list returns a page of rows. total counts the matching rows of all pages. It includes the rows that

@@ -87,7 +87,7 @@ func (c *connection) row(encoded []byte, changes bool) (r row, err error) {
 		parts[i] = fmt.Sprintf("%016s", strings.ToUpper(parts[i]))
 	}
 	r.sequence = strings.Join(parts, "/")
-	values, err := record(m, c.schema)
+	values, err := record(m, c.schema, c.defaults)
 	for name, value := range values { //det:ok builds a map
 		text, ok := value.(string)
 		if !ok {
@@ -99,11 +99,11 @@ func (c *connection) row(encoded []byte, changes bool) (r row, err error) {
 	return r, err
 }
 
-func record(m protoreflect.Message, schema []field) (values fakes.Object, err error) {
+func record(m protoreflect.Message, schema []field, defaults map[string]bool) (values fakes.Object, err error) {
 	values = fakes.Object{}
 	for _, column := range schema {
 		switch f := m.Descriptor().Fields().ByName(protoreflect.Name(column.Name)); {
-		case f == nil && column.Default != "":
+		case column.Default != "" && (f == nil || !m.Has(f) && defaults[column.Name]):
 			values[column.Name] = strings.Trim(column.Default, "'")
 		case (f == nil || !m.Has(f)) && column.Mode == "REQUIRED":
 			err = errors.New("missing required field " + column.Name)
@@ -128,7 +128,7 @@ func convert(column field, v protoreflect.Value) (any, error) {
 	text, valid := v.String(), true
 	switch column.Type {
 	case "RECORD":
-		return record(v.Message(), column.Fields)
+		return record(v.Message(), column.Fields, nil)
 	case "BYTES":
 		text = base64.StdEncoding.EncodeToString(v.Bytes())
 	case "DATE":

@@ -1,6 +1,6 @@
 // Package fakebigquery is a strict fake of BigQuery: the token endpoint, tables, the queries that the
 // sink runs, and committed and default streams of the Storage Write API, with change data capture.
-// It has one project and one dataset.
+// It has one project and one dataset. It enforces the quotas for new streams and for table updates.
 package fakebigquery
 
 import (
@@ -35,6 +35,12 @@ type Server struct {
 	serial  int
 	lag     int
 	fault   Fault
+
+	clock        *fakes.Clock
+	tableLatency time.Duration
+	created      fakes.Budget
+	calls        map[string]int
+	expiration   string
 }
 
 // Fault decides the fate of a request of the Storage Write API. resource is its table or stream. If
@@ -45,6 +51,7 @@ type Fault func(method, resource string) (code int, applied bool)
 // Start starts a fake that runs until the test ends.
 func Start(t testing.TB) *Server {
 	s := &Server{tokens: map[string]bool{}, tables: map[string]*table{}, streams: map[string]*stream{}, jobs: map[string][][]string{}, lag: 2}
+	s.clock, s.calls, s.created = new(fakes.Clock), map[string]int{}, fakes.Budget{Limit: 10_000, Window: time.Hour}
 	s.URL = fakes.Serve(t, s)
 	return s
 }
@@ -67,6 +74,21 @@ func (s *Server) SetFault(f Fault) { s.locked(func() { s.fault = f }) }
 // SetLag sets the number of Storage Write requests that do not see a new table or column. The default
 // is 2.
 func (s *Server) SetLag(requests int) { s.locked(func() { s.lag = requests }) }
+
+// SetClock makes a new table writable only after two minutes on the clock. The service can take that long.
+func (s *Server) SetClock(c *fakes.Clock) {
+	s.locked(func() { s.clock, s.tableLatency = c, 2*time.Minute })
+}
+
+// Calls returns the number of calls of a method of the Storage Write API. A call of AppendRows is a
+// connection.
+func (s *Server) Calls(method string) (n int) {
+	s.locked(func() { n = s.calls[method] })
+	return n
+}
+
+// ExpireNewTables gives the dataset a default table expiration.
+func (s *Server) ExpireNewTables() { s.locked(func() { s.expiration = "1800000000000" }) }
 
 // ExpireTokens invalidates all access tokens.
 func (s *Server) ExpireTokens() { s.locked(func() { clear(s.tokens) }) }

@@ -20,6 +20,8 @@ const (
 	streamNotFound, streamFinalized, extraFields, offsetExists, offsetOutOfRange                           = 3, 6, 7, 8, 9
 )
 
+const resourceExhausted = 8
+
 const requestBytesMax = 10 << 20
 
 // message is a decoded Protobuf message. A varint is stored as its encoding.
@@ -91,6 +93,7 @@ type connection struct {
 	resource   string
 	descriptor protoreflect.MessageDescriptor
 	schema     []field
+	defaults   map[string]bool // the columns whose missing values mean the default in the current request
 }
 
 func (s *Server) serveGRPC(w http.ResponseWriter, r *http.Request, method string) {
@@ -129,6 +132,7 @@ func (s *Server) handle(r *http.Request, method string, c *connection, encoded [
 	request := decode(encoded)
 	if c.resource == "" {
 		c.resource = string(request.bytes(1))
+		s.calls[method]++
 	}
 	routing, _ := url.ParseQuery(r.Header.Get("X-Goog-Request-Params"))
 	code, applied := 0, true
@@ -157,11 +161,16 @@ func (s *Server) perform(method string, c *connection, request message) ([]byte,
 	if t == nil {
 		return nil, &status{code: permissionDenied, text: "Permission 'TABLES_UPDATE_DATA' denied on resource '" + c.resource + "' (or it may not exist)."}
 	}
+	if t.stale == nil && s.clock.Now().Before(t.writable) {
+		return nil, &status{code: notFound, text: "Requested entity was not found."}
+	}
 	if t.lag > 0 && t.stale == nil {
 		t.lag--
 		return nil, &status{code: notFound, text: "Requested entity was not found."}
 	}
 	switch {
+	case method == "CreateWriteStream" && !s.created.Take(s.clock.Now()):
+		return nil, &status{code: resourceExhausted, text: "Exceeds quota limit subject: CreateWriteStream requests."}
 	case method == "CreateWriteStream" && decode(request.bytes(2)).int(2) == 1:
 		s.serial++
 		name = fmt.Sprint(c.resource, "/streams/", s.serial)
@@ -202,6 +211,10 @@ func appendRows(t *table, to *stream, c *connection, request message) (response 
 		return reject(status{alreadyExists, offsetExists, "The offset is within stream."})
 	case hasOffset && offset > to.rows:
 		return reject(status{outOfRange, offsetOutOfRange, "The offset is beyond stream."})
+	}
+	c.defaults = map[string]bool{}
+	for _, entry := range request[7] {
+		c.defaults[string(decode(entry).bytes(1))] = decode(entry).int(2) == 2
 	}
 	var rows []row
 	for i, encoded := range decode(data.bytes(2))[1] {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"reflect"
@@ -32,6 +33,7 @@ type field struct {
 type table struct {
 	Etag         string            `json:"etag"`
 	CreationTime string            `json:"creationTime"`
+	Expiration   string            `json:"expirationTime,omitempty"`
 	Description  string            `json:"description,omitempty"`
 	Reference    map[string]string `json:"tableReference"`
 	Partitioning map[string]string `json:"timePartitioning,omitempty"`
@@ -50,8 +52,9 @@ type table struct {
 	rows    []row
 	updates []time.Time
 	// The next lag requests of the Storage Write API see the schema stale, or no table if it is nil.
-	lag   int
-	stale []field
+	lag      int
+	stale    []field
+	writable time.Time // the Storage Write API sees no table before this time
 }
 
 type row struct {
@@ -161,6 +164,12 @@ func (s *Server) serveREST(r *http.Request, path string) (int, any) {
 		return s.query(r, path[strings.LastIndexByte(path, '/')+1:])
 	case isTable && t != nil && r.Method == http.MethodGet:
 		return http.StatusOK, t
+	case isTable && t != nil && r.Method == http.MethodPatch && r.Header.Get("If-Match") == "":
+		if body, _ := io.ReadAll(r.Body); string(body) != `{"expirationTime":null}` {
+			return failure(http.StatusBadRequest, "invalid", "The fake requires If-Match for this change.")
+		}
+		t.Expiration = ""
+		return http.StatusOK, t
 	case isTable && t != nil && r.Method == http.MethodPatch, path == datasetPath+"/tables" && r.Method == http.MethodPost:
 		next, decoder := &table{}, json.NewDecoder(r.Body)
 		decoder.DisallowUnknownFields()
@@ -174,6 +183,7 @@ func (s *Server) serveREST(r *http.Request, path string) (int, any) {
 			return failure(http.StatusConflict, "duplicate", "Already Exists")
 		}
 		next.Etag, next.CreationTime, next.lag = strconv.Itoa(s.serial), strconv.Itoa(1700000000000+s.serial), s.lag
+		next.Expiration, next.writable = s.expiration, s.clock.Now().Add(s.tableLatency)
 		s.tables[next.Reference["tableId"]] = next
 		return http.StatusOK, next
 	}
@@ -236,7 +246,7 @@ var journalQuery = regexp.MustCompile("^SELECT route, stream, step, entry FROM `
 
 func (s *Server) run(r *http.Request) (rows [][]string, err error) {
 	var request struct {
-		Query           string
+		Query, Location string
 		UseLegacySQL    *bool
 		QueryParameters []struct {
 			ParameterValue struct{ ArrayValues []struct{ Value string } }
@@ -246,6 +256,9 @@ func (s *Server) run(r *http.Request) (rows [][]string, err error) {
 		return nil, errors.New("the query is not legacy SQL, which is the default")
 	}
 	if request.Query == "SELECT 1" {
+		if request.Location != "EU" {
+			return nil, errors.New("a query without a table runs in the US, which the location policy forbids")
+		}
 		return [][]string{{"1"}}, nil
 	}
 	m := journalQuery.FindStringSubmatch(request.Query)

@@ -18,6 +18,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -51,6 +52,7 @@ type Server struct {
 	objects  map[string][]byte
 	fault    Fault
 	copies   int
+	clock    *fakes.Clock // nil unless SetClock was called
 }
 
 // Start starts a fake that runs until the test ends. postgresPort is the port of a new PostgreSQL
@@ -85,6 +87,24 @@ func (s *Server) Config() map[string]string {
 	return map[string]string{
 		"aws.redshift.domain": "127.0.0.1", "aws.redshift.port": strconv.Itoa(s.port), "aws.redshift.database": "dev", "aws.redshift.user": "sink", "aws.redshift.password": password,
 		"aws.redshift.ssl.mode": "disable", "s3.bucket.name": bucket, "store.url": s.storeURL, "aws.access.key.id": "test", "aws.secret.access.key": password,
+	}
+}
+
+// StatementLatency is the assumed time of a small statement. Redshift documents no figure.
+const StatementLatency = 250 * time.Millisecond
+
+// SetClock makes every statement advance a clock by StatementLatency.
+func (s *Server) SetClock(c *fakes.Clock) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.clock = c
+}
+
+func (s *Server) advanceClock() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.clock != nil {
+		s.clock.Advance(StatementLatency)
 	}
 }
 
@@ -167,6 +187,7 @@ func (s *Server) serve(ctx context.Context, conn net.Conn) {
 		if !ok {
 			return
 		}
+		s.advanceClock()
 		if err := session.run(ctx, query.String); err != nil {
 			e, ok := errors.AsType[*pgconn.PgError](err)
 			if !ok {

@@ -39,6 +39,7 @@ func (s *Server) retrieve(w http.ResponseWriter, r *http.Request) {
 type write struct {
 	object, id, code string
 	values           fakes.Row
+	fields           []string // the fields that caused the error
 }
 
 // parse returns an error for the faults that fail the entire request.
@@ -107,6 +108,14 @@ func (s *Server) locate(r *http.Request, w *write, all []write) string {
 	if name, given := w.values["LastName"]; w.object == "Contact" && name == "" && (given || w.id == "") {
 		return "REQUIRED_FIELD_MISSING"
 	}
+	for _, f := range s.fields {
+		if _, given := w.values[f.name]; given && f.createOnly && w.id != "" {
+			w.code, w.fields = "INVALID_FIELD_FOR_INSERT_UPDATE", append(w.fields, f.name)
+		}
+	}
+	if w.object == "Contact" && find(s.fields, "Owner__c") != nil && !strings.EqualFold(r.Header.Get("Sforce-Auto-Assign"), "false") {
+		w.values["Owner__c"] = "assigned"
+	}
 	return w.code
 }
 
@@ -146,18 +155,18 @@ func (s *Server) save(w http.ResponseWriter, r *http.Request) {
 		default:
 			s.change("UPDATE", write.values, write.id)
 		}
-		if results[i] = result(write.id, write.code); write.object == "Order__e" && write.code == "" {
+		if results[i] = result(write.id, write.code, write.fields...); write.object == "Order__e" && write.code == "" {
 			results[i]["errors"] = []fakes.Object{{"statusCode": "OPERATION_ENQUEUED"}}
 		}
 	}
 	fakes.Respond(w, http.StatusOK, results)
 }
 
-func result(id, code string) fakes.Object {
+func result(id, code string, fields ...string) fakes.Object {
 	if code == "" {
 		return fakes.Object{"id": id, "success": true, "errors": []any{}}
 	}
-	return fakes.Object{"success": false, "errors": []fakes.Object{{"statusCode": code, "message": "rejected", "fields": []any{}}}}
+	return fakes.Object{"success": false, "errors": []fakes.Object{{"statusCode": code, "message": "rejected", "fields": append([]string{}, fields...)}}}
 }
 
 func (s *Server) remove(w http.ResponseWriter, r *http.Request) {

@@ -17,8 +17,8 @@ const dateTime = "2006-01-02T15:04:05.000Z"
 type field struct {
 	name, kind string
 	// compound is the field that contains this field. part is the name of this field in an event.
-	compound, part string
-	readOnly       bool
+	compound, part       string
+	readOnly, createOnly bool
 }
 
 func contactFields() []field {
@@ -73,6 +73,11 @@ type contact struct {
 // AddField adds a text field to Contact.
 func (s *Server) AddField(name string) {
 	s.update(func() { s.fields = append(s.fields, field{name: name, kind: "string"}) })
+}
+
+// AddCreateOnlyField adds a text field that only an insert may set, like the parent of a child record.
+func (s *Server) AddCreateOnlyField(name string) {
+	s.update(func() { s.fields = append(s.fields, field{name: name, kind: "string", createOnly: true}) })
 }
 
 // Contacts returns the contacts that are not deleted, in the order of their creation.
@@ -141,7 +146,7 @@ func (s *Server) describe(w http.ResponseWriter, r *http.Request) {
 	var fields []fakes.Object
 	for _, f := range s.fieldsOf(r.PathValue("object")) {
 		fields = append(fields, fakes.Object{
-			"name": f.name, "type": f.kind, "compoundFieldName": (&field{}).typed(f.compound), "createable": !f.readOnly, "updateable": !f.readOnly && r.PathValue("object") == "Contact",
+			"name": f.name, "type": f.kind, "compoundFieldName": (&field{}).typed(f.compound), "createable": !f.readOnly, "updateable": !f.readOnly && !f.createOnly && r.PathValue("object") == "Contact",
 			"nillable": f.kind != "boolean" && f.name != "LastName", "defaultedOnCreate": f.kind == "boolean" || f.readOnly, "externalId": f.name == "Ext__c", "idLookup": f.name == "Ext__c" || f.name == "Id",
 		})
 	}

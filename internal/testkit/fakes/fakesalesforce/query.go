@@ -68,9 +68,13 @@ func conditions(text string) (tests []func(fakes.Row) bool, err error) {
 func (s *Server) query(w http.ResponseWriter, r *http.Request) {
 	const pageRows = 50
 	query := r.URL.Query()
-	names, rows, err := s.run(query.Get("q"), false)
+	names, rows, err := s.run(strings.Replace(query.Get("q"), "COUNT()", "Id", 1), strings.HasSuffix(r.URL.Path, "All"))
 	if err != nil {
 		fail(w, http.StatusBadRequest, "MALFORMED_QUERY", err.Error())
+		return
+	}
+	if strings.HasPrefix(query.Get("q"), "SELECT COUNT() ") {
+		fakes.Respond(w, http.StatusOK, fakes.Object{"totalSize": len(rows), "done": true, "records": []any{}})
 		return
 	}
 	from, _ := strconv.Atoi(query.Get("from")) // absent for the first page
@@ -105,6 +109,14 @@ func (s *Server) createJob(w http.ResponseWriter, r *http.Request) {
 	var request struct{ Operation, Query string }
 	if json.NewDecoder(r.Body).Decode(&request) != nil || request.Operation != "query" && request.Operation != "queryAll" {
 		fail(w, http.StatusBadRequest, "INVALIDJOB", "invalid operation")
+		return
+	}
+	if s.noBulk {
+		fail(w, http.StatusBadRequest, "INVALIDENTITY", "Entity 'Contact' is not supported by the Bulk API.")
+		return
+	}
+	if !s.jobBudget.Take(s.now) {
+		fail(w, http.StatusBadRequest, "LIMIT_EXCEEDED", "Max bulk v2 query jobs (10000) per 24 hrs has been reached")
 		return
 	}
 	names, rows, err := s.run(request.Query, request.Operation == "queryAll")

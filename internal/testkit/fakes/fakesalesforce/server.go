@@ -2,7 +2,8 @@
 // of Bulk API 2.0 and the Pub/Sub API. It has the object Contact and the platform event Order__e.
 //
 // Its clock moves only when a test calls Advance. Tokens expire after two hours, events after 72
-// hours, and query results after seven days.
+// hours, and query results after seven days. A day allows 100,000 API requests and 10,000 query jobs.
+// An assignment rule sets the field Owner__c, if a test has added it.
 package fakesalesforce
 
 import (
@@ -21,6 +22,7 @@ const (
 	tenant        = "00D000000000001EAA"
 	userID        = "005000000000001AAA"
 	tokenLifetime = 2 * time.Hour
+	day           = 24 * time.Hour
 	uriBytesMax   = 16384
 )
 
@@ -35,6 +37,10 @@ type Server struct {
 	tokens  map[string]time.Time
 	faults  []string
 	limited bool
+	noBulk  bool
+	latency time.Duration
+
+	requests, jobBudget fakes.Budget
 
 	fields   []field
 	contacts []*contact
@@ -48,9 +54,11 @@ func Start(t testing.TB) *Server {
 	s := &Server{
 		mux: http.NewServeMux(), now: time.Date(2025, 3, 1, 12, 0, 0, 0, time.UTC), changed: make(chan struct{}),
 		tokens: map[string]time.Time{}, fields: contactFields(), schemas: map[string]string{},
+		requests: fakes.Budget{Limit: 100_000, Window: day}, jobBudget: fakes.Budget{Limit: 10_000, Window: day},
 	}
 	s.route("GET sobjects/{object}/describe", s.describe)
 	s.route("GET query", s.query)
+	s.route("GET queryAll", s.query)
 	s.route("POST composite/sobjects/Contact", s.retrieve)
 	s.route("POST composite/sobjects", s.save)
 	s.route("PATCH composite/sobjects", s.save)
@@ -88,6 +96,18 @@ func (s *Server) Advance(d time.Duration) { s.update(func() { s.now = s.now.Add(
 
 // Limit sets whether the daily limit of API requests is used up.
 func (s *Server) Limit(reached bool) { s.update(func() { s.limited = reached }) }
+
+// Requests returns the number of API requests of the last 24 hours.
+func (s *Server) Requests() (n int) {
+	s.update(func() { n = s.requests.Used(s.now) })
+	return n
+}
+
+// SetLatency makes each API request advance the clock.
+func (s *Server) SetLatency(d time.Duration) { s.update(func() { s.latency = d }) }
+
+// DisableBulk makes the Bulk API reject Contact, as it rejects objects such as CaseStatus.
+func (s *Server) DisableBulk() { s.update(func() { s.noBulk = true }) }
 
 // FailSaves makes one record of each of the next write requests fail with the next code.
 func (s *Server) FailSaves(codes ...string) { s.update(func() { s.faults = codes }) }
@@ -132,13 +152,14 @@ func (s *Server) token(w http.ResponseWriter, r *http.Request) {
 func (s *Server) route(pattern string, handler http.HandlerFunc) {
 	s.mux.HandleFunc(strings.Replace(pattern, " ", " /services/data/{version}/", 1), func(w http.ResponseWriter, r *http.Request) {
 		s.update(func() {
+			s.now = s.now.Add(s.latency)
 			token, bearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 			switch version := r.PathValue("version"); {
 			case !bearer || !s.now.Before(s.tokens[token]):
 				fail(w, http.StatusUnauthorized, "INVALID_SESSION_ID", "Session expired or invalid")
 			case len(r.RequestURI) > uriBytesMax:
 				w.WriteHeader(http.StatusRequestURITooLong)
-			case s.limited:
+			case s.limited, !s.requests.Take(s.now):
 				fail(w, http.StatusForbidden, "REQUEST_LIMIT_EXCEEDED", "TotalRequests Limit exceeded.")
 			case len(version) != len("v47.0") || version < "v47.0" || version > "v67.0":
 				notFound(w)

@@ -3,7 +3,7 @@
 // fields, and truncates long values. It keeps only the date of a time that is not in its own format.
 // An ACL hides the rows whose category is "secret".
 //
-// Its clock moves only when a test calls Advance. Tokens expire after 30 minutes.
+// Its clock moves only when a test calls Advance. Tokens and idle sessions expire after 30 minutes.
 package fakeservicenow
 
 import (
@@ -33,6 +33,10 @@ type Quirks struct {
 	Unqueryable string
 	// LimitMax, unless it is zero, is the number to which the instance lowers a larger sysparm_limit.
 	LimitMax int
+	// Latency is the time by which each request advances the clock.
+	Latency time.Duration
+	// RequestsPerHour, unless it is zero, is the limit of a rate limit rule.
+	RequestsPerHour int
 	// ReadOnly makes an ACL deny all writes.
 	ReadOnly bool
 }
@@ -48,11 +52,14 @@ type Server struct {
 	tokens map[string]time.Time
 	rows   []*row
 	serial int
+
+	requests fakes.Budget
+	sessions map[string]time.Time // the time of the last request, by cookie
 }
 
 // Start starts a fake that runs until the test ends.
 func Start(t testing.TB) *Server {
-	s := &Server{mux: http.NewServeMux(), now: time.Date(2025, 3, 1, 12, 0, 0, 0, time.UTC), tokens: map[string]time.Time{}}
+	s := &Server{mux: http.NewServeMux(), now: time.Date(2025, 3, 1, 12, 0, 0, 0, time.UTC), tokens: map[string]time.Time{}, sessions: map[string]time.Time{}}
 	s.mux.HandleFunc("POST /oauth_token.do", s.token)
 	s.route("GET", "", s.list)
 	s.route("POST", "", s.insert)
@@ -79,18 +86,39 @@ func (s *Server) Advance(d time.Duration) {
 func (s *Server) Set(q Quirks) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.quirks = q
+	s.quirks, s.requests = q, fakes.Budget{Limit: q.RequestsPerHour, Window: time.Hour}
+}
+
+// Sessions returns the number of sessions so far. A request without a session cookie starts a session.
+func (s *Server) Sessions() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.sessions)
+}
+
+// resume continues or starts a session. It returns false for the cookie of an expired session.
+func (s *Server) resume(w http.ResponseWriter, r *http.Request) bool {
+	c, err := r.Cookie("JSESSIONID")
+	if err != nil {
+		c = &http.Cookie{Name: "JSESSIONID", Value: fmt.Sprint("session", len(s.sessions))}
+		http.SetCookie(w, c)
+	} else if s.now.Sub(s.sessions[c.Value]) > tokenLifetime {
+		return false
+	}
+	s.sessions[c.Value] = s.now
+	return true
 }
 
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.now = s.now.Add(s.quirks.Latency)
 	w.Header().Set("Date", s.now.Format(http.TimeFormat))
 	switch {
 	case s.quirks.Hibernating:
 		fmt.Fprint(w, "<html><body>Instance Hibernating page</body></html>")
-	case s.quirks.Throttled > 0:
-		s.quirks.Throttled--
+	case s.quirks.Throttled > 0, s.requests.Limit > 0 && !s.requests.Take(s.now):
+		s.quirks.Throttled = max(s.quirks.Throttled-1, 0)
 		w.Header().Set("Retry-After", "60")
 		fail(w, http.StatusTooManyRequests, "Rate limit exceeded", "Rate limit of 100 requests per hour for Table API exceeded")
 	default:
@@ -118,7 +146,7 @@ func (s *Server) route(method, suffix string, handler http.HandlerFunc) {
 	s.mux.HandleFunc(method+" /api/now/table/{table}"+suffix, func(w http.ResponseWriter, r *http.Request) {
 		user, password, _ := r.BasicAuth()
 		switch {
-		case (user != "admin" || password != "secret") && !s.now.Before(s.tokens[strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")]):
+		case (user != "admin" || password != "secret") && !s.now.Before(s.tokens[strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")]), !s.resume(w, r):
 			fail(w, http.StatusUnauthorized, "User Not Authenticated", "Required to provide Auth information")
 		case r.PathValue("table") != "incident":
 			fail(w, http.StatusBadRequest, "Invalid table "+r.PathValue("table"), "")

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -34,8 +33,8 @@ type channel struct {
 	client, sequence int
 	invalid          bool
 	batches          []batch
-	requests         []time.Time // the appends of the last second, by Server.now
-	polled           int         // the number of batches at the last status request
+	requests         fakes.Budget
+	polled           int // the number of batches at the last status request
 
 	committed, errorBound, lastError string
 	inserted, errors                 int
@@ -90,6 +89,7 @@ func (s *Server) stream(r *http.Request, body []byte) (int, any) {
 			c = &channel{name: strings.ToUpper(m[4]), table: t}
 			s.channels[key] = c
 		}
+		c.requests.Limit, c.requests.Window = requestsPerSecond, time.Second
 		c.client, c.sequence, c.invalid, c.batches, c.polled = c.client+1, 0, false, nil, 0
 		return http.StatusOK, fakes.Object{"next_continuation_token": c.continuation(), "channel_status": c.status(pipe)}
 	case m[1] == "" || m[5] == "" || r.Method != http.MethodPost || c == nil || c.table != t:
@@ -122,7 +122,7 @@ func (s *Server) append(c *channel, r *http.Request, body []byte) (int, any) {
 		return failure(http.StatusBadRequest, "STALE_CONTINUATION_TOKEN_SEQUENCER", "Channel sequencer in the continuation token is stale. Please reopen the channel")
 	case !bytes.HasSuffix(body, []byte("\n")) || !utf8.Valid(body):
 		return failure(http.StatusBadRequest, "ERR_MALFORMED_REQUEST", "Each row must be UTF-8 and end with a newline.")
-	case s.now != nil && !c.admit(s.now()):
+	case s.now != nil && !c.requests.Take(s.now()):
 		return failure(http.StatusTooManyRequests, "ERR_RATE_LIMITED", "Too many requests.")
 	case s.now == nil && len(c.batches) >= batchesMax:
 		s.commit(c, len(c.batches))
@@ -134,16 +134,6 @@ func (s *Server) append(c *channel, r *http.Request, body []byte) (int, any) {
 	}
 	c.batches, c.sequence = append(c.batches, b), c.sequence+1
 	return http.StatusOK, fakes.Object{"next_continuation_token": c.continuation()}
-}
-
-// admit enforces the rate limit of a channel.
-func (c *channel) admit(now time.Time) bool {
-	c.requests = slices.DeleteFunc(c.requests, func(at time.Time) bool { return now.Sub(at) >= time.Second })
-	if len(c.requests) >= requestsPerSecond {
-		return false
-	}
-	c.requests = append(c.requests, now)
-	return true
 }
 
 // due returns the number of batches that are old enough to commit. Without a clock, those are the
