@@ -18,7 +18,7 @@ import (
 // AtEnd reports whether all tasks are caught up. A source is caught up if its last poll reached the
 // end of its input and all its records are stored. A sink is caught up if it has confirmed every
 // record in its topics. A task that is not running is not caught up. Once only buffered records remain,
-// AtEnd tells the sinks to write them.
+// AtEnd makes the sinks write them.
 func (w *Worker) AtEnd(ctx context.Context) (bool, error) {
 	sinks := map[string][]*sinkRun{}
 	w.mu.Lock()

@@ -52,12 +52,13 @@ func (l *lease) tick() time.Duration { return min(heartbeatTime, l.session/4, l.
 
 // remaining returns how long the session is known to last.
 func (l *lease) remaining() time.Duration {
+	now := l.clock.Mono()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.expires == 0 {
 		return 0
 	}
-	return l.expires.Sub(l.clock.Mono())
+	return l.expires.Sub(now)
 }
 
 // prepare renews the lease before a write, unless half of the session remains.
@@ -89,10 +90,11 @@ func (l *lease) addWriters(n int) int {
 
 // setBlocked records whether a rebalance waits for the task.
 func (l *lease) setBlocked(blocked bool) {
+	now := l.clock.Mono()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if blocked && !l.blocked {
-		l.since = l.clock.Mono()
+		l.since = now
 	}
 	l.blocked = blocked
 }
@@ -126,9 +128,10 @@ func (l *lease) check(ctx context.Context) error {
 	case remaining <= 0, err != nil && remaining <= l.tick():
 		return fmt.Errorf("%w: the group coordinator has not confirmed its membership within the session timeout", errEvicted)
 	}
+	now := l.clock.Mono()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.blocked && l.clock.Mono().Sub(l.since) >= l.rebalance/2 {
+	if l.blocked && now.Sub(l.since) >= l.rebalance/2 {
 		return errTooSlow
 	}
 	return nil

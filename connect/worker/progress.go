@@ -26,10 +26,10 @@ type call struct {
 
 // calling records the start of a call to the connector. The caller calls done when it has returned.
 func (t *task) calling(what string) (done func()) {
-	c := &t.call
+	c, now := &t.call, t.Clock.Mono()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.what, c.due, c.retried = what, t.Clock.Mono().Add(t.stallTime), false
+	c.what, c.due, c.retried = what, now.Add(t.stallTime), false
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -49,10 +49,10 @@ type pollKey struct{}
 // sleep implements sdk.Task.Sleep. A source that waits for its next poll is idle, not stalled.
 func (t *task) sleep(ctx context.Context, d time.Duration) bool {
 	if ctx.Value(pollKey{}) != nil {
-		c := &t.call
+		c, now := &t.call, t.Clock.Mono()
 		c.mu.Lock()
 		if !c.retried {
-			c.due = max(c.due, t.Clock.Mono().Add(d+t.stallTime))
+			c.due = max(c.due, now.Add(d+t.stallTime))
 		}
 		c.mu.Unlock()
 	}

@@ -110,10 +110,8 @@ func (t *dataType) timeOfNumber(d sdk.Data) (sdk.Data, error) {
 	case units < 0 || units >= secondsInDay*1000:
 		return d, errRange
 	}
-	return sdk.Data{Schema: timeSchema, Value: time.UnixMilli(units)}, nil
+	return sdk.Data{Schema: sdk.TimeSchema(), Value: time.UnixMilli(units)}, nil
 }
-
-var timeSchema = sdk.TimeSchema()
 
 // parseTime parses an ISO 8601 string. A column without a zone gets the local time that the string
 // shows. It returns d if the string has another form.
@@ -121,7 +119,7 @@ func (t *dataType) parseTime(d sdk.Data, text string) sdk.Data {
 	if t.kind == kindTime {
 		for _, layout := range [...]string{time.TimeOnly, "15:04"} {
 			if at, err := time.Parse(layout, text); err == nil {
-				return sdk.Data{Schema: timeSchema, Value: at.AddDate(1970, 0, 0)}
+				return sdk.Data{Schema: sdk.TimeSchema(), Value: at.AddDate(1970, 0, 0)}
 			}
 		}
 		return d
@@ -159,7 +157,7 @@ func (t *dataType) round(d sdk.Data) sdk.Data {
 	switch {
 	case t.kind == kindTime && (!isNumber || tabular.HasUnit(d.Schema)):
 		if v, err := (&tabular.Column{Kind: tabular.Time, Scale: 9}).Convert(d); err == nil {
-			return sdk.Data{Schema: timeSchema, Value: time.UnixMicro(v.(time.Duration).Microseconds())}
+			return sdk.Data{Schema: sdk.TimeSchema(), Value: time.UnixMicro(v.(time.Duration).Microseconds())}
 		}
 	case t.hasDate() && (!isNumber || tabular.HasUnit(d.Schema)):
 		unit := time.Microsecond
