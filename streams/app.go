@@ -31,6 +31,7 @@ type App struct {
 	shape       atomic.Pointer[shape]
 	paused      atomic.Bool
 	pacer       atomic.Pointer[pacer] // of the current session
+	threads     threads
 	// Only the goroutine of Run uses sizes and ownSize.
 	sizes   sizes
 	ownSize int32 // max.message.bytes for internal topics; 0 means the cluster default
@@ -64,10 +65,27 @@ func NewApp(t *Topology, cfg Config) (*App, error) {
 	}
 	cfg.defaults(t.plan.App)
 	plan := *t.plan
-	plan.OnFailure, plan.DeadLetters = cfg.OnFailure, cfg.DeadLetters
-	var parts, sinks []string
+	plan.OnFailure, plan.OnLate, plan.DeadLetters = cfg.OnFailure, cfg.OnLate, cfg.DeadLetters
+	var sinks []string
 	for _, sub := range plan.Subs {
 		sinks = append(sinks, sub.Sinks...)
+	}
+	slices.Sort(sinks)
+	a := &App{
+		cfg: cfg, built: &plan, fingerprint: fingerprint(&plan), writes: digest(sinks), layouts: layouts(&plan), sizes: sizes{},
+		tasks: map[string]*task{}, threads: threads{copies: map[int]*engine.Plan{}},
+		replicas: map[string]*replica{}, globals: map[string]engine.KV{}, state: "created",
+	}
+	a.shape.Store(&shape{plan: &plan, counts: map[string]int32{}})
+	return a, nil
+}
+
+func fingerprint(plan *engine.Plan) string {
+	var parts []string
+	if plan.IdleMs > 0 { // an instance without watermarks would hold back the others
+		parts = append(parts, "watermarks")
+	}
+	for _, sub := range plan.Subs {
 		for _, s := range sub.Sources {
 			parts = append(parts, "source "+s.Topic)
 		}
@@ -75,14 +93,7 @@ func NewApp(t *Topology, cfg Config) (*App, error) {
 			parts = append(parts, fmt.Sprint("store ", s.Name, s.Kind))
 		}
 	}
-	slices.Sort(sinks)
-	a := &App{
-		cfg: cfg, built: &plan, fingerprint: digest(parts), writes: digest(sinks), layouts: layouts(&plan), sizes: sizes{},
-		tasks:    map[string]*task{},
-		replicas: map[string]*replica{}, globals: map[string]engine.KV{}, state: "created",
-	}
-	a.shape.Store(&shape{plan: &plan, counts: map[string]int32{}})
-	return a, nil
+	return digest(parts)
 }
 
 func digest(lines []string) string {
@@ -95,6 +106,7 @@ func digest(lines []string) string {
 type shape struct {
 	plan   *engine.Plan
 	counts map[string]int32 // partition counts by topic
+	given  map[string]int32 // the topics that existed
 }
 
 func (a *App) plan() *engine.Plan       { return a.shape.Load().plan }

@@ -137,7 +137,7 @@ func (b *balancer) Balance(c *kgo.ConsumerBalancer, _ map[string]int32) kgo.Into
 func (a *App) difference(h subscriptionInfo) string {
 	switch {
 	case h.Topology != a.fingerprint:
-		return "they read other topics, have other stores, or declare them in another order"
+		return "they read other topics, have other stores, declare them in another order, or differ in their use of watermarks"
 	case h.Writes != "" && h.Writes != a.writes:
 		return "they write other topics"
 	}

@@ -27,6 +27,9 @@ type Builder struct {
 	copartitionings []copartitioning
 	own             map[string]bool // stores declared with NewStore
 	likeKafka       bool            // see LikeKafkaStreams
+	idleMs          int64           // Watermarks.Idle, or 0 without watermarks
+	frozen          bool            // Watermarks.Frozen
+	current         **engine.Task   // see Current
 }
 
 // New returns a Builder for the application with the given id. The id is the name of the consumer
@@ -43,6 +46,7 @@ var nameRule = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(
 
 // node is an operator.
 type node struct {
+	timing
 	id      int
 	op      string
 	where   string
@@ -173,10 +177,13 @@ func (b *Builder) Build() (*Topology, error) {
 	}
 	b.loops()
 	b.idleWindows()
+	if len(b.errs) == 0 {
+		b.planWatermarks()
+	}
 	if len(b.errs) > 0 {
 		return nil, errors.Join(b.errs...)
 	}
-	plan := &engine.Plan{App: b.app, Globals: b.globals, Together: b.together()}
+	plan := &engine.Plan{App: b.app, Globals: b.globals, Together: b.together(), IdleMs: b.idleMs, Current: b.current}
 	b.setDepths()
 	part := b.subTopologies()
 	subs := map[int]*engine.Sub{}

@@ -26,12 +26,14 @@ const caughtUpPauseMin, caughtUpPauseMax = 20 * time.Millisecond, 5 * time.Secon
 // in the inputs of a task's sub-topology, or upstream of it, at that time. It returns 0 until such a
 // time is known. The first call for a sub-topology starts the goroutine that advances the time.
 func (s *session) caughtUp(ctx context.Context, t *engine.Task) int64 {
-	if at := s.caughtUpAt[t.Sub]; at != nil {
+	plan := s.a.plan()
+	sub := plan.Subs[t.Sub.ID] // the task may belong to a copy of the topology
+	if at := s.caughtUpAt[sub]; at != nil {
 		return at.Load()
 	}
 	at := new(atomic.Int64)
-	s.caughtUpAt[t.Sub] = at
-	subs := s.a.plan().Upstream(t.Sub)
+	s.caughtUpAt[sub] = at
+	subs := plan.Upstream(sub)
 	every := min(max(time.Duration(t.IdleMs())*time.Millisecond/4, caughtUpPauseMin), caughtUpPauseMax)
 	s.wg.Go(func() {
 		for warned := (time.Time{}); ctx.Err() == nil; _ = sleep.For(ctx, every) { // the condition checks ctx

@@ -141,6 +141,10 @@ func (s *session) commitAll(ctx context.Context) error {
 		return err
 	}
 	s.worked = false
+	select {
+	case s.didCommit <- struct{}{}:
+	default:
+	}
 	s.purge(offsets)
 	s.bisection.passed(offsets)
 	s.a.mu.Lock()

@@ -31,6 +31,10 @@ const (
 	DeadLetter = engine.DeadLetter
 )
 
+// ErrPartitions matches the error of App.Run if the partition counts of the topics do not fit the
+// topology, or have changed since its state was created.
+var ErrPartitions = engine.ErrPartitions
+
 // NoDeadLetters is the value of Config.DeadLetters for an application without a dead-letter topic.
 const NoDeadLetters = "(none)"
 
@@ -76,6 +80,14 @@ type Config struct {
 	// stops the application.
 	OnFailure   func(Failure) Decision
 	DeadLetters string
+	// OnLate decides how to handle a record that is counted as late. Skip does nothing more, which is the
+	// default. Its Failure has the stage "late".
+	OnLate func(Failure) Decision
+	// Threads is the number of goroutines that run tasks (num.stream.threads). It applies only if Copy is
+	// set. Copy builds the same topology again, and is called at most once for each further goroutine.
+	// The functions of one copy never process records concurrently, but OnFailure and OnLate may.
+	Threads int
+	Copy    func() (*Topology, error)
 	// Replication is the replication factor of the topics that the application creates. Zero means
 	// the cluster default.
 	Replication int16

@@ -7,9 +7,10 @@ import (
 // Grouped is a stream or a table that is grouped by key for aggregation. It corresponds to
 // KGroupedStream and KGroupedTable.
 type Grouped[K, V any] struct {
-	s     Stream[K, V]
-	table bool
-	parts []part[K, V] // set for a co-group
+	s      Stream[K, V]
+	table  bool
+	parts  []part[K, V] // set for a co-group
+	stores []RawStore
 }
 
 // Fold defines an aggregation. If one of its functions returns a nil pointer, slice or map, the
@@ -93,6 +94,13 @@ func (g Grouped[K, V]) With(key Codec[K], value Codec[V]) Grouped[K, V] {
 	return g
 }
 
+// Using adds stores to an aggregation without windows. The functions of its Fold open them in the task
+// of Builder.Current.
+func (g Grouped[K, V]) Using(stores ...RawStore) Grouped[K, V] {
+	g.stores = stores
+	return g
+}
+
 // partitioned returns the records partitioned by key.
 func (g Grouped[K, V]) partitioned(op, name string) Stream[K, V] {
 	g.s.signed = g.table
@@ -116,6 +124,7 @@ func aggregate[K, V, A any](op string, g Grouped[K, V], name string, fold Fold[K
 		b.fail(n, "the rows of a grouped table change, so the Fold needs Remove")
 	}
 	b.store(n, name, engine.KeyValue, 0)
+	b.rawStores(n, g.stores)
 	t := Table[K, A]{b: b, p: &port[K, change[A]]{n: n}, key: requireCodec(b, n, "keys", s.key), value: requireCodec(b, n, "aggregates", codec), stores: []string{name}}
 	makeQueryable(b, name, t.key, t.key, t.value)
 	t = t.stored(func(task *engine.Task) getter[K, A] { return t.openStore(task, name, 0).get })

@@ -56,6 +56,10 @@ func JoinTable[K, L, R, O any](s Stream[K, L], name string, t Table[K, R], j Joi
 		s.b.fail(n, "an outer join of a stream with a table is not supported: use Inner or Left")
 	}
 	s.b.copartition(n)
+	n.lookup = true
+	if s.b.needsOrder(n) {
+		return joinInOrder(s, n, t, j)
+	}
 	return lookup(s, n, j, func(task *engine.Task) func(rec[K, L]) (R, bool) {
 		get := t.get(task)
 		return func(r rec[K, L]) (v R, ok bool) {

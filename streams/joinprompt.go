@@ -10,7 +10,7 @@ import (
 
 // This file holds the stream-stream join of Builder.LikeKafkaStreams and JoinWindow.Eager. Each
 // side expires its records by its own clock. The shared clock only decides when a record counts as
-// unmatched.
+// unmatched. With watermarks, the clocks of both sides follow the shared clock.
 
 // Eager makes a left or outer join emit the result for an unmatched record immediately. If a
 // partner arrives later, the join emits a second result. It corresponds to JoinWindows.of in Kafka
@@ -22,7 +22,7 @@ func (w JoinWindow) Eager() JoinWindow { w.eager = true; return w }
 func (x *joinState) addPrompt(i int, key []byte, at int64, value []byte, from, to int64, match matcher) (unmatched bool) {
 	own, other := &x.sides[i], &x.sides[1-i]
 	x.active()
-	if before := *x.clock; at > before {
+	if before := *x.clock; at > before && x.byRecords {
 		*x.clock = at
 		x.release(before)
 	}
@@ -34,21 +34,32 @@ func (x *joinState) addPrompt(i int, key []byte, at int64, value []byte, from, t
 	if waits {
 		own.unmatched.Put(full, pack(engine.Message{Time: at, Value: value, Headers: x.task.Now.Headers}))
 	}
-	before := *own.clock
-	if *own.clock = max(before, at); at < *own.clock-x.retention {
-		x.task.Stats.Late++
-	} else {
+	kept := at >= *own.clock-x.retention
+	if kept {
 		own.store.Put(full, stamped(at, value))
 	}
-	if *own.clock > before {
-		if own.sweep.first(before, *own.clock) {
-			before = 0
-		}
-		for expired := range own.store.Until(before-x.retention, *own.clock-x.retention) {
-			own.store.Expire(expired)
-		}
+	if !kept || !x.byRecords && max(0, from) < *other.clock-x.retention { // partners may have expired
+		x.task.Late()
+	}
+	if x.byRecords {
+		x.expire(own, at)
 	}
 	return alone && !waits
+}
+
+// expire advances the clock of a side, and deletes the records whose retention has ended.
+func (x *joinState) expire(s *side, now int64) {
+	before := *s.clock
+	if now <= before {
+		return
+	}
+	*s.clock = now
+	if s.sweep.first(before, now) {
+		before = 0
+	}
+	for expired := range s.store.Until(before-x.retention, now-x.retention) {
+		s.store.Expire(expired)
+	}
 }
 
 // release emits, in time order, the unmatched records whose windows the clock has just passed.
@@ -63,6 +74,9 @@ func (x *joinState) release(before int64) {
 	var all []closed
 	for i := range x.sides {
 		s := &x.sides[i]
+		if !x.byRecords {
+			x.expire(s, *x.clock)
+		}
 		if s.unmatched == nil {
 			continue
 		}

@@ -24,6 +24,7 @@ func JoinStreamsIf[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, 
 	}
 	b.checkFunc(n, !j.given || matches == nil)
 	b.copartition(n)
+	b.useTime(n, w.lag(j.left || j.right, b.likeKafka), w.idle)
 	sides := [2]string{name + "-left", name + "-right"}
 	for i, outer := range [2]bool{j.left, j.right} {
 		b.store(n, sides[i], engine.Window, 0)
@@ -51,7 +52,7 @@ func JoinStreamsIf[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, 
 		}
 		x := &joinState{task: task, clock: task.Clock(name), closed: task.Clock(name + "/closed"), sequence: task.Clock(name + "-sequence"), wait: max(w.before, w.after) + w.grace}
 		task.Opened[n] = x
-		x.init(n, sides, w, b.likeKafka || w.eager)
+		x.init(b, n, sides, w)
 		x.sides[0].end = func(k []byte, at int64, v []byte) {
 			var none R
 			o, ok := j.of(decode(task, left, detachLeft(v)), true, none, false)
@@ -121,6 +122,8 @@ type joinState struct {
 	wait             int64  // a record is late if its timestamp is this far behind the clock
 	sides            [2]side
 	sweep            sweep
+	byRecords        bool   // see eventClock
+	newest           int64  // the latest timestamp since the task was opened
 	active           func() // see engine.Task.WhenIdle
 	prompt           bool   // see joinprompt.go
 	grace, retention int64  // only if prompt is set
@@ -129,15 +132,30 @@ type joinState struct {
 // matcher joins the current record with a stored record, and reports whether the two match.
 type matcher func(at int64, value []byte) bool
 
-func (x *joinState) init(n *node, stores [2]string, w JoinWindow, prompt bool) {
-	advanced := x.close
+// lag returns how far the timestamp of a result can be behind the clock of the join.
+func (w JoinWindow) lag(outer, prompt bool) int64 {
+	switch {
+	case !outer || w.eager:
+		return 0
+	case prompt:
+		return max(w.before, w.after) + w.grace
+	}
+	return 2*max(w.before, w.after) + w.grace
+}
+
+func (x *joinState) init(b *Builder, n *node, stores [2]string, w JoinWindow) {
+	advanced, prompt := x.close, b.likeKafka || w.eager
 	if prompt {
 		x.prompt, x.grace, x.retention, advanced = true, w.grace, w.before+w.after+w.grace, x.release
 	}
 	x.active = x.task.WhenIdle(n.name, w.idle, advanced)
+	x.byRecords = b.clock(x.task, n, n.name, func(before int64) {
+		x.active()
+		advanced(before)
+	}).byRecords
 	x.task.AtEnd(n.id, func() {
 		before := *x.clock
-		*x.clock += 2*x.wait + 1 // past the window of every stored record
+		*x.clock = max(before, x.newest) + 2*x.wait + 1 // past the window of every stored record
 		advanced(before)
 	})
 	for i, reach := range [2]int64{w.after, w.before} {
@@ -169,15 +187,15 @@ func (x *joinState) keyless(ok bool, emit func()) {
 // add stores a record and matches it with the records of the other side. It reports whether the
 // caller must emit the record as unmatched.
 func (x *joinState) add(i int, key []byte, at int64, value []byte, from, to int64, match matcher) (unmatched bool) {
+	x.newest = max(x.newest, at)
 	if x.prompt {
 		return x.addPrompt(i, key, at, value, from, to, match)
 	}
 	own, other := &x.sides[i], &x.sides[1-i]
 	x.active()
-	before := *x.clock
-	*x.clock = max(before, at)
+	before := eventClock{x.clock, x.byRecords}.see(at)
 	if *x.closed = max(*x.closed, *x.clock-x.wait); at < *x.closed {
-		x.task.Stats.Late++
+		x.task.Late()
 		return false
 	}
 	*x.sequence++

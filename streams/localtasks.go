@@ -29,6 +29,7 @@ func openLocalTasks(plan *engine.Plan, given map[string]int32, offsets []engine.
 	if err != nil {
 		return nil, err
 	}
+	plan.Counts = counts
 	l := &localTasks{readers: map[string][]*engine.Task{}, ends: map[string][]int64{}, emit: emit}
 	for _, sub := range plan.Subs {
 		for p := range sub.Count(counts) {
@@ -116,6 +117,19 @@ func (l *localTasks) earliest(waiting map[*engine.Task]bool) (next *engine.Task,
 		}
 	}
 	return next, nil
+}
+
+// follow passes the result of a tracker to the tasks, and reports whether a watermark has risen.
+func (l *localTasks) follow(progress *engine.Progress) (risen bool, err error) {
+	for _, t := range l.all {
+		t.Follow(progress)
+		own, err := t.Advance()
+		if err = cmp.Or(err, l.route(t.Output())); err != nil {
+			return false, err
+		}
+		risen = risen || own
+	}
+	return risen, nil
 }
 
 func (l *localTasks) route(out []engine.Message) error {

@@ -25,6 +25,15 @@ func (p *pacer) requestCommit() {
 	}
 }
 
+// interrupt cancels the current poll, so that the tasks run.
+func (p *pacer) interrupt() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.wake != nil {
+		p.wake()
+	}
+}
+
 func (p *pacer) commitRequested() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

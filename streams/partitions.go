@@ -48,9 +48,16 @@ func (b *Builder) together() []engine.Together {
 }
 
 // topicsOf returns the source topics that feed the operators within their task.
-func topicsOf(nodes ...*node) []string {
+func topicsOf(nodes ...*node) (topics []string) {
+	for _, n := range sourcesOf(nodes...) {
+		topics = append(topics, n.source.Topic)
+	}
+	return topics
+}
+
+// sourcesOf returns the operators that read those topics.
+func sourcesOf(nodes ...*node) (sources []*node) {
 	seen := map[*node]bool{}
-	var topics []string
 	var walk func([]*node)
 	walk = func(nodes []*node) {
 		for _, n := range nodes {
@@ -59,12 +66,12 @@ func topicsOf(nodes ...*node) []string {
 			}
 			seen[n] = true
 			if n.source != nil {
-				topics = append(topics, n.source.Topic)
+				sources = append(sources, n)
 			} else {
 				walk(n.parents)
 			}
 		}
 	}
 	walk(nodes)
-	return topics
+	return sources
 }

@@ -77,8 +77,13 @@ func (s *session) positions(ctx context.Context, inputs []engine.Offset) (commit
 // committed fetches the group's committed offsets once, and reports whether a transaction may still
 // change them.
 func (a *App) committed(ctx context.Context, cl *kgo.Client, inputs []engine.Offset) (committed []engine.Offset, unstable bool, err error) {
+	return a.fetchOffsets(ctx, cl, inputs, true)
+}
+
+// fetchOffsets is like committed. Unless stable is set, it ignores open transactions.
+func (a *App) fetchOffsets(ctx context.Context, cl *kgo.Client, inputs []engine.Offset, stable bool) (committed []engine.Offset, unstable bool, err error) {
 	req := kmsg.NewPtrOffsetFetchRequest()
-	req.Group, req.RequireStable = a.plan().App, true
+	req.Group, req.RequireStable = a.plan().App, stable
 	g := kmsg.NewOffsetFetchRequestGroup()
 	g.Group = req.Group
 	for _, in := range inputs {

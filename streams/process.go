@@ -101,7 +101,7 @@ func (c *Context[K, V]) ForwardAt(key K, value V, at time.Time) {
 func (c *Context[K, V]) Partition() int32 { return c.task.Partition }
 
 // StreamTime returns the largest record timestamp seen so far. Downstream of ExtractTimestamp, it
-// considers only the records that reached this operator.
+// considers only the records that reached this operator. With Builder.UseWatermarks, it is the watermark.
 func (c *Context[K, V]) StreamTime() time.Time { return timeOf(*c.clock) }
 
 // Punctuate schedules a stream-time punctuation: it calls f whenever StreamTime passes a multiple
@@ -144,18 +144,19 @@ func Process[K, V, K2, V2 any](s Stream[K, V], name string, make func(*Context[K
 		store.declare(s.b, n)
 	}
 	p, retimed := &port[K2, V2]{n: n}, s.b.downstreamOf(n, "ExtractTimestamp", map[*node]bool{})
+	s.b.useTime(n, 0, 0)
 	then(s.p, p, func(task *engine.Task, out func(rec[K2, V2])) func(rec[K, V]) {
 		c := &Context[K2, V2]{task: task, out: out, nokey: nullable[K2](), null: nullable[V2](), stores: stores, clock: &task.StreamTime}
-		if retimed { // the task's stream time uses only the producers' timestamps
-			c.clock = task.Clock(name + "@time")
+		clock := eventClock{now: c.clock}
+		if retimed || s.b.idleMs > 0 { // the task's stream time uses only the producers' timestamps
+			clock = s.b.clock(task, n, name+"@time", func(int64) {})
+			c.clock = clock.now
 		}
 		process := make(c)
 		return func(r rec[K, V]) {
 			record := r.public(task)
 			c.at, c.headers = r.time, record.Headers
-			if retimed {
-				*c.clock = max(*c.clock, r.time)
-			}
+			clock.see(r.time)
 			if err := process(record); err != nil {
 				task.Fail("process", err)
 			}

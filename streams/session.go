@@ -73,8 +73,10 @@ type session struct {
 	topics     []string // the inputs
 	paused     bool     // see applyPause
 	merger     merger
-	starting   map[string][]int32 // partitions of running tasks that are still paused; see fetchStarted
-	startedAt  time.Time          // when the first of those tasks started
+	starting   map[string][]int32              // partitions of running tasks that are still paused; see fetchStarted
+	startedAt  time.Time                       // when the first of those tasks started
+	progress   atomic.Pointer[engine.Progress] // see track
+	didCommit  chan struct{}                   // wakes track
 	// ending is held during a commit. A rebalance need not wait for a slow commit, but the tasks
 	// stay open until the commit finishes.
 	ending sync.Mutex
@@ -101,7 +103,7 @@ func (a *App) session(ctx context.Context) error {
 		}
 	}
 	s := &session{a: a, made: make(chan struct{}), ready: make(chan ready, len(a.taskNames(false))), ends: map[string]map[int32]int64{}, fresh: map[string]bool{}, caughtUpAt: map[*engine.Sub]*atomic.Int64{}}
-	s.topics = topics
+	s.topics, s.didCommit = topics, make(chan struct{}, 1)
 	a.pacer.Store(&s.pacer)
 	work, stop := context.WithCancel(ctx)
 	fresh := map[string][]int32{} // partitions added since the last completed rebalance; only the callbacks use it
@@ -155,6 +157,9 @@ func (a *App) session(ctx context.Context) error {
 		s.wg.Go(func() { _, _, _ = s.cl.ProducerID(work) }) // overlaps with joining the group; the first transaction retries
 	}
 	s.wg.Go(func() { s.watchTopics(work) })
+	if plan := a.plan(); len(plan.Tracked()) > 0 {
+		s.wg.Go(func() { s.track(work, plan) })
+	}
 	a.setState("joining")
 	err = s.loop(work)
 	if s.inTxn && s.txn != nil {

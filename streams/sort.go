@@ -20,30 +20,16 @@ func (s Stream[K, V]) Sort(name string, grace time.Duration) Stream[K, V] {
 	s.b.store(n, name, engine.Window, 0)
 	key, value := requireCodec(s.b, n, "keys", s.key), requireCodec(s.b, n, "values", s.value)
 	s.b.addLayout(name, formats(key, value))
+	s.b.useTime(n, grace.Milliseconds(), 0)
 	from := s.p
 	s.p = &port[K, V]{n: n}
 	then(from, s.p, func(task *engine.Task, out func(rec[K, V])) func(rec[K, V]) {
-		store, clock, sequence, wait := task.Store(name), task.Clock(name), task.Clock(name+"-sequence"), grace.Milliseconds()
+		store, now, sequence, wait := task.Store(name), task.Clock(name), task.Clock(name+"-sequence"), grace.Milliseconds()
 		var swept sweep
 		closed := task.Clock(name + "/closed") // earlier timestamps were forwarded, possibly under a shorter grace period
-		return func(r rec[K, V]) {
-			if r.nokey {
-				task.Stats.Dropped++
-				return
-			}
+		release := func(int64) {
 			before := *closed
-			*clock = max(*clock, r.time)
-			if *closed = max(before, *clock-wait); r.time < *closed {
-				task.Stats.Late++
-			} else {
-				*sequence++
-				full := binary.BigEndian.AppendUint64(append([]byte(nil), encode(task, key, r.key)...), uint64(r.time))
-				m := engine.Message{Time: r.time, Headers: task.Now.Headers}
-				if !r.null {
-					m.Value = encode(task, value, r.value)
-				}
-				store.Put(binary.BigEndian.AppendUint32(full, uint32(*sequence)), pack(m))
-			}
+			*closed = max(before, *now-wait)
 			if *closed > before && swept.first(before, *closed) {
 				for full := range store.Until(0, before) { // forwarded before a crash, but not deleted
 					store.Expire(full)
@@ -61,6 +47,26 @@ func (s Stream[K, V]) Sort(name string, grace time.Duration) Stream[K, V] {
 					out(next)
 				})
 			}
+		}
+		clock := s.b.clock(task, n, name, release)
+		return func(r rec[K, V]) {
+			if r.nokey {
+				task.Stats.Dropped++
+				return
+			}
+			before := clock.see(r.time)
+			if r.time < max(*closed, *now-wait) {
+				task.Late()
+			} else {
+				*sequence++
+				full := binary.BigEndian.AppendUint64(append([]byte(nil), encode(task, key, r.key)...), uint64(r.time))
+				m := engine.Message{Time: r.time, Headers: task.Now.Headers}
+				if !r.null {
+					m.Value = encode(task, value, r.value)
+				}
+				store.Put(binary.BigEndian.AppendUint32(full, uint32(*sequence)), pack(m))
+			}
+			release(before)
 		}
 	})
 	return s

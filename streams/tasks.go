@@ -122,7 +122,7 @@ func (s *session) open(ctx context.Context, t *task) (*engine.Task, []engine.Off
 		t.ends[end.Topic] = end.Next
 	}
 	s.a.mu.Unlock()
-	e, err := engine.Open(s.a.plan(), t.replica.sub, t.replica.partition, offsets, t.replica.stores, s.a.globals)
+	e, err := s.a.openTask(t.replica, offsets)
 	if err != nil {
 		return nil, nil, permanent{err}
 	}
@@ -176,7 +176,7 @@ func (s *session) undo() error {
 		if t.engine == nil {
 			continue
 		}
-		again, err := engine.Open(s.a.plan(), t.replica.sub, t.replica.partition, t.offsets, t.replica.stores, s.a.globals)
+		again, err := s.a.openTask(t.replica, t.offsets)
 		if err != nil {
 			return permanent{err}
 		}
@@ -226,7 +226,7 @@ func (s *session) admit(ctx context.Context) error {
 			s.a.mu.Lock()
 			ours := s.a.tasks[r.t.name] == r.t
 			if ours && r.err == nil {
-				r.t.engine, r.t.offsets = r.task, r.offsets
+				r.t.engine, r.t.offsets, r.t.stats = r.task, r.offsets, r.task.Stats
 				s.fresh[r.t.name] = true
 			}
 			s.a.mu.Unlock()

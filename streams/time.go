@@ -40,7 +40,7 @@ func (s Stream[K, V]) ExtractTimestamp(of func(K, V) time.Time) Stream[K, V] {
 			} else {
 				r.time = of(r.key, r.value).UnixMilli()
 			}
-			checked(t, r.time)
+			t.Observe(checked(t, r.time))
 			out(r)
 		}
 	})

@@ -30,8 +30,8 @@ func (a *App) prepare(ctx context.Context, cl *kgo.Client) error {
 	if err != nil {
 		return err
 	}
-	plan := a.built.Matched(given)
-	counts, err := plan.Partitions(given)
+	plan := new(*a.built.Matched(given))
+	counts, err := plan.Resumed(given)
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,8 @@ func (a *App) prepare(ctx context.Context, cl *kgo.Client) error {
 	if err := a.sinks(plan, given, counts); err != nil {
 		return err
 	}
-	a.reshape(&shape{plan, counts})
+	plan.Counts = counts
+	a.reshape(&shape{plan, counts, given})
 	a.sizeInputs(ctx, adm)
 	var unconfigured []string // topics that may reject or replace timestamps
 	create := func(topic string, partitions int32, config map[string]string) error {
@@ -68,7 +69,7 @@ func (a *App) prepare(ctx context.Context, cl *kgo.Client) error {
 			}
 		}
 	}
-	if a.cfg.OnFailure != nil && a.cfg.DeadLetters != "" {
+	if (a.cfg.OnFailure != nil || a.cfg.OnLate != nil) && a.cfg.DeadLetters != "" {
 		if err := create(a.cfg.DeadLetters, 1, nil); err != nil {
 			return err
 		}
@@ -155,9 +156,10 @@ var errMoreTopics = errors.New("there are new topics or partitions to read")
 // pattern.
 const newTopicsEvery = 5 * time.Second
 
-// watchTopics notifies the session when there are new topics or partitions to read.
+// watchTopics notifies the session when there are new topics or partitions to read, or when an input
+// topic was deleted.
 func (s *session) watchTopics(ctx context.Context) {
-	adm := kadm.NewClient(s.cl)
+	adm, missed := kadm.NewClient(s.cl), false
 	for ticks := time.NewTicker(newTopicsEvery); ; {
 		select {
 		case <-ctx.Done():
@@ -169,11 +171,20 @@ func (s *session) watchTopics(ctx context.Context) {
 		if err != nil {
 			continue // the brokers are unreachable, which the session also detects
 		}
-		if !s.a.plan().Reads(s.a.built.Matched(given)) || s.a.outgrown(given) {
+		missing := s.a.lacksInput(given)
+		if !s.a.plan().Reads(s.a.built.Matched(given)) || s.a.outgrown(given) || missing && missed { // one broker may have old metadata
 			s.grown.Store(true)
 			return
 		}
+		missed = missing
 	}
+}
+
+// lacksInput reports whether an input topic that the topology names does not exist.
+func (a *App) lacksInput(given map[string]int32) bool {
+	return slices.ContainsFunc(a.built.Subs, func(sub *engine.Sub) bool {
+		return slices.ContainsFunc(sub.Sources, func(s *engine.Source) bool { return !s.Internal && s.Match == nil && given[s.Topic] == 0 })
+	})
 }
 
 // outgrown reports whether an input topic has gained partitions.
@@ -249,8 +260,8 @@ func (a *App) checkPartitions(ctx context.Context, adm *kadm.Client, topic strin
 		}
 	}
 	if n != partitions && topic != a.cfg.DeadLetters {
-		return fmt.Errorf("the topic %s has %d partitions, but the application needs %d because its input gained partitions. "+
-			"Keys would not find their state; use another application id, or delete the internal topics, which discards the state, and restart", topic, n, partitions)
+		return engine.Mismatch{Err: fmt.Errorf("the topic %s has %d partitions, but the application needs %d because its input gained partitions. "+
+			"Keys would not find their state; use another application id, or delete the internal topics, which discards the state, and restart", topic, n, partitions)}
 	}
 	return nil
 }

@@ -28,8 +28,9 @@ type Origin struct {
 
 // Task gives a Transform function access to its task.
 type Task struct {
-	task *engine.Task
-	n    *node
+	task      *engine.Task
+	n         *node
+	watermark *int64 // nil unless the operator follows a watermark
 }
 
 // Origin returns the record that caused the current call.
@@ -49,6 +50,37 @@ func (s Task) Fail(stage string, err error) { s.task.Fail(stage, err) }
 // in a run with Transient.ToEnd, after all earlier operators have processed their whole input.
 func (s Task) AtEnd(release func()) { s.task.AtEnd(s.n.id, release) }
 
+// Flag writes the current record to the dead-letter topic, if there is one, but does not abort it. A
+// record gets at most one such dead letter.
+func (s Task) Flag(stage string, err error) { s.task.Flag(stage, err) }
+
+// Observe reports the event time of the current record of an input topic, for the watermark of its
+// partition. A Transform that replaces timestamps must call it.
+func (s Task) Observe(ms int64) { s.task.Observe(ms) }
+
+// Placed reports whether the current record is in the partition that Kafka's default partitioner
+// chooses for key. If it is not, the task counts it as misplaced.
+func (s Task) Placed(key []byte) bool { return s.task.Placed(key) }
+
+// Now returns the time by which a Transform with an expiring store must expire entries. It is the
+// watermark, or else ms, which is the time of the current record.
+func (s Task) Now(ms int64) int64 {
+	if s.watermark == nil {
+		return ms
+	}
+	return *s.watermark
+}
+
+// Current returns a function that returns the task that is running, or false before the first one. It
+// is for the functions of operators that receive no Task. All tasks of the topology must then run on
+// one goroutine; see Config.Copy. The result does not support AtEnd and Now.
+func (b *Builder) Current() func() (Task, bool) {
+	if b.current == nil {
+		b.current = new(*engine.Task)
+	}
+	return func() (Task, bool) { return Task{task: *b.current}, *b.current != nil }
+}
+
 // Drop counts the current record as dropped.
 func (s Task) Drop() { s.task.Stats.Dropped++ }
 
@@ -61,15 +93,13 @@ func (s Task) Drop() { s.task.Stats.Dropped++ }
 func Transform[K, V, K2, V2 any](s Stream[K, V], make func(task Task, emit func(Item[K2, V2])) func(Item[K, V]), stores ...RawStore) Stream[K2, V2] {
 	p := &port[K2, V2]{n: s.b.node("Transform", "", s.p.n)}
 	s.b.checkFunc(p.n, make == nil)
-	for _, store := range stores {
-		kind := engine.KeyValue
-		if store.Expiring {
-			kind = engine.Window
-		}
-		s.b.store(p.n, store.Name, kind, 0)
-	}
+	s.b.rawStores(p.n, stores)
 	then(s.p, p, func(task *engine.Task, out func(rec[K2, V2])) func(rec[K, V]) {
-		f := make(Task{task, p.n}, func(i Item[K2, V2]) {
+		own := Task{task: task, n: p.n}
+		if p.n.timed && s.b.idleMs > 0 {
+			own.watermark = s.b.clock(task, p.n, stores[0].Name+"/time", func(int64) {}).now
+		}
+		f := make(own, func(i Item[K2, V2]) {
 			out(rec[K2, V2]{key: i.Key, value: i.Value, time: checked(task, i.Time), nokey: i.NoKey, null: i.Null})
 		})
 		return func(r rec[K, V]) { f(Item[K, V]{r.key, r.value, r.time, r.nokey, r.null}) }
@@ -102,6 +132,16 @@ type RawStore struct {
 	Expiring bool
 }
 
+func (b *Builder) rawStores(n *node, stores []RawStore) {
+	for _, store := range stores {
+		kind := engine.KeyValue
+		if store.Expiring {
+			kind, n.timed = engine.Window, true
+		}
+		b.store(n, store.Name, kind, 0)
+	}
+}
+
 // TimedKey appends a time to a key of an expiring RawStore.
 func TimedKey(key []byte, ms int64) []byte {
 	return append(binary.BigEndian.AppendUint64(key, uint64(ms)), 0, 0, 0, 0)
@@ -132,9 +172,12 @@ func (s RawState) Put(key, value []byte) { s.store.Put(key, stamped(max(0, s.tas
 func (s RawState) Delete(key []byte) { s.store.Put(key, nil) }
 
 // Prefixed yields the entries whose keys start with prefix, in key order.
-func (s RawState) Prefixed(prefix []byte) iter.Seq2[[]byte, []byte] {
+func (s RawState) Prefixed(prefix []byte) iter.Seq2[[]byte, []byte] { return s.From(prefix, prefix) }
+
+// From is like Prefixed, but omits the keys before first.
+func (s RawState) From(prefix, first []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
-		for k, v := range s.store.Range(prefix, after(prefix)) {
+		for k, v := range s.store.Range(first, after(prefix)) {
 			if !yield(k, v[8:]) {
 				return
 			}

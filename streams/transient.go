@@ -37,6 +37,8 @@ type Transient struct {
 	Emit func(Message) error
 	// OnFailure is like Config.OnFailure. Dead letters go to Emit.
 	OnFailure func(Failure) Decision
+	// OnLate is like Config.OnLate.
+	OnLate func(Failure) Decision
 	// StateBytesMax is the maximum size of all stores. Zero means no limit.
 	StateBytesMax int
 }
@@ -55,7 +57,7 @@ const (
 // RunTransient runs a topology on the calling goroutine, and leaves nothing in the cluster. It uses
 // no consumer group, transactions or internal topics, and it keeps all state in memory. It reads
 // only committed records, from the partitions that exist at the start. Global tables are not
-// supported.
+// supported. The run fails if an input topic is deleted, or if it gains partitions and ToEnd is not set.
 //
 // It returns nil at the end offsets if Transient.ToEnd is set, and the cause of ctx when ctx is done.
 func RunTransient(ctx context.Context, t *Topology, cfg Transient) error {
@@ -91,6 +93,7 @@ type transient struct {
 	tasks *localTasks
 	feeds map[string][]*feed // by topic and partition
 	all   []*feed
+	watch transientWatch
 }
 
 // feed is the read state of one input partition.
@@ -134,7 +137,7 @@ func (x *transient) open(ctx context.Context, built *engine.Plan) error {
 		}
 	}
 	plan := *built
-	plan.OnFailure, plan.DeadLetters = x.cfg.OnFailure, defaultDeadLetters(plan.App)
+	plan.OnFailure, plan.OnLate, plan.DeadLetters = x.cfg.OnFailure, x.cfg.OnLate, defaultDeadLetters(plan.App)
 	if x.tasks, err = openLocalTasks(&plan, given, offsets, x.cfg.Emit); err != nil {
 		return err
 	}
@@ -142,6 +145,7 @@ func (x *transient) open(ctx context.Context, built *engine.Plan) error {
 		f.task = x.tasks.readers[f.topic][f.partition]
 		f.task.Expect(f.topic, f.end)
 	}
+	x.watch = newTransientWatch(&plan, topics, x.cfg.ToEnd)
 	x.cl.AddConsumePartitions(from)
 	return nil
 }
@@ -175,11 +179,17 @@ func (x *transient) poll(ctx context.Context) error {
 	}
 	caughtUp := int64(0)
 	if fetches.NumRecords() == 0 {
-		if x.skipGaps(ctx); !x.unread() {
+		if x.skipGaps(ctx); !x.unread() && !slices.ContainsFunc(x.tasks.all, func(t *engine.Task) bool { return t.Queued() > 0 }) {
 			caughtUp = began.UnixMilli()
 		}
 	}
 	if err := x.tasks.work(ctx, time.Now().UnixMilli(), caughtUp); err != nil {
+		return err
+	}
+	if err := x.track(ctx, fetches.NumRecords() > 0); err != nil {
+		return err
+	}
+	if err := x.checkTopics(ctx); err != nil {
 		return err
 	}
 	if limit := x.cfg.StateBytesMax; limit > 0 && x.tasks.stateBytes() > limit {

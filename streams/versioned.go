@@ -70,7 +70,7 @@ func (s typedStore[K, V]) putVersion(key []byte, value V, at int64, has bool, ne
 		again := versionKey(key, newest)
 		s.s.Put(again, s.s.Get(again))
 		if at < *s.clock-s.historyMs {
-			s.t.Stats.Late++
+			s.t.Late()
 		}
 	}
 	var before []byte

@@ -96,6 +96,14 @@ func (w Windows) reach() int64 {
 	return w.span + 1 // the end is inclusive
 }
 
+// lag returns how far the timestamp of a result can be behind the clock.
+func (w Windows) lag() int64 {
+	if w.suppress {
+		return w.reach() + w.grace
+	}
+	return 0
+}
+
 func (w Windows) storeKind() engine.Kind {
 	if w.kind == kindSession {
 		return engine.Session
@@ -188,6 +196,7 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 		key: windowedCodec[K]{key: key, span: w.span, session: w.kind == kindSession},
 	}
 	b.addLayout(name, w.layout())
+	b.useTime(n, w.lag(), w.idle)
 	b.stores[name].Headers = w.suppress
 	makeQueryable(b, name, key, t.key, t.value)
 	t = t.stored(func(task *engine.Task) getter[Windowed[K], A] { return windowStore(task, t, w.kind, name).get })
@@ -210,16 +219,23 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 			add = x.session
 		}
 		active := task.WhenIdle(name, w.idle, x.close)
+		clock := b.clock(task, n, name, func(before int64) {
+			active()
+			x.close(before)
+		})
+		x.newest = x.clock
+		if !clock.byRecords && w.kind == kindSession {
+			x.newest = task.Clock(name + "/newest")
+		}
 		return func(r rec[K, V]) {
 			if r.nokey || r.null {
 				task.Stats.Dropped++
 				return
 			}
 			active()
-			before := *x.clock
-			*x.clock = max(before, r.time)
+			before := clock.see(r.time)
 			if !add(r) {
-				task.Stats.Late++
+				task.Late()
 				x.late(r)
 			}
 			if *x.clock > before {

@@ -2,7 +2,7 @@ package streams
 
 import (
 	"encoding/binary"
-	"math"
+	"iter"
 
 	"github.com/moldau/moldau/streams/internal/engine"
 )
@@ -14,7 +14,10 @@ type windower[K, V, A any] struct {
 	fold  Fold[K, V, A]
 	out   func(rec[Windowed[K], change[A]])
 	late  func(rec[K, V])
-	clock *int64 // the latest timestamp that this operator has seen
+	clock *int64 // see eventClock
+	// newest is a time at which all sessions have ended, unless the clock is later. Without watermarks, it
+	// is the clock.
+	newest *int64
 	// closed is one more than the first time whose windows are open, or at most 0 if that time is
 	// unknown. It is committed with the clock, so that no window is skipped or reopened when the
 	// grace period changes.
@@ -73,21 +76,14 @@ func (x *windower[K, V, A]) emit(w Windowed[K], c change[A], at int64) {
 	}
 }
 
-// windowsOf calls f in time order for the windows of a key with from <= time <= to. The time is the
+// windowsOf yields in time order the windows of a key with from <= time <= to. The time is the
 // first timestamp in the store key.
-func (x *windower[K, V, A]) windowsOf(s *engine.Store, key []byte, from, to int64, f func(full, value []byte)) {
-	suffix := 12
-	if s.Spec.Kind == engine.Session {
-		suffix = 16
-	}
-	low := binary.BigEndian.AppendUint64(append([]byte(nil), key...), uint64(max(0, from)))
-	var high []byte
-	if to < math.MaxInt64 {
-		high = binary.BigEndian.AppendUint64(append([]byte(nil), key...), uint64(max(0, to+1)))
-	}
-	for full, value := range s.Range(low, high) {
-		if len(full) == len(key)+suffix {
-			f(full, value)
+func windowsOf(s *engine.Store, key []byte, from, to int64) iter.Seq2[[]byte, []byte] {
+	return func(yield func(full, value []byte) bool) {
+		for full, value := range s.Range(versionKey(key, max(0, from)), versionKey(key, max(0, to+1))) {
+			if len(full) == len(key)+s.Spec.Kind.Suffix() && !yield(full, value) {
+				return
+			}
 		}
 	}
 }
@@ -107,7 +103,9 @@ func (x *windower[K, V, A]) slide(r rec[K, V]) bool {
 	// that ends at the record, the window that starts after the previous record, and the window
 	// that starts after this record if a later record falls into it.
 	exists := map[int64]bool{}
-	x.windowsOf(x.store.s, key, left, r.time, func(full, _ []byte) { exists[timeAt(full[len(key):])] = true })
+	for full := range windowsOf(x.store.s, key, left, r.time) {
+		exists[timeAt(full[len(key):])] = true
+	}
 	taken := x.open(left)
 	for start := range sortedKeys(exists) {
 		if x.open(start) {
@@ -116,13 +114,13 @@ func (x *windower[K, V, A]) slide(r rec[K, V]) bool {
 		}
 	}
 	before, behind := int64(-1), false
-	x.windowsOf(x.buffer, key, r.time-d-1, r.time+1+d, func(full, _ []byte) {
+	for full := range windowsOf(x.buffer, key, r.time-d-1, r.time+1+d) {
 		at := timeAt(full[len(key):])
 		if at < r.time {
 			before = at
 		}
 		behind = behind || at > r.time
-	})
+	}
 	if taken = taken || before >= 0 && x.open(before+1); taken {
 		*x.sequence++
 		at := binary.BigEndian.AppendUint64(append([]byte(nil), key...), uint64(r.time))
@@ -149,10 +147,10 @@ func (x *windower[K, V, A]) make(k K, key []byte, start int64) {
 	}
 	var a A
 	at, had := int64(0), false
-	x.windowsOf(x.buffer, key, start, start+x.w.span, func(_, value []byte) {
+	for _, value := range windowsOf(x.buffer, key, start, start+x.w.span) {
 		at = max(at, timeAt(value))
 		a, had = x.fold.add(k, decode(x.task, x.value, x.detach(value[8:])), a, had), true
-	})
+	}
 	x.set(w, full, change[A]{new: a}, at)
 }
 
@@ -165,15 +163,19 @@ func (x *windower[K, V, A]) session(r rec[K, V]) bool {
 		a, old A
 	}
 	var parts []part
-	x.windowsOf(x.store.s, key, r.time-x.w.span, *x.clock, func(full, value []byte) {
+	*x.newest = max(*x.newest, r.time)
+	for full, value := range windowsOf(x.store.s, key, r.time-x.w.span, max(*x.clock, *x.newest)) {
 		from, to := timeAt(full[len(key)+8:]), timeAt(full[len(key):])
-		if from > r.time+x.w.span || !x.open(to) { // a closed session never changes, even while it is retained for queries
-			return
+		if from > r.time+x.w.span { // sessions do not overlap, so all further sessions start later
+			break
+		}
+		if !x.open(to) { // a closed session never changes, even while it is retained for queries
+			continue
 		}
 		a, c, when := x.store.readForUpdate(value)
 		parts = append(parts, part{Windowed[K]{r.key, timeOf(from), timeOf(to)}, full, a, c.old})
 		start, end, at = min(start, from), max(end, to), max(at, when)
-	})
+	}
 	if !x.open(end) {
 		return false
 	}

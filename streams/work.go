@@ -40,23 +40,26 @@ func (s *session) process(ctx context.Context, fetches kgo.Fetches) error {
 		began = s.lastCommit
 	}
 	now := time.Now().UnixMilli()
-	limit := s.bisection.most()
-	s.late = false
+	progress := s.progress.Load()
 	for _, t := range tasks {
 		s.bisection.configure(t)
 		t.Wall, t.PairWaitMs = now, s.pairWait().Milliseconds()
 		if t.IdleMs() > 0 {
 			t.CaughtUp = s.caughtUp(ctx, t)
 		}
-		n, err := s.work(t, limit, began.Add(s.a.cfg.CommitEvery))
-		limit -= n
+		if progress != nil {
+			t.Follow(progress)
+		}
+	}
+	turns := s.run(tasks, now, began.Add(s.a.cfg.CommitEvery))
+	s.late = false
+	for i, t := range tasks {
+		n := turns[i].n
 		s.bisection.did(t, n)
-		if err == nil {
-			err = t.Tick(now)
+		if turns[i].err != nil {
+			return turns[i].err
 		}
-		if err != nil {
-			return err
-		}
+		s.late = s.late || turns[i].late
 		out := t.Output()
 		if n+len(out)+t.Dirty() == 0 {
 			continue
@@ -78,6 +81,30 @@ func (s *session) process(ctx context.Context, fetches kgo.Fetches) error {
 	return nil
 }
 
+// turn is the result of running a task.
+type turn struct {
+	n    int
+	late bool // the commit became due
+	err  error
+}
+
+// run makes the tasks process their queued records and fire their timers.
+func (s *session) run(tasks []*engine.Task, now int64, until time.Time) []turn {
+	turns, limit := make([]turn, len(tasks)), s.bisection.most()
+	s.inParallel(tasks, func(i int) bool {
+		x := &turns[i]
+		x.n, x.late, x.err = work(tasks[i], limit, until)
+		if s.bisection.limit > 0 {
+			limit -= x.n
+		}
+		if x.err == nil {
+			x.err = tasks[i].Tick(now)
+		}
+		return x.err == nil
+	})
+	return turns
+}
+
 // pairWait returns how long the removal of a row from a group waits for a matching addition. In a
 // transaction, the next record or the commit marker of the producer always arrives, but another
 // open transaction can delay it.
@@ -90,18 +117,17 @@ func (s *session) pairWait() time.Duration {
 
 // work makes a task process up to limit queued records. It stops when the next commit is due,
 // because the coordinator aborts a transaction that takes too long.
-func (s *session) work(t *engine.Task, limit int, until time.Time) (n int, err error) {
+func work(t *engine.Task, limit int, until time.Time) (n int, late bool, err error) {
 	for step, began := 1, time.Now(); n < limit; {
 		most := min(step, limit-n)
 		did, err := t.Work(most)
 		n += did
 		if err != nil || did < most {
-			return n, err
+			return n, false, err
 		}
 		now := time.Now()
 		if !now.Before(until) {
-			s.late = true
-			return n, nil
+			return n, true, nil
 		}
 		if now.Sub(began) < time.Millisecond {
 			step *= 2
@@ -110,7 +136,7 @@ func (s *session) work(t *engine.Task, limit int, until time.Time) (n int, err e
 		}
 		began = now
 	}
-	return n, nil
+	return n, false, nil
 }
 
 // pollLimit returns the maximum number of records for the next poll. It returns 1 while records are

@@ -27,6 +27,7 @@ type Driver struct {
 	topics      []string
 	sizes       map[string]int32 // set by PartitionsOf
 	plant       bug
+	tracker     *engine.Tracker
 }
 
 // retriesMax is how many times a record or a punctuation is retried immediately after a
@@ -89,6 +90,7 @@ func New(t testing.TB, topology *streams.Topology, options ...Option) *Driver {
 	if err != nil {
 		t.Fatal(err)
 	}
+	plan.Counts, d.tracker = counts, engine.NewTracker(d.plan, plan.IdleMs)
 	d.cluster = &cluster{
 		topics: map[string]*topic{}, counts: counts, offsets: map[partition]engine.Offset{}, epochs: map[string]int{},
 		stats: map[string]engine.Stats{}, newest: d.partitions, badHash: d.plant == otherHash,
@@ -104,11 +106,15 @@ func New(t testing.TB, topology *streams.Topology, options ...Option) *Driver {
 	return d
 }
 
-// Advance advances the wall clock. It does not affect stream time.
+// Advance advances the wall clock. It does not affect stream time, except that partitions can become
+// idle; see streams.Watermarks.
 func (d *Driver) Advance(by time.Duration) {
 	d.t.Helper()
 	d.settle()
 	d.wall += by.Milliseconds()
+	if d.plan.IdleMs > 0 {
+		d.settle()
+	}
 	for _, w := range d.workers {
 		w.task.CaughtUp = d.wall
 		d.must(w, w.task.Tick(d.wall))
@@ -140,7 +146,8 @@ func (d *Driver) Replace(topology *streams.Topology) {
 	if plan.Subs = topology.Plan().Subs; len(plan.Subs) != len(d.plan.Subs) {
 		d.t.Fatalf("the new topology has %d sub-topologies instead of %d", len(plan.Subs), len(d.plan.Subs))
 	}
-	d.plan = &plan
+	plan.IdleMs, plan.Current = topology.Plan().IdleMs, topology.Plan().Current
+	d.plan, d.tracker = &plan, engine.NewTracker(&plan, plan.IdleMs)
 	for _, w := range d.workers {
 		w.sub = plan.Subs[w.sub.ID]
 	}
@@ -172,6 +179,7 @@ func (d *Driver) Stats() engine.Stats {
 		sum.Late += s.Late
 		sum.Dropped += s.Dropped
 		sum.Failed += s.Failed
+		sum.Misplaced += s.Misplaced
 	}
 	return sum
 }
@@ -212,7 +220,7 @@ func (d *Driver) settle() {
 			}
 			n, err := w.feed(1 << 10)
 			d.must(w, err)
-			_, err = w.task.Work(1 << 30)
+			did, err := w.task.Work(1 << 30)
 			d.must(w, err)
 			out := w.task.Output()
 			if d.rng != nil {
@@ -221,8 +229,9 @@ func (d *Driver) settle() {
 			} else if len(out) > 0 {
 				d.cluster.append(out)
 			}
-			again = again || n > 0 || len(out) > 0
+			again = again || n+did > 0 || len(out) > 0
 		}
+		again = d.track() || again
 	}
 }
 
@@ -246,6 +255,9 @@ func (d *Driver) runWithFaults() {
 		}
 		_, err := w.feed(1 + d.rng.IntN(20))
 		d.must(w, err)
+		if d.plan.IdleMs > 0 && d.rng.IntN(3) == 0 {
+			d.track()
+		}
 		_, err = w.task.Work(d.rng.IntN(30))
 		d.must(w, err)
 		switch d.rng.IntN(12) {
@@ -285,6 +297,16 @@ func OnFailure(decide func(streams.Failure) streams.Decision) Option {
 	return func(d *Driver) {
 		plan := *d.plan
 		plan.OnFailure, plan.DeadLetters = decide, "dead-letters"
+		d.plan = &plan
+	}
+}
+
+// OnLate sets the handler for late records, like streams.Config.OnLate. Dead letters go to the topic
+// "dead-letters".
+func OnLate(decide func(streams.Failure) streams.Decision) Option {
+	return func(d *Driver) {
+		plan := *d.plan
+		plan.OnLate, plan.DeadLetters = decide, "dead-letters"
 		d.plan = &plan
 	}
 }

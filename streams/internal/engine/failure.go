@@ -15,7 +15,7 @@ const (
 
 // Failure describes a record that an application could not handle.
 type Failure struct {
-	Stage   string  // decode, process, encode or write
+	Stage   string  // decode, process, encode, write or late
 	Op      string  // the operator and its source location
 	Message Message // Offset is -1 if an operator buffered the record, such as a window result
 	Err     error
@@ -49,6 +49,9 @@ func (t *Task) Fail(stage string, err error) {
 func (t *Task) attempt(f func()) (failure *Failure, err error) {
 	outputs, changes, mark := len(t.out), len(t.undo), len(t.savedClocks)
 	headers := t.Now.Headers
+	if t.plan.Current != nil {
+		*t.plan.Current = t
+	}
 	for _, clock := range t.clocks {
 		t.savedClocks = append(t.savedClocks, *clock)
 	}
@@ -85,13 +88,13 @@ func (t *Task) attempt(f func()) (failure *Failure, err error) {
 // of the buffered record. If f fails, the handler decides about the buffered record, and the current
 // record continues.
 func (t *Task) Release(held Message, f func()) {
-	at, cause, headers := t.At, t.cause, t.Now.Headers
-	t.cause, t.Now.Headers = t.heldCause(&held), held.Headers
-	defer func() { t.cause, t.Now.Headers = cause, headers }()
+	at, cause, headers, outer, flagged := t.At, t.cause, t.Now.Headers, t.held, t.flagged
+	held.Topic, held.Partition, held.Offset = t.Now.Topic, t.Partition, -1
+	t.cause, t.Now.Headers, t.held, t.flagged = t.heldCause(&held), held.Headers, &held, false
+	defer func() { t.cause, t.Now.Headers, t.held, t.flagged = cause, headers, outer, flagged }()
 	failure, err := t.tryCaused(f)
 	t.At = at
 	if failure != nil {
-		held.Topic, held.Partition, held.Offset = t.Now.Topic, t.Partition, -1
 		failure.Message = held
 		err = t.decide(*failure)
 	}
@@ -105,24 +108,28 @@ func (t *Task) decide(f Failure) error {
 	}
 	switch {
 	case decision == DeadLetter && t.plan.DeadLetters != "":
-		m := f.Message
-		if !ValidTime(m.Time) {
-			m.Time = -1 // a broker might reject the dead letter for its timestamp
-		}
-		headers := append([]Header(nil), m.Headers...)
-		for _, h := range [...][2]string{
-			{"exception", fmt.Sprintf("%T", f.Err)}, {"message", f.Error()}, {"topic", m.Topic},
-			{"partition", fmt.Sprint(m.Partition)}, {"offset", fmt.Sprint(m.Offset)},
-		} {
-			headers = append(headers, Header{"__streams.errors." + h[0], []byte(h[1])})
-		}
-		t.out = append(t.out, Message{Topic: t.plan.DeadLetters, Partition: -1, Key: m.Key, Value: m.Value, Time: m.Time, Headers: headers, cause: t.cause})
+		t.deadLetter(f)
 	case decision == Skip:
 	default:
 		return f
 	}
 	t.Stats.Failed++
 	return nil
+}
+
+func (t *Task) deadLetter(f Failure) {
+	m := f.Message
+	if !ValidTime(m.Time) {
+		m.Time = -1 // a broker might reject the dead letter for its timestamp
+	}
+	headers := append([]Header(nil), m.Headers...)
+	for _, h := range [...][2]string{
+		{"exception", fmt.Sprintf("%T", f.Err)}, {"message", f.Error()}, {"topic", m.Topic},
+		{"partition", fmt.Sprint(m.Partition)}, {"offset", fmt.Sprint(m.Offset)},
+	} {
+		headers = append(headers, Header{"__streams.errors." + h[0], []byte(h[1])})
+	}
+	t.out = append(t.out, Message{Topic: t.plan.DeadLetters, Partition: -1, Key: m.Key, Value: m.Value, Time: m.Time, Headers: headers, cause: t.cause})
 }
 
 // undo is the information needed to revert one change of a store.

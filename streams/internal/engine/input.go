@@ -4,6 +4,8 @@ import "fmt"
 
 // input is the record queue of a source.
 type input struct {
+	eventTime
+	source       *Source
 	topic        string
 	name         string // used in failures
 	process      func(*Message)
@@ -57,7 +59,7 @@ func (in *input) firstTime() int64 {
 	if in.timeOf != nil {
 		at = in.due
 	}
-	if !ValidTime(at) {
+	if !ValidTime(at) || in.first().Skip {
 		return -1
 	}
 	return at
@@ -90,6 +92,9 @@ func (t *Task) earliest() (in *input) {
 		case candidate.len() > 0 && (in == nil || candidate.firstTime() < in.firstTime()):
 			in = candidate
 		}
+	}
+	if in != nil && t.ahead(in) {
+		return nil
 	}
 	return in
 }

@@ -1,21 +1,34 @@
 package engine
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 )
 
+// Resumed is like Partitions, but existing internal topics keep their partition counts. Keys then
+// stay with their state when the input gains partitions or topics.
+func (p *Plan) Resumed(given map[string]int32) (map[string]int32, error) {
+	return p.partitions(given, given)
+}
+
 // Partitions returns the partition count of each topic that the plan reads. The counts of external
 // topics are given. An internal topic gets as many partitions as the topics that it is joined with,
 // or else as the topics that its records come from.
 func (p *Plan) Partitions(given map[string]int32) (map[string]int32, error) {
+	return p.partitions(given, nil)
+}
+
+func (p *Plan) partitions(given, existing map[string]int32) (map[string]int32, error) {
 	counts := map[string]int32{}
 	for _, sub := range p.Subs {
 		for _, s := range sub.Sources {
 			switch {
 			case s.Internal && s.Partitions > 0:
 				counts[s.Topic] = s.Partitions
+			case s.Internal && existing[s.Topic] > 0:
+				counts[s.Topic] = existing[s.Topic]
 			case !s.Internal && given[s.Topic] == 0:
 				return nil, fmt.Errorf("the topic %s does not exist: create it before the application starts", s.Topic)
 			case !s.Internal:
@@ -105,9 +118,18 @@ func (p *Plan) together(counts, given map[string]int32) error {
 			same = same && counts[topic] == counts[t.Topics[0]]
 		}
 		if !same && given[t.Unless] == 0 {
-			return fmt.Errorf("%s at %s needs topics with the same number of partitions, but %s: create them with equal counts, or send one through Repartition(name, partitions) first",
-				t.Op, t.Where, strings.Join(all, ", "))
+			return Mismatch{fmt.Errorf("%s at %s needs topics with the same number of partitions, but %s: create them with equal counts, or send one through Repartition(name, partitions) first",
+				t.Op, t.Where, strings.Join(all, ", "))}
 		}
 	}
 	return nil
 }
+
+// ErrPartitions matches every Mismatch.
+var ErrPartitions = errors.New("the partition counts of the topics do not fit the topology or its state")
+
+// Mismatch marks an error as ErrPartitions.
+type Mismatch struct{ Err error }
+
+func (e Mismatch) Error() string   { return e.Err.Error() }
+func (e Mismatch) Unwrap() []error { return []error{e.Err, ErrPartitions} }

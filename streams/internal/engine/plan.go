@@ -33,6 +33,14 @@ type Plan struct {
 	Together []Together
 	// OnFailure decides how to handle a failed record. If it is nil, a failure stops the task.
 	OnFailure func(Failure) Decision
+	// OnLate decides how to handle a late record. If it is nil, the record is only counted.
+	OnLate func(Failure) Decision
+	// IdleMs is the silence after which a partition is idle. It is 0 without watermarks.
+	IdleMs int64
+	// Counts holds the partition count of each topic. The caller sets it before it opens a task.
+	Counts map[string]int32
+	// Current, if it is not nil, receives each task that runs.
+	Current **Task
 	// DeadLetters is the topic for the DeadLetter decision.
 	DeadLetters string
 	// Retries is how many times a task immediately retries a temporary failure. It is for tests; an
@@ -78,6 +86,11 @@ type Source struct {
 	Retimed bool
 	// Signed marks the repartition topic of a grouped table. See pairs.go.
 	Signed bool
+	// With watermarks, ID identifies the source in a Dependency. Feeds limits the watermarks of an
+	// internal topic. Tracked holds the lanes for which the source takes part in a Tracker.
+	ID      int
+	Feeds   []Dependency
+	Tracked [2]bool
 }
 
 // Together is a group of topics that must be co-partitioned because an operator joins them.

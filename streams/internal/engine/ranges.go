@@ -7,8 +7,9 @@ import (
 	"slices"
 )
 
-// rangeStep is the number of entries in one read.
-const rangeStep = 256
+// The number of entries in one read doubles within these limits, because a caller may need only the
+// first entry of a long range.
+const rangeStepMin, rangeStep = 8, 256
 
 // ranges orders the keys that a store added since the last commit. It sorts them lazily, when a
 // range is requested. It omits the keys that were deleted again, because a session gets a new key
@@ -123,25 +124,25 @@ func (s *Store) orderByTime(to int64) {
 }
 
 // read returns a page of the committed state that starts at from and ends no later than to.
-func (s *Store) read(from, to []byte) page {
-	entries, err := s.base.Range(from, to, rangeStep)
+func (s *Store) read(from, to []byte, step int) page {
+	entries, err := s.base.Range(from, to, step)
 	s.task.must(err)
-	if len(entries) == rangeStep {
-		to = append(bytes.Clone(entries[rangeStep-1].Key), 0)
+	if len(entries) == step {
+		to = append(bytes.Clone(entries[step-1].Key), 0)
 	}
 	return page{from, to, entries}
 }
 
 // readIndex is read for the time index. It reads ahead, because the next record usually needs the
 // following entries.
-func (s *Store) readIndex(from, to []byte) page {
+func (s *Store) readIndex(from, to []byte, _ int) page {
 	pages := &s.ranges.pages
 	covers := func(p *page) bool { return bytes.Compare(p.from, from) <= 0 && bytes.Compare(from, p.to) < 0 }
 	if !covers(&pages[0]) {
 		pages[0], pages[1] = pages[1], pages[0]
 	}
 	if !covers(&pages[0]) {
-		pages[0] = s.read(from, []byte{indexPrefix + 1})
+		pages[0] = s.read(from, []byte{indexPrefix + 1}, rangeStep)
 	}
 	p := pages[0]
 	if bytes.Compare(p.to, to) < 0 {
@@ -154,12 +155,17 @@ func (s *Store) readIndex(from, to []byte) page {
 
 // merge calls f for the committed entries and the touched keys with from <= key < to, until f
 // returns false. It visits each key once, in key order.
-func merge(from, to []byte, touched *sorted, read func(from, to []byte) page, f func(Entry) bool) {
+func merge(from, to []byte, touched *sorted, read func(from, to []byte, step int) page, f func(Entry) bool) {
 	var few [4]Entry // saves the allocation for most ranges
-	for bytes.Compare(from, to) < 0 {
-		p := read(from, to)
+	for step := rangeStepMin; bytes.Compare(from, to) < 0; step = min(2*step, rangeStep) {
+		p := read(from, to, step)
 		below, above := p.entries, few[:0]
-		touched.scan(from, p.to, func(e Entry) bool { above = append(above, e); return true })
+		touched.scan(from, p.to, func(e Entry) bool { above = append(above, e); return len(above) <= step })
+		if len(above) > step { // the page ends before the last of these keys
+			p.to, above = above[step].Key, above[:step]
+			n, _ := slices.BinarySearchFunc(below, p.to, compareKey)
+			below = below[:n]
+		}
 		for len(below) > 0 || len(above) > 0 {
 			order := -1
 			if len(above) == 0 {

@@ -1,6 +1,10 @@
 package engine
 
-import "fmt"
+import (
+	"fmt"
+	"maps"
+	"math"
+)
 
 // Stats holds the counters of a task since it was opened.
 type Stats struct {
@@ -8,6 +12,9 @@ type Stats struct {
 	Late      int64 // records that arrived after their windows closed, or are older than a table's history
 	Dropped   int64 // records that an operator dropped, such as null keys in an aggregation
 	Failed    int64 // failed records that the handler skipped or sent to the dead-letter topic
+	// Misplaced counts the records whose keys belong to another partition. It is committed with the
+	// offsets, so it includes earlier owners of the task.
+	Misplaced int64 `json:",omitempty"`
 }
 
 // Offset is the progress of a task in one partition: the next offset and its metadata.
@@ -61,6 +68,12 @@ type Task struct {
 	last        *input        // the source of the last record
 	cause       Cause         // cause of the current work
 	duplicates  map[Cause]int // number of equal buffered records released during the current record
+	held        *Message      // the buffered record that is being released, or nil
+	flagged     bool          // the current or released record has a dead letter
+	watchers    []*watcher    // by operator
+	observed    int64         // the event time of the current record, or math.MaxInt64
+	risen       bool          // a watermark has risen since the last notify
+	limitMs     int64         // see Progress
 }
 
 // Open returns a task. offsets are its committed offsets. stores and globals hold the committed
@@ -81,13 +94,13 @@ func Open(plan *Plan, sub *Sub, partition int32, offsets []Offset, stores, globa
 		}
 	}
 	for _, source := range sub.Sources {
-		in := &input{topic: source.Topic, name: "source " + source.Topic, retimed: source.Retimed, signed: source.Signed, next: -1, time: -1}
+		in := &input{eventTime: eventTime{watermarks: unknown()}, source: source, topic: source.Topic, name: "source " + source.Topic, retimed: source.Retimed, signed: source.Signed, next: -1, time: -1}
 		for _, o := range offsets {
 			if o.Topic != source.Topic || o.Next < 0 {
 				continue
 			}
 			at, times := decodeMeta(o.Metadata)
-			in.next, in.time = o.Next, at
+			in.next, in.time, in.watermarks = o.Next, at, o.Position().Watermarks
 			t.StreamTime = max(t.StreamTime, at)
 			for name, at := range times {
 				if other, ok := t.old[name]; !ok || other < at {
@@ -96,6 +109,9 @@ func Open(plan *Plan, sub *Sub, partition int32, offsets []Offset, stores, globa
 			}
 		}
 		t.inputs = append(t.inputs, in)
+	}
+	if t.old[misplacedClock] > 0 {
+		t.Stats.Misplaced = *t.Clock(misplacedClock)
 	}
 	defer func() {
 		if r := recover(); r != nil {
@@ -150,22 +166,29 @@ func (t *Task) admit(topic string, bytes int) {
 }
 
 // Work processes up to limit records, earliest first, and returns how many it processed. It exceeds
-// the limit to finish a pair (see pairs.go).
+// the limit to finish a pair (see pairs.go). A watermark that rises after the last record counts as
+// a record.
 func (t *Task) Work(limit int) (int, error) {
 	for n := 0; ; n++ {
-		in := t.unfinished()
+		in, risen := t.unfinished(), false
 		if in == nil {
 			if n >= limit {
 				return n, nil
 			}
-			if err := t.findTimes(); err != nil {
+			var err error
+			if risen, err = t.Advance(); err != nil {
 				return n, err
 			}
-			if in = t.earliest(); in == nil {
-				return n, nil
-			}
+			in = t.earliest()
 		}
-		addition, wait := t.partner(in)
+		var addition *Message
+		wait := in == nil
+		if !wait {
+			addition, wait = t.partner(in)
+		}
+		if wait && risen {
+			n++
+		}
 		if wait {
 			return n, nil
 		}
@@ -213,9 +236,10 @@ func (t *Task) process(in *input) (*Failure, error) {
 		if !ValidTime(at) {
 			at = -1
 		}
-		t.StreamTime = max(t.StreamTime, at)
+		t.StreamTime, t.observed, t.flagged = max(t.StreamTime, at), math.MaxInt64, false
 		in.process(&t.Now)
 		in.time = max(in.time, at)
+		t.observe(in, at)
 	})
 }
 
@@ -224,6 +248,9 @@ func (t *Task) finish(in *input, m *Message) error {
 	t.undo = t.undo[:0]
 	in.next = m.Offset + 1
 	t.Stats.Processed++
+	if err := t.notify(); err != nil {
+		return err
+	}
 	return t.fire(false)
 }
 
@@ -282,9 +309,15 @@ func (t *Task) Note(notes map[string]int64) { t.notes = notes }
 func (t *Task) Offsets() []Offset {
 	var offsets []Offset
 	for _, in := range t.inputs {
-		if in.next >= 0 {
-			offsets = append(offsets, Offset{in.topic, t.Partition, in.next, metadata(in.time, t.times, t.notes)})
+		if in.next < 0 {
+			continue
 		}
+		times := t.times
+		if in.watermarks != unknown() {
+			times = maps.Clone(times)
+			times[watermarkNotes[Firm]], times[watermarkNotes[Prompt]] = &in.watermarks[Firm], &in.watermarks[Prompt]
+		}
+		offsets = append(offsets, Offset{in.topic, t.Partition, in.next, metadata(in.time, times, t.notes)})
 	}
 	return offsets
 }

@@ -1,0 +1,149 @@
+package streams
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/moldau/moldau/streams/internal/engine"
+)
+
+// This file holds the stream-table join for Builder.UseWatermarks. A task processes its input topics
+// in timestamp order, but a repartition topic delivers records in any order and at any time. The join
+// therefore holds back each record of the stream until both sides have reached its time. If the table
+// is ahead, the join finds the earlier row among the rows that the table has replaced since.
+
+// needsOrder reports whether a stream-table join must order its sides itself.
+func (b *Builder) needsOrder(n *node) bool {
+	return b.idleMs > 0 && !b.frozen && slices.ContainsFunc(sourcesOf(n), func(from *node) bool { return from.source.Internal })
+}
+
+// orderedLookup is the state of such a join in a task. The keys of both stores end with a time and a
+// sequence number.
+type orderedLookup struct {
+	task              *engine.Task
+	clock, sequence   *int64
+	waiting, replaced *engine.Store
+	join              func(held engine.Message)
+}
+
+// What the first byte of a key in orderedLookup.waiting says about the key of the record.
+const (
+	withoutKey = iota
+	withKey
+)
+
+func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joiner[L, R, O]) Stream[K, O] {
+	b, waiting, replaced := s.b, n.name+"-waiting", n.name+"-replaced"
+	b.checkFunc(n, !j.given)
+	n.timed, n.ordered, n.stores = true, true, slices.Clone(n.stores)
+	b.store(n, waiting, engine.Window, 0)
+	b.store(n, replaced, engine.Window, 0)
+	key, left, right := requireCodec(b, n, "keys", s.key), requireCodec(b, n, "values", s.value), requireCodec(b, n, "table values", t.value)
+	b.addLayout(waiting, formats(key, left))
+	b.addLayout(replaced, formats(key, right))
+	p, null, detachLeft, detachRight := &port[K, O]{n: n}, nullable[O](), detach(left), detach(right)
+	type side struct {
+		*orderedLookup
+		lookUp func(r rec[K, L], encoded []byte)
+	}
+	open := func(task *engine.Task, out func(rec[K, O])) side {
+		if x, ok := task.Opened[n]; ok {
+			return x.(side)
+		}
+		x, get := &orderedLookup{task: task, sequence: task.Clock(waiting + "-sequence"), waiting: task.Store(waiting), replaced: task.Store(replaced)}, t.get(task)
+		lookUp := func(r rec[K, L], encoded []byte) {
+			var row R
+			var found bool
+			if !r.nokey {
+				if old, changed := x.rowAt(encoded, r.time); !changed {
+					row, _, found = get(r.key, r.time)
+				} else if found = old != nil; found {
+					row = decode(task, right, detachRight(old))
+				}
+			}
+			if o, ok := j.of(r.value, true, row, found); ok {
+				out(rec[K, O]{key: r.key, value: o, time: r.time, nokey: r.nokey, null: null(o)})
+			}
+		}
+		x.join = func(held engine.Message) {
+			r := rec[K, L]{value: decode(task, left, detachLeft(held.Value)), time: held.Time, nokey: held.Key == nil}
+			if !r.nokey {
+				r.key = decode(task, key, held.Key)
+			}
+			lookUp(r, held.Key)
+		}
+		x.clock = b.clock(task, n, waiting, func(before int64) { x.release(before, *x.clock) }).now
+		task.AtEnd(n.id, func() { x.release(*x.clock, latest-1) })
+		task.Opened[n] = side{x, lookUp}
+		return side{x, lookUp}
+	}
+	then(s.p, p, func(task *engine.Task, out func(rec[K, O])) func(rec[K, L]) {
+		x := open(task, out)
+		return func(r rec[K, L]) {
+			if r.null {
+				task.Stats.Dropped++
+				return
+			}
+			var encoded []byte
+			if !r.nokey {
+				encoded = encode(task, key, r.key)
+			}
+			if r.time <= *x.clock {
+				x.lookUp(r, encoded)
+				return
+			}
+			x.hold(engine.Message{Key: encoded, Value: encode(task, left, r.value), Time: r.time, Headers: task.Now.Headers})
+		}
+	})
+	then(t.p, p, func(task *engine.Task, out func(rec[K, O])) func(rec[K, change[R]]) {
+		x := open(task, out)
+		return func(c rec[K, change[R]]) {
+			if c.time <= *x.clock {
+				return
+			}
+			old := engine.Message{Time: c.time}
+			if c.value.had {
+				old.Value = encode(task, right, c.value.old)
+			}
+			x.replaced.Put(x.keyOf(frame(encode(task, key, c.key), nil), c.time), pack(old))
+		}
+	})
+	return Stream[K, O]{b: b, p: p, key: s.key, rekeyed: s.rekeyed}
+}
+
+func (x *orderedLookup) keyOf(prefix []byte, at int64) []byte {
+	*x.sequence++
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(prefix, uint64(at)), uint32(*x.sequence))
+}
+
+func (x *orderedLookup) hold(m engine.Message) {
+	prefix := []byte{withoutKey}
+	if m.Key != nil {
+		prefix = append([]byte{withKey}, m.Key...)
+	}
+	x.waiting.Put(x.keyOf(prefix, m.Time), pack(m))
+}
+
+// rowAt returns the row that a key had at a time, or nil, if the key has changed since.
+func (x *orderedLookup) rowAt(key []byte, at int64) (row []byte, changed bool) {
+	prefix := frame(key, nil)
+	for _, value := range x.replaced.Range(versionKey(prefix, at+1), after(prefix)) {
+		return unpack(value).Value, true
+	}
+	return nil, false
+}
+
+// release joins the records with before < time <= now, and forgets the rows that were replaced then.
+func (x *orderedLookup) release(before, now int64) {
+	for full := range x.waiting.Until(before+1, now+1) {
+		held := unpack(x.waiting.Get(full))
+		if full[0] == withKey {
+			held.Key = full[1 : len(full)-12]
+		}
+		x.waiting.Expire(full)
+		x.task.Release(held, func() { x.join(held) })
+	}
+	for full := range x.replaced.Until(before+1, now+1) {
+		x.replaced.Expire(full)
+	}
+}
