@@ -103,6 +103,8 @@ func TestWebSocket(t *testing.T) {
 // blockedSink stops reading at its first row.
 type blockedSink struct{ blocked, release chan struct{} }
 
+func (blockedSink) Warn(string) error { return nil }
+
 func (blockedSink) Start() error { return nil }
 
 func (s blockedSink) Row(row.Row, bool) error {

@@ -1,5 +1,13 @@
 package streams
 
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
 // Pause makes this instance stop fetching records until Resume is called. The instance completes and
 // commits the records that it has fetched. It keeps its tasks, and its stores remain queryable. Pause
 // may be called before Run.
@@ -17,14 +25,35 @@ func (a *App) setPaused(paused bool) {
 
 // applyPause pauses or resumes the session's topics. The client tracks paused topics separately from
 // paused partitions.
-func (s *session) applyPause() {
+func (s *session) applyPause(ctx context.Context) error {
 	paused := s.a.paused.Load()
 	if paused == s.paused {
-		return
+		return nil
 	}
 	if s.paused = paused; paused {
 		s.cl.PauseFetchTopics(s.topics...)
-	} else {
-		s.cl.ResumeFetchTopics(s.topics...)
+		return nil
 	}
+	defer s.cl.ResumeFetchTopics(s.topics...)
+	return s.expectBacklog(ctx)
+}
+
+// expectBacklog makes the tasks process the records that arrived during a pause in timestamp order,
+// whichever broker responds first.
+func (s *session) expectBacklog(ctx context.Context) error {
+	if len(s.topics) < 2 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, endTimeout)
+	defer cancel()
+	ends, err := kadm.NewClient(s.cl).ListCommittedOffsets(ctx, s.topics...)
+	if err = errors.Join(err, ends.Error()); err != nil {
+		return fmt.Errorf("cannot list the end offsets of the inputs: %w", err)
+	}
+	for _, t := range s.running() {
+		for _, source := range t.Sub.Sources {
+			t.Expect(source.Topic, ends[source.Topic][t.Partition].Offset)
+		}
+	}
+	return nil
 }

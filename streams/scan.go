@@ -102,6 +102,9 @@ type Placement struct {
 	Active []string
 	// Instances lists the addresses of all instances, any of which may have a standby replica.
 	Instances []string
+	// Misplaced reports that a task of the store on this instance has seen a record in the wrong partition.
+	// PartitionOf is then unreliable. See Task.Placed.
+	Misplaced bool
 
 	spec   *engine.StoreSpec
 	counts map[string]int32
@@ -122,7 +125,10 @@ func (a *App) Placement(store string) (Placement, error) {
 		return p, ErrNotLocal
 	}
 	a.mu.Lock()
-	hosts := a.hosts // replaced, never modified
+	hosts := a.hosts            // replaced, never modified
+	for _, t := range a.tasks { //det:ok any match suffices
+		p.Misplaced = p.Misplaced || t.stats.Misplaced > 0 && t.replica.sub.ID == sub.ID
+	}
 	a.mu.Unlock()
 	p.Instances = slices.Sorted(keysOf(hosts))
 	for i := range p.Active {

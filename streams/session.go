@@ -185,8 +185,10 @@ func (s *session) loop(ctx context.Context) error {
 		if s.grown.Load() {
 			return s.finalCommit(errMoreTopics)
 		}
-		s.applyPause()
 		if err := s.admit(ctx); err != nil {
+			return err
+		}
+		if err := s.applyPause(ctx); err != nil {
 			return err
 		}
 		s.fetchStarted()

@@ -32,6 +32,9 @@ type Transient struct {
 	// Started, if set, is called once the start offsets are known. The run sees every record that
 	// is written after that call, unless ToEnd is set.
 	Started func()
+	// Polled, if set, is called after each batch of records, and several times per second without
+	// records. The run stops if it returns an error.
+	Polled func() error
 	// Emit receives the records that the topology writes to its output topics. The run reads no
 	// further while Emit blocks, and stops if Emit returns an error.
 	Emit func(Message) error
@@ -196,6 +199,9 @@ func (x *transient) poll(ctx context.Context) error {
 		return fmt.Errorf("%w of %d bytes", ErrStateTooLarge, limit)
 	}
 	x.throttle()
+	if x.cfg.Polled != nil {
+		return x.cfg.Polled()
+	}
 	return nil
 }
 

@@ -108,7 +108,8 @@ func (b *Builder) planWatermarks() {
 			continue
 		}
 		n.follows = flow.input(n)
-		if only := b.nodes[n.follows[0].Source].source; len(n.follows) > 1 || only.Internal || only.Match != nil {
+		// With one input partition, a task needs the others only to release results when it is idle.
+		if only := b.nodes[n.follows[0].Source].source; len(n.follows) > 1 || only.Internal || only.Match != nil || n.lagMs > 0 {
 			b.track(n.follows, engine.Firm)
 		}
 	}

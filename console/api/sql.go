@@ -92,7 +92,7 @@ func (a *API) runSQL(r *request, out *lines) error {
 	if err := body(r, &script); err != nil {
 		return err
 	}
-	request, _ := json.Marshal(map[string]any{"ksql": script.Text, "properties": script.Properties, "readOnly": a.ReadOnly, "masked": r.maskedTopics()}) // strings have a JSON form
+	request, _ := json.Marshal(map[string]any{"ksql": script.Text, "properties": script.Properties, "readOnly": a.ReadOnly, "masked": r.maskedTopics(), "warnings": true}) // strings have a JSON form
 	events, err := r.callSQL(http.MethodPost, "/moldau/script", request)
 	if err != nil {
 		return err
@@ -130,6 +130,7 @@ type sqlEvent struct {
 		Change string `json:"change,omitempty"`
 	} `json:"begin,omitempty"`
 	Text    *string         `json:"text,omitempty"`
+	Warning string          `json:"warning,omitempty"`
 	Table   json.RawMessage `json:"table,omitempty"`
 	Row     []*sqlCell      `json:"row,omitempty"`
 	Deleted []*sqlCell      `json:"deleted,omitempty"`

@@ -63,6 +63,9 @@ func (p *printer) event(e entity.Event) error {
 	case e.Deleted != nil:
 		p.row(e.Deleted, true)
 		return p.err
+	case e.Warning != "":
+		p.warn(e.Warning)
+		return p.err
 	}
 	switch p.endTable(); {
 	case e.Text != nil && p.asJSON:
@@ -80,6 +83,25 @@ func (p *printer) event(e entity.Event) error {
 		}
 	}
 	return p.err
+}
+
+// warn prints a warning. The table of a push query continues below it.
+func (p *printer) warn(message string) {
+	if p.table != nil && p.table.Live {
+		if len(p.waiting) > 0 {
+			p.flush()
+		}
+		if p.current != nil { // the next drawing must not erase the warning
+			p.drawn = 0
+		}
+	} else {
+		p.endTable()
+	}
+	if p.asJSON {
+		p.write(`{"warning":` + string(display.AppendString(nil, message)) + "}\n")
+	} else {
+		p.write("Warning: " + printable(message) + "\n")
+	}
 }
 
 func (p *printer) close() {

@@ -149,7 +149,7 @@ func (s *Shell) catalog(ctx context.Context) (c entity.Catalog, err error) {
 // send executes a script on the server, and prints its results. If ctx ends a push query that is the last
 // statement, the script has succeeded.
 func (s *Shell) send(ctx context.Context, name, script string) error {
-	request, _ := json.Marshal(entity.Script{Text: script, Session: s.session}) // strings have a JSON form
+	request, _ := json.Marshal(entity.Script{Text: script, Session: s.session, Warnings: true}) // strings have a JSON form
 	body, err := s.request(ctx, http.MethodPost, "/moldau/script", request)
 	if err != nil {
 		return err

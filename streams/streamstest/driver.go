@@ -28,6 +28,7 @@ type Driver struct {
 	sizes       map[string]int32 // set by PartitionsOf
 	plant       bug
 	tracker     *engine.Tracker
+	paused      bool
 }
 
 // retriesMax is how many times a record or a punctuation is retried immediately after a
@@ -122,6 +123,16 @@ func (d *Driver) Advance(by time.Duration) {
 			d.must(w, w.commit(0))
 		}
 	}
+	d.settle()
+}
+
+// Backlog calls send, and processes the records that it writes only afterwards. Each task then runs
+// as far ahead of the others as it can.
+func (d *Driver) Backlog(send func()) {
+	d.t.Helper()
+	d.paused = true
+	send()
+	d.paused = false
 	d.settle()
 }
 

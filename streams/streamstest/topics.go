@@ -58,7 +58,7 @@ func (in In[K, V]) SendBytes(key, value []byte, at time.Time) {
 		return
 	}
 	in.d.cluster.append([]engine.Message{m})
-	if in.d.rng == nil {
+	if in.d.rng == nil && !in.d.paused {
 		in.d.settle()
 	}
 }

@@ -105,9 +105,10 @@ const sourceCard = (s) => [h('b', null, s.name), h('small', null, s.kind.toLower
 function queryCard({ id, state, stats }, perSecond) {
   const failed = stats.processingErrors + stats.failures;
   return [
-    h('span', null, h('span', { class: 'dot' + (state === 'ERROR' ? ' bad' : state === 'PAUSED' ? ' unknown' : failed ? ' warn' : '') }), ' ', id),
+    h('span', null, h('span', { class: 'dot' + (state === 'ERROR' ? ' bad' : state === 'PAUSED' ? ' unknown' : failed + stats.lateRecords ? ' warn' : '') }), ' ', id),
     h('small', null, state === 'RUNNING' ? (perSecond === undefined ? 'running' : rate(perSecond) + '/s') : state.toLowerCase(), ` · lag ${number(stats.lag)}`,
-      failed ? [' · ', h('span', { class: 'error' }, count(failed, 'error'))] : null),
+      failed ? [' · ', h('span', { class: 'error' }, count(failed, 'error'))] : null,
+      stats.lateRecords ? [' · ', h('span', { class: 'error' }, `${number(stats.lateRecords)} late`)] : null),
   ];
 }
 

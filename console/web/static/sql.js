@@ -83,6 +83,7 @@ async function execute(c, input, start, results, signal) {
   try {
     await stream(apiUrl(c, '/sql'), signal, (/** @type {SqlEvent} */ e) => {
       if (e.row || e.deleted) return table?.add(e.row ?? e.deleted ?? [], !e.row);
+      if (e.warning) return results.append(h('p', { class: 'note wrap' }, 'Warning: ' + e.warning));
       table?.end();
       table = e.table && resultTable(e.table);
       if (table) results.append(table.box);

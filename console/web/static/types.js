@@ -198,13 +198,13 @@
 // SQL.
 
 /** @typedef {{name: string, kind: string, topic: string, rate?: number, columns: {name: string, type: string, key?: boolean}[]}} SqlSource */
-/** @typedef {{processedRecords: number, lag: number, processingErrors: number, failures: number}} SqlStats */
+/** @typedef {{processedRecords: number, lag: number, lateRecords: number, processingErrors: number, failures: number}} SqlStats */
 /** @typedef {{id: string, state: string, sources: string[], sinks: string[], stats: SqlStats, errors: {timestamp: number, errorMessage: string}[]}} SqlQuery */
 /** @typedef {{sources: SqlSource[], queries: SqlQuery[], functions: string[], keywords: string[]}} SqlCatalog */
 /** @typedef {{columns: string[], types?: string[], live?: boolean, keyed?: boolean, key?: number[]}} SqlTable */
 /** @typedef {(string | null)[]} SqlRow */
 /** @typedef {{message: string, line: number, column: number}} SqlFailure */
-/** @typedef {{begin?: {change?: string}, text?: string, table?: SqlTable, row?: SqlRow, deleted?: SqlRow, failure?: SqlFailure, done?: boolean}} SqlEvent */
+/** @typedef {{begin?: {change?: string}, text?: string, warning?: string, table?: SqlTable, row?: SqlRow, deleted?: SqlRow, failure?: SqlFailure, done?: boolean}} SqlEvent */
 
 // Balance.
 

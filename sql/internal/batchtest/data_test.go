@@ -56,6 +56,9 @@ type event struct {
 	time       int64
 }
 
+// disorderMs limits how far a record is behind an earlier record.
+const disorderMs = 20
+
 func pick[T any](rng *rand.Rand, list ...T) T { return list[rng.IntN(len(list))] }
 
 // newEvents returns the records of all sources. The values come from small sets, so that rows
@@ -83,7 +86,7 @@ func newEvents(seed uint64) []event {
 			e.value, _ = json.Marshal(value) // strings and numbers have a JSON form
 		}
 		if e.name != "s" {
-			e.time -= rng.Int64N(20)
+			e.time -= rng.Int64N(disorderMs)
 		}
 		events[i] = e
 	}
@@ -122,14 +125,18 @@ func loadScript(events []event) string {
 	}
 	for _, id := range slices.Sorted(maps.Keys(final)) {
 		if e := final[id]; e.value != nil {
-			fmt.Fprintf(&b, "INSERT INTO %s VALUES (", e.name)
-			for _, c := range columns {
-				b.WriteString(strings.Replace(fmt.Sprintf("'%v', ", e.row[c]), "'<nil>'", "NULL", 1))
-			}
-			fmt.Fprintf(&b, "%d);", e.time)
+			fmt.Fprintf(&b, "INSERT INTO %s VALUES (%s);", e.name, e.values())
 		}
 	}
 	return b.String()
+}
+
+// values returns the columns and the timestamp as SQL literals.
+func (e event) values() (text string) {
+	for _, c := range columns {
+		text += strings.Replace(fmt.Sprintf("'%v', ", e.row[c]), "'<nil>'", "NULL", 1)
+	}
+	return fmt.Sprint(text, e.time)
 }
 
 // tablesFirst moves the records of tables before those of streams.

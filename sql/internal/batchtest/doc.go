@@ -15,5 +15,8 @@
 // It also avoids two cases that a table cannot represent: a NULL from an outer join in the key
 // column of a persistent query, and a FULL JOIN of tables that both have NULL keys.
 //
-// SEEDS=FIRST-LAST selects the seeds.
+// The tests of replays generate queries with watermarks, and compare them in each of several deliveries
+// of their input.
+//
+// SEEDS=FIRST-LAST selects the seeds. The flag -replays sets the number of replayed queries.
 package batchtest

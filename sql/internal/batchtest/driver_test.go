@@ -83,8 +83,19 @@ func planted[N plan.Node](change func(N)) func(plan.Node) {
 
 // drive runs the query without a broker, and returns its final rows. The seed determines the order
 // in which the tasks run. The tasks of a persistent query also crash.
-func (tr *trial) drive(t *testing.T, seed uint64, events []event) (rows []string) {
-	q, env := tr.plan, exec.Env{App: "app"}
+func (tr *trial) drive(t *testing.T, seed uint64, events []event) []string {
+	env := exec.Env{App: "app", Rules: exec.Rules{Multisets: seed%4 < 2}}
+	return tr.run(t, env, func(topology *exec.Topology) *streamstest.Driver {
+		if tr.plan.Mode != plan.Persistent {
+			return tr.send(t, topology, events)
+		}
+		return tr.send(t, topology, events, streamstest.Faults(seed))
+	})
+}
+
+// run builds the query, calls send, and returns the final rows.
+func (tr *trial) run(t *testing.T, env exec.Env, send func(*exec.Topology) *streamstest.Driver) (rows []string) {
+	q := tr.plan
 	if q.Mode != plan.Persistent {
 		topology, err := exec.Transient(q, env, func(o exec.Output) {
 			r := map[string]any{}
@@ -96,13 +107,13 @@ func (tr *trial) drive(t *testing.T, seed uint64, events []event) (rows []string
 			rows = append(rows, format(r))
 		})
 		must(t, err)
-		tr.send(t, topology, events).End()
+		send(topology).End()
 		must(t, topology.Finish())
 		return rows[:min(uint64(len(rows)), uint64(q.Limit))]
 	}
 	topology, err := exec.Persistent(q, env)
 	must(t, err)
-	d := tr.send(t, topology, events, streamstest.Faults(seed))
+	d := send(topology)
 	for range 3 { // close the windows
 		d.Advance(time.Hour)
 	}
@@ -119,12 +130,16 @@ func (tr *trial) drive(t *testing.T, seed uint64, events []event) (rows []string
 	return slices.Collect(maps.Values(o.rows))
 }
 
-func (tr *trial) send(t *testing.T, topology *exec.Topology, events []event, options ...streamstest.Option) *streamstest.Driver {
+func newDriver(t *testing.T, topology *exec.Topology, options ...streamstest.Option) *streamstest.Driver {
 	options = append(options, streamstest.Partitions(3))
 	for _, s := range sources {
 		options = append(options, streamstest.PartitionsOf(s.name, int(s.partitions)))
 	}
-	d := streamstest.New(t, topology.Topology, options...)
+	return streamstest.New(t, topology.Topology, options...)
+}
+
+func (tr *trial) send(t *testing.T, topology *exec.Topology, events []event, options ...streamstest.Option) *streamstest.Driver {
+	d := newDriver(t, topology, options...)
 	if tr.lookups && tr.plan.Mode == plan.Persistent {
 		events = tablesFirst(events)
 	}
@@ -132,9 +147,16 @@ func (tr *trial) send(t *testing.T, topology *exec.Topology, events []event, opt
 		if tr.lookups && i > 0 && events[i-1].kind != e.kind {
 			d.Advance(0) // process the waiting records
 		}
+		tr.write(d, e)
+	}
+	return d
+}
+
+// write writes the events that the query reads.
+func (tr *trial) write(d *streamstest.Driver, events ...event) {
+	for _, e := range events {
 		if slices.ContainsFunc(tr.plan.Sources, func(s *catalog.Source) bool { return s.Topic == e.name }) {
 			streamstest.Input(d, e.name, streams.Bytes{}, streams.Bytes{}).SendBytes(e.key, e.value, time.UnixMilli(e.time))
 		}
 	}
-	return d
 }

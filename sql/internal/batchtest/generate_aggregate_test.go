@@ -6,8 +6,13 @@ import (
 	"strings"
 )
 
-// closing is a grace period that covers all records.
-const closing = "GRACE PERIOD 1 SECOND"
+// grace returns a grace period with which no record is late.
+func (g *generator) grace() string {
+	if g.replayed {
+		return fmt.Sprintf("GRACE PERIOD %d MILLISECONDS", disorderMs)
+	}
+	return "GRACE PERIOD 1 SECOND"
+}
 
 // call returns an aggregate of the type of a column.
 func (g *generator) call(c string) string {
@@ -103,9 +108,12 @@ FROM (SELECT *, ts - LAG(ts) OVER (PARTITION BY %[2]s ORDER BY ts) AS gap FROM %
 	}
 	emit := ""
 	if !g.ends && g.controlled && g.chance(40) {
-		window, emit, out = window+", "+closing, "{ EMIT FINAL|}", relation{}
+		emit, out = "{ EMIT FINAL|}", relation{timed: g.replayed}
 	}
-	out.text = fmt.Sprintf("SELECT %s{|, 0 AS ts} FROM {%s x WINDOW %s)%s%s|(%s) x%s}%s%s", a.items,
+	if emit != "" || g.replayed {
+		window += ", " + g.grace()
+	}
+	out.text = fmt.Sprintf("SELECT %s{|, MAX(ts) AS ts} FROM {%s x WINDOW %s)%s%s|(%s) x%s}%s%s", a.items,
 		ours(in.text), window, ours(clause("WHERE", a.where, " AND ")), clause("GROUP BY", a.by, ", "),
 		bounds, clause("GROUP BY", append(a.by, "w0", "w1"), ", "), clause("HAVING", a.having, " AND "), emit)
 	if emit != "" { // EMIT FINAL produces a stream only in a subquery

@@ -11,6 +11,7 @@ type chain struct {
 	relation
 	aliases []string
 	time    string   // the timestamp of a joined row in PostgreSQL
+	direct  bool     // the rows are those of the stream s, with lookups
 	loose   []string // the compared expressions that an outer join can set to NULL
 }
 
@@ -19,6 +20,7 @@ func (g *generator) join(depth int) relation {
 		return relation{}
 	}
 	c := &chain{relation: g.input(depth, anything), aliases: []string{"a"}, time: "a.ts"}
+	c.direct = c.text == "s"
 	c.text += " a"
 	if !g.joinNext(c, "b", depth) {
 		return relation{}
@@ -40,12 +42,15 @@ func (g *generator) joinNext(c *chain, alias string, depth int) bool {
 		g.joinTable(c, alias, g.input(depth, func(r relation) bool { return r.key != nil }))
 	case g.ends && g.chance(40):
 		g.joinTable(c, alias, g.input(depth, func(r relation) bool { return r.key != nil }))
-	case g.controlled && g.chance(30): // only the records of tables may affect the table
+	case g.controlled && (!g.replayed || c.direct && !g.ends) && g.chance(30): // only the records of tables may affect the table
 		r := g.source()
 		for !r.table {
 			r = g.source()
 		}
 		g.lookups = true
+		if g.replayed {
+			r.text, r.history = "{"+r.text+"|"+r.text+"_history}", true
+		}
 		g.joinTable(c, alias, r)
 	case c.timed && (!g.ends || g.chance(60)):
 		g.joinStream(c, alias, g.input(depth, isTimed), true)
@@ -100,6 +105,9 @@ func (g *generator) joinTable(c *chain, alias string, r relation) {
 	if kind != "FULL" && (g.chance(40) || len(c.aliases) > 1 && len(c.loose) > 0) { // ksqlDB's joins compare only the keys
 		on = append(on, g.condition(append(c.aliases, alias)...))
 	}
+	if r.history {
+		on = append(on, fmt.Sprintf("{TRUE|%s.ts < a.ts AND a.ts < %[1]s.until}", alias))
+	}
 	if kind == "RIGHT" || kind == "FULL" {
 		c.key = nil
 	}
@@ -122,10 +130,11 @@ func (g *generator) joinStream(c *chain, alias string, r relation, within bool) 
 	window := ""
 	if within {
 		before, after := pick(g.Rand, 0, 10, 40), pick(g.Rand, 5, 10, 40)
-		window = fmt.Sprintf("{ WITHIN (%d MILLISECONDS, %d MILLISECONDS) %s|}", before, after, closing)
+		window = fmt.Sprintf("{ WITHIN (%d MILLISECONDS, %d MILLISECONDS) %s|}", before, after, g.grace())
 		on = append(on, fmt.Sprintf("{TRUE|%s.ts BETWEEN %s - %d AND %[2]s + %[4]d}", alias, c.time, before, after))
 	}
 	c.text += fmt.Sprintf(" %s JOIN %s %s%s ON %s", kind, r.text, alias, window, strings.Join(on, " AND "))
 	c.time = "GREATEST(" + c.time + ", " + alias + ".ts)"
-	c.timed = c.timed && r.timed && (g.ends || kind == "INNER")
+	c.timed = c.timed && r.timed && (g.ends || g.replayed || kind == "INNER")
+	c.direct = false
 }

@@ -23,6 +23,8 @@ type relation struct {
 	// looseKey is set if a persistent query could take the key from a column that an outer join has
 	// set to NULL.
 	looseKey bool
+	// history is set if PostgreSQL has all versions of the rows, each valid from ts to until.
+	history bool
 }
 
 var dialects = regexp.MustCompile(`\{([^|}]*)\|([^}]*)\}`)
@@ -36,10 +38,13 @@ type generator struct {
 	ends bool // the query reads the topics to their end, and is not persistent
 	// controlled is set if the test controls the wall clock and the order of the records.
 	controlled bool
-	lookups    bool // the records of tables must be processed before those of streams
-	joins      int
-	with       []string
-	defined    []relation
+	// replayed is set if the query has watermarks. Grace periods then cover only the disorder within a
+	// partition, and a stream joins the row that a table had at the time.
+	replayed bool
+	lookups  bool // the records of tables must be processed before those of streams
+	joins    int
+	with     []string
+	defined  []relation
 }
 
 // joinsMax limits the size of the results.
@@ -53,6 +58,9 @@ func (g *generator) chance(percent int) bool { return g.IntN(100) < percent }
 func (g *generator) query(depth int) relation {
 	for {
 		operator := pick(g.Rand, g.project, g.union, g.distinct, g.aggregate, g.aggregate, g.window, g.rank, g.over, g.deduplicate, g.join, g.join, g.join)
+		if g.replayed && g.chance(50) {
+			operator = pick(g.Rand, g.window, g.join)
+		}
 		with, defined, joins, lookups := len(g.with), len(g.defined), g.joins, g.lookups
 		if r := operator(depth - 1); r.text != "" {
 			return r

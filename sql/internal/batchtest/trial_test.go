@@ -69,6 +69,11 @@ type trial struct {
 
 // newTrial generates a persistent query for an even seed, and a query that ends for an odd seed.
 func newTrial(t *testing.T, seed uint64, events []event, controlled bool) *trial {
+	return generate(t, events, &generator{Rand: rand.New(rand.NewPCG(seed, 2)), ends: seed%2 == 1, controlled: controlled}, fmt.Sprint("out", seed))
+}
+
+// generate returns a trial of g. name is the name of the result of a persistent query.
+func generate(t *testing.T, events []event, g *generator, name string) *trial {
 	env := plan.Env{Catalog: catalog.New(), World: world{events}}
 	for _, s := range sources {
 		if s.kind != "" {
@@ -77,7 +82,6 @@ func newTrial(t *testing.T, seed uint64, events []event, controlled bool) *trial
 			env.Catalog = c.Catalog
 		}
 	}
-	g := &generator{Rand: rand.New(rand.NewPCG(seed, 2)), ends: seed%2 == 1, controlled: controlled}
 	r := g.query(1 + g.IntN(3))
 	tr, with := &trial{lookups: g.lookups}, clause("WITH", g.with, ", ")+" "
 	var err error
@@ -89,7 +93,7 @@ func newTrial(t *testing.T, seed uint64, events []event, controlled bool) *trial
 		tr.statement, tr.batch = ours(text)+";", theirs(text)
 		tr.plan, err = plan.Select(env, parse(t, tr.statement).(*ast.Query))
 	} else {
-		err = tr.persist(t, env, fmt.Sprint("out", seed), with, r, controlled)
+		err = tr.persist(t, env, name, with, r, g.controlled && !g.replayed)
 	}
 	if err != nil {
 		t.Fatalf("%s\n%v", tr.statement, err)

@@ -44,7 +44,13 @@ type Command struct {
 	// TopicIDs identifies the topics of Start. The offsets do not apply to a later topic of the same name.
 	TopicIDs map[string][]byte `json:"topicIds,omitempty"`
 	User     string            `json:"user,omitempty"`
+	// Rules is the version of the rules by which a new query keeps its state and its time.
+	Rules int `json:"rules,omitempty"`
 }
+
+// FourthRules is the value of Command.Rules that allows watermarks and the state of the fourth release.
+// Earlier releases ignore the field, so it stays 0 until the upgrade is finalized.
+const FourthRules = 1
 
 // ErrFenced reports that another command took the number first. The command has no effect.
 var ErrFenced = errors.New("another server changed the catalog first")

@@ -209,8 +209,8 @@ func topics(all []entity.Topic) []Part {
 }
 
 func queries(all []entity.Query) []Part {
-	return table("ID STATE SOURCES SINK PROCESSED LAG ERRORS", all, func(q entity.Query) []string {
-		return []string{q.ID, q.State, list(q.Sources), list(q.Sinks), itoa(q.Stats.Processed), itoa(q.Stats.Lag), itoa(q.Stats.Problems + q.Stats.Failures)}
+	return table("ID STATE SOURCES SINK PROCESSED LAG LATE ERRORS", all, func(q entity.Query) []string {
+		return []string{q.ID, q.State, list(q.Sources), list(q.Sinks), itoa(q.Stats.Processed), itoa(q.Stats.Lag), itoa(q.Stats.Late), itoa(q.Stats.Problems + q.Stats.Failures)}
 	})
 }
 

@@ -67,7 +67,13 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 	if cmd.Facts, err = json.Marshal(c.Facts); err != nil {
 		return c, status, err
 	}
-	if cmd.Start, err = e.provide(ctx, st, c, settings); err != nil {
+	var warning string
+	if c.Query != nil && st.queries[c.Query.ID] == nil {
+		if cmd.Rules, warning, err = e.newRules(ctx, c.Query, settings); err != nil {
+			return c, status, err
+		}
+	}
+	if cmd.Start, err = e.provide(ctx, st, c, settings, rulesOf(cmd.Rules, settings)); err != nil {
 		return c, status, err
 	}
 	cmd.TopicIDs = map[string][]byte{}
@@ -82,6 +88,9 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 		return c, status, errorf(Unavailable, "cannot confirm the command, which may still take effect: %w", err)
 	}
 	status = c.status(st.next)
+	if warning != "" {
+		status.Warnings = append(status.Warnings, entity.Warning{Message: warning})
+	}
 	e.reconcile()
 	if c.DeleteTopic != "" {
 		if err := e.deleteTopic(ctx, st, c); err != nil {
@@ -156,8 +165,8 @@ func (e *Engine) authorizeChange(ctx context.Context, st *state, c change) error
 
 // provide creates the topics and registers the schemas that a change needs, as the caller. It returns
 // the start offsets of a new query.
-func (e *Engine) provide(ctx context.Context, st *state, c change, settings setting.Values) (start map[string][]int64, err error) {
-	env := exec.Env{App: applicationID(e.prefix, "check", st.next), Registry: e.callerSchemas(ctx)}
+func (e *Engine) provide(ctx context.Context, st *state, c change, settings setting.Values, rules exec.Rules) (start map[string][]int64, err error) {
+	env := exec.Env{App: applicationID(e.prefix, "check", st.next), Registry: e.callerSchemas(ctx), Rules: rules}
 	var topology *exec.Topology
 	isNew := c.Query != nil && st.queries[c.Query.ID] == nil
 	if limit := e.settings.Number(setting.PersistentMax); isNew && int64(len(st.queries)) >= limit {

@@ -86,11 +86,18 @@ func (l *processingLog) start(ctx context.Context) error {
 
 // report logs a problem of a query, and returns its description.
 func (l *processingLog) report(query string, p exec.Problem) string {
-	now, total := l.e.host.Clock.Wall(), l.total.Add(1)
 	message := fmt.Sprintf("record %s-%d at offset %d: %.*s", p.Topic, p.Partition, p.Offset, problemBytesMax, p.Err.Error())
 	if p.Topic == "" {
 		message = fmt.Sprintf("%.*s", problemBytesMax, p.Err.Error())
 	}
+	switch p.Kind {
+	case exec.Late: // Streams logs it
+		return message
+	case exec.Misplaced:
+		l.e.host.Logger.Warn("a source of a query comes from another partitioner", "query", query, "error", p.Err)
+		return message
+	}
+	now, total := l.e.host.Clock.Wall(), l.total.Add(1)
 	if last := l.loggedAt.Load(); now-last >= problemLogEvery.Milliseconds() && l.loggedAt.CompareAndSwap(last, now) {
 		// The message can quote the record, so it stays out of this log.
 		l.e.host.Logger.Warn("a query cannot process a record; see EXPLAIN or the processing log", "query", query, "topic", p.Topic, "partition", p.Partition, "offset", p.Offset, "total", total)

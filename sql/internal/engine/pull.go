@@ -26,10 +26,10 @@ const (
 
 // Peers sends parts of pull queries to the other servers.
 type Peers interface {
-	// Pull makes the server at url call ServePull as the caller of ctx, and passes the rows to emit.
-	// It returns the errors of emit unchanged. An error of the class Unavailable makes the engine try
+	// Pull makes the server at url call ServePull as the caller of ctx, and passes the rows to emit
+	// and the warnings to warn. It returns the errors of emit unchanged. An error of the class Unavailable makes the engine try
 	// another server.
-	Pull(ctx context.Context, url string, req PullRequest, emit func(row.Row) error) error
+	Pull(ctx context.Context, url string, req PullRequest, emit func(row.Row) error, warn func(string)) error
 }
 
 // PullRequest is the part of a pull query that reads one partition. It carries the statement rather
@@ -41,23 +41,26 @@ type PullRequest struct {
 	App       string            `json:"app"`     // the application that holds the state
 	Partition int32             `json:"partition"`
 	Standby   bool              `json:"standby,omitempty"`
+	Anywhere  bool              `json:"anywhere,omitempty"` // a key may be in any partition
 }
 
 // pull is a running pull query on a table.
 type pull struct {
 	*Query
-	puller  *exec.Puller
-	ranges  []exec.Range
-	app     string
-	sink    Sink
-	started bool
-	rows    int64
+	puller   *exec.Puller
+	ranges   []exec.Range
+	app      string
+	sink     Sink
+	started  bool
+	anywhere bool // the keys come from another partitioner, so the query looks in all partitions
+	rows     int64
 }
 
 func (q *Query) newPull(sink Sink) (p *pull, err error) {
 	e := q.e
-	p = &pull{Query: q, sink: sink, app: q.state.queries[q.plan.Pull.Owner.ID].app}
-	env := exec.Env{App: p.app, Registry: format.Remote(e.life, e.schemas), OnProblem: func(problem exec.Problem) { e.problems.report(q.ID, problem) }}
+	owner := q.state.queries[q.plan.Pull.Owner.ID]
+	p = &pull{Query: q, sink: sink, app: owner.app}
+	env := exec.Env{App: p.app, Registry: format.Remote(e.life, e.schemas), Rules: owner.rules, OnProblem: q.warner.add}
 	if p.puller, err = exec.NewPuller(q.plan, env); err != nil {
 		return nil, err
 	}
@@ -88,6 +91,7 @@ func (q *Query) pull(ctx context.Context, sink Sink) error {
 	}
 	var partitions []int32
 	if err := p.retry(ctx, func(_ *streams.App, place streams.Placement) error {
+		p.anywhere = place.Misplaced
 		partitions = p.partitions(place)
 		return nil
 	}); err != nil {
@@ -109,7 +113,7 @@ func (p *pull) partitions(place streams.Placement) (partitions []int32) {
 		}
 	}
 	for _, r := range p.ranges {
-		if r.Route != nil {
+		if r.Route != nil && !p.anywhere {
 			add(place.PartitionOf(r.Route))
 			continue
 		}
@@ -180,15 +184,15 @@ func (p *pull) route(ctx context.Context, app *streams.App, place streams.Placem
 }
 
 func (p *pull) remote(ctx context.Context, url string, partition int32, standby bool) error {
-	req := PullRequest{Statement: p.text, Settings: p.overrides, Command: p.state.next - 1, App: p.app, Partition: partition, Standby: standby}
-	return p.e.peers.Pull(ctx, url, req, p.emit)
+	req := PullRequest{Statement: p.text, Settings: p.overrides, Command: p.state.next - 1, App: p.app, Partition: partition, Standby: standby, Anywhere: p.anywhere}
+	return p.e.peers.Pull(ctx, url, req, p.emit, p.warner.relay)
 }
 
 func (p *pull) local(ctx context.Context, app *streams.App, place streams.Placement, partition int32, standby bool) error {
 	scan := streams.Scan{Store: p.puller.Store(), Partition: partition, Limit: scanLen, Standby: standby, LagMax: p.settings.Number(setting.StandbyLagMax)}
 	for _, r := range p.ranges {
 		scan.From, scan.To = r.From, r.To
-		for more := r.Route == nil || place.PartitionOf(r.Route) == partition; more; more = scan.From != nil {
+		for more := r.Route == nil || p.anywhere || place.PartitionOf(r.Route) == partition; more; more = scan.From != nil {
 			entries, next, err := app.Scan(scan)
 			if err != nil {
 				return errorf(Unavailable, "cannot read partition %d: %w", partition, err)
@@ -268,10 +272,12 @@ func (e *Engine) ServePull(ctx context.Context, req PullRequest, sink Sink) erro
 	if q.Mode != plan.PullTable {
 		return errorf(Invalid, "the statement is not a pull query on a table")
 	}
+	q.warner = &warner{q: q, sink: sink}
 	p, err := q.newPull(sink)
 	if err != nil {
 		return err
 	}
+	p.anywhere = req.Anywhere
 	app, place, err := p.placement()
 	if err != nil {
 		return err
@@ -282,5 +288,8 @@ func (e *Engine) ServePull(ctx context.Context, req PullRequest, sink Sink) erro
 	if err := p.local(ctx, app, place, req.Partition, req.Standby); err != nil {
 		return err
 	}
-	return p.start()
+	if err := p.start(); err != nil {
+		return err
+	}
+	return q.warner.send(0)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/sql/internal/ast"
+	"github.com/moldau/moldau/sql/internal/command"
 	"github.com/moldau/moldau/sql/internal/exec"
 	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/function"
@@ -35,7 +36,8 @@ type Query struct {
 	settings  setting.Values
 	overrides setting.Values
 	scalable  bool
-	global    bool // the query aggregates without GROUP BY
+	warner    *warner // set while the query runs
+	global    bool    // the query aggregates without GROUP BY
 }
 
 // Sink receives the result of a query on the goroutine that called Run. An error stops the query.
@@ -45,6 +47,8 @@ type Sink interface {
 	// Row receives a row, which is valid only during the call. The query reads no further while Row
 	// blocks, so a slow client does not make memory grow.
 	Row(r row.Row, tombstone bool) error
+	// Warn reports records that the query skipped or could not compute. It follows Start.
+	Warn(message string) error
 }
 
 // End is the reason why a query stopped without an error.
@@ -146,6 +150,7 @@ func (q *Query) isScalable() bool {
 // Run runs the query until it ends or ctx is done.
 func (q *Query) Run(ctx context.Context, sink Sink) (End, error) {
 	limited := &limiter{Sink: sink, left: q.plan.Limit}
+	q.warner = &warner{q: q, sink: sink}
 	var err error
 	switch {
 	case q.plan.Limit == 0:
@@ -159,11 +164,17 @@ func (q *Query) Run(ctx context.Context, sink Sink) (End, error) {
 	default:
 		err = q.e.runTransient(ctx, &transient{id: q.ID, text: q.text, query: q.plan}, q.topics(), func(ctx context.Context) error { return q.stream(ctx, limited) })
 	}
-	if errors.Is(err, errLimit) {
-		return Limited, nil
+	switch {
+	case errors.Is(err, errLimit):
+		return Limited, q.warner.send(0)
+	case err == nil:
+		return Completed, q.warner.send(0)
 	}
 	return Completed, err
 }
+
+// InlineWarnings reports whether the caller accepts warnings among the rows.
+func (q *Query) InlineWarnings() bool { return q.settings.Truth(setting.InlineWarnings) }
 
 // limiter stops a query after its LIMIT. A negative limit never stops it.
 type limiter struct {
@@ -186,7 +197,11 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 	e := q.e
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	env := exec.Env{App: "transient", Registry: format.Remote(e.life, e.schemas), OnProblem: func(p exec.Problem) { e.problems.report(q.ID, p) }}
+	env := exec.Env{App: "transient", Registry: format.Remote(e.life, e.schemas), Rules: rulesOf(command.FourthRules, q.settings), OnProblem: func(p exec.Problem) {
+		if ctx.Err() == nil { // the record may follow the last row of a LIMIT
+			q.warner.add(p)
+		}
+	}}
 	t, err := exec.Transient(q.plan, env, func(out exec.Output) {
 		if ctx.Err() != nil {
 			return
@@ -201,6 +216,7 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 	cfg := streams.Transient{
 		Brokers: e.host.Brokers, Client: e.host.ClientOptions(), ToEnd: q.Mode == plan.PullStream, OnFailure: t.OnFailure,
 		StateBytesMax: int(e.settings.Number(setting.TransientState)),
+		OnLate:        t.OnLate, Polled: q.warner.tick,
 		Started: func() {
 			if err := sink.Start(); err != nil {
 				stop(err)

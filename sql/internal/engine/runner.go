@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -29,6 +30,9 @@ const (
 	idleEvery = 1500 * time.Millisecond
 	// fetchBytesMax limits a fetch response of one query, so that many queries can catch up together.
 	fetchBytesMax = 8 << 20
+	// A query runs on threadsDefault goroutines if there are that many cores, and never on more than
+	// threadsMax.
+	threadsDefault, threadsMax = 8, 256
 	// errorsMax is how many recent errors a query keeps.
 	errorsMax = 10
 	// stableUptime is how long a query must run for its backoff to be reset, and for a query without
@@ -152,7 +156,7 @@ func (r *runner) run(ctx context.Context) {
 			backoff = initial
 		}
 		r.e.host.Logger.Error("a query failed", "query", r.id, "error", err, "again_in", backoff)
-		r.record("SYSTEM", fmt.Sprint(err))
+		r.record("SYSTEM", fmt.Sprint(err), &r.stats.Failures)
 		_, stats, _ := r.status()
 		r.mu.Lock()
 		r.live, r.failed, r.stats.Processed, r.stats.Late = nil, true, stats.Processed, stats.Late
@@ -168,9 +172,7 @@ func (r *runner) runOnce(ctx context.Context) (err error) {
 			err = fmt.Errorf("panic: %v", p)
 		}
 	}()
-	topology, err := exec.Persistent(r.plan, exec.Env{App: r.app, Registry: format.Remote(ctx, r.e.schemas), OnProblem: func(p exec.Problem) {
-		r.record("USER", r.e.problems.report(r.id, p))
-	}})
+	topology, err := r.build(ctx)
 	if err != nil {
 		return err
 	}
@@ -178,7 +180,15 @@ func (r *runner) runOnce(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	app, err := streams.NewApp(topology.Topology, r.config(topology, replicas))
+	cfg := r.config(topology, replicas)
+	cfg.Copy = func() (*streams.Topology, error) {
+		t, err := r.build(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return t.Topology, nil
+	}
+	app, err := streams.NewApp(topology.Topology, cfg)
 	if err != nil {
 		return err
 	}
@@ -188,7 +198,17 @@ func (r *runner) runOnce(ctx context.Context) (err error) {
 		app.Pause()
 	}
 	r.mu.Unlock()
-	return app.Run(ctx)
+	return r.withRepair(app.Run(ctx))
+}
+
+func (r *runner) build(ctx context.Context) (*exec.Topology, error) {
+	return exec.Persistent(r.plan, exec.Env{App: r.app, Registry: format.Remote(ctx, r.e.schemas), Rules: r.rules, OnProblem: func(p exec.Problem) {
+		counter := &r.stats.Problems
+		if p.Kind == exec.Late { // the tasks count it
+			counter = new(int64)
+		}
+		r.record("USER", r.e.problems.report(r.id, p), counter)
+	}})
 }
 
 func (r *runner) config(t *exec.Topology, replicas int16) streams.Config {
@@ -198,10 +218,17 @@ func (r *runner) config(t *exec.Topology, replicas int16) streams.Config {
 		AtLeastOnce: strings.EqualFold(r.settings[setting.Guarantee], "at_least_once"), CommitEvery: r.settings.Millis(setting.CommitEvery),
 		Standbys: int(r.settings.Number(setting.Standbys)), IdleEvery: idleEvery, OnFailure: t.OnFailure, DeadLetters: t.DeadLetters,
 		Logger: slog.New(queryLog{e.host.Logger.With("query", r.id).Handler(), r}),
-		Start:  r.startOffset,
+		Start:  r.startOffset, OnLate: t.OnLate, Threads: min(runtime.GOMAXPROCS(0), threadsDefault),
 	}
 	if !slices.Contains(r.overrides, setting.Standbys) { // operators add standbys to existing queries
 		cfg.Standbys = int(e.settings.Number(setting.Standbys))
+	}
+	threads := e.settings.Number(setting.Threads)
+	if slices.Contains(r.overrides, setting.Threads) {
+		threads = r.settings.Number(setting.Threads)
+	}
+	if threads > 0 {
+		cfg.Threads = int(min(threads, threadsMax))
 	}
 	if codec, ok := compression.Codec(e.settings[setting.Compression]); ok {
 		cfg.Client = append(cfg.Client, kgo.ProducerBatchCompression(codec))
@@ -256,16 +283,12 @@ func (r *runner) current() *streams.App {
 	return r.live
 }
 
-// record remembers an error of the query.
-func (r *runner) record(kind, message string) {
+// record remembers an error of the query, and increments a counter under the lock.
+func (r *runner) record(kind, message string, counter *int64) {
 	now := r.e.host.Clock.Wall()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if kind == "USER" {
-		r.stats.Problems++
-	} else {
-		r.stats.Failures++
-	}
+	*counter++
 	if len(r.errors) == errorsMax {
 		r.errors = slices.Delete(r.errors, 0, 1)
 	}
@@ -285,6 +308,7 @@ func (r *runner) status() (state string, stats entity.Stats, instance streams.St
 	stats = r.stats
 	for _, t := range instance.Tasks {
 		stats.Processed, stats.Late, stats.Lag = stats.Processed+t.Stats.Processed, stats.Late+t.Stats.Late, stats.Lag+t.Lag
+		stats.Misplaced += t.Stats.Misplaced
 	}
 	if r.failed && app == r.live && recovered(instance, r.e.url, now.Sub(r.began)) {
 		r.failed = false
@@ -339,7 +363,7 @@ func (l queryLog) Handle(ctx context.Context, record slog.Record) error {
 	}
 	record.Attrs(func(a slog.Attr) bool {
 		if a.Key == "cause" && record.Level >= slog.LevelWarn {
-			l.r.record("SYSTEM", record.Message+": "+a.Value.String())
+			l.r.record("SYSTEM", record.Message+": "+a.Value.String(), &l.r.stats.Failures)
 		}
 		return true
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/command"
 	"github.com/moldau/moldau/sql/internal/entity"
+	"github.com/moldau/moldau/sql/internal/exec"
 	"github.com/moldau/moldau/sql/internal/function"
 	"github.com/moldau/moldau/sql/internal/parser"
 	"github.com/moldau/moldau/sql/internal/plan"
@@ -49,6 +50,7 @@ type deployment struct {
 	overrides []string
 	start     map[string][]int64
 	topicIDs  map[string][]byte
+	rules     exec.Rules
 }
 
 func newState() *state {
@@ -156,8 +158,9 @@ func (s *state) after(cmd command.Command, prefix string) (*state, error) {
 			continue
 		}
 		d := &deployment{id: q.ID, app: applicationID(prefix, q.ID, s.next), plan: plan.Of(q), settings: cmd.Settings, overrides: cmd.Overrides, start: cmd.Start, topicIDs: cmd.TopicIDs}
+		d.rules = rulesOf(cmd.Rules, cmd.Settings)
 		if next.queries[q.ID] = d; old != nil { // the new version continues with the offsets and the state
-			d.app, d.start, d.topicIDs = old.app, old.start, old.topicIDs
+			d.app, d.start, d.topicIDs, d.rules = old.app, old.start, old.topicIDs, old.rules
 		}
 	}
 	for _, q := range s.catalog.Queries() {

@@ -58,6 +58,8 @@ type Stats struct {
 	Problems  int64 `json:"processingErrors"` // entries of the processing log
 	Failures  int64 `json:"failures"`         // restarts, and errors that the query retried
 	Lag       int64 `json:"lag"`              // input records that are not yet committed
+	// Misplaced counts the input records that are not in the partitions of their keys.
+	Misplaced int64 `json:"misplacedRecords"`
 }
 
 // QueryError is a recent error of a query. Its type is USER for a record that the query could not

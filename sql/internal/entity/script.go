@@ -11,6 +11,9 @@ type Script struct {
 	// may not read; a name that ends in * is a prefix.
 	ReadOnly bool     `json:"readOnly,omitempty"`
 	Masked   []string `json:"masked,omitempty"`
+	// Warnings reports that the client accepts a Warning among the rows of a table. Other clients
+	// receive a Text after the last row.
+	Warnings bool `json:"warnings,omitempty"`
 }
 
 // Session holds the properties and variables that a client carries from one script to the next.
@@ -24,6 +27,7 @@ type Session struct {
 type Event struct {
 	Begin   *Begin            `json:"begin,omitempty"`
 	Text    *string           `json:"text,omitempty"`
+	Warning string            `json:"warning,omitempty"`
 	Table   *Table            `json:"table,omitempty"`
 	Row     []json.RawMessage `json:"row,omitempty"`
 	Deleted []json.RawMessage `json:"deleted,omitempty"` // a tombstone, which has only the key

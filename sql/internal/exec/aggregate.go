@@ -23,19 +23,27 @@ type aggregator struct {
 	calls  []call
 	width  int // of the input
 	failed func(error)
+	// values returns the store of the multisets. It is nil if no call has one.
+	values func() streams.RawState
 }
 
 type call struct {
 	*function.Aggregate
 	flag     int // the position of the flag in the input, or -1
 	from, to int // the positions of the arguments
+	multiset *multiset
 }
 
-func newAggregator(n *plan.Aggregate, a *arena, failed func(error)) *aggregator {
+func newAggregator(n *plan.Aggregate, a *arena, rules Rules, failed func(error)) *aggregator {
 	g := &aggregator{n: n, arena: a, failed: failed}
-	for _, c := range n.Calls {
+	for i, c := range n.Calls {
 		next := call{Aggregate: c.Aggregate, flag: -1}
-		if c.Undo == nil && n.Input.Out().Table {
+		if rules.Multisets && n.Input.Out().Table {
+			next.multiset = newMultiset(c, i)
+		}
+		if next.multiset != nil {
+			next.Aggregate = next.multiset.Aggregate
+		} else if c.Undo == nil && n.Input.Out().Table {
 			next.Aggregate = retractable(c)
 		}
 		if c.Filter != nil || c.Distinct {
@@ -61,27 +69,35 @@ func (g *aggregator) initial() row.Row {
 
 // update returns the state after a row is added (step 1) or removed (step -1). A nil state is the
 // initial state.
-func (g *aggregator) update(state, in row.Row, step int64) row.Row {
+func (g *aggregator) update(key, state, in row.Row, step int64) row.Row {
 	next := g.initial()
 	copy(next, state)
-	if next[0] = row.Int(next[0].Int() + step); next[0].Int() <= 0 && g.n.DropEmpty {
-		return nil
-	}
+	next[0] = row.Int(next[0].Int() + step)
+	dropped := next[0].Int() <= 0 && g.n.DropEmpty
 	for i, c := range g.calls {
-		if c.flag >= 0 && !in[c.flag].Bool() {
+		if c.flag >= 0 && !in[c.flag].Bool() || dropped && c.multiset == nil {
 			continue
 		}
-		apply := c.Add
-		if step < 0 {
-			apply = c.Undo
-		}
-		if v, err := apply(next[1+i], in[c.from:c.to:c.to]); err != nil {
+		if v, err := g.apply(c, key, next[1+i], in[c.from:c.to:c.to], step); err != nil {
 			g.failed(fmt.Errorf("cannot compute %s: %w", g.n.Calls[i].Text, err))
 		} else {
 			next[1+i] = v
 		}
 	}
+	if dropped {
+		return nil
+	}
 	return next
+}
+
+func (g *aggregator) apply(c call, key row.Row, state row.Value, args []row.Value, step int64) (row.Value, error) {
+	switch {
+	case c.multiset != nil:
+		return c.multiset.update(g.values(), key, state, args, step)
+	case step < 0:
+		return c.Undo(state, args)
+	}
+	return c.Add(state, args)
 }
 
 func (g *aggregator) merge(_, earlier, later row.Row) row.Row {
@@ -159,11 +175,18 @@ func (a aggregatedBy[K]) flow() flow {
 }
 
 func (b *builder) aggregate(n *plan.Aggregate) aggregated {
-	g := newAggregator(n, b.arena, b.aggregateFailed)
+	g := newAggregator(n, b.arena, b.env.Rules, b.aggregateFailed)
 	grouped := b.group(g)
+	if slices.ContainsFunc(g.calls, func(c call) bool { return c.multiset != nil }) {
+		store := streams.RawStore{Name: n.Name + "-values"}
+		grouped, g.values = grouped.Using(store), func() streams.RawState {
+			task, _ := b.task() // a task calls the fold
+			return task.Open(store)
+		}
+	}
 	fold := streams.Fold[row.Row, row.Row, row.Row]{
-		Add:    func(_, in, state row.Row) row.Row { return g.update(state, in, 1) },
-		Remove: func(_, in, state row.Row) row.Row { return g.update(state, in, -1) },
+		Add:    func(key, in, state row.Row) row.Row { return g.update(key, state, in, 1) },
+		Remove: func(key, in, state row.Row) row.Row { return g.update(key, state, in, -1) },
 		Merge:  g.merge,
 	}
 	streams.Use[row.Row](b.b, g.stateCodec())
@@ -262,7 +285,7 @@ func markDistinct(s stream, g *aggregator) stream {
 		return func(it item) {
 			var start int64
 			if w != nil {
-				closed := it.Time - w.GraceMs
+				closed := task.Now(it.Time) - w.GraceMs
 				if start = it.Time - it.Time%w.SizeMs; start < seen.Expire(closed-closed%w.SizeMs) {
 					emit(it) // the aggregation counts it as late
 					return

@@ -6,5 +6,5 @@
 // repartition topics hold only the columns that are used, in the binary encoding of package row.
 //
 // A topology holds compiled expressions and buffers that its tasks share. Build one topology for
-// each application, and run all its tasks on one goroutine.
+// each goroutine that runs tasks.
 package exec

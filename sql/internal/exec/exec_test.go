@@ -44,6 +44,7 @@ func (world) Schema(string, int) (plan.SchemaInfo, error) { return plan.SchemaIn
 type session struct {
 	t       *testing.T
 	env     plan.Env
+	rules   exec.Rules
 	options []streamstest.Option
 	query   *plan.Query
 	driver  *streamstest.Driver
@@ -109,7 +110,7 @@ func (s *session) statement(text string) {
 }
 
 func (s *session) execEnv() exec.Env {
-	return exec.Env{App: "app", OnProblem: func(p exec.Problem) { fmt.Fprintf(&s.out, "problem with %q: %v\n", p.Value, p.Err) }}
+	return exec.Env{App: "app", Rules: s.rules, OnProblem: func(p exec.Problem) { fmt.Fprintf(&s.out, "problem with %q: %v\n", p.Value, p.Err) }}
 }
 
 // send writes a line with a topic, a key, a value and a timestamp. "-" is null.

@@ -39,13 +39,7 @@ type flow func(end ending, stores ...streams.RawStore) stream
 func start[K, V any](b *builder, s streams.Stream[K, V], head func(task streams.Task, next func(record)) func(streams.Item[K, V])) flow {
 	return func(end ending, stores ...streams.RawStore) stream {
 		return streams.Transform(s, func(task streams.Task, emit func(item)) func(streams.Item[K, V]) {
-			process := head(task, end(task, emit))
-			return func(it streams.Item[K, V]) {
-				outer := b.task
-				b.task = &task
-				process(it)
-				b.task = outer
-			}
+			return head(task, end(task, emit))
 		}, stores...)
 	}
 }
@@ -99,7 +93,11 @@ func (b *builder) flow(n plan.Node) flow {
 		return b.flow(n.Input).then(b.expand(n))
 	case *plan.Repartition:
 		s := b.stream(b.flow(n.Input), &n.Shape, n.Like != nil)
-		return rows(b, s.With(b.partitionCodec(n.Like, &n.Shape), b.arena.codecOf(&n.Shape)).Repartition(n.Name, 0), len(n.Columns), same)
+		f := rows(b, s.With(b.partitionCodec(n.Like, &n.Shape), b.arena.codecOf(&n.Shape)).Repartition(n.Name, 0), len(n.Columns), same)
+		if n.Newest {
+			return newestOnly(f, n)
+		}
+		return f
 	case *plan.Union:
 		var all []stream
 		for _, branch := range n.Branches {

@@ -121,6 +121,7 @@ func (b *builder) lookUp(n *plan.Join) stream {
 	if b.q.Mode == plan.PullStream {
 		left = b.postpone(left, n.Left.Out(), n.Name+"-waiting")
 	}
+	right = right.With(b.keyCodec(n.Right.Out()), b.arena.codecOf(n.Right.Out()))
 	joined := streams.JoinTable(b.stream(left, n.Left.Out(), true), n.Name, right, p.joiner(true))
 	if p.filters() {
 		joined = joined.Filter(func(_, r row.Row) bool { return p.cond(r) })

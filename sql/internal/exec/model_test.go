@@ -30,6 +30,17 @@ func TestTablesMatchAModel(t *testing.T) {
 			distinct := slices.CompactFunc(slices.Clone(sorted), func(a, b member) bool { return a.n == b.n })
 			want[g] = fmt.Sprint(sorted[0].n, ",", sorted[len(sorted)-1].n, ",", len(distinct))
 		},
+		"SELECT g, TOPK(n, 3)[2], TOPKDISTINCT(n, 2)[2], COUNT_DISTINCT(n), MAX(DISTINCT k) FROM (SELECT * FROM t) GROUP BY g": func(g string, sorted []member, want map[string]string) {
+			distinct := slices.CompactFunc(slices.Clone(sorted), func(a, b member) bool { return a.n == b.n })
+			second := func(list []member) string {
+				if len(list) < 2 {
+					return ""
+				}
+				return fmt.Sprint(list[1].n)
+			}
+			last := slices.MaxFunc(sorted, func(a, b member) int { return cmp.Compare(a.key, b.key) })
+			want[g] = fmt.Sprintf("%s,%s,%d,%s", second(sorted), second(distinct), len(distinct), last.key)
+		},
 		"SELECT k, total FROM t JOIN (SELECT g, SUM(n) AS total FROM (SELECT * FROM t) GROUP BY g) x ON t.g = x.g": func(_ string, sorted []member, want map[string]string) {
 			total := 0
 			for _, m := range sorted {
@@ -42,6 +53,7 @@ func TestTablesMatchAModel(t *testing.T) {
 	} {
 		for seed := range uint64(10) {
 			s := newSession(t, streamstest.Partitions(partitions), streamstest.Faults(seed))
+			s.rules.Multisets = seed%2 == 0
 			s.line("CREATE TABLE out AS " + query + ";")
 			want := map[string]string{}
 			for g, members := range updateRandomly(s, rand.New(rand.NewPCG(seed, 1))) {

@@ -40,7 +40,7 @@ func NewPuller(q *plan.Query, env Env) (*Puller, error) {
 		}
 	}
 	owner := q.Pull.Owner
-	p.decode = p.decoder(owner.State.Node)
+	p.decode = p.decoder(owner.State.Node, env.Rules)
 	if sink, ok := owner.Root.(*plan.Sink); ok {
 		p.addSteps(sink.Input, owner.State.Node, nil) // the persistent query has reported its problems
 		p.steps = append(p.steps, p.asScanned(sink))
@@ -73,13 +73,13 @@ func (p *Puller) Row(key, value []byte, time int64) (r row.Row, ok bool, err err
 // sequenceBytes is the length of the sequence number that ends a key in a store of time windows.
 const sequenceBytes = 4
 
-func (p *Puller) decoder(state plan.Node) func(key, value []byte) (row.Row, error) {
+func (p *Puller) decoder(state plan.Node, rules Rules) func(key, value []byte) (row.Row, error) {
 	n, ok := state.(*plan.Aggregate)
 	if !ok {
 		codec := p.arena.codecOf(state.Out())
 		return func(_, value []byte) (row.Row, error) { return codec.Decode(value) }
 	}
-	g := newAggregator(n, p.arena, nil)
+	g := newAggregator(n, p.arena, rules, nil)
 	keyCodec, stateCodec := p.arena.keyCodec(n.KeyLen), g.stateCodec()
 	return func(key, value []byte) (_ row.Row, err error) {
 		out := p.arena.row(len(n.Columns))

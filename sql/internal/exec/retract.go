@@ -10,7 +10,7 @@ import (
 
 // retractable returns a variant of an aggregate function that supports Undo. Its state is a list in
 // which each distinct combination of arguments is followed by the number of rows that have it. The
-// result is computed from this list.
+// result is computed from this list. It is for queries without Rules.Multisets.
 func retractable(c plan.Call) *function.Aggregate {
 	width := len(c.Args) + 1
 	count := func(step int64) func(row.Value, []row.Value) (row.Value, error) {

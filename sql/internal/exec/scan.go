@@ -198,6 +198,7 @@ func (r *reader) retime(rec *record) (err error) {
 func (b *builder) scan(n *plan.Scan) flow {
 	r, err := newReader(n, n.Used, b.env.Registry)
 	b.errs = append(b.errs, err)
+	checkPlacement := b.placementCheck(n)
 	return start(b, b.topic(n), func(task streams.Task, next func(record)) func(streams.Item[[]byte, []byte]) {
 		return func(it streams.Item[[]byte, []byte]) {
 			origin := task.Origin()
@@ -213,6 +214,8 @@ func (b *builder) scan(n *plan.Scan) flow {
 					task.Fail("decode", err)
 				}
 			}
+			checkPlacement(task, &origin)
+			task.Observe(rec.time)
 			next(rec)
 		}
 	})

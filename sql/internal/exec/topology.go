@@ -16,6 +16,7 @@ import (
 type Env struct {
 	App      string // the id of the streams application
 	Registry format.Registry
+	Rules    Rules // for a pull query on a table, those of the query that keeps the table
 	// OnProblem is called for each record that the query skips, and for each expression that
 	// fails. It may be nil.
 	OnProblem func(Problem)
@@ -30,6 +31,8 @@ const (
 	Process
 	Encode
 	Produce
+	Late
+	Misplaced // the keys of a source come from another partitioner
 )
 
 // Problem is an entry for the processing log. Key and Value are the bytes of the record that the
@@ -87,6 +90,16 @@ func (t *Topology) OnFailure(f streams.Failure) streams.Decision {
 	return streams.Skip
 }
 
+// OnLate is the value for streams.Config.OnLate.
+func (t *Topology) OnLate(f streams.Failure) streams.Decision {
+	m := f.Message
+	t.report(Problem{Late, t.query, m.Topic, m.Partition, m.Offset, m.Key, m.Value, f.Err})
+	if t.DeadLetters != "" {
+		return streams.DeadLetter
+	}
+	return streams.Skip
+}
+
 // rejectsRecord reports whether the cluster rejected a result for its size or its timestamp. Other
 // errors, such as a missing permission, can apply to every result, so skipping would lose all input.
 func rejectsRecord(err error) bool {
@@ -114,7 +127,8 @@ type builder struct {
 	q      *plan.Query
 	topics map[string]streams.Stream[[]byte, []byte]
 	arena  *arena
-	task   *streams.Task // the task that runs the current Transform, or nil
+	task   func() (streams.Task, bool) // returns the task that is running
+	relied map[*plan.Scan]bool         // see findRelied
 	errs   []error
 
 	expanding int // the number of table functions that are emitting rows
@@ -126,6 +140,9 @@ func newBuilder(q *plan.Query, env Env) *builder {
 		Topology: &Topology{env: env, query: q.ID, DeadLetters: q.DeadLetters},
 		b:        streams.New(env.App).LikeKafkaStreams(), q: q, topics: map[string]streams.Stream[[]byte, []byte]{}, arena: &arena{},
 	}
+	b.task, b.relied = b.b.Current(), map[*plan.Scan]bool{}
+	b.useWatermarks()
+	b.findRelied(q.Root, false)
 	for _, s := range q.Sources {
 		if s.Kind == catalog.Table && !slices.Contains(b.Earliest, s.Topic) {
 			b.Earliest = append(b.Earliest, s.Topic)
@@ -144,12 +161,16 @@ func (b *builder) build() (_ *Topology, err error) {
 	return b.Topology, nil
 }
 
-// problem reports an expression that failed. The record continues.
+// problem reports an expression that failed. The record continues, and is copied to the dead-letter
+// topic.
 func (b *builder) problem(err error) {
 	p := Problem{Kind: Process, Query: b.query, Offset: -1, Err: err}
-	if b.task != nil {
-		o := b.task.Origin()
+	if task, ok := b.task(); ok {
+		o := task.Origin()
 		p.Topic, p.Partition, p.Offset, p.Key, p.Value = o.Topic, o.Partition, o.Offset, o.Key, o.Value
+		if b.DeadLetters != "" {
+			task.Flag("process", err)
+		}
 	}
 	b.report(p)
 }

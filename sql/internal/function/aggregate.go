@@ -26,6 +26,8 @@ type Aggregate struct {
 	// Idempotent reports whether repeated values do not affect the result. If so, Distinct returns
 	// an equivalent aggregate that has Undo.
 	Idempotent bool
+	// Inner is the aggregate to which Distinct passes the arguments, or nil.
+	Inner *Aggregate
 }
 
 // Aggregate returns the implementation of an aggregate function.

@@ -25,6 +25,7 @@ func (a *Aggregate) Distinct() *Aggregate {
 		Init:       distinctState{inner: a.Init}.value(),
 		StateKind:  types.KindStruct,
 		Idempotent: true,
+		Inner:      a,
 		Add:        update(1),
 		Undo:       update(-1),
 		Merge: func(x, y row.Value) (row.Value, error) {

@@ -88,6 +88,12 @@ func (p *portal) Row(r row.Row, tombstone bool) error {
 	return context.Cause(p.ctx)
 }
 
+// Warn implements engine.Sink.
+func (p *portal) Warn(message string) error {
+	p.conn.wire.Send(&pgproto3.NoticeResponse{Severity: "WARNING", SeverityUnlocalized: "WARNING", Code: "01000", Message: clean(message)})
+	return nil
+}
+
 // open plans the statement, unless that is done.
 func (p *portal) open() error {
 	if !p.opened {

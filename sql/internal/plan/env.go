@@ -38,13 +38,14 @@ const (
 	settingPullStreams = "ksql.query.pull.stream.enabled"
 	settingPullLimit   = "ksql.query.pull.limit.clause.enabled"
 	settingIdle        = "moldau.sql.window.idle.ms"
+	settingRepartition = "moldau.sql.repartition.sources"
 )
 
 // SettingNames returns the names of the settings that influence a plan.
 func SettingNames() []string {
 	return []string{
 		settingKeyFormat, settingValueFormat, settingWrap, settingTopicPrefix, settingOrReplace, settingFreeKeys, settingBadTimes,
-		settingTableScans, settingRangeScans, settingPullStreams, settingPullLimit, settingIdle,
+		settingTableScans, settingRangeScans, settingPullStreams, settingPullLimit, settingIdle, settingRepartition,
 		"ksql.functions.collect_list.limit", "ksql.functions.collect_set.limit",
 	}
 }

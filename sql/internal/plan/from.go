@@ -86,8 +86,21 @@ func (p *planner) scan(at ast.Node, s *catalog.Source, alias string) *relation {
 	if p.mode != PullTable { // a lookup must not wait for the cluster's metadata
 		r.place.partitions = p.topic(at, s.Topic).Partitions
 		r.sourcePartitions = r.place.partitions
+		p.distrust(at, r)
 	}
 	return r
+}
+
+// distrust forgets how the keys of a source are partitioned, if the settings request it.
+func (p *planner) distrust(at ast.Node, r *relation) {
+	if on := p.flag(at, settingRepartition); on == nil || !*on || !r.place.keyed || r.first.Windowed() {
+		return
+	}
+	r.place = placement{}
+	if r.node.Out().Table {
+		p.repartition(r, p.stateName("source"), placement{})
+		r.node.(*Repartition).Newest = true
+	}
 }
 
 // materialize makes a table available for lookups and for operators that need replaced rows.

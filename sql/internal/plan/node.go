@@ -101,6 +101,8 @@ type Repartition struct {
 	Unary
 	Name string
 	Like *catalog.Source
+	// Newest drops an update of a table if its key has had an update with a later timestamp.
+	Newest bool
 }
 
 // Materialize keeps the current rows of a table in a store.

@@ -19,7 +19,7 @@ import (
 
 // pullPath is the route at which a server runs a part of another server's pull query. The response is
 // a sequence of rows in their binary encoding, each preceded by its length plus one as a varint. A
-// zero ends the response.
+// zero ends the response. Warnings are in the header or the trailer.
 const pullPath = "/moldau/pull"
 
 // peerTimeout is how long a server waits for the start of another server's response.
@@ -38,6 +38,7 @@ func (a *api) servePull(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		out.out.close(nil) // the peer misses the end
 	} else {
+		out.warnings.writeHeader(out.out)
 		out.out.close([]byte{0})
 	}
 	return nil
@@ -48,6 +49,12 @@ type frames struct {
 	out            *stream
 	started        bool
 	encoded, frame []byte
+	warnings       warnings
+}
+
+func (f *frames) Warn(message string) error {
+	f.warnings.add(message)
+	return nil
 }
 
 func (f *frames) Start() error {
@@ -66,7 +73,7 @@ func (f *frames) Row(r row.Row, _ bool) error {
 type Peers struct{ Client *http.Client }
 
 // Pull implements engine.Peers.
-func (p Peers) Pull(ctx context.Context, url string, pull engine.PullRequest, emit func(row.Row) error) error {
+func (p Peers) Pull(ctx context.Context, url string, pull engine.PullRequest, emit func(row.Row) error, warn func(string)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url+pullPath, bytes.NewReader(marshal(pull)))
@@ -84,7 +91,11 @@ func (p Peers) Pull(ctx context.Context, url string, pull engine.PullRequest, em
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode == http.StatusOK {
-		return readFrames(url, bufio.NewReader(resp.Body), emit)
+		err := readFrames(url, bufio.NewReader(resp.Body), emit)
+		for _, message := range slices.Concat(resp.Header.Values(warningHeader), resp.Trailer.Values(warningHeader)) {
+			warn(message)
+		}
+		return err
 	}
 	body := struct{ Message string }{resp.Status}
 	_ = json.NewDecoder(io.LimitReader(resp.Body, statementTextMax)).Decode(&body) // the status remains if the body is not JSON

@@ -70,6 +70,7 @@ func (a *api) query(w http.ResponseWriter, r *http.Request) error {
 	if !out.started {
 		return &statementError{error: err, text: stmt.Text}
 	}
+	out.all.writeHeader(out.out)
 	out.finish(end, err)
 	return nil
 }
@@ -89,6 +90,27 @@ type results struct {
 	started bool
 	proto   format.Encoder
 	scratch []byte
+	// all holds the warnings for the header, and unsent those for the next element that is an object.
+	all, unsent warnings
+}
+
+// Warn implements engine.Sink.
+func (r *results) Warn(message string) error {
+	r.all.add(message)
+	if !r.query.InlineWarnings() {
+		r.unsent.add(message)
+		return nil
+	}
+	b := marshal(object{"warning": message})
+	switch {
+	case r.media == typeDelimited:
+		b = append(b, '\n')
+	case r.endsWithMessage():
+		b = append(b, ",\n"...)
+	default:
+		b = append([]byte(",\n"), b...)
+	}
+	return r.out.write(b)
 }
 
 func (r *results) tagged() bool { return r.media == typeV1 || r.media == typeProtobuf }
@@ -177,7 +199,7 @@ func (r *results) Row(values row.Row, tombstone bool) error {
 	case typeJSON:
 		b = display.AppendRow(b, values, r.query.Columns)
 	case typeV1:
-		b = appendTagged(b, values, r.query.Columns, tombstone)
+		b = r.unsent.attach(appendTagged(b, values, r.query.Columns, tombstone))
 	case typeProtobuf:
 		message, err := r.proto.Append(nil, values)
 		if err != nil {
@@ -217,7 +239,7 @@ func (r *results) finish(end engine.End, err error) {
 		r.out.close(last)
 		return
 	case r.endsWithMessage() && err == nil:
-		last = marshal(object{"finalMessage": [...]string{engine.Completed: "Query Completed", engine.Limited: "Limit Reached"}[end]})
+		last = r.unsent.attach(marshal(object{"finalMessage": [...]string{engine.Completed: "Query Completed", engine.Limited: "Limit Reached"}[end]}))
 	case !r.endsWithMessage() && err != nil:
 		last = append([]byte(",\n"), last...)
 	}

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -38,7 +39,7 @@ func (a *api) script(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	w.Header().Set("Content-Type", "application/x-ndjson")
-	run := &scriptRun{session: s, out: &stream{w: w}, at: ast.Pos{Line: 1, Column: 1}}
+	run := &scriptRun{session: s, out: &stream{w: w}, inline: req.Warnings, at: ast.Pos{Line: 1, Column: 1}}
 	last := entity.Event{Done: true}
 	if err := run.all(engine.WithMasked(r.Context(), req.Masked), &req); err != nil {
 		if last = run.failure(err); engine.ClassOf(err) == engine.Denied {
@@ -56,6 +57,8 @@ type scriptRun struct {
 	at      ast.Pos // the current statement
 	query   *engine.Query
 	scratch []byte
+	inline  bool // see entity.Script.Warnings
+	unsent  warnings
 }
 
 func (r *scriptRun) send(e entity.Event) error { return r.out.write(append(marshal(e), '\n')) }
@@ -100,6 +103,10 @@ func (r *scriptRun) one(ctx context.Context, stmt engine.Statement) (err error) 
 		if r.query, err = r.session.Query(ctx, stmt); err == nil {
 			_, err = r.query.Run(ctx, r)
 		}
+		for _, message := range r.unsent {
+			err = cmp.Or(err, r.send(entity.Event{Text: new("Warning: " + message)}))
+		}
+		r.unsent = nil
 		return err
 	}
 	result, err := r.session.Execute(ctx, stmt)
@@ -151,6 +158,15 @@ func (r *scriptRun) Row(values row.Row, tombstone bool) error {
 	}
 	r.scratch = append(display.AppendRow(append(r.scratch[:0], name...), values, r.query.Columns), "}\n"...)
 	return r.out.write(r.scratch)
+}
+
+// Warn implements engine.Sink.
+func (r *scriptRun) Warn(message string) error {
+	if r.inline {
+		return r.send(entity.Event{Warning: message})
+	}
+	r.unsent.add(message)
+	return nil
 }
 
 // printed sends the output of PRINT as a table with one column.

@@ -27,6 +27,7 @@ type stream struct {
 	mu     longlock.Lock
 	buffer []byte
 	timer  *time.Timer // set while a flush is scheduled
+	sent   bool        // the header has been written
 	closed bool
 	err    error
 }
@@ -60,7 +61,7 @@ func (s *stream) send(flush bool) {
 		}
 		_ = c.SetWriteDeadline(time.Time{})
 	}
-	s.buffer = s.buffer[:0]
+	s.buffer, s.sent = s.buffer[:0], true
 }
 
 // close sends the rest of the response, followed by last.

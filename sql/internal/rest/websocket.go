@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/sql/internal/engine"
 	"github.com/moldau/moldau/sql/internal/entity"
 	"github.com/moldau/moldau/sql/internal/row"
+	"github.com/moldau/moldau/sql/internal/setting"
 )
 
 // webSocket runs the query in the parameter "request". The first message describes the columns, and
@@ -33,6 +34,8 @@ func (a *api) webSocket(w http.ResponseWriter, r *http.Request) error {
 		if code, reason = websocket.StatusUnsupportedData, "error"; status >= http.StatusInternalServerError {
 			code = websocket.StatusInternalError
 		}
+	} else if len(out.unsent) > 0 { // a reason has at most 123 bytes
+		reason = "done, with warnings: set " + setting.InlineWarnings + "=true to see them"
 	}
 	_ = conn.Close(code, reason) // the client may have left
 	return nil
@@ -58,6 +61,15 @@ type socket struct {
 	ctx     context.Context // canceled when the client closes the connection
 	query   *engine.Query
 	scratch []byte
+	unsent  warnings
+}
+
+func (s *socket) Warn(message string) error {
+	if s.query.InlineWarnings() {
+		return s.send(marshal(object{"warning": message}))
+	}
+	s.unsent.add(message)
+	return nil
 }
 
 func (s *socket) send(message []byte) error {
@@ -69,7 +81,7 @@ func (s *socket) send(message []byte) error {
 func (s *socket) Start() error { return s.send(marshal(entity.Fields(s.query.Columns))) }
 
 func (s *socket) Row(values row.Row, tombstone bool) error {
-	s.scratch = appendTagged(s.scratch[:0], values, s.query.Columns, tombstone)
+	s.scratch = s.unsent.attach(appendTagged(s.scratch[:0], values, s.query.Columns, tombstone))
 	return s.send(s.scratch)
 }
 

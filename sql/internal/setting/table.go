@@ -9,20 +9,25 @@ import (
 
 // Names of the properties that a session may override.
 const (
-	Strict        = "moldau.sql.strict"
-	StartGroup    = "moldau.sql.start.group"
-	PullTimeout   = "moldau.sql.pull.timeout.ms"
-	OffsetReset   = "ksql.streams.auto.offset.reset"
-	Guarantee     = "ksql.streams.processing.guarantee"
-	CommitEvery   = "ksql.streams.commit.interval.ms"
-	CacheBytes    = "ksql.streams.cache.max.bytes.buffering"
-	Standbys      = "ksql.streams.num.standby.replicas"
-	StandbyReads  = "ksql.query.pull.enable.standby.reads"
-	StandbyLagMax = "ksql.query.pull.max.allowed.offset.lag"
-	PushV2        = "ksql.query.push.v2.enabled"
-	Substitution  = "ksql.variable.substitution.enable"
-	AssertTopic   = "ksql.assert.topic.default.timeout.ms"
-	AssertSchema  = "ksql.assert.schema.default.timeout.ms"
+	Strict         = "moldau.sql.strict"
+	StartGroup     = "moldau.sql.start.group"
+	Watermarks     = "moldau.sql.watermarks"
+	PartitionIdle  = "moldau.sql.partition.idle.ms"
+	Repartition    = "moldau.sql.repartition.sources"
+	InlineWarnings = "moldau.sql.warnings.inline"
+	Threads        = "ksql.streams.num.stream.threads"
+	PullTimeout    = "moldau.sql.pull.timeout.ms"
+	OffsetReset    = "ksql.streams.auto.offset.reset"
+	Guarantee      = "ksql.streams.processing.guarantee"
+	CommitEvery    = "ksql.streams.commit.interval.ms"
+	CacheBytes     = "ksql.streams.cache.max.bytes.buffering"
+	Standbys       = "ksql.streams.num.standby.replicas"
+	StandbyReads   = "ksql.query.pull.enable.standby.reads"
+	StandbyLagMax  = "ksql.query.pull.max.allowed.offset.lag"
+	PushV2         = "ksql.query.push.v2.enabled"
+	Substitution   = "ksql.variable.substitution.enable"
+	AssertTopic    = "ksql.assert.topic.default.timeout.ms"
+	AssertSchema   = "ksql.assert.schema.default.timeout.ms"
 )
 
 // Names of the properties of the server.
@@ -96,6 +101,11 @@ var sessionSettings = sync.OnceValue(func() []service.Setting {
 		on("ksql.create.or.replace.enabled", "Whether CREATE OR REPLACE is allowed."),
 		{Name: "ksql.new.query.planner.enabled", Kind: service.Truth, Default: "false", Doc: "Whether a persistent query may omit its key columns from the SELECT list."},
 		{Name: "ksql.timestamp.throw.on.invalid", Kind: service.Truth, Default: "false", Doc: "Whether a record without a valid timestamp makes its query fail, instead of being skipped."},
+		on(Watermarks, "Whether windows and joins wait for all partitions, so that a backlog makes no record late. It has no effect in strict mode. A persistent query keeps the value that it was created with."),
+		{Name: PartitionIdle, Kind: service.Millis, Default: "30000", Doc: "How long a partition that was read to its end must stay silent before watermarks stop waiting for it. Its later records may be late."},
+		{Name: Repartition, Kind: service.Truth, Default: "false", Doc: "Whether a query assumes nothing about the partitions of its sources' keys. Use it for topics that have gained partitions or come from another partitioner. In a table, the update with the latest timestamp then wins."},
+		{Name: InlineWarnings, Kind: service.Truth, Default: "false", Doc: "Whether the REST API sends each warning of a query as an element of the result. ksqlDB's clients do not accept such elements."},
+		{Name: Threads, Kind: service.Number, Default: "0", Doc: "Maximum number of cores that a persistent query uses on each server. 0 means all cores, up to 8."},
 		{Name: "moldau.sql.window.idle.ms", Kind: service.Millis, Default: "0", Doc: "Time without input after which windows close by the wall clock. With 0, only newer records close windows."},
 		{Name: "ksql.functions.collect_list.limit", Kind: service.Number, Default: "2147483647", Doc: "Maximum number of elements that COLLECT_LIST keeps."},
 		{Name: "ksql.functions.collect_set.limit", Kind: service.Number, Default: "2147483647", Doc: "Maximum number of elements that COLLECT_SET keeps."},
@@ -161,7 +171,7 @@ func unsupportedSettings() (rows []service.Setting) {
 	add("the caller's credentials are forwarded to Connect", []string{"NONE"}, "ksql.connect.basic.auth.credentials.source")
 	for _, name := range []string{
 		"ksql.extension.dir", "ksql.udf.enable.security.manager", "ksql.authorization.cache.expiry.time.secs", "ksql.authorization.cache.max.entries",
-		"ksql.heartbeat.enable", "ksql.lag.reporting.enable", "ksql.streams.num.stream.threads", "ksql.metrics.extension",
+		"ksql.heartbeat.enable", "ksql.lag.reporting.enable", "ksql.metrics.extension",
 	} {
 		rows = append(rows, service.Setting{Name: name, Kind: service.Ignored})
 	}

@@ -14,7 +14,8 @@ func (p *Plan) Patterns() bool {
 }
 
 // Matched returns the plan with each pattern replaced by the existing topics that match it. Topics
-// that the application creates or writes never match.
+// that the application creates or writes never match. Existing internal topics keep their partition
+// counts, so that keys stay with their state when more topics appear.
 func (p *Plan) Matched(given map[string]int32) *Plan {
 	if !p.Patterns() {
 		return p
@@ -35,7 +36,11 @@ func (p *Plan) Matched(given map[string]int32) *Plan {
 		s.Sources = nil
 		for _, source := range sub.Sources {
 			if source.Match == nil {
-				s.Sources = append(s.Sources, source)
+				one := *source
+				if one.Internal && one.Partitions == 0 {
+					one.Partitions = given[one.Topic]
+				}
+				s.Sources = append(s.Sources, &one)
 				continue
 			}
 			for _, topic := range slices.Sorted(maps.Keys(given)) {

@@ -1,0 +1,108 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
+	"github.com/moldau/moldau/sql/internal/ast"
+	"github.com/moldau/moldau/sql/internal/catalog"
+	"github.com/moldau/moldau/sql/internal/command"
+	"github.com/moldau/moldau/sql/internal/exec"
+	"github.com/moldau/moldau/sql/internal/parser"
+	"github.com/moldau/moldau/sql/internal/plan"
+	"github.com/moldau/moldau/sql/internal/setting"
+	"github.com/moldau/moldau/sql/internal/sqlerr"
+	"github.com/moldau/moldau/streams"
+)
+
+// rulesOf returns the rules of a query for a value of command.Command.Rules.
+func rulesOf(version int, settings setting.Values) exec.Rules {
+	if version < command.FourthRules {
+		return exec.Rules{}
+	}
+	return exec.Rules{
+		Watermarks: settings.Truth(setting.Watermarks) && !settings.Truth(setting.Strict), IdleMs: max(1, settings.Number(setting.PartitionIdle)), Multisets: true,
+	}
+}
+
+// newRules returns the version of the rules for a new persistent query. Until the upgrade of the cluster
+// is finalized, the previous release must be able to continue the query.
+func (e *Engine) newRules(ctx context.Context, q *plan.Query, settings setting.Values) (version int, warning string, err error) {
+	level, err := clusterlevel.Read(ctx, e.client)
+	if err != nil {
+		return 0, "", errorf(Unavailable, "%w", err)
+	}
+	switch {
+	case level.Allows(clusterlevel.FourthRelease):
+		return command.FourthRules, "", nil
+	case settings.Truth(setting.Repartition):
+		return 0, "", sqlerr.New(sqlerr.Property, nil, "%s needs a finalized upgrade", setting.Repartition).Suggest("run moldau cluster finalize")
+	case rulesOf(command.FourthRules, settings).Watermarks && usesTime(q):
+		warning = "the query has no watermarks, because the upgrade of the cluster is not finalized: after a backlog, records can be late"
+	}
+	return 0, warning, nil
+}
+
+// usesTime reports whether watermarks can affect the results of a query.
+func usesTime(q *plan.Query) (uses bool) {
+	plan.Walk(q.Root, func(n plan.Node) {
+		switch n := n.(type) {
+		case *plan.Aggregate:
+			uses = uses || n.Windows != nil
+		case *plan.Join:
+			uses = uses || !n.Table
+		}
+	})
+	return uses
+}
+
+// describeRules returns the last line of a query's execution plan, or "".
+func describeRules(q *plan.Query, r exec.Rules) string {
+	if !r.Watermarks || !usesTime(q) {
+		return ""
+	}
+	return fmt.Sprintf("Watermarks: a partition is idle after %d ms\n", r.IdleMs)
+}
+
+// withRepair adds the statements that repair a query to the error of a changed partition count.
+func (r *runner) withRepair(err error) error {
+	q := r.e.state.Load().catalog.Query(r.id)
+	if !errors.Is(err, streams.ErrPartitions) || q == nil {
+		return err
+	}
+	settings := setting.Values{}
+	for _, name := range r.overrides {
+		settings[name] = r.settings[name]
+	}
+	delete(settings, setting.StartGroup)
+	settings[setting.Repartition], settings[setting.OffsetReset] = "true", "earliest"
+	var script []string
+	for name, value := range settings { //det:ok sorted below
+		script = append(script, fmt.Sprintf("SET %s=%s;", ast.QuoteString(name), ast.QuoteString(value)))
+	}
+	slices.Sort(script)
+	stop, start := "TERMINATE "+ast.QuoteName(q.ID)+";", strings.TrimSuffix(strings.TrimSpace(q.Statement), ";")+";"
+	switch q.Kind {
+	case catalog.SourceTable:
+		stop = "DROP TABLE " + ast.QuoteName(q.Sources[0]) + ";"
+	case catalog.CreateAs:
+		start = replacing(start)
+	}
+	return fmt.Errorf("a source of the query gained partitions, so its keys no longer find their state. "+
+		"To compute the results again from the start of the sources, run: %s", strings.Join(append(script, stop, start), " "))
+}
+
+// replacing returns a CREATE … AS SELECT statement with OR REPLACE, and without IF NOT EXISTS.
+func replacing(statement string) string {
+	stmt, _ := parser.Parse(statement, parser.Options{}) // the server has applied it
+	create, ok := stmt.(*ast.CreateAs)
+	if !ok {
+		return statement
+	}
+	create.OrReplace, create.IfNotExists = true, false
+	return strings.TrimSuffix(ast.Format(create), ";") + ";"
+}

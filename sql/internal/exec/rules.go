@@ -1,0 +1,37 @@
+package exec
+
+import (
+	"github.com/moldau/moldau/sql/internal/plan"
+	"github.com/moldau/moldau/streams"
+)
+
+// Rules holds the choices that the state of a query depends on, apart from its plan. A persistent query
+// keeps them for life. The zero value is the rules of the third release.
+type Rules struct {
+	// Watermarks makes operators take their time from all partitions. A partition is idle after IdleMs.
+	Watermarks bool
+	IdleMs     int64
+	// Multisets makes an aggregation of a table keep arguments in a store of their own.
+	Multisets bool
+}
+
+func (b *builder) useWatermarks() {
+	if b.env.Rules.Watermarks {
+		b.b.UseWatermarks(streams.Watermarks{Idle: millis(b.env.Rules.IdleMs), Frozen: b.q.Mode == plan.PullStream && mayWithhold(b.q.Root)})
+	}
+}
+
+// mayWithhold reports whether a query that ends may hold back rows until the end of its input. They
+// would be behind any watermark.
+func mayWithhold(root plan.Node) (may bool) {
+	plan.Walk(root, func(n plan.Node) {
+		switch n := n.(type) {
+		case *plan.Scan, *plan.Filter, *plan.Project, *plan.Expand, *plan.Repartition, *plan.Materialize, *plan.Union, *plan.Aggregate, *plan.Distinct:
+		case *plan.Join:
+			may = may || n.Method == plan.StreamTable
+		default:
+			may = true
+		}
+	})
+	return may
+}
