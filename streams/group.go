@@ -94,8 +94,9 @@ func (g Grouped[K, V]) With(key Codec[K], value Codec[V]) Grouped[K, V] {
 	return g
 }
 
-// Using adds stores to an aggregation without windows. The functions of its Fold open them in the task
-// of Builder.Current.
+// Using adds stores to an aggregation. The functions of its Fold open them in the task of
+// Builder.Current. With tumbling or hopping windows, the stores must be expiring. An entry whose time is
+// Task.WindowStart is then deleted when the window closes. Other windows cannot have stores.
 func (g Grouped[K, V]) Using(stores ...RawStore) Grouped[K, V] {
 	g.stores = stores
 	return g

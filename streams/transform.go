@@ -71,6 +71,9 @@ func (s Task) Now(ms int64) int64 {
 	return *s.watermark
 }
 
+// WindowStart returns the start of the window that a Fold is updating. See Grouped.Using.
+func (s Task) WindowStart() int64 { return s.task.Window }
+
 // Current returns a function that returns the task that is running, or false before the first one. It
 // is for the functions of operators that receive no Task. All tasks of the topology must then run on
 // one goroutine; see Config.Copy. The result does not support AtEnd and Now.

@@ -29,7 +29,9 @@ func finalCounts(s streams.Stream[string, string], name string, size time.Durati
 func TestNoOperatorIsLateAfterABacklog(t *testing.T) {
 	const records = 120
 	type stream = streams.Stream[string, string]
-	count := func(s stream) streams.Stream[string, int64] { return streams.MapValues(s, func(string) int64 { return 1 }) }
+	count := func(s stream) streams.Stream[string, int64] {
+		return streams.MapValues(s, func(string) int64 { return 1 })
+	}
 	windows := func(w streams.Windows) func(stream) streams.Stream[string, int64] {
 		return func(s stream) streams.Stream[string, int64] {
 			counts := streams.CountWindows(s.Group().Windowed(w.Suppress()), "w").ToStream()

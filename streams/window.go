@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"slices"
 	"time"
 
 	"github.com/moldau/moldau/streams/internal/engine"
@@ -187,6 +188,10 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 		b.fail(n, "an out-of-order record can merge two sessions, so the Fold needs Merge")
 	}
 	b.store(n, name, w.storeKind(), 0)
+	b.rawStores(n, g.g.stores)
+	if slices.ContainsFunc(g.g.stores, func(s RawStore) bool { return !s.Expiring || w.kind != kindHopping }) {
+		b.fail(n, "Using needs expiring stores, and tumbling or hopping windows")
+	}
 	if w.kind == kindSliding {
 		b.store(n, name+"-buffer", engine.Window, 0)
 	}
@@ -209,6 +214,7 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 		x := &windower[K, V, A]{
 			task: task, w: w, fold: fold, out: out, late: g.late.open(task), clock: task.Clock(name), closed: task.Clock(name + "/closed"),
 			store: windowStore(task, t, w.kind, name), key: key, value: value, null: nullable[A](), detach: detach(value), likeKafka: b.likeKafka,
+			own: g.g.stores,
 		}
 		add := x.hop
 		switch w.kind {

@@ -32,7 +32,8 @@ type windower[K, V, A any] struct {
 	// records.
 	buffer    *engine.Store
 	sequence  *int64
-	likeKafka bool // see Builder.LikeKafkaStreams
+	own       []RawStore // see Grouped.Using
+	likeKafka bool       // see Builder.LikeKafkaStreams
 }
 
 // open reports whether the window with the given key timestamp still accepts records.
@@ -55,6 +56,7 @@ func (x *windower[K, V, A]) hop(r rec[K, V]) bool {
 // add adds a value to a window.
 func (x *windower[K, V, A]) add(r rec[K, V], w Windowed[K]) {
 	key := x.store.key(w)
+	x.task.Window = w.Start.UnixMilli()
 	a, c, at := x.store.readForUpdate(x.store.s.Get(key))
 	c.new = x.fold.add(r.key, r.value, a, c.had)
 	x.set(w, key, c, max(at, r.time))
@@ -237,6 +239,9 @@ func (x *windower[K, V, A]) close(before int64) {
 		}
 	}
 	forget(x.store.s, reach+x.w.retention)
+	for _, own := range x.own {
+		forget(x.task.Store(own.Name), reach)
+	}
 	if x.buffer != nil {
 		forget(x.buffer, reach+x.w.span+1)
 	}

@@ -23,8 +23,9 @@ type aggregator struct {
 	calls  []call
 	width  int // of the input
 	failed func(error)
-	// values returns the store of the multisets. It is nil if no call has one.
-	values func() streams.RawState
+	// values returns the store of the multisets and the start of the current window, or -1. It is nil if
+	// no call has a multiset.
+	values func() (store streams.RawState, window int64)
 }
 
 type call struct {
@@ -38,7 +39,7 @@ func newAggregator(n *plan.Aggregate, a *arena, rules Rules, failed func(error))
 	g := &aggregator{n: n, arena: a, failed: failed}
 	for i, c := range n.Calls {
 		next := call{Aggregate: c.Aggregate, flag: -1}
-		if rules.Multisets && n.Input.Out().Table {
+		if rules.Multisets && (n.Input.Out().Table || c.Inner != nil && n.Windows != nil && n.Windows.Type == catalog.Hopping) {
 			next.multiset = newMultiset(c, i)
 		}
 		if next.multiset != nil {
@@ -93,7 +94,8 @@ func (g *aggregator) update(key, state, in row.Row, step int64) row.Row {
 func (g *aggregator) apply(c call, key row.Row, state row.Value, args []row.Value, step int64) (row.Value, error) {
 	switch {
 	case c.multiset != nil:
-		return c.multiset.update(g.values(), key, state, args, step)
+		store, window := g.values()
+		return c.multiset.update(store, key, window, state, args, step)
 	case step < 0:
 		return c.Undo(state, args)
 	}
@@ -178,10 +180,13 @@ func (b *builder) aggregate(n *plan.Aggregate) aggregated {
 	g := newAggregator(n, b.arena, b.env.Rules, b.aggregateFailed)
 	grouped := b.group(g)
 	if slices.ContainsFunc(g.calls, func(c call) bool { return c.multiset != nil }) {
-		store := streams.RawStore{Name: n.Name + "-values"}
-		grouped, g.values = grouped.Using(store), func() streams.RawState {
+		store := streams.RawStore{Name: n.Name + "-values", Expiring: n.Windows != nil}
+		grouped, g.values = grouped.Using(store), func() (streams.RawState, int64) {
 			task, _ := b.task() // a task calls the fold
-			return task.Open(store)
+			if n.Windows == nil {
+				return task.Open(store), -1
+			}
+			return task.Open(store), task.WindowStart()
 		}
 	}
 	fold := streams.Fold[row.Row, row.Row, row.Row]{

@@ -13,9 +13,9 @@ import (
 
 // multiset aggregates a table with a function that cannot undo a row, or that must see each value only
 // once. A store has one entry for each distinct list of arguments in a group, so an update does not
-// read the whole group.
+// read the whole group. It also computes DISTINCT in hopping windows.
 //
-//	key:   group | number of the call | first argument in rank order, if ranked | arguments
+//	key:   group | number of the call | first argument in rank order, if ranked | arguments | window, if any
 //	value: number of rows, as a varint | arguments
 type multiset struct {
 	*function.Aggregate
@@ -58,7 +58,7 @@ func countValues() *function.Aggregate {
 }
 
 // update returns the state of the function after a row is added (step 1) or removed (step -1).
-func (m *multiset) update(store streams.RawState, group row.Row, state row.Value, args []row.Value, step int64) (row.Value, error) {
+func (m *multiset) update(store streams.RawState, group row.Row, window int64, state row.Value, args []row.Value, step int64) (row.Value, error) {
 	if m.ranked && args[0].IsNull() {
 		return state, nil
 	}
@@ -71,6 +71,9 @@ func (m *multiset) update(store streams.RawState, group row.Row, state row.Value
 		}
 	}
 	m.key = appendKey(m.key, args)
+	if window >= 0 {
+		m.key = streams.TimedKey(m.key, window)
+	}
 	before, _ := binary.Varint(store.Get(m.key)) // 0 without an entry
 	if before+step > 0 {
 		m.value = row.Append(binary.AppendVarint(m.value[:0], before+step), args)

@@ -11,7 +11,7 @@ type Rules struct {
 	// Watermarks makes operators take their time from all partitions. A partition is idle after IdleMs.
 	Watermarks bool
 	IdleMs     int64
-	// Multisets makes an aggregation of a table keep arguments in a store of their own.
+	// Multisets makes an aggregation keep the arguments that it must remember in a store of their own.
 	Multisets bool
 }
 

@@ -36,6 +36,7 @@ type Task struct {
 	At               string      // the current operator, for failures
 	Opened           map[any]any // state that operators share
 	Now              Message     // the current record
+	Window           int64       // the start of the window that is being updated
 	// Replaced is set while the task processes a pair. It is the value of the removal, and Now is
 	// the addition. PairWaitMs is how long a removal waits for the next record of its producer.
 	Replaced   []byte
