@@ -27,6 +27,7 @@ import (
 	"github.com/moldau/moldau/internal/base/life"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
+	"github.com/moldau/moldau/internal/protocol/storeapi"
 )
 
 // Controllers is the broker's client for the active controller.
@@ -91,6 +92,9 @@ type Config struct {
 	Send func(to int32, req kmsg.Request, done func(kmsg.Response))
 	// Backup handles an authorized backup request. If it is nil, such requests are not supported.
 	Backup func(op backupapi.Op, body []byte) (any, error)
+	// ReplaceStore handles an authorized replacement. If it is nil, the requests of package storeapi
+	// are not supported.
+	ReplaceStore func(storeapi.Replace) (storeapi.Replacement, error)
 	// Repair handles an authorized repair request. If it is nil, such requests are not supported.
 	Repair func(repairapi.Request) (*repairapi.Response, error)
 	// Stop is closed when the node shuts down. It may be nil.

@@ -77,6 +77,7 @@ func tierProblem(l Layers, t *Topic) string {
 // Tier is the effective tiered storage configuration of a broker.
 type Tier struct {
 	Required            bool          // remote.log.storage.system.enable
+	Replacement         bool          // moldau.store.replacement.enable
 	CacheBytes          int64         // moldau.tier.cache.bytes
 	UploadAfter         time.Duration // moldau.tier.upload.ms
 	FetchWait           time.Duration // remote.fetch.max.wait.ms
@@ -91,6 +92,7 @@ func ResolveTier(l Layers) Tier {
 	v := func(name string) Value { return l.effective(table.byBroker[name]).Value }
 	return Tier{
 		Required:            v("remote.log.storage.system.enable").Bool,
+		Replacement:         v("moldau.store.replacement.enable").Bool,
 		CacheBytes:          v("moldau.tier.cache.bytes").Int,
 		UploadAfter:         millis(v("moldau.tier.upload.ms").Int),
 		FetchWait:           millis(v("remote.fetch.max.wait.ms").Int),

@@ -87,6 +87,22 @@ func (n *auditTrail) log(who acl.Caller, key int16, a auditResource, allowed boo
 	n.to(e)
 }
 
+// AuditRepair logs an operation on the cluster that has no Kafka request of its own.
+func (r *Permissions) AuditRepair(request, detail string, allowed bool, code kafka.ErrorCode) {
+	if r.trail == nil {
+		return
+	}
+	e := audit.Entry{
+		Principal: r.who.Principal.String(), Host: r.who.Host, Request: request, Resource: acl.Cluster.String(), Name: acl.ClusterName,
+		Allowed: allowed, Settings: detail[:min(len(detail), settingsMax)],
+	}
+	if code != kafka.ErrNone {
+		e.Error = code.Name()
+	}
+	r.trail.denialLogged = !allowed
+	r.trail.to(e)
+}
+
 // Audited reports whether the request is recorded in the audit log.
 func (r *Permissions) Audited() bool { return r.trail != nil }
 

@@ -20,6 +20,9 @@ const (
 	garbageMax = 4096
 	// deletesMax is the maximum number of objects that one job deletes, so that uploads get a turn.
 	deletesMax = 64
+	// failedWritesMax is the number of objects from failed attempts at which uploads pause until those
+	// objects can be deleted.
+	failedWritesMax = 8
 )
 
 // garbage is an object that the partition's root may not name.
@@ -45,7 +48,8 @@ func (j *job) listSoon() { j.p.listAt = 0 }
 
 // errOlderMetadata means that the store has objects of commits that the metadata does not have.
 var errOlderMetadata = errors.New("the store has newer objects than the cluster's metadata, which was probably replaced by an older copy, " +
-	"or another cluster with the same id uses the store: uploads and deletions are stopped for this partition")
+	"or another cluster with the same id uses the store: uploads and deletions are stopped for this partition; " +
+	"put the newer metadata back or stop the other cluster, or else run moldau store rebuild with the topic's name")
 
 // list finds the objects that the root does not name. It fails if the store is ahead of the
 // metadata, because deletions would then destroy records.
@@ -105,6 +109,16 @@ func (j *job) needsFence(now clock.Mono) bool {
 	return slices.ContainsFunc(j.p.garbage, func(g garbage) bool { return g.due <= now && g.name.Sequence > j.state.Root.Sequence })
 }
 
+// failedWrites returns the number of objects that may have been written for the next commit.
+func (j *job) failedWrites() (n int) {
+	for _, g := range j.p.garbage {
+		if g.name.Sequence > j.state.Root.Sequence {
+			n++
+		}
+	}
+	return n
+}
+
 // bound returns the root that decides about deletions, or nil if nothing may be deleted.
 func (j *job) bound() *metarecord.Root {
 	img := j.s.cfg.DeletionImage()
@@ -140,7 +154,11 @@ func (j *job) collect(now clock.Mono) (err error) {
 	for _, g := range j.p.garbage {
 		named := true
 		if err == nil && deleted < bound.Of("tier.deletes", deletesMax, 1, 4) && g.decidable(root, now) {
-			if named, err = j.s.catalog.Names(root, g.name); err == nil && !named {
+			named, err = j.s.catalog.Names(root, g.name)
+			if remote.Damaged(err) && root.Sequence < j.state.Root.Sequence { // a later root decides
+				named, err = true, nil
+			}
+			if err == nil && !named {
 				err, deleted = j.s.client.Delete(j.s.catalog.FullName(root, g.name.String())), deleted+1
 			} else if err == nil {
 				mark.Hit("tier.garbage-still-named")

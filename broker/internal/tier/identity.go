@@ -37,9 +37,12 @@ func marker(clusterID string, storeID []byte) string {
 	return markerPrefix + clusterID + "." + string(storeID)
 }
 
+// errNoMarker means that the store belongs to no other cluster, but does not have this cluster's marker.
+var errNoMarker = fmt.Errorf("%w: it does not contain the object", ErrWrongStore)
+
 func missingMarker(name string) error {
-	return fmt.Errorf("%w: it does not contain the object %s: use the URL that the cluster has used so far, or copy all objects from there. "+
-		"If those objects are permanently lost, create this object with any content, and run moldau backup now --full", ErrWrongStore, name)
+	return fmt.Errorf("%w %s: use the URL that the cluster has used so far, or copy all objects from there. "+
+		"If those objects are permanently lost, start the brokers with --set moldau.store.replacement.enable=true, and run moldau store replace", errNoMarker, name)
 }
 
 // CheckMarker returns an error unless a store has the marker that an image names, if it names one.
@@ -79,6 +82,11 @@ func (s *Service) Check(ctx context.Context) error {
 	switch {
 	case err == nil || errors.Is(err, errNoClaim):
 		return nil
+	case errors.Is(err, errNoMarker) && s.Settings().Replacement:
+		return nil // verifyLoop reports it
+	case errors.Is(err, object.ErrNoBucket) && established:
+		return fmt.Errorf("cannot use moldau.store.url %s: %w. If the store is permanently lost, create an empty one, "+
+			"start the brokers with --set moldau.store.replacement.enable=true, and run moldau store replace", s.cfg.Store, err)
 	case object.Misconfigured(err) || errors.Is(err, ErrWrongStore):
 		return fmt.Errorf("cannot use moldau.store.url %s: %w", s.cfg.Store, err)
 	case established || s.cfg.Image().Entry(metaimage.EntryStoreID) != nil:

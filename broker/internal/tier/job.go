@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -56,11 +57,16 @@ func (j *job) run() error {
 		}
 	}
 	var err error
-	if j.changesRoot(now) {
+	if j.failedWrites() >= failedWritesMax && j.needsFence(now) && !j.repeats() {
+		j.ends = nil
+	}
+	if j.repeats() {
+		err = j.propose(j.p.proposed)
+	} else if j.changesRoot(now) {
 		err = j.change(now)
 	}
-	if err == nil && j.mayCollect(now) {
-		err = j.collect(now)
+	if j.mayCollect(now) {
+		err = cmp.Or(err, j.collect(now))
 	}
 	return err
 }
@@ -125,10 +131,21 @@ func (j *job) change(now clock.Mono) (err error) {
 			return err
 		}
 	}
-	if err := j.commit(&next); err != nil {
+	return j.propose(&next)
+}
+
+// repeats reports whether the root of an earlier job can still be committed.
+func (j *job) repeats() bool {
+	return j.p.proposed != nil && j.p.proposed.Sequence == j.state.Root.Sequence+1 && j.state.Root.Tiered
+}
+
+// propose commits the next root, and remembers it until that has succeeded.
+func (j *job) propose(next *metarecord.Root) error {
+	j.p.proposed = next
+	if err := j.commit(next); err != nil {
 		return err
 	}
-	j.p.committed, j.uploaded = next.Sequence, len(j.ends) > 0
+	j.p.proposed, j.p.committed, j.uploaded = nil, next.Sequence, len(j.ends) > 0
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/internal/tier/policy"
+	"github.com/moldau/moldau/broker/internal/tier/remote"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
@@ -62,6 +63,9 @@ type progress struct {
 	oldest     *format.Ref // the first data object of the root with that number; nil if unknown
 	listAt     clock.Mono  // when to list the objects again; 0 before the first listing
 	garbage    []garbage
+	// proposed is a root whose commit had no result. Its objects are in the store, so it is proposed
+	// again instead of a new one.
+	proposed *metarecord.Root
 }
 
 func newScheduler(s *Service) *scheduler {
@@ -118,6 +122,11 @@ func (c *scheduler) round() {
 		}
 		c.partitions[h] = p
 		j := &job{s: c.s, p: p, state: st, set: c.settingsOf(h.Topic), log: logOf(st)}
+		if j.outdatedRoot() {
+			c.refuse(j, now)
+			stats.add(j, now)
+			continue
+		}
 		if root := j.startProposal(); root != nil && len(starts) < bound.Of("tier.proposal-roots", proposalRootsMax, 1, 2) {
 			starts = append(starts, *root)
 		}
@@ -130,6 +139,14 @@ func (c *scheduler) round() {
 	c.failRewrites(known)
 	c.propose(starts)
 	c.s.topics.Store(stats.sorted())
+}
+
+// refuse reports a partition whose root must be rebuilt before anything changes.
+func (c *scheduler) refuse(j *job, now clock.Mono) {
+	if p := j.p; now >= p.retryAt {
+		p.retryAt = now.Add(c.s.tuning.BackoffMax)
+		c.s.cfg.Events.Emit(JobFailed{Topic: p.h.Topic, Partition: p.h.ID.Partition, Err: errOlderMetadata})
+	}
 }
 
 func logOf(st *replica.TierState) *policy.Log {
@@ -222,6 +239,10 @@ func (c *scheduler) plan(j *job, now clock.Mono) bool {
 	if p.busy || c.running == bound.Of("tier.jobs", jobsMax, 1, 2) || now < p.retryAt || !c.s.usable.Load() || root.Sequence < p.committed {
 		return false
 	}
+	if c.s.rebuilds.executing(p.h.ID) {
+		p.oldest, p.listAt = nil, 0
+		return false
+	}
 	if st.Leading && root.Tiered && st.WantStart > root.Start { // the controller raises the start first
 		return false
 	}
@@ -262,6 +283,9 @@ func (c *scheduler) finish(j *job) {
 	p.retryAt = s.cfg.Clock.Mono().Add(p.backoff)
 	if !outdated(j.err) && !s.stopped() {
 		mark.Hit("tier.job-failed")
+		if remote.Damaged(j.err) {
+			j.err = remote.WithRemedy(j.err, p.h.Topic, p.h.ID.Partition)
+		}
 		s.cfg.Events.Emit(JobFailed{Topic: p.h.Topic, Partition: p.h.ID.Partition, Err: j.err})
 		s.usable.Store(false)
 		signal(s.recheck)

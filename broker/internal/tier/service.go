@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/internal/tier/remote"
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/internal/base/rate"
@@ -41,6 +42,8 @@ type Service struct {
 	// down reports that the last verification failed.
 	down atomic.Bool
 
+	rebuilds rebuilds
+
 	largeUploads chan struct{} // a slot for each large object in memory
 	uploadPacer  rate.Limiter
 
@@ -58,7 +61,7 @@ func New(cfg Config) *Service {
 	s := &Service{
 		cfg: cfg, tuning: cfg.Tuning.withDefaults(), stop: ctx.Done(), cancel: func() { cancel(); forget() },
 		wake: make(chan struct{}, 1), recheck: make(chan struct{}, 1), finished: make(chan *job, jobsMax), rewrites: make(chan *rewrite),
-		largeUploads: make(chan struct{}, largeUploadsMax),
+		largeUploads: make(chan struct{}, largeUploadsMax), rebuilds: rebuilds{tasks: map[kafka.TopicPartition]*rebuildTask{}},
 	}
 	s.resolve(cfg.Image())
 	var store object.Store = noStore{}

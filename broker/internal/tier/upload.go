@@ -2,9 +2,7 @@ package tier
 
 import (
 	"fmt"
-	"math"
 
-	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/shard"
@@ -26,6 +24,13 @@ const (
 func (j *job) hasGap() bool {
 	root := j.state.Root
 	return j.state.Leading && !root.Empty() && j.state.LocalStart > root.End && j.state.LocalStart > root.Since
+}
+
+// outdatedRoot reports whether the root dates from before a recovery of the quorum, and the log
+// starts above it. The offsets between them are probably in objects whose commits were lost.
+func (j *job) outdatedRoot() bool {
+	root := j.state.Root
+	return j.state.Leading && root != nil && root.Tiered && root.LeaderEpoch < 0 && j.state.LocalStart > max(root.Next(), root.Since)
 }
 
 // upload writes the data objects that are due, and adds them to the manifest.
@@ -125,18 +130,10 @@ func (j *job) addChunk(b *format.Builder, from, upTo int64, limit int, atLeastOn
 // fillGap writes empty batches for the lost offsets from the root's end on. Consumers skip them like
 // compacted records, and the older objects stay readable.
 func (j *job) fillGap(from int64) error {
-	var b format.Builder
-	for next, end := from, j.state.LocalStart; next < end; next = b.End() {
-		empty := make([]byte, batch.HeaderSize)
-		batch.PutEmpty(empty, next, min(end-1, next+math.MaxInt32-1), j.state.Root.LastEpoch())
-		if err := b.Add(empty, j.state.LeaderEpoch); err != nil {
-			return err
-		}
-	}
-	_, err := j.appendObject(&b, nil, nil)
+	err := j.appendEmpty(from, j.state.LocalStart, nil, nil)
 	if err == nil {
 		mark.Hit("tier.records-lost")
-		j.s.cfg.Events.Emit(RecordsLost{Topic: j.p.h.Topic, Partition: j.p.h.ID.Partition, From: from, To: b.End()})
+		j.s.cfg.Events.Emit(RecordsLost{Topic: j.p.h.Topic, Partition: j.p.h.ID.Partition, From: from, To: j.state.LocalStart})
 	}
 	return err
 }

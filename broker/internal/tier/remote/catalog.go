@@ -225,3 +225,17 @@ func (c *Catalog) Chunks(name string, chunks []format.Chunk) (data []byte, err e
 	})
 	return data, err
 }
+
+// Whole reads and verifies a data object that no manifest describes. size is 0 if it is unknown.
+func (c *Catalog) Whole(root *metarecord.Root, name string, size int64) (data []byte, contents *format.Contents, err error) {
+	length := size
+	if size == 0 {
+		length = object.ToEnd
+	}
+	err = c.client.read(c.FullName(root, name), 0, length, func(b []byte) (err error) {
+		data = b
+		contents, err = format.Scan(b)
+		return err
+	})
+	return data, contents, err
+}

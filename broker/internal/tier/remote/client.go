@@ -101,10 +101,15 @@ func (c *Client) List(prefix, after string, limit int) (list []object.Info, err 
 
 // Each calls visit for all objects with a prefix, until visit fails.
 func (c *Client) Each(prefix string, visit func(name string) error) error {
+	return c.EachInfo(prefix, func(info object.Info) error { return visit(info.Name) })
+}
+
+// EachInfo is like Each, and also passes the sizes.
+func (c *Client) EachInfo(prefix string, visit func(object.Info) error) error {
 	for after := ""; ; {
 		page, err := c.List(prefix, after, listPage)
 		for i := 0; err == nil && i < len(page); i++ {
-			after, err = page[i].Name, visit(page[i].Name)
+			after, err = page[i].Name, visit(page[i])
 		}
 		if err != nil || len(page) < listPage {
 			return err
@@ -132,4 +137,9 @@ func (c *Client) read(name string, offset, length int64, decode func([]byte) err
 // Damaged reports whether err means that an object is missing or corrupt.
 func Damaged(err error) bool {
 	return errors.Is(err, object.ErrNotFound) || errors.Is(err, object.ErrShort) || errors.Is(err, format.ErrCorrupt)
+}
+
+// WithRemedy adds the remedy to the error of a missing or corrupt object.
+func WithRemedy(err error, topic string, partition int32) error {
+	return fmt.Errorf("%w: put the object back if the bucket has a version or a copy of it; otherwise run moldau store rebuild %s:%d", err, topic, partition)
 }

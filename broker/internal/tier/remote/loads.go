@@ -169,6 +169,7 @@ func (r *Reader) report(root *metarecord.Root, offset int64, err error) bool {
 	}
 	if Damaged(err) {
 		r.Damaged.Add(1)
+		err = WithRemedy(err, img.Topic(root.TopicID).Name, root.PartitionID)
 	}
 	r.cfg.Events.Emit(ReadFailed{Topic: img.Topic(root.TopicID).Name, Partition: root.PartitionID, Offset: offset, Err: err})
 	return true
