@@ -57,6 +57,10 @@ func (b *Broker) onDuplicateNode(at string, takesPart bool) {
 
 // notRegistered handles the controller's final rejection of this broker's registration.
 func (b *Broker) notRegistered(err error) {
+	if missed := new(uplink.MissedRecovery); errors.As(err, missed) {
+		b.missedRecovery(missed.Term)
+		return
+	}
 	me := b.holder.Load().Broker(b.cfg.Settings.NodeID)
 	if errors.Is(err, uplink.ErrCopy) && me != nil && len(me.EndPoints) > 0 {
 		b.onDuplicateNode(net.JoinHostPort(me.EndPoints[0].Host, strconv.Itoa(int(me.EndPoints[0].Port))), true)

@@ -11,6 +11,8 @@ import (
 	"github.com/moldau/moldau/broker/uplink"
 )
 
+const noMajorityAdvice = "; start a majority of the voters, or if they are permanently lost, see moldau cluster quorum recover --help"
+
 // startUplink starts following the metadata log and waits until the node has caught up.
 func (b *Broker) startUplink(ctx context.Context) error {
 	set := b.cfg.Settings
@@ -67,7 +69,7 @@ func (b *Broker) awaitMetadata(ctx context.Context) error {
 		case <-ctx.Done():
 			return errors.New("stopped while waiting for the metadata log")
 		case <-timer.C():
-			reported = bootstrap.ReportWaiting(b.cfg.Events, "the active controller: "+b.uplink.Trouble(), reported)
+			reported = bootstrap.ReportWaiting(b.cfg.Events, "the active controller: "+b.uplink.Trouble()+noMajorityAdvice, reported)
 			timer.Reset(reportWaitingAfter)
 		}
 	}

@@ -2,15 +2,18 @@ package broker_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/disk/memfs"
 )
 
-// Another writer takes all space that the metadata log releases and does not use.
+// Before each change, another writer takes all free space.
 func TestTopicIsDeletedOnAFullDisk(t *testing.T) {
 	w, disk := newTierCluster(t), memfs.New()
 	disk.SetCapacity(32 << 20)
@@ -33,9 +36,13 @@ func TestTopicIsDeletedOnAFullDisk(t *testing.T) {
 		size, _ := other.Size()
 		_, _ = other.WriteAt(make([]byte, usage.Free), size) // the node may be faster
 	}
-	for i := range 100 { // more than the last page of the log holds
+	var replicas strings.Builder
+	for partition := range 1200 {
+		fmt.Fprint(&replicas, partition+1, ":1,")
+	}
+	for i := range 300 { // twice as much as the reserve holds
 		fill()
-		code, message := w.alterTopic(fmt.Sprint("retention.ms=", 1_000_000+i))
+		code, message := w.alterTopic(fmt.Sprint("retention.ms=", 1_000_000+i), fmt.Sprint("leader.replication.throttled.replicas=", replicas.String(), "0:", i))
 		if code != kafka.ErrNone {
 			t.Fatalf("change %d: %s: %s", i, code, message)
 		}
@@ -51,4 +58,39 @@ func TestTopicIsDeletedOnAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.eventually("the refilled reserve", whole)
+}
+
+// The controller cannot store the commit of an upload. The broker retries the commit, and not the upload.
+func TestRetriedCommitUploadsOnce(t *testing.T) {
+	w := newTierCluster(t)
+	w.tuning.Tier.RequestTimeout = 50 * time.Millisecond
+	w.begin(1, controllerOnly(1)[:2]...).awaitReady()
+	w.begin(4, append(w.properties, joinFirst)...).awaitReady()
+	w.client = w.nodes[4].client()
+	w.fill()
+	w.stop(1)
+	w.write(65, 75)
+	w.eventually("an upload", func() bool { return len(w.bucket.objects("-70.manifest")) > 0 })
+	verified := w.bucket.count("get cluster-ids/")
+	w.eventually("time for many retries", func() bool { return w.bucket.count("get cluster-ids/") > verified+20 })
+	copies := w.bucket.objects("-60.data")
+	w.begin(1, controllerOnly(1)[:2]...).awaitReady()
+	w.awaitOffset(replica.TimestampEarliestLocal, 70)
+	if len(copies) != 1 {
+		t.Errorf("the store had the copies %q", copies)
+	}
+	w.wantRecords(0, 75)
+	w.stop(4)
+}
+
+// count returns the number of requests so far that start with a text.
+func (s *testStore) count(prefix string) (n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range s.requests {
+		if strings.HasPrefix(r, prefix) {
+			n++
+		}
+	}
+	return n
 }

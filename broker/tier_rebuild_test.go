@@ -75,6 +75,25 @@ func (w *tierWorld) plantObject(like string, from, to int64, epoch int32) {
 	}
 }
 
+// fillAny is like fill, and allows for the larger batches of an encrypted topic.
+func (w *tierWorld) fillAny(encrypted bool) {
+	w.t.Helper()
+	if !encrypted {
+		w.fill()
+		return
+	}
+	w.awaitKeys()
+	w.createTopic("size", 1)
+	w.produce("size", 0, -1, tieredBatch(w.t, 0, w.base))
+	info, err := w.disks[1].Stat("data/size-0/00000000000000000000.log")
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	w.createTopic("t", 1, "remote.storage.enable=true", "local.retention.bytes=0", fmt.Sprint("internal.segment.bytes=", segmentRecords*info.Size+50))
+	w.write(0, 65)
+	w.awaitOffset(replica.TimestampEarliestLocal, 60)
+}
+
 func batchAt(b []byte, offset int64, epoch int32) {
 	binary.BigEndian.PutUint64(b, uint64(offset))
 	binary.BigEndian.PutUint32(b[12:], uint32(epoch))
@@ -88,7 +107,7 @@ func TestManifestIsRebuilt(t *testing.T) {
 				w.giveKeys(1)
 			}
 			w.restart()
-			w.fill()
+			w.fillAny(encrypted)
 			w.stop(1)
 			w.loseObjects(".manifest", ".page")
 			w.plantObject(w.bucket.objects("-50.data")[0], 10, 25, 7)
@@ -129,7 +148,7 @@ func TestLostStoreIsReplaced(t *testing.T) {
 	w := newTierCluster(t, backedUp()...)
 	keys := w.giveKeys(1)
 	w.restart()
-	w.fill()
+	w.fillAny(true)
 	w.alterTopic("local.retention.bytes=-2")
 	w.write(65, 85)
 	w.awaitOffset(replica.TimestampLatestTiered, 79)

@@ -31,6 +31,9 @@ func (m *Machine) heartbeat(t Times, req *kmsg.BrokerHeartbeatRequest) ([]metare
 	if b == nil || b.BrokerEpoch != req.BrokerEpoch {
 		return nil, ErrorReply(req, kafka.ErrStaleBrokerEpoch, "")
 	}
+	if b.BrokerEpoch < m.img.Recovery().Offset { // the broker has not reported its log ends since
+		return nil, ErrorReply(req, kafka.ErrStaleBrokerEpoch, "")
+	}
 	stalled, err := metarecord.StalledDirs(req)
 	if err != nil {
 		return nil, ErrorReply(req, kafka.ErrInvalidRequest, "")

@@ -194,6 +194,7 @@ func (x *decisionBuilder) withdrawIncarnation(req *kmsg.BrokerRegistrationReques
 				c.mark(broker, d.LastEpoch, d.End)
 			}
 		}
+		c.reportLogEnd(broker)
 		if reservedDir(c.dirOf(broker)) {
 			c.move(broker)
 		}

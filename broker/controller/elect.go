@@ -42,6 +42,7 @@ func (c *change) electAny(unclean bool) {
 			return
 		}
 	}
+	unclean = unclean && (c.byOperator || !c.awaitsLogEnds())
 	if unclean && (c.byOperator || !c.awaitsDownload()) {
 		there := func(b int32) bool { return c.live(b) && !c.dirOffline(b) }
 		b, ok := c.uncleanCandidate(there)

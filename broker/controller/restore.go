@@ -17,6 +17,16 @@ func (m *Machine) restore(abort []metarecord.Record) []metarecord.Record {
 // RestoredEpochStep divides the leader epoch of a restored partition until its first election.
 const RestoredEpochStep = 1 << 20
 
+// IDJump is the distance by which a restore or a recovery advances producer IDs and metadata
+// offsets. The lost metadata may have used more of them, and clients and brokers remember those.
+const IDJump = 1 << 32
+
+// JumpEpoch is like IDJump for an epoch. It returns the next multiple of RestoredEpochStep that is
+// more than that step above epoch.
+func JumpEpoch(epoch int32) int32 {
+	return (max(epoch, 0)/RestoredEpochStep + 2) * RestoredEpochStep
+}
+
 // awaitsDownload reports whether a restored partition has not had a leader yet. Only its eligible
 // leader receives the records. That replica must stay eligible when its broker first registers, and
 // an automatic unclean election would lose all records.

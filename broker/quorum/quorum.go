@@ -27,6 +27,7 @@ type Quorum struct {
 	loggedAddresses loggedAddresses
 	inbox           *inbox.Inbox[message]
 
+	fenced atomic.Bool // see Fence
 	ending atomic.Bool
 	ended  chan struct{} // closed when end has finished and endErr is set
 	endErr error

@@ -13,10 +13,11 @@ import (
 
 // maybeSnapshot starts a snapshot when enough bytes have been committed since the last one, or when
 // the interval has passed and anything has been committed. The snapshot runs concurrently with the
-// loop. Raft takes one at a time.
+// loop. Raft takes one at a time. A full disk makes snapshots more frequent.
 func (l *loop) maybeSnapshot(now clock.Mono) {
 	old := l.cfg.SnapshotInterval > 0 && l.feed.sinceSnap > 0 && now.Sub(l.snapshotAt) >= l.cfg.SnapshotInterval
-	due := old || l.feed.sinceSnap >= l.cfg.SnapshotBytes
+	full := l.feed.sinceSnap >= l.cfg.Store.CompactBytes()
+	due := old || full || l.feed.sinceSnap >= l.cfg.SnapshotBytes
 	if !due || now < l.snapshotNext || l.snapshotting || l.stop != nil || l.cfg.Holder.Load().InTransaction() {
 		return
 	}
@@ -26,6 +27,9 @@ func (l *loop) maybeSnapshot(now clock.Mono) {
 	go func() {
 		defer l.helpers.Done()
 		err := r.Snapshot().Error()
+		if err == nil && full {
+			err = l.cfg.Store.DropCovered()
+		}
 		l.inbox.Offer(snapshotDone{err})
 	}()
 }

@@ -9,6 +9,7 @@
 //
 //	moldau.stable                                term and vote, in two slots
 //	moldau.keys                                  the node's keys, if the store is encrypted (see Protect)
+//	moldau.fenced                                makes the next start rename the log to *.fenced (see Fence)
 //	moldau.raft.<20-digit first index>           segments of the Raft log
 //	<20-digit end>-<10-digit epoch>.checkpoint   a snapshot in Kafka's format
 //	moldau.<snapshot name>.meta                  the snapshot's Raft index, term and configuration

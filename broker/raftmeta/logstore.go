@@ -25,6 +25,8 @@ type LogStore struct {
 	keys  *seal.Keys // nil unless the store is encrypted
 	roll  int64      // segment size in bytes at which a new segment starts
 
+	reserve *Reserve // may be nil
+
 	write longlock.Lock // held by StoreLogs, DeleteRange and Close
 	buf   []byte        // the writer's buffer
 
@@ -330,7 +332,7 @@ const writerBufferBytesMax = 1 << 20
 // tail returns the segment to append to. If there is none or the last one is full, it returns a new
 // segment with end 0 that is not yet in segments. The caller holds write.
 func (s *LogStore) tail(index uint64) (*segment, error) {
-	if n := len(s.segments); n > 0 && s.segments[n-1].end < s.roll && s.segments[n-1].next() == index {
+	if n := len(s.segments); n > 0 && s.segments[n-1].end < min(s.roll, s.reserve.compactBytes()) && s.segments[n-1].next() == index {
 		return s.segments[n-1], nil
 	}
 	file, err := s.fsys.Create(s.dir + "/" + segmentName(index))

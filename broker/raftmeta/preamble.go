@@ -42,7 +42,7 @@ func (p Peer) String() string { return string(ServerID(p.Node, p.Directory)) }
 
 type preamble struct {
 	from, to    Peer
-	incarnation kafka.UUID // of the sender's process, or zero
+	incarnation kafka.UUID // of the sender's process, or zero; for a Raft connection, see history
 	clusterID   string
 	address     string // the sender's advertised address, or ""
 }

@@ -181,6 +181,7 @@ func (k *snapshotSink) publish() error {
 	s.mu.Lock()
 	s.latest = &storedSnapshot{id: k.id, meta: k.meta, size: k.off}
 	s.mu.Unlock()
+	s.reserve.noteSnapshot(k.off)
 	infos, err := s.fsys.List(s.dir)
 	if err != nil {
 		return fmt.Errorf("list snapshots: %w", err)

@@ -57,6 +57,8 @@ type SnapshotStore struct {
 	guard *Guard
 	keys  *seal.Keys // nil unless the store is encrypted
 
+	reserve *Reserve // may be nil
+
 	publishing longlock.Lock // held while a snapshot becomes the newest
 
 	mu     sync.Mutex      // never held during a file system call

@@ -22,8 +22,7 @@ type StoreConfig struct {
 	// OnFailure is called for the first failed write or sync. The node must stop. It may be called
 	// from any goroutine and must not block.
 	OnFailure func(error)
-	// Reserve, if not nil, provides space for the log and the vote on a full disk. Snapshots do not
-	// use it, because one could exhaust it.
+	// Reserve, if not nil, provides space on a full disk.
 	Reserve *Reserve
 }
 
@@ -56,6 +55,9 @@ func OpenStore(cfg StoreConfig) (st *Store, err error) {
 	if err := sweep(cfg.FS, dir); err != nil {
 		return nil, err
 	}
+	if err := retireFenced(cfg.FS, dir); err != nil {
+		return nil, err
+	}
 	if err := syncNames(cfg.FS, dir); err != nil {
 		return nil, err
 	}
@@ -69,20 +71,27 @@ func OpenStore(cfg StoreConfig) (st *Store, err error) {
 	if err != nil {
 		return st, err
 	}
-	if st.Stable, err = openStable(cfg.Reserve.over(cfg.FS), dir, st.guard, !log && !metas); err != nil {
+	if st.Stable, err = openStable(cfg.Reserve.over(cfg.FS, false), dir, st.guard, !log && !metas); err != nil {
 		return st, err
 	}
-	term, err := st.Stable.GetUint64([]byte("CurrentTerm"))
+	term, err := st.Term()
 	if err != nil {
 		return st, err
 	}
-	if st.Log, err = openLog(cfg.Reserve.over(cfg.FS), dir, st.guard, term == 0 && !metas); err != nil {
+	if st.Log, err = openLog(cfg.Reserve.over(cfg.FS, false), dir, st.guard, term == 0 && !metas); err != nil {
 		return st, err
 	}
-	if st.Snapshots, err = openSnapshots(cfg.FS, dir, st.guard); err != nil {
+	if st.Snapshots, err = openSnapshots(cfg.Reserve.over(cfg.FS, true), dir, st.guard); err != nil {
 		return st, err
 	}
-	return st, st.reconcile()
+	st.Log.reserve, st.Snapshots.reserve = cfg.Reserve, cfg.Reserve
+	if latest := st.Snapshots.newest(); latest != nil {
+		cfg.Reserve.noteSnapshot(latest.size)
+	}
+	if err := st.reconcile(); err != nil {
+		return st, err
+	}
+	return st, st.adoptSnapshotTerm(term)
 }
 
 // syncNames makes the entries of dir durable. A killed process may have created a file without

@@ -70,6 +70,10 @@ type TransportConfig struct {
 	// and whether it is active or also still claiming the id. This process then never participates
 	// and must exit. OnTwin may be nil.
 	OnTwin func(address string, takesPart bool)
+	// Recovered returns the term of the quorum's last recovery, or 0. OnFenced receives that term from
+	// a peer that rejects this server's log as older. Both may be nil.
+	Recovered func() uint64
+	OnFenced  func(term uint64)
 	// Timeout limits dialing, the preamble, and each call other than a snapshot.
 	Timeout time.Duration
 	Logger  hclog.Logger
@@ -433,7 +437,7 @@ func (s *streamLayer) connect(target Peer, hostPort string) (*raftConn, error) {
 
 // introduce sends the preamble and reads the response.
 func (s *streamLayer) introduce(c *raftConn, to Peer) error {
-	p := preamble{from: s.cfg.Self, to: to, clusterID: s.cfg.ClusterID, address: s.cfg.Address}
+	p := preamble{from: s.cfg.Self, to: to, incarnation: s.history(), clusterID: s.cfg.ClusterID, address: s.cfg.Address}
 	if _, err := c.Write(p.append(nil)); err != nil {
 		return err
 	}
@@ -446,6 +450,8 @@ func (s *streamLayer) introduce(c *raftConn, to Peer) error {
 		return nil
 	case preambleUnavailable:
 		return errNotRunning
+	case preambleFenced:
+		return s.fenced(c)
 	default:
 		return errors.New("a different cluster, node or directory is at this address")
 	}
@@ -471,6 +477,9 @@ func (s *streamLayer) accept(conn transport.Conn, first []byte) (err error) {
 	if p.clusterID != s.cfg.ClusterID || p.to != s.cfg.Self {
 		_, _ = c.Write([]byte{preambleRejected}) // the connection is closed anyway
 		return &Mistaken{From: p.from, Address: p.address, ClusterID: p.clusterID, To: p.to, Self: s.cfg.Self, OwnClusterID: s.cfg.ClusterID}
+	}
+	if err := s.rejectEarlier(c, &p); err != nil {
+		return err
 	}
 	if s.isSuspended() {
 		_, _ = c.Write([]byte{preambleUnavailable}) // the connection is closed anyway

@@ -24,6 +24,13 @@ type fatalError struct{ error }
 
 func (e fatalError) Unwrap() error { return e.error }
 
+// MissedRecovery is the failure of a node whose metadata dates from before a recovery of the quorum.
+type MissedRecovery struct{ Term int32 }
+
+func (e MissedRecovery) Error() string {
+	return fmt.Sprintf("the metadata quorum was recovered in term %d", e.Term)
+}
+
 // follow continuously fetches the metadata log from the end of the published image.
 func (u *Uplink) follow() {
 	var l *link
@@ -181,6 +188,9 @@ func (u *Uplink) fetchSnapshot(l **link, id raftmeta.SnapshotID) error {
 	img, _, err := raftmeta.LoadCheckpoint(u.cfg.ClusterID, id, file)
 	if err != nil {
 		return fatalError{err}
+	}
+	if own, term := u.cfg.Holder.Load(), img.Recovery().Term; !own.Empty() && own.Recovery().Term < term {
+		return fatalError{MissedRecovery{term}}
 	}
 	u.cfg.Holder.Publish(img)
 	return nil

@@ -8,7 +8,6 @@ import (
 	"math"
 	"net"
 	"os"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,9 +24,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/memlimit"
 	"github.com/moldau/moldau/cmd/internal/node/resident"
 	"github.com/moldau/moldau/cmd/internal/node/services"
-	"github.com/moldau/moldau/disk/osfs"
 	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/security/masterkey"
 	"github.com/moldau/moldau/net/tcp"
 	"github.com/moldau/moldau/net/transport"
 )
@@ -37,38 +34,14 @@ import (
 // so that health checks can report startup progress.
 func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, users []broker.InitialUser, logger *slog.Logger, level *slog.LevelVar, logs *logging.Queue, supervisor *services.Supervisor, ready func(Addresses, *services.Login)) (err error) {
 	memlimit.Apply()
-	network := tcp.New()
-	network.ReceiveBytes, network.SendBytes = cfg.SocketReceiveBytes, cfg.SocketSendBytes
-	events := observe.NewCounter(logging.NewEventSink(logger, sysclock.New()))
-	keys, err := loadCertificates(cfg)
+	e, err := openEnvironment(ctx, cfg, logger)
 	if err != nil {
 		return err
 	}
-	keysWatched, stopKeys := context.WithCancel(context.Background())
-	defer stopKeys()
-	go keys.watch(keysWatched, sysclock.New(), logger)
-	security := keys.security()
-	if err := addKerberos(keysWatched, security, cfg, logger); err != nil {
-		return err
-	}
-	notice, stopAudit, err := auditlog.Start(cfg.AuditFile, logger)
-	if err != nil {
-		return err
-	}
-	defer stopAudit()
-	master, err := masterkey.Open(cfg.EncryptionKeys)
-	if err != nil {
-		return fmt.Errorf("moldau.encryption.key: %w", err)
-	}
-	store, err := openStore(ctx, cfg)
-	if err != nil {
-		return err
-	}
-	node, err := broker.New(broker.Config{
-		Settings: cfg, FS: osfs.New(), Network: network, Clock: sysclock.New(), Entropy: sysclock.Entropy{},
-		Events: events, Restore: restore, Shards: runtime.GOMAXPROCS(0), OpenFiles: openFilesMax(),
-		Security: security, MasterKey: master, Notice: notice, LogLevel: level, Room: withProfileLabel, Store: store, InitialUsers: users,
-	})
+	defer e.close()
+	network, events, keys := e.config.Network, e.events, e.keys
+	e.config.Restore, e.config.LogLevel, e.config.InitialUsers = restore, level, users
+	node, err := broker.New(e.config)
 	if err != nil {
 		return err
 	}

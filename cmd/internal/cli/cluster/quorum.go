@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/cmd/internal/cli/moving"
+	"github.com/moldau/moldau/cmd/internal/cli/start"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
 )
@@ -19,6 +20,7 @@ func quorumCommand(a *clikit.App) *cobra.Command {
 		changeCommand(a, "remove ID", "Remove a voter from the quorum", (*admin.Client).RemoveVoter),
 		changeCommand(a, "replace ID", "Restore the vote of a controller whose disk was emptied or replaced", (*admin.Client).ReplaceVoter),
 		unregisterCommand(a),
+		start.RecoverCommand(a),
 	)
 	return c
 }

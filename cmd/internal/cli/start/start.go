@@ -70,31 +70,10 @@ same --restore flags. A node that has completed its restore ignores these flags.
   moldau start --node-id 4 --listen host4:9092 --join host1:9093
   moldau start --restore s3://backups/prod --at 2030-05-17T14:30:00Z`,
 	}
-	f := c.Flags()
-	f.StringVar(&s.config, "config", "", "Kafka server.properties file")
-	f.BoolVar(&s.env, "env", false, "also read properties from KAFKA_* environment variables, like the Apache Kafka container image")
-	f.StringArrayVar(&s.set, "set", nil, "set a broker property, as name=value (repeatable)")
-	f.StringVar(&s.data, "data", "", "data directory (log.dirs)")
-	f.StringVar(&s.listen, "listen", "", "address of the client listener, as host:port (listeners)")
-	f.StringVar(&s.advertise, "advertise", "", "address to advertise to clients, as host:port (advertised.listeners)")
-	f.StringVar(&s.http, "http", "", "address for metrics and health checks; '' disables HTTP (moldau.http.listen)")
-	clikit.AllowEmpty(f, "http") // an empty address disables HTTP
-	f.Int32Var(&s.nodeID, "node-id", -1, "ID of this node; if omitted, the property node.id applies, which is 1 by default")
-	f.StringVar(&s.roles, "roles", "", "roles of this node: broker, controller, or broker,controller (process.roles)")
-	f.StringVar(&s.controllerListen, "controller-listen", "", "address of the controller listener, as host:port (listeners)")
-	f.StringVar(&s.voters, "voters", "", "initial controllers of a new cluster, as id@host:port,... (controller.quorum.voters)")
-	f.StringVar(&s.join, "join", "", "controllers of an existing cluster to join, as host:port,... (controller.quorum.bootstrap.servers)")
-	f.StringSliceVar(&s.with, "with", nil, "services to run alongside the node, each as NAME or NAME=FILE with its properties, or all (moldau.services)")
-	f.StringVar(&s.firstUser, "first-user", "", "create this super user if the cluster has no SCRAM users yet")
-	f.StringVar(&s.firstPassword, "first-user-password-file", "", "file that contains the password of --first-user")
-	f.BoolVar(&s.hints, "hints", false, "print example commands after startup, even if the output is not a terminal")
+	s.addFlags(c)
 	s.restore.add(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if c.Flags().Changed("node-id") && s.nodeID < 0 {
-			return clikit.Usagef("invalid value \"%d\" for --node-id: must be at least 0", s.nodeID)
-		}
-		s.httpClosed = c.Flags().Changed("http") && s.http == ""
-		properties, err := startProperties(&s)
+		properties, err := s.properties(c)
 		if err != nil {
 			return err
 		}
@@ -135,6 +114,37 @@ same --restore flags. A node that has completed its restore ignores these flags.
 		return process.Run()
 	}
 	return c
+}
+
+// addFlags adds the flags that describe the node.
+func (s *options) addFlags(c *cobra.Command) {
+	f := c.Flags()
+	f.StringVar(&s.config, "config", "", "Kafka server.properties file")
+	f.BoolVar(&s.env, "env", false, "also read properties from KAFKA_* environment variables, like the Apache Kafka container image")
+	f.StringArrayVar(&s.set, "set", nil, "set a broker property, as name=value (repeatable)")
+	f.StringVar(&s.data, "data", "", "data directory (log.dirs)")
+	f.StringVar(&s.listen, "listen", "", "address of the client listener, as host:port (listeners)")
+	f.StringVar(&s.advertise, "advertise", "", "address to advertise to clients, as host:port (advertised.listeners)")
+	f.StringVar(&s.http, "http", "", "address for metrics and health checks; '' disables HTTP (moldau.http.listen)")
+	clikit.AllowEmpty(f, "http") // an empty address disables HTTP
+	f.Int32Var(&s.nodeID, "node-id", -1, "ID of this node; if omitted, the property node.id applies, which is 1 by default")
+	f.StringVar(&s.roles, "roles", "", "roles of this node: broker, controller, or broker,controller (process.roles)")
+	f.StringVar(&s.controllerListen, "controller-listen", "", "address of the controller listener, as host:port (listeners)")
+	f.StringVar(&s.voters, "voters", "", "initial controllers of a new cluster, as id@host:port,... (controller.quorum.voters)")
+	f.StringVar(&s.join, "join", "", "controllers of an existing cluster to join, as host:port,... (controller.quorum.bootstrap.servers)")
+	f.StringSliceVar(&s.with, "with", nil, "services to run alongside the node, each as NAME or NAME=FILE with its properties, or all (moldau.services)")
+	f.StringVar(&s.firstUser, "first-user", "", "create this super user if the cluster has no SCRAM users yet")
+	f.StringVar(&s.firstPassword, "first-user-password-file", "", "file that contains the password of --first-user")
+	f.BoolVar(&s.hints, "hints", false, "print example commands after startup, even if the output is not a terminal")
+}
+
+// properties checks the flags and returns the node's properties.
+func (s *options) properties(c *cobra.Command) ([]config.Property, error) {
+	if c.Flags().Changed("node-id") && s.nodeID < 0 {
+		return nil, clikit.Usagef("invalid value \"%d\" for --node-id: must be at least 0", s.nodeID)
+	}
+	s.httpClosed = c.Flags().Changed("http") && s.http == ""
+	return startProperties(s)
 }
 
 // applyFirstUser configures the node to create the first user as a super user.

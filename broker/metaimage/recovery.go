@@ -1,0 +1,33 @@
+package metaimage
+
+import (
+	"encoding/binary"
+
+	"github.com/moldau/moldau/broker/metarecord"
+)
+
+// entryRecovery is the prefix of the entry that holds a Recovery. The cluster id follows it, so the
+// entry does not apply to a cluster that is restored from a backup.
+const entryRecovery = "quorum/recovery/"
+
+// Recovery is the point at which the quorum was last recovered from a minority of its voters (ADR
+// 0084). Metadata from before it may have changes that this image does not have.
+type Recovery struct {
+	Offset int64
+	Term   int32
+}
+
+// Recovery returns the last recovery, or the zero value.
+func (m *Image) Recovery() Recovery {
+	e := m.Entry(entryRecovery + m.ClusterID())
+	if e == nil || len(e.Value) < 12 {
+		return Recovery{}
+	}
+	return Recovery{Offset: int64(binary.BigEndian.Uint64(e.Value)), Term: int32(binary.BigEndian.Uint32(e.Value[8:]))}
+}
+
+// RecoveryEntry returns the entry that records a recovery.
+func (m *Image) RecoveryEntry(r Recovery) metarecord.Entry {
+	value := binary.BigEndian.AppendUint64(nil, uint64(r.Offset))
+	return m.NextEntry(entryRecovery+m.ClusterID(), binary.BigEndian.AppendUint32(value, uint32(r.Term)))
+}
