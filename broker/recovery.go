@@ -50,7 +50,7 @@ func RecoverQuorum(ctx context.Context, cfg Config, r Recovery) (_ *RecoveryPlan
 	if err := b.protectMetadata(store); err != nil {
 		return nil, err
 	}
-	return b.finder().RecoverQuorum(ctx, id, store, r, func() {
+	return b.finder().RecoverQuorum(ctx, id, store, cfg.Store, r, func() {
 		if cfg.Notice != nil {
 			cfg.Notice(audit.Entry{Principal: r.Operator, Host: "localhost", Request: "RecoverQuorum", Resource: acl.Cluster.String(), Name: acl.ClusterName, Allowed: true})
 		}

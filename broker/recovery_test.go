@@ -12,8 +12,10 @@ import (
 	"github.com/moldau/moldau/audit"
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/internal/keystate"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/clock/sysclock"
+	"github.com/moldau/moldau/internal/protocol/encryption"
 	"github.com/moldau/moldau/internal/protocol/storeapi"
 )
 
@@ -28,7 +30,7 @@ func (c *cluster) recoverQuorum(r broker.Recovery) (plan *broker.RecoveryPlan, a
 	}
 	plan, err = broker.RecoverQuorum(context.Background(), broker.Config{
 		Settings: settings, FS: c.disks[1], Network: c.net, Clock: sysclock.New(), Entropy: sysclock.Entropy{}, Events: newTestLog(c.t), Shards: 1,
-		MasterKey: c.masters[1], Notice: func(e audit.Entry) { audited = append(audited, e) },
+		Store: c.store, MasterKey: c.masters[1], Notice: func(e audit.Entry) { audited = append(audited, e) },
 	}, r)
 	return plan, audited, err
 }
@@ -115,26 +117,30 @@ func TestQuorumIsRecovered(t *testing.T) {
 	}
 }
 
-// The survivor's metadata misses uploads whose records are no longer on any disk.
+// The survivor's metadata misses a key rotation, and uploads whose records are no longer on any disk.
 func TestTierAfterRecovery(t *testing.T) {
 	w := newTierCluster(t)
+	w.giveKeys(1, 2, 3, 4)
 	for id := int32(1); id <= 3; id++ {
 		w.begin(id, controllerOnly(id)...)
 	}
 	w.nodes[1].awaitReady()
 	w.begin(4, append(w.properties, joinFirst)...).awaitReady()
 	w.client = w.nodes[4].client()
-	w.fill()
+	w.fillAny(true)
 	w.await("the survivor's copy", func() bool { return w.nodes[1].broker.Image().Offset() >= w.nodes[4].broker.Image().Offset() })
 	w.stop(1)
+	ring, _ := keystate.Versions(w.nodes[4].broker.Image())
+	w.changeKeys(encryption.RotateTopic, "t")
+	w.await("the stored key ring", func() bool { return keystate.Stored(w.nodes[4].broker.Image()) > ring })
 	for end := int64(75); end <= 95; end += segmentRecords {
 		w.write(end-segmentRecords, end)
 		w.awaitOffset(replica.TimestampEarliestLocal, end-5)
 	}
 	w.stop(4)
 	w.stopAll()
-	if _, _, err := w.recoverQuorum(broker.Recovery{Execute: true}); err != nil {
-		t.Fatal(err)
+	if plan, _, err := w.recoverQuorum(broker.Recovery{Execute: true}); err != nil || plan.KeyRing <= ring {
+		t.Fatalf("got %+v, %v", plan, err)
 	}
 	w.begin(1, controllerOnly(1)...).awaitReady()
 	w.begin(4, append(w.properties, joinFirst)...).awaitReady()

@@ -215,3 +215,25 @@ func TestFailedUploadsDoNotAccumulate(t *testing.T) {
 	w.bucket.inject(nil)
 	w.awaitOffset(replica.TimestampLatestTiered, 69)
 }
+
+func TestStoreRepairsAreAuthorizedAndAudited(t *testing.T) {
+	n, notes := startAudited(t)
+	request := storeapi.Rebuild{TopicPartition: storeapi.TopicPartition{Topic: "t"}, Execute: true}
+	for _, user := range []string{"eve", "root"} {
+		c := n.as(user, n.broker.Addr())
+		for _, op := range []backupapi.Op{storeapi.OpReplace, storeapi.OpRebuild} {
+			if err := c.backupRequest(op, request, new(any)); err == nil {
+				t.Errorf("request %d of %s succeeded without a store", op, user)
+			}
+		}
+	}
+	got := strings.Join(notes.take(), "\n") + "\n"
+	for _, want := range []string{
+		"User:eve ReplaceStore CLUSTER kafka-cluster false\n", "User:eve RebuildManifest CLUSTER kafka-cluster false t:0\n",
+		"User:root ReplaceStore CLUSTER kafka-cluster true UNKNOWN_SERVER_ERROR\n", "User:root RebuildManifest CLUSTER kafka-cluster true t:0 UNKNOWN_SERVER_ERROR\n",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the audit log does not have %q:\n%s", want, got)
+		}
+	}
+}

@@ -11,12 +11,18 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/controller"
 	"github.com/moldau/moldau/broker/identity"
+	"github.com/moldau/moldau/broker/internal/backup/archive"
+	"github.com/moldau/moldau/broker/internal/keyring"
+	"github.com/moldau/moldau/broker/internal/keystate"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/vfs"
 )
 
@@ -49,6 +55,8 @@ type RecoveryPlan struct {
 	Awaited []int32 `json:"awaited,omitempty"`
 	// Offline lists the partitions that have no surviving replica that is known to be complete.
 	Offline []string `json:"offline,omitempty"`
+	// KeyRing is the version of a newer key ring that is taken from the object store, or 0.
+	KeyRing int64 `json:"keyRing,omitempty"`
 	// Unknown lists this node's partition directories that the metadata does not assign to it.
 	Unknown []string `json:"unknown,omitempty"`
 }
@@ -57,8 +65,10 @@ type RecoveryPlan struct {
 const epochsMax = math.MaxInt32 - 4*controller.RestoredEpochStep
 
 // RecoverQuorum makes this node the only voter (ADR 0084). store must be open, and Raft must not run
-// on it. before is called when nothing stands in the way of the change.
-func (f *Finder) RecoverQuorum(ctx context.Context, id identity.Identity, store *raftmeta.Store, r Recovery, before func()) (*RecoveryPlan, error) {
+// on it. objects may be nil. before is called when nothing stands in the way of the change.
+func (f *Finder) RecoverQuorum(
+	ctx context.Context, id identity.Identity, store *raftmeta.Store, objects object.Store, r Recovery, before func(),
+) (*RecoveryPlan, error) {
 	self, plan := raftmeta.Peer{Node: id.NodeID, Directory: id.Metadata}, &RecoveryPlan{NodeID: id.NodeID, ClusterID: id.ClusterID}
 	voters, err := store.Voters()
 	switch {
@@ -89,6 +99,10 @@ func (f *Finder) RecoverQuorum(ctx context.Context, id identity.Identity, store 
 	plan.Needed, plan.Offset = true, img.Offset()
 	plan.Index, plan.Term = store.LastEntry()
 	plan.addPartitions(img, r.LostBrokers)
+	img, err = f.protectRecords(ctx, img, objects, plan)
+	if err != nil {
+		return nil, err
+	}
 	next, err := controller.Recovered(img, int32(term), id.NodeID, r.LostBrokers)
 	if err != nil {
 		return nil, err
@@ -101,6 +115,31 @@ func (f *Finder) RecoverQuorum(ctx context.Context, id identity.Identity, store 
 	}
 	before()
 	return plan, store.Recover(next, f.Clock.Wall(), self)
+}
+
+// protectRecords returns an image in which outdated settings cannot destroy records. Like a restore,
+// it pauses retention and takes the newest key ring from the object store.
+func (f *Finder) protectRecords(ctx context.Context, img *metaimage.Image, objects object.Store, plan *RecoveryPlan) (_ *metaimage.Image, err error) {
+	var ring []metarecord.Record
+	if objects != nil && (len(f.Settings.EncryptionKeys) > 0 || keystate.Stored(img) > 0) {
+		a := &archive.Archive{Store: objects, Clock: f.Clock, Cluster: img.ClusterID(), Attempts: 1}
+		ring, plan.KeyRing, err = keyring.Newer(ctx, a.Retrying(), img)
+		if err != nil {
+			return nil, fmt.Errorf("cannot look for a newer key ring in %s: %w; if that store is lost too, set moldau.store.url to an empty one", objects, err)
+		}
+	}
+	records := slices.Collect(img.Records())
+	if len(ring) > 0 {
+		records = append(slices.DeleteFunc(records, keyring.IsRecord), ring...)
+	}
+	records = append(records, &metarecord.Config{ResourceType: int8(metaimage.ResourceBroker), Name: config.RetentionPausedProperty, Value: new("true")})
+	loader := metaimage.NewLoader(img.ClusterID())
+	for _, r := range records {
+		if err := loader.Add(r); err != nil {
+			return nil, err
+		}
+	}
+	return loader.Image(img.Offset(), img.Epoch()), nil
 }
 
 func checkRecovery(img *metaimage.Image, term uint64, lost []int32) error {

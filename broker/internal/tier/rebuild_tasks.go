@@ -111,6 +111,8 @@ func (s *Service) attemptRebuild(id kafka.TopicPartition, t *rebuildTask) (plan 
 	switch {
 	case !st.Leading && !st.AwaitsRestart:
 		return plan, ErrNotLeader
+	case st.Root == nil && st.Tiered:
+		return storeapi.Rebuilt{Intact: true}, nil
 	case st.Root == nil || !st.Root.Tiered:
 		return plan, fmt.Errorf("topic %s does not use tiered storage", h.Topic)
 	}

@@ -20,10 +20,11 @@ import (
 // environment is what a broker needs from its process: the real clock, network and disks, the keys,
 // the object store and the audit log.
 type environment struct {
-	config broker.Config
-	events *observe.Counter
-	keys   *certificates
-	close  func()
+	config  broker.Config
+	network *tcp.Network
+	events  *observe.Counter
+	keys    *certificates
+	close   func()
 }
 
 func openEnvironment(ctx context.Context, cfg *config.Broker, logger *slog.Logger) (_ *environment, err error) {
@@ -34,7 +35,7 @@ func openEnvironment(ctx context.Context, cfg *config.Broker, logger *slog.Logge
 		return nil, err
 	}
 	keysWatched, stopKeys := context.WithCancel(context.Background())
-	e := &environment{events: observe.NewCounter(logging.NewEventSink(logger, sysclock.New())), keys: keys, close: stopKeys}
+	e := &environment{network: network, events: observe.NewCounter(logging.NewEventSink(logger, sysclock.New())), keys: keys, close: stopKeys}
 	defer func() {
 		if err != nil {
 			e.close()

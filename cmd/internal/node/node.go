@@ -39,7 +39,7 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 		return err
 	}
 	defer e.close()
-	network, events, keys := e.config.Network, e.events, e.keys
+	network, events, keys, notice := e.network, e.events, e.keys, e.config.Notice
 	e.config.Restore, e.config.LogLevel, e.config.InitialUsers = restore, level, users
 	node, err := broker.New(e.config)
 	if err != nil {

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"os"
 	"os/user"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/cmd/internal/node/logging"
+	"github.com/moldau/moldau/disk/object/storeurl"
 )
 
 // RecoverQuorum runs broker.RecoverQuorum with the node's keys, credentials and audit log.
@@ -22,6 +24,12 @@ func (p *Process) RecoverQuorum(ctx context.Context, r broker.Recovery) (*broker
 		return nil, err
 	}
 	defer e.close()
+	if url := p.Config.StoreURL; url != "" && e.config.Store == nil { // a controller needs only the key ring
+		e.config.Store, err = storeurl.Open(ctx, url)
+		if err != nil {
+			return nil, fmt.Errorf("invalid moldau.store.url: %w", err)
+		}
+	}
 	r.Operator = "Local:" + strconv.Itoa(os.Getuid())
 	if account, err := user.Current(); err == nil {
 		r.Operator = "Local:" + account.Username

@@ -14,16 +14,6 @@ import (
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 )
 
-// producerIDJump is the distance to the first producer ID of the restored cluster. The source
-// cluster may have used IDs and leader epochs after the cut, and its clients remember them.
-const producerIDJump = 1 << 32
-
-// restoredEpoch returns the next multiple of controller.RestoredEpochStep that is more than that
-// step above epoch.
-func restoredEpoch(epoch int32) int32 {
-	return (max(epoch, 0)/controller.RestoredEpochStep + 2) * controller.RestoredEpochStep
-}
-
 // Records returns the metadata records that bootstrap a restored cluster with the given brokers.
 // img is the metadata of the restore point, and at is Origin.At. The topics for which omit returns
 // true are left out.
@@ -40,7 +30,7 @@ func Records(img *metaimage.Image, point backupapi.Point, at string, brokers []i
 			replicas := place.replicas(img.Topic(r.TopicID).Partition(r.PartitionID))
 			records = append(records, &metarecord.Partition{
 				TopicID: r.TopicID, PartitionID: r.PartitionID, Replicas: replicas, EligibleLeaderReplicas: replicas[:1:1],
-				Leader: metaimage.NoLeader, LeaderEpoch: restoredEpoch(r.LeaderEpoch),
+				Leader: metaimage.NoLeader, LeaderEpoch: controller.JumpEpoch(r.LeaderEpoch),
 			})
 			continue
 		}
@@ -48,7 +38,7 @@ func Records(img *metaimage.Image, point backupapi.Point, at string, brokers []i
 			records = append(records, r)
 		}
 	}
-	origin := catalog.Origin{Cluster: img.ClusterID(), Point: point, At: at, FencedBelow: img.NextProducerID() + producerIDJump}
+	origin := catalog.Origin{Cluster: img.ClusterID(), Point: point, At: at, FencedBelow: img.NextProducerID() + controller.IDJump}
 	return append(append(records, omitted...),
 		&metarecord.ProducerIDs{BrokerID: -1, BrokerEpoch: -1, NextProducerID: origin.FencedBelow},
 		&metarecord.Config{ResourceType: int8(metaimage.ResourceBroker), Name: config.RetentionPausedProperty, Value: new("true")},

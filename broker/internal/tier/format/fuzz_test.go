@@ -19,6 +19,9 @@ func FuzzObjects(f *testing.F) {
 				t.Errorf("%+v became %+v: %v", m, again, err)
 			}
 		}
+		if _, err := Scan(append(newEncoder(indexMagic), body...).finish()); err == nil {
+			t.Error("an object without batches was accepted")
+		}
 		if x, err := DecodeIndex(&ref, append(newEncoder(indexMagic), body...).finish()); err == nil {
 			if c := x.Chunks[x.Find(1)]; c.Start > 1 || c.End <= 1 || c.Position+c.Bytes > ref.Bytes {
 				t.Errorf("the chunk for offset 1 is %+v", c)

@@ -73,7 +73,11 @@ func printRecovery(a *clikit.App, plan *broker.RecoveryPlan) {
 		a.Printlnf("fence %s", clikit.Printable(voter))
 	}
 	a.Printlnf("the newest entry has term %d and index %d", plan.Term, plan.Index)
-	a.Printlnf("lost: any change after metadata offset %d, such as new topics, configurations, ACLs, users and keys", plan.Offset)
+	a.Printlnf("lost: any change after metadata offset %d, such as new topics, configurations, ACLs and users", plan.Offset)
+	if plan.KeyRing > 0 {
+		a.Printlnf("take key ring %d from the object store", plan.KeyRing)
+	}
+	a.Printlnf("pause retention; after checking the topics' configurations, run: moldau config alter broker --delete moldau.retention.paused")
 	if len(plan.Unknown) > 0 {
 		a.Printlnf("lost: the metadata of these directories, which stay on disk: %s", clikit.Printable(strings.Join(plan.Unknown, ", ")))
 	}
