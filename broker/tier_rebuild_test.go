@@ -85,7 +85,7 @@ func (w *tierWorld) fillAny(encrypted bool) {
 	w.awaitKeys()
 	w.createTopic("size", 1)
 	w.produce("size", 0, -1, tieredBatch(w.t, 0, w.base))
-	info, err := w.disks[1].Stat("data/size-0/00000000000000000000.log")
+	info, err := w.disks[w.nodes[1].broker.Image().TopicByName("size").Partition(0).Leader].Stat("data/size-0/00000000000000000000.log")
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -12,6 +12,8 @@
 // free disk space. Package policy decides what is due, package format defines the objects, and package
 // remote reads them.
 //
+// On request, a survey finds where a partition's offsets still exist and rebuilds its manifest (ADR 0083).
+//
 // Safety does not depend on time or on who believes to be the leader. The controller accepts a root
 // only from the current leader and with the next sequence number. Each object's name contains the
 // sequence number of the commit for which it was written. If a committed root has at least that

@@ -45,13 +45,17 @@ func (r *run) start(operation func(context.Context, *admin.Client) error) error 
 	return r.WithAdmin(func(_ context.Context, client *admin.Client) error {
 		ctx, stop := clikit.Interruptible()
 		defer stop()
-		if err := operation(ctx, client); err != nil {
-			return errors.Join(append(r.failures, err)...)
+		err := operation(ctx, client)
+		for _, failure := range r.failures {
+			fmt.Fprintln(r.Err, clikit.Printable(failure.Error()))
+		}
+		if err != nil {
+			return err
 		}
 		r.report.Executed = r.execute
-		err := r.Print(r.report, nil, func() error { return nil })
+		err = r.Print(r.report, nil, func() error { return nil })
 		if len(r.failures) > 0 {
-			err = fmt.Errorf("%w\ncorrect that, and run the command again", errors.Join(r.failures...))
+			err = fmt.Errorf("%s failed; correct that, and run the command again", clikit.Count(len(r.failures), "partition"))
 		}
 		return err
 	})
