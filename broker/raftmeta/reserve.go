@@ -151,7 +151,8 @@ func (r *Reserve) reclaim(n int64) {
 		return
 	}
 	_ = r.change(func(file vfs.File, size, free int64) (err error) { // after a failure, Fill makes up for it
-		if n = min(n, free, r.target.Load()-size); n > 0 {
+		n = min(n, free, r.target.Load()-size)
+		if n > 0 {
 			_, err = file.WriteAt(make([]byte, n), size)
 		}
 		return err
