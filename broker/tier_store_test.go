@@ -88,6 +88,28 @@ func TestTierStopsWithOlderMetadata(t *testing.T) {
 	}
 }
 
+// The node deletes the manifest that an older copy of its directory names.
+func TestOlderDirectoryGetsItsTieredRecordsBack(t *testing.T) {
+	w := newTierWorld(t)
+	w.fill()
+	w.stop(1)
+	older, manifests := w.disks[1].Clone(), w.bucket.objects(".manifest")
+	w.restart()
+	w.write(65, 95)
+	w.awaitOffset(replica.TimestampLatestTiered, 89)
+	w.eventually("the deletion of the manifest", func() bool {
+		return !slices.ContainsFunc(w.bucket.objects(".manifest"), func(name string) bool { return slices.Contains(manifests, name) })
+	})
+	w.stop(1)
+	w.disks[1] = older
+	w.restart()
+	w.wantRebuild(false, "kept 0 copied 60 uploaded 0 lost []")
+	w.wantRecords(0, 65)
+	w.write(65, 85)
+	w.awaitOffset(replica.TimestampLatestTiered, 79)
+	w.wantRecords(0, 85)
+}
+
 // Uploads that fail but take effect are deleted, and do not count toward retention (KAFKA-17062).
 func TestTierRemovesFailedUploads(t *testing.T) {
 	w := newTierWorld(t)
