@@ -69,7 +69,26 @@ func (t *task) readStream(ctx context.Context) ([]sdk.Record, error) {
 	if err := t.fetch(ctx); err != nil {
 		return nil, err
 	}
+	if t.stream.Done() && len(t.stream.Batch) == 0 && t.startedAt == nil && !follows(t.stream.Token, t.at.token) {
+		if err := t.findInvalidation(ctx); err != nil {
+			return nil, err
+		}
+	}
 	return t.convertBatch(ctx)
+}
+
+// findInvalidation gives a closed stream the token of the event that has closed it. If the pipeline
+// removes that event, MongoDB 4.2 does not return its token, and each new stream would close again.
+func (t *task) findInvalidation(ctx context.Context) error {
+	stream, err := t.aggregate(ctx, t.conn, bson.D("startAfter", t.at.token), []bson.Doc{bson.D("$project", bson.D("operationType", 1))}, bson.Value{})
+	defer stream.Close()
+	for more := true; err == nil && more && !stream.Done(); more = len(stream.Batch) > 0 {
+		err = stream.Fetch(ctx, t.batch, time.Second)
+		if n := len(stream.Batch); n > 0 && stream.Batch[n-1].Get("operationType").Text() == "invalidate" {
+			t.stream.Token = stream.Batch[n-1].Get("_id").Doc()
+		}
+	}
+	return err
 }
 
 // convertBatch returns the records for the events that fetch has received, and advances the position.
