@@ -42,6 +42,7 @@ func keys() []sdk.Key {
 		{Name: "snapshot.mode", Default: "initial", OneOf: []string{"initial", "always", "initial_only", "no_data", "never", "when_needed"}, Group: "Snapshot", Doc: "When to take a snapshot of the existing rows before streaming changes."},
 		{Name: "snapshot.fetch.size", Type: sdk.Number, Default: "10240", Min: 1, Max: 1_000_000, Group: "Snapshot", Doc: "The number of rows to fetch per query during a snapshot, limited to max.batch.size."},
 		{Name: "incremental.snapshot.chunk.size", Type: sdk.Number, Default: "1024", Min: 1, Max: 1_000_000, Group: "Snapshot", Doc: "The number of rows to fetch per query during an incremental snapshot, limited to max.batch.size."},
+		debezium.CoverageKey(),
 		{Name: "signal.enabled.channels", Type: sdk.List, Default: "source", Check: debezium.CheckChannels, Group: "Signals", Doc: "The channels from which to read signals: source (a table) and kafka (a topic)."},
 		{Name: "signal.data.collection", Group: "Signals", Doc: "The signal table, in the form schema.table. Its columns are id, type and data."},
 	}, debezium.SignalTopicKeys(), []sdk.Key{

@@ -12,6 +12,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -19,9 +20,14 @@ import (
 	"github.com/moldau/moldau/secure"
 )
 
+// connectTimeout limits the time to connect and to configure the session.
+const connectTimeout = 30 * time.Second
+
+var errSilent = errors.New("the server does not respond")
+
 // connect opens a connection for replication or for queries. The session's settings override those
 // of the server, the database and the role, so that values always have the same text format.
-func connect(ctx context.Context, c *sdk.Config, replicates bool) (*pgconn.PgConn, error) {
+func connect(ctx context.Context, c *sdk.Config, replicates bool) (_ *pgconn.PgConn, err error) {
 	quote := func(v string) string { return "'" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(v) + "'" }
 	text := fmt.Sprintf("host=%s port=%d dbname=%s sslmode=%s application_name='moldau connect'", quote(c.Text("database.hostname")), c.Number("database.port"), quote(c.Text("database.dbname")), c.Lower("database.sslmode"))
 	if file := c.Text("database.sslrootcert"); file != "" {
@@ -44,6 +50,13 @@ func connect(ctx context.Context, c *sdk.Config, replicates bool) (*pgconn.PgCon
 		config.RuntimeParams["replication"] = "database"
 	}
 	config.DialFunc = gathering(config.DialFunc)
+	ctx, cancel := context.WithTimeoutCause(ctx, connectTimeout, errSilent)
+	defer cancel()
+	defer func() {
+		if err != nil && context.Cause(ctx) == errSilent {
+			err = errSilent
+		}
+	}()
 	conn, err := pgconn.ConnectConfig(ctx, config)
 	if err != nil {
 		return nil, err

@@ -64,6 +64,8 @@ func (s *source) events(ctx context.Context, wait time.Duration) ([]sdk.Record, 
 			s.truncate(d)
 		case 'M':
 			s.message(d)
+		case 'b':
+			err = errTwoPhase
 		}
 		if err != nil {
 			return nil, err
@@ -79,9 +81,11 @@ func (s *source) events(ctx context.Context, wait time.Duration) ([]sdk.Record, 
 func (s *source) begin(d *decoder) {
 	l := &s.log.decodeState
 	d.uint64()
-	l.when = epoch().Add(time.Duration(d.uint64()) * time.Microsecond)
+	l.when = d.time()
 	l.xid, l.counted, l.skip = d.uint32(), position{}, position{}
-	if l.xid == s.at.xid {
+	if s.continues && s.at.xid != 0 && (l.xid != s.at.xid || !l.when.Equal(s.at.when)) {
+		s.repairAll("the server has lost a transaction of which the connector has delivered a part")
+	} else if l.xid == s.at.xid {
 		l.skip = s.at
 	}
 	s.incremental.remember(l.xid)
@@ -91,9 +95,9 @@ func (s *source) begin(d *decoder) {
 
 func (s *source) commit(d *decoder) {
 	l := &s.log.decodeState
-	d.byte()
-	d.uint64()
-	s.at = position{commit: d.uint64(), when: l.when}
+	end, when := d.commit()
+	s.at = position{commit: end, when: l.when}
+	s.lineage.commit, s.lineage.timeUs = end, when.UnixMicro()
 	if s.transactions.Total() > 0 {
 		l.emit(s.transactions.Boundary("END", transactionID(l.xid, l.lsn), l.when))
 	}

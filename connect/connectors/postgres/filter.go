@@ -37,3 +37,11 @@ func (f *filter) table(space, table string) bool {
 func (f *filter) named(full string) bool {
 	return slices.ContainsFunc(f.names, func(entry string) bool { return strings.EqualFold(entry, full) })
 }
+
+// recordKey returns the columns of a table's record key, or nil.
+func (f *filter) recordKey(t *table) []string {
+	if key := f.keys.Key(t.full(), t.columnNames()); key != nil {
+		return key
+	}
+	return t.rowKey()
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/debezium"
 	"github.com/moldau/moldau/connect/sdk"
@@ -14,11 +15,15 @@ import (
 type incremental struct {
 	debezium.Queue
 
-	writers []string // the transactions that jobs[0] waits for; nil before the first query
-	recent  []uint32 // the transactions in the stream that queries may not see yet
-	chunk   *chunk   // rows that wait for the stream
-	cursor  *reader  // the reader of a blocking snapshot, whose transaction is open
+	writers []string  // the transactions that jobs[0] waits for; nil before the first query
+	recent  []uint32  // the transactions in the stream that queries may not see yet
+	retryAt time.Time // the next attempt after one that lacked a privilege
+	chunk   *chunk    // rows that wait for the stream
+	cursor  *reader   // the reader of a blocking snapshot, whose transaction is open
 }
+
+// deniedInterval is how long the jobs wait after an attempt that lacked a privilege.
+const deniedInterval = 200 * time.Millisecond
 
 func (n *incremental) active() bool { return len(n.Jobs) > 0 && !n.Paused || n.cursor != nil }
 
@@ -34,7 +39,7 @@ func (n *incremental) discard(removed bool) {
 // could be older than an event that has been emitted.
 func (s *source) readChunk(ctx context.Context) error {
 	n := &s.incremental
-	if !n.active() || n.chunk != nil {
+	if !n.active() || n.chunk != nil || s.Now().Before(n.retryAt) {
 		return nil
 	}
 	j := n.Jobs[0]
@@ -46,6 +51,7 @@ func (s *source) readChunk(ctx context.Context) error {
 	}
 	t := s.layout.captured[i]
 	if waiting, err := s.awaitWriters(ctx, t); waiting || err != nil {
+		s.coverage.Wait("an open or prepared transaction has written to the table")
 		return err
 	}
 	err := s.queryChunk(ctx, t, j)
@@ -60,9 +66,11 @@ func (s *source) readChunk(ctx context.Context) error {
 	}
 	switch {
 	case code == "55P03": // the table is locked; the stream continues
+		s.coverage.Wait("another session has locked the table")
 		return nil
 	case code == "42501": // the stream continues, and may bring a signal that stops the job
-		s.warn("the snapshot of %s is waiting: %v", j.Table, classify(err))
+		s.coverage.Deny(classify(err))
+		n.retryAt = s.Now().Add(deniedInterval)
 		return nil
 	case code == "42P01" && j.Filter == "": // the table was renamed or dropped
 		return s.watch(ctx)

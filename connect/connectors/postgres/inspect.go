@@ -53,7 +53,7 @@ func (s *source) inspectMembership(f *debezium.Findings, t *table) {
 // inspectIdentity verifies that every update and delete of a table carries the record key.
 func (s *source) inspectIdentity(f *debezium.Findings, t *table) {
 	l := s.layout
-	key, report := s.filter.keys.Key(t.full(), t.columnNames()), f.Warn
+	key, report := s.filter.keys.Key(t.full(), t.columnNames()), f.Omit
 	if key == nil { // with message.key.columns, a table may never be updated or deleted from
 		key, report = t.rowKey(), f.Reject
 	}
@@ -71,7 +71,7 @@ func (s *source) inspectIdentity(f *debezium.Findings, t *table) {
 		switch {
 		case l.inserts == nil && l.publication != nil: // inspectMembership or inspectOthers reports it
 		case key == nil:
-			f.Warn("table.include.list", "only inserts into %s are captured, because %s", t.full(), why)
+			f.Omit("table.include.list", "only inserts into %s are captured, because %s", t.full(), why)
 		default:
 			report("table.include.list", "updates and deletes of %s cannot be captured, because %s", t.full(), why)
 		}
@@ -97,7 +97,7 @@ func (s *source) inspectOthers(f *debezium.Findings) {
 	l := s.layout
 	matches := func(t *table) bool { return s.filter.table(t.Space, t.Name) }
 	for _, t := range l.tables {
-		report := f.Warn
+		report := f.Omit
 		if s.filter.named(t.full()) {
 			report = f.Reject
 		}
@@ -122,6 +122,12 @@ func (s *source) inspectOthers(f *debezium.Findings) {
 			report = f.Reject
 		}
 		report("table.include.list", "no table is included: table names must have the form schema.table, such as public.orders")
+	}
+	for _, full := range debezium.Literals(s.Config.List("table.include.list")) {
+		space, tableName, _ := strings.Cut(full, ".")
+		if s.filter.table(space, tableName) && !slices.ContainsFunc(l.tables, func(t *table) bool { return strings.EqualFold(t.full(), full) }) {
+			f.Omit("table.include.list", "the table %s does not exist: create it, or remove it from table.include.list", full)
+		}
 	}
 	switch signals := s.Config.Text("signal.data.collection"); {
 	case signals == "" || !streams(s.Config) || !slices.Contains(s.Config.List("signal.enabled.channels"), "source"):
@@ -170,6 +176,6 @@ func (s *source) inspectColumn(f *debezium.Findings, t *table, r *relation, c *c
 	case c.inKey > 0 && (t.Identity != "f" || !computable(r, c)):
 		f.Reject("message.key.columns", "the key column %s of %s is generated, so it is not in the WAL: set REPLICA IDENTITY FULL on the table if the column calls only built-in functions, choose another key with message.key.columns, or publish generated columns with PostgreSQL 18", c.Name, t.full())
 	case c.shown && !computable(r, c):
-		f.Warn("column.exclude.list", "the generated column %s of %s appears only in snapshots, because the connector does not run functions or domain checks of other users: exclude the column, or publish generated columns with PostgreSQL 18", c.Name, t.full())
+		f.Omit("column.exclude.list", "the generated column %s of %s appears only in snapshots, because the connector does not run functions or domain checks of other users: exclude the column, or publish generated columns with PostgreSQL 18", c.Name, t.full())
 	}
 }

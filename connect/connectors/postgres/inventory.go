@@ -15,7 +15,10 @@ import (
 type inventory struct {
 	Newest uint32            `json:"newest"` // the highest OID of any table
 	Tables map[uint32]*entry `json:"tables"`
+	// Publication is a hash of the publication's OID and of its operations, or 0 if it is not known.
+	Publication uint32 `json:"publication,omitempty"`
 
+	filter   *filter
 	saved    string            // the JSON form that was stored last
 	changed  bool              // the JSON form may differ from saved
 	streamed map[uint32]bool   // new tables whose rows are all expected from the stream
@@ -33,6 +36,9 @@ type entry struct {
 	Labels      map[int]labels    `json:"labels,omitempty"`    // the values of each enum column
 	Columns     int               `json:"columns"`             // the highest column number
 	Required    []uint32          `json:"required,omitempty"`  // hashes of the names of the required fields
+	Listing     uint32            `json:"listing,omitempty"`   // membership.Listing
+	Key         uint32            `json:"key,omitempty"`       // a hash of the names of the record key; 0 if it is not known
+	Hidden      []uint32          `json:"hidden,omitempty"`    // hashes of the names of the excluded columns
 }
 
 func hashOf(text string) uint32 { return crc32.ChecksumIEEE([]byte(text)) }
@@ -56,6 +62,7 @@ func (e *entry) relabeled(t *table) bool {
 // newEntry describes a table, whose previous entry is in v.
 func (v *inventory) newEntry(t *table) *entry {
 	e := &entry{Name: t.full(), InsertsOnly: t.InsertsOnly, Storage: map[uint32]uint32{}, Labels: map[int]labels{}}
+	e.Listing, e.Key = t.Listing, hashOf(fmt.Sprint(v.filter.recordKey(t)))
 	if t.RowFilter != "" || t.Listed != nil {
 		e.Selection = hashOf(fmt.Sprint(t.RowFilter, t.Listed))
 	}
@@ -65,6 +72,9 @@ func (v *inventory) newEntry(t *table) *entry {
 	var shape []any
 	for i := range t.Columns {
 		a := &t.Columns[i]
+		if !v.filter.columns.Allows(e.Name + "." + a.Name) {
+			e.Hidden = append(e.Hidden, hashOf(a.Name))
+		}
 		if a.Labels != nil {
 			e.Labels[a.Number] = labelsHash(a.Labels)
 		}
@@ -106,6 +116,9 @@ func (v *inventory) reset(l *layout) {
 	for _, t := range l.tables {
 		v.Newest = max(v.Newest, t.OID)
 	}
+	if p := l.publication; p != nil {
+		v.Publication = hashOf(fmt.Sprint(p.OID, p.Insert, p.Update, p.Delete))
+	}
 	v.Tables, v.changed = tables, true
 }
 
@@ -141,7 +154,7 @@ func (s *source) saveInventory() []sdk.Record {
 	v.changed = false
 	text, _ := json.Marshal(v) // numbers and strings
 	if len(text) > inventoryBytesMax {
-		s.warn("there are too many tables to detect the tables and partitions that are added while the connector is stopped: send a snapshot signal for each of them")
+		s.ReportProblem("inventory", "there are too many tables to detect the tables and partitions that are added while the connector is stopped: send a snapshot signal for each of them")
 		text = nil
 	}
 	if string(text) == v.saved {

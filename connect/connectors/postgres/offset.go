@@ -26,12 +26,13 @@ const behindName = "slot_behind"
 // offset returns the offset from which to resume after everything that the source has processed.
 func (s *source) offset() map[string]any {
 	p := &s.at
-	out := s.offsets.of(p)
+	out := s.offsets.of(p, s.lineage)
 	out["events"] = p.events
 	if p.changes > 0 {
 		out["changes"] = p.changes
 	}
 	maps.Copy(out, s.incremental.Fields)
+	s.coverage.AddTo(out)
 	s.signalTopic.AddOffsets(out)
 	return out
 }
@@ -39,19 +40,23 @@ func (s *source) offset() map[string]any {
 // offsetTemplate holds the fields that all offsets within a transaction share. Cloning a small map
 // takes a fraction of the time that filling it does.
 type offsetTemplate struct {
-	at     position // without the counts
-	fields map[string]any
+	at      position // without the counts
+	lineage lineage
+	fields  map[string]any
 }
 
 // of returns a new map with the fields of p, except for its counts.
-func (t *offsetTemplate) of(p *position) map[string]any {
-	if at := (position{commit: p.commit, xid: p.xid, when: p.when}); t.fields == nil || at != t.at {
+func (t *offsetTemplate) of(p *position, l lineage) map[string]any {
+	if at := (position{commit: p.commit, xid: p.xid, when: p.when}); t.fields == nil || at != t.at || l != t.lineage {
 		if t.fields == nil {
 			t.fields = map[string]any{behindName: true}
 		}
 		var commit any = int64(p.commit)
 		t.at, t.fields["lsn"], t.fields["lsn_commit"], t.fields["lsn_proc"] = at, commit, commit, commit
 		t.fields["txId"], t.fields["ts_usec"] = int64(p.xid), p.when.UnixMicro()
+		if l != t.lineage {
+			t.lineage, t.fields[lineageName] = l, l.String()
+		}
 	}
 	return maps.Clone(t.fields)
 }

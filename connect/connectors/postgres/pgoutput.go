@@ -3,6 +3,7 @@ package postgres
 import (
 	"encoding/binary"
 	"errors"
+	"time"
 )
 
 var errLog = errors.New("a logical replication message is too short")
@@ -66,4 +67,13 @@ func (d *decoder) tuple(out []cell) []cell {
 		out = append(out, c)
 	}
 	return out
+}
+
+func (d *decoder) time() time.Time { return epoch().Add(time.Duration(d.uint64()) * time.Microsecond) }
+
+// commit reads a commit message, and returns the end of its transaction and its time.
+func (d *decoder) commit() (end uint64, when time.Time) {
+	d.byte()
+	d.uint64()
+	return d.uint64(), d.time()
 }

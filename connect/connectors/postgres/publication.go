@@ -13,6 +13,7 @@ import (
 
 // publication holds the options of a publication.
 type publication struct {
+	OID                              uint32
 	Name                             string
 	AllTables, ViaRoot, Owned        bool
 	Insert, Update, Delete, Truncate bool
@@ -25,6 +26,7 @@ type membership struct {
 	Published   bool     // the publication reports changes under the table's name
 	Direct      bool     // the publication lists the table, as opposed to its schema or all tables
 	InsertsOnly bool     // the companion publication lists the table
+	Listing     uint32   // the OID of the entry that lists the table or its schema, or 0
 	RowFilter   string   // "" if all rows are published
 	Listed      []string // the column list; nil if all columns are published
 }
@@ -41,7 +43,7 @@ func companionName(publication string) string {
 // readPublications queries the publications and their tables. Columns that only some versions have
 // are read through JSON.
 func (l *layout) readPublications(ctx context.Context, conn *pgconn.PgConn, main string) error {
-	found, err := queryInto[publication](ctx, conn, fmt.Sprintf(`SELECT pubname AS name, puballtables AS alltables, pubviaroot AS viaroot, pg_has_role(pubowner, 'USAGE') AS owned,
+	found, err := queryInto[publication](ctx, conn, fmt.Sprintf(`SELECT oid::int8 AS oid, pubname AS name, puballtables AS alltables, pubviaroot AS viaroot, pg_has_role(pubowner, 'USAGE') AS owned,
 		pubinsert AS insert, pubupdate AS update, pubdelete AS delete, pubtruncate AS truncate, to_json(p) ->> 'pubgencols' = 's' AS generated
 		FROM pg_publication p WHERE pubname = %s OR pubname = %s AND NOT pubupdate AND NOT pubdelete`, literal(main), literal(companionName(main))))
 	if err != nil {
@@ -57,8 +59,12 @@ func (l *layout) readPublications(ctx context.Context, conn *pgconn.PgConn, main
 	listed := func(publication string) string {
 		return "SELECT r.* FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid WHERE p.pubname = " + literal(publication)
 	}
+	listing := "r.oid"
+	if l.Version >= 150000 {
+		listing = "coalesce(r.oid, (SELECT s.oid FROM pg_publication_namespace s JOIN pg_publication p ON p.oid = s.pnpubid WHERE s.pnnspid = n.oid AND p.pubname = " + literal(main) + "))"
+	}
 	members, err := queryInto[membership](ctx, conn, `SELECT c.oid::int8 AS "table", t.pubname IS NOT NULL AS published, r.oid IS NOT NULL AS direct, i.oid IS NOT NULL AS insertsonly,
-		to_json(t) ->> 'rowfilter' AS rowfilter, CASE WHEN to_json(r) ->> 'prattrs' IS NOT NULL THEN to_json(t) -> 'attnames' END AS listed
+		`+listing+`::int8 AS listing, to_json(t) ->> 'rowfilter' AS rowfilter, CASE WHEN to_json(r) ->> 'prattrs' IS NOT NULL THEN to_json(t) -> 'attnames' END AS listed
 		FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 		LEFT JOIN pg_publication_tables t ON t.pubname = `+literal(main)+` AND t.schemaname = n.nspname AND t.tablename = c.relname
 		LEFT JOIN (`+listed(main)+`) r ON r.prrelid = c.oid LEFT JOIN (`+listed(companionName(main))+`) i ON i.prrelid = c.oid WHERE c.relkind IN ('r', 'p')`)

@@ -2,9 +2,8 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
-
-	"github.com/moldau/moldau/connect/connectors/internal/debezium"
 )
 
 // slot holds the state of a replication slot.
@@ -13,6 +12,7 @@ type slot struct {
 	Confirmed        string // an LSN
 	Lost             bool   // the server has removed WAL or catalog rows that the slot needs
 	Failover         bool
+	TwoPhase         bool // the server sends a transaction when it is prepared
 }
 
 // failover reports whether the connector uses a failover slot.
@@ -24,7 +24,8 @@ func (s *source) failover() bool {
 // exist.
 func (s *source) findSlot(ctx context.Context) (*slot, uint64, error) {
 	slotName := s.Config.Text("slot.name")
-	found, err := queryInto[slot](ctx, s.queries, `SELECT database, plugin, confirmed_flush_lsn AS confirmed, wal_status = 'lost' AS lost, to_json(s) -> 'failover' AS failover
+	found, err := queryInto[slot](ctx, s.queries, `SELECT database, plugin, confirmed_flush_lsn AS confirmed, wal_status = 'lost' AS lost, to_json(s) -> 'failover' AS failover,
+		to_json(s) -> 'two_phase' AS twophase
 		FROM pg_replication_slots s WHERE slot_name = `+literal(slotName))
 	if err != nil || len(found) == 0 {
 		return nil, 0, err
@@ -42,18 +43,27 @@ func (s *source) findSlot(ctx context.Context) (*slot, uint64, error) {
 
 // missing returns the reason why a slot cannot deliver all changes since an offset, or "" if it
 // can. The server decodes each change with the publication as it was at that time.
-func (s *source) missing(stored map[string]any, t *slot, confirmed uint64) string {
+func (s *source) missing(ctx context.Context, id identity, stored map[string]any, t *slot, confirmed uint64) (string, error) {
+	subject, at := "the replication slot "+s.Config.Text("slot.name"), positionOf(stored).commit
 	switch {
 	case stored == nil:
+		return "", nil
 	case t == nil || t.Lost:
-		return "is gone"
-	case stored[behindName] == true && confirmed > uint64(debezium.Number(stored, "lsn_commit")):
-		return "was recreated or used by another connector"
+		return subject + " is gone", nil
+	case stored[behindName] == true && confirmed > at:
+		return subject + " was recreated or used by another connector", nil
 	case s.layout.publication == nil:
-		return "has no publication " + s.Config.Text("publication.name")
+		return subject + " has no publication " + s.Config.Text("publication.name"), nil
 	}
-	return ""
+	evidence, err := s.diverged(ctx, id, stored, confirmed)
+	if evidence == "" || err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("the server has another history than the connector has read up to %s, as after a restore or a failover that lost transactions (%s)", formatLSN(at), evidence), nil
 }
+
+// errTwoPhase is the reason why the connector cannot use a slot that decodes prepared transactions.
+var errTwoPhase = errors.New("the replication slot has the option two_phase, so it sends transactions that may be rolled back: drop the slot and reset the connector's offsets, or choose another slot.name")
 
 // openSlot creates the publications and the slot if necessary, and sets the position at which
 // streaming starts. It returns the offset to resume from, which is nil if the connector starts
@@ -64,12 +74,22 @@ func (s *source) openSlot(ctx context.Context, stored map[string]any) (_ map[str
 	if err != nil {
 		return nil, "", err
 	}
-	if why := s.missing(stored, t, confirmed); why != "" {
-		if s.Config.Lower("snapshot.mode") != "when_needed" {
-			return nil, "", fmt.Errorf("the replication slot %s %s, so changes since the last offset are missing: reset the connector's offsets or set snapshot.mode=when_needed to take a new snapshot", slotName, why)
-		}
-		s.Logger.Warn("taking a new snapshot because changes are missing", "slot", slotName, "it", why)
-		stored = nil
+	id, err := s.identify(ctx)
+	if err != nil {
+		return nil, "", err
+	}
+	why, err := s.missing(ctx, id, stored, t, confirmed)
+	switch {
+	case err != nil:
+		return nil, "", err
+	case stored == nil && t != nil && t.TwoPhase:
+		return nil, "", errTwoPhase
+	case why == "":
+	case s.Config.Lower("snapshot.mode") != "when_needed":
+		return nil, "", fmt.Errorf("%s, so changes since the last offset are missing: reset the connector's offsets or set snapshot.mode=when_needed to take a new snapshot", why)
+	default:
+		s.coverage.Gap("the connector took a new snapshot of its tables because "+why, true)
+		s.abandoned, stored = stored, nil
 	}
 	if t != nil && (t.Lost || s.layout.publication == nil) { // a slot cannot decode the WAL that predates the publication
 		s.Logger.Warn("recreating a replication slot that cannot decode its WAL", "slot", slotName)
@@ -86,6 +106,7 @@ func (s *source) openSlot(ctx context.Context, stored map[string]any) (_ map[str
 	}
 	if t == nil {
 		exported, err = s.createSlot(ctx)
+		s.adopt(id, nil)
 		return nil, exported, err
 	}
 	if s.failover() && !t.Failover {
@@ -95,6 +116,7 @@ func (s *source) openSlot(ctx context.Context, stored map[string]any) (_ map[str
 		s.at = positionOf(stored)
 	}
 	s.at.commit = max(s.at.commit, confirmed) // the server never starts earlier
+	s.adopt(id, stored)
 	return stored, "", err
 }
 
@@ -103,6 +125,11 @@ func (s *source) createSlot(ctx context.Context) (exported string, err error) {
 	if s.failover() {
 		options = "(SNAPSHOT 'export', FAILOVER true)"
 	}
+	prepared, err := query(ctx, s.queries, "SELECT coalesce(', such as the prepared transaction ' || quote_literal(min(gid)), '') FROM pg_prepared_xacts")
+	if err != nil {
+		return "", err
+	}
+	defer s.coverage.Blocked("no table is captured yet, because the creation of the replication slot waits until the open transactions end" + string(prepared[0][0]))()
 	rows, err := query(ctx, s.log.conn, "CREATE_REPLICATION_SLOT "+name(s.Config.Text("slot.name"))+" LOGICAL pgoutput "+options)
 	if err != nil {
 		return "", err

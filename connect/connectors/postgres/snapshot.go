@@ -127,6 +127,7 @@ func (p *snapshot) openTable(ctx context.Context) (err error) {
 // transaction began appears empty to it. In that case the snapshot continues in a new transaction,
 // as it does after a restart.
 func (p *snapshot) lock(ctx context.Context, t *table) error {
+	defer p.coverage.Blocked("the snapshot of " + t.full() + " is waiting: another session has locked the table")()
 	rows, err := query(ctx, p.queries, fmt.Sprintf(`LOCK TABLE %s IN ACCESS SHARE MODE;
 		SELECT FROM pg_class WHERE oid IN (%s) AND relfilenode <> coalesce(pg_relation_filenode(oid), 0)`, t.source(), oidList(t)))
 	if err == nil && len(rows) > 0 {

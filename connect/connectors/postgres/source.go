@@ -34,12 +34,17 @@ type source struct {
 	inventory inventory
 	nextWatch time.Time
 	monitor   *monitor
+	coverage  *debezium.Coverage
+	omitted   []string // the findings of inspectColumns for the status
 
 	log           *stream
 	snapshot      *snapshot // nil when the initial snapshot is complete
 	incremental   incremental
 	signalTopic   *debezium.SignalTopic // nil unless the kafka channel is enabled
 	at            position              // position after the last record
+	lineage       lineage
+	continues     bool           // the stream has the same transactions as that of the stored offset
+	abandoned     map[string]any // the stored offset of a lost history, or nil
 	lastHeartbeat time.Time
 	idleLSN       uint64 // the last offset that was stored without a record
 	idleStoredAt  time.Time
@@ -57,6 +62,7 @@ func newSource(t *sdk.Task) (s *source, problem *sdk.Problem) {
 	for _, op := range c.List("skipped.operations") {
 		s.skipped[op] = true
 	}
+	s.inventory.filter = &s.filter
 	s.transactions = debezium.NewTransactions(c)
 	s.incremental.Reading, s.incremental.Discard = s.incremental.reading, s.incremental.discard
 	var err error
@@ -84,13 +90,21 @@ func (s *source) open(ctx context.Context) (err error) {
 	if s.queries, err = connect(ctx, s.Config, false); err != nil {
 		return err
 	}
+	s.log = newStream()
+	s.monitor = startMonitor(s.Task, s.log)
+	ctx, finish := s.monitor.guard(ctx)
+	defer finish(&err)
 	if s.layout, err = survey(ctx, s.queries, s.Config, &s.filter); err != nil {
 		return err
 	}
+	s.monitor.setPatience(time.Duration(s.layout.SenderTimeoutMs) * time.Millisecond)
 	stored, found := s.Offset(s.partition), s.inspect()
+	s.coverage = debezium.NewCoverage(s.Task, &s.incremental.Queue, stored)
+	inspected := len(found.Status)
 	if err := s.inspectColumns(ctx, &found); err != nil {
 		return err
 	}
+	found.Status, s.omitted = found.Status[:inspected:inspected], found.Status[inspected:]
 	if stored == nil && len(found.Problems) > 0 {
 		return errors.New(found.Problems[0].Text)
 	}
@@ -98,11 +112,9 @@ func (s *source) open(ctx context.Context) (err error) {
 	if !streams(s.Config) {
 		return s.openOnly(ctx, stored)
 	}
-	conn, err := connect(ctx, s.Config, true)
-	if err != nil {
+	if s.log.conn, err = connect(ctx, s.Config, true); err != nil {
 		return err
 	}
-	s.log = newStream(conn)
 	before := s.layout
 	stored, exported, err := s.openSlot(ctx, stored)
 	if errors.Is(err, errBusy) {
@@ -110,11 +122,13 @@ func (s *source) open(ctx context.Context) (err error) {
 	} else if err != nil {
 		return err
 	}
-	s.monitor = startMonitor(s.Task, s.log)
 	if s.signalTopic, err = debezium.OpenSignalTopic(s.Task, stored); err != nil {
 		return err
 	}
 	if stored == nil {
+		if s.abandoned != nil { // the schemas must remain compatible
+			s.inventory.restore(s.Offset(s.inventoryPartition()), before)
+		}
 		s.inventory.reset(s.layout)
 	} else {
 		s.incremental.Restore(stored)
@@ -131,7 +145,6 @@ func (s *source) open(ctx context.Context) (err error) {
 // openOnly opens a snapshot that is not followed by streaming. It creates no slot, because the
 // server would retain WAL for the slot until the disk is full.
 func (s *source) openOnly(ctx context.Context, stored map[string]any) (err error) {
-	s.log = newStream(nil)
 	if stored != nil && !debezium.InSnapshot(stored) {
 		return nil
 	}
@@ -154,14 +167,16 @@ func (s *source) follow(ctx context.Context) error {
 	})
 }
 
-func (s *source) Poll(ctx context.Context) ([]sdk.Record, error) {
+func (s *source) Poll(ctx context.Context) (_ []sdk.Record, err error) {
+	ctx, finish := s.monitor.guard(ctx)
+	defer finish(&err)
 	if s.snapshot != nil {
 		records, err := s.snapshot.next(ctx)
 		if err != nil {
 			return nil, s.fatal(err)
 		}
 		if len(records) > 0 {
-			return append(records, s.saveInventory()...), nil
+			return append(s.saveInventory(), records...), nil // a resumed snapshot needs it to notice added tables
 		}
 		s.snapshot = nil
 		return nil, s.fatal(s.follow(ctx))
@@ -197,6 +212,7 @@ func (s *source) stream(ctx context.Context) (out []sdk.Record, err error) {
 		if err := s.readChunk(ctx); err != nil {
 			return nil, err
 		}
+		s.coverage.Review()
 	}
 	if s.incremental.cursor == nil {
 		wait, chunk := s.Config.Millis("poll.interval.ms"), s.incremental.chunk
@@ -235,6 +251,8 @@ func (s *source) AtEnd(ctx context.Context) (_ bool, err error) {
 		return true, nil
 	}
 	if s.goal == 0 {
+		ctx, finish := s.monitor.guard(ctx)
+		defer finish(&err)
 		if err := s.watch(ctx); err != nil { // a new table has rows that are not in the stream
 			return false, s.fatal(err)
 		}
@@ -277,7 +295,11 @@ func (s *source) heartbeat(ctx context.Context, records []sdk.Record) ([]sdk.Rec
 
 // Commit allows the server to discard the WAL up to the stored offset.
 func (s *source) Commit(_ context.Context, stored map[string]map[string]any) error {
-	if at := stored[sdk.PartitionKey(s.partition)]; at != nil && at["snapshot"] == nil {
+	at := stored[sdk.PartitionKey(s.partition)]
+	if s.abandoned != nil && positionOf(at) == positionOf(s.abandoned) { // its LSN means nothing in this history
+		return nil
+	}
+	if at != nil && at["snapshot"] == nil {
 		s.log.stored(uint64(debezium.Number(at, "lsn_commit")))
 	}
 	return nil

@@ -34,14 +34,15 @@ type stream struct {
 
 	workers   sync.WaitGroup
 	requested chan struct{} // signaled when the server requests a status update
+	received  atomic.Int64  // the number of messages since the start, which counts as one
 	urgent    atomic.Bool   // take returns as soon as end advances
 
 	decodeState decodeState // owned by the caller of take
 }
 
-// newStream returns a stream for conn. If conn is nil, the stream never runs.
-func newStream(conn *pgconn.PgConn) *stream {
-	s := &stream{conn: conn, notify: make(chan struct{}, 1), requested: make(chan struct{}, 1)}
+// newStream returns a stream that needs a connection before it can start.
+func newStream() *stream {
+	s := &stream{notify: make(chan struct{}, 1), requested: make(chan struct{}, 1)}
 	s.ready = sync.NewCond(&s.mu)
 	return s
 }
@@ -78,6 +79,7 @@ func (s *stream) start(ctx context.Context, r replication) error {
 		case *pgproto3.CopyBothResponse:
 			reading, stop := context.WithCancel(context.Background())
 			s.stop, s.safe = stop, r.from
+			s.received.Add(1)
 			startGathering(s.conn.Conn())
 			every := confirmInterval
 			if r.timeout > 0 {
@@ -98,10 +100,14 @@ const confirmInterval = 5 * time.Second
 func (s *stream) keepAlive(ctx context.Context, every time.Duration) {
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()
-	for s.confirm() == nil { // receive reports a broken connection, with the server's reason
+	var received int64
+	for silent := false; s.confirm(silent) == nil; { // receive reports a broken connection, with the server's reason
 		select {
 		case <-ticker.C:
+			now := s.received.Load()
+			silent, received = now == received, now
 		case <-s.requested:
+			silent = false
 		case <-ctx.Done():
 			return
 		}
@@ -132,6 +138,7 @@ func (s *stream) receive(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		s.received.Add(1)
 		switch m := m.(type) {
 		case *pgproto3.ErrorResponse:
 			return pgconn.ErrorResponseToPgError(m)
@@ -230,7 +237,8 @@ func (s *stream) stored(at uint64) {
 }
 
 // confirm sends a status update that allows the server to discard the WAL that is stored in Kafka.
-func (s *stream) confirm() error {
+// If reply is set, the server must answer.
+func (s *stream) confirm(reply bool) error {
 	s.mu.Lock()
 	at := s.safe
 	s.mu.Unlock()
@@ -242,7 +250,11 @@ func (s *stream) confirm() error {
 	if err := s.conn.Conn().SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return err
 	}
-	_, err := s.conn.Conn().Write(append(b, 0)) // no reply requested
+	b = append(b, 0)
+	if reply {
+		b[len(b)-1] = 1
+	}
+	_, err := s.conn.Conn().Write(b)
 	return err
 }
 
@@ -260,7 +272,7 @@ func (s *stream) close(ctx context.Context) error {
 		s.ready.Broadcast()
 		s.mu.Unlock()
 		s.workers.Wait()
-		err = s.confirm()
+		err = s.confirm(false)
 		if s.conn.IsClosed() {
 			err = nil
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/debezium"
@@ -59,39 +60,84 @@ func (s *source) surveyBriefly(ctx context.Context) (*layout, error) {
 	return l, err
 }
 
-// report logs the findings of a running task.
+// report shows the findings of a running task in its status or in the log.
 func (s *source) report(f debezium.Findings) {
-	for _, p := range append(f.Problems, f.Warnings...) {
+	for _, p := range f.Warnings {
 		s.warn("%s", p.Text)
 	}
+	s.coverage.Report(append(f.Status, s.omitted...))
 }
 
 // compare compares s.layout with the inventory. It queues a snapshot for the rows that the stream
-// does not contain, and it logs the changes that events cannot express.
+// does not contain, and it reports the changes that events cannot express.
 func (s *source) compare() {
 	v := &s.inventory
-	before, newest := v.Tables, v.Newest
+	before, newest, publication := v.Tables, v.Newest, v.Publication
 	v.reset(s.layout)
 	defer clear(v.ignored)
-	for _, t := range s.layout.captured {
-		old, now := before[t.OID], v.Tables[t.OID]
-		created := t.OID > newest
-		switch {
-		case now == nil: // not published
-		case old == nil && created && !t.Direct && !t.InsertsOnly && t.Kind != "p" && !v.ignored[t.OID]:
-			v.streamed[t.OID] = true
-		case old == nil && !created && !takesSnapshots(s.Config):
-		case old == nil, old.Name != now.Name, old.InsertsOnly && !now.InsertsOnly, old.Selection != now.Selection:
-			s.incremental.Add(debezium.Job{Table: t.full()})
-		default:
-			s.compareTable(t, old, now)
+	if publication != 0 && publication != v.Publication {
+		s.repairAll("the publication " + s.Config.Text("publication.name") + " was replaced, or its operations were changed")
+		for _, old := range before { //det:ok entries are independent
+			old.Listing = 0
 		}
 	}
 	for _, oid := range slices.Sorted(maps.Keys(before)) {
 		if now := v.Tables[oid]; now == nil || now.Name != before[oid].Name {
 			s.Logger.Warn("a table was dropped, renamed or excluded, and its topic retains its rows", "table", before[oid].Name)
+			s.coverage.Leave(before[oid].Name)
 		}
 	}
+	for _, t := range s.layout.captured {
+		old, now := before[t.OID], v.Tables[t.OID]
+		if now == nil { // not published
+			continue
+		}
+		created, returned, complete := t.OID > newest, s.coverage.Rejoin(t.full()), true
+		switch {
+		case old == nil && created && !t.Direct && !t.InsertsOnly && t.Kind != "p" && !v.ignored[t.OID]:
+			v.streamed[t.OID] = true
+		case old == nil && !created && !takesSnapshots(s.Config):
+			complete = false
+		case old == nil, returned, old.Name != now.Name, old.Selection != now.Selection:
+			s.incremental.Add(debezium.Job{Table: t.full()})
+		default:
+			s.compareCapture(t, old, now)
+			s.compareTable(t, old, now)
+		}
+		if returned {
+			now.Required = nil // the topic's last schema is not known, and an optional field is compatible with any
+			s.coverage.Gap("table "+t.full()+" was replaced, or was not captured for a while", complete)
+		}
+	}
+}
+
+// compareCapture handles the changes to what the connector captures of a table.
+func (s *source) compareCapture(t *table, old, now *entry) {
+	snapshots, key := takesSnapshots(s.Config), s.filter.recordKey(t)
+	switch {
+	case old.InsertsOnly && !now.InsertsOnly:
+		s.coverage.Repair(t.full(), "had no replica identity for a while", true)
+	case old.Listing != 0 && now.Listing != 0 && old.Listing != now.Listing:
+		s.coverage.Repair(t.full(), "was not in the publication for a while", snapshots)
+	case old.Key != 0 && old.Key != now.Key && key == nil: // a snapshot would only duplicate the rows
+		s.coverage.Gap("table "+t.full()+" no longer has a record key", true)
+	case old.Key != 0 && old.Key != now.Key:
+		s.coverage.Repair(t.full(), "has the new record key ("+strings.Join(key, ", ")+")", snapshots)
+	case snapshots && slices.ContainsFunc(t.Columns, func(a attribute) bool {
+		return slices.Contains(old.Hidden, hashOf(a.Name)) && !slices.Contains(now.Hidden, hashOf(a.Name))
+	}):
+		s.incremental.Add(debezium.Job{Table: t.full()})
+	}
+}
+
+// repairAll records a gap in all tables, and queues their snapshots.
+func (s *source) repairAll(cause string) {
+	if takesSnapshots(s.Config) {
+		for _, t := range s.layout.captured {
+			s.incremental.Add(debezium.Job{Table: t.full()})
+		}
+	}
+	s.coverage.Gap(cause, takesSnapshots(s.Config))
 }
 
 // missed handles changes to a table under a name that is not captured. If the table has since been
@@ -121,6 +167,9 @@ func (s *source) compareTable(t *table, old, now *entry) {
 	}
 	if len(now.Storage)-len(attached) < len(old.Storage) {
 		s.Logger.Warn("a partition was detached or dropped, and PostgreSQL reports no deletes for its rows: delete them in the consumers", "table", t.full())
+		if !s.skipped["t"] { // otherwise the user does not want bulk deletes
+			s.coverage.Gap("table "+t.full()+" lost a partition", true)
+		}
 	}
 	switch {
 	case old.Shape != now.Shape || old.relabeled(t):

@@ -71,17 +71,31 @@ func (s *source) inspectServer(f *debezium.Findings) {
 		return
 	case v["log_bin"] != "ON":
 		f.Reject(key, "the binlog is disabled: start the server with log_bin and binlog_format=ROW (on Amazon RDS, enable automated backups)")
+	case !s.inspectLogging(f):
+	case s.Config.Text("database.server.id") == v["server_id"]:
+		f.Reject("database.server.id", "the server itself has the ID %s: choose another database.server.id", v["server_id"])
+	case v["log_slave_updates"] != "ON" && v["log_replica_updates"] != "ON" && s.isReplica():
+		f.Reject(key, "the server is a replica that does not log the changes that it replicates: start it with log_slave_updates")
+	}
+}
+
+// inspectLogging validates the variables that can change while the server runs. It reports whether
+// they are valid.
+func (s *source) inspectLogging(f *debezium.Findings) bool {
+	const key = "database.hostname"
+	switch v := s.server.variables; {
+	case !streams(s.Config):
+		return true
 	case v["binlog_format"] != "ROW" && v["binlog_format"] != "":
 		f.Reject(key, "the server's binlog_format is %s: set binlog_format=ROW", v["binlog_format"])
 	case v["binlog_row_image"] != "FULL":
 		f.Reject(key, "the server's binlog_row_image is %s: set binlog_row_image=FULL", v["binlog_row_image"])
 	case v["binlog_row_value_options"] != "":
 		f.Reject(key, "the server logs only the modified parts of JSON values: set binlog_row_value_options=''")
-	case s.Config.Text("database.server.id") == v["server_id"]:
-		f.Reject("database.server.id", "the server itself has the ID %s: choose another database.server.id", v["server_id"])
-	case v["log_slave_updates"] != "ON" && v["log_replica_updates"] != "ON" && s.isReplica():
-		f.Reject(key, "the server is a replica that does not log the changes that it replicates: start it with log_slave_updates")
+	default:
+		return true
 	}
+	return false
 }
 
 // isReplica reports whether the server replicates from another server. A user who may not query that
@@ -131,6 +145,7 @@ func (s *source) inspectTables(f *debezium.Findings) error {
 		return err
 	}
 	topics, signals := map[string]ddl.Name{}, false
+	var tables []object
 	for _, o := range catalog {
 		if s.isSignalTable(o.name) {
 			signals = len(o.definition.Columns) >= debezium.SignalColumns
@@ -142,7 +157,7 @@ func (s *source) inspectTables(f *debezium.Findings) error {
 		if other, shared := topics[topic]; shared {
 			f.Reject("table.exclude.list", "the tables %s and %s would share the topic %s: rename or exclude one of them", other, o.name, topic)
 		}
-		topics[topic] = o.name
+		topics[topic], tables = o.name, append(tables, o)
 		if err := s.server.Exec("SELECT * FROM " + o.name.Quoted() + " LIMIT 0"); isDenied(err) && s.snapshots(o.name) {
 			f.Reject("database.user", "%v", s.server.tableError(o.name, err))
 		}
@@ -154,7 +169,7 @@ func (s *source) inspectTables(f *debezium.Findings) error {
 	if table := s.Config.Text("signal.data.collection"); table != "" && !signals && slices.Contains(s.Config.List("signal.enabled.channels"), "source") {
 		f.Reject("signal.data.collection", "the signal table is missing or has too few columns: CREATE TABLE %s (id VARCHAR(42) PRIMARY KEY, type VARCHAR(32) NOT NULL, data VARCHAR(2048))", table)
 	}
-	return nil
+	return s.inspectCoverage(f, tables)
 }
 
 func (s *source) inspectTable(f *debezium.Findings, o object) {

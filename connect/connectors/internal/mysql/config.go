@@ -48,7 +48,7 @@ func connectionKeys() []sdk.Key {
 		{Name: "database.ssl.keystore", Group: group, Doc: "The file with the client certificate and its key, in PEM, PKCS #12 or JKS format."},
 		{Name: "database.ssl.keystore.password", Type: sdk.Password, Group: group, Doc: "The password of database.ssl.keystore."},
 		{Name: "connect.timeout.ms", Type: sdk.Number, Default: "30000", Min: 1, Max: 3_600_000, Group: group, Doc: "The maximum time to connect and authenticate, in milliseconds."},
-		{Name: "connect.keep.alive.interval.ms", Type: sdk.Number, Default: "60000", Min: 1000, Max: 86_400_000, Group: group, Doc: "How long the binlog connection may be silent before the task restarts, in milliseconds. An idle server sends heartbeats."},
+		{Name: "connect.keep.alive.interval.ms", Type: sdk.Number, Default: "60000", Min: 1000, Max: 86_400_000, Group: group, Doc: "How long the server may be silent before the task restarts, in milliseconds. An idle server sends heartbeats, and a query may take longer while the server is running it."},
 	}
 }
 
@@ -78,6 +78,7 @@ func captureKeys() []sdk.Key {
 		patterns("snapshot.include.collection.list", "", "Snapshot", "the tables whose rows the initial snapshot reads. The default is all captured tables."),
 		{Name: overridesKey, Type: sdk.List, Group: "Snapshot", Doc: "The tables for which the property " + overridesKey + ".database.table has the query of the initial snapshot."},
 		{Name: "incremental.snapshot.chunk.size", Type: sdk.Number, Default: "1024", Min: 1, Max: 1_000_000, Group: "Snapshot", Doc: "The number of rows to fetch per query during an incremental snapshot."},
+		debezium.CoverageKey(),
 		{Name: "signal.enabled.channels", Type: sdk.List, Default: "source", Check: debezium.CheckChannels, Group: "Signals", Doc: "The channels from which to read signals: source (a table) and kafka (a topic)."},
 		{Name: "signal.data.collection", Group: "Signals", Doc: "The signal table, in the form database.table. Its columns are id, type and data."},
 		{Name: "read.only", Type: sdk.Bool, Default: "false", Group: "Signals", Doc: "Whether the connector must not write to the signal table. It writes only during incremental snapshots of a MySQL server without GTIDs."},

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -39,22 +40,56 @@ func (f *tableFilter) captures(name ddl.Name) bool {
 	return f.database(name.Database) && (name.Table == "" || f.tables.Allows(name.String()))
 }
 
+// rowFilter selects the columns of values and of keys.
+type rowFilter struct {
+	columns debezium.Filter
+	keys    debezium.KeyRules
+	// rowLists holds the three properties. Offsets store them, so that a task notices changes.
+	rowLists []string
+}
+
+func newRowFilter(lists []string) (f rowFilter, ok bool) {
+	if len(lists) != 3 {
+		return f, false
+	}
+	var wrong [3]error
+	f.columns.Include, wrong[0] = debezium.ParsePatterns(lists[0])
+	f.columns.Exclude, wrong[1] = debezium.ParsePatterns(lists[1])
+	f.keys, wrong[2] = debezium.ParseKeyRules(lists[2])
+	f.rowLists = lists
+	return f, errors.Join(wrong[:]...) == nil
+}
+
+// recordKey returns the names of the columns of a table's record key, or nil.
+func (f *rowFilter) recordKey(name ddl.Name, t *ddl.Table) []string {
+	var names, key []string
+	for i := range t.Columns {
+		names = append(names, t.Columns[i].Name)
+	}
+	if ruled := f.keys.Key(name.String(), names); ruled != nil {
+		return ruled
+	}
+	for _, i := range t.Key() {
+		key = append(key, names[i])
+	}
+	return key
+}
+
 // filter holds all properties that select data.
 type filter struct {
 	tableFilter
-	columns, sources, snapshot debezium.Filter
-	keys                       debezium.KeyRules
-	booleans                   []booleanRule
+	rowFilter
+	sources, snapshot debezium.Filter
+	booleans          []booleanRule
 }
 
 func newFilter(c *sdk.Config) (f filter, problem *sdk.Problem) {
 	// sdk.NewConfig has validated the patterns.
 	f.tableFilter, _ = newTableFilter([]string{c.Text("database.include.list"), c.Text("database.exclude.list"), c.Text("table.include.list"), c.Text("table.exclude.list")})
-	f.columns, _ = debezium.NewFilter(c, "column")
+	f.rowFilter, _ = newRowFilter([]string{c.Text("column.include.list"), c.Text("column.exclude.list"), c.Text("message.key.columns")})
 	f.sources.Include, _ = debezium.ParsePatterns(c.Text("gtid.source.includes"))
 	f.sources.Exclude, _ = debezium.ParsePatterns(c.Text("gtid.source.excludes"))
 	f.snapshot.Include, _ = debezium.ParsePatterns(c.Text("snapshot.include.collection.list"))
-	f.keys, _ = debezium.ParseKeyRules(c.Text("message.key.columns"))
 	for _, table := range c.List(overridesKey) {
 		if key := overridesKey + "." + table; strings.TrimSpace(c.Text(key)) == "" {
 			return f, &sdk.Problem{Key: overridesKey, Text: "the property " + key + " is missing"}

@@ -43,6 +43,7 @@ func TestServers(t *testing.T) {
 				{"DDL", testDDL}, {"History", testHistory}, {"DebeziumOffset", testDebeziumOffset}, {"Modes", testModes},
 				{"Killed", testKilled}, {"Batches", testBatches}, {"Keys", testKeys}, {"SnapshotDDL", testSnapshotDDL}, {"Incremental", testIncremental},
 				{"Check", testCheck}, {"Purged", testPurged}, {"MariaDBAlter", testMariaDBAlter},
+				{"Reset", testReset}, {"XA", testXA}, {"Replaced", testReplaced}, {"Refiltered", testRefiltered}, {"SameKey", testSameKey}, {"Hidden", testHidden}, {"Frozen", testFrozen},
 			} {
 				t.Run(test.name, func(t *testing.T) { test.run(emptyDatabase(t, flavor, port)) })
 			}

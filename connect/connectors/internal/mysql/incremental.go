@@ -41,8 +41,8 @@ type chunk struct {
 	after, columns []string
 }
 
-// retryInterval is how long a job waits after a failed attempt.
-const retryInterval = 50 * time.Millisecond
+// How long a job waits after a failed attempt, and after one that lacked a privilege.
+const retryInterval, deniedInterval = 50 * time.Millisecond, time.Second
 
 func (n *incremental) active() bool   { return len(n.Jobs) > 0 && !n.Paused }
 func (n *incremental) blocking() bool { return n.cursor != nil }
@@ -53,10 +53,6 @@ func (n *incremental) discard(bool) {
 		n.conn.Close()
 		n.conn, n.cursor = nil, nil
 	}
-}
-
-func (n *incremental) has(name ddl.Name) bool {
-	return slices.ContainsFunc(n.Jobs, func(j debezium.Job) bool { return j.Table == name.String() })
 }
 
 // invalidate discards the chunk of a table that a statement has changed. The next query reads the
@@ -116,11 +112,15 @@ func (s *source) readChunk() (err error) {
 		}
 	}
 	switch n.waiting, n.retryAt = !n.reading(), s.Now().Add(retryInterval); {
-	case hasCode(err, errLockTimeout, errTableChanged):
+	case hasCode(err, errLockTimeout):
+		s.coverage.Wait("another session has locked the table")
+	case hasCode(err, errTableChanged):
 	case isMissing(err) && (j.Filter == "" || !s.exists(j.Table)):
 		return s.skipMissing(j)
 	case isDenied(err): // the stream continues, and may bring a signal that stops the job
-		s.warn("the snapshot of %s is waiting: %v", j.Table, err)
+		n.conn.Close() // a session does not notice a new global privilege
+		s.coverage.Deny(err)
+		n.conn, n.waiting, n.retryAt = nil, true, s.Now().Add(deniedInterval)
 	case wire.Code(err) != 0 && j.Filter != "":
 		s.Logger.Error("cannot take the snapshot: correct the filter and send the signal again", "table", j.Table, "error", err)
 		n.Finish()

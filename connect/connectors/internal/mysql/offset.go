@@ -18,6 +18,10 @@ const (
 	deliveredName = "delivered_rows"
 	// filterName holds the lists of tableFilter.
 	filterName = "table_filter"
+	// rowFilterName holds the lists of rowFilter.
+	rowFilterName = "row_filter"
+	// anchorName holds the anchor.
+	anchorName = "last_transaction"
 	// revisionsName holds the revisions of the history that may not be stored yet.
 	revisionsName = "history_revisions"
 )
@@ -30,6 +34,12 @@ const offsetEvery = 256
 func (s *source) offset() map[string]any {
 	out := positionFields(s.at)
 	out[serverName], out[filterName] = s.server.id, s.filterLists
+	out[rowFilterName] = s.rowLists
+	if t := &s.log.transaction; len(t.rows) > 0 && t.anchor.bytes > 0 { // the transaction is partly delivered
+		out[anchorName] = t.anchor.field()
+	} else if s.log.anchor.file != "" {
+		out[anchorName] = s.log.anchor.field()
+	}
 	if s.log.timeSec != 0 {
 		out["ts_sec"], out["server_id"] = int64(s.log.timeSec), int64(s.log.serverID)
 	}
@@ -40,6 +50,7 @@ func (s *source) offset() map[string]any {
 		out[revisionsName] = revisions
 	}
 	maps.Copy(out, s.incremental.Fields)
+	s.coverage.AddTo(out)
 	s.signalTopic.AddOffsets(out)
 	return out
 }

@@ -30,7 +30,14 @@ func (s *source) newReader(conn *wire.Conn, name ddl.Name) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &reader{source: s, conn: conn, relation: s.newRelation(name, t), values: make([]binlog.Value, len(t.Columns))}, nil
+	key := s.filter.recordKey(name, t)
+	// The stream takes the key from the history, whose unique indexes may have another order.
+	if known, _ := s.history.lookup(name); known != nil && streams(s.Config) {
+		if streamed := s.filter.recordKey(name, known); !slices.ContainsFunc(streamed, func(column string) bool { return t.Column(column) < 0 }) {
+			key = streamed
+		}
+	}
+	return &reader{source: s, conn: conn, relation: s.keyedRelation(name, t, key), values: make([]binlog.Value, len(t.Columns))}, nil
 }
 
 // keyColumns returns the names of the key columns.

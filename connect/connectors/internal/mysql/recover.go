@@ -1,9 +1,7 @@
 package mysql
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 
@@ -30,24 +28,14 @@ func (s *source) lookAhead() (map[ddl.Name]laterChange, error) {
 	if err != nil {
 		return nil, err
 	}
-	reader, err := s.openLog(s.at, 0)
-	if err != nil {
-		return nil, err
-	}
-	defer reader.Close()
-	for {
-		e, err := reader.Next()
+	err = s.scan(s.at, func(e *binlog.Event) (bool, error) {
 		here := binlog.Position{File: e.File, Pos: e.Start}
-		if errors.Is(err, io.EOF) || err == nil && here.Compare(end) >= 0 {
-			return changes, nil
-		} else if err != nil {
-			return nil, s.logError(err)
-		} else if !e.IsQuery() {
-			continue
+		if here.Compare(end) >= 0 || !e.IsQuery() {
+			return here.Compare(end) < 0, nil
 		}
-		q, err := s.parseQuery(&e)
+		q, err := s.parseQuery(e)
 		if err != nil {
-			return nil, err
+			return false, err
 		}
 		for _, step := range ddl.Parse(q.text, q.session) {
 			names := []ddl.Name{step.Name}
@@ -60,7 +48,12 @@ func (s *source) lookAhead() (map[ddl.Name]laterChange, error) {
 				}
 			}
 		}
+		return true, nil
+	})
+	if err != nil {
+		return nil, s.logError(err)
 	}
+	return changes, nil
 }
 
 // recoverHistory takes the definitions of the objects that satisfy a condition from the catalog. An
@@ -96,25 +89,43 @@ func (s *source) restoreHistory(stored map[string]any) error {
 	revisions, _ := stored[revisionsName].(map[string]any)
 	s.history.restore(s.Offsets(), s.at, revisions)
 	old, known := newTableFilter(debezium.StringList(stored, filterName))
+	if known {
+		s.compareFilters(&old, stored)
+	}
 	if known && slices.Equal(old.lists, s.filter.lists) {
 		return nil
 	}
+	s.incremental.Unsaved = true
 	catalog, changes, err := s.recoverHistory(func(name ddl.Name) bool {
 		t, _ := s.history.lookup(name)
 		return s.wants(name) && (known && !old.captures(name) || !known && t == nil)
 	})
 	for _, o := range catalog {
 		if known && !changes[o.name].created {
-			s.queueAdded(o.name)
+			s.join(o.name, "was not captured for a while")
 		}
 	}
 	return err
 }
 
-// queueAdded queues the snapshot of a table that joins the captured tables with existing rows.
-func (s *source) queueAdded(name ddl.Name) {
-	if s.snapshots(name) {
-		s.incremental.Add(debezium.Job{Table: name.String()})
+// compareFilters handles the tables that the previous configuration has captured.
+func (s *source) compareFilters(old *tableFilter, stored map[string]any) {
+	rows, known := newRowFilter(debezium.StringList(stored, rowFilterName))
+	changed := known && !slices.Equal(rows.rowLists, s.filter.rowLists)
+	for _, name := range s.history.names() {
+		switch t, _ := s.history.lookup(name); {
+		case name.Table == "" || !old.captures(name):
+		case !s.filter.captures(name):
+			s.coverage.Leave(name.String())
+		case changed && t != nil:
+			s.checkKey(name, rows.recordKey(name, t), t)
+			if s.snapshots(name) && slices.ContainsFunc(t.Columns, func(c ddl.Column) bool {
+				column := name.String() + "." + c.Name
+				return s.filter.columns.Allows(column) && !rows.columns.Allows(column)
+			}) {
+				s.incremental.Add(debezium.Job{Table: name.String()})
+			}
+		}
 	}
 }
 
@@ -144,6 +155,12 @@ func (s *source) recoverTable(name ddl.Name) (*ddl.Table, error) {
 		return nil, unknownError{fmt.Errorf("the columns of %s are not known, because the table was dropped: %s", name, remedy)}
 	}
 	s.Logger.Info("took a table definition from the catalog", "table", name.String())
+	old, existed := s.history.lookup(name)
 	s.history.reset(name, t, s.at)
+	if !existed {
+		s.join(name, "was hidden from the connector or replaced")
+	} else if old != nil && s.filter.captures(name) {
+		s.checkKey(name, s.filter.recordKey(name, old), t)
+	}
 	return t, nil
 }

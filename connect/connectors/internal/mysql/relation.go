@@ -36,6 +36,11 @@ type column struct {
 }
 
 func (s *source) newRelation(name ddl.Name, t *ddl.Table) *relation {
+	return s.keyedRelation(name, t, s.filter.recordKey(name, t))
+}
+
+// keyedRelation is like newRelation, but the record key has the given columns.
+func (s *source) keyedRelation(name ddl.Name, t *ddl.Table, key []string) *relation {
 	r := &relation{name: name, full: name.String(), topic: debezium.Topic(s.Config, name.Database, name.Table), database: name.Database, table: name.Table, definition: t, key: t.Key()}
 	prefix := s.Config.Text("topic.prefix") + "." + r.full
 	r.row, r.keySchema = &sdk.Schema{Type: sdk.Object, Optional: true, Name: prefix + ".Value"}, &sdk.Schema{Type: sdk.Object, Name: prefix + ".Key"}
@@ -50,11 +55,8 @@ func (s *source) newRelation(name ddl.Name, t *ddl.Table) *relation {
 		}
 		r.columns, names, schemas = append(r.columns, c), append(names, c.Name), append(schemas, schema)
 	}
-	for _, name := range s.filter.keys.Key(r.full, names) {
+	for _, name := range key {
 		r.messageKey = append(r.messageKey, t.Column(name))
-	}
-	if r.messageKey == nil {
-		r.messageKey = r.key
 	}
 	for at, i := range r.messageKey { // without defaults, which would change the serialized key
 		r.columns[i].inKey = at + 1

@@ -2,7 +2,9 @@ package mysql
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/moldau/moldau/connect/connectors/internal/mysql/binlog"
 	"github.com/moldau/moldau/connect/connectors/internal/mysql/ddl"
@@ -12,9 +14,9 @@ import (
 // statement applies a statement to the history, and emits its events.
 func (s *source) statement(q query) error {
 	steps := ddl.Parse(q.text, q.session)
-	existed := map[ddl.Name]bool{}
+	before, existed := map[ddl.Name]*ddl.Table{}, map[ddl.Name]bool{}
 	for i := range steps {
-		_, existed[steps[i].Name] = s.history.lookup(steps[i].Name)
+		before[steps[i].Name], existed[steps[i].Name] = s.history.lookup(steps[i].Name)
 	}
 	for i := range steps {
 		step := &steps[i]
@@ -30,18 +32,34 @@ func (s *source) statement(q query) error {
 		case ddl.Drop:
 			s.drop(step.Name)
 		case ddl.Rename:
-			s.rename(step, existed[step.Name])
+			s.rename(step, before[step.Name])
 		default:
 			s.define(step)
 		}
-		if step.MovesRows && s.filter.captures(step.Name) {
-			s.Logger.Warn("a statement adds or removes rows without events", "table", step.Name.String(), "statement", q.text)
+		if step.MovesRows {
+			s.rowsMoved(step, q.text)
 		}
 		if renamed := i+1 < len(steps) && step.Op == ddl.Alter; !renamed { // the Rename reports both steps
 			s.announceStep(step, q.text)
 		}
 	}
 	return nil
+}
+
+// rowsMoved handles a statement that adds or removes rows without row events.
+func (s *source) rowsMoved(step *ddl.Step, statement string) {
+	for _, name := range [...]ddl.Name{step.Name, step.Exchanged} {
+		if name.Table == "" || !s.filter.captures(name) {
+			continue
+		}
+		s.Logger.Warn("a statement adds or removes rows without events", "table", name.String(), "statement", statement)
+		s.incremental.invalidate(name)
+		if !step.DropsPartition {
+			s.coverage.Repair(name.String(), "was changed by an ALTER TABLE that logs no rows", s.snapshots(name))
+		} else if !s.skipped['t'] { // otherwise the user does not want bulk deletes
+			s.coverage.Gap("table "+name.String()+" lost a partition", true)
+		}
+	}
 }
 
 // tracks reports whether the history follows an object. It also follows the other tables of a
@@ -87,8 +105,19 @@ func (s *source) define(step *ddl.Step) {
 	if err != nil && s.wants(step.Name) {
 		s.Logger.Info("cannot follow a statement, so the definition will be taken from the catalog", "table", step.Name.String(), "error", err)
 	}
+	previous, _ := s.history.lookup(step.Name)
 	s.record(step.Name, t, false)
+	switch name := step.Name; {
+	case name.Table == "" || !s.filter.captures(name) || toolTable.MatchString(name.Table):
+	case step.Op == ddl.Create && (s.coverage.Rejoin(name.String()) || previous != nil):
+		s.coverage.Gap("table "+name.String()+" was dropped and created again", true)
+	case previous != nil && t != nil:
+		s.checkKey(name, s.filter.recordKey(name, previous), t)
+	}
 }
+
+// toolTable matches the tables that gh-ost and pt-online-schema-change create while they alter a table.
+var toolTable = regexp.MustCompile(`^_+(.+)_(gho|new|ghc|del|old)$`)
 
 func (s *source) drop(name ddl.Name) {
 	names := []ddl.Name{name}
@@ -98,19 +127,32 @@ func (s *source) drop(name ddl.Name) {
 	for _, name := range names {
 		if _, exists := s.history.lookup(name); exists {
 			s.record(name, nil, true)
+			if name.Table != "" && s.filter.captures(name) && !toolTable.MatchString(name.Table) {
+				s.coverage.Leave(name.String())
+			}
 		}
 	}
 }
 
-// rename moves a definition. replaces is set if the new name existed before the statement, as it does
-// when a tool swaps a table with its altered copy.
-func (s *source) rename(step *ddl.Step, replaces bool) {
+// rename moves a definition. replaced is the definition that the new name had before the statement, or
+// nil. The topic of the new name needs the table's rows, unless a tool has copied them from the table
+// that it replaces.
+func (s *source) rename(step *ddl.Step, replaced *ddl.Table) {
+	name := step.Name
 	t, _ := s.history.lookup(step.From)
-	if s.drop(step.From); s.tracks(step.Name) {
-		s.record(step.Name, t, false)
+	if s.drop(step.From); s.tracks(name) {
+		s.record(name, t, false)
 	}
-	if !replaces && (!s.filter.captures(step.From) || s.incremental.has(step.From)) {
-		s.queueAdded(step.Name)
+	copied := toolTable.FindStringSubmatch(step.From.Table)
+	switch {
+	case !s.filter.captures(name), toolTable.MatchString(name.Table) && s.filter.captures(step.From):
+	case copied != nil && strings.TrimLeft(name.Table, "_") == copied[1] && (copied[2] == "gho" || copied[2] == "new") && s.coverage.Rejoin(name.String()):
+		s.Logger.Warn("an online schema change has replaced a table: send a snapshot signal if it has changed the rows", "table", name.String())
+		if replaced != nil && t != nil {
+			s.checkKey(name, s.filter.recordKey(name, replaced), t)
+		}
+	default:
+		s.join(name, "was replaced by a rename")
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/mysql/binlog"
 	"github.com/moldau/moldau/connect/connectors/internal/mysql/ddl"
@@ -86,6 +87,7 @@ type server struct {
 	*wire.Conn
 	life      context.Context // closes all connections when it is done
 	config    wire.Config
+	silence   time.Duration // how long the server may take to respond, unless it is working
 	variables map[string]string
 	mariaDB   bool
 	// gtids is set if all transactions have GTIDs.
@@ -94,23 +96,20 @@ type server struct {
 	id string
 	// statusQuery returns the end of the binlog.
 	statusQuery string
-	collations  map[int]string // the character set of each collation; loaded on first use
-	charsets    map[string]*charset
+	// logged and ignored hold binlog_do_db and binlog_ignore_db, as of the last call of end.
+	logged, ignored []string
+	collations      map[int]string // the character set of each collation; loaded on first use
+	charsets        map[string]*charset
 }
 
-func connect(life context.Context, config wire.Config) (_ *server, err error) {
-	s := &server{life: life, config: config, variables: map[string]string{}, charsets: map[string]*charset{}, statusQuery: "SHOW MASTER STATUS"}
+func connect(life context.Context, config wire.Config, silence time.Duration) (_ *server, err error) {
+	s := &server{life: life, config: config, silence: silence, variables: map[string]string{}, charsets: map[string]*charset{}, statusQuery: "SHOW MASTER STATUS"}
 	if s.Conn, err = s.dial(); err != nil {
 		return nil, err
 	}
-	rows, err := s.Query(`SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'server_id', 'server_uuid', 'log_bin', 'binlog_format', 'binlog_row_image', 'binlog_row_value_options',
-		'gtid_mode', 'log_slave_updates', 'log_replica_updates', 'read_only', 'lower_case_table_names', 'character_set_server', 'collation_server', 'binlog_rows_query_log_events', 'binlog_annotate_row_events')`)
-	if err != nil {
+	if err := s.readVariables(); err != nil {
 		s.Close()
 		return nil, err
-	}
-	for _, row := range rows {
-		s.variables[row[0]] = row[len(row)-1]
 	}
 	s.mariaDB = strings.Contains(s.variables["version"], "MariaDB")
 	if s.gtids, s.id = s.mariaDB || s.variables["gtid_mode"] == "ON", s.variables["server_uuid"]; s.mariaDB {
@@ -119,6 +118,15 @@ func connect(life context.Context, config wire.Config) (_ *server, err error) {
 		s.statusQuery = "SHOW BINARY LOG STATUS"
 	}
 	return s, nil
+}
+
+func (s *server) readVariables() error {
+	rows, err := s.Query(`SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'server_id', 'server_uuid', 'log_bin', 'binlog_format', 'binlog_row_image', 'binlog_row_value_options',
+		'gtid_mode', 'log_slave_updates', 'log_replica_updates', 'read_only', 'lower_case_table_names', 'character_set_server', 'collation_server', 'binlog_rows_query_log_events', 'binlog_annotate_row_events')`)
+	for _, row := range rows {
+		s.variables[row[0]] = row[len(row)-1]
+	}
+	return err
 }
 
 func (s *server) atLeast(major, minor int) bool {
@@ -133,6 +141,7 @@ func (s *server) dial() (*wire.Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect to the server at %s: %w", s.config.Address, err)
 	}
+	conn.ReadTimeout = s.silence
 	if err = conn.Exec(sessionSetup, "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ"); err == nil {
 		const unknownVariable = 1193 // each variable exists in only one of the two servers
 		if err = conn.Exec("SET max_execution_time = 0"); hasCode(err, unknownVariable) {
@@ -143,7 +152,21 @@ func (s *server) dial() (*wire.Conn, error) {
 		conn.Close()
 		return nil, fmt.Errorf("configure the session: %w", err)
 	}
+	conn.Busy = func() bool { return s.busy(conn.ID) }
 	return conn, nil
+}
+
+// busy asks the server on a new connection whether a session is running a statement. That
+// distinguishes a slow query from a frozen server and from a lost connection.
+func (s *server) busy(session uint32) bool {
+	conn, err := wire.Dial(s.life, s.config)
+	if err != nil {
+		return wire.Code(err) != 0 // a server that refuses a connection is not frozen
+	}
+	defer conn.Close()
+	conn.ReadTimeout = s.silence
+	rows, err := conn.Query(fmt.Sprint("SELECT 1 FROM information_schema.processlist WHERE command <> 'Sleep' AND id = ", session))
+	return len(rows) > 0 || wire.Code(err) != 0
 }
 
 // session returns the settings for parsing a statement.
@@ -167,14 +190,24 @@ func (s *server) end() (p binlog.Position, err error) {
 		return p, s.needs("REPLICATION CLIENT", err)
 	case err != nil:
 		return p, err
-	case len(rows) == 0 || len(rows[0]) < 2:
+	case len(rows) == 0 || len(rows[0]) < 4:
 		return p, errors.New("the binlog is disabled: start the server with log_bin")
 	}
-	p.File = rows[0][0]
+	list := func(text string) []string { return strings.FieldsFunc(text, func(r rune) bool { return r == ',' }) }
+	p.File, s.logged, s.ignored = rows[0][0], list(rows[0][2]), list(rows[0][3])
 	if p.Pos, err = strconv.ParseUint(rows[0][1], 10, 64); err == nil && s.gtids && !s.mariaDB {
 		p.GTIDs, err = binlog.ParseSet(rows[0][len(rows[0])-1])
 	}
 	return p, err
+}
+
+// logs reports whether the server logs the changes of a database.
+func (s *server) logs(database string) bool {
+	is := func(listed string) bool { return s.name(listed, "").Database == database }
+	if len(s.logged) > 0 {
+		return slices.ContainsFunc(s.logged, is)
+	}
+	return !slices.ContainsFunc(s.ignored, is)
 }
 
 // withGTIDs adds the GTIDs to a MariaDB position.

@@ -23,7 +23,7 @@ func (d *database) findings(more ...string) string {
 	return fmt.Sprintf("%+v", check(d.Context(), values))
 }
 
-const noFindings = "{Problems:[] Warnings:[]}"
+const noFindings = "{Problems:[] Warnings:[] Status:[]}"
 
 func testCheck(d *database) {
 	d.exec("CREATE TABLE t (id int PRIMARY KEY, n int)", "INSERT INTO t VALUES (1, 1)", "DROP USER IF EXISTS cdc@localhost", "CREATE USER cdc@localhost IDENTIFIED BY 'secret'")
@@ -210,7 +210,7 @@ func testTLS(d *database, dir string) {
 // testWithoutGTIDs repeats the tests that depend on positions.
 func testWithoutGTIDs(d *database) {
 	d.exec("RESET REPLICA ALL; SET GLOBAL gtid_mode = ON_PERMISSIVE; SET GLOBAL gtid_mode = OFF_PERMISSIVE; SET GLOBAL gtid_mode = OFF")
-	for name, test := range map[string]func(*database){"Killed": testKilled, "Batches": testBatches, "Keys": testKeys} {
+	for name, test := range map[string]func(*database){"Killed": testKilled, "Batches": testBatches, "Keys": testKeys, "Reset": testReset, "XA": testXA} {
 		d.Run("WithoutGTIDs"+name, func(t *testing.T) { test(emptyDatabase(t, d.flavor, d.port)) })
 	}
 }

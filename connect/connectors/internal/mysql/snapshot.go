@@ -156,7 +156,9 @@ func endsWithOffset(batch []sdk.Record) bool {
 
 func (p *snapshot) openTable() error {
 	name := p.tables[0]
+	done := p.coverage.Blocked("the snapshot of " + name.String() + " is waiting: another session has locked the table")
 	r, err := p.newReader(p.conn, name)
+	done()
 	if err != nil {
 		return err
 	}

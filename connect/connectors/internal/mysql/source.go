@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -37,9 +36,12 @@ type source struct {
 	log          logState
 	transactions *debezium.Transactions // nil without provide.transaction.metadata
 	incremental  incremental
+	coverage     *debezium.Coverage
+	surveyed     surveyState
 	signalTopic  *debezium.SignalTopic
 
 	lastOffset, lastHeartbeat, lastMeasured time.Time
+	measured                                binlog.Position  // the position at lastMeasured
 	goal                                    *binlog.Position // the end of the binlog for AtEnd
 }
 
@@ -47,7 +49,7 @@ type source struct {
 type settings struct {
 	connection               wire.Config
 	filter                   filter
-	filterLists              []any
+	filterLists, rowLists    []any
 	masks                    debezium.Masks
 	skipped                  map[byte]bool
 	prefix                   any
@@ -64,6 +66,7 @@ func newSource(t *sdk.Task) (s *source, problem *sdk.Problem) {
 		batchSize: int(c.Number("max.batch.size")), tombstones: c.Bool("tombstones.on.delete"), includeQuery: c.Bool("include.query"),
 	}}
 	s.log.tables, s.log.mapped = map[ddl.Name]*logTable{}, map[uint64]*logTable{}
+	s.log.xa.pending, s.log.xa.ended = map[string]*prepared{}, map[string]bool{}
 	s.incremental.Reading, s.incremental.Discard = s.incremental.reading, s.incremental.discard
 	for _, op := range c.List("skipped.operations") {
 		if op != "none" && (len(op) != 1 || !strings.Contains("cudt", op)) {
@@ -77,7 +80,7 @@ func newSource(t *sdk.Task) (s *source, problem *sdk.Problem) {
 	if s.filter, problem = newFilter(c); problem != nil {
 		return nil, problem
 	}
-	s.filterLists = debezium.AnyList(s.filter.lists)
+	s.filterLists, s.rowLists = debezium.AnyList(s.filter.lists), debezium.AnyList(s.filter.rowLists)
 	if s.masks, problem = debezium.NewMasks(c); problem != nil {
 		return nil, problem
 	}
@@ -86,7 +89,7 @@ func newSource(t *sdk.Task) (s *source, problem *sdk.Problem) {
 
 // connect opens the connection for short queries.
 func (s *source) connect() (err error) {
-	if s.server, err = connect(s.life, s.connection); err != nil {
+	if s.server, err = connect(s.life, s.connection, s.Config.Millis("connect.keep.alive.interval.ms")); err != nil {
 		return err
 	}
 	flavor := "mysql" // as in Debezium, the class names the events
@@ -124,15 +127,21 @@ func (s *source) open() (err error) {
 	if s.signalTopic, err = debezium.OpenSignalTopic(s.Task, stored); err != nil {
 		return err
 	}
+	s.coverage = debezium.NewCoverage(s.Task, &s.incremental.Queue, stored)
 	if stored == nil {
-		return s.start()
+		err = s.start()
+	} else {
+		err = s.resume(stored)
 	}
-	if err = s.resume(stored); !errors.Is(err, errLost) || snapshotMode(s.Config) != "when_needed" && snapshotMode(s.Config) != "always" {
+	if gone, ok := errors.AsType[lostError](err); ok && stored != nil && (snapshotMode(s.Config) == "when_needed" || snapshotMode(s.Config) == "always") {
+		s.coverage.Gap("the connector took a new snapshot of its tables because "+gone.cause, true)
+		s.closeLog()
+		err = s.start()
+	}
+	if err != nil {
 		return err
 	}
-	s.Logger.Warn("taking a new snapshot; rows that were deleted since the stored position produce no events", "error", err)
-	s.closeLog()
-	return s.start()
+	return s.survey()
 }
 
 // warn logs a warning unless the task has already logged it.
@@ -176,9 +185,13 @@ func (s *source) stream() (out []sdk.Record, err error) {
 	if err := s.readSignalTopic(); err != nil {
 		return nil, err
 	}
+	if err := s.watch(); err != nil {
+		return nil, err
+	}
 	if err := s.readChunk(); err != nil {
 		return nil, err
 	}
+	s.coverage.Review()
 	if !s.incremental.blocking() {
 		if out, err = s.readLog(); err != nil {
 			return nil, err
@@ -221,18 +234,25 @@ func (s *source) measure(now time.Time) error {
 		return nil
 	}
 	s.lastMeasured = now
-	files, err := s.server.Query("SHOW BINARY LOGS")
+	files, err := s.server.files()
+	if err != nil {
+		return err
+	}
 	var unread uint64
-	for _, file := range files {
-		size, _ := strconv.ParseUint(file[1], 10, 64) // a file without a size counts as empty
-		if file[0] == s.at.File {
-			unread += size - min(size, max(s.at.Pos, s.log.event.End))
-		} else if s.at.Compare(binlog.Position{File: file[0]}) < 0 {
-			unread += size
+	for _, end := range files {
+		if end.File == s.at.File {
+			unread += end.Pos - min(end.Pos, max(s.at.Pos, s.log.event.End))
+		} else if s.at.Compare(end) < 0 {
+			unread += end.Pos
 		}
 	}
 	s.SetGauge(sdk.SourceLagBytes, float64(unread))
-	return err
+	// A server may keep the connection to a binlog that was reset, and send only heartbeats.
+	if stalled := s.at.Compare(s.measured) == 0; stalled && s.at.Compare(files[len(files)-1]) > 0 {
+		return fmt.Errorf("the binlog ends before the connector's position %s, so it was reset", s.at)
+	}
+	s.measured = s.at
+	return nil
 }
 
 // reached reports whether the source has processed the binlog up to a position of this server.
@@ -254,7 +274,7 @@ func (s *source) AtEnd(ctx context.Context) (bool, error) {
 		}
 		s.goal = &end
 	}
-	if !s.reached(*s.goal) || s.incremental.active() {
+	if !s.reached(*s.goal) || s.incremental.active() || len(s.surveyed.unknown) > 0 {
 		return false, nil
 	}
 	s.goal = nil

@@ -1,7 +1,6 @@
 package mysql
 
 import (
-	"errors"
 	"fmt"
 	"hash/fnv"
 	"strings"
@@ -12,9 +11,6 @@ import (
 	"github.com/moldau/moldau/connect/connectors/internal/mysql/ddl"
 	"github.com/moldau/moldau/connect/connectors/internal/mysql/wire"
 )
-
-// errLost marks a stored position from which this server can never resume.
-var errLost = errors.New("changes would be lost: reset the connector's offsets or set snapshot.mode=when_needed to take a new snapshot")
 
 // resume continues from a stored offset.
 func (s *source) resume(stored map[string]any) (err error) {
@@ -41,51 +37,6 @@ func (s *source) resume(stored map[string]any) (err error) {
 	return s.resumeSnapshot(stored)
 }
 
-// checkPosition verifies that the server's binlog continues the stored position without a gap.
-func (s *source) checkPosition(stored map[string]any) (err error) {
-	server := s.server
-	if !server.gtids {
-		s.at.GTIDs = nil
-	}
-	if id, ok := stored[serverName]; s.at.GTIDs == nil {
-		if ok && id != server.id {
-			return fmt.Errorf("the position %s belongs to the server %v and not to %s, and a failover requires GTIDs, so %w", s.at, id, server.id, errLost)
-		}
-		s.at, err = server.withGTIDs(s.at)
-		return err
-	}
-	variable := "gtid_executed"
-	if server.mariaDB {
-		variable = "gtid_binlog_pos"
-	}
-	executed, err := server.gtidSet(variable)
-	if err != nil {
-		return err
-	}
-	if !executed.Contains(s.at.GTIDs.Only(s.filter.source)) {
-		return fmt.Errorf("the server does not have all transactions that the connector has delivered (the connector is at %s, and the server at %s): wait until the server catches up, connect to another server, or reset the connector's offsets", s.at.GTIDs, executed)
-	}
-	if server.mariaDB { // the server reports a purged position when the connector requests it
-		return nil
-	}
-	purged, err := server.gtidSet("gtid_purged")
-	if err != nil {
-		return err
-	}
-	s.at.GTIDs.Merge(purged, func(source string) bool { // Debezium's offsets omit sources that it has never seen
-		_, seen := s.at.GTIDs[source]
-		return !s.filter.source(source) || !seen && stored[serverName] == nil
-	})
-	if !s.at.GTIDs.Contains(purged) {
-		return s.purged(fmt.Sprintf("gtid_purged is %s", purged))
-	}
-	return nil
-}
-
-func (s *source) purged(detail string) error {
-	return fmt.Errorf("the server has purged the binlog that follows the connector's position %s (%s); increase binlog_expire_logs_seconds to prevent this; %w", s.at, detail, errLost)
-}
-
 // logError explains an error of the binlog connection.
 func (s *source) logError(err error) error {
 	const sameServerID = 4052 // MariaDB
@@ -97,6 +48,8 @@ func (s *source) logError(err error) error {
 		return fmt.Errorf("another connector or replica uses the server ID %d: set a unique database.server.id: %w", s.serverID(), err)
 	case hasCode(err, errReadingBinlog) && (strings.Contains(text, "purged") || strings.Contains(text, "Could not find first log")):
 		return s.purged(text)
+	case hasCode(err, errReadingBinlog) && (strings.Contains(text, "is not in the master's binlog") || strings.Contains(text, "impossible position") || strings.Contains(text, "position > file size")):
+		return s.diverged(text)
 	}
 	return fmt.Errorf("read the binlog after %s: %w", s.at, err)
 }
@@ -132,7 +85,8 @@ func (s *source) follow() (err error) {
 
 func (s *source) closeLog() {
 	s.log.reader.Close()
-	s.log.reader = nil
+	s.log.xa.reader.Close()
+	s.log.reader, s.log.xa.reader = nil, nil
 }
 
 // startAttemptsMax is how often start takes a new position because DDL has changed a table while the
@@ -157,7 +111,11 @@ func (s *source) start() error {
 		}
 		if len(changes) == 0 || snapshotMode(s.Config) == "never" || attempt == startAttemptsMax {
 			s.snapshot.setCatalog(catalog, ddl.Name{})
-			return nil
+			if !streams(s.Config) {
+				return nil
+			}
+			s.log.anchor = anchor{}
+			return s.adoptAnchor(nil)
 		}
 	}
 }
@@ -183,11 +141,11 @@ func (s *source) takePosition() (err error) {
 }
 
 func (s *source) oldestPosition() (p binlog.Position, err error) {
-	row, err := s.server.QueryRow("SHOW BINARY LOGS", 1)
+	files, err := s.server.files()
 	if err != nil {
 		return p, err
 	}
-	if p = (binlog.Position{File: row[0], Pos: 4}); s.server.gtids && !s.server.mariaDB {
+	if p = (binlog.Position{File: files[0].File, Pos: firstEvent}); s.server.gtids && !s.server.mariaDB {
 		p.GTIDs, err = s.server.gtidSet("gtid_purged")
 	}
 	return p, err

@@ -26,6 +26,8 @@ type logState struct {
 	event       binlog.Event // the current event
 	sources     binlog.Sources
 	transaction transaction
+	anchor      anchor // of the last complete transaction
+	xa          xaState
 	// delivered is the stored offset field deliveredName, without the transactions that have ended.
 	delivered map[string]any
 
@@ -52,6 +54,8 @@ type transaction struct {
 	gtid     binlog.GTID
 	commitUs int64
 	id       string // caches identifier
+	anchor   anchor
+	held     *prepared // set while the events are the first part of an XA transaction
 
 	gtidText, thread, statement any // values of the source block
 
@@ -100,7 +104,7 @@ func (s *source) readLog() ([]sdk.Record, error) {
 	l.out = make([]sdk.Record, 0, len(l.out)+len(l.out)/8)
 	idle := true
 	for size, marked := 0, 0; len(l.out) < s.batchSize && size < batchBytesMax; size += len(l.event.Body) + 1 {
-		if ready, err := l.reader.Ready(wait); err != nil {
+		if ready, err := l.ready(wait); err != nil {
 			return nil, s.logError(err)
 		} else if !ready {
 			break
@@ -126,14 +130,28 @@ func (s *source) readLog() ([]sdk.Record, error) {
 	return l.out, nil
 }
 
+// ready reports whether the next event starts to arrive within a time.
+func (l *logState) ready(wait time.Duration) (bool, error) {
+	if l.xa.replay != nil {
+		return true, nil
+	}
+	return l.reader.Ready(wait)
+}
+
 // handleNext reads and processes one event.
 func (s *source) handleNext() (err error) {
-	l := &s.log
-	if l.event, err = l.reader.Next(); err != nil {
+	l, e, more := &s.log, &s.log.event, true
+	if l.xa.replay != nil {
+		*e, more, err = l.xa.next()
+	} else if *e, err = l.reader.Next(); err == nil {
+		l.transaction.anchor.add(e, anchorBytesMax)
+	}
+	if err != nil {
 		return s.logError(err)
 	}
-	e := &l.event
-	if err := s.handle(e); err != nil {
+	if !more {
+		s.commit()
+	} else if err := s.handle(e); err != nil {
 		return fmt.Errorf("binlog event at %s:%d: %w", e.File, e.Start, err)
 	}
 	if !l.transaction.open && (s.at.Pos != e.End || s.at.File != e.File) {
@@ -144,6 +162,8 @@ func (s *source) handleNext() (err error) {
 
 func (s *source) handle(e *binlog.Event) error {
 	switch {
+	case s.log.transaction.held != nil && !e.IsBegin():
+		return s.hold(e)
 	case e.Operation() != 0:
 		return s.rows(e)
 	case e.Type == binlog.TableMapEvent:
@@ -151,6 +171,10 @@ func (s *source) handle(e *binlog.Event) error {
 	case e.IsBegin():
 		b, err := s.log.sources.ParseBegin(e)
 		s.begin(b)
+		if t := &s.log.transaction; !t.ignored {
+			t.anchor = newAnchor(s.server.id, e, b)
+			t.anchor.previous = s.at.GTIDs.Last(b.GTID)
+		}
 		return err
 	case e.IsCommit():
 		s.commit()
@@ -179,6 +203,9 @@ func (s *source) begin(b binlog.Begin) {
 		open: true, explicit: b.Explicit, ignored: !s.filter.source(b.GTID.Source), gtid: b.GTID, commitUs: b.CommitUs,
 		start: binlog.Position{File: l.event.File, Pos: l.event.Start}, rows: l.transaction.rows[:0],
 	}
+	if b.XA {
+		l.transaction.held = &prepared{start: l.transaction.start}
+	}
 	if len(l.delivered) > 0 {
 		l.transaction.skip, _ = l.delivered[l.transaction.identifier()].(map[string]any)
 	}
@@ -194,6 +221,12 @@ func (s *source) commit() {
 	}
 	if t.gtid.Source != "" && s.at.GTIDs != nil {
 		s.at.GTIDs.Add(t.gtid)
+	}
+	if t.anchor.bytes > 0 {
+		l.anchor = t.anchor
+	}
+	if t.held != nil {
+		l.xa.release(t.held)
 	}
 	if t.skip != nil {
 		l.delivered = maps.Clone(l.delivered) // offsets that were returned share the old map
@@ -248,15 +281,26 @@ func (s *source) query(e *binlog.Event) error {
 	if !t.open { // a Debezium offset points behind the GTID event
 		s.begin(binlog.Begin{})
 	}
+	if id, ok := xaID(q.text, xaCommit); ok {
+		return s.commitPrepared(id)
+	} else if id, ok := xaID(q.text, xaRollback); ok {
+		s.rollBackPrepared(id)
+		s.commit()
+		return nil
+	}
 	switch text := q.text; {
-	case text == "BEGIN", strings.HasPrefix(text, "XA START"):
+	case text == "BEGIN":
 		t.explicit, t.thread = true, int64(q.thread)
-	case strings.HasPrefix(text, "ROLLBACK"), strings.HasPrefix(text, "XA ROLLBACK"):
-		if len(t.rows) > 0 || text[0] == 'X' {
-			s.Logger.Warn("the binlog contains a rollback, so events may have been emitted for changes that were not committed", "statement", text, "transaction", t.identifier())
+	case strings.HasPrefix(text, xaStart):
+		t.explicit, t.thread, t.held = true, int64(q.thread), &prepared{start: t.start}
+	case strings.HasPrefix(text, "ROLLBACK"): // after a change that cannot be undone, the server also logs those that it undoes
+		for _, c := range t.rows {
+			if name, captured := s.capturedName(c.table); captured {
+				s.coverage.Repair(c.table, "has events for changes that a transaction may have rolled back", s.snapshots(name))
+			}
 		}
 		t.explicit = t.explicit && strings.HasPrefix(text, "ROLLBACK TO")
-	case text == "COMMIT", strings.HasPrefix(text, "XA COMMIT"):
+	case text == "COMMIT":
 		t.explicit = false
 	default:
 		if err := s.statement(q); err != nil {

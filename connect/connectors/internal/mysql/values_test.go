@@ -105,8 +105,7 @@ func testFormats(d *database) {
 	wantText(d.T, c.Offsets[`{"server":"db"}`]["gtids"], d.either(":tag:", "7-1-"))
 	c.restart()
 	d.exec(d.either("SET gtid_next = 'AUTOMATIC'", "SET GLOBAL log_bin_compress = OFF"), "XA START 'x'; INSERT INTO t VALUES (4, 'e'); XA END 'x'; XA PREPARE 'x'; XA ROLLBACK 'x'")
-	c.expect(`t c {"id":4,"v":"e"}`)
-	wantText(d.T, &c.log, "the binlog contains a rollback")
+	c.expect()
 
 	const large = 17 << 20 // more than one frame of the protocol
 	dial(d.T, d.flavor, d.port).exec(fmt.Sprintf("INSERT INTO shop.t VALUES (5, REPEAT('a', %d))", large))

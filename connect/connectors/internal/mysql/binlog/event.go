@@ -7,6 +7,7 @@ import (
 	"io"
 	"math/bits"
 	"strconv"
+	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/mysql/wire"
 )
@@ -64,6 +65,15 @@ func (e *Event) IsBegin() bool {
 // IsCommit reports whether the event ends a transaction. A query may also end a transaction.
 func (e *Event) IsCommit() bool { return e.Type == xidEvent || e.Type == xaPrepareEvent }
 
+// IsPrepare reports whether the event ends the first part of an XA transaction, whose outcome follows
+// in another transaction. IsCommit is also true for such an event.
+func (e *Event) IsPrepare() bool {
+	return e.Type == xaPrepareEvent && len(e.Body) > 0 && e.Body[0] == 0
+}
+
+// IsFormat reports whether the event is the first of its file. Its time is the creation of the file.
+func (e *Event) IsFormat() bool { return e.Type == formatEvent }
+
 // Statement returns the statement that caused the following row events, or nil if the event has
 // another type.
 func (e *Event) Statement() []byte {
@@ -95,6 +105,16 @@ type Begin struct {
 	CommitUs int64
 	// Explicit is set if a commit event ends the transaction. MySQL logs a BEGIN query instead.
 	Explicit bool
+	// XA marks the first part of an XA transaction. MySQL logs an XA START query instead.
+	XA bool
+}
+
+// Time returns the commit time, or else the time of the event from which b was parsed.
+func (b Begin) Time(e *Event) time.Time {
+	if b.CommitUs != 0 {
+		return time.UnixMicro(b.CommitUs)
+	}
+	return time.Unix(int64(e.Time), 0)
 }
 
 // Sources caches the text of the last GTID source, because most transactions have the same source.
@@ -110,10 +130,11 @@ func (s *Sources) ParseBegin(e *Event) (b Begin, err error) {
 	case taggedGTIDEvent:
 		return parseTagged(&c), c.Err()
 	case mariaGTIDEvent:
-		const standalone = 1
+		const standalone, preparedXA = 1, 64
 		b.GTID.Number = c.Uint(8)
 		b.GTID.Source = strconv.FormatUint(c.Uint(4), 10) + "-" + strconv.FormatUint(uint64(e.ServerID), 10)
-		b.Explicit = c.Uint(1)&standalone == 0
+		flags := c.Uint(1)
+		b.Explicit, b.XA = flags&standalone == 0, flags&preparedXA != 0
 		return b, c.Err()
 	}
 	c.Take(1)

@@ -32,6 +32,27 @@ func (g GTID) String() string {
 	return g.Source + ":" + strconv.FormatUint(g.Number, 10)
 }
 
+// ParseGTID parses the result of GTID.String. It returns the zero value for an invalid text.
+func ParseGTID(text string) GTID {
+	s, _ := ParseSet(text) // an invalid set is empty
+	for _, h := range s {  //det:ok the set has one source
+		return GTID{h.source, h.intervals[0].last}
+	}
+	return GTID{}
+}
+
+// key returns the key of a transaction in a Set: its source in MySQL, and its domain in MariaDB.
+func (g GTID) key() string {
+	if isMariaDB(g.Source) {
+		domain, _, _ := strings.Cut(g.Source, "-")
+		return domain
+	}
+	return g.Source
+}
+
+// SameSequence reports whether two transactions are numbered in one sequence.
+func (g GTID) SameSequence(other GTID) bool { return g.key() == other.key() }
+
 // FormatUUID returns 16 bytes as text.
 func FormatUUID(b []byte) string {
 	t := hex.EncodeToString(b)
@@ -98,8 +119,42 @@ func (s Set) Add(g GTID) {
 		s.insert(g.Source, interval{g.Number, g.Number})
 		return
 	}
-	domain, _, _ := strings.Cut(g.Source, "-")
+	domain := g.key()
 	s[domain] = history{g.Source, append(s[domain].intervals[:0], interval{0, g.Number})}
+}
+
+// Has reports whether s has a transaction.
+func (s Set) Has(g GTID) bool {
+	return slices.ContainsFunc(s[g.key()].intervals, func(i interval) bool { return i.first <= g.Number && g.Number <= i.last })
+}
+
+// Last returns the last transaction in the MariaDB domain of g, or the zero value.
+func (s Set) Last(g GTID) GTID {
+	if h, ok := s[g.key()]; ok && isMariaDB(g.Source) {
+		return GTID{h.source, h.intervals[0].last}
+	}
+	return GTID{}
+}
+
+// Before returns a copy from which a server continues with the transaction g. previous is the
+// transaction before g in a MariaDB domain, or the zero value.
+func (s Set) Before(g, previous GTID) Set {
+	out := s.Clone()
+	delete(out, g.key())
+	if previous.Source != "" {
+		out.Add(previous)
+	}
+	if isMariaDB(g.Source) {
+		return out
+	}
+	for _, i := range s[g.Source].intervals {
+		for _, part := range [...]interval{{i.first, min(i.last, g.Number-1)}, {max(i.first, g.Number+1), i.last}} {
+			if part.first <= part.last {
+				out.insert(g.Source, part)
+			}
+		}
+	}
+	return out
 }
 
 func (s Set) insert(source string, add interval) {

@@ -91,7 +91,7 @@ type Reader struct {
 // Open requests the log. The Reader owns the connection, even if Open fails. The server reports an
 // invalid position in response to the first reads.
 func Open(conn *wire.Conn, q Request) (*Reader, error) {
-	conn.ReadTimeout = q.Timeout
+	conn.ReadTimeout, conn.Busy = q.Timeout, nil
 	setup := fmt.Sprintf("SET @master_binlog_checksum = 'NONE', @source_binlog_checksum = 'NONE', @master_heartbeat_period = %d, @source_heartbeat_period = %[1]d, @mariadb_slave_capability = 4",
 		int64(q.Timeout/heartbeatsPerTimeout))
 	if q.MariaDB && q.From.GTIDs != nil {
@@ -191,7 +191,7 @@ func (r *Reader) decode(b []byte) (Event, error) {
 		r.checksum = b[end-1] == 1
 	} else if r.checksum {
 		if end < headerBytes || crc32.ChecksumIEEE(b[:end]) != binary.LittleEndian.Uint32(b[end:]) {
-			return e, fmt.Errorf("the event after %s:%d has an invalid checksum", r.file, r.pos)
+			return e, fmt.Errorf("the event after %s:%d has an invalid checksum: %w", r.file, r.pos, wire.ErrMalformed)
 		}
 		e.Body = b[headerBytes:end]
 	}

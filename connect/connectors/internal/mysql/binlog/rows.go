@@ -116,15 +116,38 @@ type Rows struct {
 	columns []Column
 }
 
+// afterRowsHeader returns a cursor at the number of columns of a row event.
+func (e *Event) afterRowsHeader() wire.Cursor {
+	c := wire.Cursor{B: e.Body}
+	if c.Take(8); e.Type >= 30 && e.Type <= 32 || e.Type >= 169 || e.Type == partialUpdateEvent { // version 2 has extra data
+		c.Take(int(c.Uint(2)) - 2)
+	}
+	return c
+}
+
+// RowImages returns the encoded rows of a row event, or nil if the event is malformed. The images of a
+// transaction do not depend on how a server divides them among events, or on compression.
+func (e *Event) RowImages() []byte {
+	c := e.afterRowsHeader()
+	bitmapBytes := (c.Length() + 7) / 8
+	if c.Take(bitmapBytes); e.Operation() == Update {
+		c.Take(bitmapBytes)
+	}
+	if c.Failed {
+		return nil
+	} else if e.Type < compressedQueryEvent {
+		return c.B
+	}
+	images, _ := inflate(c.B) // nil on failure
+	return images
+}
+
 // ParseRows decodes the header of a row event.
 func ParseRows(e *Event, columns []Column) (r Rows, err error) {
 	if e.Type == partialUpdateEvent {
 		return r, ErrPartialJSON
 	}
-	c := wire.Cursor{B: e.Body}
-	if c.Take(8); e.Type >= 30 && e.Type <= 32 || e.Type >= 169 { // version 2 has extra data
-		c.Take(int(c.Uint(2)) - 2)
-	}
+	c := e.afterRowsHeader()
 	if c.Length() != len(columns) || len(columns) == 0 {
 		return r, wire.ErrMalformed
 	}

@@ -45,7 +45,15 @@ func (p *parser) alteration(s *Step, to *Name) error {
 		e.versioned = new(false)
 	case p.accept("ADD", "PARTITION"), p.accept("ORDER", "BY"), p.accept("REORGANIZE", "PARTITION"):
 		p.skipStatement()
-	case p.accept("DROP", "PARTITION"), p.accept("TRUNCATE", "PARTITION"), p.accept("EXCHANGE", "PARTITION"), p.accept("CONVERT", "PARTITION"), p.accept("CONVERT", "TABLE"), p.accept("IMPORT"):
+	case p.accept("DROP", "PARTITION"), p.accept("TRUNCATE", "PARTITION"), p.accept("CONVERT", "PARTITION"):
+		s.MovesRows, s.DropsPartition = true, true
+		p.skipStatement()
+	case p.accept("EXCHANGE", "PARTITION"):
+		p.take()
+		p.accept("WITH", "TABLE")
+		s.MovesRows, s.Exchanged = true, p.tableName()
+		p.skipStatement()
+	case p.accept("CONVERT", "TABLE"), p.accept("IMPORT"):
 		s.MovesRows = true
 		p.skipStatement()
 	case p.accept("ADD"):

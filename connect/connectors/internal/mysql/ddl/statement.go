@@ -31,6 +31,10 @@ type Step struct {
 	IndexOnly bool
 	// MovesRows marks an Alter that adds or removes rows without row events.
 	MovesRows bool
+	// DropsPartition is set if such an Alter only removes the rows of whole partitions.
+	DropsPartition bool
+	// Exchanged is the table whose rows such an Alter exchanges with those of a partition.
+	Exchanged Name
 
 	edit *edit // nil if the definition is copied
 	err  error

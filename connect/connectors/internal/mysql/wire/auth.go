@@ -56,7 +56,7 @@ func (c *Conn) handshake(config Config) error {
 	hello := Cursor{B: packet}
 	version := hello.Uint(1)
 	hello.Terminated() // the server's version
-	hello.Take(4)      // the connection ID
+	c.ID = uint32(hello.Uint(4))
 	a.nonce = bytes.Clone(hello.Take(8))
 	offered := hello.Uint(3) >> 8
 	hello.Take(16)

@@ -67,8 +67,13 @@ type Config struct {
 
 // Conn is a connection. It is not safe for concurrent use.
 type Conn struct {
+	// ID is the number of the session on the server.
+	ID uint32
 	// ReadTimeout, if set, is how long the server may remain silent while a packet is expected.
 	ReadTimeout time.Duration
+	// Busy, if set, is called after each ReadTimeout. The wait continues if it reports that the server
+	// is still working on the command.
+	Busy func() bool
 
 	conn     net.Conn
 	close    func()
@@ -115,9 +120,31 @@ func (c *Conn) Close() {
 // timedReader applies Conn.ReadTimeout to each read from the network.
 type timedReader struct{ *Conn }
 
-func (r timedReader) Read(p []byte) (int, error) {
-	if r.ReadTimeout > 0 && !r.waiting {
-		if err := r.conn.SetReadDeadline(time.Now().Add(r.ReadTimeout)); err != nil {
+func (r timedReader) Read(p []byte) (n int, err error) {
+	if r.ReadTimeout == 0 || r.waiting {
+		return r.readWithin(p, 0)
+	}
+	const grace = time.Second // for a response that was sent while Busy ran
+	for busy := true; ; {
+		limit := r.ReadTimeout
+		if !busy {
+			limit = grace
+		}
+		n, err = r.readWithin(p, limit)
+		if !errors.Is(err, os.ErrDeadlineExceeded) {
+			return n, err
+		}
+		if !busy || r.Busy == nil {
+			return n, fmt.Errorf("the server has not responded for %v", r.ReadTimeout)
+		}
+		busy = r.Busy()
+	}
+}
+
+// readWithin reads from the network. A limit of 0 leaves the deadline as it is.
+func (r timedReader) readWithin(p []byte, limit time.Duration) (int, error) {
+	if limit > 0 {
+		if err := r.conn.SetReadDeadline(time.Now().Add(limit)); err != nil {
 			return 0, err
 		}
 	}
