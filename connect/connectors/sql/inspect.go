@@ -12,6 +12,10 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 )
 
+// toleratedInterval is how often inspect looks for NULL if the user tolerates it. The query may read
+// the whole table.
+const toleratedInterval = time.Hour
+
 // inspect looks for rows that the polling queries cannot find. It runs before the first query, and
 // again after each table.poll.interval.ms.
 func (t *table) inspect(ctx context.Context) error {
@@ -25,8 +29,9 @@ func (t *table) inspect(ctx context.Context) error {
 		}
 		return err == nil, err
 	}
+	tolerated := !t.Config.Bool("validate.non.null")
 	for _, key := range []string{"timestamp.column.name", "incrementing.column.name"} {
-		if !t.Config.Bool("validate.non.null") || !strings.Contains(t.mode, key[:strings.IndexByte(key, '.')]) {
+		if tolerated && t.Now().Before(t.nullsDue) || !strings.Contains(t.mode, key[:strings.IndexByte(key, '.')]) {
 			continue
 		}
 		var conditions []string
@@ -35,9 +40,14 @@ func (t *table) inspect(ctx context.Context) error {
 		}
 		if found, err := exists(strings.Join(conditions, " AND ")); err != nil {
 			return err
+		} else if found && tolerated {
+			t.Logger.Warn("polling omits the rows in which a column is NULL, because validate.non.null is false", "table", t.label, "column", t.Config.Text(key))
 		} else if found {
 			return fmt.Errorf("polling would miss the rows in which %s (%s) is NULL: fill the column, or set validate.non.null=false to ignore those rows", t.Config.Text(key), key)
 		}
+	}
+	if !t.Now().Before(t.nullsDue) {
+		t.nullsDue = t.Now().Add(toleratedInterval)
 	}
 	if t.mode == "incrementing" && t.at != nil && !t.behind {
 		id := t.identifier(t.Config.Text("incrementing.column.name"))
@@ -71,7 +81,11 @@ func (t *table) checkOrder(c *column) error {
 
 // checkListed reports the names of table.whitelist that match no table.
 func (s *source) checkListed(ctx context.Context, unmatched []string) error {
-	for _, name := range unmatched {
+	for _, name := range s.Config.List("table.whitelist") {
+		if !slices.Contains(unmatched, name) {
+			s.ClearProblem("missing " + name)
+			continue
+		}
 		if s.reported[name] {
 			continue
 		}
@@ -79,7 +93,26 @@ func (s *source) checkListed(ctx context.Context, unmatched []string) error {
 			return fmt.Errorf("%s (table.whitelist) would not be read, because it is a view or is spelled differently in the database: correct the name, or use the property query", name)
 		}
 		s.reported[name] = true
-		s.Logger.Warn("a table of table.whitelist does not exist or is not visible to the user", "table", name)
+		s.ReportProblem("missing "+name, "the table "+name+" of table.whitelist does not exist or is not visible to the user")
 	}
 	return nil
+}
+
+// checkShared reports the tables whose rows are mixed in one topic, because only their schemas differ.
+// tables holds the qualified names of the tables for each name.
+func (s *source) checkShared(tables map[string][]string) {
+	listed := strings.NewReplacer(`"`, "", "`", "").Replace("," + strings.Join(s.Config.List("table.whitelist"), ",") + ",")
+	for _, name := range sdk.SortedKeys(tables) {
+		all, problem := tables[name], "shared "+name
+		text := fmt.Sprintf("the tables %s share the topic %s%s", strings.Join(all, " and "), s.Config.Text("topic.prefix"), name)
+		switch {
+		case len(all) == 1:
+			s.ClearProblem(problem)
+		case slices.ContainsFunc(all, func(table string) bool { return !strings.Contains(listed, ","+table+",") }):
+			s.ReportProblem(problem, text+": set schema.pattern, or list the wanted tables in table.whitelist in the form schema.name")
+		case !s.reported[problem]: // the user has asked for each of them
+			s.reported[problem] = true
+			s.Logger.Warn(text)
+		}
+	}
 }

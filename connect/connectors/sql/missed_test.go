@@ -1,7 +1,9 @@
 package sql_test
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 
@@ -61,6 +63,28 @@ func pollError(t *testing.T, properties map[string]string) string {
 	return fmt.Sprint(err)
 }
 
+// expectReport checks that the first poll reports a text in the status or in the log, and not in both.
+func expectReport(t *testing.T, properties map[string]string, where, want string) {
+	t.Helper()
+	var log strings.Builder
+	connector := sqlconnect.Source()
+	open := connector.OpenSource
+	connector.OpenSource = func(ctx context.Context, task *sdk.Task) (sdk.SourceTask, error) {
+		task.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		return open(ctx, task)
+	}
+	s := (&sdktest.Bench{T: t, Connector: connector, Config: properties, Strict: true}).Open()
+	defer s.Close()
+	if _, err := s.Task.Poll(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	for place, got := range map[string]string{"status": fmt.Sprint(s.Problems()), "log": log.String()} {
+		if strings.Contains(got, want) != (place == where) {
+			t.Errorf("the %s has %s, want %q in the %s", place, got, want, where)
+		}
+	}
+}
+
 // testMissedRows checks that the task fails if polling would miss rows or alter values.
 func testMissedRows(t *testing.T, db *database) {
 	db.do(t, "CREATE TABLE missed (id INTEGER, at TIMESTAMP NULL, name VARCHAR(10), day DATE)")
@@ -77,6 +101,14 @@ func testMissedRows(t *testing.T, db *database) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
+	if db.name == "postgresql" {
+		db.do(t, "CREATE SCHEMA twin; CREATE TABLE twin.missed (LIKE missed)")
+		expectReport(t, db.polling("missed", "bulk"), "status", "share the topic")
+		expectReport(t, db.polling("public.missed,twin.missed", "bulk"), "log", "share the topic")
+		db.do(t, "DROP SCHEMA twin CASCADE")
+	}
+	expectReport(t, db.polling("missed,absent", "bulk"), "status", "the table absent of table.whitelist does not exist")
+	expectReport(t, db.polling("missed", "timestamp", "validate.non.null", "false"), "log", "polling omits the rows in which a column is NULL")
 	if db.name != "sqlite" {
 		return
 	}

@@ -33,7 +33,7 @@ func Source() *sdk.Connector {
 			sdk.Key{Name: "timestamp.column.name", Type: sdk.List, Group: "Mode", Doc: "The timestamp column used to detect new and modified rows. If several are listed, the first non-null column is used."},
 			sdk.Key{Name: "timestamp.initial", Type: sdk.Long, Group: "Mode", Doc: "The timestamp to start from, in epoch milliseconds. -1 means the current time. By default all rows are read."},
 			sdk.Key{Name: "timestamp.delay.interval.ms", Type: sdk.Long, Default: "0", Min: 0, Max: 1 << 40, Group: "Mode", Doc: "The minimum age of a row before it is read, in milliseconds. This allows transactions in progress to complete."},
-			sdk.Key{Name: "validate.non.null", Type: sdk.Bool, Default: "true", Group: "Mode", Doc: "Whether the task fails if a row has NULL in the incrementing or timestamp column. Polling cannot find such rows."},
+			sdk.Key{Name: "validate.non.null", Type: sdk.Bool, Default: "true", Group: "Mode", Doc: "Whether the task fails if a row has NULL in the incrementing or timestamp column. Polling cannot find such rows. With false, the task logs a warning instead."},
 			sdk.Key{Name: "query", Group: "Mode", Doc: "A query to poll instead of tables. Its records are written to the topic named by topic.prefix."},
 			sdk.Key{Name: "table.whitelist", Also: []string{"table.include.list"}, Type: sdk.List, Group: "Tables", Doc: "The tables to read, in the form name or schema.name. By default all tables are read."},
 			sdk.Key{Name: "table.blacklist", Also: []string{"table.exclude.list"}, Type: sdk.List, Group: "Tables", Doc: "The tables to exclude."},
@@ -93,7 +93,7 @@ type source struct {
 	tables   []*table
 	listedAt time.Time       // when the tables were last listed
 	waited   time.Duration   // the longest margin that the task has waited for
-	reported map[string]bool // the missing tables that were logged
+	reported map[string]bool // the missing tables and shared topics that were reported
 }
 
 func (s *source) Poll(ctx context.Context) ([]sdk.Record, error) {
@@ -142,7 +142,7 @@ func (s *source) findTables(ctx context.Context) error {
 		mine, tasks = 0, 1
 	}
 	only, not := s.Config.List("table.whitelist"), s.Config.List("table.blacklist")
-	unmatched := slices.Clone(only)
+	unmatched, named := slices.Clone(only), map[string][]string{}
 	var space, name string
 	err := eachRow(ctx, s.db, s.dialect.tables, nil, []any{&space, &name}, func() {
 		qualified := strings.TrimPrefix(space+"."+name, ".")
@@ -158,7 +158,11 @@ func (s *source) findTables(ctx context.Context) error {
 		hash := fnv.New32a()
 		_, _ = hash.Write([]byte(full)) // never fails
 		if pattern := s.Config.Text("schema.pattern"); len(only) > 0 && !slices.ContainsFunc(only, matches) || slices.ContainsFunc(not, matches) ||
-			pattern != "" && pattern != space || int(hash.Sum32()%uint32(tasks)) != mine {
+			pattern != "" && pattern != space {
+			return
+		}
+		named[name] = append(named[name], qualified)
+		if int(hash.Sum32()%uint32(tasks)) != mine {
 			return
 		}
 		if !slices.ContainsFunc(s.tables, func(t *table) bool { return t.label == full }) {
@@ -166,6 +170,7 @@ func (s *source) findTables(ctx context.Context) error {
 		}
 	})
 	if err == nil && mine == 0 {
+		s.checkShared(named)
 		err = s.checkListed(ctx, unmatched)
 	}
 	switch {

@@ -16,10 +16,10 @@ import (
 // table is a table or a query that is polled.
 type table struct {
 	*source
-	label, topic, from string
-	partition          map[string]any
-	due, inspectDue    time.Time
-	behind             bool // a warning has reported that all rows are below the offset
+	label, topic, from        string
+	partition                 map[string]any
+	due, inspectDue, nullsDue time.Time
+	behind                    bool // a warning has reported that all rows are below the offset
 
 	clocks   []func(delay time.Duration) string // one for each column of timestamp.column.name
 	margin   time.Duration                      // the precision of the timestamps
