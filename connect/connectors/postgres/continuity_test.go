@@ -133,9 +133,32 @@ func TestCoverage(t *testing.T) {
 			c.expectStatus(test.status)
 			c.stop()
 		}
+		t.Run("Dropped", func(t *testing.T) { testDropped(emptyDatabase(t, server)) })
 		t.Run("Denied", func(t *testing.T) { testDenied(emptyDatabase(t, server)) })
 		t.Run("Prepared", func(t *testing.T) { testPrepared(emptyDatabase(t, server)) })
 	})
+}
+
+// testDropped streams the changes of a table that was replaced while the connector was stopped. The
+// WAL does not name the key of such a table.
+func testDropped(d *database) {
+	d.exec("CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL); INSERT INTO t VALUES (1, 0)")
+	c := d.start("table.include.list", "public.t")
+	c.drain()
+	for _, reset := range []bool{false, true} {
+		c.stop()
+		d.exec("ALTER TABLE t REPLICA IDENTITY FULL; UPDATE t SET v = -1")
+		d.exec("DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY, v int NOT NULL); INSERT INTO t VALUES (1, 2)")
+		if reset { // the slot replays the update after the snapshot
+			clear(c.Offsets)
+		}
+		c.restart()
+		c.drain()
+		if rows := c.replica("shop.public.t"); !slices.Equal(rows, []string{`{"id":1,"v":2}`}) {
+			d.t.Errorf("the topic has %v", rows)
+		}
+	}
+	c.stop()
 }
 
 // testDenied adds tables that the user may not read yet.

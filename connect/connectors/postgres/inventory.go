@@ -1,9 +1,11 @@
 package postgres
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"math"
 	"slices"
 
 	"github.com/moldau/moldau/connect/sdk"
@@ -17,6 +19,8 @@ type inventory struct {
 	Tables map[uint32]*entry `json:"tables"`
 	// Publication is a hash of the publication's OID and of its operations, or 0 if it is not known.
 	Publication uint32 `json:"publication,omitempty"`
+	// Keys is set if the entries have their keys.
+	Keys bool `json:"keys,omitempty"`
 
 	filter   *filter
 	saved    string            // the JSON form that was stored last
@@ -24,6 +28,7 @@ type inventory struct {
 	streamed map[uint32]bool   // new tables whose rows are all expected from the stream
 	ignored  map[uint32]bool   // new tables with changes that the stream has not captured
 	known    map[uint32]*table // the last description of each table that this task has captured
+	gone     map[uint32]*entry // the last entry of each table that is no longer captured
 }
 
 // entry describes a captured table.
@@ -37,7 +42,7 @@ type entry struct {
 	Columns     int               `json:"columns"`             // the highest column number
 	Required    []uint32          `json:"required,omitempty"`  // hashes of the names of the required fields
 	Listing     uint32            `json:"listing,omitempty"`   // membership.Listing
-	Key         uint32            `json:"key,omitempty"`       // a hash of the names of the record key; 0 if it is not known
+	Key         []string          `json:"key,omitempty"`       // the columns of the record key
 	Hidden      []uint32          `json:"hidden,omitempty"`    // hashes of the names of the excluded columns
 }
 
@@ -62,7 +67,7 @@ func (e *entry) relabeled(t *table) bool {
 // newEntry describes a table, whose previous entry is in v.
 func (v *inventory) newEntry(t *table) *entry {
 	e := &entry{Name: t.full(), InsertsOnly: t.InsertsOnly, Storage: map[uint32]uint32{}, Labels: map[int]labels{}}
-	e.Listing, e.Key = t.Listing, hashOf(fmt.Sprint(v.filter.recordKey(t)))
+	e.Listing, e.Key = t.Listing, v.filter.recordKey(t)
 	if t.RowFilter != "" || t.Listed != nil {
 		e.Selection = hashOf(fmt.Sprint(t.RowFilter, t.Listed))
 	}
@@ -91,7 +96,7 @@ func (v *inventory) newEntry(t *table) *entry {
 // default. Such a field therefore stays optional. So does a new field whose default would not be the
 // value of the existing rows.
 func (v *inventory) required(oid uint32, a *attribute) bool {
-	e := v.Tables[oid]
+	e := cmp.Or(v.Tables[oid], v.gone[oid])
 	return a.NotNull && (e == nil || slices.Contains(e.Required, hashOf(a.Name)) || a.Number > e.Columns && a.HasDefault && a.Uniform)
 }
 
@@ -106,11 +111,16 @@ func (v *inventory) relax(oid uint32, column string) {
 func (v *inventory) reset(l *layout) {
 	tables := map[uint32]*entry{}
 	if v.known == nil || len(v.known) > 2*len(l.tables)+droppedMax {
-		v.known = map[uint32]*table{}
+		v.known, v.gone = map[uint32]*table{}, map[uint32]*entry{}
 	}
 	for _, t := range l.captured {
 		if l.contains(t) || t.InsertsOnly {
 			tables[t.OID], v.known[t.OID] = v.newEntry(t), t
+		}
+	}
+	for oid, e := range v.Tables { //det:ok entries are independent
+		if tables[oid] == nil {
+			v.gone[oid] = e
 		}
 	}
 	for _, t := range l.tables {
@@ -119,7 +129,7 @@ func (v *inventory) reset(l *layout) {
 	if p := l.publication; p != nil {
 		v.Publication = hashOf(fmt.Sprint(p.OID, p.Insert, p.Update, p.Delete))
 	}
-	v.Tables, v.changed = tables, true
+	v.Tables, v.Keys, v.changed = tables, true, true
 }
 
 // droppedMax is the number of dropped tables whose descriptions the inventory retains at least.
@@ -133,8 +143,26 @@ func (v *inventory) restore(stored map[string]any, l *layout) {
 	}
 }
 
-// dropped returns the last description of a table that no longer exists, or nil.
-func (v *inventory) dropped(oid uint32) *table { return v.known[oid] }
+// dropped describes a table that no longer exists, as far as it is known. successor is the table
+// that now has its name, or nil.
+func (v *inventory) dropped(oid uint32, successor *table) *table {
+	if t := v.known[oid]; t != nil {
+		return t
+	}
+	t := &table{}
+	if e := v.gone[oid]; e != nil {
+		t.Key = e.Key
+	} else {
+		v.gone[oid] = &entry{Columns: math.MaxInt} // all fields are optional
+	}
+	if t.Key == nil && successor != nil {
+		t.Key = successor.rowKey()
+	}
+	for _, column := range t.Key {
+		t.Columns = append(t.Columns, attribute{Name: column, NotNull: true})
+	}
+	return t
+}
 
 func (s *source) inventoryPartition() map[string]any {
 	return map[string]any{"server": s.Config.Text("topic.prefix"), "state": "tables"}

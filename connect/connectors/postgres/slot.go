@@ -91,8 +91,9 @@ func (s *source) openSlot(ctx context.Context, stored map[string]any) (_ map[str
 		s.coverage.Gap("the connector took a new snapshot of its tables because "+why, true)
 		s.abandoned, stored = stored, nil
 	}
-	if t != nil && (t.Lost || s.layout.publication == nil) { // a slot cannot decode the WAL that predates the publication
-		s.Logger.Warn("recreating a replication slot that cannot decode its WAL", "slot", slotName)
+	// A slot cannot decode the WAL that predates the publication. A restored slot would replay old changes.
+	if t != nil && (t.Lost || s.layout.publication == nil || s.abandoned != nil && confirmed <= positionOf(s.abandoned).commit) {
+		s.Logger.Warn("recreating a replication slot that cannot continue", "slot", slotName)
 		if _, err := query(ctx, s.queries, "SELECT pg_drop_replication_slot("+literal(slotName)+")"); err != nil {
 			return nil, "", err
 		}

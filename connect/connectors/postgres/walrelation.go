@@ -34,9 +34,10 @@ func (s *source) relation(ctx context.Context, d *decoder) error {
 	if err != nil {
 		return fmt.Errorf("describe table %s.%s: %w", space, tableName, err)
 	}
-	if t == nil { // dropped
-		if t = s.inventory.dropped(oid); t == nil {
-			t = &table{}
+	if t == nil || t.Space != space || t.Name != tableName {
+		successor := s.replaced(space+"."+tableName, oid)
+		if t == nil {
+			t = s.inventory.dropped(oid, successor)
 		}
 	}
 	key := loggedKey(identity, marked, t, matchColumns(columns, t))

@@ -72,7 +72,7 @@ func (s *source) report(f debezium.Findings) {
 // does not contain, and it reports the changes that events cannot express.
 func (s *source) compare() {
 	v := &s.inventory
-	before, newest, publication := v.Tables, v.Newest, v.Publication
+	before, newest, publication, keys := v.Tables, v.Newest, v.Publication, v.Keys
 	v.reset(s.layout)
 	defer clear(v.ignored)
 	if publication != 0 && publication != v.Publication {
@@ -101,7 +101,7 @@ func (s *source) compare() {
 		case old == nil, returned, old.Name != now.Name, old.Selection != now.Selection:
 			s.incremental.Add(debezium.Job{Table: t.full()})
 		default:
-			s.compareCapture(t, old, now)
+			s.compareCapture(t, old, now, keys && !slices.Equal(old.Key, now.Key))
 			s.compareTable(t, old, now)
 		}
 		if returned {
@@ -112,17 +112,17 @@ func (s *source) compare() {
 }
 
 // compareCapture handles the changes to what the connector captures of a table.
-func (s *source) compareCapture(t *table, old, now *entry) {
-	snapshots, key := takesSnapshots(s.Config), s.filter.recordKey(t)
+func (s *source) compareCapture(t *table, old, now *entry, rekeyed bool) {
+	snapshots := takesSnapshots(s.Config)
 	switch {
 	case old.InsertsOnly && !now.InsertsOnly:
 		s.coverage.Repair(t.full(), "had no replica identity for a while", true)
 	case old.Listing != 0 && now.Listing != 0 && old.Listing != now.Listing:
 		s.coverage.Repair(t.full(), "was not in the publication for a while", snapshots)
-	case old.Key != 0 && old.Key != now.Key && key == nil: // a snapshot would only duplicate the rows
+	case rekeyed && now.Key == nil: // a snapshot would only duplicate the rows
 		s.coverage.Gap("table "+t.full()+" no longer has a record key", true)
-	case old.Key != 0 && old.Key != now.Key:
-		s.coverage.Repair(t.full(), "has the new record key ("+strings.Join(key, ", ")+")", snapshots)
+	case rekeyed:
+		s.coverage.Repair(t.full(), "has the new record key ("+strings.Join(now.Key, ", ")+")", snapshots)
 	case snapshots && slices.ContainsFunc(t.Columns, func(a attribute) bool {
 		return slices.Contains(old.Hidden, hashOf(a.Name)) && !slices.Contains(now.Hidden, hashOf(a.Name))
 	}):
@@ -150,6 +150,19 @@ func (s *source) missed(oid uint32) {
 	} else if oid > v.Newest {
 		v.ignored[oid] = true
 	}
+}
+
+// replaced handles changes to a table that has since lost its name. It returns the captured table that
+// has the name now, or nil. That table's rows must follow the changes, even if a snapshot has preceded them.
+func (s *source) replaced(full string, oid uint32) *table {
+	i := slices.IndexFunc(s.layout.captured, func(t *table) bool { return t.full() == full && t.OID != oid })
+	if i < 0 {
+		return nil
+	}
+	if takesSnapshots(s.Config) && !s.incremental.Awaits(full) {
+		s.incremental.Add(debezium.Job{Table: full})
+	}
+	return s.layout.captured[i]
 }
 
 func (s *source) compareTable(t *table, old, now *entry) {

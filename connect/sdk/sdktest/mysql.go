@@ -2,6 +2,7 @@ package sdktest
 
 import (
 	"cmp"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/moldau/moldau/internal/testkit/ports"
 )
@@ -31,7 +33,7 @@ func startMariaDB(t *testing.T, options ...string) *Server {
 	daemon := need(t, "/usr/sbin/mariadbd", "/usr/sbin/mysqld")
 	dir := sharedDir(t)
 	common := []string{"--innodb-buffer-pool-size=32M", "--innodb-log-file-size=16M", "--innodb-flush-log-at-trx-commit=0"}
-	install := append([]string{"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--auth-root-authentication-method=normal", "--skip-test-db"}, common...)
+	install := append([]string{"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--auth-root-authentication-method=normal", "--skip-test-db", "--tmpdir=" + dir}, common...)
 	run(t, as(t, "mysql", dir, exec.Command(need(t, "/usr/bin/mariadb-install-db"), install...)))
 	s := stoppedMySQL(t, daemon, "mysql", dir, slices.Concat(common, options))
 	s.Start()
@@ -62,7 +64,7 @@ func startMySQL(t *testing.T, daemon string, options ...string) *Server {
 	t.Helper()
 	dir := sharedDir(t)
 	common := []string{"--innodb-flush-method=nosync", "--performance-schema=OFF", "--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=OFF"}
-	run(t, as(t, "nobody", dir, exec.Command(daemon, append([]string{"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--initialize-insecure"}, common...)...)))
+	run(t, as(t, "nobody", dir, exec.Command(daemon, append([]string{"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--initialize-insecure", "--tmpdir=" + dir}, common...)...)))
 	s := stoppedMySQL(t, daemon, "nobody", dir, slices.Concat(common, []string{"--mysqlx=OFF"}, options))
 	s.Start()
 	return s
@@ -75,12 +77,27 @@ func stoppedMySQL(t *testing.T, daemon, user, dir string, options []string) *Ser
 		return as(t, user, dir, exec.Command(daemon, append([]string{
 			"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--socket=" + filepath.Join(dir, "s"), "--port=" + strconv.Itoa(at),
 			"--bind-address=127.0.0.1", "--init-file=" + mysqlSetup(t, dir),
+			"--tmpdir=" + dir, // a server that starts removes all temporary tables in this directory
 		}, options...)...))
-	}, syscall.SIGTERM, nil)
+	}, syscall.SIGTERM, func() bool { return greets(at) })
 	s.with = func(t *testing.T, dir string, more []string) *Server {
 		return stoppedMySQL(t, daemon, user, dir, slices.Concat(options, more))
 	}
 	return s
+}
+
+// greets reports whether a server sends its greeting. MariaDB listens earlier, and may hang if it is
+// stopped in between.
+func greets(port int) bool {
+	conn, err := net.Dial("tcp", "127.0.0.1:"+strconv.Itoa(port))
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	if err = conn.SetReadDeadline(time.Now().Add(startTime)); err == nil {
+		_, err = conn.Read(make([]byte, 1))
+	}
+	return err == nil
 }
 
 // mysqlSetup writes the statements that create the user and the database, and returns their file.

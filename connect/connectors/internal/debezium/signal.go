@@ -79,6 +79,15 @@ func (q *Queue) Add(j Job) {
 	}
 }
 
+// Awaits reports whether a job will read all rows of a table, and has emitted none yet.
+func (q *Queue) Awaits(table string) bool {
+	unstarted := q.Jobs
+	if len(q.After) > 0 && len(q.Jobs) > 0 {
+		unstarted = q.Jobs[1:]
+	}
+	return !q.Paused && slices.Contains(unstarted, Job{Table: table})
+}
+
 // Remove removes the jobs at the positions that satisfy a condition.
 func (q *Queue) Remove(condition func(i int) bool) {
 	var kept []Job

@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // status returns the problems that the task reports.
@@ -29,11 +30,13 @@ func (c *capture) survey() { c.Task.(*source).surveyed.due = time.Time{} }
 
 // resetBinlog makes the server use its positions and GTIDs again, as a restore does.
 func (d *database) resetBinlog() {
-	for _, id := range d.query("SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'") {
-		_, _ = d.conn.ExecContext(d.Context(), "KILL "+id) // the reader is closed, and the server may have noticed
-	}
-	d.purge()
-	d.exec(d.either("RESET BINARY LOGS AND GTIDS", "RESET MASTER"))
+	wait.For(d.T, time.Minute, func() error { // MariaDB refuses until it has noticed that the readers are closed
+		for _, id := range d.query("SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'") {
+			_, _ = d.conn.ExecContext(d.Context(), "KILL "+id) // it may have ended
+		}
+		_, err := d.conn.ExecContext(d.Context(), d.either("RESET BINARY LOGS AND GTIDS", "FLUSH ENGINE LOGS; RESET MASTER"))
+		return err
+	})
 }
 
 // testReset gives the server another history with the same positions.
@@ -214,6 +217,13 @@ func testRefiltered(d *database) {
 	change("table.exclude.list", "", `t r {"id":1,"v":2}`)
 	change("message.key.columns", "shop.u:v", `u r {"id":1,"v":1}`)
 	wantText(d.T, c.status(), "gap 1: table shop.t was not captured for a while", "gap 2: table shop.u has the record key (v) instead of (id)")
+
+	// The binlog has rows of an added table that precede a schema change.
+	d.exec("CREATE TABLE added (id int PRIMARY KEY)")
+	change("table.exclude.list", "shop.added")
+	c.stop()
+	d.exec("INSERT INTO added VALUES (1)", "ALTER TABLE added ADD v int")
+	change("table.exclude.list", "", `added r {"id":1,"v":null}`)
 }
 
 // testSameKey has unique indexes that the server sorts.

@@ -100,9 +100,14 @@ func (s *source) restoreHistory(stored map[string]any) error {
 		t, _ := s.history.lookup(name)
 		return s.wants(name) && (known && !old.captures(name) || !known && t == nil)
 	})
+	added := slices.Collect(maps.Keys(changes)) //det:ok sorted below
 	for _, o := range catalog {
-		if known && !changes[o.name].created {
-			s.join(o.name, "was not captured for a while")
+		added = append(added, o.name)
+	}
+	slices.SortFunc(added, ddl.Name.Compare)
+	for _, name := range slices.Compact(added) {
+		if known && !changes[name].created {
+			s.join(name, "was not captured for a while")
 		}
 	}
 	return err

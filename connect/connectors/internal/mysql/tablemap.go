@@ -59,7 +59,11 @@ func (s *source) resolve(t *logTable) (err error) {
 	definition, _ := s.history.lookup(t.name)
 	if definition == nil || s.match(definition, t.columns) != nil {
 		definition, err = s.recoverTable(t.name)
-		if _, unknown := errors.AsType[unknownError](err); unknown {
+		if _, unknown := errors.AsType[unknownError](err); unknown && !t.signals && s.incremental.Awaits(t.name.String()) {
+			t.captured = false // until the statement that changes the table
+			s.coverage.Gap("table "+t.name.String()+" has changes whose columns are not known, and a snapshot replaces them", true)
+			return nil
+		} else if unknown {
 			t.err = err
 			return nil
 		} else if err != nil {
