@@ -10,6 +10,8 @@
 // (WAL) only until the changes are stored in Kafka. The slot also advances when only other tables
 // change.
 //
+// An offset identifies the server's history, which a task verifies before it resumes (lineage.go).
+//
 // The WAL reports no DDL. The connector therefore surveys the catalog (survey.go), validates it
 // (check.go), maintains its publications (publication.go), and compares the catalog with a stored
 // inventory (watch.go). Rows that the stream does not contain, and tables that a signal names, get

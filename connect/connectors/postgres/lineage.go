@@ -87,7 +87,7 @@ func (s *source) diverged(ctx context.Context, id identity, stored map[string]an
 	}
 	if old.timeline != 0 && old.timeline != id.timeline {
 		left, err := s.leftTimeline(ctx, id, old.timeline)
-		if err != nil || left < at {
+		if (err != nil || left < at) && !s.unverifiable(err) {
 			return fmt.Sprintf("its timeline %d does not include that position of the timeline %d", id.timeline, old.timeline), err
 		}
 	}
@@ -95,14 +95,23 @@ func (s *source) diverged(ctx context.Context, id identity, stored map[string]an
 		return "", nil
 	}
 	commit, timeUs, err := s.lastCommit(ctx, at)
-	if code := errorCode(err); code != "" && !sdk.IsRetriable(classify(err)) { // the stream starts later, and may not need what fails
-		s.Logger.Warn("cannot verify that the server has the last transaction that the connector has read", "error", classify(err))
+	if s.unverifiable(err) {
 		return "", nil
 	}
 	if commit > old.commit || old.timeUs != 0 && old.commit > confirmed && (commit != old.commit || timeUs != old.timeUs) {
 		return "its last transaction before that position differs", err
 	}
 	return "", err
+}
+
+// unverifiable reports whether the server has refused a check, and logs that. The stream may not need
+// what has failed.
+func (s *source) unverifiable(err error) bool {
+	if errorCode(err) == "" || sdk.IsRetriable(classify(err)) {
+		return false
+	}
+	s.Logger.Warn("cannot verify that the server has the history that the connector has read", "error", classify(err))
+	return true
 }
 
 // leftTimeline returns the position at which the server's history left a timeline, or 0 if the

@@ -84,6 +84,7 @@ func (s *source) checkListed(ctx context.Context, unmatched []string) error {
 	for _, name := range s.Config.List("table.whitelist") {
 		if !slices.Contains(unmatched, name) {
 			s.ClearProblem("missing " + name)
+			delete(s.reported, name)
 			continue
 		}
 		if s.reported[name] {

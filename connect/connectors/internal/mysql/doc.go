@@ -12,4 +12,8 @@
 // stores the definitions with its offsets (history.go). It takes a missing definition from the
 // server's catalog, after it has verified that no later statement in the binlog changes the table
 // (recover.go).
+//
+// An offset identifies its last transaction (anchor.go), which a task looks up before it resumes
+// (continuity.go). XA transactions are held until they commit (xa.go). A periodic survey reports the
+// tables that are not fully captured (survey.go).
 package mysql

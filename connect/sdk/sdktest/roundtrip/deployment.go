@@ -198,7 +198,11 @@ func (d *deployment) failover(ctx context.Context) error {
 }
 
 func (d *deployment) freeze(ctx context.Context) error {
-	if d.Random.IntN(2) == 0 {
+	switch n := d.Random.IntN(5); {
+	case n == 0:
+		d.note("-- the destination freezes")
+		return d.trip.Freezing(d.destination)(ctx)
+	case n < 3 || !d.Changes: // a query has no heartbeats, and relies on those of TCP
 		return d.trip.Freezing(d.network)(ctx)
 	}
 	d.note("-- the open connections of the source become silent")

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -98,7 +99,7 @@ func (w *worker) messages(ctx context.Context) []string {
 func appendTexts(texts []string, value any) []string {
 	switch value := value.(type) {
 	case string:
-		return append(texts, value)
+		return append(texts, strings.Split(value, "\n")...) // a trace has one line for each problem
 	case []any:
 		for _, inner := range value {
 			texts = appendTexts(texts, inner)
