@@ -46,7 +46,8 @@ func migrating(a, b, cluster node) {
 // replicaOf starts a replica, and waits until it confirms writes.
 func replicaOf(primary node, options ...string) node {
 	primary.do("CONFIG", "SET", "repl-diskless-sync-delay", "0")
-	replica := start(primary.t, append(options, "--replicaof", "127.0.0.1", fmt.Sprint(primary.Port))...)
+	replica := start(primary.t, options...)
+	replica.do("REPLICAOF", "127.0.0.1", fmt.Sprint(primary.Port))
 	wait.For(primary.t, waitTimeout, func() error { return primary.bench("redis.type=STRING redis.wait.replicas=1").TryPut(texts("ready=1")) })
 	return replica
 }

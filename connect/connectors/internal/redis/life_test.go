@@ -23,6 +23,7 @@ var firstLife, lastLife = flag.Uint64("first", 1, "the first seed of TestLife"),
 type life struct {
 	trip    *roundtrip.Trip
 	server  node
+	former  *sdktest.Server // the primary before the last failover, or nil
 	network *sdktest.Proxy
 	stream  bool
 	values  map[string]any // the last value of each key; nil after a tombstone
@@ -86,13 +87,16 @@ func (l *life) compare(_ context.Context, topic string) error {
 
 // failover turns the primary into a replica while the sink is connected to it.
 func (l *life) failover(ctx context.Context) error {
+	if l.former != nil { // it would compete with the new replica
+		l.former.Stop()
+	}
 	former, next := l.server, replicaOf(l.server, lifeOptions...)
 	if err := l.trip.Write(ctx); err != nil {
 		return err
 	}
 	former.do("FAILOVER")
 	wait.True(l.trip.T, waitTimeout, "the promotion", func() bool { return next.do("ROLE").([]any)[0] == "master" })
-	l.server = next
+	l.server, l.former = next, former.Server
 	l.network.Switch(next.Port)
 	return nil
 }

@@ -44,6 +44,11 @@ func (t *task) verifyHistory(ctx context.Context) error {
 		return nil
 	}
 	stream, err := t.probe(ctx, at)
+	if isTruncated(err) {
+		return nil
+	} else if err != nil {
+		return err
+	}
 	defer stream.Close()
 	for began := t.Now(); err == nil; err = stream.Fetch(ctx, 100, probeWait) {
 		for _, d := range stream.Batch {
@@ -82,10 +87,13 @@ func (t *task) findWitness(ctx context.Context) error {
 
 func (t *task) searchWindow(ctx context.Context, begin, end int64) error {
 	stream, err := t.probe(ctx, begin)
+	if err != nil {
+		return err
+	}
 	defer stream.Close()
-	for err == nil && !stream.Done() {
-		if err = stream.Fetch(ctx, 10_000, probeWait); err != nil {
-			break
+	for !stream.Done() {
+		if err := stream.Fetch(ctx, 10_000, probeWait); err != nil {
+			return err
 		}
 		for _, d := range stream.Batch {
 			if changesDocument(d.Get("operationType").Text()) {
@@ -96,7 +104,7 @@ func (t *task) searchWindow(ctx context.Context, begin, end int64) error {
 			break
 		}
 	}
-	return err
+	return nil
 }
 
 func changesDocument(operation string) bool {

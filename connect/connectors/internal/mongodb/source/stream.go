@@ -81,6 +81,9 @@ func (t *task) readStream(ctx context.Context) ([]sdk.Record, error) {
 // removes that event, MongoDB 4.2 does not return its token, and each new stream would close again.
 func (t *task) findInvalidation(ctx context.Context) error {
 	stream, err := t.aggregate(ctx, t.conn, bson.D("startAfter", t.at.token), []bson.Doc{bson.D("$project", bson.D("operationType", 1))}, bson.Value{})
+	if err != nil {
+		return err
+	}
 	defer stream.Close()
 	for more := true; err == nil && more && !stream.Done(); more = len(stream.Batch) > 0 {
 		err = stream.Fetch(ctx, t.batch, time.Second)
