@@ -69,7 +69,7 @@ func TestPostgresWithPgx(t *testing.T) {
 			{"SELECT * FROM kinds", "[[7 true 1.5 {1230 -2 false finite true} [104 105] 2024-02-29 00:00:00 +0000 UTC {37805000000 true} 2024-02-29 10:30:05.25 +0000 UTC [a b <nil>] map[X:1]]]", nil},
 			{"SELECT table_name FROM information_schema.tables WHERE table_schema = $1 ORDER BY 1", "[[clicks] [kinds] [totals]]", []any{"public"}},
 			{"SELECT table_name, count(*) FROM information_schema.columns GROUP BY table_name ORDER BY 2 DESC LIMIT 1", "[[kinds 10]]", nil},
-			{"SELECT 'é',\n pag FROM totals", "42703 at 14: did you mean PAGE?", nil},
+			{"SELECT 'é',\n pag FROM totals", "42703 at 14: did you mean page?", nil},
 			{"SELECT * FROM clicks EMIT CHANGES", "0A000 at 0: ", nil},
 			{"SELECT " + strings.Repeat("(", 5000) + "version()", "54001 at 0: ", nil},
 		} {
@@ -118,7 +118,7 @@ func TestPostgresWithPsycopg(t *testing.T) {
 	dir := t.TempDir()
 	python := filepath.Join(dir, "bin", "python")
 	succeeds(t, peer.Program(t, "python3"), "-m", "venv", dir)
-	succeeds(t, python, "-m", "pip", "install", "-q", "psycopg[binary]>=3.2,<4", "psycopg2-binary>=2.9,<3")
+	succeeds(t, python, "-m", "pip", "install", "-q", "psycopg[binary]>=3.2,<4", "psycopg2-binary>=2.9,<3", "sqlalchemy>=2,<3", "pandas>=2.2")
 	succeeds(t, python, "testdata/postgres.py", startPostgres(t).postgresURL("ann", ""))
 }
 

@@ -18,6 +18,10 @@ public class Postgres {
             check(meta.getTables(null, "public", "%", new String[] {"TABLE"}), "clicks kinds totals", "TABLE_NAME");
             check(meta.getColumns(null, null, "totals", "%"), "page text total int4", "COLUMN_NAME", "TYPE_NAME");
             check(meta.getPrimaryKeys(null, null, "totals"), "page 1", "COLUMN_NAME", "KEY_SEQ");
+            check(meta.getIndexInfo(null, "public", "totals", false, true), "totals_pkey page", "INDEX_NAME", "COLUMN_NAME");
+            check(meta.getImportedKeys(null, "public", "totals"), "", "FK_NAME");
+            check(meta.getFunctions(null, "public", "%"), "", "FUNCTION_NAME");
+            if (!meta.getTypeInfo().next() || meta.getSQLKeywords().isEmpty()) throw new AssertionError("no types or keywords");
             c.setAutoCommit(false);
             PreparedStatement s = c.prepareStatement("SELECT n FROM clicks WHERE n >= ? AND page <> ? ORDER BY n");
             s.setFetchSize(1);

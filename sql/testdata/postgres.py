@@ -1,10 +1,12 @@
-"""Lists and reads tables with psycopg 3 and 2. The argument is the URL of the server."""
+"""Lists and reads tables with psycopg 3 and 2, SQLAlchemy and pandas. The argument is the URL of the server."""
 import datetime
 import decimal
 import sys
 
+import pandas
 import psycopg
 import psycopg2
+import sqlalchemy
 
 SEEN = datetime.datetime(2024, 2, 29, 10, 30, 5, 250000)
 ROW = (7, True, 1.5, decimal.Decimal("12.30"), SEEN.date(), datetime.time(10, 30, 5), SEEN, ["a b", None], {"X": 1})
@@ -27,3 +29,18 @@ for c in three.cursor(), three.cursor(binary=True), two.cursor():
     c.connection.rollback()
 three.close()
 two.close()
+
+for driver in "psycopg", "psycopg2":
+    engine = sqlalchemy.create_engine(sys.argv[1].replace("postgres:", f"postgresql+{driver}:"))
+    inspector = sqlalchemy.inspect(engine)
+    assert sorted(inspector.get_table_names()) == ["clicks", "kinds", "totals"]
+    assert inspector.get_schema_names() == ["information_schema", "public"] and inspector.get_view_names() == []
+    assert inspector.get_pk_constraint("totals")["constrained_columns"] == ["page"]
+    metadata = sqlalchemy.MetaData()
+    metadata.reflect(engine)
+    assert [str(c.type) for c in metadata.tables["kinds"].columns][:4] == ["BIGINT", "BOOLEAN", "DOUBLE PRECISION", "NUMERIC(6, 2)"]
+    assert pandas.read_sql_table("kinds", engine)["seen"][0] == SEEN
+    clicks = metadata.tables["clicks"].c
+    query = sqlalchemy.select(clicks.page, sqlalchemy.func.sum(clicks.n)).where(clicks.page.in_(["a", "z"])).group_by(clicks.page).limit(5)
+    assert pandas.read_sql(query, engine).values.tolist() == [["a", 3]]
+    engine.dispose()

@@ -20,6 +20,9 @@ type Query struct {
 	Emit        Emit
 	Limit       *int // never negative
 	Offset      int  // extension
+	// Unparsed is the error of the parser for a query that only PostgreSQL's grammar accepts. Such a
+	// query has no other fields.
+	Unparsed error
 }
 
 // Emit is the EMIT clause of a query.

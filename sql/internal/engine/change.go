@@ -56,6 +56,9 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 		return c, status, errorf(Unavailable, "cannot read the command topic: %w", err)
 	}
 	st := e.state.Load()
+	if err := s.chooseRules(ctx, st, stmt.AST, settings); err != nil {
+		return c, status, err
+	}
 	if c, err = st.plan(settings, world{ctx, e}, stmt); err != nil || c.NoOp {
 		return c, status, e.conceal(ctx, st, err, func(st *state) error { _, err := st.plan(settings, world{ctx, e}, stmt); return err })
 	}

@@ -265,7 +265,7 @@ func (e *Engine) ServePull(ctx context.Context, req PullRequest, sink Sink) erro
 	if err != nil {
 		return err
 	}
-	q, err := s.Query(ctx, Statement{node, req.Statement})
+	q, err := s.StreamingQuery(ctx, Statement{node, req.Statement})
 	if err != nil {
 		return err
 	}

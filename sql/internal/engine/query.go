@@ -36,8 +36,10 @@ type Query struct {
 	settings  setting.Values
 	overrides setting.Values
 	scalable  bool
-	warner    *warner // set while the query runs
-	global    bool    // the query aggregates without GROUP BY
+	warner    *warner                           // set while the query runs
+	global    bool                              // the query aggregates without GROUP BY
+	closed    bool                              // the query was closed before its end
+	batch     func(context.Context, Sink) error // set for a query that package pgquery runs
 }
 
 // Sink receives the result of a query on the goroutine that called Run. An error stops the query.
@@ -65,14 +67,17 @@ var (
 	errClosed = errors.New("the query was closed")
 )
 
-// Query plans a SELECT statement, and checks that the caller may read its sources.
-func (s *Session) Query(ctx context.Context, stmt Statement) (*Query, error) {
+// StreamingQuery is like Query, but accepts only streaming SQL.
+func (s *Session) StreamingQuery(ctx context.Context, stmt Statement) (*Query, error) {
 	node, ok := stmt.AST.(*ast.Query)
 	if !ok {
 		return nil, sqlerr.New(sqlerr.Unsupported, stmt.AST, "this statement is not a query").Suggest("send it to /ksql")
 	}
 	e := s.e
 	q := &Query{e: e, text: stmt.Text, settings: s.settings(), overrides: setting.Values{}.With(s.overrides)}
+	if q.settings.Standard() { // other servers do not know the default of the session
+		q.overrides = q.overrides.With(setting.Values{setting.Rules: setting.StandardRules})
+	}
 	var err error
 	if q.plan, err = withState(ctx, e, func(st *state) (*plan.Query, error) {
 		q.state = st
@@ -153,6 +158,8 @@ func (q *Query) Run(ctx context.Context, sink Sink) (End, error) {
 	q.warner = &warner{q: q, sink: sink}
 	var err error
 	switch {
+	case q.batch != nil:
+		return Completed, q.batch(ctx, sink)
 	case q.plan.Limit == 0:
 		return Limited, sink.Start()
 	case q.Mode == plan.Constant:
@@ -162,7 +169,11 @@ func (q *Query) Run(ctx context.Context, sink Sink) (End, error) {
 	case q.Mode == plan.PullTable:
 		err = q.pull(ctx, limited)
 	default:
-		err = q.e.runTransient(ctx, &transient{id: q.ID, text: q.text, query: q.plan}, q.topics(), func(ctx context.Context) error { return q.stream(ctx, limited) })
+		err = q.e.runTransient(ctx, &transient{id: q.ID, text: q.text, query: q.plan}, q.topics(), func(ctx context.Context) error {
+			err := q.stream(ctx, limited)
+			q.closed = errors.Is(err, errClosed)
+			return err
+		})
 	}
 	switch {
 	case errors.Is(err, errLimit):

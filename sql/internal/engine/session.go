@@ -35,6 +35,7 @@ type Session struct {
 	variables map[string]string
 	audited   string           // the changes so far
 	warnings  []entity.Warning // for the next entity
+	standard  bool             // the standard rules apply unless a setting selects others
 }
 
 // Statement is a parsed statement with its text, in which variables have been substituted.
@@ -79,7 +80,13 @@ func (s *Session) undefine(name string) {
 	maps.DeleteFunc(s.variables, func(other, _ string) bool { return strings.EqualFold(name, other) })
 }
 
-func (s *Session) settings() setting.Values { return s.e.settings.With(s.overrides) }
+func (s *Session) settings() setting.Values {
+	values := s.e.settings.With(s.overrides)
+	if s.standard && values[setting.Rules] == "" {
+		return values.With(setting.Values{setting.Rules: setting.StandardRules})
+	}
+	return values
+}
 
 // Parse parses a piece of a script with the session's current variables and settings.
 func (s *Session) Parse(p parser.Piece) (stmt Statement, err error) {
@@ -89,6 +96,9 @@ func (s *Session) Parse(p parser.Piece) (stmt Statement, err error) {
 		options.Variables = s.variables
 	}
 	stmt.AST, stmt.Text, err = p.Parse(options)
+	if err != nil && !options.Strict {
+		return parseBatch(stmt, p.Pos, err)
+	}
 	return stmt, err
 }
 

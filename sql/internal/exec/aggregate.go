@@ -2,6 +2,7 @@ package exec
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -79,9 +80,11 @@ func (g *aggregator) update(key, state, in row.Row, step int64) row.Row {
 		if c.flag >= 0 && !in[c.flag].Bool() || dropped && c.multiset == nil {
 			continue
 		}
-		if v, err := g.apply(c, key, next[1+i], in[c.from:c.to:c.to], step); err != nil {
+		v, err := g.apply(c, key, next[1+i], in[c.from:c.to:c.to], step)
+		if err != nil {
 			g.failed(fmt.Errorf("cannot compute %s: %w", g.n.Calls[i].Text, err))
-		} else {
+		}
+		if err == nil || errors.Is(err, function.ErrOverflow) {
 			next[1+i] = v
 		}
 	}
@@ -107,9 +110,11 @@ func (g *aggregator) merge(_, earlier, later row.Row) row.Row {
 	copy(next, earlier)
 	next[0] = row.Int(earlier[0].Int() + later[0].Int())
 	for i, c := range g.calls {
-		if v, err := c.Merge(earlier[1+i], later[1+i]); err != nil {
+		v, err := c.Merge(earlier[1+i], later[1+i])
+		if err != nil {
 			g.failed(fmt.Errorf("cannot compute %s: %w", g.n.Calls[i].Text, err))
-		} else {
+		}
+		if err == nil || errors.Is(err, function.ErrOverflow) {
 			next[1+i] = v
 		}
 	}
@@ -206,7 +211,7 @@ func (b *builder) aggregate(n *plan.Aggregate) aggregated {
 }
 
 func (b *builder) aggregateFailed(err error) {
-	if b.q.StopOnAggregateError {
+	if b.q.StopOnAggregateError || b.q.Mode != plan.Persistent && errors.Is(err, function.ErrOverflow) {
 		panic(stopError{err})
 	}
 	b.problem(err)

@@ -2,10 +2,12 @@ package exec
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/moldau/moldau/sql/internal/ast"
+	"github.com/moldau/moldau/sql/internal/function"
 	"github.com/moldau/moldau/sql/internal/plan"
 	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/streams"
@@ -99,6 +101,8 @@ func (b *builder) running(c plan.OverCall, args []evaluator) step {
 		next, err := c.Add(total, in.Elems())
 		if err != nil {
 			b.problem(fmt.Errorf("cannot compute %s: %w", c.Text, err))
+		}
+		if err != nil && !errors.Is(err, function.ErrOverflow) {
 			return total
 		}
 		return next

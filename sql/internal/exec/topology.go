@@ -164,6 +164,9 @@ func (b *builder) build() (_ *Topology, err error) {
 // problem reports an expression that failed. The record continues, and is copied to the dead-letter
 // topic.
 func (b *builder) problem(err error) {
+	if b.q.StopOnFailure {
+		panic(stopError{err})
+	}
 	p := Problem{Kind: Process, Query: b.query, Offset: -1, Err: err}
 	if task, ok := b.task(); ok {
 		o := task.Origin()

@@ -20,7 +20,7 @@ func (c *checker) unary(e *ast.Unary) (*Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	errNull := nullOperand(e)
+	errNull := c.nullOperand(e)
 	if e.Op == ast.Not {
 		if err := requireBoolean(e.X, x); err != nil {
 			return nil, err
@@ -35,10 +35,13 @@ func (c *checker) unary(e *ast.Unary) (*Expr, error) {
 	if !x.Type.IsNumeric() {
 		return nil, sqlerr.New(sqlerr.TypeMismatch, e, "cannot apply the sign %s to %s", e.Op, x.Type)
 	}
+	errRange := c.overflow(e, x.Type)
 	return unary(x.Type, x, func(v row.Value) (row.Value, error) {
 		switch {
 		case v.IsNull():
 			return v, errNull
+		case e.Op == ast.Neg && errRange != nil && function.IsSmallest(v, x.Type):
+			return row.Null, errRange
 		case e.Op == ast.Neg:
 			return function.Negate(v, x.Type), nil
 		}
@@ -57,15 +60,15 @@ func (c *checker) arithmetic(e *ast.Binary, x, y *Expr) (*Expr, error) {
 	var op operator
 	switch t.Kind {
 	case types.KindDouble:
-		x, y, op = convert(x, t), convert(y, t), doubleOperator(e)
+		x, y, op = convert(x, t), convert(y, t), c.doubleOperator(e)
 	case types.KindDecimal:
 		t = decimalResult(e.Op, x.Type.AsDecimal(), y.Type.AsDecimal())
 		if t.Precision > types.MaxPrecision {
 			return nil, sqlerr.New(sqlerr.InvalidType, e, "the result would have more than %d digits", types.MaxPrecision)
 		}
-		op = decimalOperator(e, x.Type.Scale, y.Type.Scale, t.Scale)
+		op = c.decimalOperator(e, x.Type.Scale, y.Type.Scale, t.Scale)
 	default:
-		op = integerOperator(e, t)
+		op = c.integerOperator(e, t)
 	}
 	return binary(t, x, y, op), nil
 }
@@ -78,36 +81,39 @@ func addStrings(a, b row.Value) (row.Value, error) {
 	return row.String(function.Text(a, types.String) + function.Text(b, types.String)), nil
 }
 
-func integerOperator(e *ast.Binary, t *types.Type) operator {
-	op, errNull, errZero := e.Op, nullOperand(e), &failure{e, "division by zero"}
-	narrow := t.Kind == types.KindInt
+func (c *checker) integerOperator(e *ast.Binary, t *types.Type) operator {
+	op, errNull, errZero := e.Op, c.nullOperand(e), &failure{e, "division by zero"}
+	narrow, errRange := t.Kind == types.KindInt, c.overflow(e, t)
 	return func(a, b row.Value) (row.Value, error) {
-		x, y := a.Int(), b.Int()
+		x, y, exact := a.Int(), b.Int(), true
 		switch {
 		case a.IsNull() || b.IsNull():
 			return row.Null, errNull
 		case op == ast.Add:
-			x += y
+			x, exact = x+y, (x+y > x) == (y > 0)
 		case op == ast.Sub:
-			x -= y
+			x, exact = x-y, (x-y < x) == (y > 0)
 		case op == ast.Mul:
-			x *= y
+			x, exact = x*y, narrow || x == 0 || x*y/x == y && (x != -1 || y != math.MinInt64)
 		case y == 0:
 			return row.Null, errZero
 		case op == ast.Div:
-			x /= y
+			x, exact = x/y, x != math.MinInt64 || y != -1
 		default:
 			x %= y
 		}
 		if narrow {
-			x = int64(int32(x))
+			x, exact = int64(int32(x)), x == int64(int32(x))
+		}
+		if !exact {
+			return row.Int(x), errRange
 		}
 		return row.Int(x), nil
 	}
 }
 
-func doubleOperator(e *ast.Binary) operator {
-	op, errNull := e.Op, nullOperand(e)
+func (c *checker) doubleOperator(e *ast.Binary) operator {
+	op, errNull := e.Op, c.nullOperand(e)
 	return func(a, b row.Value) (row.Value, error) {
 		switch x, y := a.Double(), b.Double(); {
 		case a.IsNull() || b.IsNull():
@@ -147,7 +153,7 @@ func upscale(v row.Value, digits int) row.Value {
 	return v
 }
 
-func decimalOperator(e *ast.Binary, scaleA, scaleB, scale int) operator {
+func (c *checker) decimalOperator(e *ast.Binary, scaleA, scaleB, scale int) operator {
 	shiftA, shiftB := scale-scaleA, scale-scaleB
 	switch e.Op {
 	case ast.Mul:
@@ -155,7 +161,7 @@ func decimalOperator(e *ast.Binary, scaleA, scaleB, scale int) operator {
 	case ast.Div:
 		shiftA, shiftB = scale+scaleB-scaleA, 0
 	}
-	errNull, errZero := nullOperand(e), &failure{e, "division by zero"}
+	errNull, errZero := c.nullOperand(e), &failure{e, "division by zero"}
 	errInexact := &failure{e, "the quotient of the decimals needs rounding; cast an operand to DOUBLE"}
 	return func(a, b row.Value) (row.Value, error) {
 		if a.IsNull() || b.IsNull() {

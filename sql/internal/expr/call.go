@@ -98,6 +98,9 @@ func (c *checker) argument(node ast.Expr, result *call, i int) (_ function.Arg, 
 }
 
 func (c *checker) scalarCall(e *ast.Call) (*Expr, error) {
+	if standard, err := c.standardCall(e); standard != nil || err != nil {
+		return standard, err
+	}
 	resolved, err := c.resolveCall(e, function.Scalar)
 	if err != nil {
 		return nil, err
@@ -150,7 +153,11 @@ type AggregateCall struct {
 
 // CheckAggregate checks a call of an aggregate function. It ignores the FILTER and OVER clauses.
 func CheckAggregate(e *ast.Call, s Scope) (*AggregateCall, error) {
-	resolved, err := (&checker{Scope: s}).resolveCall(e, function.Aggregating)
+	c := &checker{Scope: s}
+	if a, err := c.standardAggregate(e); a != nil || err != nil {
+		return a, sqlerr.At(e, err)
+	}
+	resolved, err := c.resolveCall(e, function.Aggregating)
 	if err != nil {
 		return nil, sqlerr.At(e, err)
 	}

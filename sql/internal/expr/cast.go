@@ -27,10 +27,20 @@ func (c *checker) cast(e *ast.Cast) (*Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	if converter(x.Type, to) == nil {
+	scalar := checkedCast
+	if c.Strict {
+		scalar = scalarCast
+	} else if c.Standard {
+		scalar = standardCast
+	}
+	cast := converterWith(x.Type, to, scalar)
+	if cast == nil {
 		return nil, sqlerr.New(sqlerr.Cast, e, "cannot cast %s to %s", x.Type, to)
 	}
-	x = contain(convert(x, to))
+	if !x.Type.Equal(to) {
+		x = unary(to, x, cast)
+	}
+	x = contain(x)
 	if x.constant {
 		return Const(x.value, to), nil // not a literal, which would convert further
 	}
@@ -135,6 +145,26 @@ func scalarCast(from, to *types.Type) conversion {
 		return ofInteger(func(days int64) int64 { return days * row.MillisPerDay })
 	}
 	return nil
+}
+
+// checkedCast is like scalarCast, but fails if the whole part of a number does not fit into an integer.
+func checkedCast(from, to *types.Type) conversion {
+	cast := scalarCast(from, to)
+	if !from.IsNumeric() || to.Kind != types.KindInt && to.Kind != types.KindBigInt {
+		return cast
+	}
+	return func(v row.Value) (row.Value, error) {
+		result, err := cast(v)
+		fits := v.Double() >= math.MinInt64 && v.Double() < math.MaxInt64 && int64(v.Double()) == result.Int()
+		if from.Kind != types.KindDouble {
+			whole, _ := row.Rescale(v, from.Scale, 0, row.Down)
+			fits = row.Equal(whole, result)
+		}
+		if !fits {
+			err = fmt.Errorf("%.50s is out of range for %s", function.Text(v, from), to)
+		}
+		return result, err
+	}
 }
 
 // numberCast converts numbers as Java does. A double saturates, and other numbers keep their low bits.

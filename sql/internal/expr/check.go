@@ -20,6 +20,7 @@ type Scope struct {
 	Functions *function.Registry
 	Types     func(name string) (*types.Type, bool) // the types of CREATE TYPE; may be nil
 	Strict    bool                                  // allows only what ksqlDB allows
+	Standard  bool                                  // applies PostgreSQL's rules
 }
 
 // checker checks the expressions of one scope.
@@ -53,9 +54,32 @@ type failure struct {
 
 func (f *failure) Error() string { return "cannot compute " + source(f.expr) + ": " + f.problem }
 
-func nullOperand(e ast.Expr) error { return &failure{e, "an operand is NULL"} }
+// nullOperand returns the failure for an operand that is NULL. The standard rules have none.
+func (c *checker) nullOperand(e ast.Expr) error {
+	if c.Standard {
+		return nil
+	}
+	return &failure{e, "an operand is NULL"}
+}
+
+// overflow returns the failure for a result that does not fit. In strict mode, integers wrap around.
+func (c *checker) overflow(e ast.Expr, t *types.Type) error {
+	if c.Strict {
+		return nil
+	}
+	return &failure{e, "the result is out of range for " + t.String()}
+}
 
 func (c *checker) check(e ast.Expr) (*Expr, error) {
+	checked, err := c.checkOperand(e)
+	if err == nil && checked.interval {
+		return nil, sqlerr.New(sqlerr.TypeMismatch, e, "an interval can only be an operand or an argument").Suggest("write EXTRACT(EPOCH FROM …)")
+	}
+	return checked, err
+}
+
+// checkOperand is like check, but accepts an interval.
+func (c *checker) checkOperand(e ast.Expr) (*Expr, error) {
 	if c.Resolve != nil {
 		if resolved, err := c.Resolve(e); resolved != nil || err != nil {
 			return resolved, sqlerr.At(e, err)
@@ -68,10 +92,14 @@ func (c *checker) check(e ast.Expr) (*Expr, error) {
 	return checked, sqlerr.At(e, err)
 }
 
-func (c *checker) checkAll(list ...ast.Expr) (checked []*Expr, err error) {
+func (c *checker) checkAll(list ...ast.Expr) ([]*Expr, error) {
+	return checkEach(c.check, list...)
+}
+
+func checkEach(check func(ast.Expr) (*Expr, error), list ...ast.Expr) (checked []*Expr, err error) {
 	checked = make([]*Expr, len(list))
 	for i, e := range list {
-		if checked[i], err = c.check(e); err != nil {
+		if checked[i], err = check(e); err != nil {
 			return nil, err
 		}
 	}
@@ -121,19 +149,21 @@ func (c *checker) checkNode(e ast.Expr) (*Expr, error) {
 }
 
 func (c *checker) binary(e *ast.Binary) (*Expr, error) {
-	if e.Op == ast.Concat {
+	if e.Op == ast.Concat && !c.Standard {
 		return c.scalarCall(&ast.Call{Pos: e.Pos, Name: "CONCAT", Args: []ast.Expr{e.Left, e.Right}})
 	}
-	operands, err := c.checkAll(e.Left, e.Right)
+	operands, err := checkEach(c.checkOperand, e.Left, e.Right)
 	switch {
 	case err != nil:
 		return nil, err
+	case c.Standard && usesPostgres(e.Op, operands[0], operands[1]):
+		return postgresCall(e.Op.String(), operands)
 	case e.Op.IsArithmetic():
 		return c.arithmetic(e, operands[0], operands[1])
 	case e.Op.IsComparison():
 		return c.compare(e, operands[0], operands[1])
 	}
-	return logical(e, operands[0], operands[1])
+	return c.logical(e, operands[0], operands[1])
 }
 
 func literal(e *ast.Literal) (*Expr, error) {

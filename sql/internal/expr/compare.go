@@ -50,8 +50,14 @@ func (c *checker) compare(e *ast.Binary, x, y *Expr) (_ *Expr, err error) {
 		return nil, sqlerr.New(sqlerr.TypeMismatch, e, "cannot compare %s (%s) and %s (%s) with %s", source(e.Left), x.Type, source(e.Right), y.Type, e.Op)
 	}
 	order, holds := ordering(t, e.Op), outcomes(e.Op)
+	if c.Standard {
+		order = standardOrdering(t, order)
+	}
 	return binary(types.Boolean, convert(x, t), convert(y, t), func(a, b row.Value) (row.Value, error) {
 		if a.IsNull() || b.IsNull() {
+			if c.Standard && !nullSafe {
+				return row.Null, nil
+			}
 			return row.Bool(nullSafe && (a.IsNull() == b.IsNull()) == (e.Op == ast.NotDistinctFrom)), nil
 		}
 		return row.Bool(holds[order(a, b)+1]), nil
@@ -109,12 +115,17 @@ func ordering(t *types.Type, op ast.Op) func(a, b row.Value) int {
 	return row.Compare
 }
 
-// not negates a condition that is never NULL, if negated is set.
+// not negates a condition if negated is set. NULL stays NULL.
 func not(x *Expr, negated bool) *Expr {
 	if !negated {
 		return x
 	}
-	return unary(types.Boolean, x, func(v row.Value) (row.Value, error) { return row.Bool(!v.Bool()), nil })
+	return unary(types.Boolean, x, func(v row.Value) (row.Value, error) {
+		if v.IsNull() {
+			return v, nil
+		}
+		return row.Bool(!v.Bool()), nil
+	})
 }
 
 func (c *checker) isNull(e *ast.IsNull) (*Expr, error) {
@@ -161,11 +172,13 @@ func (c *checker) in(e *ast.In) (*Expr, error) {
 	if _, err := unify(nodes, items); err != nil {
 		return nil, err
 	}
-	return not(operation(types.Boolean, buildIn, items...), e.Not), nil
+	build := func(compiler *compiler, args []*Expr) eval { return buildIn(compiler, args, c.Standard) }
+	return not(operation(types.Boolean, build, items...), e.Not), nil
 }
 
-// buildIn compiles IN with a set of the constant items. NULL matches no item.
-func buildIn(c *compiler, args []*Expr) eval {
+// buildIn compiles IN with a set of the constant items. NULL matches no item. By the standard rules, it
+// makes the result NULL unless another item matches.
+func buildIn(c *compiler, args []*Expr, standard bool) eval {
 	var constants []row.Value
 	var others []eval
 	for _, item := range args[1:] {
@@ -175,6 +188,7 @@ func buildIn(c *compiler, args []*Expr) eval {
 			others = append(others, c.compile(item))
 		}
 	}
+	hasNull := slices.ContainsFunc(constants, row.Value.IsNull)
 	x, set, values := c.compile(args[0]), function.NewSet(constants), make([]row.Value, len(others))
 	return func(r row.Row) (row.Value, error) {
 		v, err := x(r)
@@ -182,6 +196,9 @@ func buildIn(c *compiler, args []*Expr) eval {
 			err = evalAll(others, r, values)
 		}
 		found := set.Has(v) || slices.ContainsFunc(values, func(item row.Value) bool { return row.Equal(item, v) })
+		if standard && (v.IsNull() || !found && (hasNull || slices.ContainsFunc(values, row.Value.IsNull))) {
+			return row.Null, err
+		}
 		return row.Bool(found && !v.IsNull()), err
 	}
 }

@@ -58,12 +58,12 @@ func (c *checker) subscript(e *ast.Index) (*Expr, error) {
 		if !index.Type.IsNumeric() {
 			return nil, sqlerr.New(sqlerr.TypeMismatch, e.Index, "the index of an array must be an integer, not %s", index.Type)
 		}
-		errNull := nullOperand(e)
+		errNull := c.nullOperand(e)
 		return binary(x.Type.Elem, x, convert(index, types.BigInt), func(array, index row.Value) (row.Value, error) {
 			switch {
 			case index.IsNull() && !array.IsNull():
 				return row.Null, errNull
-			case index.Int() < 0:
+			case index.Int() < 0 && !c.Standard:
 				return element(array, int64(len(array.Elems()))+index.Int()), nil
 			}
 			return element(array, index.Int()-1), nil

@@ -6,6 +6,8 @@
 // NOT, LIKE or WHEN is a failure, like a division by zero. A failure is reported, and makes the
 // whole expression NULL, unless one of these contains it and becomes NULL instead: a CAST, an
 // element of a constructor, or a call or field access that is the argument of a call.
+//
+// With Scope.Standard, NULL means unknown, and functions and casts are those of package pgfunc.
 package expr
 
 import (
@@ -24,6 +26,8 @@ type Expr struct {
 	args  []*Expr
 	build func(c *compiler, args []*Expr) eval // nil for a column or a constant
 	index int                                  // of a column
+
+	interval bool // the STRING is the text of an interval, for which there is no type
 
 	constant bool // value is the result for every row
 	value    row.Value

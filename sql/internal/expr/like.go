@@ -22,9 +22,12 @@ func (c *checker) like(e *ast.Like) (*Expr, error) {
 			return nil, sqlerr.New(sqlerr.TypeMismatch, e, "LIKE needs strings, not %s", operand.Type).Suggest("use CAST(… AS STRING)")
 		}
 	}
-	errNull := nullOperand(e)
+	errNull, escape := c.nullOperand(e), e.Escape
+	if escape == 0 && c.Standard {
+		escape = '\\'
+	}
 	return operation(types.Boolean, func(c *compiler, args []*Expr) eval {
-		prepare := function.Prepared(func(pattern string) (func(string) bool, error) { return compileLike(pattern, e.Escape) })
+		prepare := function.Prepared(func(pattern string) (func(string) bool, error) { return compileLike(pattern, escape) })
 		return c.compileBinary(args[0], args[1], func(text, pattern row.Value) (row.Value, error) {
 			if text.IsNull() || pattern.IsNull() {
 				return row.Null, errNull

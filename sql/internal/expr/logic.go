@@ -14,24 +14,28 @@ func requireBoolean(node ast.Expr, e *Expr) error {
 	return nil
 }
 
-func logical(e *ast.Binary, x, y *Expr) (*Expr, error) {
+func (c *checker) logical(e *ast.Binary, x, y *Expr) (*Expr, error) {
 	if err := requireBoolean(e.Left, x); err != nil {
 		return nil, err
 	}
 	if err := requireBoolean(e.Right, y); err != nil {
 		return nil, err
 	}
-	return shortCircuit(e.Op == ast.Or, x, y, nullOperand(e)), nil
+	return shortCircuit(e.Op == ast.Or, x, y, c.nullOperand(e)), nil
 }
 
-// shortCircuit returns x OR y if decisive is true, and x AND y if it is false.
+// shortCircuit returns x OR y if decisive is true, and x AND y if it is false. Without errNull, NULL
+// means unknown.
 func shortCircuit(decisive bool, x, y *Expr, errNull error) *Expr {
 	return operation(types.Boolean, func(c *compiler, args []*Expr) eval {
 		left, right := c.compile(args[0]), c.compile(args[1])
 		return func(r row.Row) (row.Value, error) {
 			v, err := left(r)
-			if err == nil && !v.IsNull() && v.Bool() != decisive {
+			if unknown := v.IsNull(); err == nil && (unknown && errNull == nil || !unknown && v.Bool() != decisive) {
 				v, err = right(r)
+				if unknown && v.Bool() != decisive {
+					v = row.Null
+				}
 			}
 			if err == nil && v.IsNull() {
 				err = errNull
@@ -93,7 +97,11 @@ func (c *checker) branches(e *ast.Case, operand *Expr) (*Expr, error) {
 	for i, result := range results {
 		results[i] = convert(result, t)
 	}
-	return operation(t, buildCase(len(conditions), &failure{e, "a condition is NULL"}), append(conditions, results...)...), nil
+	var errNull error
+	if !c.Standard {
+		errNull = &failure{e, "a condition is NULL"}
+	}
+	return operation(t, buildCase(len(conditions), errNull), append(conditions, results...)...), nil
 }
 
 // buildCase compiles n conditions, followed by their results and an optional default.
@@ -105,7 +113,7 @@ func buildCase(n int, errNull error) func(*compiler, []*Expr) eval {
 				switch v, err := condition(r); {
 				case err != nil:
 					return v, err
-				case v.IsNull():
+				case v.IsNull() && errNull != nil:
 					return v, errNull
 				case v.Bool():
 					return results[i](r)

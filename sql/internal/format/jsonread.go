@@ -3,8 +3,6 @@ package format
 import (
 	"bytes"
 	"fmt"
-	"math"
-	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,12 +71,16 @@ func entryType(m *types.Type) *types.Type {
 	return types.Struct(types.Field{Name: "key", Type: m.Key}, types.Field{Name: "value", Type: m.Elem})
 }
 
-type jsonReader struct{ jsonScanner }
+type jsonReader struct {
+	jsonScanner
+	exact bool // a value that its type would change is an error
+}
 
-// newJSONReader returns a function that reads JSON in one pass. With registry, it also accepts the
+// newJSONReader returns a function that reads JSON in one pass. For JSON_SR, it also accepts the
 // forms that Confluent's JSON Schema converter writes for maps and unions.
-func newJSONReader(root *types.Type, used []bool, a *arena, registry bool) readFunc {
-	node, r := newJSONNode(root, true, used, registry), new(jsonReader)
+func newJSONReader(root *types.Type, used []bool, a *arena, spec Spec) readFunc {
+	registry := spec.Name.UsesRegistry()
+	node, r := newJSONNode(root, true, used, registry), &jsonReader{exact: spec.Sampled}
 	return func(data []byte) (row.Value, error) {
 		r.jsonScanner = jsonScanner{data: bytes.TrimPrefix(data, []byte(byteOrderMark)), arena: a}
 		v := r.value(node)
@@ -122,7 +124,7 @@ func (r *jsonReader) value(n *jsonNode) row.Value {
 		return row.Bool(c == 't')
 	case c == '"' && kind == types.KindBytes:
 		return r.check(r.arena.base64(r.str()))
-	case c == '"' && (n.t.IsNumeric() || n.t.IsTemporal()):
+	case c == '"' && (n.t.IsNumeric() || n.t.IsTemporal()) && !r.exact:
 		return r.check(parseNumber(r.str(), n.t))
 	}
 	return r.mismatch(n, c)
@@ -155,10 +157,12 @@ func (r *jsonReader) mismatch(n *jsonNode, c byte) row.Value {
 func (r *jsonReader) numeric(n *jsonNode) row.Value {
 	text, i, small := r.number()
 	switch kind := n.t.Kind; {
-	case r.err != nil, !n.keep && kind != types.KindDecimal && kind != types.KindTime && small:
+	case r.err != nil:
 		return row.Null
 	case kind == types.KindDecimal:
 		return r.check(parseNumber(text, n.t))
+	case kind == types.KindDouble && r.exact && !IsDouble(row.Borrow(text).Str()):
+		return r.check(row.Null, errInferred(kind))
 	case kind == types.KindDouble && small:
 		return row.Double(float64(i))
 	case kind == types.KindDouble:
@@ -167,17 +171,40 @@ func (r *jsonReader) numeric(n *jsonNode) row.Value {
 		}
 		f, _ := strconv.ParseFloat(row.Borrow(text).Str(), 64) // an overflow yields infinity
 		return row.Double(f)
-	case !small: // as in ksqlDB, an integer column drops the fraction and keeps the low bits
+	case !small: // as in ksqlDB, a declared integer column drops the fraction
 		v, scale, err := row.ParseDecimal(row.Borrow(text).Str())
-		if err != nil {
-			return r.check(row.Null, fmt.Errorf("the number is out of range for %s", kind))
+		if _, whole := row.Rescale(v, scale, 0, row.Exact); r.exact && !whole {
+			return r.check(row.Null, errInferred(kind))
 		}
 		v, _ = row.Rescale(v, scale, 0, row.Down)
-		if i = v.Int(); v.IsBig() {
-			i = int64(new(big.Int).And(v.Big(), new(big.Int).SetUint64(math.MaxUint64)).Uint64())
+		if err != nil || v.IsBig() {
+			return r.check(row.Null, fmt.Errorf("the number is out of range for %s", kind))
 		}
+		i = v.Int()
 	}
 	return r.check(integerOf(i, n.t.Kind))
+}
+
+func errInferred(kind types.Kind) error {
+	return fmt.Errorf("the inferred type %s cannot hold the value: declare the columns with CREATE STREAM", kind)
+}
+
+// IsDouble reports whether a DOUBLE keeps the digits of a JSON number. A writer may have printed a double
+// with up to 17 digits where fewer would identify it.
+func IsDouble(number string) bool {
+	const safeDigits, printedDigits = 15, 17
+	if len(number) <= safeDigits && !strings.ContainsAny(number, "eE") {
+		return true
+	}
+	f, rangeErr := strconv.ParseFloat(number, 64)
+	v, scale, err := row.ParseDecimal(number)
+	if rangeErr != nil || err != nil {
+		return false
+	}
+	digits := len(strings.Trim(v.Big().String(), "-0"))
+	printed, printedScale, _ := row.ParseDecimal(strconv.FormatFloat(f, 'e', min(max(digits, 1), printedDigits)-1, 64))
+	printed, exact := row.Rescale(printed, printedScale, scale, row.Exact)
+	return exact && row.Equal(printed, v)
 }
 
 // appendText consumes a value that is not a string, and appends its text to the arena's bytes.
@@ -187,7 +214,7 @@ func (r *jsonReader) appendText(c byte) []byte {
 		return r.arena.bytes
 	}
 	raw := r.data[start:r.pos]
-	if c != '{' && c != '[' && !bytes.ContainsAny(raw, ".E-") && (c == 't' || c == 'f' || !bytes.Contains(raw, []byte("e"))) {
+	if r.exact || c != '{' && c != '[' && !bytes.ContainsAny(raw, ".E-") && (c == 't' || c == 'f' || !bytes.Contains(raw, []byte("e"))) {
 		return append(r.arena.bytes, raw...)
 	}
 	v, err := tree.Parse(string(raw))

@@ -336,6 +336,10 @@ func protoScalarReader(f protoreflect.FieldDescriptor) protoRead {
 			return row.Int(int64(int32(n))), nil
 		case protoreflect.Uint32Kind:
 			return row.Int(int64(uint32(n))), nil
+		case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
+			if n > math.MaxInt64 {
+				return row.Null, fmt.Errorf("%d is out of range for BIGINT", n)
+			}
 		case protoreflect.Sint32Kind:
 			return row.Int(protowire.DecodeZigZag(n & math.MaxUint32)), nil
 		case protoreflect.Sint64Kind:

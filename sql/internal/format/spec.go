@@ -96,6 +96,8 @@ type Spec struct {
 	SchemaID  int      `json:",omitempty"` // the schema to write with, or 0 to generate one
 	FullName  string   `json:",omitempty"` // the name of the Avro record or Protobuf message
 	Nullable  Nullable `json:",omitempty"`
+	// Sampled reports that the types were inferred from a sample, so that they must not change a value.
+	Sampled bool
 }
 
 // Options holds the format properties of a WITH clause as they are written. Nil means absent.

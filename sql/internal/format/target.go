@@ -128,9 +128,9 @@ func (t Target) NewDecoder(used []bool) (Decoder, error) {
 	root := t.Spec.root(t.Columns)
 	switch t.Spec.Name {
 	case JSON:
-		d.read = newJSONReader(root, used, &d.arena, false)
+		d.read = newJSONReader(root, used, &d.arena, t.Spec)
 	case JSONSchema:
-		read := newJSONReader(root, used, &d.arena, true)
+		read := newJSONReader(root, used, &d.arena, t.Spec)
 		d.read = func(data []byte) (row.Value, error) {
 			if _, err := schemaID(data); err != nil {
 				return row.Null, err

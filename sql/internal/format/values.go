@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/moldau/moldau/internal/java/timefmt"
 	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/types"
 )
@@ -132,6 +133,10 @@ func parseNumber(text []byte, t *types.Type) (v row.Value, err error) {
 		if n, err = strconv.ParseInt(s, 10, bits); err == nil {
 			return integerOf(n, t.Kind)
 		}
+		if t.IsTemporal() {
+			n, err = parseISO(s, t.Kind)
+			v = row.Int(n)
+		}
 	}
 	if err != nil {
 		return row.Null, fmt.Errorf("the value is not a valid %s", t)
@@ -139,11 +144,22 @@ func parseNumber(text []byte, t *types.Type) (v row.Value, err error) {
 	return v, nil
 }
 
-// integerOf converts a number to an integer or temporal type. INTEGER keeps the low bits, as in ksqlDB.
+// parseISO parses a date, a time or a timestamp in the extended form of ISO 8601.
+func parseISO(text string, kind types.Kind) (int64, error) {
+	switch kind {
+	case types.KindDate:
+		return timefmt.ISODate(text)
+	case types.KindTime:
+		return timefmt.ISOTime(text)
+	}
+	return timefmt.ISOTimestamp(text)
+}
+
+// integerOf converts a number to an integer or temporal type.
 func integerOf(n int64, kind types.Kind) (row.Value, error) {
 	switch {
-	case kind == types.KindInt:
-		n = int64(int32(n))
+	case kind == types.KindInt && n != int64(int32(n)):
+		return row.Null, errors.New("the number is out of range for INTEGER")
 	case kind == types.KindTime && (n < 0 || n > row.MillisPerDay):
 		return row.Null, fmt.Errorf("a TIME must be from 0 to %d milliseconds", row.MillisPerDay)
 	}

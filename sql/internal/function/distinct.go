@@ -3,6 +3,7 @@ package function
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"slices"
 	"sort"
 
@@ -30,12 +31,14 @@ func (a *Aggregate) Distinct() *Aggregate {
 		Undo:       update(-1),
 		Merge: func(x, y row.Value) (row.Value, error) {
 			s, other := distinctStateOf(x), distinctStateOf(y)
+			var err error
 			for i := range other.size() {
-				if err := s.update(a, other.key(i), other.count(i)); err != nil {
+				err = s.update(a, other.key(i), other.count(i))
+				if err != nil && !errors.Is(err, ErrOverflow) {
 					return row.Null, err
 				}
 			}
-			return s.value(), nil
+			return s.value(), err
 		},
 		Result: func(state row.Value) row.Value { return a.Result(state.Elems()[0]) },
 	}

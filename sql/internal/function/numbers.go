@@ -98,6 +98,15 @@ func Negate(v row.Value, t *types.Type) row.Value {
 	return row.Int(-v.Int())
 }
 
+// IsSmallest reports whether a value is the smallest of an integer type, which has no negation.
+func IsSmallest(v row.Value, t *types.Type) bool {
+	return t.Kind == types.KindInt && v.Int() == math.MinInt32 || t.Kind == types.KindBigInt && v.Int() == math.MinInt64
+}
+
+func outOfRange(t *types.Type) error {
+	return fmt.Errorf("the result is out of range for %s", t)
+}
+
 func isNegative(v row.Value) bool { return row.Compare(v, row.Int(0)) < 0 }
 
 func bindAbs(c *Call) Eval {
@@ -105,6 +114,8 @@ func bindAbs(c *Call) Eval {
 		switch {
 		case c.Type.Kind == types.KindDouble:
 			return row.Double(math.Abs(a[0].Double())), nil
+		case !c.wraps && IsSmallest(a[0], c.Type):
+			return row.Null, outOfRange(c.Type)
 		case isNegative(a[0]):
 			return Negate(a[0], c.Type), nil
 		}

@@ -2,7 +2,7 @@
 // overload for a call.
 //
 // The functions behave as ksqlDB's do, including the behavior that ksqlDB inherits from Java:
-// integers wrap around, and positions in strings count UTF-16 code units.
+// positions in strings count UTF-16 code units, and in strict mode integers wrap around.
 package function
 
 import (

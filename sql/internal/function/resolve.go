@@ -43,6 +43,7 @@ type Call struct {
 	overload *Overload
 	given    []Arg
 	settings map[string]string
+	wraps    bool // an integer that overflows wraps around, as in ksqlDB
 }
 
 // Volatile reports whether the call must be evaluated for each row even if its arguments are constant.
@@ -85,7 +86,7 @@ func (r *Registry) Resolve(f *Function, args []Arg, strict bool) (*Call, error) 
 			return nil, sqlerr.New(sqlerr.Arguments, nil, "the call %s matches several signatures", describeCall(f, args)).
 				Suggest("cast the arguments to one type")
 		}
-		return found[0].call(f, args, r.contents().settings)
+		return found[0].call(f, args, r.contents().settings, strict)
 	}
 	signatures := make([]string, len(f.Overloads))
 	for i, o := range f.Overloads {
@@ -200,8 +201,8 @@ func (m *match) instantiate(p *Pattern, given *types.Type) *types.Type {
 	return given
 }
 
-func (m *match) call(f *Function, args []Arg, settings map[string]string) (*Call, error) {
-	c := &Call{Name: f.Name, Params: m.params, Args: make([]*types.Type, len(args)), overload: m.overload, given: args, settings: settings}
+func (m *match) call(f *Function, args []Arg, settings map[string]string, strict bool) (*Call, error) {
+	c := &Call{Name: f.Name, Params: m.params, Args: make([]*types.Type, len(args)), overload: m.overload, given: args, settings: settings, wraps: strict}
 	for i, a := range args {
 		p := m.params[i]
 		if p.Constant && (!a.Constant || a.Value.IsNull()) {

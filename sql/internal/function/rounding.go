@@ -25,12 +25,24 @@ func defineRounding(l *library) {
 	toPlaces := func(name, description string, double func(float64) float64, decimal rounder) {
 		l.define(name, description).each("INT", "BIGINT").total("x $ -> BIGINT", first).
 			bind("x DECIMAL -> DECIMAL", decimal.bindDecimal).returning(wholePart).
-			total("x DOUBLE -> BIGINT", func(a []row.Value) row.Value { return row.Int(Saturate(double(a[0].Double()), math.MaxInt64)) }).
+			bind("x DOUBLE -> BIGINT", toBigint(double)).
 			bind("x DECIMAL, places INT -> DECIMAL", decimal.bindDecimal).returning(firstType).
 			on("x DOUBLE, places INT -> DOUBLE", decimal.double)
 	}
 	toPlaces("ROUND", "Rounds to a number of decimal places, which is 0 by default and may be negative. A tie is rounded toward positive infinity.", roundDouble, roundHalfToPositive)
 	toPlaces("TRUNC", "Rounds toward zero to a number of decimal places, which is 0 by default and may be negative.", math.Trunc, roundBy(row.Down))
+}
+
+func toBigint(round func(float64) float64) func(*Call) Eval {
+	return func(c *Call) Eval {
+		return func(a []row.Value) (row.Value, error) {
+			f := round(a[0].Double())
+			if fits := f >= math.MinInt64 && f < math.MaxInt64; !fits && !c.wraps {
+				return row.Null, outOfRange(c.Type)
+			}
+			return row.Int(Saturate(f, math.MaxInt64)), nil
+		}
+	}
 }
 
 func wholePart(args []*types.Type) *types.Type {

@@ -1,6 +1,7 @@
 package function
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"math/big"
@@ -13,7 +14,7 @@ import (
 func defineSums(l *library) {
 	l.category = categoryAggregate
 	l.define("COUNT", "Returns the number of rows, or of the values that are not NULL. COUNT(*) is COUNT().").aggregate("[value T] -> BIGINT", newCount)
-	l.define("SUM", "Returns the sum, which has the type of the values. Integers wrap around, and a DECIMAL that overflows fails the query.").
+	l.define("SUM", "Returns the sum, which has the type of the values. A sum that does not fit into the type is an error.").
 		each("INT", "BIGINT", "DECIMAL", "DOUBLE").aggregate("value $ -> $", newSum).returning(firstType)
 	l.define("SUM_LIST", "Returns the sum of the elements of all arrays.").each("INT", "BIGINT", "DOUBLE").aggregate("values ARRAY<$> -> $", newSum)
 	statistic := func(name, description, signature string, create func(*Call) (*Aggregate, error)) {
@@ -55,28 +56,40 @@ func zero(t *types.Type) row.Value {
 	return row.Int(0)
 }
 
-// accumulate returns sum + sign*v for numbers of type t.
-func accumulate(sum, v row.Value, sign int64, t *types.Type) row.Value {
-	switch {
+// ErrOverflow reports that the result of an aggregate does not fit into its type. The state that comes
+// with this error is valid, and its result is NULL for as long as it does not fit.
+var ErrOverflow = errors.New("numeric overflow")
+
+// accumulate returns sum + sign*v for numbers of type t. Unless the call wraps around, a sum of integers
+// may exceed the type.
+func (c *Call) accumulate(sum, v row.Value, sign int64, t *types.Type) row.Value {
+	switch wraps := c.wraps && t.Kind != types.KindDecimal; {
 	case t.Kind == types.KindDouble:
 		return row.Double(sum.Double() + float64(sign)*v.Double())
-	case t.Kind == types.KindInt:
+	case wraps && t.Kind == types.KindInt:
 		return row.Int(int64(int32(sum.Int() + sign*v.Int())))
-	case t.Kind == types.KindDecimal && !(row.Fits(sum, 18) && row.Fits(v, 18)):
+	case !wraps && !(row.Fits(sum, 18) && row.Fits(v, 18)):
 		term := new(big.Int).Mul(v.Big(), big.NewInt(sign))
 		return row.Big(term.Add(term, sum.Big()))
 	}
 	return row.Int(sum.Int() + sign*v.Int())
 }
 
+func fits(v row.Value, t *types.Type) bool {
+	if t.Kind == types.KindDecimal {
+		return row.Fits(v, t.Precision)
+	}
+	return !v.IsBig() && (t.Kind != types.KindInt || v.Int() == int64(int32(v.Int())))
+}
+
 func newSum(c *Call) (*Aggregate, error) {
 	t := c.Type
 	add := func(sum row.Value, values []row.Value, sign int64) (row.Value, error) {
 		for _, v := range values {
-			sum = accumulate(sum, v, sign, t)
+			sum = c.accumulate(sum, v, sign, t)
 		}
-		if t.Kind == types.KindDecimal && !row.Fits(sum, t.Precision) {
-			return row.Null, fmt.Errorf("numeric overflow: the sum %s does not fit into %s; cast the values to a larger DECIMAL", Text(sum, t), t)
+		if !fits(sum, t) {
+			return sum, fmt.Errorf("%w: the sum %s does not fit into %s; cast the values to a larger type", ErrOverflow, row.AppendDecimal(nil, sum, t.Scale), t)
 		}
 		return sum, nil
 	}
@@ -87,6 +100,12 @@ func newSum(c *Call) (*Aggregate, error) {
 		return add(sum, args, sign)
 	})
 	a.Merge = func(a, b row.Value) (row.Value, error) { return add(a, []row.Value{b}, 1) }
+	a.Result = func(sum row.Value) row.Value {
+		if !fits(sum, t) {
+			return row.Null
+		}
+		return sum
+	}
 	return a, nil
 }
 
@@ -94,15 +113,15 @@ func toDouble(v row.Value, t *types.Type) float64 {
 	if t.Kind == types.KindDouble {
 		return v.Double()
 	}
-	return float64(v.Int())
+	return row.DecimalToDouble(v, 0)
 }
 
-// newAverage keeps the count and the sum. The sum of integers has 64 bits.
+// newAverage keeps the count and the sum.
 func newAverage(c *Call) (*Aggregate, error) {
 	t, _ := types.Common(c.Args[0], types.BigInt)
 	combine := func(state row.Value, count int64, sum row.Value, sign int64) (row.Value, error) {
 		s := state.Elems()
-		return list(row.Int(s[0].Int()+count), accumulate(s[1], sum, sign, t)), nil
+		return list(row.Int(s[0].Int()+count), c.accumulate(s[1], sum, sign, t)), nil
 	}
 	a := invertible(list(row.Int(0), zero(t)), func(state row.Value, args []row.Value, sign int64) (row.Value, error) {
 		return combine(state, sign, args[0], sign)

@@ -120,3 +120,8 @@ func TimestampParser(pattern string) (func(text string) (millis int64, err error
 	}
 	return func(text string) (int64, error) { return layout.ParseTimestamp(text, time.UTC) }, nil
 }
+
+// NowMicros returns the current time, in whole milliseconds, as microseconds since 1970.
+func NowMicros() int64 {
+	return time.Now().UnixMilli() * 1000
+}

@@ -96,10 +96,19 @@ func (p *parser) predicate() ast.Expr {
 		return &ast.In{Pos: pos, Not: not, X: x, List: parenthesized(p, p.expr)}
 	case p.accept("LIKE"):
 		return &ast.Like{Pos: pos, Not: not, X: x, Pattern: p.concatenation(), Escape: p.escape()}
+	case !p.strict && p.atOperand(1) && p.accept("ILIKE"):
+		lower := func(e ast.Expr) ast.Expr { return &ast.Call{Pos: pos, Name: "LOWER", Args: []ast.Expr{e}} }
+		return &ast.Like{Pos: pos, Not: not, X: lower(x), Pattern: lower(p.concatenation()), Escape: p.escape()}
 	case not:
 		p.unexpected("BETWEEN, IN or LIKE")
 	}
 	return x
+}
+
+// atOperand reports whether a token can start an operand, rather than follow an alias.
+func (p *parser) atOperand(i int) bool {
+	t := p.peek(i)
+	return t.kind == stringToken || t.kind == paramToken || t.is("(") || p.isName(t)
 }
 
 func (p *parser) isPredicate(pos ast.Pos, x ast.Expr) ast.Expr {

@@ -50,6 +50,18 @@ func (p *parser) primary() ast.Expr {
 	case p.peek(1).kind == stringToken && slices.ContainsFunc([]string{"DECIMAL", "DATE", "TIME", "TIMESTAMP"}, p.peek(0).is):
 		p.extension(pos, "a typed literal")
 		return &ast.TypedLiteral{Pos: pos, Type: p.next().value, Text: p.next().value}
+	case !p.strict && p.peek(1).kind == stringToken && p.accept("INTERVAL"):
+		text := p.literal()
+		if slices.ContainsFunc([]string{"YEAR", "MONTH", "DAY", "HOUR", "MINUTE", "SECOND"}, p.peek(0).is) {
+			text.Text += " " + p.next().value
+		}
+		return &ast.Call{Pos: pos, Name: "TO_INTERVAL", Args: []ast.Expr{text}}
+	case !p.strict && p.peek(3).is("FROM") && !p.peek(2).is(")") && p.accept("EXTRACT", "("):
+		field := &ast.Literal{Pos: p.pos(), Kind: ast.StringLiteral, Text: p.next().value}
+		p.expect("FROM")
+		call := &ast.Call{Pos: pos, Name: "EXTRACT", Args: []ast.Expr{field, p.expr()}}
+		p.expect(")")
+		return call
 	}
 	return p.reference()
 }

@@ -12,17 +12,18 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/moldau/moldau/sql/internal/pgwire/pgcatalog"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgquery"
 	"github.com/moldau/moldau/sql/internal/pgwire/pgtoken"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
 	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/types"
 )
 
-// argument is the value of a parameter as SQL text, because the engine forwards a query to other servers
-// as text. The text is always generated from the parsed value, so a value cannot become syntax.
+// argument is the value of a parameter. The engine needs it as SQL text, because it forwards a query to
+// other servers as text. The text is always generated from the parsed value, so a value cannot become syntax.
 type argument struct {
 	literal  string // for the engine
-	bare     string // for the system catalog
+	value    pgquery.Param
 	elements string // for an array, the list that IN takes
 }
 
@@ -55,13 +56,13 @@ func typeOfOID(oid uint32) *types.Type {
 // an unknown type.
 func (p parameter) sample(unknown string) argument {
 	if p.oid == 0 {
-		return argument{literal: unknown, bare: unknown}
+		return argument{literal: unknown}
 	}
-	element := pgcatalog.ElementOf(p.oid)
+	element := uint32(pgvalue.Type(p.oid).Elem())
 	text := map[types.Kind]string{types.KindDate: "2000-01-01", types.KindTime: "00:00:00", types.KindTimestamp: "2000-01-01"}[typeOfOID(p.oid).Kind]
 	if element != 0 {
 		one := parameter{oid: element}.sample(unknown)
-		return argument{literal: "ARRAY[" + one.literal + "]", bare: "ARRAY[" + one.bare + "]", elements: one.literal}
+		return argument{literal: "ARRAY[" + one.literal + "]", elements: one.literal}
 	}
 	if text == "" {
 		text = "1"
@@ -70,20 +71,39 @@ func (p parameter) sample(unknown string) argument {
 	return a
 }
 
-// decode converts a value that a client has sent.
+// bind converts a value that a client has sent.
+func (p parameter) bind(m *pgtype.Map, format int16, data []byte) (argument, error) {
+	a, err := p.decode(m, format, data)
+	a.value.Type = pgvalue.Type(p.oid).Base()
+	switch {
+	case err != nil || data == nil:
+	case format == pgtype.TextFormatCode || p.oid == 0:
+		a.value.Text = new(string(data))
+	default:
+		var v any
+		if err := m.Scan(p.oid, format, data, &v); err != nil {
+			return a, err
+		}
+		data, err = m.Encode(p.oid, pgtype.TextFormatCode, v, []byte{})
+		a.value.Text = new(string(data))
+	}
+	return a, err
+}
+
+// decode returns the SQL text of a value.
 func (p parameter) decode(m *pgtype.Map, format int16, data []byte) (argument, error) {
-	if element := pgcatalog.ElementOf(p.oid); element != 0 && data != nil {
+	if element := uint32(pgvalue.Type(p.oid).Elem()); element != 0 && data != nil {
 		return decodeArray(m, p.oid, element, format, data)
 	}
 	switch {
 	case data == nil && p.oid == 0:
-		return argument{literal: "NULL", bare: "NULL"}, nil
+		return argument{literal: "NULL"}, nil
 	case data == nil:
 		null := "CAST(NULL AS " + typeOfOID(p.oid).String() + ")"
-		if pgcatalog.ElementOf(p.oid) != 0 {
-			return argument{literal: "NULL", bare: "NULL", elements: "NULL"}, nil
+		if pgvalue.Type(p.oid).IsArray() {
+			return argument{literal: "NULL", elements: "NULL"}, nil
 		}
-		return argument{literal: null, bare: "NULL"}, nil
+		return argument{literal: null}, nil
 	case format == pgtype.TextFormatCode || p.oid == 0:
 		return p.fromText(string(data))
 	}
@@ -119,7 +139,7 @@ func decodeArray(m *pgtype.Map, oid, element uint32, format int16, data []byte) 
 	if err := m.Scan(oid, format, data, &values); err != nil {
 		return argument{}, err
 	}
-	var literals, bare []string
+	var literals []string
 	if len(values) == 0 {
 		values = []any{nil}
 	}
@@ -128,10 +148,10 @@ func decodeArray(m *pgtype.Map, oid, element uint32, format int16, data []byte) 
 		if err != nil {
 			return a, err
 		}
-		literals, bare = append(literals, a.literal), append(bare, a.bare)
+		literals = append(literals, a.literal)
 	}
 	list := strings.Join(literals, ", ")
-	return argument{literal: "ARRAY[" + list + "]", bare: "ARRAY[" + strings.Join(bare, ", ") + "]", elements: list}, nil
+	return argument{literal: "ARRAY[" + list + "]", elements: list}, nil
 }
 
 // fromText converts a value in PostgreSQL's text format.
@@ -139,14 +159,11 @@ func (p parameter) fromText(text string) (a argument, err error) {
 	t := typeOfOID(p.oid)
 	if p.oid == 0 {
 		if a.literal, err = literalOf(text, types.KindDecimal); err == nil && a.literal == text {
-			return argument{literal: text, bare: text}, nil
+			return argument{literal: text}, nil
 		}
 	}
 	if a.literal, err = literalOf(text, t.Kind); err != nil {
 		return a, err
-	}
-	if a.bare = a.literal; t.IsTemporal() || t.Kind == types.KindBytes || t.Kind == types.KindDouble {
-		a.bare = pgtoken.Quote(text)
 	}
 	if p.exact && t.Kind == types.KindBigInt {
 		a.literal = "CAST(" + a.literal + " AS BIGINT)"

@@ -44,6 +44,7 @@ type conn struct {
 
 	session    *engine.Session
 	settings   settings
+	zone       namedZone
 	statements map[string]*statement
 	portals    map[string]*portal
 	running    atomic.Pointer[portal]
@@ -57,7 +58,7 @@ type conn struct {
 func newConn(ctx context.Context, s *Server, socket net.Conn) *conn {
 	return &conn{
 		ctx: ctx, server: s, socket: socket, wire: pgproto3.NewBackend(socket, socket), types: pgtype.NewMap(), login: service.Login{Address: socket.RemoteAddr().String()},
-		session: s.engine.NewSession(), statements: map[string]*statement{}, portals: map[string]*portal{},
+		session: s.engine.NewStandardSession(), statements: map[string]*statement{}, portals: map[string]*portal{},
 	}
 }
 
@@ -194,10 +195,10 @@ func (c *conn) execute(p *portal, limit uint32) error {
 		}
 		buffer = buffer[:0]
 		for i, column := range p.columns {
-			if values[i] = nil; r[i].IsNull() {
+			if values[i] = nil; r[i] == nil {
 				continue
 			}
-			longer, err := appendValue(c.types, buffer, r[i], column.Type, p.format(i))
+			longer, err := c.appendValue(buffer, r[i], column.Type, p.format(i))
 			if err != nil {
 				return err
 			}

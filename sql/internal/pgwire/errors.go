@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/moldau/moldau/sql/internal/engine"
-	"github.com/moldau/moldau/sql/internal/pgwire/pgcatalog"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
 	"github.com/moldau/moldau/sql/internal/sqlerr"
 )
 
@@ -57,8 +57,8 @@ func classify(err error) *pgError {
 	if e, ok := errors.AsType[*pgError](err); ok {
 		return e
 	}
-	if e, ok := errors.AsType[*pgcatalog.Error](err); ok {
-		return &pgError{code: e.Code, message: e.Message}
+	if e, ok := errors.AsType[*pgvalue.Error](err); ok {
+		return &pgError{code: e.Code, message: e.Message, hint: e.Hint}
 	}
 	out := &pgError{code: codeInvalid, message: err.Error()}
 	switch engine.ClassOf(err) {

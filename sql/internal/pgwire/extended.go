@@ -6,6 +6,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/moldau/moldau/sql/internal/pgwire/pgtoken"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
 )
 
 // The limits on what a connection keeps.
@@ -86,7 +87,7 @@ func (c *conn) parse(m *pgproto3.Parse) error {
 	if !ok {
 		return errorf(codeSyntax, "a prepared statement cannot contain several statements")
 	}
-	params, err := c.parameters(tokens, m.ParameterOIDs)
+	params, err := c.parameters(m.Query, tokens, m.ParameterOIDs)
 	if err != nil {
 		return err
 	}
@@ -117,6 +118,7 @@ func (c *conn) describeStatement(name string) error {
 		samples := make([]argument, len(s.params))
 		for i, param := range s.params {
 			samples[i] = param.sample(unknown)
+			samples[i].value.Type = pgvalue.Type(param.oid).Base()
 		}
 		p = c.newPortal(s.text, tokens, samples)
 		err = p.open()
@@ -158,7 +160,7 @@ func (c *conn) bind(m *pgproto3.Bind) error {
 	}
 	args := make([]argument, len(s.params))
 	for i, param := range s.params {
-		if args[i], err = param.decode(c.types, formatAt(m.ParameterFormatCodes, i), m.Parameters[i]); err != nil {
+		if args[i], err = param.bind(c.types, formatAt(m.ParameterFormatCodes, i), m.Parameters[i]); err != nil {
 			return errorf(codeInvalidText, "invalid value for the parameter $%d: %v", i+1, err)
 		}
 	}

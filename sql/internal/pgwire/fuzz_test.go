@@ -24,7 +24,6 @@ func FuzzStatement(f *testing.F) {
 		args := []argument{parameter{oid: pgtype.Int4ArrayOID}.sample(""), parameter{}.sample("-1")}
 		for _, tokens := range pgtoken.Split(text) {
 			_, _ = translate(text, tokens, args)
-			_, _ = substitute(text, tokens, args)
 		}
 	})
 }
@@ -44,18 +43,12 @@ func FuzzArgument(f *testing.F) {
 	f.Add(uint8(11), uint8(pgtype.BinaryFormatCode), []byte{3: 1, 11: pgtype.TextOID, 15: 1, 19: 1, 23: 1, 24: 'a'})
 	m := pgtype.NewMap()
 	f.Fuzz(func(t *testing.T, i, format uint8, data []byte) {
-		a, err := parameter{oid: oids[int(i)%len(oids)]}.decode(m, int16(format%2), data)
+		a, err := parameter{oid: oids[int(i)%len(oids)]}.bind(m, int16(format%2), data)
 		if err != nil {
 			return
 		}
 		if _, err := parser.ParseExpr(a.literal); err != nil {
 			t.Errorf("%s: %v", a.literal, err)
-		}
-		for _, token := range pgtoken.Scan(a.bare) {
-			constant := token.Kind == pgtoken.String || token.Kind == pgtoken.Number
-			if !constant && !token.Is("-", "array", "[", ",", "]", "null", "true", "false") {
-				t.Errorf("%s contains the token %q", a.bare, token.Text)
-			}
 		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/pgwire/pgcatalog"
 	"github.com/moldau/moldau/sql/internal/pgwire/pgtoken"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
 	"github.com/moldau/moldau/sql/internal/plan"
 	"github.com/moldau/moldau/sql/internal/types"
 )
@@ -25,15 +26,14 @@ type parameter struct {
 
 // parameters returns the parameters of a statement. The type of a parameter that the client does not
 // declare is that of its cast, or of the column with which it is compared or into which it is inserted.
-func (c *conn) parameters(tokens pgtoken.List, declared []uint32) (params []parameter, err error) {
+func (c *conn) parameters(text string, tokens pgtoken.List, declared []uint32) (params []parameter, err error) {
 	for _, oid := range declared {
 		if oid == pgtype.UnknownOID {
 			oid = 0
 		}
 		params = append(params, parameter{oid: oid})
 	}
-	in := &inference{tokens: tokens, system: pgcatalog.Handles(tokens)}
-	for i, t := range tokens {
+	for _, t := range tokens {
 		if t.Kind != pgtoken.Param {
 			continue
 		}
@@ -42,6 +42,16 @@ func (c *conn) parameters(tokens pgtoken.List, declared []uint32) (params []para
 			return nil, errorf(codeNoParameter, "there is no parameter $%.10s", t.Text)
 		}
 		params = append(params, make([]parameter, max(0, n+1-len(params)))...)
+	}
+	if err := c.implyTypes(text, tokens, params); err != nil {
+		return nil, err
+	}
+	in := &inference{tokens: tokens, system: pgcatalog.Handles(tokens)}
+	for i, t := range tokens {
+		if t.Kind != pgtoken.Param {
+			continue
+		}
+		n := paramIndex(t)
 		if params[n].oid == 0 && !in.loaded && !in.system {
 			if err := c.loadSources(in); err != nil {
 				return nil, err
@@ -85,7 +95,7 @@ func nameOf(t pgtoken.Token) string {
 	if t.Kind == pgtoken.Backquoted {
 		return t.Text
 	}
-	return swapCase(t.Text)
+	return pgtoken.SwapCase(t.Text)
 }
 
 // inference finds the types of parameters from the tokens around them.
@@ -117,7 +127,7 @@ func (in *inference) at(i int) parameter {
 	case before.Is("like", "ilike"):
 		return parameter{oid: pgtype.TextOID}
 	case before.Is("(") && tokens.At(i-2).Is("any"):
-		return parameter{oid: pgcatalog.ArrayOf(in.orText(in.column(i - 4)))}
+		return parameter{oid: uint32(pgvalue.Type(in.orText(in.column(i - 4))).Array())}
 	case in.system:
 		return parameter{}
 	case isArithmetic(before):

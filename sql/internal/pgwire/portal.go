@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,8 +10,11 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"github.com/moldau/moldau/sql/internal/pgwire/pgcatalog"
+	"github.com/moldau/moldau/sql/internal/engine"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgquery"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgsyntax"
 	"github.com/moldau/moldau/sql/internal/pgwire/pgtoken"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
 	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/types"
 )
@@ -29,20 +33,22 @@ type portal struct {
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	next   func() (row.Row, bool)
+	next   func() ([]any, bool)
 	stop   func()
-	yield  func(row.Row) bool
+	yield  func([]any) bool
 
 	opened  bool
-	columns []types.Column // nil for a statement without rows
-	tag     string         // the command tag; empty for SELECT
+	columns []pgquery.Column // nil for a statement without rows
+	tag     string           // the command tag; empty for SELECT
 	err     error
+	// engineTypes holds the types of the rows that the engine passes to Row.
+	engineTypes []*types.Type
 }
 
 func (c *conn) newPortal(text string, tokens pgtoken.List, args []argument) *portal {
 	p := &portal{conn: c, text: text, tokens: tokens, args: args}
 	p.ctx, p.cancel = context.WithCancelCause(c.ctx)
-	p.next, p.stop = iter.Pull(func(yield func(row.Row) bool) {
+	p.next, p.stop = iter.Pull(func(yield func([]any) bool) {
 		p.yield = yield
 		if err := c.call(p.ctx, p.run); err != nil {
 			p.err = err
@@ -56,8 +62,8 @@ func (p *portal) run(ctx context.Context) (status int) {
 	var err error
 	if command := p.conn.command(p.tokens); command != nil {
 		err = command(p)
-	} else if pgcatalog.Handles(p.tokens) {
-		err = p.queryCatalog(ctx)
+	} else if pgsyntax.IsQuery(p.tokens) {
+		err = p.runQuery(ctx)
 	} else {
 		err = p.runInEngine(ctx)
 	}
@@ -72,17 +78,30 @@ func (p *portal) run(ctx context.Context) (status int) {
 }
 
 // planned pauses the statement until the client executes it.
-func (p *portal) planned(columns []types.Column) error {
+func (p *portal) planned(columns []pgquery.Column) error {
 	p.columns = columns
-	return p.Row(nil, false)
+	return p.send(nil)
 }
 
 // Start implements engine.Sink.
 func (p *portal) Start() error { return nil }
 
 // Row implements engine.Sink.
-func (p *portal) Row(r row.Row, tombstone bool) error {
-	if !tombstone && !p.yield(r) {
+func (p *portal) Row(r row.Row, tombstone bool) (err error) {
+	defer pgvalue.Catch(&err)
+	if tombstone {
+		return context.Cause(p.ctx)
+	}
+	values := make([]any, len(r))
+	for i, v := range r {
+		values[i] = engine.PostgresValue(v, p.engineTypes[i])
+	}
+	return p.send(values)
+}
+
+// send pauses the statement until the client has taken a row.
+func (p *portal) send(values []any) error {
+	if !p.yield(values) {
 		return errClosed
 	}
 	return context.Cause(p.ctx)
@@ -104,7 +123,7 @@ func (p *portal) open() error {
 }
 
 // advance runs the statement until its next pause, and reports whether there was one.
-func (p *portal) advance() (row.Row, bool) {
+func (p *portal) advance() ([]any, bool) {
 	p.conn.running.Store(p)
 	defer p.conn.running.Store(nil)
 	return p.next()
@@ -133,7 +152,7 @@ func (p *portal) format(column int) int16 { return formatAt(p.formats, column) }
 func (p *portal) oids() []uint32 {
 	oids := []uint32{}
 	for _, c := range p.columns {
-		oids = append(oids, oidOf(c.Type))
+		oids = append(oids, uint32(c.Type))
 	}
 	return oids
 }
@@ -144,8 +163,7 @@ func (p *portal) description() pgproto3.BackendMessage {
 	}
 	fields := make([]pgproto3.FieldDescription, len(p.columns))
 	for i, c := range p.columns {
-		oid := oidOf(c.Type)
-		fields[i] = pgproto3.FieldDescription{Name: []byte(clean(c.Name)), DataTypeOID: oid, DataTypeSize: pgcatalog.Length(oid), TypeModifier: modifierOf(c.Type), Format: p.format(i)}
+		fields[i] = pgproto3.FieldDescription{Name: []byte(clean(c.Name)), DataTypeOID: uint32(c.Type), DataTypeSize: int16(c.Type.Length()), TypeModifier: cmp.Or(c.Modifier, -1), Format: p.format(i)}
 	}
 	return &pgproto3.RowDescription{Fields: fields}
 }

@@ -1,8 +1,8 @@
 // Package pgwire serves PostgreSQL's wire protocol over the engine, for statements that end.
 //
-// Each connection has one goroutine and one engine session. A statement is translated from PostgreSQL's
-// spelling to the engine's, except for the statements on the session, which this package executes, and
-// the queries on the system catalog, which package pgcatalog executes.
+// Each connection has one goroutine and one engine session. This package executes the statements on the
+// session, and package pgquery runs the queries that are valid in PostgreSQL. Any other statement is
+// translated from PostgreSQL's spelling to that of streaming SQL.
 //
 // Every statement is authenticated again through package service, which caches callers. A changed
 // password or ACL therefore also affects open connections. There are no transactions: BEGIN is accepted

@@ -29,7 +29,7 @@ func fixedSettings() map[string]string {
 	return map[string]string{
 		"server_version": serverVersion, "server_version_num": "150000", "server_encoding": "UTF8", "client_encoding": "UTF8", "integer_datetimes": "on",
 		"standard_conforming_strings": "on", "is_superuser": "off", "in_hot_standby": "off", "datestyle": "ISO, MDY", "max_identifier_length": "255",
-		"max_index_keys": "32", "lc_collate": "C", "lc_ctype": "C", "version": "PostgreSQL " + serverVersion + " (Moldau SQL)",
+		"max_index_keys": "32", "lc_collate": "C", "lc_ctype": "C.UTF-8", "version": "PostgreSQL " + serverVersion + " (Moldau SQL)",
 	}
 }
 
@@ -37,9 +37,9 @@ func newSettings(user, database, pid string) settings {
 	s := settings{current: fixedSettings(), beforeLocal: map[string]string{}, reported: map[string]string{}}
 	maps.Copy(s.current, map[string]string{
 		"session_authorization": user, "database": cmp.Or(database, user), "pid": pid,
-		"statement_timeout": "0", "default_transaction_read_only": "off",
+		"statement_timeout": "0", "default_transaction_read_only": "off", "timezone": "UTC",
 		// The following parameters have no effect.
-		"application_name": "", "timezone": "UTC", "intervalstyle": "postgres", "search_path": "public", "extra_float_digits": "1", "bytea_output": "hex",
+		"application_name": "", "intervalstyle": "postgres", "search_path": "public", "extra_float_digits": "1", "bytea_output": "hex",
 		"client_min_messages": "notice", "transaction_isolation": "read committed", "default_transaction_isolation": "read committed", "transaction_read_only": "off",
 		"lock_timeout": "0", "idle_in_transaction_session_timeout": "0", "row_security": "on", "jit": "off", "synchronous_commit": "on",
 	})

@@ -11,8 +11,11 @@ import (
 	"github.com/moldau/moldau/sql/internal/engine"
 	"github.com/moldau/moldau/sql/internal/parser"
 	"github.com/moldau/moldau/sql/internal/pgwire/pgcatalog"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgquery"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgrow"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgtoken"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
 	"github.com/moldau/moldau/sql/internal/plan"
-	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/types"
 )
 
@@ -40,19 +43,21 @@ func (p *portal) runInEngine(ctx context.Context) error {
 }
 
 func (p *portal) query(ctx context.Context, stmt engine.Statement, node *ast.Query) error {
-	q, err := p.conn.session.Query(ctx, stmt)
+	q, err := p.conn.session.StreamingQuery(ctx, stmt)
 	if err != nil {
 		return err
 	}
 	if q.Mode == plan.Push && node.Limit == nil {
 		return errorf(codeUnsupported, "this query does not end: remove EMIT CHANGES, add a LIMIT, or use moldau sql")
 	}
-	columns := make([]types.Column, len(q.Columns))
+	columns := make([]pgquery.Column, len(q.Columns))
 	for i, c := range q.Columns {
-		if columns[i] = (types.Column{Name: swapCase(c.Name), Type: c.Type}); strings.HasPrefix(c.Name, "KSQL_COL_") && len(node.Items) == len(columns) {
+		columns[i] = pgrow.Column(c)
+		if strings.HasPrefix(c.Name, "KSQL_COL_") && len(node.Items) == len(columns) {
 			columns[i].Name = generatedName(node.Items[i], columns[i].Name)
 		}
 	}
+	p.engineTypes = types.Schema(q.Columns).Types()
 	if err := p.planned(columns); err != nil {
 		return err
 	}
@@ -71,7 +76,7 @@ func generatedName(item *ast.SelectItem, name string) string {
 		name = "?column?"
 	}
 	if item.Alias != "" {
-		return swapCase(item.Alias)
+		return pgtoken.SwapCase(item.Alias)
 	}
 	return name
 }
@@ -105,17 +110,17 @@ func (p *portal) list(ctx context.Context, stmt engine.Statement) error {
 }
 
 func (p *portal) sendTexts(names []string, rows [][]string) error {
-	var columns []types.Column
+	var columns []pgquery.Column
 	for _, name := range names {
-		columns = append(columns, types.Column{Name: strings.ToLower(name), Type: types.String})
+		columns = append(columns, pgquery.Column{Name: strings.ToLower(name), Type: pgvalue.Text})
 	}
 	err := p.planned(columns)
 	for i := 0; i < len(rows) && err == nil; i++ {
-		values := make(row.Row, len(names))
+		values := make([]any, len(names))
 		for j, text := range rows[i] {
-			values[j] = row.String(text)
+			values[j] = text
 		}
-		err = p.Row(values, false)
+		err = p.send(values)
 	}
 	return err
 }
@@ -148,49 +153,15 @@ func (p *portal) change(ctx context.Context, stmt engine.Statement) error {
 	return err
 }
 
-// queryCatalog executes a query on the system catalog.
-func (p *portal) queryCatalog(ctx context.Context) error {
-	text, err := substitute(p.text, p.tokens, p.args)
-	if err != nil {
-		return err
-	}
-	q, err := pgcatalog.Compile(text, p.conn)
-	if err != nil {
-		return err
-	}
-	columns := []types.Column{}
-	for _, f := range q.Fields {
-		columns = append(columns, types.Column{Name: f.Name, Type: [...]*types.Type{pgcatalog.Text: types.String, pgcatalog.Int: types.BigInt, pgcatalog.Bool: types.Boolean}[f.Kind]})
-	}
-	if err := p.planned(columns); err != nil {
-		return err
-	}
-	rows, err := q.Run(ctx)
-	for i := 0; i < len(rows) && err == nil; i++ {
-		values := make(row.Row, len(columns))
-		for j, v := range rows[i] {
-			switch v := v.(type) {
-			case string:
-				values[j] = row.String(v)
-			case int64:
-				values[j] = row.Int(v)
-			case bool:
-				values[j] = row.Bool(v)
-			}
-		}
-		err = p.Row(values, false)
-	}
-	return err
-}
-
 // Tables implements pgcatalog.Session. It returns the sources that the caller may describe.
 func (c *conn) Tables(ctx context.Context) (tables []pgcatalog.Table, err error) {
 	sources, err := c.server.engine.Sources(ctx)
 	for _, s := range sources {
-		t := pgcatalog.Table{Name: swapCase(s.Name), Comment: fmt.Sprintf("%s on the topic %s", strings.ToLower(s.Kind.String()), s.Topic)}
+		t := pgcatalog.Table{Name: pgtoken.SwapCase(s.Name), Comment: fmt.Sprintf("%s on the topic %s", strings.ToLower(s.Kind.String()), s.Topic)}
 		for _, column := range columnsOf(s) {
-			key := s.Kind == catalog.Table && column.Role == types.RoleKey
-			t.Columns = append(t.Columns, pgcatalog.Column{Name: swapCase(column.Name), Type: oidOf(column.Type), Modifier: modifierOf(column.Type), PrimaryKey: key})
+			c := pgrow.Column(column)
+			c.Key = s.Kind == catalog.Table && column.Role == types.RoleKey
+			t.Columns = append(t.Columns, c)
 		}
 		tables = append(tables, t)
 	}

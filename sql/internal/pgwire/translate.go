@@ -14,24 +14,6 @@ import (
 	"github.com/moldau/moldau/sql/internal/types"
 )
 
-// swapCase converts a name between the engine, which folds unquoted names to upper case, and
-// PostgreSQL, which folds them to lower case. It is its own inverse. A name that always needs quotes
-// stays as it is.
-func swapCase(name string) string {
-	if strings.ContainsFunc(name, func(r rune) bool { return !isPlain(r) }) {
-		return name
-	}
-	switch upper, lower := strings.ToUpper(name), strings.ToLower(name); name {
-	case upper:
-		return lower
-	case lower:
-		return upper
-	}
-	return name
-}
-
-func isPlain(r rune) bool { return 'a' <= r|0x20 && r|0x20 <= 'z' || '0' <= r && r <= '9' || r == '_' }
-
 // translation is a statement in the engine's spelling.
 type translation struct {
 	text     string
@@ -42,7 +24,7 @@ type translation struct {
 
 // translate converts PostgreSQL's names, literals and types, and substitutes the arguments.
 func translate(text string, tokens pgtoken.List, args []argument) (*translation, error) {
-	words, err := withArguments(text, tokens, args, func(a argument) string { return a.literal })
+	words, err := withArguments(text, tokens, args)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +33,7 @@ func translate(text string, tokens pgtoken.List, args []argument) (*translation,
 		case t.IsName() && next.Is(".") && isQualifier(tokens, i):
 			words[i], words[i+1] = "", ""
 		case t.Kind == pgtoken.Name:
-			words[i] = engineName(t.Text, tokens.At(i-1).Is("from", "join", "."))
+			words[i] = pgtoken.EngineName(t.Text, tokens.At(i-1).Is("from", "join", "."))
 		case t.Kind == pgtoken.String:
 			words[i] = pgtoken.Quote(t.Text)
 		case t.Is("::"), t.Is("as") && closesCast(tokens, i):
@@ -65,19 +47,6 @@ func translate(text string, tokens pgtoken.List, args []argument) (*translation,
 	return assemble(text, tokens, words)
 }
 
-// substitute returns a statement with its arguments as PostgreSQL's literals.
-func substitute(text string, tokens pgtoken.List, args []argument) (string, error) {
-	words, err := withArguments(text, tokens, args, func(a argument) string { return a.bare })
-	if err != nil {
-		return "", err
-	}
-	t, err := assemble(text, tokens, words)
-	if err != nil {
-		return "", err
-	}
-	return t.text, nil
-}
-
 // paramIndex returns the index of a parameter, or -1 if its number is invalid.
 func paramIndex(t pgtoken.Token) int {
 	n, err := strconv.ParseUint(t.Text, 10, 16)
@@ -88,7 +57,7 @@ func paramIndex(t pgtoken.Token) int {
 }
 
 // withArguments returns the text of each token, or the value of the parameter that it names.
-func withArguments(text string, tokens pgtoken.List, args []argument, spell func(argument) string) ([]string, error) {
+func withArguments(text string, tokens pgtoken.List, args []argument) ([]string, error) {
 	words := make([]string, len(tokens))
 	for i, t := range tokens {
 		if words[i] = text[t.Start:t.End]; t.Kind != pgtoken.Param {
@@ -98,7 +67,7 @@ func withArguments(text string, tokens pgtoken.List, args []argument, spell func
 		if n < 0 || n >= len(args) {
 			return nil, errorf(codeNoParameter, "the parameter $%.10s has no value", t.Text)
 		}
-		words[i] = spell(args[n])
+		words[i] = args[n].literal
 	}
 	return words, nil
 }
@@ -130,16 +99,6 @@ func isQualifier(tokens pgtoken.List, i int) bool {
 		return true
 	}
 	return tokens[i].Text == "public" && (tokens.At(i-1).Is("from", "join", "into", "describe", ".") || tokens.At(i+3).Is("."))
-}
-
-// engineName returns the engine's spelling of a quoted name. Where the name may be that of a topic, it
-// keeps its case if it can.
-func engineName(name string, maybeTopic bool) string {
-	swapped := swapCase(name)
-	if maybeTopic && swapped == strings.ToUpper(name) && ast.QuoteName(swapped) == swapped {
-		return " " + name + " "
-	}
-	return "`" + strings.ReplaceAll(swapped, "`", "``") + "`"
 }
 
 // closesCast reports whether the AS at i precedes the type of a CAST.

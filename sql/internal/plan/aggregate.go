@@ -41,6 +41,31 @@ func (p *planner) aggregateCalls(items []item, having ast.Expr) []*ast.Call {
 	return calls(list, having, p.isAggregateCall)
 }
 
+// groupedItems returns the expressions of GROUP BY. By the standard rules, a number is a position in the
+// SELECT list, and a name that no column has is an alias.
+func (p *planner) groupedItems(r *relation, q *ast.Query) []ast.Expr {
+	if !p.standard {
+		return q.GroupBy
+	}
+	list := slices.Clone(q.GroupBy)
+	for i, e := range list {
+		switch e := e.(type) {
+		case *ast.Literal:
+			n := intLiteral(e)
+			if n < 1 || n > len(q.Items) || slices.ContainsFunc(q.Items[:n], func(it *ast.SelectItem) bool { return it.Star }) {
+				rejectf(sqlerr.UnknownColumn, e, "a constant in GROUP BY must be the position of an expression in the SELECT list")
+			}
+			list[i] = q.Items[n-1].Expr
+		case *ast.Column:
+			n := slices.IndexFunc(q.Items, func(it *ast.SelectItem) bool { return it.Alias == e.Name })
+			if e.Source == "" && n >= 0 && !r.has(e) {
+				list[i] = q.Items[n].Expr
+			}
+		}
+	}
+	return list
+}
+
 // constantKey is the key of rows that all belong to one group.
 func constantKey() ([]Expr, []key) {
 	return []Expr{{expr.Const(row.Int(0), types.Int), "0"}}, []key{{constant: true}}
@@ -51,9 +76,9 @@ func (p *planner) aggregate(b *block, res *result, g grouping) {
 	r, table := res.relation, res.node.Out().Table
 	p.checkGrouping(b, res, g)
 	p.materialize(r)
-	n := &Aggregate{Name: p.stateName("aggregate"), GroupBy: p.typedAll(r, g.by), KeepNulls: p.mode == PullStream}
+	n := &Aggregate{Name: p.stateName("aggregate"), GroupBy: p.typedAll(r, g.by), KeepNulls: p.mode == PullStream || p.standard && p.mode == Push}
 	n.Repartition = table || !r.partitionedBy(g.by, n.KeepNulls)
-	n.DropEmpty = table && len(g.by) > 0 && (r.derived || b.outer != nil || p.mode == PullStream)
+	n.DropEmpty = table && len(g.by) > 0 && (r.derived || b.outer != nil || p.mode == PullStream || p.standard)
 	n.mentions = p.mentions(res.items, g)
 	keys := keysOf(g.by)
 	if len(g.by) == 0 {

@@ -37,6 +37,8 @@ const (
 	settingRangeScans  = "ksql.query.pull.range.scan.enabled"
 	settingPullStreams = "ksql.query.pull.stream.enabled"
 	settingPullLimit   = "ksql.query.pull.limit.clause.enabled"
+	settingRules       = "moldau.sql.rules"
+	settingPushDown    = "moldau.sql.push.down.filters"
 	settingIdle        = "moldau.sql.window.idle.ms"
 	settingRepartition = "moldau.sql.repartition.sources"
 )
@@ -45,7 +47,7 @@ const (
 func SettingNames() []string {
 	return []string{
 		settingKeyFormat, settingValueFormat, settingWrap, settingTopicPrefix, settingOrReplace, settingFreeKeys, settingBadTimes,
-		settingTableScans, settingRangeScans, settingPullStreams, settingPullLimit, settingIdle, settingRepartition,
+		settingTableScans, settingRangeScans, settingPullStreams, settingPullLimit, settingRules, settingPushDown, settingIdle, settingRepartition,
 		"ksql.functions.collect_list.limit", "ksql.functions.collect_set.limit",
 	}
 }
@@ -128,13 +130,15 @@ type planner struct {
 	stateNames map[string]int    // how often each kind of state has been named
 	relations  int               // the number of FROM items so far
 	idleMs     int64
+	standard   bool // PostgreSQL's rules apply
 }
 
 type rejection struct{ err error }
 
 func newPlanner(env Env) *planner {
 	env.Functions = env.Functions.WithSettings(env.Settings)
-	return &planner{Env: env, stateNames: map[string]int{}, facts: Facts{map[string]TopicInfo{}, map[string]SchemaInfo{}}}
+	standard := strings.EqualFold(env.Settings[settingRules], "standard") && !env.Strict
+	return &planner{Env: env, standard: standard, stateNames: map[string]int{}, facts: Facts{map[string]TopicInfo{}, map[string]SchemaInfo{}}}
 }
 
 // catch is deferred by each exported function.

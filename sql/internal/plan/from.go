@@ -14,14 +14,14 @@ import (
 // again, so the limit also bounds the size of the plan.
 const relationsMax = 200
 
-// from plans one FROM item of the block b.
-func (p *planner) from(b *block, from ast.Relation) *relation {
+// from plans one FROM item of the block b. path holds the joins above the item.
+func (p *planner) from(b *block, from ast.Relation, path []joinSide) *relation {
 	if p.relations++; p.relations > relationsMax {
 		rejectf(sqlerr.TooLarge, from, "the query reads more than %d streams, tables and subqueries", relationsMax)
 	}
 	switch from := from.(type) {
 	case *ast.Join:
-		return p.join(from, p.from(b, from.Left), p.from(b, from.Right))
+		return p.join(from, p.joinInput(b, from.Left, append(path, joinSide{from, leftSide})), p.joinInput(b, from.Right, append(path, joinSide{from, rightSide})))
 	case *ast.Subquery:
 		return p.subquery(b, from.Query, b.ctes, from.Alias)
 	}

@@ -105,6 +105,8 @@ func (p *planner) overCall(r *relation, c *ast.Call) (OverCall, *types.Type) {
 		rejectf(sqlerr.Arguments, c, "only an aggregate function can have ROWS, FILTER or DISTINCT")
 	}
 	switch {
+	case aggregate && p.standard && c.Over.Preceding == nil:
+		reject(sqlerr.New(sqlerr.Window, c, "by the standard rules, this frame includes rows that have not arrived").Suggest("add ROWS UNBOUNDED PRECEDING"))
 	case aggregate:
 		call.Call, call.Kind = p.aggregateCall(r, c, false), Running
 		if c.Over.Preceding != nil {

@@ -48,6 +48,8 @@ type Query struct {
 	DeadLetters string
 	// StopOnBadTime and StopOnAggregateError make such a record stop the query.
 	StopOnBadTime, StopOnAggregateError bool
+	// StopOnFailure makes an expression that fails stop the query.
+	StopOnFailure bool
 }
 
 // Of returns the plan of a persistent query.
@@ -55,6 +57,9 @@ func Of(q *catalog.Query) *Query { return q.Plan.(*Query) }
 
 // Select plans a push query or a pull query.
 func Select(env Env, q *ast.Query) (_ *Query, err error) {
+	if q.Unparsed != nil {
+		return nil, q.Unparsed
+	}
 	defer catch(&err)
 	p := newPlanner(env)
 	if q.From == nil && len(q.UnionAll) == 0 {
@@ -90,7 +95,7 @@ func Select(env Env, q *ast.Query) (_ *Query, err error) {
 }
 
 func (p *planner) newQuery(q *ast.Query, root Node) *Query {
-	out := &Query{Mode: p.mode, Root: root, Sources: p.sources, Table: root.Out().Table, Limit: -1, StopOnAggregateError: p.Strict}
+	out := &Query{Mode: p.mode, Root: root, Sources: p.sources, Table: root.Out().Table, Limit: -1, StopOnAggregateError: p.Strict, StopOnFailure: p.standard && p.mode != Persistent}
 	if q != nil && q.Limit != nil {
 		out.Limit = int64(*q.Limit)
 	}

@@ -125,6 +125,11 @@ func (r *relation) checkAlias(at ast.Node, alias string) {
 	}
 }
 
+// has reports whether a column reference names a field.
+func (r *relation) has(c *ast.Column) bool {
+	return slices.ContainsFunc(r.fields, func(f field) bool { return f.name == c.Name && (c.Source == "" || c.Source == f.source) })
+}
+
 // lookup returns the field that a column reference names.
 func (r *relation) lookup(c *ast.Column) field {
 	var found []field
@@ -185,7 +190,7 @@ func (p *planner) qualifyAll(r *relation, list []ast.Expr) []ast.Expr {
 
 // scope returns the scope for qualified expressions over the rows of r.
 func (p *planner) scope(r *relation) expr.Scope {
-	return expr.Scope{Functions: p.Functions, Types: p.Catalog.Type, Strict: p.Strict, Resolve: func(e ast.Expr) (*expr.Expr, error) {
+	return expr.Scope{Functions: p.Functions, Types: p.Catalog.Type, Strict: p.Strict, Standard: p.standard, Resolve: func(e ast.Expr) (*expr.Expr, error) {
 		if len(r.computed) > 0 {
 			if i, ok := r.computed[ast.Format(e)]; ok {
 				return column(r.node, i).Expr, nil

@@ -69,14 +69,14 @@ func (p *planner) block(b *block) *result {
 	if q.From == nil {
 		rejectf(sqlerr.Unsupported, q, "this query needs a FROM clause")
 	}
-	r := p.from(b, q.From)
+	r := p.from(b, q.From, nil)
 	if scan, ok := r.node.(*Scan); ok && scan.Table && p.mode == Persistent {
 		p.materialize(r)
 		r.node.(*Materialize).Complete = true
 	}
 	r.windowed = q.Window != nil
 	where, partitionBy := p.qualify(r, q.Where), p.qualifyAll(r, q.PartitionBy)
-	groupBy, having := p.qualifyAll(r, q.GroupBy), p.qualify(r, q.Having)
+	groupBy, having := p.qualifyAll(r, p.groupedItems(r, q)), p.qualify(r, q.Having)
 	res := &result{relation: r, items: p.items(r, q, partitionBy), keyless: r.derived}
 	if b.outer == nil && !b.branch {
 		p.addOrderItems(res, q)

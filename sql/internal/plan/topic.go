@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/format"
+	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/types"
 )
 
@@ -49,7 +50,7 @@ func (p *planner) undeclared(t *ast.Table) *catalog.Source {
 		values, s.Value, err = format.Infer(format.Spec{Name: name}, info.Schema, false)
 		check(t, err)
 	} else if inferred := columnsOfJSON(samples); len(inferred) > 0 {
-		values, s.Value = inferred, format.Spec{Name: format.JSON}
+		values, s.Value = inferred, format.Spec{Name: format.JSON, Sampled: true}
 	}
 	for _, c := range values {
 		if !reserved(c.Name) && s.Schema.Index(c.Name) < 0 {
@@ -98,6 +99,7 @@ func columnsOfJSON(samples [][]byte) (schema types.Schema) {
 func typeOfJSON(values []any, depth int) *types.Type {
 	const depthMax = 20
 	var elems []any
+	var numbers []json.Number
 	fields := map[string][]any{}
 	kinds := map[types.Kind]bool{}
 	for _, v := range values {
@@ -110,7 +112,7 @@ func typeOfJSON(values []any, depth int) *types.Type {
 			if _, err := v.Int64(); err != nil {
 				kinds[types.KindDouble] = true
 			}
-			kinds[types.KindBigInt] = true
+			kinds[types.KindBigInt], numbers = true, append(numbers, v)
 		case []any:
 			kinds[types.KindArray], elems = true, append(elems, v...)
 		case map[string]any:
@@ -122,7 +124,7 @@ func typeOfJSON(values []any, depth int) *types.Type {
 	}
 	switch {
 	case kinds[types.KindDouble] && len(kinds) == 2:
-		return types.Double
+		return typeOfFractions(numbers)
 	case len(kinds) != 1 || depth > depthMax:
 	case kinds[types.KindBoolean]:
 		return types.Boolean
@@ -138,4 +140,24 @@ func typeOfJSON(values []any, depth int) *types.Type {
 		return types.Struct(list...)
 	}
 	return types.String
+}
+
+// typeOfFractions returns DOUBLE if that keeps all numbers, and otherwise a DECIMAL with room for others.
+func typeOfFractions(numbers []json.Number) *types.Type {
+	const wholeDigitsMin = 38
+	if !slices.ContainsFunc(numbers, func(n json.Number) bool { return !format.IsDouble(n.String()) }) {
+		return types.Double
+	}
+	whole, scale := wholeDigitsMin, 0
+	for _, n := range numbers {
+		v, own, err := row.ParseDecimal(n.String())
+		if err != nil {
+			return types.String
+		}
+		whole, scale = max(whole, len(v.Big().String())-own), max(scale, own)
+	}
+	if whole+scale > types.MaxPrecision {
+		return types.String
+	}
+	return types.Decimal(whole+scale, scale)
 }

@@ -43,6 +43,14 @@ func Of(s *service.Settings) Values {
 // Truth returns the value of a boolean property.
 func (v Values) Truth(name string) bool { return strings.EqualFold(v[name], "true") }
 
+// StandardRules is the value of Rules that selects PostgreSQL's rules.
+const StandardRules = "standard"
+
+// Standard reports whether the standard rules apply. Strict mode excludes them.
+func (v Values) Standard() bool {
+	return strings.EqualFold(v[Rules], StandardRules) && !v.Truth(Strict)
+}
+
 // Number returns the value of an integer property.
 func (v Values) Number(name string) int64 {
 	n, _ := strconv.ParseInt(v[name], 10, 64) // validated when it was set

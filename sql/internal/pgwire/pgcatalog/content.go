@@ -1,12 +1,15 @@
 package pgcatalog
 
 import (
+	"cmp"
 	"hash/crc32"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/moldau/moldau/sql/internal/pgwire/pgtoken"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgfunc"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgquery"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgsyntax"
+	pg "github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
 )
 
 // firstOID is the smallest OID of a table. PostgreSQL reserves the smaller ones.
@@ -24,18 +27,19 @@ type content struct {
 	names map[int64]string // of relations and schemas
 	// These maps hold strings by OID. A missing entry is NULL.
 	comments, indexes, constraints map[int64]any
+	keys                           map[int64][]string // the columns of each index
 }
 
-// catalog returns the content, which it builds on first use.
-func (m *machine) catalog() *content {
+// load returns the content, which it builds on first use.
+func (m *Catalog) load() *content {
 	if m.content != nil {
 		return m.content
 	}
 	tables, err := m.session.Tables(m.ctx)
-	check(err)
+	pg.Check(err)
 	c := &content{
 		database: m.setting("database"), user: m.setting("session_authorization"), rows: map[*table][][]any{}, oids: map[[2]string]any{},
-		names: map[int64]string{}, comments: map[int64]any{}, indexes: map[int64]any{}, constraints: map[int64]any{},
+		names: map[int64]string{}, comments: map[int64]any{}, indexes: map[int64]any{}, constraints: map[int64]any{}, keys: map[int64][]string{},
 	}
 	c.addSystem()
 	for _, name := range [...]string{"max_identifier_length", "max_index_keys", "server_version", "server_version_num", "default_transaction_isolation"} {
@@ -71,6 +75,9 @@ func (c *content) register(class, name string, oid int64) {
 func (c *content) addSystem() {
 	c.add("pg_database", cells{"datname": c.database})
 	c.add("pg_tablespace", nil)
+	for _, word := range pgsyntax.Reserved() {
+		c.add("pg_get_keywords", cells{"word": word})
+	}
 	c.add("pg_roles", cells{"rolname": c.user})
 	c.add("pg_user", cells{"usename": c.user})
 	for i, name := range [...]string{"pg_catalog", "public", "information_schema"} {
@@ -79,13 +86,14 @@ func (c *content) addSystem() {
 		c.add("pg_namespace", cells{"oid": oid, "nspname": name})
 		c.add("information_schema.schemata", cells{"catalog_name": c.database, "schema_name": name, "schema_owner": c.user})
 	}
-	for i, name := range [...]string{"pg_type", "pg_proc", "pg_class", "pg_constraint", "pg_namespace"} {
-		c.register("regclass", name, [...]int64{1247, 1255, 1259, 2606, 2615}[i])
+	for i, name := range [...]string{"pg_type", "pg_proc", "pg_class", "pg_constraint", "pg_namespace", "pg_database", "pg_attribute", "pg_extension", "pg_tablespace"} {
+		c.register("regclass", name, [...]int64{1247, 1255, 1259, 2606, 2615, 1262, 1249, 3079, 1213}[i])
 	}
-	for _, t := range dataTypes() {
-		c.oids[[2]string{"regtype", t.name}], c.oids[[2]string{"regtype", t.sqlName}] = t.oid, t.oid
-		c.add("pg_type", cells{"oid": t.oid, "typname": t.name, "typlen": t.length, "typcategory": t.category, "typarray": t.array, "typinput": t.name + "in", "typreceive": t.name + "recv"})
-		c.add("pg_type", cells{"oid": t.array, "typname": "_" + t.name, "typcategory": "A", "typelem": t.oid, "typinput": "array_in", "typreceive": "array_recv"})
+	for _, t := range pg.Infos() {
+		oid, array := int64(t.OID), int64(t.Array)
+		c.oids[[2]string{"regtype", t.Name}], c.oids[[2]string{"regtype", t.SQLName}] = oid, oid
+		c.add("pg_type", cells{"oid": oid, "typname": t.Name, "typlen": t.Length, "typcategory": t.Category, "typarray": array, "typinput": t.Name + "in", "typreceive": t.Name + "recv"})
+		c.add("pg_type", cells{"oid": array, "typname": "_" + t.Name, "typcategory": "A", "typelem": oid, "typinput": "array_in", "typreceive": "array_recv"})
 	}
 }
 
@@ -104,7 +112,7 @@ func (c *content) addTable(t Table) {
 	c.register("regclass", t.Name, oid)
 	var key []any
 	for i, column := range t.Columns {
-		if c.addColumn(oid, t.Name, i+1, column); column.PrimaryKey {
+		if c.addColumn(oid, t.Name, i+1, column); column.Key {
 			key = append(key, int64(i+1))
 		}
 	}
@@ -118,18 +126,18 @@ func (c *content) addTable(t Table) {
 	}
 }
 
-func (c *content) addColumn(oid int64, table string, number int, column Column) {
+func (c *content) addColumn(oid int64, table string, number int, column pgquery.Column) {
 	c.add("pg_attribute", cells{
-		"attrelid": oid, "attname": column.Name, "attnum": number, "atttypid": int64(column.Type), "atttypmod": int64(column.Modifier),
-		"attlen": int64(Length(column.Type)), "attnotnull": column.PrimaryKey,
+		"attrelid": oid, "attname": column.Name, "attnum": number, "atttypid": int64(column.Type), "atttypmod": int64(cmp.Or(column.Modifier, -1)),
+		"attlen": column.Type.Length(), "attnotnull": column.Key,
 	})
-	t, isArray := typeOf(int64(column.Type))
-	values := cells{"table_name": table, "column_name": column.Name, "ordinal_position": number, "is_nullable": "YES", "data_type": t.sqlName, "udt_name": t.name}
-	if column.PrimaryKey {
+	t := column.Type.Info()
+	values := cells{"table_name": table, "column_name": column.Name, "ordinal_position": number, "is_nullable": "YES", "data_type": t.SQLName, "udt_name": t.Name}
+	if column.Key {
 		values["is_nullable"] = "NO"
 	}
-	if isArray {
-		values["data_type"], values["udt_name"] = "ARRAY", "_"+t.name
+	if column.Type.IsArray() {
+		values["data_type"], values["udt_name"] = "ARRAY", "_"+t.Name
 	} else {
 		values["numeric_precision"], values["numeric_scale"] = precisionAndScale(int64(column.Modifier))
 	}
@@ -142,45 +150,16 @@ func (c *content) addKey(oid int64, t Table, key []any) {
 	var columns []string
 	for i, number := range key {
 		column := t.Columns[number.(int64)-1].Name
-		columns = append(columns, quoteName(column))
+		columns = append(columns, pgfunc.QuoteName(column))
 		c.add("information_schema.key_column_usage", cells{"constraint_name": name, "table_name": t.Name, "column_name": column, "ordinal_position": i + 1})
 	}
 	list := "(" + strings.Join(columns, ", ") + ")"
-	c.names[index] = name
-	c.indexes[index] = "CREATE UNIQUE INDEX " + quoteName(name) + " ON " + quoteName(t.Name) + " USING hash " + list
+	c.names[index], c.keys[index] = name, columns
+	zeros := slices.Repeat([]any{int64(0)}, len(key))
+	c.indexes[index] = "CREATE UNIQUE INDEX " + pgfunc.QuoteName(name) + " ON " + pgfunc.QuoteName(t.Name) + " USING hash " + list
 	c.constraints[constraint] = "PRIMARY KEY " + list
 	c.add("pg_class", cells{"oid": index, "relname": name, "relkind": "i", "relnatts": len(key)})
-	c.add("pg_index", cells{"indexrelid": index, "indrelid": oid, "indnatts": len(key), "indnkeyatts": len(key), "indkey": key})
+	c.add("pg_index", cells{"indexrelid": index, "indrelid": oid, "indnatts": len(key), "indnkeyatts": len(key), "indkey": key, "indoption": zeros, "indclass": zeros, "indcollation": zeros})
 	c.add("pg_constraint", cells{"oid": constraint, "conname": name, "conrelid": oid, "conindid": index, "conkey": key})
 	c.add("information_schema.table_constraints", cells{"constraint_name": name, "table_name": t.Name, "constraint_type": "PRIMARY KEY"})
-}
-
-// find returns the OID of an object, given its number or its name as a statement writes it, or NULL.
-func (c *content) find(class, name string) any {
-	if oid, err := strconv.ParseInt(name, 10, 64); err == nil {
-		return oid
-	}
-	if oid, ok := c.oids[[2]string{class, name}]; ok {
-		return oid
-	}
-	tokens := pgtoken.Scan(name)
-	return c.oids[[2]string{class, tokens.At(len(tokens) - 1).Text}]
-}
-
-func (c *content) mustFind(class, name string) any {
-	oid := c.find(class, name)
-	if oid == nil {
-		failf("42P01", "%.100q does not exist", name)
-	}
-	return oid
-}
-
-func (c *content) nameOf(class string, oid any) string {
-	if class == "regtype" {
-		return formatType(toInt(oid), -1)
-	}
-	if name, ok := c.names[toInt(oid)]; ok {
-		return quoteName(name)
-	}
-	return toText(oid)
 }

@@ -5,16 +5,19 @@ import (
 	"errors"
 	"math/rand/v2"
 	"runtime/debug"
-	"slices"
 	"testing"
+	"time"
 
+	"github.com/moldau/moldau/sql/internal/pgwire/pgquery"
+	"github.com/moldau/moldau/sql/internal/pgwire/pgsyntax"
 	"github.com/moldau/moldau/sql/internal/pgwire/pgtoken"
+	pg "github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
 )
 
 type oneTable struct{}
 
 func (oneTable) Tables(context.Context) ([]Table, error) {
-	columns := []Column{{Name: "id", Type: 20, Modifier: -1, PrimaryKey: true}, {Name: "Total", Type: 1700, Modifier: 655366}}
+	columns := []pg.Column{{Name: "id", Type: 20, Key: true}, {Name: "Total", Type: 1700, Modifier: 655366}}
 	return []Table{{Name: "orders", Comment: "a table", Columns: columns}}, nil
 }
 func (oneTable) Setting(string) (string, error) { return "1", nil }
@@ -33,32 +36,48 @@ func sampleQueries() []string {
 		`select relname !~ '^pg_' and relname not like 'o%' or oid = any('{1,2}'), oid is not null from pg_class`,
 		`select substring(current_user, 1, 2) || coalesce(null, nullif('a', 'b')), (select current_setting('a', true))`,
 		`select * from (select "column_name" from information_schema.columns) q, unnest(current_schemas(true)) s -- end`,
+		`with recursive r(n) as (select 1 union select n + 1 from r where n < 3) select n, sum(n) over (order by n range 1 preceding) from r`,
+		`select a, b, count(distinct a) filter (where b > 1.5) from (values (1, 2.0)) v(a, b) full join (select 1 as a) w using (a) group by rollup(a, b)`,
+		`select extract(day from date '2024-02-29' + interval '1 year'), (1, 2) in (select 1, 2), to_char(now(), 'YYYY'), 2.5 ^ 2, lag(1) over ()`,
 	}
 }
 
-// checkQuery checks that a query either fails with a SQLSTATE or returns rows that match its fields.
+// checkQuery checks that a query either fails with a SQLSTATE or returns rows that match its columns.
 func checkQuery(t *testing.T, text string) error {
 	defer func() {
 		if p := recover(); p != nil {
 			t.Errorf("%s: panic: %v\n%s", text, p, debug.Stack())
 		}
 	}()
-	Handles(pgtoken.Scan(text))
-	var rows [][]any
-	q, err := Compile(text, oneTable{})
+	tree, err := pgsyntax.Parse(text, pgtoken.Scan(text))
 	if err == nil {
-		q.machine.steps = stepsMax - 1_000_000 // an expensive query fails early
-		rows, err = q.Run(t.Context())
+		err = run(t, tree, Handles(pgtoken.Scan(text)))
 	}
-	if e, ok := errors.AsType[*Error](err); err != nil && (!ok || len(e.Code) != 5) {
+	if e, ok := errors.AsType[*pg.Error](err); err != nil && (!ok || len(e.Code) != 5) {
 		t.Errorf("%s: the error has no SQLSTATE: %v", text, err)
 	}
-	for _, row := range rows {
-		if err == nil && !slices.EqualFunc(row, q.Fields, func(v any, f Field) bool { return v == convert(v, f.Kind) }) {
-			t.Errorf("%s: the row %v does not match %v", text, row, q.Fields)
-		}
-	}
 	return err
+}
+
+// run formats the rows of a query, which panics if a value does not have the type of its column.
+func run(t *testing.T, tree *pgsyntax.Query, lenient bool) error {
+	ctx, cancel := context.WithTimeoutCause(t.Context(), 5*time.Second, &pg.Error{Code: "57014"})
+	defer cancel()
+	s := pgquery.Session{Env: &pg.Env{Random: rand.Float64}, Lenient: lenient, Table: func(*pgsyntax.Source) (*pgquery.Table, error) {
+		return nil, &pg.Error{Code: pg.CodeNoTable}
+	}}
+	q, err := pgquery.Compile(tree, New(ctx, oneTable{}).Extend(s))
+	if err != nil {
+		return err
+	}
+	return q.Run(ctx, func(row []any) bool {
+		for i, v := range row {
+			if v != nil {
+				s.Env.Parse(s.Env.Format(v, q.Columns[i].Type), q.Columns[i].Type)
+			}
+		}
+		return true
+	})
 }
 
 func TestSampleQueriesRun(t *testing.T) {

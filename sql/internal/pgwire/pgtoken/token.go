@@ -128,7 +128,7 @@ func scan(s string) (kind Kind, size int, value string) {
 	case strings.HasPrefix(s, "/*"):
 		return Symbol, len(s), s
 	}
-	for _, symbol := range [...]string{"!~~", "!~*", "::", "<>", "!=", "<=", ">=", "||", "!~", "~*", "~~", "->", ":=", "=>"} {
+	for _, symbol := range [...]string{"!~~", "!~*", "->>", "<<", ">>", "&&", "::", "<>", "!=", "<=", ">=", "||", "!~", "~*", "~~", "->", ":=", "=>"} {
 		if strings.HasPrefix(s, symbol) {
 			return Symbol, len(symbol), symbol
 		}

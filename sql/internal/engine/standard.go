@@ -1,0 +1,62 @@
+package engine
+
+import (
+	"context"
+
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
+	"github.com/moldau/moldau/sql/internal/ast"
+	"github.com/moldau/moldau/sql/internal/catalog"
+	"github.com/moldau/moldau/sql/internal/entity"
+	"github.com/moldau/moldau/sql/internal/setting"
+	"github.com/moldau/moldau/sql/internal/sqlerr"
+)
+
+// NewStandardSession is like NewSession, but the standard rules are its default.
+func (e *Engine) NewStandardSession() *Session {
+	s := e.NewSession()
+	s.standard = true
+	return s
+}
+
+// Standard reports whether the session has the standard rules.
+func (s *Session) Standard() bool {
+	return s.settings().Standard()
+}
+
+// chooseRules sets the rules in the settings that a statement stores. A query that is replaced keeps its
+// rules. Until the upgrade is finalized, a new query cannot have the standard rules, because the previous
+// release would continue it by ksqlDB's.
+func (s *Session) chooseRules(ctx context.Context, st *state, stmt ast.Statement, settings setting.Values) error {
+	requested := s.e.settings.With(s.overrides)[setting.Rules] != ""
+	switch stmt := stmt.(type) {
+	case *ast.InsertInto:
+	case *ast.CreateAs:
+		writers := st.catalog.Writers(stmt.Name.Name)
+		if !stmt.OrReplace || len(writers) != 1 || writers[0].Kind != catalog.CreateAs {
+			break
+		}
+		old := st.queries[writers[0].ID].settings
+		if requested && old.Standard() != settings.Standard() {
+			return sqlerr.New(sqlerr.Upgrade, stmt, "OR REPLACE cannot change %s", setting.Rules).Suggest("drop %s and create it again", stmt.Name.Name)
+		}
+		settings[setting.Rules], settings[setting.PushDown] = old[setting.Rules], old[setting.PushDown]
+		return nil
+	default:
+		delete(settings, setting.Rules)
+	}
+	if !settings.Standard() {
+		return nil
+	}
+	level, err := clusterlevel.Read(ctx, s.e.client)
+	switch {
+	case err != nil:
+		return errorf(Unavailable, "%w", err)
+	case level.Allows(clusterlevel.FourthRelease):
+		return nil
+	case requested:
+		return sqlerr.New(sqlerr.Property, nil, "a persistent query with the standard rules needs a finalized upgrade").Suggest("run moldau cluster finalize")
+	}
+	delete(settings, setting.Rules)
+	s.warnings = append(s.warnings, entity.Warning{Message: "the query has ksqlDB's rules, because the upgrade of the cluster is not finalized"})
+	return nil
+}
