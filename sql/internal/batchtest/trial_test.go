@@ -74,7 +74,7 @@ func newTrial(t *testing.T, seed uint64, events []event, controlled bool) *trial
 
 // generate returns a trial of g. name is the name of the result of a persistent query.
 func generate(t *testing.T, events []event, g *generator, name string) *trial {
-	env := plan.Env{Catalog: catalog.New(), World: world{events}}
+	env := plan.Env{Catalog: catalog.New(), World: world{events}, Settings: map[string]string{"moldau.sql.push.down.filters": "true"}}
 	for _, s := range sources {
 		if s.kind != "" {
 			c, err := plan.Statement(env, parse(t, s.declaration()), "")

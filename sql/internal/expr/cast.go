@@ -37,7 +37,11 @@ func (c *checker) cast(e *ast.Cast) (*Expr, error) {
 	if cast == nil {
 		return nil, sqlerr.New(sqlerr.Cast, e, "cannot cast %s to %s", x.Type, to)
 	}
-	if !x.Type.Equal(to) {
+	switch {
+	case x.Type.Equal(to):
+	case to.IsContainer() && !c.Standard:
+		x = reportingCast(x, to, cast)
+	default:
 		x = unary(to, x, cast)
 	}
 	x = contain(x)
@@ -145,6 +149,30 @@ func scalarCast(from, to *types.Type) conversion {
 		return ofInteger(func(days int64) int64 { return days * row.MillisPerDay })
 	}
 	return nil
+}
+
+// reportingCast casts a container. An element that overflows is reported, but converted as in ksqlDB, so that
+// the other elements remain.
+func reportingCast(x *Expr, to *types.Type, checked conversion) *Expr {
+	unchecked := converter(x.Type, to)
+	return operation(to, func(c *compiler, args []*Expr) eval {
+		operand := c.compile(args[0])
+		return func(r row.Row) (row.Value, error) {
+			v, err := operand(r)
+			if err != nil {
+				return v, err
+			}
+			result, overflow := checked(v)
+			if overflow == nil {
+				return result, nil
+			}
+			result, err = unchecked(v)
+			if err == nil {
+				c.onError(overflow)
+			}
+			return result, err
+		}
+	}, x)
 }
 
 // checkedCast is like scalarCast, but fails if the whole part of a number does not fit into an integer.
