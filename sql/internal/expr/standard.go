@@ -3,7 +3,6 @@ package expr
 import (
 	"cmp"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"strings"
 
@@ -103,7 +102,7 @@ func postgresCall(name string, args []*Expr) (*Expr, error) {
 }
 
 func buildPostgres(c *compiler, name string, given []pg.Type, args []*Expr, t *types.Type) eval {
-	env := &pg.Env{Random: rand.Float64}
+	env := &pg.Env{Random: function.Random}
 	call, evals := pgfunc.Builtin().Resolve(env, name, given), c.compileAll(args)
 	values, converted := make([]row.Value, len(args)), make([]any, len(args))
 	casts := make([]func(any) any, len(args))

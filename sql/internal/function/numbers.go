@@ -163,3 +163,8 @@ func geoDistance(a []row.Value) (row.Value, error) {
 	haversine := north*north + east*east*precise.Cos(radians(latitude1))*precise.Cos(radians(latitude2))
 	return row.Double(2 * precise.Asin(math.Sqrt(haversine)) * radius), nil
 }
+
+// Random returns a number that is at least 0 and less than 1.
+func Random() float64 {
+	return rand.Float64()
+}

@@ -15,6 +15,9 @@ import (
 // firstOID is the smallest OID of a table. PostgreSQL reserves the smaller ones.
 const firstOID = 16384
 
+// hashOID is the OID of the only index method.
+const hashOID = 405
+
 // cells holds the values of a row by column. The other columns have their defaults.
 type cells = map[string]any
 
@@ -75,6 +78,7 @@ func (c *content) register(class, name string, oid int64) {
 func (c *content) addSystem() {
 	c.add("pg_database", cells{"datname": c.database})
 	c.add("pg_tablespace", nil)
+	c.add("pg_am", nil)
 	for _, word := range pgsyntax.Reserved() {
 		c.add("pg_get_keywords", cells{"word": word})
 	}
@@ -158,7 +162,7 @@ func (c *content) addKey(oid int64, t Table, key []any) {
 	zeros := slices.Repeat([]any{int64(0)}, len(key))
 	c.indexes[index] = "CREATE UNIQUE INDEX " + pgfunc.QuoteName(name) + " ON " + pgfunc.QuoteName(t.Name) + " USING hash " + list
 	c.constraints[constraint] = "PRIMARY KEY " + list
-	c.add("pg_class", cells{"oid": index, "relname": name, "relkind": "i", "relnatts": len(key)})
+	c.add("pg_class", cells{"oid": index, "relname": name, "relkind": "i", "relam": hashOID, "relnatts": len(key)})
 	c.add("pg_index", cells{"indexrelid": index, "indrelid": oid, "indnatts": len(key), "indnkeyatts": len(key), "indkey": key, "indoption": zeros, "indclass": zeros, "indcollation": zeros})
 	c.add("pg_constraint", cells{"oid": constraint, "conname": name, "conrelid": oid, "conindid": index, "conkey": key})
 	c.add("information_schema.table_constraints", cells{"constraint_name": name, "table_name": t.Name, "constraint_type": "PRIMARY KEY"})

@@ -53,6 +53,7 @@ var systemTables = sync.OnceValue(func() map[string]*table {
 		{"pg_roles", "oid=10 rolname rolsuper=f rolinherit=t rolcreaterole=f rolcreatedb=f rolcanlogin=t rolreplication=f rolconnlimit=-1 rolvaliduntil rolbypassrls=f rolconfig=[]"},
 		{"pg_user", "usename usesysid=10 usecreatedb=f usesuper=f userepl=f usebypassrls=f valuntil useconfig=[]"},
 		{"pg_get_keywords", "word catcode='R barelabel=f catdesc='reserved"},
+		{"pg_am", "oid=405 amname='hash amhandler='hashhandler amtype='i"},
 		{"pg_settings", "name setting unit category short_desc"},
 		{"pg_tables", "schemaname='public tablename tableowner tablespace hasindexes=f hasrules=f hastriggers=f rowsecurity=f"},
 		{"information_schema.schemata", "catalog_name schema_name schema_owner"},
@@ -63,7 +64,7 @@ var systemTables = sync.OnceValue(func() map[string]*table {
 		{"information_schema.table_constraints", constraint + "constraint_type is_deferrable='NO initially_deferred='NO"},
 		{"information_schema.key_column_usage", constraint + "column_name ordinal_position=0"},
 	}
-	const empty = "pg_aggregate pg_am pg_attrdef pg_auth_members pg_cast pg_collation pg_default_acl pg_depend pg_enum pg_event_trigger pg_extension " +
+	const empty = "pg_aggregate pg_attrdef pg_auth_members pg_cast pg_collation pg_default_acl pg_depend pg_enum pg_event_trigger pg_extension " +
 		"pg_foreign_data_wrapper pg_foreign_server pg_foreign_table pg_inherits pg_language pg_matviews pg_opclass pg_operator pg_partitioned_table pg_policy " +
 		"pg_proc pg_publication pg_publication_namespace pg_publication_rel pg_range pg_rewrite pg_sequence pg_sequences pg_shdescription pg_stat_user_tables " +
 		"pg_stat_all_tables pg_indexes pg_user_mappings pg_available_extensions pg_statistic_ext pg_trigger pg_views information_schema.views information_schema.routines information_schema.sequences " +
