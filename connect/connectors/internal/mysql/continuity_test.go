@@ -69,6 +69,9 @@ func testReset(d *database) {
 			return c
 		},
 	} {
+		if name != "stream" && !peer.HeavyEnabled() { // each reset takes MariaDB a second
+			continue
+		}
 		c := read()
 		c.restart()
 		c.stop()
