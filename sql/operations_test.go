@@ -44,8 +44,9 @@ func TestSlowPartitionIsNotLate(t *testing.T) {
 	s.awaitRows("SELECT n FROM waits;", "[1] [2]")
 	s.awaitResponse("SHOW QUERIES EXTENDED;", `"lateRecords":1`)
 	s.run("SHOW QUERIES EXTENDED;", "the record is late", "Watermarks: a partition is idle after 30000 ms")
-	s.run("CREATE STREAM late (v BYTES) WITH (KAFKA_TOPIC='late', VALUE_FORMAT='KAFKA');")
-	s.awaitRows("SELECT COUNT(*) FROM late;", "[1]")
+	s.awaitRows("SELECT ROWKEY, page, ms FROM late;", `["b","p",1001]`)
+	s.run("CREATE STREAM results (h ARRAY<STRUCT<`KEY` STRING, `VALUE` BYTES>> HEADERS, n INT) WITH (KAFKA_TOPIC='DROPS', VALUE_FORMAT='JSON');")
+	s.awaitRows("SELECT MAX(ARRAY_LENGTH(h)) FROM results;", "[0]")
 }
 
 // Until the upgrade is finalized, the previous release must be able to continue a new query.

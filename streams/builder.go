@@ -29,6 +29,7 @@ type Builder struct {
 	likeKafka       bool            // see LikeKafkaStreams
 	idleMs          int64           // Watermarks.Idle, or 0 without watermarks
 	frozen          bool            // Watermarks.Frozen
+	origins         bool            // see KeepOrigins
 	current         **engine.Task   // see Current
 }
 

@@ -312,6 +312,7 @@ func (s Stream[K, V]) ToEach(of func(K, V) string) {
 func (s Stream[K, V]) sink(n *node, topic func(K, V) string, nokeys bool) {
 	key, value := requireCodec(s.b, n, "keys", s.key), requireCodec(s.b, n, "values", s.value)
 	detachKey, detachValue := detach(key), detach(value)
+	origins := s.b.origins && n.op != "To" && n.op != "ToEach"
 	then(s.p, &port[K, V]{n: n}, func(t *engine.Task, _ func(rec[K, V])) func(rec[K, V]) {
 		return func(r rec[K, V]) {
 			m := engine.Message{Topic: topic(r.key, r.value), Partition: -1, Time: r.time, Headers: t.Now.Headers}
@@ -333,6 +334,9 @@ func (s Stream[K, V]) sink(n *node, topic func(K, V) string, nokeys bool) {
 				if r.remove {
 					m.Value[len(m.Value)-1] = engine.Removal
 				}
+			}
+			if origins {
+				m.Headers = t.WithOrigin()
 			}
 			t.Emit(m)
 		}
@@ -360,6 +364,14 @@ func (s Stream[K, V]) repartition(op, name string, partitions int, nokeys bool) 
 	n.sink = topic
 	s.sink(n, func(K, V) string { return topic }, nokeys)
 	return source(s.b, s.b.node(op, name), &engine.Source{Topic: topic, Internal: true, Partitions: int32(partitions), Signed: s.signed}, s.key, s.value)
+}
+
+// KeepOrigins makes each record of a repartition topic carry a copy of the input record that caused it.
+// A Failure behind that topic, and its dead letter, then have the input record. Call it before the
+// first operator.
+func (b *Builder) KeepOrigins() *Builder {
+	b.origins = true
+	return b
 }
 
 // partitioned returns the stream partitioned by key. It adds a repartition topic if necessary.

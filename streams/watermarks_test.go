@@ -109,6 +109,18 @@ func TestIdlePartition(t *testing.T) {
 	}
 }
 
+func TestRecordThatMissesSomeWindowsIsLate(t *testing.T) {
+	b := streams.New("app").UseWatermarks(streams.Watermarks{})
+	streams.CountWindows(streams.From(b, "in", text{}, text{}).Group().Windowed(streams.Hopping(10*time.Second, 5*time.Second)), "w")
+	d := streamstest.New(t, build(t, b))
+	for _, second := range []int{11, 10, 9} {
+		streamstest.Input(d, "in", text{}, text{}).Send("a", "v", at(second))
+	}
+	if late := d.Stats().Late; late != 1 {
+		t.Errorf("%d records were late", late)
+	}
+}
+
 func TestWatermarksNeedOneEventTime(t *testing.T) {
 	b := streams.New("app").UseWatermarks(streams.Watermarks{})
 	streams.From(b, "in", text{}, text{}).Repartition("r", 0).ExtractTimestamp(func(string, string) time.Time { return noon }).To("out")

@@ -229,7 +229,7 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 			active()
 			x.close(before)
 		})
-		x.newest = x.clock
+		x.newest, x.byRecords = x.clock, clock.byRecords
 		if !clock.byRecords && w.kind == kindSession {
 			x.newest = task.Clock(name + "/newest")
 		}

@@ -9,12 +9,13 @@ import (
 
 // windower assigns records to windows for one task.
 type windower[K, V, A any] struct {
-	task  *engine.Task
-	w     Windows
-	fold  Fold[K, V, A]
-	out   func(rec[Windowed[K], change[A]])
-	late  func(rec[K, V])
-	clock *int64 // see eventClock
+	task      *engine.Task
+	w         Windows
+	fold      Fold[K, V, A]
+	out       func(rec[Windowed[K], change[A]])
+	late      func(rec[K, V])
+	clock     *int64 // see eventClock
+	byRecords bool
 	// newest is a time at which all sessions have ended, unless the clock is later. Without watermarks, it
 	// is the clock.
 	newest *int64
@@ -41,6 +42,8 @@ func (x *windower[K, V, A]) open(at int64) bool {
 	return at+1 >= *x.closed && at+x.w.reach()+x.w.grace > *x.clock
 }
 
+// hop adds a record to its open windows. It returns false if there is none, or with watermarks, if any
+// of its windows has closed.
 func (x *windower[K, V, A]) hop(r rec[K, V]) bool {
 	any := false
 	first := max(0, r.time-x.w.span+x.w.advance) / x.w.advance * x.w.advance
@@ -50,7 +53,7 @@ func (x *windower[K, V, A]) hop(r rec[K, V]) bool {
 			x.add(r, Windowed[K]{r.key, timeOf(start), timeOf(start + x.w.span)})
 		}
 	}
-	return any
+	return any && (x.byRecords || x.open(first))
 }
 
 // add adds a value to a window.

@@ -25,7 +25,7 @@ func rulesOf(version int, settings setting.Values) exec.Rules {
 		return exec.Rules{}
 	}
 	return exec.Rules{
-		Watermarks: settings.Truth(setting.Watermarks) && !settings.Truth(setting.Strict), IdleMs: max(1, settings.Number(setting.PartitionIdle)), Multisets: true,
+		Watermarks: settings.Truth(setting.Watermarks) && !settings.Truth(setting.Strict), IdleMs: max(1, settings.Number(setting.PartitionIdle)), Multisets: true, Origins: true,
 	}
 }
 

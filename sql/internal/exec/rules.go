@@ -13,9 +13,14 @@ type Rules struct {
 	IdleMs     int64
 	// Multisets makes an aggregation keep the arguments that it must remember in a store of their own.
 	Multisets bool
+	// Origins makes the dead letters behind a repartition topic hold the records of the sources.
+	Origins bool
 }
 
-func (b *builder) useWatermarks() {
+func (b *builder) applyRules() {
+	if b.env.Rules.Origins && b.DeadLetters != "" {
+		b.b.KeepOrigins()
+	}
 	if b.env.Rules.Watermarks {
 		b.b.UseWatermarks(streams.Watermarks{Idle: millis(b.env.Rules.IdleMs), Frozen: b.q.Mode == plan.PullStream && mayWithhold(b.q.Root)})
 	}

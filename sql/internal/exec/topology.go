@@ -141,7 +141,7 @@ func newBuilder(q *plan.Query, env Env) *builder {
 		b:        streams.New(env.App).LikeKafkaStreams(), q: q, topics: map[string]streams.Stream[[]byte, []byte]{}, arena: &arena{},
 	}
 	b.task, b.relied = b.b.Current(), map[*plan.Scan]bool{}
-	b.useWatermarks()
+	b.applyRules()
 	b.findRelied(q.Root, false)
 	for _, s := range q.Sources {
 		if s.Kind == catalog.Table && !slices.Contains(b.Earliest, s.Topic) {

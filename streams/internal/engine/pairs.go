@@ -58,7 +58,8 @@ func (t *Task) stepPair(in *input, addition *Message) (done bool, err error) {
 	if !ValidTime(removal.Time) {
 		return false, nil
 	}
-	t.Now, t.Replaced, t.At, t.last, t.duplicates = *addition, removal.Value, in.name, in, nil
+	t.begin(in, addition)
+	t.Replaced = removal.Value
 	failure, err := t.process(in)
 	t.Replaced = nil
 	if failure != nil && Blameless(failure.Err) {

@@ -26,7 +26,7 @@ func (t *Task) Flag(stage string, err error) { t.copyToDeadLetters(t.failure(sta
 // failure returns a Failure of the buffered record that is being released, or else of the current
 // record.
 func (t *Task) failure(stage string, err error) Failure {
-	f := Failure{Stage: stage, Op: t.At, Message: t.Now, Err: err}
+	f := Failure{Stage: stage, Op: t.At, Message: t.original(t.Now), Err: err}
 	if t.held != nil {
 		f.Message = *t.held
 	}

@@ -70,6 +70,7 @@ type Task struct {
 	cause       Cause         // cause of the current work
 	duplicates  map[Cause]int // number of equal buffered records released during the current record
 	held        *Message      // the buffered record that is being released, or nil
+	origin      []byte        // see originHeader
 	flagged     bool          // the current or released record has a dead letter
 	watchers    []*watcher    // by operator
 	observed    int64         // the event time of the current record, or math.MaxInt64
@@ -213,7 +214,7 @@ func (t *Task) step(in *input, m *Message) error {
 		in.next = m.Offset + 1
 		return nil
 	}
-	t.Now, t.At, t.last, t.duplicates = *m, in.name, in, nil
+	t.begin(in, m)
 	failure := t.unfit(in, m)
 	if failure == nil {
 		var err error
@@ -222,7 +223,7 @@ func (t *Task) step(in *input, m *Message) error {
 		}
 	}
 	if failure != nil {
-		failure.Message = *m
+		failure.Message = t.original(*m)
 		if err := t.decide(*failure); err != nil {
 			return err
 		}

@@ -81,7 +81,7 @@ func (t *Task) fire(wall bool) error {
 		}
 		x.schedule(x.next, now)
 		t.At, t.Now = x.at, Message{Topic: "punctuation", Partition: t.Partition, Time: now}
-		t.cause, t.flagged = t.timerCause(i, wall, now), false
+		t.cause, t.flagged, t.origin = t.timerCause(i, wall, now), false, nil
 		failure, err := t.tryCaused(func() { x.do(now) })
 		t.undo = t.undo[:0]
 		if failure != nil {

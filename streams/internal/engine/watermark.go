@@ -160,7 +160,7 @@ func (t *Task) Advance() (bool, error) {
 	if !t.risen {
 		return false, nil
 	}
-	t.Now, t.duplicates = Message{Topic: t.inputs[0].topic, Partition: t.Partition, Offset: -1, Time: t.StreamTime}, nil
+	t.Now, t.duplicates, t.origin = Message{Topic: t.inputs[0].topic, Partition: t.Partition, Offset: -1, Time: t.StreamTime}, nil, nil
 	if err := t.notify(); err != nil {
 		return true, err
 	}
