@@ -197,11 +197,6 @@ func (u usage) local() bool {
 	return u.from < u.to
 }
 
-// constant reports whether the expression has one value for the whole query.
-func (u usage) constant() bool {
-	return u == usage{}
-}
-
 func (u usage) within(s *source) bool {
 	return u.local() && s.from <= u.from && u.to <= s.to
 }
