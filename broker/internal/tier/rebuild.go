@@ -59,7 +59,11 @@ func (v *survey) addPiece(p policy.Piece, producers []seglog.ProducerEntry) erro
 		v.start = p.To
 		return nil
 	case v.lost(p):
-		return v.appendEmpty(p.From, p.To, v.epochs, seglog.ProducersBelow(producers, p.To))
+		markers, err := v.lostMarkers(p.To)
+		if err != nil {
+			return err
+		}
+		return v.appendEmpty(p.From, p.To, v.epochs, markers, seglog.ProducersBelow(producers, p.To))
 	case v.keeps(p):
 		ref := v.sources[p.Source].ref
 		v.manifest.Append(*ref, policy.EpochsIn(v.epochs, ref.Start, ref.End))
@@ -116,9 +120,10 @@ func (v *survey) copyPiece(p policy.Piece) error {
 
 // appendEmpty adds an object with empty batches for the offsets in [from, to), which consumers skip
 // like compacted records. They get the given leader epochs, or else continue the manifest's last
-// one. The manifest must not be empty.
-func (j *job) appendEmpty(from, to int64, epochs []seglog.EpochStart, producers []seglog.ProducerEntry) error {
+// one. The markers of some transactions take the first offsets. The manifest must not be empty.
+func (j *job) appendEmpty(from, to int64, epochs []seglog.EpochStart, markers []ending, producers []seglog.ProducerEntry) error {
 	var b format.Builder
+	before := j.manifest.Refs[len(j.manifest.Refs)-1]
 	epoch := seglog.NewEpochCache(j.manifest.Epochs).Latest().Epoch
 	for next, later := from, policy.EpochsIn(epochs, from, to); next < to; next = b.End() {
 		if len(later) > 0 && later[0].Offset == next {
@@ -128,13 +133,22 @@ func (j *job) appendEmpty(from, to int64, epochs []seglog.EpochStart, producers 
 		if len(later) > 0 {
 			end = min(end, later[0].Offset)
 		}
-		empty := make([]byte, batch.HeaderSize)
-		batch.PutEmpty(empty, next, end-1, epoch)
-		if err := b.Add(empty, j.state.LeaderEpoch); err != nil {
+		var one []byte
+		var err error
+		if len(markers) > 0 {
+			one, err = markers[0].marker(next, epoch, max(before.MaxTimestamp, 0))
+			markers = markers[1:]
+		} else {
+			one = make([]byte, batch.HeaderSize)
+			batch.PutEmpty(one, next, end-1, epoch)
+		}
+		if err == nil {
+			err = b.Add(one, j.state.LeaderEpoch)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	before := j.manifest.Refs[len(j.manifest.Refs)-1]
 	_, err := j.appendObject(&b, nil, producers)
 	if err == nil && before.MaxTimestamp >= 0 { // the object must not delay the retention of later ones
 		refs := slices.Clone(j.manifest.Refs)

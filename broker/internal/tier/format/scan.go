@@ -13,13 +13,14 @@ type Contents struct {
 	Index      *Index
 	Epochs     []seglog.EpochStart
 	Producers  []seglog.ProducerEntry
-	// Hollow reports that no batch has a record.
+	// Hollow reports that the object stands for lost offsets: it has empty batches, and otherwise only markers.
 	Hollow bool
 }
 
 // Scan verifies a whole data object. It does not decrypt batches.
 func Scan(object []byte) (*Contents, error) {
-	c, rest := &Contents{Hollow: true}, object
+	c, rest := &Contents{}, object
+	empty, records := false, false
 	for !bytes.HasPrefix(rest, []byte(indexMagic)) {
 		h, _, after, err := batch.Next(rest)
 		if err != nil {
@@ -32,7 +33,8 @@ func Scan(object []byte) (*Contents, error) {
 		if n == 0 || h.LeaderEpoch > c.Epochs[n-1].Epoch {
 			c.Epochs = append(c.Epochs, seglog.EpochStart{Epoch: h.LeaderEpoch, Offset: h.BaseOffset})
 		}
-		c.End, c.Hollow, rest = h.NextOffset(), c.Hollow && h.Count == 0, after
+		empty, records = empty || h.Count == 0, records || h.Count > 0 && !h.IsControl()
+		c.End, c.Hollow, rest = h.NextOffset(), empty && !records, after
 	}
 	size := indexSize(rest)
 	var err error

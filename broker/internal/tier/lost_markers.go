@@ -1,0 +1,90 @@
+package tier
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/internal/tier/format"
+)
+
+// ending is a transaction that has no marker in the objects that were read.
+type ending struct {
+	producer batch.Producer
+	// abortedAt is the offset of its abort marker, or -1 if it was committed. An object is uploaded only
+	// below the last stable offset, so its index knows the outcome.
+	abortedAt int64
+}
+
+// endings follows the transactions through the objects of a manifest.
+type endings struct {
+	open map[int64]ending // by producer ID
+	read int              // the number of objects
+}
+
+// add reads the batches of the next object.
+func (e *endings) add(batches []byte, index *format.Index) error {
+	for len(batches) > 0 {
+		h, _, rest, err := batch.Next(batches)
+		if err != nil {
+			return err
+		}
+		batches = rest
+		switch {
+		case !h.IsTransactional():
+		case h.IsControl():
+			delete(e.open, h.ProducerID)
+		default:
+			next := ending{producer: batch.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch, BaseSequence: batch.NoSequence}, abortedAt: -1}
+			for _, a := range index.Aborted {
+				if a.ProducerID == h.ProducerID && a.FirstOffset <= h.BaseOffset && h.BaseOffset < a.LastOffset {
+					next.abortedAt = a.LastOffset
+				}
+			}
+			e.open[h.ProducerID] = next
+		}
+	}
+	return nil
+}
+
+// before returns the transactions whose markers may precede an offset, the aborted ones first.
+func (e *endings) before(offset int64) []ending {
+	list := slices.SortedFunc(maps.Values(e.open), func(a, b ending) int {
+		return cmp.Or(cmp.Compare(b.abortedAt, a.abortedAt), cmp.Compare(a.producer.ID, b.producer.ID))
+	})
+	return slices.DeleteFunc(list, func(t ending) bool { return t.abortedAt >= offset })
+}
+
+func (t ending) marker(offset int64, epoch int32, timestamp int64) ([]byte, error) {
+	control := batch.Control{Type: batch.ControlCommit, EndTxn: &batch.EndTxnMarker{}}
+	if t.abortedAt >= 0 {
+		control.Type = batch.ControlAbort
+	}
+	return batch.EncodeControl(batch.BuilderOptions{BaseOffset: offset, LeaderEpoch: epoch, Producer: &t.producer}, timestamp, control)
+}
+
+// lostMarkers returns the transactions whose markers may be among the lost offsets between the
+// manifest's end and an offset. Without a new marker, a copy of the log would give such a transaction
+// the outcome of its producer's next one.
+func (v *survey) lostMarkers(to int64) ([]ending, error) {
+	if !v.s.takeLargeSlot() {
+		return nil, errOutdated
+	}
+	defer func() { <-v.s.largeUploads }()
+	e := &v.endings
+	if e.open == nil {
+		e.open = map[int64]ending{}
+	}
+	for ; e.read < len(v.manifest.Refs); e.read++ {
+		ref := &v.manifest.Refs[e.read]
+		data, c, err := v.s.catalog.Whole(v.state.Root, ref.Name, ref.Size())
+		if err == nil {
+			err = e.add(data[:ref.Bytes], c.Index)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return e.before(to), nil
+}
