@@ -23,8 +23,13 @@ func (s *Service) verify(r backupapi.Verify) (backupapi.Verification, error) {
 		s.verifications.start(s.ctx, r.ID, func(ctx context.Context, t *task[backupapi.Verification]) (backupapi.Verification, error) {
 			v := &verifier{s: s, read: &t.bytes, total: &t.total}
 			err := v.run(ctx, *r.Point)
-			if err == nil && len(v.Problems) == 0 {
+			switch {
+			case err != nil:
+				s.storeRing(ctx)
+			case len(v.Problems) == 0:
 				err = s.unmark(ctx, r.Point.Sequence)
+			default:
+				err = s.mark(ctx, r.Point.Sequence)
 			}
 			if v.reported {
 				_, _ = s.forward(opNow, backupapi.Now{}) // otherwise the next regular cut replaces the damage
@@ -42,6 +47,25 @@ func (s *Service) verify(r backupapi.Verify) (backupapi.Verification, error) {
 	}
 	v.Bytes, v.TotalBytes = t.bytes.Load(), t.total.Load()
 	return v, nil
+}
+
+// storeRing replaces a key ring that is missing or corrupt, because no restore point is usable without
+// it. A cut does the same, so a failure needs no report.
+func (s *Service) storeRing(ctx context.Context) {
+	img, err := s.committedImage()
+	if err == nil && s.checkStore(img) == nil {
+		_ = keyring.Publish(ctx, s.archive.Retrying(), s.archive.Cluster, img)
+	}
+}
+
+// mark lists a restore point as damaged before its verification returns. The coordinator marks the
+// other affected points with its next cut, which may never come.
+func (s *Service) mark(ctx context.Context, sequence int64) error {
+	points, err := s.archive.Points(ctx)
+	if err != nil || !slices.ContainsFunc(points, func(p backupapi.Point) bool { return p.Sequence == sequence && !p.Damaged }) {
+		return err
+	}
+	return s.archive.Mark(ctx, backupapi.Range{From: sequence, To: sequence})
 }
 
 // unmark lists an intact restore point as such, unless tiered storage may delete its objects.
