@@ -32,7 +32,7 @@ func (s *Service) expire() {
 		case err != nil || !r.protected || oldest.Sequence == 0:
 		default:
 			if oldest != loaded {
-				err = s.loadOldest(oldest)
+				err = s.loadOldest(r.img, oldest)
 			}
 			if err != nil {
 				break
@@ -54,7 +54,13 @@ func (s *Service) expire() {
 	}
 }
 
-func (s *Service) loadOldest(oldest backupapi.Point) error {
+// loadOldest lets tiered storage delete what only the cuts before the oldest kept one need. It first
+// deletes their restore points, which the store would otherwise list as whole.
+func (s *Service) loadOldest(current *metaimage.Image, oldest backupapi.Point) error {
+	err := s.deleteExpired(current, oldest)
+	if err != nil {
+		return err
+	}
 	cut, err := s.archive.Open(s.ctx, oldest)
 	if err != nil {
 		return err
@@ -66,8 +72,41 @@ func (s *Service) loadOldest(oldest backupapi.Point) error {
 	return err
 }
 
-// sweep deletes the restore points before the oldest kept cut, and then the objects that no kept
-// or future cut can name.
+// deleteExpired deletes the restore points before the oldest kept cut, and then their marks.
+func (s *Service) deleteExpired(img *metaimage.Image, oldest backupapi.Point) error {
+	a := s.archive
+	err := s.checkStore(img)
+	if err != nil {
+		return err
+	}
+	points, marks, err := a.List(s.ctx)
+	if err == nil {
+		err = s.deletePoints(points, oldest)
+	}
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, m := range marks {
+		if m.To < oldest.Sequence {
+			names = append(names, m.Name(a.Cluster))
+		}
+	}
+	return s.deleteAll(names)
+}
+
+// deletePoints deletes those of the points that precede the oldest kept one.
+func (s *Service) deletePoints(points []backupapi.Point, oldest backupapi.Point) error {
+	var names []string
+	for _, p := range points {
+		if p.Sequence < oldest.Sequence {
+			names = append(names, p.Name(s.archive.Cluster))
+		}
+	}
+	return s.deleteAll(names)
+}
+
+// sweep deletes the objects that no kept or future cut can name. It must follow loadOldest.
 func (s *Service) sweep(img *metaimage.Image, oldest backupapi.Point) error {
 	a := s.archive
 	err := s.checkStore(img)
@@ -82,24 +121,7 @@ func (s *Service) sweep(img *metaimage.Image, oldest backupapi.Point) error {
 	if err != nil {
 		return err
 	}
-	points, marks, err := a.List(s.ctx)
-	if err != nil {
-		return err
-	}
 	var names []string
-	for _, p := range points {
-		if p.Sequence < oldest.Sequence {
-			names = append(names, p.Name(a.Cluster))
-		}
-	}
-	for _, m := range marks {
-		if m.To < oldest.Sequence {
-			names = append(names, m.Name(a.Cluster))
-		}
-	}
-	if err := s.deleteAll(names); err != nil {
-		return err
-	}
 	named := catalog.Named(cut.At, &cut.Head, logs)
 	for after, more := "", true; more; {
 		var page []object.Info

@@ -135,6 +135,8 @@ func (c *coordinator) publish(x *instant, logs []catalog.Log, problem error) err
 	if err := s.archive.Put(s.ctx, head.Point.Name(s.archive.Cluster), catalog.Encode(at)); err != nil {
 		return err
 	}
+	// No verification covers an expired point. After a failure, expire deletes it and reports errors.
+	_ = s.deletePoints(b.points, state.Oldest)
 	b.points = append(slices.DeleteFunc(b.points, func(p backupapi.Point) bool { return p.Sequence < state.Oldest.Sequence }), point)
 	s.update(func(v *view) { v.setPoints(b.points); v.missing = head.Missing })
 	if head.Point.Partial {
