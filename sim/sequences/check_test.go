@@ -33,6 +33,8 @@ type store struct {
 	restored map[backupapi.Point]*proof
 	// harmed is set from the loss of an object until its remedy. Restore points may then become damaged.
 	harmed bool
+	// verified has the restore points that an operator has verified during that time.
+	verified map[backupapi.Point]bool
 
 	mu       sync.Mutex
 	storedMs map[string]int64 // when each object was last written

@@ -77,3 +77,17 @@ func TestExportAfterARecovery(t *testing.T) {
 		r.check()
 	})
 }
+
+// Node 0 coordinates the backups, and node 1 deletes the tiered objects on its own schedule.
+func TestExpiredRestorePointsGoBeforeTheirObjects(t *testing.T) {
+	inBubble(t, 1, map[string]int{}, func(r *run) {
+		r.found(1, nil, state{}, nil)
+		name, p := r.create(tiered), r.producer(nil)
+		time.Sleep(retention / 6)
+		r.join(0, backedUp)
+		for range 2 * retention / time.Second {
+			r.writeLarge(p, name)
+			r.checkStore(r.store)
+		}
+	})
+}

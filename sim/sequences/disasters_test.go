@@ -114,19 +114,22 @@ func (r *run) harm(name string) {
 		r.checkStore(r.store)
 		return
 	}
-	verified := r.verifyAll()
-	r.checkUnverified(r.store, func(p backupapi.Point) bool { return !verified[p] })
+	r.verifyAll()
+	r.checkUnverified(r.store, func(p backupapi.Point) bool { return !r.store.verified[p] })
 }
 
 // verifyAll runs "backup verify" for each whole restore point, including those that are stored meanwhile.
-func (r *run) verifyAll() map[backupapi.Point]bool {
-	verified := map[backupapi.Point]bool{}
+func (r *run) verifyAll() {
+	if r.store.verified == nil {
+		r.store.verified = map[backupapi.Point]bool{}
+	}
+	verified := r.store.verified
 	for {
 		points, err := r.client.RestorePoints(r.ctx)
 		r.must("list the restore points", err)
 		i := slices.IndexFunc(points, func(p backupapi.Point) bool { return p.Whole() && !verified[p] })
 		if i < 0 {
-			return verified
+			return
 		}
 		verified[points[i]] = true
 		v, err := r.client.VerifyBackup(r.ctx, points[i], func(backupapi.Verification) {})
@@ -136,9 +139,13 @@ func (r *run) verifyAll() map[backupapi.Point]bool {
 
 // healed requires a whole backup after a remedy.
 func (r *run) healed() bool {
+	if r.store.verified != nil {
+		r.tryBackup(false) // waits for a backup that began before the verifications
+		r.verifyAll()
+	}
 	r.backUp()
 	r.checkStore(r.store)
-	r.store.harmed = false
+	r.store.harmed, r.store.verified = false, nil
 	return true
 }
 
@@ -265,6 +272,11 @@ func (r *run) loseMajority() bool {
 	r.reconnect()
 	for _, id := range lost {
 		r.rejoin(r.nodes[id], survivor, wiped)
+	}
+	for _, id := range lost { // one may have fetched metadata from the other before that was fenced
+		if strings.Contains(fmt.Sprint(r.nodes[id].process.awaitReady()), "start the node again") {
+			r.start([]*node{r.nodes[id]})
+		}
 	}
 	r.settle()
 	for _, id := range lost {

@@ -270,14 +270,15 @@ func (r *run) addNode() bool {
 	if len(r.nodes) > len(r.voters) {
 		return false
 	}
-	n := &node{id: pick[int32](r, 0, 0, 4), disk: memfs.New()}
-	n.properties = append([]string{fmt.Sprintf("listeners=PLAINTEXT://n%d:9092", n.id), "process.roles=broker"}, pick(r,
-		backedUp, nil, []string{"moldau.backup.enable=false"}, []string{"moldau.backup.enable=true", "moldau.backup.retention.ms=1000"})...)
-	r.journal.printf("  node %d has %v", n.id, n.properties)
-	r.nodes[n.id] = n
-	r.start([]*node{n})
-	r.settle()
+	r.join(pick[int32](r, 0, 0, 4), pick(r, backedUp, nil, []string{"moldau.backup.enable=false"}, []string{"moldau.backup.enable=true", "moldau.backup.retention.ms=1000"}))
 	return true
+}
+
+func (r *run) join(id int32, policy []string) {
+	r.journal.printf("  node %d has %v", id, policy)
+	r.nodes[id] = &node{id: id, disk: memfs.New(), properties: append([]string{fmt.Sprintf("listeners=PLAINTEXT://n%d:9092", id), "process.roles=broker"}, policy...)}
+	r.start([]*node{r.nodes[id]})
+	r.settle()
 }
 
 // changeKeys runs an operation of package encryption, and waits for its end.
