@@ -91,3 +91,34 @@ func TestExpiredRestorePointsGoBeforeTheirObjects(t *testing.T) {
 		}
 	})
 }
+
+// The survivor misses the first upload of records that were written before or after tiering began.
+func TestRecoveryMissesAnUpload(t *testing.T) {
+	for _, before := range []bool{false, true} {
+		t.Run(fmt.Sprint("before=", before), func(t *testing.T) {
+			inBubble(t, 1, map[string]int{}, func(r *run) {
+				r.found(3, nil, state{}, nil)
+				name, p := r.create(plain), r.producer(nil)
+				if before {
+					r.writeLarge(p, name)
+				}
+				r.store.ledger.change(func(next state) { next[name].kind = tiered })
+				r.configure(name, topicProperties[tiered]...)
+				time.Sleep(time.Second)
+				if !before {
+					r.writeLarge(p, name)
+				}
+				r.kill(false, r.nodes[1])
+				r.settle()
+				r.writeLarge(p, name)
+				time.Sleep(time.Second)
+				r.recoverQuorum(r.nodes[1], false)
+				time.Sleep(2 * backupInterval)
+				r.checkStore(r.store)
+				r.rebuildWithoutLoss()
+				r.backUp()
+				r.check()
+			})
+		})
+	}
+}

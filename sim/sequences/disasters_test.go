@@ -249,7 +249,6 @@ func (r *run) loseMajority() bool {
 		return false
 	}
 	survivor, wiped := r.nodes[pick(r, r.voters...)], r.rand.IntN(2) == 0
-	lost := slices.DeleteFunc(slices.Clone(r.voters), func(id int32) bool { return id == survivor.id })
 	r.journal.printf("  node %d survives; the others are wiped: %t", survivor.id, wiped)
 	time.Sleep(time.Second) // the survivor has the metadata of the earlier steps
 	r.kill(false, survivor)
@@ -261,6 +260,15 @@ func (r *run) loseMajority() bool {
 		r.backUp()
 		time.Sleep(pick(r, 0, backupInterval, retention*3/2))
 	}
+	r.recoverQuorum(survivor, wiped)
+	r.rebuildWithoutLoss()
+	r.resumeRetention()
+	return r.backUp()
+}
+
+// recoverQuorum cuts the power, and recovers the quorum from a voter that is down.
+func (r *run) recoverQuorum(survivor *node, wiped bool) {
+	lost := slices.DeleteFunc(slices.Clone(r.voters), func(id int32) bool { return id == survivor.id })
 	r.kill(true, r.running()...)
 	recovery := broker.Recovery{Execute: true}
 	if wiped {
@@ -285,9 +293,6 @@ func (r *run) loseMajority() bool {
 			return ignore(err, admin.ErrAlreadyVoter)
 		})
 	}
-	r.rebuildWithoutLoss()
-	r.resumeRetention()
-	return r.backUp()
 }
 
 func (r *run) rejoin(n, survivor *node, wiped bool) {

@@ -195,7 +195,7 @@ func (c *coordinator) copyLogs(x *instant) (logs []catalog.Log, problem error) {
 			l = b.logs[id]
 			l.ID, l.Stale = id, true
 			if problem == nil {
-				problem = fmt.Errorf("partition %s: %s", partitionName(x.img, id), cmp.Or(r.Error, x.whyAbsent(p)))
+				problem = fmt.Errorf("partition %s: %s", partitionName(x.img, id), cmp.Or(r.Error, x.whyAbsent(id, p)))
 			}
 		}
 		logs = append(logs, l)
@@ -203,8 +203,10 @@ func (c *coordinator) copyLogs(x *instant) (logs []catalog.Log, problem error) {
 	return logs, problem
 }
 
-func (x *instant) whyAbsent(p *metaimage.Partition) string {
+func (x *instant) whyAbsent(id kafka.TopicPartition, p *metaimage.Partition) string {
 	switch {
+	case slices.Contains(x.outdated, id):
+		return "the metadata does not have its newest tiered objects: run moldau store rebuild with the topic's name"
 	case p.Leader == metaimage.NoLeader:
 		return "it has no leader"
 	case x.problem != nil:

@@ -50,6 +50,8 @@ type instant struct {
 	img    *metaimage.Image
 	// notes has the partitions that take part.
 	notes map[kafka.TopicPartition]catalog.Note
+	// outdated has the partitions that cannot take part until their manifests are rebuilt.
+	outdated []kafka.TopicPartition
 	// problem is the reason why a broker did not take part, or nil.
 	problem error
 }
@@ -130,6 +132,10 @@ func (x *instant) add(broker int32, n catalog.Note) {
 		return
 	}
 	if root := archive.TieredRoot(p); root != nil {
+		if root.LeaderEpoch < 0 && n.Start > root.Next() { // a recovery of the quorum has lost the commits between them
+			x.outdated = append(x.outdated, n.ID)
+			return
+		}
 		n.Start = max(n.Start, root.Next())
 	}
 	n.End = max(n.End, n.Start)

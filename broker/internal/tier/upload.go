@@ -30,7 +30,7 @@ func (j *job) hasGap() bool {
 // starts above it. The offsets between them are probably in objects whose commits were lost.
 func (j *job) outdatedRoot() bool {
 	root := j.state.Root
-	return j.state.Leading && root != nil && root.Tiered && root.LeaderEpoch < 0 && j.state.LocalStart > max(root.Next(), root.Since)
+	return j.state.Leading && root != nil && root.Tiered && root.LeaderEpoch < 0 && j.state.LocalStart > root.Next()
 }
 
 // upload writes the data objects that are due, and adds them to the manifest.
