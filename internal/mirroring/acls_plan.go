@@ -92,7 +92,7 @@ type ACLPlan struct {
 	Create, Delete []mirrorinfo.ACL
 	// Withheld explains the changes that only an administrator of the target may make.
 	Withheld []string
-	// Shared explains the deletions that are not copied because of ACLScope.Split.
+	// Shared explains the other deletions that are not copied.
 	Shared []string
 
 	followed []rule // the ACLs in scope that both clusters have afterwards
@@ -132,7 +132,38 @@ func (s *ACLScope) plan(source, target, created []rule, seen map[rule]bool) (p A
 			p.Delete = append(p.Delete, r)
 		}
 	}
+	revoked := slices.DeleteFunc(without(target, source), func(r rule) bool {
+		return r.Permission != acl.Allow || has(p.Delete, r) || !has(created, r) && !seen[r]
+	})
+	p.keepExceptions(revoked)
 	return p
+}
+
+// keepExceptions keeps the denials that restrict a grant which stays although the source has revoked it.
+// Their deletion would allow what the source has never allowed.
+func (p *ACLPlan) keepExceptions(revoked []rule) {
+	p.Delete = slices.DeleteFunc(p.Delete, func(r rule) bool {
+		if r.Permission != acl.Deny {
+			return false
+		}
+		i := slices.IndexFunc(revoked, func(grant rule) bool { return overlap(grant, r) })
+		if i >= 0 {
+			p.Shared = append(p.Shared, fmt.Sprintf("the source has deleted the ACL (%s), but it stays, because it restricts the ACL (%s)", acl.Rule(r), acl.Rule(revoked[i])))
+		}
+		return i >= 0
+	})
+}
+
+// overlap reports whether two ACLs can apply to the same principal and resource.
+func overlap(a, b rule) bool {
+	includes := func(outer, inner rule) bool {
+		if outer.Pattern == acl.Prefixed {
+			return strings.HasPrefix(inner.Name, outer.Name)
+		}
+		return outer.Name == inner.Name || outer.Name == acl.Everything
+	}
+	principals := a.Principal == b.Principal || a.Principal == everyone || b.Principal == everyone
+	return a.Resource == b.Resource && principals && (includes(a, b) || includes(b, a))
 }
 
 // lockoutGuard protects the principals that may alter the target. Whoever copies ACLs is one of them, or

@@ -16,6 +16,10 @@ func TestACLPlan(t *testing.T) {
 	administrator := on(acl.Cluster, "User:ops", acl.Alter, acl.Allow)
 	group, public := on(acl.Group, "User:shop", acl.Read, acl.Allow), on(acl.Topic, everyone, acl.Read, acl.Allow)
 	fence := on(acl.Topic, everyone, acl.Write, acl.Deny)
+	broad, exception := on(acl.Topic, "User:shop", acl.Read, acl.Allow), on(acl.Topic, "User:shop", acl.All, acl.Deny)
+	broad.Name, broad.Pattern = "ord", acl.Prefixed
+	unrelated := broad
+	unrelated.Name = "pay"
 	for name, c := range map[string]struct {
 		source, target, created, seen []rule
 		split, final                  bool
@@ -32,6 +36,14 @@ func TestACLPlan(t *testing.T) {
 		"a copy that the target has deleted": {source: []rule{group}, seen: []rule{group}, split: true, want: "0 0 0"},
 		"a copy for everyone":                {target: []rule{administrator, public}, created: []rule{public}, want: "0 1 0"},
 		"an original for everyone":           {target: []rule{administrator, public}, seen: []rule{public}, final: true, want: "0 0 1"},
+		"a grant and its exception":          {target: []rule{broad, exception}, created: []rule{exception, broad}, want: "0 2 0"},
+		"the exception alone":                {source: []rule{broad}, target: []rule{broad, exception}, created: []rule{exception, broad}, split: true, want: "0 1 0"},
+		"the exception to a shared grant":    {target: []rule{broad, exception}, created: []rule{exception, broad}, split: true, want: "0 0 0"},
+		"the exception to an original":       {target: []rule{broad, exception}, created: []rule{exception}, seen: []rule{broad}, want: "0 0 0"},
+		"a denial beside a shared grant":     {target: []rule{unrelated, exception}, created: []rule{exception, unrelated}, split: true, want: "0 1 0"},
+		"the exception to a withheld grant": {
+			target: []rule{administrator, public, exception}, seen: []rule{public, exception}, final: true, want: "0 0 1",
+		},
 	} {
 		seen := map[rule]bool{}
 		for _, r := range c.seen {
