@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker"
+	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/kafka"
@@ -141,6 +142,40 @@ func TestRebuildSkipsLostObjects(t *testing.T) {
 	})
 	if v := w.verifyBackup(w.backUp(backupapi.Now{})); len(v.Problems) > 0 {
 		t.Errorf("the next backup has the problems %q", v.Problems)
+	}
+}
+
+// A copy of the log learns the result of a transaction only from its marker.
+func TestRebuildReplacesLostMarkers(t *testing.T) {
+	for _, c := range []struct {
+		commit, quick bool
+		want          string
+	}{{false, false, fmt.Sprint([]any{30, batch.ControlAbort})}, {true, true, fmt.Sprint([]any{30, batch.ControlCommit})}} {
+		t.Run(fmt.Sprint("commit=", c.commit), func(t *testing.T) {
+			w := newTierWorld(t)
+			w.fillWithTransaction(c.commit)
+			w.loseObjects("-10.data", "-30.data")
+			w.wantRebuild(c.quick, "kept 40 copied 0 uploaded 0 lost [{10 20} {30 40}]")
+			var rest []byte
+			w.eventually("the replacement", func() bool { rest = w.fetch("t", 0, 30).RecordBatches; return len(rest) > 0 })
+			var markers []any
+			for len(rest) > 0 {
+				h, b, after, err := batch.Next(rest)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if h.IsControl() {
+					records := batch.Records(h, b[batch.HeaderSize:])
+					r, _, _ := records.Next()
+					kind, _ := batch.ParseControlKey(r.Key)
+					markers = append(markers, h.BaseOffset, kind)
+				}
+				rest = after
+			}
+			if got := fmt.Sprint(markers); got != c.want {
+				t.Errorf("got the markers %s, want %s", got, c.want)
+			}
+		})
 	}
 }
 

@@ -279,10 +279,9 @@ func TestTierReplicas(t *testing.T) {
 	w.wantRecords(0, 92)
 }
 
-// An aborted transaction is listed in every object that it overlaps (Redpanda #7043), and a read
-// needs no later object for that (KAFKA-16780).
-func TestTierListsAbortedTransactions(t *testing.T) {
-	w := newTierWorld(t)
+// fillWithTransaction is like fill, but the first 35 records are a transaction. Its marker follows them.
+func (w *tierWorld) fillWithTransaction(commit bool) {
+	t := w.t
 	w.createTopic("t", 1, tieredTopic()...)
 	s := &session{t: t, c: w.client, broker: w.client}
 	var p producer
@@ -301,10 +300,17 @@ func TestTierListsAbortedTransactions(t *testing.T) {
 		}
 	}
 	w.wantOffset(replica.TimestampLatestTiered, -1) // an open transaction is not uploaded
-	s.prepare(3, endTxn(p, false))
+	s.prepare(3, endTxn(p, commit))
 	s.ended(p.id)
 	w.write(36, 65)
 	w.awaitOffset(replica.TimestampEarliestLocal, 60)
+}
+
+// An aborted transaction is listed in every object that it overlaps (Redpanda #7043), and a read
+// needs no later object for that (KAFKA-16780).
+func TestTierListsAbortedTransactions(t *testing.T) {
+	w := newTierWorld(t)
+	w.fillWithTransaction(false)
 	for _, offset := range []int64{0, 15, 34, 40} {
 		var got kmsg.FetchResponseTopicPartition
 		w.eventually("records", func() bool { got = w.fetchPartitions(1, 1000, offset)[0]; return len(got.RecordBatches) > 0 })
