@@ -82,6 +82,9 @@ func TestQuorumIsRecovered(t *testing.T) {
 		if err != nil || plan.Needed != (i < 2) || (len(audited) == 1) != (i == 1) || plan.Needed && !slices.Equal(plan.Awaited, []int32{1, 2}) {
 			t.Fatalf("run %d: got %+v, %v, %v", i, plan, audited, err)
 		}
+		if plan.Needed && !slices.Contains(plan.Exposed, "t") {
+			t.Errorf("run %d: the plan names %q as the topics that may lose records", i, plan.Exposed)
+		}
 	}
 	c.begin(1, voters).awaitReady()
 	c.requireExit(4, "recovered while this node was running")

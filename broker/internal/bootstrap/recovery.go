@@ -55,6 +55,9 @@ type RecoveryPlan struct {
 	Awaited []int32 `json:"awaited,omitempty"`
 	// Offline lists the partitions that have no surviving replica that is known to be complete.
 	Offline []string `json:"offline,omitempty"`
+	// Exposed lists the topics of the other partitions that had a replica on a lost broker. They lose the
+	// records that only such replicas had, because the metadata may not show that the survivors were behind.
+	Exposed []string `json:"exposed,omitempty"`
 	// KeyRing is the version of a newer key ring that is taken from the object store, or 0.
 	KeyRing int64 `json:"keyRing,omitempty"`
 	// Unknown lists this node's partition directories that the metadata does not assign to it.
@@ -222,7 +225,7 @@ func (f *Finder) knownControllers(self raftmeta.Peer, img *metaimage.Image) map[
 }
 
 func (plan *RecoveryPlan) addPartitions(img *metaimage.Image, lost []int32) {
-	awaited := map[int32]bool{}
+	awaited, exposed := map[int32]bool{}, map[string]bool{}
 	for name, t := range img.Topics() {
 		for index, p := range t.Partitions() {
 			candidates, survives := controller.RecoveryCandidates(p, lost)
@@ -230,12 +233,16 @@ func (plan *RecoveryPlan) addPartitions(img *metaimage.Image, lost []int32) {
 				plan.Offline = append(plan.Offline, seglog.FolderName(name, index))
 				continue
 			}
+			if len(candidates) < len(p.Replicas) {
+				exposed[name] = true
+			}
 			for _, broker := range candidates {
 				awaited[broker] = true
 			}
 		}
 	}
 	plan.Awaited = slices.Sorted(maps.Keys(awaited)) //det:ok sorted
+	plan.Exposed = slices.Sorted(maps.Keys(exposed)) //det:ok sorted
 }
 
 // partitionMetadataBytesMax limits the read of a partition.metadata file.

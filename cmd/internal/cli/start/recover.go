@@ -74,6 +74,10 @@ func printRecovery(a *clikit.App, plan *broker.RecoveryPlan) {
 	}
 	a.Printlnf("the newest entry has term %d and index %d", plan.Term, plan.Index)
 	a.Printlnf("lost: any change after metadata offset %d, such as new topics, configurations, ACLs and users", plan.Offset)
+	if len(plan.Exposed) > 0 {
+		a.Printlnf("lost: any acknowledged records that only the lost brokers had, in the topics %s; new records then reuse their offsets", strings.Join(plan.Exposed, ", "))
+		a.Printlnf("a backup may have those records; after the recovery, run: moldau backup restore --topic TOPIC --at TIME --as NAME")
+	}
 	if plan.KeyRing > 0 {
 		a.Printlnf("take key ring %d from the object store", plan.KeyRing)
 	}
