@@ -56,7 +56,7 @@ func printStatus(a *clikit.App, s *backupapi.Status) {
 		a.Printlnf("the newest backup (%s) is damaged; 'moldau backup verify' lists the lost offsets", s.Newest.Time())
 		if s.NewestWhole != nil {
 			a.Printlnf("the newest whole backup and all later ones do not expire, so the store grows; " +
-				"to end that, put the lost objects back, or delete their records or their topic, and run 'moldau backup now'")
+				"to end that, put the lost objects back, or run 'moldau store rebuild' for their topics, and then run 'moldau backup now'")
 		}
 	}
 	if s.UploadedBytes > 0 {

@@ -129,7 +129,7 @@ groups:
           severity: critical
         annotations:
           summary: "A backup failed its verification"
-          description: "A restore point needs an object that is missing or corrupt, or the broker could not read it with the store and the key ring. While new restore points are damaged, the newest whole one and all later ones do not expire. Run `moldau backup status`, which shows the cause. Find out what changes the store, for example a lifecycle rule. Put a lost tiered object back, or delete its records or its topic. Then run `moldau backup now` and `moldau backup verify`."
+          description: "A restore point needs an object that is missing or corrupt, or the broker could not read it with the store and the key ring. While new restore points are damaged, the newest whole one and all later ones do not expire. Run `moldau backup status`, which shows the cause. Find out what changes the store, for example a lifecycle rule. Put a lost tiered object back, or run `moldau store rebuild` for its topic. Then run `moldau backup now` and `moldau backup verify`."
       - alert: MoldauRetentionPaused
         expr: max(moldau_retention_paused) > 0
         for: 15m
