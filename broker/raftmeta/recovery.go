@@ -60,7 +60,8 @@ func (st *Store) Precedes(recovery uint64) bool {
 	return index+last > 0 && term < recovery
 }
 
-// Fence makes the next OpenStore set the log aside and start with an empty one.
+// Fence makes the next OpenStore set the log aside and start with an empty one. The mark is rebuildable,
+// because a node without it is fenced again.
 func (st *Store) Fence() error {
 	const text = "The metadata quorum was recovered without this node. Its next start sets this metadata log aside.\n"
 	return vfs.ReplaceFile(st.Snapshots.fsys, st.Snapshots.dir, fencedName, []byte(text))
@@ -73,6 +74,10 @@ func retireFenced(fsys vfs.FS, dir string) error {
 		return nil
 	}
 	infos, err := fsys.List(dir)
+	if err == nil {
+		// Guarantee (Raft): the mark outlasts a power loss that leaves only a part of the old log.
+		err = fsys.SyncDir(dir)
+	}
 	if err == nil {
 		err = forgetTerm(fsys, dir)
 	}
