@@ -24,15 +24,19 @@ func (h *Handler) backup(req *server.Request, r *kmsg.DescribeClusterRequest) km
 	if req != nil {
 		may = h.accessFor(req)
 	}
+	name, restores := kmsg.NameForKey(r.Key()), op == backupapi.OpPlan || op == backupapi.OpRead
+	if restores {
+		name = access.RestoreTopic
+	}
 	if !may.MayCluster(backupPermission(op)) {
-		may.AuditDenied(r.Key())
+		may.AuditDeniedAs(name)
 		return access.DeniedResponse(r, acl.Cluster)
 	}
 	var restore backupapi.PlanRequest // a backupapi.Read has the same field for its topic
-	if op == backupapi.OpPlan || op == backupapi.OpRead {
+	if restores {
 		_ = json.Unmarshal(body, &restore) // the service rejects an invalid body
 		if !may.May(acl.Read, acl.Topic, restore.Topic) {
-			may.AuditDenied(r.Key())
+			may.AuditDeniedAs(name)
 			return errorresponse.New(r, kafka.ErrTopicAuthorizationFailed, "a restore requires Read on the topic in the backup")
 		}
 	}

@@ -31,9 +31,14 @@ const allowedMax = 100
 
 // AuditDenied logs that a request was denied access to the resource that was checked last.
 func (r *Permissions) AuditDenied(key int16) {
+	r.AuditDeniedAs(kmsg.NameForKey(key))
+}
+
+// AuditDeniedAs is AuditDenied for an operation that has no Kafka request of its own.
+func (r *Permissions) AuditDeniedAs(request string) {
 	if r.trail != nil {
 		r.trail.denialLogged = true
-		r.trail.log(r.who, key, r.trail.last, false)
+		r.trail.log(r.who, request, r.trail.last, false)
 	}
 }
 
@@ -60,9 +65,12 @@ func (r *Permissions) AuditChange(req kmsg.Request, resp kmsg.Response) {
 		if a.err == kafka.ErrNone {
 			a.err = failure(resp, a)
 		}
-		r.trail.log(r.who, req.Key(), a, true)
+		r.trail.log(r.who, kmsg.NameForKey(req.Key()), a, true)
 	}
 }
+
+// RestoreTopic is the name of a restore in the audit log.
+const RestoreTopic = "RestoreTopic"
 
 // AuditRestore logs that the caller begins or continues to restore a topic under the name as.
 func (r *Permissions) AuditRestore(topic, as, point string) {
@@ -71,13 +79,13 @@ func (r *Permissions) AuditRestore(topic, as, point string) {
 	}
 	settings := "point=" + point + ",as=" + as
 	r.trail.to(audit.Entry{
-		Principal: r.who.Principal.String(), Host: r.who.Host, Request: "RestoreTopic", Resource: acl.Topic.String(), Name: topic,
+		Principal: r.who.Principal.String(), Host: r.who.Host, Request: RestoreTopic, Resource: acl.Topic.String(), Name: topic,
 		Allowed: true, Settings: settings[:min(len(settings), settingsMax)],
 	})
 }
 
-func (n *auditTrail) log(who acl.Caller, key int16, a auditResource, allowed bool) {
-	e := audit.Entry{Principal: who.Principal.String(), Host: who.Host, Request: kmsg.NameForKey(key), Resource: a.kind, Name: a.name, Allowed: allowed, Settings: a.settings}
+func (n *auditTrail) log(who acl.Caller, request string, a auditResource, allowed bool) {
+	e := audit.Entry{Principal: who.Principal.String(), Host: who.Host, Request: request, Resource: a.kind, Name: a.name, Allowed: allowed, Settings: a.settings}
 	if a.err != kafka.ErrNone {
 		e.Error = a.err.Name()
 	}

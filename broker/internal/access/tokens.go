@@ -49,7 +49,7 @@ func ChangeToken(l *Logins, c *server.Conn, may *Permissions, img *metaimage.Ima
 	}
 	if may.trail != nil {
 		entry.err = failure(resp, entry)
-		may.trail.log(may.who, r.Key(), entry, true)
+		may.trail.log(may.who, kmsg.NameForKey(r.Key()), entry, true)
 	}
 	return resp
 }
