@@ -15,6 +15,11 @@ type alert struct {
 	series, labels string
 }
 
+// runbook returns the sentence that leads from an alert to a procedure of the runbook.
+func runbook(section string) string {
+	return " If that does not help, see the section " + section + " in docs/how-to/disaster-runbook.md."
+}
+
 func alerts() []alert {
 	return append([]alert{
 		{"MoldauPartitionsWithoutLeader", `max(kafka_controller_kafkacontroller_offlinepartitionscount) > 0`, "1m", "critical", "{{ $value }} partitions are offline",
@@ -27,7 +32,7 @@ func alerts() []alert {
 			`kafka_server_replicamanager_underminisrpartitioncount{instance="a"}`, ""},
 		{"MoldauNoActiveController", `sum(kafka_controller_kafkacontroller_activecontrollercount) < 1`, "1m", "critical", "No controller is active",
 			"Topics cannot be created or changed, and no partition leaders can be elected. Partitions that have a leader keep working.",
-			"Make sure that a majority of the voters are running and can reach each other. Run `moldau cluster quorum` against each voter.",
+			"Make sure that a majority of the voters are running and can reach each other. Run `moldau cluster quorum` against each voter." + runbook("Lost majority"),
 			"", ""},
 		{"MoldauLogDirectoryFailed", `kafka_log_logmanager_offlinelogdirectorycount > 0`, "0m", "critical", "{{ $labels.instance }} has an offline log directory",
 			"A write or fsync failed on the disk, and the node does not retry such failures. The replicas in the log directory are offline, and other nodes take over as leaders.",
@@ -39,7 +44,7 @@ func alerts() []alert {
 			`kafka_server_replicamanager_underreplicatedpartitions{instance="a"}`, `instance="a"`},
 		{"MoldauDiskFull", `moldau_disk_full > 0`, "0m", "critical", "The disk of {{ $labels.logdirectory }} on {{ $labels.instance }} is full",
 			"The node rejects writes to the partitions in this log directory until space is available. No acknowledged records are lost.",
-			"Free disk space, or lower retention.ms or retention.bytes for the largest topics. The Topics dashboard shows their sizes.",
+			"Free disk space, or lower retention.ms or retention.bytes for the largest topics. The Topics dashboard shows their sizes." + runbook("Full disk"),
 			`moldau_disk_full{instance="a",logdirectory="/data"}`, `instance="a" logdirectory="/data"`},
 		{"MoldauSyncsHang", `moldau_disk_sync_running_ms > 1000`, "1m", "warning", "An fsync of {{ $labels.logdirectory }} on {{ $labels.instance }} has been running for {{ $value }} ms",
 			"Acknowledgements are waiting for the disk. While the disk is stalled, the node transfers its partition leaderships to other nodes.",
@@ -71,7 +76,7 @@ func alerts() []alert {
 			`moldau_share_records{instance="a",state="archiving"}`, `instance="a"`},
 		{"MoldauNodeDown", `up{job="moldau"} == 0`, "1m", "critical", "{{ $labels.instance }} is unreachable",
 			"Prometheus cannot scrape the node. Either the node is down or its HTTP listener is unreachable.",
-			"If the node is running, `curl http://ADDRESS/readyz` shows why it is not ready. If it has exited, its log shows the reason.",
+			"If the node is running, `curl http://ADDRESS/readyz` shows why it is not ready. If it has exited, its log shows the reason." + runbook("All disks lost"),
 			"", ""},
 	}, slices.Concat(backupAlerts(), repairAlerts(), moveAlerts(), mirrorAlerts(), mirrorMakerAlerts(), tierAlerts(), connectAlerts(), sqlAlerts(), balancerAlerts())...)
 }

@@ -4,11 +4,11 @@ func mirrorAlerts() []alert {
 	return []alert{
 		{"MoldauMirrorStopped", `sum by (mirror, topic) (moldau_mirror_partitions{state="stopped"}) > 0`, "1m", "critical", "Mirror {{ $labels.mirror }} has stopped copying {{ $labels.topic }}",
 			"The source topic was deleted, recreated or truncated, or it deleted records before they were copied. The mirror does not skip records, so the affected partitions no longer follow.",
-			"Run `moldau mirror status` for the reason, and see the section Stopped partitions in docs/how-to/mirror-a-cluster.md.",
+			"Run `moldau mirror status` for the reason, and see the section Stopped partitions in docs/how-to/mirror-a-cluster.md." + runbook("Deleted topic with a standby"),
 			`moldau_mirror_partitions{instance="a",mirror="m",topic="t",state="stopped"}`, `mirror="m" topic="t"`},
 		{"MoldauMirrorLag", `max by (mirror) (moldau_mirror_lag_seconds) > 300`, "1m", "warning", "Mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind",
 			"A partition has not had all records of its source for five minutes. A failover would lose the records that were written since then.",
-			"Run `moldau mirror status`. Check the link if partitions are retrying. If they are following, raise buffer.bytes or start another instance.",
+			"Run `moldau mirror status`. Check the link if partitions are retrying. If they are following, raise buffer.bytes or start another instance." + runbook("Lost site"),
 			`moldau_mirror_lag_seconds{instance="a",mirror="m",topic="t"}`, `mirror="m"`},
 		{"MoldauMirrorProblems", `sum by (mirror) (moldau_mirror_problems) > 0`, "5m", "warning", "Mirror {{ $labels.mirror }} has {{ $value }} problems",
 			"The mirror cannot copy some topics, configurations, group offsets or ACLs, or it may have missed tombstones.",

@@ -16,7 +16,7 @@ func repairAlerts() []alert {
 		{"MoldauNoGoodCopy", `moldau_corruption_missing_offsets > 0`, "1m", "critical",
 			"{{ $labels.instance }} has corrupt records of which no good copy is available",
 			"Consumers that reach these offsets cannot continue. All other offsets remain readable.",
-			"The log event no-good-copy and `moldau topic verify` list the offsets. Start any offline replica." + manual,
+			"The log event no-good-copy and `moldau topic verify` list the offsets. Start any offline replica." + manual + runbook("No good copy"),
 			`moldau_corruption_missing_offsets{instance="a"}`, `instance="a"`},
 	}
 }

@@ -6,7 +6,7 @@ func tierAlerts() []alert {
 		{"MoldauStoreUnavailable", `min by (instance) (moldau_tier_disk_seconds_left) and on (instance) moldau_store_up == 0`, "2m", "warning",
 			"{{ $labels.instance }} cannot use the object store, and its disks will last {{ $value | humanizeDuration }}",
 			"The broker cannot upload records or read uploaded records. Writes and replication continue until a disk is full. The forecast assumes the recent write rate.",
-			"The log event store-unavailable shows the cause." + manual,
+			"The log event store-unavailable shows the cause." + manual + runbook("Lost store"),
 			`moldau_tier_disk_seconds_left{instance="a",logdirectory="/data"}`, `instance="a"`},
 		{"MoldauTierUploadsLate", `max by (instance) (moldau_tier_upload_lag_seconds) > 600`, "5m", "warning",
 			"An upload on {{ $labels.instance }} is {{ $value | humanizeDuration }} late",
@@ -16,7 +16,7 @@ func tierAlerts() []alert {
 		{"MoldauTierObjectDamaged", `increase(moldau_tier_damaged_reads_total[5m]) > 0`, "1m", "critical",
 			"{{ $labels.instance }} found a missing or corrupt object",
 			"Consumers that reach the records in this object get KAFKA_STORAGE_ERROR and cannot continue.",
-			"The log event tier-read-failed names the object." + manual,
+			"The log event tier-read-failed names the object." + manual + runbook("Lost manifest"),
 			`moldau_tier_damaged_reads_total{instance="a"}`, `instance="a"`},
 	}
 }

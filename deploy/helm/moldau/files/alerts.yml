@@ -25,7 +25,7 @@ groups:
           severity: critical
         annotations:
           summary: "No controller is active"
-          description: "Topics cannot be created or changed, and no partition leaders can be elected. Partitions that have a leader keep working. Make sure that a majority of the voters are running and can reach each other. Run `moldau cluster quorum` against each voter."
+          description: "Topics cannot be created or changed, and no partition leaders can be elected. Partitions that have a leader keep working. Make sure that a majority of the voters are running and can reach each other. Run `moldau cluster quorum` against each voter. If that does not help, see the section Lost majority in docs/how-to/disaster-runbook.md."
       - alert: MoldauLogDirectoryFailed
         expr: kafka_log_logmanager_offlinelogdirectorycount > 0
         for: 0m
@@ -49,7 +49,7 @@ groups:
           severity: critical
         annotations:
           summary: "The disk of {{ $labels.logdirectory }} on {{ $labels.instance }} is full"
-          description: "The node rejects writes to the partitions in this log directory until space is available. No acknowledged records are lost. Free disk space, or lower retention.ms or retention.bytes for the largest topics. The Topics dashboard shows their sizes."
+          description: "The node rejects writes to the partitions in this log directory until space is available. No acknowledged records are lost. Free disk space, or lower retention.ms or retention.bytes for the largest topics. The Topics dashboard shows their sizes. If that does not help, see the section Full disk in docs/how-to/disaster-runbook.md."
       - alert: MoldauSyncsHang
         expr: moldau_disk_sync_running_ms > 1000
         for: 1m
@@ -113,7 +113,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} is unreachable"
-          description: "Prometheus cannot scrape the node. Either the node is down or its HTTP listener is unreachable. If the node is running, `curl http://ADDRESS/readyz` shows why it is not ready. If it has exited, its log shows the reason."
+          description: "Prometheus cannot scrape the node. Either the node is down or its HTTP listener is unreachable. If the node is running, `curl http://ADDRESS/readyz` shows why it is not ready. If it has exited, its log shows the reason. If that does not help, see the section All disks lost in docs/how-to/disaster-runbook.md."
       - alert: MoldauBackupOld
         expr: max(moldau_backup_age_seconds) > 300 + scalar(max(moldau_backup_interval_seconds) or vector(0))
         for: 1m
@@ -121,7 +121,7 @@ groups:
           severity: critical
         annotations:
           summary: "The newest whole backup is {{ $value | humanizeDuration }} old"
-          description: "A whole backup is more than five minutes overdue. A restore would lose everything that was written since the last one. Run `moldau backup status`, which shows the cause. Start the offline brokers, or restore the access to the object store."
+          description: "A whole backup is more than five minutes overdue. A restore would lose everything that was written since the last one. Run `moldau backup status`, which shows the cause. Start the offline brokers, or restore the access to the object store. If that does not help, see the section Lost store in docs/how-to/disaster-runbook.md."
       - alert: MoldauBackupVerificationFailed
         expr: max(moldau_backup_verification_failed) > 0
         for: 1m
@@ -129,7 +129,7 @@ groups:
           severity: critical
         annotations:
           summary: "A backup failed its verification"
-          description: "A restore point needs an object that is missing or corrupt, or the broker could not read it with the store and the key ring. While new restore points are damaged, the newest whole one and all later ones do not expire. Run `moldau backup status`, which shows the cause. Find out what changes the store, for example a lifecycle rule. Put a lost tiered object back, or run `moldau store rebuild` for its topic. Then run `moldau backup now` and `moldau backup verify`."
+          description: "A restore point needs an object that is missing or corrupt, or the broker could not read it with the store and the key ring. While new restore points are damaged, the newest whole one and all later ones do not expire. Run `moldau backup status`, which shows the cause. Find out what changes the store, for example a lifecycle rule. Put a lost tiered object back, or run `moldau store rebuild` for its topic. Then run `moldau backup now` and `moldau backup verify`. If that does not help, see the section Lost manifest in docs/how-to/disaster-runbook.md."
       - alert: MoldauRetentionPaused
         expr: max(moldau_retention_paused) > 0
         for: 15m
@@ -161,7 +161,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} has corrupt records of which no good copy is available"
-          description: "Consumers that reach these offsets cannot continue. All other offsets remain readable. The log event no-good-copy and `moldau topic verify` list the offsets. Start any offline replica. See docs/how-to/repair-corrupt-replicas.md."
+          description: "Consumers that reach these offsets cannot continue. All other offsets remain readable. The log event no-good-copy and `moldau topic verify` list the offsets. Start any offline replica. See docs/how-to/repair-corrupt-replicas.md. If that does not help, see the section No good copy in docs/how-to/disaster-runbook.md."
       - alert: MoldauMoveStalled
         expr: moldau_move_remaining_bytes > 0 and resets(moldau_move_remaining_bytes[5m]) == 0
         for: 10m
@@ -177,7 +177,7 @@ groups:
           severity: critical
         annotations:
           summary: "Mirror {{ $labels.mirror }} has stopped copying {{ $labels.topic }}"
-          description: "The source topic was deleted, recreated or truncated, or it deleted records before they were copied. The mirror does not skip records, so the affected partitions no longer follow. Run `moldau mirror status` for the reason, and see the section Stopped partitions in docs/how-to/mirror-a-cluster.md."
+          description: "The source topic was deleted, recreated or truncated, or it deleted records before they were copied. The mirror does not skip records, so the affected partitions no longer follow. Run `moldau mirror status` for the reason, and see the section Stopped partitions in docs/how-to/mirror-a-cluster.md. If that does not help, see the section Deleted topic with a standby in docs/how-to/disaster-runbook.md."
       - alert: MoldauMirrorLag
         expr: max by (mirror) (moldau_mirror_lag_seconds) > 300
         for: 1m
@@ -185,7 +185,7 @@ groups:
           severity: warning
         annotations:
           summary: "Mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind"
-          description: "A partition has not had all records of its source for five minutes. A failover would lose the records that were written since then. Run `moldau mirror status`. Check the link if partitions are retrying. If they are following, raise buffer.bytes or start another instance."
+          description: "A partition has not had all records of its source for five minutes. A failover would lose the records that were written since then. Run `moldau mirror status`. Check the link if partitions are retrying. If they are following, raise buffer.bytes or start another instance. If that does not help, see the section Lost site in docs/how-to/disaster-runbook.md."
       - alert: MoldauMirrorProblems
         expr: sum by (mirror) (moldau_mirror_problems) > 0
         for: 5m
@@ -233,7 +233,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} cannot use the object store, and its disks will last {{ $value | humanizeDuration }}"
-          description: "The broker cannot upload records or read uploaded records. Writes and replication continue until a disk is full. The forecast assumes the recent write rate. The log event store-unavailable shows the cause. See the section Troubleshooting in docs/how-to/tiered-storage.md."
+          description: "The broker cannot upload records or read uploaded records. Writes and replication continue until a disk is full. The forecast assumes the recent write rate. The log event store-unavailable shows the cause. See the section Troubleshooting in docs/how-to/tiered-storage.md. If that does not help, see the section Lost store in docs/how-to/disaster-runbook.md."
       - alert: MoldauTierUploadsLate
         expr: max by (instance) (moldau_tier_upload_lag_seconds) > 600
         for: 5m
@@ -249,7 +249,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} found a missing or corrupt object"
-          description: "Consumers that reach the records in this object get KAFKA_STORAGE_ERROR and cannot continue. The log event tier-read-failed names the object. See the section Troubleshooting in docs/how-to/tiered-storage.md."
+          description: "Consumers that reach the records in this object get KAFKA_STORAGE_ERROR and cannot continue. The log event tier-read-failed names the object. See the section Troubleshooting in docs/how-to/tiered-storage.md. If that does not help, see the section Lost manifest in docs/how-to/disaster-runbook.md."
       - alert: MoldauConnectTaskFailed
         expr: sum by (connector) (moldau_connect_task_status{status=~"failed|restarting"}) > 0
         for: 2m
