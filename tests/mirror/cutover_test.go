@@ -196,3 +196,15 @@ func TestDeletedTopicReturns(t *testing.T) {
 	operate(t, "reverse", primary, standby, save)
 	wait.For(t, waitTimeout, func() error { return same(standby.read("orders", 1), "0:a 1:b 4:c") })
 }
+
+func TestDryRunOfAPromotionNamesGroupsWithMembers(t *testing.T) {
+	t.Parallel()
+	from, to := start(t), start(t)
+	from.create("orders", 1)
+	from.write("orders", 0, "one")
+	runMirror(t, from, to)
+	awaitCopies(t, from, to, "orders")
+	member := to.newClient(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
+	must(t, member.CommitRecords(t.Context(), member.PollFetches(t.Context()).Records()...))
+	contains(t, operate(t, "promote", from, to, "--dry-run"), "group billing has members in the target")
+}

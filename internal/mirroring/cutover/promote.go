@@ -41,7 +41,9 @@ func (o *Operator) Promote(ctx context.Context, wait time.Duration, progress fun
 		if lag.reason != "" {
 			result.Warnings = append(result.Warnings, "the promotion would wait, because "+lag.reason)
 		}
-		return result, nil
+		_, warnings, err := o.clamp(ctx, nil, lag.ends) // only for the groups that have members
+		result.Warnings = append(result.Warnings, warnings...)
+		return result, err
 	}
 	ends, err := o.stop(ctx, topics)
 	if err == nil {
