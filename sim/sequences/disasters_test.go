@@ -218,6 +218,45 @@ func (r *run) rebuildAll(s state, quick bool) (ranges int) {
 	return ranges
 }
 
+// corruptReplicas corrupts the first batch of a partition on all disks, so only the backup can repair it.
+func (r *run) corruptReplicas() bool {
+	names := r.store.ledger.now().names(plain)
+	if len(names) == 0 {
+		return false
+	}
+	name := pick(r, names...)
+	r.writeTo(r.producer(nil), name, 1)
+	r.backUp()
+	for _, n := range r.all() {
+		r.corruptFirstBatch(n.disk, "data/"+name+"-0/")
+	}
+	results, err := r.client.VerifyTopics(r.ctx, admin.VerifyOptions{Partitions: []int32{0}}, name)
+	r.must("verify the topic", err)
+	repaired := func(x admin.VerifiedReplica) bool { return x.State == admin.ReplicaRepaired }
+	if !results[0].Sound() || !slices.ContainsFunc(results[0].Replicas, repaired) {
+		r.fatalf("the backup has not repaired the replicas: %+v", results)
+	}
+	return true
+}
+
+// corruptFirstBatch changes a timestamp in a log, if the disk has that log.
+func (r *run) corruptFirstBatch(disk *memfs.FS, dir string) {
+	const timestampAt = 27
+	first := ""
+	disk.Files(func(path string, _ uint64, size int64) {
+		if first == "" && size > 0 && strings.Contains(path, dir) && strings.HasSuffix(path, ".log") {
+			first = path
+		}
+	})
+	if first == "" {
+		return
+	}
+	file, err := disk.Open(first)
+	r.must("open a segment", err)
+	defer file.Close()
+	file.(memfs.Damager).Damage([]byte{0x55}, timestampAt)
+}
+
 // loseStore empties the bucket, and runs the steps of "store replace".
 func (r *run) loseStore() bool {
 	r.store.harmed = true

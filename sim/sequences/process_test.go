@@ -42,6 +42,7 @@ func nodeConfig(id int32, disk *memfs.FS, events event.Sink, properties ...strin
 		list = append(list, config.Property{Name: name, Value: value})
 	}
 	clock := sysclock.New()
+	time.Sleep(time.Microsecond) // a node takes the reading 0 for "never", and a real clock has always passed it
 	disk.SetClock(clock)
 	settings, _, err := broker.LoadSettings(disk, clock, list)
 	return broker.Config{Settings: settings, FS: disk, Clock: clock, Entropy: sysclock.Entropy{}, Events: events, Shards: 1, Tuning: tuning}, err

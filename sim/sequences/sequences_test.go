@@ -46,6 +46,7 @@ var steps = []step{
 	{"lose an object of the backup", 2, (*run).loseBackupObject},
 	{"lose a tiered object", 2, (*run).loseTieredObject},
 	{"lose a manifest", 2, (*run).loseManifest},
+	{"corrupt all replicas", 2, (*run).corruptReplicas},
 	{"lose the store", 2, (*run).loseStore},
 	{"lose the majority", 4, (*run).loseMajority},
 	{"kill", 2, func(r *run) bool { return r.crash(false) }},
