@@ -46,6 +46,7 @@ func (r *run) restoreCluster() bool {
 	r.journal.printf("  restore point %d on %d nodes", point.Sequence, voters)
 	r.found(int32(voters), old.key.clone(), old.restored[point].state, &broker.Restore{Store: old.client(&cable{}), AtMs: point.TimeMs})
 	r.resumeRetention()
+	r.enableTiering()
 	for _, name := range r.store.ledger.now().names(unchecked) {
 		r.remove(name)
 	}
@@ -87,6 +88,7 @@ func (r *run) restoreTopic() bool {
 	r.maybeBeginBackup()
 	r.must("restore the topic", restore.Run(r.ctx, func(int) {}))
 	r.store.ledger.change(func(next state) { next[as] = then[name].clone() })
+	r.enableTiering()
 	r.awaitReplicas()
 	return true
 }

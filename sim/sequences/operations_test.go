@@ -358,10 +358,15 @@ func (r *run) exportAndImport() bool {
 	r.deleted = nil
 	r.start(r.all())
 	r.settle()
+	r.enableTiering()
+	return true
+}
+
+// enableTiering follows an import, and each restore, whose restore point may be from just after an import.
+func (r *run) enableTiering() {
 	for _, name := range r.store.ledger.now().names(tiered) {
 		r.configure(name, topicProperties[tiered]...)
 	}
-	return true
 }
 
 func (r *run) converted(report *broker.ConversionReport, err error) {
