@@ -95,7 +95,9 @@ func TestOlderDirectoryGetsItsTieredRecordsBack(t *testing.T) {
 	w.stop(1)
 	older, manifests := w.disks[1].Clone(), w.bucket.objects(".manifest")
 	w.restart()
-	w.write(65, 95)
+	w.write(65, 75)
+	w.awaitOffset(replica.TimestampLatestTiered, 69) // only a second commit proves that the store is ahead
+	w.write(75, 95)
 	w.awaitOffset(replica.TimestampLatestTiered, 89)
 	w.eventually("the deletion of the manifest", func() bool {
 		return !slices.ContainsFunc(w.bucket.objects(".manifest"), func(name string) bool { return slices.Contains(manifests, name) })
@@ -103,7 +105,7 @@ func TestOlderDirectoryGetsItsTieredRecordsBack(t *testing.T) {
 	w.stop(1)
 	w.disks[1] = older
 	w.restart()
-	w.wantRebuild(false, "kept 0 copied 60 uploaded 0 lost []")
+	w.wantRebuild(false, "kept 0 copied 60 uploaded 0 lost [{65 90}]")
 	w.wantRecords(0, 65)
 	w.write(65, 85)
 	w.awaitOffset(replica.TimestampLatestTiered, 79)
