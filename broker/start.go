@@ -446,7 +446,7 @@ func (b *Broker) startManager() error {
 			NodeID: b.cfg.Settings.NodeID, Shards: shards, Clock: b.cfg.Clock, Events: b.cfg.Events, Dirs: b.dirs, Life: b.life, Stall: b.cfg.Settings.DiskStall,
 			Topic: b.topicConfig, Coordinators: b.kinds, Send: b.courier.Send, Admit: b.admit, Directory: b.dirByID, Place: b.place, Lose: b.reportLost, Cordoned: b.cordoned,
 			Fetcher: b.fetcher, ISRs: proposals{b.uplink}, BrokerEpoch: b.uplink.BrokerEpoch, Time: b.uplink.Time, WakeTier: b.tier.Wake,
-			Probe: b.cfg.Tuning.Probe, MoveRate: b.moveRate, MoveThreads: config.ResolveMoveThreads(b.layers(b.holder.Load(), "")),
+			KeepsUploaded: b.tier.KeepsUploaded, Probe: b.cfg.Tuning.Probe, MoveRate: b.moveRate, MoveThreads: config.ResolveMoveThreads(b.layers(b.holder.Load(), "")),
 		}, b.identity.ClusterID))
 	})
 	b.labeled("fetcher", b.follow) // starts the fetchers that the image requires

@@ -49,6 +49,7 @@ type Replica struct {
 	deleted      []deletion   // segment deletions that may not have been executed yet
 	waits        [2]waitQueue // for acks=1 and acks=all; see queueOf
 	deletes      ring.Ring[deleteWait]
+	keepUploaded bool        // see KeepUploaded
 	wantStart    int64       // the log start offset that DeleteRecords requested for a tiered log
 	rejections   []rejection // one per producer and epoch, oldest first
 

@@ -70,11 +70,18 @@ func (r *Replica) followRoot(ready *Ready) {
 	}
 }
 
+// KeepUploaded suspends or resumes the local retention. Segments below the log start offset are
+// removed in either case.
+func (r *Replica) KeepUploaded(keep bool) {
+	r.retentionSoon = r.retentionSoon || r.keepUploaded && !keep && r.tiered()
+	r.keepUploaded = keep
+}
+
 // expiredLocally returns the segments that a tiered leader may remove from its disk. They are below
 // the root's end or the log start offset (rule T2).
 func (r *Replica) expiredLocally(now Times) seglog.Expiry {
 	root, wall := r.tieredRoot(), now.Wall
-	if root == nil {
+	if root == nil || r.keepUploaded {
 		return r.log.BelowStart()
 	}
 	if now.Astray {

@@ -52,10 +52,13 @@ type Shard struct {
 	lose     func(id kafka.TopicPartition)
 	admitter func(Admission)
 	wakeTier func()
-	probe    probe.Open
-	send     func(to int32, req kmsg.Request, done func(kmsg.Response))
-	time     func(wall int64, mono clock.Mono) (ms int64, skewed bool)
-	round    atomic.Int64 // clock.Mono at which the loop began its last round
+
+	keepsUploaded func(*Handle) bool // may be nil
+
+	probe probe.Open
+	send  func(to int32, req kmsg.Request, done func(kmsg.Response))
+	time  func(wall int64, mono clock.Mono) (ms int64, skewed bool)
+	round atomic.Int64 // clock.Mono at which the loop began its last round
 
 	// The rest belongs to the loop.
 	now       replica.Times
@@ -85,7 +88,7 @@ type Shard struct {
 func newShard(index int, cfg *Config) *Shard {
 	return &Shard{
 		index: index, clock: cfg.Clock, events: cfg.Events, node: cfg.NodeID, fetcher: cfg.Fetcher, isrs: cfg.ISRs, lose: cfg.Lose, send: cfg.Send, admitter: cfg.Admit, time: cfg.Time, wakeTier: cfg.WakeTier,
-		in: inbox.New[message](bound.Of("shard.inbox", inboxLenMax, 1, 8)), ended: make(chan struct{}), life: cfg.Life, probe: cfg.Probe,
+		in: inbox.New[message](bound.Of("shard.inbox", inboxLenMax, 1, 8)), ended: make(chan struct{}), life: cfg.Life, probe: cfg.Probe, keepsUploaded: cfg.KeepsUploaded,
 		orders: make(map[*logdir.Dir][]logdir.Order), byKey: make(map[uint64]*Handle), moves: make(map[int32][]Move),
 	}
 }
@@ -262,6 +265,9 @@ func (s *Shard) tick() {
 		}
 		h := s.replicas[s.sweep]
 		s.sweep++
+		if s.keepsUploaded != nil {
+			h.machine.KeepUploaded(s.keepsUploaded(h))
+		}
 		h.machine.Tick(s.now, &s.ready)
 		s.execute(h)
 		if h.observer != nil {

@@ -54,7 +54,7 @@ func (s *Service) diskLoop() {
 			continue
 		}
 		for _, h := range s.cfg.Manager().InOrder() {
-			if h.Settings().Tiered && s.nearlyFull(h.Dir()) {
+			if h.Settings().Tiered && s.nearlyFull(h.Dir()) && s.mayFreeSpace(h) {
 				h.FreeSpace()
 			}
 		}

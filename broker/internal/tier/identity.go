@@ -73,6 +73,7 @@ func (s *Service) Check(ctx context.Context) error {
 		client.Timeout = min(client.Timeout, probeTimeout)
 	}
 	err := s.identify(client)
+	s.losses.note(err)
 	if err == nil {
 		err = s.probe(client)
 	}
@@ -210,6 +211,7 @@ func (s *Service) verifyLoop() {
 			err = s.claim(s.client)
 		}
 		s.usable.Store(err == nil)
+		s.losses.note(err)
 		s.report(err)
 		if err == nil {
 			pause = s.tuning.Interval
@@ -228,6 +230,8 @@ func (s *Service) report(err error) {
 	failed := err != nil && !errors.Is(err, errNoClaim)
 	switch wasDown := s.down.Swap(failed); {
 	case s.stopped() || s.cfg.Store == nil && s.checkUnused(s.cfg.Image()) == nil:
+	case failed && s.losses.current.Load():
+		s.cfg.Events.Emit(StoreUnavailable{Store: s.client.Store.String(), Err: withKeptSegments(err)})
 	case failed:
 		s.cfg.Events.Emit(StoreUnavailable{Store: s.client.Store.String(), Err: err})
 	case wasDown:

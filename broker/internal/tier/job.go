@@ -35,6 +35,8 @@ type job struct {
 	set     *policy.Settings
 	ends    []int64 // where the objects to upload end
 	rewrite *rewrite
+	// losses is the count of lost stores before the job, and confirmed is the partition's.
+	losses, confirmed int64
 
 	manifest format.Manifest // of the next root
 	start    int64           // of the next root
@@ -51,6 +53,9 @@ func (j *job) run() error {
 		return j.restart()
 	}
 	now := j.s.cfg.Clock.Mono()
+	if j.confirmDue(now) {
+		j.confirm(now)
+	}
 	if now >= j.p.listAt {
 		if err := j.list(now); err != nil {
 			return err

@@ -54,6 +54,8 @@ type partition struct {
 	// became due. Each is 0 if there is none.
 	pendingSince, dueSince clock.Mono
 	rewrite                *rewrite
+	// confirmed is the count of lost stores at which the objects of the segments were last found.
+	confirmed int64
 }
 
 // progress is the state that one job of a partition leaves for the next.
@@ -66,6 +68,10 @@ type progress struct {
 	// proposed is a root whose commit had no result. Its objects are in the store, so it is proposed
 	// again instead of a new one.
 	proposed *metarecord.Root
+	// unconfirmed is the sequence number of a root whose objects were not found, and confirmAt is when
+	// to look for them again.
+	unconfirmed int64
+	confirmAt   clock.Mono
 }
 
 func newScheduler(s *Service) *scheduler {
@@ -121,7 +127,7 @@ func (c *scheduler) round() {
 			p = &partition{h: h, epoch: st.LeaderEpoch}
 		}
 		c.partitions[h] = p
-		j := &job{s: c.s, p: p, state: st, set: c.settingsOf(h.Topic), log: logOf(st)}
+		j := &job{s: c.s, p: p, state: st, set: c.settingsOf(h.Topic), log: logOf(st), losses: c.s.losses.count(), confirmed: p.confirmed}
 		if j.outdatedRoot() {
 			c.refuse(j, now)
 			stats.add(j, now)
@@ -138,6 +144,7 @@ func (c *scheduler) round() {
 	}
 	c.failRewrites(known)
 	c.propose(starts)
+	c.publishConfirmed()
 	c.s.topics.Store(stats.sorted())
 }
 
@@ -250,7 +257,7 @@ func (c *scheduler) plan(j *job, now clock.Mono) bool {
 		p.generation, p.oldest, p.listAt = root.Generation, nil, 0
 	}
 	j.rewrite = p.rewrite
-	return st.AwaitsRestart || now >= p.listAt || j.changesRoot(now) || len(p.garbage) > 0 && j.mayCollect(now)
+	return st.AwaitsRestart || now >= p.listAt || j.confirmDue(now) || j.changesRoot(now) || len(p.garbage) > 0 && j.mayCollect(now)
 }
 
 func (c *scheduler) start(j *job) {
@@ -266,7 +273,7 @@ func (c *scheduler) start(j *job) {
 // finish records the result of a job.
 func (c *scheduler) finish(j *job) {
 	s, p := c.s, j.p
-	p.busy = false
+	p.busy, p.confirmed = false, j.confirmed
 	c.running--
 	if j.uploaded {
 		p.pendingSince, p.dueSince = 0, 0

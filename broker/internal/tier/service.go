@@ -42,6 +42,7 @@ type Service struct {
 	// down reports that the last verification failed.
 	down atomic.Bool
 
+	losses   losses
 	rebuilds rebuilds
 
 	largeUploads chan struct{} // a slot for each large object in memory
@@ -84,6 +85,9 @@ func (s *Service) resolve(img *metaimage.Image) {
 		s.settings.Store(&set)
 	}
 	s.applied = img
+	if id := img.Entry(metaimage.EntryStoreID); id != nil {
+		s.losses.replaced.Store(int64(id.Version) - 1)
+	}
 }
 
 // Settings returns the broker's current configuration.

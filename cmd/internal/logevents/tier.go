@@ -8,7 +8,7 @@ func tierEvents() []Event {
 			Name:  "store-unavailable",
 			Level: "WARN, or ERROR if the configuration is the cause",
 			Meaning: "The broker cannot use the object store, so uploads and deletions pause. Writes, replication and reads of " +
-				"local records continue.",
+				"local records continue. If the bucket or the cluster's marker is missing, the local retention is suspended.",
 			Attrs:  []Attr{store, cause},
 			Action: "Follow the remedy in the error, or restore the store. `moldau_tier_disk_seconds_left` shows how long the disks will last.",
 		},

@@ -1,0 +1,76 @@
+package broker_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/disk/object"
+	"github.com/moldau/moldau/disk/object/simstore"
+	"github.com/moldau/moldau/internal/protocol/storeapi"
+)
+
+// fillBothTiers creates "t" with 65 records on the disk, of which 60 are also in the store.
+func (w *tierWorld) fillBothTiers() {
+	w.t.Helper()
+	w.createTopic("t", 1, "remote.storage.enable=true", "internal.segment.bytes=1750")
+	w.write(0, 65)
+	w.awaitOffset(replica.TimestampLatestTiered, 59)
+}
+
+// wantSegmentsKept checks that "t" has all its segments after retention has removed those of another
+// topic twice.
+func (w *tierWorld) wantSegmentsKept(witness string) {
+	w.t.Helper()
+	w.createTopic(witness, 1, "retention.ms=1", "file.delete.delay.ms=0")
+	for offset := range int64(2) {
+		w.produce(witness, 0, -1, tieredBatch(w.t, offset, w.base))
+		w.eventually("retention", func() bool { return w.fetch(witness, 0, offset+1).LogStartOffset > offset })
+	}
+	w.wantOffset(replica.TimestampEarliestLocal, 0)
+}
+
+// The segments are the only copy until the rebuild, which may follow long after the replacement.
+func TestLostStoreSuspendsLocalRetention(t *testing.T) {
+	w := newTierWorld(t, config.Property{Name: "moldau.store.replacement.enable", Value: "true"})
+	w.fillBothTiers()
+	for _, name := range w.bucket.Bucket.Names() {
+		if err := w.bucket.Delete(context.Background(), name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.eventually("the report", func() bool { return w.nodes[1].events.has("wrong object store") })
+	w.alterTopic("local.retention.bytes=0")
+	w.wantSegmentsKept("lost")
+	w.restart()
+	w.wantSegmentsKept("restarted")
+	if err := w.backupRequest(storeapi.OpReplace, storeapi.Replace{Execute: true}, new(storeapi.Replacement)); err != nil {
+		t.Fatal(err)
+	}
+	w.restart()
+	w.wantSegmentsKept("replaced")
+	w.eventually("the advice", func() bool { return w.nodes[1].events.has("moldau store rebuild t:0") })
+	w.wantRebuild(true, "kept 0 copied 0 uploaded 60 lost []")
+	w.awaitOffset(replica.TimestampEarliestLocal, 60)
+	w.wantRecords(0, 65)
+}
+
+func TestOnlyALossSuspendsLocalRetention(t *testing.T) {
+	for _, cause := range []error{simstore.ErrUnavailable, object.ErrDenied, object.ErrNoBucket} {
+		t.Run(fmt.Sprint(cause), func(t *testing.T) {
+			w := newTierWorld(t)
+			w.fillBothTiers()
+			w.bucket.fail(cause)
+			w.eventually("the report", func() bool { return w.nodes[1].events.has("store-unavailable") })
+			w.alterTopic("local.retention.bytes=0")
+			if cause == object.ErrNoBucket {
+				w.bucket.fail(simstore.ErrUnavailable) // an outage does not end the loss
+				w.wantSegmentsKept("lost")
+				w.bucket.inject(nil)
+			}
+			w.awaitOffset(replica.TimestampEarliestLocal, 60)
+		})
+	}
+}
