@@ -1,8 +1,10 @@
 package broker_test
 
 import (
+	"fmt"
 	"testing"
 
+	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/disk/vfs"
@@ -49,5 +51,30 @@ func TestTierBridgesLostRecords(t *testing.T) {
 	w.wantRecords(70, 95)
 	if !w.nodes[1].events.has("tier-records-lost") {
 		t.Error("the loss was not reported")
+	}
+}
+
+// The lost segment has the marker of a transaction whose first records are in the store.
+func TestTierReplacesTheMarkersOfLostRecords(t *testing.T) {
+	for commit, want := range map[bool]any{false: batch.ControlAbort, true: batch.ControlCommit} {
+		t.Run(fmt.Sprint("commit=", commit), func(t *testing.T) {
+			w := newTierWorld(t)
+			w.createTopic("t", 1, tieredTopic("unclean.leader.election.enable=true")...)
+			w.writeTransaction(commit)
+			w.awaitOffset(replica.TimestampEarliestLocal, 30)
+			w.bucket.fail(simstore.ErrUnavailable)
+			w.write(36, 65)
+			w.stop(1)
+			if err := w.disks[1].Remove("data/t-0/00000000000000000030.log"); err != nil {
+				t.Fatal(err)
+			}
+			w.bucket.inject(nil)
+			w.restart()
+			w.awaitOffset(replica.TimestampLatestTiered, 59)
+			if got := w.markersFrom(30); got != fmt.Sprint([]any{30, want}) {
+				t.Errorf("got the markers %s, want %v at offset 30", got, want)
+			}
+			w.wantRecords(40, 65)
+		})
 	}
 }

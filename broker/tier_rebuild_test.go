@@ -145,6 +145,28 @@ func TestRebuildSkipsLostObjects(t *testing.T) {
 	}
 }
 
+// markersFrom returns the offsets and the types of the markers that one fetch returns.
+func (w *tierWorld) markersFrom(offset int64) string {
+	w.t.Helper()
+	var rest []byte
+	w.eventually("the replacement", func() bool { rest = w.fetch("t", 0, offset).RecordBatches; return len(rest) > 0 })
+	var markers []any
+	for len(rest) > 0 {
+		h, b, after, err := batch.Next(rest)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		if h.IsControl() {
+			records := batch.Records(h, b[batch.HeaderSize:])
+			r, _, _ := records.Next()
+			kind, _ := batch.ParseControlKey(r.Key)
+			markers = append(markers, h.BaseOffset, kind)
+		}
+		rest = after
+	}
+	return fmt.Sprint(markers)
+}
+
 // A copy of the log learns the result of a transaction only from its marker.
 func TestRebuildReplacesLostMarkers(t *testing.T) {
 	for _, c := range []struct {
@@ -156,23 +178,7 @@ func TestRebuildReplacesLostMarkers(t *testing.T) {
 			w.fillWithTransaction(c.commit)
 			w.loseObjects("-10.data", "-30.data")
 			w.wantRebuild(c.quick, "kept 40 copied 0 uploaded 0 lost [{10 20} {30 40}]")
-			var rest []byte
-			w.eventually("the replacement", func() bool { rest = w.fetch("t", 0, 30).RecordBatches; return len(rest) > 0 })
-			var markers []any
-			for len(rest) > 0 {
-				h, b, after, err := batch.Next(rest)
-				if err != nil {
-					t.Fatal(err)
-				}
-				if h.IsControl() {
-					records := batch.Records(h, b[batch.HeaderSize:])
-					r, _, _ := records.Next()
-					kind, _ := batch.ParseControlKey(r.Key)
-					markers = append(markers, h.BaseOffset, kind)
-				}
-				rest = after
-			}
-			if got := fmt.Sprint(markers); got != c.want {
+			if got := w.markersFrom(30); got != c.want {
 				t.Errorf("got the markers %s, want %s", got, c.want)
 			}
 		})

@@ -281,8 +281,15 @@ func TestTierReplicas(t *testing.T) {
 
 // fillWithTransaction is like fill, but the first 35 records are a transaction. Its marker follows them.
 func (w *tierWorld) fillWithTransaction(commit bool) {
-	t := w.t
 	w.createTopic("t", 1, tieredTopic()...)
+	w.writeTransaction(commit)
+	w.write(36, 65)
+	w.awaitOffset(replica.TimestampEarliestLocal, 60)
+}
+
+// writeTransaction writes the offsets 0 to 34 of "t" in a transaction, whose marker gets offset 35.
+func (w *tierWorld) writeTransaction(commit bool) {
+	t := w.t
 	s := &session{t: t, c: w.client, broker: w.client}
 	var p producer
 	w.eventually("a producer", func() (ok bool) {
@@ -302,8 +309,6 @@ func (w *tierWorld) fillWithTransaction(commit bool) {
 	w.wantOffset(replica.TimestampLatestTiered, -1) // an open transaction is not uploaded
 	s.prepare(3, endTxn(p, commit))
 	s.ended(p.id)
-	w.write(36, 65)
-	w.awaitOffset(replica.TimestampEarliestLocal, 60)
 }
 
 // An aborted transaction is listed in every object that it overlaps (Redpanda #7043), and a read

@@ -20,7 +20,7 @@ type ending struct {
 // endings follows the transactions through the objects of a manifest.
 type endings struct {
 	open map[int64]ending // by producer ID
-	read int              // the number of objects
+	end  int64            // of the batches that were read
 }
 
 // add reads the batches of the next object.
@@ -30,7 +30,7 @@ func (e *endings) add(batches []byte, index *format.Index) error {
 		if err != nil {
 			return err
 		}
-		batches = rest
+		batches, e.end = rest, h.NextOffset()
 		switch {
 		case !h.IsTransactional():
 		case h.IsControl():
@@ -67,24 +67,47 @@ func (t ending) marker(offset int64, epoch int32, timestamp int64) ([]byte, erro
 // lostMarkers returns the transactions whose markers may be among the lost offsets between the
 // manifest's end and an offset. Without a new marker, a copy of the log would give such a transaction
 // the outcome of its producer's next one.
-func (v *survey) lostMarkers(to int64) ([]ending, error) {
-	if !v.s.takeLargeSlot() {
-		return nil, errOutdated
+func (j *job) lostMarkers(to int64) ([]ending, error) {
+	e := &j.p.endings
+	if e.open == nil || e.end < j.manifest.Refs[0].Start {
+		*e = endings{open: map[int64]ending{}}
 	}
-	defer func() { <-v.s.largeUploads }()
-	e := &v.endings
-	if e.open == nil {
-		e.open = map[int64]ending{}
-	}
-	for ; e.read < len(v.manifest.Refs); e.read++ {
-		ref := &v.manifest.Refs[e.read]
-		data, c, err := v.s.catalog.Whole(v.state.Root, ref.Name, ref.Size())
-		if err == nil {
-			err = e.add(data[:ref.Bytes], c.Index)
-		}
-		if err != nil {
-			return nil, err
-		}
+	if err := j.followTransactions(j.manifest.Refs); err != nil {
+		return nil, err
 	}
 	return e.before(to), nil
+}
+
+// followTransactions reads the objects that an earlier attempt has not read.
+func (j *job) followTransactions(refs []format.Ref) error {
+	for i := range refs {
+		var err error
+		switch ref := &refs[i]; {
+		case ref.End <= j.p.endings.end:
+		case ref.IsPage():
+			var page *format.Manifest
+			page, err = j.s.catalog.Page(j.state.Root, ref)
+			if err == nil {
+				err = j.followTransactions(page.Refs)
+			}
+		default:
+			err = j.followObject(ref)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (j *job) followObject(ref *format.Ref) error {
+	if !j.s.takeLargeSlot() {
+		return errOutdated
+	}
+	defer func() { <-j.s.largeUploads }()
+	data, c, err := j.s.catalog.Whole(j.state.Root, ref.Name, ref.Size())
+	if err != nil {
+		return err
+	}
+	return j.p.endings.add(data[:ref.Bytes], c.Index)
 }

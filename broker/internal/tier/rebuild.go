@@ -59,11 +59,7 @@ func (v *survey) addPiece(p policy.Piece, producers []seglog.ProducerEntry) erro
 		v.start = p.To
 		return nil
 	case v.lost(p):
-		markers, err := v.lostMarkers(p.To)
-		if err != nil {
-			return err
-		}
-		return v.appendEmpty(p.From, p.To, v.epochs, markers, seglog.ProducersBelow(producers, p.To))
+		return v.appendEmpty(p.From, p.To, v.epochs, seglog.ProducersBelow(producers, p.To))
 	case v.keeps(p):
 		ref := v.sources[p.Source].ref
 		v.manifest.Append(*ref, policy.EpochsIn(v.epochs, ref.Start, ref.End))
@@ -120,8 +116,12 @@ func (v *survey) copyPiece(p policy.Piece) error {
 
 // appendEmpty adds an object with empty batches for the offsets in [from, to), which consumers skip
 // like compacted records. They get the given leader epochs, or else continue the manifest's last
-// one. The markers of some transactions take the first offsets. The manifest must not be empty.
-func (j *job) appendEmpty(from, to int64, epochs []seglog.EpochStart, markers []ending, producers []seglog.ProducerEntry) error {
+// one. The markers that may have been lost take the first offsets. The manifest must not be empty.
+func (j *job) appendEmpty(from, to int64, epochs []seglog.EpochStart, producers []seglog.ProducerEntry) error {
+	markers, err := j.lostMarkers(to)
+	if err != nil {
+		return err
+	}
 	var b format.Builder
 	before := j.manifest.Refs[len(j.manifest.Refs)-1]
 	epoch := seglog.NewEpochCache(j.manifest.Epochs).Latest().Epoch
@@ -134,7 +134,6 @@ func (j *job) appendEmpty(from, to int64, epochs []seglog.EpochStart, markers []
 			end = min(end, later[0].Offset)
 		}
 		var one []byte
-		var err error
 		if len(markers) > 0 {
 			one, err = markers[0].marker(next, epoch, max(before.MaxTimestamp, 0))
 			markers = markers[1:]
@@ -149,7 +148,7 @@ func (j *job) appendEmpty(from, to int64, epochs []seglog.EpochStart, markers []
 			return err
 		}
 	}
-	_, err := j.appendObject(&b, nil, producers)
+	_, err = j.appendObject(&b, nil, producers)
 	if err == nil && before.MaxTimestamp >= 0 { // the object must not delay the retention of later ones
 		refs := slices.Clone(j.manifest.Refs)
 		refs[len(refs)-1].Written, j.manifest.Refs = before.MaxTimestamp, refs

@@ -65,6 +65,7 @@ type progress struct {
 	oldest     *format.Ref // the first data object of the root with that number; nil if unknown
 	listAt     clock.Mono  // when to list the objects again; 0 before the first listing
 	garbage    []garbage
+	endings    endings
 	// proposed is a root whose commit had no result. Its objects are in the store, so it is proposed
 	// again instead of a new one.
 	proposed *metarecord.Root

@@ -33,7 +33,6 @@ type survey struct {
 	damaged bool                // the manifest or one of its pages is lost
 	sources []source            // the best first
 	pieces  []policy.Piece
-	endings endings
 	// newest is the highest sequence number in the store, and newestEnd is the end of the records that
 	// were uploaded after the root.
 	newest, newestEnd int64

@@ -130,7 +130,7 @@ func (j *job) addChunk(b *format.Builder, from, upTo int64, limit int, atLeastOn
 // fillGap writes empty batches for the lost offsets from the root's end on. Consumers skip them like
 // compacted records, and the older objects stay readable.
 func (j *job) fillGap(from int64) error {
-	err := j.appendEmpty(from, j.state.LocalStart, nil, nil, nil)
+	err := j.appendEmpty(from, j.state.LocalStart, nil, nil)
 	if err == nil {
 		mark.Hit("tier.records-lost")
 		j.s.cfg.Events.Emit(RecordsLost{Topic: j.p.h.Topic, Partition: j.p.h.ID.Partition, From: from, To: j.state.LocalStart})
