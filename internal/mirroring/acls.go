@@ -76,7 +76,7 @@ func (a *ACLCopier) copy(ctx context.Context, scope *ACLScope, source []rule) (A
 	if _, err := a.Target.administrator().DeleteACLs(ctx, toACLs(plan.Delete)); err != nil {
 		return plan, err
 	}
-	target = without(target, plan.Delete)
+	source, target = plan.wanted, without(target, plan.Delete)
 	gone := slices.SortedFunc(maps.Keys(a.Seen.ACLs), compareRules)
 	err = a.Target.RememberACLs(ctx, a.Seen, plan.followed, without(without(gone, source), target))
 	if forgotten := without(without(a.created, source), target); err == nil && len(forgotten) > 0 {

@@ -95,12 +95,15 @@ type ACLPlan struct {
 	// Shared explains the other deletions that are not copied.
 	Shared []string
 
+	wanted   []rule // the source's ACLs, adjusted for the denials that are not copied
 	followed []rule // the ACLs in scope that both clusters have afterwards
 }
 
 // plan compares sorted lists of ACLs. created lists those that the mirror has created.
 func (s *ACLScope) plan(source, target, created []rule, seen map[rule]bool) (p ACLPlan) {
 	guard := newLockoutGuard(target)
+	source, unguarded := s.compensate(source, target, guard)
+	p.wanted = source
 	for _, r := range source {
 		switch {
 		case !s.copies(r):
@@ -116,22 +119,25 @@ func (s *ACLScope) plan(source, target, created []rule, seen map[rule]bool) (p A
 	}
 	var gone []rule
 	for _, r := range without(target, source) {
+		_, inSource := unguarded[r]
 		switch {
 		case !has(created, r) && !(s.Final && seen[r] && s.copies(r)):
 		case !s.Split || s.ofOneTopic(r):
 			gone = append(gone, r)
+		case inSource:
 		default:
 			p.Shared = append(p.Shared, fmt.Sprintf("the source has deleted the ACL (%s), but it stays, because applications in the target may need it", acl.Rule(r)))
 		}
 	}
 	rest := &acl.Authorizer{Rules: acl.Compile(toACLs(without(target, gone)))}
 	for _, r := range gone {
-		if guard.needs(r, has(created, r), rest) {
-			p.Withheld = append(p.Withheld, fmt.Sprintf("the source has deleted the ACL (%s), but it stays, because the mirror or an administrator may need it", acl.Rule(r)))
-		} else {
+		if !guard.needs(r, has(created, r), rest) {
 			p.Delete = append(p.Delete, r)
+		} else if _, inSource := unguarded[r]; !inSource {
+			p.Withheld = append(p.Withheld, fmt.Sprintf("the source has deleted the ACL (%s), but it stays, because the mirror or an administrator may need it", acl.Rule(r)))
 		}
 	}
+	p.explainUnguarded(unguarded, without(target, p.Delete))
 	revoked := slices.DeleteFunc(without(target, source), func(r rule) bool {
 		return r.Permission != acl.Allow || has(p.Delete, r) || !has(created, r) && !seen[r]
 	})

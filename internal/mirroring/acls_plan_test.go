@@ -25,10 +25,15 @@ func TestACLPlan(t *testing.T) {
 		split, final                  bool
 		want                          string // the numbers of created, deleted and withheld ACLs
 	}{
-		"a fence for everyone":               {source: []rule{fence}, target: []rule{administrator}, want: "0 0 1"},
-		"a fence that spares super users":    {source: []rule{fence}, want: "1 0 0"},
-		"a denial of an administrator":       {source: []rule{on(acl.Group, "User:ops", acl.Read, acl.Deny)}, target: []rule{administrator}, want: "0 0 1"},
-		"the first ACL on the cluster":       {source: []rule{on(acl.Cluster, "User:shop", acl.IdempotentWrite, acl.Allow)}, want: "0 0 0"},
+		"a fence for everyone":            {source: []rule{fence}, target: []rule{administrator}, want: "0 0 1"},
+		"a fence that spares super users": {source: []rule{fence}, want: "1 0 0"},
+		"a denial of an administrator":    {source: []rule{on(acl.Group, "User:ops", acl.Read, acl.Deny)}, target: []rule{administrator}, want: "0 0 1"},
+		"the first ACL on the cluster":    {source: []rule{on(acl.Cluster, "User:shop", acl.IdempotentWrite, acl.Allow)}, want: "0 0 0"},
+		"a grant beside a fence":          {source: []rule{fence, public}, target: []rule{administrator}, want: "1 0 1"},
+		"an administrator's exception":    {source: []rule{on(acl.Topic, "User:ops", acl.Read, acl.Deny), public}, target: []rule{administrator}, want: "0 0 2"},
+		"a denial of the whole cluster": {
+			source: []rule{on(acl.Cluster, "User:shop", acl.All, acl.Deny), on(acl.Cluster, everyone, acl.IdempotentWrite, acl.Allow)}, target: []rule{administrator}, want: "0 0 1",
+		},
 		"the target's own":                   {target: []rule{group}, final: true, want: "0 0 0"},
 		"an original while the mirror runs":  {target: []rule{group}, seen: []rule{group}, want: "0 0 0"},
 		"an original in a cutover":           {target: []rule{group}, seen: []rule{group}, final: true, want: "0 1 0"},
@@ -54,6 +59,54 @@ func TestACLPlan(t *testing.T) {
 		p := scope.plan(c.source, c.target, c.created, seen)
 		if got := fmt.Sprint(len(p.Create), len(p.Delete), len(p.Withheld)); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+// Whichever ACLs the source has, and whichever of them it had first, the copies allow nothing that it denies.
+func TestCopiedACLsAllowNoMore(t *testing.T) {
+	on := func(name, principal string, op acl.Operation, permission acl.Permission) rule {
+		r := rule{Resource: acl.Topic, Name: name, Pattern: acl.Literal, Principal: principal, Host: "*", Operation: op, Permission: permission}
+		if name == "ord" {
+			r.Pattern = acl.Prefixed
+		}
+		return r
+	}
+	own := []rule{on("kafka-cluster", "User:ops", acl.Alter, acl.Allow), on("*", "User:ops", acl.All, acl.Allow)}
+	own[0].Resource = acl.Cluster
+	var grants, denials []rule
+	for _, name := range []string{"orders", "ord", "*"} {
+		for _, principal := range []string{everyone, "User:shop"} {
+			for _, op := range []acl.Operation{acl.Read, acl.Write, acl.Describe, acl.All} {
+				grants, denials = append(grants, on(name, principal, op, acl.Allow)), append(denials, on(name, principal, op, acl.Deny))
+			}
+		}
+	}
+	operations := func(rules []rule, user string) int32 {
+		who, _ := acl.ParsePrincipal(user)
+		return (&acl.Authorizer{Rules: acl.Compile(toACLs(rules))}).Operations(acl.Caller{Principal: who, Host: "127.0.0.1"}, acl.Topic, "orders")
+	}
+	sorted := func(lists ...[]rule) []rule {
+		return slices.SortedFunc(slices.Values(slices.Concat(lists...)), compareRules)
+	}
+	for _, grant := range grants {
+		for _, denial := range denials {
+			for _, first := range [][]rule{nil, {grant}} {
+				var created []rule
+				for _, source := range [][]rule{first, {denial, grant}, {denial, grant}, {grant}} {
+					scope := ACLScope{Selected: regex.All, Topics: []string{"orders"}}
+					p := scope.plan(source, sorted(own, created), created, nil)
+					created = without(sorted(created, p.Create), p.Delete)
+					got, want := operations(created, "User:shop"), operations(source, "User:shop")
+					exact := grant.Principal != everyone || len(source) < 2
+					if got&^want != 0 || got != want && (exact || len(p.Withheld) < 2) {
+						t.Fatalf("the source %v allows %b, but the copies %v allow %b", source, want, created, got)
+					}
+					if operations(sorted(own, created), "User:ops") != operations(own, "User:ops") {
+						t.Fatalf("the copies %v restrict an administrator", created)
+					}
+				}
+			}
 		}
 	}
 }
