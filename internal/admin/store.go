@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/protocol/backupapi"
@@ -71,17 +72,17 @@ func describeStore(r storeapi.Replacement) string {
 type Rebuilder struct {
 	client  *Client
 	request storeapi.Rebuild
-	leaders map[string]map[int32]int32
+	topics  map[string]kadm.PartitionDetails
 }
 
 // NewRebuilder returns a Rebuilder. See storeapi.Rebuild for quick.
 func (c *Client) NewRebuilder(quick bool) *Rebuilder {
-	return &Rebuilder{client: c, request: storeapi.Rebuild{ID: rand.Uint64(), Quick: quick}, leaders: map[string]map[int32]int32{}}
+	return &Rebuilder{client: c, request: storeapi.Rebuild{ID: rand.Uint64(), Quick: quick}, topics: map[string]kadm.PartitionDetails{}}
 }
 
 // Partitions returns the partitions of a topic in ascending order.
 func (r *Rebuilder) Partitions(ctx context.Context, topic string) ([]int32, error) {
-	if r.leaders[topic] == nil {
+	if r.topics[topic] == nil {
 		ctx, cancel := r.client.Bound(ctx)
 		defer cancel()
 		metadata, err := r.client.adm.Metadata(ctx, topic)
@@ -91,12 +92,15 @@ func (r *Rebuilder) Partitions(ctx context.Context, topic string) ([]int32, erro
 		if err != nil {
 			return nil, fmt.Errorf("topic %s: %w", topic, err)
 		}
-		r.leaders[topic] = map[int32]int32{}
-		for index, p := range metadata.Topics[topic].Partitions {
-			r.leaders[topic][index] = p.Leader
-		}
+		r.topics[topic] = metadata.Topics[topic].Partitions
 	}
-	return slices.Sorted(maps.Keys(r.leaders[topic])), nil
+	return slices.Sorted(maps.Keys(r.topics[topic])), nil
+}
+
+// Followers returns the replicas other than the leader, for a partition that was passed to Rebuild.
+func (r *Rebuilder) Followers(p storeapi.TopicPartition) []int32 {
+	detail := r.topics[p.Topic][p.Partition]
+	return slices.DeleteFunc(slices.Clone(detail.Replicas), func(id int32) bool { return id == detail.Leader })
 }
 
 // Rebuild plans or executes the rebuild of one partition, and waits for its leader to finish.
@@ -104,17 +108,17 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p storeapi.TopicPartition, exec
 	if _, err := r.Partitions(ctx, p.Topic); err != nil {
 		return result, err
 	}
-	leader, exists := r.leaders[p.Topic][p.Partition]
+	detail, exists := r.topics[p.Topic][p.Partition]
 	switch {
 	case !exists:
 		return result, fmt.Errorf("partition %s-%d does not exist", p.Topic, p.Partition)
-	case leader < 0:
+	case detail.Leader < 0:
 		return result, fmt.Errorf("partition %s-%d has no leader", p.Topic, p.Partition)
 	}
 	request := r.request
 	request.TopicPartition, request.Execute = p, execute
 	for !result.Done {
-		if err := r.client.storeRequest(ctx, leader, storeapi.OpRebuild, request, &result); err != nil {
+		if err := r.client.storeRequest(ctx, detail.Leader, storeapi.OpRebuild, request, &result); err != nil {
 			return result, fmt.Errorf("partition %s-%d: %w", p.Topic, p.Partition, err)
 		}
 	}

@@ -27,7 +27,9 @@ type report struct {
 	Store    *storeapi.Replacement `json:"store,omitempty"`
 	// Partitions has the partitions that are not intact.
 	Partitions []storeapi.Rebuilt `json:"partitions"`
-	Backup     *backupapi.Point   `json:"backup,omitempty"`
+	// Remedies names the other places that may still have the lost offsets.
+	Remedies []string         `json:"remedies,omitempty"`
+	Backup   *backupapi.Point `json:"backup,omitempty"`
 }
 
 // run is one invocation of a command.
@@ -104,6 +106,7 @@ func (r *run) replace(ctx context.Context, client *admin.Client) error {
 	}
 	rebuilder := client.NewRebuilder(true)
 	r.plan(ctx, rebuilder, plan.Partitions)
+	r.advise(ctx, client, rebuilder)
 	if !r.execute {
 		r.conclude(!plan.Current)
 		return nil
@@ -155,6 +158,7 @@ If the command is interrupted, run it again.
 				return err
 			}
 			r.plan(ctx, rebuilder, partitions)
+			r.advise(ctx, client, rebuilder)
 			if r.execute && len(r.report.Partitions) > 0 {
 				r.rebuild(ctx, rebuilder)
 			} else {
@@ -200,7 +204,7 @@ func (r *run) plan(ctx context.Context, rebuilder *admin.Rebuilder, partitions [
 	}
 }
 
-// rebuild executes the plan. The loss can be larger than planned, because local retention continues.
+// rebuild executes the plan. The loss can be larger than planned if the leader has changed.
 func (r *run) rebuild(ctx context.Context, rebuilder *admin.Rebuilder) {
 	for i, planned := range r.report.Partitions {
 		p, err := rebuilder.Rebuild(ctx, planned.TopicPartition, true)
