@@ -109,7 +109,8 @@ func TestFatalPutCommitsNoBufferedRecord(t *testing.T) {
 				var buffered bool
 				return faultySink{
 					put: func(records []sdk.Record) error {
-						if buffered = records[0].Offset == 0; buffered {
+						buffered = records[0].Offset == 0
+						if buffered {
 							return nil
 						}
 						return fail()

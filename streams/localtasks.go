@@ -124,7 +124,8 @@ func (l *localTasks) follow(progress *engine.Progress) (risen bool, err error) {
 	for _, t := range l.all {
 		t.Follow(progress)
 		own, err := t.Advance()
-		if err = cmp.Or(err, l.route(t.Output())); err != nil {
+		err = cmp.Or(err, l.route(t.Output()))
+		if err != nil {
 			return false, err
 		}
 		risen = risen || own

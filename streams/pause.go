@@ -47,7 +47,8 @@ func (s *session) expectBacklog(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, endTimeout)
 	defer cancel()
 	ends, err := kadm.NewClient(s.cl).ListCommittedOffsets(ctx, s.topics...)
-	if err = errors.Join(err, ends.Error()); err != nil {
+	err = errors.Join(err, ends.Error())
+	if err != nil {
 		return fmt.Errorf("cannot list the end offsets of the inputs: %w", err)
 	}
 	for _, t := range s.running() {

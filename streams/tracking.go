@@ -115,7 +115,8 @@ func (r *positionReader) read(ctx context.Context, plan *engine.Plan) (map[strin
 // that were just added.
 func listEnds(ctx context.Context, cl *kgo.Client, topics []string) (map[string][]engine.Position, error) {
 	ends, err := kadm.NewClient(cl).ListEndOffsets(ctx, topics...)
-	if err = errors.Join(err, ends.Error()); err != nil {
+	err = errors.Join(err, ends.Error())
+	if err != nil {
 		return nil, err
 	}
 	positions := map[string][]engine.Position{}

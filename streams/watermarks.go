@@ -57,7 +57,8 @@ type eventClock struct {
 
 // see advances the clock for a record, and returns its previous value.
 func (c eventClock) see(at int64) (before int64) {
-	if before = *c.now; c.byRecords {
+	before = *c.now
+	if c.byRecords {
 		*c.now = max(before, at)
 	}
 	return before

@@ -71,17 +71,20 @@ func OpenStore(cfg StoreConfig) (st *Store, err error) {
 	if err != nil {
 		return st, err
 	}
-	if st.Stable, err = openStable(cfg.Reserve.over(cfg.FS, false), dir, st.guard, !log && !metas); err != nil {
+	st.Stable, err = openStable(cfg.Reserve.over(cfg.FS, false), dir, st.guard, !log && !metas)
+	if err != nil {
 		return st, err
 	}
 	term, err := st.Term()
 	if err != nil {
 		return st, err
 	}
-	if st.Log, err = openLog(cfg.Reserve.over(cfg.FS, false), dir, st.guard, term == 0 && !metas); err != nil {
+	st.Log, err = openLog(cfg.Reserve.over(cfg.FS, false), dir, st.guard, term == 0 && !metas)
+	if err != nil {
 		return st, err
 	}
-	if st.Snapshots, err = openSnapshots(cfg.Reserve.over(cfg.FS, true), dir, st.guard); err != nil {
+	st.Snapshots, err = openSnapshots(cfg.Reserve.over(cfg.FS, true), dir, st.guard)
+	if err != nil {
 		return st, err
 	}
 	st.Log.reserve, st.Snapshots.reserve = cfg.Reserve, cfg.Reserve

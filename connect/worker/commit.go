@@ -26,7 +26,8 @@ func (s *sinkRun) flush(ctx context.Context) error {
 	var confirmed map[sdk.TopicPartition]int64
 	if err := s.attempt(ctx, retryTimeout, func() (err error) {
 		defer s.calling("flushing")()
-		if confirmed, err = s.flushOnce(ctx); err != nil && !sdk.IsRetriable(err) && ctx.Err() == nil {
+		confirmed, err = s.flushOnce(ctx)
+		if err != nil && !sdk.IsRetriable(err) && ctx.Err() == nil {
 			s.flushErr = err
 		}
 		return err

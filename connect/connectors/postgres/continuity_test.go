@@ -123,7 +123,8 @@ func TestCoverage(t *testing.T) {
 			c.drain()
 			c.stop()
 			d.exec(test.statements)
-			if c.records = nil; test.after[0] != "" {
+			c.records = nil
+			if test.after[0] != "" {
 				c.Config[test.after[0]] = test.after[1]
 			}
 			c.restart()

@@ -66,7 +66,8 @@ func (s *source) adopt(id identity, stored map[string]any) {
 	if !s.layout.Standby {
 		s.lineage.timeline = id.timeline
 	}
-	if s.continues = old.system != 0 && old.publications == s.lineage.publications; s.continues {
+	s.continues = old.system != 0 && old.publications == s.lineage.publications
+	if s.continues {
 		s.lineage.commit, s.lineage.timeUs = old.commit, old.timeUs
 	}
 }

@@ -112,7 +112,8 @@ func (s *source) open(ctx context.Context) (err error) {
 	if !streams(s.Config) {
 		return s.openOnly(ctx, stored)
 	}
-	if s.log.conn, err = connect(ctx, s.Config, true); err != nil {
+	s.log.conn, err = connect(ctx, s.Config, true)
+	if err != nil {
 		return err
 	}
 	before := s.layout

@@ -94,7 +94,8 @@ func greets(port int) bool {
 		return false
 	}
 	defer conn.Close()
-	if err = conn.SetReadDeadline(time.Now().Add(startTime)); err == nil {
+	err = conn.SetReadDeadline(time.Now().Add(startTime))
+	if err == nil {
 		_, err = conn.Read(make([]byte, 1))
 	}
 	return err == nil

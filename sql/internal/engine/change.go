@@ -72,11 +72,13 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 	}
 	var warning string
 	if c.Query != nil && st.queries[c.Query.ID] == nil {
-		if cmd.Rules, warning, err = e.newRules(ctx, c.Query, settings); err != nil {
+		cmd.Rules, warning, err = e.newRules(ctx, c.Query, settings)
+		if err != nil {
 			return c, status, err
 		}
 	}
-	if cmd.Start, err = e.provide(ctx, st, c, settings, rulesOf(cmd.Rules, settings)); err != nil {
+	cmd.Start, err = e.provide(ctx, st, c, settings, rulesOf(cmd.Rules, settings))
+	if err != nil {
 		return c, status, err
 	}
 	cmd.TopicIDs = map[string][]byte{}

@@ -99,7 +99,8 @@ func (c *checker) checkAll(list ...ast.Expr) ([]*Expr, error) {
 func checkEach(check func(ast.Expr) (*Expr, error), list ...ast.Expr) (checked []*Expr, err error) {
 	checked = make([]*Expr, len(list))
 	for i, e := range list {
-		if checked[i], err = check(e); err != nil {
+		checked[i], err = check(e)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -195,7 +195,8 @@ func (c *conn) execute(p *portal, limit uint32) error {
 		}
 		buffer = buffer[:0]
 		for i, column := range p.columns {
-			if values[i] = nil; r[i] == nil {
+			values[i] = nil
+			if r[i] == nil {
 				continue
 			}
 			longer, err := c.appendValue(buffer, r[i], column.Type, p.format(i))

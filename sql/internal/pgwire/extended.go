@@ -160,7 +160,8 @@ func (c *conn) bind(m *pgproto3.Bind) error {
 	}
 	args := make([]argument, len(s.params))
 	for i, param := range s.params {
-		if args[i], err = param.bind(c.types, formatAt(m.ParameterFormatCodes, i), m.Parameters[i]); err != nil {
+		args[i], err = param.bind(c.types, formatAt(m.ParameterFormatCodes, i), m.Parameters[i])
+		if err != nil {
 			return errorf(codeInvalidText, "invalid value for the parameter $%d: %v", i+1, err)
 		}
 	}

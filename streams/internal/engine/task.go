@@ -178,7 +178,8 @@ func (t *Task) Work(limit int) (int, error) {
 				return n, nil
 			}
 			var err error
-			if risen, err = t.Advance(); err != nil {
+			risen, err = t.Advance()
+			if err != nil {
 				return n, err
 			}
 			in = t.earliest()

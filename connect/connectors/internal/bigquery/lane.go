@@ -66,7 +66,8 @@ func (l *lane) abandon() {
 func (l *lane) batch() (rows []row, defaults []string) {
 	var all missing
 	size := 0
-	if rows = l.rows; l.unsettled > 0 {
+	rows = l.rows
+	if l.unsettled > 0 {
 		rows = rows[:l.unsettled]
 	}
 	for i, r := range rows {

@@ -132,7 +132,8 @@ func (w *writer) append(ctx context.Context, f format, r appendRequest) error {
 	switch {
 	case err != nil:
 	case response.Get(4) != nil:
-		if err = parseRowErrors(response.All(4), len(r.rows)); !sdk.IsRetriable(err) {
+		err = parseRowErrors(response.All(4), len(r.rows))
+		if !sdk.IsRetriable(err) {
 			return err
 		}
 	case response.Get(2) != nil:

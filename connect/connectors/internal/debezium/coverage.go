@@ -226,7 +226,8 @@ func (c *Coverage) Review() {
 func Literals(entries []string) (names []string) {
 	for _, entry := range entries {
 		name := strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(entry), "^"), "$")
-		if name = strings.ReplaceAll(name, `\.`, "."); name != "" && !strings.ContainsAny(name, `\*+?()[]{}|^$`) {
+		name = strings.ReplaceAll(name, `\.`, ".")
+		if name != "" && !strings.ContainsAny(name, `\*+?()[]{}|^$`) {
 			names = append(names, name)
 		}
 	}

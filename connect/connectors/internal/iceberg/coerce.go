@@ -41,7 +41,8 @@ func (t *dataType) coerce(d sdk.Data) (sdk.Data, error) {
 			d.Value = isTrue
 		}
 	case t.kind == kindBinary || t.kind == kindFixed:
-		if d.Value, err = base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "=")); err != nil {
+		d.Value, err = base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "="))
+		if err != nil {
 			return d, errors.New("the string is not in base64")
 		}
 	case t.isFloat() && (text == "NaN" || strings.TrimLeft(text, "+-") == "Infinity"):
@@ -174,7 +175,8 @@ func (t *dataType) round(d sdk.Data) sdk.Data {
 			bits = 32
 		}
 		if f, _ := strconv.ParseFloat(n.Plain(), bits); !math.IsInf(f, 0) { // an overflow yields infinity
-			if d.Value = f; bits == 32 {
+			d.Value = f
+			if bits == 32 {
 				d.Value = float32(f)
 			}
 		}

@@ -81,7 +81,8 @@ func (e *encoder) put(f *field, d sdk.Data, l levels) error {
 	}
 	value, err := f.Type.convert(d)
 	if e.rounded != nil && errors.Is(err, tabular.ErrInexact) {
-		if value, err = f.Type.convert(f.Type.round(d)); err == nil {
+		value, err = f.Type.convert(f.Type.round(d))
+		if err == nil {
 			e.rounded(f)
 		}
 	}

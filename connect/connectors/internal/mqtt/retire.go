@@ -64,7 +64,8 @@ func (s *source) adopt(ctx context.Context) {
 
 // unsubscribe resumes the session and removes its subscriptions.
 func (r *retired) unsubscribe(ctx context.Context) (err error) {
-	if r.conn, err = connect(ctx, r.Config, r.session); err != nil {
+	r.conn, err = connect(ctx, r.Config, r.session)
+	if err != nil {
 		return err
 	}
 	r.filters = nil

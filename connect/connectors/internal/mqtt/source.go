@@ -245,7 +245,8 @@ func (s *source) read(ctx context.Context, wait time.Duration) error {
 		var p packet
 		p, err = s.receive(ctx)
 		size += len(p.body)
-		if more = s.conn.in.Buffered() > 0; !more && err == nil && !gathered && len(s.unacked) > 0 {
+		more = s.conn.in.Buffered() > 0
+		if !more && err == nil && !gathered && len(s.unacked) > 0 {
 			gathered = true
 			more, err = s.gather(ctx)
 		}

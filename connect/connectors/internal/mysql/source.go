@@ -89,7 +89,8 @@ func newSource(t *sdk.Task) (s *source, problem *sdk.Problem) {
 
 // connect opens the connection for short queries.
 func (s *source) connect() (err error) {
-	if s.server, err = connect(s.life, s.connection, s.Config.Millis("connect.keep.alive.interval.ms")); err != nil {
+	s.server, err = connect(s.life, s.connection, s.Config.Millis("connect.keep.alive.interval.ms"))
+	if err != nil {
 		return err
 	}
 	flavor := "mysql" // as in Debezium, the class names the events

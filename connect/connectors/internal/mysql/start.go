@@ -145,7 +145,8 @@ func (s *source) oldestPosition() (p binlog.Position, err error) {
 	if err != nil {
 		return p, err
 	}
-	if p = (binlog.Position{File: files[0].File, Pos: firstEvent}); s.server.gtids && !s.server.mariaDB {
+	p = (binlog.Position{File: files[0].File, Pos: firstEvent})
+	if s.server.gtids && !s.server.mariaDB {
 		p.GTIDs, err = s.server.gtidSet("gtid_purged")
 	}
 	return p, err

@@ -73,7 +73,8 @@ func (s *source) survey() error {
 				v.unknown = append(v.unknown, o.name)
 			}
 		}
-		if v.until, err = s.server.end(); err != nil {
+		v.until, err = s.server.end()
+		if err != nil {
 			return err
 		}
 	}

@@ -124,7 +124,8 @@ func (c *client) runAt(address string, routes []route, commands []keyed, replies
 	if to == nil {
 		options := c.options([]string{address})
 		options.ForceSingleClient = true
-		if to, err = newDriver(options); err != nil {
+		to, err = newDriver(options)
+		if err != nil {
 			return err
 		}
 		c.nodes.clients[address] = to

@@ -32,7 +32,8 @@ func (o *offsets) begin(ctx context.Context) error {
 		}
 	}
 	err := o.exec(ctx, "BEGIN", "LOCK "+o.qualified(o.table))
-	if o.exists = err == nil; cached && sqlState(err) == "42P01" { // the table was dropped
+	o.exists = err == nil
+	if cached && sqlState(err) == "42P01" { // the table was dropped
 		return o.begin(ctx)
 	}
 	return err

@@ -113,7 +113,8 @@ func plan(rows []*row, replaces bool) (runs []run) {
 			n = len(rows)
 		}
 		deletes, writes := reduce(rows[:n], replaces)
-		if rows = rows[n:]; len(deletes) > 0 {
+		rows = rows[n:]
+		if len(deletes) > 0 {
 			runs = append(runs, deletes)
 		}
 		byShape := map[string]int{}

@@ -23,7 +23,8 @@ func TestPlan(t *testing.T) {
 					values[i] = r.Values[i]
 				}
 			}
-			if table[r.key()] = values; r.Delete {
+			table[r.key()] = values
+			if r.Delete {
 				delete(table, r.key())
 			}
 		}
@@ -35,7 +36,8 @@ func TestPlan(t *testing.T) {
 		for n := range rows {
 			shape, values := []byte{1, 0, 0}, []any{fmt.Sprint(random.IntN(5)), nil, nil}
 			for i := 1; i < len(shape); i++ {
-				if shape[i] = byte(random.IntN(2)); shape[i] == 1 && random.IntN(4) > 0 {
+				shape[i] = byte(random.IntN(2))
+				if shape[i] == 1 && random.IntN(4) > 0 {
 					values[i] = fmt.Sprint(n)
 				}
 			}

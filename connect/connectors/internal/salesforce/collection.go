@@ -131,7 +131,8 @@ func (s *sink) omitCreateOnly(r *row, failed []string) (omitted bool) {
 			continue
 		}
 		delete(r.fields, name)
-		if omitted = true; !s.warned[name] {
+		omitted = true
+		if !s.warned[name] {
 			s.warned[name] = true
 			s.Logger.Warn("omitting a field from updates, because it can be set only when a record is created", "object", s.object.Name, "field", name)
 		}

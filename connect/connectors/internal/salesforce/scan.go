@@ -66,7 +66,8 @@ type scan struct {
 // the page is the last.
 func (s *scan) next(ctx context.Context) (records []sdk.Record, done bool, err error) {
 	if s.job == "" && !s.initial && !s.counted {
-		if done, err = s.countChanges(ctx); done || err != nil {
+		done, err = s.countChanges(ctx)
+		if done || err != nil {
 			return nil, done, err
 		}
 		s.counted = true

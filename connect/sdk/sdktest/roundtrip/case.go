@@ -151,10 +151,12 @@ func (c *Case) exec(ctx context.Context, statements ...string) error {
 // open creates the databases and the tables, with their first rows.
 func (c *Case) open(ctx context.Context, destination *Engine) (err error) {
 	c.note(fmt.Sprintf("-- %s, %s", c.Format, c.encoding.name))
-	if c.From, err = c.Engine.open(ctx, c, 0); err != nil {
+	c.From, err = c.Engine.open(ctx, c, 0)
+	if err != nil {
 		return err
 	}
-	if c.To, err = destination.open(ctx, c, 1); err != nil {
+	c.To, err = destination.open(ctx, c, 1)
+	if err != nil {
 		return err
 	}
 	for _, t := range c.Tables {

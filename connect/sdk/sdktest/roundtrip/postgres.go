@@ -70,7 +70,8 @@ func (s *postgresServer) open(ctx context.Context, c *Case, side int) (Database,
 	var exists bool
 	err = s.admin.QueryRowContext(ctx, "SELECT EXISTS (SELECT FROM pg_database WHERE datname = $1)", name).Scan(&exists)
 	if err == nil && !exists {
-		if _, err = s.admin.ExecContext(ctx, fmt.Sprintf("CREATE DATABASE %s ENCODING '%s' LOCALE 'C' TEMPLATE template0", name, c.encoding.name)); err == nil {
+		_, err = s.admin.ExecContext(ctx, fmt.Sprintf("CREATE DATABASE %s ENCODING '%s' LOCALE 'C' TEMPLATE template0", name, c.encoding.name))
+		if err == nil {
 			_, err = db.ExecContext(ctx, fmt.Sprintf(postgresSetup, name))
 		}
 	}

@@ -189,7 +189,8 @@ func (c *Case) connectors(ctx context.Context, to Sink, client *kgo.Client, regi
 	sink["topics"], sink["consumer.override.session.timeout.ms"] = strings.Join(topics, ","), "4000"
 	for _, properties := range []map[string]string{source, sink} {
 		for _, side := range []string{"key.converter", "value.converter"} {
-			if properties[side] = c.Format; c.Format != "json" {
+			properties[side] = c.Format
+			if c.Format != "json" {
 				properties[side+".schema.registry.url"] = registry
 			}
 		}

@@ -155,7 +155,8 @@ func (s *Server) save(w http.ResponseWriter, r *http.Request) {
 		default:
 			s.change("UPDATE", write.values, write.id)
 		}
-		if results[i] = result(write.id, write.code, write.fields...); write.object == "Order__e" && write.code == "" {
+		results[i] = result(write.id, write.code, write.fields...)
+		if write.object == "Order__e" && write.code == "" {
 			results[i]["errors"] = []fakes.Object{{"statusCode": "OPERATION_ENQUEUED"}}
 		}
 	}

@@ -52,7 +52,8 @@ func dial(ctx context.Context, o *Options, mode, only string) (*Conn, error) {
 			selected.Store(true)
 		}
 	}})
-	if c.driver, err = mongo.Connect(d); err != nil {
+	c.driver, err = mongo.Connect(d)
+	if err != nil {
 		return nil, fmt.Errorf("the connection string is invalid: %w", err)
 	}
 	ctx, cancel := c.limit(ctx)
@@ -69,7 +70,8 @@ func dial(ctx context.Context, o *Options, mode, only string) (*Conn, error) {
 			}
 		}
 	}()
-	if err = c.driver.Ping(ctx, nil); err == nil {
+	err = c.driver.Ping(ctx, nil)
+	if err == nil {
 		return c, nil
 	}
 	defer c.Close()

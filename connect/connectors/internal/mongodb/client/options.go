@@ -78,7 +78,8 @@ func ParseURI(text string) (*Options, error) {
 	for _, pair := range strings.FieldsFunc(query, func(r rune) bool { return r == '&' || r == ';' }) {
 		name, escaped, _ := strings.Cut(pair, "=")
 		value, err := url.PathUnescape(escaped)
-		if name = strings.ToLower(name); err != nil || !strings.Contains(forwarded+switches+adapted+ignored, " "+name+" ") {
+		name = strings.ToLower(name)
+		if err != nil || !strings.Contains(forwarded+switches+adapted+ignored, " "+name+" ") {
 			if strings.Contains(name, "@") {
 				return nil, errors.New("the character ? must be percent-encoded in the password")
 			}

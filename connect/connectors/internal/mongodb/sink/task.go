@@ -167,7 +167,8 @@ func (t *task) run(ctx context.Context, steps []step) (rejected int, err error) 
 		return -1, err
 	}
 	if t.conn == nil {
-		if t.conn, err = client.Dial(ctx, t.options, true); err != nil {
+		t.conn, err = client.Dial(ctx, t.options, true)
+		if err != nil {
 			return -1, err
 		}
 	}

@@ -152,7 +152,8 @@ func (p *plan) readScope(c *sdk.Config) error {
 	if scope == "deployment" {
 		return nil
 	}
-	if p.database, p.collection = client.SplitNamespace(c.Text("capture.target")); p.database == "" || (scope == "collection") != (p.collection != "") {
+	p.database, p.collection = client.SplitNamespace(c.Text("capture.target"))
+	if p.database == "" || (scope == "collection") != (p.collection != "") {
 		return client.Blame("capture.target", errors.New("must name a database for capture.scope=database, and database.collection for capture.scope=collection"))
 	}
 	if database, _ := client.SplitNamespace(p.signalCollection); database != "" && (database != p.database || p.collection != "") {

@@ -90,7 +90,8 @@ func compileNative(t *sdk.Task) (p *plan, err error) {
 			return nil, client.Blame(startTimeKey, err)
 		}
 	}
-	if p.options, err = client.ReadOptions(c); err != nil {
+	p.options, err = client.ReadOptions(c)
+	if err != nil {
 		return nil, err
 	}
 	p.partition = map[string]any{"ns": p.partitionName(c)}

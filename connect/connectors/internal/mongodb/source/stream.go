@@ -148,7 +148,8 @@ func (t *task) advance(e *event) {
 
 func (t *task) fetch(ctx context.Context) (err error) {
 	if t.stream == nil {
-		if t.stream, err = t.openStream(ctx); err != nil || t.stream.Done() {
+		t.stream, err = t.openStream(ctx)
+		if err != nil || t.stream.Done() {
 			return err
 		}
 	}

@@ -106,7 +106,8 @@ func (t *task) restorePosition(stored map[string]any) (err error) {
 		return err
 	}
 	if text, ok := stored[ledgerName].(string); ok {
-		if t.ledger, err = parseLedger(text); err != nil {
+		t.ledger, err = parseLedger(text)
+		if err != nil {
 			return err
 		}
 	}
