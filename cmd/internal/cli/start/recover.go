@@ -89,6 +89,6 @@ func printRecovery(a *clikit.App, plan *broker.RecoveryPlan) {
 		a.Printlnf("offline until an unclean election, because no complete replica survives: %s", strings.Join(plan.Offline, ", "))
 	}
 	if len(plan.Awaited) > 0 {
-		a.Printlnf("partitions will wait for the brokers %s; list those whose records are lost in --lost-brokers", admin.JoinIDs(plan.Awaited))
+		a.Printlnf("the partitions get leaders when these brokers have started: %s; if one of them has lost its records, add it to --lost-brokers", admin.JoinIDs(plan.Awaited))
 	}
 }
