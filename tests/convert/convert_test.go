@@ -120,6 +120,7 @@ func TestWithoutKafka(t *testing.T) {
 	c := newCluster(t, false, combined, combined, combined)
 	c.startMoldau()
 	c.create()
+	c.stopCompaction()
 	c.write(0)
 	state := c.state()
 	c.stop(syscall.SIGTERM)

@@ -30,6 +30,7 @@ func tieredAndEncrypted(t *testing.T) (*cluster, []string) {
 	}
 	c.startMoldau()
 	c.create()
+	c.stopCompaction()
 	client := c.newClient()
 	defer client.Close()
 	tiering := []kadm.AlterConfig{

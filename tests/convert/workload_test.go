@@ -123,7 +123,17 @@ func (c *cluster) compact() {
 		}
 		return err
 	})
-	must(kadm.NewClient(client).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "min.compaction.lag.ms", Value: new("86400000")}}, "table"))
+	c.stopCompaction()
+}
+
+// stopCompaction keeps the cleaner from changing the records that a test compares.
+func (c *cluster) stopCompaction() {
+	client := c.newClient()
+	defer client.Close()
+	lag := []kadm.AlterConfig{{Name: "min.compaction.lag.ms", Value: new("86400000")}}
+	for _, r := range must(kadm.NewClient(client).AlterTopicConfigs(c.context(), lag, "table")) {
+		check(c.t, r.Err)
+	}
 }
 
 // joinGroups leaves the state of a classic group with members. With newProtocols, it does the same
