@@ -135,7 +135,7 @@ func (l *loop) auditTick(now clock.Mono, next time.Duration) {
 	for _, p := range l.parked {
 		invariant.Check(p.until > now && next <= p.until.Sub(now), "a parked fetch would miss its deadline")
 	}
-	due := l.feed.sinceSnap >= l.cfg.SnapshotBytes || l.feed.sinceSnap > 0 && l.cfg.SnapshotInterval > 0 && now >= l.snapshotAt.Add(l.cfg.SnapshotInterval)
+	due := l.feed.sinceSnap >= min(l.cfg.SnapshotBytes, l.compactBytes) || l.feed.sinceSnap > 0 && l.cfg.SnapshotInterval > 0 && now >= l.snapshotAt.Add(l.cfg.SnapshotInterval)
 	due = due && now >= l.snapshotNext && l.stop == nil
 	img := l.cfg.Holder.Load()
 	invariant.Check(l.snapshotting || !due || img.InTransaction() || img.Offset()+1 != l.feed.next, "a snapshot is due, but has not started")

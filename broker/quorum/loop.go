@@ -39,6 +39,7 @@ type loop struct {
 	raftStale    bool // Raft must restart from the store's current state, or as a follower
 	snapshotting bool
 	snapshotNext clock.Mono // earliest time of the next snapshot
+	compactBytes int64      // the store's CompactBytes in this tick
 	snapshotAt   clock.Mono // when the last snapshot finished or the loop started
 	stalled      bool
 

@@ -16,7 +16,8 @@ import (
 // loop. Raft takes one at a time. A full disk makes snapshots more frequent.
 func (l *loop) maybeSnapshot(now clock.Mono) {
 	old := l.cfg.SnapshotInterval > 0 && l.feed.sinceSnap > 0 && now.Sub(l.snapshotAt) >= l.cfg.SnapshotInterval
-	full := l.feed.sinceSnap >= l.cfg.Store.CompactBytes()
+	l.compactBytes = l.cfg.Store.CompactBytes()
+	full := l.feed.sinceSnap >= l.compactBytes
 	due := old || full || l.feed.sinceSnap >= l.cfg.SnapshotBytes
 	if !due || now < l.snapshotNext || l.snapshotting || l.stop != nil || l.cfg.Holder.Load().InTransaction() {
 		return
