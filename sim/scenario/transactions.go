@@ -133,6 +133,7 @@ func coordinated(draw *rand.Rand, nodes []world.NodeConfig) func(*rand.Rand) wor
 			config.Property{Name: "transaction.state.log.num.partitions", Value: partitions},
 			config.Property{Name: "transaction.state.log.replication.factor", Value: "3"},
 			config.Property{Name: "transaction.state.log.min.isr", Value: "2"},
+			config.Property{Name: "transaction.max.timeout.ms", Value: "1800000"}, // for workload.Prober
 		)
 	}
 	return func(draw *rand.Rand) world.Settings {

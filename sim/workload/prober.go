@@ -14,13 +14,15 @@ import (
 const (
 	probedRecords  = 2 // per batch, so that an odd sequence is never valid
 	probedAttempts = 30
-	probedTimeout  = 10 * time.Minute // of a transaction; no run reaches it
+	// probedTimeout is the timeout of a transaction. No run reaches it, even if the transaction moves
+	// between two coordinators whose clocks are ten minutes off in opposite directions.
+	probedTimeout = 30 * time.Minute
 )
 
 // Prober runs one idempotent or transactional producer after another on a private topic. Between its
 // valid requests it sends probes, which are requests whose results KIP-98, KIP-360, KIP-664 and KIP-890
 // specify. It is not recorded in the history, and stops at Env.Calm. It needs three brokers that lose no
-// acknowledged record and expire no producer.
+// acknowledged record, expire no producer and accept a transaction timeout of 30 minutes.
 type Prober struct {
 	Every   time.Duration // mean time between batches
 	Timeout time.Duration
