@@ -21,7 +21,7 @@ func together() Scenario {
 			"while the coordinators' logs are compacted too, and leaders and coordinators fail",
 		Plan: func(d *Draw) Plan {
 			nodes := OneOf(d.Rand, three, spare).nodeConfigs(d.Rand)
-			resettle := coordinated(d.Rand, nodes)
+			resettle := probed(d.Rand, nodes)
 			cleaning(d.Rand, nodes)
 			expire := OneOf(d.Rand, "0", "1500", "86400000") // for the coordinators' logs
 			timeout := OneOf(d.Rand, "2000", "6000")         // with the first, a held marker arrives after its retry

@@ -21,7 +21,7 @@ func transactions() Scenario {
 			"while coordinators and leaders fail during commits: each record takes effect exactly once, and no transaction stays open",
 		Plan: func(d *Draw) Plan {
 			nodes := three.nodeConfigs(d.Rand)
-			resettle := coordinated(d.Rand, nodes)
+			resettle := probed(d.Rand, nodes)
 			for i := range nodes {
 				// Leadership returns to preferred replicas quickly, so it can change twice while
 				// one marker is in flight. A marker without a response is retried well within the
@@ -133,7 +133,6 @@ func coordinated(draw *rand.Rand, nodes []world.NodeConfig) func(*rand.Rand) wor
 			config.Property{Name: "transaction.state.log.num.partitions", Value: partitions},
 			config.Property{Name: "transaction.state.log.replication.factor", Value: "3"},
 			config.Property{Name: "transaction.state.log.min.isr", Value: "2"},
-			config.Property{Name: "transaction.max.timeout.ms", Value: "1800000"}, // for workload.Prober
 		)
 	}
 	return func(draw *rand.Rand) world.Settings {
@@ -154,4 +153,13 @@ func transformer(draw *rand.Rand, inputs, outputs []*workload.Topic) workload.Tr
 			Aborts: OneOf(draw, 0, 50, 300), Naps: OneOf(draw, 0, 10, 40), Lapses: OneOf(draw, 0, 10, 40), Renews: OneOf(draw, 0, 100, 500), Shared: draw.IntN(4) == 0,
 		},
 	}
+}
+
+// probed is like coordinated, but also permits the transaction timeout of a workload.Prober.
+func probed(draw *rand.Rand, nodes []world.NodeConfig) func(*rand.Rand) world.Settings {
+	resettle := coordinated(draw, nodes)
+	for i := range nodes {
+		nodes[i].Own = append(nodes[i].Own, config.Property{Name: "transaction.max.timeout.ms", Value: "1800000"})
+	}
+	return resettle
 }
