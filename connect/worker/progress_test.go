@@ -51,7 +51,7 @@ func TestStalledCall(t *testing.T) {
 		expect("makes no progress")
 		done()
 		task.rejoins.Store(rejoinsMax)
-		time.Sleep(retryReportTime)
+		time.Sleep(retryReportTime) // virtual time
 		expect("keeps losing its partitions")
 	})
 }

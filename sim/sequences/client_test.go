@@ -33,7 +33,7 @@ func retry(limit time.Duration, f func() error) error {
 		if err == nil || time.Now().After(deadline) {
 			return err
 		}
-		time.Sleep(pause)
+		time.Sleep(pause) // virtual time
 	}
 }
 

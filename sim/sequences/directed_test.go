@@ -10,7 +10,7 @@ import (
 // writeLarge writes a batch that fills a segment of partition 0, and waits for the upload of the earlier ones.
 func (r *run) writeLarge(p *producer, name string) {
 	r.writeBatch(p, written{topic: name, records: []record{{key: "k", value: strings.Repeat("x", int(tuning.SegmentBytesMax)-100)}}})
-	time.Sleep(time.Second)
+	time.Sleep(time.Second) // virtual time
 }
 
 func TestVerificationMarksItsRestorePoint(t *testing.T) {
@@ -83,7 +83,7 @@ func TestExpiredRestorePointsGoBeforeTheirObjects(t *testing.T) {
 	inBubble(t, 1, map[string]int{}, func(r *run) {
 		r.found(1, nil, state{}, nil)
 		name, p := r.create(tiered), r.producer(nil)
-		time.Sleep(retention / 6)
+		time.Sleep(retention / 6) // virtual time
 		r.join(0, backedUp)
 		for range 2 * retention / time.Second {
 			r.writeLarge(p, name)
@@ -104,16 +104,16 @@ func TestRecoveryMissesAnUpload(t *testing.T) {
 				}
 				r.store.ledger.change(func(next state) { next[name].kind = tiered })
 				r.configure(name, topicProperties[tiered]...)
-				time.Sleep(time.Second)
+				time.Sleep(time.Second) // virtual time
 				if !before {
 					r.writeLarge(p, name)
 				}
 				r.kill(false, r.nodes[1])
 				r.settle()
 				r.writeLarge(p, name)
-				time.Sleep(time.Second)
+				time.Sleep(time.Second) // virtual time
 				r.recoverQuorum(r.nodes[1], false)
-				time.Sleep(2 * backupInterval)
+				time.Sleep(2 * backupInterval) // virtual time
 				r.checkStore(r.store)
 				r.rebuildWithoutLoss()
 				r.backUp()

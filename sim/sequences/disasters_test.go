@@ -25,7 +25,7 @@ func (r *run) crash(powerLoss bool) bool {
 	r.journal.printf("  %d nodes from node %d on", len(victims), victims[0].id)
 	r.maybeBeginBackup()
 	r.kill(powerLoss, victims...)
-	time.Sleep(pick(r, 0, time.Second, backupInterval))
+	time.Sleep(pick(r, 0, time.Second, backupInterval)) // virtual time
 	r.start(victims)
 	r.settle()
 	return true
@@ -112,7 +112,7 @@ func (r *run) harm(name string) {
 	}
 	r.checkUnverified(r.store, anyPoint)
 	if missing && r.rand.IntN(2) == 0 {
-		time.Sleep(3 * verifyInterval)
+		time.Sleep(3 * verifyInterval) // virtual time
 		r.checkStore(r.store)
 		return
 	}
@@ -267,7 +267,7 @@ func (r *run) loseStore() bool {
 		for _, name := range r.store.bucket.Names() {
 			r.store.bucket.Lose(name)
 		}
-		time.Sleep(pick(r, time.Second, backupInterval))
+		time.Sleep(pick(r, time.Second, backupInterval)) // virtual time
 		r.checkUnverified(r.store, anyPoint)
 		if r.rand.IntN(2) == 0 {
 			r.stop(r.all()...)
@@ -299,7 +299,7 @@ func (r *run) loseMajority() bool {
 			r.write()
 		}
 		r.backUp()
-		time.Sleep(pick(r, 0, backupInterval, retention*3/2))
+		time.Sleep(pick(r, 0, backupInterval, retention*3/2)) // virtual time
 	}
 	r.recoverQuorum(survivor, wiped)
 	r.rebuildWithoutLoss()
@@ -374,10 +374,10 @@ func (r *run) fillDisks() bool {
 		}
 		return err
 	})
-	time.Sleep(backupInterval)
+	time.Sleep(backupInterval) // virtual time
 	r.checkStore(r.store)
 	r.remove(name)
-	time.Sleep(time.Second)
+	time.Sleep(time.Second) // virtual time
 	for _, n := range r.all() {
 		n.disk.SetCapacity(unlimited)
 	}

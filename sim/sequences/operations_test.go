@@ -180,7 +180,7 @@ func (r *run) maybeBeginBackup() {
 	if r.rand.IntN(2) == 0 {
 		_, err := backupapi.NewRequest(backupapi.OpNow, backupapi.Now{}).RequestWith(r.ctx, r.client.Kafka())
 		r.must("request a backup", err)
-		time.Sleep(time.Duration(r.rand.IntN(20)) * storeDelay)
+		time.Sleep(time.Duration(r.rand.IntN(20)) * storeDelay) // virtual time
 	}
 }
 
@@ -206,7 +206,7 @@ func (r *run) backUp() bool {
 
 // wait lets uploads, the cleaner and the expiry run.
 func (r *run) wait() bool {
-	time.Sleep(time.Duration(r.rand.Int64N(int64(retention * 3 / 2))))
+	time.Sleep(time.Duration(r.rand.Int64N(int64(retention * 3 / 2)))) // virtual time
 	return true
 }
 
@@ -219,9 +219,9 @@ func (r *run) lowerRetention() bool {
 	name := pick(r, names...)
 	r.losing([]string{name}, func(next state) {
 		r.configure(name, pick(r, "retention.bytes=2000", "retention.ms=1000"))
-		time.Sleep(2 * time.Second)
+		time.Sleep(2 * time.Second) // virtual time
 		r.configure(name, "retention.bytes=-1", "retention.ms=-1")
-		time.Sleep(time.Second)
+		time.Sleep(time.Second) // virtual time
 		for i, records := range next[name].partitions {
 			r.eventually("find the log start offset", func() error {
 				start, err := r.client.logStart(name, int32(i))
