@@ -4,6 +4,8 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+
+	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // One in tornPageShare surviving unsynced pages is torn at sector boundaries.
@@ -85,6 +87,10 @@ func (c *crash) file(n *node) *node {
 		fresh.gen = &generation{}
 	}
 	fresh.cur = fresh.base.share()
+	if len(n.reserved) > 0 && c.coin() {
+		fresh.reserved = maps.Clone(n.reserved)
+		maps.DeleteFunc(fresh.reserved, func(i int64, _ bool) bool { return fresh.cur.page(i).data != nil })
+	}
 	return fresh
 }
 
@@ -179,7 +185,28 @@ func (im *image) tidy(size int64, gen *generation) {
 func (fsys *FS) Clone() *FS {
 	fsys.mu.Lock()
 	defer fsys.mu.Unlock()
-	nodes := map[*node]*node{}
+	return fsys.copy(map[*node]*node{})
+}
+
+// CloneWithin is Clone for a kill that interrupts a write after its first pages, from 0 to c.Pages().
+// Call it from the hook, with the OpWrite that the hook received. CrashClone of the result models a
+// power loss at the same point.
+func (fsys *FS) CloneWithin(c Call, pages int) *FS {
+	fsys.mu.Lock()
+	defer fsys.mu.Unlock()
+	i := slices.IndexFunc(fsys.accesses, func(a *access) bool { return a.call == c })
+	invariant.Check(c.Op == OpWrite && i >= 0, "%+v is not a write in progress", c)
+	invariant.Check(pages >= 0 && pages <= c.Pages(), "%d pages of %+v", pages, c)
+	write, nodes := fsys.accesses[i], map[*node]*node{}
+	clone := fsys.copy(nodes)
+	if n := nodes[write.node]; n != nil && n.links > 0 {
+		clone.store(n, write.data[:c.BytesIn(pages)], c.Off)
+	}
+	return clone
+}
+
+// copy is Clone with mu held. It fills nodes with the copy of each node.
+func (fsys *FS) copy(nodes map[*node]*node) *FS {
 	clone := fsys.emptyClone()
 	clone.root = copyNode(fsys.root, nodes)
 	for _, c := range fsys.pending {
@@ -206,7 +233,7 @@ func copyNode(n *node, nodes map[*node]*node) *node {
 		n.gen = &generation{}
 		fresh := &node{
 			gen: &generation{}, cur: n.cur.share(), base: n.base.share(), ops: slices.Clone(n.ops),
-			foldAt: n.foldAt, id: n.id, links: n.links, modTime: n.modTime,
+			foldAt: n.foldAt, id: n.id, links: n.links, modTime: n.modTime, reserved: maps.Clone(n.reserved),
 		}
 		nodes[n] = fresh
 		return fresh

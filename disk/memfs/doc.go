@@ -27,6 +27,14 @@
 // A Sync that the hook fails drops its dirty data, as Linux does: the contents stay readable, later
 // Syncs succeed, and a crash restores the old contents.
 //
+// An FS is a vfs.DirectFS. A volatile direct write is an op like any other. A synchronous write
+// moves only its own pages into the base. If the hook fails its OpSync, it stays unsynced.
+// Reservations take capacity, survive Clone, and may vanish in CrashClone. CloneWithin models a
+// kill that interrupts a write at a page boundary.
+//
+// Misuse violates an invariant: a misaligned direct write, a change of its buffer, a concurrent
+// write, truncation or read of its range, and a write from freed memory.
+//
 // This package does not model bit rot, misdirected writes or slow disks. Wrappers do that
 // (disk/faultfs, and disk/simfs through a file's Damager).
 //

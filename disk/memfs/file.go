@@ -1,6 +1,7 @@
 package memfs
 
 import (
+	"bytes"
 	"io"
 	"io/fs"
 	"sync/atomic"
@@ -39,8 +40,11 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 		return 0, pathError("read", f.name, fs.ErrInvalid)
 	}
 	f.fsys.mu.RLock()
+	defer f.fsys.mu.RUnlock()
+	if f.fsys.alive == nil {
+		f.fsys.checkConflicts(&access{node: f.node, call: Call{Op: opRead, Name: f.name, Off: off, Len: int64(len(p))}})
+	}
 	n := f.node.cur.readAt(p, off)
-	f.fsys.mu.RUnlock()
 	if n < len(p) {
 		return n, io.EOF
 	}
@@ -65,49 +69,54 @@ func (f *file) WriteVecAt(bufs [][]byte, off int64) (int64, error) {
 	if off < 0 {
 		return 0, pathError("write", f.name, fs.ErrInvalid)
 	}
-	if err := f.fsys.call(Call{Op: OpWrite, Name: f.name, Off: off, Len: length}); err != nil {
+	c := Call{Op: OpWrite, Name: f.name, Off: off, Len: length}
+	data := bytes.Join(bufs, nil)
+	defer f.fsys.begin(&access{node: f.node, call: c, data: data}, bufs...)()
+	return f.put(c, data)
+}
+
+// put runs the hook and writes data, which it retains.
+func (f *file) put(c Call, data []byte) (int64, error) {
+	if err := f.fsys.call(c); err != nil {
 		return 0, pathError("write", f.name, err)
-	}
-	if length == 0 {
-		return 0, nil
 	}
 	f.fsys.mu.Lock()
 	defer f.fsys.mu.Unlock()
-	before := f.node.cur.size
-	var done int64
-	for _, b := range bufs {
-		n := f.put(b, off+done)
-		done += n
-		if n < int64(len(b)) {
-			break
-		}
-	}
-	f.node.modTime = f.fsys.now()
-	if done > 0 {
-		f.node.cur.size = max(before, off+done)
-		f.node.logWrite(off, bufs, done, before)
-	}
-	if done < length {
+	done := f.fsys.store(f.node, data, c.Off)
+	if done < int64(len(data)) {
 		return done, pathError("write", f.name, vfs.ErrNoSpace)
 	}
 	return done, nil
 }
 
-// put copies as much of b into the current contents as space allows.
-func (f *file) put(b []byte, off int64) (done int64) {
-	im := &f.node.cur
-	for done < int64(len(b)) {
+// store writes as much of data as space allows, and records the op. The caller holds mu.
+func (fsys *FS) store(n *node, data []byte, off int64) (done int64) {
+	for done < int64(len(data)) {
 		at := off + done
-		in := at % pageBytes
-		if im.page(at/pageBytes).data == nil {
-			if f.fsys.used+pageBytes > f.fsys.capacity {
-				return done
-			}
-			f.fsys.used += pageBytes
+		if !fsys.take(n, at/pageBytes) {
+			break
 		}
-		done += int64(copy(im.writable(at/pageBytes, f.node.gen).data[in:], b[done:]))
+		delete(n.reserved, at/pageBytes)
+		done += int64(copy(n.cur.writable(at/pageBytes, n.gen).data[at%pageBytes:], data[done:]))
+	}
+	if done > 0 {
+		n.modTime = fsys.now()
+		n.cur.size = max(n.cur.size, off+done)
+		n.log(fileOp{off: off, data: data[:done], size: n.cur.size})
 	}
 	return done
+}
+
+// take counts page i as used, unless it has space already. It returns false if the disk is full.
+func (fsys *FS) take(n *node, i int64) bool {
+	if n.cur.page(i).data != nil || n.reserved[i] {
+		return true
+	}
+	if fsys.used+pageBytes > fsys.capacity {
+		return false
+	}
+	fsys.used += pageBytes
+	return true
 }
 
 // Truncate implements vfs.File.
@@ -118,14 +127,15 @@ func (f *file) Truncate(size int64) error {
 	if size < 0 {
 		return pathError("truncate", f.name, fs.ErrInvalid)
 	}
+	defer f.Changing(OpTruncate)()
 	if err := f.fsys.call(Call{Op: OpTruncate, Name: f.name, Len: size}); err != nil {
 		return pathError("truncate", f.name, err)
 	}
 	f.fsys.mu.Lock()
 	defer f.fsys.mu.Unlock()
-	f.fsys.used -= f.node.cur.taken * pageBytes
+	f.fsys.used -= f.node.space()
 	f.node.truncate(size)
-	f.fsys.used += f.node.cur.taken * pageBytes
+	f.fsys.used += f.node.space()
 	f.node.modTime = f.fsys.now()
 	return nil
 }

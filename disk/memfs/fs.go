@@ -35,10 +35,15 @@ type FS struct {
 	locked   map[string]bool
 	lastID   uint64 // last id assigned to a file
 	capacity int64  // bytes
-	used     int64  // pages taken by the contents of files
+	used     int64  // by the contents and reservations of files
 	clock    clock.Clock
 	hook     func(Call) error
 	synced   func(name string, writes [][]byte)
+
+	noDirect bool
+	accesses []*access // calls in progress
+	freed    []freedMemory
+	alive    func() bool // see Supervise
 }
 
 // New returns an empty file system with practically unlimited capacity.
@@ -63,7 +68,7 @@ func (fsys *FS) SetClock(c clock.Clock) {
 
 // emptyClone returns an FS with the settings of fsys. The caller holds mu.
 func (fsys *FS) emptyClone() *FS {
-	return &FS{locked: map[string]bool{}, lastID: fsys.lastID, capacity: fsys.capacity, clock: fsys.clock}
+	return &FS{locked: map[string]bool{}, lastID: fsys.lastID, capacity: fsys.capacity, clock: fsys.clock, noDirect: fsys.noDirect}
 }
 
 // countUsed recomputes used from the reachable files.
@@ -75,7 +80,7 @@ func (fsys *FS) countUsed() {
 			return
 		}
 		seen[n] = true
-		fsys.used += n.cur.taken * pageBytes
+		fsys.used += n.space()
 		for _, child := range n.entries { //det:ok a sum
 			count(child)
 		}
@@ -147,7 +152,7 @@ func (fsys *FS) unlink(dir *node, element string) {
 // free releases the space of n if it has no names and no open handles.
 func (fsys *FS) free(n *node) {
 	if n.links == 0 && n.handles == 0 {
-		fsys.used -= n.cur.taken * pageBytes
+		fsys.used -= n.space()
 	}
 }
 
@@ -162,8 +167,9 @@ func (fsys *FS) Create(name string) (vfs.File, error) {
 	if err != nil {
 		return nil, pathError("create", name, err)
 	}
-	if n.cur.size > 0 {
-		fsys.used -= n.cur.taken * pageBytes
+	fsys.checkConflicts(&access{node: n, call: Call{Op: OpCreate, Name: name}})
+	if n.cur.size > 0 || len(n.reserved) > 0 {
+		fsys.used -= n.space()
 		n.truncate(0)
 	}
 	return fsys.handle(n, name, true), nil

@@ -1,38 +1,49 @@
 package memfs
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // opsMax limits the number of ops that a file records individually. Once the ops exceed opsMax and
 // twice the number of pages that they touched, they are folded into the current contents of those
 // pages. Intermediate versions are lost, but the pages remain unsynced.
 const opsMax = 1024
 
-// fileOp is a write (data at off) or a truncation (data nil, from length
-// before to size).
+// fileOp is a write (data at off) or a truncation (data nil).
 type fileOp struct {
-	off    int64
-	data   []byte // a copy, never changed
-	before int64  // length of the file before the op
-	size   int64  // length of the file after the op
+	off   int64
+	data  []byte // a copy, never changed
+	zeros int64  // bytes at off that a truncation removed
+	size  int64  // length of the file after the op
 }
 
 // touches returns the byte range that the op changed.
 func (op fileOp) touches() (first, end int64) {
 	if op.data == nil {
-		return op.size, max(op.before, op.size)
+		return op.off, op.off + op.zeros
 	}
 	return op.off, op.off + int64(len(op.data))
+}
+
+// part returns the op as far as it changed [first, end), which is within its range.
+func (op fileOp) part(first, end int64) fileOp {
+	if op.data == nil {
+		return fileOp{off: first, zeros: end - first, size: op.size}
+	}
+	return fileOp{off: first, data: op.data[first-op.off : end-op.off], size: op.size}
 }
 
 // node is a file or a directory.
 type node struct {
 	// Fields of a file.
-	gen    *generation
-	cur    image
-	base   image // as of the last completed Sync
-	ops    []fileOp
-	foldAt int    // number of ops at which they are folded
-	id     uint64 // the same in every clone
+	gen      *generation
+	cur      image
+	base     image // as of the last completed Sync
+	ops      []fileOp
+	foldAt   int            // number of ops at which they are folded
+	id       uint64         // the same in every clone
+	reserved map[int64]bool // pages that take space but have no data
 
 	// Fields of a directory. They are nil for a file.
 	entries     map[string]*node
@@ -51,21 +62,15 @@ func newDir() *node {
 
 func (n *node) isDir() bool { return n.entries != nil }
 
-// logWrite records a write of the first length bytes of parts. The current contents must already
-// include it.
-func (n *node) logWrite(off int64, parts [][]byte, length, before int64) {
-	data := make([]byte, 0, length)
-	for _, p := range parts {
-		data = append(data, p[:min(int64(len(p)), length-int64(len(data)))]...)
-	}
-	n.log(fileOp{off: off, data: data, before: before, size: n.cur.size})
-}
+// space returns the bytes of the capacity that the file takes.
+func (n *node) space() int64 { return (n.cur.taken + int64(len(n.reserved))) * pageBytes }
 
-// truncate changes the length and records the op.
+// truncate changes the length, releases the reservations after it, and records the op.
 func (n *node) truncate(size int64) {
 	before := n.cur.size
 	n.cur.resize(size, n.gen)
-	n.log(fileOp{before: before, size: size})
+	maps.DeleteFunc(n.reserved, func(i int64, _ bool) bool { return i*pageBytes >= size })
+	n.log(fileOp{off: size, zeros: max(before-size, 0), size: size})
 }
 
 // log records op, and folds the ops if there are too many.
@@ -79,9 +84,9 @@ func (n *node) log(op fileOp) {
 	for _, i := range dirty {
 		data := make([]byte, pageBytes)
 		n.cur.readAt(data, i*pageBytes)
-		n.ops = append(n.ops, fileOp{off: i * pageBytes, data: data, before: size, size: size})
+		n.ops = append(n.ops, fileOp{off: i * pageBytes, data: data, size: size})
 	}
-	n.ops = append(n.ops, fileOp{before: size, size: size})
+	n.ops = append(n.ops, fileOp{off: size, size: size})
 	n.foldAt = max(opsMax, 2*len(n.ops))
 }
 
@@ -110,6 +115,32 @@ func (n *node) sync() {
 	}
 	n.gen = &generation{}
 	n.forgetOps()
+}
+
+// syncPages makes the whole pages in [first, end) durable, with a length that includes them. All
+// other changes stay unsynced.
+func (n *node) syncPages(first, end int64) {
+	n.base.size = max(n.base.size, end)
+	for i := first / pageBytes; i*pageBytes < end; i++ {
+		n.base.set(i, n.cur.page(i))
+	}
+	n.gen = &generation{}
+	var rest []fileOp
+	for _, op := range n.ops {
+		op.size = max(op.size, end)
+		opFirst, opEnd := op.touches()
+		if opEnd <= first || opFirst >= end {
+			rest = append(rest, op)
+			continue
+		}
+		if opFirst < first {
+			rest = append(rest, op.part(opFirst, first))
+		}
+		if opEnd > end {
+			rest = append(rest, op.part(end, opEnd))
+		}
+	}
+	n.ops = rest
 }
 
 // forgetOps marks the contents clean. After a successful sync they are clean, and after a failed

@@ -47,6 +47,11 @@ func Run(t *testing.T, config Config) {
 		{"usage", testUsage},
 		{"a closed file rejects calls", testClosed},
 		{"replace file", testReplaceFile},
+		{"the check for direct I/O", testCheckDirect},
+		{"direct and buffered writes mix", testDirectWrites},
+		{"direct files follow renames and removals", testDirectFollowsFile},
+		{"allocated memory is zeroed and aligned", testAllocate},
+		{"reservations keep the length", testReserve},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
