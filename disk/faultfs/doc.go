@@ -5,6 +5,9 @@
 // them, or fail them after a partial write. The files expose no descriptor, so every read passes
 // through this package.
 //
+// Direct writes and reservations are available if the underlying file system has them. A synchronous
+// write passes the rules for OpWrite and then those for OpSync, before it writes anything.
+//
 // This package does not model crashes (disk/memfs does) or the effects of a failed Sync. A call
 // that a rule fails never reaches the underlying file system, so the bytes stay unchanged and
 // unsynced. The memfs hook drops them instead.

@@ -28,7 +28,7 @@ func (f *file) WriteAt(p []byte, off int64) (int, error) {
 	}
 	n, err := f.inner.WriteAt(p[:min(int64(len(p)), part)], off)
 	if err == nil {
-		err = f.failed(fault)
+		err = writeFailed(f.inner.Name(), fault)
 	}
 	return n, err
 }
@@ -47,11 +47,11 @@ func (f *file) WriteVecAt(bufs [][]byte, off int64) (int64, error) {
 			return done, err
 		}
 	}
-	return done, f.failed(fault)
+	return done, writeFailed(f.inner.Name(), fault)
 }
 
-func (f *file) failed(fault error) error {
-	return fmt.Errorf("%s %s: %w", OpWrite, f.inner.Name(), fault)
+func writeFailed(name string, fault error) error {
+	return fmt.Errorf("%s %s: %w", OpWrite, name, fault)
 }
 
 // Truncate implements vfs.File.

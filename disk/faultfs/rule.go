@@ -16,11 +16,12 @@ type Op string
 // The kinds of calls that rules can select.
 const (
 	OpCreate    Op = "create"
-	OpOpen      Op = "open" // Open and OpenRead
+	OpOpen      Op = "open" // Open, OpenRead and OpenDirect
 	OpRead      Op = "read"
 	OpWrite     Op = "write" // WriteAt and WriteVecAt
+	OpReserve   Op = "reserve"
 	OpTruncate  Op = "truncate"
-	OpSync      Op = "sync"
+	OpSync      Op = "sync" // also a synchronous write, after its OpWrite
 	OpRemove    Op = "remove"
 	OpRemoveAll Op = "removeall"
 	OpRename    Op = "rename" // matched by its old name
@@ -51,7 +52,8 @@ type Rule struct {
 	Hold <-chan struct{}
 	// Err fails the call, which then does not reach the underlying file system.
 	Err error
-	// PartBytes is the number of bytes that a write completes before it fails with Err.
+	// PartBytes is the number of bytes that a write completes before it fails with Err. A direct
+	// write completes only whole pages.
 	PartBytes int64
 }
 

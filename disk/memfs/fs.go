@@ -41,8 +41,8 @@ type FS struct {
 	synced   func(name string, writes [][]byte)
 
 	noDirect bool
-	accesses []*access // calls in progress
-	freed    []freedMemory
+	accesses []*access   // calls in progress
+	freed    [][]byte    // results of Allocate, oldest first
 	alive    func() bool // see Supervise
 }
 

@@ -3,21 +3,18 @@ package memfs
 import (
 	"slices"
 	"unsafe"
-	"weak"
 
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/base/invariant"
 )
 
-// poison fills freed memory, so that readers of it get wrong data.
-const poison = 0xdb
-
-// freedMemory is a freed result of Allocate. The pointer is weak, because memory that nothing refers
-// to cannot be misused, and its address may be reused.
-type freedMemory struct {
-	first weak.Pointer[byte]
-	bytes uintptr
-}
+const (
+	// poison fills freed memory, so that readers of it get wrong data.
+	poison = 0xdb
+	// freedMax is the number of freed allocations whose use is detected. They are retained, so that
+	// their addresses are not reused.
+	freedMax = 32
+)
 
 // Allocate implements vfs.DirectFS.
 func (fsys *FS) Allocate(n int) (memory []byte, free func(), err error) {
@@ -35,14 +32,15 @@ func (fsys *FS) freeMemory(b []byte) {
 	for i := range b {
 		b[i] = poison
 	}
-	fsys.freed = slices.DeleteFunc(fsys.freed, func(m freedMemory) bool { return m.first.Value() == nil })
-	fsys.freed = append(fsys.freed, freedMemory{weak.Make(&b[0]), uintptr(len(b))})
+	if len(fsys.freed) == freedMax {
+		fsys.freed = slices.Delete(fsys.freed, 0, 1)
+	}
+	fsys.freed = append(fsys.freed, b)
 }
 
 // isFreed reports whether b is in freed memory. The caller holds mu.
 func (fsys *FS) isFreed(b []byte) bool {
-	return len(b) > 0 && slices.ContainsFunc(fsys.freed, func(m freedMemory) bool {
-		first := m.first.Value()
-		return first != nil && uintptr(unsafe.Pointer(&b[0]))-uintptr(unsafe.Pointer(first)) < m.bytes
+	return len(b) > 0 && slices.ContainsFunc(fsys.freed, func(freed []byte) bool {
+		return uintptr(unsafe.Pointer(&b[0]))-uintptr(unsafe.Pointer(&freed[0])) < uintptr(len(freed))
 	})
 }

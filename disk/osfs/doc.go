@@ -6,6 +6,9 @@
 // plain fcntl lock would not exclude this process. wasip1 has no file locks, so there Lock excludes
 // only callers of the same FS, and Usage is not supported.
 //
+// On Linux, an FS is a vfs.DirectFS for directories on ext4 and XFS. Direct files use O_DIRECT, with
+// O_DSYNC if they are synchronous, and Reserve is fallocate with FALLOC_FL_KEEP_SIZE.
+//
 // A full disk and an exhausted quota are reported as vfs.ErrNoSpace, and running out of descriptors
 // as vfs.ErrNoFiles. Other errors come from the operating system and match the io/fs errors with
 // errors.Is.

@@ -15,7 +15,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestContract(t *testing.T) {
 	vfstest.Run(t, vfstest.Config{New: func(t *testing.T) (vfs.FS, string) {
-		fsys := simfs.New(simfs.Config{Timebase: simcore.ProcessTime{}}).Mount(simcore.NewFence(nil))
+		fsys := simfs.New(simfs.Config{Timebase: simcore.ProcessTime{}, Direct: simfs.Always}).Mount(simcore.NewFence(nil))
 		if err := fsys.MkdirAll("/data"); err != nil {
 			t.Fatal(err)
 		}

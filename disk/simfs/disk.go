@@ -40,7 +40,21 @@ type Config struct {
 	CapacityBytes int64
 	// SyncLatency is the duration of a sync without faults.
 	SyncLatency time.Duration
+	// Direct states whether mounts support direct writes and reservations.
+	Direct Availability
 }
+
+// Availability states whether mounts have a feature.
+type Availability uint8
+
+const (
+	// Sometimes is drawn for each mount, and three in four have the feature.
+	Sometimes Availability = iota
+	// Always gives the feature to every mount.
+	Always
+	// Never gives the feature to no mount.
+	Never
+)
 
 // Shares holds a probability from 0 to 1 for each kind of fault.
 type Shares [kinds]float64
@@ -64,6 +78,8 @@ type Disk struct {
 	config Config
 	base   simcore.Timebase
 	crash  *rand.Rand // used under mu
+	mount  *rand.Rand // used under mu
+	cut    *rand.Rand // used under mu
 	marks  diskMarks
 
 	active atomic.Bool // some fault is enabled
@@ -87,6 +103,7 @@ type diskMarks struct {
 	kind                [kinds]*simcore.Counter
 	hang, full, lostDir *simcore.Counter
 	replaced, kept      *simcore.Counter
+	direct, noDirect    *simcore.Counter // mounts
 }
 
 // once is a one-shot fault that waits for a matching call.
@@ -110,7 +127,7 @@ func New(config Config) *Disk {
 	}
 	d := &Disk{
 		config: config, base: config.Timebase, inner: memfs.New(), ledger: ledger{},
-		crash: config.Streams.Stream("disk.crash"),
+		crash: config.Streams.Stream("disk.crash"), mount: config.Streams.Stream("disk.mount"), cut: config.Streams.Stream("disk.cut"),
 	}
 	for k := range kinds {
 		d.draw[k] = config.Streams.Stream("disk." + k.String())
@@ -121,6 +138,8 @@ func New(config Config) *Disk {
 	d.marks.lostDir = config.Marks.Counter("disk.lostdir")
 	d.marks.replaced = config.Marks.Counter("disk.replaced")
 	d.marks.kept = config.Marks.Counter("disk.kept")
+	d.marks.direct = config.Marks.Counter("disk.direct")
+	d.marks.noDirect = config.Marks.Counter("disk.nodirect")
 	d.inner.SetCapacity(config.CapacityBytes)
 	d.refresh()
 	if config.Clock != nil {
@@ -138,9 +157,21 @@ func (d *Disk) Mount(fence *simcore.Fence) *FS {
 	d.mu.Lock()
 	fsys := &FS{disk: d, fence: fence, inner: d.inner}
 	d.mounted = fsys
+	d.inner.Supervise(fence.Alive)
+	d.inner.SetDirect(d.drawDirect())
 	d.mu.Unlock()
 	fence.OnCrash(func(how simcore.Ending) { d.crashed(fsys, how) })
 	return fsys
+}
+
+// drawDirect decides whether a mount supports direct I/O. The caller holds mu.
+func (d *Disk) drawDirect() bool {
+	if d.config.Direct == Never || d.config.Direct == Sometimes && d.mount.IntN(4) == 0 {
+		d.marks.noDirect.Add()
+		return false
+	}
+	d.marks.direct.Add()
+	return true
 }
 
 func (d *Disk) crashed(fsys *FS, how simcore.Ending) {

@@ -10,6 +10,11 @@
 // keeps the synced data and a random part of the rest (see package memfs). Later writes by the dead
 // incarnation go to its old contents, which are no longer visible.
 //
+// A trap within a write fires after a random number of its pages. Whether a mount supports direct
+// writes and reservations is drawn too. For the fence and the faults, a synchronous write is a write
+// and then a sync. The misuse that memfs detects counts from the start of a call to its end,
+// including delays, but not in a crashed incarnation or in reads through Peek.
+//
 // The ledger tracks, per file and across renames, every byte that differs from what was last
 // written to it, until an overwrite is synced or the file is removed. Checkers use it to excuse
 // data that a single damaged replica could not keep. The fault injector consults the Atlas first,

@@ -32,6 +32,7 @@ func newNode(t testing.TB, name string, seed uint64, atlas *simfs.Atlas) *node {
 	n := &node{TB: t, marks: simcore.NewMarks(nil), atlas: atlas}
 	n.Disk = simfs.New(simfs.Config{
 		Node: name, Timebase: simcore.ProcessTime{}, Streams: simcore.NewStreams(seed), Marks: n.marks, Atlas: atlas,
+		Direct: simfs.Always,
 	})
 	n.boot()
 	n.must(n.fsys.MkdirAll("/d1/t-0"))
@@ -168,7 +169,6 @@ func TestCrashAtCalls(t *testing.T) {
 		want  string
 	}{
 		{simfs.OpWrite, simcore.Before, "old"},
-		{simfs.OpWrite, simcore.Within, strings.Repeat("n", 512)},
 		{simfs.OpWrite, simcore.After, strings.Repeat("n", 1200)},
 		{simfs.OpSync, simcore.Before, strings.Repeat("n", 1200)},
 		{simfs.OpRename, simcore.Before, strings.Repeat("n", 1200)},

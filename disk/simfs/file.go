@@ -12,15 +12,26 @@ import (
 // sectorBytes is the unit that a disk writes atomically.
 const sectorBytes = 512
 
+// One in reservedFullShare failed writes to reserved space reports a full disk.
+const reservedFullShare = 4
+
+// rawFile is what a file of memfs offers beyond vfs.File.
+type rawFile interface {
+	memfs.Damager
+	memfs.Supervised
+	vfs.Reserver
+}
+
 // file is an open file. It deliberately exposes no descriptor.
 type file struct {
 	fsys  *FS
 	inner vfs.File
-	raw   memfs.Damager // the same file as inner
+	raw   rawFile // the same file as inner
 }
 
 // ReadAt implements io.ReaderAt.
 func (f *file) ReadAt(p []byte, off int64) (n int, err error) {
+	defer f.raw.Reading(off, int64(len(p)))()
 	name := f.inner.Name()
 	if err = f.fsys.begin(OpRead, name); err == nil {
 		n, err = f.readAt(p, off)
@@ -64,15 +75,24 @@ func (f *file) WriteAt(p []byte, off int64) (int, error) {
 }
 
 // WriteVecAt implements vfs.File.
-func (f *file) WriteVecAt(bufs [][]byte, off int64) (n int64, err error) {
-	name := f.inner.Name()
+func (f *file) WriteVecAt(bufs [][]byte, off int64) (int64, error) {
+	defer f.raw.Changing(memfs.OpWrite)()
+	return f.write(bufs, off, func(n int64) (int64, error) { return f.inner.WriteVecAt(cut(bufs, n), off) })
+}
+
+// putFunc writes the first n bytes of a write to the underlying file system.
+type putFunc func(n int64) (int64, error)
+
+// write performs a buffered or direct write as one call of the fence.
+func (f *file) write(bufs [][]byte, off int64, inner putFunc) (n int64, err error) {
+	name, put := f.inner.Name(), f.recording(inner, off)
 	err = f.fsys.begin(OpWrite, name)
 	if spring, within := f.fsys.fence.Part(OpWrite, name); within && err == nil {
-		_, _ = f.put(cut(bufs, (off+length(bufs)/2)/sectorBytes*sectorBytes-off), off) // the crashed process never sees the result
+		_, _ = put(f.fsys.disk.bytesBeforeCut(off, length(bufs))) // the crashed process never sees the result
 		spring()
 	}
 	if err == nil {
-		n, err = f.write(bufs, off)
+		n, err = f.writeWithFaults(bufs, off, put)
 	} else {
 		err = pathError(string(OpWrite), name, err)
 	}
@@ -80,31 +100,36 @@ func (f *file) WriteVecAt(bufs [][]byte, off int64) (n int64, err error) {
 	return n, err
 }
 
-func (f *file) write(bufs [][]byte, off int64) (int64, error) {
+func (f *file) writeWithFaults(bufs [][]byte, off int64, put putFunc) (int64, error) {
 	d, name := f.fsys.disk, f.inner.Name()
 	all := length(bufs)
 	if all == 0 {
-		return f.inner.WriteVecAt(bufs, off)
+		return put(0)
 	}
 	if d.injects(WriteError, name) {
 		d.hit(WriteError, name)
+		failure := ErrIO
+		if f.raw.Reserved(off, all) && d.number(WriteError, reservedFullShare) == 0 {
+			failure = vfs.ErrNoSpace
+			f.countFull(failure)
+		}
 		sectors := (off%sectorBytes + all) / sectorBytes // sectors that end within the write
 		part := max((off/sectorBytes+d.number(WriteError, sectors+1))*sectorBytes-off, 0)
-		n, err := f.put(cut(bufs, min(part, all)), off)
+		n, err := put(min(part, all))
 		if err == nil {
-			err = pathError(string(OpWrite), name, ErrIO)
+			err = pathError(string(OpWrite), name, failure)
 		}
 		return n, err
 	}
 	lost := d.injects(LostWrite, name)
 	if !lost && !d.injects(Misdirect, name) {
-		return f.put(bufs, off)
+		return put(all)
 	}
 	old := make([]byte, all)
 	if _, err := f.inner.ReadAt(old, off); err != nil && !errors.Is(err, io.EOF) {
 		return 0, err
 	}
-	n, err := f.put(bufs, off)
+	n, err := put(all)
 	f.raw.Damage(old[:n], off)
 	kind := LostWrite
 	if !lost {
@@ -156,17 +181,23 @@ func (f *file) land(bufs [][]byte) {
 	f.fsys.note(func(l ledger) { l.damaged(raw.ID(), Misdirect, off, min(at, size)-off) })
 }
 
-// put writes to the underlying file system and records the range as unsynced.
-func (f *file) put(bufs [][]byte, off int64) (int64, error) {
-	n, err := f.inner.WriteVecAt(bufs, off)
-	d := f.fsys.disk
-	if n > 0 {
-		f.fsys.note(func(l ledger) { l.wrote(f.raw.ID(), off, n) })
+// recording returns put for a write at off, extended to record the written range as unsynced.
+func (f *file) recording(put putFunc, off int64) putFunc {
+	return func(want int64) (int64, error) {
+		n, err := put(want)
+		if n > 0 {
+			f.fsys.note(func(l ledger) { l.wrote(f.raw.ID(), off, n) })
+		}
+		f.countFull(err)
+		return n, err
 	}
-	if errors.Is(err, vfs.ErrNoSpace) {
+}
+
+// countFull counts err if it reports a full disk.
+func (f *file) countFull(err error) {
+	if d := f.fsys.disk; errors.Is(err, vfs.ErrNoSpace) {
 		d.marks.full.Hit(d.config.Node + ":" + f.inner.Name())
 	}
-	return n, err
 }
 
 func length(bufs [][]byte) (n int64) {
@@ -197,6 +228,7 @@ func (f *file) cutTo(size int64) {
 
 // Truncate implements vfs.File.
 func (f *file) Truncate(size int64) error {
+	defer f.raw.Changing(memfs.OpTruncate)()
 	name := f.inner.Name()
 	err := f.fsys.begin(OpTruncate, name)
 	if err != nil {
@@ -208,26 +240,39 @@ func (f *file) Truncate(size int64) error {
 	return err
 }
 
+// Reserve implements vfs.Reserver.
+func (f *file) Reserve(off, n int64) error {
+	return f.fsys.inspect(OpReserve, f.inner.Name(), func() error {
+		err := f.raw.Reserve(off, n)
+		f.countFull(err)
+		return err
+	})
+}
+
 // Sync implements vfs.File. A failed Sync drops its dirty data, and the next Sync succeeds.
 func (f *file) Sync() error {
-	name, d := f.inner.Name(), f.fsys.disk
-	err := f.fsys.begin(OpSync, name)
-	switch {
-	case err == nil && d.injects(SyncError, name):
-		d.hit(SyncError, name)
-		err = ErrIO
-		fallthrough
-	case err != nil:
+	err := f.beginSync()
+	if err != nil {
 		f.raw.DropDirty()
 		f.fsys.note(func(l ledger) { l.dropped(f.raw.ID(), SyncError) })
-		err = pathError(string(OpSync), name, err)
-	default:
-		if err = f.inner.Sync(); err == nil { // the caller states the guarantee
-			f.fsys.note(func(l ledger) { l.synced(f.raw.ID()) })
-		}
+	} else if err = f.inner.Sync(); err == nil { // the caller states the guarantee
+		f.fsys.note(func(l ledger) { l.synced(f.raw.ID(), 0, everything) })
 	}
-	f.fsys.fence.Leave(OpSync, name)
+	f.fsys.fence.Leave(OpSync, f.inner.Name())
 	return err
+}
+
+// beginSync delays a sync, and returns the error with which it fails.
+func (f *file) beginSync() error {
+	name, d := f.inner.Name(), f.fsys.disk
+	if err := f.fsys.begin(OpSync, name); err != nil {
+		return pathError(string(OpSync), name, err)
+	}
+	if d.injects(SyncError, name) {
+		d.hit(SyncError, name)
+		return pathError(string(OpSync), name, ErrIO)
+	}
+	return nil
 }
 
 // Size implements vfs.File.

@@ -18,8 +18,9 @@ const (
 	OpOpen      simcore.Op = "disk.open"
 	OpRead      simcore.Op = "disk.read"
 	OpWrite     simcore.Op = "disk.write" // WriteAt and WriteVecAt
+	OpReserve   simcore.Op = "disk.reserve"
 	OpTruncate  simcore.Op = "disk.truncate"
-	OpSync      simcore.Op = "disk.sync"
+	OpSync      simcore.Op = "disk.sync" // also the second half of a synchronous write
 	OpRemove    simcore.Op = "disk.remove"
 	OpRemoveAll simcore.Op = "disk.removeall"
 	OpRename    simcore.Op = "disk.rename" // with the new name
@@ -60,7 +61,7 @@ func (fsys *FS) mutate(op simcore.Op, name string, do func() error) error {
 	return err
 }
 
-// inspect performs a call that changes nothing.
+// inspect performs a call that changes neither entries nor contents.
 func (fsys *FS) inspect(op simcore.Op, name string, do func() error) error {
 	err := fsys.begin(op, name)
 	if err != nil {
@@ -105,8 +106,12 @@ func (fsys *FS) file(inner vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	return fsys.wrap(inner), nil
+}
+
+func (fsys *FS) wrap(inner vfs.File) *file {
 	fsys.open.Add(1)
-	return &file{fsys: fsys, inner: inner, raw: inner.(memfs.Damager)}, nil
+	return &file{fsys: fsys, inner: inner, raw: inner.(rawFile)}
 }
 
 // Open implements vfs.FS.

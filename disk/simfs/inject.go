@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 )
 
@@ -109,6 +110,14 @@ func (d *Disk) injects(kind Kind, name string) bool {
 
 // hit counts an injected fault.
 func (d *Disk) hit(kind Kind, name string) { d.marks.kind[kind].Hit(d.config.Node + ":" + name) }
+
+// bytesBeforeCut returns how much of a write precedes a trap within it: any number of its pages.
+func (d *Disk) bytesBeforeCut(off, n int64) int64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := memfs.Call{Op: memfs.OpWrite, Off: off, Len: n}
+	return c.BytesIn(d.cut.IntN(c.Pages() + 1))
+}
 
 // number returns a random number below n from a fault's stream.
 func (d *Disk) number(kind Kind, n int64) int64 {

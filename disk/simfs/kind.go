@@ -8,7 +8,7 @@ const (
 	ReadError  Kind = iota // a read fails
 	FlipOnRead             // a read returns a flipped bit, but the stored data is intact
 	Rot                    // a read finds a permanently flipped bit
-	WriteError             // a write fails after some of its sectors
+	WriteError             // a write fails after some of its sectors, in reserved space sometimes with vfs.ErrNoSpace
 	LostWrite              // a write reports success but is not stored
 	Misdirect              // a write lands somewhere else, in its file or another
 	SyncError              // a sync fails and drops its dirty data

@@ -66,17 +66,20 @@ func without(list []span, off, end int64) (left []span) {
 	return left
 }
 
-// synced records that the written bytes are on disk, which repairs the damage that they overwrote.
-func (l ledger) synced(id uint64) {
+// synced records that the written bytes in [off, end) are on disk, which repairs the damage that they
+// overwrote.
+func (l ledger) synced(id uint64, off, end int64) {
 	a := l[id]
 	if a == nil {
 		return
 	}
 	for _, u := range a.unsynced {
-		a.damaged = without(a.damaged, u.off, u.end)
+		if u.off < end && u.end > off {
+			a.damaged = without(a.damaged, max(u.off, off), min(u.end, end))
+		}
 	}
-	a.unsynced = nil
-	if len(a.damaged) == 0 {
+	a.unsynced = without(a.unsynced, off, end)
+	if len(a.damaged) == 0 && len(a.unsynced) == 0 {
 		delete(l, id)
 	}
 }

@@ -1,6 +1,7 @@
 package vfstest
 
 import (
+	"errors"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -10,8 +11,9 @@ import (
 
 // Place identifies a call site that makes something durable. It consists of the package and
 // function, such as raftmeta.(*LogStore).unlink, a space, and the call: Sync, SyncDir, or one of
-// the two syncs of vfs.ReplaceFile, ReplaceFile.Sync and ReplaceFile.SyncDir. The policy tests
-// require a Place in a test for every sync that is not rebuildable.
+// the two syncs of vfs.ReplaceFile, ReplaceFile.Sync and ReplaceFile.SyncDir. The call of a
+// synchronous direct write is WriteAt. The policy tests require a Place in a test for every sync that
+// is not rebuildable.
 type Place string
 
 // LeaveOut wraps a file system and skips the syncs of one call site, which return immediately and
@@ -64,6 +66,53 @@ func (f leaveOutFile) Sync() error {
 	}
 	return f.File.Sync()
 }
+
+// Reserve implements vfs.Reserver.
+func (f leaveOutFile) Reserve(off, n int64) error { return f.File.(vfs.Reserver).Reserve(off, n) }
+
+// CheckDirect implements vfs.DirectFS. The other direct calls require that it succeeds.
+func (l LeaveOut) CheckDirect(dir string) error {
+	if inner, ok := l.FS.(vfs.DirectFS); ok {
+		return inner.CheckDirect(dir)
+	}
+	return errors.ErrUnsupported
+}
+
+// Allocate implements vfs.DirectFS.
+func (l LeaveOut) Allocate(n int) (memory []byte, free func(), err error) {
+	return l.FS.(vfs.DirectFS).Allocate(n)
+}
+
+// OpenDirect implements vfs.DirectFS.
+func (l LeaveOut) OpenDirect(name string, mode vfs.DirectMode) (vfs.DirectFile, error) {
+	inner := l.FS.(vfs.DirectFS)
+	volatile, err := inner.OpenDirect(name, vfs.Volatile)
+	if err != nil || mode == vfs.Volatile {
+		return volatile, err
+	}
+	synchronous, err := inner.OpenDirect(name, mode)
+	if err != nil {
+		return nil, errors.Join(err, volatile.Close())
+	}
+	return leaveOutDirect{synchronous, volatile, l}, nil
+}
+
+// leaveOutDirect is a synchronous file whose writes are volatile at the call site to skip.
+type leaveOutDirect struct {
+	synchronous, volatile vfs.DirectFile
+	fs                    LeaveOut
+}
+
+// WriteAt implements io.WriterAt.
+func (f leaveOutDirect) WriteAt(p []byte, off int64) (int, error) {
+	if f.fs.leaves("WriteAt") {
+		return f.volatile.WriteAt(p, off)
+	}
+	return f.synchronous.WriteAt(p, off)
+}
+
+// Close implements io.Closer.
+func (f leaveOutDirect) Close() error { return errors.Join(f.synchronous.Close(), f.volatile.Close()) }
 
 // callersMax is the number of stack frames searched for the call site.
 const callersMax = 4

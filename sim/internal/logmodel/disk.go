@@ -39,6 +39,7 @@ const (
 	callCreate  call = "create"
 	callWrite   call = "write"
 	callChange  call = "change" // a truncation, a rename or a removal
+	callReserve call = "reserve"
 	callSync    call = "sync"
 	callSyncDir call = "syncdir"
 )
@@ -55,7 +56,7 @@ func (f fault) affects(c call) bool {
 	case kill, powerLoss:
 		return c.mutates()
 	case diskFull:
-		return c == callWrite
+		return c == callWrite || c == callReserve
 	case noFiles:
 		return c.needsDescriptor()
 	}
@@ -70,6 +71,7 @@ var (
 // site identifies a fault at a call stack.
 type site struct {
 	fault fault
+	call  call
 	stack [6]uintptr
 }
 
@@ -173,7 +175,7 @@ func (d *disk) before(c call, name string) error {
 	now := d.clock.Mono()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.image == nil && d.armed.affects(c) && d.chooses() {
+	if d.image == nil && d.armed.affects(c) && d.chooses(c) {
 		if err := d.inject(injection{d.armed, c, name}, now); err != nil {
 			return err
 		}
@@ -191,15 +193,13 @@ func (d *disk) latency(c call) time.Duration {
 	if !d.slow || c != callSync && c != callSyncDir {
 		return 0
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return time.Duration(d.rand.IntN(2000)) * time.Microsecond
+	return time.Duration(d.draw(2000)) * time.Microsecond
 }
 
 // chooses decides whether the armed fault hits the current call. Each hit makes further hits at the same
 // call stack less likely.
-func (d *disk) chooses() bool {
-	s := site{fault: d.armed}
+func (d *disk) chooses(c call) bool {
+	s := site{fault: d.armed, call: c}
 	runtime.Callers(4, s.stack[:])
 	if d.rand.IntN(6<<min(4*d.hits[s], 12)) > 0 {
 		return false
@@ -230,7 +230,11 @@ func (x injection) String() string { return fmt.Sprintf("%s at %s %s", x.fault, 
 
 // mayBeIgnored reports whether the broker may continue silently after an I/O error. That is true for
 // reads of the files that are only hints, and of segments, which a search may read again without the index.
+// A partition also works without a reservation.
 func (x injection) mayBeIgnored() bool {
+	if x.call == callReserve {
+		return true
+	}
 	for _, suffix := range []string{".log", "moldau.corrupt", ".index", ".timeindex", ".snapshot", "offset-checkpoint"} {
 		if strings.HasSuffix(x.name, suffix) {
 			return !x.call.mutates()
@@ -288,17 +292,18 @@ func (d *disk) Lock(name string) (io.Closer, error) {
 		return nil, err
 	}
 	d.open.Add(1)
-	return lock{held, d}, nil
+	return handle{held, d}, nil
 }
 
-type lock struct {
+// handle is a lock or a direct file, which counts as open until Close.
+type handle struct {
 	io.Closer
 	d *disk
 }
 
-func (l lock) Close() error {
-	l.d.open.Add(-1)
-	return l.Closer.Close()
+func (h handle) Close() error {
+	h.d.open.Add(-1)
+	return h.Closer.Close()
 }
 
 // file is an open file of a disk.
@@ -335,6 +340,13 @@ func (f *file) Truncate(size int64) error {
 	return f.File.Truncate(size)
 }
 
+func (f *file) Reserve(at, n int64) error {
+	if err := f.d.before(callReserve, f.Name()); err != nil {
+		return err
+	}
+	return f.File.(vfs.Reserver).Reserve(at, n)
+}
+
 // Sync drops the unsynced data if it fails, as Linux does.
 func (f *file) Sync() error {
 	if err := f.d.before(callSync, f.Name()); err != nil {
@@ -347,4 +359,54 @@ func (f *file) Sync() error {
 func (f *file) Close() error {
 	f.d.open.Add(-1)
 	return f.File.Close()
+}
+
+func (d *disk) OpenDirect(name string, mode vfs.DirectMode) (vfs.DirectFile, error) {
+	if err := d.before(callOpen, name); err != nil {
+		return nil, err
+	}
+	f, err := d.FS.OpenDirect(name, mode)
+	if err != nil {
+		return nil, err
+	}
+	d.open.Add(1)
+	return &directFile{handle: handle{f, d}, stager: f.(memfs.Stager), name: name, mode: mode}, nil
+}
+
+// directFile is a file of a disk that is open for direct writes.
+type directFile struct {
+	handle
+	stager memfs.Stager
+	name   string
+	mode   vfs.DirectMode
+}
+
+// WriteAt lets a fault hit after any number of pages, and again before a synchronous write is durable.
+func (f *directFile) WriteAt(b []byte, at int64) (int, error) {
+	w, err := f.stager.Begin(b, at)
+	if err != nil {
+		return 0, err
+	}
+	defer w.End()
+	n, err := w.Put(int64(f.d.draw(len(b)/vfs.PageBytes+1) * vfs.PageBytes))
+	if err == nil {
+		err = f.d.before(callWrite, f.name)
+	}
+	if err == nil {
+		n, err = w.Put(int64(len(b)))
+	}
+	if err != nil || f.mode == vfs.Volatile {
+		return int(n), err
+	}
+	if err := f.d.before(callSync, f.name); err != nil {
+		return 0, err
+	}
+	return int(n), w.Sync()
+}
+
+// draw returns a random number below n.
+func (d *disk) draw(n int) int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.rand.IntN(n)
 }

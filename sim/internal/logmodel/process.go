@@ -112,6 +112,7 @@ func (e *episode) start(image *memfs.FS) {
 	e.clock.Sleep(time.Millisecond, nil) // the names of deleted directories include the time
 	p := &process{woken: make(chan struct{}, 1)}
 	p.disk = &disk{FS: image, clock: e.clock, slow: e.settings.slow, wake: p.wake, rand: rand.New(rand.NewPCG(e.rand.Uint64(), 0)), hits: e.hits}
+	image.SetDirect(p.disk.draw(4) > 0)
 	e.process = p
 	for _, l := range e.logs {
 		l.part = nil
