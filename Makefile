@@ -16,6 +16,7 @@ OUTSIDE := KAFKA_TESTS KSQL_TESTS KARAPACE_SOURCE DEBEZIUM_EXAMPLES STRIMZI_EXAM
 FUZZTIME ?= 10s
 BENCH ?= .
 ARGS ?=
+QUICK_LOADS := lz4,1k-16k,50-producers
 # The Karapace commit that tests/registry/testdata/karapace/exclusions.txt refers to.
 KARAPACE := 3bbc1f8d30d7b650f49b75128ba9a46fdab61a67
 
@@ -189,6 +190,11 @@ bench: ## benchmark Moldau against Apache Kafka (ARGS="..." passes flags)
 bench-check: ## fail if the working tree is slower than BASE (default: HEAD^); about five minutes
 	@mkdir -p out
 	@cd bench && go run . -baseline '$(or $(BASE),HEAD^)' -rounds 5 -retries 1 $(ARGS)
+
+bench-quick: ## compare the working tree with BASE on one node, without Kafka; a minute (LOADS=lz4,1k-16k,50-producers)
+	@mkdir -p out
+	@cd bench && go run . -only defaults,latency -baseline '$(or $(BASE),HEAD^)' -kafka=false -nodes 1 -drivers replay -warm 10s -retries 0 \
+		-scale 0.5 -lag 3s -scenarios '$(or $(LOADS),$(QUICK_LOADS))' $(ARGS)
 
 gobench: bin/tools/benchstat ## run and summarize the Go benchmarks that match BENCH
 	@mkdir -p out

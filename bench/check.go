@@ -9,7 +9,6 @@ import (
 
 	"github.com/moldau/moldau/bench/compare"
 	"github.com/moldau/moldau/bench/load"
-	"github.com/moldau/moldau/bench/peer"
 )
 
 // The limits of a regression check, as ratios of the working tree to the baseline.
@@ -21,18 +20,12 @@ const (
 // check compares the working tree with the baseline. It fails if a load misses a limit, or if the
 // host is too busy for a result.
 func (s *session) check(ctx context.Context) (failed error) {
-	baseline, err := peer.BuildRevision(s.root, s.baseline, filepath.Join(s.data, "baseline"))
-	if err != nil {
-		return err
-	}
 	for _, n := range s.nodes {
 		part := fmt.Sprint("check-", n)
 		title := fmt.Sprintf("The working tree compared with %s on %d node(s)", s.baseline, n)
 		failed = errors.Join(failed, s.loads(ctx, part, s.checkLoads(n), title, func() (c compare.Config, err error) {
+			c, err = s.startBuilds(filepath.Join(s.data, part), n)
 			c.Layout = compare.Layout{Ours: compare.MoldauDefault, Theirs: compare.Baseline}
-			if c.Moldau, err = startMoldau(s.binary, filepath.Join(s.data, part+"-moldau"), n); err == nil {
-				c.Baseline, err = startMoldau(baseline, filepath.Join(s.data, part+"-baseline"), n)
-			}
 			return c, err
 		}))
 	}
@@ -52,7 +45,7 @@ func (s *session) checkLoads(nodes int) []load.Scenario {
 		if nodes > 1 {
 			loads[i] = loads[i].Scale(clusterScale)
 		}
-		loads[i].CPUMax, loads[i].MBMin, loads[i].RSSMax = checkCPUMax, checkMBMin, 0
+		loads[i].CPUMax, loads[i].MBMin, loads[i].RSSMax, loads[i].DiskMax = checkCPUMax, checkMBMin, 0, 0
 	}
 	return loads
 }

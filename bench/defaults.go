@@ -12,15 +12,20 @@ import (
 	"github.com/moldau/moldau/bench/peer"
 )
 
-// clusterScale is the fraction of a throughput load that runs on three nodes.
-const clusterScale = 0.5
+const (
+	// clusterScale is the fraction of a throughput load that runs on three nodes.
+	clusterScale = 0.5
+	// The targets on three nodes, as ratios of Moldau to Kafka.
+	clusterCPUMax = 0.5
+	clusterMBMin  = 1.3
+)
 
-// defaults compares the default settings of both systems, for each selected number of nodes and
-// each selected driver.
+// defaults compares the default settings of the systems. It runs the parts defaults and latency
+// against the same servers, so that Kafka is warmed once for each number of nodes.
 func (s *session) defaults(ctx context.Context) (failed error) {
 	drivers := s.drivers
 	var jvm *load.JVM
-	if slices.Contains(drivers, string(load.Java)) && len(s.traffic) > 0 {
+	if slices.Contains(s.only, partDefaults) && slices.Contains(drivers, string(load.Java)) && len(s.traffic) > 0 {
 		tools, err := peer.FindTools(s.root)
 		if err != nil {
 			fmt.Fprintf(s.table, "\nSKIPPED: the Java driver: %v\n", err)
@@ -33,41 +38,54 @@ func (s *session) defaults(ctx context.Context) (failed error) {
 		}
 	}
 	for _, n := range s.nodes {
-		var scenarios []load.Scenario
-		for _, driver := range drivers {
-			for _, scenario := range s.traffic {
-				scenario = scenario.With(load.Driver(driver))
-				if scenario.Name += "." + driver; n > 1 {
-					scenario = scenario.Scale(clusterScale)
-				}
-				scenarios = append(scenarios, scenario)
+		part := fmt.Sprintf("%s-%d", partDefaults, n)
+		title := fmt.Sprintf("Default settings on %d node(s)", n)
+		failed = errors.Join(failed, s.loads(ctx, part, s.defaultLoads(n, drivers), title, func() (compare.Config, error) {
+			c, err := s.startBuilds(filepath.Join(s.data, part), n)
+			c.JVM = jvm
+			if err == nil && s.kafka != nil {
+				c.Kafka, err = s.kafka.StartCluster(filepath.Join(s.data, part, "kafka"), n)
 			}
-		}
-		failed = errors.Join(failed, s.defaultLoads(ctx, partDefaults, n, scenarios, jvm))
-	}
-	return failed
-}
-
-// latency compares the latency of both systems' default settings at fixed rates.
-func (s *session) latency(ctx context.Context) (failed error) {
-	for _, n := range s.nodes {
-		failed = errors.Join(failed, s.defaultLoads(ctx, partLatency, n, s.rates, nil))
-	}
-	return failed
-}
-
-// defaultLoads runs scenarios against n nodes of each system.
-func (s *session) defaultLoads(ctx context.Context, part string, n int, scenarios []load.Scenario, jvm *load.JVM) error {
-	part = fmt.Sprintf("%s-%d", part, n)
-	title := fmt.Sprintf("Default settings of Moldau and Apache Kafka 4.4.0 on %d node(s)", n)
-	return s.loads(ctx, part, scenarios, title, func() (c compare.Config, err error) {
-		c.Layout, c.JVM = compare.Layout{Ours: compare.MoldauDefault, Theirs: compare.Kafka, Also: s.also}, jvm
-		if c.Moldau, err = startMoldau(s.binary, filepath.Join(s.data, part+"-moldau"), n); err != nil || s.kafka == nil {
 			return c, err
+		}))
+	}
+	return failed
+}
+
+// defaultLoads returns the selected loads of the parts defaults and latency.
+func (o *options) defaultLoads(nodes int, drivers []string) (loads []load.Scenario) {
+	if slices.Contains(o.only, partLatency) {
+		loads = slices.Clone(o.rates)
+	}
+	if !slices.Contains(o.only, partDefaults) {
+		return loads
+	}
+	var traffic []load.Scenario
+	for _, driver := range drivers {
+		for _, s := range o.traffic {
+			if nodes > 1 {
+				s = s.Scale(clusterScale)
+				s.CPUMax, s.MBMin = clusterCPUMax, clusterMBMin
+			}
+			s = s.With(load.Driver(driver))
+			s.Name += "." + driver
+			traffic = append(traffic, s)
 		}
-		c.Kafka, err = s.kafka.StartCluster(filepath.Join(s.data, part+"-kafka"), n)
-		return c, err
-	})
+	}
+	if nodes > 1 {
+		return append(traffic, loads...)
+	}
+	return slices.Concat(traffic, loads, o.single)
+}
+
+// startBuilds starts n nodes of Moldau and of the baseline, if there is one, with their data below dir.
+func (s *session) startBuilds(dir string, n int) (c compare.Config, err error) {
+	c.Layout = compare.Layout{Ours: compare.MoldauDefault, Theirs: compare.Kafka, Also: s.also}
+	if c.Moldau, err = startMoldau(s.binary, filepath.Join(dir, "moldau"), n); err == nil && s.baselineBinary != "" {
+		c.Layout.Also = append(slices.Clone(s.also), compare.Baseline)
+		c.Baseline, err = startMoldau(s.baselineBinary, filepath.Join(dir, "baseline"), n)
+	}
+	return c, err
 }
 
 // startMoldau starts n nodes with default settings.

@@ -81,10 +81,14 @@ func (s *session) measureGroups(ctx context.Context, server *peer.Server) (runs 
 		return nil, err
 	}
 	defer crowd.Close()
-	_, err = crowd.Measure(ctx, s.warm)
+	lasts := time.Duration(s.scale * float64(heartbeatsLast))
+	err = s.warm.Run(server.Name, server.Name == "kafka", "CPU µs/heartbeat", func() (float64, float64, error) {
+		cpu, err := crowd.Measure(ctx, lasts)
+		return cpu.Seconds(), 1e-6, err
+	})
 	for i := 0; i < s.rounds && err == nil; i++ {
 		var cpu time.Duration
-		cpu, err = crowd.Measure(ctx, time.Duration(s.scale*float64(heartbeatsLast)))
+		cpu, err = crowd.Measure(ctx, lasts)
 		runs[i].HeartbeatMicros = cpu.Seconds() * 1e6
 	}
 	return runs, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/moldau/moldau/bench/compare"
@@ -49,9 +50,9 @@ func (s *session) loads(ctx context.Context, part string, scenarios []load.Scena
 	if err != nil {
 		return err
 	}
-	if c.Layout == (compare.Layout{}) {
+	if c.Layout.Ours == "" {
 		if c.Layout = compare.ByDurability(); !s.sync {
-			c.Layout.Also = ""
+			c.Layout.Also = nil
 		}
 	}
 	c.Part, c.Rounds, c.Retries, c.OthersMax = part, s.rounds, s.retries, s.othersMax
@@ -70,12 +71,21 @@ func (s *session) loads(ctx context.Context, part string, scenarios []load.Scena
 	if s.rounds < compare.RoundsMin {
 		fmt.Fprintf(s.table, "(smoke run: checking targets requires %d rounds)\n", compare.RoundsMin)
 	}
-	if c.Baseline != nil {
+	if s.checking {
 		failed = errors.Join(failed, compare.Verdict(rows))
-	} else if s.kafka == nil {
+	} else if s.kafka == nil && c.Disk == nil {
 		fmt.Fprintf(s.table, "SKIPPED: Apache Kafka: %s\n", s.kafkaUnavailable)
 	}
-	return errors.Join(failed, c.Layout.Print(s.table, rows))
+	return errors.Join(failed, c.Layout.Print(s.table, rows), s.saveFigures(part, rows))
+}
+
+// saveFigures writes the medians of a part for the command in bench/report.
+func (s *session) saveFigures(part string, rows []compare.Row) error {
+	f, err := os.Create(filepath.Join(s.out, s.stamp+"-"+part+".csv"))
+	if err != nil {
+		return err
+	}
+	return errors.Join(compare.WriteFigures(f, compare.Figures(part, rows)), f.Close())
 }
 
 // scenarioRows runs the scenarios. It continues with the next scenario after a failure.

@@ -7,7 +7,7 @@
 //	make bench ARGS="-only compare -scenarios lone,consume -rounds 5"
 //
 // docs/benchmarks.md describes the method. Each run is written to out/bench as one line of JSON.
-// The tables go to standard output and to out/bench/*.txt.
+// The tables go to standard output and to out/bench/*.txt, and their medians to out/bench/*.csv.
 package main
 
 import (
@@ -18,21 +18,28 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"github.com/moldau/moldau/bench/slowdisk"
 )
 
 func main() {
-	o, err := parseOptions(os.Args[1:])
-	if err == nil {
-		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-		context.AfterFunc(ctx, stop) // a second signal terminates the process immediately
-		err = run(ctx, o)
-		stop()
-	}
-	if errors.Is(err, flag.ErrHelp) {
-		return
-	}
-	if err != nil {
+	err := command(os.Args[1:])
+	if err != nil && !errors.Is(err, flag.ErrHelp) {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
+}
+
+func command(args []string) error {
+	if len(args) == 1 && args[0] == slowdisk.ServeArgument {
+		return slowdisk.Serve()
+	}
+	o, err := parseOptions(args)
+	if err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	context.AfterFunc(ctx, stop) // a second signal terminates the process immediately
+	return run(ctx, o)
 }

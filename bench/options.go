@@ -10,12 +10,14 @@ import (
 	"github.com/moldau/moldau/bench/compare"
 	"github.com/moldau/moldau/bench/load"
 	"github.com/moldau/moldau/bench/nexmark"
+	"github.com/moldau/moldau/bench/warm"
 )
 
 // The parts of a run.
 const (
 	partDefaults     = "defaults"
 	partLatency      = "latency"
+	partLimited      = "limited"
 	partDecoders     = "decoders"
 	partSoak         = "soak"
 	partCompare      = "compare"
@@ -42,20 +44,22 @@ const (
 // options holds the command-line options.
 type options struct {
 	only      []string
-	traffic   []load.Scenario // for the defaults and decoders parts, and the regression check
-	rates     []load.Scenario // for the latency part
-	drivers   []string        // for the defaults part
-	nodes     []int           // for the defaults and latency parts, and the regression check
-	also      compare.System  // the third system of the defaults and latency parts, or empty
-	baseline  string          // the revision for a regression check, or empty
-	scenarios []load.Scenario // for the compare part
-	cluster   []load.Scenario // for the cluster part
-	cases     []string        // for the failover, groups, compact, streams, guarded and nexmark parts
+	traffic   []load.Scenario  // for the defaults and decoders parts, and the regression check
+	rates     []load.Scenario  // for the latency part
+	drivers   []string         // for the defaults part
+	nodes     []int            // for the defaults and latency parts, and the regression check
+	single    []load.Scenario  // for the defaults part on one node
+	also      []compare.System // further systems of the defaults, latency and limited parts
+	baseline  string           // an earlier revision or binary, or empty
+	checking  bool             // run only a regression check against the baseline
+	scenarios []load.Scenario  // for the compare part
+	cluster   []load.Scenario  // for the cluster part
+	cases     []string         // for the failover, groups, compact, streams, guarded and nexmark parts
 	scale     float64
 	stateGB   float64 // for the streams part
 	rounds    int
 	retries   int
-	warm      time.Duration
+	warm      warm.Plan
 	othersMax float64
 	kafka     bool
 	sync      bool
@@ -79,14 +83,16 @@ func parseOptions(args []string) (options, error) {
 	cases := f.String("cases", "", "comma-separated cases for the failover, groups, compact, streams, guarded and nexmark parts: "+strings.Join(allCases(), ",")+" (default: all)")
 	drivers := f.String("drivers", "", "comma-separated clients for the defaults part: replay,franz,java (default: all)")
 	nodes := f.String("nodes", "", "comma-separated cluster sizes for the defaults and latency parts and for -baseline: 1,3 (default: both)")
-	also := f.String("also", "", "a third system for the defaults and latency parts: os, or trusted for moldau.compression.validate=false")
-	f.StringVar(&o.baseline, "baseline", "", "run only a regression check against this git revision, or against the binary with this absolute path")
+	also := f.String("also", "", "comma-separated further systems for the defaults and latency parts: flush for Kafka with flush.messages=1, os, or trusted for moldau.compression.validate=false")
+	f.StringVar(&o.baseline, "baseline", "", "a git revision, or the absolute path of a binary: a further system for the defaults, latency and limited parts; without -only, run a regression check against it")
+	lag := f.Duration("lag", load.LagDefault, "how far the consumer of the load lagging is behind")
 	f.Float64Var(&o.scale, "scale", 1, "scale factor for the loads and for the data in the partitions of a killed node")
 	f.Float64Var(&o.stateGB, "state-gb", 1, "gigabytes to restore in the state case of the streams part; requires four times as much disk space")
 	others := f.Float64("others-max", 15, "maximum CPU usage of other processes during a valid run, in percent of the host")
 	f.IntVar(&o.rounds, "rounds", 3, "number of rounds per load")
 	f.IntVar(&o.retries, "retries", 2, "number of retries for a run on a busy host")
-	f.DurationVar(&o.warm, "warm", time.Minute, "Kafka's warm-up time before the first measurement; Moldau gets a tenth")
+	f.DurationVar(&o.warm.Min, "warm", time.Minute, "Kafka's minimum warm-up time, after which it is warmed until its CPU time per GB stops falling; Moldau gets a tenth")
+	f.DurationVar(&o.warm.Max, "warm-max", 10*time.Minute, "Kafka's maximum warm-up time")
 	f.BoolVar(&o.kafka, "kafka", true, "also measure Apache Kafka, Kafka Streams and Flink")
 	f.BoolVar(&o.sync, "sync", true, "also measure Moldau with sync durability")
 	f.DurationVar(&o.profile, "profile", 0, "duration of a CPU profile of Moldau under each load, taken in a separate run")
@@ -100,13 +106,17 @@ func parseOptions(args []string) (options, error) {
 		return o, fmt.Errorf("unknown argument %q", f.Arg(0))
 	}
 	if o.quick {
-		o.rounds, o.retries, o.warm, o.scale = 1, 0, time.Second, o.scale*quickScale
+		o.rounds, o.retries, o.scale = 1, 0, o.scale*quickScale
+		o.warm, *lag = warm.Plan{Min: time.Second, Max: time.Second}, min(*lag, time.Second)
 		o.duration = min(o.duration, quickDuration)
 	}
 	if o.rounds < 1 || o.retries < 0 || o.scale <= 0 || o.stateGB <= 0 || *others <= 0 {
 		return o, fmt.Errorf("-rounds, -scale, -state-gb and -others-max must be positive, and -retries must not be negative")
 	}
-	o.othersMax = *others / 100
+	if *lag < 0 || o.warm.Min < 0 || o.warm.Max < o.warm.Min {
+		return o, fmt.Errorf("-lag and -warm must not be negative, and -warm-max must be at least -warm")
+	}
+	o.othersMax, o.checking = *others/100, o.baseline != "" && *only == ""
 	var err error
 	if o.only, err = pick(*only, allParts()); err != nil {
 		return o, err
@@ -119,6 +129,7 @@ func parseOptions(args []string) (options, error) {
 	}
 	picked, err := pick(*names, scenarioNames())
 	o.traffic = chosen(load.TrafficScenarios(), picked, o.scale)
+	o.single = chosen(load.SingleScenarios(*lag), picked, o.scale)
 	o.rates = chosen(load.LatencyScenarios(), picked, o.scale)
 	o.scenarios = chosen(load.Scenarios(), picked, o.scale)
 	o.cluster = chosen(load.ClusterScenarios(), picked, o.scale)
@@ -139,16 +150,19 @@ func (o *options) pickSystems(drivers, nodes, also string) (err error) {
 			o.nodes = append(o.nodes, n)
 		}
 	}
-	var known bool
-	if o.also, known = map[string]compare.System{"": "", "os": compare.MoldauOS, "trusted": compare.MoldauTrusted}[also]; !known {
-		return fmt.Errorf("invalid value %q for -also: must be os or trusted", also)
+	for name := range strings.FieldsFuncSeq(also, func(r rune) bool { return r == ',' }) {
+		system, known := map[string]compare.System{"flush": compare.KafkaFlush, "os": compare.MoldauOS, "trusted": compare.MoldauTrusted}[name]
+		if !known || slices.Contains(o.also, system) {
+			return fmt.Errorf("invalid value %q for -also: must list flush, os and trusted at most once each", also)
+		}
+		o.also = append(o.also, system)
 	}
 	return nil
 }
 
 // allParts returns the parts in execution order.
 func allParts() []string {
-	return []string{partDefaults, partLatency, partDecoders, partSoak, partCompare, partCluster, partReplicas, partFloor, partSync, partStart, partHostile, partFailover, partSteady, partRegistry, partGroups, partCompact, partStreams, partTransactions, partShares, partTiered, partMirrors, partGuarded, partNexmark}
+	return []string{partDefaults, partLatency, partLimited, partDecoders, partSoak, partCompare, partCluster, partReplicas, partFloor, partSync, partStart, partHostile, partFailover, partSteady, partRegistry, partGroups, partCompact, partStreams, partTransactions, partShares, partTiered, partMirrors, partGuarded, partNexmark}
 }
 
 func allCases() []string {
@@ -183,7 +197,7 @@ func chosen(all []load.Scenario, names []string, scale float64) (out []load.Scen
 // scenarioNames returns the scenario names of all parts.
 func scenarioNames() []string {
 	var names []string
-	for _, s := range slices.Concat(load.TrafficScenarios(), load.LatencyScenarios(), load.Scenarios(), load.ClusterScenarios()) {
+	for _, s := range slices.Concat(load.TrafficScenarios(), load.SingleScenarios(0), load.LatencyScenarios(), load.Scenarios(), load.ClusterScenarios()) {
 		if !slices.Contains(names, s.Name) {
 			names = append(names, s.Name)
 		}

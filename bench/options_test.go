@@ -23,9 +23,26 @@ func TestOptions(t *testing.T) {
 			}
 		}
 	}
-	for _, wrong := range []string{"-only nothing", "-scenarios lone,,", "-rounds 0", "-scale 0", "-others-max -1", "-retries -1", "more", "-drivers go", "-nodes 2", "-also sync", "-what"} {
+	for _, wrong := range []string{"-only nothing", "-scenarios lone,,", "-rounds 0", "-scale 0", "-others-max -1", "-retries -1", "more", "-drivers go", "-nodes 2", "-also sync", "-also os,os", "-lag -1s", "-warm 2m -warm-max 1m", "-what"} {
 		if _, err := parseOptions(strings.Fields(wrong)); err == nil {
 			t.Errorf("%q is accepted", wrong)
+		}
+	}
+}
+
+// One set of servers runs the loads of both parts and all drivers.
+func TestDefaultLoads(t *testing.T) {
+	o, err := parseOptions(strings.Fields("-only defaults,latency -baseline v1 -drivers franz,replay -scenarios lz4,lagging,rate-1k"))
+	if err != nil || o.checking {
+		t.Fatalf("%+v, %v", o, err)
+	}
+	for nodes, want := range map[int]string{1: "lz4.franz lz4.replay rate-1k lagging", 3: "lz4.franz lz4.replay rate-1k"} {
+		var names []string
+		for _, s := range o.defaultLoads(nodes, o.drivers) {
+			names = append(names, s.Name)
+		}
+		if got := strings.Join(names, " "); got != want {
+			t.Errorf("%d node(s): got %q, want %q", nodes, got, want)
 		}
 	}
 }

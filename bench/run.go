@@ -19,6 +19,7 @@ type session struct {
 	options
 	root             string // the repository
 	binary           string
+	baselineBinary   string // empty without -baseline
 	out              string // results directory
 	stamp            string // prefix of the result file names
 	data             string // data directory for the servers, emptied at the end
@@ -51,7 +52,12 @@ func run(ctx context.Context, o options) (err error) {
 	if s.binary, err = peer.BuildMoldau(root); err != nil {
 		return err
 	}
-	if s.baseline == "" {
+	if s.baseline != "" {
+		if s.baselineBinary, err = peer.BuildRevision(root, s.baseline, filepath.Join(s.data, "baseline")); err != nil {
+			return err
+		}
+	}
+	if !s.checking {
 		s.findKafka(root)
 	}
 	file, err := os.Create(filepath.Join(s.out, s.stamp+".txt"))
@@ -60,24 +66,26 @@ func run(ctx context.Context, o options) (err error) {
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	s.table = io.MultiWriter(os.Stdout, file)
-	if s.baseline != "" {
+	s.warm.Say = func(line string) { fmt.Fprintf(s.table, "\n%s\n", line) }
+	if s.checking {
 		return s.check(ctx)
 	}
 	parts := map[string]func(context.Context) error{
 		partCompare: s.compare, partCluster: s.cluster, partReplicas: s.replicas, partSync: s.fanout, partStart: s.startup, partHostile: s.hostile,
-		partDefaults: s.defaults, partLatency: s.latency, partDecoders: s.decoders, partSoak: s.soak,
+		partDefaults: s.defaults, partLatency: s.defaults, partLimited: s.limited, partDecoders: s.decoders, partSoak: s.soak,
 		partFloor: s.floor, partGroups: s.groups, partTiered: s.tiered, partMirrors: s.mirrors,
 		partFailover: s.failover, partSteady: s.steady, partRegistry: s.schemas, partCompact: s.compact, partStreams: s.streams,
 		partTransactions: s.transactions, partShares: s.shares, partGuarded: s.guarded, partNexmark: s.nexmark,
 	}
 	for _, part := range allParts() {
-		if slices.Contains(o.only, part) {
+		done := part == partLatency && slices.Contains(o.only, partDefaults) // they run together
+		if slices.Contains(o.only, part) && !done {
 			if err := parts[part](ctx); err != nil {
 				return err
 			}
 		}
 	}
-	s.logf("results: %s.txt and %s-*.jsonl", filepath.Join(s.out, s.stamp), filepath.Join(s.out, s.stamp))
+	s.logf("results: %s*", filepath.Join(s.out, s.stamp))
 	return nil
 }
 

@@ -4,15 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"syscall"
-	"time"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/bench/load"
 	"github.com/moldau/moldau/bench/peer"
-	"github.com/moldau/moldau/bench/proc"
+	"github.com/moldau/moldau/bench/slowdisk"
 )
 
 // Config configures a comparison.
@@ -20,9 +18,10 @@ type Config struct {
 	Part     string // the name of the benchmark, for the JSON file
 	Layout   Layout
 	Moldau   *peer.Cluster
-	Kafka    *peer.Cluster // nil if Kafka is not measured
-	Baseline *peer.Cluster // nil unless the layout includes it
-	JVM      *load.JVM     // nil unless a scenario has the Java driver
+	Kafka    *peer.Cluster  // nil if Kafka is not measured
+	Baseline *peer.Cluster  // nil unless the layout includes it
+	JVM      *load.JVM      // nil unless a scenario has the Java driver
+	Disk     *slowdisk.Disk // nil unless the servers use a limited disk
 	// Rounds is the number of rounds per scenario. Retries is the number of retries for a run on a
 	// busy host.
 	Rounds, Retries int
@@ -36,37 +35,38 @@ type Config struct {
 	Say  func(format string, args ...any)
 }
 
-// systems returns the systems in the order for a round. The order alternates, so that neither
-// system always runs right after the other.
+// systems returns the systems that run a scenario, in the order for a round. Each round starts with
+// the next system.
 func (c *Config) systems(s load.Scenario, round int) []System {
-	order := []System{c.Layout.Ours}
-	if c.Kafka != nil || c.Baseline != nil {
-		order = append(order, c.Layout.Theirs)
-		if round%2 == 1 {
-			order[0], order[1] = order[1], order[0]
-		}
+	order := slices.DeleteFunc(c.Layout.systems(), func(system System) bool { return c.nodes(system) == nil || !system.runs(s) })
+	first := round % len(order)
+	return slices.Concat(order[first:], order[:first])
+}
+
+// nodes returns the servers of a system, or nil if it is not measured.
+func (c *Config) nodes(system System) *peer.Cluster {
+	switch system {
+	case Kafka, KafkaFlush:
+		return c.Kafka
+	case Baseline:
+		return c.Baseline
 	}
-	if c.Layout.Also != "" && s.Kind != load.Consume { // the third system differs only in its writes
-		order = append(order, c.Layout.Also)
-	}
-	return order
+	return c.Moldau
 }
 
 // side returns the nodes and the load target of a system. In a cluster, each node has a replica and
 // two must acknowledge.
 func (c *Config) side(system System) (*peer.Cluster, load.Target) {
-	nodes, topic := c.Moldau, map[string]string{}
+	nodes, topic := c.nodes(system), map[string]string{}
 	switch system {
-	case Kafka:
-		nodes = c.Kafka
+	case KafkaFlush:
+		topic["flush.messages"] = "1"
 	case MoldauSync:
 		topic["moldau.durability"] = "sync"
 	case MoldauOS:
 		topic["moldau.durability"] = "os"
 	case MoldauTrusted:
 		topic["moldau.compression.validate"] = "false"
-	case Baseline:
-		nodes = c.Baseline
 	}
 	if len(nodes.Nodes) > 1 {
 		topic["min.insync.replicas"] = "2"
@@ -76,46 +76,6 @@ func (c *Config) side(system System) (*peer.Cluster, load.Target) {
 		addrs = nodes.Guarded()
 	}
 	return nodes, load.Target{Addrs: addrs, Data: nodes.Data(), Prefix: string(system) + "-", Topic: topic, Client: c.Client, JVM: c.JVM}
-}
-
-// warmSlice returns the fraction of a scenario that each warm-up step runs. The loads that name a
-// driver are short, and a small fraction of them would spend the warm-up on creating topics.
-func warmSlice(s load.Scenario) float64 {
-	if s.Driver != "" {
-		return 0.5
-	}
-	return 0.05
-}
-
-// Warm runs the scenarios against both servers in turn. Kafka runs for at least the given time.
-// Moldau compiles nothing at run time, so it runs for a tenth of that time.
-func (c *Config) Warm(ctx context.Context, scenarios []load.Scenario, kafka time.Duration) error {
-	for _, system := range c.systems(load.Scenario{Kind: load.Consume}, 0) {
-		d := kafka
-		if system != Kafka {
-			d /= 10
-		}
-		_, target := c.side(system)
-		target.Prefix = "warm-" + target.Prefix
-		c.Say("warming %s for %s", system, d)
-		for began := time.Now(); time.Since(began) < d; {
-			for _, s := range scenarios {
-				s = s.Scale(warmSlice(s))
-				if _, err := load.Run(ctx, target, s, func(part func() error) error { return part() }); err != nil {
-					return fmt.Errorf("warm %s: %w", system, err)
-				}
-				if s.Kind == load.Consume {
-					if err := load.Forget(ctx, target, s); err != nil {
-						return fmt.Errorf("warm %s: %w", system, err)
-					}
-				}
-				if time.Since(began) >= d {
-					break
-				}
-			}
-		}
-	}
-	return nil
 }
 
 // Scenario runs all rounds of one scenario and returns every run. It stops at the first failure.
@@ -140,8 +100,8 @@ func (c *Config) Scenario(ctx context.Context, s load.Scenario) (runs []Run, err
 				if err := c.Emit(run); err != nil {
 					return runs, err
 				}
-				c.Say("%-19s %-11s round %d: %7.1f MB/s, %7.2f CPU-s/GB, %7.1f CPU-µs/record, driver %.1f CPU-s, background CPU %2.0f %%%s",
-					s.Name, system, round+1, run.MBPerS, run.CPUPerGB, run.CPUPerMillion, run.DriverCPUS, 100*run.OthersShare, busyMark(run))
+				c.Say("%-19s %-11s round %d: %7.1f MB/s, %7.2f CPU-s/GB, %7.1f CPU-µs/record, %.2f disk bytes per log byte, driver %.1f CPU-s, background CPU %2.0f %%%s",
+					s.Name, system, round+1, run.MBPerS, run.CPUPerGB, run.CPUPerMillion, run.DiskPerLogByte, run.DriverCPUS, 100*run.OthersShare, busyMark(run))
 				if !run.TooBusy || attempt >= c.Retries {
 					break
 				}
@@ -156,46 +116,4 @@ func busyMark(r Run) string {
 		return ", too busy"
 	}
 	return ""
-}
-
-// settle is the pause before a run, after all earlier writes are flushed.
-const settle = 500 * time.Millisecond
-
-// one measures one run.
-func (c *Config) one(ctx context.Context, s load.Scenario, system System) (Run, error) {
-	servers, target := c.side(system)
-	at := time.Now()
-	var usage proc.Usage
-	result, err := load.Run(ctx, target, s, func(part func() error) error {
-		syscall.Sync() // keep the write-back of earlier runs out of this run
-		time.Sleep(settle)
-		driver := os.Getpid()
-		if s.Driver == load.Java {
-			driver = c.JVM.PID()
-		}
-		before, err := proc.Real().Read(time.Now, driver, servers.PIDs()...)
-		if err != nil {
-			return err
-		}
-		if err := part(); err != nil {
-			return err
-		}
-		after, err := proc.Real().Read(time.Now, driver, servers.PIDs()...)
-		usage = after.Since(before)
-		return err
-	})
-	if err != nil {
-		return Run{}, err
-	}
-	var memory proc.Memory
-	for _, pid := range servers.PIDs() {
-		m, err := proc.Real().Memory(pid)
-		if err != nil {
-			return Run{}, err
-		}
-		memory.RSS, memory.PeakRSS = memory.RSS+m.RSS, memory.PeakRSS+m.PeakRSS
-	}
-	run := newRun(s, result, usage, memory, c.OthersMax)
-	run.Part, run.At, run.System = c.Part, at, system
-	return run, nil
 }

@@ -3,28 +3,29 @@ package compare
 import (
 	"errors"
 	"fmt"
+	"slices"
 )
 
-// Layout selects the systems of a comparison. Ratios divide Ours by Theirs. Also is an optional third
-// system, which gets a column but no ratio.
-type Layout struct{ Ours, Theirs, Also System }
+// Layout selects the systems of a comparison. Ratios divide Ours by each other system, and the targets
+// apply to Theirs.
+type Layout struct {
+	Ours, Theirs System
+	Also         []System
+}
 
 // ByDurability returns the layout that compares Moldau at os with Kafka, and adds Moldau at sync.
-func ByDurability() Layout { return Layout{Ours: MoldauOS, Theirs: Kafka, Also: MoldauSync} }
+func ByDurability() Layout { return Layout{Ours: MoldauOS, Theirs: Kafka, Also: []System{MoldauSync}} }
 
 // systems returns the systems in table order.
-func (l Layout) systems() []System {
-	if l.Also == "" {
-		return []System{l.Ours, l.Theirs}
-	}
-	return []System{l.Ours, l.Theirs, l.Also}
-}
+func (l Layout) systems() []System { return append([]System{l.Ours, l.Theirs}, l.Also...) }
+
+func (l Layout) has(s System) bool { return slices.Contains(l.systems(), s) }
 
 // title returns the heading of a system's column.
 func (s System) title() string {
 	return map[System]string{
 		MoldauDefault: "Moldau", MoldauOS: "Moldau, os", MoldauSync: "Moldau, sync", MoldauTrusted: "Moldau, trusted",
-		Kafka: "Kafka", Baseline: "baseline",
+		Kafka: "Kafka", KafkaFlush: "Kafka, flush", Baseline: "baseline",
 	}[s]
 }
 

@@ -2,11 +2,13 @@ package compare
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/moldau/moldau/bench/load"
+	"github.com/moldau/moldau/bench/peer"
 	"github.com/moldau/moldau/bench/proc"
 	"github.com/moldau/moldau/bench/stats"
 	"github.com/moldau/moldau/bench/table"
@@ -90,10 +92,14 @@ func TestFigures(t *testing.T) {
 	h.AddN(time.Millisecond, 98)
 	h.AddN(5*time.Millisecond, 2)
 	s := load.Scenario{Name: "s", Kind: load.Lone, RecordBytes: 1000}
-	r := newRun(s, load.Result{Records: 2_000_000, Wall: 4 * time.Second, Ack: &h, Disk: load.Disk{Bytes: 30, Batches: 2}},
-		proc.Usage{Server: 3 * time.Second, Driver: time.Second, OthersShare: 0.16}, proc.Memory{RSS: 5, PeakRSS: 6}, 0.15)
+	result := load.Result{Records: 2_000_000, Lead: 1_000_000, Wall: 4 * time.Second, Ack: &h, Disk: load.Disk{Bytes: 3e9, Batches: 2e8}}
+	r := newRun(s, result, cost{
+		Usage:  proc.Usage{Server: 2 * time.Second, Kernel: time.Second, Driver: time.Second, OthersShare: 0.16},
+		Memory: proc.Memory{RSS: 5, PeakRSS: 6}, machine: 5 * time.Second, flush: time.Second, written: 5e9,
+	}, 0.15)
 	want := map[string][2]float64{
 		"MB/s": {r.MBPerS, 500}, "s/GB": {r.CPUPerGB, 1.5}, "s/million": {r.CPUPerMillion, 1.5},
+		"machine": {r.MachinePerGB, 2.5}, "disk": {r.DiskPerLogByte, 2.5}, "stored": {r.StoredMBPerS, 400},
 		"p50": {r.AckP50Ms, 1}, "p99": {r.AckP99Ms, 5}, "end to end": {r.EndToEndP50Ms, 0}, "batch": {float64(r.MeanBatchBytes), 15},
 	}
 	for name, v := range want {
@@ -119,5 +125,47 @@ func TestTargets(t *testing.T) {
 		if !found {
 			t.Errorf("%s has no CPU target", s.Name)
 		}
+	}
+}
+
+// A further system gets its own ratio, which a figures file keeps.
+func TestFurtherSystem(t *testing.T) {
+	l := Layout{Ours: MoldauDefault, Theirs: Kafka, Also: []System{Baseline}}
+	rows := l.Summary(scenario(), append(rounds(MoldauDefault, 1, 4, 2), rounds(Baseline, 4, 5, 1)...), 3)
+	var file strings.Builder
+	if err := WriteFigures(&file, Figures("p", rows[:1])); err != nil {
+		t.Fatal(err)
+	}
+	got, err := ReadFigures(strings.NewReader(file.String()))
+	want := []Figure{{"p", "s", CPU, Baseline, 4, 0.8}, {"p", "s", CPU, MoldauDefault, 2, 0}}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v and %v, want %v", got, err, want)
+	}
+}
+
+// The target for disk bytes applies to Moldau's own value, and needs no peer.
+func TestAbsoluteTarget(t *testing.T) {
+	s := scenario()
+	s.DiskMax = 2.1
+	for bytes, want := range map[float64]string{2: "yes", 3: "no", 0: ""} {
+		runs := rounds(MoldauOS, 1, 1, 1)
+		for i := range runs {
+			runs[i].DiskPerLogByte = bytes
+		}
+		rows := ByDurability().Summary(s, runs, 3)
+		row := rows[slices.IndexFunc(rows, func(r Row) bool { return r.Metric == DiskBytes })]
+		if row.Met != want || row.Values[MoldauOS] == table.TooBusy {
+			t.Errorf("%v: %+v", bytes, row)
+		}
+	}
+}
+
+func TestOrderRotates(t *testing.T) {
+	c := Config{Layout: Layout{MoldauDefault, Kafka, []System{KafkaFlush, Baseline}}, Moldau: &peer.Cluster{}, Kafka: &peer.Cluster{}}
+	if got := c.systems(scenario(), 4); !slices.Equal(got, []System{Kafka, KafkaFlush, MoldauDefault}) {
+		t.Errorf("got %v", got)
+	}
+	if got := c.systems(load.Scenario{MoldauOnly: true}, 1); !slices.Equal(got, []System{MoldauDefault}) {
+		t.Errorf("without Kafka: got %v", got)
 	}
 }

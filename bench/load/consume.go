@@ -84,13 +84,16 @@ func Forget(ctx context.Context, t Target, s Scenario) error {
 		return err
 	}
 	defer admin.Close()
-	return remove(ctx, admin, filledTopic(t, s))
+	return remove(ctx, admin, t, filledTopic(t, s))
 }
 
-// readAll reads all records and checks that each partition is in order and has no gaps.
+// readAll reads s.Records records and checks that each partition is in order and has no gaps. If
+// the scenario has a rate, it does not read faster.
 func readAll(ctx context.Context, cl *kgo.Client, s Scenario) error {
 	next := make([]int64, s.Partitions)
+	plan := schedule{time.Now(), int64(s.PerSecond)}
 	for seen := int64(0); seen < s.Records; {
+		plan.await(seen)
 		poll, cancel := context.WithTimeout(ctx, stallTimeout)
 		fetched := cl.PollFetches(poll)
 		cancel()

@@ -37,7 +37,8 @@ func (t Target) replicas() int16 { return int16(max(1, len(t.Addrs))) }
 type Result struct {
 	Records  int64
 	Wall     time.Duration    // from the first record to the last response
-	Disk     Disk             // one replica; not set for Consume
+	Lead     int64            // the records that were produced before the measurement
+	Disk     Disk             // one replica, including the lead; not set for Consume
 	Ack      *stats.Histogram // Lone, Paced
 	EndToEnd *stats.Histogram // Lone, Paced: from the send (or scheduled send) to the consumer's poll
 }
@@ -85,10 +86,11 @@ func inTopic(ctx context.Context, t Target, s Scenario, f func(topic string) (Re
 	if err := create(ctx, admin, t, topic, s.Partitions); err != nil {
 		return r, err
 	}
-	defer func() { err = errors.Join(err, remove(ctx, admin, topic)) }()
+	defer func() { err = errors.Join(err, remove(ctx, admin, t, topic)) }()
 	if r, err = f(topic); err != nil {
 		return r, err
 	}
+	s.Records = r.Lead + r.Records
 	r.Disk, err = verify(ctx, t, s, topic)
 	return r, err
 }
@@ -160,7 +162,7 @@ const topicTimeout = 10 * time.Second
 
 // create creates a topic and waits until its partitions are available.
 func create(ctx context.Context, admin *kadm.Client, t Target, topic string, partitions int) error {
-	configs := map[string]*string{}
+	configs := map[string]*string{"file.delete.delay.ms": new("0")}
 	for name, value := range t.Topic {
 		configs[name] = &value
 	}
@@ -183,11 +185,11 @@ func create(ctx context.Context, admin *kadm.Client, t Target, topic string, par
 	return nil
 }
 
-// remove deletes a topic. It ignores UNKNOWN_TOPIC_OR_PARTITION, because the client or the
-// forwarding broker may resend the request after a lost response.
-func remove(ctx context.Context, admin *kadm.Client, topic string) error {
+// remove deletes a topic and its files. It ignores UNKNOWN_TOPIC_OR_PARTITION, because the client or
+// the forwarding broker may resend the request after a lost response.
+func remove(ctx context.Context, admin *kadm.Client, t Target, topic string) error {
 	if _, err := admin.DeleteTopic(ctx, topic); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return fmt.Errorf("delete %s: %w", topic, err)
 	}
-	return nil
+	return awaitRemoved(t, topic)
 }

@@ -25,6 +25,13 @@ func (d schedule) at(i int64) time.Time {
 	return d.began.Add(time.Duration(i) * time.Second / time.Duration(d.perSecond))
 }
 
+// await sleeps until record i is due. A schedule without a rate never sleeps.
+func (d schedule) await(i int64) {
+	if d.perSecond > 0 {
+		time.Sleep(time.Until(d.at(i)))
+	}
+}
+
 // paced sends s.PerSecond records per second to the partitions in turn, without linger and without
 // waiting for responses. A consumer tails all partitions.
 func paced(ctx context.Context, t Target, s Scenario, topic string, measure Measure) (Result, error) {
@@ -43,7 +50,7 @@ func paced(ctx context.Context, t Target, s Scenario, topic string, measure Meas
 	if err := p.run(ctx, warm, &Result{Ack: &stats.Histogram{}, EndToEnd: &stats.Histogram{}}); err != nil {
 		return Result{}, err
 	}
-	r := Result{Records: s.Records - warm, Ack: &stats.Histogram{}, EndToEnd: &stats.Histogram{}}
+	r := Result{Records: s.Records - warm, Lead: warm, Ack: &stats.Histogram{}, EndToEnd: &stats.Histogram{}}
 	err = measure(func() error {
 		began := time.Now()
 		defer func() { r.Wall = time.Since(began) }()

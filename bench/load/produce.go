@@ -121,5 +121,5 @@ func connect(ctx context.Context, clients []*kgo.Client, t Target, s Scenario, t
 	if err != nil {
 		return fmt.Errorf("produce to %s: %w", side, err)
 	}
-	return remove(ctx, admin, side)
+	return remove(ctx, admin, t, side)
 }

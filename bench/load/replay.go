@@ -58,9 +58,27 @@ func replay(ctx context.Context, t Target, s Scenario, topic string, measure Mea
 		return Result{}, err
 	}
 	defer context.AfterFunc(ctx, closeAll)()
-	return timed(s, measure, func() error {
-		return concurrently(len(streams), func(i int) error { return streams[i].run(s, batches) })
+	consumers := make([]*kgo.Client, s.Consumers)
+	for i := range consumers {
+		if consumers[i], err = consumer(t, topic, s.Partitions); err != nil {
+			return Result{}, err
+		}
+		defer consumers[i].Close()
+	}
+	lead := int64(s.Lead.Seconds()*float64(s.PerSecond)) / s.recordsPerPass()
+	if err := concurrently(len(streams), func(i int) error { return streams[i].run(s, batches, 0, lead) }); err != nil {
+		return Result{}, err
+	}
+	r, err := timed(s, measure, func() error {
+		return concurrently(len(streams)+len(consumers), func(i int) error {
+			if i < len(streams) {
+				return streams[i].run(s, batches, lead, s.passes())
+			}
+			return readAll(ctx, consumers[i-len(streams)], s)
+		})
 	})
+	r.Lead = lead * s.recordsPerPass()
+	return r, err
 }
 
 // timed measures send, which produces all records of a scenario.
@@ -166,8 +184,8 @@ func newIdentity(ctx context.Context, cl *kgo.Client) (producer identity, err er
 	return producer, err
 }
 
-// run sends all requests of the stream and returns when the leader has acknowledged them.
-func (st *stream) run(s Scenario, batches [][]byte) error {
+// run sends n passes, starting with the pass first, and returns when the leader has acknowledged them.
+func (st *stream) run(s Scenario, batches [][]byte, first, n int64) error {
 	req := kmsg.NewPtrProduceRequest()
 	req.Version, req.Acks, req.TimeoutMillis = produceVersion, -1, int32(stallTimeout.Milliseconds())
 	req.Topics = []kmsg.ProduceRequestTopic{{Topic: st.topic}}
@@ -175,8 +193,10 @@ func (st *stream) run(s Scenario, batches [][]byte) error {
 	format, responses := kmsg.NewRequestFormatter(kmsg.FormatterClientID("bench")), bufio.NewReader(st.conn)
 	var frame []byte
 	inFlight := 0
-	for pass := range s.passes() {
-		for _, partitions := range st.requests {
+	plan := schedule{time.Now(), int64(s.PerSecond)}
+	for pass := first; pass < first+n; pass++ {
+		for j, partitions := range st.requests {
+			plan.await((pass-first)*s.recordsPerPass() + int64(j)*s.recordsPerPass()/int64(len(st.requests)))
 			for i, p := range partitions {
 				parts[i].Partition = p
 				parts[i].Records = append(parts[i].Records[:0], batches[(pass+int64(p))%int64(len(batches))]...)

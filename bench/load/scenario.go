@@ -1,6 +1,9 @@
 package load
 
-import "fmt"
+import (
+	"fmt"
+	"time"
+)
 
 // Kind is a type of load.
 type Kind string
@@ -21,14 +24,26 @@ type Scenario struct {
 	BatchBytes  int // maximum size of a record batch
 	Partitions  int
 	Records     int64
-	PerSecond   int    // Paced: records per second
+	PerSecond   int    // Paced, and optionally Replay: records per second
 	Codec       string // Produce: the compression of JSON values, or empty for uncompressed random values
 	Producers   int    // Produce: the number of producers; 0 means 1
 	Driver      Driver // Produce: empty means Franz
+	// Consumers is the number of consumers that each read Records records during a Replay load with a
+	// rate. They start at the beginning of the log and keep that rate.
+	Consumers int
+	// Lead is how long a Replay load with a rate runs before the measurement, and therefore how far
+	// its consumers are behind.
+	Lead       time.Duration
+	MoldauOnly bool // Kafka does not run this load
+	// Bandwidth is the bytes per second of the limited disk that the load runs on, or 0.
+	Bandwidth float64
 	// Targets for the ratios of Moldau to Kafka; 0 means no target. CPUMax applies to server CPU
 	// time, MBMin to throughput at os, SyncMBMin to throughput at sync, P99Max to end-to-end
 	// latency, and RSSMax to memory.
 	CPUMax, MBMin, SyncMBMin, P99Max, RSSMax float64
+	// Targets for Moldau's own figures; 0 means no target. DiskMax applies to disk bytes per log
+	// byte, MillionsMin to millions of records per second, and ShareMin to the share of Bandwidth.
+	DiskMax, MillionsMin, ShareMin float64
 }
 
 // Scenarios returns the single-node loads at full size.

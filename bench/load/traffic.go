@@ -3,7 +3,9 @@ package load
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
+	"time"
 )
 
 // Driver is the client that sends a Produce load.
@@ -24,19 +26,55 @@ const (
 // TrafficScenarios returns the loads that compare default settings, at full size for one node and
 // the Replay driver.
 func TrafficScenarios() []Scenario {
-	compressed := func(codec string, records int64) Scenario {
-		return Scenario{Name: codec, Codec: codec, RecordBytes: 500, BatchBytes: 128 << 10, Partitions: 6, Records: records}
-	}
 	out := []Scenario{
-		compressed("lz4", 2_400_000), compressed("zstd", 2_000_000), compressed("gzip", 1_200_000), compressed("snappy", 2_400_000),
-		{Name: "1k-16k", RecordBytes: 1 << 10, BatchBytes: 16 << 10, Partitions: 6, Records: 400_000},
-		{Name: "50-producers", RecordBytes: 1 << 10, BatchBytes: 5 << 10, Partitions: 100, Producers: 50, Records: 300_000},
+		compressed("lz4", 2_400_000, 0.65), compressed("zstd", 2_000_000, 0.7), compressed("gzip", 1_200_000, 0.65), compressed("snappy", 2_400_000, 0.65),
+		{Name: "1k-16k", RecordBytes: 1 << 10, BatchBytes: 16 << 10, Partitions: 6, Records: 400_000, CPUMax: 0.6, MBMin: 0.85, DiskMax: journaledMax},
+		{Name: "1k-large", RecordBytes: 1 << 10, BatchBytes: 1 << 20, Partitions: 6, Records: 500_000, CPUMax: 0.6, MBMin: 1, DiskMax: writtenOnceMax},
+		{Name: "50-producers", RecordBytes: 1 << 10, BatchBytes: 5 << 10, Partitions: 100, Producers: 50, Records: 300_000, CPUMax: 0.3, MBMin: 1.7, DiskMax: journaledMax},
 	}
 	for i := range out {
 		s := &out[i]
-		s.Kind, s.Driver, s.CPUMax, s.MBMin = Produce, Replay, 0.6, 1
+		s.Kind, s.Driver, s.RSSMax = Produce, Replay, 0.25
 	}
 	return out
+}
+
+// The targets for disk bytes per log byte, with and without a copy in the journal.
+const (
+	journaledMax   = 2.1
+	writtenOnceMax = 1.1
+)
+
+func compressed(codec string, records int64, cpuMax float64) Scenario {
+	return Scenario{Name: codec, Codec: codec, RecordBytes: 500, BatchBytes: 128 << 10, Partitions: 6, Records: records, CPUMax: cpuMax, MBMin: 1, DiskMax: journaledMax}
+}
+
+// LagDefault is how far the consumer of the load "lagging" is behind by default.
+const LagDefault = 30 * time.Second
+
+// SingleScenarios returns the loads that compare default settings on one node with one driver.
+func SingleScenarios(lag time.Duration) []Scenario {
+	const rate = 50_000
+	out := []Scenario{
+		{Name: "100b-16k", RecordBytes: 100, BatchBytes: 16 << 10, Partitions: 6, Records: 3_000_000},
+		{Name: "100b-large", RecordBytes: 100, BatchBytes: 1 << 20, Partitions: 6, Records: 5_000_000, MillionsMin: 3},
+		{Name: "tailing", RecordBytes: 1 << 10, BatchBytes: 16 << 10, Partitions: 6, Records: 3 * rate, PerSecond: rate, Consumers: 3},
+		{Name: "lagging", RecordBytes: 1 << 10, BatchBytes: 16 << 10, Partitions: 6, Records: 3 * rate, PerSecond: rate, Consumers: 1, Lead: lag},
+		// One record per partition and second. Kafka takes minutes to create and delete the topics.
+		{Name: "10k-partitions", RecordBytes: 1 << 10, Partitions: 10_000, Records: 30_000, PerSecond: 10_000, Lead: time.Second, MoldauOnly: true},
+	}
+	for i := range out {
+		out[i].Kind, out[i].Driver = Produce, Replay
+	}
+	return slices.Insert(out, 2, Scenario{Name: "consume", Kind: Consume, RecordBytes: 1 << 10, BatchBytes: 1 << 20, Partitions: 6, Records: 1_000_000})
+}
+
+// LimitedScenario returns the load for a disk with the given bytes per second.
+func LimitedScenario(bandwidth float64) Scenario {
+	return Scenario{
+		Name: "lz4-16-producers", Kind: Produce, Driver: Replay, Codec: "lz4", RecordBytes: 500, BatchBytes: 128 << 10, Partitions: 6, Producers: 16,
+		Records: 2_000_000, Bandwidth: bandwidth, ShareMin: 0.75,
+	}
 }
 
 // LatencyScenarios returns the loads with fixed rates. Each load runs for ten seconds.

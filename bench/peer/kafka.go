@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 
 	"github.com/moldau/moldau/internal/testkit/apachekafka"
 	"github.com/moldau/moldau/internal/testkit/install"
@@ -18,6 +19,10 @@ type Kafka struct{ java, jars string }
 
 // heap holds Kafka's usual heap size and the garbage collector that its start script selects.
 var heap = [...]string{"-Xmx1g", "-Xms1g", "-XX:+UseG1GC"}
+
+// promptDeletion makes Kafka remove a deleted topic's files at once. By default it does so a minute
+// later, during another run. With a delay of 0, its deletion task would spin.
+var promptDeletion = [...]string{"log.segment.delete.delay.ms=100", "log.initial.task.delay.ms=100"}
 
 // FindKafka returns the server's jars, which Maven fetches once into bin/peers. The error names any
 // missing prerequisite.
@@ -96,7 +101,7 @@ func (k Kafka) start(data, cluster string, id int, clients, controllers []string
 	launcher := apachekafka.Launcher{Jars: k.jars, Flags: heap[:]}
 	cmd, err := launcher.Prepare(data+".properties", apachekafka.Node{
 		ClusterID: cluster, ID: id, Address: clients[id-1], Controllers: controllers, LogDirs: []string{data},
-		Properties: settings,
+		Properties: slices.Concat(promptDeletion[:], settings),
 	})
 	if err != nil {
 		return nil, err

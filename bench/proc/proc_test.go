@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/moldau/moldau/bench/proc"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
@@ -178,5 +180,24 @@ func TestOwnTime(t *testing.T) {
 	}
 	if m, err := f.Memory(os.Getpid()); err != nil || m.RSS < 1<<20 || m.PeakRSS < m.RSS {
 		t.Errorf("memory %+v, %v", m, err)
+	}
+}
+
+func TestWritten(t *testing.T) {
+	m := newMachine(t)
+	var info unix.Stat_t
+	if err := unix.Stat(m.fs.Dir, &info); err != nil {
+		t.Fatal(err)
+	}
+	major, minor := unix.Major(uint64(info.Dev)), unix.Minor(uint64(info.Dev))
+	other := fmt.Sprintf(" %d %d other 1 2 3 4 5 6 7 8 9\n", major, minor+1)
+	for text, want := range map[string]int64{
+		other: 0,
+		other + fmt.Sprintf(" %d %d ours 11 12 13 14 15 16 17 18 19\n", major, minor): 17 * 512,
+	} {
+		m.write("diskstats", text)
+		if got, err := m.fs.Written(m.fs.Dir); got != want || err != nil {
+			t.Errorf("got %d and %v, want %d", got, err, want)
+		}
 	}
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/moldau/moldau/bench/peer"
 	"github.com/moldau/moldau/bench/proc"
+	"github.com/moldau/moldau/bench/warm"
 )
 
 // The measured systems.
@@ -41,11 +42,10 @@ const (
 
 // Config configures the measurement.
 type Config struct {
-	Servers map[string]*peer.Server // by system
-	Rounds  int
-	Records int64 // size of the backlog
-	// Warm is the warm-up time per system, which lets the JVM compile its code.
-	Warm      time.Duration
+	Servers   map[string]*peer.Server // by system
+	Rounds    int
+	Records   int64 // size of the backlog
+	Warm      warm.Plan
 	OthersMax float64 // maximum background CPU share of a valid run
 	Emit      func(any) error
 }
@@ -79,12 +79,15 @@ func (c *Config) order(round int) (order []string) {
 // Run writes the backlog and runs all rounds.
 func (c *Config) Run(ctx context.Context) (results []Result, err error) {
 	for _, system := range c.order(0) {
-		err := c.fill(ctx, c.Servers[system])
-		for began := time.Now(); err == nil && time.Since(began) < c.Warm; {
-			_, err = c.run(ctx, c.Servers[system])
-		}
-		if err != nil {
+		if err := c.fill(ctx, c.Servers[system]); err != nil {
 			return nil, fmt.Errorf("%s: %w", system, err)
+		}
+		err := c.Warm.Run(system, system == Kafka, "CPU µs/record", func() (float64, float64, error) {
+			r, err := c.run(ctx, c.Servers[system])
+			return r.ServerCPUS, float64(r.Records) / 1e6, err
+		})
+		if err != nil {
+			return nil, err
 		}
 	}
 	for round := range c.Rounds {

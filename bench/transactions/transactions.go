@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/bench/peer"
 	"github.com/moldau/moldau/bench/proc"
 	"github.com/moldau/moldau/bench/stats"
+	"github.com/moldau/moldau/bench/warm"
 )
 
 // The measured systems.
@@ -40,12 +41,11 @@ const (
 
 // Config configures the measurement.
 type Config struct {
-	Servers map[string]*peer.Server // by system
-	Rounds  int
-	Lasts   time.Duration // duration of the unthrottled run
-	Paced   time.Duration // duration of the following paced run, which times commits
-	// Warm is the warm-up time per system, which lets the JVM compile its code.
-	Warm      time.Duration
+	Servers   map[string]*peer.Server // by system
+	Rounds    int
+	Lasts     time.Duration // duration of the unthrottled run
+	Paced     time.Duration // duration of the following paced run, which times commits
+	Warm      warm.Plan
 	OthersMax float64 // maximum background CPU share of a valid run
 	Emit      func(any) error
 }
@@ -83,18 +83,20 @@ func (c *Config) order(round int) (order []string) {
 
 // Run runs all rounds.
 func (c *Config) Run(ctx context.Context) (results []Result, err error) {
-	for round := -1; round < c.Rounds; round++ {
-		for _, system := range c.order(max(0, round)) {
-			lasts, paced := c.Lasts, c.Paced
-			if round < 0 {
-				lasts, paced = c.Warm, 0
-			}
-			r, err := run(ctx, c.Servers[system], lasts, paced)
+	for _, system := range c.order(0) {
+		err := c.Warm.Run(system, system == Kafka, "CPU s/GB", func() (float64, float64, error) {
+			r, err := run(ctx, c.Servers[system], c.Lasts, 0)
+			return r.ServerCPUS, r.ValueGB, err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	for round := range c.Rounds {
+		for _, system := range c.order(round) {
+			r, err := run(ctx, c.Servers[system], c.Lasts, c.Paced)
 			if err != nil {
 				return results, fmt.Errorf("%s: %w", system, err)
-			}
-			if round < 0 {
-				continue
 			}
 			r.System, r.Round, r.TooBusy = system, round, r.OthersShare > c.OthersMax
 			results = append(results, r)
