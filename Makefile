@@ -196,6 +196,9 @@ bench-quick: ## compare the working tree with BASE on one node, without Kafka; a
 	@cd bench && go run . -only defaults,latency -baseline '$(or $(BASE),HEAD^)' -kafka=false -nodes 1 -drivers replay -warm 10s -retries 0 \
 		-scale 0.5 -lag 3s -scenarios '$(or $(LOADS),$(QUICK_LOADS))' $(ARGS)
 
+bench-docs: ## regenerate the manual's benchmark tables and chart (RESULTS="out/bench/TIME-*.csv" first adds a run)
+	@cd bench && go run ./report $(abspath $(RESULTS))
+
 gobench: bin/tools/benchstat ## run and summarize the Go benchmarks that match BENCH
 	@mkdir -p out
 	go test -run '^$$' -bench '$(BENCH)' -benchmem -count 6 ./... | tee out/bench.txt && bin/tools/benchstat out/bench.txt

@@ -6,7 +6,7 @@
 //	make bench ARGS="-quick"                 run all parts with small amounts, as a smoke test
 //	make bench ARGS="-only compare -scenarios lone,consume -rounds 5"
 //
-// docs/benchmarks.md describes the method. Each run is written to out/bench as one line of JSON.
+// docs/benchmarks/method.md describes the method. Each run is written to out/bench as one line of JSON.
 // The tables go to standard output and to out/bench/*.txt, and their medians to out/bench/*.csv.
 package main
 

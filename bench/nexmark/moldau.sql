@@ -1,4 +1,4 @@
--- The queries of the Nexmark benchmark for Moldau. docs/benchmarks.md lists the adaptations.
+-- The queries of the Nexmark benchmark for Moldau. docs/benchmarks/services.md lists the adaptations.
 -- The timestamp of each record equals its dateTime.
 
 -- sources
