@@ -23,6 +23,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/repair"
 	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/internal/status"
+	"github.com/moldau/moldau/broker/internal/tail"
 	"github.com/moldau/moldau/broker/internal/tier"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
@@ -89,6 +90,7 @@ type Broker struct {
 	offline      status.LostDirs
 	lock         []interface{ Close() error }
 	dirs         []*logdir.Dir
+	tails        *tail.Arena // shared by dirs; nil if there is no memory for tails
 	holder       *published.Holder
 	quorum       *quorum.Quorum
 	controller   *server.Server

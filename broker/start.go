@@ -271,9 +271,10 @@ func (b *Broker) openAll(store *raftmeta.Store) error {
 func (b *Broker) openDir(d identity.Directory) (*logdir.Dir, error) {
 	return logdir.Open(b.cfg.Tuning.disk(logdir.Config{
 		FS: b.cfg.FS, Clock: b.cfg.Clock, Path: d.Path, ID: d.ID, Events: b.cfg.Events, Life: b.life, Keys: b.keys, Started: b.ready,
-		OnOffline:     func(err error) { b.directoryLost(d, err) },
-		OnCorrupt:     b.foundCorruption,
-		HandlesMax:    b.handlesMax(),
+		OnOffline:  func(err error) { b.directoryLost(d, err) },
+		OnCorrupt:  b.foundCorruption,
+		HandlesMax: b.handlesMax(),
+		Buffered:   !b.cfg.Settings.DiskDirect, Tails: b.tails,
 		RecoveryLanes: b.cfg.Settings.RecoveryLanes, CheckpointInterval: b.cfg.Settings.CheckpointInterval,
 	}))
 }

@@ -26,6 +26,8 @@ type Tuning struct {
 	HandlesMax                            int
 	MarksBytes                            int64
 	MarksInterval, BackgroundSyncInterval time.Duration
+	// TailChunkBytes is the size of the chunks in which busy partitions are written. It is a multiple of 4096.
+	TailChunkBytes int64
 	// MetadataTrailingLen and MetadataTrailingBytes set how much metadata is retained behind a
 	// snapshot: Raft log entries for voters, and bytes of records for observers. A negative value
 	// retains nothing, so every lagging node receives the snapshot.

@@ -89,6 +89,8 @@ type Broker struct {
 	RaftHeartbeat       time.Duration // moldau.raft.heartbeat.ms
 	RaftLease           time.Duration // moldau.raft.lease.ms
 	DiskStall           time.Duration // moldau.disk.stall.ms
+	DiskDirect          bool          // moldau.disk.direct
+	DiskTailBytes       int64         // moldau.disk.tail.bytes
 	ClockDifferenceMax  time.Duration // moldau.clock.difference.max.ms
 	RequestTimeout      time.Duration // request.timeout.ms, for requests that the node sends
 	ReplicaLagMax       time.Duration // replica.lag.time.max.ms
@@ -242,6 +244,8 @@ func (b *Broker) fill(l Layers) {
 	b.RaftHeartbeat = ms("moldau.raft.heartbeat.ms")
 	b.RaftLease = ms("moldau.raft.lease.ms")
 	b.DiskStall = ms("moldau.disk.stall.ms")
+	b.DiskDirect = v("moldau.disk.direct").Bool
+	b.DiskTailBytes = v("moldau.disk.tail.bytes").Int
 	b.ClockDifferenceMax = ms("moldau.clock.difference.max.ms")
 	b.RequestTimeout = ms("request.timeout.ms")
 	b.ReplicaLagMax = ms("replica.lag.time.max.ms")

@@ -329,7 +329,7 @@ func (b *background) grow(ahead int) (grown bool, err error) {
 			return nil
 		})
 		if err != nil {
-			return true, errors.Join(b.ignoreStopped(err), blk.file.Close())
+			return true, errors.Join(b.ignoreStopped(err), blk.close())
 		}
 	}
 }

@@ -29,6 +29,7 @@ func (d *Dir) Close(clean bool, brokerEpoch int64) error {
 	d.exchanges.Wait()
 	d.lane.in.Close()
 	<-d.lane.done
+	d.tails.Close()
 	d.callers.Wait()
 	err := d.Err()
 	if clean && err == nil {
@@ -58,8 +59,9 @@ func (d *Dir) closeFiles() error {
 		blocks = append(blocks, j.current)
 	}
 	for _, b := range blocks {
-		err = cmp.Or(err, b.file.Close())
+		err = cmp.Or(err, b.close())
 	}
+	j.buf.release()
 	return cmp.Or(err, d.handles.CloseIdle())
 }
 
@@ -217,7 +219,7 @@ func (c *committer) removeJournal() error {
 	}
 	var err error
 	for _, b := range blocks {
-		err = cmp.Or(err, b.file.Close(), c.d.cfg.FS.Remove(b.name))
+		err = cmp.Or(err, b.close(), c.d.cfg.FS.Remove(b.name))
 	}
 	j.free, j.closed, j.current, j.blocks = nil, nil, nil, 0
 	return err

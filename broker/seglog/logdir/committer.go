@@ -214,6 +214,9 @@ func (c *committer) loop() {
 			}
 		}
 		calls, closing := c.take()
+		if due && len(c.turnOf) == 0 { // the load has ended
+			c.j.buf.release()
+		}
 		err := c.turn(due)
 		for _, call := range calls {
 			if err == nil && !c.d.failed() {
@@ -434,6 +437,9 @@ func (c *committer) complete() {
 			for _, s := range it.segments {
 				s.journaledIn = 0
 			}
+		}
+		if it.tailed {
+			it.noteJournaled()
 		}
 		if it.upTo >= 0 {
 			c.durable(it.p, min(it.upTo, it.p.voidFrom.Load()))

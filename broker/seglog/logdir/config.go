@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/internal/seal"
+	"github.com/moldau/moldau/broker/internal/tail"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
@@ -58,6 +59,10 @@ type Config struct {
 	CheckpointInterval time.Duration
 	// BackgroundSyncInterval is how often files of `os` topics are synced.
 	BackgroundSyncInterval time.Duration
+	// Buffered makes all writes use the page cache, even if the file system supports direct writes.
+	Buffered bool
+	// Tails is the node's memory for the tails of busy partitions. If it is nil, no partition has one.
+	Tails *tail.Arena
 	// Keys decrypts batches for reads and encrypts the output of compaction. It may be nil.
 	Keys *seal.Keys
 	// Life wakes blocked goroutines when the node dies. If it is nil, that never happens.

@@ -63,7 +63,10 @@ func (d *Dir) detachPartitions(parts []*Partition, stays bool, take func(*commit
 	var result error
 	err := d.lane.call(func(l *lane) {
 		here := slices.DeleteFunc(slices.Clone(parts), func(p *Partition) bool { return p.deleted.Load() })
-		if len(here) > 0 {
+		for _, p := range here {
+			result = cmp.Or(result, p.closeTail())
+		}
+		if len(here) > 0 && result == nil {
 			result = d.committer.call(func(c *committer) (err error) {
 				out, err = take(c, here)
 				return err

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/moldau/moldau/broker/internal/tail"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
@@ -26,6 +27,8 @@ type Dir struct {
 	lock io.Closer
 	disk *durable.Files
 
+	direct       vfs.DirectFS // nil if all writes use the page cache
+	tails        *tail.Writer
 	handles      *handles.Cache
 	lane         *lane
 	committer    *committer
@@ -97,6 +100,7 @@ var (
 func (d *Dir) abandon() {
 	d.lane.in.Close()
 	d.background.in.Close()
+	d.tails.Abandon()
 	d.committer.mu.Lock()
 	defer d.committer.mu.Unlock()
 	d.committer.closing = true

@@ -18,6 +18,22 @@ func (e DirectoryOffline) Attrs() []slog.Attr {
 	return []slog.Attr{slog.String("dir", e.Dir), slog.String("error", e.Err.Error())}
 }
 
+// writesChosen reports whether a log directory bypasses the page cache.
+type writesChosen struct {
+	Dir string
+	// Buffered is the reason why all writes use the page cache. It is nil if they do not.
+	Buffered error
+}
+
+func (writesChosen) Kind() string      { return "log-directory-writes" }
+func (writesChosen) Level() slog.Level { return slog.LevelInfo }
+func (e writesChosen) Attrs() []slog.Attr {
+	if e.Buffered == nil {
+		return []slog.Attr{slog.String("dir", e.Dir), slog.String("writes", "direct")}
+	}
+	return []slog.Attr{slog.String("dir", e.Dir), slog.String("writes", "buffered"), slog.String("reason", e.Buffered.Error())}
+}
+
 // NoSpace reports that an append found the file system full. The partition rejects appends until
 // space is available.
 type NoSpace struct {

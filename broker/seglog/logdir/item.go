@@ -19,6 +19,7 @@ type item struct {
 	inline   int             // size of entries, including headers
 	bytes    int64           // bytes written
 	direct   bool            // some append is too large for the journal: sync the files
+	tailed   bool            // the partition has a tail in memory
 
 	logStart    int64 // log start offset to make durable; -1 for none
 	reportStart bool  // the replica is waiting for LogStarted
@@ -29,7 +30,7 @@ type item struct {
 func (l *lane) item(p *Partition) *item {
 	if p.lane.item == nil {
 		it := l.spareItem()
-		it.p, it.upTo, it.logStart = p, -1, -1
+		it.p, it.upTo, it.logStart, it.tailed = p, -1, -1, p.hasTail()
 		p.lane.item = it
 		l.handed = append(l.handed, p)
 	}
@@ -143,6 +144,7 @@ func (it *item) merge(later *item) {
 		it.segments = addSegment(it.segments, s)
 	}
 	it.bytes += later.bytes
+	it.tailed = it.tailed || later.tailed
 	if later.direct {
 		it.goDirect()
 	}

@@ -3,7 +3,6 @@ package logdir
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
@@ -21,68 +20,23 @@ type journalWriter struct {
 	// completed is the sequence number of the last commit that was synced; the
 	// append lane reads it.
 	completed atomic.Uint64
-	buf       []byte
 	blocks    int // total number of blocks
+
+	builder journal.Builder
+	items   []byte // scratch space for encoding
+	buf     commitBuffer
 }
 
-// block is one file of the journal.
-type block struct {
-	name       string
-	file       vfs.File
-	generation uint64
-	position   int64 // where the next commit goes
-	last       uint64
-	segments   []*segment // segments with bytes in this block
-	tails      bool       // the block also holds tails committed by recovery, whose segments are not listed
-}
-
-// makeBlock creates a blank block file. The file gets its final name once its contents are durable.
-func (d *Dir) makeBlock() (*block, error) {
-	b := &block{name: fmt.Sprintf("%s/%s%04d", d.cfg.Path, journal.FilePrefix, d.blockNumber.Add(1))}
-	f, err := d.files.Create(b.name + durable.TmpSuffix)
-	if err != nil {
-		return nil, err
-	}
-	b.file = f
-	if err := d.blank(b, d.blankBuffer()); err != nil {
-		return nil, errors.Join(err, f.Close(), d.cfg.FS.Remove(b.name+durable.TmpSuffix))
-	}
-	if err := d.cfg.FS.Rename(b.name+durable.TmpSuffix, b.name); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return b, d.disk.SyncDir(d.cfg.Path, durable.PromiseBlockEntry)
-}
-
-// blankBytes is the size of each write that blanks a block.
-const blankBytes = 1 << 20
-
-// blankBuffer returns a buffer for any number of consecutive calls of blank.
-func (d *Dir) blankBuffer() []byte { return make([]byte, min(blankBytes, d.cfg.JournalBlockBytes)) }
-
-// blank prepares a block for reuse. It durably writes a header with the new generation to every
-// page.
-func (d *Dir) blank(b *block, buf []byte) error {
-	b.generation, b.position = d.generation.Add(1), 0
-	for at := int64(0); at < d.cfg.JournalBlockBytes; at += int64(len(buf)) {
-		n := min(int64(len(buf)), d.cfg.JournalBlockBytes-at)
-		for page := int64(0); page < n; page += journal.PageBytes {
-			h := journal.Head{Kind: journal.KindBlank, Generation: b.generation, Position: uint32(at + page)}
-			h.Put(buf[page:])
-		}
-		if _, err := b.file.WriteAt(buf[:n], at); err != nil {
-			return err
-		}
-	}
-	return d.disk.Sync(b.file, durable.PromiseBlockContents)
-}
-
-// room returns the number of bytes left in the current block.
+// room returns the number of bytes of commits that still fit into the current block.
 func (j *journalWriter) room() int64 {
 	if j.current == nil {
 		return 0
 	}
-	return j.d.cfg.JournalBlockBytes - j.current.position
+	return journal.Capacity(j.d.cfg.JournalBlockBytes - j.current.position)
 }
+
+// blockRoom returns the number of bytes of commits that fit into an empty block.
+func (c *Config) blockRoom() int64 { return journal.Capacity(c.JournalBlockBytes) }
 
 // cutsPart reserves 1/cutsPart of the last block for truncations and log start offsets. Nothing can
 // be deleted without those commits, so a full disk, on which no block can be created or emptied,
@@ -92,7 +46,7 @@ const cutsPart = 8
 // spare returns the bytes left in the current block and the free blocks, excluding the cutsPart
 // reserve.
 func (j *journalWriter) spare() int64 {
-	block := j.d.cfg.JournalBlockBytes
+	block := j.d.cfg.blockRoom()
 	return j.room() + int64(len(j.free))*block - block/cutsPart
 }
 
@@ -152,7 +106,7 @@ func (j *journalWriter) end() {
 // usedUp reports whether the journal has only one block and that block is nearly full. The block
 // must be closed and emptied before appends can use the journal again.
 func (j *journalWriter) usedUp() bool {
-	return j.blocks == 1 && j.current != nil && j.room() <= j.d.cfg.JournalBlockBytes/restPart
+	return j.blocks == 1 && j.current != nil && j.room() <= j.d.cfg.blockRoom()/restPart
 }
 
 // extend creates another block.
@@ -272,7 +226,7 @@ func (j *journalWriter) endsBlock(c *content) bool {
 		return false
 	}
 	size := c.size()
-	return size > room && journal.Pages(size)+journal.Pages(journal.HeadLen+int64(len(c.items))*cutCost) <= block
+	return size > room && journal.Span(size)+journal.Span(journal.HeadLen+int64(len(c.items))*cutCost) <= block
 }
 
 // cutCost is the journal space for one truncation: its list entry, the cut item, the lowered mark
@@ -282,60 +236,42 @@ const cutCost = journal.ListEntryLen + 2*journal.OffsetItemLen + journal.MarkIte
 // cost returns the space that the item takes in a commit.
 func (it *item) cost() int64 { return int64(it.inline) + journal.ListEntryLen + journal.OffsetItemLen }
 
-// write writes one commit and syncs.
+// write writes one commit durably.
 func (j *journalWriter) write(c *content, promise durable.Promise) error {
-	b := append(slices.Grow(j.buf[:0], int(journal.Pages(c.size()))), make([]byte, journal.HeadLen)...)
-	for _, it := range c.items {
-		b = journal.AppendID(b, it.p.id)
+	b, sequence := j.current, j.sequence+1
+	j.builder.Begin(j.buf.get(j.d.direct, int(journal.Span(c.size()))), b.generation, sequence, b.position)
+	j.encode(c)
+	pages := j.builder.Finish()
+	j.d.committer.helpWriting()
+	var err error
+	if c.bodyFirst {
+		err = j.d.writeBodyFirst(b, pages, promise)
+	} else {
+		err = j.d.writePages(b, pages, b.position, promise)
 	}
-	for i := range c.cuts {
-		b = journal.AppendID(b, c.cuts[i].p.id)
+	if err != nil {
+		return fmt.Errorf("journal commit %d: %w", sequence, err)
 	}
-	list := len(b)
-	b = j.body(b, c)
-	h := journal.Head{
-		Kind: journal.KindCommit, Generation: j.current.generation, Sequence: j.sequence + 1, Position: uint32(j.current.position),
-		Count: uint32(len(c.items) + len(c.cuts)), ListCRC: journal.Castagnoli(b[journal.HeadLen:list]),
-		BodyLen: uint32(len(b) - list), BodyCRC: journal.Castagnoli(b[list:]),
-	}
-	h.Put(b)
-	size := h.Size()
-	b = grow(b, int(size))
-	j.buf = b
-	if err := j.put(b, c.bodyFirst, promise); err != nil {
-		return fmt.Errorf("journal commit %d: %w", h.Sequence, err)
-	}
-	j.current.position += size
-	j.current.last, j.sequence = h.Sequence, h.Sequence
-	j.completed.Store(h.Sequence)
+	b.position += int64(len(pages))
+	b.last, j.sequence = sequence, sequence
+	j.completed.Store(sequence)
 	j.d.counters.commits.Add(1)
-	j.d.counters.journalBytes.Add(uint64(len(b)))
+	j.d.counters.journalBytes.Add(uint64(len(pages)))
 	return nil
 }
 
-// put writes the bytes of a commit and syncs them. It writes the header last, so if the process
-// dies earlier, the page is still blank and no commit exists.
-func (j *journalWriter) put(b []byte, bodyFirst bool, promise durable.Promise) error {
-	f, at := j.current.file, j.current.position
-	_, err := f.WriteAt(b[journal.HeadLen:], at+journal.HeadLen)
-	if err == nil && bodyFirst {
-		err = j.d.disk.Sync(f, durable.PromiseTailsBody)
+// encode adds the list and the body of a commit to the builder.
+func (j *journalWriter) encode(c *content) {
+	for _, it := range c.items {
+		j.builder.List(it.p.id)
 	}
-	if err == nil {
-		_, err = f.WriteAt(b[:journal.HeadLen], at)
+	for i := range c.cuts {
+		j.builder.List(c.cuts[i].p.id)
 	}
-	if err != nil {
-		return err
-	}
-	j.d.committer.helpWriting()
-	return j.d.disk.Sync(f, promise)
-}
-
-// body appends the items of a commit to b.
-func (j *journalWriter) body(b []byte, c *content) []byte {
+	b := j.items[:0]
 	for i, it := range c.items {
 		for k := range it.entries {
-			b = journal.AppendEntry(b, i, &it.entries[k])
+			j.builder.Entry(i, &it.entries[k])
 		}
 		if it.logStart >= 0 {
 			b = journal.AppendOffsetItem(b, journal.ItemLogStart, i, it.logStart)
@@ -350,7 +286,8 @@ func (j *journalWriter) body(b []byte, c *content) []byte {
 	for i := range c.marks {
 		b = journal.AppendMark(b, c.marks[i].p.id, c.marks[i].s)
 	}
-	return b
+	j.builder.Items(b)
+	j.items = b
 }
 
 // list records that the current block holds bytes of the item's segments.
@@ -362,18 +299,6 @@ func (j *journalWriter) list(it *item) {
 			j.current.segments = append(j.current.segments, s)
 		}
 	}
-}
-
-// grow pads b with zeros to n bytes.
-func grow(b []byte, n int) []byte {
-	have := len(b)
-	if cap(b) < n {
-		b = append(b, make([]byte, n-have)...)
-		return b
-	}
-	b = b[:n]
-	clear(b[have:])
-	return b
 }
 
 // recycleBlocks returns the number of full blocks at which the background lane empties them: five

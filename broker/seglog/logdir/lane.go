@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/base/inbox"
 	"github.com/moldau/moldau/internal/simhook/bound"
@@ -35,6 +36,7 @@ type lane struct {
 	writing writing      // the writes of such a turn
 	spare   []*item
 	bufs    [][]byte
+	now     clock.Mono    // start of the turn
 	replays chan struct{} // one element for each running replay of producer state
 }
 
@@ -70,7 +72,8 @@ func (l *lane) turn(msgs []laneMsg) {
 			l.calls = append(l.calls, msgs[i].call)
 		}
 	}
-	l.d.writes.began.Store(int64(l.d.cfg.Clock.Mono()) | 1)
+	l.now = l.d.cfg.Clock.Mono()
+	l.d.writes.began.Store(int64(l.now) | 1)
 	l.execute()
 	l.d.writes.began.Store(0)
 	for _, call := range l.calls {
@@ -243,16 +246,16 @@ func (l *lane) write(p *Partition, ops []seglog.Op, bytes int64) error {
 	segs := p.segments()
 	s := segs[len(segs)-1]
 	if first.Roll != nil {
+		if err := s.closeTail(); err != nil { // a file must be complete before the next one exists
+			return err
+		}
 		s, position = l.d.newSegment(p, first.Segment), 0
 	}
 	if s.base != first.Segment || position != first.Position || t.end != first.FirstOffset {
 		return fmt.Errorf("append for segment %d, position %d, offset %d: the log is at %d, %d, %d",
 			first.Segment, first.Position, first.FirstOffset, s.base, position, t.end)
 	}
-	f, err := l.d.pinned(s)
-	if err == nil && bytes > 0 {
-		err = writeBytes(f, ops, position, &l.bufs)
-	}
+	err := l.store(s, ops, position, &l.bufs)
 	if err != nil {
 		if first.Roll != nil {
 			return errors.Join(err, l.undoSegment(s))
@@ -270,19 +273,24 @@ func (l *lane) write(p *Partition, ops []seglog.Op, bytes int64) error {
 	return nil
 }
 
-// writeBytes writes the data of ops contiguously. It reuses bufs.
-func writeBytes(f vfs.File, ops []seglog.Op, position int64, bufs *[][]byte) error {
-	if len(ops) == 1 {
-		_, err := f.WriteAt(ops[0].Append.Data.Bytes, position)
+// store adds the data of ops to the segment's tail, or writes it to the file. It reuses bufs. Calls for
+// different partitions may be concurrent.
+func (l *lane) store(s *segment, ops []seglog.Op, position int64, bufs *[][]byte) error {
+	f, err := l.d.pinned(s)
+	if err != nil {
 		return err
 	}
-	list := (*bufs)[:0]
+	list, bytes, small := (*bufs)[:0], 0, true
 	for i := range ops {
-		list = append(list, ops[i].Append.Data.Bytes)
+		data := ops[i].Append.Data.Bytes
+		list, bytes, small = append(list, data), bytes+len(data), small && len(data) <= l.d.cfg.InlineBytesMax
 	}
-	_, err := f.WriteVecAt(list, position)
-	clear(list)
 	*bufs = list
+	defer clear(list)
+	if bytes == 0 || small && ops[0].Append.Roll == nil && l.keepInTail(s, list, bytes, position) {
+		return nil
+	}
+	_, err = f.WriteVecAt(list, position)
 	return err
 }
 

@@ -239,21 +239,20 @@ func (b *background) reuse(blocks []*block) error {
 	if err != nil {
 		return b.ignoreStopped(err)
 	}
-	buf := d.blankBuffer()
 	for i, blk := range blocks {
 		clear(blk.segments)
 		blk.segments, blk.tails = blk.segments[:0], false
 		if i < surplus {
-			if err := errors.Join(blk.file.Close(), d.cfg.FS.Remove(blk.name)); err != nil {
+			if err := errors.Join(blk.close(), d.cfg.FS.Remove(blk.name)); err != nil {
 				return err
 			}
 			continue
 		}
 		// The block still counts while it is blanked, because a full disk has no space for a
 		// replacement.
-		if err := d.blank(blk, buf); errors.Is(err, vfs.ErrNoSpace) { // some file systems need space to overwrite
+		if err := d.blank(blk); errors.Is(err, vfs.ErrNoSpace) { // some file systems need space to overwrite
 			gone := d.committer.call(func(c *committer) error { c.j.blocks--; return nil })
-			if err := errors.Join(blk.file.Close(), d.cfg.FS.Remove(blk.name), b.ignoreStopped(gone)); err != nil {
+			if err := errors.Join(blk.close(), d.cfg.FS.Remove(blk.name), b.ignoreStopped(gone)); err != nil {
 				return err
 			}
 			continue
@@ -262,7 +261,7 @@ func (b *background) reuse(blocks []*block) error {
 		}
 		err := d.committer.call(func(c *committer) error { c.j.free = append(c.j.free, blk); return nil })
 		if err != nil {
-			return errors.Join(b.ignoreStopped(err), blk.file.Close())
+			return errors.Join(b.ignoreStopped(err), blk.close())
 		}
 	}
 	return nil

@@ -41,6 +41,7 @@ func Open(cfg Config) (*Dir, error) {
 		return nil, fmt.Errorf("lock log directory %s: %w", cfg.Path, err)
 	}
 	d.lock = lock
+	d.chooseWrites(cfg.FS)
 	d.committer = newCommitter(d)
 	d.background = newBackground(d)
 	d.lane = &lane{d: d, in: inbox.New[laneMsg](laneInboxMax), done: make(chan struct{}), replays: make(chan struct{}, replaysMax)}
@@ -52,6 +53,7 @@ func Open(cfg Config) (*Dir, error) {
 	go d.lane.loop()
 	go d.committer.loop()
 	go d.background.loop()
+	go d.tails.Run()
 	if !d.hasSpaceToGrow() { // the journal's first block has priority for the remaining space
 		if err := d.background.call(func() error { return nil }); err != nil {
 			return nil, err
@@ -71,7 +73,7 @@ func (d *Dir) recover() error {
 	found, err := recovery.Run(recovery.Config{
 		Dir: d.cfg.Path, Disk: d.disk, Clock: d.cfg.Clock, Events: d.cfg.Events, Worker: recoveryWorker{d},
 		Lanes: d.cfg.RecoveryLanes, DirectFilesMax: d.cfg.fewFiles(),
-		BlockBytes: d.cfg.JournalBlockBytes, BlocksMax: d.committer.j.blocksMax(), HasReserve: !d.cfg.lazyJournal,
+		BlockBytes: d.cfg.blockRoom(), BlocksMax: d.committer.j.blocksMax(), HasReserve: !d.cfg.lazyJournal,
 	})
 	if err != nil {
 		return err

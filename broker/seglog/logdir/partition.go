@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/moldau/moldau/broker/internal/tail"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/internal/base/longlock"
@@ -41,6 +42,7 @@ type Partition struct {
 	successor atomic.Pointer[Partition]
 
 	corruption corruptionState
+	readers    tail.Readers
 
 	lane    laneState   // owned by the append lane
 	commit  commitState // owned by the committer

@@ -149,5 +149,6 @@ func (p *Partition) readSegment(s *segment, plan *seglog.ReadPlan) (e *Extent, f
 		e.Release()
 		return nil, true, err
 	}
+	e.File = f.(*segmentFile).serving(e.Off, e.Len)
 	return e, true, nil
 }

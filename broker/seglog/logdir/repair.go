@@ -83,6 +83,9 @@ func (v *CleanView) Patch(i int, hole Hole, batches []byte) (err error) {
 		return ErrNotPatched
 	}
 	d, s := v.p.d, v.segs[i]
+	if err := v.onLane(i, s.dropTail); err != nil { // a segment with a hole gets no new tail
+		return err
+	}
 	// A descriptor of its own keeps this sync from consuming an error that the committer must see.
 	f, err := d.files.Open(s.Name(seglog.LogSuffix))
 	if err != nil {

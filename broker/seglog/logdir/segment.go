@@ -3,6 +3,7 @@ package logdir
 import (
 	"sync/atomic"
 
+	"github.com/moldau/moldau/broker/internal/tail"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/seglog/logdir/handles"
@@ -35,6 +36,9 @@ type segment struct {
 	holes atomic.Pointer[[]Hole]
 	// suspect is set if a reader has requested a check of the segment.
 	suspect atomic.Bool
+
+	// tail holds the newest bytes in memory. It is nil unless the partition was busy: see tails.go.
+	tail atomic.Pointer[tail.Tail]
 
 	// pin keeps .log open while the segment is active. The append lane owns it, and a roll passes
 	// it to the job that closes the segment.
@@ -101,12 +105,14 @@ func (s *segment) flushIndexes(fsys vfs.FS, final bool) error { return s.index.F
 // acquire opens the segment's existing .log and keeps it open until release. After the segment is
 // detached from the log, acquire succeeds only while another user has the file open.
 func (s *segment) acquire(fsys vfs.FS) (vfs.File, error) {
-	return s.p.d.handles.Acquire(&s.handle, func() (vfs.File, error) { return fsys.Open(s.Name(seglog.LogSuffix)) })
+	return s.p.d.handles.Acquire(&s.handle, func() (vfs.File, error) { return s.withTail(fsys.Open(s.Name(seglog.LogSuffix))) })
 }
 
 // acquireNew is like acquire but creates the file if necessary.
 func (s *segment) acquireNew(fsys vfs.FS) (vfs.File, error) {
-	return s.p.d.handles.Acquire(&s.handle, func() (vfs.File, error) { return durable.OpenOrCreate(fsys, s.Name(seglog.LogSuffix)) })
+	return s.p.d.handles.Acquire(&s.handle, func() (vfs.File, error) {
+		return s.withTail(durable.OpenOrCreate(fsys, s.Name(seglog.LogSuffix)))
+	})
 }
 
 func (s *segment) release() { s.p.d.handles.Release(&s.handle) }

@@ -9,11 +9,15 @@ import (
 
 // The sync of a growing file has a high fixed cost, because the file system must allocate blocks
 // and write the new length. A journal commit has a lower fixed cost, which all partitions of the
-// turn share, but the disk writes each byte three times. ADR 0064 has the measurements.
+// turn share, but the disk writes each byte twice. ADR 0064 and ADR 0097 have the measurements.
+//
+// The limits are fixed. Turns grow on a disk with little bandwidth, and then bypass the journal.
 const (
 	// fileBytesMax is the maximum number of bytes that the journal carries for one partition in a
 	// turn. A sync of the partition's file is cheaper for more bytes.
 	fileBytesMax = 128 << 10
+	// tailBytesMax replaces fileBytesMax for a partition with a tail, whose journaled bytes avoid the page cache.
+	tailBytesMax = 256 << 10
 	// busyTurnBytes is the size from which a turn with several files marks the journal as busy.
 	busyTurnBytes = 32 << 10
 	// busyTurns is the number of later turns with small appends for which the journal stays busy.
@@ -25,10 +29,10 @@ const (
 // through the journal, because until a mark follows, nothing else would show that the log had
 // records if its directory were removed.
 func (c *committer) split() (direct, journaled []*item) {
-	small, bytes, starts, firsts := 0, 0, 0, 0
+	small, bytes, starts, firsts, tails := 0, 0, 0, 0, 0
 	for _, it := range c.turnOf {
 		first := it.p.commit.durable == 0
-		if int64(it.inline) > c.d.cfg.JournalBlockBytes/2 || it.inline > bound.Of("log.journaled-bytes", fileBytesMax, 100, 4096) && !first {
+		if int64(it.inline) > c.d.cfg.JournalBlockBytes/2 || it.inline > it.journaledMax() && !first {
 			it.goDirect()
 		}
 		if len(it.entries) > 0 {
@@ -37,12 +41,15 @@ func (c *committer) split() (direct, journaled []*item) {
 			if first {
 				firsts++
 			}
+			if it.tailed {
+				tails++
+			}
 		}
 		if it.logStart >= 0 {
 			starts++
 		}
 	}
-	if !c.prefersJournal(small, bytes) && starts+firsts == 0 {
+	if !c.prefersJournal(small, bytes) && starts+firsts+tails == 0 {
 		for _, it := range c.turnOf {
 			if len(it.segments) > 0 {
 				direct = append(direct, it)
@@ -67,6 +74,14 @@ func (c *committer) split() (direct, journaled []*item) {
 		}
 	}
 	return direct, journaled
+}
+
+// journaledMax returns the number of bytes that the journal carries for the item's partition in a turn.
+func (it *item) journaledMax() int {
+	if it.tailed {
+		return bound.Of("log.journaled-tail-bytes", tailBytesMax, 2048, 16384)
+	}
+	return bound.Of("log.journaled-bytes", fileBytesMax, 100, 4096)
 }
 
 // prefersJournal reports whether a turn's small appends, which add bytes to files, are cheaper to

@@ -29,6 +29,8 @@ type Stats struct {
 	PendingBytes                  int64 // of `sync` topics, written and not yet durable
 	OpenFiles                     int   // .log files
 	Partitions                    int
+	Tails                         int    // partitions that keep their newest bytes in memory
+	TailBytes                     uint64 // written from there without the page cache
 	// Folders counts the partition directories that were created or renamed for removal. A caller
 	// that waits for many of them can use it to see that the disk is making progress.
 	Folders uint64
@@ -121,6 +123,7 @@ func (d *Dir) Stats() Stats {
 		BackgroundSyncs: c.backgroundSyncs.Load(), MarksWritten: c.marksWritten.Load(),
 		SegmentsDeleted: c.segmentsDeleted.Load(), OpenFiles: d.handles.Opened(), Folders: c.partitionDirs.Load(),
 	}
+	s.Tails, s.TailBytes = d.tails.Stats()
 	d.committer.mu.Lock()
 	s.PendingBytes = d.committer.backlog
 	d.committer.mu.Unlock()

@@ -124,8 +124,11 @@ func (l *lane) failDamaged(cuts []cutOp) []cutOp {
 
 // prepare finds the truncation point and the producer state there.
 func (o *cutOp) prepare() error {
-	err := o.locate()
-	if err != nil {
+	// The commit voids journal entries, without which the file could end in a partial batch.
+	if err := o.p.closeTail(); err != nil {
+		return err
+	}
+	if err := o.locate(); err != nil {
 		return err
 	}
 	return o.prepareProducers()

@@ -51,12 +51,17 @@ func (l *lane) writeDuringCommit() {
 	if l.d.failed() || l.d.space.full(now) > 0 || l.d.noFiles.full(now) > 0 {
 		return
 	}
+	files := 0 // copying to a tail takes less time than the handoff
 	for _, p := range l.touched {
-		if l.plain(p) {
-			l.plains = append(l.plains, p)
+		if !l.plain(p) {
+			continue
+		}
+		l.plains = append(l.plains, p)
+		if !p.hasTail() {
+			files++
 		}
 	}
-	if len(l.plains) > max(0, l.d.cfg.fewFiles()) {
+	if files > max(0, l.d.cfg.fewFiles()) {
 		l.commitWhileWriting()
 	}
 	clear(l.plains)
@@ -121,7 +126,7 @@ func (l *lane) executeWriting(w *writing) (voids []void) {
 		}
 		c.finishAhead()
 	}()
-	l.d.writeRuns(w)
+	l.writeRuns(w)
 	c.closeWriting()
 	w.helpers.Wait()
 	voids = l.accountWriting(w)
@@ -138,7 +143,7 @@ func (c *committer) helpWriting() {
 		w.helpers.Add(1)
 		go func() {
 			defer w.helpers.Done()
-			c.d.writeRuns(w)
+			c.d.lane.writeRuns(w)
 		}()
 	}
 }
@@ -153,7 +158,7 @@ func (c *committer) closeWriting() {
 // writeRuns claims and writes runs until none is left. The writes are short system calls, between
 // which the Go scheduler does not switch goroutines. If all CPUs were writing, the committer would
 // notice the end of its sync only after the last write. writeRuns therefore yields every few runs.
-func (d *Dir) writeRuns(w *writing) {
+func (l *lane) writeRuns(w *writing) {
 	var bufs [][]byte
 	for {
 		end := int(w.next.Add(runsPerClaim))
@@ -161,19 +166,16 @@ func (d *Dir) writeRuns(w *writing) {
 			return
 		}
 		for i := end - runsPerClaim; i < min(end, len(w.runs)); i++ {
-			d.writeRun(&w.runs[i], &bufs)
+			l.writeRun(&w.runs[i], &bufs)
 		}
 		runtime.Gosched()
 	}
 }
 
 // writeRun writes one run and applies it to the partition's own state.
-func (d *Dir) writeRun(r *run, bufs *[][]byte) {
-	f, err := d.pinned(r.s)
-	if err == nil {
-		err = writeBytes(f, r.ops, r.p.lane.active().Size, bufs)
-	}
-	if r.err = err; err == nil {
+func (l *lane) writeRun(r *run, bufs *[][]byte) {
+	r.err = l.store(r.s, r.ops, r.p.lane.active().Size, bufs)
+	if r.err == nil {
 		r.flush, r.take = r.p.account(r.s, r.ops)
 	}
 	r.done = true

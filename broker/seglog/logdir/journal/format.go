@@ -13,7 +13,7 @@ import (
 // Journal blocks are fixed-size files that are reused. Each use has its own generation, and the
 // sequence numbers of commits only increase. All numbers are big-endian.
 //
-//	block:  │ commit │ commit │ ... │ blank page │ blank page │ ... │
+//	block:  │ commit │ commit │ ... │ pages of earlier generations │
 //
 //	commit (starts on a page boundary, takes whole pages):
 //	┌───────┬─────────┬──────┬────────────┬──────────┬──────────┬───────┬──────────┬─────────┬─────────┬──────────┐
@@ -29,19 +29,22 @@ import (
 //	│   4 mark       topic id 16, partition i32, S i64                                                            │
 //	└─────────────────────────────────────────────────────────────────────────────────────────────────────────────┘
 //
-// Before a block is used, every page is blanked: it gets a header of kind 2 with the generation of
-// the next use. A page where a commit may start therefore holds either a commit header or a blank
-// header of that generation, and anything else is corruption. An incomplete commit thus cannot be
-// mistaken for a lost commit. (A header fits into one sector, which a disk writes atomically.) A
-// block is empty if its first page is blank or holds a commit that moldau.marks declares done.
+// Every further page of a commit starts with a stamp, which the checksums of the list and the body
+// include: see stamp.go. A header fits into one sector, which a disk writes atomically. A block is
+// empty if its first page is blank (a header of kind 2) or holds a commit that moldau.marks declares
+// done.
+//
+// Version 1 has no stamps. Instead, every page is blanked before each use of the block.
 const (
 	// FilePrefix is the prefix of the block files.
 	FilePrefix = "moldau.journal-"
 	// PageBytes is the unit of the journal's layout.
 	PageBytes = 4096
 
-	magic   = 0x4d4f4c4a // "MOLJ"
-	version = 1
+	magic = 0x4d4f4c4a // "MOLJ"
+
+	versionUnstamped = 1
+	version          = 2
 
 	HeadLen       = 48
 	ListEntryLen  = 20
@@ -76,6 +79,8 @@ type Head struct {
 	ListCRC    uint32
 	BodyLen    uint32
 	BodyCRC    uint32
+
+	unstamped bool // the block has version 1
 }
 
 // Castagnoli returns the CRC-32C of b. The standard library caches the table.
@@ -109,13 +114,14 @@ func ParseHead(b []byte, position int64) (Head, error) {
 	if len(b) < HeadLen || be.Uint32(b) != magic || be.Uint32(b[44:]) != Castagnoli(b[:44]) {
 		return Head{}, errNoHead
 	}
-	if v := be.Uint16(b[4:]); v != version {
+	v := be.Uint16(b[4:])
+	if v != version && v != versionUnstamped {
 		return Head{}, fmt.Errorf("%w: %d, expected %d", ErrVersion, v, version)
 	}
 	h := Head{
 		Kind: pageKind(be.Uint16(b[6:])), Generation: be.Uint64(b[8:]), Sequence: be.Uint64(b[16:]),
 		Position: be.Uint32(b[24:]), Count: be.Uint32(b[28:]), ListCRC: be.Uint32(b[32:]),
-		BodyLen: be.Uint32(b[36:]), BodyCRC: be.Uint32(b[40:]),
+		BodyLen: be.Uint32(b[36:]), BodyCRC: be.Uint32(b[40:]), unstamped: v == versionUnstamped,
 	}
 	if int64(h.Position) != position || h.Kind != KindCommit && h.Kind != KindBlank {
 		return Head{}, errNoHead
@@ -125,7 +131,18 @@ func ParseHead(b []byte, position int64) (Head, error) {
 
 // Size returns the length of the commit in bytes, rounded up to whole pages.
 func (h *Head) Size() int64 {
-	return Pages(HeadLen + int64(h.Count)*ListEntryLen + int64(h.BodyLen))
+	_, end := h.ends()
+	return Pages(end)
+}
+
+// ends returns where the list and the body end, relative to the start of the commit.
+func (h *Head) ends() (list, body int64) {
+	list = HeadLen + int64(h.Count)*ListEntryLen
+	body = list + int64(h.BodyLen)
+	if h.unstamped {
+		return list, body
+	}
+	return stampedLen(list), stampedLen(body)
 }
 
 // Pages rounds up to whole pages.
@@ -150,14 +167,17 @@ type Entry struct {
 }
 
 func AppendEntry(b []byte, index int, e *Entry) []byte {
+	return append(appendEntryHead(b, index, e), e.Data.Bytes...)
+}
+
+func appendEntryHead(b []byte, index int, e *Entry) []byte {
 	b = append(b, byte(ItemEntry))
 	b = binary.BigEndian.AppendUint32(b, uint32(index))
 	b = binary.BigEndian.AppendUint64(b, uint64(e.Segment))
 	b = binary.BigEndian.AppendUint64(b, uint64(e.Position))
 	b = binary.BigEndian.AppendUint64(b, uint64(e.First))
 	b = binary.BigEndian.AppendUint64(b, uint64(e.Last))
-	b = binary.BigEndian.AppendUint32(b, uint32(len(e.Data.Bytes)))
-	return append(b, e.Data.Bytes...)
+	return binary.BigEndian.AppendUint32(b, uint32(len(e.Data.Bytes)))
 }
 
 func AppendOffsetItem(b []byte, kind itemKind, index int, offset int64) []byte {

@@ -56,8 +56,9 @@ type blockRead struct {
 	Generation uint64
 	file       string
 	Commits    []readCommit // commits that moldau.marks does not declare done
-	Broken     bool         // a page where a commit may start is neither a commit nor blank
+	Broken     bool         // a page where a commit starts is unreadable
 	blank      bool         // the block is empty
+	unused     bool         // its first page is blank
 }
 
 // first returns the sequence number of the first commit.
@@ -83,11 +84,7 @@ func Read(fsys vfs.FS, dir string, names []string, floor MarksHead, lanes int) (
 			r.Files = append(r.Files, dir+"/"+name)
 		}
 	}
-	blocks := make([]blockRead, len(r.Files))
-	err := durable.Parallel(len(blocks), lanes, func(i int) (err error) {
-		blocks[i], err = readBlockFile(fsys, r.Files[i], floor.Sequence)
-		return err
-	})
+	blocks, err := readBlocks(fsys, r.Files, floor.Sequence, lanes)
 	if err != nil {
 		return nil, err
 	}
@@ -95,28 +92,68 @@ func Read(fsys vfs.FS, dir string, names []string, floor MarksHead, lanes int) (
 	return r, r.take(blocks, floor.Sequence)
 }
 
-// readBlockFile reads a block, or only its first page if the block is empty.
-func readBlockFile(fsys vfs.FS, path string, floor uint64) (r blockRead, err error) {
+// readFirstPage reads the first page of a block. The result is blank if that page shows that the block is empty.
+func readFirstPage(fsys vfs.FS, path string, floor uint64) (r blockRead, err error) {
 	f, err := fsys.OpenRead(path)
 	if err != nil {
 		return r, fmt.Errorf("journal: %w", err)
 	}
 	defer func() { err = cmp.Or(err, f.Close()) }()
 	page := make([]byte, PageBytes)
-	if n, err := f.ReadAt(page, 0); err != nil && !errors.Is(err, io.EOF) {
-		return r, fmt.Errorf("journal: %w", err)
-	} else if h, err := ParseHead(page[:n], 0); err == nil && h.empty(floor) {
-		return blockRead{file: path, Generation: h.Generation, blank: true}, nil
-	}
-	b, err := vfs.ReadFile(fsys, path, journalFileMax)
-	if err != nil {
+	n, err := f.ReadAt(page, 0)
+	if err != nil && !errors.Is(err, io.EOF) {
 		return r, fmt.Errorf("journal: %w", err)
 	}
-	if r, err = ReadBlock(b, floor); err != nil {
-		return r, fmt.Errorf("journal block %s: %w", path, err)
+	if h, err := ParseHead(page[:n], 0); err == nil && h.empty(floor) {
+		return blockRead{Generation: h.Generation, blank: true, unused: h.Kind == KindBlank}, nil
 	}
-	r.file = path
 	return r, nil
+}
+
+// nextBlocks is the number of unused blocks that are read completely, in case the write of their first
+// commit was lost. Blocks are used in the order of their generations, which two goroutines assign. The
+// loss in any other block leaves a gap in the sequence numbers.
+const nextBlocks = 2
+
+// readBlocks reads the first page of each file, and the rest unless the block is certainly empty.
+func readBlocks(fsys vfs.FS, files []string, floor uint64, lanes int) ([]blockRead, error) {
+	blocks := make([]blockRead, len(files))
+	err := durable.Parallel(len(blocks), lanes, func(i int) (err error) {
+		blocks[i], err = readFirstPage(fsys, files[i], floor)
+		blocks[i].file = files[i]
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	slices.SortStableFunc(blocks, func(a, b blockRead) int { return cmp.Compare(a.Generation, b.Generation) })
+	var whole []*blockRead
+	unused := 0
+	for i := range blocks {
+		b := &blocks[i]
+		if b.unused {
+			unused++
+		}
+		if !b.blank || b.unused && unused <= nextBlocks {
+			whole = append(whole, b)
+		}
+	}
+	return blocks, durable.Parallel(len(whole), lanes, func(i int) error { return whole[i].readFile(fsys, floor) })
+}
+
+// readFile reads the whole block.
+func (b *blockRead) readFile(fsys vfs.FS, floor uint64) error {
+	data, err := vfs.ReadFile(fsys, b.file, journalFileMax)
+	if err != nil {
+		return fmt.Errorf("journal: %w", err)
+	}
+	r, err := decodeBlock(data, floor)
+	if err != nil {
+		return fmt.Errorf("journal block %s: %w", b.file, err)
+	}
+	r.file, r.blank = b.file, b.blank && len(r.Commits) == 0 && !r.Broken
+	*b = r
+	return nil
 }
 
 // empty reports whether a block that starts with h has no commit after floor.
@@ -191,87 +228,4 @@ func (r *Replay) commit(c *readCommit, marksOnly bool) error {
 			}
 		}
 	})
-}
-
-// ReadBlock reads a block's commits if they come after the commit floor.
-func ReadBlock(b []byte, floor uint64) (blockRead, error) {
-	var r blockRead
-	sequence := uint64(0)
-	at := int64(0)
-	for at+PageBytes <= int64(len(b)) {
-		h, err := ParseHead(b[at:], at)
-		switch {
-		case errors.Is(err, ErrVersion):
-			return r, err
-		case err != nil:
-			r.Broken = true
-			return r.scanOn(b, at+PageBytes, floor), nil
-		case at == 0:
-			r.Generation = h.Generation
-			if h.empty(floor) {
-				return r, nil
-			}
-		case h.Kind == KindBlank && h.Generation == r.Generation:
-			return r, nil
-		case h.Generation != r.Generation || h.Sequence != sequence+1:
-			r.Broken = true
-			return r.scanOn(b, at+PageBytes, floor), nil
-		}
-		c, size := takeCommit(b[at:], h)
-		c.at = at
-		r.Commits = append(r.Commits, c)
-		if size < 0 {
-			return r.scanOn(b, at+PageBytes, floor), nil
-		}
-		sequence = h.Sequence
-		at += size
-	}
-	return r, nil
-}
-
-// takeCommit reads the commit at the start of b. size is -1 if the commit does not end within the
-// block.
-func takeCommit(b []byte, h Head) (c readCommit, size int64) {
-	c.Head = h
-	if size = h.Size(); size > int64(len(b)) {
-		return c, -1
-	}
-	list := b[HeadLen : HeadLen+int(h.Count)*ListEntryLen]
-	body := b[HeadLen+len(list):][:h.BodyLen]
-	if Castagnoli(list) == h.ListCRC {
-		c.listOK = true
-		c.Ids = parseList(list)
-		if Castagnoli(body) == h.BodyCRC {
-			c.Body = body
-		}
-	}
-	return c, size
-}
-
-// scanOn looks for complete commits of the block's generation after an unreadable page. The
-// partitions that they list are doubtful, but their marks apply.
-func (r blockRead) scanOn(b []byte, at int64, floor uint64) blockRead {
-	newest := uint64(0)
-	if n := len(r.Commits); n > 0 {
-		newest = r.Commits[n-1].Head.Sequence
-	}
-	for at+PageBytes <= int64(len(b)) {
-		h, err := ParseHead(b[at:], at)
-		live := err == nil && h.Kind == KindCommit && h.Sequence > max(floor, newest) &&
-			(r.Generation == 0 || h.Generation == r.Generation)
-		if !live {
-			at += PageBytes
-			continue
-		}
-		c, size := takeCommit(b[at:], h)
-		c.at = at
-		if c.Body == nil {
-			at += PageBytes
-			continue
-		}
-		r.Generation, newest = h.Generation, h.Sequence
-		r.Commits = append(r.Commits, c)
-		at += size
-	}
-	return r
 }

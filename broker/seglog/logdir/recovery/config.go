@@ -21,7 +21,7 @@ type Config struct {
 	// DirectFilesMax is the number of files that Run syncs itself. If there are more, it tries to
 	// leave them to the worker.
 	DirectFilesMax int
-	// BlockBytes is the size of a journal block, and BlocksMax is the maximum number of blocks.
+	// BlockBytes is the capacity of a journal block, and BlocksMax is the maximum number of blocks.
 	BlockBytes, BlocksMax int64
 	// HasReserve is set if the disk worker keeps durable.ReserveFile.
 	HasReserve bool

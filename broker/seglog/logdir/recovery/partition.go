@@ -372,6 +372,7 @@ func (p *partition) replaySegment(base int64, entries []journal.Item) (err error
 		return err
 	}
 	defer func() { err = cmp.Or(err, f.Close()) }()
+	size := p.files[i].Size
 	for len(entries) > 0 {
 		n, list, end := 0, [][]byte(nil), entries[0].Position
 		for n < len(entries) && entries[n].Position == end {
@@ -386,6 +387,9 @@ func (p *partition) replaySegment(base int64, entries []journal.Item) (err error
 		entries = entries[n:]
 	}
 	p.markDirty(file)
+	if p.files[i].Size > size { // the segment may have had a tail in memory, and space reserved for it
+		return f.Truncate(p.files[i].Size)
+	}
 	return nil
 }
 
