@@ -254,6 +254,8 @@ func (e emitter) dirs(s *Snapshot) {
 		e.counter("moldau_disk_journal_bytes_total", "Bytes written to the journal.", d.JournalBytes, l...)
 		e.counter("moldau_disk_background_syncs_total", "Files synced in the background.", d.BackgroundSyncs, l...)
 		e.gauge("moldau_disk_pending_bytes", "Bytes written but not yet durable.", float64(d.PendingBytes), l...)
+		e.gauge("moldau_disk_tails", "Number of busy partitions that keep their newest records in memory.", float64(d.Tails), l...)
+		e.counter("moldau_disk_tail_direct_bytes_total", "Bytes of busy partitions written to their segments without the page cache.", d.TailBytes, l...)
 		e.gauge("moldau_disk_open_files", "Number of open segment files.", float64(d.OpenFiles), l...)
 		e.gauge("moldau_disk_sync_running_ms", "Duration so far of the sync in progress, in milliseconds.", float64(d.SyncMillis), l...)
 		e.gauge("moldau_disk_full", "1 if the log directory is out of space, otherwise 0.", boolValue(d.Full), l...)

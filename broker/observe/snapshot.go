@@ -140,8 +140,10 @@ type Dir struct {
 	BackgroundSyncs uint64
 	PendingBytes    int64 // written but not yet durable
 	OpenFiles       int
-	SyncMillis      int64 // duration so far of the sync in progress, or 0
-	Full            bool  // out of space
+	Tails           int    // partitions that keep their newest bytes in memory
+	TailBytes       uint64 // written from there without the page cache
+	SyncMillis      int64  // duration so far of the sync in progress, or 0
+	Full            bool   // out of space
 }
 
 // Cleaner holds the metrics of log compaction.

@@ -39,6 +39,7 @@ func Settings(draw *rand.Rand) world.Settings {
 			number("log.index.interval.bytes", 64, 4096),
 			number("offsets.topic.num.partitions", 1, 3),
 			number("moldau.request.memory.bytes", 4<<20, 112<<20),
+			number("moldau.disk.tail.bytes", 16<<10, 64<<10, 1<<20),
 			number("metadata.log.max.record.bytes.between.snapshots", 1000, 20000, 20971520),
 		},
 		Tuning: tuning(draw),
@@ -56,6 +57,7 @@ func tuning(draw *rand.Rand) broker.Tuning {
 		MarksBytes:             OneOf[int64](draw, 16<<10, 1<<20, 128<<20),
 		MarksInterval:          OneOf(draw, 200*time.Millisecond, time.Second),
 		BackgroundSyncInterval: OneOf(draw, 500*time.Millisecond, 5*time.Second),
+		TailChunkBytes:         OneOf[int64](draw, 4<<10, 4<<10, 16<<10),
 	}
 }
 

@@ -31,7 +31,7 @@ func Dirs(s *observe.Snapshot, dirs []Dir) {
 			Path: d.Path(), Offline: d.Err() != nil, Turns: st.Turns, Appends: st.Appends, AppendedBytes: st.AppendedBytes,
 			DirectSyncs: st.DirectSyncs, JournalCommits: st.JournalCommits, JournalBytes: st.JournalBytes,
 			BackgroundSyncs: st.BackgroundSyncs, PendingBytes: st.PendingBytes, OpenFiles: st.OpenFiles,
-			SyncMillis: st.OldestSyncMs, Full: st.FullMs > 0,
+			SyncMillis: st.OldestSyncMs, Full: st.FullMs > 0, Tails: st.Tails, TailBytes: st.TailBytes,
 		})
 	}
 }

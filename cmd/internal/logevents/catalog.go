@@ -435,6 +435,13 @@ func diskEvents() []Event {
 				"failures](../how-to/recover-from-failures.md).",
 		},
 		{
+			Name:    "log-directory-writes",
+			Level:   "INFO",
+			Meaning: "A log directory has chosen how it writes. Both ways give the same guarantees, but direct writes need less CPU time.",
+			Attrs:   []Attr{{Key: "dir"}, {"writes", "`direct` or `buffered`"}, {"reason", "why the writes are buffered"}},
+			Action:  "None. For direct writes, put the log directory on ext4 or XFS.",
+		},
+		{
 			Name:    "log-no-space",
 			Level:   "ERROR",
 			Meaning: "An append failed because the file system is full.",
