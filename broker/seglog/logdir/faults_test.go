@@ -404,11 +404,16 @@ func TestRotOfACommitsHead(t *testing.T) {
 	}
 }
 
-// TestStalePageInTheJournal replaces the header of the last commit with a valid header from an
-// earlier use of the block, as after a lost write. The commit may have listed any partition, so all
-// partitions become doubtful.
+// TestStalePageInTheJournal restores the page that a commit has overwritten, as after a lost write. A
+// later commit shows that it was complete. It may have listed any partition, so all become doubtful.
 func TestStalePageInTheJournal(t *testing.T) {
-	const name, at = testRoot + "/moldau.journal-0001", 3 * journal.PageBytes
+	const name = testRoot + "/moldau.journal-0001"
+	for _, at := range []int64{0, 2 * journal.PageBytes} {
+		staleJournalPage(t, name, at)
+	}
+}
+
+func staleJournalPage(t *testing.T, name string, at int64) {
 	w := filled(t)
 	raw, err := vfs.ReadFile(w.fs, name, 1<<30)
 	if err != nil {
@@ -418,9 +423,8 @@ func TestStalePageInTheJournal(t *testing.T) {
 	if err != nil || last.Kind != journal.KindCommit {
 		t.Fatalf("header %+v, error %v", last, err)
 	}
-	stale := journal.Head{Kind: journal.KindBlank, Generation: last.Generation - 1, Position: at}
 	page := make([]byte, journal.PageBytes)
-	stale.Put(page)
+	journal.Blank(page, at, last.Generation)
 	if err := durable.AppendTo(w.fs, name, page, at, true); err != nil {
 		t.Fatal(err)
 	}
