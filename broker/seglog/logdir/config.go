@@ -61,7 +61,7 @@ type Config struct {
 	BackgroundSyncInterval time.Duration
 	// Buffered makes all writes use the page cache, even if the file system supports direct writes.
 	Buffered bool
-	// Tails is the node's memory for the tails of busy partitions. If it is nil, no partition has one.
+	// Tails is the node's memory for the tails of busy partitions: see NewTails. If it is nil, no partition has one.
 	Tails *tail.Arena
 	// Keys decrypts batches for reads and encrypts the output of compaction. It may be nil.
 	Keys *seal.Keys

@@ -11,7 +11,6 @@ import (
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/event"
-	"github.com/moldau/moldau/broker/internal/tail"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/clock/manual"
@@ -89,7 +88,6 @@ func newWorld(t testing.TB, fsys vfs.FS, change func(*Config)) *world {
 		FS: fsys, Clock: w.clk, Path: testRoot, Events: &w.events,
 		JournalBytes: 2 * journalBlockBytesMin, JournalBlockBytes: journalBlockBytesMin,
 		DirectFilesMax: 1, SyncLanes: 4, RecoveryLanes: 2, lazyJournal: true,
-		Tails: tail.NewArena(16*vfs.PageBytes, vfs.PageBytes),
 	}
 	if change != nil {
 		change(&w.cfg)
