@@ -330,7 +330,7 @@ func (c *Conn) admit(pipelined bool) (waited bool, err error) {
 func (c *Conn) write(req *Request, a response) (err error) {
 	var sent int64
 	if s, ok := a.body.(Streamed); ok {
-		c.out, sent, err = sendStreamed(outgoing{c}, a, s, c.out)
+		sent, err = sendStreamed(outgoing{c}, a, s, &c.srv.gatherBuffers)
 	} else {
 		c.out = a.appendFrame(c.out[:0])
 		sent = int64(len(c.out))
@@ -421,9 +421,8 @@ func (c *Conn) writeBatch(batch []*Slot) error {
 				body.Sent()
 				return err
 			}
-			rest, n, err := sendStreamed(outgoing{c}, s.resp, body, c.out)
+			n, err := sendStreamed(outgoing{c}, s.resp, body, &c.srv.gatherBuffers)
 			c.srv.stats.bytesOut.Add(uint64(n))
-			c.out = rest[:0]
 			if err != nil {
 				return err
 			}

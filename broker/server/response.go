@@ -2,12 +2,9 @@ package server
 
 import (
 	"encoding/binary"
-	"errors"
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/internal/simhook/bound"
-	"github.com/moldau/moldau/net/transport"
 )
 
 // Body is a response without its header. The responses of package kmsg implement it.
@@ -98,93 +95,5 @@ func (a response) appendHeader(dst []byte) []byte {
 	return dst
 }
 
-const (
-	// sendFileBytesMin is the smallest range sent with SendFile. Smaller ranges are read and
-	// written together with adjacent chunks.
-	sendFileBytesMin = 32 << 10
-	// responseBufferBytesMax is the largest encoding buffer that a connection retains.
-	responseBufferBytesMax = 16 << 10
-	// gatherBytesMax is the most that is gathered from small chunks into one write.
-	gatherBytesMax = 64 << 10
-)
-
-// sender is the part of transport.Conn that sendStreamed uses.
-type sender interface {
-	Write(p []byte) (int, error)
-	SendFile(f vfs.File, off, n int64) (int64, error)
-}
-
-// sendStreamed writes a streamed response. It gathers small chunks into one write and sends large
-// file ranges with SendFile.
-func sendStreamed(to sender, a response, s Streamed, buf []byte) (rest []byte, sent int64, err error) {
-	defer s.Sent()
-	chunks := s.Chunks()
-	buf = a.appendHeader(append(buf[:0], 0, 0, 0, 0))
-	size := int64(len(buf)) - 4
-	for _, c := range chunks {
-		size += c.size()
-	}
-	binary.BigEndian.PutUint32(buf, uint32(size))
-	flush := func() error {
-		if len(buf) == 0 {
-			return nil
-		}
-		_, err := to.Write(buf)
-		buf = buf[:0]
-		return err
-	}
-	left := size + 4 - int64(len(buf))
-	for i, c := range chunks {
-		left -= c.size()
-		if c.File == nil {
-			if n := len(c.Bytes) - 1; n >= bound.Of("server.gather-bytes", gatherBytesMax, 64, 1024) { // the last byte waits for Verify
-				if err := flush(); err != nil {
-					return buf, 0, err
-				}
-				if _, err := to.Write(c.Bytes[:n]); err != nil {
-					return buf, 0, err
-				}
-				c.Bytes = c.Bytes[n:]
-			}
-			buf = append(buf, c.Bytes...)
-			continue
-		}
-		if c.N >= bound.Of[int64]("server.sendfile-bytes", sendFileBytesMin, 1, 1024) {
-			if err := flush(); err != nil {
-				return buf, 0, err
-			}
-			n := c.N
-			if left == 0 {
-				n-- // if nothing follows, hold back the last byte until Verify
-			}
-			if done, err := to.SendFile(c.File, c.Off, n); err != nil {
-				if errors.Is(err, transport.ErrUnread) || errors.Is(err, transport.ErrShortFile) {
-					s.Unread(i, c.Off+done, err)
-				}
-				return buf, 0, err
-			}
-			c.Off, c.N = c.Off+n, c.N-n
-		}
-		if c.N == 0 {
-			continue
-		}
-		if len(buf) >= bound.Of("server.gather-bytes", gatherBytesMax, 64, 1024) {
-			if err := flush(); err != nil {
-				return buf, 0, err
-			}
-		}
-		old := len(buf)
-		buf = append(buf, make([]byte, c.N)...)
-		if n, err := c.File.ReadAt(buf[old:], c.Off); n < int(c.N) { // the log may have been truncated since the read was planned
-			s.Unread(i, c.Off+int64(n), err)
-			return buf[:0], 0, transport.ErrShortFile
-		}
-	}
-	if !s.Verify() {
-		return buf[:0], 0, transport.ErrShortFile
-	}
-	if err := flush(); err != nil {
-		return buf, 0, err
-	}
-	return buf, size + 4, nil
-}
+// responseBufferBytesMax is the largest encoding buffer that a connection retains.
+const responseBufferBytesMax = 16 << 10

@@ -83,6 +83,8 @@ type Server struct {
 	turns      *turns
 	stats      counters
 	rejections rejections
+	// gatherBuffers holds the free buffers of sendStreamed.
+	gatherBuffers sync.Pool
 	// blockedAt is the clock.Mono of the last AcceptBlocked event.
 	blockedAt atomic.Int64
 	// drainDeadline is the clock.Mono at which draining connections are closed, or 0 if none is

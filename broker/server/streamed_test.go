@@ -1,8 +1,11 @@
 package server
 
 import (
+	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/moldau/moldau/disk/memfs"
@@ -23,11 +26,13 @@ type recordingConn struct {
 	closeOnly
 	calls []string
 	bytes int64
+	wrote []byte
 }
 
 func (s *recordingConn) Write(p []byte) (int, error) {
 	s.calls = append(s.calls, fmt.Sprintf("write %d", len(p)))
 	s.bytes += int64(len(p))
+	s.wrote = append(s.wrote, p...)
 	return len(p), nil
 }
 
@@ -46,10 +51,17 @@ func (cut) Verify() bool { return false }
 // them.
 func TestTruncatedRangesAbortResponse(t *testing.T) {
 	f := zeros(t)
+	for _, records := range []Chunk{{File: onDisk{f}, N: 64 << 10}, {File: f, N: 64 << 10}, {File: f, N: 2*gatherBytesMax - 18}} {
+		checkAborts(t, records)
+	}
+}
+
+func checkAborts(t *testing.T, records Chunk) {
+	t.Helper()
 	for _, end := range []parts{nil, {{}}, {{Bytes: []byte{0}}}} {
 		tc := &recordingConn{}
-		body := cut{append(parts{{Bytes: make([]byte, 10)}, {File: f, N: 64 << 10}}, end...)}
-		if _, _, err := sendStreamed(tc, response{}, body, nil); err == nil {
+		body := cut{append(parts{{Bytes: make([]byte, 10)}, records}, end...)}
+		if _, err := sendStreamed(tc, response{}, body, new(sync.Pool)); err == nil {
 			t.Error("the response was sent")
 		}
 		size := int64(8) // the header
@@ -61,6 +73,11 @@ func TestTruncatedRangesAbortResponse(t *testing.T) {
 		}
 	}
 }
+
+// onDisk is a file that has a descriptor.
+type onDisk struct{ vfs.File }
+
+func (onDisk) WithFd(func(fd uintptr) error) error { panic("only a real socket uses the descriptor") }
 
 // zeros returns a 1 MiB file of zeros.
 func zeros(t *testing.T) vfs.File {
@@ -78,18 +95,42 @@ func zeros(t *testing.T) vfs.File {
 // Large file ranges go to the socket without being copied into the process. Small ranges are sent
 // in one write with the surrounding bytes.
 func TestLargeRangesGoBySendFile(t *testing.T) {
-	f := zeros(t)
+	f := onDisk{zeros(t)}
 	tc := &recordingConn{}
 	body := parts{
 		{Bytes: make([]byte, 10)}, {File: f, Off: 5, N: 1000}, {Bytes: make([]byte, 20)}, {File: f, Off: 2000, N: 2000},
 		{File: f, Off: 4096, N: 100 << 10}, {Bytes: make([]byte, 30)},
 	}
-	if _, _, err := sendStreamed(tc, response{}, body, nil); err != nil {
+	if _, err := sendStreamed(tc, response{}, body, new(sync.Pool)); err != nil {
 		t.Fatal(err)
 	}
 	const header = 8
 	want := []string{fmt.Sprintf("write %d", header+10+1000+20+2000), "send file 4096+102400", "write 30"}
 	if !slices.Equal(tc.calls, want) {
 		t.Errorf("%q, want %q", tc.calls, want)
+	}
+}
+
+// Ranges of files without a descriptor fill whole writes together with the surrounding bytes.
+func TestRangesInMemoryAreGathered(t *testing.T) {
+	f, data := zeros(t), make([]byte, 1<<20)
+	_, _ = rand.NewChaCha8([32]byte{1}).Read(data) // never fails
+	if _, err := f.WriteAt(data, 0); err != nil {
+		t.Fatal(err)
+	}
+	const n = gatherBytesMax
+	body := parts{{Bytes: data[:10]}, {File: f, Off: 5, N: n - 20}, {Bytes: data[50:70]}, {File: f, Off: n, N: n + 1000}, {Bytes: data[:30]}}
+	want := slices.Concat(data[:10], data[5:n-15], data[50:70], data[n:2*n+1000], data[:30])
+	tc := &recordingConn{}
+	sent, err := sendStreamed(tc, response{}, body, new(sync.Pool))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if sent != tc.bytes || !bytes.Equal(tc.wrote[8:], want) {
+		t.Errorf("the %d written bytes differ from the response of %d bytes", tc.bytes, sent)
+	}
+	full := fmt.Sprintf("write %d", n)
+	if calls := []string{full, full, "write 1048"}; !slices.Equal(tc.calls, calls) {
+		t.Errorf("%q, want %q", tc.calls, calls)
 	}
 }
