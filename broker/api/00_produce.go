@@ -324,9 +324,12 @@ func (c *produceCall) sendTo(index int) *shard.Produce {
 		s := &c.single.send
 		if c.single.used {
 			s = &shard.Produce{}
-		} else {
-			c.single.used = true
+		}
+		c.single.used = true
+		if len(c.parts) == 1 {
 			s.Parts = c.single.batch[:0]
+		} else if free, ok := c.h.freeParts.Get().(*[]shard.ProducePart); ok {
+			s.Parts = *free
 		}
 		s.Acks, s.Timeout, s.Done = int8(c.acks), c.timeout, c
 		s.Admission, s.KnowsAbortable = c.transaction, c.version >= 11
@@ -400,6 +403,11 @@ func (c *produceCall) ProduceDone(p *shard.Produce) {
 		if from.Code == kafka.ErrOutOfOrderSequenceNumber && replaceable(c.img, from.Handle.ID) {
 			c.confirmGap(to, from.Handle.ID)
 		}
+	}
+	if len(c.parts) > 1 && p.Admission == nil {
+		free := p.Parts[:0]
+		p.Parts = nil
+		c.h.freeParts.Put(&free)
 	}
 	c.countDown()
 }

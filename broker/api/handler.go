@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -133,6 +134,8 @@ type Handler struct {
 	unpack       *decompressors
 	// budgets has an entry for each log directory.
 	budgets map[*logdir.Dir]*dirBudgets
+	// freeParts holds the part lists of finished Produce messages, as *[]shard.ProducePart.
+	freeParts sync.Pool
 
 	shares *leader.Service
 

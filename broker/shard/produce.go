@@ -23,7 +23,7 @@ type Produce struct {
 	Timeout     time.Duration // after which unfinished parts fail with REQUEST_TIMED_OUT; unused for acks=0
 	Parts       []ProducePart
 	// Done is called once, on the shard's goroutine, when all parts have a result. It must not
-	// block.
+	// block. It may reuse Parts, unless an Admission can still complete after a timeout.
 	Done ProduceDone
 
 	shard *Shard
