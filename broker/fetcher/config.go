@@ -33,7 +33,7 @@ const (
 	// directory. Above the limit, fetching for that directory pauses.
 	pinnedBytesMax = 64 << 20
 	// pooledBytesMin is the smallest response size whose memory is reused.
-	pooledBytesMin = 64 << 10
+	pooledBytesMin = 2 << 10
 	// responseOverheadBytes is the size of a typical response without its records: about 50 bytes
 	// for each of 20,000 partitions.
 	responseOverheadBytes = 1 << 20
