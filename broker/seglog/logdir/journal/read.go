@@ -23,7 +23,7 @@ type Replay struct {
 	All        bool
 	Files      []string // all block files
 	Blank      []string // the empty block files
-	Generation uint64   // the highest generation seen
+	Generation uint64   // new blocks get higher generations
 	Sequence   uint64   // of the newest commit that may have been written
 	Last       location // location of the newest commit, which no later commit proves synced
 	Entries    int
@@ -89,7 +89,11 @@ func Read(fsys vfs.FS, dir string, names []string, floor MarksHead, lanes int) (
 		return nil, err
 	}
 	slices.SortFunc(blocks, func(a, b blockRead) int { return cmp.Compare(a.first(), b.first()) })
-	return r, r.take(blocks, floor.Sequence)
+	err = r.take(blocks, floor.Sequence)
+	if len(blocks) > 0 {
+		r.Generation++ // the gap separates the blocks of the next process: see nextBlocks
+	}
+	return r, err
 }
 
 // readFirstPage reads the first page of a block. The result is blank if that page shows that the block is empty.
@@ -113,6 +117,9 @@ func readFirstPage(fsys vfs.FS, path string, floor uint64) (r blockRead, err err
 // nextBlocks is the number of unused blocks that are read completely, in case the write of their first
 // commit was lost. Blocks are used in the order of their generations, which two goroutines assign. The
 // loss in any other block leaves a gap in the sequence numbers.
+//
+// The count starts again after each gap in the generations, because the unused blocks of an earlier
+// process may still exist.
 const nextBlocks = 2
 
 // readBlocks reads the first page of each file, and the rest unless the block is certainly empty.
@@ -131,6 +138,9 @@ func readBlocks(fsys vfs.FS, files []string, floor uint64, lanes int) ([]blockRe
 	unused := 0
 	for i := range blocks {
 		b := &blocks[i]
+		if i > 0 && b.Generation > blocks[i-1].Generation+1 {
+			unused = 0
+		}
 		if b.unused {
 			unused++
 		}
