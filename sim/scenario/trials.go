@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/broker/event"
@@ -32,8 +33,9 @@ func (r *run) attachTrials() {
 
 // disksSound reports whether the disks have had no faults other than delays and missing space.
 func (r *run) disksSound() bool {
+	harmless := []string{simfs.Slow.String(), "hang", "full", "direct", "nodirect"}
 	for _, m := range r.world.Marks.All() {
-		if kind, ok := strings.CutPrefix(m.Name, "disk."); ok && m.Fired > 0 && kind != simfs.Slow.String() && kind != "hang" && kind != "full" {
+		if kind, ok := strings.CutPrefix(m.Name, "disk."); ok && m.Fired > 0 && !slices.Contains(harmless, kind) {
 			return false
 		}
 	}
