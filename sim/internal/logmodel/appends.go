@@ -1,6 +1,7 @@
 package logmodel
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"slices"
@@ -159,7 +160,7 @@ func (e *episode) drawBatch(l *log) *entry {
 		for i := range 1 + e.rand.Int32N(3) {
 			r := records.Record{Delta: i, TimestampMs: now + 10*e.between(-20, 20), Key: fmt.Appendf(nil, "k%d", e.rand.IntN(8))}
 			if e.rand.IntN(5) > 0 {
-				r.Value = fmt.Appendf(make([]byte, oneOf(e.rand, 0, 0, 0, 20, 20, 100, 100, 700)), "%x", e.rand.Uint32())
+				r.Value = e.drawValue()
 			}
 			b.Records, b.timestamp = append(b.Records, r), max(b.timestamp, r.TimestampMs)
 		}
@@ -168,6 +169,12 @@ func (e *episode) drawBatch(l *log) *entry {
 	}
 	e.require(err == nil, "cannot encode a batch: %v", err)
 	return b
+}
+
+// drawValue returns a value that is unlike other values, zeros and freed memory in all its parts.
+func (e *episode) drawValue() []byte {
+	word := fmt.Appendf(nil, "%x", e.rand.Uint32())
+	return bytes.Repeat(word, 1+oneOf(e.rand, e.settings.valueBytes...)/len(word))
 }
 
 // drawProducer makes b the next batch or marker of a new or known producer. Producers with even IDs

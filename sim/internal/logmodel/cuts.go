@@ -17,12 +17,19 @@ func (e *episode) truncate(l *log) {
 		return
 	}
 	e.note("%v: truncate to %d", l, b.BaseOffset)
-	l.truncateTo = b.BaseOffset
-	l.blur(b.BaseOffset)
+	l.beginTruncation(b.BaseOffset)
 	e.submit(l, seglog.Op{Kind: seglog.OpTruncate, Offset: e.between(b.BaseOffset, b.end-1)})
 	e.await("a truncation", func() bool { return l.truncateTo < 0 })
 	l.epoch++
 	e.verify(l)
+}
+
+// beginTruncation records a truncation that may or may not take effect.
+func (l *log) beginTruncation(offset int64) {
+	l.truncateTo = offset
+	l.blur(offset)
+	// The segment is shortened before the later ones are removed, so a kill can leave a gap.
+	l.mayBeDoubtful = offset < last(l.machine.Segments()).Base
 }
 
 // restartLog restarts a log above its end, like a follower that has fallen behind.
@@ -50,7 +57,7 @@ func (e *episode) truncated(l *log, d seglog.Done) {
 	l.machine.Truncated(d.UpTo, *d.Last)
 	l.machine.Producers().Restore(d.Producers)
 	l.cut(d.UpTo)
-	l.truncateTo = -1
+	l.truncateTo, l.mayBeDoubtful = -1, false
 }
 
 // deleteRecords raises the log start offset to a random stable offset.

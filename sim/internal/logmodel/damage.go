@@ -2,7 +2,6 @@ package logmodel
 
 import (
 	"bytes"
-	"encoding/binary"
 	"path"
 	"slices"
 	"strings"
@@ -10,17 +9,20 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/broker/seglog/logdir/recovery"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
 )
 
-// fork returns a copy of the episode with a new process on an image. Its log directories are not open yet.
-func (e *episode) fork(image *memfs.FS) *episode {
+// fork returns a copy of the episode with a new process after a crash. Its log directories are not open yet.
+func (e *episode) fork(how fault) *episode {
+	image, writes := e.disk.imageOf(how)
 	c := &episode{shared: e.shared, settings: e.settings}
 	for _, l := range e.logs {
 		l = l.clone()
 		l.forgetful = l.forgetful || e.short
+		l.interrupt(writes)
 		c.logs = append(c.logs, l)
 	}
 	c.start(image)
@@ -45,7 +47,7 @@ func (e *episode) damageCopy(l *log) {
 	how := oneOf(e.rand, kill, powerLoss)
 	e.note("on a copy after a %s:", how)
 	defer e.note("back on the original")
-	c := e.fork(e.disk.imageOf(how))
+	c := e.fork(how)
 	c.settings.faultEvery = 1 << 30
 	defer c.abandon()
 	c.succeed(func() {
@@ -150,7 +152,7 @@ func (e *episode) damageMarks(l *log, _ []stored, c crash) {
 		e.replace(name, nil)
 	}
 	for _, l := range e.logs {
-		l.forgetful = true
+		l.forgetful, l.mayBeDoubtful = true, l.mayBeDoubtful || corrupt
 	}
 	e.openDirs()
 	standing := seglog.Classify(kafka.DurabilitySync, found(e.dirs[l.dir], l.id).State.Evidence)
@@ -244,29 +246,55 @@ func (e *episode) recreateLost(l *log, saves bool, raw []byte) {
 	e.require(r != nil && r.State.End == r.State.LogStart && !e.dirs[l.dir].Lost(l.topic, l.id), "%v is recovered as %+v after its creation", l, r)
 }
 
-// damageJournal corrupts a commit. Each log must then be complete, or doubtful.
-func (e *episode) damageJournal(c crash) {
-	type commit struct {
-		file           string
-		position, size int64
-	}
-	var commits []commit
-	root := oneOf(e.rand, e.settings.paths...)
+// commit is a commit in a journal block. It may be from an earlier use of the block.
+type commit struct {
+	journal.Head
+	file string
+}
+
+func (e *episode) commitsIn(root string) (commits []commit) {
 	for _, info := range e.list(root) {
-		if name := root + "/" + info.Name; strings.HasPrefix(info.Name, "moldau.journal-") {
+		if name := root + "/" + info.Name; strings.HasPrefix(info.Name, journal.FilePrefix) {
 			raw := e.readFile(name)
-			for at := 0; at+48 <= len(raw); at += 4096 { // see journal/format.go
-				if h := raw[at:]; bytes.HasPrefix(h, []byte("MOLJ\x00\x01\x00\x01")) {
-					commits = append(commits, commit{name, int64(at), 48 + 20*int64(binary.BigEndian.Uint32(h[28:])) + int64(binary.BigEndian.Uint32(h[36:]))})
+			for at := 0; at < len(raw); at += journal.PageBytes {
+				if h, err := journal.ParseHead(raw[at:], int64(at)); err == nil && h.Kind == journal.KindCommit {
+					commits = append(commits, commit{h, name})
 				}
 			}
 		}
 	}
+	return commits
+}
+
+// loseWrite makes the first page of a commit, the last one or all of them look as if they were never written.
+func (e *episode) loseWrite(x commit) {
+	from, to := int64(x.Position), int64(x.Position)+x.Size()
+	switch e.rand.IntN(3) {
+	case 0:
+		to = from + journal.PageBytes
+	case 1:
+		from = to - journal.PageBytes
+	}
+	e.note("lose the write of positions %d to %d of %s", from, to, x.file)
+	raw := e.readFile(x.file)
+	journal.Blank(raw[from:to], from, x.Generation)
+	e.replace(x.file, raw)
+}
+
+// damageJournal corrupts a commit, or loses one that another follows. Each log must then be complete, or doubtful.
+func (e *episode) damageJournal(c crash) {
+	commits := e.commitsIn(oneOf(e.rand, e.settings.paths...))
 	if len(commits) == 0 {
 		return
 	}
 	x := oneOf(e.rand, commits...)
-	e.flip(e.disk.FS, x.file, x.position+e.rand.Int64N(min(x.size, oneOf(e.rand, 48, 68, x.size))))
+	followed := slices.ContainsFunc(commits, func(y commit) bool { return y.Generation == x.Generation && y.Sequence > x.Sequence })
+	if followed && e.rand.IntN(2) == 0 {
+		e.loseWrite(x)
+	} else {
+		size := journal.HeadLen + journal.ListEntryLen*int64(x.Count) + int64(x.BodyLen)
+		e.flip(e.disk.FS, x.file, int64(x.Position)+e.rand.Int64N(min(size, oneOf(e.rand, 48, 68, size))))
+	}
 	e.openDirs()
 	reported := len(emitted[recovery.JournalDamaged](e.process)) > 0
 	for _, l := range e.logs {

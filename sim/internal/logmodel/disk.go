@@ -38,6 +38,7 @@ const (
 	callRead    call = "read"
 	callCreate  call = "create"
 	callWrite   call = "write"
+	callDirect  call = "direct write"
 	callChange  call = "change" // a truncation, a rename or a removal
 	callReserve call = "reserve"
 	callSync    call = "sync"
@@ -56,7 +57,7 @@ func (f fault) affects(c call) bool {
 	case kill, powerLoss:
 		return c.mutates()
 	case diskFull:
-		return c == callWrite || c == callReserve
+		return c == callWrite || c == callDirect || c == callReserve
 	case noFiles:
 		return c.needsDescriptor()
 	}
@@ -66,6 +67,7 @@ func (f fault) affects(c call) bool {
 var (
 	errInjected = errors.New("injected I/O error")
 	errDead     = errors.New("the process has died")
+	errMisuse   = errors.New("invalid call")
 )
 
 // site identifies a fault at a call stack.
@@ -89,14 +91,17 @@ type disk struct {
 	slow  bool
 	wake  func()
 	open  atomic.Int64 // files and locks
+	dead  atomic.Bool  // image is set
 
 	mu       sync.Mutex
 	rand     *rand.Rand
 	hits     map[site]int // shared by all disks of a run
 	armed    fault
-	injected injection  // the latest
-	until    clock.Mono // the end of a shortage of space or descriptors, or 0
-	image    *memfs.FS  // the contents after a crash
+	injected injection     // the latest
+	until    clock.Mono    // the end of a shortage of space or descriptors, or 0
+	image    *memfs.FS     // the contents after a crash
+	segments segmentWrites // does not change after a crash
+	misuse   string        // the first call that has broken a rule of direct writes or reservations
 }
 
 func (d *disk) arm(f fault) {
@@ -124,6 +129,7 @@ func (d *disk) crash(f fault) {
 func (d *disk) crashLocked(f fault) {
 	if d.image == nil {
 		d.image, d.injected = d.imageAfter(f), injection{fault: f}
+		d.dead.Store(true)
 		d.wake()
 	}
 }
@@ -133,11 +139,11 @@ type nothingSurvives struct{}
 
 func (nothingSurvives) Uint64() uint64 { return 1 << 32 }
 
-// imageOf returns what a crash would leave now. The process continues.
-func (d *disk) imageOf(f fault) *memfs.FS {
+// imageOf returns what a crash would leave now, and what it would interrupt. The process continues.
+func (d *disk) imageOf(f fault) (*memfs.FS, segmentWrites) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.imageAfter(f)
+	return d.imageAfter(f), d.segments.clone()
 }
 
 // imageAfter is imageOf with the lock held.
@@ -190,7 +196,7 @@ func (d *disk) before(c call, name string) error {
 }
 
 func (d *disk) latency(c call) time.Duration {
-	if !d.slow || c != callSync && c != callSyncDir {
+	if !d.slow || c != callSync && c != callSyncDir && c != callDirect {
 		return 0
 	}
 	return time.Duration(d.draw(2000)) * time.Microsecond
@@ -252,7 +258,7 @@ func (d *disk) openFile(c call, name string, open func(string) (vfs.File, error)
 		return nil, err
 	}
 	d.open.Add(1)
-	return &file{File: f, d: d}, nil
+	return &file{File: f, raw: f.(memfs.Supervised), d: d}, nil
 }
 
 // run makes a call unless a fault prevents it.
@@ -304,104 +310,6 @@ type handle struct {
 func (h handle) Close() error {
 	h.d.open.Add(-1)
 	return h.Closer.Close()
-}
-
-// file is an open file of a disk.
-type file struct {
-	vfs.File
-	d *disk
-}
-
-func (f *file) ReadAt(b []byte, at int64) (int, error) {
-	if err := f.d.before(callRead, f.Name()); err != nil {
-		return 0, err
-	}
-	return f.File.ReadAt(b, at)
-}
-
-func (f *file) WriteAt(b []byte, at int64) (int, error) {
-	if err := f.d.before(callWrite, f.Name()); err != nil {
-		return 0, err
-	}
-	return f.File.WriteAt(b, at)
-}
-
-func (f *file) WriteVecAt(b [][]byte, at int64) (int64, error) {
-	if err := f.d.before(callWrite, f.Name()); err != nil {
-		return 0, err
-	}
-	return f.File.WriteVecAt(b, at)
-}
-
-func (f *file) Truncate(size int64) error {
-	if err := f.d.before(callChange, f.Name()); err != nil {
-		return err
-	}
-	return f.File.Truncate(size)
-}
-
-func (f *file) Reserve(at, n int64) error {
-	if err := f.d.before(callReserve, f.Name()); err != nil {
-		return err
-	}
-	return f.File.(vfs.Reserver).Reserve(at, n)
-}
-
-// Sync drops the unsynced data if it fails, as Linux does.
-func (f *file) Sync() error {
-	if err := f.d.before(callSync, f.Name()); err != nil {
-		f.File.(memfs.Damager).DropDirty()
-		return err
-	}
-	return f.File.Sync()
-}
-
-func (f *file) Close() error {
-	f.d.open.Add(-1)
-	return f.File.Close()
-}
-
-func (d *disk) OpenDirect(name string, mode vfs.DirectMode) (vfs.DirectFile, error) {
-	if err := d.before(callOpen, name); err != nil {
-		return nil, err
-	}
-	f, err := d.FS.OpenDirect(name, mode)
-	if err != nil {
-		return nil, err
-	}
-	d.open.Add(1)
-	return &directFile{handle: handle{f, d}, stager: f.(memfs.Stager), name: name, mode: mode}, nil
-}
-
-// directFile is a file of a disk that is open for direct writes.
-type directFile struct {
-	handle
-	stager memfs.Stager
-	name   string
-	mode   vfs.DirectMode
-}
-
-// WriteAt lets a fault hit after any number of pages, and again before a synchronous write is durable.
-func (f *directFile) WriteAt(b []byte, at int64) (int, error) {
-	w, err := f.stager.Begin(b, at)
-	if err != nil {
-		return 0, err
-	}
-	defer w.End()
-	n, err := w.Put(int64(f.d.draw(len(b)/vfs.PageBytes+1) * vfs.PageBytes))
-	if err == nil {
-		err = f.d.before(callWrite, f.name)
-	}
-	if err == nil {
-		n, err = w.Put(int64(len(b)))
-	}
-	if err != nil || f.mode == vfs.Volatile {
-		return int(n), err
-	}
-	if err := f.d.before(callSync, f.name); err != nil {
-		return 0, err
-	}
-	return int(n), w.Sync()
 }
 
 // draw returns a random number below n.

@@ -75,7 +75,7 @@ func (e *episode) scan(l *log) (batches []stored) {
 		e.require(s.Base == next, "%v: segment %d follows offset %d", l, s.Base, next)
 		want := s
 		want.Size, want.FirstTimestamp, want.MaxTimestamp, want.MaxTimestampOffset = 0, -1, -1, -1
-		for raw := e.readFile(e.fileName(l, s.Base, seglog.LogSuffix)); len(raw) > 0; {
+		for raw := e.readSegment(l, s); len(raw) > 0; {
 			b := e.parse(l, raw, next)
 			b.segment, b.position = s.Base, want.Size
 			if b.timestamp > want.MaxTimestamp {

@@ -35,6 +35,7 @@ type log struct {
 	part    *logdir.Partition // nil while the log is not open
 	machine *seglog.Log
 	found   int64 // the log end offset when the log was opened
+	cold    int64 // no tail has the batches below this offset
 
 	// history holds all batches that were not truncated, including the deleted ones. The log has last
 	// restarted at origin.
@@ -57,6 +58,8 @@ type log struct {
 	// refused is set from a failed append until the log resumes. haunted is set if the bytes of such an
 	// append, or of an interrupted truncation, may reappear after a power loss.
 	refused, haunted bool
+	// mayBeDoubtful is set if even a kill may leave invalid bytes, or after damage.
+	mayBeDoubtful bool
 	// corrupt is set while the log may have corrupt bytes.
 	corrupt bool
 	// rough is set if a truncation, a compaction or a fault may have removed details of producers.
@@ -97,6 +100,7 @@ func (l *log) below(offset int64) []*entry { return l.history[:len(l.history)-le
 func (l *log) cut(offset int64) {
 	l.history = slices.Clip(l.below(offset))
 	l.written, l.durable, l.marked = min(l.written, offset), min(l.durable, offset), min(l.marked, offset)
+	l.cold = min(l.cold, offset)
 }
 
 // restart applies the pending restart.

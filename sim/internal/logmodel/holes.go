@@ -27,7 +27,11 @@ func (e *episode) flip(disk *memfs.FS, name string, position int64) {
 func (e *episode) corrupt(l *log) {
 	e.flush(l)
 	batches := e.verify(l)
-	candidates := slices.DeleteFunc(slices.Clone(batches), func(b stored) bool { return b.BaseOffset < l.start })
+	if e.tailMemory() == 0 {
+		l.cold = l.end()
+	}
+	// Readers get the batches of a tail from memory, and would not notice.
+	candidates := slices.DeleteFunc(slices.Clone(batches), func(b stored) bool { return b.BaseOffset < l.start || b.end > l.cold })
 	if len(candidates) == 0 {
 		return
 	}
@@ -92,7 +96,7 @@ func (e *episode) checkAround(l *log, v *logdir.CleanView, batches []stored, hol
 			want = append(want, x.raw...)
 		}
 		from := e.between(max(b.BaseOffset, l.start), b.end-1)
-		got, _, err := read(l.part, seglog.ReadPlan{From: from, UpTo: l.end(), MaxBytes: math.MaxInt32, Start: seglog.Unknown(), End: seglog.Unknown()})
+		got, _, err := read(l.part, planAll(from, l.end()))
 		verified, failure := v.Batches(from, math.MaxInt32)
 		if errors.Is(failure, logdir.ErrOffline) { // a fault has hit a background task
 			e.must(failure)
@@ -107,7 +111,7 @@ func (e *episode) checkAround(l *log, v *logdir.CleanView, batches []stored, hol
 // The journal may also have repaired the hole.
 func (e *episode) checkRemembered(l *log, i int, hole logdir.Hole) {
 	base := l.machine.Segments()[i].Base
-	c := e.fork(e.disk.imageOf(oneOf(e.rand, kill, powerLoss)))
+	c := e.fork(oneOf(e.rand, kill, powerLoss))
 	defer c.abandon()
 	c.succeed(func() {
 		c.openDirs()

@@ -52,7 +52,10 @@ func (e *episode) idle(*log) {
 		s, idle := dir.Stats(), e.settings.dir.HandlesMax
 		e.require(folders == logs && s.Partitions == logs, "%s has %d directories and %d partitions for %d logs", dir.Path(), folders, s.Partitions, logs)
 		e.require(s.PendingBytes == 0 && (idle == 0 || s.OpenFiles <= logs+idle), "%s is idle with %+v", dir.Path(), s)
-		open += int64(1 + blocks + s.OpenFiles)
+		if e.disk.CheckDirect("/") == nil {
+			blocks *= 2
+		}
+		open += int64(1 + blocks + s.OpenFiles + s.Tails)
 	}
 	e.require(e.disk.open.Load() <= open, "%d files are open, but only %d are accounted for", e.disk.open.Load(), open)
 }

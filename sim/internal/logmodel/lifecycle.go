@@ -29,7 +29,7 @@ func (e *episode) drawLog(topic string, partition int32) *log {
 	binary.BigEndian.PutUint64(l.id.Topic[:], uint64(e.serial))
 	l.options = logdir.Options{Durability: oneOf(r, kafka.DurabilitySync, kafka.DurabilitySync, kafka.DurabilityOS), FileDeleteDelay: oneOf(r, 0, interval)}
 	c := &l.config
-	c.SegmentBytes, c.IndexIntervalBytes, c.IndexBytes = oneOf[int64](r, 500, 1500, 4000, 20000), oneOf[int64](r, 0, 150, 600, 4096), oneOf(r, 96, 1<<20, 1<<20)
+	c.SegmentBytes, c.IndexIntervalBytes, c.IndexBytes = oneOf(r, e.settings.segmentBytes...), oneOf[int64](r, 0, 150, 600, 4096), oneOf(r, 96, 1<<20, 1<<20)
 	c.SegmentMs, c.SegmentJitterMs, c.JitterSeed = oneOf[int64](r, 1000, 1<<40), oneOf[int64](r, 0, 200), r.Uint64()
 	c.RetentionMs, c.RetentionBytes = oneOf[int64](r, -1, 0, 1000), oneOf[int64](r, -1, 0, 3000)
 	c.Compact, c.Delete = r.IntN(2) == 0, r.IntN(3) > 0
@@ -58,7 +58,7 @@ func (e *episode) create(x *log) {
 
 // attach connects a log with its partition in the current process.
 func (e *episode) attach(l *log, p *logdir.Partition, st seglog.State) {
-	l.part, l.machine, l.found = p, seglog.NewLog(l.config, st), st.End
+	l.part, l.machine, l.found, l.cold = p, seglog.NewLog(l.config, st), st.End, st.End
 	p.Bind(e.process, l.key)
 	e.setHighWatermark(l, l.hw)
 }

@@ -33,22 +33,33 @@ type settings struct {
 	faultEvery int
 	slow       bool
 	dir        logdir.Config
+	// A process has tailBytes of memory for tails, in chunks of chunkBytes.
+	tailBytes, chunkBytes int64
+	// The sizes from which those of values and segments are drawn.
+	valueBytes   []int
+	segmentBytes []int64
 }
 
 func drawSettings(r *rand.Rand) settings {
-	return settings{
+	s := settings{
 		paths: []string{"/a", "/b"}[:oneOf(r, 1, 1, 2)], logs: oneOf(r, 1, 2, 2, 3, 6), faultEvery: oneOf(r, 1, 2, 4), slow: r.IntN(2) == 0,
 		dir: logdir.Config{
 			JournalBlockBytes: blockBytes, JournalBytes: oneOf[int64](r, 2, 3, 6) * blockBytes, InlineBytesMax: oneOf(r, 0, 0, 600),
 			DirectFilesMax: oneOf(r, -1, -1, 0, 1), SyncLanes: oneOf(r, 0, 1, 2), RecoveryLanes: oneOf(r, 0, 1), HandlesMax: oneOf(r, 0, 1, 3),
 			MarksInterval: oneOf(r, interval, 3*interval), CheckpointInterval: interval, BackgroundSyncInterval: interval,
 		},
+		valueBytes: []int{0, 0, 0, 20, 20, 100, 100, 700}, segmentBytes: []int64{500, 1500, 4000, 20000},
 	}
+	if r.IntN(4) > 0 {
+		s.drawTails(r)
+	}
+	return s
 }
 
 // process is the storage engine from one start to its end.
 type process struct {
 	disk    *disk
+	config  logdir.Config // with the memory for tails that dirs share
 	dirs    []*logdir.Dir
 	woken   chan struct{}
 	buffers atomic.Int64 // that the engine has not released
@@ -110,9 +121,11 @@ func (p *process) TakeBack(b []byte) {
 // start starts a process on an image.
 func (e *episode) start(image *memfs.FS) {
 	e.clock.Sleep(time.Millisecond, nil) // the names of deleted directories include the time
-	p := &process{woken: make(chan struct{}, 1)}
+	p := &process{woken: make(chan struct{}, 1), config: e.settings.dir}
+	p.config.Tails = logdir.NewTails(e.settings.tailBytes, e.settings.chunkBytes)
 	p.disk = &disk{FS: image, clock: e.clock, slow: e.settings.slow, wake: p.wake, rand: rand.New(rand.NewPCG(e.rand.Uint64(), 0)), hits: e.hits}
-	image.SetDirect(p.disk.draw(4) > 0)
+	image.SetDirect(p.disk.draw(8) > 0)
+	image.Supervise(func() bool { return !p.disk.dead.Load() })
 	e.process = p
 	for _, l := range e.logs {
 		l.part = nil
@@ -120,8 +133,9 @@ func (e *episode) start(image *memfs.FS) {
 }
 
 func (e *episode) openDirs() {
+	reserved := e.reservedSegments()
 	for i, path := range e.settings.paths {
-		cfg, p := e.settings.dir, e.process
+		cfg, p := e.config, e.process
 		cfg.FS, cfg.Path, cfg.ID, cfg.Clock, cfg.Events = p.disk, path, kafka.UUID{1, byte(i)}, e.clock, p
 		cfg.OnOffline, cfg.OnCorrupt = func(error) { p.wake() }, func() {}
 		dir, err := logdir.Open(cfg)
@@ -129,6 +143,7 @@ func (e *episode) openDirs() {
 		p.dirs = append(p.dirs, dir)
 	}
 	e.checkAlive()
+	e.checkReleased(reserved)
 }
 
 // offline returns the error of a log directory that is offline.
@@ -141,6 +156,7 @@ func (p *process) offline() (err error) {
 
 // checkAlive ends the step if the process has crashed or a log directory is offline.
 func (e *episode) checkAlive() {
+	e.checkUse()
 	injected, image := e.disk.state()
 	if injected.fault == diskFull || injected.fault == noFiles {
 		e.short, e.exactIndexes = true, false
@@ -189,6 +205,8 @@ func (e *episode) end(x interruption) (*memfs.FS, crash) {
 	e.disk.arm(noFault)
 	injected, image := e.disk.state()
 	e.note("%v: %v", injected, x.err)
+	e.checkUse()
+	e.checkOnlineIfFull()
 	e.short = e.short || injected.fault == diskFull || injected.fault == noFiles
 	switch {
 	case image != nil, e.short && e.closing():
@@ -210,10 +228,11 @@ func (e *episode) closing() bool {
 }
 
 // checkReported checks that an I/O error has failed a call or has taken its log directory offline. A
-// failed sync of a log's file must always take the log directory offline.
+// failed sync of a log's file and a failed direct write must always take the log directory offline.
 func (e *episode) checkReported(injected injection, err error) {
 	open := len(e.dirs) == len(e.settings.paths)
 	mustFail := open && injected.call == callSync && !strings.HasSuffix(injected.name, seglog.CleanedSuffix) && !strings.HasSuffix(injected.name, "offset-checkpoint.tmp")
+	mustFail = mustFail || open && injected.call == callDirect
 	if injected.mayBeIgnored() || err != nil && !mustFail {
 		return
 	}
@@ -237,6 +256,7 @@ func (e *episode) stop(f fault) (*memfs.FS, crash) {
 	e.exactIndexes = e.exactIndexes && injected.fault == kill && !e.short
 	for _, l := range e.logs {
 		l.forgetful = l.forgetful || e.short
+		l.interrupt(e.disk.writes())
 	}
 	return image, crash{power: injected.fault == powerLoss}
 }
@@ -262,6 +282,7 @@ func (e *episode) shutDown() (*memfs.FS, crash) {
 	e.applyCompletions()
 	e.require(e.disk.open.Load() == 0 || e.short, "%d files are open after a clean shutdown", e.disk.open.Load())
 	e.require(e.buffers.Load() == 0, "%d buffers are not released after a clean shutdown", e.buffers.Load())
+	e.require(e.tailMemory() == 0, "%d bytes for tails are not released after a clean shutdown", e.tailMemory())
 	for _, l := range e.logs {
 		l.durable, l.marked, l.hwSaved, l.cleanedSaved = l.end(), l.end(), l.hw, l.cleaned
 		e.checkKafkaFiles(l)

@@ -107,6 +107,7 @@ func (e *episode) checkRecovered(l *log, st *seglog.State, c crash) {
 	x.Recorded, l.marked = seglog.Intact, min(l.marked, x.SyncedThrough)
 	standing := seglog.Classify(kafka.DurabilitySync, x)
 	e.require(standing != seglog.Damaged && (!c.clean || x.Clean && standing == seglog.Intact), "%v is %s after %+v", l, standing, c)
+	e.require(standing == seglog.Intact || c.power || l.mayBeDoubtful, "%v is %s after a kill that interrupted no buffered write to its segments", l, standing)
 	if below := l.below(st.End); st.End > l.origin && (st.End > st.LogStart || !l.forgetful) {
 		e.require(x.LastEpoch == (*last(below)).LeaderEpoch, "%v ends in epoch %d, not %d", l, (*last(below)).LeaderEpoch, x.LastEpoch)
 	}
@@ -119,6 +120,7 @@ func (e *episode) accept(l *log, st *seglog.State) {
 	l.start, l.started, l.written, l.durable = st.LogStart, st.LogStart, st.End, st.End
 	l.haunted = l.haunted || l.truncateTo >= 0
 	l.creating, l.refused, l.truncateTo, l.restartAt = false, false, -1, -1
+	l.mayBeDoubtful = false
 	l.epoch++
 	for _, p := range l.producers() {
 		if l.lostWithMarker(p, st.Producers) || l.forgetful && (len(p.batches) == 0 || (*last(p.batches)).BaseOffset < l.start) {
@@ -152,8 +154,7 @@ func (e *episode) cutUngranted(l *log) {
 	x, before := *last(epochs), found(dir, l.id).State
 	e.note("%v: epoch %d at %d is not granted", l, x.Epoch, x.Offset)
 	l.machine = seglog.NewLog(l.config, before)
-	l.blur(x.Offset)
-	l.truncateTo = x.Offset
+	l.beginTruncation(x.Offset)
 	e.must(dir.CutUngranted(l.id, x.Epoch-1))
 	e.checkAlive()
 	st := found(dir, l.id).State

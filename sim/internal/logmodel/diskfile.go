@@ -1,0 +1,213 @@
+package logmodel
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/seglog/logdir/journal"
+	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/base/invariant"
+)
+
+// segmentWrites lists the segments that a crash would affect, by file name.
+type segmentWrites struct {
+	tails []string // open for direct writes, or given up after an I/O error
+	torn  []string // hold only a part of a buffered write
+}
+
+func (w *segmentWrites) clone() segmentWrites {
+	return segmentWrites{slices.Clone(w.tails), slices.Clone(w.torn)}
+}
+
+func (d *disk) writes() segmentWrites {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.segments.clone()
+}
+
+// list adds a segment to a list of d.segments, or removes it. It ignores other files.
+func (d *disk) list(list *[]string, name string, listed bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.image != nil || !isSegment(name) {
+		return
+	}
+	if i := slices.Index(*list, name); listed && i < 0 {
+		*list = append(*list, name)
+	} else if !listed && i >= 0 {
+		*list = slices.Delete(*list, i, i+1)
+	}
+}
+
+func isSegment(name string) bool { return strings.HasSuffix(name, seglog.LogSuffix) }
+
+// reportMisuse records a call that breaks a rule. The episode reports it, because the caller may be any goroutine.
+func (d *disk) reportMisuse(text string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.misuse == "" && d.image == nil {
+		d.misuse = text
+		d.wake()
+	}
+}
+
+// catchMisuse is deferred by the calls that memfs checks against the rules of direct writes.
+func (d *disk) catchMisuse(err *error) {
+	switch r := recover().(type) {
+	case nil:
+	case invariant.Violation:
+		d.reportMisuse(r.Text)
+		*err = errMisuse
+	default:
+		panic(r)
+	}
+}
+
+// file is an open file of a disk.
+type file struct {
+	vfs.File
+	raw memfs.Supervised // the same file
+	d   *disk
+}
+
+func (f *file) ReadAt(b []byte, at int64) (n int, err error) {
+	defer f.d.catchMisuse(&err)
+	defer f.raw.Reading(at, int64(len(b)))()
+	if err := f.d.before(callRead, f.Name()); err != nil {
+		return 0, err
+	}
+	return f.File.ReadAt(b, at)
+}
+
+func (f *file) WriteAt(b []byte, at int64) (int, error) {
+	n, err := f.WriteVecAt([][]byte{b}, at)
+	return int(n), err
+}
+
+// WriteVecAt lets a fault hit a segment or a journal block after any number of pages but the last.
+func (f *file) WriteVecAt(bufs [][]byte, at int64) (n int64, err error) {
+	d, name := f.d, f.Name()
+	defer d.catchMisuse(&err)
+	if isSegment(name) || strings.HasPrefix(path.Base(name), journal.FilePrefix) {
+		data := bytes.Join(bufs, nil)
+		c := memfs.Call{Op: memfs.OpWrite, Off: at, Len: int64(len(data))}
+		if first := c.BytesIn(d.draw(max(1, c.Pages()))); first > 0 {
+			n, err = f.put([][]byte{data[:first]}, at)
+		}
+	}
+	if err == nil {
+		err = d.before(callWrite, name)
+	}
+	if err != nil {
+		return n, err
+	}
+	n, err = f.put(bufs, at)
+	d.list(&d.segments.torn, name, err != nil)
+	return n, err
+}
+
+func (f *file) put(bufs [][]byte, at int64) (int64, error) {
+	f.d.list(&f.d.segments.torn, f.Name(), true)
+	return f.File.WriteVecAt(bufs, at)
+}
+
+func (f *file) Truncate(size int64) (err error) {
+	defer f.d.catchMisuse(&err)
+	if err := f.d.before(callChange, f.Name()); err != nil {
+		return err
+	}
+	return f.File.Truncate(size)
+}
+
+func (f *file) Reserve(at, n int64) error {
+	if err := f.d.before(callReserve, f.Name()); err != nil {
+		return err
+	}
+	return f.File.(vfs.Reserver).Reserve(at, n)
+}
+
+// Sync drops the unsynced data if it fails, as Linux does.
+func (f *file) Sync() error {
+	if err := f.d.before(callSync, f.Name()); err != nil {
+		f.File.(memfs.Damager).DropDirty()
+		return err
+	}
+	return f.File.Sync()
+}
+
+func (f *file) Close() error {
+	f.d.open.Add(-1)
+	return f.File.Close()
+}
+
+func (d *disk) OpenDirect(name string, mode vfs.DirectMode) (vfs.DirectFile, error) {
+	if err := d.before(callOpen, name); err != nil {
+		return nil, err
+	}
+	f, err := d.FS.OpenDirect(name, mode)
+	if err != nil {
+		return nil, err
+	}
+	d.open.Add(1)
+	d.list(&d.segments.tails, name, true)
+	return &directFile{handle: handle{f, d}, stager: f.(memfs.Stager), name: name, mode: mode}, nil
+}
+
+// directFile is a file of a disk that is open for direct writes.
+type directFile struct {
+	handle
+	stager memfs.Stager
+	name   string
+	mode   vfs.DirectMode
+}
+
+// WriteAt lets a fault hit after any number of pages, and again before a synchronous write is durable.
+func (f *directFile) WriteAt(b []byte, at int64) (_ int, err error) {
+	defer f.d.catchMisuse(&err)
+	w, err := f.stager.Begin(b, at)
+	if err != nil {
+		return 0, err
+	}
+	defer w.End()
+	n, err := w.Put(int64(f.d.draw(len(b)/vfs.PageBytes+1) * vfs.PageBytes))
+	if err == nil {
+		err = f.d.before(callDirect, f.name)
+	}
+	if errors.Is(err, errInjected) && isSegment(f.name) && f.d.draw(2) == 0 { // even a reserved write can lack space
+		err = fmt.Errorf("%w: %w", err, vfs.ErrNoSpace)
+	}
+	if err == nil {
+		n, err = w.Put(int64(len(b)))
+	}
+	if err != nil || f.mode == vfs.Volatile {
+		return int(n), err
+	}
+	if err := f.d.before(callSync, f.name); err != nil {
+		return 0, err
+	}
+	return int(n), w.Sync()
+}
+
+// Close ends a tail. Its segment must be complete and have no reserved space, unless an I/O error may
+// have taken the log directory offline.
+func (f *directFile) Close() error {
+	if injected, _ := f.d.state(); injected.fault != ioError {
+		f.d.list(&f.d.segments.tails, f.name, false)
+		if hasReserved(f.stager.File()) {
+			f.d.reportMisuse(f.name + " keeps reserved space after its tail is closed")
+		}
+	}
+	return f.handle.Close()
+}
+
+// hasReserved reports whether a file of memfs has reserved space.
+func hasReserved(f vfs.File) bool {
+	size, _ := f.Size() // the file is open
+	return f.(memfs.Supervised).Reserved(0, size+2*vfs.PageBytes)
+}
