@@ -22,14 +22,14 @@ const (
 // killOps lists the calls at which a process can be killed.
 var killOps = [...]simcore.Op{
 	"disk.write", "disk.sync", "disk.rename", "disk.create", "disk.syncdir", "disk.truncate", "disk.remove",
-	"net.write", "net.sendfile", "net.read", "clock.read",
+	"disk.reserve", "net.write", "net.sendfile", "net.read", "clock.read",
 }
 
 func processFaults() []Fault {
 	return []Fault{
 		{
 			Name: "kill", Weight: 60, Every: 8 * time.Second, Marks: []string{"caught.kill"},
-			About:  "The process receives SIGKILL at an arbitrary moment and restarts within two seconds. No written data is lost.",
+			About:  "The process receives SIGKILL at an arbitrary moment and restarts within two seconds. No acknowledged record is lost.",
 			Strike: func(s *Site) { s.down(func() { s.catch(s.Node.Kill) }) },
 		},
 		{

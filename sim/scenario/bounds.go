@@ -17,6 +17,9 @@ func (r *run) setBounds() {
 		Option: r.o.Bounds, Kept: r.plan.keptBounds, Streams: r.streams.Sub("bounds"), Trace: func(what string) { r.trace("run", what) },
 		Exempt: r.plan.FullSize || s.Resumes > 0 || s.Strikes > 0 || r.plan.Prompt > 0, // tiny bounds slow a node down
 	}
+	if !r.plan.modelOnly { // the clients are too slow to get tails otherwise
+		cfg.Favored = []string{"log.busy-bytes"}
+	}
 	if s.Libraries {
 		cfg.Kept = append(cfg.Kept, "session.consumer-epoch") // a real client's session starts at epoch 1
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 const (
@@ -62,8 +63,8 @@ func NewArena(budget, chunkBytes int64) *Arena {
 	return &Arena{chunkBytes: chunkBytes, slabsMax: slabs}
 }
 
-// ChunkBytes returns the size of a chunk.
-func (a *Arena) ChunkBytes() int64 { return a.chunkBytes }
+// BusyBytes returns the number of bytes that a partition must receive in a period to have a tail: one chunk.
+func (a *Arena) BusyBytes() int64 { return bound.Of("log.busy-bytes", a.chunkBytes, 1, 512) }
 
 // Bytes returns the size of the allocated memory.
 func (a *Arena) Bytes() int64 {

@@ -137,7 +137,7 @@ func (t *Tail) age(now clock.Mono) (slow, old bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if now.Sub(t.checkedAt) >= period {
-		slow = t.appended < t.w.cfg.Arena.chunkBytes
+		slow = t.appended < t.w.cfg.Arena.BusyBytes()
 		t.appended, t.checkedAt = 0, now
 	}
 	return slow, t.unwritten > 0 && t.written < t.end && now.Sub(t.firstUnwritten().since) >= unwrittenFor-tick

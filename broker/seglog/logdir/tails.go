@@ -48,7 +48,7 @@ func (l *lane) keepInTail(s *segment, data [][]byte, bytes int, position int64) 
 	}
 	t := s.tail.Load()
 	if t == nil || !t.IsOpen() {
-		if !p.lane.rate.Reaches(l.now, bytes, l.d.cfg.Tails.ChunkBytes()) {
+		if !p.lane.rate.Reaches(l.now, bytes, l.d.cfg.Tails.BusyBytes()) {
 			return false
 		}
 		t = l.openTail(s)

@@ -66,6 +66,8 @@ type Config struct {
 	Exempt bool
 	// Kept lists the names that only an entry with that name may change.
 	Kept []string
+	// Favored lists the bounds that most runs change.
+	Favored []string
 	// Trace receives a line for each changed value.
 	Trace func(string)
 }
@@ -76,26 +78,30 @@ type Chooser struct {
 	cfg Config
 	// shrinks and raises are the percentages of bounds and of counters that the run changes.
 	shrinks, raises int
+	favors          int // replaces shrinks for the favored bounds
 }
 
 // New returns the Chooser of a run. Some runs change few values, so that no small bound always
 // hides the code behind it.
 func New(cfg Config) *Chooser {
 	draw := cfg.Streams.Stream("share")
-	c := &Chooser{cfg: cfg, shrinks: [...]int{0, 15, 40, 70}[draw.IntN(4)], raises: [...]int{0, 25, 60}[draw.IntN(3)]}
+	c := &Chooser{cfg: cfg, shrinks: [...]int{0, 15, 40, 70}[draw.IntN(4)], raises: [...]int{0, 25, 60}[draw.IntN(3)], favors: 80}
 	switch {
 	case cfg.Option.all:
-		c.shrinks, c.raises = 100, 100
+		c.shrinks, c.raises, c.favors = 100, 100, 100
 	case cfg.Option.none, cfg.Exempt:
-		c.shrinks, c.raises = 0, 0
+		c.shrinks, c.raises, c.favors = 0, 0, 0
 	}
 	return c
 }
 
 // Bound implements bound.Chooser.
 func (c *Chooser) Bound(name string, least, most int64) (int64, bool) {
-	draw := c.cfg.Streams.Stream(name)
-	return c.choose(name, draw.IntN(100) < c.shrinks, between(draw, least, most))
+	draw, share := c.cfg.Streams.Stream(name), c.shrinks
+	if slices.Contains(c.cfg.Favored, name) {
+		share = c.favors
+	}
+	return c.choose(name, draw.IntN(100) < share, between(draw, least, most))
 }
 
 // distanceMax is the maximum distance of a counter from its edge. Most distances are much smaller.
