@@ -15,7 +15,8 @@ const (
 	chunkBytesDefault = 512 << 10
 	// slabChunks is the number of chunks that are allocated together. They fill one huge page.
 	slabChunks = 4
-	// keepFor is how long a written chunk stays readable if no tail needs its memory.
+	// keepFor is how long a written chunk stays readable if no tail needs its memory, and how long
+	// unused memory stays allocated.
 	keepFor = 2 * time.Second
 )
 
@@ -33,6 +34,7 @@ type Arena struct {
 // slab is one allocation.
 type slab struct {
 	free    []*chunk
+	freedAt clock.Mono // when the last chunk became free
 	release func()
 }
 
@@ -88,10 +90,10 @@ func (a *Arena) countOpen(n int) {
 }
 
 // take returns a chunk, or nil if all of them hold unwritten bytes. The caller must not hold the lock of any tail.
-func (a *Arena) take(fsys vfs.DirectFS) *chunk {
+func (a *Arena) take(fsys vfs.DirectFS, now clock.Mono) *chunk {
 	c, kept := a.pop(fsys)
 	if kept {
-		c.owner.evict(c)
+		c.owner.evict(c, now)
 	}
 	return c
 }
@@ -107,7 +109,8 @@ func (a *Arena) pop(fsys vfs.DirectFS) (c *chunk, kept bool) {
 	}
 	if i >= 0 {
 		s := a.slabs[i]
-		c, s.free = s.free[0], s.free[1:]
+		last := len(s.free) - 1
+		c, s.free = s.free[last], s.free[:last]
 		return c, false
 	}
 	if len(a.kept) == 0 {
@@ -140,17 +143,17 @@ func (a *Arena) keep(c *chunk, now clock.Mono) {
 }
 
 // put takes back chunks that no tail refers to.
-func (a *Arena) put(chunks []*chunk) {
+func (a *Arena) put(now clock.Mono, chunks ...*chunk) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, c := range chunks {
 		c.owner = nil
-		c.slab.free = append(c.slab.free, c)
+		c.slab.free, c.slab.freedAt = append(c.slab.free, c), now
 	}
 }
 
 // expire frees the kept chunks that match.
-func (a *Arena) expire(matches func(*chunk) bool) {
+func (a *Arena) expire(now clock.Mono, matches func(*chunk) bool) {
 	var expired []*chunk
 	a.mu.Lock()
 	a.kept = slices.DeleteFunc(a.kept, func(c *chunk) bool {
@@ -162,17 +165,17 @@ func (a *Arena) expire(matches func(*chunk) bool) {
 	})
 	a.mu.Unlock()
 	for _, c := range expired {
-		c.owner.evict(c)
+		c.owner.evict(c, now)
 	}
-	a.put(expired)
+	a.put(now, expired...)
 }
 
-// releaseFree returns the memory of the slabs that are not in use.
-func (a *Arena) releaseFree() {
+// releaseFree returns the memory of the slabs that have not been in use since the given time.
+func (a *Arena) releaseFree(since clock.Mono) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.slabs = slices.DeleteFunc(a.slabs, func(s *slab) bool {
-		if len(s.free) < slabChunks {
+		if len(s.free) < slabChunks || s.freedAt > since {
 			return false
 		}
 		s.release()

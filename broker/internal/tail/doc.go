@@ -11,8 +11,9 @@
 //
 // Invariants:
 //   - A file has one write in progress, in file order.
-//   - A direct write only extends the file, by whole pages, with bytes that are durable in the journal. If a
-//     crash leaves a partial batch, the replay completes it.
+//   - A direct write only extends the file, by whole pages.
+//   - Its bytes are durable in the journal, unless a sync follows. If a crash leaves a partial batch, the
+//     replay completes it, or it was never acknowledged.
 //   - Any other write ends with a whole batch or with durable bytes.
 //   - Disk space is reserved before bytes enter a tail, so a full disk rejects an append before it is acknowledged.
 //   - A failed write counts as a failed sync, and is never retried.

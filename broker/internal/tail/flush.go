@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
@@ -12,18 +13,51 @@ import (
 // errOffline means that the bytes were not written, because the log directory had failed.
 var errOffline = errors.New("the log directory is offline")
 
+// scope selects the bytes that a flush writes.
+type scope uint8
+
+const (
+	fullChunks scope = iota // that are durable
+	allBytes                // those that are not durable use the page cache
+	beforeSync              // all bytes, and as many as possible directly
+)
+
 // Drain writes all bytes that have been appended.
-func (t *Tail) Drain() error {
+func (t *Tail) Drain() error { return t.write(allBytes) }
+
+// DrainForSync is like Drain, for a caller that then syncs the file. It also writes bytes directly that the
+// journal does not hold. A kill can then leave a partial batch, which recovery recognizes as unfinished.
+func (t *Tail) DrainForSync() error { return t.write(beforeSync) }
+
+// write flushes. It then reserves space for as many bytes as it wrote, so that Append rarely waits.
+func (t *Tail) write(what scope) error {
 	t.io.Lock()
 	defer t.io.Unlock()
-	return t.flush(true)
+	if t.file == nil {
+		return t.err
+	}
+	before := t.extent()
+	if err := t.flush(what); err != nil {
+		return err
+	}
+	after := t.extent()
+	if grown := after.written - before.written; grown > 0 {
+		t.reserve(after.end, after.end+reserveChunks/2*t.w.cfg.Arena.chunkBytes+min(grown, aheadChunks*t.w.cfg.Arena.chunkBytes))
+	}
+	return nil
+}
+
+func (t *Tail) extent() extent {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return extent{written: t.written, durable: t.durable, end: t.end}
 }
 
 // WriteThrough drains the tail, and then appends to the segment's file through the page cache.
 func (t *Tail) WriteThrough(file vfs.File, data [][]byte, position int64) (int64, error) {
 	t.io.Lock()
 	defer t.io.Unlock()
-	if err := t.flush(true); err != nil {
+	if err := t.flush(allBytes); err != nil {
 		return 0, err
 	}
 	t.keepAll()
@@ -44,7 +78,7 @@ func (t *Tail) close() error {
 	t.mu.Lock()
 	t.open.Store(false)
 	t.mu.Unlock()
-	err := t.flush(true)
+	err := t.flush(allBytes)
 	if err == nil {
 		err = t.check(t.releaseSpace())
 	}
@@ -56,31 +90,16 @@ func (t *Tail) close() error {
 	return err
 }
 
-// writeFull writes the full chunks that are durable. It also reserves space ahead, so that Append does not wait.
-func (t *Tail) writeFull() {
-	t.io.Lock()
-	defer t.io.Unlock()
-	if t.file == nil || t.flush(false) != nil {
-		return
-	}
-	t.mu.RLock()
-	end := t.end
-	t.mu.RUnlock()
-	t.reserve(end, end+reserveChunks/2*t.w.cfg.Arena.chunkBytes)
-}
-
-// flush writes the full chunks that are durable, or all bytes. The caller holds io.
-func (t *Tail) flush(all bool) error {
+// flush writes unwritten bytes. The caller holds io.
+func (t *Tail) flush(what scope) error {
 	if t.err == nil && t.w.cfg.Failed() {
 		t.err = errOffline
 	}
 	if t.err != nil {
 		return t.err
 	}
-	t.mu.RLock()
-	state := extent{written: t.written, durable: t.durable, end: t.end}
-	t.mu.RUnlock()
-	writes := state.plan(all, t.w.cfg.Arena.chunkBytes)
+	state := t.extent()
+	writes := state.plan(what, t.w.cfg.Arena.chunkBytes)
 	if t.readers.behind(t.w.cfg.Clock.Mono()) {
 		writes.directFrom, writes.directTo = writes.to, writes.to
 	}
@@ -102,13 +121,16 @@ type plan struct{ directFrom, directTo, to int64 }
 // directPart is the smallest fraction of a chunk that is worth a direct write.
 const directPart = 8
 
-// plan decides how to write the full chunks that are durable, or all bytes.
-func (e extent) plan(all bool, chunkBytes int64) plan {
-	to := max(e.written, roundDown(e.durable, chunkBytes))
-	if all {
-		to = e.end
+// plan decides how to write the bytes of a scope.
+func (e extent) plan(what scope, chunkBytes int64) plan {
+	to, direct := e.end, e.durable
+	switch what {
+	case fullChunks:
+		to = max(e.written, roundDown(e.durable, chunkBytes))
+	case beforeSync:
+		direct = e.end
 	}
-	p := plan{directFrom: roundUp(e.written, vfs.PageBytes), directTo: roundDown(min(e.durable, to), vfs.PageBytes), to: to}
+	p := plan{directFrom: roundUp(e.written, vfs.PageBytes), directTo: roundDown(min(direct, to), vfs.PageBytes), to: to}
 	if p.directTo-p.directFrom < chunkBytes/directPart {
 		p.directFrom, p.directTo = to, to
 	}
@@ -157,9 +179,22 @@ func (t *Tail) advance(position int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.written = position
-	for ; t.unwritten > 0 && t.firstUnwritten().limit() <= position; t.unwritten-- {
-		t.w.cfg.Arena.keep(t.firstUnwritten(), now)
+	for t.unwritten > 0 && t.firstUnwritten().limit() <= position {
+		t.retire(now)
 	}
+}
+
+// retire returns the first unwritten chunk to the arena. It stays readable if the partition has readers.
+// Otherwise it is reused at once, which saves memory and cache misses. The caller holds mu.
+func (t *Tail) retire(now clock.Mono) {
+	c := t.firstUnwritten()
+	t.unwritten--
+	if t.readers.present(now) {
+		t.w.cfg.Arena.keep(c, now)
+		return
+	}
+	t.forget(c, now)
+	t.w.cfg.Arena.put(now, c)
 }
 
 func (t *Tail) firstUnwritten() *chunk { return t.chunks[len(t.chunks)-t.unwritten] }
@@ -169,8 +204,8 @@ func (t *Tail) keepAll() {
 	now := t.w.cfg.Clock.Mono()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for ; t.unwritten > 0; t.unwritten-- {
-		t.w.cfg.Arena.keep(t.firstUnwritten(), now)
+	for t.unwritten > 0 {
+		t.retire(now)
 	}
 }
 
@@ -184,8 +219,12 @@ func (t *Tail) check(err error) error {
 	return t.err
 }
 
-// reserveChunks is the number of chunks for which space is reserved at a time.
-const reserveChunks = 4
+const (
+	// reserveChunks is the number of chunks for which space is reserved at a time.
+	reserveChunks = 4
+	// aheadChunks limits the additional space that is reserved after a large write.
+	aheadChunks = 16
+)
 
 // reserveNow reserves the space for an append. If there is none, it closes the tail.
 func (t *Tail) reserveNow(from, to int64) bool {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // period is the time in which a partition must fill a chunk to have a tail.
@@ -29,18 +30,26 @@ func (r *Rate) Reaches(now clock.Mono, bytes int, limit int64) bool {
 	return true
 }
 
-// behindFor is how long a partition's chunks go through the page cache after a reader came too late for one.
-const behindFor = time.Minute
+// rememberFor is how long a reader affects a partition's tails.
+const rememberFor = time.Minute
 
-// Readers records whether a partition has readers that need the page cache, because they are too far
-// behind for the chunks. The zero value has none.
+// Readers records whether a partition has readers, and whether some of them need the page cache because
+// they are too far behind for the chunks. The zero value has none.
 type Readers struct {
-	behindUntil atomic.Int64
+	presentUntil, behindUntil atomic.Int64 // 0 for never
 }
 
-func (r *Readers) noteBehind(now clock.Mono) { r.behindUntil.Store(int64(now.Add(behindFor))) }
-
-func (r *Readers) behind(now clock.Mono) bool {
-	until := r.behindUntil.Load()
-	return until != 0 && int64(now) < until
+func (r *Readers) note(now clock.Mono, behind bool) {
+	until := int64(now.Add(rememberFor)) | 1
+	r.presentUntil.Store(until)
+	if behind {
+		mark.Hit("log.reader-behind-tail")
+		r.behindUntil.Store(until)
+	}
 }
+
+func (r *Readers) present(now clock.Mono) bool { return before(now, r.presentUntil.Load()) }
+
+func (r *Readers) behind(now clock.Mono) bool { return before(now, r.behindUntil.Load()) }
+
+func before(now clock.Mono, until int64) bool { return until != 0 && int64(now) < until }

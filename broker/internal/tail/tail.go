@@ -84,11 +84,11 @@ func (t *Tail) Append(data [][]byte, position int64, now clock.Mono) bool {
 		}
 		var c *chunk
 		if missing > 0 {
-			c = t.w.cfg.Arena.take(t.w.cfg.FS)
+			c = t.w.cfg.Arena.take(t.w.cfg.FS, now)
 		}
 		if c == nil {
 			mark.Hit("log.tail-without-memory")
-			t.w.cfg.Arena.put(fresh)
+			t.w.cfg.Arena.put(now, fresh...)
 			return false
 		}
 		fresh = append(fresh, c)
@@ -194,30 +194,29 @@ func (t *Tail) chunkAfter(position int64) *chunk {
 }
 
 // Serves reports whether a reader of n bytes at off must use ReadAt, because some of them are in memory. It
-// notes a reader that has come too late for a chunk.
+// notes the reader, and whether it has come too late for a chunk.
 func (t *Tail) Serves(off, n int64) bool {
+	now := t.w.cfg.Clock.Mono()
 	t.mu.RLock()
-	c, late, evictedAt := t.chunkAfter(off), off < t.evictedTo, t.evictedAt
-	serves := c != nil && c.from < off+n
-	t.mu.RUnlock()
-	if late {
-		if now := t.w.cfg.Clock.Mono(); now.Sub(evictedAt) < behindFor {
-			mark.Hit("log.reader-behind-tail")
-			t.readers.noteBehind(now)
-		}
-	}
-	return serves
+	defer t.mu.RUnlock()
+	t.readers.note(now, off < t.evictedTo && now.Sub(t.evictedAt) < rememberFor)
+	c := t.chunkAfter(off)
+	return c != nil && c.from < off+n
 }
 
 // evict ends the reads from a kept chunk.
-func (t *Tail) evict(c *chunk) {
+func (t *Tail) evict(c *chunk, now clock.Mono) {
 	yield.Point()
-	now := t.w.cfg.Clock.Mono()
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.forget(c, now)
+}
+
+// forget is evict with mu held.
+func (t *Tail) forget(c *chunk, now clock.Mono) {
 	if i := slices.Index(t.chunks, c); i >= 0 {
 		t.chunks = slices.Delete(t.chunks, i, i+1)
-		t.evictedTo, t.evictedAt = c.to, now
+		t.evictedTo, t.evictedAt = max(t.evictedTo, c.to), now
 	}
 }
 

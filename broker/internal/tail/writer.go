@@ -81,7 +81,7 @@ func (w *Writer) Run() {
 		full, _ = w.in.Take(full)
 		w.each(full, func(t *Tail) {
 			t.queued.Store(false)
-			t.writeFull()
+			_ = t.write(fullChunks) // the tail reports its own errors
 		})
 		if timer == nil && w.busy() {
 			timer = w.cfg.Clock.NewTimer(tick)
@@ -127,8 +127,8 @@ func (w *Writer) maintain() {
 			_ = t.Drain()
 		}
 	})
-	w.cfg.Arena.releaseFree() // only memory that has stayed free for a tick
-	w.cfg.Arena.expire(func(c *chunk) bool { return now.Sub(c.keptAt) >= keepFor })
+	w.cfg.Arena.releaseFree(now.Add(-keepFor))
+	w.cfg.Arena.expire(now, func(c *chunk) bool { return now.Sub(c.keptAt) >= keepFor })
 }
 
 // age reports whether the tail has filled less than a chunk in its last period, and whether some bytes
@@ -174,7 +174,8 @@ func (w *Writer) Close() {
 	<-w.done
 	w.each(w.open(), func(t *Tail) { _ = t.Close() })
 	if a := w.cfg.Arena; a != nil {
-		a.expire(func(c *chunk) bool { return c.owner.w == w })
-		a.releaseFree()
+		now := w.cfg.Clock.Mono()
+		a.expire(now, func(c *chunk) bool { return c.owner.w == w })
+		a.releaseFree(now)
 	}
 }

@@ -280,14 +280,14 @@ func (l *lane) store(s *segment, ops []seglog.Op, position int64, bufs *[][]byte
 	if err != nil {
 		return err
 	}
-	list, bytes, small := (*bufs)[:0], 0, true
+	list, bytes := (*bufs)[:0], 0
 	for i := range ops {
-		data := ops[i].Append.Data.Bytes
-		list, bytes, small = append(list, data), bytes+len(data), small && len(data) <= l.d.cfg.InlineBytesMax
+		list = append(list, ops[i].Append.Data.Bytes)
+		bytes += len(list[i])
 	}
 	*bufs = list
 	defer clear(list)
-	if bytes == 0 || small && ops[0].Append.Roll == nil && l.keepInTail(s, list, bytes, position) {
+	if bytes == 0 || ops[0].Append.Roll == nil && l.keepInTail(s, list, bytes, position) {
 		return nil
 	}
 	_, err = f.WriteVecAt(list, position)

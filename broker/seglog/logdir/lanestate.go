@@ -23,7 +23,7 @@ type laneState struct {
 	aborts   []*segment // segments whose transaction index has grown since the last marks
 	detached []*segment // removed from the log, but not yet renamed
 	logged   bool       // the journal got a log start offset or a truncation since the last marks
-	rate     tail.Rate  // of small appends
+	rate     tail.Rate  // of its appends
 	item     *item      // this turn's item for the committer
 
 	queue      []seglog.Op // operations of this turn that are not yet executed

@@ -39,7 +39,7 @@ func (d *Dir) chooseWrites(fsys vfs.FS) {
 	d.cfg.Events.Emit(writesChosen{Dir: d.cfg.Path, Buffered: buffered})
 }
 
-// keepInTail adds small appends to the tail of the active segment s, which is pinned. It opens the tail
+// keepInTail adds appends to the tail of the active segment s, which is pinned. It opens the tail
 // if the partition is busy. It returns false if the caller must write the bytes to the file.
 func (l *lane) keepInTail(s *segment, data [][]byte, bytes int, position int64) bool {
 	p := s.p
@@ -73,7 +73,7 @@ func (l *lane) openTail(s *segment) *tail.Tail {
 	return t
 }
 
-// hasTail reports whether small appends to p go to memory. Only the append lane may call it.
+// hasTail reports whether appends to p go to memory. Only the append lane may call it.
 func (p *Partition) hasTail() bool {
 	segs := *p.segs.Load()
 	t := segs[len(segs)-1].tail.Load()
@@ -169,7 +169,7 @@ func (f *segmentFile) Truncate(size int64) error {
 // Sync implements vfs.File.
 func (f *segmentFile) Sync() error {
 	if t := f.s.tail.Load(); t != nil {
-		if err := t.Drain(); err != nil {
+		if err := t.DrainForSync(); err != nil {
 			return err
 		}
 	}

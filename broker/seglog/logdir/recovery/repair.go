@@ -30,7 +30,7 @@ func (p *partition) repair(s *scanned) (seglog.State, error) {
 	}
 	evidence := seglog.Evidence{
 		Clean: p.Clean && !s.readTail && s.cut == nil && !p.touched, SyncedThrough: p.synced,
-		Cut: s.cut != nil && !deleted, CommitTouched: p.touched, Hole: s.headless || s.hole && end < p.synced,
+		Cut: s.cut != nil && !deleted && !s.unfinished, CommitTouched: p.touched, Hole: s.headless || s.hole && end < p.synced,
 		Recorded: p.recorded, LastEpoch: lastEpoch, End: end,
 	}
 	standing := seglog.Classify(kafka.DurabilitySync, evidence)

@@ -23,17 +23,18 @@ const (
 
 // scanned is the result of a scan.
 type scanned struct {
-	scanner   *seglog.Scanner
-	producers *seglog.ProducerTable
-	segments  []seglog.Segment // the log's segments; the last is active
-	rebuilt   []*rebuiltIndex  // one per scanned segment
-	cut       *seglog.CutError // nil when nothing failed
-	hole      bool             // a required segment is missing or too short
-	remnants  bool             // the files had been removed, but not durably
-	headless  bool             // records between the log start and the first segment are missing
-	readTail  bool             // the scan read bytes after the resume point
-	proved    int64            // how far the log is known to be durable
-	tail      Tail             // the part after proved
+	scanner    *seglog.Scanner
+	producers  *seglog.ProducerTable
+	segments   []seglog.Segment // the log's segments; the last is active
+	rebuilt    []*rebuiltIndex  // one per scanned segment
+	cut        *seglog.CutError // nil when nothing failed
+	unfinished bool             // the cut removes only a batch whose write was interrupted
+	hole       bool             // a required segment is missing or too short
+	remnants   bool             // the files had been removed, but not durably
+	headless   bool             // records between the log start and the first segment are missing
+	readTail   bool             // the scan read bytes after the resume point
+	proved     int64            // how far the log is known to be durable
+	tail       Tail             // the part after proved
 }
 
 // rebuiltIndex holds the index entries that a scan built for one segment, and where that scan
@@ -61,7 +62,7 @@ func (p *partition) verifiedScan() (*scanned, error) {
 			break
 		}
 		again.hole = again.hole || s.hole // a scan with a hole discards the resume point
-		same := sameCut(again.cut, s.cut) && slices.Equal(again.scanner.Epochs(), s.scanner.Epochs())
+		same := sameCut(again.cut, s.cut) && again.unfinished == s.unfinished && slices.Equal(again.scanner.Epochs(), s.scanner.Epochs())
 		if s = again; same {
 			break
 		}
@@ -267,7 +268,10 @@ func (p *partition) scanFile(s *scanned, f File, at int64, re *rebuiltIndex) (do
 			if at+n >= f.Size || need > f.Size-at {
 				s.cut = s.scanner.Torn(f.Size - at)
 				mark.Hit("log.torn-batch")
-				return true, nil
+				if !p.Clean && f.Base == p.files[len(p.files)-1].Base {
+					s.unfinished, err = unfinishedBatch(file, at, f.Size, s.scanner.Next(), buf)
+				}
+				return true, err
 			}
 			mark.Hit("log.batch-exceeds-recovery-buffer")
 			buf = make([]byte, max(need, 2*int64(len(buf))))
