@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"unsafe"
 
@@ -55,24 +56,30 @@ func (*FS) OpenDirect(name string, mode vfs.DirectMode) (vfs.DirectFile, error) 
 	if mode == vfs.Synchronous {
 		flag |= unix.O_DSYNC
 	}
-	f, err := openFile(name, flag)
+	f, err := open(name, flag)
 	if err != nil {
-		return nil, mapError(err)
+		return nil, err
 	}
-	return directFile{f}, nil
+	return directFile{f.(*file)}, nil
 }
 
 // directFile is a file that was opened with O_DIRECT.
-type directFile struct{ f *os.File }
+type directFile struct{ file *file }
 
 // WriteAt implements io.WriterAt.
 func (d directFile) WriteAt(p []byte, off int64) (int, error) {
-	n, err := d.f.WriteAt(p, off)
+	n, err := d.file.f.WriteAt(p, off)
+	return n, mapError(err)
+}
+
+// WriteVecAt writes aligned buffers contiguously. The device receives them concurrently.
+func (d directFile) WriteVecAt(bufs [][]byte, off int64) (int64, error) {
+	n, err := d.file.pwritev(bufs, off, math.MaxInt32)
 	return n, mapError(err)
 }
 
 // Close implements io.Closer.
-func (d directFile) Close() error { return d.f.Close() }
+func (d directFile) Close() error { return d.file.Close() }
 
 // hugePageBytes is the size of a transparent huge page on systems with pages of 4 KiB.
 const hugePageBytes = 2 << 20

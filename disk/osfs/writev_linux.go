@@ -14,9 +14,14 @@ func (f *file) writeVecAt(bufs [][]byte, off int64) (int64, error) {
 	if len(bufs) == 1 {
 		return f.writeEach(bufs, off)
 	}
+	return f.pwritev(bufs, off, writeCallBytesMax)
+}
+
+// pwritev writes all buffers with calls of at most limit bytes.
+func (f *file) pwritev(bufs [][]byte, off int64, limit int) (int64, error) {
 	var done int64
 	err := f.WithFd(func(fd uintptr) (err error) {
-		done, err = pwritevAll(int(fd), bufs, off)
+		done, err = pwritevAll(int(fd), bufs, off, limit)
 		return err
 	})
 	if _, isErrno := err.(unix.Errno); isErrno {
@@ -27,13 +32,13 @@ func (f *file) writeVecAt(bufs [][]byte, off int64) (int64, error) {
 
 // pwritevAll writes all of bufs at off. It copies the buffer list only if a call stopped inside a
 // buffer.
-func pwritevAll(fd int, bufs [][]byte, off int64) (done int64, err error) {
+func pwritevAll(fd int, bufs [][]byte, off int64, limit int) (done int64, err error) {
 	for len(bufs) > 0 {
 		if len(bufs[0]) == 0 {
 			bufs = bufs[1:]
 			continue
 		}
-		part := front(bufs)
+		part := front(bufs, limit)
 		var n int
 		err := ignoringEINTR(func() (err error) {
 			n, err = unix.Pwritev(fd, part, off+done)
@@ -51,14 +56,14 @@ func pwritevAll(fd int, bufs [][]byte, off int64) (done int64, err error) {
 	return done, nil
 }
 
-// front returns the buffers for one call: as many as fit into writeCallBytesMax, or a part of the
+// front returns the buffers for one call: as many as fit into limit, or a part of the
 // first buffer. It does not modify bufs.
-func front(bufs [][]byte) [][]byte {
-	if len(bufs[0]) > writeCallBytesMax {
+func front(bufs [][]byte, limit int) [][]byte {
+	if len(bufs[0]) > limit {
 		return [][]byte{bufs[0][:callBytes(len(bufs[0]))]}
 	}
 	n, bytes := 0, 0
-	for n < min(len(bufs), writeVecBuffersMax) && bytes+len(bufs[n]) <= writeCallBytesMax {
+	for n < min(len(bufs), writeVecBuffersMax) && bytes+len(bufs[n]) <= limit {
 		bytes += len(bufs[n])
 		n++
 	}

@@ -32,7 +32,7 @@ func TestCallsAreBounded(t *testing.T) {
 		}
 		whole, calls := bytes.Join(bufs, nil), 0
 		for at := 0; len(bufs) > 0; calls++ {
-			part := bytes.Join(front(bufs), nil)
+			part := bytes.Join(front(bufs, writeCallBytesMax), nil)
 			if len(part) == 0 || len(part) > most || !bytes.Equal(part, whole[at:at+len(part)]) {
 				t.Fatalf("%v: call %d writes %d bytes from %d", sizes, calls, len(part), at)
 			}

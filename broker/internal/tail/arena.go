@@ -79,8 +79,11 @@ func (a *Arena) Bytes() int64 {
 func (a *Arena) HasRoom() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.open < a.slabsMax*slabChunks/2
+	return a.open < a.half()
 }
+
+// half returns half of the number of chunks that the budget allows.
+func (a *Arena) half() int { return a.slabsMax * slabChunks / 2 }
 
 // countOpen adds to the number of open tails.
 func (a *Arena) countOpen(n int) {
@@ -98,13 +101,14 @@ func (a *Arena) take(fsys vfs.DirectFS, now clock.Mono) *chunk {
 	return c
 }
 
-// pop prefers a free chunk, then new memory, and then the oldest kept chunk. It takes free chunks from
-// the oldest slab, so that the others can be released when the load falls.
+// pop prefers a free chunk, and then new memory unless half of the budget is only kept for readers. Otherwise
+// it returns the oldest kept chunk. It takes free chunks from the oldest slab, so that the others can be
+// released when the load falls.
 func (a *Arena) pop(fsys vfs.DirectFS) (c *chunk, kept bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	i := slices.IndexFunc(a.slabs, func(s *slab) bool { return len(s.free) > 0 })
-	if i < 0 && len(a.slabs) < a.slabsMax && a.grow(fsys) {
+	if i < 0 && len(a.slabs) < a.slabsMax && len(a.kept) < a.half() && a.grow(fsys) {
 		i = len(a.slabs) - 1
 	}
 	if i >= 0 {

@@ -149,14 +149,33 @@ func (t *Tail) writeBuffered(from, to int64) error {
 }
 
 func (t *Tail) writeDirect(from, to int64) error {
-	for _, piece := range t.pieces(from, to) {
-		mark.Hit("log.direct-chunk-write")
-		if _, err := t.direct.WriteAt(piece, from); err != nil {
+	if from == to {
+		return nil
+	}
+	mark.Hit("log.direct-chunk-write")
+	if err := writePieces(t.direct, t.pieces(from, to), from); err != nil {
+		return err
+	}
+	t.w.directBytes.Add(uint64(to - from))
+	t.advance(to)
+	return nil
+}
+
+// vectorWriter is a vfs.DirectFile that can write several buffers with one call.
+type vectorWriter interface {
+	WriteVecAt(bufs [][]byte, off int64) (int64, error)
+}
+
+func writePieces(f vfs.DirectFile, pieces [][]byte, position int64) error {
+	if v, ok := f.(vectorWriter); ok {
+		_, err := v.WriteVecAt(pieces, position)
+		return err
+	}
+	for _, piece := range pieces {
+		if _, err := f.WriteAt(piece, position); err != nil {
 			return err
 		}
-		from += int64(len(piece))
-		t.w.directBytes.Add(uint64(len(piece)))
-		t.advance(from)
+		position += int64(len(piece))
 	}
 	return nil
 }

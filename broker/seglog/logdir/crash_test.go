@@ -54,6 +54,7 @@ type point struct {
 	clean      int64 // broker epoch of a completed clean shutdown; -1 for none
 	running    bool  // Open had returned and Close had not started
 	call       memfs.Call
+	killed     bool      // the process died, but the page cache survived
 	before     *memfs.FS // a copy, if requested
 }
 
@@ -72,10 +73,10 @@ type crasher struct {
 	doubtful   int              // doubtful replicas
 	shorter    int              // logs that lost unsynced records
 	// versions holds all batches ever submitted, by partition and offset.
-	versions map[kafka.TopicPartition]map[int64][][]byte
-	leaveOut func(durable.Promise) bool
-	full     bool              // see workload
-	inside   func(nth int) int // maximum number of crashes within one recovery
+	versions    map[kafka.TopicPartition]map[int64][][]byte
+	leaveOut    func(durable.Promise) bool
+	full, tails bool              // see workload
+	inside      func(nth int) int // maximum number of crashes within one recovery
 
 	points   chan *point
 	checkers sync.WaitGroup
@@ -128,6 +129,9 @@ func (c *crasher) hook(fsys *memfs.FS) func(memfs.Call) error {
 		if call.Op != memfs.OpLock {
 			c.crash(fsys, call, c.draws)
 		}
+		if call.Op == memfs.OpWrite && c.tails {
+			c.kill(fsys, call)
+		}
 		if call.Op == memfs.OpCreate && strings.HasPrefix(call.Name, testRoot+"/moldau.") && c.noSpaceNow() {
 			return vfs.ErrNoSpace
 		}
@@ -145,12 +149,21 @@ func (c *crasher) noSpaceNow() bool {
 
 // crash takes clones and passes them to the checkers. It holds no lock while it waits.
 func (c *crasher) crash(fsys *memfs.FS, call memfs.Call, draws int) {
-	for _, pt := range c.take(fsys, call, draws) {
+	for _, pt := range c.take(fsys.CrashClone, call, draws) {
 		c.points <- pt
 	}
 }
 
-func (c *crasher) take(fsys *memfs.FS, call memfs.Call, draws int) (points []*point) {
+// kill is like crash for a kill that interrupts a write at a random page.
+func (c *crasher) kill(fsys *memfs.FS, call memfs.Call) {
+	within := func(rng *rand.Rand) *memfs.FS { return fsys.CloneWithin(call, rng.IntN(call.Pages()+1)) }
+	for _, pt := range c.take(within, call, 1) {
+		pt.killed = true
+		c.points <- pt
+	}
+}
+
+func (c *crasher) take(clone func(*rand.Rand) *memfs.FS, call memfs.Call, draws int) (points []*point) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.problems) > 0 {
@@ -162,7 +175,7 @@ func (c *crasher) take(fsys *memfs.FS, call memfs.Call, draws int) (points []*po
 		c.taken++
 		points = append(points, &point{
 			nth: c.taken, rng: rand.New(rand.NewPCG(c.seed, uint64(c.taken))),
-			fs: fsys.CrashClone(c.rng), guarantees: guarantees, clean: c.clean, running: c.running, call: call,
+			fs: clone(c.rng), guarantees: guarantees, clean: c.clean, running: c.running, call: call,
 		})
 	}
 	for i, after := range c.guarantees()[:len(guarantees)] { // log start offsets may also have been requested concurrently
@@ -201,7 +214,10 @@ func (c *crasher) check(pt *point) (problems []string) {
 	if debugCrashes {
 		pt.before = pt.fs.Clone()
 	}
-	inside := insideCrashes{rng: pt.rng, most: c.inside(pt.nth)}
+	inside := insideCrashes{rng: pt.rng}
+	if !pt.killed { // a power loss after a kill may lose more
+		inside.most = c.inside(pt.nth)
+	}
 	pt.fs.OnCall(func(memfs.Call) error {
 		inside.take(pt.fs)
 		return nil
@@ -391,6 +407,8 @@ func (c *crasher) checkPartition(d *Dir, pt *point, pr *guarantee, r *Recovered,
 		}
 	case st.LogStart > pr.from:
 		add("%s begins at %d, where %d is its start, and counts as %s", pr.topic, st.LogStart, pr.from, verdict)
+	case verdict == seglog.Doubtful && pt.killed:
+		add("%s is in doubt after a kill: %+v", pr.topic, st.Evidence)
 	case verdict == seglog.Doubtful && !pr.quiet:
 		c.mu.Lock()
 		c.doubtful++
@@ -530,6 +548,14 @@ type workload struct {
 	partial bool            // few partitions per step
 	cached  bool            // every other partition has durability os
 	full    bool            // most new journal and marks files find no space
+	tails   bool            // batches and segments span pages, and partitions have tails
+}
+
+func (wl workload) valueBytesMax() int {
+	if wl.tails {
+		return 3000
+	}
+	return 400
 }
 
 func newCrashRun(t testing.TB, seed uint64, wl workload) *crashRun {
@@ -541,11 +567,18 @@ func newCrashRun(t testing.TB, seed uint64, wl workload) *crashRun {
 	}
 	r.w = newWorld(t, r.fs, func(c *Config) {
 		c.DirectFilesMax = wl.direct
+		if wl.tails {
+			withTails(c)
+		}
 		if wl.leave < durable.PromiseCount {
 			c.leaveOut = func(p durable.Promise) bool { return p == wl.leave }
 			r.c.leaveOut = c.leaveOut
 		}
 	})
+	r.c.tails = wl.tails
+	if wl.tails {
+		r.w.segmentBytes = 40 << 10
+	}
 	r.w.onBatch = func(l *testLog, offset int64, data []byte) {
 		r.c.mu.Lock()
 		defer r.c.mu.Unlock()
@@ -625,7 +658,7 @@ func (r *crashRun) step(wl workload) {
 		var orders []Order
 		for _, l := range live {
 			if !wl.partial || r.rng.IntN(3) == 0 {
-				orders = append(orders, l.appendOrder(1+r.rng.IntN(3), 20+r.rng.IntN(400)))
+				orders = append(orders, l.appendOrder(1+r.rng.IntN(3), 20+r.rng.IntN(wl.valueBytesMax())))
 			}
 		}
 		w.d.Submit(orders)
@@ -773,6 +806,25 @@ func TestCrashClones(t *testing.T) {
 		t.Error("no crash leaves a replica in doubt")
 	}
 	t.Logf("calls: %v; %d replicas in doubt", seen, doubtful)
+}
+
+// TestCrashClonesWithTails also kills the process within each write. That never makes a replica doubtful,
+// with direct writes or without them.
+func TestCrashClonesWithTails(t *testing.T) {
+	for seed := range uint64(3) {
+		wl := workload{steps: crashSteps, draws: 1, leave: durable.PromiseCount, kills: seed > 0, partial: seed == 1, tails: true}
+		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
+			r := newCrashRun(t, 70+seed, wl)
+			r.fs.SetDirect(seed < 2)
+			for _, problem := range r.run(wl) {
+				t.Error(problem)
+			}
+			if reserved := r.c.ops[memfs.OpReserve]; (reserved > 2) != (seed < 2) {
+				t.Errorf("%d reservations", reserved)
+			}
+			t.Logf("%d crashes, %d replicas in doubt", r.c.taken, r.c.doubtful)
+		})
+	}
 }
 
 // TestCrashClonesOfCachedLogs runs logs with durability `os` alongside other logs. Synced data must

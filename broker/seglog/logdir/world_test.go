@@ -2,6 +2,7 @@ package logdir
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
@@ -27,11 +28,13 @@ type world struct {
 	d    *Dir
 	logs []*testLog
 
-	mu      sync.Mutex
-	cond    sync.Cond
-	events  recorder
-	frozen  bool // the process is dead
-	onBatch func(l *testLog, offset int64, data []byte)
+	mu     sync.Mutex
+	cond   sync.Cond
+	events recorder
+	frozen bool // the process is dead
+	// segmentBytes replaces the segment size of testLogConfig unless it is zero.
+	segmentBytes int64
+	onBatch      func(l *testLog, offset int64, data []byte)
 }
 
 // testLog is one partition with its state machine side and its history.
@@ -114,6 +117,12 @@ func testLogConfig() seglog.Config {
 	return c
 }
 
+func (w *world) logConfig() seglog.Config {
+	c := testLogConfig()
+	c.SegmentBytes = cmp.Or(w.segmentBytes, c.SegmentBytes)
+	return c
+}
+
 func topicID(i int) kafka.UUID { return kafka.UUID{0: 0x77, 15: byte(i + 1)} }
 
 // openWith opens the log directory and creates one log with the given number of durable batches.
@@ -143,7 +152,7 @@ func (w *world) create(n int, o Options) {
 	}
 	for i, p := range parts {
 		l := &testLog{w: w, key: uint64(len(w.logs)), topic: specs[i].Topic, id: specs[i].ID, opt: o, p: p, limit: -1}
-		l.log = seglog.NewLog(testLogConfig(), EmptyState(w.clk.Wall()))
+		l.log = seglog.NewLog(w.logConfig(), EmptyState(w.clk.Wall()))
 		w.mu.Lock()
 		w.logs = append(w.logs, l)
 		w.mu.Unlock()
@@ -345,7 +354,7 @@ func (l *testLog) deleteAndMaybeAgain(rng *rand.Rand) {
 		w.t.Fatal(err)
 	}
 	n := &testLog{w: w, key: uint64(len(w.logs)), topic: l.topic, id: l.id, opt: l.opt, p: parts[0], limit: -1, epoch: l.epoch + 1}
-	n.log = seglog.NewLog(testLogConfig(), EmptyState(w.clk.Wall()))
+	n.log = seglog.NewLog(w.logConfig(), EmptyState(w.clk.Wall()))
 	w.mu.Lock()
 	w.logs = append(w.logs, n)
 	w.mu.Unlock()
@@ -361,7 +370,7 @@ func (l *testLog) adopt(d *Dir) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l.p, l.log, l.failed = p, seglog.NewLog(testLogConfig(), st), nil
+	l.p, l.log, l.failed = p, seglog.NewLog(w.logConfig(), st), nil
 	for len(l.history) > 0 && l.history[len(l.history)-1].last >= st.End {
 		l.history = l.history[:len(l.history)-1]
 	}

@@ -44,8 +44,9 @@ func (x *Index) Written(info *seglog.Segment) {
 	x.offsetsIn, x.timesIn, x.filesMade = info.IndexEntries, info.TimeEntries, true
 }
 
-// indexPendingMax is the number of entries that may wait in memory before they are written.
-const indexPendingMax = 128
+// indexPendingMax is the number of entries that may wait in memory before they are written. Only a
+// busy partition reaches it, because every checkpoint writes far fewer.
+const indexPendingMax = 1024
 
 // Add appends entries, and reports whether so many are waiting that the caller should Flush.
 func (x *Index) Add(offsets []seglog.IndexEntry, times []seglog.TimeEntry) bool {
