@@ -26,10 +26,11 @@ func busyLog(t *testing.T, fsys *memfs.FS) (*world, *testLog) {
 	t.Helper()
 	w := newWorld(t, fsys, func(c *Config) {
 		withTails(c)
-		c.JournalBlockBytes, c.JournalBytes = 256<<10, 512<<10
+		c.JournalBlockBytes, c.JournalBytes, c.lazyJournal = 256<<10, 512<<10, false
 	})
 	w.segmentBytes = 64 << 20
 	l := w.openWith(0, 0, 0)
+	w.drain() // the journal exists
 	for range 10 {
 		l.append(1, 1000)
 		l.awaitDurable()
