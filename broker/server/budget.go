@@ -29,9 +29,6 @@ const (
 	// followerBytes is the budget for follower requests. A Fetch for 100,000 partitions takes about
 	// 6 MiB.
 	followerBytes = 16 << 20
-	// Up to 1/cachedShare of the budget may be cached for reuse. Used and cached memory together
-	// never exceed the budget.
-	cachedShare = 4
 
 	// janitorEvery is the janitor's interval. contendedEvery replaces it while a frame waits for
 	// memory.
@@ -246,8 +243,10 @@ func (b *Budget) giveBack(a *arrival, buf []byte) {
 	b.keep(buf)
 }
 
+// keep caches buf. The cache may fill the unused budget, because one commit can release most frames
+// at once and the same number arrives next.
 func (b *Budget) keep(buf []byte) {
-	b.cache.Put(buf[:cap(buf)], b.max/cachedShare)
+	b.cache.Put(buf[:cap(buf)], b.max-b.used)
 	b.grant()
 }
 

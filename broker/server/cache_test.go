@@ -36,3 +36,19 @@ func TestJanitorTrims(t *testing.T) {
 		t.Errorf("%d unused bytes are still cached", kept())
 	}
 }
+
+// Frames that fill the budget and are released together are all reused.
+func TestWholeBudgetIsCached(t *testing.T) {
+	const size, count = 1 << 20, 16
+	b := NewBudget(manual.New(), count*size)
+	var frames [][]byte
+	for range count {
+		frames = append(frames, b.buffer(&arrival{declared: size}, size))
+	}
+	for _, frame := range frames {
+		b.TakeBack(frame)
+	}
+	if got := b.cache.Size(); got != count*size {
+		t.Errorf("%d of %d bytes are cached", got, count*size)
+	}
+}
