@@ -19,7 +19,6 @@ type conn struct {
 	network *Network
 	tcp     *net.TCPConn
 	raw     syscall.RawConn
-	socket  io.ReadWriter
 	vec     net.Buffers // used by WriteVec; kept here to avoid an allocation
 }
 
@@ -34,18 +33,18 @@ func (n *Network) conn(c *net.TCPConn) (transport.Conn, error) {
 	if err != nil {
 		return nil, errors.Join(mapError(err), c.Close())
 	}
-	return &conn{network: n, tcp: c, raw: raw, socket: newSocket(c, raw)}, nil
+	return &conn{network: n, tcp: c, raw: raw}, nil
 }
 
 // Read implements transport.Conn.
 func (c *conn) Read(p []byte) (int, error) {
-	n, err := c.socket.Read(p)
+	n, err := c.tcp.Read(p)
 	return n, mapError(err)
 }
 
 // Write implements transport.Conn.
 func (c *conn) Write(p []byte) (int, error) {
-	n, err := c.socket.Write(p)
+	n, err := c.tcp.Write(p)
 	return n, mapError(err)
 }
 
@@ -83,7 +82,7 @@ func (c *conn) copyFile(f vfs.File, off, n int64) (done int64, err error) {
 		if err != nil && err != io.EOF {
 			return done, fmt.Errorf("%w: %w", transport.ErrUnread, err)
 		}
-		written, err := c.socket.Write(part[:read])
+		written, err := c.tcp.Write(part[:read])
 		done += int64(written)
 		if err != nil {
 			return done, err
