@@ -56,6 +56,8 @@ type Config struct {
 	// OpenFiles is the process's limit on open files, including connections, or 0 if the limit is
 	// unknown.
 	OpenFiles int
+	// MemoryLimit is the number of bytes that the process may use, or 0 if there is no limit.
+	MemoryLimit int64
 	// Shards is the number of shard goroutines to run if moldau.shards is not set. It must be at
 	// least 1. In production, use the number of CPUs.
 	Shards int
@@ -195,7 +197,7 @@ func New(cfg Config) (*Broker, error) {
 		tls: tlsnet.New(),
 		cfg: cfg, internal: memnet.NewUntil(cfg.Clock, l.Over()), life: l,
 		listenerGate: &listenerGate{events: cfg.Events}, ready: make(chan struct{}), failed: make(chan error, 1), stop: make(chan struct{}),
-		lag: status.NewLag(), tails: logdir.NewTails(cfg.Settings.DiskTailBytes, cfg.Tuning.TailChunkBytes),
+		lag: status.NewLag(), tails: logdir.NewTails(cfg.tailBytes(), cfg.Tuning.TailChunkBytes),
 	}
 	if b.encryption.b = b; cfg.MasterKey != nil {
 		b.keys = seal.NewKeys(cfg.Entropy)

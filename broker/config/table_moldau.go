@@ -25,7 +25,7 @@ func moldauEntries() []Entry {
 		{Name: "moldau.disk.direct", Type: Boolean, Scope: ScopeBroker, Default: value("true"), Importance: Low,
 			Doc: "Whether the journal and busy partitions bypass the page cache on ext4 and XFS. With false, and on other file systems, all writes use the page cache, which needs more CPU time. The guarantees are the same."},
 		{Name: "moldau.disk.tail.bytes", Type: Long, Scope: ScopeBroker, Default: value("134217728"), Valid: atLeast{0}, Importance: Medium,
-			Doc: "The maximum memory for the newest records of busy partitions, which are written to their segments in large pieces. Each partition that receives more than 512 KiB per second needs 1 MiB. Other partitions, and all of them with a value below 2 MiB, use the page cache."},
+			Doc: "The maximum memory for the newest records of busy partitions, which are written to their segments in large pieces. Each partition that receives more than 512 KiB per second needs 1 MiB. Other partitions use the page cache. Unless it is set, it is at most a sixteenth of the memory limit of the process."},
 		{Name: "moldau.audit.file", Type: String, Scope: ScopeBroker, Default: value(""), Importance: Medium,
 			Doc: "The audit log file, which records changes and denied requests with their principals as JSON lines. Verify it with 'moldau audit verify'. An empty value disables the audit log."},
 		{Name: "moldau.audit.topic", Type: String, Scope: ScopeBroker, Default: value(""), Importance: Medium,

@@ -40,11 +40,11 @@ func (f *file) WriteAt(p []byte, off int64) (int, error) {
 	return n, mapError(err)
 }
 
-// writeParts writes p in calls of equal size.
+// writeParts writes p in calls of similar size.
 func (f *file) writeParts(p []byte, off int64) (done int, err error) {
-	size := callBytes(len(p))
 	for {
-		n, err := f.f.WriteAt(p[done:min(done+size, len(p))], off+int64(done))
+		at := off + int64(done)
+		n, err := f.f.WriteAt(p[done:][:callBytes(len(p)-done, at)], at)
 		done += n
 		if err != nil || done == len(p) {
 			return done, err
@@ -52,10 +52,15 @@ func (f *file) writeParts(p []byte, off int64) (done int, err error) {
 	}
 }
 
-// callBytes returns the call size that writes n bytes in as few and as equal calls as possible.
-func callBytes(n int) int {
-	calls := max(1, (n+writeCallBytesMax-1)/writeCallBytesMax)
-	return (n + calls - 1) / calls
+// callBytes returns the size of the first of the few calls that write n bytes at off. Only the last call ends
+// within a page, so a kill between two calls has the same effect as a kill during one.
+func callBytes(n int, off int64) int {
+	if n <= writeCallBytesMax {
+		return n
+	}
+	calls := (n + writeCallBytesMax - 1) / writeCallBytesMax
+	size := (n + calls - 1) / calls
+	return size - int((off+int64(size))%vfs.PageBytes)
 }
 
 // WriteVecAt implements vfs.File.

@@ -38,7 +38,7 @@ func pwritevAll(fd int, bufs [][]byte, off int64, limit int) (done int64, err er
 			bufs = bufs[1:]
 			continue
 		}
-		part := front(bufs, limit)
+		part := front(bufs, off+done, limit)
 		var n int
 		err := ignoringEINTR(func() (err error) {
 			n, err = unix.Pwritev(fd, part, off+done)
@@ -58,9 +58,9 @@ func pwritevAll(fd int, bufs [][]byte, off int64, limit int) (done int64, err er
 
 // front returns the buffers for one call: as many as fit into limit, or a part of the
 // first buffer. It does not modify bufs.
-func front(bufs [][]byte, limit int) [][]byte {
+func front(bufs [][]byte, off int64, limit int) [][]byte {
 	if len(bufs[0]) > limit {
-		return [][]byte{bufs[0][:callBytes(len(bufs[0]))]}
+		return [][]byte{bufs[0][:callBytes(len(bufs[0]), off)]}
 	}
 	n, bytes := 0, 0
 	for n < min(len(bufs), writeVecBuffersMax) && bytes+len(bufs[n]) <= limit {

@@ -3,6 +3,8 @@ package osfs
 import (
 	"bytes"
 	"testing"
+
+	"github.com/moldau/moldau/disk/vfs"
 )
 
 // TestAfterPartialWrite checks that the remainder of a partial write is written next, that nothing
@@ -32,17 +34,20 @@ func TestCallsAreBounded(t *testing.T) {
 		}
 		whole, calls := bytes.Join(bufs, nil), 0
 		for at := 0; len(bufs) > 0; calls++ {
-			part := bytes.Join(front(bufs, writeCallBytesMax), nil)
+			part := bytes.Join(front(bufs, int64(at), writeCallBytesMax), nil)
 			if len(part) == 0 || len(part) > most || !bytes.Equal(part, whole[at:at+len(part)]) {
 				t.Fatalf("%v: call %d writes %d bytes from %d", sizes, calls, len(part), at)
 			}
 			at += len(part)
+			if len(part) < len(bufs[0]) && at%vfs.PageBytes != 0 {
+				t.Errorf("%v: call %d ends at %d, within a buffer and within a page", sizes, calls, at)
+			}
 			if bufs = after(bufs, len(part)); len(bufs) == 0 && at != len(whole) {
 				t.Fatalf("%v: %d of %d bytes", sizes, at, len(whole))
 			}
 		}
-		if size := callBytes(len(whole)); size > most || size*((len(whole)+most-1)/most) < len(whole) {
-			t.Errorf("%d bytes in calls of %d", len(whole), size)
+		if calls > len(sizes)+len(whole)/most+1 {
+			t.Errorf("%v: %d calls", sizes, calls)
 		}
 	}
 }

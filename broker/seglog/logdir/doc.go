@@ -6,7 +6,7 @@
 // and replica do), and it never waits for the network. Open runs package recovery once and starts
 // the worker from the result. DESIGN.md describes each code path and defines the terms used here.
 //
-//	shards ── Submit(ops of a turn) ─────► append lane ──► pwritev, indexes ──► Written
+//	shards ── Submit(ops of a turn) ─────► append lane ──► file or tail, indexes ──► Written
 //	                                          │ dirty partitions
 //	                                          ▼
 //	                                       committer ── few files: fdatasync in sync lanes
@@ -17,7 +17,7 @@
 //	                                          ▼
 //	                                       background lane
 //
-// The append lane owns the tail of each partition: segments, positions, index entries and producer
+// The append lane owns the end of each partition: segments, positions, index entries and producer
 // state. The committer owns the journal and the durable end offset D. Readers see the segments
 // through an immutable list that the append lane publishes. A partition's operations are executed
 // in the order of submission.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"runtime/debug"
 
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
@@ -64,7 +65,7 @@ func openEnvironment(ctx context.Context, cfg *config.Broker, logger *slog.Logge
 	}
 	e.config = broker.Config{
 		Settings: cfg, FS: osfs.New(), Network: network, Clock: sysclock.New(), Entropy: sysclock.Entropy{},
-		Events: e.events, Shards: runtime.GOMAXPROCS(0), OpenFiles: openFilesMax(),
+		Events: e.events, Shards: runtime.GOMAXPROCS(0), OpenFiles: openFilesMax(), MemoryLimit: debug.SetMemoryLimit(-1),
 		Security: security, MasterKey: master, Notice: notice, Room: withProfileLabel, Store: store,
 	}
 	return e, nil
