@@ -46,7 +46,7 @@ func sample() *source {
 			{Topic: "a", Partition: 1, Offline: true, Replicas: 3, InSync: 0, MinInSync: 2},
 			{Topic: "b", Partition: 0, Leader: true, Replicas: 3, InSync: 1, MinInSync: 2, LogEnd: 1, Segments: 1},
 		},
-		Dirs:          []Dir{{"/d1", false, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, true}, {Path: "/d2", Offline: true}},
+		Dirs:          []Dir{{"/d1", false, 1, 2, 3, 4, 5, 6, 7, 8, 9, 41, 42, 10, true}, {Path: "/d2", Offline: true}},
 		Controller:    Controller{true, 3, 1, 4, 9, 2, 1, 8},
 		Raft:          Raft{"leader", 1, 4, 77, 78, 3},
 		GroupsByState: []GroupCount{{"PreparingRebalance", 3}, {"CompletingRebalance", 4}, {"Stable", 2}, {"Empty", 1}}, GroupsByType: []TypedGroupCount{{"consumer", "Reconciling", 0}}, GroupOffsets: 21, ImageOffset: 76,
