@@ -17,12 +17,12 @@ import (
 
 // fork returns a copy of the episode with a new process after a crash. Its log directories are not open yet.
 func (e *episode) fork(how fault) *episode {
-	image, writes := e.disk.imageOf(how)
+	image, tails := e.disk.imageOf(how)
 	c := &episode{shared: e.shared, settings: e.settings}
 	for _, l := range e.logs {
 		l = l.clone()
 		l.forgetful = l.forgetful || e.short
-		l.interrupt(writes)
+		l.interrupt(tails)
 		c.logs = append(c.logs, l)
 	}
 	c.start(image)

@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -97,11 +98,11 @@ type disk struct {
 	rand     *rand.Rand
 	hits     map[site]int // shared by all disks of a run
 	armed    fault
-	injected injection     // the latest
-	until    clock.Mono    // the end of a shortage of space or descriptors, or 0
-	image    *memfs.FS     // the contents after a crash
-	segments segmentWrites // does not change after a crash
-	misuse   string        // the first call that has broken a rule of direct writes or reservations
+	injected injection  // the latest
+	until    clock.Mono // the end of a shortage of space or descriptors, or 0
+	image    *memfs.FS  // the contents after a crash
+	tails    []string   // the segments that have a tail, or had one at an I/O error or the crash
+	misuse   string     // the first call that has broken a rule of direct writes or reservations
 }
 
 func (d *disk) arm(f fault) {
@@ -139,11 +140,11 @@ type nothingSurvives struct{}
 
 func (nothingSurvives) Uint64() uint64 { return 1 << 32 }
 
-// imageOf returns what a crash would leave now, and what it would interrupt. The process continues.
-func (d *disk) imageOf(f fault) (*memfs.FS, segmentWrites) {
+// imageOf returns what a crash would leave now, and the segments with a tail. The process continues.
+func (d *disk) imageOf(f fault) (image *memfs.FS, tails []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.imageAfter(f), d.segments.clone()
+	return d.imageAfter(f), slices.Clone(d.tails)
 }
 
 // imageAfter is imageOf with the lock held.

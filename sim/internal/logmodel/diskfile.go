@@ -15,33 +15,23 @@ import (
 	"github.com/moldau/moldau/internal/base/invariant"
 )
 
-// segmentWrites lists the segments that a crash would affect, by file name.
-type segmentWrites struct {
-	tails []string // open for direct writes, or given up after an I/O error
-	torn  []string // hold only a part of a buffered write
-}
-
-func (w *segmentWrites) clone() segmentWrites {
-	return segmentWrites{slices.Clone(w.tails), slices.Clone(w.torn)}
-}
-
-func (d *disk) writes() segmentWrites {
+// tailNames returns the segments that have a tail.
+func (d *disk) tailNames() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.segments.clone()
+	return slices.Clone(d.tails)
 }
 
-// list adds a segment to a list of d.segments, or removes it. It ignores other files.
-func (d *disk) list(list *[]string, name string, listed bool) {
+// noteTail records that a segment is opened or closed for direct writes. It ignores other files.
+func (d *disk) noteTail(name string, open bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.image != nil || !isSegment(name) {
 		return
 	}
-	if i := slices.Index(*list, name); listed && i < 0 {
-		*list = append(*list, name)
-	} else if !listed && i >= 0 {
-		*list = slices.Delete(*list, i, i+1)
+	d.tails = slices.DeleteFunc(d.tails, func(other string) bool { return other == name })
+	if open {
+		d.tails = append(d.tails, name)
 	}
 }
 
@@ -98,7 +88,7 @@ func (f *file) WriteVecAt(bufs [][]byte, at int64) (n int64, err error) {
 		data := bytes.Join(bufs, nil)
 		c := memfs.Call{Op: memfs.OpWrite, Off: at, Len: int64(len(data))}
 		if first := c.BytesIn(d.draw(max(1, c.Pages()))); first > 0 {
-			n, err = f.put([][]byte{data[:first]}, at)
+			n, err = f.File.WriteVecAt([][]byte{data[:first]}, at)
 		}
 	}
 	if err == nil {
@@ -107,13 +97,6 @@ func (f *file) WriteVecAt(bufs [][]byte, at int64) (n int64, err error) {
 	if err != nil {
 		return n, err
 	}
-	n, err = f.put(bufs, at)
-	d.list(&d.segments.torn, name, err != nil)
-	return n, err
-}
-
-func (f *file) put(bufs [][]byte, at int64) (int64, error) {
-	f.d.list(&f.d.segments.torn, f.Name(), true)
 	return f.File.WriteVecAt(bufs, at)
 }
 
@@ -155,7 +138,7 @@ func (d *disk) OpenDirect(name string, mode vfs.DirectMode) (vfs.DirectFile, err
 		return nil, err
 	}
 	d.open.Add(1)
-	d.list(&d.segments.tails, name, true)
+	d.noteTail(name, true)
 	return &directFile{handle: handle{f, d}, stager: f.(memfs.Stager), name: name, mode: mode}, nil
 }
 
@@ -198,7 +181,7 @@ func (f *directFile) WriteAt(b []byte, at int64) (_ int, err error) {
 // have taken the log directory offline.
 func (f *directFile) Close() error {
 	if injected, _ := f.d.state(); injected.fault != ioError {
-		f.d.list(&f.d.segments.tails, f.name, false)
+		f.d.noteTail(f.name, false)
 		if hasReserved(f.stager.File()) {
 			f.d.reportMisuse(f.name + " keeps reserved space after its tail is closed")
 		}

@@ -58,7 +58,8 @@ type log struct {
 	// refused is set from a failed append until the log resumes. haunted is set if the bytes of such an
 	// append, or of an interrupted truncation, may reappear after a power loss.
 	refused, haunted bool
-	// mayBeDoubtful is set if even a kill may leave invalid bytes, or after damage.
+	// mayBeDoubtful is set during a truncation that removes segments, and after damage. Otherwise a kill
+	// leaves the log intact, even in the middle of a write.
 	mayBeDoubtful bool
 	// corrupt is set while the log may have corrupt bytes.
 	corrupt bool

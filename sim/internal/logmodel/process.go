@@ -256,7 +256,7 @@ func (e *episode) stop(f fault) (*memfs.FS, crash) {
 	e.exactIndexes = e.exactIndexes && injected.fault == kill && !e.short
 	for _, l := range e.logs {
 		l.forgetful = l.forgetful || e.short
-		l.interrupt(e.disk.writes())
+		l.interrupt(e.disk.tailNames())
 	}
 	return image, crash{power: injected.fault == powerLoss}
 }

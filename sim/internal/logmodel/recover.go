@@ -107,7 +107,7 @@ func (e *episode) checkRecovered(l *log, st *seglog.State, c crash) {
 	x.Recorded, l.marked = seglog.Intact, min(l.marked, x.SyncedThrough)
 	standing := seglog.Classify(kafka.DurabilitySync, x)
 	e.require(standing != seglog.Damaged && (!c.clean || x.Clean && standing == seglog.Intact), "%v is %s after %+v", l, standing, c)
-	e.require(standing == seglog.Intact || c.power || l.mayBeDoubtful, "%v is %s after a kill that interrupted no buffered write to its segments", l, standing)
+	e.require(standing == seglog.Intact || c.power || l.mayBeDoubtful, "%v is %s after a kill", l, standing)
 	if below := l.below(st.End); st.End > l.origin && (st.End > st.LogStart || !l.forgetful) {
 		e.require(x.LastEpoch == (*last(below)).LeaderEpoch, "%v ends in epoch %d, not %d", l, (*last(below)).LeaderEpoch, x.LastEpoch)
 	}

@@ -44,21 +44,20 @@ func (l *log) owns(name string) bool {
 	return folder == l.String()
 }
 
-func (l *log) hasTail(w segmentWrites) bool {
-	return l.options.Durability == kafka.DurabilitySync && slices.ContainsFunc(w.tails, l.owns)
+func (l *log) hasTail(tails []string) bool {
+	return l.options.Durability == kafka.DurabilitySync && slices.ContainsFunc(tails, l.owns)
 }
 
-// interrupt applies the end of a process.
-func (l *log) interrupt(w segmentWrites) {
-	if l.hasTail(w) {
+// interrupt applies the end of a process, which loses what only its tails hold.
+func (l *log) interrupt(tails []string) {
+	if l.hasTail(tails) {
 		l.written = l.durable
 	}
-	l.mayBeDoubtful = l.mayBeDoubtful || slices.ContainsFunc(w.torn, l.owns)
 }
 
 // readSegment returns the file of a segment, completed by a read of its tail.
 func (e *episode) readSegment(l *log, s seglog.Segment) []byte {
-	hasTail := s.Base == last(l.machine.Segments()).Base && l.hasTail(e.disk.writes())
+	hasTail := s.Base == last(l.machine.Segments()).Base && l.hasTail(e.disk.tailNames())
 	raw := e.readFile(e.fileName(l, s.Base, seglog.LogSuffix))
 	if !hasTail || int64(len(raw)) >= s.Size {
 		return raw
@@ -105,7 +104,7 @@ func (e *episode) readSlowly(l *log) {
 
 // ageTails waits until the files must be complete, although the tails may still be open.
 func (e *episode) ageTails(*log) {
-	if len(e.disk.writes().tails) == 0 {
+	if len(e.disk.tailNames()) == 0 {
 		return
 	}
 	e.note("wait for the tails to be written")
@@ -126,7 +125,7 @@ func (e *episode) closeTails(*log) {
 	}
 	e.note("wait for the tails to close")
 	if e.wait(releaseDelay) {
-		open := e.disk.writes().tails
+		open := e.disk.tailNames()
 		e.require(len(open) == 0 && e.tailMemory() == 0, "an idle process has the tails %v, and %d bytes for tails", open, e.tailMemory())
 	}
 }
