@@ -17,9 +17,8 @@ func (r *run) setBounds() {
 		Option: r.o.Bounds, Kept: r.plan.keptBounds, Streams: r.streams.Sub("bounds"), Trace: func(what string) { r.trace("run", what) },
 		Exempt: r.plan.FullSize || s.Resumes > 0 || s.Strikes > 0 || r.plan.Prompt > 0, // tiny bounds slow a node down
 	}
-	if !r.plan.modelOnly { // the clients are too slow to get tails otherwise
-		cfg.Favored = []string{"log.busy-bytes"}
-	}
+	// Otherwise the clients are too slow to get tails, and their reads of old offsets prevent direct writes.
+	cfg.Favored = []string{"log.busy-bytes", "log.reader-behind-time"}
 	if s.Libraries {
 		cfg.Kept = append(cfg.Kept, "session.consumer-epoch") // a real client's session starts at epoch 1
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
@@ -44,7 +45,7 @@ func (r *Readers) note(now clock.Mono, behind bool) {
 	r.presentUntil.Store(until)
 	if behind {
 		mark.Hit("log.reader-behind-tail")
-		r.behindUntil.Store(until)
+		r.behindUntil.Store(int64(now.Add(bound.Of("log.reader-behind-time", rememberFor, time.Millisecond, time.Second))) | 1)
 	}
 }
 
