@@ -12,6 +12,7 @@
 // newest batch may then appear torn. It does not repair files, and it checks each file separately.
 // Recovery is responsible for the consistency of a whole log.
 //
-// Memory use is limited by the largest batch in the file and by the decompression limit of package
-// batch. A batch's length is checked against the remaining bytes before memory is allocated.
+// Memory use is limited by the largest batch in the file, by the size of a journal block and by the
+// decompression limit of package batch. A batch's length is checked against the remaining bytes before
+// memory is allocated.
 package dump

@@ -5,69 +5,58 @@ import (
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 )
 
 const (
-	journalMagic     = 0x4d4f4c4a // "MOLJ"
-	journalPageLen   = 4096
-	journalHeadLen   = 48
-	journalListLen   = 20
-	journalEnd       = 2
+	journalVersionAt = 4
+	journalBytesMax  = 1 << 30
 	marksMagic       = 0x4d4f4c4d // "MOLM"
 	marksHeadLen     = 4 + 2 + 2
 	marksBytesMax    = 1 << 30
-	journalItemEntry = 1
-	journalItemMark  = 4
 )
 
-// journal dumps a block of the log directory's journal. It shows the commits of the block's
-// generation up to the end page, and omits leftovers of older generations after it.
+// journal dumps a block of the log directory's journal. It shows the commits that recovery would read.
+// It omits leftovers of older generations, and a last commit whose write was interrupted.
 func (d *file) journal() error {
-	for at := int64(0); at+journalHeadLen <= d.size; {
-		head, err := d.readAt(nil, at, journalHeadLen)
-		if err != nil {
-			return err
-		}
-		if at == 0 && isZero(head) {
-			d.out.line("entry", object{{"position", at}, {"preallocated zero bytes", d.size}})
-			return nil
-		}
-		r := newReader(head)
-		magic, version, kind := r.uint(4), r.uint(2), r.uint(2)
-		generation, sequence, position, count := r.uint(8), r.uint(8), r.uint(4), r.uint(4)
-		listCRC, bodyLen, bodyCRC, headCRC := uint32(r.uint(4)), int64(r.uint(4)), uint32(r.uint(4)), uint32(r.uint(4))
-		if magic != journalMagic || crcOf(head[:44]) != headCRC || int64(position) != at {
-			d.corrupt(at, nil, "expected a commit or an end page")
-			return nil
-		}
-		l := object{{"position", at}, {"version", version}, {"generation", generation}, {"sequence", sequence}}
-		if kind == journalEnd {
-			d.out.line("end", l)
-			return nil
-		}
-		d.out.line("commit", append(l, field{"partitions", count}, field{"bodySize", bodyLen}))
-		listLen := int64(count) * journalListLen
-		if listLen+bodyLen > d.size-at-journalHeadLen {
-			d.corrupt(at, nil, "commit of %d bytes with only %d remaining", listLen+bodyLen, d.size-at-journalHeadLen)
-			return nil
-		}
-		b, err := d.readAt(nil, at+journalHeadLen, int(listLen+bodyLen))
-		if err != nil {
-			return err
-		}
-		d.commit(at, b[:listLen], b[listLen:], listCRC, bodyCRC)
-		at += (journalHeadLen + listLen + bodyLen + journalPageLen - 1) / journalPageLen * journalPageLen
+	b, err := d.readAll(journalBytesMax)
+	if err != nil {
+		return err
 	}
+	if isZero(b) {
+		d.out.line("entry", object{{"position", 0}, {"preallocated zero bytes", d.size}})
+		return nil
+	}
+	block, err := journal.ReadBlock(b, 0)
+	if err != nil {
+		d.corrupt(0, nil, "%v", err)
+		return nil
+	}
+	end := int64(0)
+	for _, c := range block.Commits {
+		h, at := c.Head, int64(c.Head.Position)
+		if at != end {
+			d.corrupt(end, nil, "expected a commit; %d bytes skipped", at-end)
+		}
+		d.out.line("commit", object{
+			{"position", at}, {"version", binary.BigEndian.Uint16(b[at+journalVersionAt:])}, {"generation", h.Generation},
+			{"sequence", h.Sequence}, {"partitions", h.Count}, {"bodySize", h.BodyLen},
+		})
+		d.commit(at, c.Ids, c.Body)
+		end = at + h.Size()
+	}
+	if d.damage == 0 && (block.Broken || d.size%journal.PageBytes != 0) {
+		d.corrupt(end, nil, "expected a commit or an unused page")
+		return nil
+	}
+	d.out.line("end", object{{"position", end}, {"generation", block.Generation}})
 	return nil
 }
 
-// commit dumps the items of one commit.
-func (d *file) commit(at int64, list, body []byte, listCRC, bodyCRC uint32) {
-	if crcOf(list) != listCRC {
-		d.corrupt(at, nil, "list of partitions: checksum %08x, computed %08x", listCRC, crcOf(list))
-	}
-	if crcOf(body) != bodyCRC {
-		d.corrupt(at, nil, "body: checksum %08x, computed %08x", bodyCRC, crcOf(body))
+// commit dumps the items of one commit. body is nil if the commit is corrupt.
+func (d *file) commit(at int64, list []kafka.TopicPartition, body []byte) {
+	if body == nil {
+		d.corrupt(at, nil, "the commit does not match its checksums")
 		return
 	}
 	r := newReader(body)
@@ -80,25 +69,27 @@ func (d *file) commit(at int64, list, body []byte, listCRC, bodyCRC uint32) {
 }
 
 // item dumps one item: an append, a truncation, a log start offset or a synced-through mark.
-func (d *file) item(r *schemaReader, list []byte) {
-	names := [...]string{0: "", journalItemEntry: "append", 2: "cut", 3: "logStart", journalItemMark: "mark"}
+func (d *file) item(r *schemaReader, list []kafka.TopicPartition) {
+	names := [...]string{0: "", journal.ItemEntry: "append", journal.ItemCut: "cut", journal.ItemLogStart: "logStart", journal.ItemMark: "mark"}
 	kind := int(r.uint(1))
 	if kind == 0 || kind >= len(names) {
 		r.Fail(kafka.ErrShort)
 		return
 	}
-	var id []byte
-	if kind == journalItemMark {
-		id = r.Take(journalListLen)
-	} else if i := int(r.uint(4)); i < len(list)/journalListLen {
-		id = list[i*journalListLen:][:journalListLen]
-	}
-	if len(id) < journalListLen {
+	var id kafka.TopicPartition
+	if kind == int(journal.ItemMark) {
+		copy(id.Topic[:], r.Take(len(id.Topic)))
+		id.Partition = int32(r.uint(4))
+	} else if i := r.uint(4); i < uint64(len(list)) {
+		id = list[i]
+	} else {
 		r.Fail(kafka.ErrShort)
+	}
+	if r.Bad() {
 		return
 	}
-	l := object{{"partition", partitionID(id)}}
-	if kind != journalItemEntry {
+	l := object{{"partition", id.String()}}
+	if kind != int(journal.ItemEntry) {
 		d.out.line(names[kind], append(l, field{"offset", int64(r.uint(8))}))
 		return
 	}
@@ -115,13 +106,6 @@ func (d *file) item(r *schemaReader, list []byte) {
 		position += int64(len(whole))
 		data = rest
 	}
-}
-
-func partitionID(b []byte) string {
-	var tp kafka.TopicPartition
-	copy(tp.Topic[:], b)
-	tp.Partition = int32(binary.BigEndian.Uint32(b[16:]))
-	return tp.String()
 }
 
 // marks dumps moldau.marks, which holds each partition's synced-through mark and the position from

@@ -137,8 +137,8 @@ func TestFilesOfALogDirectory(t *testing.T) {
 			out = dumpOurs(t, fsys, "data", "moldau.journal-0001")
 		}
 	}
-	contains(t, out, "commit position: 0 version: 1 generation: ", "append partition: AQAAAAAAAAAAAAAAAAAAAA-8 segment: 0 position: ",
-		fmt.Sprintf("firstOffset: %d lastOffset: %[1]d size: ", rounds-1), fmt.Sprintf("baseOffset: %d lastOffset: %[1]d count: 1", rounds-1), "end position: 4096 version: 1")
+	contains(t, out, "commit position: 0 version: 2 generation: ", "append partition: AQAAAAAAAAAAAAAAAAAAAA-8 segment: 0 position: ",
+		fmt.Sprintf("firstOffset: %d lastOffset: %[1]d size: ", rounds-1), fmt.Sprintf("baseOffset: %d lastOffset: %[1]d count: 1", rounds-1), "end position: 4096 generation: ")
 	appendRound(t, dir, parts, sink, rounds) // so that the producer has an earlier batch
 	rounds++
 	if err := parts[0].SetStanding(seglog.Damaged); err != nil {

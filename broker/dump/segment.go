@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/disk/vfs"
 )
 
 const (
@@ -128,7 +129,11 @@ func (d *file) skipDamage(at int64, cause error) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	d.corrupt(at, nil, "%v; %d bytes skipped", cause, next-at)
+	hint := ""
+	if next == d.size && d.size%vfs.PageBytes == 0 && errors.Is(cause, batch.ErrPartial) {
+		hint = "; this is normal for the active segment of a running or killed node, which writes whole pages"
+	}
+	d.corrupt(at, nil, "%v; %d bytes skipped%s", cause, next-at, hint)
 	return next, nil
 }
 
