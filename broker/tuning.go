@@ -57,7 +57,7 @@ type Tuning struct {
 // disk applies the tuning to a log directory's configuration.
 func (t *Tuning) disk(c logdir.Config) logdir.Config {
 	c.JournalBytes, c.JournalBlockBytes, c.InlineBytesMax = t.JournalBytes, t.JournalBlockBytes, t.InlineBytesMax
-	c.DirectFilesMax, c.HandlesMax = t.DirectFilesMax, t.HandlesMax
+	c.DirectFilesMax, c.HandlesMax = t.DirectFilesMax, cmp.Or(t.HandlesMax, c.HandlesMax)
 	c.MarksBytes, c.MarksInterval, c.BackgroundSyncInterval = t.MarksBytes, t.MarksInterval, t.BackgroundSyncInterval
 	return c
 }
