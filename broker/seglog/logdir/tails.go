@@ -59,7 +59,7 @@ func (l *lane) keepInTail(s *segment, data [][]byte, bytes int, position int64) 
 // openTail returns the open tail of s, or nil if memory, disk space or descriptors are short.
 func (l *lane) openTail(s *segment) *tail.Tail {
 	d := l.d
-	if s.holes.Load() != nil || !d.cfg.Tails.HasRoom() || d.space.full(l.now) > 0 || !d.hasSpaceToGrow() {
+	if s.holes.Load() != nil || !d.cfg.Tails.HasRoom() || !d.hasDescriptorForTail() || d.space.full(l.now) > 0 || !d.hasSpaceToGrow() {
 		return nil
 	}
 	t := s.tail.Load()
@@ -71,6 +71,14 @@ func (l *lane) openTail(s *segment) *tail.Tail {
 		return nil
 	}
 	return t
+}
+
+// hasDescriptorForTail reports whether the open file limit allows another tail. Each needs a second
+// descriptor, which cannot be closed when descriptors run out.
+func (d *Dir) hasDescriptorForTail() bool {
+	const few, handlesPerTail = 4, 4
+	open, _ := d.tails.Stats()
+	return open < max(few, d.cfg.HandlesMax/handlesPerTail)
 }
 
 // hasTail reports whether appends to p go to memory. Only the append lane may call it.

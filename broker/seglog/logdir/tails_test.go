@@ -255,3 +255,46 @@ func TestLogThatEndsWithinABatch(t *testing.T) {
 		})
 	}
 }
+
+// TestRecoveryReleasesSpaceOfADrainedTail leaves nothing for the journal to replay.
+func TestRecoveryReleasesSpaceOfADrainedTail(t *testing.T) {
+	fsys := memfs.New()
+	w, l := busyLog(t, fsys)
+	for range 20 {
+		l.append(1, 7000)
+		l.awaitDurable()
+	}
+	if reservedBytes(t, fsys.Clone(), firstFile(l)) == 0 {
+		t.Fatal("no space is reserved")
+	}
+	killed := fsys.Clone()
+	recovered(t, killed, l)
+	if n := reservedBytes(t, killed.Clone(), firstFile(l)); n > 0 {
+		t.Errorf("%d bytes stay reserved after recovery", n)
+	}
+	if err := w.d.Close(true, 1); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestTailsRespectTheOpenFileLimit(t *testing.T) {
+	w := newWorld(t, memfs.New(), func(c *Config) {
+		withTails(c)
+		c.HandlesMax = 20
+	})
+	w.segmentBytes = 64 << 20
+	w.open()
+	w.create(8, syncOptions())
+	for _, l := range w.logs {
+		for range 10 {
+			l.append(1, 1000)
+		}
+		l.awaitDurable()
+	}
+	if n := w.d.Stats().Tails; n != 5 {
+		t.Errorf("%d tails, want 5", n)
+	}
+	if err := w.d.Close(true, 1); err != nil {
+		t.Fatal(err)
+	}
+}

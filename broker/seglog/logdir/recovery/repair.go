@@ -42,6 +42,9 @@ func (p *partition) repair(s *scanned) (seglog.State, error) {
 			return seglog.State{}, err
 		}
 	}
+	if err := p.releaseReserved(s); err != nil {
+		return seglog.State{}, err
+	}
 	if restart {
 		if err := p.restart(s); err != nil {
 			return seglog.State{}, err
@@ -74,6 +77,27 @@ func (p *partition) repair(s *scanned) (seglog.State, error) {
 	hw := p.HighWatermarks[p.PartitionName]
 	st.HighWatermark = min(max(hw, start), end)
 	return st, nil
+}
+
+// busyBytes is the number of bytes after the resume point from which a segment may have had a tail.
+// It spares the many slow partitions a truncation.
+const busyBytes = 64 << 10
+
+// releaseReserved frees the disk space that a killed process reserved after the end of a busy log.
+func (p *partition) releaseReserved(s *scanned) error {
+	if p.Clean || s.cut != nil || len(s.rebuilt) == 0 { // a cut has freed it
+		return nil
+	}
+	last := s.rebuilt[len(s.rebuilt)-1]
+	i, found := p.file(last.base)
+	if !found || p.files[i].Size-last.from < busyBytes {
+		return nil
+	}
+	f, err := p.Disk.FS.Open(p.Path + "/" + seglog.FileName(last.base, seglog.LogSuffix))
+	if err != nil {
+		return err
+	}
+	return cmp.Or(f.Truncate(p.files[i].Size), f.Close())
 }
 
 // cut removes the bytes that failed validation. If the log is damaged it saves them in
