@@ -103,12 +103,12 @@ func TestHostileConnections(t *testing.T) {
 
 const evictedMetric = "moldau_requests_evicted_total"
 
-// metric returns the value of a metric without labels.
+// metric returns the value of a metric that has one series.
 func metric(t *testing.T, n *node.Node, name string) float64 {
 	t.Helper()
 	for line := range strings.Lines(httpGet(t, "http://"+n.HTTP+"/metrics")) {
-		if rest, ok := strings.CutPrefix(line, name+" "); ok {
-			v, err := strconv.ParseFloat(strings.TrimSpace(rest), 64)
+		if strings.HasPrefix(line, name+" ") || strings.HasPrefix(line, name+"{") {
+			v, err := strconv.ParseFloat(strings.TrimSpace(line[strings.LastIndex(line, " "):]), 64)
 			if err != nil {
 				t.Fatal(err)
 			}

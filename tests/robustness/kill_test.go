@@ -1,14 +1,15 @@
 package robustness
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -27,7 +28,7 @@ const (
 	killRounds = 100
 	// ackedPerRoundMax is the upper limit for the random number of acks in a round.
 	ackedPerRoundMax = 400
-	// rereadEvery is the number of rounds between full reads of all partitions.
+	// rereadEvery is the number of rounds between full reads of the small partitions.
 	rereadEvery = 25
 )
 
@@ -65,7 +66,8 @@ func (l *ledger) problem(format string, args ...any) {
 }
 
 // TestRepeatedKills repeatedly kills a node under load and restarts it on the same directory.
-// Everything that it acknowledged must survive each restart.
+// Everything that it acknowledged must survive each restart, and no replica at `sync` may become
+// doubtful or damaged.
 func TestRepeatedKills(t *testing.T) {
 	peer.Heavy(t)
 	rounds := killRounds
@@ -81,7 +83,7 @@ func TestRepeatedKills(t *testing.T) {
 			sent: map[partitionID]int{}, acked: map[partitionID]map[int]int64{}, ends: map[partitionID]int64{},
 			topics: map[string]kadm.TopicID{}, deleted: map[string]bool{}, pids: map[int64]int{},
 		},
-		seen: map[partitionID]*readSoFar{},
+		seen: map[partitionID]*readSoFar{}, busy: make(chan struct{}),
 	}
 	k.start()
 	k.prepare()
@@ -89,6 +91,7 @@ func TestRepeatedKills(t *testing.T) {
 	var load sync.WaitGroup
 	defer load.Wait()
 	defer stop()
+	k.produceBusy(ctx, &load)
 	k.produce(ctx, &load)
 	for _, worker := range []func(context.Context, *kgo.Client){k.topics, k.configs, k.commits, k.producerIDs} {
 		load.Add(1)
@@ -98,25 +101,27 @@ func TestRepeatedKills(t *testing.T) {
 		}()
 	}
 	for k.round = range rounds {
-		k.awaitAcks(1 + k.rng.IntN(ackedPerRoundMax))
-		k.node.Kill()
-		k.px.to("")
+		k.killUnderLoad()
 		k.start()
-		k.verify(k.round%rereadEvery == rereadEvery-1 || k.round == rounds-1)
+		k.verify(k.round == rounds-1)
 		if t.Failed() {
 			t.Fatalf("in round %d", k.round)
 		}
 	}
 	stop()
 	load.Wait()
+	k.verifyStandings()
+	if k.osDamaged == 0 {
+		t.Error("no replica at `os` was damaged: the log was parsed incorrectly")
+	}
 	if err := k.node.Stop(); err != nil {
 		t.Errorf("the node exited with %v", err)
 	}
 	t.Run("dump", func(t *testing.T) { dumpAll(t, k.data) }) // includes the files that recovery wrote
 	k.ledger.mu.Lock()
 	defer k.ledger.mu.Unlock()
-	t.Logf("%d rounds, %d acked records, %d topics kept, %d deleted, %d producer ids, config %d, commits %d",
-		rounds, k.ledger.acks, len(k.ledger.topics), len(k.ledger.deleted), len(k.ledger.pids), k.ledger.config.acked, k.ledger.commit.acked)
+	t.Logf("%d rounds, %d acked records, %d topics kept, %d deleted, %d producer ids, config %d, commits %d, %d kills with tails",
+		rounds, k.ledger.acks, len(k.ledger.topics), len(k.ledger.deleted), len(k.ledger.pids), k.ledger.config.acked, k.ledger.commit.acked, k.withTails)
 }
 
 type killer struct {
@@ -127,6 +132,10 @@ type killer struct {
 	node   *node.Node
 	ledger *ledger
 	round  int
+
+	busy      chan struct{} // each receive allows one record for busyTopic
+	withTails int           // number of kills
+	osDamaged int           // number of replicas
 
 	cluster string
 	seen    map[partitionID]*readSoFar
@@ -164,13 +173,17 @@ func (k *killer) client(opts ...kgo.Opt) *kgo.Client {
 var killTopics = map[string]struct {
 	partitions int32
 	durability string
-}{"few": {2, "sync"}, "many": {24, "sync"}, "cached": {2, "os"}}
+}{"few": {2, "sync"}, "many": {24, "sync"}, "cached": {2, "os"}, busyTopic: {2, "sync"}}
 
 func (k *killer) prepare() {
 	k.t.Helper()
 	admin := kadm.NewClient(k.client())
 	for name, kind := range killTopics {
-		resp, err := admin.CreateTopic(k.waitContext(), kind.partitions, -1, map[string]*string{"moldau.durability": &kind.durability}, name)
+		configs := map[string]*string{"moldau.durability": &kind.durability}
+		if name == busyTopic {
+			configs["segment.bytes"] = kadm.StringPtr(busySegmentBytes)
+		}
+		resp, err := admin.CreateTopic(k.waitContext(), kind.partitions, -1, configs, name)
 		if err == nil {
 			err = resp.Err
 		}
@@ -192,6 +205,34 @@ func (k *killer) waitContext() context.Context {
 	return ctx
 }
 
+// killUnderLoad kills the node after a random number of acks. In every second round, it has tails by then.
+func (k *killer) killUnderLoad() {
+	k.t.Helper()
+	if k.round%2 == 0 {
+		defer k.allowBusy()()
+		k.awaitTails()
+	}
+	k.awaitAcks(1 + k.rng.IntN(ackedPerRoundMax))
+	k.node.Kill()
+	k.px.to("")
+	k.verifyStandings()
+}
+
+// standingLine matches the election of a replica that is not intact.
+var standingLine = regexp.MustCompile(`msg=leader-epoch-started topic=(\S+) .* standing=(?:doubtful|damaged)`)
+
+// verifyStandings checks what the node's recovery concluded from the previous kill.
+func (k *killer) verifyStandings() {
+	k.t.Helper()
+	for _, m := range standingLine.FindAllStringSubmatch(k.node.Log(), -1) {
+		if killTopics[m[1]].durability == "os" {
+			k.osDamaged++
+			continue
+		}
+		k.t.Errorf("after a kill: %s", m[0])
+	}
+}
+
 // awaitAcks waits until n more records are acked.
 func (k *killer) awaitAcks(n int) {
 	k.t.Helper()
@@ -206,28 +247,47 @@ func (k *killer) awaitAcks(n int) {
 	}
 }
 
-// produce writes to every partition with one idempotent producer that lasts through all rounds.
+// produce writes to the partitions of all topics but busyTopic.
 func (k *killer) produce(ctx context.Context, wg *sync.WaitGroup) {
-	c := k.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.StopProducerOnDataLossDetected(),
-		kgo.ProducerLinger(0), kgo.MaxBufferedRecords(400))
+	c := k.producer()
 	for id := range k.ledger.acked {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
-			pad := strings.Repeat("x", 200)
-			for n := 0; ctx.Err() == nil; n++ {
-				k.ledger.mu.Lock()
-				k.ledger.sent[id] = n + 1
-				k.ledger.mu.Unlock()
-				window := make(chan struct{})
-				c.Produce(ctx, &kgo.Record{Topic: id.topic, Partition: id.partition, Value: fmt.Appendf(nil, "%d %s", n, pad)},
-					func(r *kgo.Record, err error) { k.produced(id, n, r, err); close(window) })
-				if n%4 == 0 { // several batches, some of several records
-					<-window
-				}
-			}
-		}()
+		if id.topic != busyTopic {
+			wg.Go(func() { k.produceTo(ctx, c, id, func() {}) })
+		}
 	}
+}
+
+// producer returns an idempotent producer that lasts through all rounds.
+func (k *killer) producer(opts ...kgo.Opt) *kgo.Client {
+	return k.client(append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.StopProducerOnDataLossDetected(),
+		kgo.ProducerLinger(0), kgo.MaxBufferedRecords(400))...)
+}
+
+// produceTo writes numbered records to a partition. It calls pace before each.
+func (k *killer) produceTo(ctx context.Context, c *kgo.Client, id partitionID, pace func()) {
+	for n := 0; ctx.Err() == nil; n++ {
+		pace()
+		k.ledger.mu.Lock()
+		k.ledger.sent[id] = n + 1
+		k.ledger.mu.Unlock()
+		window := make(chan struct{})
+		c.Produce(ctx, &kgo.Record{Topic: id.topic, Partition: id.partition, Value: valueOf(id, n)},
+			func(r *kgo.Record, err error) { k.produced(id, n, r, err); close(window) })
+		if n%4 == 0 { // several batches, some of several records
+			<-window
+		}
+	}
+}
+
+// valueOf returns the value of a record: its number, and bytes that differ from those of its neighbors.
+func valueOf(id partitionID, n int) []byte {
+	size := 200
+	if id.topic == busyTopic {
+		size = busyValueBytes(id.partition, n)
+	}
+	value := fmt.Appendf(nil, "%d ", n)
+	word := fmt.Appendf(nil, "%s-%d-%d,", id.topic, id.partition, n)
+	return append(value, bytes.Repeat(word, size/len(word))...)
 }
 
 func (k *killer) produced(id partitionID, n int, r *kgo.Record, err error) {
@@ -329,7 +389,7 @@ func (k *killer) producerIDs(ctx context.Context, c *kgo.Client) {
 }
 
 // verify checks everything that was acknowledged before the kill.
-func (k *killer) verify(reread bool) {
+func (k *killer) verify(last bool) {
 	k.t.Helper()
 	if k.reader == nil {
 		k.reader = k.client()
@@ -337,8 +397,8 @@ func (k *killer) verify(reread bool) {
 	admin := kadm.NewClient(k.reader)
 	k.verifyMetadata(admin)
 	k.verifyGrown(admin)
-	if reread {
-		for id := range k.seen {
+	for id := range k.seen {
+		if last || k.round%rereadEvery == rereadEvery-1 && id.topic != busyTopic {
 			k.seen[id] = &readSoFar{}
 		}
 	}
@@ -467,10 +527,9 @@ func (k *killer) readRecords() {
 
 func (k *killer) record(id partitionID, r *kgo.Record) {
 	s := k.seen[id]
-	text, _, _ := strings.Cut(string(r.Value), " ")
-	n, err := strconv.Atoi(text)
-	if err != nil || n != s.number || r.Offset != s.next {
-		k.t.Errorf("%s-%d: record %q at offset %d, want record %d at %d", id.topic, id.partition, text, r.Offset, s.number, s.next)
+	n := s.number
+	if !bytes.Equal(r.Value, valueOf(id, n)) || r.Offset != s.next {
+		k.t.Errorf("%s-%d: record %.40q at offset %d, want record %d at %d", id.topic, id.partition, r.Value, r.Offset, n, s.next)
 		return
 	}
 	k.ledger.mu.Lock()

@@ -61,7 +61,7 @@ func TestEveryAckFollowsItsSyncs(t *testing.T) {
 	for _, id := range c.Up() {
 		_ = c.Node(id).Wait() // strace exits with the node, which completes its output file
 		if !t.Failed() {
-			traces[id] = readTrace(t, file(id))
+			traces[id] = parseTrace(t, readTrace(t, file(id)))
 		}
 	}
 	if t.Failed() {

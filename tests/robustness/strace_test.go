@@ -1,6 +1,7 @@
 package robustness
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
@@ -29,9 +31,9 @@ const (
 )
 
 // TestEveryAckFollowsItsSync checks a system call trace of a loaded node. Each response to a
-// produce at `sync` or to an offset commit must follow two things. The first is an fdatasync of a
-// file that holds all acknowledged bytes, started after they were written. The second is an fsync
-// of every directory that gained an entry on the path to that file.
+// produce at `sync` or to an offset commit must follow two things. The first is that all acknowledged
+// bytes are durable in a file: they were written with O_DSYNC, or an fdatasync started after they were
+// written. The second is an fsync of every directory that gained an entry on the path to that file.
 func TestEveryAckFollowsItsSync(t *testing.T) {
 	strace := peer.Program(t, "strace")
 	file := filepath.Join(t.TempDir(), "trace")
@@ -78,8 +80,9 @@ func TestEveryAckFollowsItsSync(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	tr := readTrace(t, file)
-	byJournal := 0
+	text := readTrace(t, file)
+	tr, volatile := parseTrace(t, text), parseTrace(t, strings.ReplaceAll(text, "|O_DSYNC", ""))
+	byJournal, byFlag := 0, 0
 	for c := range tracedClients {
 		for i := range tracedRequests {
 			count := 1
@@ -92,6 +95,9 @@ func TestEveryAckFollowsItsSync(t *testing.T) {
 			}
 			if journal {
 				byJournal++
+			}
+			if _, err := volatile.covered(marker(c, i), count); err != nil {
+				byFlag++
 			}
 		}
 	}
@@ -106,6 +112,9 @@ func TestEveryAckFollowsItsSync(t *testing.T) {
 	}
 	if byJournal == 0 {
 		t.Error("no response depended on the journal: the trace covers only one of the two paths")
+	}
+	if writesDirectly(n) && byFlag != byJournal {
+		t.Errorf("without O_DSYNC, the check rejects %d of the %d responses that depend on the journal", byFlag, byJournal)
 	}
 }
 
@@ -140,7 +149,7 @@ func commitMarked(w *wire, id int32) error {
 	}
 }
 
-// tracing returns the strace command prefix that writes the trace for readTrace to file.
+// tracing returns the strace command prefix that writes the trace for parseTrace to file.
 func tracing(strace, file string) []string {
 	return []string{
 		strace, "-f", "-ttt", "-yy", "-xx", "-s", tracedBytesMax, "-o", file,
@@ -173,20 +182,24 @@ func marker(client, i int) int32 { return int32(0x51000000 + client<<16 + i) }
 
 // call is one system call, with the trace lines on which it started and returned.
 type call struct {
-	name, path string
-	data       []byte
-	strings    []string
-	began      int
-	ended      int
+	name, path  string
+	fd          string
+	synchronous bool // an open with O_DSYNC, or a write to such a descriptor
+	data        []byte
+	strings     []string
+	creates     bool // an open with O_CREAT
+	began       int
+	ended       int
 }
 
 // trace is a parsed system call trace.
 type trace struct {
-	writes    []call            // to files
-	syncs     map[string][]call // by path
-	responses map[int32]int     // correlation ID to the line on which its response started
-	named     map[string]int    // path to the line on which it was created
-	times     []string          // timestamp of each line, in seconds, with a fixed width
+	writes      []call            // to files
+	syncs       map[string][]call // by path
+	responses   map[int32]int     // correlation ID to the line on which its response started
+	named       map[string]int    // path to the line on which it was created
+	synchronous map[string]bool   // by descriptor: whether its latest open had O_DSYNC
+	times       []string          // timestamp of each line, in seconds, with a fixed width
 }
 
 var (
@@ -197,16 +210,21 @@ var (
 	hexString  = regexp.MustCompile(`"((?:\\x[0-9a-f]{2})*)"`)
 )
 
-func readTrace(t *testing.T, file string) *trace {
+func readTrace(t *testing.T, file string) string {
 	t.Helper()
 	raw, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	tr := &trace{syncs: map[string][]call{}, responses: map[int32]int{}, named: map[string]int{}}
+	return string(raw)
+}
+
+func parseTrace(t *testing.T, text string) *trace {
+	t.Helper()
+	tr := &trace{syncs: map[string][]call{}, responses: map[int32]int{}, named: map[string]int{}, synchronous: map[string]bool{}}
 	open := map[string]call{} // by thread
 	number := 0
-	for line := range strings.Lines(string(raw)) {
+	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
 		at := timeOfLine.FindStringSubmatch(line)
 		if at == nil {
@@ -225,12 +243,16 @@ func readTrace(t *testing.T, file string) *trace {
 		}
 		m := callLine.FindStringSubmatch(line)
 		if m == nil {
-			if m = nameLine.FindStringSubmatch(line); m == nil || m[2] == "openat" && !strings.Contains(line, "O_CREAT") {
+			m = nameLine.FindStringSubmatch(line)
+			if m == nil {
 				continue
 			}
 			m = append(m, "", "")
 		}
-		c := call{name: m[2], path: m[4], began: number, ended: number}
+		c := call{name: m[2], fd: m[3], path: m[4], began: number, ended: number}
+		if c.name == "openat" {
+			c.creates, c.synchronous = strings.Contains(line, "|O_CREAT"), strings.Contains(line, "|O_DSYNC")
+		}
 		if b, err := hex.DecodeString(strings.ReplaceAll(m[4], `\x`, "")); err == nil && strings.HasPrefix(m[4], `\x`) {
 			c.path = string(b)
 		}
@@ -274,19 +296,51 @@ func (tr *trace) add(c call, last string) {
 		return
 	}
 	switch c.name {
-	case "openat", "mkdirat":
-		if _, had := tr.named[c.strings[0]]; !had {
-			tr.named[c.strings[0]] = c.ended
+	case "openat":
+		tr.synchronous[result] = c.synchronous // not by path, because a journal block is renamed while it is open
+		if c.creates {
+			tr.created(c)
 		}
+	case "mkdirat":
+		tr.created(c)
 	case "renameat", "renameat2":
 		tr.named[c.strings[1]] = c.ended
 	case "fdatasync", "fsync":
 		tr.syncs[c.path] = append(tr.syncs[c.path], c)
 	case "pwrite64", "pwritev", "pwritev2", "write", "writev":
 		if strings.HasPrefix(c.path, "/") {
+			c.synchronous, c.data = tr.synchronous[c.fd], withoutStamps(c.data)
 			tr.writes = append(tr.writes, c)
 		}
 	}
+}
+
+func (tr *trace) created(c call) {
+	if _, had := tr.named[c.strings[0]]; !had {
+		tr.named[c.strings[0]] = c.ended
+	}
+}
+
+// withoutStamps removes the stamps from a journal commit, because they can split a marker. It returns
+// other data unchanged.
+func withoutStamps(data []byte) []byte {
+	const magic, stampLen = "MOLJ", 16
+	if !bytes.HasPrefix(data, []byte(magic)) {
+		return data
+	}
+	var plain []byte
+	for page := range slices.Chunk(data, vfs.PageBytes) {
+		if plain != nil {
+			page = page[min(stampLen, len(page)):]
+		}
+		plain = append(plain, page...)
+	}
+	return plain
+}
+
+// durable reports whether a write that has returned was durable before the given line.
+func (tr *trace) durable(w call, line int) bool {
+	return w.synchronous || slices.ContainsFunc(tr.syncs[w.path], func(s call) bool { return s.began > w.ended && s.ended < line })
 }
 
 // entered reports whether each component of path that was created during the trace was made durable
@@ -332,15 +386,12 @@ func (tr *trace) coveredBy(response int, id int32, count int) (journal bool, err
 			nameless += copies
 			continue
 		}
-		for _, s := range tr.syncs[w.path] {
-			if s.began > w.ended && s.ended < response {
-				if strings.Contains(filepath.Base(w.path), "journal") {
-					inJournal += copies
-				} else {
-					inSegments += copies
-				}
-				break
-			}
+		switch {
+		case !tr.durable(w, response):
+		case strings.Contains(filepath.Base(w.path), "journal"):
+			inJournal += copies
+		default:
+			inSegments += copies
 		}
 	}
 	switch {
