@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // repair classifies the result of the scan and makes the standing durable. Only then does it change
@@ -90,7 +91,7 @@ func (p *partition) releaseReserved(s *scanned) error {
 	}
 	last := s.rebuilt[len(s.rebuilt)-1]
 	i, found := p.file(last.base)
-	if !found || p.files[i].Size-last.from < busyBytes {
+	if !found || p.files[i].Size-last.from < bound.Of[int64]("log.recovered-busy-bytes", busyBytes, 1, 512) {
 		return nil
 	}
 	f, err := p.Disk.FS.Open(p.Path + "/" + seglog.FileName(last.base, seglog.LogSuffix))
