@@ -6,7 +6,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/moldau/moldau/broker/batch"
@@ -145,27 +144,14 @@ func afterMarks(t *testing.T, fsys *memfs.FS, c *client) *memfs.FS {
 }
 
 // onJournalCommit calls do whenever a journal commit, which carries the marks, is about to be
-// synced. It ignores the large writes and syncs of blocks that are prepared in the background. It
-// also keeps moldau.marks unchanged, as a full disk would, because startup does not read the data
-// that the file covers.
+// durable. It also keeps moldau.marks unchanged, as a full disk would, because startup does not read
+// the data that the file covers.
 func onJournalCommit(fsys *memfs.FS, do func()) {
-	const blockPart = 1 << 20
-	var mu sync.Mutex
-	written := map[string]bool{}
 	fsys.OnCall(func(call memfs.Call) error {
 		if strings.HasPrefix(call.Name, "data/moldau.marks") {
 			return vfs.ErrNoSpace
 		}
-		if !strings.HasPrefix(call.Name, "data/moldau.journal-") {
-			return nil
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		switch {
-		case call.Op == memfs.OpWrite && call.Len < blockPart:
-			written[call.Name] = true
-		case call.Op == memfs.OpSync && written[call.Name]:
-			delete(written, call.Name)
+		if call.Op == memfs.OpSync && call.Synchronous {
 			do()
 		}
 		return nil
