@@ -36,7 +36,7 @@ func SyncComments(s *Source) (findings []Finding) {
 			}
 			for _, decl := range file.Decls {
 				fn, ok := decl.(*ast.FuncDecl)
-				if !ok || documentsGuarantee(fn.Doc.Text()) || takesPromise(fn) {
+				if !ok || documentsGuarantee(fn.Doc.Text()) || promiseType(fn) != nil {
 					continue
 				}
 				ast.Inspect(fn, func(n ast.Node) bool {
@@ -78,7 +78,7 @@ func LeftOut(s *Source, left map[string]bool) (findings []Finding) {
 				}
 				ast.Inspect(fn, func(n ast.Node) bool {
 					call, ok := n.(*ast.CallExpr)
-					if !ok || !syncs(pkg.Info, call) {
+					if !ok || !syncs(pkg.Info, call) || forwards(pkg.Info, fn, call) {
 						return true
 					}
 					line := s.Fset.Position(call.Pos()).Line
@@ -98,12 +98,27 @@ func LeftOut(s *Source, left map[string]bool) (findings []Finding) {
 	return findings
 }
 
+// forwards reports whether fn is a method of a wrapper, and call is the same method of the embedded
+// value. The calls of the wrapper are checked instead.
+func forwards(info *types.Info, fn *ast.FuncDecl, call *ast.CallExpr) bool {
+	method := call.Fun.(*ast.SelectorExpr)
+	inner, ok := method.X.(*ast.SelectorExpr)
+	if !ok || fn.Recv == nil || fn.Name.Name != method.Sel.Name {
+		return false
+	}
+	field, ok := info.Uses[inner.Sel].(*types.Var)
+	return ok && field.Embedded()
+}
+
 // rebuildable is the word with which a comment marks a sync that provides no guarantee.
 const rebuildable = "rebuildable"
 
 // syncNames returns the names under which tests omit the syncs of a call.
 func syncNames(pkg string, fn *ast.FuncDecl, call *ast.CallExpr) []string {
-	if takesPromise(fn) {
+	if promise := promiseType(fn); promise != nil {
+		if imported, ok := promise.(*ast.SelectorExpr); ok {
+			pkg = types.ExprString(imported.X)
+		}
 		return []string{pkg + " range promiseCount"}
 	}
 	name := fn.Name.Name
@@ -184,15 +199,16 @@ func documentsGuarantee(doc string) bool {
 	return slices.ContainsFunc(guaranteeWords, func(word string) bool { return strings.Contains(doc, word) })
 }
 
-func takesPromise(fn *ast.FuncDecl) bool {
+// promiseType returns the type of the parameter named promise, or nil.
+func promiseType(fn *ast.FuncDecl) ast.Expr {
 	for _, field := range fn.Type.Params.List {
 		for _, name := range field.Names {
 			if name.Name == "promise" {
-				return true
+				return field.Type
 			}
 		}
 	}
-	return false
+	return nil
 }
 
 // syncs reports whether call is a call to the disk interface that makes data durable.
@@ -201,7 +217,24 @@ func syncs(info *types.Info, call *ast.CallExpr) bool {
 	if !ok {
 		return false
 	}
-	object := info.Uses[sel.Sel]
-	return object != nil && object.Pkg() != nil && object.Pkg().Path() == vfsPath &&
-		slices.Contains([]string{"Sync", "SyncDir", "ReplaceFile"}, object.Name())
+	if sel.Sel.Name == "WriteAt" {
+		return types.TypeString(info.TypeOf(sel.X), nil) == vfsPath+".DirectFile" && opensSynchronously(info)
+	}
+	return inVFS(info.Uses[sel.Sel], "Sync", "SyncDir", "ReplaceFile")
+}
+
+// opensSynchronously reports whether a package uses vfs.Synchronous. The type of a file does not show its
+// mode, so all direct writes of such a package count as syncs.
+func opensSynchronously(info *types.Info) bool {
+	for _, object := range info.Uses {
+		if inVFS(object, "Synchronous") {
+			return true
+		}
+	}
+	return false
+}
+
+// inVFS reports whether object is a part of the disk interface with one of the names.
+func inVFS(object types.Object, names ...string) bool {
+	return object != nil && object.Pkg() != nil && object.Pkg().Path() == vfsPath && slices.Contains(names, object.Name())
 }

@@ -31,3 +31,11 @@ func documented(f vfs.File) {
 	_ = f.Truncate(0)
 	_ = f.Sync()
 }
+
+func synchronous(fsys vfs.DirectFS, buffered vfs.File) {
+	f, _ := fsys.OpenDirect("f", vfs.Synchronous)
+	_, _ = buffered.WriteAt(nil, 0)
+	_, _ = f.WriteAt(nil, 0)
+
+	// want-above "which guarantee"
+}
