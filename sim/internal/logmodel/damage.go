@@ -2,6 +2,7 @@ package logmodel
 
 import (
 	"bytes"
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -287,7 +288,11 @@ func (e *episode) damageJournal(c crash) {
 	if len(commits) == 0 {
 		return
 	}
-	x := oneOf(e.rand, commits...)
+	// No gap in the sequence numbers reveals the loss of the first commit in the newest block.
+	x := slices.MinFunc(commits, func(a, b commit) int {
+		return cmp.Or(cmp.Compare(b.Generation, a.Generation), cmp.Compare(a.Position, b.Position))
+	})
+	x = oneOf(e.rand, x, oneOf(e.rand, commits...), oneOf(e.rand, commits...))
 	followed := slices.ContainsFunc(commits, func(y commit) bool { return y.Generation == x.Generation && y.Sequence > x.Sequence })
 	if followed && e.rand.IntN(2) == 0 {
 		e.loseWrite(x)

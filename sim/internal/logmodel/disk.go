@@ -39,8 +39,8 @@ const (
 	callRead    call = "read"
 	callCreate  call = "create"
 	callWrite   call = "write"
-	callDirect  call = "direct write"
-	callChange  call = "change" // a truncation, a rename or a removal
+	callDirect  call = "direct write" // to a segment, or in the middle of one to the journal
+	callChange  call = "change"       // a truncation, a rename or a removal
 	callReserve call = "reserve"
 	callSync    call = "sync"
 	callSyncDir call = "syncdir"
@@ -204,14 +204,16 @@ func (d *disk) latency(c call) time.Duration {
 }
 
 // chooses decides whether the armed fault hits the current call. Each hit makes further hits at the same
-// call stack less likely.
+// call stack less likely, except at direct writes, whose outcome depends on the pages that they have written.
 func (d *disk) chooses(c call) bool {
 	s := site{fault: d.armed, call: c}
 	runtime.Callers(4, s.stack[:])
 	if d.rand.IntN(6<<min(4*d.hits[s], 12)) > 0 {
 		return false
 	}
-	d.hits[s]++
+	if c != callDirect {
+		d.hits[s]++
+	}
 	return true
 }
 

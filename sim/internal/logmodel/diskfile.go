@@ -159,8 +159,12 @@ func (f *directFile) WriteAt(b []byte, at int64) (_ int, err error) {
 	}
 	defer w.End()
 	n, err := w.Put(int64(f.d.draw(len(b)/vfs.PageBytes+1) * vfs.PageBytes))
+	c := callWrite
+	if isSegment(f.name) || n > 0 && n < int64(len(b)) {
+		c = callDirect
+	}
 	if err == nil {
-		err = f.d.before(callDirect, f.name)
+		err = f.d.before(c, f.name)
 	}
 	if errors.Is(err, errInjected) && isSegment(f.name) && f.d.draw(2) == 0 { // even a reserved write can lack space
 		err = fmt.Errorf("%w: %w", err, vfs.ErrNoSpace)
