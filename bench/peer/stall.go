@@ -40,7 +40,7 @@ func (s Staller) Under(i int) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	const syncs = "fsync,fdatasync"
+	const syncs = "fsync,fdatasync,pwrite64" // a direct commit is one synchronous write
 	return append(out, strace, "-D", "-f", "--seccomp-bpf", "-qqq",
 		"-o", fmt.Sprintf("|exec grep --line-buffered DELAYED > '%s'", s.file(i)), "-e", "signal=none", "-e", "trace="+syncs,
 		"-e", fmt.Sprintf("inject=%s:delay_enter=%d:when=%d+%d", syncs, s.By.Microseconds(), stallFirst, stallNext)), nil
