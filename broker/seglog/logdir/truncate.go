@@ -124,7 +124,7 @@ func (l *lane) failDamaged(cuts []cutOp) []cutOp {
 
 // prepare finds the truncation point and the producer state there.
 func (o *cutOp) prepare() error {
-	// The commit voids journal entries, without which the file could end in a partial batch.
+	// The truncation may unpin and remove the active segment.
 	if err := o.p.closeTail(); err != nil {
 		return err
 	}
