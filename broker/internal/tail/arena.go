@@ -25,10 +25,11 @@ type Arena struct {
 	chunkBytes int64
 	slabsMax   int
 
-	mu    sync.Mutex
-	slabs []*slab
-	kept  []*chunk // written and still readable, oldest first
-	open  int      // number of open tails
+	mu     sync.Mutex
+	slabs  []*slab
+	kept   []*chunk // written and still readable, oldest first
+	open   int      // number of open tails
+	adding int      // number of slabs that are being allocated
 }
 
 // slab is one allocation.
@@ -94,23 +95,36 @@ func (a *Arena) countOpen(n int) {
 
 // take returns a chunk, or nil if all of them hold unwritten bytes. The caller must not hold the lock of any tail.
 func (a *Arena) take(fsys vfs.DirectFS, now clock.Mono) *chunk {
-	c, kept := a.pop(fsys)
+	if a.beginGrowth() {
+		a.grow(fsys, now)
+	}
+	c, kept := a.pop()
 	if kept {
 		c.owner.evict(c, now)
 	}
 	return c
 }
 
-// pop prefers a free chunk, and then new memory unless half of the budget is only kept for readers. Otherwise
-// it returns the oldest kept chunk. It takes free chunks from the oldest slab, so that the others can be
-// released when the load falls.
-func (a *Arena) pop(fsys vfs.DirectFS) (c *chunk, kept bool) {
+// beginGrowth reports whether the caller should add a slab, because no chunk is free. The arena does not grow
+// while half of its budget is only kept for readers.
+func (a *Arena) beginGrowth() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	i := slices.IndexFunc(a.slabs, func(s *slab) bool { return len(s.free) > 0 })
-	if i < 0 && len(a.slabs) < a.slabsMax && len(a.kept) < a.half() && a.grow(fsys) {
-		i = len(a.slabs) - 1
+	if slices.ContainsFunc(a.slabs, (*slab).hasFree) || len(a.slabs)+a.adding >= a.slabsMax || len(a.kept) >= a.half() {
+		return false
 	}
+	a.adding++
+	return true
+}
+
+func (s *slab) hasFree() bool { return len(s.free) > 0 }
+
+// pop returns a free chunk, or else the oldest kept chunk. It takes free chunks from the oldest slab, so
+// that the others can be released when the load falls.
+func (a *Arena) pop() (c *chunk, kept bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	i := slices.IndexFunc(a.slabs, (*slab).hasFree)
 	if i >= 0 {
 		s := a.slabs[i]
 		last := len(s.free) - 1
@@ -125,17 +139,19 @@ func (a *Arena) pop(fsys vfs.DirectFS) (c *chunk, kept bool) {
 }
 
 // grow adds a slab. Without memory, the appends use the page cache.
-func (a *Arena) grow(fsys vfs.DirectFS) bool {
+func (a *Arena) grow(fsys vfs.DirectFS, now clock.Mono) {
 	memory, release, err := fsys.Allocate(int(slabChunks * a.chunkBytes))
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.adding--
 	if err != nil {
-		return false
+		return
 	}
-	s := &slab{release: release}
+	s := &slab{release: release, freedAt: now}
 	for part := range slices.Chunk(memory, int(a.chunkBytes)) {
 		s.free = append(s.free, &chunk{memory: part, slab: s})
 	}
 	a.slabs = append(a.slabs, s)
-	return true
 }
 
 // keep takes back a chunk that stays readable until it is reused.

@@ -42,7 +42,7 @@ func (t *Tail) write(what scope) error {
 	}
 	after := t.extent()
 	if grown := after.written - before.written; grown > 0 {
-		t.reserve(after.end, after.end+reserveChunks/2*t.w.cfg.Arena.chunkBytes+min(grown, aheadChunks*t.w.cfg.Arena.chunkBytes))
+		t.reserve(after.end, after.end+reserveChunks/2*t.w.cfg.Arena.chunkBytes+min(grown, unwrittenChunks*t.w.cfg.Arena.chunkBytes))
 	}
 	return nil
 }
@@ -238,12 +238,8 @@ func (t *Tail) check(err error) error {
 	return t.err
 }
 
-const (
-	// reserveChunks is the number of chunks for which space is reserved at a time.
-	reserveChunks = 4
-	// aheadChunks limits the additional space that is reserved after a large write.
-	aheadChunks = 16
-)
+// reserveChunks is the number of chunks for which space is reserved at a time.
+const reserveChunks = 4
 
 // reserveNow reserves the space for an append. If there is none, it closes the tail.
 func (t *Tail) reserveNow(from, to int64) bool {

@@ -95,16 +95,20 @@ func (t *Tail) Append(data [][]byte, position int64, now clock.Mono) bool {
 	}
 }
 
+// unwrittenChunks limits the size of a tail, so that one partition or one hung disk cannot take the whole arena.
+const unwrittenChunks = 16
+
 // tryAppend appends if fresh has enough chunks, and otherwise returns how many are missing. It returns -1 if
-// the tail is closed.
+// the tail is closed or would be too large.
 func (t *Tail) tryAppend(data [][]byte, position, end int64, fresh []*chunk, now clock.Mono) (missing int) {
 	yield.Point()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.open.Load() {
+	size := t.w.cfg.Arena.chunkBytes
+	if !t.open.Load() || t.end-t.written+end-position > unwrittenChunks*size {
 		return -1
 	}
-	size, room := t.w.cfg.Arena.chunkBytes, roundDown(position, t.w.cfg.Arena.chunkBytes)
+	room := roundDown(position, size)
 	var c *chunk
 	if t.unwritten > 0 {
 		c = t.chunks[len(t.chunks)-1]

@@ -156,6 +156,17 @@ func TestOnlyDurableChunksAreWrittenInTheBackground(t *testing.T) {
 	}
 }
 
+func TestOneTailLeavesMemoryForOthers(t *testing.T) {
+	b := newBench(t, 1, 4*unwrittenChunks)
+	s := b.segment("/a")
+	for range 3 * unwrittenChunks {
+		s.append(testChunk)
+	}
+	if used := b.w.cfg.Arena.Bytes(); used > (unwrittenChunks+slabChunks)*testChunk {
+		t.Errorf("the tail has %d bytes", used)
+	}
+}
+
 func TestSlowTailIsWrittenAndThenClosed(t *testing.T) {
 	b := newBench(t, 1, 16)
 	s := b.segment("/a")
