@@ -48,7 +48,7 @@ func (c *Config) one(ctx context.Context, s load.Scenario, system System) (Run, 
 func (c *Config) measure(ctx context.Context, s load.Scenario, system System, part func() error) (used cost, err error) {
 	nodes, target := c.side(system)
 	syscall.Sync()
-	time.Sleep(settle)
+	time.Sleep(settle) // kernel threads finish the earlier work, which has no event to wait for
 	before, err := c.read(s, system)
 	if err != nil {
 		return used, err

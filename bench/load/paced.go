@@ -28,7 +28,7 @@ func (d schedule) at(i int64) time.Time {
 // await sleeps until record i is due. A schedule without a rate never sleeps.
 func (d schedule) await(i int64) {
 	if d.perSecond > 0 {
-		time.Sleep(time.Until(d.at(i)))
+		time.Sleep(time.Until(d.at(i))) // paces the load
 	}
 }
 
