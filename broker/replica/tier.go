@@ -59,14 +59,15 @@ func (r *Replica) rootChanged(role *Role, ready *Ready) {
 }
 
 // followRoot raises a leader's local start to the log start offset. If tiering was disabled, it
-// executes the deletions that were waiting for the root.
+// executes the deletions that were waiting for the root. The local start stops at the high watermark,
+// which a new leader may not have raised as far as its predecessor.
 func (r *Replica) followRoot(ready *Ready) {
 	start := r.wantStart
 	if r.tiered() {
 		start = r.committedStart()
 	}
-	if r.leading && start > r.log.LogStart() && start <= r.leo {
-		r.raiseLogStart(start, 0, ready)
+	if r.leading {
+		r.raiseLogStart(min(start, r.hw), 0, ready)
 	}
 }
 

@@ -108,3 +108,28 @@ func TestElectedReplicaRestartsAtRoot(t *testing.T) {
 		}
 	}
 }
+
+// TestLocalStartWaitsForHighWatermark elects a replica whose high watermark is below the root's start.
+// Its followers adopt the start and the high watermark of each response.
+func TestLocalStartWaitsForHighWatermark(t *testing.T) {
+	segment := seglog.EmptySegment(10, 0)
+	segment.Size = 1000
+	r := New(testConfig(), seglog.State{
+		LogStart: 10, End: 30, HighWatermark: 15, Segments: []seglog.Segment{segment}, Epochs: []seglog.EpochStart{{Epoch: 3, Offset: 10}},
+		Evidence: seglog.Evidence{Clean: true, LastEpoch: 3, End: 30},
+	})
+	var ready Ready
+	r.Apply(Times{}, Role{
+		Leader: 1, LeaderEpoch: 5, PartitionEpoch: 5, ISR: []int32{1, 2}, Replicas: []int32{1, 2},
+		BrokerEpochs: []int64{10, 20}, MinISR: 1, Tiered: true, Root: &metarecord.Root{Tiered: true, Start: 25, End: 25},
+	}, &ready)
+	for _, c := range []struct{ durable, start int64 }{{15, 15}, {20, 20}, {30, 25}} {
+		p := Position{Broker: 2, BrokerEpoch: 20, LeaderEpoch: 5, Durable: c.durable, DurableEpoch: 3, LogStart: 10}
+		r.DurableReport(Times{}, p, &ready)
+		r.Tick(Times{}, &ready)
+		a := r.FollowerFetch(Times{}, p, Fetch{Offset: 30, LastFetchedEpoch: 3}, &ready)
+		if a.LogStart != c.start || a.HighWatermark != c.durable {
+			t.Errorf("the follower gets the start %d and the high watermark %d, want %d and %d", a.LogStart, a.HighWatermark, c.start, c.durable)
+		}
+	}
+}

@@ -23,9 +23,7 @@ type reach struct {
 // checkBeliefs checks the decisions of a step, and records the replica's progress for its peers.
 func (r *replica) checkBeliefs(before *probe.State, joining []int32) {
 	s := &r.state
-	// A new leader of a tiered log adopts the committed log start offset before its high watermark gets there.
-	ahead := s.Tiered && (s.Leading || before.Start > before.HighWatermark)
-	if !s.Truncating && !s.Offline && (s.Start > s.HighWatermark && !ahead || s.HighWatermark > s.Next) {
+	if !s.Truncating && !s.Offline && (s.Start > s.HighWatermark || s.HighWatermark > s.Next) {
 		r.p.violation("offset-order", "n%d has the log start offset %d, the high watermark %d and the log end offset %d", r.Node, s.Start, s.HighWatermark, s.Next)
 	}
 	if !s.Leading {
