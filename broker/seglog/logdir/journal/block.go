@@ -76,11 +76,13 @@ func (r *blockRead) hasCommitFrom(b []byte, at int64) bool {
 // block.
 func takeCommit(b []byte, h Head) (c readCommit, size int64) {
 	c.Head = h
-	if size = h.Size(); size > int64(len(b)) {
+	size = h.Size()
+	if size > int64(len(b)) {
 		return c, -1
 	}
 	listEnd, bodyEnd := h.ends()
-	if c.listOK = Castagnoli(b[HeadLen:listEnd]) == h.ListCRC; !c.listOK {
+	c.listOK = Castagnoli(b[HeadLen:listEnd]) == h.ListCRC
+	if !c.listOK {
 		return c, size
 	}
 	bodyOK := Castagnoli(b[listEnd:bodyEnd]) == h.BodyCRC
