@@ -54,7 +54,7 @@ clean: ## remove build outputs, but not data
 test: ## unit tests, one end-to-end test per feature, and one simulator seed per scenario
 	@.ci/test -short $(PACKAGES)
 
-test-long: ## the tests that make test shortens or skips: exhaustive crash tests, and the simulator's engines
+test-long: ## the tests that make test shortens or skips: exhaustive crash tests, the policy tests, and the simulator's engines
 	go test -vet=off -timeout 30m $$(git grep -l 'testing\.Short()' -- '*.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
 
 test-purego: ## the tests of the decompressors without assembly, as on arm64

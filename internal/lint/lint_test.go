@@ -38,6 +38,9 @@ func modules() []string {
 
 func load(t *testing.T) *lint.Source {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("type-checks the whole repository: use make lint or make test-long")
+	}
 	s, err := source()
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/disk/osfs"
 	"github.com/moldau/moldau/internal/testkit/node"
+	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 const (
@@ -26,6 +27,7 @@ const (
 // TestUpgradeAndRollbackAfterKills passes a log directory from a killed node of the latest release to this
 // version, and back. The release cannot read the new journal, so the way back needs a clean stop.
 func TestUpgradeAndRollbackAfterKills(t *testing.T) {
+	peer.Heavy(t) // builds the release
 	current, released, dir := node.Binary(t), latestRelease(t), t.TempDir()
 	acked := map[string]int{}
 
