@@ -80,9 +80,9 @@ func (r *avroReader) record(w *schema.AvroType, t *types.Type, used []bool) (avr
 		if err != nil {
 			return nil, inField(f.Name, err)
 		}
-		// Only a decimal and a branch of a union can fail to convert after the schemas have matched.
+		// A branch of a union can also fail to convert after the schemas have matched.
 		if reads[i] = read; !wanted(used, indexes[i]) {
-			if indexes[i] = -1; !column.Contains(types.KindDecimal) && len(valueBranches(f.Type)) <= 1 {
+			if indexes[i] = -1; !mayFail(column) && len(valueBranches(f.Type)) <= 1 {
 				reads[i] = nil
 			}
 		}
@@ -143,6 +143,15 @@ func (r *avroReader) scalar(w *schema.AvroType, t *types.Type) (avroRead, error)
 	}
 	if units := unitsPerMilli(w, t); units > 1 {
 		return func() row.Value { return row.Int(floorDiv(r.in.Long(), units)) }, nil
+	}
+	if w.Kind == "string" && t.IsTemporal() {
+		return func() row.Value {
+			v, err := parseNumber(r.in.Bytes(), t)
+			if err != nil {
+				r.in.Fail(err)
+			}
+			return v
+		}, nil
 	}
 	convert, ok := conversion(avroClass(w), t, r.arena)
 	switch {

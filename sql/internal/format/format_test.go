@@ -273,6 +273,16 @@ func TestSchemaEvolution(t *testing.T) {
 	expect(t, write(g, `{"b":2}`), "error: field a: the value is NULL")
 }
 
+func TestTimesFromText(t *testing.T) {
+	for _, name := range []Name{Avro, Protobuf} {
+		writer, reader := target(name, "P STRING, E STRING, T ARRAY<STRING>"), target(name, "P TIMESTAMP, E DATE, T ARRAY<TIME>")
+		reader.Registry = writer.Registry
+		expect(t, read(reader, write(writer, `{"P":"1970-01-01T01:00:01.5+01:00","E":"1970-01-03","T":["00:01:00"]}`)), `{"P":1500,"E":2,"T":[60000]}`)
+		expect(t, read(reader, write(writer, `{"T":[]}`)), `{"P":null,"E":null,"T":[]}`)
+		expect(t, read(reader, write(writer, `{"P":"noon"}`), false, true, true), "error: not a valid TIMESTAMP")
+	}
+}
+
 func TestRejections(t *testing.T) {
 	check := func(name Name, columns string) error { return Spec{Name: name}.Check(target(name, columns).Columns) }
 	second := func(_ any, err error) error { return err }

@@ -153,7 +153,7 @@ func compileProtoMessage(d protoreflect.MessageDescriptor, t *types.Type, used [
 		if err := f.compile(a); err != nil {
 			return nil, inField(string(b.field.Name()), err)
 		}
-		if f.keep || b.t.Contains(types.KindDecimal) { // a decimal can fail to convert
+		if f.keep || mayFail(b.t) {
 			m.fields, m.byNumber[b.field.Number()] = append(m.fields, f), f
 		}
 	}
@@ -294,6 +294,13 @@ func protoElementReader(f protoreflect.FieldDescriptor, t *types.Type, a *arena)
 	class := protoClass(f)
 	var read protoRead
 	switch m := f.Message(); {
+	case f.Kind() == protoreflect.StringKind && t.IsTemporal():
+		return func(item protoItem) (row.Value, error) {
+			if len(item.data) == 0 { // the default of a string
+				return row.Null, nil
+			}
+			return parseNumber(item.data, t)
+		}, nil
 	case m == nil:
 		read = protoScalarReader(f)
 	case f.Kind() == protoreflect.GroupKind:

@@ -212,6 +212,11 @@ func conversion(from scalarClass, to *types.Type, a *arena) (convert func(row.Va
 	return nil, false
 }
 
+// mayFail reports whether a value of a matching schema can still fail to convert to a type.
+func mayFail(t *types.Type) bool {
+	return t.Contains(types.KindDecimal) || t.Contains(types.KindTimestamp) || t.Contains(types.KindDate) || t.Contains(types.KindTime)
+}
+
 func appendScalar(dst []byte, v row.Value, class scalarClass) []byte {
 	switch class {
 	case boolClass:
