@@ -119,7 +119,8 @@ func (s *Session) Inserter(ctx context.Context, target string) (in *Inserter, er
 	in.keys, in.columns = len(keys), slices.Concat(keys, in.source.Schema.With(types.RoleValue), types.Schema{{Name: "ROWTIME", Type: types.BigInt}})
 	registry := format.Remote(e.life, e.schemas)
 	var errs [3]error
-	in.decoder, errs[0] = format.Target{Spec: format.Spec{Name: format.JSON}, Columns: in.columns}.NewDecoder(nil)
+	exact := s.settings().Truth(setting.ExactIntegers) && !s.settings().Truth(setting.Strict)
+	in.decoder, errs[0] = format.Target{Spec: format.Spec{Name: format.JSON}, Columns: in.columns, ExactIntegers: exact}.NewDecoder(nil)
 	in.key, errs[1] = in.source.KeyTarget(registry).NewEncoder()
 	in.value, errs[2] = in.source.ValueTarget(registry).NewEncoder()
 	if err := errors.Join(errs[:]...); err != nil {

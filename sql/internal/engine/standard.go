@@ -39,7 +39,9 @@ func (s *Session) chooseRules(ctx context.Context, st *state, stmt ast.Statement
 		if requested && old.Standard() != settings.Standard() {
 			return sqlerr.New(sqlerr.Upgrade, stmt, "OR REPLACE cannot change %s", setting.Rules).Suggest("drop %s and create it again", stmt.Name.Name)
 		}
-		settings[setting.Rules], settings[setting.PushDown] = old[setting.Rules], old[setting.PushDown]
+		for _, name := range []string{setting.Rules, setting.PushDown, setting.ExactIntegers} {
+			settings[name] = old[name]
+		}
 		return nil
 	default:
 		delete(settings, setting.Rules)

@@ -215,6 +215,7 @@ func TestGolden(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			s := newSession(t)
+			s.env.Settings = map[string]string{"moldau.sql.exact.integers": strconv.FormatBool(d.HasArg("exact"))}
 			if strings.Contains(d.Input, "\nSELECT") { // check the routes of lookups
 				s.options = append(s.options, streamstest.Partitions(partitions))
 			}

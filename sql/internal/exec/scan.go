@@ -32,7 +32,7 @@ type headerColumn struct {
 	types.Column
 }
 
-func newReader(n *plan.Scan, used []bool, registry format.Registry) (*reader, error) {
+func (b *builder) newReader(n *plan.Scan, used []bool) (*reader, error) {
 	s, first := n.Source, n.Prefix()+plan.PseudoColumns
 	r := &reader{n: n, row: make(row.Row, len(n.Columns)), timeAt: n.Columns.Index(s.TimestampColumn)}
 	var usedValues []bool
@@ -48,11 +48,13 @@ func newReader(n *plan.Scan, used []bool, registry format.Registry) (*reader, er
 	} else {
 		r.values = make(row.Row, len(r.scattered))
 	}
+	key, value := s.KeyTarget(b.env.Registry), s.ValueTarget(b.env.Registry)
+	key.ExactIntegers, value.ExactIntegers = b.q.ExactIntegers, b.q.ExactIntegers
 	var errs [3]error
 	if n.KeyLen > 0 {
-		r.key, errs[0] = s.KeyTarget(registry).NewDecoder(nil)
+		r.key, errs[0] = key.NewDecoder(nil)
 	}
-	r.value, errs[1] = s.ValueTarget(registry).NewDecoder(usedValues)
+	r.value, errs[1] = value.NewDecoder(usedValues)
 	r.timeOf, errs[2] = timestampOf(s.TimestampColumn, s.TimestampFormat)
 	return r, errors.Join(errs[:]...)
 }
@@ -196,7 +198,7 @@ func (r *reader) retime(rec *record) (err error) {
 }
 
 func (b *builder) scan(n *plan.Scan) flow {
-	r, err := newReader(n, n.Used, b.env.Registry)
+	r, err := b.newReader(n, n.Used)
 	b.errs = append(b.errs, err)
 	checkPlacement := b.placementCheck(n)
 	return start(b, b.topic(n), func(task streams.Task, next func(record)) func(streams.Item[[]byte, []byte]) {
@@ -231,7 +233,7 @@ func (b *builder) topic(n *plan.Scan) streams.Stream[[]byte, []byte] {
 	if i := n.Columns.Index(n.Source.TimestampColumn); i >= 0 {
 		used := make([]bool, len(n.Columns))
 		used[i] = true
-		r, _ := newReader(n, used, b.env.Registry) // scan reports the error
+		r, _ := b.newReader(n, used) // scan reports the error
 		s = s.OrderBy(func(o streams.Origin) int64 {
 			rec, err := r.read(&o, o.Time)
 			if err != nil || r.retime(&rec) != nil {

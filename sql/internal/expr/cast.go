@@ -39,7 +39,7 @@ func (c *checker) cast(e *ast.Cast) (*Expr, error) {
 	}
 	switch {
 	case x.Type.Equal(to):
-	case to.IsContainer() && !c.Standard:
+	case to.IsContainer() && !c.Standard && !c.Exact:
 		x = reportingCast(x, to, cast)
 	default:
 		x = unary(to, x, cast)

@@ -73,14 +73,15 @@ func entryType(m *types.Type) *types.Type {
 
 type jsonReader struct {
 	jsonScanner
-	exact bool // a value that its type would change is an error
+	exact         bool // a value that its type would change is an error
+	exactIntegers bool // see Target
 }
 
 // newJSONReader returns a function that reads JSON in one pass. For JSON_SR, it also accepts the
 // forms that Confluent's JSON Schema converter writes for maps and unions.
-func newJSONReader(root *types.Type, used []bool, a *arena, spec Spec) readFunc {
-	registry := spec.Name.UsesRegistry()
-	node, r := newJSONNode(root, true, used, registry), &jsonReader{exact: spec.Sampled}
+func newJSONReader(root *types.Type, used []bool, a *arena, t Target) readFunc {
+	registry := t.Spec.Name.UsesRegistry()
+	node, r := newJSONNode(root, true, used, registry), &jsonReader{exact: t.Spec.Sampled, exactIntegers: t.ExactIntegers}
 	return func(data []byte) (row.Value, error) {
 		r.jsonScanner = jsonScanner{data: bytes.TrimPrefix(data, []byte(byteOrderMark)), arena: a}
 		v := r.value(node)
@@ -171,10 +172,12 @@ func (r *jsonReader) numeric(n *jsonNode) row.Value {
 		}
 		f, _ := strconv.ParseFloat(row.Borrow(text).Str(), 64) // an overflow yields infinity
 		return row.Double(f)
-	case !small: // as in ksqlDB, a declared integer column drops the fraction
+	case !small:
 		v, scale, err := row.ParseDecimal(row.Borrow(text).Str())
 		if _, whole := row.Rescale(v, scale, 0, row.Exact); r.exact && !whole {
 			return r.check(row.Null, errInferred(kind))
+		} else if r.exactIntegers && !whole {
+			return r.check(row.Null, fmt.Errorf("%s cannot hold the fraction of the number", kind))
 		}
 		v, _ = row.Rescale(v, scale, 0, row.Down)
 		if err != nil || v.IsBig() {

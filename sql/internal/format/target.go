@@ -37,6 +37,9 @@ type Target struct {
 	// PreferLatest makes an encoder write with the latest version of the subject if that version
 	// can hold the columns. Set it for topics that other applications write too.
 	PreferLatest bool
+	// ExactIntegers makes a decoder reject a JSON number with a fraction as an integer or a time. ksqlDB
+	// drops the fraction.
+	ExactIntegers bool
 }
 
 // Schema returns the schema that is generated for the columns.
@@ -128,9 +131,9 @@ func (t Target) NewDecoder(used []bool) (Decoder, error) {
 	root := t.Spec.root(t.Columns)
 	switch t.Spec.Name {
 	case JSON:
-		d.read = newJSONReader(root, used, &d.arena, t.Spec)
+		d.read = newJSONReader(root, used, &d.arena, t)
 	case JSONSchema:
-		read := newJSONReader(root, used, &d.arena, t.Spec)
+		read := newJSONReader(root, used, &d.arena, t)
 		d.read = func(data []byte) (row.Value, error) {
 			if _, err := schemaID(data); err != nil {
 				return row.Null, err

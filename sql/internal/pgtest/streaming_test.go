@@ -107,5 +107,5 @@ func TestInferredTypesKeepValues(t *testing.T) {
 	}
 	p.await("SELECT n FROM raw WHERE n IS NOT NULL", "[[4294967297]]")
 	p.await("SELECT big, mixed FROM raw WHERE big > 0", `[[0.5 ∅] [9007199254740993.0 ["a", 1.50]]]`)
-	p.await("SELECT count(n) FROM declared", "[[1]]")
+	p.await("SELECT count(*), count(n) FROM declared", "[[99 0]]")
 }

@@ -39,6 +39,7 @@ const (
 	settingPullLimit   = "ksql.query.pull.limit.clause.enabled"
 	settingRules       = "moldau.sql.rules"
 	settingPushDown    = "moldau.sql.push.down.filters"
+	settingExact       = "moldau.sql.exact.integers"
 	settingIdle        = "moldau.sql.window.idle.ms"
 	settingRepartition = "moldau.sql.repartition.sources"
 )
@@ -47,7 +48,7 @@ const (
 func SettingNames() []string {
 	return []string{
 		settingKeyFormat, settingValueFormat, settingWrap, settingTopicPrefix, settingOrReplace, settingFreeKeys, settingBadTimes,
-		settingTableScans, settingRangeScans, settingPullStreams, settingPullLimit, settingRules, settingPushDown, settingIdle, settingRepartition,
+		settingTableScans, settingRangeScans, settingPullStreams, settingPullLimit, settingRules, settingPushDown, settingExact, settingIdle, settingRepartition,
 		"ksql.functions.collect_list.limit", "ksql.functions.collect_set.limit",
 	}
 }
@@ -206,6 +207,12 @@ func (p *planner) flag(at ast.Node, name string) *bool {
 func (p *planner) enabled(at ast.Node, name string) bool {
 	b := p.flag(at, name)
 	return b == nil || *b
+}
+
+// exactIntegers reports whether an integer that would alter a value is a failure. The commands of earlier
+// releases lack the setting.
+func (p *planner) exactIntegers() bool {
+	return strings.EqualFold(p.Settings[settingExact], "true") && !p.Strict
 }
 
 // stateName returns the name for the next store or repartition topic of a kind.

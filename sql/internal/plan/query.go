@@ -50,6 +50,8 @@ type Query struct {
 	StopOnBadTime, StopOnAggregateError bool
 	// StopOnFailure makes an expression that fails stop the query.
 	StopOnFailure bool
+	// ExactIntegers is the value for format.Target.
+	ExactIntegers bool
 }
 
 // Of returns the plan of a persistent query.
@@ -96,6 +98,7 @@ func Select(env Env, q *ast.Query) (_ *Query, err error) {
 
 func (p *planner) newQuery(q *ast.Query, root Node) *Query {
 	out := &Query{Mode: p.mode, Root: root, Sources: p.sources, Table: root.Out().Table, Limit: -1, StopOnAggregateError: p.Strict, StopOnFailure: p.standard && p.mode != Persistent}
+	out.ExactIntegers = p.exactIntegers()
 	if q != nil && q.Limit != nil {
 		out.Limit = int64(*q.Limit)
 	}

@@ -190,7 +190,7 @@ func (p *planner) qualifyAll(r *relation, list []ast.Expr) []ast.Expr {
 
 // scope returns the scope for qualified expressions over the rows of r.
 func (p *planner) scope(r *relation) expr.Scope {
-	return expr.Scope{Functions: p.Functions, Types: p.Catalog.Type, Strict: p.Strict, Standard: p.standard, Resolve: func(e ast.Expr) (*expr.Expr, error) {
+	return expr.Scope{Functions: p.Functions, Types: p.Catalog.Type, Strict: p.Strict, Standard: p.standard, Exact: p.exactIntegers(), Resolve: func(e ast.Expr) (*expr.Expr, error) {
 		if len(r.computed) > 0 {
 			if i, ok := r.computed[ast.Format(e)]; ok {
 				return column(r.node, i).Expr, nil

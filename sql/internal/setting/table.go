@@ -30,6 +30,7 @@ const (
 	AssertSchema   = "ksql.assert.schema.default.timeout.ms"
 	Rules          = "moldau.sql.rules"
 	PushDown       = "moldau.sql.push.down.filters"
+	ExactIntegers  = "moldau.sql.exact.integers"
 )
 
 // Names of the properties of the server.
@@ -104,6 +105,7 @@ var sessionSettings = sync.OnceValue(func() []service.Setting {
 		{Name: "ksql.new.query.planner.enabled", Kind: service.Truth, Default: "false", Doc: "Whether a persistent query may omit its key columns from the SELECT list."},
 		{Name: Rules, OneOf: []string{"", "ksqldb", StandardRules}, Doc: "Rules for NULL, division, aggregates and functions: ksqldb or standard. The default is standard for PostgreSQL clients, and otherwise ksqldb. A persistent query keeps the rules that it was created with."},
 		on(PushDown, "Whether conditions of WHERE on one stream are also applied before its joins. A persistent query keeps the value that it was created with."),
+		on(ExactIntegers, "Whether it is a failure if an integer cannot hold the fraction of a JSON number, or an element in the cast of a container. It has no effect in strict mode. A persistent query keeps the value that it was created with."),
 		{Name: "ksql.timestamp.throw.on.invalid", Kind: service.Truth, Default: "false", Doc: "Whether a record without a valid timestamp makes its query fail, instead of being skipped."},
 		on(Watermarks, "Whether windows and joins wait for all partitions, so that a backlog makes no record late. It has no effect in strict mode. A persistent query keeps the value that it was created with."),
 		{Name: PartitionIdle, Kind: service.Millis, Default: "30000", Doc: "How long a partition that was read to its end must stay silent before watermarks stop waiting for it. Its later records may be late."},
