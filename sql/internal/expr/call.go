@@ -105,6 +105,9 @@ func (c *checker) scalarCall(e *ast.Call) (*Expr, error) {
 	if err != nil {
 		return nil, err
 	}
+	if step := c.standardExtreme(resolved); step != nil {
+		return fold(resolved.Type, step, resolved.args), nil
+	}
 	return resolved.expr(resolved.Type), nil
 }
 
@@ -164,6 +167,10 @@ func CheckAggregate(e *ast.Call, s Scope) (*AggregateCall, error) {
 	a := &AggregateCall{}
 	if a.Aggregate, err = resolved.Aggregate(); err != nil {
 		return nil, sqlerr.At(e, err)
+	}
+	if step := c.standardExtreme(resolved); step != nil {
+		a.Add = func(state row.Value, args []row.Value) (row.Value, error) { return step(state, args[0]), nil }
+		a.Merge = func(x, y row.Value) (row.Value, error) { return step(x, y), nil }
 	}
 	for i, arg := range resolved.args {
 		if !resolved.Params[i].Constant {

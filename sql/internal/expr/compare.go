@@ -172,6 +172,9 @@ func (c *checker) in(e *ast.In) (*Expr, error) {
 	if _, err := unify(nodes, items); err != nil {
 		return nil, err
 	}
+	for i := 0; c.Standard && i < len(items); i++ {
+		items[i] = withoutNegativeZero(items[i])
+	}
 	build := func(compiler *compiler, args []*Expr) eval { return buildIn(compiler, args, c.Standard) }
 	return not(operation(types.Boolean, build, items...), e.Not), nil
 }

@@ -101,6 +101,37 @@ func TestExpressions(t *testing.T) {
 	}
 }
 
+func TestStandardOrder(t *testing.T) {
+	standard := scope(false)
+	standard.Standard = true
+	for text, want := range map[string]string{
+		"GREATEST('\uFFFD', NS, '😀')": "😀", "LEAST('😀', '\uFFFD')": "\uFFFD", "LEAST(NS, NS)": "null",
+		"GREATEST(TO_BYTES('7F', 'hex'), TO_BYTES('80', 'hex')) = TO_BYTES('80', 'hex')": "true",
+		"-(I * 0E0) IN (0E0, 1E0)": "true", "0E0 NOT IN (-(I * 0E0))": "false",
+	} {
+		e, err := Check(mustParse(t, text), standard)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := function.Text(e.Compile(nil)(sample), e.Type); got != want {
+			t.Errorf("%s = %s, want %s", text, got, want)
+		}
+	}
+	for text, want := range map[string]string{"MAX(S)": "😀", "MIN(DISTINCT S)": "\uFFFD"} {
+		a, err := CheckAggregate(mustParse(t, text).(*ast.Call), standard)
+		if err != nil {
+			t.Fatal(err)
+		}
+		first, _ := a.Add(a.Init, []row.Value{row.String("😀")})
+		second, _ := a.Add(a.Init, []row.Value{row.String("\uFFFD")})
+		added, _ := a.Add(first, []row.Value{row.String("\uFFFD")})
+		merged, _ := a.Merge(first, second)
+		if x, y := a.Result(added).Str(), a.Result(merged).Str(); x != want || y != want {
+			t.Errorf("%s = %s, and %s after a merge, want %s", text, x, y, want)
+		}
+	}
+}
+
 func TestFolding(t *testing.T) {
 	for text, want := range map[string]bool{"LEN('ab') + 1": true, "ARRAY[1, 2][1]": true, "I + 1": false, "RANDOM()": false, "1 / 0": false, "UUID()": false} {
 		if _, got := mustCheck(t, text).Constant(); got != want {

@@ -179,6 +179,53 @@ func standardOrdering(t *types.Type, java func(a, b row.Value) int) func(a, b ro
 	return java
 }
 
+// standardExtremes gives the sign of the functions that select the largest or the smallest value.
+var standardExtremes = map[string]int{"MAX": 1, "GREATEST": 1, "MIN": -1, "LEAST": -1}
+
+// standardExtreme returns the step of such a function in PostgreSQL's order. It returns nil for other
+// calls, and if Java has the same order.
+func (c *checker) standardExtreme(f *call) func(best, v row.Value) row.Value {
+	sign, order := standardExtremes[f.Name], standardOrdering(f.Type, nil)
+	if !c.Standard || sign == 0 || order == nil {
+		return nil
+	}
+	return func(best, v row.Value) row.Value {
+		if best.IsNull() || !v.IsNull() && order(v, best) == sign {
+			return v
+		}
+		return best
+	}
+}
+
+// fold returns the operation that combines its arguments with step, starting with NULL.
+func fold(t *types.Type, step func(result, v row.Value) row.Value, args []*Expr) *Expr {
+	return operation(t, func(c *compiler, args []*Expr) eval {
+		evals, values := c.compileAll(args), make([]row.Value, len(args))
+		return func(r row.Row) (result row.Value, err error) {
+			if err := evalWeighed(evals, r, values); err != nil {
+				return row.Null, err
+			}
+			for _, v := range values {
+				result = step(result, v)
+			}
+			return result, nil
+		}
+	}, args...)
+}
+
+// withoutNegativeZero replaces -0 by 0, which it equals by the standard rules.
+func withoutNegativeZero(x *Expr) *Expr {
+	if x.Type.Kind != types.KindDouble {
+		return x
+	}
+	return unary(x.Type, x, func(v row.Value) (row.Value, error) {
+		if !v.IsNull() && v.Double() == 0 {
+			return row.Double(0), nil
+		}
+		return v, nil
+	})
+}
+
 // standardAggregate checks SUM, AVG and STDDEV_SAMP by the standard rules: they widen their types, and are
 // NULL without enough values. It returns nil for other calls.
 func (c *checker) standardAggregate(e *ast.Call) (*AggregateCall, error) {
