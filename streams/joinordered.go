@@ -92,7 +92,7 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 				x.lookUp(r, encoded)
 				return
 			}
-			x.hold(engine.Message{Key: encoded, Value: encode(task, left, r.value), Time: r.time, Headers: task.Now.Headers})
+			x.hold(engine.Message{Key: encoded, Value: encode(task, left, r.value), Time: r.time, Headers: b.heldHeaders(task)})
 		}
 	})
 	then(t.p, p, func(task *engine.Task, out func(rec[K, O])) func(rec[K, change[R]]) {

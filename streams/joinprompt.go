@@ -32,7 +32,7 @@ func (x *joinState) addPrompt(i int, key []byte, at int64, value []byte, from, t
 	alone := x.probe(other, key, max(from, *other.clock-x.retention), to, match)
 	waits := alone && own.unmatched != nil && to+x.grace >= *x.clock
 	if waits {
-		own.unmatched.Put(full, pack(engine.Message{Time: at, Value: value, Headers: x.task.Now.Headers}))
+		own.unmatched.Put(full, pack(engine.Message{Time: at, Value: value, Headers: x.b.heldHeaders(x.task)}))
 	}
 	kept := at >= *own.clock-x.retention
 	if kept {

@@ -50,9 +50,9 @@ func JoinStreamsIf[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, 
 		if x, ok := task.Opened[n]; ok {
 			return x.(*joinState)
 		}
-		x := &joinState{task: task, clock: task.Clock(name), closed: task.Clock(name + "/closed"), sequence: task.Clock(name + "-sequence"), wait: max(w.before, w.after) + w.grace}
+		x := &joinState{b: b, task: task, clock: task.Clock(name), closed: task.Clock(name + "/closed"), sequence: task.Clock(name + "-sequence"), wait: max(w.before, w.after) + w.grace}
 		task.Opened[n] = x
-		x.init(b, n, sides, w)
+		x.init(n, sides, w)
 		x.sides[0].end = func(k []byte, at int64, v []byte) {
 			var none R
 			o, ok := j.of(decode(task, left, detachLeft(v)), true, none, false)
@@ -116,6 +116,7 @@ func JoinStreamsIf[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, 
 
 // joinState is the state that both sides of a stream-stream join share in a task.
 type joinState struct {
+	b                *Builder
 	task             *engine.Task
 	clock, sequence  *int64
 	closed           *int64 // earlier timestamps are late, even if the grace period has grown since
@@ -143,13 +144,13 @@ func (w JoinWindow) lag(outer, prompt bool) int64 {
 	return 2*max(w.before, w.after) + w.grace
 }
 
-func (x *joinState) init(b *Builder, n *node, stores [2]string, w JoinWindow) {
-	advanced, prompt := x.close, b.likeKafka || w.eager
+func (x *joinState) init(n *node, stores [2]string, w JoinWindow) {
+	advanced, prompt := x.close, x.b.likeKafka || w.eager
 	if prompt {
 		x.prompt, x.grace, x.retention, advanced = true, w.grace, w.before+w.after+w.grace, x.release
 	}
 	x.active = x.task.WhenIdle(n.name, w.idle, advanced)
-	x.byRecords = b.clock(x.task, n, n.name, func(before int64) {
+	x.byRecords = x.b.clock(x.task, n, n.name, func(before int64) {
 		x.active()
 		advanced(before)
 	}).byRecords
@@ -203,7 +204,7 @@ func (x *joinState) add(i int, key []byte, at int64, value []byte, from, to int6
 	full = binary.BigEndian.AppendUint32(full, uint32(*x.sequence))
 	own.store.Put(full, stamped(at, value))
 	if x.probe(other, key, from, to, match) && own.unmatched != nil {
-		own.unmatched.Put(full, stamped(at, engine.EncodeHeaders(x.task.Now.Headers)))
+		own.unmatched.Put(full, stamped(at, engine.EncodeHeaders(x.b.heldHeaders(x.task))))
 	}
 	if *x.clock > before {
 		x.close(before)

@@ -60,7 +60,7 @@ func (s Stream[K, V]) Sort(name string, grace time.Duration) Stream[K, V] {
 			} else {
 				*sequence++
 				full := binary.BigEndian.AppendUint64(append([]byte(nil), encode(task, key, r.key)...), uint64(r.time))
-				m := engine.Message{Time: r.time, Headers: task.Now.Headers}
+				m := engine.Message{Time: r.time, Headers: s.b.heldHeaders(task)}
 				if !r.null {
 					m.Value = encode(task, value, r.value)
 				}

@@ -366,9 +366,17 @@ func (s Stream[K, V]) repartition(op, name string, partitions int, nokeys bool) 
 	return source(s.b, s.b.node(op, name), &engine.Source{Topic: topic, Internal: true, Partitions: int32(partitions), Signed: s.signed}, s.key, s.value)
 }
 
-// KeepOrigins makes each record of a repartition topic carry a copy of the input record that caused it.
-// A Failure behind that topic, and its dead letter, then have the input record. Call it before the
-// first operator.
+// heldHeaders returns the headers to store with the current record, for engine.Task.Release.
+func (b *Builder) heldHeaders(t *engine.Task) []engine.Header {
+	if b.origins {
+		return t.WithOrigin()
+	}
+	return t.Now.Headers
+}
+
+// KeepOrigins makes each record that is repartitioned, or buffered outside a window, carry a copy of the
+// input record that caused it. A later Failure, and its dead letter, then have the input record. Call it
+// before the first operator.
 func (b *Builder) KeepOrigins() *Builder {
 	b.origins = true
 	return b

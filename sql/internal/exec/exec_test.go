@@ -216,6 +216,9 @@ func TestGolden(t *testing.T) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			s := newSession(t)
 			s.env.Settings = map[string]string{"moldau.sql.exact.integers": strconv.FormatBool(d.HasArg("exact"))}
+			if d.HasArg("watermarks") {
+				s.rules = exec.Rules{Watermarks: true, Origins: true}
+			}
 			if strings.Contains(d.Input, "\nSELECT") { // check the routes of lookups
 				s.options = append(s.options, streamstest.Partitions(partitions))
 			}

@@ -90,12 +90,14 @@ func (t *Task) attempt(f func()) (failure *Failure, err error) {
 func (t *Task) Release(held Message, f func()) {
 	at, cause, headers, outer, flagged := t.At, t.cause, t.Now.Headers, t.held, t.flagged
 	held.Topic, held.Partition, held.Offset = t.Now.Topic, t.Partition, -1
+	origin := t.origin
+	held.Headers, t.origin = cutOrigin(held.Headers)
 	t.cause, t.Now.Headers, t.held, t.flagged = t.heldCause(&held), held.Headers, &held, false
-	defer func() { t.cause, t.Now.Headers, t.held, t.flagged = cause, headers, outer, flagged }()
+	defer func() { t.cause, t.Now.Headers, t.held, t.flagged, t.origin = cause, headers, outer, flagged, origin }()
 	failure, err := t.tryCaused(f)
 	t.At = at
 	if failure != nil {
-		failure.Message = held
+		failure.Message = t.original(held)
 		err = t.decide(*failure)
 	}
 	t.must(err)

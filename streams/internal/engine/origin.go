@@ -5,27 +5,36 @@ import (
 	"slices"
 )
 
-// originHeader carries the input record from which a record of a repartition topic derives. It is the
-// last header, and the reading task removes it. Its value is two encoded headers: the topic with the key,
+// originHeader carries the input record from which a repartitioned or buffered record derives. It is
+// the last header, and the task removes it. Its value is two encoded headers: the topic with the key,
 // and the position with the value.
 const originHeader = "__streams.origin"
 
 // begin makes a queued record the current record.
 func (t *Task) begin(in *input, m *Message) {
 	t.Now, t.At, t.last, t.duplicates, t.origin = *m, in.name, in, nil, nil
-	if last := len(m.Headers) - 1; in.source.Internal && last >= 0 && m.Headers[last].Key == originHeader {
-		t.Now.Headers, t.origin = m.Headers[:last:last], m.Headers[last].Value
+	if in.source.Internal {
+		t.Now.Headers, t.origin = cutOrigin(m.Headers)
 	}
 }
 
+// cutOrigin is the inverse of WithOrigin.
+func cutOrigin(headers []Header) (rest []Header, origin []byte) {
+	last := len(headers) - 1
+	if last < 0 || headers[last].Key != originHeader {
+		return headers, nil
+	}
+	return headers[:last:last], headers[last].Value
+}
+
 // WithOrigin returns the current headers, followed by the input record that caused the current work. A
-// buffered record has no such cause.
+// buffered record has such a cause only if it was buffered with these headers.
 func (t *Task) WithOrigin() []Header {
 	m, origin := &t.Now, t.origin
-	if t.held != nil || t.last == nil || m.Topic != t.last.topic || m.Offset < 0 {
-		return m.Headers
-	}
 	if origin == nil {
+		if t.held != nil || t.last == nil || m.Topic != t.last.topic || m.Offset < 0 {
+			return m.Headers
+		}
 		origin = EncodeHeaders([]Header{{m.Topic, m.Key}, {fmt.Sprint(m.Partition, m.Offset, m.Time), m.Value}})
 	}
 	return append(slices.Clip(m.Headers), Header{originHeader, origin})

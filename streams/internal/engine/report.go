@@ -28,7 +28,7 @@ func (t *Task) Flag(stage string, err error) { t.copyToDeadLetters(t.failure(sta
 func (t *Task) failure(stage string, err error) Failure {
 	f := Failure{Stage: stage, Op: t.At, Message: t.original(t.Now), Err: err}
 	if t.held != nil {
-		f.Message = *t.held
+		f.Message = t.original(*t.held)
 	}
 	return f
 }
