@@ -93,6 +93,7 @@ func RunTransient(ctx context.Context, t *Topology, cfg Transient) error {
 type transient struct {
 	cfg   Transient
 	cl    *kgo.Client
+	plan  *engine.Plan
 	tasks *localTasks
 	feeds map[string][]*feed // by topic and partition
 	all   []*feed
@@ -104,7 +105,7 @@ type feed struct {
 	topic     string
 	partition int32
 	task      *engine.Task
-	next, end int64 // end is the last stable offset at the start
+	next, end int64 // end is the last stable offset at the start, or when expectSiblings asked
 	paused    bool
 }
 
@@ -148,12 +149,13 @@ func (x *transient) open(ctx context.Context, built *engine.Plan) error {
 		f.task = x.tasks.readers[f.topic][f.partition]
 		f.task.Expect(f.topic, f.end)
 	}
+	x.plan = &plan
 	x.watch = newTransientWatch(&plan, topics, x.cfg.ToEnd)
 	x.cl.AddConsumePartitions(from)
 	return nil
 }
 
-// unread reports whether a partition has not reached the end offset that it had at the start.
+// unread reports whether a partition has not reached its known end offset.
 func (x *transient) unread() bool {
 	return slices.ContainsFunc(x.all, func(f *feed) bool { return f.next < f.end })
 }
@@ -177,6 +179,9 @@ func (x *transient) poll(ctx context.Context) error {
 			err = x.add(x.feeds[p.Topic][p.Partition], p.Records)
 		}
 	})
+	if err == nil {
+		err = x.expectSiblings(ctx, fetches)
+	}
 	if err != nil {
 		return err
 	}

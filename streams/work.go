@@ -31,6 +31,9 @@ func (s *session) process(ctx context.Context, fetches kgo.Fetches) error {
 			err = t.Add(message(f.Records[i]))
 		}
 	})
+	if err == nil {
+		err = s.expectSiblings(ctx, byName, fetches)
+	}
 	if err != nil {
 		return err
 	}

@@ -91,6 +91,23 @@ type Source struct {
 	ID      int
 	Feeds   []Dependency
 	Tracked [2]bool
+	// Joined marks the sources of a stream-table join that relies on the timestamp order of its task.
+	Joined bool
+}
+
+// Siblings returns the other Joined topics in the sub-topology of a Joined topic.
+func (p *Plan) Siblings(topic string) (others []string) {
+	for _, sub := range p.Subs {
+		if !slices.ContainsFunc(sub.Sources, func(s *Source) bool { return s.Joined && s.Topic == topic }) {
+			continue
+		}
+		for _, s := range sub.Sources {
+			if s.Joined && s.Topic != topic {
+				others = append(others, s.Topic)
+			}
+		}
+	}
+	return others
 }
 
 // Together is a group of topics that must be co-partitioned because an operator joins them.
