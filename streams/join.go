@@ -56,7 +56,7 @@ func JoinTable[K, L, R, O any](s Stream[K, L], name string, t Table[K, R], j Joi
 		s.b.fail(n, "an outer join of a stream with a table is not supported: use Inner or Left")
 	}
 	s.b.copartition(n)
-	n.lookup = true
+	n.lookup, n.delayed = true, s.b.idleMs > 0 && s.b.holdsBack(s.p.n)
 	if s.b.needsOrder(n) {
 		return joinInOrder(s, n, t, j)
 	}

@@ -11,10 +11,28 @@ import (
 // in timestamp order, but a repartition topic delivers records in any order and at any time. The join
 // therefore holds back each record of the stream until both sides have reached its time. If the table
 // is ahead, the join finds the earlier row among the rows that the table has replaced since.
+//
+// An upstream operator that holds back records, such as an outer join, releases them by the firm
+// watermark. The join then waits only for the table, and keeps the replaced rows until that watermark.
 
 // needsOrder reports whether a stream-table join must order its sides itself.
 func (b *Builder) needsOrder(n *node) bool {
-	return b.idleMs > 0 && !b.frozen && slices.ContainsFunc(sourcesOf(n), func(from *node) bool { return from.source.Internal })
+	if b.idleMs == 0 || b.frozen {
+		return false
+	}
+	return n.delayed || slices.ContainsFunc(sourcesOf(n), func(from *node) bool { return from.source.Internal })
+}
+
+// holdsBack reports whether an operator, or one upstream of it, can hold back records until the firm
+// watermark passes them.
+func (b *Builder) holdsBack(n *node) bool {
+	switch {
+	case n.lookup:
+		return n.delayed
+	case n.source != nil:
+		return n.source.Internal && slices.ContainsFunc(b.nodes, func(writer *node) bool { return writer.sink == n.source.Topic && b.holdsBack(writer) })
+	}
+	return n.lagMs > 0 || slices.ContainsFunc(n.parents, b.holdsBack)
 }
 
 // orderedLookup is the state of such a join in a task. The keys of both stores end with a time and a
@@ -22,6 +40,7 @@ func (b *Builder) needsOrder(n *node) bool {
 type orderedLookup struct {
 	task              *engine.Task
 	clock, sequence   *int64
+	forgotten         *int64 // no record needs the rows that were replaced until this time
 	waiting, replaced *engine.Store
 	join              func(held engine.Message)
 }
@@ -73,6 +92,8 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 			lookUp(r, held.Key)
 		}
 		x.clock = b.clock(task, n, waiting, func(before int64) { x.release(before, *x.clock) }).now
+		x.forgotten = task.Clock(replaced)
+		task.OnWatermark(n.id, n.keeps, x.forget)
 		task.AtEnd(n.id, func() { x.release(*x.clock, latest-1) })
 		task.Opened[n] = side{x, lookUp}
 		return side{x, lookUp}
@@ -98,7 +119,7 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 	then(t.p, p, func(task *engine.Task, out func(rec[K, O])) func(rec[K, change[R]]) {
 		x := open(task, out)
 		return func(c rec[K, change[R]]) {
-			if c.time <= *x.clock {
+			if c.time <= *x.forgotten {
 				return
 			}
 			old := engine.Message{Time: c.time}
@@ -133,7 +154,7 @@ func (x *orderedLookup) rowAt(key []byte, at int64) (row []byte, changed bool) {
 	return nil, false
 }
 
-// release joins the records with before < time <= now, and forgets the rows that were replaced then.
+// release joins the records with before < time <= now.
 func (x *orderedLookup) release(before, now int64) {
 	for full := range x.waiting.Until(before+1, now+1) {
 		held := unpack(x.waiting.Get(full))
@@ -143,7 +164,12 @@ func (x *orderedLookup) release(before, now int64) {
 		x.waiting.Expire(full)
 		x.task.Release(held, func() { x.join(held) })
 	}
-	for full := range x.replaced.Until(before+1, now+1) {
+}
+
+// forget deletes the rows that were replaced until now.
+func (x *orderedLookup) forget(now int64) {
+	for full := range x.replaced.Until(*x.forgotten+1, now+1) {
 		x.replaced.Expire(full)
 	}
+	*x.forgotten = max(*x.forgotten, now)
 }

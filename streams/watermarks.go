@@ -45,7 +45,9 @@ type timing struct {
 	lookup bool  // only the records of its first parent cause output
 	// ordered marks a lookup that holds back records until the prompt watermarks of both sides pass them.
 	ordered bool
+	delayed bool                // of a lookup: see holdsBack
 	follows []engine.Dependency // set by Build
+	keeps   []engine.Dependency // of an ordered lookup: what limits the time until which it may forget rows
 }
 
 // eventClock is the time of an operator in a task.
@@ -109,9 +111,13 @@ func (b *Builder) planWatermarks() {
 			continue
 		}
 		n.follows = flow.input(n)
+		n.keeps = n.follows
+		if n.delayed {
+			n.keeps = flow.output(n)
+		}
 		// With one input partition, a task needs the others only to release results when it is idle.
-		if only := b.nodes[n.follows[0].Source].source; len(n.follows) > 1 || only.Internal || only.Match != nil || n.lagMs > 0 {
-			b.track(n.follows, engine.Firm)
+		if only := b.nodes[n.follows[0].Source].source; len(n.keeps) > 1 || only.Internal || only.Match != nil || n.lagMs > 0 {
+			b.track(n.keeps, engine.Firm)
 		}
 	}
 }
@@ -141,7 +147,7 @@ func (all dependencies) input(n *node) (list []engine.Dependency) {
 		list = append(list, engine.Dependency{Source: n.id})
 	}
 	for i, p := range n.parents {
-		if i == 0 || !n.lookup || n.ordered {
+		if i == 0 && !n.delayed || i > 0 && (!n.lookup || n.ordered) {
 			list = append(list, all.output(p)...)
 		}
 	}
