@@ -187,6 +187,7 @@ func JoinTables[K, L, R, O any](l Table[K, L], r Table[K, R], j Joiner[L, R, O])
 // JoinWindow is the maximum time difference between two records that JoinStreams joins.
 type JoinWindow struct {
 	before, after, grace, idle int64
+	retention                  int64
 	eager                      bool
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
+	"time"
 
 	"github.com/moldau/moldau/streams/internal/engine"
 )
@@ -16,6 +17,11 @@ import (
 // partner arrives later, the join emits a second result. It corresponds to JoinWindows.of in Kafka
 // Streams. Such a join treats late records as described for Builder.LikeKafkaStreams.
 func (w JoinWindow) Eager() JoinWindow { w.eager = true; return w }
+
+// Retention keeps records for d after their windows have ended, if that is longer than the grace period.
+// An unmatched record still has its result when the grace period ends. A partner that arrives after that
+// causes a second result. Retention applies only with Builder.LikeKafkaStreams or Eager.
+func (w JoinWindow) Retention(d time.Duration) JoinWindow { w.retention = d.Milliseconds(); return w }
 
 // addPrompt stores a record and matches it with the records of the other side. It reports whether
 // the caller must emit the record as unmatched.

@@ -147,7 +147,7 @@ func (w JoinWindow) lag(outer, prompt bool) int64 {
 func (x *joinState) init(n *node, stores [2]string, w JoinWindow) {
 	advanced, prompt := x.close, x.b.likeKafka || w.eager
 	if prompt {
-		x.prompt, x.grace, x.retention, advanced = true, w.grace, w.before+w.after+w.grace, x.release
+		x.prompt, x.grace, x.retention, advanced = true, w.grace, w.before+w.after+max(w.grace, w.retention), x.release
 	}
 	x.active = x.task.WhenIdle(n.name, w.idle, advanced)
 	x.byRecords = x.b.clock(x.task, n, n.name, func(before int64) {

@@ -42,7 +42,7 @@ func (g *generator) joinNext(c *chain, alias string, depth int) bool {
 		g.joinTable(c, alias, g.input(depth, func(r relation) bool { return r.key != nil }))
 	case g.ends && g.chance(40):
 		g.joinTable(c, alias, g.input(depth, func(r relation) bool { return r.key != nil }))
-	case g.controlled && (!g.replayed || c.direct && !g.ends) && g.chance(30): // only the records of tables may affect the table
+	case g.controlled && (!g.replayed || !g.ends && (c.timed && g.inOrder || c.direct)) && g.chance(30): // only the records of tables may affect the table
 		r := g.source()
 		for !r.table {
 			r = g.source()
@@ -106,7 +106,7 @@ func (g *generator) joinTable(c *chain, alias string, r relation) {
 		on = append(on, g.condition(append(c.aliases, alias)...))
 	}
 	if r.history {
-		on = append(on, fmt.Sprintf("{TRUE|%s.ts < a.ts AND a.ts < %[1]s.until}", alias))
+		on = append(on, fmt.Sprintf("{TRUE|%s.ts < %s AND %[2]s < %[1]s.until}", alias, c.time))
 	}
 	if kind == "RIGHT" || kind == "FULL" {
 		c.key = nil
@@ -130,7 +130,11 @@ func (g *generator) joinStream(c *chain, alias string, r relation, within bool) 
 	window := ""
 	if within {
 		before, after := pick(g.Rand, 0, 10, 40), pick(g.Rand, 5, 10, 40)
-		window = fmt.Sprintf("{ WITHIN (%d MILLISECONDS, %d MILLISECONDS) %s|}", before, after, g.grace())
+		grace := g.grace()
+		if g.inOrder && g.chance(70) {
+			grace = ""
+		}
+		window = fmt.Sprintf("{ WITHIN (%d MILLISECONDS, %d MILLISECONDS) %s|}", before, after, grace)
 		on = append(on, fmt.Sprintf("{TRUE|%s.ts BETWEEN %s - %d AND %[2]s + %[4]d}", alias, c.time, before, after))
 	}
 	c.text += fmt.Sprintf(" %s JOIN %s %s%s ON %s", kind, r.text, alias, window, strings.Join(on, " AND "))

@@ -41,6 +41,7 @@ type generator struct {
 	// replayed is set if the query has watermarks. Grace periods then cover only the disorder within a
 	// partition, and a stream joins the row that a table had at the time.
 	replayed bool
+	inOrder  bool // the query is replayed, and no record is out of order
 	lookups  bool // the records of tables must be processed before those of streams
 	joins    int
 	with     []string

@@ -25,12 +25,12 @@ import (
 
 var replays = flag.Uint64("replays", 40, "the number of queries of TestReplays")
 
-// replayEvents returns events of which only those of the stream r are out of order. The last records
-// have no value, and only close all windows.
+// replayEvents returns events in timestamp order. For an odd seed, those of the stream r are out of
+// order. The last records have no value, and only close all windows.
 func replayEvents(seed uint64) []event {
 	events := newEvents(seed)
 	for i := range events {
-		if events[i].name != "r" {
+		if events[i].name != "r" || seed%2 == 0 {
 			events[i].time = int64(1000 + i)
 		}
 	}
@@ -65,9 +65,10 @@ func (o oracle) loadReplay(t *testing.T, events []event) {
 
 // newReplay generates a query with a window or a join of a stream.
 func newReplay(t *testing.T, seed uint64, events []event, ends bool, name string) *trial {
+	inOrder := slices.IsSortedFunc(events, func(a, b event) int { return cmp.Compare(a.time, b.time) })
 	for rng := rand.New(rand.NewPCG(seed, 3)); ; {
-		tr := generate(t, events, &generator{Rand: rng, ends: ends, controlled: true, replayed: true}, name)
-		if strings.Contains(tr.statement, "GRACE PERIOD") || tr.lookups {
+		tr := generate(t, events, &generator{Rand: rng, ends: ends, controlled: true, replayed: true, inOrder: inOrder}, name)
+		if strings.Contains(tr.statement, "GRACE PERIOD") || strings.Contains(tr.statement, "WITHIN") || tr.lookups {
 			return tr
 		}
 	}
@@ -127,7 +128,7 @@ func compareReplays(t *testing.T, first, last uint64) {
 	first, last = seeds(t, first, last)
 	pg, filled := newOracle(t), 0
 	for seed := first; seed <= last; seed++ {
-		differences, rows := replay(t, pg, seed, exec.Rules{Watermarks: true, Multisets: true})
+		differences, rows := replay(t, pg, seed, exec.Rules{Watermarks: true, Ordered: true, Multisets: true})
 		if len(differences) > 0 {
 			t.Error(differences[0])
 		}

@@ -208,7 +208,7 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 	e := q.e
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	env := exec.Env{App: "transient", Registry: format.Remote(e.life, e.schemas), Rules: rulesOf(command.FourthRules, q.settings), OnProblem: func(p exec.Problem) {
+	env := exec.Env{App: "transient", Registry: format.Remote(e.life, e.schemas), Rules: rulesOf(command.OrderedRules, q.settings), OnProblem: func(p exec.Problem) {
 		if ctx.Err() == nil { // the record may follow the last row of a LIMIT
 			q.warner.add(p)
 		}

@@ -24,8 +24,9 @@ func rulesOf(version int, settings setting.Values) exec.Rules {
 	if version < command.FourthRules {
 		return exec.Rules{}
 	}
+	watermarks := settings.Truth(setting.Watermarks) && !settings.Truth(setting.Strict)
 	return exec.Rules{
-		Watermarks: settings.Truth(setting.Watermarks) && !settings.Truth(setting.Strict), IdleMs: max(1, settings.Number(setting.PartitionIdle)), Multisets: true, Origins: true,
+		Watermarks: watermarks, Ordered: watermarks && version >= command.OrderedRules, IdleMs: max(1, settings.Number(setting.PartitionIdle)), Multisets: true, Origins: true,
 	}
 }
 
@@ -38,10 +39,10 @@ func (e *Engine) newRules(ctx context.Context, q *plan.Query, settings setting.V
 	}
 	switch {
 	case level.Allows(clusterlevel.FourthRelease):
-		return command.FourthRules, "", nil
+		return command.OrderedRules, "", nil
 	case settings.Truth(setting.Repartition):
 		return 0, "", sqlerr.New(sqlerr.Property, nil, "%s needs a finalized upgrade", setting.Repartition).Suggest("run moldau cluster finalize")
-	case rulesOf(command.FourthRules, settings).Watermarks && usesTime(q):
+	case rulesOf(command.OrderedRules, settings).Watermarks && usesTime(q):
 		warning = "the query has no watermarks, because the upgrade of the cluster is not finalized: after a backlog, records can be late"
 	}
 	return 0, warning, nil

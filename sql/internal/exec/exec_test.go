@@ -217,7 +217,7 @@ func TestGolden(t *testing.T) {
 			s := newSession(t)
 			s.env.Settings = map[string]string{"moldau.sql.exact.integers": strconv.FormatBool(d.HasArg("exact"))}
 			if d.HasArg("watermarks") {
-				s.rules = exec.Rules{Watermarks: true, Origins: true}
+				s.rules = exec.Rules{Watermarks: true, Ordered: true, Origins: true}
 			}
 			if strings.Contains(d.Input, "\nSELECT") { // check the routes of lookups
 				s.options = append(s.options, streamstest.Partitions(partitions))

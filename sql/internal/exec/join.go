@@ -109,7 +109,9 @@ func (b *builder) joinStream(n *plan.Join) stream {
 		matches = func(right, left row.Row) bool { return p.matches(left, right) }
 	}
 	w := streams.Between(millis(before), millis(after)).Grace(millis(n.Within.GraceMs)).CloseWhenIdle(millis(n.Within.IdleMs))
-	if n.Within.Eager {
+	if n.Within.Eager && b.env.Rules.Ordered { // whether a row is unmatched must not depend on which side arrives first
+		w = w.Grace(0).Retention(millis(n.Within.GraceMs))
+	} else if n.Within.Eager {
 		w = w.Eager()
 	}
 	return streams.JoinStreamsIf(left, right, n.Name, w, p.joiner(false), matches)

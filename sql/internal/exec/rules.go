@@ -11,6 +11,8 @@ type Rules struct {
 	// Watermarks makes operators take their time from all partitions. A partition is idle after IdleMs.
 	Watermarks bool
 	IdleMs     int64
+	// Ordered makes outer joins without GRACE PERIOD, and OVER, wait for the watermark. It needs Watermarks.
+	Ordered bool
 	// Multisets makes an aggregation keep the arguments that it must remember in a store of their own.
 	Multisets bool
 	// Origins makes the dead letters behind a repartition topic hold the records of the sources.

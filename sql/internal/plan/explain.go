@@ -119,7 +119,7 @@ func describeJoin(n *Join) string {
 	text := fmt.Sprintf("Join [%s] %s %s", n.Name, n.Kind, method)
 	if w := n.Within; n.Method == StreamStream {
 		text += fmt.Sprintf(", %d ms before, %d ms after, grace %d ms%s%s", w.BeforeMs, w.AfterMs, w.GraceMs,
-			when(w.IdleMs > 0, fmt.Sprintf(", idle %d ms", w.IdleMs)), when(w.Eager && n.Kind != ast.InnerJoin, ", eager"))
+			when(w.IdleMs > 0, fmt.Sprintf(", idle %d ms", w.IdleMs)), when(w.Eager && n.Kind != ast.InnerJoin, ", no GRACE PERIOD"))
 	}
 	if n.Method == ForeignKey {
 		text += " by " + texts(n.Foreign)

@@ -163,7 +163,7 @@ const (
 // JoinWindow is the WITHIN clause of a join, with all defaults applied.
 type JoinWindow struct {
 	BeforeMs, AfterMs, GraceMs, IdleMs int64
-	Eager                              bool // an unmatched row is emitted immediately
+	Eager                              bool // without GRACE PERIOD, ksqlDB emits an unmatched row immediately
 }
 
 // Join joins two inputs by their keys. After the prefix, its rows have all columns of the left
