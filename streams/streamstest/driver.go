@@ -117,6 +117,9 @@ func (d *Driver) Advance(by time.Duration) {
 		d.settle()
 	}
 	for _, w := range d.workers {
+		if d.rng != nil && d.plan.IdleMs > 0 { // settle has reopened the task, whose timers would skip this step
+			w.task.Resume(d.began, d.wall-by.Milliseconds())
+		}
 		w.task.CaughtUp = d.wall
 		d.must(w, w.task.Tick(d.wall))
 		if d.rng != nil { // commit now, because a fault would roll back the punctuations
