@@ -32,7 +32,7 @@ func (b *Builder) holdsBack(n *node) bool {
 	case n.source != nil:
 		return n.source.Internal && slices.ContainsFunc(b.nodes, func(writer *node) bool { return writer.sink == n.source.Topic && b.holdsBack(writer) })
 	}
-	return n.lagMs > 0 || slices.ContainsFunc(n.parents, b.holdsBack)
+	return n.lagMs > 0 || n.sequences || slices.ContainsFunc(n.parents, b.holdsBack)
 }
 
 // orderedLookup is the state of such a join in a task. The keys of both stores end with a time and a

@@ -58,6 +58,9 @@ func (s Task) Flag(stage string, err error) { s.task.Flag(stage, err) }
 // partition. A Transform that replaces timestamps must call it.
 func (s Task) Observe(ms int64) { s.task.Observe(ms) }
 
+// Reached returns the watermark that the partition of the current record had before that record, or -1.
+func (s Task) Reached() int64 { return s.task.Position(s.task.Now.Topic).Watermarks[engine.Firm] }
+
 // Placed reports whether the current record is in the partition that Kafka's default partitioner
 // chooses for key. If it is not, the task counts it as misplaced.
 func (s Task) Placed(key []byte) bool { return s.task.Placed(key) }

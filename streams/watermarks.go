@@ -44,10 +44,11 @@ type timing struct {
 	lagMs  int64 // how far the time of an emitted record can be behind that watermark
 	lookup bool  // only the records of its first parent cause output
 	// ordered marks a lookup that holds back records until the prompt watermarks of both sides pass them.
-	ordered bool
-	delayed bool                // of a lookup: see holdsBack
-	follows []engine.Dependency // set by Build
-	keeps   []engine.Dependency // of an ordered lookup: what limits the time until which it may forget rows
+	ordered   bool
+	sequences bool                // it holds back the records that the watermark has not passed
+	delayed   bool                // of a lookup: see holdsBack
+	follows   []engine.Dependency // set by Build
+	keeps     []engine.Dependency // of an ordered lookup: what limits the time until which it may forget rows
 }
 
 // eventClock is the time of an operator in a task.
@@ -116,7 +117,7 @@ func (b *Builder) planWatermarks() {
 			n.keeps = flow.output(n)
 		}
 		// With one input partition, a task needs the others only to release results when it is idle.
-		if only := b.nodes[n.follows[0].Source].source; len(n.keeps) > 1 || only.Internal || only.Match != nil || n.lagMs > 0 {
+		if only := b.nodes[n.follows[0].Source].source; len(n.keeps) > 1 || only.Internal || only.Match != nil || n.lagMs > 0 || n.sequences {
 			b.track(n.keeps, engine.Firm)
 		}
 	}

@@ -16,7 +16,7 @@
 // column of a persistent query, and a FULL JOIN of tables that both have NULL keys.
 //
 // The tests of replays generate queries with watermarks, and compare them in each of several deliveries
-// of their input.
+// of their input. They include OVER across partitions, and outer joins without GRACE PERIOD.
 //
 // SEEDS=FIRST-LAST selects the seeds. The flag -replays sets the number of replayed queries.
 package batchtest

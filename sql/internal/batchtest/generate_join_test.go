@@ -30,7 +30,7 @@ func (g *generator) join(depth int) relation {
 		g.joinNext(c, "c", depth)
 	}
 	it := g.items(c.aliases...)
-	return relation{table: c.table, timed: c.timed, key: it.key("a", c.key), nullKey: c.nullKey,
+	return relation{table: c.table, timed: c.timed, unique: c.unique && !g.ends, key: it.key("a", c.key), nullKey: c.nullKey,
 		looseKey: slices.ContainsFunc(c.loose, func(e string) bool { return it.column(e) != "" }),
 		text:     fmt.Sprintf("SELECT %s{|, %s AS ts} FROM %s%s", it, c.time, c.text, g.where(c.aliases...))}
 }
@@ -140,5 +140,5 @@ func (g *generator) joinStream(c *chain, alias string, r relation, within bool) 
 	c.text += fmt.Sprintf(" %s JOIN %s %s%s ON %s", kind, r.text, alias, window, strings.Join(on, " AND "))
 	c.time = "GREATEST(" + c.time + ", " + alias + ".ts)"
 	c.timed = c.timed && r.timed && (g.ends || g.replayed || kind == "INNER")
-	c.direct = false
+	c.direct, c.unique = false, false
 }

@@ -18,6 +18,9 @@ type relation struct {
 	timed bool     // ts is the timestamp of each row, and no row arrives after its window has closed
 	// ordered is a column whose equal values arrive in the order of ts, or is empty.
 	ordered string
+	// unique is set if the query is replayed, and no two rows have the same ts. OVER then sees all rows in
+	// the order of ts.
+	unique bool
 	// nullKey is set if the key of a table can contain NULL.
 	nullKey bool
 	// looseKey is set if a persistent query could take the key from a column that an outer join has
@@ -60,7 +63,7 @@ func (g *generator) query(depth int) relation {
 	for {
 		operator := pick(g.Rand, g.project, g.union, g.distinct, g.aggregate, g.aggregate, g.window, g.rank, g.over, g.deduplicate, g.join, g.join, g.join)
 		if g.replayed && g.chance(50) {
-			operator = pick(g.Rand, g.window, g.join)
+			operator = pick(g.Rand, g.window, g.window, g.join, g.join, g.over)
 		}
 		with, defined, joins, lookups := len(g.with), len(g.defined), g.joins, g.lookups
 		if r := operator(depth - 1); r.text != "" {
@@ -112,9 +115,11 @@ func (g *generator) source() relation {
 	case s.kind == "" && g.ends:
 		return relation{text: "SELECT {ROWKEY|k} AS k, g, CAST(n AS INT) AS n, m{|, ts} FROM raw", timed: true}
 	case s.name == "r":
-		return relation{text: "r", named: true, timed: true}
+		return relation{text: "r", named: true, timed: true, unique: g.inOrder}
+	case g.inOrder && g.chance(15):
+		return relation{text: "SELECT k, g, n, m{|, ts} FROM s UNION ALL SELECT k, g, n, m{|, ts} FROM r", timed: true, unique: true}
 	}
-	return relation{text: "s", named: true, timed: true, ordered: "k"}
+	return relation{text: "s", named: true, timed: true, ordered: "k", unique: g.replayed}
 }
 
 // condition returns a predicate over the given aliases.
@@ -191,7 +196,7 @@ func (g *generator) items(aliases ...string) items {
 
 func (g *generator) project(depth int) relation {
 	in := g.input(depth, anything)
-	out := relation{table: in.table, timed: in.timed, nullKey: in.nullKey}
+	out := relation{table: in.table, timed: in.timed, nullKey: in.nullKey, unique: in.unique}
 	if g.chance(30) {
 		out.text, out.key, out.ordered = "SELECT * FROM "+in.text+" x WHERE "+g.condition("x"), in.key, in.ordered
 		return out
@@ -200,7 +205,7 @@ func (g *generator) project(depth int) relation {
 	out.key, out.ordered = it.key("x", in.key), it.column("x."+in.ordered)
 	if !in.table && g.chance(20) {
 		it["n"] = "{EXPLODE|UNNEST}(ARRAY[x.n, 1])"
-		out.ordered = ""
+		out.ordered, out.unique = "", false
 	} else if !in.table && g.chance(30) {
 		rest += "{ PARTITION BY " + g.one("x.g", "x.n", "x.g, x.k") + "|}"
 	}
@@ -260,17 +265,20 @@ func (g *generator) rank(depth int) relation {
 // partition returns an OVER clause whose rows arrive in the order of ts.
 func (g *generator) partition(in relation) (clause string, keepsOrder bool) {
 	by := in.ordered
+	if in.unique {
+		by = g.one(columns...)
+	}
 	if other := g.one(columns...); other != by && g.chance(40) {
 		by = g.one(by+", "+other, other+", "+by)
 	}
 	return "PARTITION BY " + by + "{| ORDER BY ts}", by == in.ordered
 }
 
-func isOrdered(r relation) bool { return r.ordered != "" }
+func isOrdered(r relation) bool { return r.ordered != "" || r.unique }
 
 func (g *generator) over(depth int) relation {
 	in := g.input(depth, isOrdered)
-	out, it := relation{timed: true, ordered: in.ordered}, items{"k": "k", "g": "g", "n": "n", "m": "m"}
+	out, it := relation{timed: true, ordered: in.ordered, unique: in.unique}, items{"k": "k", "g": "g", "n": "n", "m": "m"}
 	for _, c := range columns {
 		if c == in.ordered || g.chance(50) {
 			continue
@@ -292,5 +300,5 @@ func (g *generator) over(depth int) relation {
 func (g *generator) deduplicate(depth int) relation {
 	in := g.input(depth, isOrdered)
 	clause, _ := g.partition(in)
-	return relation{timed: true, text: fmt.Sprintf("SELECT k, g, n, m{|, ts} FROM (SELECT *, ROW_NUMBER() OVER (%s) AS i FROM %s x) y WHERE i %s", clause, in.text, g.one("= 1", "<= 2"))}
+	return relation{timed: true, unique: in.unique, text: fmt.Sprintf("SELECT k, g, n, m{|, ts} FROM (SELECT *, ROW_NUMBER() OVER (%s) AS i FROM %s x) y WHERE i %s", clause, in.text, g.one("= 1", "<= 2"))}
 }

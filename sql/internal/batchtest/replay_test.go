@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -63,12 +64,15 @@ func (o oracle) loadReplay(t *testing.T, events []event) {
 	must(t, err)
 }
 
-// newReplay generates a query with a window or a join of a stream.
+// usesTime matches a window, a join of streams, and OVER without ORDER BY.
+var usesTime = regexp.MustCompile(`GRACE PERIOD|WITHIN|OVER \(PARTITION BY [a-z, ]+(\)|ROWS)`)
+
+// newReplay generates a query with a window, a join of a stream, or OVER.
 func newReplay(t *testing.T, seed uint64, events []event, ends bool, name string) *trial {
 	inOrder := slices.IsSortedFunc(events, func(a, b event) int { return cmp.Compare(a.time, b.time) })
 	for rng := rand.New(rand.NewPCG(seed, 3)); ; {
 		tr := generate(t, events, &generator{Rand: rng, ends: ends, controlled: true, replayed: true, inOrder: inOrder}, name)
-		if strings.Contains(tr.statement, "GRACE PERIOD") || strings.Contains(tr.statement, "WITHIN") || tr.lookups {
+		if usesTime.MatchString(tr.statement) || tr.lookups {
 			return tr
 		}
 	}

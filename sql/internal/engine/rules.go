@@ -56,6 +56,8 @@ func usesTime(q *plan.Query) (uses bool) {
 			uses = uses || n.Windows != nil
 		case *plan.Join:
 			uses = uses || !n.Table
+		case *plan.Over:
+			uses = uses || exec.Mixes(n.Input)
 		}
 	})
 	return uses

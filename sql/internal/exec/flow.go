@@ -113,7 +113,7 @@ func (b *builder) flow(n plan.Node) flow {
 	case *plan.Rank:
 		return b.rank(n)
 	case *plan.Over:
-		return b.over(n)
+		return b.over(n, b.ordered(n, false))
 	case *plan.Distinct:
 		return b.distinct(n)
 	}

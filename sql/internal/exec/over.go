@@ -30,13 +30,13 @@ func (b *builder) distinct(n *plan.Distinct) flow {
 type step func(state row.Value, r row.Row) (next, result row.Value)
 
 // over keeps one value for each call and each of its partitions.
-func (b *builder) over(n *plan.Over) flow {
+func (b *builder) over(n *plan.Over, input flow) flow {
 	store, codec := streams.RawStore{Name: n.Name}, b.arena.plainCodec(1)
 	steps, partitions := make([]step, len(n.Calls)), make([][]evaluator, len(n.Calls))
 	for i, c := range n.Calls {
 		steps[i], partitions[i] = b.step(c), b.compile(c.PartitionBy)
 	}
-	return b.flow(n.Input).then(func(task streams.Task, next func(record)) func(record) {
+	return input.then(func(task streams.Task, next func(record)) func(record) {
 		states, out := task.Open(store), make(row.Row, len(n.Columns))
 		var key, value []byte
 		return func(r record) {

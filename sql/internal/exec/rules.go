@@ -33,7 +33,7 @@ func (b *builder) applyRules() {
 func mayWithhold(root plan.Node) (may bool) {
 	plan.Walk(root, func(n plan.Node) {
 		switch n := n.(type) {
-		case *plan.Scan, *plan.Filter, *plan.Project, *plan.Expand, *plan.Repartition, *plan.Materialize, *plan.Union, *plan.Aggregate, *plan.Distinct:
+		case *plan.Scan, *plan.Filter, *plan.Project, *plan.Expand, *plan.Repartition, *plan.Materialize, *plan.Union, *plan.Aggregate, *plan.Distinct, *plan.Over:
 		case *plan.Join:
 			may = may || n.Method == plan.StreamTable
 		default:

@@ -133,6 +133,9 @@ type builder struct {
 
 	expanding int // the number of table functions that are emitting rows
 	expanded  int // the rows of the inner table functions for the current record
+
+	position []byte // of the current row; see order.go
+	scans    uint16 // the number of scans whose rows have positions
 }
 
 func newBuilder(q *plan.Query, env Env) *builder {

@@ -229,7 +229,7 @@ type OverCall struct {
 	Rows        int // the offset of Lag, or the number of preceding rows of Running; may be ast.Unbounded
 }
 
-// Over appends one column for each call. It sees the rows of each key in order of arrival.
+// Over appends one column for each call. It sees the rows of each partition of a source in their order.
 type Over struct {
 	Unary
 	Name  string
