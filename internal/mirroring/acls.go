@@ -6,11 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 )
@@ -23,9 +25,12 @@ type ACLCopier struct {
 	// Seen is what the target remembers of the source.
 	Seen   *mirrorinfo.Seen
 	DryRun bool
+	// Logger receives the changes, unless it is nil.
+	Logger *slog.Logger
 
 	loaded  bool
-	created []rule // by the mirror, sorted
+	created []rule   // by the mirror, sorted
+	shared  []string // of the last plan
 }
 
 // CreatedACLs returns the sorted ACLs that a mirror has created, according to the values of mirrorinfo.Topic.
@@ -73,9 +78,12 @@ func (a *ACLCopier) copy(ctx context.Context, scope *ACLScope, source []rule) (A
 	if err := a.create(ctx, plan.Create); err != nil {
 		return plan, err
 	}
+	a.log("created an ACL that the source has", plan.Create)
 	if _, err := a.Target.administrator().DeleteACLs(ctx, toACLs(plan.Delete)); err != nil {
 		return plan, err
 	}
+	a.log("deleted an ACL that the source has deleted", plan.Delete)
+	a.logShared(plan.Shared)
 	source, target = plan.wanted, without(target, plan.Delete)
 	gone := slices.SortedFunc(maps.Keys(a.Seen.ACLs), compareRules)
 	err = a.Target.RememberACLs(ctx, a.Seen, plan.followed, without(without(gone, source), target))
@@ -83,6 +91,25 @@ func (a *ACLCopier) copy(ctx context.Context, scope *ACLScope, source []rule) (A
 		err = a.store(ctx, without(a.created, forgotten))
 	}
 	return plan, err
+}
+
+func (a *ACLCopier) log(message string, rules []rule) {
+	if a.Logger == nil {
+		return
+	}
+	for _, r := range rules {
+		a.Logger.Info(message, "acl", fmt.Sprint(acl.Rule(r)))
+	}
+}
+
+// logShared logs each deletion that is not copied once.
+func (a *ACLCopier) logShared(reasons []string) {
+	for _, reason := range reasons {
+		if a.Logger != nil && !slices.Contains(a.shared, reason) {
+			a.Logger.Info("kept an ACL", "reason", reason)
+		}
+	}
+	a.shared = reasons
 }
 
 func (a *ACLCopier) create(ctx context.Context, missing []rule) error {

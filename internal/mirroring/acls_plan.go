@@ -48,10 +48,26 @@ type ACLScope struct {
 	err error // the first error of Selected, after which no ACL may change
 }
 
-// WrittenInTarget reports whether the applications of a topic run in the target, although one of the two
-// clusters has mirrored the topic from the other.
-func WrittenInTarget(t *Topic, source, target *Catalog) bool {
-	if t.Source().ClusterID == source.ClusterID && (t.State() == mirrorapi.Stopping || t.State() == mirrorapi.Promoted) {
+// NewACLScope returns the scope for the topics that a mirror copies. target must have all topics, because
+// applications can depend on the ACLs that the mirror has copied while it selected other topics.
+func NewACLScope(mirror string, selected regex.Matcher, topics []*Topic, source, target *Catalog) *ACLScope {
+	s := &ACLScope{Selected: selected, Target: target}
+	for _, t := range topics {
+		s.Topics = append(s.Topics, t.Name)
+	}
+	slices.Sort(s.Topics)
+	s.Split = slices.ContainsFunc(target.Topics, func(t *Topic) bool {
+		_, follows := slices.BinarySearch(s.Topics, t.Name)
+		return !follows && writtenInTarget(mirror, t, source, target)
+	})
+	return s
+}
+
+// writtenInTarget reports whether the applications of a topic run in the target, although the topic has
+// been mirrored between the two clusters, or by this mirror from an earlier source.
+func writtenInTarget(mirror string, t *Topic, source, target *Catalog) bool {
+	copied := t.Source().ClusterID == source.ClusterID || t.Generation().Mirror == mirror
+	if copied && (t.State() == mirrorapi.Stopping || t.State() == mirrorapi.Promoted || t.Recovering()) {
 		return true
 	}
 	from := source.Topic(t.Name)

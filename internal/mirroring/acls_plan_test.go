@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/java/regex"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 func TestACLPlan(t *testing.T) {
@@ -59,6 +60,31 @@ func TestACLPlan(t *testing.T) {
 		p := scope.plan(c.source, c.target, c.created, seen)
 		if got := fmt.Sprint(len(p.Create), len(p.Delete), len(p.Withheld)); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+// The mirror selects only topic b. The state of topic a decides whether a revoked grant on it stays.
+func TestACLsOfUnselectedTopics(t *testing.T) {
+	topic := func(name string, state mirrorapi.State, source string) *Topic {
+		return &Topic{Name: name, Configs: map[string]Config{mirrorapi.StateConfig: {Value: string(state)}, mirrorapi.SourceConfig: {Value: source}}}
+	}
+	b := topic("b", mirrorapi.Following, "from/1/default:0:00")
+	grant := []rule{{Resource: acl.Topic, Name: "a", Pattern: acl.Literal, Principal: "User:shop", Host: "*", Operation: acl.Write, Permission: acl.Allow}}
+	for name, c := range map[string]struct {
+		a     *Topic
+		stays bool
+	}{
+		"following":                       {topic("a", mirrorapi.Following, "from/2/default:0:00"), false},
+		"promoted":                        {topic("a", mirrorapi.Promoted, "from/2/default:0:00"), true},
+		"promoted from an earlier source": {topic("a", mirrorapi.Promoted, "earlier/2/default:0:00"), true},
+		"promoted from another link":      {topic("a", mirrorapi.Promoted, "earlier/2/other:0:00"), false},
+		"recovering":                      {topic("a", mirrorapi.Following, "from/2/default:1:00"+RecoverySuffix), true},
+	} {
+		selected := func(name string) (bool, error) { return name == "b", nil }
+		scope := NewACLScope("default", selected, []*Topic{b}, &Catalog{ClusterID: "from"}, &Catalog{ClusterID: "to", Topics: []*Topic{c.a, b}})
+		if p := scope.plan(nil, grant, grant, nil); (len(p.Delete) == 0) != c.stays {
+			t.Errorf("%s: the plan deletes %v", name, p.Delete)
 		}
 	}
 }

@@ -192,7 +192,7 @@ func (o *Operator) reverse(from, to *site, former, promoted *contents) error {
 	}
 	saved := &archive{}
 	err := o.retry("reverse", func(ctx context.Context) error {
-		result, err := o.tools(from, to).Reverse(ctx, "default", saved)
+		result, err := o.tools(from, to).Reverse(ctx, "default", saved, stepMax/4, func(string) {})
 		to.revive() // the ISR may have been too small without the node
 		if o.trace("reversed %+v", result.Topics); err != nil && !errors.Is(err, cutover.ErrNoTopics) {
 			return err

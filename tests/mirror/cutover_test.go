@@ -208,3 +208,27 @@ func TestDryRunOfAPromotionNamesGroupsWithMembers(t *testing.T) {
 	must(t, member.CommitRecords(t.Context(), member.PollFetches(t.Context()).Records()...))
 	contains(t, operate(t, "promote", from, to, "--dry-run"), "group billing has members in the target")
 }
+
+// An offset in the truncated records must not survive a reversal because its group has a member.
+func TestReversalAwaitsMembers(t *testing.T) {
+	t.Parallel()
+	primary, standby := start(t), start(t)
+	primary.create("orders", 1)
+	primary.write("orders", 0, "a")
+	out := runMirror(t, primary, standby)
+	awaitCopies(t, primary, standby, "orders")
+	stop(t, out)
+	primary.write("orders", 0, "lost", "lost")
+	member := primary.newClient(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
+	wait.For(t, waitTimeout, func() error {
+		must(t, member.CommitRecords(t.Context(), member.PollFetches(t.Context()).Records()...))
+		return same(strings.HasPrefix(primary.committed("billing", "orders", 0), "3 "), true)
+	})
+	operate(t, "failover", primary, standby)
+	save := "--save=" + t.TempDir()
+	contains(t, operate(t, "reverse", standby, primary, save, "--dry-run"), "would wait, because group billing has members")
+	contains(t, rejected(t, "reverse", standby, primary, save, "--wait=0s"), "would skip the records", "billing")
+	must(t, same(primary.ends("orders"), []int64{3}))
+	member.Close()
+	contains(t, operate(t, "reverse", standby, primary, save), "moved group billing in orders-0 from offset 3 to 1")
+}

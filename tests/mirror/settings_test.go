@@ -148,6 +148,59 @@ func TestFinalStateIsCarriedOver(t *testing.T) {
 	wait.For(t, waitTimeout, func() error { return same(primary.rights("shop"), []string{"local:READ"}) })
 }
 
+// The recovery of a deleted topic neither grants a revoked ACL again nor copies the standby's own settings.
+func TestRecoveryKeepsThePrimarysSettings(t *testing.T) {
+	t.Parallel()
+	const timeout = "consumer.session.timeout.ms"
+	primary, standby := startSecured(t), startSecured(t)
+	run := func(verb string, from, to *cluster, args ...string) string {
+		config := fmt.Sprintf("source.bootstrap.servers=%s\nbootstrap.servers=%s\n", from.address, to.address) + login("source.", "admin") + login("", "admin")
+		return moldau(t, append([]string{"mirror", verb, "--config", file(t, config)}, args...)...)
+	}
+	primary.create("orders", 1)
+	primary.write("orders", 0, "a")
+	primary.commit("billing", "orders", 0, 1)
+	primary.set(groupResource("billing"), timeout, "50000")
+	primary.addUser("intern", kadm.NewACLs().Topics("*", "orders").Operations(kadm.OpDelete))
+	standby.addUser("analyst", kadm.NewACLs().Topics("*").Operations(kadm.OpRead))
+	out := runMirror(t, primary, standby, loginSettings("admin")...)
+	awaitCopies(t, primary, standby, "orders")
+	wait.For(t, waitTimeout, func() error {
+		return errors.Join(same(len(standby.rights("intern")), 2), same(standby.committed("billing", "orders", 0), "1 note"))
+	})
+	stop(t, out)
+	_, err := primary.DeleteTopic(t.Context(), "orders")
+	must(t, err)
+	primary.revoke("intern", kadm.NewACLs().Topics("*", "orders"))
+
+	run("failover", primary, standby)
+	run("reverse", standby, primary, "--save", t.TempDir())
+	back := runMirror(t, standby, primary, loginSettings("admin")...)
+	promoted := run("promote", standby, primary)
+	stop(t, back)
+	must(t, errors.Join(same(primary.rights("intern"), nil), same(primary.rights("analyst"), nil), same(primary.groupConfig("billing", timeout), "50000")))
+	contains(t, promoted, "leaves the target's ACLs unchanged")
+	run("reverse", primary, standby, "--save", t.TempDir())
+	must(t, errors.Join(same(standby.rights("intern"), nil), same(standby.rights("analyst"), []string{"*:READ"})))
+}
+
+// A mirror that no longer selects a promoted topic leaves the ACLs of its application.
+func TestNarrowedMirrorKeepsACLs(t *testing.T) {
+	t.Parallel()
+	from, to := startSecured(t), startSecured(t)
+	from.create("moved", 1)
+	from.create("orders", 1)
+	from.addUser("shop", kadm.NewACLs().Topics("moved", "orders").Groups("billing").Operations(kadm.OpRead))
+	all := runMirror(t, from, to, loginSettings("admin")...)
+	awaitCopies(t, from, to, "moved", "orders")
+	moldau(t, "mirror", "failover", "--topics", "moved", "--config", file(t, "bootstrap.servers="+to.address+"\n"+login("", "admin")))
+	stop(t, all)
+	from.revoke("shop", kadm.NewACLs().Topics("moved", "orders").Groups("billing"))
+	runMirror(t, from, to, append(loginSettings("admin"), "topics=orders")...)
+	wait.For(t, waitTimeout, func() error { return same(slices.Contains(to.rights("shop"), "orders:READ"), false) })
+	must(t, same(to.rights("shop"), []string{"billing:READ", "moved:READ"}))
+}
+
 func loginSettings(user string) []string {
 	return strings.Split(strings.TrimSpace(login("source.", user)+login("", user)), "\r\n")
 }

@@ -90,6 +90,9 @@ func (c *carrier) carryGroups(ctx context.Context) error {
 			return err
 		}
 	}
+	if c.recovers() {
+		return nil
+	}
 	return c.tolerate(c.carryGroupConfigs(ctx, source, target))
 }
 
@@ -102,7 +105,8 @@ func (c *carrier) carryGroup(ctx context.Context, from, to mirroring.Group) (err
 		return nil
 	}
 	if p.kept {
-		c.warnf("group %s has consumed in the target, so it keeps the offsets that it committed there", name)
+		c.warnf("group %s has consumed in the target, so it keeps the offsets that it committed there; "+
+			"to consume those records again, use 'moldau group reset' after the promotion", name)
 	}
 	switch {
 	case p.deleteGroup:

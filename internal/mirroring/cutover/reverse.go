@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -50,8 +51,8 @@ type Archive interface {
 // Reverse makes the topics of the target, which is a former source, follow the topics that were promoted
 // from them. It stores the records that only the target has in archive before it removes them, and it
 // recreates the topics that the target has deleted. mirror is the name of the mirror that will copy the
-// topics.
-func (o *Operator) Reverse(ctx context.Context, mirror string, archive Archive) (result Reversal, err error) {
+// topics. While it waits for the members of groups to leave, it passes the reason to progress.
+func (o *Operator) Reverse(ctx context.Context, mirror string, archive Archive, wait time.Duration, progress func(string)) (result Reversal, err error) {
 	result = Reversal{Topics: []ReversedTopic{}, Clamped: []Clamp{}, Changes: []string{}, Warnings: []string{}}
 	source, target, err := o.describeBoth(ctx, o.Topics)
 	if err != nil {
@@ -69,6 +70,9 @@ func (o *Operator) Reverse(ctx context.Context, mirror string, archive Archive) 
 		return result, err
 	}
 	plans, err := o.planReversal(ctx, source, topics)
+	if err == nil && !o.DryRun {
+		err = o.awaitGroups(ctx, plans, wait, progress)
+	}
 	if err != nil {
 		return result, err
 	}
@@ -92,6 +96,9 @@ func (o *Operator) Reverse(ctx context.Context, mirror string, archive Archive) 
 	c := carrier{Operator: o, source: source, topics: topics, ends: ends, mirror: mirror, reversing: true}
 	err = c.carry(ctx) // before the topics follow, because another attempt would skip them
 	result.Changes, result.Warnings = append(result.Changes, c.changes...), append(result.Warnings, append(warnings, c.warnings...)...)
+	if err == nil { // a member may have joined meanwhile
+		err = o.checkGroups(ctx, plans, &result)
+	}
 	if err != nil {
 		return result, err
 	}
@@ -103,9 +110,10 @@ func (o *Operator) Reverse(ctx context.Context, mirror string, archive Archive) 
 		}
 		result.Topics = append(result.Topics, p.ReversedTopic)
 	}
+	recovery := len(topics) == 0 && !failsBack(source, target)
 	for _, from := range deleted {
 		if !o.DryRun {
-			if err := o.restore(ctx, mirror, source, target, from); err != nil {
+			if err := o.restore(ctx, mirror, source, target, from, recovery); err != nil {
 				return result, err
 			}
 		}

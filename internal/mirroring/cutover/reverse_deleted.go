@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/mirroring"
@@ -31,8 +32,20 @@ func deletedTopics(source, target *mirroring.Catalog) (deleted []*mirroring.Topi
 	return deleted, warnings
 }
 
-// restore creates an empty mirror topic in place of a deleted topic.
-func (o *Operator) restore(ctx context.Context, mirror string, source, target *mirroring.Catalog, from *mirroring.Topic) error {
-	creation := mirroring.Creation(from, o.reversedSource(mirror, source, from), target.ReplicasFor(from))
+// failsBack reports whether a topic of the target follows the source for another reason than its deletion.
+// An interrupted attempt leaves such topics.
+func failsBack(source, target *mirroring.Catalog) bool {
+	return slices.ContainsFunc(target.Topics, func(t *mirroring.Topic) bool {
+		return t.State().ReadOnly() && t.Source().ClusterID == source.ClusterID && !t.Recovering()
+	})
+}
+
+// restore creates an empty mirror topic in place of a deleted topic. recovery means that it is no part of a failback.
+func (o *Operator) restore(ctx context.Context, mirror string, source, target *mirroring.Catalog, from *mirroring.Topic, recovery bool) error {
+	follows := o.reversedSource(mirror, source, from)
+	if recovery {
+		follows += mirroring.RecoverySuffix
+	}
+	creation := mirroring.Creation(from, follows, target.ReplicasFor(from))
 	return errors.Join(o.Target.Create(ctx, []topicadmin.Spec{creation})...)
 }

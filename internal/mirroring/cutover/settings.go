@@ -50,6 +50,11 @@ func (c *carrier) carry(ctx context.Context) error {
 	return c.tolerate(c.carryACLs(ctx))
 }
 
+// recovers reports whether only deleted topics return, so that the target's settings are the newer ones.
+func (c *carrier) recovers() bool {
+	return !slices.ContainsFunc(c.topics, func(t *mirroring.Topic) bool { return !t.Recovering() })
+}
+
 // tolerate turns an error into a warning if the caller lacks a permission or a cluster lacks a feature.
 // Another attempt would not help, and the topics must still be able to move.
 func (c *carrier) tolerate(err error) error {
@@ -121,16 +126,19 @@ func (c *carrier) carryACLs(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("describe the target: %w", err)
 	}
-	scope := mirroring.ACLScope{Selected: c.Topics, Target: target, Final: true}
-	for _, t := range c.topics {
-		scope.Topics = append(scope.Topics, t.Name)
+	topics := c.topics
+	if !c.recovers() {
+		topics = slices.DeleteFunc(slices.Clone(topics), (*mirroring.Topic).Recovering)
 	}
-	slices.Sort(scope.Topics)
-	scope.Split = slices.ContainsFunc(target.Topics, func(t *mirroring.Topic) bool {
-		_, moves := slices.BinarySearch(scope.Topics, t.Name)
-		return !moves && mirroring.WrittenInTarget(t, source, target)
-	})
-	plan, err := (&mirroring.ACLCopier{Link: c.Link, Mirror: c.mirror, Seen: c.seen, DryRun: c.DryRun}).Copy(ctx, &scope)
+	scope := mirroring.NewACLScope(c.mirror, c.Topics, topics, source, target)
+	scope.Final = true
+	plan, err := (&mirroring.ACLCopier{Link: c.Link, Mirror: c.mirror, Seen: c.seen, DryRun: c.DryRun || c.recovers()}).Copy(ctx, scope)
+	if c.recovers() {
+		for _, r := range plan.Create {
+			c.warnf("the ACL (%s) is not copied, because the recovery of a deleted topic leaves the target's ACLs unchanged", acl.Rule(r))
+		}
+		return err
+	}
 	for _, r := range plan.Create {
 		c.changes = append(c.changes, fmt.Sprintf("create the ACL (%s)", acl.Rule(r)))
 	}

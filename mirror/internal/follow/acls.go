@@ -18,24 +18,22 @@ func (f *Follower) copyACLs(ctx context.Context, source, target *mirroring.Catal
 	if err != nil {
 		return []error{err}
 	}
-	scope := mirroring.ACLScope{Selected: f.Settings.Topics, Target: target}
-	for _, t := range selected {
-		if t.Source().ClusterID == source.ClusterID && (t.State() == mirrorapi.Starting || t.State() == mirrorapi.Following) {
-			scope.Topics, scope.Final = append(scope.Topics, t.Name), scope.Final || t.Generation().Round > 0
-		}
-	}
-	if len(scope.Topics) == 0 {
+	topics := slices.DeleteFunc(selected, func(t *mirroring.Topic) bool {
+		return t.Source().ClusterID != source.ClusterID || t.State() != mirrorapi.Starting && t.State() != mirrorapi.Following || t.Recovering()
+	})
+	if len(topics) == 0 {
 		return nil
 	}
-	if scope.Final { // another mirror may copy other topics in the opposite direction
-		selected = target.Topics
+	reversed := slices.ContainsFunc(topics, func(t *mirroring.Topic) bool { return t.Generation().Round > 0 })
+	if reversed { // another mirror may copy other topics in the opposite direction
 		source, err = f.Source.Describe(ctx, regex.All, mirrorapi.SourceConfig)
 		if err != nil {
 			return []error{fmt.Errorf("cannot describe the source: %w", err)}
 		}
 	}
-	scope.Split = slices.ContainsFunc(selected, func(t *mirroring.Topic) bool { return mirroring.WrittenInTarget(t, source, target) })
-	plan, err := f.acls.Copy(ctx, &scope)
+	scope := mirroring.NewACLScope(f.Settings.Name, f.Settings.Topics, topics, source, target)
+	scope.Final, f.acls.Logger = reversed, f.Logger
+	plan, err := f.acls.Copy(ctx, scope)
 	for _, reason := range plan.Withheld {
 		problems = append(problems, errors.New(reason))
 	}

@@ -32,6 +32,9 @@ only they have, and truncates those records. It carries over the configurations,
 and ACLs. Then run a mirror with the same --from and --to. If the command is interrupted,
 run it again.
 
+The command waits until the former source's groups have no members. It fails if a group
+that still has members would skip records.
+
 A topic that the former source has deleted is recreated, and the mirror copies it back.
 
 The records are saved in the format of 'moldau consume --format json', in a new file.`,
@@ -40,6 +43,7 @@ The records are saved in the format of 'moldau consume --format json', in a new 
 	f, dryRun := newClusterFlags(a, def, c, true), clikit.DryRunFlag(c)
 	dir := c.Flags().String("save", ".", "directory for the records that only the former source has")
 	name := c.Flags().String("name", "", `name of the mirror that will copy the topics (default "default")`)
+	wait := c.Flags().Duration("wait", time.Minute, "maximum time to wait until the groups have no members")
 	c.RunE = func(*cobra.Command, []string) error {
 		return f.with(func(ctx context.Context, o *cutover.Operator) error {
 			mirror := cmp.Or(*name, f.target["name"], "default")
@@ -56,7 +60,8 @@ The records are saved in the format of 'moldau consume --format json', in a new 
 					return fmt.Errorf("create the directory for --save: %w", err)
 				}
 			}
-			result, err := o.Reverse(ctx, mirror, saved)
+			report := progress(a)
+			result, err := o.Reverse(ctx, mirror, saved, *wait, func(reason string) { report("waiting, because " + reason) })
 			if saved.file != nil {
 				result.File = saved.file.Name()
 			}
