@@ -117,7 +117,9 @@ func (g *generator) joinTable(c *chain, alias string, r relation) {
 
 func (g *generator) joinStream(c *chain, alias string, r relation, within bool) {
 	kind := "INNER"
-	if g.ends || g.controlled {
+	if g.outer {
+		kind = g.one("LEFT", "RIGHT", "FULL")
+	} else if g.ends || g.controlled {
 		kind = g.one("INNER", "INNER", "LEFT", "RIGHT", "FULL")
 	}
 	var on []string
@@ -131,7 +133,7 @@ func (g *generator) joinStream(c *chain, alias string, r relation, within bool) 
 	if within {
 		before, after := pick(g.Rand, 0, 10, 40), pick(g.Rand, 5, 10, 40)
 		grace := g.grace()
-		if g.inOrder && g.chance(70) {
+		if g.outer || g.inOrder && g.chance(70) {
 			grace = ""
 		}
 		window = fmt.Sprintf("{ WITHIN (%d MILLISECONDS, %d MILLISECONDS) %s|}", before, after, grace)

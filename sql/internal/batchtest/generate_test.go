@@ -45,6 +45,7 @@ type generator struct {
 	// partition, and a stream joins the row that a table had at the time.
 	replayed bool
 	inOrder  bool // the query is replayed, and no record is out of order
+	outer    bool // joins of streams are outer joins without GRACE PERIOD
 	lookups  bool // the records of tables must be processed before those of streams
 	joins    int
 	with     []string

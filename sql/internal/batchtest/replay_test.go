@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/exec"
 	"github.com/moldau/moldau/sql/internal/plan"
 	"github.com/moldau/moldau/sql/internal/sqltest"
@@ -70,12 +71,22 @@ var usesTime = regexp.MustCompile(`GRACE PERIOD|WITHIN|OVER \(PARTITION BY [a-z,
 // newReplay generates a query with a window, a join of a stream, or OVER.
 func newReplay(t *testing.T, seed uint64, events []event, ends bool, name string) *trial {
 	inOrder := slices.IsSortedFunc(events, func(a, b event) int { return cmp.Compare(a.time, b.time) })
+	outer := inOrder && !ends && seed%4 == 2 // such joins would otherwise be rare
 	for rng := rand.New(rand.NewPCG(seed, 3)); ; {
-		tr := generate(t, events, &generator{Rand: rng, ends: ends, controlled: true, replayed: true, inOrder: inOrder}, name)
+		tr := generate(t, events, &generator{Rand: rng, ends: ends, controlled: true, replayed: true, inOrder: inOrder, outer: outer}, name)
+		if outer && !hasDefaultGrace(tr.plan) {
+			continue
+		}
 		if usesTime.MatchString(tr.statement) || tr.lookups {
 			return tr
 		}
 	}
+}
+
+// hasDefaultGrace reports whether a query has an outer join of streams without GRACE PERIOD.
+func hasDefaultGrace(q *plan.Query) (has bool) {
+	plan.Walk(q.Root, planted(func(n *plan.Join) { has = has || n.Within.Eager && n.Kind != ast.InnerJoin }))
+	return has
 }
 
 // deliveries returns the ways in which the events reach the query.

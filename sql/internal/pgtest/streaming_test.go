@@ -46,6 +46,18 @@ func TestStreamingExpressions(t *testing.T) {
 	}
 }
 
+// The newest row must appear although no later record advances the watermark.
+func TestPushQueryWithOverReturnsAllRows(t *testing.T) {
+	p := withOrders(t)
+	_, err := p.run(p.ours, "SET moldau.sql.partition.idle.ms = 500")
+	must(t, err)
+	r, err := p.run(p.ours, "SELECT ROW_NUMBER() OVER (PARTITION BY id * 0) FROM o EMIT CHANGES LIMIT 4")
+	must(t, err)
+	if got := fmt.Sprint(r.rows); got != "[[1] [2] [3] [4]]" {
+		t.Errorf("the rows are %s", got)
+	}
+}
+
 // await repeats a query until its sorted rows are the expected ones.
 func (p *pair) await(query, want string) {
 	p.t.Helper()
