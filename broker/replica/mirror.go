@@ -87,7 +87,7 @@ func (r *Replica) executeMirrorOp(now Times, p *Produce, ready *Ready) (kafka.Er
 		return kafka.ErrConcurrentTransactions, "the partition has open transactions"
 	}
 	if r.log.Next() > 0 {
-		r.appendAbort(now, mirrorapi.ResetProducerID, 0, 0, ready)
+		r.appendMarker(now, batch.ControlAbort, mirrorapi.ResetProducerID, 0, 0, ready)
 	}
 	return kafka.ErrNone, ""
 }
@@ -148,7 +148,7 @@ func (r *Replica) skipTo(now Times, offset int64, ready *Ready) (kafka.ErrorCode
 		if r.logStart() < next || !r.tiered() && r.minDurableStart() < next {
 			return kafka.ErrNone, ""
 		}
-		r.appendAbort(now, mirrorapi.ResetProducerID, 0, 0, ready)
+		r.appendMarker(now, batch.ControlAbort, mirrorapi.ResetProducerID, 0, 0, ready)
 	}
 	r.fill(now, offset, ready)
 	return kafka.ErrNone, ""
@@ -172,15 +172,15 @@ func (r *Replica) abortAll(now Times, ready *Ready) (kafka.ErrorCode, string) {
 		if r.log.Outstanding() >= seglog.OutstandingMax {
 			return kafka.ErrNotLeaderOrFollower, "too many appends are in progress"
 		}
-		r.appendAbort(now, e.ProducerID, e.Epoch, max(e.CoordinatorEpoch, 0), ready)
+		r.appendMarker(now, batch.ControlAbort, e.ProducerID, e.Epoch, max(e.CoordinatorEpoch, 0), ready)
 	}
 	return kafka.ErrNone, ""
 }
 
-func (r *Replica) appendAbort(now Times, producer int64, epoch int16, coordinatorEpoch int32, ready *Ready) {
+func (r *Replica) appendMarker(now Times, control batch.ControlType, producer int64, epoch int16, coordinatorEpoch int32, ready *Ready) {
 	opts := batch.BuilderOptions{Producer: &batch.Producer{ID: producer, Epoch: epoch, BaseSequence: batch.NoSequence}}
-	raw, err := batch.EncodeControl(opts, now.Wall, batch.Control{Type: batch.ControlAbort, EndTxn: &batch.EndTxnMarker{CoordinatorEpoch: coordinatorEpoch}})
-	invariant.Check(err == nil, "encode an abort marker: %v", err)
+	raw, err := batch.EncodeControl(opts, now.Wall, batch.Control{Type: control, EndTxn: &batch.EndTxnMarker{CoordinatorEpoch: coordinatorEpoch}})
+	invariant.Check(err == nil, "encode a marker: %v", err)
 	r.appendOwn(now, raw, ready)
 }
 

@@ -123,6 +123,8 @@ func (r *Replica) checkAppend(p *Produce) (kafka.ErrorCode, string) {
 	case r.full:
 		mark.Hit("replica.directory-full")
 		return kafka.ErrKafkaStorageError, "the log directory is full"
+	case p.Batch.Transactional && r.lacksMarkers():
+		return kafka.ErrNotLeaderOrFollower, "the leader is reading the outcomes of transactions from the object store after an unclean election"
 	case p.Late || r.log.Outstanding() >= bound.Of("replica.outstanding", seglog.OutstandingMax, 4, 16):
 		// All clients retry this error. After a timeout, librdkafka before 2.3 assumes that the
 		// batch was written and then fails with OUT_OF_ORDER_SEQUENCE_NUMBER on the next batch.

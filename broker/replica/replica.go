@@ -51,6 +51,8 @@ type Replica struct {
 	deletes      ring.Ring[deleteWait]
 	keepUploaded bool        // see KeepUploaded
 	wantStart    int64       // the log start offset that DeleteRecords requested for a tiered log
+	markersDue   bool        // see lacksMarkers
+	markersEnd   int64       // the offset below which the log may have those markers
 	rejections   []rejection // one per producer and epoch, oldest first
 
 	offline      bool

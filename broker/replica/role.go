@@ -122,6 +122,7 @@ func (r *Replica) lead(now Times, ready *Ready) {
 		r.followers = nil // positions from another epoch are no longer valid (rule L4)
 	}
 	r.renewFollowers(now)
+	r.expectMarkers(ready)
 	r.schedule(now)
 	ready.Events = append(ready.Events, LeaderEpochStarted{
 		Source: r.source(), Epoch: epoch, Start: r.epochStart, HighWatermark: r.hw, Standing: r.standing,

@@ -207,6 +207,9 @@ type TierState struct {
 	Leading bool
 	// AwaitsRestart reports that the replica is elected and needs RestartAtRoot.
 	AwaitsRestart bool
+	// AwaitsMarkers reports that the replica leads after an unclean election and needs RestoreMarkers.
+	AwaitsMarkers bool
+	Mirrored      bool // only a mirror may write
 	LeaderEpoch   int32
 	Tiered        bool             // remote.storage.enable
 	Root          *metarecord.Root // nil if there is none
@@ -225,7 +228,8 @@ type TierState struct {
 // TierState returns the current state.
 func (r *Replica) TierState(now Times) TierState {
 	s := TierState{
-		Leading: r.leading, AwaitsRestart: r.awaitsTier(), LeaderEpoch: r.role.LeaderEpoch, Tiered: r.role.Tiered, Root: r.role.Root,
+		Leading: r.leading, AwaitsRestart: r.awaitsTier(), AwaitsMarkers: r.awaitsMarkers(), Mirrored: r.readOnly(),
+		LeaderEpoch: r.role.LeaderEpoch, Tiered: r.role.Tiered, Root: r.role.Root,
 		WantStart: max(r.wantStart, r.logStart()), LocalStart: r.log.LogStart(), LastStable: r.lastStable(), HighWatermark: r.hw, LEO: r.leo, Now: now,
 	}
 	if !r.leading {

@@ -66,3 +66,9 @@ func (h *Handle) FreeSpace() {
 func (h *Handle) RestartAtRoot(root *metarecord.Root, producers []seglog.ProducerEntry) {
 	h.shard.in.Put(&step{h, func(s *Shard) { h.machine.RestartAtRoot(s.now, root, producers, &s.ready) }})
 }
+
+// RestoreMarkers passes the markers that an unclean election has lost to the leader; see
+// replica.TierState.AwaitsMarkers.
+func (h *Handle) RestoreMarkers(leaderEpoch int32, searched int64, markers []seglog.Batch) {
+	h.shard.in.Put(&step{h, func(s *Shard) { h.machine.RestoreMarkers(s.now, leaderEpoch, searched, markers, &s.ready) }})
+}

@@ -49,10 +49,19 @@ type job struct {
 }
 
 func (j *job) run() error {
-	if j.state.AwaitsRestart {
-		return j.restart()
-	}
 	now := j.s.cfg.Clock.Mono()
+	if j.state.AwaitsRestart {
+		return j.restart(now)
+	}
+	var err error
+	if j.state.AwaitsMarkers && !j.hasGap() { // a gap gets its markers first
+		err = j.restoreMarkers()
+	}
+	return cmp.Or(err, j.update(now))
+}
+
+// update does the work of a replica that leads.
+func (j *job) update(now clock.Mono) error {
 	if j.confirmDue(now) {
 		j.confirm(now)
 	}
@@ -76,25 +85,6 @@ func (j *job) run() error {
 	return err
 }
 
-// restart restarts the log of an elected replica at the root's end (rule T3). No transaction is
-// open there, because the markers that followed are lost.
-func (j *job) restart() error {
-	root := j.state.Root
-	last, _, err := j.s.catalog.Locate(root, root.End-1)
-	if err != nil {
-		return err
-	}
-	producers, err := j.s.catalog.Producers(root, last)
-	if err != nil {
-		return err
-	}
-	for i := range producers {
-		producers[i].FirstTxnOffset = -1
-	}
-	j.p.h.RestartAtRoot(root, producers)
-	return nil
-}
-
 // changesRoot reports whether the job may have to commit a root.
 func (j *job) changesRoot(now clock.Mono) bool {
 	root, oldest := j.state.Root, j.p.oldest
@@ -108,7 +98,21 @@ func (j *job) changesRoot(now clock.Mono) bool {
 }
 
 // change builds the next root and commits it, unless it equals the current root.
-func (j *job) change(now clock.Mono) (err error) {
+func (j *job) change(now clock.Mono) error {
+	return j.commitManifest(now, func() error {
+		err := j.trim()
+		if err == nil && j.rewrite != nil {
+			err = j.rewriteObjects()
+		}
+		if err != nil {
+			return err
+		}
+		return j.upload()
+	})
+}
+
+// commitManifest commits the manifest that build leaves in the job, if it has changed.
+func (j *job) commitManifest(now clock.Mono, build func() error) (err error) {
 	root := j.state.Root
 	defer func() {
 		if err != nil { // the commit may still succeed, so the roots decide
@@ -117,15 +121,7 @@ func (j *job) change(now clock.Mono) (err error) {
 		}
 		j.discard(j.replaced, now)
 	}()
-	if err := j.trim(); err != nil {
-		return err
-	}
-	if j.rewrite != nil {
-		err = j.rewriteObjects()
-	}
-	if err == nil {
-		err = j.upload()
-	}
+	err = build()
 	if err != nil || !j.changed && !j.needsFence(now) {
 		return err
 	}

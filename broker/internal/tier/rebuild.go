@@ -122,6 +122,11 @@ func (j *job) appendEmpty(from, to int64, epochs []seglog.EpochStart, producers 
 	if err != nil {
 		return err
 	}
+	return j.appendMarkers(markers, from, to, epochs, producers)
+}
+
+// appendMarkers is like appendEmpty with the given markers.
+func (j *job) appendMarkers(markers []ending, from, to int64, epochs []seglog.EpochStart, producers []seglog.ProducerEntry) (err error) {
 	var b format.Builder
 	before := j.manifest.Refs[len(j.manifest.Refs)-1]
 	epoch := seglog.NewEpochCache(j.manifest.Epochs).Latest().Epoch

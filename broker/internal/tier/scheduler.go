@@ -258,7 +258,7 @@ func (c *scheduler) plan(j *job, now clock.Mono) bool {
 		p.generation, p.oldest, p.listAt = root.Generation, nil, 0
 	}
 	j.rewrite = p.rewrite
-	return st.AwaitsRestart || now >= p.listAt || j.confirmDue(now) || j.changesRoot(now) || len(p.garbage) > 0 && j.mayCollect(now)
+	return st.AwaitsRestart || st.AwaitsMarkers || now >= p.listAt || j.confirmDue(now) || j.changesRoot(now) || len(p.garbage) > 0 && j.mayCollect(now)
 }
 
 func (c *scheduler) start(j *job) {

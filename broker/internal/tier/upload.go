@@ -71,11 +71,11 @@ func (j *job) uploadObject(from, upTo int64, producers []seglog.ProducerEntry) (
 			defer func() { <-j.s.largeUploads }()
 		}
 		limit := min(j.s.tuning.ChunkBytes, j.s.tuning.ObjectBytes-b.Bytes())
-		added, err := j.addChunk(&b, next, upTo, int(limit), b.Bytes() == 0 || limit == j.s.tuning.ChunkBytes)
+		chunk, err := j.addChunk(&b, next, upTo, int(limit), b.Bytes() == 0 || limit == j.s.tuning.ChunkBytes)
 		if err != nil {
 			return nil, err
 		}
-		if !added {
+		if chunk == nil {
 			break
 		}
 	}
@@ -98,10 +98,10 @@ func (s *Service) takeLargeSlot() bool {
 	}
 }
 
-// addChunk reads batches from the log and adds them to an object. It reports whether any fit.
-func (j *job) addChunk(b *format.Builder, from, upTo int64, limit int, atLeastOne bool) (bool, error) {
+// addChunk reads batches from the log and adds them to an object. It returns them, or nil if none fit.
+func (j *job) addChunk(b *format.Builder, from, upTo int64, limit int, atLeastOne bool) ([]byte, error) {
 	if limit <= 0 {
-		return false, nil
+		return nil, nil
 	}
 	plan := seglog.ReadPlan{
 		From: from, UpTo: upTo, MaxBytes: limit, AtLeastOne: atLeastOne,
@@ -109,7 +109,7 @@ func (j *job) addChunk(b *format.Builder, from, upTo int64, limit int, atLeastOn
 	}
 	ext, err := j.p.h.Read(plan)
 	if ext == nil {
-		return false, err
+		return nil, err
 	}
 	defer ext.Release()
 	chunk := make([]byte, ext.Len)
@@ -119,12 +119,12 @@ func (j *job) addChunk(b *format.Builder, from, upTo int64, limit int, atLeastOn
 	}
 	switch {
 	case !ext.Valid() || j.s.stopped():
-		return false, errOutdated
+		return nil, errOutdated
 	case err != nil:
 		j.p.h.Verify(plan) // starts a repair if the segment is corrupt
-		return false, fmt.Errorf("cannot read the log at offset %d: %w", from, err)
+		return nil, fmt.Errorf("cannot read the log at offset %d: %w", from, err)
 	}
-	return true, nil
+	return chunk, nil
 }
 
 // fillGap writes empty batches for the lost offsets from the root's end on. Consumers skip them like

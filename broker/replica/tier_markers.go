@@ -1,0 +1,60 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/internal/base/invariant"
+)
+
+// This file applies rule T6. The object store knows the outcome of each transaction that it has records
+// of. After an unclean election, the leader accepts no transactional batch or marker until its log has
+// the markers of those transactions, because a producer's next marker would otherwise end them.
+
+// expectMarkers starts the wait for the markers at the start of a leader epoch. An unfinished wait
+// continues.
+func (r *Replica) expectMarkers(ready *Ready) {
+	r.markersDue, r.markersEnd = r.markersDue || r.role.Recovering, r.log.Next()
+	r.markersDue = r.lacksMarkers()
+	ready.Tier = ready.Tier || r.markersDue
+}
+
+// lacksMarkers reports whether the log may be missing markers that the object store can supply. A mirror
+// copies them from its source instead.
+func (r *Replica) lacksMarkers() bool {
+	return r.markersDue && r.tieredRoot() != nil && !r.role.Root.Empty() && !r.readOnly()
+}
+
+// awaitsMarkers reports whether the log can be searched for the markers, and can take them.
+func (r *Replica) awaitsMarkers() bool {
+	return r.leading && !r.full && r.lacksMarkers() && r.leo >= min(r.markersEnd, r.log.Next())
+}
+
+// RestoreMarkers appends the markers that a search up to the offset searched did not find. It uses
+// their producers and types. The wait ends when none is missing, so a failed append is repeated.
+func (r *Replica) RestoreMarkers(now Times, leaderEpoch int32, searched int64, markers []seglog.Batch, ready *Ready) {
+	if invariant.Enabled {
+		defer r.auditStep(r.view(ready), 0, ready)
+	}
+	if !r.awaitsMarkers() || leaderEpoch != r.role.LeaderEpoch {
+		return
+	}
+	r.markersDue = len(markers) > 0
+	if !r.markersDue || searched < min(r.markersEnd, r.log.Next()) {
+		return
+	}
+	producers := r.log.Producers().Entries()
+	for _, m := range markers[:min(len(markers), max(seglog.OutstandingMax-r.log.Outstanding(), 0))] {
+		var known seglog.ProducerEntry // a marker must not lower the epochs of its producer
+		if i := slices.IndexFunc(producers, func(e seglog.ProducerEntry) bool { return e.ProducerID == m.ProducerID }); i >= 0 {
+			known = producers[i]
+		}
+		control := batch.ControlCommit
+		if m.Marker == seglog.MarkerAbort {
+			control = batch.ControlAbort
+		}
+		r.appendMarker(now, control, m.ProducerID, max(m.ProducerEpoch, known.Epoch), max(known.CoordinatorEpoch, 0), ready)
+	}
+	r.markersEnd = r.log.Next()
+}
