@@ -52,6 +52,9 @@ func (r *Replica) Produce(now Times, p Produce, ready *Ready) {
 	if code == kafka.ErrNone && checked.Verdict != seglog.Accept {
 		code, message = r.sequenceError(&p.Batch, checked)
 	}
+	if code == kafka.ErrNone && r.uncleanEpoch > 0 && p.Batch.ProducerEpoch > checked.Epoch {
+		code, message = r.checkPreviousTransaction(&p)
+	}
 	if code != kafka.ErrNone {
 		p.Data.Release()
 		r.reject(p.Token, code, message, ready)

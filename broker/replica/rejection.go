@@ -100,6 +100,20 @@ func (r *Replica) checkTransactionStart(p *Produce) (kafka.ErrorCode, string) {
 		b.ProducerID, b.ProducerEpoch, b.BaseSequence)
 }
 
+// checkPreviousTransaction rejects the first batch of a new producer epoch if the producer's transaction
+// from before an unclean election is still open. The coordinator has completed that transaction, so its
+// marker is lost, and the next marker ends both. The rejection makes that an abort marker, because a commit
+// could expose aborted records (ADR 0075).
+func (r *Replica) checkPreviousTransaction(p *Produce) (kafka.ErrorCode, string) {
+	b := &p.Batch
+	first := r.log.Producers().OpenSince(b.ProducerID)
+	if p.Coordinator || b.Control || first < 0 || r.log.EpochOf(first) >= r.uncleanEpoch {
+		return kafka.ErrNone, ""
+	}
+	return kafka.ErrOutOfOrderSequenceNumber, fmt.Sprintf("producer %d epoch %d: an unclean election has lost the marker of the transaction at offset %d: "+
+		"abort the current transaction, which ends both", b.ProducerID, b.ProducerEpoch, first)
+}
+
 // recordRejection records that the unknown producer of b must start with b or an earlier batch.
 func (r *Replica) recordRejection(now Times, b *seglog.Batch) {
 	i := r.findRejection(b)

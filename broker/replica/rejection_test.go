@@ -32,3 +32,41 @@ func TestManyProducersResumeInEmptyLog(t *testing.T) {
 		}
 	}
 }
+
+// TestNextTransactionAfterLostMarker checks that a producer cannot commit a transaction whose marker an
+// unclean election has lost together with its next one.
+func TestNextTransactionAfterLostMarker(t *testing.T) {
+	for _, unclean := range []bool{false, true} {
+		r := New(testConfig(), seglog.State{Segments: []seglog.Segment{seglog.EmptySegment(0, 0)}, Evidence: seglog.Evidence{Clean: true, LastEpoch: -1}})
+		elect := func(epoch int32, recovering bool) {
+			r.Apply(Times{}, Role{Leader: 1, LeaderEpoch: epoch, PartitionEpoch: epoch, ISR: []int32{1}, Replicas: []int32{1}, MinISR: 1, Recovering: recovering}, &Ready{})
+		}
+		write := func(want kafka.ErrorCode, b seglog.Batch) {
+			t.Helper()
+			var ready Ready
+			b.Transactional = true
+			r.Produce(Times{}, Produce{Batch: b, Data: buffer.Own(make([]byte, 100)), Acks: AcksAll, LeaderEpoch: NoEpoch, Coordinator: b.Control}, &ready)
+			got := kafka.ErrNone
+			if len(ready.Acks) > 0 {
+				got = ready.Acks[0].Code
+			}
+			if got != want {
+				t.Errorf("unclean=%t: producer %d epoch %d gets %s, want %s", unclean, b.ProducerID, b.ProducerEpoch, got.Name(), want.Name())
+			}
+		}
+		elect(1, false)
+		write(kafka.ErrNone, seglog.Batch{ProducerID: 7})
+		elect(2, unclean)
+		write(kafka.ErrNone, seglog.Batch{ProducerID: 7, BaseSequence: 1})
+		write(kafka.ErrNone, seglog.Batch{ProducerID: 8})
+		elect(3, false)
+		write(kafka.ErrNone, seglog.Batch{ProducerID: 8, ProducerEpoch: 1}) // its transaction began after the election
+		want := kafka.ErrNone
+		if unclean {
+			want = kafka.ErrOutOfOrderSequenceNumber
+		}
+		write(want, seglog.Batch{ProducerID: 7, ProducerEpoch: 1})
+		write(kafka.ErrNone, seglog.Batch{ProducerID: 7, ProducerEpoch: 2, Control: true, Marker: seglog.MarkerAbort})
+		write(kafka.ErrNone, seglog.Batch{ProducerID: 7, ProducerEpoch: 2})
+	}
+}

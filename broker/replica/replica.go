@@ -32,6 +32,9 @@ type Replica struct {
 	epochStart int64      // offset at which this leader epoch began
 	followers  []follower // on the leader: the other Replicas, in order
 	isr        isrChange
+	// uncleanEpoch is the latest leader epoch in which the partition was recovering from an unclean
+	// election, or 0. A restart forgets it.
+	uncleanEpoch int32
 
 	leaderHW   int64 // on a follower: the leader's last high watermark; -1 if unknown in this epoch
 	truncating bool  // a truncation to LEO is in progress

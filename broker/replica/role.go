@@ -28,6 +28,9 @@ func (r *Replica) Apply(now Times, role Role, ready *Ready) {
 	}
 	r.rootChanged(&role, ready)
 	r.role = role.clone()
+	if role.Recovering {
+		r.uncleanEpoch = role.LeaderEpoch
+	}
 	if role.MinISR <= 0 {
 		r.role.MinISR = r.cfg.MinISR
 	}

@@ -81,6 +81,14 @@ func (t *ProducerTable) Begins(b *Batch) bool {
 	return b.Transactional && !b.Control && (p == nil || p.txnFirst < 0 || p.epoch != b.ProducerEpoch)
 }
 
+// OpenSince returns the first offset of a producer's open transaction, or -1.
+func (t *ProducerTable) OpenSince(producerID int64) int64 {
+	if p := t.producers[producerID]; p != nil {
+		return p.txnFirst
+	}
+	return -1
+}
+
 // OldestOpen returns the record timestamp (ms) at which the oldest open transaction started, or -1
 // if none is open.
 func (t *ProducerTable) OldestOpen() int64 {
