@@ -20,16 +20,21 @@ func (w *tierWorld) fillBothTiers() {
 	w.awaitOffset(replica.TimestampLatestTiered, 59)
 }
 
-// wantSegmentsKept checks that "t" has all its segments after retention has removed those of another
-// topic twice.
+// wantSegmentsKept checks that "t" has all its segments after retention has run.
 func (w *tierWorld) wantSegmentsKept(witness string) {
+	w.t.Helper()
+	w.awaitRetention(witness)
+	w.wantOffset(replica.TimestampEarliestLocal, 0)
+}
+
+// awaitRetention waits until retention has removed the segments of a new topic twice.
+func (w *tierWorld) awaitRetention(witness string) {
 	w.t.Helper()
 	w.createTopic(witness, 1, "retention.ms=1", "file.delete.delay.ms=0")
 	for offset := range int64(2) {
 		w.produce(witness, 0, -1, tieredBatch(w.t, offset, w.base))
 		w.eventually("retention", func() bool { return w.fetch(witness, 0, offset+1).LogStartOffset > offset })
 	}
-	w.wantOffset(replica.TimestampEarliestLocal, 0)
 }
 
 // The segments are the only copy until the rebuild, which may follow long after the replacement.
@@ -71,6 +76,42 @@ func TestOnlyALossSuspendsLocalRetention(t *testing.T) {
 				w.bucket.inject(nil)
 			}
 			w.awaitOffset(replica.TimestampEarliestLocal, 60)
+		})
+	}
+}
+
+// The store keeps its marker, so only the check before a removal can notice the loss.
+func TestLostObjectKeepsItsSegment(t *testing.T) {
+	for _, full := range []bool{false, true} {
+		t.Run(fmt.Sprint("full=", full), func(t *testing.T) {
+			w := newTierWorld(t)
+			w.fillBothTiers()
+			w.loseObjects("-20.data")
+			usage, err := w.disks[1].Usage("data")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if !full {
+				w.alterTopic("local.retention.bytes=0")
+			}
+			w.eventually("the removal of the earlier segments", func() bool {
+				if now, err := w.disks[1].Usage("data"); full && err == nil {
+					w.disks[1].SetCapacity((now.Total - now.Free) * 11 / 10)
+				}
+				return w.lookUp(0, replica.TimestampEarliestLocal).Offset >= 20
+			})
+			w.disks[1].SetCapacity(usage.Total)
+			w.wantOffset(replica.TimestampEarliestLocal, 20)
+			w.eventually("the advice", func() bool { return w.nodes[1].events.has("moldau store rebuild t:0") })
+			w.alterTopic("local.retention.bytes=0")
+			w.bucket.fail(simstore.ErrUnavailable) // an outage does not end the loss
+			w.eventually("the outage", func() bool { return w.nodes[1].events.has("store-unavailable") })
+			w.awaitRetention("witness")
+			w.wantOffset(replica.TimestampEarliestLocal, 20)
+			w.bucket.inject(nil)
+			w.wantRebuild(true, "kept 50 copied 0 uploaded 10 lost []")
+			w.awaitOffset(replica.TimestampEarliestLocal, 60)
+			w.wantRecords(0, 65)
 		})
 	}
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"math"
 	"slices"
 
 	"github.com/moldau/moldau/broker/kafka"
@@ -52,7 +53,7 @@ type Replica struct {
 	deleted      []deletion   // segment deletions that may not have been executed yet
 	waits        [2]waitQueue // for acks=1 and acks=all; see queueOf
 	deletes      ring.Ring[deleteWait]
-	keepUploaded bool        // see KeepUploaded
+	keepFrom     int64       // see KeepUploaded
 	wantStart    int64       // the log start offset that DeleteRecords requested for a tiered log
 	markersDue   bool        // see lacksMarkers
 	markersEnd   int64       // the offset below which the log may have those markers
@@ -87,6 +88,7 @@ func New(cfg Config, st seglog.State) *Replica {
 		startUnverified: seglog.Classify(kafka.DurabilitySync, st.Evidence) == seglog.Damaged,
 		role:            Role{Leader: -1, LeaderEpoch: NoEpoch, PartitionEpoch: -1},
 		hw:              hw, leo: st.End, durable: st.End, startDurable: st.LogStart, leaderHW: -1, copying: st.Copying,
+		keepFrom: math.MaxInt64,
 	}
 	r.log.Producers().HighWatermark(hw)
 	return r

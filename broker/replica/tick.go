@@ -128,7 +128,7 @@ func (r *Replica) CloseActive(now Times, ready *Ready) {
 func (r *Replica) expired(now Times) seglog.Expiry {
 	switch {
 	case r.leading && r.tiered():
-		return r.expiredLocally(now)
+		return r.expiredLocally(now, r.keepFrom)
 	case !r.leading:
 		return r.log.BelowStart()
 	case now.Astray: // nothing expires by age; size limits and the log start offset still apply

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"log/slog"
+	"math"
 	"slices"
 
 	"github.com/moldau/moldau/broker/kafka"
@@ -71,24 +72,25 @@ func (r *Replica) followRoot(ready *Ready) {
 	}
 }
 
-// KeepUploaded suspends or resumes the local retention. Segments below the log start offset are
-// removed in either case.
-func (r *Replica) KeepUploaded(keep bool) {
-	r.retentionSoon = r.retentionSoon || r.keepUploaded && !keep && r.tiered()
-	r.keepUploaded = keep
+// KeepUploaded makes a leader keep the segments that end above an offset, although they are uploaded.
+// Segments below the log start offset are removed in any case.
+func (r *Replica) KeepUploaded(from int64) {
+	r.retentionSoon = r.retentionSoon || from > r.keepFrom && r.tiered()
+	r.keepFrom = from
 }
 
 // expiredLocally returns the segments that a tiered leader may remove from its disk. They are below
-// the root's end or the log start offset (rule T2).
-func (r *Replica) expiredLocally(now Times) seglog.Expiry {
+// the log start offset, or below both the root's end and keepFrom (rule T2).
+func (r *Replica) expiredLocally(now Times, keepFrom int64) seglog.Expiry {
 	root, wall := r.tieredRoot(), now.Wall
-	if root == nil || r.keepUploaded {
+	if root == nil {
 		return r.log.BelowStart()
 	}
 	if now.Astray {
 		wall = 0
 	}
-	return r.log.ExpiredLocally(wall, min(r.hw, max(root.Next(), r.log.LogStart())), r.cfg.Tier.LocalRetentionMs, r.cfg.Tier.LocalRetentionBytes)
+	upTo := max(min(root.Next(), keepFrom), r.log.LogStart())
+	return r.log.ExpiredLocally(wall, min(r.hw, upTo), r.cfg.Tier.LocalRetentionMs, r.cfg.Tier.LocalRetentionBytes)
 }
 
 // FreeSpace removes the closed segments that are in the object store, regardless of the local
@@ -101,7 +103,11 @@ func (r *Replica) FreeSpace(ready *Ready) {
 	if root == nil || r.offline || r.full || r.truncating || r.startUnverified || !r.holdsRoot(root) {
 		return
 	}
-	if x := r.log.ExpiredLocally(0, min(r.hw, r.committable(), root.End), -1, 0); len(x.Bases) > 0 {
+	upTo := min(r.hw, r.committable(), root.End)
+	if r.leading { // a follower leaves the last copy to its leader
+		upTo = min(upTo, r.keepFrom)
+	}
+	if x := r.log.ExpiredLocally(0, upTo, -1, 0); len(x.Bases) > 0 {
 		r.raiseLogStart(x.LogStart, len(x.Bases), ready)
 		r.deleteSegments(x.Bases, ready)
 	}
@@ -218,6 +224,8 @@ type TierState struct {
 	WantStart                      int64
 	LocalStart                     int64
 	LastStable, HighWatermark, LEO int64
+	// ExpiredTo is the end of the leader's segments that the local retention would remove; see KeepUploaded.
+	ExpiredTo int64
 	// Segments are the leader's segments that end above the root's end, and the active segment.
 	Segments []seglog.Segment
 	// LocalTimestamps holds seglog.Log.LocalTimestamp for each of Segments.
@@ -234,6 +242,11 @@ func (r *Replica) TierState(now Times) TierState {
 	}
 	if !r.leading {
 		return s
+	}
+	expired := r.expiredLocally(now, math.MaxInt64)
+	s.ExpiredTo = expired.LogStart
+	if expired.Roll {
+		s.ExpiredTo = r.log.Next()
 	}
 	segments, first := r.log.Segments(), 0
 	for s.Root != nil && first+1 < len(segments) && segments[first+1].Base <= s.Root.Next() {

@@ -66,9 +66,9 @@ type Config struct {
 	// WakeTier reports that a client is waiting for the tier service. It must not block, and may be
 	// nil.
 	WakeTier func()
-	// KeepsUploaded reports whether the local retention of a tiered leader is suspended. It must not
-	// block, and may be nil.
-	KeepsUploaded func(*Handle) bool
+	// KeepsUploaded returns the offset from which a tiered leader keeps its uploaded segments. It must
+	// not block, and may be nil.
+	KeepsUploaded func(*Handle) int64
 	// Stall is how long a disk step may take before the disk counts as stalled and the Manager
 	// stops waiting for it (moldau.disk.stall.ms).
 	Stall time.Duration

@@ -53,7 +53,7 @@ type Shard struct {
 	admitter func(Admission)
 	wakeTier func()
 
-	keepsUploaded func(*Handle) bool // may be nil
+	keepsUploaded func(*Handle) int64 // may be nil
 
 	probe probe.Open
 	send  func(to int32, req kmsg.Request, done func(kmsg.Response))

@@ -35,8 +35,8 @@ type job struct {
 	set     *policy.Settings
 	ends    []int64 // where the objects to upload end
 	rewrite *rewrite
-	// losses is the count of lost stores before the job, and confirmed is the partition's.
-	losses, confirmed int64
+	losses  int64    // the count of lost stores before the job
+	found   findings // replaces the partition's after the job
 
 	manifest format.Manifest // of the next root
 	start    int64           // of the next root

@@ -3,6 +3,7 @@ package tier
 import (
 	"errors"
 	"fmt"
+	"math"
 	"sync/atomic"
 
 	"github.com/moldau/moldau/broker/internal/tier/remote"
@@ -21,8 +22,25 @@ type losses struct {
 	current atomic.Bool
 	// seen counts the losses that this process has found, and replaced counts those in the metadata.
 	seen, replaced atomic.Int64
-	// confirmed has the count at which each leader last found its objects.
-	confirmed atomic.Pointer[map[*shard.Handle]int64]
+	// found has what each leader knows about its objects.
+	found atomic.Pointer[map[*shard.Handle]findings]
+}
+
+// findings is what a leader knows about the objects of its segments.
+type findings struct {
+	// confirmed is the count of lost stores at which all of them were last found.
+	confirmed int64
+	// checkedTo is the offset below which they were found when their segments were due for removal.
+	checkedTo int64
+	// missing reports that the object at checkedTo is lost.
+	missing bool
+}
+
+func (l *losses) findingsOf(h *shard.Handle) findings {
+	if all := l.found.Load(); all != nil {
+		return (*all)[h]
+	}
+	return findings{}
 }
 
 func (l *losses) count() int64 { return l.seen.Load() + l.replaced.Load() }
@@ -43,48 +61,64 @@ func withKeptSegments(err error) error {
 	return fmt.Errorf("%w. Local retention is suspended, because the disks may have the only copy of uploaded records", err)
 }
 
-// KeepsUploaded reports whether a leader must keep the segments that it has uploaded. It does not block.
-func (s *Service) KeepsUploaded(h *shard.Handle) bool {
-	count, confirmed := s.losses.count(), s.losses.confirmed.Load()
-	return s.losses.current.Load() || count > 0 && (confirmed == nil || (*confirmed)[h] != count)
+// KeepsUploaded returns the offset from which a leader must keep the segments that it has uploaded. It
+// does not block.
+func (s *Service) KeepsUploaded(h *shard.Handle) int64 {
+	switch f := s.losses.findingsOf(h); {
+	case s.losses.current.Load() || f.confirmed != s.losses.count():
+		return 0
+	case s.down.Load() && !f.missing: // nothing can be checked, and the disks need the space
+		return math.MaxInt64
+	default:
+		return f.checkedTo
+	}
 }
 
 // mayFreeSpace reports whether a replica on a nearly full disk may remove its uploaded segments.
 func (s *Service) mayFreeSpace(h *shard.Handle) bool {
 	if p := s.cfg.Image().Partition(h.ID); p != nil && p.Leader == s.cfg.NodeID {
-		return !s.KeepsUploaded(h)
+		return s.KeepsUploaded(h) > 0
 	}
 	return !s.losses.current.Load()
 }
 
-func (c *scheduler) publishConfirmed() {
-	confirmed := map[*shard.Handle]int64{}
+func (c *scheduler) publishFindings() {
+	found := make(map[*shard.Handle]findings, len(c.partitions))
 	for h, p := range c.partitions { //det:ok fills a map
-		if p.confirmed > 0 {
-			confirmed[h] = p.confirmed
-		}
+		found[h] = p.found
 	}
-	c.s.losses.confirmed.Store(&confirmed)
+	c.s.losses.found.Store(&found)
 }
 
 // confirmDue reports whether the job has to look for the objects of the leader's segments.
 func (j *job) confirmDue(now clock.Mono) bool {
 	root := j.state.Root
-	return j.state.Leading && root.Tiered && j.confirmed != j.losses && (now >= j.p.confirmAt || root.Sequence != j.p.unconfirmed)
+	if !j.state.Leading || !root.Tiered || now < j.p.confirmAt && root.Sequence == j.p.unconfirmed {
+		return false
+	}
+	from, to := j.unchecked()
+	return j.found.confirmed != j.losses || from < to
 }
 
 // confirm looks for the objects of the leader's segments. A failure does not delay the uploads.
 func (j *job) confirm(now clock.Mono) {
-	err := j.findUploaded()
+	var err error
+	if j.found.confirmed != j.losses {
+		err = j.findUploaded()
+	}
 	if err == nil {
-		j.confirmed, j.p.confirmAt = j.losses, 0
+		j.found.confirmed = j.losses
+		err = j.checkExpired()
+	}
+	if err == nil {
+		j.p.confirmAt = 0
 		return
 	}
 	j.p.confirmAt, j.p.unconfirmed = now.Add(j.s.tuning.BackoffMax), j.state.Root.Sequence
 	if remote.Damaged(err) {
 		err = remote.WithRemedy(err, j.p.h.Topic, j.p.h.ID.Partition)
 	}
-	if !j.s.stopped() {
+	if !j.s.stopped() && !outdated(err) {
 		j.s.cfg.Events.Emit(JobFailed{Topic: j.p.h.Topic, Partition: j.p.h.ID.Partition, Err: withKeptSegments(err)})
 	}
 }

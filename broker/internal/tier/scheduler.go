@@ -54,8 +54,7 @@ type partition struct {
 	// became due. Each is 0 if there is none.
 	pendingSince, dueSince clock.Mono
 	rewrite                *rewrite
-	// confirmed is the count of lost stores at which the objects of the segments were last found.
-	confirmed int64
+	found                  findings
 }
 
 // progress is the state that one job of a partition leaves for the next.
@@ -128,7 +127,7 @@ func (c *scheduler) round() {
 			p = &partition{h: h, epoch: st.LeaderEpoch}
 		}
 		c.partitions[h] = p
-		j := &job{s: c.s, p: p, state: st, set: c.settingsOf(h.Topic), log: logOf(st), losses: c.s.losses.count(), confirmed: p.confirmed}
+		j := &job{s: c.s, p: p, state: st, set: c.settingsOf(h.Topic), log: logOf(st), losses: c.s.losses.count(), found: p.found}
 		if j.outdatedRoot() {
 			c.refuse(j, now)
 			stats.add(j, now)
@@ -145,7 +144,7 @@ func (c *scheduler) round() {
 	}
 	c.failRewrites(known)
 	c.propose(starts)
-	c.publishConfirmed()
+	c.publishFindings()
 	c.s.topics.Store(stats.sorted())
 }
 
@@ -274,7 +273,7 @@ func (c *scheduler) start(j *job) {
 // finish records the result of a job.
 func (c *scheduler) finish(j *job) {
 	s, p := c.s, j.p
-	p.busy, p.confirmed = false, j.confirmed
+	p.busy, p.found = false, j.found
 	c.running--
 	if j.uploaded {
 		p.pendingSince, p.dueSince = 0, 0

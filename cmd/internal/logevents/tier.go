@@ -22,7 +22,7 @@ func tierEvents() []Event {
 		{
 			Name:    "tier-update-failed",
 			Level:   "WARN, or ERROR if a retry is unlikely to succeed",
-			Meaning: "The leader could not upload or delete objects, and will retry. The topic is empty for the objects of deleted topics.",
+			Meaning: "The leader could not upload, find or delete objects, and will retry. The topic is empty for the objects of deleted topics.",
 			Attrs:   []Attr{topic, partition, cause},
 			Action:  "If the event repeats, see [Tiered storage](../how-to/tiered-storage.md#troubleshooting).",
 		},
