@@ -16,6 +16,14 @@ type Accumulator interface {
 	Result() any
 }
 
+// Merger is an Accumulator whose result does not depend on how its rows are split into parts. A sum of
+// floats is none, because it rounds after each row.
+type Merger interface {
+	Accumulator
+	// Merge adds the rows of another accumulator of the same call, which follow its own.
+	Merge(later Accumulator)
+}
+
 func (l Library) aggregate(signature string, start func(c *Call) Accumulator) {
 	l.add(signature, Overload{Start: start})
 }
@@ -35,12 +43,16 @@ func (f *fold) Add(a []any) int {
 	if f.convert != nil {
 		next = f.convert(next)
 	}
-	f.count++
-	if f.count > 1 {
-		next = f.combine(f.call, f.value, next)
-	}
-	f.value = next
+	f.include(next, 1)
 	return 0
+}
+
+// include adds the state of further rows.
+func (f *fold) include(value any, count int64) {
+	if f.count > 0 {
+		value = f.combine(f.call, f.value, value)
+	}
+	f.value, f.count = value, f.count+count
 }
 
 func (f *fold) Result() any {
@@ -50,11 +62,24 @@ func (f *fold) Result() any {
 	return f.finish(f.value, f.count)
 }
 
+// exactFold is a fold whose function is associative.
+type exactFold struct{ fold }
+
+func (f *exactFold) Merge(later Accumulator) {
+	if other := later.(*exactFold); other.count > 0 {
+		f.include(other.value, other.count)
+	}
+}
+
 type counter int64
 
 func (n *counter) Add([]any) int {
 	*n++
 	return 0
+}
+
+func (n *counter) Merge(later Accumulator) {
+	*n += *later.(*counter)
 }
 
 func (n *counter) Result() any {
@@ -106,6 +131,11 @@ func mean(sum any, count int64) any {
 func defineAggregates(l Library) {
 	folding := func(signature string, combine func(c *Call, state, next any) any, finish func(any, int64) any) {
 		l.aggregate(signature, func(c *Call) Accumulator {
+			return &exactFold{fold{call: c, convert: c.Env.Cast(c.Args[0], c.Result), combine: combine, finish: finish}}
+		})
+	}
+	rounding := func(signature string, combine func(c *Call, state, next any) any, finish func(any, int64) any) {
+		l.aggregate(signature, func(c *Call) Accumulator {
 			return &fold{call: c, convert: c.Env.Cast(c.Args[0], c.Result), combine: combine, finish: finish}
 		})
 	}
@@ -125,10 +155,12 @@ func defineAggregates(l Library) {
 	folding("bool_or(bool) bool", extreme(1), nil)
 	folding("sum($) int8; int2 int4", plus, nil)
 	folding("sum(int8) numeric", plus, nil)
-	folding("sum($) $; numeric float8 interval", plus, nil)
-	folding("sum(float4) float4", func(c *Call, state, next any) any { return c.Env.Cast(pg.Float8, pg.Float4)(plus(c, state, next)) }, nil)
+	folding("sum($) $; numeric interval", plus, nil)
+	rounding("sum(float8) float8", plus, nil)
+	rounding("sum(float4) float4", func(c *Call, state, next any) any { return c.Env.Cast(pg.Float8, pg.Float4)(plus(c, state, next)) }, nil)
 	folding("avg($) numeric; int2 int4 int8 numeric", plus, mean)
-	folding("avg($) $; float8 interval", plus, mean)
+	rounding("avg(float8) float8", plus, mean)
+	folding("avg(interval) interval", plus, mean)
 
 	collecting := func(signature string, finish func(c *Call, values []any) any) {
 		l.aggregate(signature, func(c *Call) Accumulator {

@@ -26,6 +26,11 @@ func (s *exactSpread) Add(a []any) int {
 	return 0
 }
 
+func (s *exactSpread) Merge(later Accumulator) {
+	other := later.(*exactSpread)
+	s.count, s.sum, s.squares = s.count+other.count, s.sum.Add(other.sum), s.squares.Add(other.squares)
+}
+
 func (s *exactSpread) Result() any {
 	if s.count <= s.lost {
 		return nil

@@ -83,7 +83,7 @@ func inherited(w pgsyntax.Window, named map[string]*pgsyntax.Window) pgsyntax.Wi
 func (m *machine) windowFunction(w *windowCall, e *pgsyntax.Expr, sc *scope) pg.Type {
 	if pgfunc.Builtin().IsAggregate(e.Name) {
 		a := m.aggregateCall(e, sc)
-		w.compute = func(p *partition) func(int) any { return m.moving(a, p) }
+		w.compute = func(p *partition) func(int) any { return (&moving{machine: m, aggregate: a, partition: p}).at }
 		return a.Result
 	}
 	args := m.exprs(e.Args, sc)
@@ -187,29 +187,6 @@ func nth(v, position value, last bool) windowResult {
 			n = to - from
 		}
 		return v.eval(p.rows[from+n-1].frame)
-	}
-}
-
-// moving computes an aggregate over the frames of a partition. It starts again when the start of the
-// frame moves.
-func (m *machine) moving(a *aggregate, p *partition) func(int) any {
-	var state *aggregation
-	var result any
-	start, end := 0, 0
-	return func(i int) any {
-		from, to := p.frame(i)
-		if state != nil && from == start && to == end {
-			return result
-		}
-		if state == nil || from != start || to < end {
-			state, start, end = a.start(p.held), from, from
-		}
-		for ; end < to; end++ {
-			m.step()
-			state.add(p.rows[end].frame)
-		}
-		result = state.result()
-		return result
 	}
 }
 
