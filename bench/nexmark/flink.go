@@ -28,7 +28,7 @@ func (c Config) startFlink(ctx context.Context) (*flink, error) {
 	command := c.Flink.Program(c.FlinkSource, c.Broker.Addr)
 	f := &flink{cmd: exec.CommandContext(ctx, command[0], command[1:]...), broker: c.Broker.Addr}
 	// These options follow those of Program. The compiler threads must not exit, because cpu reads their times.
-	f.cmd.Env = append(os.Environ(), "_JAVA_OPTIONS=-Xms4g -Xmx4g -XX:+UseParallelGC -XX:-UseDynamicNumberOfCompilerThreads -Dorg.slf4j.simpleLogger.defaultLogLevel=error -Djava.io.tmpdir="+c.Data)
+	f.cmd.Env = append(os.Environ(), "_JAVA_OPTIONS=-Xms4g -Xmx4g -XX:+AlwaysPreTouch -XX:+UseParallelGC -XX:-UseDynamicNumberOfCompilerThreads -Dorg.slf4j.simpleLogger.defaultLogLevel=error -Djava.io.tmpdir="+c.Data)
 	f.cmd.Stderr = os.Stderr
 	out, outErr := f.cmd.StdoutPipe()
 	in, inErr := f.cmd.StdinPipe()
@@ -44,7 +44,12 @@ func (f *flink) stop() error { return errors.Join(f.in.Close(), f.cmd.Wait()) }
 func (f *flink) run(_ context.Context, query int, input, output string) error {
 	sources, queries := parse(flinkScript)
 	sources = strings.NewReplacer("$input", input, "$broker", f.broker).Replace(sources)
-	if _, err := fmt.Fprintf(f.in, "%s\t%s\t%s%s\n", output, queries[query].key, sources, queries[query].text); err != nil {
+	return f.request(output + "\t" + queries[query].key + "\t" + sources + queries[query].text)
+}
+
+// request sends a line to Flink.java, and waits for the answer.
+func (f *flink) request(text string) error {
+	if _, err := fmt.Fprintln(f.in, text); err != nil {
 		return err
 	}
 	line, err := f.out.ReadString('\n')
@@ -54,7 +59,8 @@ func (f *flink) run(_ context.Context, query int, input, output string) error {
 	return err
 }
 
-func (*flink) clean(context.Context) error { return nil }
+// clean collects the garbage, so that the next job does not pay for it.
+func (f *flink) clean(context.Context) error { return f.request("") }
 
 // cpu excludes the JIT compilers and the main thread, which plans the query. A long job would amortize
 // their work, and its variation would hide the cost of a cheap query.

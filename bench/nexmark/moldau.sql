@@ -22,8 +22,8 @@ SELECT auction, price FROM bid WHERE auction % 123 = 0;
 
 -- q3
 SELECT p.name, p.city, p.state, a.id
-FROM (SELECT * FROM auction WHERE category = 10) a
-JOIN (SELECT * FROM person WHERE state = 'OR' OR state = 'ID' OR state = 'CA') p WITHIN 1 DAY ON a.seller = p.id;
+FROM auction a JOIN person p WITHIN 1 DAY ON a.seller = p.id
+WHERE a.category = 10 AND (p.state = 'OR' OR p.state = 'ID' OR p.state = 'CA');
 
 -- q4 table
 SELECT category, CAST(AVG(winning) AS BIGINT) AS average FROM (
@@ -140,7 +140,7 @@ FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY auction ORDER BY price DESC) AS 
 -- q20
 SELECT auction, bidder, price, channel, url, b.dateTime AS bid_dateTime, b.extra AS bid_extra,
   itemName, description, initialBid, reserve, a.dateTime AS auction_dateTime, expires, seller, category, a.extra AS auction_extra
-FROM bid b JOIN (SELECT * FROM auction WHERE category = 10) a WITHIN 1 DAY ON b.auction = a.id;
+FROM bid b JOIN auction a WITHIN 1 DAY ON b.auction = a.id WHERE a.category = 10;
 
 -- q21
 SELECT auction, bidder, price, channel,

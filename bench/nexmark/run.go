@@ -19,6 +19,9 @@ import (
 // smallShare is how many times larger the large input is than the small input.
 const smallShare = 10
 
+// warmJobs is how often Flink runs the first query before any measurement.
+const warmJobs = 3
+
 // Config describes a comparison.
 type Config struct {
 	Binary      string
@@ -83,8 +86,10 @@ func (c Config) Run(ctx context.Context) (results []Result, err error) {
 			return nil, startErr
 		}
 		defer func() { err = errors.Join(err, f.stop()) }()
-		if _, _, err := x.job(ctx, f, 0, "large"); err != nil {
-			return nil, fmt.Errorf("warm up Flink: %w", err)
+		for range warmJobs {
+			if _, _, err := x.job(ctx, f, 0, "large"); err != nil {
+				return nil, fmt.Errorf("warm up Flink: %w", err)
+			}
 		}
 		systems = append(systems, f)
 	}
@@ -107,6 +112,11 @@ func (x *comparison) compare(ctx context.Context, systems []system, query int) (
 	var digests [2]digest
 	millions := float64(x.Events-x.Events/smallShare) / 1e6
 	for i, s := range systems {
+		if _, compiles := s.(*flink); compiles { // each query brings operators that the JVM has not compiled yet
+			if _, _, err := x.job(ctx, s, query, "large"); err != nil {
+				return r, err
+			}
+		}
 		small, _, err := x.job(ctx, s, query, "small")
 		if err != nil {
 			return r, err

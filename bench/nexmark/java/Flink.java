@@ -13,7 +13,7 @@ import org.apache.flink.table.types.DataType;
 /**
  * Runs one Flink SQL job for each line of its input, and then prints "ok" or an error. A line has
  * the output topic, its key columns and the statements, separated by tabs. The last statement is
- * the query. The argument is the address of the broker.
+ * the query. An empty line collects the garbage. The argument is the address of the broker.
  */
 public class Flink {
     public static void main(String[] args) throws Exception {
@@ -21,7 +21,11 @@ public class Flink {
         for (String line; (line = in.readLine()) != null; ) {
             String[] fields = line.split("\t");
             try {
-                run(args[0], fields[0], fields[1].isEmpty() ? List.of() : List.of(fields[1].split(",")), fields[2].split(";"));
+                if (line.isEmpty()) {
+                    System.gc();
+                } else {
+                    run(args[0], fields[0], fields[1].isEmpty() ? List.of() : List.of(fields[1].split(",")), fields[2].split(";"));
+                }
                 System.out.println("ok");
             } catch (Throwable e) {
                 while (e.getCause() != null) {
