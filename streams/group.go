@@ -27,6 +27,8 @@ type Fold[K, V, A any] struct {
 	Remove func(K, V, A) A
 	// Merge combines the aggregates of two session windows that are merged.
 	Merge func(K, A, A) A
+	// Close, if it is set, receives the final aggregate of each window. See Grouped.Using.
+	Close func(K, A)
 
 	first func(V) A // returns the aggregate of the first value, instead of Add
 	isNil bool      // the function that Add wraps is nil
@@ -96,7 +98,8 @@ func (g Grouped[K, V]) With(key Codec[K], value Codec[V]) Grouped[K, V] {
 
 // Using adds stores to an aggregation. The functions of its Fold open them in the task of
 // Builder.Current. With tumbling or hopping windows, the stores must be expiring. An entry whose time is
-// Task.WindowStart is then deleted when the window closes. Other windows cannot have stores.
+// Task.WindowStart is then deleted when the window closes. With sessions, the stores must not be
+// expiring, and Fold.Close must delete the entries. Sliding windows cannot have stores.
 func (g Grouped[K, V]) Using(stores ...RawStore) Grouped[K, V] {
 	g.stores = stores
 	return g

@@ -189,8 +189,8 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 	}
 	b.store(n, name, w.storeKind(), 0)
 	b.rawStores(n, g.g.stores)
-	if slices.ContainsFunc(g.g.stores, func(s RawStore) bool { return !s.Expiring || w.kind != kindHopping }) {
-		b.fail(n, "Using needs expiring stores, and tumbling or hopping windows")
+	if slices.ContainsFunc(g.g.stores, func(s RawStore) bool { return w.kind == kindSliding || s.Expiring != (w.kind == kindHopping) }) {
+		b.fail(n, "Using needs tumbling or hopping windows with expiring stores, or sessions with other stores")
 	}
 	if w.kind == kindSliding {
 		b.store(n, name+"-buffer", engine.Window, 0)

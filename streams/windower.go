@@ -185,6 +185,7 @@ func (x *windower[K, V, A]) session(r rec[K, V]) bool {
 		return false
 	}
 	var a A
+	x.task.Window = start
 	for i, p := range parts {
 		if i == 0 {
 			a = p.a
@@ -228,6 +229,13 @@ func (x *windower[K, V, A]) close(before int64) {
 			})
 		}
 	}
+	if x.fold.Close != nil && from < to {
+		for key := range x.store.s.Until(from, to) {
+			if a, _, ok := x.store.read(x.store.s.Get(key)); ok {
+				x.fold.Close(decode(x.task, x.windowed(), x.plain(key)).Key, a)
+			}
+		}
+	}
 	all := x.sweep.first(before, *x.clock)
 	forget := func(s *engine.Store, reach int64) {
 		from, to := x.passed(before, reach), x.passed(*x.clock, reach)
@@ -243,7 +251,9 @@ func (x *windower[K, V, A]) close(before int64) {
 	}
 	forget(x.store.s, reach+x.w.retention)
 	for _, own := range x.own {
-		forget(x.task.Store(own.Name), reach)
+		if own.Expiring {
+			forget(x.task.Store(own.Name), reach)
+		}
 	}
 	if x.buffer != nil {
 		forget(x.buffer, reach+x.w.span+1)

@@ -24,8 +24,8 @@ type aggregator struct {
 	calls  []call
 	width  int // of the input
 	failed func(error)
-	// values returns the store of the multisets and the start of the current window, or -1. It is nil if
-	// no call has a multiset.
+	// values returns the store of the multisets and session sets, and the start of the current window, or
+	// -1. It is nil if no call has either.
 	values func() (store streams.RawState, window int64)
 }
 
@@ -34,6 +34,7 @@ type call struct {
 	flag     int // the position of the flag in the input, or -1
 	from, to int // the positions of the arguments
 	multiset *multiset
+	session  *sessionSet
 }
 
 func newAggregator(n *plan.Aggregate, a *arena, rules Rules, failed func(error)) *aggregator {
@@ -43,10 +44,16 @@ func newAggregator(n *plan.Aggregate, a *arena, rules Rules, failed func(error))
 		if rules.Multisets && (n.Input.Out().Table || c.Inner != nil && n.Windows != nil && n.Windows.Type == catalog.Hopping) {
 			next.multiset = newMultiset(c, i)
 		}
-		if next.multiset != nil {
+		switch table := n.Input.Out().Table; {
+		case next.multiset != nil:
 			next.Aggregate = next.multiset.Aggregate
-		} else if c.Undo == nil && n.Input.Out().Table {
+		case rules.Multisets && c.Inner != nil && g.inSessions():
+			next.session = newSessionSet(c, i)
+			next.Aggregate = next.session.Aggregate
+		case c.Undo == nil && table:
 			next.Aggregate = retractable(c)
+		case c.Brief != nil && !table:
+			next.Aggregate = c.Brief
 		}
 		if c.Filter != nil || c.Distinct {
 			next.flag = g.width
@@ -56,6 +63,10 @@ func newAggregator(n *plan.Aggregate, a *arena, rules Rules, failed func(error))
 		g.calls, g.width = append(g.calls, next), next.to
 	}
 	return g
+}
+
+func (g *aggregator) inSessions() bool {
+	return g.n.Windows != nil && g.n.Windows.Type == catalog.Session
 }
 
 func (g *aggregator) stateCodec() rowCodec { return g.arena.plainCodec(1 + len(g.calls)) }
@@ -99,18 +110,21 @@ func (g *aggregator) apply(c call, key row.Row, state row.Value, args []row.Valu
 	case c.multiset != nil:
 		store, window := g.values()
 		return c.multiset.update(store, key, window, state, args, step)
+	case c.session != nil:
+		store, start := g.values()
+		return c.session.add(store, key, start, state, args)
 	case step < 0:
 		return c.Undo(state, args)
 	}
 	return c.Add(state, args)
 }
 
-func (g *aggregator) merge(_, earlier, later row.Row) row.Row {
+func (g *aggregator) merge(key, earlier, later row.Row) row.Row {
 	next := g.arena.row(len(earlier))
 	copy(next, earlier)
 	next[0] = row.Int(earlier[0].Int() + later[0].Int())
 	for i, c := range g.calls {
-		v, err := c.Merge(earlier[1+i], later[1+i])
+		v, err := g.combine(c, key, earlier[1+i], later[1+i])
 		if err != nil {
 			g.failed(fmt.Errorf("cannot compute %s: %w", g.n.Calls[i].Text, err))
 		}
@@ -119,6 +133,24 @@ func (g *aggregator) merge(_, earlier, later row.Row) row.Row {
 		}
 	}
 	return next
+}
+
+func (g *aggregator) combine(c call, key row.Row, earlier, later row.Value) (row.Value, error) {
+	if c.session == nil {
+		return c.Merge(earlier, later)
+	}
+	store, _ := g.values()
+	return c.session.merge(store, key, earlier, later)
+}
+
+// closeSession deletes what the calls have stored for a session.
+func (g *aggregator) closeSession(key, state row.Row) {
+	store, _ := g.values()
+	for i, c := range g.calls {
+		if c.session != nil {
+			c.session.drain(store, key, state[1+i], func([]byte) {})
+		}
+	}
 }
 
 // result fills the columns after the prefix of a row.
@@ -184,8 +216,8 @@ func (a aggregatedBy[K]) flow() flow {
 func (b *builder) aggregate(n *plan.Aggregate) aggregated {
 	g := newAggregator(n, b.arena, b.env.Rules, b.aggregateFailed)
 	grouped := b.group(g)
-	if slices.ContainsFunc(g.calls, func(c call) bool { return c.multiset != nil }) {
-		store := streams.RawStore{Name: n.Name + "-values", Expiring: n.Windows != nil}
+	if slices.ContainsFunc(g.calls, func(c call) bool { return c.multiset != nil || c.session != nil }) {
+		store := streams.RawStore{Name: n.Name + "-values", Expiring: n.Windows != nil && !g.inSessions()}
 		grouped, g.values = grouped.Using(store), func() (streams.RawState, int64) {
 			task, _ := b.task() // a task calls the fold
 			if n.Windows == nil {
@@ -198,6 +230,9 @@ func (b *builder) aggregate(n *plan.Aggregate) aggregated {
 		Add:    func(key, in, state row.Row) row.Row { return g.update(key, state, in, 1) },
 		Remove: func(key, in, state row.Row) row.Row { return g.update(key, state, in, -1) },
 		Merge:  g.merge,
+	}
+	if g.values != nil && g.inSessions() {
+		fold.Close = g.closeSession
 	}
 	streams.Use[row.Row](b.b, g.stateCodec())
 	if n.Windows == nil {

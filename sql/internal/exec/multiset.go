@@ -36,6 +36,8 @@ func newMultiset(c plan.Call, number int) *multiset {
 		m.Aggregate, m.distinct = countValues(), true
 	case c.Inner != nil:
 		m.Aggregate, m.distinct = c.Inner, true
+	case c.Brief != nil:
+		m.Aggregate, m.distinct = c.Brief, true
 	case c.Undo != nil:
 		return nil
 	}
@@ -110,7 +112,7 @@ func (m *multiset) compute(store streams.RawState, prefix, first []byte) (row.Va
 		}
 		for range count {
 			next, err := m.Add(state, args)
-			if err != nil || m.single || m.ranked && len(next.Elems()) == len(state.Elems()) { // the list is full
+			if err != nil || m.single || (m.ranked || m.call.Brief != nil) && len(next.Elems()) == len(state.Elems()) { // the list is full
 				return next, err
 			}
 			state = next

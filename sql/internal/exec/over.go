@@ -27,7 +27,8 @@ func (b *builder) distinct(n *plan.Distinct) flow {
 }
 
 // step advances one function of an Over by a row. state is NULL before the first row of a partition.
-type step func(state row.Value, r row.Row) (next, result row.Value)
+// isNew remembers arguments, and reports whether the partition sees them for the first time.
+type step func(state row.Value, r row.Row, isNew func(args row.Row) bool) (next, result row.Value)
 
 // over keeps one value for each call and each of its partitions.
 func (b *builder) over(n *plan.Over, input flow) flow {
@@ -38,7 +39,11 @@ func (b *builder) over(n *plan.Over, input flow) flow {
 	}
 	return input.then(func(task streams.Task, next func(record)) func(record) {
 		states, out := task.Open(store), make(row.Row, len(n.Columns))
-		var key, value []byte
+		var key, value, member []byte
+		isNew := func(args row.Row) bool {
+			member = row.AppendKey(append(member[:0], key...), row.List(args))
+			return firstTime(states, member)
+		}
 		return func(r record) {
 			if r.null {
 				task.Drop()
@@ -51,7 +56,7 @@ func (b *builder) over(n *plan.Over, input flow) flow {
 					key = row.AppendKey(key, f(r.row))
 				}
 				state := codec.mustDecode(states.Get(key))
-				state[0], results[i] = step(state[0], r.row)
+				state[0], results[i] = step(state[0], r.row, isNew)
 				value = codec.append(value[:0], state)
 				states.Put(key, value)
 			}
@@ -71,11 +76,11 @@ func (b *builder) step(c plan.OverCall) step {
 	args := b.compileArgs(c.Args)
 	switch c.Kind {
 	case plan.RowNumber:
-		return func(state row.Value, _ row.Row) (row.Value, row.Value) {
+		return func(state row.Value, _ row.Row, _ func(row.Row) bool) (row.Value, row.Value) {
 			return row.Int(state.Int() + 1), row.Int(state.Int() + 1)
 		}
 	case plan.Lag:
-		return func(state row.Value, r row.Row) (row.Value, row.Value) {
+		return func(state row.Value, r row.Row, _ func(row.Row) bool) (row.Value, row.Value) {
 			next := recent(state, args[0](r), c.Rows)
 			if earlier := state.Elems(); len(earlier) == c.Rows {
 				return next, earlier[0]
@@ -94,6 +99,13 @@ func (b *builder) running(c plan.OverCall, args []evaluator) step {
 	if c.Filter != nil {
 		keep = c.Filter.Predicate(b.problem)
 	}
+	remembers := b.env.Rules.Multisets && c.Inner != nil && c.Rows == ast.Unbounded
+	if remembers {
+		c.Aggregate = c.Inner
+	}
+	if c.Brief != nil {
+		c.Aggregate = c.Brief
+	}
 	add := func(total, in row.Value) row.Value {
 		if in.IsNull() {
 			return total
@@ -107,12 +119,14 @@ func (b *builder) running(c plan.OverCall, args []evaluator) step {
 		}
 		return next
 	}
-	return func(state row.Value, r row.Row) (row.Value, row.Value) {
+	return func(state row.Value, r row.Row, isNew func(row.Row) bool) (row.Value, row.Value) {
 		in, total := row.Null, c.Init
 		if keep(r) {
 			values := b.arena.row(len(args))
 			evaluate(values, args, r)
-			in = row.List(values)
+			if !remembers || isNew(values) {
+				in = row.List(values)
+			}
 		}
 		if c.Rows == ast.Unbounded {
 			if !state.IsNull() {

@@ -28,6 +28,8 @@ type Aggregate struct {
 	Idempotent bool
 	// Inner is the aggregate to which Distinct passes the arguments, or nil.
 	Inner *Aggregate
+	// Brief is an equivalent aggregate without Undo, whose state stops growing, or nil.
+	Brief *Aggregate
 }
 
 // Aggregate returns the implementation of an aggregate function.
@@ -42,6 +44,9 @@ func (c *Call) Aggregate() (*Aggregate, error) {
 	}
 	if a.StateKind == types.KindNull {
 		a.StateKind = c.Type.Kind
+	}
+	if a.Brief != nil {
+		a.Brief.Type, a.Brief.Result, a.Brief.Undo = a.Type, a.Result, nil
 	}
 	return a, nil
 }

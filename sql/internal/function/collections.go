@@ -108,7 +108,7 @@ func newCounter(limit int) *Aggregate {
 
 func newAttribute(*Call) (*Aggregate, error) {
 	a := newCounter(math.MaxInt)
-	a.StateKind = types.KindArray
+	a.StateKind, a.Brief = types.KindArray, newCounter(2)
 	a.Result = func(state row.Value) row.Value {
 		if pairs := state.Elems(); len(pairs) == 2 {
 			return pairs[0]
