@@ -140,7 +140,7 @@ type windowedCodec[K any] struct {
 
 func (c windowedCodec[K]) Encode(w Windowed[K]) ([]byte, error) {
 	b, err := c.key.Encode(w.Key)
-	b = append([]byte(nil), b...)
+	b = append(make([]byte, 0, len(b)+16), b...) // the key of a store continues with a sequence number
 	if c.session {
 		b = binary.BigEndian.AppendUint64(b, uint64(w.End.UnixMilli()))
 	}

@@ -34,6 +34,7 @@ type windower[K, V, A any] struct {
 	buffer    *engine.Store
 	sequence  *int64
 	own       []RawStore // see Grouped.Using
+	scratch   []byte     // for keys of the store
 	likeKafka bool       // see Builder.LikeKafkaStreams
 }
 
@@ -45,24 +46,24 @@ func (x *windower[K, V, A]) open(at int64) bool {
 // hop adds a record to its open windows. It returns false if there is none, or with watermarks, if any
 // of its windows has closed.
 func (x *windower[K, V, A]) hop(r rec[K, V]) bool {
-	any := false
+	any, key := false, encode(x.task, x.key, r.key)
 	first := max(0, r.time-x.w.span+x.w.advance) / x.w.advance * x.w.advance
 	for start := first; start <= r.time; start += x.w.advance {
 		if x.open(start) {
 			any = true
-			x.add(r, Windowed[K]{r.key, timeOf(start), timeOf(start + x.w.span)})
+			x.add(r, key, start)
 		}
 	}
 	return any && (x.byRecords || x.open(first))
 }
 
-// add adds a value to a window.
-func (x *windower[K, V, A]) add(r rec[K, V], w Windowed[K]) {
-	key := x.store.key(w)
-	x.task.Window = w.Start.UnixMilli()
+// add adds a value to a window. encoded is the key of the record.
+func (x *windower[K, V, A]) add(r rec[K, V], encoded []byte, start int64) {
+	key := TimedKey(append(x.scratch[:0], encoded...), start)
+	x.scratch, x.task.Window = key, start
 	a, c, at := x.store.readForUpdate(x.store.s.Get(key))
 	c.new = x.fold.add(r.key, r.value, a, c.had)
-	x.set(w, key, c, max(at, r.time))
+	x.set(Windowed[K]{r.key, timeOf(start), timeOf(start + x.w.span)}, key, c, max(at, r.time))
 }
 
 // set stores an aggregate, and emits it unless results are suppressed.
@@ -115,7 +116,7 @@ func (x *windower[K, V, A]) slide(r rec[K, V]) bool {
 	for start := range sortedKeys(exists) {
 		if x.open(start) {
 			taken = true
-			x.add(r, Windowed[K]{r.key, timeOf(start), timeOf(start + d)})
+			x.add(r, key, start)
 		}
 	}
 	before, behind := int64(-1), false

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"bytes"
-	"maps"
 	"slices"
 	"sync"
 )
@@ -20,10 +19,8 @@ type Memory struct {
 
 // keyGroup holds the entries whose keys have the same first byte.
 type keyGroup struct {
-	first  byte
-	hashed map[string][]byte // nil once the entries are in ordered
-	bytes  int               // size of the keys and values in hashed
-
+	first   byte
+	hashed  *hashed // nil once the entries are in ordered
 	ordered sorted
 }
 
@@ -56,10 +53,9 @@ func (m *Memory) Get(key []byte) ([]byte, error) {
 	}
 	g := m.groups[at]
 	if g.hashed != nil {
-		return g.hashed[string(key)], nil
+		return g.hashed.get(key), nil
 	}
-	e, _ := g.ordered.get(key)
-	return e.Value, nil
+	return g.ordered.get(key), nil
 }
 
 // Range implements KV.
@@ -82,7 +78,7 @@ func (m *Memory) scan(from, to []byte, limit int, maySort bool) (entries []Entry
 		if len(entries) >= limit || to != nil && g.first > 0 && bytes.Compare([]byte{g.first}, to) >= 0 {
 			break
 		}
-		if len(g.hashed) > 0 {
+		if g.hashed != nil && g.hashed.len > 0 {
 			if !maySort {
 				return nil, false
 			}
@@ -97,10 +93,12 @@ func (m *Memory) scan(from, to []byte, limit int, maySort bool) (entries []Entry
 }
 
 func (g *keyGroup) sort() {
-	for _, key := range slices.Sorted(maps.Keys(g.hashed)) {
-		g.ordered.put([]byte(key), g.hashed[key])
+	all := g.hashed.entries()
+	sortByKey(all, func(e Entry) []byte { return e.Key })
+	for _, e := range all {
+		g.ordered.put(e.Key, e.Value)
 	}
-	g.hashed, g.bytes = nil, 0
+	g.hashed = nil
 }
 
 // Apply implements KV.
@@ -110,32 +108,29 @@ func (m *Memory) Apply(changes []Entry, offset int64) error {
 	for _, c := range changes {
 		at, found := m.find(c.Key)
 		if !found {
-			m.groups = slices.Insert(m.groups, at, &keyGroup{first: firstByte(c.Key), hashed: map[string][]byte{}})
+			m.groups = slices.Insert(m.groups, at, &keyGroup{first: firstByte(c.Key), hashed: newHashed()})
 		}
 		m.groups[at].apply(c)
+	}
+	for _, g := range m.groups {
+		if g.hashed != nil {
+			g.hashed.tidy(g.hashed.put)
+		}
+		g.ordered.tidy(g.ordered.put)
 	}
 	m.offset = offset
 	return nil
 }
 
 func (g *keyGroup) apply(c Entry) {
-	if g.hashed == nil {
-		if c.Value == nil {
-			g.ordered.remove(c.Key)
-		} else {
-			g.ordered.put(c.Key, c.Value)
-		}
-		return
+	switch {
+	case g.hashed != nil:
+		g.hashed.put(c.Key, c.Value)
+	case c.Value == nil:
+		g.ordered.remove(c.Key)
+	default:
+		g.ordered.put(c.Key, c.Value)
 	}
-	if old := g.hashed[string(c.Key)]; old != nil {
-		g.bytes -= len(c.Key) + len(old)
-	}
-	if c.Value == nil {
-		delete(g.hashed, string(c.Key))
-		return
-	}
-	g.hashed[string(c.Key)] = c.Value
-	g.bytes += len(c.Key) + len(c.Value)
 }
 
 // Offset implements KV.
@@ -150,7 +145,11 @@ func (m *Memory) Len() (entries, bytes int) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	for _, g := range m.groups {
-		entries, bytes = entries+len(g.hashed)+g.ordered.len, bytes+g.bytes+g.ordered.bytes
+		all := &g.ordered.packed
+		if g.hashed != nil {
+			all = &g.hashed.packed
+		}
+		entries, bytes = entries+all.len, bytes+all.bytes
 	}
 	return entries, bytes
 }

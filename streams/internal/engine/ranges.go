@@ -36,11 +36,15 @@ type page struct {
 // Range yields the entries with from <= key < to. The store may be modified during the iteration,
 // but a key that is added then may be omitted.
 func (s *Store) Range(from, to []byte) iter.Seq2[[]byte, []byte] {
-	end := []byte{dataPrefix + 1}
-	if to != nil {
-		end = dataKey(to)
-	}
 	return func(yield func(key, value []byte) bool) {
+		if s.whole && len(s.cells) == 0 {
+			return
+		}
+		bounds := append(append(make([]byte, 0, 2+len(from)+len(to)), dataPrefix), from...)
+		start, end := slices.Clip(bounds), append(append(bounds[len(bounds):], dataPrefix), to...)
+		if to == nil {
+			end[0]++
+		}
 		r := &s.ranges
 		for ; r.keyed < len(s.touched); r.keyed++ {
 			c := s.touched[r.keyed]
@@ -48,7 +52,7 @@ func (s *Store) Range(from, to []byte) iter.Seq2[[]byte, []byte] {
 				r.byKey.put(c.local, nil)
 			}
 		}
-		merge(dataKey(from), end, &r.byKey, s.read, func(e Entry) bool {
+		merge(start, end, &r.byKey, s.read, func(e Entry) bool {
 			if c := s.cells[string(e.Key[1:])]; c != nil {
 				e.Value = c.value
 			}
@@ -90,6 +94,9 @@ func (s *Store) Until(from, to int64) iter.Seq[[]byte] {
 		s.orderByTime(to)
 		merge(indexFrom(from), indexFrom(to), &s.ranges.byTime, s.readIndex, func(e Entry) bool {
 			c := s.cells[string(e.Key[9:])]
+			if c != nil {
+				s.last = c // the caller reads or deletes the window
+			}
 			return c != nil && c.value == nil || yield(e.Key[9:])
 		})
 	}
@@ -110,13 +117,13 @@ func (s *Store) orderByTime(to int64) {
 	if len(r.waiting) == 0 || r.earliest >= to {
 		return
 	}
-	var keys [][]byte
+	keys := make([][]byte, 0, len(r.waiting))
 	for _, c := range r.waiting {
 		if c.untimed = c.value == nil; !c.untimed {
 			keys = append(keys, kind.index(c.key()))
 		}
 	}
-	slices.SortFunc(keys, bytes.Compare) // sorted keys are cheap to insert
+	sortByKey(keys, func(key []byte) []byte { return key }) // sorted keys are cheap to insert
 	for _, key := range keys {
 		r.byTime.put(key, nil)
 	}

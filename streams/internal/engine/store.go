@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+	"unsafe"
 )
 
 const (
@@ -27,6 +28,13 @@ type cell struct {
 	expired bool     // its last change was Expire
 	cause   Cause    // cause of its last change
 	headers []Header // of its last change, until the commit; see StoreSpec.Headers
+	short   [40]byte // holds local if it fits, which saves an allocation and a cache miss
+}
+
+func newCell(key []byte) *cell {
+	c := &cell{}
+	c.local = slices.Clip(append(append(c.short[:0], dataPrefix), key...))
+	return c
 }
 
 func (c *cell) key() []byte { return c.local[1:] }
@@ -76,7 +84,7 @@ func (s *Store) cell(key []byte) *cell {
 	}
 	c := s.cells[string(key)]
 	if c == nil {
-		c = &cell{local: dataKey(key)}
+		c = newCell(key)
 		if !s.whole {
 			value, err := s.base.Get(c.local)
 			s.task.must(err)
@@ -92,7 +100,7 @@ func (s *Store) cell(key []byte) *cell {
 
 func (s *Store) keep(c *cell) {
 	c.inCache = true
-	s.cells[string(c.key())] = c
+	s.cells[unsafe.String(unsafe.SliceData(c.key()), len(c.key()))] = c // a key never changes
 	s.cached += c.bytes()
 }
 
@@ -139,7 +147,7 @@ func (s *Store) changed() []*cell {
 			}
 		}
 		if s.Spec.Kind != KeyValue {
-			slices.SortFunc(s.ordered, func(a, b *cell) int { return bytes.Compare(a.local, b.local) })
+			sortByKey(s.ordered, func(c *cell) []byte { return c.local })
 		}
 	}
 	return s.ordered
@@ -150,6 +158,7 @@ func (s *Store) changes(out []Message, partition int32) []Message {
 	if s.Spec.Topic == "" {
 		return out
 	}
+	out = slices.Grow(out, len(s.changed()))
 	for _, c := range s.changed() {
 		m := Message{Topic: s.Spec.Topic, Partition: partition, Key: c.key(), Time: s.task.StreamTime, Headers: c.headers, cause: c.cause}
 		if c.value != nil {
@@ -172,7 +181,7 @@ func (s *Store) changes(out []Message, partition int32) []Message {
 // committed moves the changes into the committed state.
 func (s *Store) committed(offset int64) error {
 	changed := s.changed()
-	entries := make([]Entry, 0, len(changed))
+	entries := make([]Entry, 0, 2*len(changed)) // a window also has an entry in the index
 	for _, c := range changed {
 		entries = append(entries, Entry{c.local, c.value})
 	}
@@ -194,14 +203,21 @@ func (s *Store) clean() {
 	for _, c := range s.touched {
 		c.stored, c.changed, c.listed, c.keyed, c.untimed, c.headers = c.value != nil, false, false, false, false, nil
 		if !c.stored {
-			delete(s.cells, string(c.key()))
 			s.cached -= c.bytes()
+		}
+	}
+	if s.cached > cacheBytesMax {
+		s.cached, s.whole = 0, false
+	}
+	if s.cached == 0 {
+		s.cells = make(map[string]*cell, len(s.cells)) // it would grow to that size again
+	}
+	for _, c := range s.touched {
+		if !c.stored && len(s.cells) > 0 {
+			delete(s.cells, string(c.key()))
 		}
 	}
 	clear(s.touched)
 	s.closed = nil
 	s.touched, s.ordered, s.last, s.dirty, s.ranges = s.touched[:0], nil, nil, 0, ranges{}
-	if s.cached > cacheBytesMax {
-		s.cells, s.cached, s.whole = map[string]*cell{}, 0, false
-	}
 }
