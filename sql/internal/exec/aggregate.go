@@ -1,7 +1,6 @@
 package exec
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -290,7 +289,7 @@ func (b *builder) group(g *aggregator) streams.Grouped[row.Row, row.Row] {
 		s = s.Repartition(n.Name, 0)
 	}
 	if slices.ContainsFunc(n.Calls, func(c plan.Call) bool { return c.Distinct }) {
-		s = markDistinct(s, g).With(keyCodec, inputCodec)
+		s = markDistinct(s, g, b.env.Rules).With(keyCodec, inputCodec)
 	}
 	return s.Group()
 }
@@ -317,47 +316,6 @@ func (b *builder) splitter(g *aggregator) func(key, in, r row.Row) bool {
 		evaluate(in, inputs, r)
 		return true
 	}
-}
-
-// markDistinct clears the flag of each DISTINCT call whose arguments the group has seen before. The
-// windows of the aggregation, if any, are tumbling.
-func markDistinct(s stream, g *aggregator) stream {
-	w := g.n.Windows
-	store := streams.RawStore{Name: g.n.Name + "-seen", Expiring: w != nil}
-	return streams.Transform(s, func(task streams.Task, emit func(item)) func(item) {
-		seen := task.Open(store)
-		var key []byte
-		return func(it item) {
-			var start int64
-			if w != nil {
-				closed := task.Now(it.Time) - w.GraceMs
-				if start = it.Time - it.Time%w.SizeMs; start < seen.Expire(closed-closed%w.SizeMs) {
-					emit(it) // the aggregation counts it as late
-					return
-				}
-			}
-			for i, c := range g.calls {
-				if !g.n.Calls[i].Distinct || !it.Value[c.flag].Bool() {
-					continue
-				}
-				key = appendKey(binary.AppendUvarint(appendKey(key[:0], it.Key), uint64(i)), it.Value[c.from:c.to])
-				if w != nil {
-					key = streams.TimedKey(key, start)
-				}
-				it.Value[c.flag] = row.Bool(firstTime(seen, key))
-			}
-			emit(it)
-		}
-	}, store)
-}
-
-// firstTime adds a key to a set, and reports whether the key is new.
-func firstTime(seen streams.RawState, key []byte) bool {
-	if seen.Get(key) != nil {
-		return false
-	}
-	seen.Put(key, []byte{1})
-	return true
 }
 
 func appendKey(dst []byte, r row.Row) []byte {

@@ -10,8 +10,8 @@ import (
 	"github.com/moldau/moldau/streams/streamstest"
 )
 
-// TestStoredSets compares aggregates whose arguments are in a store with those that keep them in their
-// state. Records arrive out of order, so sessions merge.
+// TestStoredSets compares the results with and without Rules.Multisets, which changes how aggregates store
+// their arguments. Records arrive out of order, so sessions merge.
 func TestStoredSets(t *testing.T) {
 	for _, c := range []struct {
 		query, topic string
@@ -20,6 +20,8 @@ func TestStoredSets(t *testing.T) {
 		{query: `TABLE out AS SELECT g, COUNT(DISTINCT n), SUM(DISTINCT n) FILTER (WHERE n > 7), MAX(DISTINCT k), EARLIEST_BY_OFFSET(DISTINCT n)
 			FROM s WINDOW SESSION (10 MILLISECONDS, GRACE PERIOD 200 MILLISECONDS) GROUP BY g`, topic: "s", closes: true},
 		{query: "STREAM out AS SELECT k, COUNT(DISTINCT n) OVER (PARTITION BY g), SUM(DISTINCT n) FILTER (WHERE n > 3) OVER (PARTITION BY g) FROM s", topic: "s"},
+		{query: `TABLE out AS SELECT g, COUNT(DISTINCT n) FILTER (WHERE k < 'k2'), COUNT(DISTINCT k), SUM(DISTINCT n), COUNT(DISTINCT n) FILTER (WHERE k > 'k8')
+			FROM s WINDOW TUMBLING (SIZE 100 MILLISECONDS) GROUP BY g`, topic: "s"},
 		{query: "TABLE out AS SELECT g, ATTR(n % 2) FROM t GROUP BY g", topic: "t"},
 	} {
 		for seed := range uint64(5) {
