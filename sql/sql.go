@@ -17,7 +17,7 @@ import (
 )
 
 // heapHeadroom is the value of service.Definition.HeapHeadroom.
-const heapHeadroom = 64 << 20
+const heapHeadroom = 128 << 20
 
 // Service returns the definition of the service.
 func Service() service.Definition {

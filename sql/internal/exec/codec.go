@@ -16,22 +16,49 @@ const (
 	arenaBytes  = 4096
 )
 
-// arena divides blocks into small rows and byte slices, which saves allocations. It never reuses
-// memory: the garbage collector frees a block when none of its parts is referenced.
+// arena divides blocks into small rows and byte slices, which saves allocations. The garbage collector
+// frees a block of bytes when none of its parts is referenced. In a topology, a row is valid only while
+// the task processes the current record.
 type arena struct {
-	values  []row.Value
+	values  []row.Value // the rest of block
 	bytes   []byte
 	scratch []byte // for encoding
+
+	task         func() (streams.Task, bool) // nil outside a topology, where rows stay valid
+	block, spare []row.Value
+	retired      recordID // the record during which spare became full
+}
+
+type recordID struct {
+	task   streams.Task
+	offset int64
 }
 
 // row returns n NULL values. The result is never nil.
 func (a *arena) row(n int) row.Row {
 	if n > len(a.values) || a.values == nil {
-		a.values = make([]row.Value, max(n, arenaValues))
+		a.nextBlock(n)
 	}
 	r := a.values[:n:n]
 	a.values = a.values[n:]
 	return r
+}
+
+// nextBlock reuses the block before the current one, unless the current record may have rows in it.
+func (a *arena) nextBlock(n int) {
+	var now recordID
+	if a.task != nil {
+		if task, ok := a.task(); ok {
+			now = recordID{task, task.Origin().Offset}
+		}
+	}
+	next := a.spare
+	if now == a.retired || len(next) < max(n, arenaValues) {
+		next = make([]row.Value, max(n, arenaValues))
+	} else {
+		clear(next)
+	}
+	a.values, a.block, a.spare, a.retired = next, next, a.block, now
 }
 
 // keep returns a copy of b. The result is never nil.

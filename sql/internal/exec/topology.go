@@ -144,6 +144,7 @@ func newBuilder(q *plan.Query, env Env) *builder {
 		b:        streams.New(env.App).LikeKafkaStreams(), q: q, topics: map[string]streams.Stream[[]byte, []byte]{}, arena: &arena{},
 	}
 	b.task, b.relied = b.b.Current(), map[*plan.Scan]bool{}
+	b.arena.task = b.task
 	b.applyRules()
 	b.findRelied(q.Root, false)
 	for _, s := range q.Sources {
