@@ -21,9 +21,10 @@ SELECT auction, bidder, 0.908 * price AS price, dateTime, extra FROM bid;
 SELECT auction, price FROM bid WHERE auction % 123 = 0;
 
 -- q3
-SELECT p.name, p.city, p.state, a.id
-FROM auction a JOIN person p WITHIN 1 DAY ON a.seller = p.id
-WHERE a.category = 10 AND (p.state = 'OR' OR p.state = 'ID' OR p.state = 'CA');
+SELECT * FROM (
+  SELECT p.name, p.city, p.state, a.id FROM auction a JOIN person p WITHIN 1 DAY ON a.seller = p.id
+  WHERE a.category = 10 AND (p.state = 'OR' OR p.state = 'ID' OR p.state = 'CA')
+);
 
 -- q4 table
 SELECT category, CAST(AVG(winning) AS BIGINT) AS average FROM (
