@@ -62,7 +62,7 @@ type cost struct{ allocations, bytes float64 }
 // costOf inserts n rows into each source, and deletes the largest rows first.
 func costOf(t *testing.T, statement string, n int) cost {
 	s := newSession(t)
-	s.rules = exec.Rules{Watermarks: true, Multisets: true}
+	s.rules = exec.Rules{Watermarks: true, Multisets: true, Ordered: true}
 	s.env.Settings = map[string]string{"ksql.functions.collect_list.limit": "10", "ksql.functions.collect_set.limit": "10"}
 	for i := range 2 * n {
 		for _, topic := range []string{"s", "r", "t", "u"} {
