@@ -16,7 +16,7 @@ var errCopying = errors.New("it is a mirror topic that has neither caught up nor
 // loadMirror reads a read-only mirror topic to its current end. After a reload, it fails until the
 // mirror has caught up, because clients take status 404 for a schema as final.
 func (r *registry) loadMirror(ctx context.Context, client *kgo.Client) error {
-	if r.host.Reloading {
+	if r.journal.reader.Reloading() {
 		err := r.checkCopied(ctx, client)
 		if err != nil {
 			return err

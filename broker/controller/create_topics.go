@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/internal/protocol/stateapi"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
@@ -49,6 +50,8 @@ func (m *Machine) createTopics(req *kmsg.CreateTopicsRequest) ([]metarecord.Reco
 			rejected = apiErrorf(kafka.ErrInvalidRequest, "Duplicate topic name.")
 		case requested.Topic == kafka.MetadataTopicName:
 			rejected = apiErrorf(kafka.ErrInvalidRequest, "Creation of internal topic %s is prohibited.", kafka.MetadataTopicName)
+		case stateapi.Declared(requested):
+			rejected = c.createStateTopic(requested, &res)
 		default:
 			rejected = c.create(requested, &res)
 		}

@@ -63,6 +63,9 @@ const (
 	LevelBackupPolicy = fourth
 	// LevelReplicaTargets allows the topic property with which the controller raises a replication factor.
 	LevelReplicaTargets = fourth
+	// LevelStateTopics allows the entries that name the state topics of services. They would prevent an
+	// export by an older release.
+	LevelStateTopics = fourth
 )
 
 // LevelNewest is the highest level that this binary supports.

@@ -18,8 +18,8 @@ import (
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
-// background starts a command, and returns once its output contains want.
-func background(t *testing.T, want string, args ...string) {
+// background starts a command, and returns its output once that contains want.
+func background(t *testing.T, want string, args ...string) string {
 	t.Helper()
 	out, err := os.Create(filepath.Join(t.TempDir(), "out"))
 	must(t, err)
@@ -27,10 +27,12 @@ func background(t *testing.T, want string, args ...string) {
 	cmd.Stdout, cmd.Stderr = out, out
 	must(t, cmd.Start())
 	t.Cleanup(func() { _ = errors.Join(cmd.Wait(), out.Close()) })
+	var text []byte
 	wait.For(t, waitTimeout, func() error {
-		text, err := os.ReadFile(out.Name())
+		text, err = os.ReadFile(out.Name())
 		return errors.Join(err, wait.Expect(strings.Contains(string(text), want), "%q is missing from:\n%s", want, text))
 	})
+	return string(text)
 }
 
 func TestFlowsAndStandaloneConnectorsWaitDuringDrill(t *testing.T) {

@@ -74,7 +74,7 @@ func New(h *service.Host) (*Engine, error) {
 
 // Run runs the instance until ctx is canceled. It calls serve when it has read the shared state.
 func (e *Engine) Run(ctx context.Context, serve func(context.Context) error) error {
-	if err := e.untilDone(ctx, "cannot create the topic "+Name, e.store.Prepare); err != nil {
+	if err := e.untilDone(ctx, "cannot open the topic "+Name, e.store.Prepare); err != nil {
 		return err
 	}
 	var all sync.WaitGroup

@@ -84,7 +84,7 @@ func New(h *service.Host, topic string) (s *Store, err error) {
 	return s, err
 }
 
-// Prepare creates the topic if it does not exist, except in a reload. It must succeed before Run is called.
+// Prepare creates the topic if it does not exist, unless it was deleted. It must succeed before Run is called.
 func (s *Store) Prepare(ctx context.Context) error {
 	_, err := s.reader.Prepare(ctx)
 	if errors.Is(err, statetopic.ErrCleanupPolicy) {

@@ -80,7 +80,7 @@ func (ex *exporter) checkFeatures(img *metaimage.Image) {
 	seen := map[string]bool{}
 	for e := range img.Entries("") {
 		switch kind, _, _ := strings.Cut(e.Key, "/"); {
-		case seen[kind] || e.Key == originKey || kind == "store" || kind == "quorum":
+		case seen[kind] || e.Key == originKey || kind == "store" || kind == "quorum" || kind == "state-topic":
 		case kind == "backup":
 			seen[kind] = true
 			ex.report.warn("Kafka does not continue the cluster's backups")

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/protocol/stateapi"
 )
 
 // The limits of one CreateTopics request. Kafka's controller accepts 10,000 records per request.
@@ -24,6 +26,9 @@ type Spec struct {
 	Partitions int32 // -1 for the cluster's default
 	Replicas   int16 // -1 for the cluster's default
 	Configs    map[string]string
+	// State declares that the topic holds the state of a service. If such a topic was deleted, the
+	// creation fails with kerr.UnknownTopicOrPartition.
+	State bool
 }
 
 // Options controls a request.
@@ -93,6 +98,9 @@ func firstBatch(specs []Spec) (batch []kmsg.CreateTopicsRequestTopic) {
 		t := kmsg.CreateTopicsRequestTopic{Topic: s.Name, NumPartitions: s.Partitions, ReplicationFactor: s.Replicas}
 		for _, name := range slices.Sorted(maps.Keys(s.Configs)) {
 			t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: new(s.Configs[name])})
+		}
+		if s.State {
+			stateapi.Declare(&t)
 		}
 		batch = append(batch, t)
 	}

@@ -22,5 +22,6 @@
 //
 // A topic that is recreated or truncated, as in a failback, makes the state wrong.
 // The reader then fails with [ErrReplaced], and the service must start again
-// with [Config.Reloading].
+// with [Config.Reloading]. A Moldau cluster also remembers the topic's name, so that
+// a service that starts after a deletion waits instead of creating an empty topic.
 package statetopic

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -34,16 +35,17 @@ type Info struct {
 
 // Prepare creates the topic if it does not exist. If it exists with another cleanup
 // policy, Prepare changes the policy to compact, because Kafka's default policy
-// deletes records after a week. With [Config.Reloading], it waits for the topic instead of creating it.
+// deletes records after a week. With [Config.Reloading], or if the cluster remembers
+// that the topic was deleted, it waits for the topic instead of creating it.
 //
 // Call Prepare before all other methods. It may be called again after an error.
 // If the error is [ErrCleanupPolicy], the returned Info is valid.
 func (r *Reader) Prepare(ctx context.Context) (Info, error) {
-	describe := r.describe
-	if r.cfg.Reloading {
-		describe = r.awaitRestored
-	}
 	for attempt := 1; ; attempt++ {
+		describe := r.describe
+		if r.cfg.Reloading {
+			describe = r.awaitRestored
+		}
 		meta, topic, err := describe(ctx)
 		if err != nil {
 			return Info{}, err
@@ -58,12 +60,18 @@ func (r *Reader) Prepare(ctx context.Context) (Info, error) {
 				return Info{}, fmt.Errorf("topic %s has %d partitions: it must have exactly one", r.cfg.Topic, info.Partitions)
 			}
 			r.partitions, r.id = info.Partitions, topic.TopicID
+			r.undeclared = r.declare(ctx)
 			if err := r.ensureCompacted(ctx); err != nil {
 				return info, fmt.Errorf("%w: %w", ErrCleanupPolicy, err)
 			}
 			return info, nil
 		}
+		_, r.undeclared = r.remembers(ctx)
 		r.id, err = r.create(ctx, info.Partitions, len(meta.Brokers))
+		if errors.Is(err, kerr.UnknownTopicOrPartition) {
+			r.cfg.Reloading = true
+			continue
+		}
 		if err == nil {
 			r.client.ForceMetadataRefresh()
 			if info.Partitions > 0 {
@@ -96,12 +104,19 @@ func (r *Reader) describe(ctx context.Context) (*kmsg.MetadataResponse, *kmsg.Me
 func (r *Reader) create(ctx context.Context, partitions int32, brokers int) (id [16]byte, err error) {
 	results, err := topicadmin.CreateAll(ctx, r.client, topicadmin.Options{}, []topicadmin.Spec{{
 		Name: r.cfg.Topic, Partitions: partitions, Replicas: cmp.Or(r.cfg.Replicas, int16(min(brokers, r.cfg.ReplicasMax))),
-		Configs: map[string]string{cleanupPolicy: compact},
+		Configs: r.newConfigs(), State: true,
 	}})
 	if err != nil {
 		return id, err
 	}
 	return results[0].ID, results[0].Err
+}
+
+// newConfigs returns the properties of a new topic.
+func (r *Reader) newConfigs() map[string]string {
+	configs := map[string]string{cleanupPolicy: compact}
+	maps.Copy(configs, r.cfg.Configs)
+	return configs
 }
 
 // ensureCompacted sets cleanup.policy=compact on the topic. It only logs a warning

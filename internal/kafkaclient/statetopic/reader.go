@@ -33,6 +33,8 @@ type Config struct {
 	Replicas int16
 	// ReplicasMax applies if Replicas is zero. Its default is three.
 	ReplicasMax int
+	// Configs holds the properties of a new topic, in addition to cleanup.policy=compact.
+	Configs map[string]string
 
 	// NewClient creates a Kafka client with the given options. The caller closes the client.
 	NewClient func(opts ...kgo.Opt) (*kgo.Client, error)
@@ -62,6 +64,7 @@ type Reader struct {
 	id         [16]byte        // set by Prepare; zero if the cluster has no topic IDs
 	passes     map[int32]*pass // used only by Run, and only with a Rebuilder
 	rejections streak          // of the topic ID; used only by Run
+	undeclared error           // set by Prepare; the reason why the cluster does not know that the topic holds state
 
 	valid context.Context // canceled by fail, with a cause that wraps ErrReplaced
 	fail  context.CancelCauseFunc
@@ -102,8 +105,11 @@ func New(cfg Config) (*Reader, error) {
 // and waits for a deleted topic to return. It fails only with [ErrReplaced].
 func (r *Reader) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
+	var declaring sync.WaitGroup
+	defer declaring.Wait()
 	defer cancel()
 	defer context.AfterFunc(r.valid, cancel)()
+	declaring.Go(func() { r.declareLater(ctx) })
 	if r.cfg.Replicas == 0 {
 		defer replication.Start(ctx, replication.Config{
 			Client: r.client, Clock: r.cfg.Clock, Logger: r.cfg.Logger, Topics: []string{r.cfg.Topic}, Factor: r.cfg.ReplicasMax,

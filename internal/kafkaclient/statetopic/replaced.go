@@ -115,7 +115,7 @@ func (r *Reader) verifyTopic(ctx context.Context) {
 // reportMissing repeats the reason at each attempt, because other parts of the service also set its readiness.
 func (r *Reader) reportMissing(attempts int) {
 	if attempts == missingAttempts {
-		r.cfg.Logger.Error("the service's topic was deleted: "+missingRemedy, "topic", r.cfg.Topic)
+		r.cfg.Logger.Error("the service's topic was deleted: "+r.missingRemedy(), "topic", r.cfg.Topic)
 	}
 	if attempts >= missingAttempts && r.cfg.Health != nil {
 		r.cfg.Health.Unready(r.missingReason())

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,13 +15,16 @@ import (
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
-// missingRemedy tells the operator what to do about a deleted topic.
-const missingRemedy = "restore it from a backup or a standby cluster; to continue without its state, create it again with cleanup.policy=compact and its number of partitions"
+// Reloading reports whether the topic takes the place of an earlier one. It is valid after Prepare.
+func (r *Reader) Reloading() bool { return r.cfg.Reloading }
 
 // Load is CatchUp without a barrier, for a service that acts on its state. It fails while the topic is a
 // read-only mirror topic, because the end of that topic can be any point in the history of the state.
 func (r *Reader) Load(ctx context.Context) error {
 	err := r.checkWritable(ctx)
+	if next, _ := r.Position(0); next > 0 && errors.Is(err, kerr.UnknownTopicOrPartition) { // a new topic can also be unknown
+		return errors.New(r.missingReason())
+	}
 	if err != nil {
 		return err
 	}
@@ -61,7 +66,7 @@ func (r *Reader) configs(ctx context.Context) (map[string]string, error) {
 	return configs, nil
 }
 
-// awaitRestored is describe for a service that reloads. It waits until the topic is usable again.
+// awaitRestored is describe for a topic that was deleted or replaced. It waits until the topic is usable again.
 func (r *Reader) awaitRestored(ctx context.Context) (*kmsg.MetadataResponse, *kmsg.MetadataResponseTopic, error) {
 	reason := "waiting for topic " + r.cfg.Topic
 	for range retry.Between(retryBackoff, missingBackoffMax).Attempts(r.cfg.Clock, ctx.Done()) {
@@ -77,7 +82,7 @@ func (r *Reader) awaitRestored(ctx context.Context) (*kmsg.MetadataResponse, *km
 			continue
 		}
 		reason = err.Error()
-		r.cfg.Logger.Warn("cannot reload the state yet", "topic", r.cfg.Topic, "error", err)
+		r.cfg.Logger.Warn("cannot load the state yet", "topic", r.cfg.Topic, "error", err)
 		if r.cfg.Health != nil {
 			r.cfg.Health.Unready(reason)
 		}
@@ -99,5 +104,18 @@ func (r *Reader) checkRestored(ctx context.Context, topic *kmsg.MetadataResponse
 }
 
 func (r *Reader) missingReason() string {
-	return "topic " + r.cfg.Topic + " was deleted: " + missingRemedy
+	return "topic " + r.cfg.Topic + " was deleted: " + r.missingRemedy()
+}
+
+// missingRemedy tells the operator what to do about a deleted topic.
+func (r *Reader) missingRemedy() string {
+	create := "moldau topic create " + r.cfg.Topic
+	if r.cfg.Partitions >= 0 {
+		create += fmt.Sprint(" -p ", max(r.cfg.Partitions, 1))
+	}
+	configs := r.newConfigs()
+	for _, name := range slices.Sorted(maps.Keys(configs)) {
+		create += " -c " + name + "=" + configs[name]
+	}
+	return fmt.Sprintf("restore it with 'moldau backup restore --topic %s', or from a standby cluster; to continue without its state, run '%s'", r.cfg.Topic, create)
 }

@@ -103,24 +103,24 @@ func New(h *service.Host, topic string, apply func(Command) error) (l *Log, err 
 	return l, err
 }
 
-// Prepare creates the topic if it does not exist, except in a reload, and returns the cluster ID. It must succeed before
+// Prepare creates the topic if it does not exist, unless it was deleted, and returns the cluster ID. It must succeed before
 // the other methods are called. Compaction removes nothing from the topic, because each record has its own key.
 func (l *Log) Prepare(ctx context.Context, replicas int16) (clusterID string, err error) {
 	configs := map[string]string{
 		"cleanup.policy": "compact", "max.message.bytes": strconv.Itoa(recordBytesMax),
 		"min.insync.replicas": strconv.Itoa(min(2, int(replicas+1)/2)), "unclean.leader.election.enable": "false",
 	}
-	spec := topicadmin.Spec{Name: l.topic, Partitions: 1, Replicas: replicas, Configs: configs}
+	spec := topicadmin.Spec{Name: l.topic, Partitions: 1, Replicas: replicas, Configs: configs, State: true}
 	if !l.host.Reloading {
 		err = topicadmin.Ensure(ctx, l.producer, spec)
 	}
-	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) && !errors.Is(err, kerr.UnknownTopicOrPartition) { // the reader waits for a deleted topic
 		return "", fmt.Errorf("cannot create the command topic %s: %w", l.topic, err)
 	}
 	if l.reader == nil { // a consumer that starts before its topic exists finds the topic late
 		l.reader, err = statetopic.New(statetopic.Config{
 			Topic: l.topic, Replicas: replicas, NewClient: l.host.Client, Clock: l.host.Clock, Logger: l.host.Logger, Health: l.host, Apply: l.read,
-			Reloading: l.host.Reloading,
+			Reloading: l.host.Reloading, Configs: configs,
 		})
 		if err != nil {
 			return "", err

@@ -1,0 +1,20 @@
+// Package stateapi defines the tagged field of CreateTopics with which a service declares that a topic holds
+// its state (ADR 0081).
+//
+// The controller remembers the name of such a topic, whether the request creates it or finds it. After the
+// topic's deletion, it rejects a creation that has the field with UNKNOWN_TOPIC_OR_PARTITION. A creation
+// without the field is not affected. Apache Kafka and clusters below level 3 ignore the field.
+package stateapi
+
+import "github.com/twmb/franz-go/pkg/kmsg"
+
+const tag = 10300
+
+// Declare adds the field to a topic of a request.
+func Declare(t *kmsg.CreateTopicsRequestTopic) { t.UnknownTags.Set(tag, nil) }
+
+// Declared reports whether a topic of a request has the field.
+func Declared(t *kmsg.CreateTopicsRequestTopic) (found bool) {
+	t.UnknownTags.Each(func(key uint32, _ []byte) { found = found || key == tag })
+	return found
+}
