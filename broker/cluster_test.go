@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/audit"
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
@@ -43,6 +44,7 @@ type cluster struct {
 	// masters holds the master keys of the nodes that have one.
 	masters map[int32]broker.MasterKey
 	restore *broker.Restore
+	notice  func(audit.Entry) // nil for no audit log
 	// nodeNet, if not nil, is the nodes' view of net.
 	nodeNet transport.Network
 }
@@ -87,7 +89,7 @@ func (c *cluster) begin(id int32, properties ...config.Property) *node {
 	}
 	n := newNode(c.t, c.seed+1000*uint64(uint32(id)), broker.Config{
 		Settings: settings, FS: fsys, Network: cmp.Or[transport.Network](c.nodeNet, c.net), Clock: clk,
-		Shards: 1, Tuning: c.tuning, Store: c.store, MasterKey: c.masters[id], Restore: c.restore,
+		Shards: 1, Tuning: c.tuning, Store: c.store, MasterKey: c.masters[id], Restore: c.restore, Notice: c.notice,
 	})
 	n.net = c.net
 	c.nodes[id] = n

@@ -57,6 +57,16 @@ func RecoverQuorum(ctx context.Context, cfg Config, r Recovery) (_ *RecoveryPlan
 	})
 }
 
+// auditRecovery records the first start after a recovery, whose term is then that of the last entry. The
+// command's own entry is missing if the command was killed, or ran without the node's audit log.
+func (b *Broker) auditRecovery(lastTerm uint64) {
+	if term := b.holder.Load().Recovery().Term; term > 0 && uint64(term) == lastTerm && b.cfg.Notice != nil {
+		b.cfg.Notice(audit.Entry{
+			Principal: fmt.Sprint("Node:", b.cfg.Settings.NodeID), Host: "localhost", Request: "StartRecoveredQuorum", Resource: acl.Cluster.String(), Name: acl.ClusterName, Allowed: true,
+		})
+	}
+}
+
 // missedRecovery stops a node whose metadata dates from before the recovery of the quorum in a term.
 // If it applied the recovered metadata, it would delete the topics whose creation was lost.
 func (b *Broker) missedRecovery(term int32) {

@@ -3,6 +3,7 @@ package broker_test
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/keystate"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/clock/sysclock"
+	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/internal/protocol/encryption"
 	"github.com/moldau/moldau/internal/protocol/storeapi"
 )
@@ -45,6 +47,56 @@ func (c *cluster) requireExit(id int32, want string) {
 		c.t.Fatalf("node %d ended with %v, want %q", id, err, want)
 	}
 	n.cancel()
+}
+
+// The command is killed, or the power fails, before each change to the disk and after the last one.
+func TestInterruptedRecoveryIsRepeated(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	t.Cleanup(c.stopAll)
+	c.voters()
+	c.nodes[1].client().createTopicRF("t", 3)
+	c.leaderOf("t").appendValues("t", "a")
+	c.await("the topic on node 1", func() bool { return c.nodes[1].client().hasTopic("t") })
+	c.stopAll()
+	disk, random := c.disks[1], rand.New(rand.NewPCG(1, 1))
+	var left []*memfs.FS
+	interrupt := func(memfs.Call) error {
+		left = append(left, disk.Clone(), disk.CrashClone(random))
+		return nil
+	}
+	disk.OnCall(interrupt)
+	recovery := broker.Recovery{Execute: true, LostBrokers: []int32{2, 3}}
+	if _, _, err := c.recoverQuorum(recovery); err != nil {
+		t.Fatal(err)
+	}
+	_ = interrupt(memfs.Call{})
+
+	notes, repeated := &auditLog{}, 0
+	c.notice = notes.add
+	requireStart := func(point, entries int) {
+		c.begin(1, config.Property{Name: "controller.quorum.voters", Value: threeVoters}).awaitReady()
+		c.leaderOf("t").requireValues("t", "a")
+		c.stopAll()
+		if got := strings.Join(notes.take(), "\n"); strings.Count(got, "Node:1 StartRecoveredQuorum") != entries {
+			t.Fatalf("point %d: the audit log has %q", point, got)
+		}
+	}
+	for point, disk := range left {
+		c.disks[1] = disk
+		plan, _, err := c.recoverQuorum(recovery)
+		if err != nil {
+			t.Fatalf("point %d: %v", point, err)
+		}
+		if plan.Needed {
+			repeated++
+		}
+		requireStart(point, 1)
+	}
+	requireStart(len(left), 0)
+	if repeated == 0 || repeated == len(left) {
+		t.Errorf("%d of %d interruptions preceded the commit", repeated, len(left))
+	}
 }
 
 // Node 1 misses records, elections and a topic. Nodes 2 and 3 return after the recovery, and broker

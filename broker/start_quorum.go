@@ -35,6 +35,7 @@ func (b *Broker) startQuorum(store *raftmeta.Store) error {
 	if set.IsBroker { // the broker reports the clock difference
 		clockDifferenceMax = 0
 	}
+	_, lastTerm := store.LastEntry()
 	q, err := quorum.New(quorum.Config{
 		Clock: b.cfg.Clock, Network: b.toControllers(), Events: b.cfg.Events, Holder: b.holder, Store: store, Life: b.life,
 		Machine: controller.Config{
@@ -59,6 +60,7 @@ func (b *Broker) startQuorum(store *raftmeta.Store) error {
 		return fmt.Errorf("metadata quorum: %w", err)
 	}
 	b.quorum = q
+	b.auditRecovery(lastTerm)
 	if n := q.Voters(); n > 0 && len(set.Voters) > n {
 		b.cfg.Events.Emit(VotersPassedOver{Named: len(set.Voters), Voters: n})
 	}

@@ -32,6 +32,7 @@ func lostMajority(s *scenario) {
 	s.contains(c.run(execute), "the only voter; start it")
 	c.requireAudited("Local:", "RecoverQuorum", true)
 	c.start(s.next("moldau start"), survivor...)
+	c.requireAudited("Node:1", "StartRecoveredQuorum", true)
 	for _, h := range lost {
 		h.joins = true
 	}
