@@ -92,5 +92,8 @@ func changeSettings(r *request, of admin.ConfigResource) error {
 	if err := body(r, &params); err != nil {
 		return err
 	}
+	if err := r.admin().CheckOwners(r.Context(), params.alter(), of); err != nil {
+		return badRequest(err.Error())
+	}
 	return r.admin().EditConfigs(r.Context(), of, params.alter(), r.URL.Query().Get("dry") != "")
 }

@@ -208,6 +208,13 @@ type TopicChange struct {
 // AlterTopics changes configs and then adds partitions. It returns the topics
 // for which both steps succeeded. The error may be a *PartialError.
 func (c *Client) AlterTopics(ctx context.Context, change TopicChange, names ...string) ([]string, error) {
+	var resources []ConfigResource
+	for _, name := range names {
+		resources = append(resources, TopicResource(name))
+	}
+	if err := c.CheckOwners(ctx, change.Configs, resources...); err != nil {
+		return nil, err
+	}
 	var failed PartialError
 	altered := []string{}
 	for _, name := range names {

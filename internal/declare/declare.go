@@ -42,6 +42,8 @@ type Options struct {
 	UpdateSecrets bool
 	// Prune selects the objects that are deleted if no resource declares them.
 	Prune Scope
+	// Operator is set by the Kubernetes operator, which may change the objects that it manages.
+	Operator bool
 	// StorePassword saves the generated password of a new user whose resource names no password. Execute
 	// calls it before it creates the user. Without it, such a user is invalid. Secrets must afterwards
 	// return the password for the key "password" of the Secret with the name of the resource.
@@ -63,6 +65,13 @@ func Prepare(ctx context.Context, t *Target, resources []resource.Resource, opts
 		return nil, err
 	}
 	plan, problems := compare(want, have, opts, t.Caller)
+	if len(plan.Changes) > 0 { // most runs change nothing, and need not read the owners
+		have.owners, err = t.Admin.ReadOwners(ctx)
+		plan, problems = compare(want, have, opts, t.Caller)
+		if err != nil {
+			plan.Warnings = append(plan.Warnings, resource.Problem{Message: "cannot check whether the operator or MirrorMaker would undo the changes: " + err.Error()})
+		}
+	}
 	rejected, err := verify(ctx, t, plan)
 	if err != nil {
 		return nil, err
@@ -91,6 +100,7 @@ func Await(ctx context.Context, t *Target, plan *Plan) (missing []*Change, err e
 	for delay := pollInterval; ; delay = retry.Between(pollInterval, awaitIntervalMax).Next(delay) {
 		have, err := observe(ctx, t, plan.want, opts.Prune)
 		if err == nil {
+			have.owners = plan.owners
 			next, _ := compare(plan.want, have, opts, t.Caller)
 			if missing = next.Changes; len(missing) == 0 {
 				return nil, nil

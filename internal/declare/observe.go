@@ -34,6 +34,7 @@ type observed struct {
 	subjects   map[string]*subjectState
 	connectors map[string]connectorState
 
+	owners              admin.Owners
 	mirroredACLs        map[acl.Rule]bool
 	globalCompatibility string
 	passwordProperties  map[string]map[string]bool // by connector class

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/declare/resource"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/internal/protocol/ownership"
@@ -47,6 +49,29 @@ func (c *configs) owner(name string) string {
 		return `replica moves own it until they end, or until "moldau topic reassign --resume" removes their throttle`
 	}
 	return ""
+}
+
+// operatorOwns explains that the Kubernetes operator manages an object, or returns "". A KafkaUser resource
+// covers the credentials, the ACLs and the quota of its user.
+func (p *planner) operatorOwns(id ID) string {
+	kind, name := resource.KindUser, id.Name
+	switch id.Kind {
+	case Topic:
+		kind = resource.KindTopic
+	case Connector:
+		kind = resource.KindConnector
+	case ACL:
+		name = strings.TrimPrefix(name, "User:")
+	case Quota:
+		name = strings.TrimPrefix(name, "user=")
+		if unquoted, err := strconv.Unquote(name); err == nil {
+			name = unquoted
+		}
+	}
+	if p.opts.Operator || !slices.Contains(objectsOf(&resource.Resource{Name: name, Spec: resource.NewSpec(kind)}), id) {
+		return ""
+	}
+	return p.owners.Operator(kind, name)
 }
 
 func isRate(name string) bool {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/declare/resource"
 )
 
@@ -14,8 +15,9 @@ type Plan struct {
 	Changes  []*Change         `json:"changes"`
 	Warnings resource.Problems `json:"warnings"`
 
-	want *desired
-	opts Options
+	want   *desired
+	opts   Options
+	owners admin.Owners
 }
 
 // Action is the effect of a change on its object.
@@ -91,7 +93,7 @@ type planner struct {
 
 // compare returns the plan, and the reasons why resources cannot be applied.
 func compare(want *desired, have *observed, opts Options, caller string) (*Plan, resource.Problems) {
-	p := &planner{Plan: Plan{Changes: []*Change{}, Warnings: resource.Problems{}, want: want, opts: opts}, have: have, caller: caller}
+	p := &planner{Plan: Plan{Changes: []*Change{}, Warnings: resource.Problems{}, want: want, opts: opts, owners: have.owners}, have: have, caller: caller}
 	p.planConfigs()
 	p.planTenants()
 	p.planTopics()
@@ -104,7 +106,17 @@ func compare(want *desired, have *observed, opts Options, caller string) (*Plan,
 	return &p.Plan, p.problems
 }
 
-func (p *planner) add(c *Change) { p.Changes = append(p.Changes, c) }
+// add adds a change, unless another tool would undo it.
+func (p *planner) add(c *Change) {
+	switch owner := p.operatorOwns(c.ID); {
+	case owner == "":
+		p.Changes = append(p.Changes, c)
+	case c.from == nil:
+		p.keep(c.ID, owner)
+	default:
+		p.warnf(c.from, "spec", "did not %s, because %s", c, owner)
+	}
+}
 
 func (p *planner) failf(r *resource.Resource, path, format string, args ...any) {
 	p.problems = append(p.problems, r.Problemf(path, format, args...))

@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/declare/manifest"
 	"github.com/moldau/moldau/internal/declare/resource"
+	"github.com/moldau/moldau/internal/protocol/ownership"
 )
 
 // planText returns the JSON of the plan for one resource, followed by the problems.
@@ -170,5 +171,39 @@ func TestSettingsOfOtherOwners(t *testing.T) {
 				t.Errorf("%s, with {%s}: %s", name, config, got)
 			}
 		}
+	}
+}
+
+func TestObjectsOfTheOperator(t *testing.T) {
+	have := &observed{
+		topics:     map[string]*topicState{"x": {}},
+		users:      map[string]userState{"x": {iterations: map[string]int32{"SCRAM-SHA-512": 4096}}},
+		acls:       map[string][]acl.Rule{"User:x": {{}}},
+		quotas:     map[string]quotaState{"user=x": {entity: &resource.QuotaSpec{User: new("x")}, values: map[string]float64{"producer_byte_rate": 1}}},
+		connectors: map[string]connectorState{"x": {}},
+	}
+	for _, c := range []struct {
+		kind, name, spec string
+		prune            []Kind
+		changes          int
+	}{
+		{"Topic", "x", "config: {retention.ms: 5}", nil, 1},
+		{"Topic", "other, annotations: {strimzi.io/managed: 'false'}", "", []Kind{Topic}, 1},
+		{"User", "other", "", []Kind{User, ACL, Quota}, 3},
+		{"Connector", "x", "class: C", nil, 1},
+	} {
+		have.owners.Markers = map[string]bool{ownership.OperatorObject("Kafka"+c.kind, "y"): true}
+		if got := planText(t, c.kind, "name: "+c.name, c.spec, have, c.prune...); strings.Count(got, `"action"`) != c.changes {
+			t.Errorf("%+v, without an owner: %s", c, got)
+		}
+		have.owners.Markers[ownership.OperatorObject("Kafka"+c.kind, "x")] = true
+		got := planText(t, c.kind, "name: "+c.name, c.spec, have, c.prune...)
+		if !strings.HasPrefix(got, noChanges) || strings.Count(got, "operator manages it: change its Kafka"+c.kind) != c.changes {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+	p := planner{Plan: Plan{owners: have.owners, opts: Options{Operator: true}}}
+	if owner := p.operatorOwns(ID{Connector, "x"}); owner != "" {
+		t.Errorf("the operator may not change its own connector, because %s", owner)
 	}
 }

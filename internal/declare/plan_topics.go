@@ -1,6 +1,7 @@
 package declare
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -22,6 +23,10 @@ func (p *planner) planTopics() {
 	for _, name := range orphans(p, Topic, p.have.topics) {
 		have := p.have.topics[name]
 		if p.have.isServiceTopic(name) {
+			continue
+		}
+		if flow := p.owners.Flows[name]; flow != nil {
+			p.keep(ID{Topic, name}, "the MirrorMaker flow "+flow.Name+" would create it again")
 			continue
 		}
 		if reason := probableOwner(name, have); reason != "" {
@@ -87,7 +92,8 @@ func (p *planner) updateTopic(name string, o *object, have *topicState) {
 			losses = append(losses, "replicas are deleted, so the topic survives fewer failures")
 		}
 	}
-	edits, changed := p.diff(o, have.own, comparison{equal: sameConfig, kept: staysWithTopic, owner: have.owner})
+	owner := func(property string) string { return cmp.Or(have.owner(property), p.owners.Flow(name, property)) }
+	edits, changed := p.diff(o, have.own, comparison{equal: sameConfig, kept: staysWithTopic, owner: owner})
 	if op.configs, fields = edits, append(fields, changed...); len(fields) == 0 {
 		return
 	}

@@ -112,6 +112,11 @@ func (c *Cluster) CopyConfigs(ctx context.Context, source *Catalog, topics []*To
 	return errs
 }
 
+// DifferingConfigs returns the sorted names of the properties that CopyConfigs would change in a mirror topic.
+func DifferingConfigs(from, to *Topic) []string {
+	return slices.Sorted(maps.Keys(configChanges(from, to)))
+}
+
 func configChanges(from, to *Topic) map[string]string {
 	set := map[string]string{}
 	for i, name := range mirrorinfo.CopiedConfigs() {

@@ -26,16 +26,9 @@ const ReportPrefix = "report/"
 // Read returns the status of all mirrors that write to a cluster. The list is empty if there are none.
 // It requires Read on Topic. It sends Fetch requests, but does not use the client's consumer.
 func Read(ctx context.Context, client *kgo.Client, nowMs int64) ([]Status, error) {
-	values, err := Values(ctx, client)
+	reports, err := Reports(ctx, client)
 	if err != nil {
 		return nil, err
-	}
-	var reports []Report
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		var r Report
-		if strings.HasPrefix(key, ReportPrefix) && json.Unmarshal(values[key], &r) == nil {
-			reports = append(reports, r)
-		}
 	}
 	all := Merge(reports, nowMs)
 	for i := range all {
@@ -44,6 +37,18 @@ func Read(ctx context.Context, client *kgo.Client, nowMs int64) ([]Status, error
 		}
 	}
 	return all, nil
+}
+
+// Reports returns the last report of each instance.
+func Reports(ctx context.Context, client *kgo.Client) (reports []Report, err error) {
+	values, err := Values(ctx, client)
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		var r Report
+		if strings.HasPrefix(key, ReportPrefix) && json.Unmarshal(values[key], &r) == nil {
+			reports = append(reports, r)
+		}
+	}
+	return reports, err
 }
 
 // promoted returns a function that reports whether a topic is known to be promoted.

@@ -124,6 +124,8 @@ type Report struct {
 	// Uncopied lists the selected topics that no mirror topic follows. Only the leader reports them, with all
 	// partitions. They take precedence over Topics.
 	Uncopied []TopicReport `json:"uncopied,omitempty"`
+	// Configs lists the properties that a MirrorMaker flow copies to Topics, and therefore owns.
+	Configs []string `json:"configs,omitempty"`
 }
 
 // TopicReport is the part of a Report about one topic.
@@ -154,7 +156,8 @@ func Merge(reports []Report, nowMs int64) []Status {
 	return all
 }
 
-func (r *Report) running(nowMs int64) bool { return !r.Exited && nowMs-r.TimeMs < StaleMs }
+// Running reports whether the instance that wrote the report still runs.
+func (r *Report) Running(nowMs int64) bool { return !r.Exited && nowMs-r.TimeMs < StaleMs }
 
 // merge merges the reports of one mirror, which are sorted from the newest to the oldest. The newest
 // report decides which topics exist.
@@ -172,14 +175,14 @@ func merge(reports []Report, nowMs int64) Status {
 		}
 	}
 	for i := range reports {
-		if i == 0 || reports[i].running(nowMs) {
+		if i == 0 || reports[i].Running(nowMs) {
 			list(reports[i].Uncopied, true)
 		}
 	}
 	list(reports[0].Topics, false)
 	for i := range reports {
 		r := &reports[i]
-		if r.running(nowMs) {
+		if r.Running(nowMs) {
 			s.Instances, s.Problems = append(s.Instances, r.URL), append(s.Problems, r.Problems...)
 		}
 		for _, t := range slices.Concat(r.Uncopied, r.Topics) {
@@ -214,7 +217,7 @@ func (t *TopicStatus) adopt(partitions []PartitionStatus, from *Report, nowMs in
 		if p.Partition < 0 || int(p.Partition) >= len(t.Partitions) || t.Partitions[p.Partition].State != "" {
 			continue
 		}
-		if !from.running(nowMs) && p.State != Promoted {
+		if !from.Running(nowMs) && p.State != Promoted {
 			p.State, p.Ms = worse(p.State, Unattended), p.Ms+max(nowMs-from.TimeMs, 0)
 		}
 		t.Partitions[p.Partition] = p

@@ -232,6 +232,7 @@ func (e *Engine) follow(ctx context.Context) {
 			for _, err := range f.Step(ctx) {
 				problems = append(problems, err.Error())
 			}
+			problems = append(problems, f.Reverts.Recent(e.host.Clock.Mono())...)
 			uncopied = f.Uncopied
 		}
 		if ctx.Err() == nil {

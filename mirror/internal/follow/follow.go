@@ -35,6 +35,9 @@ type Follower struct {
 	// Step replaces the slice and never changes it afterwards.
 	Uncopied []mirrorinfo.TopicReport
 
+	// Reverts holds the changes of other tools that Step has undone.
+	Reverts mirrorinfo.Reverts[mirroring.Config]
+
 	offsets mirroring.OffsetCopier
 	seen    *mirrorinfo.Seen // nil before it was read
 	acls    mirroring.ACLCopier
@@ -68,11 +71,11 @@ func (f *Follower) Step(ctx context.Context) (problems []error) {
 	}
 	problems = append(problems, f.findUncopied(ctx, source, target)...)
 	topics := f.intact(source, target)
+	problems = append(problems, f.copyConfigs(ctx, source, topics)...)
 	if len(topics) == 0 {
 		f.seen = nil // a reversal adds to it
 		return problems
 	}
-	problems = append(problems, f.Target.CopyConfigs(ctx, source, topics)...)
 	if err := f.loadSeen(ctx, source); err != nil {
 		return append(problems, err)
 	}
@@ -82,6 +85,31 @@ func (f *Follower) Step(ctx context.Context) (problems []error) {
 	problems = append(problems, f.start(ctx, source, topics))
 	problems = append(problems, f.copyOffsets(ctx, topics)...)
 	return slices.DeleteFunc(problems, func(err error) bool { return err == nil })
+}
+
+// copyConfigs copies the topics' properties, and notes the changes that this undoes.
+func (f *Follower) copyConfigs(ctx context.Context, source *mirroring.Catalog, topics []*mirroring.Topic) []error {
+	differed := make([][]string, len(topics))
+	for i, t := range topics {
+		differed[i] = mirroring.DifferingConfigs(source.Topic(t.Name), t)
+	}
+	problems := f.Target.CopyConfigs(ctx, source, topics)
+	f.Reverts.StartRound()
+	for i, t := range topics {
+		if t.State() == mirrorapi.Starting { // it may have replaced a topic that had the properties
+			continue
+		}
+		from, copied := source.Topic(t.Name), differed[i]
+		if len(copied) > 0 {
+			remaining := mirroring.DifferingConfigs(from, t)
+			copied = slices.DeleteFunc(slices.Clone(copied), func(name string) bool { return slices.Contains(remaining, name) })
+		}
+		if len(copied) > 0 {
+			f.Logger.Info("copied properties from the source", "topic", t.Name, "properties", copied)
+		}
+		f.Reverts.Note(f.Target.Clock.Mono(), t.Name, from.Configs, differed[i], copied)
+	}
+	return problems
 }
 
 // loadSeen reads what the target remembers of the source, unless it is known.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/base/retry"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/mirror/internal/mm2/config"
 	"github.com/moldau/moldau/mirror/internal/mm2/state"
 	"github.com/moldau/moldau/service"
@@ -38,6 +39,9 @@ type flow struct {
 	records, bytes, losses atomic.Int64 // committed by this process
 	untranslated           atomic.Int64 // group offsets without a checkpoint in the last round
 
+	reverts mirrorinfo.Reverts[string]
+	configs atomic.Pointer[[]string] // the properties that the flow copies; nil before it has compared any
+
 	// partitions is owned by the current session. It outlives sessions to keep the backoffs.
 	partitions map[state.Partition]*partition
 }
@@ -47,6 +51,7 @@ func newFlow(h *service.Host, all *config.Config, c *config.Flow, source, target
 	return &flow{
 		Flow: c, all: all, host: h, logger: logger, source: source, target: target,
 		journal: &journal{flow: c, store: state.NewStore(c.Source)}, board: newBoard(logger), partitions: map[state.Partition]*partition{},
+		reverts: mirrorinfo.Reverts[string]{Slow: true},
 	}
 }
 

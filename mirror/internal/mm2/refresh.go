@@ -156,6 +156,9 @@ func (s *session) create(ctx context.Context, brokers int, missing []link.Topic,
 			failed[s.remote(t.Name)] = err
 			continue
 		}
+		if s.SyncConfigs > 0 && s.configs.Load() == nil { // the next comparison can be minutes away
+			s.publishConfigs(c)
+		}
 		topics = append(topics, link.NewTopic{Name: s.remote(t.Name), Partitions: int32(len(t.Leaders)), Replicas: s.TopicReplicas, Configs: copied})
 	}
 	if len(topics) == 0 {

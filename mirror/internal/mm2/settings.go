@@ -17,7 +17,6 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/java/regex"
-	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/internal/protocol/ownership"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 )
@@ -33,16 +32,25 @@ func (f *flow) copiedConfigs(c kadm.ResourceConfig, defaults bool) (map[string]s
 		if err != nil {
 			return nil, fmt.Errorf("property %s: %w", one.Key, err)
 		}
-		if (own || inherited) && one.Value != nil && !one.Sensitive && !excluded && !hasOtherOwner(one.Key) {
+		if (own || inherited) && one.Value != nil && !one.Sensitive && !excluded && !ownership.IsLocal(one.Key) {
 			out[one.Key] = *one.Value
 		}
 	}
 	return out, nil
 }
 
-// hasOtherOwner reports whether a mirror, replica moves or the controller own a property in each cluster.
-func hasOtherOwner(name string) bool {
-	return strings.HasPrefix(name, mirrorapi.ConfigPrefix) || strings.HasSuffix(name, ".replication.throttled.replicas") || name == ownership.ReplicasProperty
+// publishConfigs adds the properties that the flow owns to its reports, so that other tools leave them
+// unchanged. Any topic serves as the list of properties.
+func (f *flow) publishConfigs(topic kadm.ResourceConfig) {
+	var names []string
+	for _, one := range topic.Configs {
+		excluded, err := f.ExcludedConfigs.Match(one.Key) // the copy reports the error
+		if err == nil && !excluded && !ownership.IsLocal(one.Key) && !strings.HasPrefix(one.Key, "moldau.") {
+			names = append(names, one.Key)
+		}
+	}
+	slices.Sort(names)
+	f.configs.Store(&names)
 }
 
 // copiedTopics returns the source topics whose settings the flow copies.
@@ -72,6 +80,10 @@ func (f *flow) syncConfigs(ctx context.Context) error {
 	for _, c := range targets {
 		byName[c.Name] = c
 	}
+	if i := slices.IndexFunc(targets, func(c kadm.ResourceConfig) bool { return c.Err == nil }); i >= 0 {
+		f.publishConfigs(targets[i])
+	}
+	f.reverts.StartRound()
 	for _, source := range sources {
 		target, ok := byName[f.remote(source.Name)]
 		cause := cmp.Or(source.Err, target.Err)
@@ -106,10 +118,20 @@ func (f *flow) alterConfigs(ctx context.Context, source, target kadm.ResourceCon
 			changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name})
 		}
 	}
-	if len(changes) == 0 {
-		return nil
+	var names []string
+	for _, change := range changes {
+		names = append(names, change.Name)
 	}
-	return adminOf(f.target.control).EditConfigs(ctx, admin.TopicResource(remote), changes, false)
+	if len(changes) > 0 {
+		if err := adminOf(f.target.control).EditConfigs(ctx, admin.TopicResource(remote), changes, false); err != nil {
+			return err
+		}
+		f.logger.Info("copied properties from the source", "topic", remote, "properties", names)
+	}
+	if revert := f.reverts.Note(f.host.Clock.Mono(), remote, want, names, names); revert != "" {
+		f.logger.Warn(revert)
+	}
+	return nil
 }
 
 func adminOf(c *link.Client) *admin.Client { return admin.NewClient(c.Client, time.Minute) }

@@ -94,7 +94,10 @@ func (f *flow) status() mirrorinfo.Report {
 	b.mu.Lock()
 	all, lags, problems, failures := b.all, b.lags, maps.Clone(b.problems), maps.Clone(b.failures)
 	b.mu.Unlock()
-	r.Problems = slices.Compact(slices.Sorted(maps.Values(failures)))
+	r.Problems = append(slices.Compact(slices.Sorted(maps.Values(failures))), f.reverts.Recent(now)...)
+	if configs := f.configs.Load(); configs != nil {
+		r.Configs = *configs
+	}
 	common := problem{state: mirrorinfo.Following}
 	if cmp.Or(failures[electionJob], failures[copyJob], failures[sourceJob]) != "" {
 		common.state = mirrorinfo.Retrying // Problems has the reason

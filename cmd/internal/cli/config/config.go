@@ -123,6 +123,9 @@ the broker stops.`,
 			if err := CheckDeletions(ctx, a, client, r, changes); err != nil {
 				return err
 			}
+			if err := client.CheckOwners(ctx, changes, r); err != nil {
+				return err
+			}
 			deferred, err := client.AlterConfigs(ctx, r, changes)
 			if err != nil {
 				return clikit.Hint(err, admin.ErrNoSuchBroker, "omit the ID to change all brokers, including brokers that join later")

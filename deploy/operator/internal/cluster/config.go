@@ -10,22 +10,32 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/protocol/ownership"
+
+	"github.com/moldau/moldau/deploy/operator/internal/managed"
 )
 
+// changesMax limits the changes of one request.
+const changesMax = 1000
+
 // syncDynamicConfig sets the cluster-wide dynamic properties of the spec. It resets the properties
-// that have left the spec, and keeps those that an administrator has set.
+// that have left the spec, and keeps those that an administrator has set. It also updates the markers.
 func (p *pass) syncDynamicConfig(ctx context.Context) error {
 	wanted := p.Dynamic()
 	names := slices.Sorted(maps.Keys(wanted))
-	managed := slices.Compact(slices.Sorted(slices.Values(slices.Concat(names, p.status.DynamicConfig))))
-	if len(managed) == 0 {
-		return nil
+	owned := slices.Compact(slices.Sorted(slices.Values(slices.Concat(names, p.status.DynamicConfig))))
+	markers, err := managed.Markers(ctx, p.cache, client.ObjectKeyFromObject(p.object))
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		markers = append(markers, ownership.OperatorPrefix+name)
 	}
 	// The names are recorded first, so that an operator that is killed still knows what to reset.
-	p.status.DynamicConfig = managed
+	p.status.DynamicConfig = owned
 	if err := p.save(ctx); err != nil {
 		return err
 	}
@@ -36,10 +46,10 @@ func (p *pass) syncDynamicConfig(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot read the dynamic configuration: %w", err)
 	}
-	changes, changed := configChanges(wanted, managed, current)
-	changes = append(changes, markerChanges(wanted, managed, current)...)
-	if len(changes) > 0 {
-		if _, err := p.admin.AlterConfigs(ctx, defaults, changes); err != nil {
+	changes, changed := configChanges(wanted, owned, current)
+	changes = append(changes, markerChanges(markers, current)...)
+	if len(changes) > 0 { // the next passes send the remaining markers
+		if _, err := p.admin.AlterConfigs(ctx, defaults, changes[:min(len(changes), changesMax)]); err != nil {
 			return fmt.Errorf("cannot change the dynamic configuration: %w", err)
 		}
 	}
@@ -50,9 +60,9 @@ func (p *pass) syncDynamicConfig(ctx context.Context) error {
 	return nil
 }
 
-// configChanges returns the changes that give the managed properties their wanted values, and their names.
-func configChanges(wanted map[string]string, managed []string, current []admin.ConfigEntry) (changes []kadm.AlterConfig, names []string) {
-	for _, name := range managed {
+// configChanges returns the changes that give the owned properties their wanted values, and their names.
+func configChanges(wanted map[string]string, owned []string, current []admin.ConfigEntry) (changes []kadm.AlterConfig, names []string) {
+	for _, name := range owned {
 		value, keep := wanted[name]
 		i := slices.IndexFunc(current, func(e admin.ConfigEntry) bool { return e.Name == name })
 		switch {
@@ -68,18 +78,21 @@ func configChanges(wanted map[string]string, managed []string, current []admin.C
 	return changes, names
 }
 
-// markerChanges returns the changes that mark the wanted properties as the operator's, so that moldau apply
-// leaves them unchanged.
-func markerChanges(wanted map[string]string, managed []string, current []admin.ConfigEntry) (changes []kadm.AlterConfig) {
-	for _, name := range managed {
-		_, keep := wanted[name]
-		marker := ownership.OperatorPrefix + name
-		switch marked := slices.ContainsFunc(current, func(e admin.ConfigEntry) bool { return e.Name == marker }); {
-		case keep && !marked:
-			changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: marker, Value: new("true")})
-		case marked && !keep:
-			changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: marker})
+// markerChanges returns the changes that leave exactly the given markers, which tell other tools what the
+// operator owns.
+func markerChanges(markers []string, current []admin.ConfigEntry) (changes []kadm.AlterConfig) {
+	missing := map[string]bool{}
+	for _, name := range markers {
+		missing[name] = true
+	}
+	for _, e := range current {
+		if strings.HasPrefix(e.Name, ownership.OperatorPrefix) && !missing[e.Name] {
+			changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: e.Name})
 		}
+		delete(missing, e.Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(missing)) {
+		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: new("true")})
 	}
 	return changes
 }

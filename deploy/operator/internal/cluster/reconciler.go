@@ -43,6 +43,7 @@ const (
 // reconciler holds what all passes share.
 type reconciler struct {
 	kube    client.Client
+	cache   client.Reader // only for the resources of package managed
 	events  events.EventRecorder
 	metrics *metrics
 	domain  string
@@ -50,7 +51,7 @@ type reconciler struct {
 
 // Register adds the controllers for clusters and racks to a manager. kube must not use a cache.
 func Register(m manager.Manager, kube client.Client, domain string) error {
-	r := &reconciler{kube: kube, events: m.GetEventRecorder("moldau-operator"), metrics: newMetrics(), domain: domain}
+	r := &reconciler{kube: kube, cache: m.GetCache(), events: m.GetEventRecorder("moldau-operator"), metrics: newMetrics(), domain: domain}
 	toCluster := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, o client.Object) []reconcile.Request {
 		return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: o.GetNamespace(), Name: o.GetLabels()[api.LabelCluster]}}}
 	})

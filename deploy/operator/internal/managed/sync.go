@@ -84,7 +84,7 @@ func (s *shared) sync(ctx context.Context, i *item, rival string) error {
 		return err
 	}
 	plan, err := declare.Prepare(ctx, target, []resource.Resource{i.Resource}, declare.Options{
-		Secrets: secrets.lookup, UpdateSecrets: secrets.versions != i.status.SecretVersions, Prune: declare.ScopeOf(&i.Resource),
+		Secrets: secrets.lookup, UpdateSecrets: secrets.versions != i.status.SecretVersions, Prune: declare.ScopeOf(&i.Resource), Operator: true,
 	})
 	if err != nil {
 		return err
@@ -126,7 +126,9 @@ func (s *shared) cleanUp(ctx context.Context, i *item, rival string) error {
 			return err
 		}
 	}
-	plan, err := declare.Prepare(ctx, target, nil, declare.Options{Prune: declare.ScopeOf(&resource.Resource{Name: name, Spec: resource.NewSpec(i.Spec.Kind())})})
+	plan, err := declare.Prepare(ctx, target, nil, declare.Options{
+		Prune: declare.ScopeOf(&resource.Resource{Name: name, Spec: resource.NewSpec(i.Spec.Kind())}), Operator: true,
+	})
 	if err != nil {
 		return err
 	}
