@@ -67,12 +67,17 @@ func (a *ACLCopier) copy(ctx context.Context, scope *ACLScope, source []rule) (A
 	if errors.Is(err, kerr.SecurityDisabled) && !slices.ContainsFunc(source, scope.copies) {
 		return ACLPlan{}, scope.err
 	}
-	if err == nil && !a.loaded {
+	plan := scope.merge(source, target, a.created, a.Seen)
+	if err == nil && (!a.loaded || len(plan.Create)+len(plan.Delete) > 0) { // another process may have created or held ACLs
 		err = a.load(ctx)
+		plan = scope.merge(source, target, a.created, a.Seen)
 	}
-	plan := scope.plan(source, target, a.created, a.Seen.ACLs)
 	err = cmp.Or(err, scope.err)
 	if err != nil || a.DryRun {
+		return plan, err
+	}
+	released := without(slices.SortedFunc(maps.Keys(a.Seen.Held), compareRules), plan.held)
+	if err := remember(ctx, a.Target, a.Seen.Held, a.Seen.HeldKey, plan.held, released); err != nil {
 		return plan, err
 	}
 	if err := a.create(ctx, plan.Create); err != nil {
@@ -102,7 +107,7 @@ func (a *ACLCopier) log(message string, rules []rule) {
 	}
 }
 
-// logShared logs each deletion that is not copied once.
+// logShared logs each remaining difference once.
 func (a *ACLCopier) logShared(reasons []string) {
 	for _, reason := range reasons {
 		if a.Logger != nil && !slices.Contains(a.shared, reason) {
@@ -116,9 +121,6 @@ func (a *ACLCopier) create(ctx context.Context, missing []rule) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	if err := a.load(ctx); err != nil { // another process may have added to the list
-		return err
-	}
 	if err := a.store(ctx, slices.Concat(a.created, missing)); err != nil {
 		return err
 	}
@@ -128,6 +130,7 @@ func (a *ACLCopier) create(ctx context.Context, missing []rule) error {
 func (a *ACLCopier) load(ctx context.Context) error {
 	values, err := mirrorinfo.Values(ctx, a.Target.Client)
 	if err == nil {
+		a.Seen.Held = mirrorinfo.SeenIn(values, a.Seen.Source).Held
 		a.created, err = CreatedACLs(values, a.Mirror)
 	}
 	a.loaded = err == nil

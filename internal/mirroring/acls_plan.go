@@ -44,6 +44,10 @@ type ACLScope struct {
 	Split bool
 	// Final also deletes the ACLs that the target had before the mirror, if the source has deleted them.
 	Final bool
+	// Reversing decides anew which ACLs are held, by a comparison of both clusters with Ancestor.
+	Reversing bool
+	// Ancestor has the ACLs that both clusters had at the last copy. It is nil if they are unknown.
+	Ancestor map[mirrorinfo.ACL]bool
 
 	err error // the first error of Selected, after which no ACL may change
 }
@@ -108,10 +112,11 @@ type ACLPlan struct {
 	Create, Delete []mirrorinfo.ACL
 	// Withheld explains the changes that only an administrator of the target may make.
 	Withheld []string
-	// Shared explains the other deletions that are not copied.
+	// Shared explains the other differences that remain.
 	Shared []string
 
 	wanted   []rule // the source's ACLs, adjusted for the denials that are not copied
+	held     []rule // the ACLs that stay as they are in the target, sorted
 	followed []rule // the ACLs in scope that both clusters have afterwards
 }
 
@@ -178,14 +183,16 @@ func (p *ACLPlan) keepExceptions(revoked []rule) {
 
 // overlap reports whether two ACLs can apply to the same principal and resource.
 func overlap(a, b rule) bool {
-	includes := func(outer, inner rule) bool {
-		if outer.Pattern == acl.Prefixed {
-			return strings.HasPrefix(inner.Name, outer.Name)
-		}
-		return outer.Name == inner.Name || outer.Name == acl.Everything
-	}
 	principals := a.Principal == b.Principal || a.Principal == everyone || b.Principal == everyone
 	return a.Resource == b.Resource && principals && (includes(a, b) || includes(b, a))
+}
+
+// includes reports whether the resource pattern of outer covers the name of inner.
+func includes(outer, inner rule) bool {
+	if outer.Pattern == acl.Prefixed {
+		return strings.HasPrefix(inner.Name, outer.Name)
+	}
+	return outer.Name == inner.Name || outer.Name == acl.Everything
 }
 
 // lockoutGuard protects the principals that may alter the target. Whoever copies ACLs is one of them, or

@@ -2,6 +2,7 @@ package mirroring
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/java/regex"
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 )
 
 // ConfiguredGroups returns the matching groups that have properties, whether they exist or not. It returns
@@ -38,9 +40,9 @@ func (c *Cluster) ConfiguredGroups(ctx context.Context, match regex.Matcher) (na
 	return regex.Select(names, match, func(name string) string { return name })
 }
 
-// GroupConfigs returns the properties that are set for groups. It returns no entries for a cluster that has
+// groupConfigs returns the properties that are set for groups. It returns no entries for a cluster that has
 // no group configurations, such as Kafka before 4.0.
-func (c *Cluster) GroupConfigs(ctx context.Context, groups []string) (map[string]map[string]string, error) {
+func (c *Cluster) groupConfigs(ctx context.Context, groups []string) (map[string]map[string]string, error) {
 	all := map[string]map[string]string{}
 	for chunk := range slices.Chunk(groups, resourcesMax) {
 		req := kmsg.NewPtrDescribeConfigsRequest()
@@ -70,8 +72,70 @@ func (c *Cluster) GroupConfigs(ctx context.Context, groups []string) (map[string
 	return all, nil
 }
 
-// SetGroupConfig replaces the properties have of a group with want.
-func (c *Cluster) SetGroupConfig(ctx context.Context, group string, have, want map[string]string) error {
+// GroupConfigPlan has the properties of a group in the source, and in the target before and after a copy.
+type GroupConfigPlan struct {
+	Group              string
+	Source, Have, Want map[string]string
+}
+
+// PlanGroupConfigs plans to copy what the source has changed since the groups had the properties in ancestor.
+func (l Link) PlanGroupConfigs(ctx context.Context, groups []string, ancestor map[string]map[string]string) (plans []GroupConfigPlan, err error) {
+	source, err := l.Source.groupConfigs(ctx, groups)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the source's group configurations: %w", err)
+	}
+	groups = slices.Sorted(maps.Keys(source))
+	target, err := l.Target.groupConfigs(ctx, groups)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the target's group configurations: %w", err)
+	}
+	for _, name := range groups {
+		plans = append(plans, GroupConfigPlan{Group: name, Source: source[name], Have: target[name], Want: mergeProperties(ancestor[name], source[name], target[name])})
+	}
+	return plans, nil
+}
+
+// mergeProperties applies the source's changes to the target. It removes only a value that the source has had.
+func mergeProperties(ancestor, source, target map[string]string) map[string]string {
+	merged := map[string]string{}
+	for name, value := range target { //det:ok builds a map
+		old, shared := ancestor[name]
+		if _, stays := source[name]; stays || !shared || old != value {
+			merged[name] = value
+		}
+	}
+	for name, value := range source { //det:ok builds a map
+		if old, shared := ancestor[name]; !shared || old != value {
+			merged[name] = value
+		}
+	}
+	return merged
+}
+
+// ApplyGroupConfig changes a group's properties before it remembers the source's, so that a property
+// which never arrived does not look like one that the target has removed.
+func (c *Cluster) ApplyGroupConfig(ctx context.Context, seen *mirrorinfo.Seen, p GroupConfigPlan) error {
+	if !maps.Equal(p.Have, p.Want) {
+		if err := c.setGroupConfig(ctx, p.Group, p.Have, p.Want); err != nil {
+			return err
+		}
+	}
+	if maps.Equal(seen.GroupConfigs[p.Group], p.Source) {
+		return nil
+	}
+	var value []byte
+	if len(p.Source) > 0 {
+		value, _ = json.Marshal(p.Source) // plain strings
+	}
+	if err := c.put(ctx, map[string][]byte{seen.GroupConfigKey(p.Group): value}); err != nil {
+		return err
+	}
+	seen.GroupConfigs[p.Group] = p.Source
+	return nil
+}
+
+// setGroupConfig replaces the properties have of a group with want.
+func (c *Cluster) setGroupConfig(ctx context.Context, group string, have, want map[string]string) error {
 	var changes []kadm.AlterConfig
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: new(want[name])})

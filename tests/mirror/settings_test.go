@@ -153,10 +153,6 @@ func TestRecoveryKeepsThePrimarysSettings(t *testing.T) {
 	t.Parallel()
 	const timeout = "consumer.session.timeout.ms"
 	primary, standby := startSecured(t), startSecured(t)
-	run := func(verb string, from, to *cluster, args ...string) string {
-		config := fmt.Sprintf("source.bootstrap.servers=%s\nbootstrap.servers=%s\n", from.address, to.address) + login("source.", "admin") + login("", "admin")
-		return moldau(t, append([]string{"mirror", verb, "--config", file(t, config)}, args...)...)
-	}
 	primary.create("orders", 1)
 	primary.write("orders", 0, "a")
 	primary.commit("billing", "orders", 0, 1)
@@ -173,14 +169,14 @@ func TestRecoveryKeepsThePrimarysSettings(t *testing.T) {
 	must(t, err)
 	primary.revoke("intern", kadm.NewACLs().Topics("*", "orders"))
 
-	run("failover", primary, standby)
-	run("reverse", standby, primary, "--save", t.TempDir())
+	administer(t, "failover", primary, standby)
+	administer(t, "reverse", standby, primary, "--save", t.TempDir())
 	back := runMirror(t, standby, primary, loginSettings("admin")...)
-	promoted := run("promote", standby, primary)
+	promoted := administer(t, "promote", standby, primary)
 	stop(t, back)
 	must(t, errors.Join(same(primary.rights("intern"), nil), same(primary.rights("analyst"), nil), same(primary.groupConfig("billing", timeout), "50000")))
 	contains(t, promoted, "leaves the target's ACLs unchanged")
-	run("reverse", primary, standby, "--save", t.TempDir())
+	administer(t, "reverse", primary, standby, "--save", t.TempDir())
 	must(t, errors.Join(same(standby.rights("intern"), nil), same(standby.rights("analyst"), []string{"*:READ"})))
 }
 

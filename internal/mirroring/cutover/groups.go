@@ -138,28 +138,27 @@ func (c *carrier) carryGroupConfigs(ctx context.Context, source, target []mirror
 		}
 		for _, name := range configured {
 			idle := len(mirroring.FindGroup(source, name).Offsets)+len(mirroring.FindGroup(target, name).Offsets) == 0
-			if idle && (cluster == c.Source || c.seen.Groups[name]) {
+			if idle && (cluster == c.Source || len(c.ancestor.GroupConfigs[name]) > 0) {
 				names = append(names, name)
 			}
 		}
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	want, err := c.Source.GroupConfigs(ctx, names)
+	plans, err := c.PlanGroupConfigs(ctx, names, c.ancestor.GroupConfigs)
 	if err != nil {
-		return fmt.Errorf("cannot read the source's group configurations: %w", err)
+		return err
 	}
-	names = slices.Sorted(maps.Keys(want))
-	have, err := c.Target.GroupConfigs(ctx, names)
-	if err != nil {
-		return fmt.Errorf("cannot read the target's group configurations: %w", err)
-	}
-	for _, name := range names {
-		if maps.Equal(want[name], have[name]) {
-			continue
+	for _, p := range plans {
+		if !maps.Equal(p.Want, p.Source) {
+			c.warnf("the configuration of group %s differs from the source's, because it keeps what was changed only in the target", p.Group)
 		}
-		err := c.change("change the configuration of group "+name, func() error {
-			return cmp.Or(c.Target.RememberGroups(ctx, c.seen, []string{name}, nil), c.Target.SetGroupConfig(ctx, name, have[name], want[name]))
-		})
+		apply := func() error { return c.Target.ApplyGroupConfig(ctx, c.seen, p) }
+		var err error
+		if !maps.Equal(p.Want, p.Have) {
+			err = c.change("change the configuration of group "+p.Group, apply)
+		} else if !c.DryRun {
+			err = apply()
+		}
 		if err != nil { // the target's limits may exclude a value
 			c.warnf("%v", err)
 		}

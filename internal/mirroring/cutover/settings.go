@@ -28,7 +28,9 @@ type carrier struct {
 	// reversing means that the target's offsets are from before the promotion of the source.
 	reversing bool
 
-	seen              *mirrorinfo.Seen
+	seen *mirrorinfo.Seen
+	// ancestor is the state of the last copy, in whichever direction. It has no maps if it cannot be read.
+	ancestor          *mirrorinfo.Seen
 	changes, warnings []string
 }
 
@@ -37,7 +39,7 @@ func (c *carrier) carry(ctx context.Context) error {
 	if len(c.topics) == 0 {
 		return nil
 	}
-	c.seen = mirrorinfo.SeenIn(nil, c.source.ClusterID)
+	c.seen, c.ancestor = mirrorinfo.SeenIn(nil, c.source.ClusterID), &mirrorinfo.Seen{}
 	if err := c.tolerate(c.loadSeen(ctx)); err != nil {
 		return err
 	}
@@ -94,6 +96,7 @@ func (c *carrier) loadSeen(ctx context.Context) error {
 	}
 	c.seen = mirrorinfo.SeenIn(values, c.source.ClusterID)
 	if !c.reversing {
+		c.ancestor = c.seen
 		return nil
 	}
 	values, err = mirrorinfo.Values(ctx, c.Source.Client)
@@ -106,6 +109,7 @@ func (c *carrier) loadSeen(ctx context.Context) error {
 	for _, r := range created { // the third release recorded only these
 		earlier.ACLs[r] = true
 	}
+	c.ancestor = earlier
 	if err != nil || c.DryRun {
 		maps.Copy(c.seen.Groups, earlier.Groups)
 		maps.Copy(c.seen.ACLs, earlier.ACLs)
@@ -131,7 +135,7 @@ func (c *carrier) carryACLs(ctx context.Context) error {
 		topics = slices.DeleteFunc(slices.Clone(topics), (*mirroring.Topic).Recovering)
 	}
 	scope := mirroring.NewACLScope(c.mirror, c.Topics, topics, source, target)
-	scope.Final = true
+	scope.Final, scope.Reversing, scope.Ancestor = true, c.reversing, c.ancestor.ACLs
 	plan, err := (&mirroring.ACLCopier{Link: c.Link, Mirror: c.mirror, Seen: c.seen, DryRun: c.DryRun || c.recovers()}).Copy(ctx, scope)
 	if c.recovers() {
 		for _, r := range plan.Create {

@@ -230,6 +230,7 @@ func (f *Follower) copyOffsets(ctx context.Context, topics []*mirroring.Topic) (
 	})
 	expired, err := f.expiredGroups(ctx, groups)
 	problems = append(problems, err, f.Target.RememberGroups(ctx, f.seen, copied, expired))
+	problems = append(problems, f.copyGroupConfigs(ctx, groups, topics)...)
 	return append(problems, f.offsets.Copy(ctx, f.Target, groups, ends)...)
 }
 
