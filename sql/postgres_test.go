@@ -66,7 +66,7 @@ func TestPostgresWithPgx(t *testing.T) {
 			{`SELECT "total" FROM public."totals" WHERE page = $1`, "[[5]]", []any{"it's"}},
 			{"SELECT total FROM totals WHERE page = $1", "[]", []any{"a' OR 'x' = 'x"}},
 			{"SELECT page, count(*) FROM clicks GROUP BY page ORDER BY page", "[[a 2] [it's 1]]", nil},
-			{"SELECT * FROM kinds", "[[7 true 1.5 {1230 -2 false finite true} [104 105] 2024-02-29 00:00:00 +0000 UTC {37805000000 true} 2024-02-29 10:30:05.25 +0000 UTC [a b <nil>] map[X:1]]]", nil},
+			{"SELECT * FROM kinds", "[[7 true 1.5 {1230 -2 false finite true} [104 105] 2024-02-29 00:00:00 +0000 UTC {37805000000 true} 2024-02-29 10:30:05.25 +0000 UTC [a b <nil>] map[x:1]]]", nil},
 			{"SELECT table_name FROM information_schema.tables WHERE table_schema = $1 ORDER BY 1", "[[clicks] [kinds] [totals]]", []any{"public"}},
 			{"SELECT table_name, count(*) FROM information_schema.columns GROUP BY table_name ORDER BY 2 DESC LIMIT 1", "[[kinds 10]]", nil},
 			{"SELECT 'é',\n pag FROM totals", "42703 at 14: did you mean page?", nil},

@@ -29,7 +29,23 @@ func comma(b []byte, index int) []byte {
 }
 
 // AppendValue appends a value as the REST API shows it. Unlike in the JSON format, times are strings.
-func AppendValue(b []byte, v row.Value, t *types.Type) []byte {
+func AppendValue(b []byte, v row.Value, t *types.Type) []byte { return appendValue(b, v, t, false) }
+
+// AppendLowerValue is like AppendValue, but writes the fields whose names are in upper case in lower case.
+func AppendLowerValue(b []byte, v row.Value, t *types.Type) []byte { return appendValue(b, v, t, true) }
+
+func fieldName(t *types.Type, i int, lower bool) string {
+	name := t.Fields[i].Name
+	if !lower || name != strings.ToUpper(name) {
+		return name
+	}
+	if other := strings.ToLower(name); t.FieldIndex(other) < 0 {
+		return other
+	}
+	return name
+}
+
+func appendValue(b []byte, v row.Value, t *types.Type, lower bool) []byte {
 	if v.IsNull() {
 		return append(b, "null"...)
 	}
@@ -51,19 +67,19 @@ func AppendValue(b []byte, v row.Value, t *types.Type) []byte {
 	case types.KindArray:
 		b = append(b, '[')
 		for i, elem := range v.Elems() {
-			b = AppendValue(comma(b, i), elem, t.Elem)
+			b = appendValue(comma(b, i), elem, t.Elem, lower)
 		}
 		return append(b, ']')
 	case types.KindMap:
 		b = append(b, '{')
 		for i, pairs := 0, v.Elems(); i < len(pairs); i += 2 {
-			b = AppendValue(append(AppendString(comma(b, i), function.Text(pairs[i], t.Key)), ':'), pairs[i+1], t.Elem)
+			b = appendValue(append(AppendString(comma(b, i), function.Text(pairs[i], t.Key)), ':'), pairs[i+1], t.Elem, lower)
 		}
 		return append(b, '}')
 	case types.KindStruct:
 		b = append(b, '{')
 		for i, field := range v.Elems() {
-			b = AppendValue(append(AppendString(comma(b, i), t.Fields[i].Name), ':'), field, t.Fields[i].Type)
+			b = appendValue(append(AppendString(comma(b, i), fieldName(t, i, lower)), ':'), field, t.Fields[i].Type, lower)
 		}
 		return append(b, '}')
 	}

@@ -47,7 +47,7 @@ func (s *Session) Batch(ctx context.Context, warn func(string) error) pgquery.Se
 // PostgresValue converts a value for package pgquery. It fails as the operations of package pgvalue do.
 func PostgresValue(v row.Value, t *types.Type) any {
 	if t.IsContainer() && !v.IsNull() && pgrow.Type(t) == pgvalue.JSON {
-		return string(display.AppendValue(nil, v, t))
+		return string(display.AppendLowerValue(nil, v, t))
 	}
 	return pgrow.Value(v, t)
 }

@@ -113,22 +113,27 @@ func (c *checker) integerOperator(e *ast.Binary, t *types.Type) operator {
 }
 
 func (c *checker) doubleOperator(e *ast.Binary) operator {
-	op, errNull := e.Op, c.nullOperand(e)
+	op, errNull, errRange, exact := e.Op, c.nullOperand(e), c.overflow(e, types.Double), c.Exact
 	return func(a, b row.Value) (row.Value, error) {
-		switch x, y := a.Double(), b.Double(); {
+		x, y := a.Double(), b.Double()
+		switch {
 		case a.IsNull() || b.IsNull():
 			return row.Null, errNull
 		case op == ast.Add:
-			return row.Double(x + y), nil
+			x += y
 		case op == ast.Sub:
-			return row.Double(x - y), nil
+			x -= y
 		case op == ast.Mul:
-			return row.Double(x * y), nil
+			x *= y
 		case op == ast.Div:
-			return row.Double(x / y), nil
+			x /= y
 		default:
-			return row.Double(math.Mod(x, y)), nil
+			x = math.Mod(x, y)
 		}
+		if exact && y != 0 && function.Overflowed(x, a, b) {
+			return row.Null, errRange
+		}
+		return row.Double(x), nil
 	}
 }
 

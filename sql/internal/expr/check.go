@@ -21,7 +21,7 @@ type Scope struct {
 	Types     func(name string) (*types.Type, bool) // the types of CREATE TYPE; may be nil
 	Strict    bool                                  // allows only what ksqlDB allows
 	Standard  bool                                  // applies PostgreSQL's rules
-	Exact     bool                                  // the cast of a container fails if an element overflows
+	Exact     bool                                  // an overflow of a DOUBLE, or in the cast of a container, is a failure
 }
 
 // checker checks the expressions of one scope.

@@ -3,6 +3,7 @@ package format
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/moldau/moldau/internal/codec/avrobin"
 	"github.com/moldau/moldau/serde/schema"
@@ -14,12 +15,13 @@ import (
 type avroReader struct {
 	in    avrobin.Reader
 	arena *arena
+	exact bool // see Target.ExactIntegers
 }
 
 type avroRead func() row.Value
 
-func newAvroReader(writer *schema.AvroType, root *types.Type, used []bool, a *arena) (readFunc, error) {
-	r := &avroReader{arena: a}
+func newAvroReader(writer *schema.AvroType, root *types.Type, used []bool, a *arena, exact bool) (readFunc, error) {
+	r := &avroReader{arena: a, exact: exact}
 	read, err := r.compile(writer, root, used)
 	return func(payload []byte) (row.Value, error) {
 		r.in = avrobin.NewReader(payload)
@@ -141,12 +143,19 @@ func (r *avroReader) scalar(w *schema.AvroType, t *types.Type) (avroRead, error)
 			return v
 		}, nil
 	}
+	switch logical, _, _ := w.Logical(); {
+	case !r.exact || !t.IsTemporal():
+	case logical == "date" && t.Kind == types.KindTimestamp:
+		return func() row.Value { return row.Int(read().Int() * row.MillisPerDay) }, nil
+	case logical == "date" && t.Kind != types.KindDate, strings.HasPrefix(logical, "time-") && t.Kind != types.KindTime:
+		return nil, fmt.Errorf("cannot read the Avro type %s as %s", logical, t.Kind)
+	}
 	if units := unitsPerMilli(w, t); units > 1 {
 		return func() row.Value { return row.Int(floorDiv(r.in.Long(), units)) }, nil
 	}
 	if w.Kind == "string" && t.IsTemporal() {
 		return func() row.Value {
-			v, err := parseNumber(r.in.Bytes(), t)
+			v, err := parseText(r.in.Bytes(), t)
 			if err != nil {
 				r.in.Fail(err)
 			}

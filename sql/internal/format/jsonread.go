@@ -38,6 +38,7 @@ type jsonMember struct {
 // over members in another case, whose errors therefore wait until the end of the object.
 type fieldState struct {
 	exact bool
+	set   bool // see loses
 	err   error
 }
 
@@ -73,8 +74,9 @@ func entryType(m *types.Type) *types.Type {
 
 type jsonReader struct {
 	jsonScanner
-	exact         bool // a value that its type would change is an error
-	exactIntegers bool // see Target
+	exact         bool      // a value that its type would change is an error
+	exactIntegers bool      // see Target
+	sampledRoot   *jsonNode // nil unless the fields come from a sample
 }
 
 // newJSONReader returns a function that reads JSON in one pass. For JSON_SR, it also accepts the
@@ -82,6 +84,9 @@ type jsonReader struct {
 func newJSONReader(root *types.Type, used []bool, a *arena, t Target) readFunc {
 	registry := t.Spec.Name.UsesRegistry()
 	node, r := newJSONNode(root, true, used, registry), &jsonReader{exact: t.Spec.Sampled, exactIntegers: t.ExactIntegers}
+	if r.exact && !registry {
+		r.sampledRoot = node
+	}
 	return func(data []byte) (row.Value, error) {
 		r.jsonScanner = jsonScanner{data: bytes.TrimPrefix(data, []byte(byteOrderMark)), arena: a}
 		v := r.value(node)
@@ -126,6 +131,9 @@ func (r *jsonReader) value(n *jsonNode) row.Value {
 	case c == '"' && kind == types.KindBytes:
 		return r.check(r.arena.base64(r.str()))
 	case c == '"' && (n.t.IsNumeric() || n.t.IsTemporal()) && !r.exact:
+		if r.exactIntegers {
+			return r.check(parseText(r.str(), n.t))
+		}
 		return r.check(parseNumber(r.str(), n.t))
 	}
 	return r.mismatch(n, c)
@@ -167,10 +175,14 @@ func (r *jsonReader) numeric(n *jsonNode) row.Value {
 	case kind == types.KindDouble && small:
 		return row.Double(float64(i))
 	case kind == types.KindDouble:
-		if !n.keep {
+		const doubleDigitsMax = 308
+		if !n.keep && len(text) <= doubleDigitsMax && bytes.IndexByte(text, 'e') < 0 && bytes.IndexByte(text, 'E') < 0 {
 			return row.Null
 		}
-		f, _ := strconv.ParseFloat(row.Borrow(text).Str(), 64) // an overflow yields infinity
+		f, overflow := strconv.ParseFloat(row.Borrow(text).Str(), 64) // an overflow yields infinity
+		if overflow != nil && r.exactIntegers {
+			return r.check(row.Null, fmt.Errorf("the number is out of range for %s", kind))
+		}
 		return row.Double(f)
 	case !small:
 		v, scale, err := row.ParseDecimal(row.Borrow(text).Str())
@@ -287,6 +299,9 @@ func (r *jsonReader) object(n *jsonNode) row.Value {
 		} else {
 			exact, upper = r.member(n, i)
 		}
+		if r.sampledRoot != nil && r.loses(n, max(exact, upper)) {
+			return r.check(row.Null, errInferred(types.KindStruct))
+		}
 		start, read := r.pos, false
 		if upper >= 0 && !n.state[upper].exact {
 			cells[upper], read = r.value(n.fields[upper]), true
@@ -295,7 +310,7 @@ func (r *jsonReader) object(n *jsonNode) row.Value {
 			}
 		}
 		if exact >= 0 {
-			r.pos, n.state[exact] = start, fieldState{exact: true}
+			r.pos, n.state[exact] = start, fieldState{exact: true, set: true}
 			if cells[exact] = r.value(n.fields[exact]); r.err != nil {
 				r.err = inField(n.t.Fields[exact].Name, r.err)
 			}
@@ -313,6 +328,17 @@ func (r *jsonReader) object(n *jsonNode) row.Value {
 		}
 	}
 	return row.List(cells)
+}
+
+// loses reports whether a struct would lose the next member. field is -1 if the struct has no field for it.
+// Such a member of the record itself is only a column that the query does not have.
+func (r *jsonReader) loses(n *jsonNode, field int) bool {
+	if field < 0 {
+		return n.keep && n != r.sampledRoot && r.peek() != 'n'
+	}
+	repeated := n.state[field].set
+	n.state[field].set = true
+	return repeated && n.fields[field].keep
 }
 
 // member consumes the name of the member at index i, looks up its fields, and remembers the result.

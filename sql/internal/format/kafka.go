@@ -2,15 +2,20 @@ package format
 
 import (
 	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 	"math"
+	"unicode/utf8"
 
 	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/types"
 )
 
 // kafkaCodec handles one column as Kafka's built-in serializers do.
-type kafkaCodec struct{ kind types.Kind }
+type kafkaCodec struct {
+	kind  types.Kind
+	exact bool // bytes that are not UTF-8 become hexadecimal text
+}
 
 func kafkaSupports(t *types.Type) bool {
 	switch t.Kind {
@@ -24,6 +29,8 @@ func (c kafkaCodec) Decode(data []byte, into row.Row) (bool, error) {
 	switch into[0] = row.Null; {
 	case data == nil:
 		return false, nil
+	case c.kind == types.KindString && c.exact && !utf8.Valid(data):
+		into[0] = row.String(`\x` + hex.EncodeToString(data))
 	case c.kind == types.KindString:
 		into[0] = textOf(data)
 	case c.kind == types.KindBytes:

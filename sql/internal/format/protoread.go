@@ -299,7 +299,7 @@ func protoElementReader(f protoreflect.FieldDescriptor, t *types.Type, a *arena)
 			if len(item.data) == 0 { // the default of a string
 				return row.Null, nil
 			}
-			return parseNumber(item.data, t)
+			return parseText(item.data, t)
 		}, nil
 	case m == nil:
 		read = protoScalarReader(f)

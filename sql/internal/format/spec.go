@@ -96,7 +96,7 @@ type Spec struct {
 	SchemaID  int      `json:",omitempty"` // the schema to write with, or 0 to generate one
 	FullName  string   `json:",omitempty"` // the name of the Avro record or Protobuf message
 	Nullable  Nullable `json:",omitempty"`
-	// Sampled reports that the types were inferred from a sample, so that they must not change a value.
+	// Sampled reports that the types were inferred for an undeclared topic, so that they must not change a value.
 	Sampled bool
 }
 

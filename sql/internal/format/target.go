@@ -38,7 +38,8 @@ type Target struct {
 	// can hold the columns. Set it for topics that other applications write too.
 	PreferLatest bool
 	// ExactIntegers makes a decoder reject a JSON number with a fraction as an integer or a time. ksqlDB
-	// drops the fraction.
+	// drops the fraction. It also ends the other silent changes: a JSON number that overflows a DOUBLE, and a
+	// date that is read as a count of another unit.
 	ExactIntegers bool
 }
 
@@ -120,7 +121,7 @@ func (t Target) NewDecoder(used []bool) (Decoder, error) {
 	case t.ignored():
 		return noColumns{}, nil
 	case t.Spec.Name == Kafka:
-		return kafkaCodec{t.Columns[0].Type.Kind}, nil
+		return kafkaCodec{t.Columns[0].Type.Kind, t.Spec.Sampled}, nil
 	case t.Spec.Name == Delimited:
 		return newDelimited(t, used), nil
 	}
@@ -231,7 +232,7 @@ func (w *writerSchemas) compile(s Schema) (readFunc, error) {
 		return nil, err
 	}
 	if avro, ok := parsed.(*schema.AvroSchema); ok {
-		return newAvroReader(avro.Root, w.root, w.used, w.arena)
+		return newAvroReader(avro.Root, w.root, w.used, w.arena, w.target.ExactIntegers)
 	}
 	return newProtoReader(parsed, w.root, w.used, w.arena, true)
 }
@@ -258,7 +259,7 @@ func (t Target) NewEncoder() (Encoder, error) {
 	case t.ignored():
 		return noColumns{}, nil
 	case t.Spec.Name == Kafka:
-		return kafkaCodec{t.Columns[0].Type.Kind}, nil
+		return kafkaCodec{kind: t.Columns[0].Type.Kind}, nil
 	case t.Spec.Name == Delimited:
 		return newDelimited(t, nil), nil
 	case t.Spec.Name == JSON:

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -112,6 +113,24 @@ func textOf(b []byte) row.Value {
 		return row.Borrow(b)
 	}
 	return row.String(string([]rune(string(b))))
+}
+
+// basicISO matches a date or a timestamp in the basic form of ISO 8601, such as 20240526T134520Z.
+var basicISO = regexp.MustCompile(`^(\d{4})(\d\d)(\d\d)(?:(T\d\d)(\d\d)(\d\d)?([Z+.-].*)?)?$`)
+
+// parseText is like parseNumber, for a format that writes numbers differently from text. Digits that are a
+// valid date therefore mean that date.
+func parseText(text []byte, t *types.Type) (row.Value, error) {
+	const dateLen = len("20060102")
+	if (t.Kind == types.KindDate || t.Kind == types.KindTimestamp) && (len(text) == dateLen || len(text) > dateLen && text[dateLen] == 'T') {
+		if parts := basicISO.FindStringSubmatch(string(text)); parts != nil {
+			extended := strings.Join(parts[1:4], "-") + strings.TrimRight(strings.Join(parts[4:7], ":"), ":") + parts[7]
+			if n, err := parseISO(extended, t.Kind); err == nil {
+				return row.Int(n), nil
+			}
+		}
+	}
+	return parseNumber(text, t)
 }
 
 // parseNumber converts text to a value of a numeric or temporal type.

@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/big"
 	"math/rand/v2"
+	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/sql/internal/function/precise"
@@ -19,25 +20,28 @@ func defineNumbers(l *library) {
 	unary := func(name, description string, f func(float64) float64) *definition {
 		return l.define(name, description).total("x DOUBLE -> DOUBLE", func(a []row.Value) row.Value { return row.Double(f(a[0].Double())) })
 	}
+	growing := func(name, description string, f func(float64) float64) {
+		l.define(name, description).bind("x DOUBLE -> DOUBLE", bounded(func(a []row.Value) row.Value { return row.Double(f(a[0].Double())) }))
+	}
 	unary("ACOS", "Returns the arc cosine in radians.", precise.Acos)
 	unary("ASIN", "Returns the arc sine in radians.", precise.Asin)
 	unary("ATAN", "Returns the arc tangent in radians.", precise.Atan)
 	unary("CBRT", "Returns the cube root.", math.Cbrt)
 	unary("COS", "Returns the cosine of an angle in radians.", precise.Cos)
-	unary("COSH", "Returns the hyperbolic cosine.", precise.Cosh)
+	growing("COSH", "Returns the hyperbolic cosine.", precise.Cosh)
 	unary("COT", "Returns the cotangent of an angle in radians.", func(x float64) float64 { return 1 / precise.Tan(x) })
-	unary("DEGREES", "Converts radians to degrees.", func(x float64) float64 { return x * (180 / math.Pi) })
-	unary("EXP", "Returns e to the power of x.", precise.Exp)
+	growing("DEGREES", "Converts radians to degrees.", func(x float64) float64 { return x * (180 / math.Pi) })
+	growing("EXP", "Returns e to the power of x.", precise.Exp)
 	unary("LN", "Returns the natural logarithm.", precise.Log)
 	unary("RADIANS", "Converts degrees to radians.", radians)
 	unary("SIN", "Returns the sine of an angle in radians.", precise.Sin)
-	unary("SINH", "Returns the hyperbolic sine.", precise.Sinh)
+	growing("SINH", "Returns the hyperbolic sine.", precise.Sinh)
 	unary("SQRT", "Returns the square root, or NaN for a negative number.", math.Sqrt)
 	unary("TAN", "Returns the tangent of an angle in radians.", precise.Tan)
 	unary("TANH", "Returns the hyperbolic tangent.", precise.Tanh)
 	unary("LOG", "Returns the logarithm to a base, which is e by default.", precise.Log).total("base DOUBLE, x DOUBLE -> DOUBLE", ofTwoDoubles(logarithm))
 	l.define("ATAN2", "Returns the angle of the point (x, y) in radians.").total("y DOUBLE, x DOUBLE -> DOUBLE", ofTwoDoubles(precise.Atan2))
-	l.define("POWER", "Returns base to the power of exponent.").total("base DOUBLE, exponent DOUBLE -> DOUBLE", ofTwoDoubles(precise.Pow))
+	l.define("POWER", "Returns base to the power of exponent.").bind("base DOUBLE, exponent DOUBLE -> DOUBLE", bounded(ofTwoDoubles(precise.Pow)))
 	l.define("PI", "Returns the number π.").total("-> DOUBLE", func([]row.Value) row.Value { return row.Double(math.Pi) })
 	l.define("RANDOM", "Returns a random number that is at least 0 and less than 1.").
 		total("-> DOUBLE", func([]row.Value) row.Value { return row.Double(rand.Float64()) }).volatile()
@@ -101,6 +105,31 @@ func Negate(v row.Value, t *types.Type) row.Value {
 // IsSmallest reports whether a value is the smallest of an integer type, which has no negation.
 func IsSmallest(v row.Value, t *types.Type) bool {
 	return t.Kind == types.KindInt && v.Int() == math.MinInt32 || t.Kind == types.KindBigInt && v.Int() == math.MinInt64
+}
+
+// Overflowed reports whether a result is infinite although none of its operands is.
+func Overflowed(result float64, operands ...row.Value) bool {
+	return math.IsInf(result, 0) && !slices.ContainsFunc(operands, func(v row.Value) bool { return math.IsInf(v.Double(), 0) })
+}
+
+// checksDoubles reports whether the overflow of a DOUBLE is a failure. The queries of earlier releases lack
+// the setting.
+func (c *Call) checksDoubles() bool {
+	return !c.wraps && strings.EqualFold(c.settings["moldau.sql.exact.integers"], "true")
+}
+
+// bounded makes a function of doubles fail if it overflows. A power of 0 is infinite without an overflow.
+func bounded(f func([]row.Value) row.Value) func(*Call) Eval {
+	return func(c *Call) Eval {
+		checks := c.checksDoubles()
+		return func(a []row.Value) (row.Value, error) {
+			v := f(a)
+			if checks && Overflowed(v.Double(), a...) && a[0].Double() != 0 {
+				return row.Null, outOfRange(types.Double)
+			}
+			return v, nil
+		}
+	}
 }
 
 func outOfRange(t *types.Type) error {

@@ -131,7 +131,7 @@ func (r *Registry) NotFound(name string) error {
 		Suggest("SHOW FUNCTIONS lists the functions").DidYouMean(strings.ToUpper(name), r.Names())
 }
 
-// WithSettings returns a registry whose functions read the given ksql.functions.* settings.
+// WithSettings returns a registry whose functions read the given settings.
 func (r *Registry) WithSettings(settings map[string]string) *Registry {
 	next := r.contents()
 	next.settings = settings

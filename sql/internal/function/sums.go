@@ -57,7 +57,7 @@ func zero(t *types.Type) row.Value {
 }
 
 // ErrOverflow reports that the result of an aggregate does not fit into its type. The state that comes
-// with this error is valid, and its result is NULL for as long as it does not fit.
+// with this error is valid, and its result is NULL for as long as it does not fit. A DOUBLE stays infinite.
 var ErrOverflow = errors.New("numeric overflow")
 
 // accumulate returns sum + sign*v for numbers of type t. Unless the call wraps around, a sum of integers
@@ -75,6 +75,14 @@ func (c *Call) accumulate(sum, v row.Value, sign int64, t *types.Type) row.Value
 	return row.Int(sum.Int() + sign*v.Int())
 }
 
+// checkSum returns an error if adding v has made a sum of doubles infinite.
+func (c *Call) checkSum(sum, before, v row.Value, t *types.Type) error {
+	if t.Kind == types.KindDouble && Overflowed(sum.Double(), before, v) && c.checksDoubles() {
+		return fmt.Errorf("%w: the sum does not fit into %s", ErrOverflow, t)
+	}
+	return nil
+}
+
 func fits(v row.Value, t *types.Type) bool {
 	if t.Kind == types.KindDecimal {
 		return row.Fits(v, t.Precision)
@@ -85,13 +93,18 @@ func fits(v row.Value, t *types.Type) bool {
 func newSum(c *Call) (*Aggregate, error) {
 	t := c.Type
 	add := func(sum row.Value, values []row.Value, sign int64) (row.Value, error) {
+		var overflow error
 		for _, v := range values {
+			before := sum
 			sum = c.accumulate(sum, v, sign, t)
+			if overflow == nil {
+				overflow = c.checkSum(sum, before, v, t)
+			}
 		}
 		if !fits(sum, t) {
 			return sum, fmt.Errorf("%w: the sum %s does not fit into %s; cast the values to a larger type", ErrOverflow, row.AppendDecimal(nil, sum, t.Scale), t)
 		}
-		return sum, nil
+		return sum, overflow
 	}
 	a := invertible(zero(t), func(sum row.Value, args []row.Value, sign int64) (row.Value, error) {
 		if c.Args[0].Kind == types.KindArray {
@@ -121,7 +134,8 @@ func newAverage(c *Call) (*Aggregate, error) {
 	t, _ := types.Common(c.Args[0], types.BigInt)
 	combine := func(state row.Value, count int64, sum row.Value, sign int64) (row.Value, error) {
 		s := state.Elems()
-		return list(row.Int(s[0].Int()+count), c.accumulate(s[1], sum, sign, t)), nil
+		total := c.accumulate(s[1], sum, sign, t)
+		return list(row.Int(s[0].Int()+count), total), c.checkSum(total, s[1], sum, t)
 	}
 	a := invertible(list(row.Int(0), zero(t)), func(state row.Value, args []row.Value, sign int64) (row.Value, error) {
 		return combine(state, sign, args[0], sign)

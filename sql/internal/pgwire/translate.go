@@ -146,9 +146,13 @@ func typeAt(tokens pgtoken.List, i int) (t *types.Type, end int) {
 		end++
 	}
 	switch name {
-	case "text", "varchar", "character", "char", "bpchar", "name", "uuid":
+	case "text", "varchar", "character", "char", "bpchar", "name":
 		if t = types.String; tokens.At(end).Is("(") && tokens.At(end+2).Is(")") {
 			end += 3
+		}
+	case "uuid": // drivers add the cast to values; a query would compare them as text
+		if tokens.At(0).Is("insert") {
+			t = types.String
 		}
 	case "int2", "int4", "smallint":
 		t = types.Int

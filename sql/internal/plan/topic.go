@@ -31,7 +31,8 @@ func (p *planner) undeclared(t *ast.Table) *catalog.Source {
 			return p.source(t, t.Name)
 		}
 	}
-	s := &catalog.Source{Name: t.Name, Topic: topic, Key: format.Spec{Name: format.Kafka}.ForKey(1), Value: format.Spec{Name: format.Kafka}}
+	text := format.Spec{Name: format.Kafka, Sampled: true}
+	s := &catalog.Source{Name: t.Name, Topic: topic, Key: text.ForKey(1), Value: text}
 	s.Schema = types.Schema{{Name: "ROWKEY", Type: types.String, Role: types.RoleKey}}
 	values := types.Schema{{Name: "ROWVAL", Type: types.String}}
 	var samples [][]byte
@@ -47,7 +48,7 @@ func (p *planner) undeclared(t *ast.Table) *catalog.Source {
 			name = format.Avro
 		}
 		var err error
-		values, s.Value, err = format.Infer(format.Spec{Name: name}, info.Schema, false)
+		values, s.Value, err = format.Infer(format.Spec{Name: name, Sampled: true}, info.Schema, false)
 		check(t, err)
 	} else if inferred := columnsOfJSON(samples); len(inferred) > 0 {
 		values, s.Value = inferred, format.Spec{Name: format.JSON, Sampled: true}
@@ -102,6 +103,7 @@ func typeOfJSON(values []any, depth int) *types.Type {
 	var numbers []json.Number
 	fields := map[string][]any{}
 	kinds := map[types.Kind]bool{}
+	caseMatters := false
 	for _, v := range values {
 		switch v := v.(type) {
 		case bool:
@@ -117,9 +119,12 @@ func typeOfJSON(values []any, depth int) *types.Type {
 			kinds[types.KindArray], elems = true, append(elems, v...)
 		case map[string]any:
 			kinds[types.KindStruct] = true
+			own := map[string]bool{}
 			for name, field := range v { //det:ok the order of the values does not change their type
-				fields[strings.ToUpper(name)] = append(fields[strings.ToUpper(name)], field)
+				name = strings.ToUpper(name)
+				fields[name], own[name] = append(fields[name], field), true
 			}
+			caseMatters = caseMatters || len(own) < len(v)
 		}
 	}
 	switch {
@@ -132,6 +137,8 @@ func typeOfJSON(values []any, depth int) *types.Type {
 		return types.BigInt
 	case kinds[types.KindArray]:
 		return types.Array(typeOfJSON(elems, depth+1))
+	case caseMatters && depth > 0:
+		return types.Map(types.String, typeOfJSON(slices.Concat(slices.Collect(maps.Values(fields))...), depth+1)) //det:ok as above
 	case len(fields) > 0:
 		var list []types.Field
 		for _, name := range slices.Sorted(maps.Keys(fields)) {

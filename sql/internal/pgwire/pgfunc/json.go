@@ -47,10 +47,14 @@ func defineJSON(l Library) {
 func member(text string, key any) any {
 	if name, ok := key.(string); ok {
 		var fields map[string]json.RawMessage
-		if json.Unmarshal([]byte(text), &fields) != nil || fields[name] == nil {
-			return nil
+		switch lower := strings.ToLower(name); {
+		case json.Unmarshal([]byte(text), &fields) != nil:
+		case fields[name] != nil:
+			return string(fields[name])
+		case fields[lower] != nil: // a struct has lost the case that the name has in the record
+			pg.Failf(pg.CodeArgument, "the object has no member %.70q: write %.70q, because the fields of a struct appear in lower case", name, lower)
 		}
-		return string(fields[name])
+		return nil
 	}
 	var elements []json.RawMessage
 	err := json.Unmarshal([]byte(text), &elements)

@@ -48,6 +48,7 @@ type Call struct {
 	// The last pattern and the last time zone of the call.
 	pattern  [3]string
 	compiled *regexp.Regexp
+	mixed    bool // the pattern has greedy and lazy parts
 	zone     namedZone
 }
 

@@ -3,6 +3,7 @@ package pgfunc
 import (
 	"regexp"
 	"strings"
+	"unicode"
 
 	pg "github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
 )
@@ -21,18 +22,42 @@ func (c *Call) regexp(pattern, options string, translate func(pattern, options s
 		if err != nil {
 			pg.Failf(pg.CodePattern, "invalid or unsupported regular expression: %v", err)
 		}
-		if !lazyQuantifier.MatchString(text) {
+		operators := withoutPreference.ReplaceAllString(text, "x")
+		lazy := lazyQuantifier.MatchString(operators)
+		if !lazy {
 			compiled.Longest()
 		}
+		c.mixed = lazy && greedyOperator.MatchString(lazyQuantifier.ReplaceAllString(operators, ""))
 		c.pattern, c.compiled = key, compiled
 	}
 	return c.compiled
 }
 
 var (
-	lazyQuantifier = regexp.MustCompile(`(?:^|[^\\])[*+?}]\?`)
-	escapeSequence = regexp.MustCompile(`(?s)\\.`)
+	// withoutPreference matches escapes, bracket expressions, flags and fixed counts.
+	withoutPreference = regexp.MustCompile(`(?s)\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]])*\]|\(\?|\{\d+\}\??`)
+	lazyQuantifier    = regexp.MustCompile(`(?:[*+?]|\{\d+,\d*\})\?`)
+	greedyOperator    = regexp.MustCompile(`[*+?|]|\{\d+,\d*\}`)
+	escapeSequence    = regexp.MustCompile(`(?s)\\.`)
 )
+
+// tester returns the pattern a[1] for deciding whether the text a[0] matches.
+func tester(c *Call, a []any, flags string) *regexp.Regexp {
+	pattern := a[1].(string)
+	if strings.Contains(pattern, `\y`) || strings.Contains(pattern, `\Y`) { // Go's words have only ASCII letters
+		ascii := !strings.ContainsFunc(a[0].(string), func(r rune) bool { return r > unicode.MaxASCII && unicode.IsLetter(r) })
+		require(ascii, `\y and \Y are not supported for a text with letters outside ASCII: use (^|\W) or (\W|$)`)
+	}
+	return c.regexp(pattern, flags, fromPOSIX)
+}
+
+// posix is like tester, for finding the bounds of a match. PostgreSQL makes a whole pattern greedy or lazy,
+// and Go only its parts.
+func posix(c *Call, a []any, flags string) *regexp.Regexp {
+	re := tester(c, a, flags)
+	require(!c.mixed, "a pattern with a lazy quantifier cannot also have greedy quantifiers or alternatives")
+	return re
+}
 
 func fromPOSIX(pattern, flags string) string {
 	require(strings.Trim(flags, "gic") == "", "the flags of a regular expression must be g, i or c")
@@ -121,13 +146,12 @@ func definePatterns(l Library) {
 		}
 	}
 	same := func(s string) string { return s }
-	posix := func(c *Call, a []any, flags string) *regexp.Regexp { return c.regexp(a[1].(string), flags, fromPOSIX) }
 	operator("~~", "(text, text, text?) bool", wildcards("", same))
 	operator("~~*", "(text, text, text?) bool", wildcards("", strings.ToLower))
 	operator("similar·to", "(text, text, text?) bool", wildcards("|*+?{}()[", same))
-	operator("~", "(text, text) bool", func(c *Call, a []any) bool { return posix(c, a, "").MatchString(a[0].(string)) })
-	operator("~*", "(text, text) bool", func(c *Call, a []any) bool { return posix(c, a, "i").MatchString(a[0].(string)) })
-	l.Define("regexp_like(text, text, text?) bool", func(c *Call, a []any) any { return posix(c, a, optional(a, 2, "")).MatchString(a[0].(string)) })
+	operator("~", "(text, text) bool", func(c *Call, a []any) bool { return tester(c, a, "").MatchString(a[0].(string)) })
+	operator("~*", "(text, text) bool", func(c *Call, a []any) bool { return tester(c, a, "i").MatchString(a[0].(string)) })
+	l.Define("regexp_like(text, text, text?) bool", func(c *Call, a []any) any { return tester(c, a, optional(a, 2, "")).MatchString(a[0].(string)) })
 	l.Define("substring(text, text) text", func(c *Call, a []any) any {
 		return element(groups(a[0].(string), posix(c, a, "").FindStringSubmatchIndex(a[0].(string))), 1)
 	})
