@@ -23,15 +23,16 @@ import (
 // App is one instance of an application. You can run any number of instances; they divide the tasks
 // among themselves.
 type App struct {
-	cfg         Config
-	built       *engine.Plan // topic patterns are not resolved
-	fingerprint string       // digest of the input topics and the stores
-	writes      string       // digest of the output topics
-	layouts     map[string]string
-	shape       atomic.Pointer[shape]
-	paused      atomic.Bool
-	pacer       atomic.Pointer[pacer] // of the current session
-	threads     threads
+	cfg           Config
+	built         *engine.Plan // topic patterns are not resolved
+	fingerprint   string       // digest of the input topics and the stores
+	writes        string       // digest of the output topics
+	layouts       map[string]string
+	shape         atomic.Pointer[shape]
+	paused        atomic.Bool
+	pacer         atomic.Pointer[pacer] // of the current session
+	threads       threads
+	misplacements misplacements
 	// Only the goroutine of Run uses sizes and ownSize.
 	sizes   sizes
 	ownSize int32 // max.message.bytes for internal topics; 0 means the cluster default
@@ -142,6 +143,7 @@ func (a *App) run(ctx context.Context) error {
 		return err
 	}
 	defer cl.Close()
+	a.misplacements.use(cl)
 	if err := a.prepare(ctx, cl); err != nil {
 		return whileRunning(ctx, err)
 	}

@@ -83,6 +83,9 @@ type Config struct {
 	// OnLate decides how to handle a record that is counted as late. Skip does nothing more, which is the
 	// default. Its Failure has the stage "late".
 	OnLate func(Failure) Decision
+	// OnDeleted is called when a task continues after records that were deleted before it read them. The
+	// application also logs and counts them.
+	OnDeleted func(Deleted)
 	// Threads is the number of goroutines that run tasks (num.stream.threads). It applies only if Copy is
 	// set. Copy builds the same topology again, and is called at most once for each further goroutine.
 	// The functions of one copy never process records concurrently, but OnFailure and OnLate may.

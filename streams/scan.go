@@ -102,15 +102,12 @@ type Placement struct {
 	Active []string
 	// Instances lists the addresses of all instances, any of which may have a standby replica.
 	Instances []string
-	// Misplaced reports that a task of the store on this instance has seen a record in the wrong partition.
-	// PartitionOf is then unreliable. See Task.Placed.
-	Misplaced bool
 
 	spec   *engine.StoreSpec
 	counts map[string]int32
 }
 
-// PartitionOf returns the partition that holds a record key.
+// PartitionOf returns the partition that holds a record key, unless App.Misplaced reports true.
 func (p Placement) PartitionOf(key []byte) int32 { return p.spec.PartitionOf(key, p.counts) }
 
 // Placement returns the placement of a store. It returns ErrNotLocal until Run has found the topics.
@@ -125,10 +122,7 @@ func (a *App) Placement(store string) (Placement, error) {
 		return p, ErrNotLocal
 	}
 	a.mu.Lock()
-	hosts := a.hosts            // replaced, never modified
-	for _, t := range a.tasks { //det:ok any match suffices
-		p.Misplaced = p.Misplaced || t.stats.Misplaced > 0 && t.replica.sub.ID == sub.ID
-	}
+	hosts := a.hosts // replaced, never modified
 	a.mu.Unlock()
 	p.Instances = slices.Sorted(keysOf(hosts))
 	for i := range p.Active {

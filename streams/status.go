@@ -127,6 +127,7 @@ func (a *App) serveMetrics(w http.ResponseWriter, _ *http.Request) {
 		{"task_processed_records_total", "counter", "Records processed.", func(t TaskStatus) int64 { return t.Stats.Processed }},
 		{"task_late_records_total", "counter", "Records that arrived after their windows had closed.", func(t TaskStatus) int64 { return t.Stats.Late }},
 		{"task_dropped_records_total", "counter", "Records that an operator dropped, such as records with a null key in an aggregation.", func(t TaskStatus) int64 { return t.Stats.Dropped }},
+		{"task_deleted_records_total", "counter", "Input records that were deleted before the task read them.", func(t TaskStatus) int64 { return t.Stats.Deleted }},
 		{"task_failed_records_total", "counter", "Failed records that OnFailure skipped or sent to the dead-letter topic.", func(t TaskStatus) int64 { return t.Stats.Failed }},
 	} {
 		fmt.Fprintf(&b, "# HELP moldau_streams_%s %s\n# TYPE moldau_streams_%s %s\n", m.name, m.help, m.name, m.kind)

@@ -42,6 +42,8 @@ type Transient struct {
 	OnFailure func(Failure) Decision
 	// OnLate is like Config.OnLate.
 	OnLate func(Failure) Decision
+	// OnDeleted is like Config.OnDeleted.
+	OnDeleted func(Deleted)
 	// StateBytesMax is the maximum size of all stores. Zero means no limit.
 	StateBytesMax int
 }
@@ -175,8 +177,10 @@ func (x *transient) poll(ctx context.Context) error {
 		case err != nil, errors.Is(p.Err, context.DeadlineExceeded):
 		case p.Err != nil:
 			err = fmt.Errorf("read %s-%d: %w", p.Topic, p.Partition, p.Err)
-		default:
-			err = x.add(x.feeds[p.Topic][p.Partition], p.Records)
+		case len(p.Records) > 0:
+			f := x.feeds[p.Topic][p.Partition]
+			x.noteDeleted(f, min(p.LogStartOffset, p.Records[0].Offset))
+			err = x.add(f, p.Records)
 		}
 	})
 	if err == nil {
@@ -237,8 +241,17 @@ func (x *transient) skipGaps(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, gapTimeout)
 	defer cancel()
 	for _, f := range x.all {
-		if f.next < f.end && !f.paused {
-			to, _ := gap.Past(ctx, x.cl, f.topic, f.partition, f.next, f.end) // the next poll retries
+		if f.next >= f.end || f.paused {
+			continue
+		}
+		to, _ := gap.Past(ctx, x.cl, f.topic, f.partition, f.next, f.end) // the next poll retries
+		if to <= f.next {
+			continue
+		}
+		starts, _ := kadm.NewClient(x.cl).ListStartOffsets(ctx, f.topic) // likewise
+		start, ok := starts.Lookup(f.topic, f.partition)
+		if ok && start.Err == nil {
+			x.noteDeleted(f, min(start.Offset, to))
 			f.pass(min(to, f.end))
 		}
 	}

@@ -262,6 +262,9 @@ func explanation(q entity.Query) []Part {
 	if parts = append(parts, fields(q.Fields)...); q.State != "" {
 		parts = append(parts, queries([]entity.Query{q})...)
 	}
+	if q.Stats.Since > 0 {
+		parts = append(parts, text("This server has counted since %s.", time.UnixMilli(q.Stats.Since).UTC().Format(time.RFC3339))...)
+	}
 	if len(q.Errors) == 0 {
 		return parts
 	}

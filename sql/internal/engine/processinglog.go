@@ -87,7 +87,7 @@ func (l *processingLog) start(ctx context.Context) error {
 // report logs a problem of a query, and returns its description.
 func (l *processingLog) report(query string, p exec.Problem) string {
 	message := fmt.Sprintf("record %s-%d at offset %d: %.*s", p.Topic, p.Partition, p.Offset, problemBytesMax, p.Err.Error())
-	if p.Topic == "" {
+	if p.Topic == "" || p.Kind == exec.Deleted {
 		message = fmt.Sprintf("%.*s", problemBytesMax, p.Err.Error())
 	}
 	switch p.Kind {
@@ -97,7 +97,7 @@ func (l *processingLog) report(query string, p exec.Problem) string {
 		l.e.host.Logger.Warn("a source of a query comes from another partitioner", "query", query, "error", p.Err)
 		return message
 	}
-	now, total := l.e.host.Clock.Wall(), l.total.Add(1)
+	now, total := l.e.host.Clock.Wall(), l.total.Add(p.Count())
 	if last := l.loggedAt.Load(); now-last >= problemLogEvery.Milliseconds() && l.loggedAt.CompareAndSwap(last, now) {
 		// The message can quote the record, so it stays out of this log.
 		l.e.host.Logger.Warn("a query cannot process a record; see EXPLAIN or the processing log", "query", query, "topic", p.Topic, "partition", p.Partition, "offset", p.Offset, "total", total)

@@ -90,8 +90,8 @@ func (q *Query) pull(ctx context.Context, sink Sink) error {
 		return err
 	}
 	var partitions []int32
-	if err := p.retry(ctx, func(_ *streams.App, place streams.Placement) error {
-		p.anywhere = place.Misplaced
+	if err := p.retry(ctx, func(app *streams.App, place streams.Placement) error {
+		p.anywhere = slices.ContainsFunc(p.ranges, func(r exec.Range) bool { return r.Route != nil }) && app.Misplaced(p.puller.Store())
 		partitions = p.partitions(place)
 		return nil
 	}); err != nil {

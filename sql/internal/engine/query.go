@@ -227,7 +227,7 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 	cfg := streams.Transient{
 		Brokers: e.host.Brokers, Client: e.host.ClientOptions(), ToEnd: q.Mode == plan.PullStream, OnFailure: t.OnFailure,
 		StateBytesMax: int(e.settings.Number(setting.TransientState)),
-		OnLate:        t.OnLate, Polled: q.warner.tick,
+		OnLate:        t.OnLate, OnDeleted: t.OnDeleted, Polled: q.warner.tick,
 		Started: func() {
 			if err := sink.Start(); err != nil {
 				stop(err)
@@ -248,7 +248,7 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return sqlerr.New(sqlerr.Topic, nil, "one of the topics %q does not exist", q.topics())
 	}
-	return err
+	return exec.Plain(err)
 }
 
 // transient is a running query or PRINT statement that belongs to one request.

@@ -126,6 +126,7 @@ func (e *Engine) reconcile() *state {
 func (e *Engine) startRunner(d *deployment, previous *runner, paused bool) *runner {
 	ctx, cancel := context.WithCancel(e.life)
 	r := &runner{e: e, deployment: d, cancel: cancel, stopped: make(chan struct{}), paused: paused}
+	r.stats.Since = e.host.Clock.Wall()
 	e.workers.Go(func() {
 		defer close(r.stopped)
 		if previous != nil {
@@ -156,7 +157,7 @@ func (r *runner) run(ctx context.Context) {
 			backoff = initial
 		}
 		r.e.host.Logger.Error("a query failed", "query", r.id, "error", err, "again_in", backoff)
-		r.record("SYSTEM", fmt.Sprint(err), &r.stats.Failures)
+		r.record("SYSTEM", fmt.Sprint(err), &r.stats.Failures, 1)
 		_, stats, _ := r.status()
 		r.mu.Lock()
 		r.live, r.failed, r.stats.Processed, r.stats.Late = nil, true, stats.Processed, stats.Late
@@ -207,7 +208,7 @@ func (r *runner) build(ctx context.Context) (*exec.Topology, error) {
 		if p.Kind == exec.Late { // the tasks count it
 			counter = new(int64)
 		}
-		r.record("USER", r.e.problems.report(r.id, p), counter)
+		r.record("USER", r.e.problems.report(r.id, p), counter, p.Count())
 	}})
 }
 
@@ -218,7 +219,7 @@ func (r *runner) config(t *exec.Topology, replicas int16) streams.Config {
 		AtLeastOnce: strings.EqualFold(r.settings[setting.Guarantee], "at_least_once"), CommitEvery: r.settings.Millis(setting.CommitEvery),
 		Standbys: int(r.settings.Number(setting.Standbys)), IdleEvery: idleEvery, OnFailure: t.OnFailure, DeadLetters: t.DeadLetters,
 		Logger: slog.New(queryLog{e.host.Logger.With("query", r.id).Handler(), r}),
-		Start:  r.startOffset, OnLate: t.OnLate, Threads: min(runtime.GOMAXPROCS(0), threadsDefault),
+		Start:  r.startOffset, OnLate: t.OnLate, OnDeleted: t.OnDeleted, Threads: min(runtime.GOMAXPROCS(0), threadsDefault),
 	}
 	if !slices.Contains(r.overrides, setting.Standbys) { // operators add standbys to existing queries
 		cfg.Standbys = int(e.settings.Number(setting.Standbys))
@@ -283,12 +284,12 @@ func (r *runner) current() *streams.App {
 	return r.live
 }
 
-// record remembers an error of the query, and increments a counter under the lock.
-func (r *runner) record(kind, message string, counter *int64) {
+// record remembers an error of the query, and adds n to a counter under the lock.
+func (r *runner) record(kind, message string, counter *int64, n int64) {
 	now := r.e.host.Clock.Wall()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	*counter++
+	*counter += n
 	if len(r.errors) == errorsMax {
 		r.errors = slices.Delete(r.errors, 0, 1)
 	}
@@ -363,7 +364,7 @@ func (l queryLog) Handle(ctx context.Context, record slog.Record) error {
 	}
 	record.Attrs(func(a slog.Attr) bool {
 		if a.Key == "cause" && record.Level >= slog.LevelWarn {
-			l.r.record("SYSTEM", record.Message+": "+a.Value.String(), &l.r.stats.Failures)
+			l.r.record("SYSTEM", record.Message+": "+a.Value.String(), &l.r.stats.Failures, 1)
 		}
 		return true
 	})

@@ -38,6 +38,7 @@ var effects = [...]string{
 	exec.Encode:  "results skipped because they cannot be encoded: %d",
 	exec.Produce: "results skipped because they cannot be written: %d",
 	exec.Late:    "late records, which are missing from the results: %d",
+	exec.Deleted: "records skipped because they were deleted while the query ran: %d",
 }
 
 func (w *warner) add(p exec.Problem) {
@@ -45,7 +46,7 @@ func (w *warner) add(p exec.Problem) {
 	if u.count == 0 {
 		u.first = fmt.Sprintf("%.*s", warningBytesMax, message)
 	}
-	u.count++
+	u.count += p.Count()
 }
 
 // relay keeps a warning of another server until the end of the query.

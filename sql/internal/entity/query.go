@@ -60,6 +60,8 @@ type Stats struct {
 	Lag       int64 `json:"lag"`              // input records that are not yet committed
 	// Misplaced counts the input records that are not in the partitions of their keys.
 	Misplaced int64 `json:"misplacedRecords"`
+	// Since is when the server started the query and these counters, in milliseconds since 1970.
+	Since int64 `json:"countedSince"`
 }
 
 // QueryError is a recent error of a query. Its type is USER for a record that the query could not

@@ -3,46 +3,132 @@ package exec
 import (
 	"encoding/binary"
 	"fmt"
+	"hash/maphash"
 
+	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/plan"
+	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/setting"
 	"github.com/moldau/moldau/streams"
 )
 
-// findRelied records the scans whose records must be in the partitions of their keys, because a join or
-// a pull query looks for them there. relied reports whether an operator above n does that.
-func (b *builder) findRelied(n plan.Node, relied bool) {
-	relied = relied || b.q.State != nil && b.q.State.Node == n
+// reliance is what a query assumes about the partitions of the keys of a source.
+type reliance uint8
+
+const (
+	anyPartition    reliance = iota
+	onePartition             // all records of a key are in the same partition
+	hashedPartition          // they are where a join or a pull query looks for them
+)
+
+// trackedKeysMax limits the keys whose partitions a scan remembers.
+const trackedKeysMax = 1 << 18
+
+// findRelied records what the query assumes about each scan. relied is what the operators above n assume.
+func (b *builder) findRelied(n plan.Node, relied reliance) {
+	if b.q.State != nil && b.q.State.Node == n {
+		relied = hashedPartition
+	}
+	grouped := func(repartition bool) reliance {
+		if repartition {
+			return anyPartition
+		}
+		return max(relied, onePartition)
+	}
 	switch n := n.(type) {
 	case *plan.Scan:
-		b.relied[n] = relied && n.KeyLen > 0 && !n.Source.Windowed()
+		if n.Table {
+			relied = max(relied, onePartition)
+		}
+		if n.KeyLen > 0 && !n.Source.Windowed() && (relied == hashedPartition || !b.q.Strict) {
+			b.relied[n] = relied
+		}
 	case *plan.Join:
-		relied = true
+		relied = hashedPartition
 	case *plan.Repartition:
-		relied = false
+		if n.Newest { // its input is a scan, whose keys may be anywhere
+			return
+		}
+		relied = anyPartition
 	case *plan.Aggregate:
-		relied = relied && !n.Repartition
+		relied = grouped(n.Repartition)
 	case *plan.Rank:
-		relied = relied && !n.Repartition
+		relied = grouped(n.Repartition)
 	}
 	for _, input := range n.Inputs() {
 		b.findRelied(input, relied)
 	}
 }
 
-// placementCheck returns a function that reports the first record of a scan that another partitioner
-// has placed.
-func (b *builder) placementCheck(n *plan.Scan) func(streams.Task, *streams.Origin) {
-	relied, reported := b.relied[n], false
-	return func(task streams.Task, o *streams.Origin) {
-		if !relied || o.Key == nil || task.Placed(o.Key) || reported {
+// placementCheck returns a function that reports the first record of a scan that is not in the partition
+// in which the query expects it.
+func (b *builder) placementCheck(n *plan.Scan) func(streams.Task, *streams.Origin, row.Row) {
+	if b.relied[n] == anyPartition {
+		return func(streams.Task, *streams.Origin, row.Row) {}
+	}
+	hashed, reported := b.hashedKey(n), false
+	// A query that is not persistent sees all partitions, so it can accept any partitioner that is consistent.
+	var seen keyPartitions
+	if b.relied[n] == onePartition && b.q.Mode != plan.Persistent {
+		seen.of, seen.seed = map[uint64]int32{}, maphash.MakeSeed()
+	}
+	return func(task streams.Task, o *streams.Origin, r row.Row) {
+		if o.Key == nil {
+			return
+		}
+		key := r[:n.KeyLen]
+		placed, known := seen.same(key, o.Partition)
+		if !known {
+			placed = task.Placed(hashed(o.Key, key))
+		}
+		if placed || reported {
 			return
 		}
 		reported = true
-		err := fmt.Errorf("the keys of the topic %s are not in the partitions that Kafka's default partitioner chooses, so joins and lookups can miss rows: "+
+		err := fmt.Errorf("the keys of the topic %s are not in the partitions that Kafka's default partitioner chooses, so rows can be missing, stale or duplicated; "+
+			"the topic has gained partitions, or a producer partitions or encodes keys differently: "+
 			"SET '%s'='true' before the query, or fill a new topic with that partitioner (in librdkafka, partitioner=murmur2_random)", o.Topic, setting.Repartition)
 		b.report(Problem{Kind: Misplaced, Query: b.query, Offset: -1, Err: err})
 	}
+}
+
+// hashedKey returns a function that returns the bytes by which the query would partition a key. Text
+// formats can write equal keys as different bytes.
+func (b *builder) hashedKey(n *plan.Scan) func(written []byte, key row.Row) []byte {
+	if spec := n.Source.Key; b.q.Strict || spec.Name != format.JSON && spec.Name != format.Delimited && !spec.Sampled {
+		return func(written []byte, _ row.Row) []byte { return written }
+	}
+	encoder, err := n.Source.KeyTarget(nil).NewEncoder()
+	b.errs = append(b.errs, err)
+	return func(written []byte, key row.Row) []byte {
+		encoded, err := encoder.Append(b.arena.buffer(), key)
+		if err != nil || encoded == nil { // no operator looks for such a key
+			return written
+		}
+		return encoded
+	}
+}
+
+// keyPartitions remembers the first partition of each key. The zero value remembers nothing.
+type keyPartitions struct {
+	of     map[uint64]int32 // by the hash of the key
+	seed   maphash.Seed
+	buffer []byte
+}
+
+// same reports whether a partition is the first one of a key, if that is known.
+func (k *keyPartitions) same(key row.Row, partition int32) (same, known bool) {
+	if k.of == nil {
+		return false, false
+	}
+	k.buffer = appendKey(k.buffer[:0], key)
+	hash := maphash.Bytes(k.seed, k.buffer)
+	first, known := k.of[hash]
+	if !known && len(k.of) < trackedKeysMax {
+		k.of[hash] = partition
+		return true, true
+	}
+	return first == partition, known
 }
 
 // newestOnly drops the updates of a table that are older than an earlier update of their key. The updates

@@ -216,7 +216,7 @@ func (b *builder) scan(n *plan.Scan) flow {
 					task.Fail("decode", err)
 				}
 			}
-			checkPlacement(task, &origin)
+			checkPlacement(task, &origin, rec.row)
 			task.Observe(rec.time)
 			next(rec)
 		}

@@ -32,6 +32,7 @@ const (
 	Encode
 	Produce
 	Late
+	Deleted   // records were deleted before the query read them
 	Misplaced // the keys of a source come from another partitioner
 )
 
@@ -44,6 +45,14 @@ type Problem struct {
 	Offset       int64
 	Key, Value   []byte
 	Err          error
+}
+
+// Count returns the number of records that have the problem.
+func (p Problem) Count() int64 {
+	if d, ok := errors.AsType[streams.Deleted](p.Err); ok {
+		return d.To - d.From
+	}
+	return 1
 }
 
 // Topology is a query that is ready to run.
@@ -64,6 +73,16 @@ type stopError struct{ error }
 
 func (e stopError) Unwrap() error { return e.error }
 
+// Plain returns the error of a run without the traces of the panic by which an operator stops a query.
+func Plain(err error) error {
+	f, _ := errors.AsType[streams.Failure](err)
+	stop, ok := errors.AsType[stopError](f.Err)
+	if ok && f.Stage == "process" {
+		return stop.error
+	}
+	return err
+}
+
 // OnFailure is the value for streams.Config.OnFailure. It skips a record that cannot be decoded or
 // encoded, or whose result the cluster rejects, or sends it to the dead-letter topic. Any other failure
 // stops the query, unless it has a dead-letter topic.
@@ -77,8 +96,11 @@ func (t *Topology) OnFailure(f streams.Failure) streams.Decision {
 	case "write":
 		kind = Produce
 	}
-	m := f.Message
-	t.report(Problem{kind, t.query, m.Topic, m.Partition, m.Offset, m.Key, m.Value, f.Err})
+	m, cause := f.Message, f.Err
+	if stop, ok := errors.AsType[stopError](cause); ok {
+		cause = stop.error
+	}
+	t.report(Problem{kind, t.query, m.Topic, m.Partition, m.Offset, m.Key, m.Value, cause})
 	switch {
 	case errors.As(f.Err, new(stopError)):
 		return streams.Stop
@@ -98,6 +120,11 @@ func (t *Topology) OnLate(f streams.Failure) streams.Decision {
 		return streams.DeadLetter
 	}
 	return streams.Skip
+}
+
+// OnDeleted is the value for streams.Config.OnDeleted.
+func (t *Topology) OnDeleted(d streams.Deleted) {
+	t.report(Problem{Kind: Deleted, Query: t.query, Topic: d.Topic, Partition: d.Partition, Offset: d.From, Err: d})
 }
 
 // rejectsRecord reports whether the cluster rejected a result for its size or its timestamp. Other
@@ -128,7 +155,7 @@ type builder struct {
 	topics map[string]streams.Stream[[]byte, []byte]
 	arena  *arena
 	task   func() (streams.Task, bool) // returns the task that is running
-	relied map[*plan.Scan]bool         // see findRelied
+	relied map[*plan.Scan]reliance     // see findRelied
 	errs   []error
 
 	expanding int // the number of table functions that are emitting rows
@@ -143,10 +170,10 @@ func newBuilder(q *plan.Query, env Env) *builder {
 		Topology: &Topology{env: env, query: q.ID, DeadLetters: q.DeadLetters},
 		b:        streams.New(env.App).LikeKafkaStreams(), q: q, topics: map[string]streams.Stream[[]byte, []byte]{}, arena: &arena{},
 	}
-	b.task, b.relied = b.b.Current(), map[*plan.Scan]bool{}
+	b.task, b.relied = b.b.Current(), map[*plan.Scan]reliance{}
 	b.arena.task = b.task
 	b.applyRules()
-	b.findRelied(q.Root, false)
+	b.findRelied(q.Root, anyPartition)
 	for _, s := range q.Sources {
 		if s.Kind == catalog.Table && !slices.Contains(b.Earliest, s.Topic) {
 			b.Earliest = append(b.Earliest, s.Topic)

@@ -52,6 +52,7 @@ type Query struct {
 	StopOnFailure bool
 	// ExactIntegers is the value for format.Target.
 	ExactIntegers bool
+	Strict        bool // the query behaves as in ksqlDB
 }
 
 // Of returns the plan of a persistent query.
@@ -98,7 +99,7 @@ func Select(env Env, q *ast.Query) (_ *Query, err error) {
 
 func (p *planner) newQuery(q *ast.Query, root Node) *Query {
 	out := &Query{Mode: p.mode, Root: root, Sources: p.sources, Table: root.Out().Table, Limit: -1, StopOnAggregateError: p.Strict, StopOnFailure: p.standard && p.mode != Persistent}
-	out.ExactIntegers = p.exactIntegers()
+	out.ExactIntegers, out.Strict = p.exactIntegers(), p.Strict
 	if q != nil && q.Limit != nil {
 		out.Limit = int64(*q.Limit)
 	}

@@ -19,6 +19,7 @@ type input struct {
 	next         int64 // the offset to commit; negative before the first record
 	added        int64 // the offset after the last queued record
 	until        int64 // the task waits while the queue is empty and added is below this offset
+	firstEnd     int64 // the first known end offset, or -1
 	time         int64
 	signed       bool  // see Source
 	paired       int64 // the last offset that was processed as the addition of a pair, or 0
@@ -133,6 +134,24 @@ func (t *Task) Add(messages ...Message) error {
 func (t *Task) Expect(topic string, end int64) {
 	if in := t.input(topic); in != nil {
 		in.until, in.added = max(in.until, end), max(in.added, in.next)
+		if in.firstEnd < 0 {
+			in.firstEnd = end
+		}
+	}
+}
+
+// Unread returns an offset from which the task must receive every record of a source, or -1. Without a
+// position, these are the records that were written since the task was opened.
+func (t *Task) Unread(topic string) int64 {
+	switch in := t.input(topic); {
+	case in == nil:
+		return -1
+	case in.len() > 0:
+		return in.queue[len(in.queue)-1].Offset + 1
+	case in.next < 0:
+		return in.firstEnd
+	default:
+		return in.next
 	}
 }
 

@@ -44,6 +44,9 @@ func (t *Task) copyToDeadLetters(f Failure) {
 // misplacedClock names the count of misplaced records in the metadata of the offsets.
 const misplacedClock = "misplaced:"
 
+// Misplaced reports whether a task that committed one of the offsets has seen a misplaced record.
+func Misplaced(committed []Offset) bool { return Notes(committed)[misplacedClock] > 0 }
+
 // Placed reports whether the current record is in the partition that Kafka's default partitioner
 // chooses for a key. It counts the record if it is not.
 func (t *Task) Placed(key []byte) bool {

@@ -12,6 +12,8 @@ type Stats struct {
 	Late      int64 // records that arrived after their windows closed, or are older than a table's history
 	Dropped   int64 // records that an operator dropped, such as null keys in an aggregation
 	Failed    int64 // failed records that the handler skipped or sent to the dead-letter topic
+	// Deleted counts the input offsets that were deleted before the task read them.
+	Deleted int64 `json:",omitempty"`
 	// Misplaced counts the records whose keys belong to another partition. It is committed with the
 	// offsets, so it includes earlier owners of the task.
 	Misplaced int64 `json:",omitempty"`
@@ -96,7 +98,7 @@ func Open(plan *Plan, sub *Sub, partition int32, offsets []Offset, stores, globa
 		}
 	}
 	for _, source := range sub.Sources {
-		in := &input{eventTime: eventTime{watermarks: unknown()}, source: source, topic: source.Topic, name: "source " + source.Topic, retimed: source.Retimed, signed: source.Signed, next: -1, time: -1}
+		in := &input{eventTime: eventTime{watermarks: unknown()}, source: source, topic: source.Topic, name: "source " + source.Topic, retimed: source.Retimed, signed: source.Signed, next: -1, firstEnd: -1, time: -1}
 		for _, o := range offsets {
 			if o.Topic != source.Topic || o.Next < 0 {
 				continue

@@ -1,0 +1,45 @@
+package streams
+
+import (
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/streams/internal/engine"
+)
+
+// Deleted is a range of offsets that retention or DeleteRecords removed from an input partition before
+// the application read it. To is exclusive. The range can include transaction markers and aborted records.
+type Deleted struct {
+	Topic     string
+	Partition int32
+	From, To  int64
+}
+
+func (d Deleted) Error() string {
+	return fmt.Sprintf("the offsets %d to %d of %s-%d were deleted before they were read: increase the retention of the topic", d.From, d.To-1, d.Topic, d.Partition)
+}
+
+// noteDeleted reports the offsets that the client skipped to reach the start of the log. The task must
+// not have received the records of f yet.
+func (s *session) noteDeleted(t *engine.Task, f kgo.FetchTopicPartition) {
+	d := Deleted{f.Topic, f.Partition, t.Unread(f.Topic), min(f.LogStartOffset, f.Records[0].Offset)}
+	if d.From < 0 || d.To <= d.From {
+		return
+	}
+	t.Stats.Deleted += d.To - d.From
+	s.a.cfg.Logger.Warn("records were deleted before they were read and are not in the results", "topic", d.Topic, "partition", d.Partition, "offset", d.From, "count", d.To-d.From)
+	if s.a.cfg.OnDeleted != nil {
+		s.a.cfg.OnDeleted(d)
+	}
+}
+
+// noteDeleted reports the unread offsets of a feed that precede the start of its log.
+func (x *transient) noteDeleted(f *feed, start int64) {
+	if x.cfg.ToEnd {
+		start = min(start, f.end)
+	}
+	if start > f.next && x.cfg.OnDeleted != nil {
+		x.cfg.OnDeleted(Deleted{f.topic, f.partition, f.next, start})
+	}
+}
