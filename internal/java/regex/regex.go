@@ -25,6 +25,7 @@ type Regexp struct {
 	pattern      string
 	linear       *regexp.Regexp  // nil if the pattern needs backtracking
 	backtracking *regexp2.Regexp // nil if the pattern is in RE2 syntax
+	landmark     landmark        // of linear
 	anchors      anchors
 	matchesEmpty bool // the pattern matches the empty string
 	findsEmpty   bool // a match in some text may be empty
@@ -54,7 +55,7 @@ func compile(pattern, prefix, suffix string) (*Regexp, error) {
 	if re.linear, err = regexp.Compile(prefix + text + suffix); err == nil {
 		// A word boundary is the only assertion that fails in the empty string.
 		empty, err := regexp.MatchString(strings.ReplaceAll(text, `\b`, `\B`), "")
-		re.findsEmpty = empty || err != nil
+		re.findsEmpty, re.landmark = empty || err != nil, landmarkOf(re.linear.String())
 	}
 	re.matchesEmpty, err = re.Match("")
 	return re, err
@@ -101,7 +102,7 @@ func (re *Regexp) Groups() int { return re.groups }
 func (re *Regexp) Find(text string, limit int) ([][]int, error) {
 	// Go omits an empty match directly after another match, and Java does not.
 	if re.isLinear(text) && (limit == 1 || !re.findsEmpty) {
-		return re.linear.FindAllStringSubmatchIndex(text, limit), nil
+		return re.findLinear(text, limit), nil
 	}
 	var offsets []int // of each rune, and of the end
 	for i := range text {
