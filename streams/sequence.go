@@ -78,6 +78,7 @@ type sequencer struct {
 	task       *engine.Task
 	store      *engine.Store
 	now, count *int64
+	lead       int64 // 1 if it also forwards the records at the watermark itself
 	swept      sweep
 	forward    func(held engine.Message)
 }
@@ -95,11 +96,11 @@ func (x *sequencer) hold(at int64, tie []byte, m engine.Message) {
 
 func (x *sequencer) advanced(before int64) {
 	if x.swept.first(before, *x.now) {
-		for full := range x.store.Until(0, before) { // forwarded before a crash, but not deleted
+		for full := range x.store.Until(0, before+x.lead) { // forwarded before a crash, but not deleted
 			x.store.Expire(full)
 		}
 	}
-	x.release(before, *x.now)
+	x.release(before+x.lead, *x.now+x.lead)
 }
 
 // release forwards the records whose positions have from <= time < to.

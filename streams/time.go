@@ -13,8 +13,10 @@ import (
 // extracted timestamps.
 //
 // For a tombstone, the function of receives the zero value. If it then panics, or returns a time
-// that is not after the Unix epoch, the record keeps its timestamp.
+// that is not after the Unix epoch, the record keeps its timestamp. With Builder.UseWatermarks, it
+// gets the time that Task.EstimatedTime describes instead.
 func (s Stream[K, V]) ExtractTimestamp(of func(K, V) time.Time) Stream[K, V] {
+	estimates := s.b.idleMs > 0 && !s.b.frozen
 	if n, peek := s.p.n, s.p.peek; peek != nil && n.source.TimeOf == nil {
 		n.source.TimeOf = func(m *engine.Message) (at int64) {
 			defer func() {
@@ -27,6 +29,9 @@ func (s Stream[K, V]) ExtractTimestamp(of func(K, V) time.Time) Stream[K, V] {
 				}
 			}()
 			k, v := peek(m)
+			if m.Value == nil && estimates {
+				return timeOfNull(of, k, Untimed)
+			}
 			if m.Value == nil {
 				return timeOfNull(of, k, m.Time)
 			}
@@ -35,9 +40,12 @@ func (s Stream[K, V]) ExtractTimestamp(of func(K, V) time.Time) Stream[K, V] {
 	}
 	s = s.same("ExtractTimestamp", func(t *engine.Task, out func(rec[K, V])) func(rec[K, V]) {
 		return func(r rec[K, V]) {
-			if r.null {
+			switch {
+			case r.null && estimates:
+				r.time = timeOfNull(of, r.key, t.EstimatedTime())
+			case r.null:
 				r.time = timeOfNull(of, r.key, r.time)
-			} else {
+			default:
 				r.time = of(r.key, r.value).UnixMilli()
 			}
 			t.Observe(checked(t, r.time))
@@ -49,7 +57,7 @@ func (s Stream[K, V]) ExtractTimestamp(of func(K, V) time.Time) Stream[K, V] {
 }
 
 // timeOfNull returns the timestamp for a tombstone: the time that of extracts from the key, or else
-// the original timestamp.
+// the given timestamp.
 func timeOfNull[K, V any](of func(K, V) time.Time, key K, timestamp int64) (at int64) {
 	defer func() {
 		r := recover()

@@ -58,6 +58,14 @@ func (s Task) Flag(stage string, err error) { s.task.Flag(stage, err) }
 // partition. A Transform that replaces timestamps must call it.
 func (s Task) Observe(ms int64) { s.task.Observe(ms) }
 
+// Untimed is the result for OrderBy if a record has no event time, such as a tombstone.
+const Untimed = engine.Untimed
+
+// EstimatedTime returns the event time for the current record of an input topic, if that is Untimed. It
+// needs Builder.UseWatermarks. The result is the largest event time in the partition so far. If that is
+// within a minute of the record timestamps, it advances as they do.
+func (s Task) EstimatedTime() int64 { return s.task.EstimatedTime() }
+
 // Reached returns the watermark that the partition of the current record had before that record, or -1.
 func (s Task) Reached() int64 { return s.task.Position(s.task.Now.Topic).Watermarks[engine.Firm] }
 
@@ -115,7 +123,7 @@ func Transform[K, V, K2, V2 any](s Stream[K, V], make func(task Task, emit func(
 
 // OrderBy declares that a Transform directly after From replaces the timestamp of every record. A
 // task that reads several topics orders their records by the result of the function of, in
-// milliseconds. A record with a negative result is processed first.
+// milliseconds. A record with a negative result other than Untimed is processed first.
 func (s Stream[K, V]) OrderBy(of func(Origin) int64) Stream[K, V] {
 	n := s.p.n
 	s.b.checkFunc(n, of == nil)

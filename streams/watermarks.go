@@ -43,7 +43,7 @@ type timing struct {
 	timed  bool  // it follows the watermark of its inputs
 	lagMs  int64 // how far the time of an emitted record can be behind that watermark
 	lookup bool  // only the records of its first parent cause output
-	// ordered marks a lookup that holds back records until the prompt watermarks of both sides pass them.
+	// ordered marks a lookup or InOrder, which holds back records until the prompt watermarks of its inputs pass them.
 	ordered   bool
 	sequences bool                // it holds back the records that the watermark has not passed
 	delayed   bool                // of a lookup: see holdsBack

@@ -79,6 +79,9 @@ func (t *Task) findTimes() error {
 				return Failure{Stage: "decode", Op: in.name, Message: *m, Err: failure.Err}
 			}
 		}
+		if in.due == Untimed {
+			in.due = in.estimate(in.first().Time)
+		}
 		in.dueKnown = true
 	}
 	return nil

@@ -98,13 +98,16 @@ func Open(plan *Plan, sub *Sub, partition int32, offsets []Offset, stores, globa
 		}
 	}
 	for _, source := range sub.Sources {
-		in := &input{eventTime: eventTime{watermarks: unknown()}, source: source, topic: source.Topic, name: "source " + source.Topic, retimed: source.Retimed, signed: source.Signed, next: -1, firstEnd: -1, time: -1}
+		in := &input{eventTime: eventTime{watermarks: unknown(), newest: -1}, source: source, topic: source.Topic, name: "source " + source.Topic, retimed: source.Retimed, signed: source.Signed, next: -1, firstEnd: -1, time: -1}
 		for _, o := range offsets {
 			if o.Topic != source.Topic || o.Next < 0 {
 				continue
 			}
 			at, times := decodeMeta(o.Metadata)
 			in.next, in.time, in.watermarks = o.Next, at, o.Position().Watermarks
+			if newest, ok := times[newestNote]; ok {
+				in.newest = newest
+			}
 			t.StreamTime = max(t.StreamTime, at)
 			for name, at := range times {
 				if other, ok := t.old[name]; !ok || other < at {
@@ -321,6 +324,9 @@ func (t *Task) Offsets() []Offset {
 		if in.watermarks != unknown() {
 			times = maps.Clone(times)
 			times[watermarkNotes[Firm]], times[watermarkNotes[Prompt]] = &in.watermarks[Firm], &in.watermarks[Prompt]
+			if in.newest >= 0 {
+				times[newestNote] = &in.newest
+			}
 		}
 		offsets = append(offsets, Offset{in.topic, t.Partition, in.next, metadata(in.time, times, t.notes)})
 	}

@@ -50,6 +50,7 @@ type eventTime struct {
 	watermarks Watermarks
 	promises   []Promise // in offset order
 	latest     int64     // the event time of the last record
+	newest     int64     // the largest event time of a record, or -1; only if the input is retimed
 	samples    []int64   // the event time of every sampleLen-th record, oldest first
 	unsampled  int       // the number of records since the last sample
 }
@@ -100,6 +101,9 @@ func (t *Task) observe(in *input, at int64) {
 	}
 	t.raise(in, Watermarks{t.observed, t.observed})
 	in.latest = t.observed
+	if in.retimed {
+		in.newest = max(in.newest, t.observed)
+	}
 	in.unsampled++
 	if in.unsampled == sampleLen {
 		in.samples, in.unsampled = append(in.samples[max(0, len(in.samples)+1-samplesMax):], in.latest), 0
