@@ -84,6 +84,21 @@ func TestFailedExpressionIsADeadLetter(t *testing.T) {
 	s.awaitRows("SELECT n FROM rejected;", "[0]")
 }
 
+func TestJoinWithoutHistoryWarns(t *testing.T) {
+	s := newCluster(t).start()
+	s.run(clicks)
+	const query = `SELECT c.page, x.n FROM clicks c
+JOIN (SELECT a.page AS page, COUNT(*) AS n FROM clicks a LEFT JOIN clicks b WITHIN 1 SECOND ON a.page = b.page GROUP BY a.page) x ON c.page = x.page EMIT CHANGES;`
+	const warning = "an outer join of streams, so the results can differ after a backlog: use an inner join"
+	for _, statement := range []string{"CREATE STREAM joined AS " + query, "SHOW QUERIES EXTENDED;"} {
+		_, text := s.post("/ksql", typeV1, object{"ksql": statement})
+		contains(t, text, warning)
+	}
+	_, lines := s.push("SET 'moldau.sql.warnings.inline'='true'; " + query)
+	lines.Scan()
+	contains(t, lines.Text(), warning)
+}
+
 func TestQueryWarnsItsCaller(t *testing.T) {
 	c := newCluster(t)
 	s := c.start("ksql.streams.auto.offset.reset=earliest")

@@ -16,7 +16,8 @@
 // column of a persistent query, and a FULL JOIN of tables that both have NULL keys.
 //
 // The tests of replays generate queries with watermarks, and compare them in each of several deliveries
-// of their input. They include OVER across partitions, and outer joins without GRACE PERIOD.
+// of their input. They include OVER across partitions, outer joins without GRACE PERIOD, windows over
+// DISTINCT, and joins of a stream with the earlier rows of an aggregate, a ranking or a join.
 //
 // SEEDS=FIRST-LAST selects the seeds. The flag -replays sets the number of replayed queries.
 package batchtest

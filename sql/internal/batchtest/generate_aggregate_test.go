@@ -74,7 +74,7 @@ func (g *generator) groupKey() []string {
 
 func (g *generator) aggregate(depth int) relation {
 	in, a := g.input(depth, anything), g.grouping(g.groupKey())
-	if !g.ends && (a.key == nil || in.table && len(in.text) == 1) { // the rules on empty groups
+	if !g.ends && (a.key == nil || in.table && len(in.text) == 1 || in.declared) { // the rules on empty groups
 		a.having = append(a.having, "COUNT(*) > 0")
 	}
 	return relation{table: true, key: a.key, nullKey: g.ends, text: fmt.Sprintf("SELECT %s{|, 0 AS ts} FROM %s x%s%s%s", a.items, in.text,

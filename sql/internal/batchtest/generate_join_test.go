@@ -29,8 +29,13 @@ func (g *generator) join(depth int) relation {
 		g.joins++
 		g.joinNext(c, "c", depth)
 	}
+	return g.joined(c)
+}
+
+// joined returns the SELECT for a chain.
+func (g *generator) joined(c *chain) relation {
 	it := g.items(c.aliases...)
-	return relation{table: c.table, timed: c.timed, unique: c.unique && !g.ends, key: it.key("a", c.key), nullKey: c.nullKey,
+	return relation{table: c.table, timed: c.timed, unique: c.unique && !g.ends, key: it.key(c.aliases[0], c.key), nullKey: c.nullKey,
 		looseKey: slices.ContainsFunc(c.loose, func(e string) bool { return it.column(e) != "" }),
 		text:     fmt.Sprintf("SELECT %s{|, %s AS ts} FROM %s%s", it, c.time, c.text, g.where(c.aliases...))}
 }
@@ -43,12 +48,11 @@ func (g *generator) joinNext(c *chain, alias string, depth int) bool {
 	case g.ends && g.chance(40):
 		g.joinTable(c, alias, g.input(depth, func(r relation) bool { return r.key != nil }))
 	case g.controlled && (!g.replayed || !g.ends && (c.timed && g.inOrder || c.direct)) && g.chance(30): // only the records of tables may affect the table
-		r := g.source()
-		for !r.table {
-			r = g.source()
-		}
+		r := g.table()
 		g.lookups = true
-		if g.replayed {
+		if g.replayed && g.inOrder && g.chance(60) {
+			r = g.derivedTable(c, r)
+		} else if g.replayed {
 			r.text, r.history = "{"+r.text+"|"+r.text+"_history}", true
 		}
 		g.joinTable(c, alias, r)
@@ -61,6 +65,56 @@ func (g *generator) joinNext(c *chain, alias string, depth int) bool {
 	}
 	c.aliases = append(c.aliases, alias)
 	return true
+}
+
+func (g *generator) table() relation {
+	for {
+		if r := g.source(); r.table {
+			return r
+		}
+	}
+}
+
+// derivedLookup returns a join of a declared stream with a derived table.
+func (g *generator) derivedLookup() relation {
+	c := &chain{relation: relation{text: g.one("s a", "r a")}, aliases: []string{"a"}, time: "a.ts"}
+	g.joinTable(c, "b", g.derivedTable(c, g.table()))
+	c.aliases, g.lookups = append(c.aliases, "b"), true
+	return g.joined(c)
+}
+
+// derivedTable returns a table that is computed from a source, as it was at the time of a chain's row. The
+// source is the given table, or a stream that the chain does not read.
+func (g *generator) derivedTable(c *chain, from relation) relation {
+	past := func(r relation) relation {
+		r.text, r.declared = fmt.Sprintf("{%s|(SELECT * FROM %[1]s_history h WHERE h.ts < %s AND %[2]s < h.until)}", r.text, c.time), true
+		return r
+	}
+	from = past(from)
+	if stream := map[string]string{"s a": "r", "r a": "s"}[c.text]; stream != "" && g.chance(60) {
+		from = relation{text: fmt.Sprintf("{%s|(SELECT * FROM %[1]s h WHERE h.ts < %s)}", stream, c.time)}
+	}
+	defer func() { g.given = nil }()
+	for {
+		r := from
+		for range 1 + g.IntN(2) {
+			g.given = &r
+			if r.table && g.chance(50) {
+				inner := &chain{relation: r, aliases: []string{"p"}, time: "0"}
+				inner.text += " p"
+				g.joinTable(inner, "q", past(g.table()))
+				inner.aliases = append(inner.aliases, "q")
+				r = g.joined(inner)
+			} else {
+				r = pick(g.Rand, g.aggregate, g.aggregate, g.rank, g.distinct)(0)
+			}
+			r.text = "(" + r.text + ")"
+		}
+		if r.key != nil && !r.looseKey {
+			r.text = "{|LATERAL }" + r.text
+			return r
+		}
+	}
 }
 
 // partner returns an expression over a chain that can equal a column.
@@ -96,9 +150,9 @@ func (g *generator) joinTable(c *chain, alias string, r relation) {
 	for i, column := range r.key {
 		left := g.partner(c, column)
 		if byKeys {
-			left = "a." + c.key[i]
+			left = c.aliases[0] + "." + c.key[i]
 		} else if c.table && column == "m" {
-			left = "a.m"
+			left = c.aliases[0] + ".m"
 		}
 		on = append(on, g.equality(c, kind, left, alias+"."+column))
 	}

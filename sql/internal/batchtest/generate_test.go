@@ -26,6 +26,8 @@ type relation struct {
 	// looseKey is set if a persistent query could take the key from a column that an outer join has
 	// set to NULL.
 	looseKey bool
+	// declared is set for the rows that a declared table had at some time.
+	declared bool
 	// history is set if PostgreSQL has all versions of the rows, each valid from ts to until.
 	history bool
 }
@@ -44,9 +46,11 @@ type generator struct {
 	// replayed is set if the query has watermarks. Grace periods then cover only the disorder within a
 	// partition, and a stream joins the row that a table had at the time.
 	replayed bool
-	inOrder  bool // the query is replayed, and no record is out of order
-	outer    bool // joins of streams are outer joins without GRACE PERIOD
-	lookups  bool // the records of tables must be processed before those of streams
+	inOrder  bool                      // the query is replayed, and no record is out of order
+	outer    bool                      // joins of streams are outer joins without GRACE PERIOD
+	lookups  bool                      // the records of tables must be processed before those of streams
+	given    *relation                 // if set, the only input
+	only     func(*generator) relation // if set, it generates the whole query
 	joins    int
 	with     []string
 	defined  []relation
@@ -61,10 +65,13 @@ func (g *generator) chance(percent int) bool { return g.IntN(100) < percent }
 
 // query returns a relation that is a SELECT.
 func (g *generator) query(depth int) relation {
+	if g.only != nil {
+		return g.only(g)
+	}
 	for {
 		operator := pick(g.Rand, g.project, g.union, g.distinct, g.aggregate, g.aggregate, g.window, g.rank, g.over, g.deduplicate, g.join, g.join, g.join)
 		if g.replayed && g.chance(50) {
-			operator = pick(g.Rand, g.window, g.window, g.join, g.join, g.over)
+			operator = pick(g.Rand, g.window, g.window, g.join, g.join, g.over, g.distinct)
 		}
 		with, defined, joins, lookups := len(g.with), len(g.defined), g.joins, g.lookups
 		if r := operator(depth - 1); r.text != "" {
@@ -76,6 +83,9 @@ func (g *generator) query(depth int) relation {
 
 // input returns a relation that can appear in FROM, and that accept returns true for.
 func (g *generator) input(depth int, accept func(relation) bool) relation {
+	if g.given != nil {
+		return *g.given
+	}
 	for {
 		with, defined, joins := len(g.with), len(g.defined), g.joins
 		var r relation
@@ -234,8 +244,21 @@ func (g *generator) distinct(depth int) relation {
 	out := relation{text: fmt.Sprintf("SELECT DISTINCT %s{|, 0 AS ts} FROM %s x%s", it, in.text, g.where("x")), table: in.table}
 	if in.table {
 		out.key, out.nullKey = columns, true
+	} else if g.inOrder && in.timed { // the earliest row of each result remains
+		out.text = fmt.Sprintf("SELECT {DISTINCT|} %s{|, MIN(ts) AS ts} FROM %s x%s{| GROUP BY 1, 2, 3, 4}", it, in.text, g.where("x"))
+		out.timed, out.unique = true, in.unique
 	}
 	return out
+}
+
+func (g *generator) windowOverDistinct() relation {
+	in := g.distinct(0)
+	for !in.timed {
+		in = g.distinct(0)
+	}
+	in.text = "(" + in.text + ")"
+	g.given = &in
+	return g.window(0)
 }
 
 // rank returns a top-N query. Rows that tie are equal.

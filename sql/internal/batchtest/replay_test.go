@@ -72,8 +72,12 @@ var usesTime = regexp.MustCompile(`GRACE PERIOD|WITHIN|OVER \(PARTITION BY [a-z,
 func newReplay(t *testing.T, seed uint64, events []event, ends bool, name string) *trial {
 	inOrder := slices.IsSortedFunc(events, func(a, b event) int { return cmp.Compare(a.time, b.time) })
 	outer := inOrder && !ends && seed%4 == 2 // such joins would otherwise be rare
+	var alone func(*generator) relation
+	if inOrder && !ends { // further operators would often hide a wrong row of these shapes
+		alone = map[uint64]func(*generator) relation{0: (*generator).derivedLookup, 4: (*generator).derivedLookup, 8: (*generator).windowOverDistinct}[seed%12]
+	}
 	for rng := rand.New(rand.NewPCG(seed, 3)); ; {
-		tr := generate(t, events, &generator{Rand: rng, ends: ends, controlled: true, replayed: true, inOrder: inOrder, outer: outer}, name)
+		tr := generate(t, events, &generator{Rand: rng, ends: ends, controlled: true, replayed: true, inOrder: inOrder, outer: outer, only: alone}, name)
 		if outer && !hasDefaultGrace(tr.plan) {
 			continue
 		}
@@ -143,7 +147,7 @@ func compareReplays(t *testing.T, first, last uint64) {
 	first, last = seeds(t, first, last)
 	pg, filled := newOracle(t), 0
 	for seed := first; seed <= last; seed++ {
-		differences, rows := replay(t, pg, seed, exec.Rules{Watermarks: true, Ordered: true, Multisets: true})
+		differences, rows := replay(t, pg, seed, exec.Rules{Watermarks: true, Ordered: true, Tombstones: true, Multisets: true})
 		if len(differences) > 0 {
 			t.Error(differences[0])
 		}

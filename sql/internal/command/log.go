@@ -52,7 +52,7 @@ type Command struct {
 // Earlier releases ignore the field, so it stays 0 until the upgrade is finalized.
 const FourthRules = 1
 
-// OrderedRules adds exec.Rules.Ordered to FourthRules. New queries have these rules.
+// OrderedRules adds exec.Rules.Ordered and Tombstones to FourthRules. New queries have these rules.
 const OrderedRules = 2
 
 // ErrFenced reports that another command took the number first. The command has no effect.

@@ -213,6 +213,9 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 			q.warner.add(p)
 		}
 	}}
+	if warning := replayWarning(q.plan, env.Rules); warning != "" {
+		q.warner.relay(warning)
+	}
 	t, err := exec.Transient(q.plan, env, func(out exec.Output) {
 		if ctx.Err() != nil {
 			return

@@ -27,6 +27,7 @@ func rulesOf(version int, settings setting.Values) exec.Rules {
 	watermarks := settings.Truth(setting.Watermarks) && !settings.Truth(setting.Strict)
 	return exec.Rules{
 		Watermarks: watermarks, Ordered: watermarks && version >= command.OrderedRules, IdleMs: max(1, settings.Number(setting.PartitionIdle)), Multisets: true, Origins: true,
+		Tombstones: version >= command.OrderedRules,
 	}
 }
 
@@ -39,13 +40,22 @@ func (e *Engine) newRules(ctx context.Context, q *plan.Query, settings setting.V
 	}
 	switch {
 	case level.Allows(clusterlevel.FourthRelease):
-		return command.OrderedRules, "", nil
+		return command.OrderedRules, replayWarning(q, rulesOf(command.OrderedRules, settings)), nil
 	case settings.Truth(setting.Repartition):
 		return 0, "", sqlerr.New(sqlerr.Property, nil, "%s needs a finalized upgrade", setting.Repartition).Suggest("run moldau cluster finalize")
 	case rulesOf(command.OrderedRules, settings).Watermarks && usesTime(q):
 		warning = "the query has no watermarks, because the upgrade of the cluster is not finalized: after a backlog, records can be late"
 	}
 	return 0, warning, nil
+}
+
+// replayWarning returns the warning for a query whose results watermarks cannot make repeatable, or "".
+func replayWarning(q *plan.Query, r exec.Rules) string {
+	operator, remedy := exec.WithoutHistory(q)
+	if !r.Watermarks || operator == "" {
+		return ""
+	}
+	return fmt.Sprintf("a stream joins a table that depends on %s, so the results can differ after a backlog: %s", operator, remedy)
 }
 
 // usesTime reports whether watermarks can affect the results of a query.
@@ -63,12 +73,16 @@ func usesTime(q *plan.Query) (uses bool) {
 	return uses
 }
 
-// describeRules returns the last line of a query's execution plan, or "".
+// describeRules returns the last lines of a query's execution plan, or "".
 func describeRules(q *plan.Query, r exec.Rules) string {
 	if !r.Watermarks || !usesTime(q) {
 		return ""
 	}
-	return fmt.Sprintf("Watermarks: a partition is idle after %d ms\n", r.IdleMs)
+	text := fmt.Sprintf("Watermarks: a partition is idle after %d ms\n", r.IdleMs)
+	if warning := replayWarning(q, r); warning != "" {
+		text += "Warning: " + warning + "\n"
+	}
+	return text
 }
 
 // withRepair adds the statements that repair a query to the error of a changed partition count.

@@ -49,7 +49,7 @@ func (w *warner) add(p exec.Problem) {
 	u.count += p.Count()
 }
 
-// relay keeps a warning of another server until the end of the query.
+// relay keeps a warning, such as that of another server, until the next call of send.
 func (w *warner) relay(message string) { w.relayed = append(w.relayed, message) }
 
 // tick sends the warnings of a push query that are due.

@@ -268,12 +268,16 @@ func (b *builder) group(g *aggregator) streams.Grouped[row.Row, row.Row] {
 	n, split := g.n, b.splitter(g)
 	keyCodec, inputCodec := b.arena.keyCodec(n.KeyLen), b.arena.plainCodec(g.width)
 	if n.Input.Out().Table {
-		return b.table(n.Input).group(func(r row.Row) (key, in row.Row) {
+		grouped := b.inputTable(n, n.Name).group(func(r row.Row) (key, in row.Row) {
 			if key, in = b.arena.row(n.KeyLen), b.arena.row(g.width); !split(key, in, r) {
 				return nil, in
 			}
 			return key, in
 		}).With(keyCodec, inputCodec)
+		if b.needs[n].history {
+			return grouped.InOrder(n.Name)
+		}
+		return grouped
 	}
 	s := b.flow(n.Input)(func(task streams.Task, emit func(item)) func(record) {
 		key, in := make(row.Row, n.KeyLen), make(row.Row, g.width)
@@ -288,6 +292,7 @@ func (b *builder) group(g *aggregator) streams.Grouped[row.Row, row.Row] {
 	if n.Repartition {
 		s = s.Repartition(n.Name, 0)
 	}
+	s = b.inOrder(n, n.Name, s)
 	if slices.ContainsFunc(n.Calls, func(c plan.Call) bool { return c.Distinct }) {
 		s = markDistinct(s, g, b.env.Rules).With(keyCodec, inputCodec)
 	}

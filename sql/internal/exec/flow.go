@@ -92,12 +92,17 @@ func (b *builder) flow(n plan.Node) flow {
 	case *plan.Expand:
 		return b.flow(n.Input).then(b.expand(n))
 	case *plan.Repartition:
-		s := b.stream(b.flow(n.Input), &n.Shape, n.Like != nil)
-		f := rows(b, s.With(b.partitionCodec(n.Like, &n.Shape), b.arena.codecOf(&n.Shape)).Repartition(n.Name, 0), len(n.Columns), same)
-		if n.Newest {
-			return newestOnly(f, n)
+		if n.Newest && b.env.Rules.Tombstones && hasTimestampColumn(n) {
+			return b.newestByOrigin(n)
 		}
-		return f
+		s := b.stream(b.flow(n.Input), &n.Shape, n.Like != nil)
+		if n.Newest || !b.needs[n].inPlace {
+			s = s.With(b.partitionCodec(n.Like, &n.Shape), b.arena.codecOf(&n.Shape)).Repartition(n.Name, 0)
+		}
+		if n.Newest {
+			return newestOnly(rows(b, b.inOrder(n, n.Name, s), len(n.Columns), same), n)
+		}
+		return rows(b, s, len(n.Columns), same)
 	case *plan.Union:
 		var all []stream
 		for _, branch := range n.Branches {
@@ -113,9 +118,9 @@ func (b *builder) flow(n plan.Node) flow {
 	case *plan.Rank:
 		return b.rank(n)
 	case *plan.Over:
-		return b.over(n, b.ordered(n, false))
+		return b.over(n, b.ordered(n.Input, n.Name, false))
 	case *plan.Distinct:
-		return b.distinct(n)
+		return b.distinct(n, b.distinctInput(n))
 	}
 	return b.table(n).flow()
 }

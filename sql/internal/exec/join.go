@@ -154,6 +154,9 @@ func (b *builder) postpone(f flow, shape *plan.Shape, name string) flow {
 }
 
 func (b *builder) joinTables(n *plan.Join) (joined streams.Table[row.Row, row.Row]) {
+	if keepsHistory(n, b.needs[n]) {
+		return b.joinWithHistory(n)
+	}
 	p, left, right := b.pairing(n), b.joinable(n.Left), b.joinable(n.Right)
 	switch {
 	case n.Method == plan.ForeignKey:

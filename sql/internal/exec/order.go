@@ -8,7 +8,7 @@ import (
 	"github.com/moldau/moldau/streams"
 )
 
-// OVER depends on the order of its rows, but repartitions, unions and joins mix partitions in any
+// OVER and DISTINCT depend on the order of rows, but repartitions, unions and joins mix partitions in any
 // order. With Rules.Ordered, each row therefore has a position, and waits until the watermark passes it.
 //
 //	row of a source: latest time in its partition so far | number of the scan | partition | offset
@@ -30,16 +30,27 @@ func Mixes(n plan.Node) bool {
 	return true
 }
 
-// ordered returns the input of an Over. If positions is set, its rows have positions in any case.
-func (b *builder) ordered(n *plan.Over, positions bool) flow {
-	switch shape := n.Input.Out(); {
-	case b.env.Rules.Ordered && Mixes(n.Input):
-		return b.takePositions(b.addPositions(b.positioned(n.Input), shape, false).Sequence(n.Name+"-waiting", func(r row.Row) (int64, []byte) {
+// ordered returns the input of an Over or a Distinct. If positions is set, its rows have positions in any case.
+func (b *builder) ordered(input plan.Node, name string, positions bool) flow {
+	switch shape := input.Out(); {
+	case b.env.Rules.Ordered && Mixes(input):
+		return b.takePositions(b.addPositions(b.positioned(input), shape, false).Sequence(name+"-waiting", func(r row.Row) (int64, []byte) {
 			position := r[len(r)-1].Bytes()
 			return int64(binary.BigEndian.Uint64(position)), position[8:]
 		}), shape)
 	case positions:
-		return b.positioned(n.Input)
+		return b.positioned(input)
+	}
+	return b.flow(input)
+}
+
+// distinctInput returns the input of a Distinct. Its order determines only the timestamps of the results.
+func (b *builder) distinctInput(n *plan.Distinct) flow {
+	switch shape := n.Input.Out(); {
+	case b.needs[n].times:
+		return b.ordered(n.Input, n.Name, false)
+	case b.needs[n].history:
+		return rows(b, b.inOrder(n, n.Name, b.stream(b.flow(n.Input), shape, false)), len(shape.Columns), same)
 	}
 	return b.flow(n.Input)
 }
@@ -59,7 +70,9 @@ func (b *builder) positioned(n plan.Node) flow {
 	case *plan.Expand:
 		return b.positioned(n.Input).then(b.expand(n))
 	case *plan.Over:
-		return b.over(n, b.ordered(n, true))
+		return b.over(n, b.ordered(n.Input, n.Name, true))
+	case *plan.Distinct:
+		return b.distinct(n, b.ordered(n.Input, n.Name, true))
 	case *plan.Repartition:
 		s := b.addPositions(b.positioned(n.Input), &n.Shape, n.Like != nil)
 		return b.takePositions(s.With(b.partitionCodec(n.Like, &n.Shape), b.positionCodec(&n.Shape)).Repartition(n.Name, 0), &n.Shape)

@@ -13,9 +13,9 @@ import (
 	"github.com/moldau/moldau/streams"
 )
 
-func (b *builder) distinct(n *plan.Distinct) flow {
+func (b *builder) distinct(n *plan.Distinct, input flow) flow {
 	store := streams.RawStore{Name: n.Name}
-	return b.flow(n.Input).then(func(task streams.Task, next func(record)) func(record) {
+	return input.then(func(task streams.Task, next func(record)) func(record) {
 		seen := task.Open(store)
 		var key []byte
 		return func(r record) {

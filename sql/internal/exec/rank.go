@@ -33,7 +33,7 @@ func (b *builder) rank(n *plan.Rank) flow {
 		s = s.Repartition(n.Name, 0)
 	}
 	store := streams.RawStore{Name: n.Name}
-	f := start(b, s, func(task streams.Task, next func(record)) func(item) {
+	f := start(b, b.inOrder(n, n.Name, s), func(task streams.Task, next func(record)) func(item) {
 		r := &ranker{n: n, state: task.Open(store), codec: b.rankCodec(n), next: next, out: make(row.Row, len(n.Columns))}
 		return r.process
 	})
@@ -71,7 +71,7 @@ func (b *builder) rankMessages(n *plan.Rank) stream {
 			}
 		})
 	}
-	return streams.Transform(b.table(n.Input).changes(), func(_ streams.Task, emit func(item)) func(item) {
+	return streams.Transform(b.inputTable(n, n.Name).changes(), func(_ streams.Task, emit func(item)) func(item) {
 		return func(change item) {
 			var list []item
 			if !change.NoKey {

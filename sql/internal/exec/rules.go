@@ -11,8 +11,11 @@ type Rules struct {
 	// Watermarks makes operators take their time from all partitions. A partition is idle after IdleMs.
 	Watermarks bool
 	IdleMs     int64
-	// Ordered makes outer joins without GRACE PERIOD, and OVER, wait for the watermark. It needs Watermarks.
+	// Ordered makes outer joins without GRACE PERIOD, and OVER, wait for the watermark. It also applies
+	// needs.go, and estimates the event time of tombstones. It needs Watermarks.
 	Ordered bool
+	// Tombstones makes a repartitioned source compare tombstones with rows as newest.go describes.
+	Tombstones bool
 	// Multisets makes an aggregation keep the arguments that it must remember in a store of their own.
 	Multisets bool
 	// Origins makes the dead letters behind a repartition topic hold the records of the sources.
@@ -22,6 +25,9 @@ type Rules struct {
 func (b *builder) applyRules() {
 	if b.env.Rules.Origins && b.DeadLetters != "" {
 		b.b.KeepOrigins()
+	}
+	if b.env.Rules.Ordered {
+		b.needs = needsOf(b.q)
 	}
 	if b.env.Rules.Watermarks {
 		b.b.UseWatermarks(streams.Watermarks{Idle: millis(b.env.Rules.IdleMs), Frozen: b.q.Mode == plan.PullStream && mayWithhold(b.q.Root)})

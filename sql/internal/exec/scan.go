@@ -25,6 +25,7 @@ type reader struct {
 	headers    []headerColumn
 	timeAt     int // the position of the timestamp column, or -1
 	timeOf     func(row.Value) (int64, error)
+	estimates  bool // see retime
 }
 
 type headerColumn struct {
@@ -34,7 +35,7 @@ type headerColumn struct {
 
 func (b *builder) newReader(n *plan.Scan, used []bool) (*reader, error) {
 	s, first := n.Source, n.Prefix()+plan.PseudoColumns
-	r := &reader{n: n, row: make(row.Row, len(n.Columns)), timeAt: n.Columns.Index(s.TimestampColumn)}
+	r := &reader{n: n, row: make(row.Row, len(n.Columns)), timeAt: n.Columns.Index(s.TimestampColumn), estimates: b.env.Rules.Ordered}
 	var usedValues []bool
 	for i, c := range s.Schema.With(types.RoleValue, types.RoleHeaders, types.RoleHeader) {
 		if c.Role == types.RoleValue {
@@ -185,10 +186,13 @@ func headerValue(c types.Column, headers []streams.Header) row.Value {
 	return row.List(list)
 }
 
-// retime replaces the timestamp of a record by its timestamp column. A tombstone of a table keeps
-// its timestamp if the column is in the value.
+// retime replaces the timestamp of a record by its timestamp column. A tombstone of a table has no
+// such column if that is in the value. It becomes streams.Untimed, or keeps its timestamp.
 func (r *reader) retime(rec *record) (err error) {
 	if rec.null && r.n.Table && r.timeAt >= r.n.KeyLen {
+		if r.estimates {
+			rec.time = streams.Untimed
+		}
 		return nil
 	}
 	if rec.time, err = r.timeOf(r.row[r.timeAt]); !rec.null {
@@ -214,6 +218,9 @@ func (b *builder) scan(n *plan.Scan) flow {
 				}
 				if err != nil {
 					task.Fail("decode", err)
+				}
+				if rec.time == streams.Untimed {
+					rec.time = task.EstimatedTime()
 				}
 			}
 			checkPlacement(task, &origin, rec.row)

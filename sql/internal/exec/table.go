@@ -11,6 +11,7 @@ import (
 type table interface {
 	filter(keep func(row.Row) bool) table
 	project(n *plan.Project) table
+	ascending(name string) table // see streams.Table.Ascending
 	flow() flow
 	// changes returns a stream with one record for each update. Its key is the replaced row and its
 	// value is the new row. Either may be null.
@@ -38,6 +39,11 @@ func (t tableOf[K]) project(n *plan.Project) table {
 		copy(in, t.prefix(key))
 		return p.apply(a.row(width), in, true)[:n.Prefix()]
 	}}
+}
+
+func (t tableOf[K]) ascending(name string) table {
+	t.t = t.t.Ascending(name)
+	return t
 }
 
 func (t tableOf[K]) flow() flow { return rows(t.b, t.t.ToStream(), t.width, t.prefix) }

@@ -161,6 +161,8 @@ type builder struct {
 	expanding int // the number of table functions that are emitting rows
 	expanded  int // the rows of the inner table functions for the current record
 
+	needs map[plan.Node]need // empty without Rules.Ordered
+
 	position []byte // of the current row; see order.go
 	scans    uint16 // the number of scans whose rows have positions
 }

@@ -150,6 +150,7 @@ func (p *planner) align(j *joining) {
 		}
 		p.repartition(r, j.node.Name+"-"+[...]string{"left", "right"}[i], place)
 	}
+	j.node.LeftLike, j.node.RightLike = place.like, place.like
 	place.strays = outer && j.node.Method != TableTable
 	j.both.place, j.both.sourcePartitions = place, partitions
 }

@@ -176,8 +176,8 @@ type Join struct {
 	Method      JoinMethod
 	Within      JoinWindow // only for StreamStream
 	Cond        *Expr      // a further condition on the joined row, or nil
-	// Foreign computes the key of the right row from a left row. LeftLike and RightLike are the
-	// partitioning of the inputs, as in Repartition.Like. These fields are only for ForeignKey.
+	// Foreign computes the key of the right row from a left row, only for ForeignKey. LeftLike and
+	// RightLike are the partitioning of the inputs, as in Repartition.Like.
 	Foreign             []Expr
 	LeftLike, RightLike *catalog.Source
 }
