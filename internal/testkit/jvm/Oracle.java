@@ -29,6 +29,7 @@ public class Oracle {
     static Object call(String[] a) throws Exception {
         return switch (a[0]) {
             case "hash" -> a[1].hashCode();
+            case "duration" -> Duration.parse(a[1]).toNanos();
             case "double" -> Double.toString(Double.parseDouble(a[1]));
             case "float" -> Float.toString((float) Double.parseDouble(a[1]));
             case "plain" -> new BigDecimal(a[1]).toPlainString();

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode/utf16"
 
+	"github.com/moldau/moldau/internal/java/lang"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/parser"
@@ -61,9 +61,7 @@ func (r *trial) registerSchemas(pieces []parser.Piece) error {
 }
 
 // javaBucket returns the position of a string in a Java HashMap with the default capacity.
-func javaBucket(s string) (hash uint32) {
-	for _, unit := range utf16.Encode([]rune(s)) {
-		hash = 31*hash + uint32(unit)
-	}
+func javaBucket(s string) uint32 {
+	hash := uint32(lang.Hash(s))
 	return (hash ^ hash>>16) % 16
 }

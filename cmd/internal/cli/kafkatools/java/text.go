@@ -2,13 +2,12 @@ package java
 
 import (
 	"encoding/base64"
-	"errors"
 	"fmt"
-	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/moldau/moldau/internal/java/duration"
 )
 
 // Class names of the exceptions that appear in the tools' output.
@@ -117,21 +116,9 @@ func ParseDateTime(text string) (time.Time, error) {
 
 // ParseDuration parses an ISO 8601 duration with days, hours, minutes and seconds, such as P1DT2H.
 func ParseDuration(text string) (time.Duration, error) {
-	const part = `([-+]?[0-9]+)`
-	m := regexp.MustCompile(`(?i)^([-+]?)P(?:` + part + `D)?(?:T(?:` + part + `H)?(?:` + part + `M)?(?:([-+]?[0-9]+(?:[.,][0-9]{0,9})?)S)?)?$`).FindStringSubmatch(text)
-	if m == nil || strings.ContainsAny(text[len(text)-1:], "PpTt") {
-		return 0, fmt.Errorf("invalid duration %q: must have the form PnDTnHnMnS, such as PT30M", text)
+	d, err := duration.Parse(text)
+	if err != nil {
+		return 0, fmt.Errorf("invalid duration %q: %w", text, err)
 	}
-	var total float64
-	for i, unit := range []time.Duration{24 * time.Hour, time.Hour, time.Minute, time.Second} {
-		n, _ := strconv.ParseFloat(strings.Replace(m[2+i], ",", ".", 1), 64) // an absent part is 0
-		total += n * float64(unit)
-	}
-	if math.Abs(total) >= math.MaxInt64 {
-		return 0, errors.New("the duration " + text + " is too long")
-	}
-	if m[1] == "-" {
-		total = -total
-	}
-	return time.Duration(total), nil
+	return d, nil
 }
