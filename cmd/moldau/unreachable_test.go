@@ -16,18 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/testkit/ports"
 )
-
-// closedPort returns an address without a listener.
-func closedPort(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
 
 // needAdvertised lists commands that must reach all brokers, a coordinator, a leader or the
 // controller. The commands in needSeedOnly work with the seed broker alone.
@@ -58,7 +48,7 @@ func TestAdvertisedAddressIsNamed(t *testing.T) {
 	n.expect("a\n", "", "consume", "t", "-e", "-g", "g")
 	n.stop()
 	for _, c := range []struct{ advertised, why string }{
-		{closedPort(t), "cannot connect to %s (advertised by the cluster): connection refused"},
+		{ports.Address(t), "cannot connect to %s (advertised by the cluster): connection refused"},
 		{silent.Addr().String(), "no response from %s (advertised by the cluster)"},
 		{blackhole(t), "cannot connect to %s (advertised by the cluster): timed out"},
 	} {
