@@ -1,14 +1,20 @@
 package upgrade
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/internal/testkit/node"
+	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // allowsNewFormats reads the level as a service does.
@@ -67,4 +73,19 @@ func TestFinalizeIsAuthorizedAndAudited(t *testing.T) {
 			t.Fatalf("want entries with %q in the audit log:\n%s", want, text)
 		}
 	}
+}
+
+func TestRecoveryPlanWarnsOfTheRollback(t *testing.T) {
+	peer.Heavy(t) // builds the release
+	cluster := node.StartReleased(t, latestRelease(t))
+	s := &system{t: t, ctx: t.Context(), binary: node.Binary(t), node: cluster.Node(1)}
+	must(t, wait.Every(timeout, time.Second/10, func() error {
+		if status := s.run("", "cluster status --format json"); !strings.Contains(status, `"level": 2`) {
+			return errors.New(status)
+		}
+		return nil
+	}))
+	cluster.KillAll()
+	const recovery = "cluster quorum recover --node-id 1 --data %s --listen %s --controller-listen %s --voters 1@%[3]s"
+	s.expect(fmt.Sprintf(recovery, s.node.Data, s.node.Kafka, ports.Address(t)), "lost: the rollback to the third release")
 }

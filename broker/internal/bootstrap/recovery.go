@@ -60,6 +60,9 @@ type RecoveryPlan struct {
 	Exposed []string `json:"exposed,omitempty"`
 	// KeyRing is the version of a newer key ring that is taken from the object store, or 0.
 	KeyRing int64 `json:"keyRing,omitempty"`
+	// EndsRollback reports that the upgrade is not finalized. Controllers of the third release cannot vote in
+	// a recovered quorum.
+	EndsRollback bool `json:"endsRollback,omitempty"`
 	// Unknown lists this node's partition directories that the metadata does not assign to it.
 	Unknown []string `json:"unknown,omitempty"`
 }
@@ -100,6 +103,7 @@ func (f *Finder) RecoverQuorum(
 		return nil, err
 	}
 	plan.Needed, plan.Offset = true, img.Offset()
+	plan.EndsRollback = img.Level() == metaimage.LevelStore
 	plan.Index, plan.Term = store.LastEntry()
 	plan.addPartitions(img, r.LostBrokers)
 	img, err = f.protectRecords(ctx, img, objects, plan)

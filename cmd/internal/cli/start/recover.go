@@ -78,6 +78,9 @@ func printRecovery(a *clikit.App, plan *broker.RecoveryPlan) {
 		a.Printlnf("lost: any acknowledged records that only the lost brokers had, in the topics %s; new records then reuse their offsets", strings.Join(plan.Exposed, ", "))
 		a.Printlnf("a backup may have those records; after the recovery, run: moldau backup restore --topic TOPIC --at TIME --as NAME")
 	}
+	if plan.EndsRollback {
+		a.Printlnf("lost: the rollback to the third release, whose controllers cannot vote in a recovered quorum")
+	}
 	if plan.KeyRing > 0 {
 		a.Printlnf("take key ring %d from the object store", plan.KeyRing)
 	}
