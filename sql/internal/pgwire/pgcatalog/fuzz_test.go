@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"runtime/debug"
+	"strings"
 	"testing"
 	"time"
 
@@ -117,5 +118,25 @@ func FuzzSplicedQueries(f *testing.F) {
 				text = next
 			}
 		}
+	})
+}
+
+// FuzzTextArguments passes text to the casts and the functions that parse it.
+func FuzzTextArguments(f *testing.F) {
+	expressions := []string{
+		"$1::numeric", "$1::numeric(10, 2)", "$1::float8", "$1::bytea", "$1::int[]", "$1::jsonb",
+		"$1::interval", "$1::date", "$1::time", "$1::timestamptz", "timestamp '2024-02-29' at time zone $1",
+		"$1 like $2", "$1 similar to $2", "$1 ~* $2", "regexp_replace($1, $2, $1)", "format($2, $1, 1)",
+		"decode($1, 'base64')", "decode($1, 'hex')", "decode($1, 'escape')",
+		"to_char(timestamp '2024-02-29', $2)", "to_timestamp($1, $2)", "to_date($1, $2)",
+	}
+	for i := range expressions {
+		f.Add(uint8(i), "2024-02-29 10:00+01", "YYYY-MM-DD HH24:MI")
+		f.Add(uint8(i), "1 year -2.5 days 03:04", `%(a|\d)*[b-c]{1,2}_%2$s`)
+		f.Add(uint8(i), "-12.50e1", "%s")
+	}
+	quote := func(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+	f.Fuzz(func(t *testing.T, i uint8, first, second string) {
+		_ = checkQuery(t, "select "+strings.NewReplacer("$1", quote(first), "$2", quote(second)).Replace(expressions[int(i)%len(expressions)]))
 	})
 }
