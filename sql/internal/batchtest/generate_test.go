@@ -244,6 +244,9 @@ func (g *generator) distinct(depth int) relation {
 	out := relation{text: fmt.Sprintf("SELECT DISTINCT %s{|, 0 AS ts} FROM %s x%s", it, in.text, g.where("x")), table: in.table}
 	if in.table {
 		out.key, out.nullKey = columns, true
+		if it["k"] == it["g"] { // the planner cannot tell these parts of the key apart, so a join by keys could become a foreign-key join
+			out.key = nil
+		}
 	} else if g.inOrder && in.timed { // the earliest row of each result remains
 		out.text = fmt.Sprintf("SELECT {DISTINCT|} %s{|, MIN(ts) AS ts} FROM %s x%s{| GROUP BY 1, 2, 3, 4}", it, in.text, g.where("x"))
 		out.timed, out.unique = true, in.unique
