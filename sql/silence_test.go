@@ -80,6 +80,26 @@ func TestEqualKeysWithDifferentBytes(t *testing.T) {
 	s.awaitRows("SELECT n FROM whole;", "[2] [2] [2] [2]")
 }
 
+func TestEqualKeysWithDifferentSchemaIDs(t *testing.T) {
+	c := newCluster(t)
+	schemas := format.NewMemoryRegistry()
+	registry := httptest.NewServer(sqltest.Registry(schemas))
+	t.Cleanup(registry.Close)
+	s := c.start("ksql.schema.registry.url=" + registry.URL)
+	const counts = " AS SELECT k, COUNT(*) AS n FROM keyed GROUP BY k;"
+	s.run("CREATE STREAM keyed (k STRING KEY, v INT) WITH (KAFKA_TOPIC='keyed', KEY_FORMAT='JSON_SR', VALUE_FORMAT='JSON', PARTITIONS=4); CREATE TABLE split" + counts)
+	s.run("SET 'moldau.sql.repartition.sources'='true'; CREATE TABLE whole" + counts)
+	for _, title := range []string{"old", "new"} {
+		id, err := schemas.Register(title, format.Schema{Type: "JSON", Text: `{"type":"string","title":"` + title + `"}`})
+		must(t, err)
+		for k := range 4 {
+			c.write("keyed", fmt.Sprintf(`%s"%d"`, []byte{0, 0, 0, 0, byte(id)}, k), "{}")
+		}
+	}
+	s.awaitResponse("EXPLAIN CTAS_SPLIT_1;", "encodes keys differently")
+	s.awaitRows("SELECT n FROM whole;", "[2] [2] [2] [2]")
+}
+
 func TestEveryServerFindsMisplacedKeys(t *testing.T) {
 	c := newCluster(t)
 	servers := []server{c.start(), c.start()}
@@ -109,6 +129,12 @@ func TestUndeclaredTopicKeepsValues(t *testing.T) {
 	c.createTopic("typed")
 	c.write("typed", "", string([]byte{0, 0, 0, 0, byte(id)})+`{"n":9007199254740993}`)
 	contains(t, s.answer("SELECT n FROM typed;"), "the inferred type DOUBLE cannot hold the value")
+	s.run("CREATE STREAM inferred WITH (KAFKA_TOPIC='typed', VALUE_FORMAT='JSON_SR');")
+	s.run("CREATE STREAM declared (n DOUBLE) WITH (KAFKA_TOPIC='typed', VALUE_FORMAT='JSON_SR');")
+	contains(t, s.answer("SELECT n FROM inferred;"), "the inferred type DOUBLE cannot hold the value")
+	for _, query := range []string{"SELECT n FROM declared;", "SET 'moldau.sql.exact.integers'='false'; SELECT n FROM inferred;"} {
+		contains(t, s.answer(query), "007199254740992")
+	}
 	c.createTopic("raw")
 	c.write("raw", "\x00\x80", `{"m":{"de":1,"DE":2}}`)
 	c.write("raw", "\x00\x81", `{"m":{"fr":3}}`)
@@ -129,12 +155,27 @@ func TestDoubleThatOverflows(t *testing.T) {
 		contains(t, s.answer("SET 'moldau.sql.exact.integers'='false';"+query), "Infinity")
 	}
 	contains(t, s.answer("SELECT d / 0 FROM large;"), "Infinity")
+	for item, want := range map[string]string{
+		"CAST(CAST('1e400' AS DECIMAL(401, 0)) AS DOUBLE)": "out of range for DOUBLE",
+		"STDDEV_SAMPLE(d)":  "the sum of squares does not fit",
+		"CORRELATION(d, d)": "the sum of squares does not fit",
+		"ROUND(CORRELATION(ROWOFFSET * 1E100, ROWOFFSET * -1E100))": "[-1]",
+	} {
+		query := "SELECT " + item + " FROM large;"
+		contains(t, s.answer(query), want)
+		if got := s.answer("SET 'moldau.sql.exact.integers'='false';" + query); strings.Contains(got, want) {
+			t.Errorf("%s gives %s by ksqlDB's rules", item, got)
+		}
+	}
 }
 
 func TestPostgresResultOrError(t *testing.T) {
 	conn := startPostgres(t).connect("ann", "")
 	for query, want := range map[string]string{
 		"SELECT place->>'x' FROM kinds":                        "[[1]]",
+		"SELECT substring(b, 0, 2) FROM kinds":                 "42883",
+		"SELECT round(1.5::float8, 2) FROM kinds":              "42883",
+		"SELECT seen > '2024-02' FROM kinds":                   "22007",
 		"SELECT place->>'X' FROM kinds":                        "22023",
 		"SELECT 'A0EE'::uuid = 'a0ee'::uuid":                   "42704",
 		"INSERT INTO clicks VALUES ('a0ee'::uuid, 1)":          "[]",

@@ -46,6 +46,8 @@ type Source struct {
 	Topic      string
 	Key, Value format.Spec
 	Window     Window
+	// InferredKey and InferredValue report that the columns come from a registered schema.
+	InferredKey, InferredValue bool
 	// TimestampColumn is the column that replaces the record timestamp, or "". TimestampFormat is
 	// its pattern if the column is a string.
 	TimestampColumn, TimestampFormat string
@@ -69,10 +71,10 @@ func (s *Source) Derived() bool { return len(s.DerivedFrom) > 0 }
 
 // KeyTarget returns the description of the source's record keys.
 func (s *Source) KeyTarget(r format.Registry) format.Target {
-	return format.Target{Spec: s.Key, Columns: s.Schema.With(types.RoleKey), Topic: s.Topic, Key: true, Registry: r}
+	return format.Target{Spec: s.Key, Columns: s.Schema.With(types.RoleKey), Topic: s.Topic, Key: true, Registry: r, Inferred: s.InferredKey}
 }
 
 // ValueTarget returns the description of the source's record values.
 func (s *Source) ValueTarget(r format.Registry) format.Target {
-	return format.Target{Spec: s.Value, Columns: s.Schema.With(types.RoleValue), Topic: s.Topic, Registry: r}
+	return format.Target{Spec: s.Value, Columns: s.Schema.With(types.RoleValue), Topic: s.Topic, Registry: r, Inferred: s.InferredValue}
 }

@@ -44,8 +44,18 @@ func (s *Session) IsStreaming(tokens pgtoken.List) bool {
 	return false
 }
 
-// MayBeStreaming reports whether a query that package pgquery rejects may be valid streaming SQL.
-func MayBeStreaming(err error) bool {
+// FallsBack reports whether a query that package pgquery rejects gets a second attempt as streaming SQL under
+// the standard rules. PostgreSQL may know a signature or a time format that pgquery lacks, and streaming SQL
+// would give it another meaning.
+func FallsBack(err error) bool {
+	if e, ok := errors.AsType[*pgvalue.Error](err); ok && (e.Code == pgvalue.CodeNoFunction || e.Code == pgvalue.CodeTimeFormat) {
+		return false
+	}
+	return mayBeStreaming(err)
+}
+
+// mayBeStreaming reports whether a query that package pgquery rejects may be valid streaming SQL.
+func mayBeStreaming(err error) bool {
 	if e, ok := errors.AsType[*sqlerr.Error](err); ok {
 		return e.Reason == sqlerr.PullCondition || e.Reason == sqlerr.UnknownSource
 	}
@@ -87,7 +97,7 @@ func (s *Session) Query(ctx context.Context, stmt Statement) (*Query, error) {
 	}
 	if s.Standard() && !s.IsStreaming(tokensOf(stmt.Text)) {
 		q, err := s.batchQuery(ctx, stmt.Text)
-		if MayBeStreaming(err) {
+		if FallsBack(err) {
 			if streaming, other := s.StreamingQuery(ctx, stmt); other == nil {
 				return streaming, nil
 			}
@@ -99,7 +109,7 @@ func (s *Session) Query(ctx context.Context, stmt Statement) (*Query, error) {
 		return q, err
 	}
 	q, other := s.batchQuery(ctx, stmt.Text)
-	if other != nil && node.Unparsed == nil && MayBeStreaming(other) {
+	if other != nil && node.Unparsed == nil && mayBeStreaming(other) {
 		return nil, err
 	}
 	return q, rejection(other)

@@ -95,7 +95,11 @@ func (b *builder) placementCheck(n *plan.Scan) func(streams.Task, *streams.Origi
 // hashedKey returns a function that returns the bytes by which the query would partition a key. Text
 // formats can write equal keys as different bytes.
 func (b *builder) hashedKey(n *plan.Scan) func(written []byte, key row.Row) []byte {
-	if spec := n.Source.Key; b.q.Strict || spec.Name != format.JSON && spec.Name != format.Delimited && !spec.Sampled {
+	spec := n.Source.Key
+	if !b.q.Strict && spec.Name.UsesRegistry() {
+		return withFirstSchemaID()
+	}
+	if b.q.Strict || spec.Name != format.JSON && spec.Name != format.Delimited && !spec.Sampled {
 		return func(written []byte, _ row.Row) []byte { return written }
 	}
 	encoder, err := n.Source.KeyTarget(nil).NewEncoder()
@@ -106,6 +110,23 @@ func (b *builder) hashedKey(n *plan.Scan) func(written []byte, key row.Row) []by
 			return written
 		}
 		return encoded
+	}
+}
+
+// withFirstSchemaID returns a function that gives each key the schema id of the first key. The id is part of
+// the hashed bytes, so a new id moves equal keys to other partitions.
+func withFirstSchemaID() func(written []byte, _ row.Row) []byte {
+	const headerLen = 5 // the magic byte and the id
+	var buffer []byte
+	return func(written []byte, _ row.Row) []byte {
+		if len(written) < headerLen {
+			return written
+		}
+		if buffer == nil {
+			buffer = append(buffer, written[:headerLen]...)
+		}
+		buffer = append(buffer[:headerLen], written[headerLen:]...)
+		return buffer
 	}
 }
 

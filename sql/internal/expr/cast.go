@@ -32,6 +32,8 @@ func (c *checker) cast(e *ast.Cast) (*Expr, error) {
 		scalar = scalarCast
 	} else if c.Standard {
 		scalar = standardCast
+	} else if c.Exact {
+		scalar = exactCast
 	}
 	cast := converterWith(x.Type, to, scalar)
 	if cast == nil {
@@ -190,6 +192,21 @@ func checkedCast(from, to *types.Type) conversion {
 		}
 		if !fits {
 			err = fmt.Errorf("%.50s is out of range for %s", function.Text(v, from), to)
+		}
+		return result, err
+	}
+}
+
+// exactCast is like checkedCast, but also fails if a DECIMAL does not fit into a DOUBLE.
+func exactCast(from, to *types.Type) conversion {
+	cast := checkedCast(from, to)
+	if from.Kind != types.KindDecimal || to.Kind != types.KindDouble {
+		return cast
+	}
+	return func(v row.Value) (row.Value, error) {
+		result, err := cast(v)
+		if math.IsInf(result.Double(), 0) {
+			return row.Null, fmt.Errorf("%.50s is out of range for %s", function.Text(v, from), to)
 		}
 		return result, err
 	}

@@ -17,11 +17,12 @@ type delimited struct {
 	columns   []types.Column
 	used      []bool
 	delimiter []byte
+	exact     bool // see Target.ExactIntegers
 	arena     arena
 }
 
 func newDelimited(t Target, used []bool) *delimited {
-	return &delimited{columns: t.Columns, used: used, delimiter: []byte(string(cmp.Or(t.Spec.Delimiter, ',')))}
+	return &delimited{columns: t.Columns, used: used, exact: t.ExactIntegers, delimiter: []byte(string(cmp.Or(t.Spec.Delimiter, ',')))}
 }
 
 const byteOrderMark = "\uFEFF"
@@ -96,6 +97,9 @@ func (d *delimited) parse(field []byte, t *types.Type) (row.Value, error) {
 		return row.Bool(bytes.EqualFold(field, []byte("true"))), nil
 	case types.KindBytes:
 		return d.arena.base64(field)
+	}
+	if d.exact {
+		return parseFinite(field, t)
 	}
 	return parseNumber(field, t)
 }

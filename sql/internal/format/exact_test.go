@@ -1,6 +1,9 @@
 package format
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
 func TestExactJSON(t *testing.T) {
 	g := target(JSON, "P TIMESTAMP, E DATE, D DOUBLE")
@@ -11,6 +14,23 @@ func TestExactJSON(t *testing.T) {
 	expect(t, read(g, `{"p":"20249999","e":20240101}`), `{"P":20249999,"E":20240101,"D":null}`)
 	expect(t, read(g, `{"d":1e999}`), "error: out of range for DOUBLE")
 	expect(t, read(g, `{"d":1e999}`, true, true, false), "error: out of range for DOUBLE")
+}
+
+func TestDoubleThatOverflowsInText(t *testing.T) {
+	for name, layout := range map[Name]string{JSON: `{"d":"%s"}`, Delimited: "%s"} {
+		g := target(name, "D DOUBLE")
+		record := func(text string) string { return fmt.Sprintf(layout, text) }
+		expect(t, read(g, record("1e999")), `{"D":"Infinity"}`)
+		g.ExactIntegers = true
+		expect(t, read(g, record("1e999")), "error: out of range for DOUBLE")
+		expect(t, read(g, record("-Infinity")), `{"D":"-Infinity"}`)
+	}
+}
+
+func TestShortestTextOfADouble(t *testing.T) {
+	if !IsDouble("5.684341886080802e-14") { // 2^-44 is nearer to 5.684341886080801e-14
+		t.Error("a DOUBLE does not keep its own text")
+	}
 }
 
 func TestSampledStructLosesNoMember(t *testing.T) {

@@ -76,6 +76,7 @@ type jsonReader struct {
 	jsonScanner
 	exact         bool      // a value that its type would change is an error
 	exactIntegers bool      // see Target
+	exactDoubles  bool      // a number that a DOUBLE would round is an error
 	sampledRoot   *jsonNode // nil unless the fields come from a sample
 }
 
@@ -84,6 +85,7 @@ type jsonReader struct {
 func newJSONReader(root *types.Type, used []bool, a *arena, t Target) readFunc {
 	registry := t.Spec.Name.UsesRegistry()
 	node, r := newJSONNode(root, true, used, registry), &jsonReader{exact: t.Spec.Sampled, exactIntegers: t.ExactIntegers}
+	r.exactDoubles = r.exact || t.Inferred && t.ExactIntegers
 	if r.exact && !registry {
 		r.sampledRoot = node
 	}
@@ -170,7 +172,7 @@ func (r *jsonReader) numeric(n *jsonNode) row.Value {
 		return row.Null
 	case kind == types.KindDecimal:
 		return r.check(parseNumber(text, n.t))
-	case kind == types.KindDouble && r.exact && !IsDouble(row.Borrow(text).Str()):
+	case kind == types.KindDouble && r.exactDoubles && !IsDouble(row.Borrow(text).Str()):
 		return r.check(row.Null, errInferred(kind))
 	case kind == types.KindDouble && small:
 		return row.Double(float64(i))
@@ -216,10 +218,13 @@ func IsDouble(number string) bool {
 	if rangeErr != nil || err != nil {
 		return false
 	}
+	printsAs := func(precision int) bool {
+		printed, printedScale, _ := row.ParseDecimal(strconv.FormatFloat(f, 'e', precision, 64))
+		printed, exact := row.Rescale(printed, printedScale, scale, row.Exact)
+		return exact && row.Equal(printed, v)
+	}
 	digits := len(strings.Trim(v.Big().String(), "-0"))
-	printed, printedScale, _ := row.ParseDecimal(strconv.FormatFloat(f, 'e', min(max(digits, 1), printedDigits)-1, 64))
-	printed, exact := row.Rescale(printed, printedScale, scale, row.Exact)
-	return exact && row.Equal(printed, v)
+	return printsAs(-1) || printsAs(min(max(digits, 1), printedDigits)-1) // the shortest text is not always the nearest
 }
 
 // appendText consumes a value that is not a string, and appends its text to the arena's bytes.

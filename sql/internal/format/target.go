@@ -41,6 +41,9 @@ type Target struct {
 	// drops the fraction. It also ends the other silent changes: a JSON number that overflows a DOUBLE, and a
 	// date that is read as a count of another unit.
 	ExactIntegers bool
+	// Inferred reports that nobody chose the types. With ExactIntegers, a DOUBLE must then keep the digits of a
+	// JSON number.
+	Inferred bool
 }
 
 // Schema returns the schema that is generated for the columns.

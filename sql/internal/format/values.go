@@ -1,9 +1,11 @@
 package format
 
 import (
+	"bytes"
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -130,7 +132,16 @@ func parseText(text []byte, t *types.Type) (row.Value, error) {
 			}
 		}
 	}
-	return parseNumber(text, t)
+	return parseFinite(text, t)
+}
+
+// parseFinite is like parseNumber, but fails if a DOUBLE overflows. The word Infinity is valid.
+func parseFinite(text []byte, t *types.Type) (row.Value, error) {
+	v, err := parseNumber(text, t)
+	if t.Kind == types.KindDouble && math.IsInf(v.Double(), 0) && !bytes.Contains(text, []byte("Infinity")) {
+		return row.Null, fmt.Errorf("the number is out of range for %s", t)
+	}
+	return v, err
 }
 
 // parseNumber converts text to a value of a numeric or temporal type.

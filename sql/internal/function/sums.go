@@ -171,13 +171,32 @@ func (a moments) plus(b moments) row.Value {
 	return list(row.Int(int64(union.count)), row.Double(union.sum), row.Double(union.squares))
 }
 
+func finite(values ...float64) bool {
+	return !slices.ContainsFunc(values, func(f float64) bool { return math.IsInf(f, 0) || math.IsNaN(f) })
+}
+
+// squaresOverflow returns the error for a statistic whose state has overflowed, or nil if that is no failure.
+func (c *Call) squaresOverflow() error {
+	if !c.checksDoubles() {
+		return nil
+	}
+	return fmt.Errorf("%w: the sum of squares does not fit into %s", ErrOverflow, types.Double)
+}
+
 func newSpread(ofVariance func(float64) float64) func(*Call) (*Aggregate, error) {
 	return func(c *Call) (*Aggregate, error) {
+		combine := func(a, b moments) (row.Value, error) {
+			union := a.plus(b)
+			if m := momentsOf(union); !finite(m.sum, m.squares) && finite(a.sum, a.squares, b.sum, b.squares) {
+				return union, c.squaresOverflow()
+			}
+			return union, nil
+		}
 		a := invertible(moments{}.plus(moments{}), func(state row.Value, args []row.Value, sign int64) (row.Value, error) {
-			return momentsOf(state).plus(moments{count: float64(sign), sum: float64(sign) * toDouble(args[0], c.Args[0])}), nil
+			return combine(momentsOf(state), moments{count: float64(sign), sum: float64(sign) * toDouble(args[0], c.Args[0])})
 		})
 		a.StateKind = types.KindStruct
-		a.Merge = func(a, b row.Value) (row.Value, error) { return momentsOf(a).plus(momentsOf(b)), nil }
+		a.Merge = func(a, b row.Value) (row.Value, error) { return combine(momentsOf(a), momentsOf(b)) }
 		a.Result = func(state row.Value) row.Value {
 			if m := momentsOf(state); m.count > 1 {
 				return row.Double(ofVariance(max(m.squares, 0) / (m.count - 1)))
@@ -197,10 +216,14 @@ func newCorrelation(c *Call) (*Aggregate, error) {
 		}
 		return s
 	}
+	inRange := func(s sums) bool { return finite(s[0]*s[3], s[0]*s[4]) } // these bound the other terms of the result
 	add := func(state row.Value, terms sums, sign float64) (row.Value, error) {
-		next := make([]row.Value, len(terms))
-		for i, sum := range read(state) {
+		next, before := make([]row.Value, len(terms)), read(state)
+		for i, sum := range before {
 			next[i] = row.Double(sum + sign*terms[i])
+		}
+		if !inRange(read(row.List(next))) && inRange(before) && finite(terms[1], terms[2]) {
+			return row.List(next), c.squaresOverflow()
 		}
 		return row.List(next), nil
 	}
@@ -213,7 +236,12 @@ func newCorrelation(c *Call) (*Aggregate, error) {
 	a.Result = func(state row.Value) row.Value {
 		s := read(state)
 		n, x, y := s[0], s[1], s[2]
-		return row.Double((n*s[5] - x*y) / math.Sqrt((n*s[3]-x*x)*(n*s[4]-y*y)))
+		spreadX, spreadY := n*s[3]-x*x, n*s[4]-y*y
+		divisor := math.Sqrt(spreadX * spreadY)
+		if math.IsInf(divisor, 0) && c.checksDoubles() {
+			divisor = math.Sqrt(spreadX) * math.Sqrt(spreadY)
+		}
+		return row.Double((n*s[5] - x*y) / divisor)
 	}
 	return a, nil
 }

@@ -44,7 +44,7 @@ func (p *portal) runQuery(ctx context.Context) error {
 	}
 	q, err := p.conn.compile(ctx, p.text, p.tokens, params, p.Warn)
 	if err != nil {
-		if !engine.MayBeStreaming(err) {
+		if !engine.FallsBack(err) {
 			return p.locate(err)
 		}
 		_, own := errors.AsType[*pgvalue.Error](err)

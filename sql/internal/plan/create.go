@@ -176,6 +176,7 @@ func (p *planner) infer(w properties, s *catalog.Source) (all bool) {
 		}
 		parts[i], *spec = p.registered(w.stmt, *spec, s.Topic, key)
 		inferred, all = true, all && spec.SchemaID == 0
+		s.InferredKey, s.InferredValue = s.InferredKey || key, !key
 	}
 	if inferred {
 		s.Schema = s.Schema.With(types.RoleHeaders, types.RoleHeader)
