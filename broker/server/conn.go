@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/buffer"
@@ -257,6 +259,9 @@ func (c *Conn) serveFrame(frame *buffer.Frame) error {
 	}
 	body, later, err := c.Listener.handler.Serve(&req)
 	c.srv.stats.request(req.kind(), size)
+	if later && req.Key == keyProduce && c.now().Sub(req.times.started) >= yieldAfter {
+		runtime.Gosched()
+	}
 	if err != nil || later {
 		return err
 	}
@@ -266,6 +271,10 @@ func (c *Conn) serveFrame(frame *buffer.Frame) error {
 	}
 	return errLast
 }
+
+// yieldAfter is the validation time of a Produce request after which the connection lets its commit start.
+// On one processor, the disk would otherwise idle until all pipelined requests are validated.
+const yieldAfter = 200 * time.Microsecond
 
 // errLast closes a connection after the response to a request with Last set.
 var errLast = errors.New("the last response was sent")
