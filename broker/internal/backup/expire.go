@@ -32,7 +32,7 @@ func (s *Service) expire() {
 		case err != nil || !r.protected || oldest.Sequence == 0:
 		default:
 			if oldest != loaded {
-				err = s.loadOldest(r.img, oldest)
+				err = s.loadOldest(r.img, state)
 			}
 			if err != nil {
 				break
@@ -56,12 +56,16 @@ func (s *Service) expire() {
 
 // loadOldest lets tiered storage delete what only the cuts before the oldest kept one need. It first
 // deletes their restore points, which the store would otherwise list as whole.
-func (s *Service) loadOldest(current *metaimage.Image, oldest backupapi.Point) error {
-	err := s.deleteExpired(current, oldest)
+func (s *Service) loadOldest(current *metaimage.Image, state catalog.State) error {
+	err := s.deleteExpired(current, state.Oldest)
 	if err != nil {
 		return err
 	}
-	cut, err := s.archive.Open(s.ctx, oldest)
+	if state.Oldest.Sequence < state.Resumed { // no one image covers the cuts of two histories
+		s.oldestImage.Store(nil)
+		return nil
+	}
+	cut, err := s.archive.Open(s.ctx, state.Oldest)
 	if err != nil {
 		return err
 	}

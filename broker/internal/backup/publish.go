@@ -73,6 +73,7 @@ func (s *Service) loadBase(img *metaimage.Image) (b *base, lost bool, err error)
 	if n := len(b.points); n > 0 && b.points[n-1].Sequence >= b.sequence {
 		// Older metadata was put back. Its leader epochs may be used again, so no extent is valid.
 		b.sequence = b.points[n-1].Sequence + 1
+		b.state.Resumed = b.sequence
 		return b, false, nil
 	}
 	if b.state.Newest.Sequence == 0 {
@@ -114,7 +115,7 @@ func (c *coordinator) publish(x *instant, logs []catalog.Log, problem error) err
 	if err != nil {
 		return err
 	}
-	state := catalog.State{Newest: head.Point, Head: at, Whole: b.state.Whole, Oldest: c.oldestKept()}
+	state := catalog.State{Newest: head.Point, Head: at, Whole: b.state.Whole, Oldest: c.oldestKept(), Resumed: b.state.Resumed}
 	if !head.Point.Partial {
 		state.Whole = head.Point
 	}

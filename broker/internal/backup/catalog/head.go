@@ -58,6 +58,9 @@ type State struct {
 	Whole backupapi.Point
 	// Oldest is the oldest cut that is kept. It limits all deletions in the store.
 	Oldest backupapi.Point
+	// Resumed is the number of the first cut after older metadata was put back or recovered, or 0. Some
+	// earlier cuts belong to a lost history, so their roots say nothing about the objects of later cuts.
+	Resumed int64 `json:",omitempty"`
 	// Released reports that backups were disabled, and that tiered storage no longer keeps objects
 	// for the restore points. The next cut clears it.
 	Released bool `json:",omitempty"`
