@@ -2,6 +2,7 @@ package controller
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
@@ -43,6 +44,7 @@ func Recovered(img *metaimage.Image, term int32, voter int32, lostBrokers []int3
 			records = append(records, r)
 		}
 	}
+	records = append(records, lostFirstRoots(img)...)
 	records = append(records,
 		&metarecord.ProducerIDs{BrokerID: -1, BrokerEpoch: -1, NextProducerID: img.NextProducerID() + IDJump},
 		&metarecord.NoOp{Entries: []metarecord.Entry{img.RecoveryEntry(at)}},
@@ -54,6 +56,37 @@ func Recovered(img *metaimage.Image, term int32, voter int32, lostBrokers []int3
 		}
 	}
 	return loader.Image(at.Offset, at.Term), nil
+}
+
+// TieredTopics returns the names of the topics that have tiered storage enabled.
+func TieredTopics(img *metaimage.Image) (names []string) {
+	for name := range img.Topics() {
+		enabled, _ := topicSettings(img, name).Topic.Get("remote.storage.enable")
+		if strings.EqualFold(strings.TrimSpace(enabled), "true") {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// lostFirstRoots returns an outdated root for each tiered partition that has none. Its leader would
+// otherwise take its local start for the log start offset.
+func lostFirstRoots(img *metaimage.Image) (records []metarecord.Record) {
+	for _, name := range TieredTopics(img) {
+		t := img.TopicByName(name)
+		for index, p := range t.Partitions() {
+			first := int64(1)
+			if p.Root != nil {
+				first += p.Root.Sequence
+			}
+			if p.Root == nil || !p.Root.Tiered {
+				records = append(records, rootRecord(&metarecord.Root{
+					TopicID: t.ID, PartitionID: index, LeaderEpoch: -1, Tiered: true, Sequence: first, Generation: first, MaxTimestamp: -1,
+				}))
+			}
+		}
+	}
+	return records
 }
 
 // RecoveryCandidates returns the replicas among which the longest log leads after a recovery. The

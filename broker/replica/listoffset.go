@@ -13,7 +13,7 @@ import (
 // serves requests other than debug requests. A leader does not know the latest offset until the
 // high watermark reaches the start of its epoch (rule L6, KIP-207).
 func (r *Replica) ListOffset(q ListOffset) (answer ListOffsetAnswer) {
-	if r.restoring() {
+	if r.restoring() || r.leading && r.awaitsRebuild() && (q.Timestamp >= 0 || q.Timestamp == TimestampMax) {
 		return ListOffsetAnswer{Code: kafka.ErrOffsetNotAvailable, Offset: -1, Timestamp: -1, LeaderEpoch: NoEpoch}
 	}
 	if invariant.Enabled {

@@ -38,10 +38,17 @@ func (r *Replica) tiered() bool { return r.role.Tiered || r.tieredRoot() != nil 
 func (r *Replica) logStart() int64 {
 	local, root := r.log.LogStart(), r.tieredRoot()
 	// A former leader may have deleted more records on this replica before tiering began.
-	if root == nil || r.leading && local > root.Next() && (local <= root.Since || root.Empty()) {
+	if root == nil || r.leading && local > root.Next() && !r.awaitsRebuild() && (local <= root.Since || root.Empty()) {
 		return local
 	}
 	return root.Start
+}
+
+// awaitsRebuild reports whether the log starts above a root that dates from before a recovery of the
+// quorum. The store probably has the offsets between them, so consumers wait instead of skipping them.
+func (r *Replica) awaitsRebuild() bool {
+	root := r.tieredRoot()
+	return root != nil && root.LeaderEpoch < 0 && r.log.LogStart() > root.Next()
 }
 
 // committedStart returns the log start offset that every later leader of a tiered log will have.

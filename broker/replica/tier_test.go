@@ -57,6 +57,22 @@ func TestFetchBelowLocalStart(t *testing.T) {
 	}
 }
 
+// TestConsumersWaitForRebuild has roots from before a recovery of the quorum, which end below the local start.
+func TestConsumersWaitForRebuild(t *testing.T) {
+	partial := rootTo(7, 3)
+	partial.Since = 30
+	for _, root := range []*metarecord.Root{{Tiered: true, Start: 2, End: 2}, partial} {
+		root.LeaderEpoch = -1
+		r, _ := tieredReplica(1, root)
+		if a := r.Fetch(Fetch{Offset: 8, CurrentLeaderEpoch: 5, LastFetchedEpoch: NoEpoch, MaxBytes: 100}); a.Code != kafka.ErrNone || a.LogStart != 2 || a.Available > 0 {
+			t.Errorf("root %+v: the fetch returns %+v", root, a)
+		}
+		if a := r.ListOffset(ListOffset{CurrentLeaderEpoch: NoEpoch}); a.Code != kafka.ErrOffsetNotAvailable {
+			t.Errorf("root %+v: the search for a timestamp returns %+v", root, a)
+		}
+	}
+}
+
 // TestTieredOffsets checks the special timestamps of KIP-405, KIP-1005 and KIP-1023, and that leader
 // epochs that exist only in the object store are known.
 func TestTieredOffsets(t *testing.T) {

@@ -58,6 +58,8 @@ type RecoveryPlan struct {
 	// Exposed lists the topics of the other partitions that had a replica on a lost broker. They lose the
 	// records that only such replicas had, because the metadata may not show that the survivors were behind.
 	Exposed []string `json:"exposed,omitempty"`
+	// Tiered lists the topics whose newest uploads the metadata may miss. They need a rebuild of their manifests.
+	Tiered []string `json:"tiered,omitempty"`
 	// KeyRing is the version of a newer key ring that is taken from the object store, or 0.
 	KeyRing int64 `json:"keyRing,omitempty"`
 	// EndsRollback reports that the upgrade is not finalized. Controllers of the third release cannot vote in
@@ -102,8 +104,8 @@ func (f *Finder) RecoverQuorum(
 	if err != nil {
 		return nil, err
 	}
-	plan.Needed, plan.Offset = true, img.Offset()
 	plan.EndsRollback = img.Level() == metaimage.LevelStore
+	plan.Needed, plan.Offset, plan.Tiered = true, img.Offset(), controller.TieredTopics(img)
 	plan.Index, plan.Term = store.LastEntry()
 	plan.addPartitions(img, r.LostBrokers)
 	img, err = f.protectRecords(ctx, img, objects, plan)

@@ -81,6 +81,9 @@ func printRecovery(a *clikit.App, plan *broker.RecoveryPlan) {
 	if plan.EndsRollback {
 		a.Printlnf("lost: the rollback to the third release, whose controllers cannot vote in a recovered quorum")
 	}
+	if len(plan.Tiered) > 0 {
+		a.Printlnf("the object store may have uploads that this metadata misses, and consumers wait at their offsets; after the recovery, run: moldau store rebuild %s", strings.Join(plan.Tiered, " "))
+	}
 	if plan.KeyRing > 0 {
 		a.Printlnf("take key ring %d from the object store", plan.KeyRing)
 	}
