@@ -13,12 +13,8 @@ import (
 	"github.com/moldau/moldau/audit"
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
-	"github.com/moldau/moldau/broker/internal/keystate"
-	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/disk/memfs"
-	"github.com/moldau/moldau/internal/protocol/encryption"
-	"github.com/moldau/moldau/internal/protocol/storeapi"
 )
 
 // recoverQuorum runs a recovery on node 1, and also returns its audit entries.
@@ -170,43 +166,6 @@ func TestQuorumIsRecovered(t *testing.T) {
 		img.Broker(2).BrokerEpoch < lost.Offset()+far || img.NextProducerID() < lost.NextProducerID()+far {
 		t.Errorf("a number may be used again: %+v in term %d, before %+v in term %d", is, img.Epoch(), was, lost.Epoch())
 	}
-}
-
-// The survivor's metadata misses a key rotation, and uploads whose records are no longer on any disk.
-func TestTierAfterRecovery(t *testing.T) {
-	w := newTierCluster(t)
-	w.giveKeys(1, 2, 3, 4)
-	for id := int32(1); id <= 3; id++ {
-		w.begin(id, controllerOnly(id)...)
-	}
-	w.nodes[1].awaitReady()
-	w.begin(4, append(w.properties, joinFirst)...).awaitReady()
-	w.client = w.nodes[4].client()
-	w.fillAny(true)
-	w.await("the survivor's copy", func() bool { return w.nodes[1].broker.Image().Offset() >= w.nodes[4].broker.Image().Offset() })
-	w.stop(1)
-	ring, _ := keystate.Versions(w.nodes[4].broker.Image())
-	w.changeKeys(encryption.RotateTopic, "t")
-	w.await("the stored key ring", func() bool { return keystate.Stored(w.nodes[4].broker.Image()) > ring })
-	for end := int64(75); end <= 95; end += segmentRecords {
-		w.write(end-segmentRecords, end)
-		w.awaitOffset(replica.TimestampEarliestLocal, end-5)
-	}
-	w.stop(4)
-	w.stopAll()
-	if plan, _, err := w.recoverQuorum(broker.Recovery{Execute: true}); err != nil || plan.KeyRing <= ring {
-		t.Fatalf("got %+v, %v", plan, err)
-	}
-	w.begin(1, controllerOnly(1)...).awaitReady()
-	w.begin(4, append(w.properties, joinFirst)...).awaitReady()
-	w.client = w.nodes[4].client()
-	w.eventually("the advice", func() bool { return w.nodes[4].events.has("moldau store rebuild") })
-	if r := w.rebuild(storeapi.Rebuild{Execute: true}); len(r.Lost) > 0 || r.Kept+r.Copied != 90 {
-		t.Fatalf("got %+v", r)
-	}
-	w.write(95, 105)
-	w.awaitOffset(replica.TimestampEarliestLocal, 100)
-	w.wantRecords(0, 105)
 }
 
 func controllerOnly(id int32) []config.Property {

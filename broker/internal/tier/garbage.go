@@ -47,7 +47,7 @@ func (j *job) discard(names []format.Name, now clock.Mono) {
 func (j *job) listSoon() { j.p.listAt = 0 }
 
 // errOlderMetadata means that the store has objects of commits that the metadata does not have.
-var errOlderMetadata = errors.New("the store has newer objects than the cluster's metadata, which was probably replaced by an older copy, " +
+var errOlderMetadata = errors.New("the store has newer objects than the cluster's metadata, which was probably recovered or replaced by an older copy, " +
 	"or another cluster with the same id uses the store: uploads and deletions are stopped for this partition; " +
 	"put the newer metadata back or stop the other cluster, or else run moldau store rebuild with the topic's name")
 
@@ -56,7 +56,8 @@ var errOlderMetadata = errors.New("the store has newer objects than the cluster'
 func (j *job) list(now clock.Mono) error {
 	root := j.state.Root
 	var unnamed []format.Name
-	newest, seen := int64(0), make(map[format.Name]bool, len(j.p.garbage))
+	var ahead format.Name
+	seen := make(map[format.Name]bool, len(j.p.garbage))
 	for _, g := range j.p.garbage {
 		seen[g.name] = true
 	}
@@ -71,14 +72,14 @@ func (j *job) list(now clock.Mono) error {
 		if !named && len(unnamed) < garbageMax {
 			unnamed = append(unnamed, n)
 		}
-		if ours {
-			newest = max(newest, n.Sequence)
+		if ours && j.ofLostCommit(root, n) && n.Sequence > ahead.Sequence {
+			ahead = n
 		}
 		return err
 	})
-	if err == nil && newest > root.Sequence+1 {
+	if err == nil && ahead.Sequence > 0 {
 		mark.Hit("tier.store-ahead-of-root")
-		err = j.storeAhead(newest)
+		err = j.storeAhead(ahead)
 	}
 	if err != nil {
 		return err
@@ -90,17 +91,22 @@ func (j *job) list(now clock.Mono) error {
 	return nil
 }
 
-// storeAhead returns the error for an object whose sequence number is above the next. Usually
-// another broker has become the leader.
-func (j *job) storeAhead(sequence int64) error {
+// ofLostCommit reports whether an object may belong to a commit that follows a root. An object for the
+// next commit is usually a failed write, but a recovery of the quorum may have lost just that commit.
+func (j *job) ofLostCommit(root *metarecord.Root, n format.Name) bool {
+	return n.Sequence > root.Sequence+1 || n.Sequence > root.Sequence && root.LeaderEpoch < 0 && n.Epoch < j.state.LeaderEpoch
+}
+
+// storeAhead returns the error for such an object. Usually another broker has become the leader.
+func (j *job) storeAhead(n format.Name) error {
 	if !j.s.cfg.CatchUp() {
 		return errOutdated
 	}
 	p := j.s.cfg.Image().Partition(j.p.h.ID)
-	if p == nil || p.Root == nil || sequence <= p.Root.Sequence+1 {
+	if p == nil || p.Root == nil || !j.ofLostCommit(p.Root, n) {
 		return errOutdated
 	}
-	return fmt.Errorf("%w (sequence number %d in the store, %d in the metadata)", errOlderMetadata, sequence, p.Root.Sequence)
+	return fmt.Errorf("%w (sequence number %d in the store, %d in the metadata)", errOlderMetadata, n.Sequence, p.Root.Sequence)
 }
 
 // needsFence reports whether an object was written for the next commit, which is not planned.

@@ -27,6 +27,9 @@ func (v *survey) rebuild() error {
 		}
 		producers = q.Producers.Entries()
 	}
+	if err := v.setAside(); err != nil {
+		return err
+	}
 	v.start = root.Start
 	for _, p := range v.pieces {
 		if err := v.addPiece(p, producers); err != nil {
@@ -92,13 +95,7 @@ func (v *survey) copyPiece(p policy.Piece) error {
 	}
 	var b format.Builder
 	for _, chunk := range c.Index.Chunks {
-		within, err := transformAll(data[chunk.Position:][:chunk.Bytes], func(one []byte) ([]byte, error) {
-			h, err := batch.ParseHeader(one)
-			if h.NextOffset() <= p.From || h.BaseOffset >= p.To {
-				return nil, err
-			}
-			return one, err
-		})
+		within, err := batchesIn(data[chunk.Position:][:chunk.Bytes], p.From, p.To)
 		if err == nil && len(within) > 0 {
 			err = b.Add(within, v.state.LeaderEpoch)
 		}
@@ -112,6 +109,17 @@ func (v *survey) copyPiece(p policy.Piece) error {
 	}
 	_, err = v.appendObject(&b, format.Overlapping(c.Index.Aborted, b.Start(), b.End()), seglog.ProducersBelow(c.Producers, b.End()))
 	return err
+}
+
+// batchesIn returns the batches that have offsets in [from, to).
+func batchesIn(batches []byte, from, to int64) ([]byte, error) {
+	return transformAll(batches, func(one []byte) ([]byte, error) {
+		h, err := batch.ParseHeader(one)
+		if h.NextOffset() <= from || h.BaseOffset >= to {
+			return nil, err
+		}
+		return one, err
+	})
 }
 
 // appendEmpty adds an object with empty batches for the offsets in [from, to), which consumers skip

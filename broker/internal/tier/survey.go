@@ -33,9 +33,10 @@ type survey struct {
 	damaged bool                // the manifest or one of its pages is lost
 	sources []source            // the best first
 	pieces  []policy.Piece
-	// newest is the highest sequence number in the store, and newestEnd is the end of the records that
-	// were uploaded after the root.
-	newest, newestEnd int64
+	newest  int64 // the highest sequence number in the store
+	// later has the objects of the partition's log that were written after the root, and stranded has
+	// the parts of them that the next root and the log do not have.
+	later, stranded []source
 }
 
 // take reads the store and divides the offsets among the sources.
@@ -60,11 +61,16 @@ func (v *survey) take() error {
 		err = v.addUnnamed()
 		v.cover(end)
 	}
+	if err == nil && v.ahead() {
+		err = v.findStranded(end)
+	}
 	return err
 }
 
 // ahead reports whether the store has objects of commits that the metadata does not have.
-func (v *survey) ahead() bool { return v.newest > v.state.Root.Sequence+1 }
+func (v *survey) ahead() bool {
+	return slices.ContainsFunc(v.names, func(n format.Name) bool { return v.ofLostCommit(v.state.Root, n) })
+}
 
 func (v *survey) cover(end int64) {
 	var filled, hollow []policy.Piece
@@ -146,12 +152,15 @@ func (v *survey) addRef(ref *format.Ref) error {
 // addUnnamed adds the other objects that belong to the partition's log, the newest first. A deposed
 // leader's object may hold records that an unclean election has replaced. The leader epochs reveal
 // that. Where they are unknown, an object does not count if a later leader wrote for the same commit.
+// A write for the next commit proves nothing, because it may be an interrupted rebuild's.
 func (v *survey) addUnnamed() error {
 	root := v.state.Root
 	var found []source
 	latest := int32(-1)
 	for _, n := range v.names {
-		latest = max(latest, n.Epoch)
+		if n.Sequence != root.Sequence+1 {
+			latest = max(latest, n.Epoch)
+		}
 		if n.Kind != format.KindData {
 			continue
 		}
@@ -170,12 +179,15 @@ func (v *survey) addUnnamed() error {
 		if !slices.Equal(policy.EpochsIn(c.Epochs, from, to), policy.EpochsIn(v.epochs, from, to)) || !proven && n.Epoch < latest {
 			continue
 		}
+		s := source{start: c.Start, end: c.End, name: n}
 		if n.Sequence > root.Sequence {
-			v.newestEnd = max(v.newestEnd, c.End)
+			v.later = append(v.later, s)
 		}
-		found = append(found, source{start: c.Start, end: c.End, name: n})
+		found = append(found, s)
 	}
-	slices.Reverse(found)
+	slices.SortStableFunc(found, func(a, b source) int {
+		return cmp.Or(cmp.Compare(b.name.Sequence, a.name.Sequence), cmp.Compare(b.name.Epoch, a.name.Epoch))
+	})
 	v.sources = append(v.sources, found...)
 	return nil
 }
@@ -231,8 +243,9 @@ func (v *survey) plan() (r storeapi.Rebuilt) {
 			r.Copied += p.To - p.From
 		}
 	}
-	if end := max(v.state.LEO, v.state.Root.End); v.ahead() && v.newestEnd > end {
-		r.Lost = append(r.Lost, storeapi.Range{From: end, To: v.newestEnd})
+	if len(v.stranded) > 0 {
+		r.SetAside, r.SetAsideIn = v.strandedRanges(), v.asidePrefix()
+		r.Lost = append(r.Lost, r.SetAside...)
 	}
 	r.Intact = !v.damaged && !v.ahead() && len(r.Lost) == 0 && r.Uploaded+r.Copied == 0
 	return r

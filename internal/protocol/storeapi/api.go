@@ -63,6 +63,10 @@ type Rebuilt struct {
 	Kept     int64 `json:"kept"`
 	Copied   int64 `json:"copied"`
 	Uploaded int64 `json:"uploaded"`
-	// Lost lists the offsets that exist nowhere.
+	// Lost lists the offsets whose records the partition does not have afterwards.
 	Lost []Range `json:"lost,omitempty"`
+	// SetAside lists those of them that the store has, but for which the partition has no place. The
+	// rebuild keeps them as segments whose names begin with SetAsideIn.
+	SetAside   []Range `json:"setAside,omitempty"`
+	SetAsideIn string  `json:"setAsideIn,omitempty"`
 }

@@ -45,6 +45,9 @@ func (r *Reader) recentFailure(at position, now clock.Mono) error {
 // newBlock returns the block that contains an offset, without data. It blocks on the store.
 func (r *Reader) newBlock(root *metarecord.Root, offset int64) (*block, error) {
 	ref, index, err := r.cfg.Catalog.Locate(root, offset)
+	if p := r.cfg.Image().Partition(root.ID()); errors.Is(err, object.ErrNotFound) && p != nil && p.Root != nil && p.Root.Sequence == root.Sequence {
+		ref, index, err = r.cfg.Catalog.locateLater(root, offset, err)
+	}
 	if err != nil {
 		return nil, err
 	}

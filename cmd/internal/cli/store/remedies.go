@@ -18,7 +18,7 @@ func (r *run) advise(ctx context.Context, client *admin.Client, rebuilder *admin
 	if len(lossy) == 0 {
 		return
 	}
-	r.report.Remedies = followerRemedies(lossy, rebuilder.Followers)
+	r.report.Remedies = append(storeRemedies(lossy), followerRemedies(lossy, rebuilder.Followers)...)
 	if r.report.Store != nil && !r.report.Store.Current {
 		r.report.Remedies = append(r.report.Remedies, "a copy or an earlier version of the old store may have the lost offsets: if one exists, put its objects back instead")
 	} else {
@@ -30,6 +30,16 @@ func (r *run) advise(ctx context.Context, client *admin.Client, rebuilder *admin
 	for _, remedy := range r.report.Remedies {
 		r.say("%s", clikit.Printable(remedy))
 	}
+}
+
+func storeRemedies(lossy []storeapi.Rebuilt) (remedies []string) {
+	for _, p := range lossy {
+		if len(p.SetAside) > 0 {
+			remedies = append(remedies, fmt.Sprintf("the store has records of %s-%d at the offsets %s, which the log lacks or has reused: the rebuild keeps them as segments below %s; "+
+				"read those with 'moldau dump', and produce the records again", p.Topic, p.Partition, joinRanges(p.SetAside), p.SetAsideIn))
+		}
+	}
+	return remedies
 }
 
 func followerRemedies(lossy []storeapi.Rebuilt, followers func(storeapi.TopicPartition) []int32) (remedies []string) {

@@ -9,6 +9,13 @@ import (
 	"github.com/moldau/moldau/internal/protocol/storeapi"
 )
 
+func TestPlanNamesTheRecordsThatAreSetAside(t *testing.T) {
+	got := storeRemedies([]storeapi.Rebuilt{{}, {SetAside: []storeapi.Range{{From: 65, To: 90}}, SetAsideIn: "c/t/0/set-aside/"}})
+	if len(got) != 1 || !strings.Contains(got[0], "offsets 65 to 89") || !strings.Contains(got[0], "c/t/0/set-aside/") {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestRemediesNameTheOtherCopies(t *testing.T) {
 	lossy := []storeapi.Rebuilt{{TopicPartition: storeapi.TopicPartition{Topic: "t"}}, {TopicPartition: storeapi.TopicPartition{Topic: "t", Partition: 1}}}
 	followers := func(p storeapi.TopicPartition) []int32 { return map[int32][]int32{1: {2, 3}}[p.Partition] }

@@ -234,9 +234,13 @@ func loss(p storeapi.Rebuilt) string {
 	if len(p.Lost) == 0 {
 		return "nothing is lost"
 	}
-	var ranges []string
-	for _, lost := range p.Lost {
-		ranges = append(ranges, fmt.Sprintf("%d to %d", lost.From, lost.To-1))
+	return "lost: offsets " + joinRanges(p.Lost)
+}
+
+func joinRanges(ranges []storeapi.Range) string {
+	var texts []string
+	for _, r := range ranges {
+		texts = append(texts, fmt.Sprintf("%d to %d", r.From, r.To-1))
 	}
-	return "lost: offsets " + strings.Join(ranges, ", ")
+	return strings.Join(texts, ", ")
 }
