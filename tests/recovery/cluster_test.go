@@ -27,7 +27,7 @@ func lostMajority(s *scenario) {
 	c.run("moldau backup now") // the store is now ahead of the survivor
 	c.destroy(lost...)
 
-	s.contains(c.run(plan), "node 1 will be the only voter", "nothing was changed")
+	s.contains(c.run(plan), "node 1 will be the only voter", "moldau store rebuild", "nothing was changed")
 	c.interrupt(execute, printed("pause retention"))
 	s.contains(c.run(execute), "the only voter; start it")
 	c.requireAudited("Local:", "RecoverQuorum", true)
@@ -39,8 +39,10 @@ func lostMajority(s *scenario) {
 	c.start(s.next("--join"), lost...)
 	c.step("quorum add")
 	c.step("quorum add")
-	c.step("moldau.retention.paused")
 	c.awaitReplicas()
+	c.step("store rebuild")
+	c.step("--execute")
+	c.step("moldau.retention.paused")
 	c.leaveOpen()() // the application returns, and ends its transaction
 	c.requireRecovered()
 
