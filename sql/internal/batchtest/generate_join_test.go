@@ -10,9 +10,10 @@ import (
 type chain struct {
 	relation
 	aliases []string
-	time    string   // the timestamp of a joined row in PostgreSQL
-	direct  bool     // the rows are those of the stream s, with lookups
-	loose   []string // the compared expressions that an outer join can set to NULL
+	time    string      // the timestamp of a joined row in PostgreSQL
+	direct  bool        // the rows are those of the stream s, with lookups
+	loose   []string    // the compared expressions that an outer join can set to NULL
+	equal   [][2]string // the equalities so far
 }
 
 func (g *generator) join(depth int) relation {
@@ -133,6 +134,12 @@ func (g *generator) partner(c *chain, column string) string {
 
 func (g *generator) equality(c *chain, kind, left, right string) string {
 	c.loose = append(c.loose, map[string][]string{"LEFT": {right}, "RIGHT": {left}}[kind]...)
+	for _, pair := range c.equal {
+		if kind == "RIGHT" && slices.Contains(pair[:], left) { // an earlier join has given the key a second name
+			c.loose = append(c.loose, pair[:]...)
+		}
+	}
+	c.equal = append(c.equal, [2]string{left, right})
 	return g.one(left+" = "+right, right+" = "+left)
 }
 
