@@ -18,12 +18,12 @@ func lostMajority(s *scenario) {
 	// The command works on a node's files, so no ACL applies. A majority that responds stops it.
 	c.kill(survivor...)
 	s.contains(c.fail(execute), "which is a majority")
-	admin := c.admin()
 	s.await(func() error {
+		admin := c.admin() // a client caches the list of brokers
+		defer admin.Close()
 		metadata, err := admin.BrokerMetadata(s.Context())
 		return errors.Join(err, wait.Expect(len(metadata.Brokers) == len(lost), "the survivor is not fenced"))
 	})
-	admin.Close()
 	c.run("moldau backup now") // the store is now ahead of the survivor
 	c.destroy(lost...)
 
