@@ -51,11 +51,14 @@ func TestInterruptedRecoveryIsRepeated(t *testing.T) {
 	c := newCluster(t)
 	t.Cleanup(c.stopAll)
 	c.voters()
-	c.nodes[1].client().createTopicRF("t", 3)
+	c.nodes[1].client().createNew(kmsg.CreateTopicsRequestTopic{ // node 1 leads, so it has the record
+		Topic: "t", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2, 3}}},
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new("1")}}, // the survivor raises the high watermark alone
+	})
 	c.leaderOf("t").appendValues("t", "a")
-	c.await("the topic on node 1", func() bool { return c.nodes[1].client().hasTopic("t") })
+	disk, random := c.disks[1].Clone(), rand.New(rand.NewPCG(1, 1)) // a controlled shutdown can remove the node from the ISR
 	c.stopAll()
-	disk, random := c.disks[1], rand.New(rand.NewPCG(1, 1))
+	c.disks[1] = disk
 	var left []*memfs.FS
 	interrupt := func(memfs.Call) error {
 		left = append(left, disk.Clone(), disk.CrashClone(random))
