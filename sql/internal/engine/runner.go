@@ -126,9 +126,12 @@ func (e *Engine) reconcile() *state {
 func (e *Engine) startRunner(d *deployment, previous *runner, paused bool) *runner {
 	ctx, cancel := context.WithCancel(e.life)
 	r := &runner{e: e, deployment: d, cancel: cancel, stopped: make(chan struct{}), paused: paused}
-	r.stats.Since = e.host.Clock.Wall()
 	e.workers.Go(func() {
 		defer close(r.stopped)
+		now := e.host.Clock.Wall()
+		r.mu.Lock()
+		r.stats.Since = now
+		r.mu.Unlock()
 		if previous != nil {
 			previous.cancel()
 			<-previous.stopped
