@@ -8,7 +8,7 @@ import (
 func FuzzLedger(f *testing.F) {
 	sample := &ledger{entries: map[nameDigest]entry{}}
 	sample.set("shop.orders", entry{state: pending})
-	f.Add(sample.text())
+	f.Add(sample.text().(string))
 	f.Fuzz(func(t *testing.T, text string) {
 		l, err := parseLedger(text)
 		if err != nil {
