@@ -35,7 +35,10 @@ func (b *Broker) startQuorum(store *raftmeta.Store) error {
 	if set.IsBroker { // the broker reports the clock difference
 		clockDifferenceMax = 0
 	}
-	_, lastTerm := store.LastEntry()
+	_, lastTerm, err := store.ReadLastEntry()
+	if err != nil {
+		return errors.Join(fmt.Errorf("metadata log: %w", err), store.Close())
+	}
 	q, err := quorum.New(quorum.Config{
 		Clock: b.cfg.Clock, Network: b.toControllers(), Events: b.cfg.Events, Holder: b.holder, Store: store, Life: b.life,
 		Machine: controller.Config{

@@ -87,8 +87,21 @@ func (st *Store) Voters() (voters []Peer, err error) {
 	return voters, nil
 }
 
-// LastEntry returns the Raft index and term of the last entry, or zeros if there is none.
+// LastEntry returns the Raft index and term of the last entry, or zeros if there is none. Like GetLog, it
+// terminates the calling goroutine if the entry is unreadable.
 func (st *Store) LastEntry() (index, term uint64) { return st.lastEntry() }
+
+// ReadLastEntry is like LastEntry, but returns the error.
+func (st *Store) ReadLastEntry() (index, term uint64, err error) {
+	index, term = st.Snapshots.latestEntry()
+	last, _ := st.Log.LastIndex()
+	if last <= index {
+		return index, term, nil
+	}
+	var l raft.Log
+	err = st.Log.getLog(last, &l)
+	return last, l.Term, err
+}
 
 // Replay returns the image that the snapshot and all entries lead to, whether or not they are
 // committed. It aborts an open transaction. Raft must not be running on the store.
@@ -101,7 +114,7 @@ func (st *Store) Replay(clusterID string) (*metaimage.Image, error) {
 		img = metaimage.New(clusterID)
 	}
 	f := &FSM{cfg: FSMConfig{Holder: published.New(img)}, codecs: metarecord.NewCodecs(), next: img.Offset() + 1}
-	last, _ := st.lastEntry()
+	last, _ := st.Log.LastIndex()
 	for index := st.Snapshots.LatestIndex() + 1; index <= last; index++ {
 		var l raft.Log
 		if err := st.Log.getLog(index, &l); err != nil {

@@ -36,7 +36,10 @@ func (st *Store) Term() (uint64, error) { return st.Stable.GetUint64([]byte("Cur
 // Recover replaces the log with an image, and makes self the only voter. The snapshot commits that.
 // The next OpenStore completes it, so the store must be closed afterwards.
 func (st *Store) Recover(img *metaimage.Image, timestamp int64, self Peer) error {
-	last, _ := st.lastEntry()
+	last, _, err := st.ReadLastEntry()
+	if err != nil {
+		return err
+	}
 	index := last + recoveryIndexJump
 	sink, err := st.Snapshots.Create(raft.SnapshotVersionMax, index, uint64(img.Epoch()), raft.Configuration{Servers: serversFor([]Peer{self})}, index, nil)
 	if err != nil {

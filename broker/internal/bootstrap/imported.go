@@ -21,7 +21,11 @@ func (f *Finder) FormImported(ctx context.Context, id identity.Identity) (*raftm
 	if err != nil {
 		return nil, fmt.Errorf("metadata log: %w", err)
 	}
-	if index, _ := store.LastEntry(); index > 0 {
+	index, _, err := store.ReadLastEntry()
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("metadata log: %w", err), store.Close())
+	}
+	if index > 0 {
 		return store, nil
 	}
 	own, err := convert.ReadCopy(f.Store.FS, set, id.ClusterID)

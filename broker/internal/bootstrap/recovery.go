@@ -106,7 +106,10 @@ func (f *Finder) RecoverQuorum(
 	}
 	plan.EndsRollback = img.Level() == metaimage.LevelStore
 	plan.Needed, plan.Offset, plan.Tiered = true, img.Offset(), controller.TieredTopics(img)
-	plan.Index, plan.Term = store.LastEntry()
+	plan.Index, plan.Term, err = store.ReadLastEntry()
+	if err != nil {
+		return nil, err
+	}
 	plan.addPartitions(img, r.LostBrokers)
 	img, err = f.protectRecords(ctx, img, objects, plan)
 	if err != nil {

@@ -96,7 +96,10 @@ func (ex *exporter) ownMetadata() (_ *savedMetadata, err error) {
 		m.Voters = append(m.Voters, v.Node)
 	}
 	slices.Sort(m.Voters)
-	m.Index, m.Term = store.LastEntry()
+	m.Index, m.Term, err = store.ReadLastEntry()
+	if err != nil {
+		return nil, err
+	}
 	img, err := store.Replay(m.ClusterID)
 	if err != nil {
 		return nil, err
