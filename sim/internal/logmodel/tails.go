@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
 )
 
@@ -147,13 +148,16 @@ func (e *episode) reservedSegments() (list []vfs.Info) {
 	return slices.DeleteFunc(list, func(s vfs.Info) bool { return !e.isReserved(s.Name) })
 }
 
+// isReserved reports whether a file has reserved space after its end. A lost commit can also leave reserved
+// pages inside the file, but those count toward its length.
 func (e *episode) isReserved(name string) bool {
 	f, err := e.disk.FS.OpenRead(name)
 	if err != nil {
 		return false // removed in the background
 	}
 	defer func() { _ = f.Close() }() // an in-memory file
-	return hasReserved(f)
+	size, _ := f.Size()              // the file is open
+	return f.(memfs.Supervised).Reserved(size+vfs.PageBytes-1, vfs.PageBytes)
 }
 
 // checkReleased checks that recovery has released the reserved space of each segment whose tail it has replayed.
