@@ -204,7 +204,16 @@ type snapshotStream struct {
 	diverges    bool // the log has a different entry at that index
 }
 
-func (s *snapshotStream) Read(p []byte) (int, error) {
+// Read always returns, because Raft stops the goroutine that reports its progress only then.
+func (s *snapshotStream) Read(p []byte) (n int, err error) {
+	err = outlive(func() (err error) {
+		n, err = s.read(p)
+		return err
+	})
+	return n, err
+}
+
+func (s *snapshotStream) read(p []byte) (int, error) {
 	if !s.begun {
 		s.begun = true
 		var held bool

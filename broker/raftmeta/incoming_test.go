@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"runtime"
 	"testing"
 	"time"
 
@@ -289,5 +290,25 @@ func TestConcurrentSnapshots(t *testing.T) {
 	}
 	if err := r.Close(); err != nil {
 		t.Error(err)
+	}
+}
+
+// killedReader terminates its caller, as the network of a killed node does in the simulator.
+type killedReader struct{}
+
+func (killedReader) Read([]byte) (int, error) {
+	runtime.Goexit()
+	return 0, nil
+}
+
+func TestSnapshotTransferReturnsAfterAKill(t *testing.T) {
+	result := make(chan error, 1)
+	go func() {
+		defer close(result)
+		_, err := io.ReadAll(&snapshotStream{Reader: killedReader{}, begun: true})
+		result <- err
+	}()
+	if err := <-result; !errors.Is(err, errGone) {
+		t.Errorf("the transfer ended with %v, want %v", err, errGone)
 	}
 }
