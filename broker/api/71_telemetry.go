@@ -61,6 +61,11 @@ func (h *Handler) telemetrySubscriptions(req *server.Request, r *kmsg.GetTelemet
 		return resp
 	}
 	resp.ClientInstanceID, resp.SubscriptionID, resp.RequestedMetrics = instance, requested.ID, requested.Metrics
+	if len(requested.Metrics) == 0 && client.IsLibrdkafka() {
+		// librdkafka logs a line when it receives an ID, and needs none until it has metrics to push.
+		// The Java client rejects a response without an ID.
+		resp.ClientInstanceID = r.ClientInstanceID
+	}
 	resp.AcceptedCompressionTypes = []int8{int8(batch.CodecZstd), int8(batch.CodecLZ4), int8(batch.CodecGzip), int8(batch.CodecSnappy)}
 	resp.PushIntervalMillis, resp.TelemetryMaxBytes, resp.DeltaTemporality = int32(requested.Interval.Milliseconds()), h.cfg.Settings.TelemetryMaxBytes, true
 	return resp

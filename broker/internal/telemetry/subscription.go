@@ -170,3 +170,8 @@ func requestFor(all []subscription, c *Client) Request {
 func (r *Request) covers(name string) bool {
 	return slices.ContainsFunc(r.Metrics, func(prefix string) bool { return prefix == allMetrics || strings.HasPrefix(name, prefix) })
 }
+
+// IsLibrdkafka reports whether the client's software is librdkafka or one of its bindings.
+func (c *Client) IsLibrdkafka() bool {
+	return strings.Contains(c.SoftwareName+" "+c.SoftwareVersion, "rdkafka") || strings.HasPrefix(c.SoftwareName, "confluent-kafka-")
+}

@@ -22,6 +22,9 @@ const (
 	leadershipCheck = 10 * time.Second
 	// unavailableAfter is the time after which failing coordinator operations are reported.
 	unavailableAfter = 10 * time.Second
+	// initializeWait is how long a share partition waits for its group to initialize the state. It
+	// covers several heartbeats.
+	initializeWait = 30 * time.Second
 )
 
 // partition is a share partition for one leader epoch.
@@ -302,10 +305,14 @@ func (p *partition) perform(verb kmsg.Key, s state.Snapshot) state.Result {
 	delays := retry.Between(retryMin, retryMax)
 	for pause := delays.Next(0); ; pause = delays.Next(pause) {
 		r := p.s.once(state.Op{Verb: verb, Key: p.key, Snapshot: s})
-		if !p.s.retriable(p.key, r.Code) {
+		waited := p.s.cfg.Clock.Mono().Sub(began)
+		// A client can learn the ID of a recreated topic before its next heartbeat makes the group
+		// initialize the state.
+		early := verb == kmsg.ReadShareGroupState && r.Code == kafka.ErrInvalidRequest && waited < initializeWait
+		if !early && !p.s.retriable(p.key, r.Code) {
 			return r
 		}
-		if !reported && p.s.cfg.Clock.Mono().Sub(began) >= unavailableAfter {
+		if !early && !reported && waited >= unavailableAfter {
 			reported = true
 			p.s.cfg.Events.Emit(StateUnavailable{p.place(), r.Code, r.Message})
 		}

@@ -86,7 +86,7 @@ func TestUnavailableCoordinator(t *testing.T) {
 func TestMissingState(t *testing.T) {
 	run(t, nil, func(w *world) {
 		w.coordinate(kmsg.DeleteShareGroupState, state.Snapshot{})
-		w.wantFetch(w.open("a"), "UNKNOWN_SERVER_ERROR")
+		w.wantFetch(w.open("a"), "UNKNOWN_SERVER_ERROR", func(f *Fetch) { f.MaxWait = initializeWait + 2*retryMax })
 		w.wantEvents("share-state-unavailable [code=INVALID_REQUEST")
 	})
 }
@@ -103,5 +103,21 @@ func TestBackoffSurvivesLeaderChange(t *testing.T) {
 		w.wantFetch(a, "")
 		w.pass(4 * time.Second)
 		w.wantFetch(a, "0-0#2")
+	})
+}
+
+// TestFetchBeforeInitialization checks that the consumer of a recreated topic sees no error while its
+// group has not initialized the new partitions.
+func TestFetchBeforeInitialization(t *testing.T) {
+	run(t, nil, func(w *world) {
+		w.coordinate(kmsg.DeleteShareGroupState, state.Snapshot{})
+		w.produce("0")
+		a := w.open("a")
+		w.wantFetch(a, "")
+		w.pass(15 * time.Second)
+		w.coordinate(kmsg.InitializeShareGroupState, state.Snapshot{StateEpoch: 2, Start: state.None})
+		w.pass(retryMax)
+		w.wantFetch(a, "0-0#1")
+		w.wantEvents()
 	})
 }
