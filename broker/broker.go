@@ -39,6 +39,7 @@ import (
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/protocol/healthapi"
 	"github.com/moldau/moldau/net/memnet"
 	"github.com/moldau/moldau/net/tlsnet"
 	"github.com/moldau/moldau/net/transport"
@@ -77,6 +78,9 @@ type Config struct {
 	// Room, if not nil, wraps the startup of each named component and must call begin. Use it to
 	// set profiler labels on the goroutines that begin starts.
 	Room func(name string, begin func())
+	// Diagnose, if not nil, handles the authorized requests of `moldau doctor`. Only Moldau's own binary
+	// can set it.
+	Diagnose func(healthapi.Request) ([]byte, error)
 	// InitialUsers are created at startup if the cluster has no SCRAM users yet.
 	InitialUsers []InitialUser
 	// Tuning holds optional internal parameters. The zero value selects the defaults.

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/moldau/moldau/broker/internal/status"
+	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 
 // running returns nil if the node is serving requests.
@@ -69,4 +70,18 @@ func (b *Broker) allDirs() (dirs []status.Dir) {
 func (b *Broker) markOffline(path string, err error) {
 	b.offline.Add(path, b.cfg.Clock.Mono(), err)
 	b.cfg.Events.Emit(DirectoryOffline{Path: path, Err: err})
+}
+
+// diagnose returns the handler of health requests, or nil. Each report starts a check of the object
+// store, so that the next report does not depend on the periodic check.
+func (b *Broker) diagnose() func(healthapi.Request) ([]byte, error) {
+	if b.cfg.Diagnose == nil {
+		return nil
+	}
+	return func(r healthapi.Request) ([]byte, error) {
+		if r.Op == healthapi.OpReport {
+			b.tier.Recheck()
+		}
+		return b.cfg.Diagnose(r)
+	}
 }

@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"time"
+
 	"github.com/moldau/moldau/broker/internal/status"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/observe"
@@ -82,4 +84,10 @@ func (b *Broker) measureLag() {
 		Clock: b.cfg.Clock, Manager: b.manager.Load(), ShareOffsets: b.handler.ShareOffsets, Send: b.courier.Send,
 		Interval: b.cfg.Tuning.GroupsEvery, Stop: b.stop,
 	})
+}
+
+// LagMeasuredWithin reports whether the consumer lag in a Snapshot is at most age old. A broker measures
+// lag only on demand, and each call requests a measurement.
+func (b *Broker) LagMeasuredWithin(age time.Duration) bool {
+	return b.lag.Within(b.cfg.Clock.Mono(), age)
 }

@@ -147,7 +147,7 @@ func (b *Broker) serve() error {
 		Manager: b.manager.Load(), Controllers: controllers{b.uplink, b.cfg.Settings.RequestTimeout, b.stop}, Dirs: b.dirs, Layers: b.layers, Synced: b.synced, CatchUp: b.catchUp, Coordinators: b.kinds,
 		Access: b.access, Logins: b.logins, Backup: b.serveBackup, Repair: b.repair.Load().Serve, Tenants: &b.tenants, LogLevel: b.cfg.LogLevel, Throttle: b.newThrottle(quota.Leader),
 		Send: b.courier.Send, Stop: b.stop, Keys: b.keys, Encryption: &b.encryption, Tier: b.tier,
-		Leaders: leaders{b}, ReplaceStore: b.replaceStore, ArrivalMax: b.unthrottledLag(),
+		Leaders: leaders{b}, ReplaceStore: b.replaceStore, ArrivalMax: b.unthrottledLag(), Diagnose: b.diagnose(),
 	})
 	b.inside.Store(b.handler)
 	cfg := b.serverConfig(b.cfg.Settings.RequestMemoryBytes)

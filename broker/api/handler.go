@@ -27,6 +27,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/life"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/healthapi"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
 	"github.com/moldau/moldau/internal/protocol/storeapi"
 )
@@ -96,6 +97,8 @@ type Config struct {
 	// ReplaceStore handles an authorized replacement. If it is nil, the requests of package storeapi
 	// are not supported.
 	ReplaceStore func(storeapi.Replace) (storeapi.Replacement, error)
+	// Diagnose handles an authorized health request. If it is nil, such requests are not supported.
+	Diagnose func(healthapi.Request) ([]byte, error)
 	// Repair handles an authorized repair request. If it is nil, such requests are not supported.
 	Repair func(repairapi.Request) (*repairapi.Response, error)
 	// Stop is closed when the node shuts down. It may be nil.

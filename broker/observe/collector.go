@@ -30,6 +30,11 @@ type collector struct {
 	recent recent
 }
 
+// NewCollector returns the collector of a node's metrics, for a registry other than that of a Server.
+func NewCollector(source Source, clk clock.Clock) prometheus.Collector {
+	return newCollector(source, clk)
+}
+
 func newCollector(source Source, clk clock.Clock) *collector {
 	return &collector{source: source, clock: clk, descs: descs{}, recent: recent{at: clk.Mono()}}
 }

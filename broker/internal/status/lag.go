@@ -37,6 +37,7 @@ type Lag struct {
 	requested chan struct{} // capacity 1
 	mu        sync.Mutex
 	groups    []observe.Group
+	measured  *clock.Mono // nil before the first measurement
 }
 
 // NewLag returns a Lag without measurements.
@@ -53,14 +54,22 @@ func (l *Lag) Request() []observe.Group {
 	return l.groups
 }
 
-func (l *Lag) store(groups []behind.Group) {
+// Within reports whether the result of Request is at most age old. It schedules a new measurement.
+func (l *Lag) Within(now clock.Mono, age time.Duration) bool {
+	l.Request()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.measured != nil && now.Sub(*l.measured) <= age
+}
+
+func (l *Lag) store(groups []behind.Group, now clock.Mono) {
 	out := make([]observe.Group, len(groups))
 	for i, g := range groups {
 		out[i] = observe.Group{Name: g.Name, Records: g.Records, Seconds: float64(g.Ms) / 1000}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.groups = out
+	l.groups, l.measured = out, &now
 }
 
 // LagConfig holds the inputs of the measurements.
@@ -96,7 +105,7 @@ func (l *Lag) Run(c LagConfig) {
 		for i := range groups { // a share group completes records out of order
 			groups[i].Records = max(0, groups[i].Records-complete[groups[i].Name])
 		}
-		l.store(groups)
+		l.store(groups, c.Clock.Mono())
 		c.Clock.Sleep(behind.Rest(c.Clock.Mono().Sub(began), cmp.Or(c.Interval, lagInterval)), c.Stop)
 	}
 }

@@ -194,6 +194,9 @@ func (s *Service) claim(c *remote.Client) error {
 	return s.identify(c)
 }
 
+// Recheck requests a verification of the store. It does not wait for the result.
+func (s *Service) Recheck() { signal(s.recheck) }
+
 // verifyLoop verifies the store periodically and after each failed job. While that fails, no job
 // starts, so an outage costs one small request at a time.
 func (s *Service) verifyLoop() {
