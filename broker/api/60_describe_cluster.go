@@ -1,10 +1,14 @@
 package api
 
 import (
+	"strings"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/server"
+	"github.com/moldau/moldau/internal/protocol/stateapi"
 )
 
 // Endpoint types (v1, KIP-919). A broker listener describes only brokers, and a controller listener
@@ -43,6 +47,16 @@ func (h *Handler) describeCluster(req *server.Request, r *kmsg.DescribeClusterRe
 		return resp
 	}
 	img := h.cfg.Manager.Image()
+	if stateapi.IsListRequest(r) {
+		var topics []string
+		may := h.accessFor(req)
+		for e := range img.Entries(stateapi.EntryPrefix) {
+			if name := strings.TrimPrefix(e.Key, stateapi.EntryPrefix); may.May(acl.Describe, acl.Topic, name) {
+				topics = append(topics, name)
+			}
+		}
+		stateapi.SetList(resp, topics)
+	}
 	resp.EndpointType = endpointTypeBroker
 	resp.ClusterID = h.cfg.ClusterID
 	resp.ControllerID = h.someController(img)

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/protocol/shareapi"
 )
 
 type (
@@ -45,10 +46,30 @@ func (h *Handler) describeShareGroupOffsets(req *server.Request, r *kmsg.Describ
 		default:
 			g.Topics = h.listedSharePartitions(&may, asked.Topics)
 		}
-		h.addShareLag(h.shareOffsets(&g))
+		if shareapi.Requested(r) {
+			h.addInFlight(&g)
+		} else {
+			h.addShareLag(h.shareOffsets(&g))
+		}
 		resp.Groups = append(resp.Groups, g)
 	}
 	return resp
+}
+
+// addInFlight adds the in-flight records of the partitions that this broker leads. A topic that the
+// caller may not describe has no ID in g.
+func (h *Handler) addInFlight(g *shareOffsetsGroup) {
+	img := h.cfg.Manager.Image()
+	for _, t := range g.Topics {
+		for i := range t.Partitions {
+			id := kafka.TopicPartition{Topic: t.TopicID, Partition: t.Partitions[i].Partition}
+			if p := img.Partition(id); p != nil && p.Leader == h.cfg.Settings.NodeID {
+				var f shareapi.InFlight
+				f.Acquired, f.Delayed, f.Archiving = h.shares.Held(state.Key{Group: g.GroupID, TopicPartition: id})
+				f.AddTo(&t.Partitions[i].UnknownTags)
+			}
+		}
+	}
 }
 
 // sharePartitionsOf returns the partitions for which a group has state, without their offsets.

@@ -8,18 +8,15 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/internal/protocol/stateapi"
 )
 
-const (
-	// stateTopicPrefix and the name of a topic form the key of the entry that outlives the topic.
-	stateTopicPrefix = "state-topic/"
-	// deletedStateTopicsMax is the number of deleted topics at which a new entry replaces one of theirs.
-	deletedStateTopicsMax = 1000
-)
+// deletedStateTopicsMax is the number of deleted topics at which a new entry replaces one of theirs.
+const deletedStateTopicsMax = 1000
 
 // createStateTopic is create for a topic that holds the state of a service. See package stateapi.
 func (c *creation) createStateTopic(requested *kmsg.CreateTopicsRequestTopic, res *kmsg.CreateTopicsResponseTopic) *apiError {
-	img, key := c.x.img, stateTopicPrefix+requested.Topic
+	img, key := c.x.img, stateapi.EntryPrefix+requested.Topic
 	exists, known := img.TopicByName(requested.Topic) != nil, img.Entry(key) != nil
 	if known && !exists {
 		return apiErrorf(kafka.ErrUnknownTopicOrPartition, "Topic '%s' held the state of a service, and was deleted.", requested.Topic)
@@ -34,8 +31,8 @@ func (c *creation) createStateTopic(requested *kmsg.CreateTopicsRequestTopic, re
 // excessStateTopic returns the removal of one entry, if too many belong to deleted topics.
 func excessStateTopic(img *metaimage.Image) []metarecord.Entry {
 	deleted := 0
-	for e := range img.Entries(stateTopicPrefix) {
-		if img.TopicByName(strings.TrimPrefix(e.Key, stateTopicPrefix)) != nil {
+	for e := range img.Entries(stateapi.EntryPrefix) {
+		if img.TopicByName(strings.TrimPrefix(e.Key, stateapi.EntryPrefix)) != nil {
 			continue
 		}
 		deleted++

@@ -50,7 +50,7 @@ func TestDeletedStateTopicsAreLimited(t *testing.T) {
 		f.create(kafka.ErrNone, stateTopic(fmt.Sprint("t", i), 1))
 		f.deleteTopic(fmt.Sprint("t", i))
 	}
-	if n := len(slices.Collect(f.Image().Entries(stateTopicPrefix))); n != deletedStateTopicsMax+1 {
+	if n := len(slices.Collect(f.Image().Entries(stateapi.EntryPrefix))); n != deletedStateTopicsMax+1 {
 		t.Errorf("the metadata has %d entries", n)
 	}
 	f.deleteTopic("used")

@@ -4,11 +4,16 @@
 // The controller remembers the name of such a topic, whether the request creates it or finds it. After the
 // topic's deletion, it rejects a creation that has the field with UNKNOWN_TOPIC_OR_PARTITION. A creation
 // without the field is not affected. Apache Kafka and clusters below level 3 ignore the field.
+//
+// In DescribeCluster, the field requests the list of these topics.
 package stateapi
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 
 const tag = 10300
+
+// EntryPrefix and the name of a state topic form the key of the metadata entry that outlives the topic.
+const EntryPrefix = "state-topic/"
 
 // Declare adds the field to a topic of a request.
 func Declare(t *kmsg.CreateTopicsRequestTopic) { t.UnknownTags.Set(tag, nil) }

@@ -202,3 +202,19 @@ func (s *Service) Stats() Stats {
 	}
 	return st
 }
+
+// Held returns the counts of Stats for one share partition. They are zero while it is not loaded.
+func (s *Service) Held(key state.Key) (locked, delayed, archiving int64) {
+	s.mu.Lock()
+	p := s.partitions[key]
+	s.mu.Unlock()
+	if p == nil {
+		return 0, 0, 0
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.window == nil {
+		return 0, 0, 0
+	}
+	return p.window.Held()
+}

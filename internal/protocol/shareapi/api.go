@@ -1,0 +1,48 @@
+// Package shareapi defines the tagged field of DescribeShareGroupOffsets with which a client asks the
+// leader of a partition for a share group's in-flight records. Only the leader knows them, because locks
+// are not stored. The response has no offsets. Apache Kafka and earlier releases ignore the field.
+package shareapi
+
+import (
+	"encoding/binary"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const tag = 10400
+
+// InFlight counts the records of a share partition that are neither available nor complete.
+type InFlight struct {
+	Acquired  int64 `json:"acquired"`  // locked by a member
+	Delayed   int64 `json:"delayed"`   // waiting for their delivery time
+	Archiving int64 `json:"archiving"` // waiting for the dead-letter topic
+}
+
+// Request adds the field to a request.
+func Request(r *kmsg.DescribeShareGroupOffsetsRequest) { r.UnknownTags.Set(tag, nil) }
+
+// Requested reports whether a request has the field.
+func Requested(r *kmsg.DescribeShareGroupOffsetsRequest) (found bool) {
+	r.UnknownTags.Each(func(key uint32, _ []byte) { found = found || key == tag })
+	return found
+}
+
+// AddTo stores the counts in the tags of a response's partition.
+func (f InFlight) AddTo(tags *kmsg.Tags) {
+	var value []byte
+	for _, n := range []int64{f.Acquired, f.Delayed, f.Archiving} {
+		value = binary.BigEndian.AppendUint64(value, uint64(n))
+	}
+	tags.Set(tag, value)
+}
+
+// Parse returns the counts in the tags of a response's partition, or nil if there are none.
+func Parse(tags *kmsg.Tags) (f *InFlight) {
+	tags.Each(func(key uint32, value []byte) {
+		if key == tag && len(value) >= 3*8 {
+			at := func(i int) int64 { return int64(binary.BigEndian.Uint64(value[8*i:])) }
+			f = &InFlight{Acquired: at(0), Delayed: at(1), Archiving: at(2)}
+		}
+	})
+	return f
+}
