@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/admin/groupinfo"
+	"github.com/moldau/moldau/internal/protocol/shareapi"
 )
 
 // ErrGroupNotEmpty matches the error for an operation that requires a group without members.
@@ -38,6 +39,8 @@ type Group struct {
 	Offsets      []GroupOffset `json:"offsets"`
 	Type         string        `json:"type"`                 // classic, consumer, share or streams
 	Epoch        *int32        `json:"groupEpoch,omitempty"` // nil for a classic group
+	// Topology is nil unless the group is a streams group.
+	Topology []groupinfo.Subtopology `json:"topology,omitempty"`
 }
 
 // Member describes a member of a group.
@@ -65,6 +68,8 @@ type GroupOffset struct {
 	MemberID        string `json:"memberId"`
 	ClientID        string `json:"clientId"`
 	Error           string `json:"error,omitempty"` // the name of a Kafka error code
+	// InFlight is nil unless the leader has reported it for a share group.
+	InFlight *shareapi.InFlight `json:"inFlight,omitempty"`
 }
 
 // ListGroups returns all groups, sorted by name.
@@ -112,7 +117,7 @@ func (c *Client) DescribeGroups(ctx context.Context, names ...string) ([]Group, 
 	if err != nil {
 		return nil, RequestError(err, "")
 	}
-	starts, ends, err := c.logRanges(ctx, described)
+	consumed, err := c.readLogs(ctx, described)
 	if err != nil {
 		return nil, RequestError(err, "")
 	}
@@ -123,50 +128,9 @@ func (c *Client) DescribeGroups(ctx context.Context, names ...string) ([]Group, 
 			failed.Add("group "+name, err, "")
 			continue
 		}
-		groups = append(groups, groupWithLag(described[name], starts, ends))
+		groups = append(groups, groupWithLag(described[name], &consumed))
 	}
 	return groups, failed.Err()
-}
-
-// NewGroup converts the result of kadm's Lag method.
-func NewGroup(l kadm.DescribedGroupLag) Group {
-	group := Group{
-		Group: l.Group, State: l.State, ProtocolType: l.ProtocolType, Protocol: l.Protocol,
-		Coordinator: l.Coordinator.NodeID, Members: []Member{}, Offsets: []GroupOffset{},
-	}
-	counts := map[string]int{}
-	lag, known := int64(0), true
-	for _, m := range l.Lag.Sorted() {
-		if m.Topic == "" {
-			continue
-		}
-		o := GroupOffset{Topic: m.Topic, Partition: m.Partition, Error: codeName(m.Err)}
-		if m.End.Err == nil {
-			o.LogEndOffset = &m.End.Offset
-		}
-		if m.Commit.At >= 0 {
-			o.CommittedOffset = &m.Commit.At
-		}
-		if m.Lag >= 0 {
-			o.Lag = &m.Lag
-			lag += m.Lag
-		} else {
-			known = false
-		}
-		if m.Member != nil {
-			o.MemberID, o.ClientID = m.Member.MemberID, m.Member.ClientID
-			counts[m.Member.MemberID]++
-		}
-		group.Offsets = append(group.Offsets, o)
-	}
-	if known {
-		group.Lag = &lag
-	}
-	for _, m := range l.Members {
-		group.Members = append(group.Members, Member{MemberID: m.MemberID, InstanceID: m.InstanceID, ClientID: m.ClientID, ClientHost: m.ClientHost, Partitions: counts[m.MemberID]})
-	}
-	slices.SortFunc(group.Members, func(x, y Member) int { return strings.Compare(x.MemberID, y.MemberID) })
-	return group
 }
 
 // DeleteGroupsOptions controls DeleteGroups.

@@ -22,6 +22,7 @@ type Topic struct {
 	ReplicationFactor int               `json:"replicationFactor"`
 	Partitions        []Partition       `json:"partitions,omitempty"`
 	Configs           map[string]string `json:"configs,omitempty"` // topic-level overrides only
+	Size              *TopicSize        `json:"size,omitempty"`    // set by AddSizes
 }
 
 // Partition describes a partition of a topic.
@@ -37,8 +38,8 @@ type Partition struct {
 	Error           string  `json:"error,omitempty"` // the name of a Kafka error code
 }
 
-func newTopic(t kadm.TopicDetail) Topic {
-	topic := Topic{Topic: t.Topic, TopicID: encodeID(t.ID), Internal: t.IsInternal, NumPartitions: len(t.Partitions)}
+func newTopic(t kadm.TopicDetail, internal InternalTopics) Topic {
+	topic := Topic{Topic: t.Topic, TopicID: encodeID(t.ID), Internal: t.IsInternal || internal.Has(t.Topic), NumPartitions: len(t.Partitions)}
 	for _, p := range t.Partitions.Sorted() {
 		topic.ReplicationFactor = max(topic.ReplicationFactor, len(p.Replicas))
 	}
@@ -65,16 +66,21 @@ func codeName(err error) string {
 	return ""
 }
 
-// ListTopics returns the topics sorted by name. It includes internal topics if internal is true.
+// ListTopics returns the topics sorted by name. If internal is true, it includes the topics of the
+// brokers and the services.
 func (c *Client) ListTopics(ctx context.Context, internal bool) ([]Topic, error) {
 	details, err := c.adm.ListTopicsWithInternal(ctx)
 	if err != nil {
 		return nil, RequestError(err, "")
 	}
+	own, err := c.InternalTopics(ctx)
+	if err != nil {
+		return nil, err
+	}
 	topics := []Topic{}
 	for _, t := range details.Sorted() {
-		if internal || !t.IsInternal {
-			topics = append(topics, newTopic(t))
+		if topic := newTopic(t, own); internal || !topic.Internal {
+			topics = append(topics, topic)
 		}
 	}
 	return topics, nil
@@ -88,6 +94,10 @@ func (c *Client) DescribeTopics(ctx context.Context, names ...string) ([]Topic, 
 	if err != nil {
 		return nil, RequestError(err, "")
 	}
+	own, err := c.InternalTopics(ctx)
+	if err != nil {
+		return nil, err
+	}
 	configs := c.topicOverrides(ctx, names)
 	eligible, _ := c.eligibleReplicas(ctx, names)
 	var failed PartialError
@@ -97,7 +107,7 @@ func (c *Client) DescribeTopics(ctx context.Context, names ...string) ([]Topic, 
 			failed.Add("topic "+t.Topic, t.Err, "")
 			continue
 		}
-		topic := newTopic(t)
+		topic := newTopic(t, own)
 		topic.Configs = configs[t.Topic]
 		for _, p := range t.Partitions.Sorted() {
 			topic.Partitions = append(topic.Partitions, newPartition(p, eligible[t.Topic][p.Partition]))

@@ -7,7 +7,7 @@ type Summary struct {
 	Plan
 	MoveCount     int   `json:"moveCount"`
 	Copies        int   `json:"copies"`
-	LeaderChanges int   `json:"leaderChanges"`
+	LeaderChanges int   `json:"leaderChanges"` // including those of moves that copy replicas
 	DurationMs    int64 `json:"durationMs"`
 	Rate          int64 `json:"bytesPerSecond"` // the rate that DurationMs assumes
 }
@@ -20,9 +20,19 @@ func (p Plan) Summarize(movesMax int, throttle int64) Summary {
 	if throttle <= 0 {
 		throttle = DefaultRate
 	}
-	s := Summary{p, len(p.Moves), p.Copies(), p.LeaderChanges(), p.Duration(throttle).Milliseconds(), throttle}
+	s := Summary{p, len(p.Moves), p.Copies(), p.elections(), p.Duration(throttle).Milliseconds(), throttle}
 	s.Moves = p.Moves[:min(len(p.Moves), movesMax)]
 	return s
+}
+
+// elections returns the number of moves that give a partition another leader or preferred leader.
+func (p Plan) elections() (n int) {
+	for _, m := range p.Moves {
+		if m.NewLeader != m.OldLeader || len(m.Added()) == 0 {
+			n++
+		}
+	}
+	return n
 }
 
 // Value returns the load that a soft goal evens out. It is zero for Topics.

@@ -42,7 +42,7 @@ func (a *App) addCompletions(c *cobra.Command) {
 // complete returns the names of a kind that start with prefix and are not in given. It omits names
 // that a shell would interpret, because any client can choose the name of a group.
 func (a *App) complete(kind, prefix string, given []string) ([]string, cobra.ShellCompDirective) {
-	return slices.DeleteFunc(a.names(kind, strings.HasPrefix(prefix, "_")), func(name string) bool {
+	return slices.DeleteFunc(a.names(kind, prefix != ""), func(name string) bool {
 		return !strings.HasPrefix(name, prefix) || slices.Contains(given, name) || ShellQuote(name) != name
 	}), cobra.ShellCompDirectiveNoFileComp
 }

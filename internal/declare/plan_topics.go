@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/declare/resource"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
@@ -110,9 +111,7 @@ func staysWithTopic(name string) bool { return isOperational(name) || name == "m
 // isServiceTopic reports whether the brokers or a service create and own a topic. Such a topic is
 // neither pruned nor exported.
 func (o *observed) isServiceTopic(name string) bool {
-	hasPrefix := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
-	return o.topics[name].internal || name == o.auditTopic || slices.ContainsFunc([]string{"__", "_moldau", "_confluent"}, hasPrefix) ||
-		slices.Contains([]string{"_schemas", "connect-configs", "connect-offsets", "connect-status"}, name)
+	return o.topics[name].internal || name == o.auditTopic || admin.IsReservedTopic(name)
 }
 
 // probableOwner returns the reason why a topic seems to hold the state of a service or an application, or "".

@@ -47,7 +47,7 @@ func TestRoundTrip(t *testing.T) {
 
 	b.converge(b.file(doc("Topic", "orders", "config: {cleanup.policy: 'compact,delete'}"))+" --prune --prune-kinds topics,users,acls,quotas,tenants,connectors --yes", "- tenant payments")
 	b.converge(b.file(doc("Schema", "ping", "versions: [{type: PROTOBUF, schema: 'syntax = \"proto3\"; message Ping { int64 at = 1; }'}]"))+" --prune --yes", "- mode: READONLY", "- schema z/customer")
-	b.ok("topic list", "_schemas", "connect-configs")
+	b.ok("topic list --internal", "_schemas", "connect-configs")
 	if got := b.ok("get topics,users,acls,quotas,tenants,connectors,schemas"); got != "KIND         NAME\nKafkaTopic   orders\nKafkaSchema  ping\n" {
 		t.Errorf("pruning left:\n%s", got)
 	}

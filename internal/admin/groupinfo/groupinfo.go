@@ -1,4 +1,5 @@
 // Package groupinfo describes groups of every type in one form, for the command line and the console.
+// It also defines their lag.
 //
 // Each group type has its own describe request, which reports groups of other types as not found.
 // Describe therefore tries the types in turn. To support another type, add it to groupTypes.
@@ -13,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/protocol/shareapi"
 )
 
 // Names of the group types.
@@ -34,12 +37,15 @@ type Group struct {
 	// Epoch is the group epoch. It is nil for a classic group.
 	Epoch   *int32
 	Members []Member
+	// Topology is nil unless the group is a streams group whose topics exist.
+	Topology []Subtopology
 	// Offsets holds the group's position in each partition. ReadOffsets sets it.
 	Offsets kadm.OffsetResponses
 	// Err is the error of the group's requests. It is kerr.GroupIDNotFound if the group does not exist.
 	Err error
 
-	shares kadm.ShareOffsets
+	shares   kadm.ShareOffsets
+	inFlight map[topicPartition]*shareapi.InFlight
 }
 
 // Member describes a member of a group.

@@ -7,6 +7,9 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/protocol/shareapi"
 )
 
 func (c Client) describeShare(ctx context.Context, names []string) (out []*Group, err error) {
@@ -37,10 +40,55 @@ func (c Client) readShareOffsets(ctx context.Context, groups Groups) {
 	}
 }
 
-// Incomplete returns the number of records in a partition whose delivery to a share group is not
-// complete. It can be lower than the distance from the group's offset to the end of the log. ok is
-// false for other group types and if the number is unknown.
-func (g *Group) Incomplete(topic string, partition int32) (n int64, ok bool) {
-	o, ok := g.shares.Lookup(topic, partition)
-	return o.Lag, ok && o.Lag >= 0
+// ReadInFlight reads the in-flight records of the share groups, with one request to each leader. Call it
+// after ReadOffsets. Position.InFlight stays nil if the leader fails or does not support the request.
+func (c Client) ReadInFlight(ctx context.Context, groups Groups, details kadm.TopicDetails) {
+	if c.Raw == nil {
+		return
+	}
+	byLeader := map[int32][]kmsg.DescribeShareGroupOffsetsRequestGroup{}
+	for _, g := range groups { //det:ok groups are independent
+		if g.Type != Share {
+			continue
+		}
+		g.inFlight = map[topicPartition]*shareapi.InFlight{}
+		for leader, topics := range topicsByLeader(g.Topics(), details) { //det:ok leaders are independent
+			byLeader[leader] = append(byLeader[leader], kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: g.Name, Topics: topics})
+		}
+	}
+	for _, leader := range slices.Sorted(maps.Keys(byLeader)) {
+		req := &kmsg.DescribeShareGroupOffsetsRequest{Groups: byLeader[leader]}
+		shareapi.Request(req)
+		resp, err := req.RequestWith(ctx, c.Raw.Broker(int(leader)))
+		if err != nil {
+			continue
+		}
+		for _, reported := range resp.Groups {
+			g := groups[reported.GroupID]
+			if g == nil || g.Type != Share {
+				continue
+			}
+			for _, t := range reported.Topics {
+				for _, p := range t.Partitions {
+					g.inFlight[topicPartition{t.Topic, p.Partition}] = shareapi.Parse(&p.UnknownTags)
+				}
+			}
+		}
+	}
+}
+
+func topicsByLeader(topics []string, details kadm.TopicDetails) map[int32][]kmsg.DescribeShareGroupOffsetsRequestGroupTopic {
+	out := map[int32][]kmsg.DescribeShareGroupOffsetsRequestGroupTopic{}
+	for _, topic := range topics {
+		led := map[int32][]int32{}
+		for _, p := range details[topic].Partitions.Sorted() {
+			if p.Leader >= 0 {
+				led[p.Leader] = append(led[p.Leader], p.Partition)
+			}
+		}
+		for leader, partitions := range led { //det:ok leaders are independent
+			out[leader] = append(out[leader], kmsg.DescribeShareGroupOffsetsRequestGroupTopic{Topic: topic, Partitions: partitions})
+		}
+	}
+	return out
 }

@@ -21,6 +21,35 @@ type Tasks struct {
 	Warmup   []string `json:"warmup"`
 }
 
+// Subtopology lists the topics of one part of a streams group's topology. The coordinator does not know
+// the output topics.
+type Subtopology struct {
+	ID                 string   `json:"id"`
+	Sources            []string `json:"sources,omitempty"`
+	RepartitionSources []string `json:"repartitionSources,omitempty"`
+	RepartitionSinks   []string `json:"repartitionSinks,omitempty"`
+	Changelogs         []string `json:"changelogs,omitempty"`
+}
+
+func subtopologies(t *kmsg.StreamsGroupDescribeResponseGroupTopology) (out []Subtopology) {
+	if t == nil {
+		return nil
+	}
+	names := func(topics []kmsg.TopicInfo) (list []string) {
+		for _, info := range topics {
+			list = append(list, info.Topic)
+		}
+		return list
+	}
+	for _, s := range t.Subtopologies {
+		out = append(out, Subtopology{
+			ID: s.SubtopologyID, Sources: s.SourceTopics, RepartitionSources: names(s.RepartitionSourceTopics),
+			RepartitionSinks: s.RepartitionSinkTopics, Changelogs: names(s.StateChangelogTopics),
+		})
+	}
+	return out
+}
+
 // describeStreams sends one request to each coordinator, because the client does not route
 // StreamsGroupDescribe requests.
 func (c Client) describeStreams(ctx context.Context, names []string) (out []*Group, failed error) {
@@ -57,16 +86,14 @@ func (c Client) streamsGroup(ctx context.Context, coordinator int32, d *kmsg.Str
 	if d.AssignorName != nil {
 		g.Assignor = *d.AssignorName
 	}
+	g.Topology = subtopologies(d.Topology)
 	if d.Topology == nil || len(d.Members) == 0 {
 		return g
 	}
 	inputs, topics := map[string][]string{}, []string(nil)
-	for _, s := range d.Topology.Subtopologies {
-		inputs[s.SubtopologyID] = slices.Clone(s.SourceTopics)
-		for _, t := range s.RepartitionSourceTopics {
-			inputs[s.SubtopologyID] = append(inputs[s.SubtopologyID], t.Topic)
-		}
-		topics = append(topics, inputs[s.SubtopologyID]...)
+	for _, s := range g.Topology {
+		inputs[s.ID] = slices.Concat(s.Sources, s.RepartitionSources)
+		topics = append(topics, inputs[s.ID]...)
 	}
 	// The input topics of a subtopology can have different partition counts. If the lookup fails, the
 	// result includes partitions that do not exist, and their lag is unknown.

@@ -19,22 +19,36 @@ func Command(a *clikit.App) *cobra.Command {
 }
 
 func listCommand(a *clikit.App) *cobra.Command {
-	var internal bool
+	var internal, sizes bool
 	c := &cobra.Command{Use: "list", Short: "List topics", Args: cobra.NoArgs}
-	c.Flags().BoolVarP(&internal, "internal", "i", false, "include internal topics")
+	c.Flags().BoolVarP(&internal, "internal", "i", false, "include the internal topics of the brokers and the services")
+	c.Flags().BoolVar(&sizes, "sizes", false, "show the size of all replicas on disk, and the size in the object store")
 	c.RunE = func(*cobra.Command, []string) error {
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 			topics, err := client.ListTopics(ctx, internal)
-			return a.Print(topics, err, func() error {
-				var rows [][]string
-				for _, t := range topics {
-					rows = append(rows, []string{t.Topic, clikit.Itoa(t.NumPartitions), clikit.Itoa(t.ReplicationFactor)})
-				}
-				return a.Table([]string{"TOPIC", "PARTITIONS", "REPLICAS"}, rows)
-			})
+			if err == nil && sizes {
+				err = client.AddSizes(ctx, topics)
+			}
+			return a.Print(topics, err, func() error { return printList(a, topics, sizes) })
 		})
 	}
 	return c
+}
+
+func printList(a *clikit.App, topics []admin.Topic, sizes bool) error {
+	headings := []string{"TOPIC", "PARTITIONS", "REPLICAS"}
+	if sizes {
+		headings = append(headings, "LOCAL-BYTES", "REMOTE-BYTES")
+	}
+	var rows [][]string
+	for _, t := range topics {
+		var local, remote string
+		if t.Size != nil && t.Size.LocalBytes >= 0 {
+			local, remote = clikit.Itoa(t.Size.LocalBytes), clikit.Itoa(t.Size.RemoteBytes)
+		}
+		rows = append(rows, []string{t.Topic, clikit.Itoa(t.NumPartitions), clikit.Itoa(t.ReplicationFactor), local, remote}[:len(headings)])
+	}
+	return a.Table(headings, rows)
 }
 
 func describeCommand(a *clikit.App) *cobra.Command {

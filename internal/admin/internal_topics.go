@@ -1,0 +1,53 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/moldau/moldau/internal/protocol/stateapi"
+)
+
+// connectTopics holds the default names of Kafka Connect's state topics.
+var connectTopics = [...]string{"connect-configs", "connect-offsets", "connect-status"}
+
+// IsReservedTopic reports whether the brokers or a service use a topic name by default.
+func IsReservedTopic(name string) bool {
+	hasPrefix := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+	return name == "_schemas" || slices.Contains(connectTopics[:], name) || slices.ContainsFunc([]string{"__", "_moldau", "_confluent"}, hasPrefix)
+}
+
+// IsInternalTopic reports whether the name of a topic shows that it holds the state of the brokers or of
+// a service. In addition to the reserved names, it accepts names such as docker-connect-configs.
+func IsInternalTopic(name string) bool {
+	return IsReservedTopic(name) || slices.ContainsFunc(connectTopics[:], func(suffix string) bool {
+		rest, found := strings.CutSuffix(name, suffix)
+		return found && strings.TrimRight(rest, "-_.") != rest
+	})
+}
+
+// InternalTopics decides which topics of a cluster are internal. The zero value decides by name.
+type InternalTopics struct{ declared map[string]bool }
+
+// Has reports whether a topic is internal.
+func (t InternalTopics) Has(name string) bool { return t.declared[name] || IsInternalTopic(name) }
+
+// InternalTopics reads the topics that services have declared as their state, which can have any name.
+func (c *Client) InternalTopics(ctx context.Context) (InternalTopics, error) {
+	t := InternalTopics{declared: map[string]bool{}}
+	resp, err := stateapi.NewListRequest().RequestWith(ctx, c.raw)
+	if IsUnsupported(err) {
+		return t, nil
+	}
+	if err == nil {
+		err = codeError(resp.ErrorCode, resp.ErrorMessage)
+	}
+	if err != nil {
+		return t, fmt.Errorf("list the topics of services: %w", RequestError(err, ""))
+	}
+	for _, name := range stateapi.List(resp) {
+		t.declared[name] = true
+	}
+	return t, nil
+}
