@@ -15,10 +15,10 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/console/api"
-	"github.com/moldau/moldau/console/records"
 	"github.com/moldau/moldau/console/signin"
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/console/web"
+	"github.com/moldau/moldau/internal/admin/groupinfo"
 	"github.com/moldau/moldau/service"
 )
 
@@ -38,7 +38,7 @@ func Service() service.Definition {
 		Settings: []service.Setting{
 			{Name: "moldau.console.name", Default: "this cluster", Doc: "Display name of the cluster in bootstrap.servers."},
 			{Name: "moldau.console.clusters", Kind: service.List, Doc: "Additional clusters, each as name=host:port. Separate multiple brokers of one cluster with +."},
-			{Name: "moldau.console.internal.topics", Kind: service.List, Default: "__*,_schemas,_confluent*,*connect-configs,*connect-offsets,*connect-status", Doc: "Topics that count as internal, in addition to the brokers' own. * matches any text."},
+			{Name: "moldau.console.internal.topics", Kind: service.List, Doc: "Topics that count as internal, in addition to those of the brokers and the services. * matches any text."},
 			{Name: "moldau.console.read-only", Kind: service.Truth, Default: "false", Doc: "Reject all changes made through this console."},
 			{Name: "moldau.console.masks", Kind: service.List, Doc: "Parts of records to mask, each as topic:value.path, topic:key or topic:header.name. A topic name that ends in * is a prefix."},
 			{Name: "moldau.console.masks.except", Kind: service.List, Doc: "Users who see unmasked records after signing in."},
@@ -174,12 +174,8 @@ func newClusters(h *service.Host) ([]*api.Cluster, error) {
 		watcher := watch.New(kadm.NewClient(client), nil, h.Clock, log, h.Settings.Millis("moldau.console.refresh.ms"))
 		watcher.SetClient(client)
 		watcher.SetFinder(func(ctx context.Context, from watch.Record) (watch.Unread, error) {
-			reader := records.Reader{Client: client, Topic: from.Topic, Committed: true}
-			rec, offset, err := reader.First(ctx, from.Leader, from.ID, from.Partition, from.Offset)
-			if rec == nil {
-				return watch.Unread{Offset: offset}, err
-			}
-			return watch.Unread{Found: true, Offset: offset, Timestamp: rec.Timestamp}, nil
+			unread, err := groupinfo.FirstUnread(ctx, client, groupinfo.Location(from))
+			return watch.Unread(unread), err
 		})
 		if err := watcher.MarkInternal(h.Settings.List("moldau.console.internal.topics")); err != nil {
 			return nil, fmt.Errorf("setting moldau.console.internal.topics: %w", err)

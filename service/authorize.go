@@ -120,6 +120,8 @@ func (d *authorizingConn) requirements(req kmsg.Request) (list []requirement, er
 		for _, t := range r.Topics {
 			add(acl.Topic, t.Topic)
 		}
+	case *kmsg.DescribeClusterRequest:
+		return backupRequirements(r)
 	case *kmsg.DescribeConfigsRequest:
 		for _, res := range r.Resources {
 			add(configResource(res.ResourceType, res.ResourceName))

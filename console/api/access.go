@@ -25,10 +25,13 @@ type rule struct {
 	Permission string `json:"permission"` // allow or deny
 }
 
-// rules returns all ACLs in their JSON form, sorted.
-func rules(r *request) (list []rule, err error) {
+// rules returns the selected ACLs in their JSON form, sorted.
+func rules(r *request, selected func(*acl.Rule) bool) (list []rule, err error) {
 	described, err := r.admin().ListACLs(r.Context())
 	for _, d := range described {
+		if !selected(&d) {
+			continue
+		}
 		list = append(list, rule{
 			d.Principal, d.Host, strings.ToLower(d.Resource.String()), d.Name, strings.ToLower(d.Pattern.String()),
 			strings.ToLower(d.Operation.String()), strings.ToLower(d.Permission.String()),
@@ -38,11 +41,25 @@ func rules(r *request) (list []rule, err error) {
 	return list, err
 }
 
+func topicACLs(r *request) (any, error) { return resourceACLs(r, acl.Topic, r.PathValue("topic")) }
+
+func groupACLs(r *request) (any, error) { return resourceACLs(r, acl.Group, r.URL.Query().Get("name")) }
+
+// resourceACLs returns the literal, prefixed and wildcard ACLs that apply to a resource.
+func resourceACLs(r *request, of acl.ResourceType, name string) (any, error) {
+	filter := acl.Filter{Resource: of, Name: &name, Pattern: acl.Match, Operation: acl.AnyOperation, Permission: acl.AnyPermission}
+	list, err := rules(r, filter.Matches)
+	if errors.Is(err, kerr.SecurityDisabled) {
+		return map[string]any{"rules": []rule{}, "rulesError": aclsDisabled}, nil
+	}
+	return map[string]any{"rules": orEmpty(list)}, err
+}
+
 // access returns the ACLs, SCRAM users and client quotas. Each list comes with the error, if any,
 // that prevented reading it.
 func access(r *request) (any, error) {
 	result := map[string]any{}
-	list, err := rules(r)
+	list, err := rules(r, func(*acl.Rule) bool { return true })
 	result["rules"], result["rulesError"] = orEmpty(list), errorText(err)
 	if errors.Is(err, kerr.SecurityDisabled) {
 		result["rulesError"] = aclsDisabled

@@ -14,22 +14,43 @@ import (
 	"github.com/moldau/moldau/console/records"
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/protocol/shareapi"
 )
 
 type groupRow struct {
-	Name    string         `json:"name"`
-	State   string         `json:"state"`
-	Type    string         `json:"type"`
-	Members int            `json:"members"`
-	Topics  int            `json:"topics"`
-	Lag     int64          `json:"lag"`
-	Behind  watch.Lateness `json:"behind"`
-	Rate    float64        `json:"rate"`
-	Error   string         `json:"error,omitempty"`
-	Line    []watch.Point  `json:"line"`
+	Name     string             `json:"name"`
+	State    string             `json:"state"`
+	Type     string             `json:"type"`
+	Members  int                `json:"members"`
+	Topics   int                `json:"topics"`
+	Lag      int64              `json:"lag"`
+	Behind   watch.Lateness     `json:"behind"`
+	Rate     float64            `json:"rate"`
+	Error    string             `json:"error,omitempty"`
+	Line     []watch.Point      `json:"line"`
+	InFlight *shareapi.InFlight `json:"inFlight,omitempty"`
 }
 
-func groups(r *request) (any, error) {
+// knownLag returns the lag of a group, or -1 if any part of it is unknown.
+func knownLag(g *watch.Group) int64 {
+	if g.Error != "" || slices.ContainsFunc(g.Offsets, func(o watch.Offset) bool { return o.Unknown }) {
+		return -1
+	}
+	return g.Lag
+}
+
+// lagHistory returns the history of a group's lag, unless it covers topics that the caller may not describe.
+func (r *request) lagHistory(g *watch.Group, since int64) (records, ms []watch.Point) {
+	if g.Partial {
+		return nil, nil
+	}
+	return r.cluster.Watch.Lag(g.Name, since)
+}
+
+func groups(r *request) (any, error) { return groupsOfType(r, "") }
+
+// groupsOfType lists the groups of one type, or all groups if the type is empty.
+func groupsOfType(r *request, only string) (any, error) {
 	p, err := visible(r, r.cluster.Watch.Glance(r.Context()))
 	if err != nil {
 		return nil, err
@@ -38,14 +59,17 @@ func groups(r *request) (any, error) {
 	want, rows := strings.ToLower(q.Get("q")), []groupRow{}
 	for _, name := range slices.Sorted(maps.Keys(p.Groups)) {
 		g := p.Groups[name]
-		if !strings.Contains(strings.ToLower(name), want) {
+		if !strings.Contains(strings.ToLower(name), want) || only != "" && g.Type != only {
 			continue
 		}
 		read := map[string]bool{}
 		for _, o := range g.Offsets {
 			read[o.Topic] = true
 		}
-		rows = append(rows, groupRow{Name: name, State: g.State, Type: g.Type, Members: len(g.Members), Topics: len(read), Lag: g.Lag, Behind: g.Behind, Rate: g.Rate, Error: g.Error})
+		rows = append(rows, groupRow{
+			Name: name, State: g.State, Type: g.Type, Members: len(g.Members), Topics: len(read),
+			Lag: knownLag(g), Behind: g.Behind, Rate: g.Rate, Error: g.Error, InFlight: inFlight(g),
+		})
 	}
 	switch q.Get("sort") {
 	case "name":
@@ -61,7 +85,7 @@ func groups(r *request) (any, error) {
 	total := len(rows)
 	rows = page(r, rows)
 	for i := range rows {
-		rows[i].Line, _ = r.cluster.Watch.Lag(rows[i].Name, p.At-hourMs)
+		rows[i].Line, _ = r.lagHistory(p.Groups[rows[i].Name], p.At-hourMs)
 	}
 	return map[string]any{"at": p.At, "groups": rows, "total": total, "counting": p.Counting, "stale": p.Stale}, nil
 }
@@ -84,7 +108,7 @@ func group(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	lag, behind := r.cluster.Watch.Lag(g.Name, p.At-24*hourMs)
+	lag, behind := r.lagHistory(g, p.At-24*hourMs)
 	members, committed := g.Members, g.Offsets
 	if members == nil {
 		members = []watch.Member{}
@@ -93,7 +117,8 @@ func group(r *request) (any, error) {
 		committed = []watch.Offset{}
 	}
 	return map[string]any{
-		"name": g.Name, "state": g.State, "type": g.Type, "protocol": g.Protocol, "members": members, "offsets": committed, "lag": g.Lag, "behind": g.Behind,
+		"name": g.Name, "state": g.State, "type": g.Type, "protocol": g.Protocol, "members": members, "offsets": committed, "lag": knownLag(g), "behind": g.Behind,
+		"inFlight": inFlight(g), "topology": g.Topology, "partial": g.Partial,
 		"rate": g.Rate, "error": g.Error, "lagLine": lag, "behindLine": behind, "at": p.At, "stale": p.Stale, "pace": strings.TrimPrefix(strings.TrimPrefix(lagTrend(p, g), " and "), " "),
 	}, nil
 }

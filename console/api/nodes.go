@@ -2,10 +2,14 @@ package api
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/internal/admin"
 )
 
@@ -29,6 +33,7 @@ type voter struct {
 	Caught  int64 `json:"caught"` // when the replica was last caught up, in milliseconds since the Unix epoch; -1 if unknown
 	Voter   bool  `json:"voter"`
 	Leading bool  `json:"leading"`
+	Lag     int64 `json:"lag"` // -1 if unknown
 }
 
 // quorum returns the state of the metadata quorum, as reported by the active controller.
@@ -39,10 +44,10 @@ func quorum(r *request) (any, error) {
 	}
 	members := []voter{}
 	for _, v := range q.Voters {
-		members = append(members, voter{v.ReplicaID, v.LogEndOffset, v.LastCaughtUp, true, v.ReplicaID == q.LeaderID})
+		members = append(members, voter{v.ReplicaID, v.LogEndOffset, v.LastCaughtUp, true, v.ReplicaID == q.LeaderID, v.Lag})
 	}
 	for _, v := range q.Observers {
-		members = append(members, voter{ID: v.ReplicaID, LogEnd: v.LogEndOffset, Caught: v.LastCaughtUp})
+		members = append(members, voter{ID: v.ReplicaID, LogEnd: v.LogEndOffset, Caught: v.LastCaughtUp, Lag: v.Lag})
 	}
 	return map[string]any{"members": members, "committed": q.HighWatermark, "epoch": q.LeaderEpoch}, nil
 }
@@ -53,6 +58,44 @@ func (r *request) node() (int32, error) {
 		return 0, badRequest(fmt.Sprintf("invalid broker ID %q", r.PathValue("node")))
 	}
 	return int32(id), nil
+}
+
+// nodePartitions returns one page of the partitions with a replica on a broker. Replicas that are out of
+// sync come first.
+func nodePartitions(r *request) (any, error) {
+	id, err := r.node()
+	if err != nil {
+		return nil, err
+	}
+	p, err := visible(r, r.cluster.Watch.Await(r.Context()))
+	if err != nil {
+		return nil, err
+	}
+	type row struct {
+		Topic string `json:"topic"`
+		*watch.Partition
+	}
+	var lagging, others, internal []row
+	want := strings.ToLower(r.URL.Query().Get("q"))
+	for _, name := range slices.Sorted(maps.Keys(p.Topics)) {
+		if !strings.Contains(strings.ToLower(name), want) {
+			continue
+		}
+		t := p.Topics[name]
+		for i := range t.Partitions {
+			switch part := (row{name, &t.Partitions[i]}); {
+			case !slices.Contains(part.Replicas, id):
+			case part.Leader < 0 || !slices.Contains(part.ISR, id):
+				lagging = append(lagging, part)
+			case t.Internal:
+				internal = append(internal, part)
+			default:
+				others = append(others, part)
+			}
+		}
+	}
+	rows := slices.Concat(lagging, others, internal)
+	return map[string]any{"partitions": orEmpty(page(r, rows)), "total": len(rows)}, nil
 }
 
 func nodeSettings(r *request) (any, error) {

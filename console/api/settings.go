@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/admin/groupinfo"
 	"github.com/moldau/moldau/internal/admin/topicadmin"
 )
 
@@ -24,9 +25,13 @@ type setting struct {
 	Doc       string `json:"doc,omitempty"`
 }
 
-// describeConfigs returns the configuration of a topic or broker, with the documentation of each
+type settingList struct {
+	Settings []setting `json:"settings"`
+}
+
+// describeConfigs returns the configuration of a resource, with the documentation of each
 // property.
-func describeConfigs(r *request, of kmsg.ConfigResourceType, name string, own kmsg.ConfigSource) (any, error) {
+func describeConfigs(r *request, of kmsg.ConfigResourceType, name string, own kmsg.ConfigSource) (*settingList, error) {
 	req, resource := kmsg.NewPtrDescribeConfigsRequest(), kmsg.NewDescribeConfigsRequestResource()
 	resource.ResourceType, resource.ResourceName = of, name
 	req.Resources, req.IncludeSynonyms, req.IncludeDocumentation = append(req.Resources, resource), true, true
@@ -53,7 +58,17 @@ func describeConfigs(r *request, of kmsg.ConfigResourceType, name string, own km
 		out = append(out, s)
 	}
 	slices.SortFunc(out, func(a, b setting) int { return strings.Compare(a.Name, b.Name) })
-	return map[string]any{"settings": out}, nil
+	return &settingList{out}, nil
+}
+
+// configValues returns the values of a resource's properties.
+func (r *request) configValues(of admin.ConfigResource) (map[string]string, error) {
+	entries, err := r.admin().DescribeConfigs(r.Context(), of)
+	values := map[string]string{}
+	for _, e := range entries {
+		values[e.Name] = textOr(e.Value)
+	}
+	return values, admin.FirstFailure(err)
 }
 
 func textOr(text *string) string {
@@ -96,4 +111,35 @@ func changeSettings(r *request, of admin.ConfigResource) error {
 		return badRequest(err.Error())
 	}
 	return r.admin().EditConfigs(r.Context(), of, params.alter(), r.URL.Query().Get("dry") != "")
+}
+
+func groupResource(name string) admin.ConfigResource {
+	return admin.ConfigResource{Type: kmsg.ConfigResourceTypeGroupConfig, Name: name}
+}
+
+// groupSettings returns the properties that apply to the type of a group, and all that are overridden.
+func groupSettings(r *request) (any, error) {
+	name := r.URL.Query().Get("name")
+	list, err := describeConfigs(r, kmsg.ConfigResourceTypeGroupConfig, name, kmsg.ConfigSourceGroupConfig)
+	if g := r.cluster.Watch.Await(r.Context()).Groups[name]; err == nil && g != nil {
+		list.Settings = slices.DeleteFunc(list.Settings, func(s setting) bool { return !s.Own && !appliesToGroup(s.Name, g.Type) })
+	}
+	return list, err
+}
+
+// appliesToGroup reports whether a property is relevant to a type of group. A classic group has no
+// properties, but it can become a consumer group or a streams group.
+func appliesToGroup(property, groupType string) bool {
+	switch family, _, _ := strings.Cut(strings.TrimPrefix(property, "moldau."), "."); family {
+	case groupinfo.Share, "errors":
+		return groupType == "" || groupType == groupinfo.Share
+	case groupinfo.Consumer, groupinfo.Streams:
+		return groupType == "" || groupType == family || groupType == groupinfo.Classic
+	}
+	return true
+}
+
+func changeGroupSettings(r *request) (any, error) {
+	r.about = r.URL.Query().Get("name")
+	return nil, changeSettings(r, groupResource(r.about))
 }

@@ -33,6 +33,7 @@ type topicRow struct {
 	Records    int64          `json:"records"`
 	AtMost     bool           `json:"atMost,omitempty"` // Records is an upper bound
 	Bytes      int64          `json:"bytes"`
+	Remote     int64          `json:"remoteBytes,omitempty"`
 	Rate       float64        `json:"rate"`
 	Trouble    string         `json:"trouble,omitempty"`
 	Groups     int            `json:"groups"`
@@ -59,8 +60,11 @@ func topics(r *request) (any, error) {
 			hidden++
 			continue
 		}
-		row := topicRow{Name: name, Internal: t.Internal, Partitions: len(t.Partitions), Replicas: t.Replicas, Records: t.Records, Bytes: t.Bytes, Rate: t.Rate, Trouble: t.Trouble, Groups: len(t.Groups)}
+		row := topicRow{Name: name, Internal: t.Internal, Partitions: len(t.Partitions), Replicas: t.Replicas, Records: t.Records, Bytes: t.Bytes, Rate: t.Rate, Trouble: t.Trouble, Remote: t.RemoteBytes}
 		for _, g := range t.Groups {
+			if p.Groups[g] != nil { // the caller may describe it
+				row.Groups++
+			}
 			for _, o := range p.Groups[g].OffsetsOf(name) {
 				if o.Behind.Ms > row.Behind.Ms {
 					row.Behind = o.Behind
@@ -72,7 +76,7 @@ func topics(r *request) (any, error) {
 	by := map[string]func(a, b topicRow) int{
 		"partitions": func(a, b topicRow) int { return cmp.Compare(b.Partitions, a.Partitions) },
 		"records":    func(a, b topicRow) int { return cmp.Compare(b.Records, a.Records) },
-		"bytes":      func(a, b topicRow) int { return cmp.Compare(b.Bytes, a.Bytes) },
+		"bytes":      func(a, b topicRow) int { return cmp.Compare(b.Bytes+b.Remote, a.Bytes+a.Remote) },
 		"rate":       func(a, b topicRow) int { return cmp.Compare(b.Rate, a.Rate) },
 		"behind":     func(a, b topicRow) int { return cmp.Compare(b.Behind.Ms, a.Behind.Ms) },
 	}
@@ -140,7 +144,7 @@ func (r *request) findTopic() (*watch.Topic, *watch.Picture, error) {
 	if !ok || d.Err != nil {
 		return nil, nil, errors.Join(httpError{404, fmt.Sprintf("topic %q does not exist, or you are not authorized to describe it", name)})
 	}
-	t := &watch.Topic{Name: name, Bytes: -1}
+	t := &watch.Topic{Name: name, Internal: admin.IsInternalTopic(name), Bytes: -1}
 	for _, part := range d.Partitions.Sorted() {
 		t.Partitions = append(t.Partitions, watch.Partition{Number: part.Partition, Leader: part.Leader, Replicas: part.Replicas, ISR: part.ISR, Bytes: -1})
 		t.Replicas = len(part.Replicas)
@@ -168,7 +172,11 @@ func topic(r *request) (any, error) {
 		}
 		row := reader{Name: name, State: g.State, Members: len(g.Members)}
 		for _, o := range g.OffsetsOf(t.Name) {
-			row.Lag += o.Lag
+			if o.Unknown {
+				row.Lag = -1
+			} else if row.Lag >= 0 {
+				row.Lag += o.Lag
+			}
 			if o.Behind.Ms > row.Behind.Ms {
 				row.Behind = o.Behind
 			}
@@ -176,7 +184,7 @@ func topic(r *request) (any, error) {
 		readers = append(readers, row)
 	}
 	return map[string]any{
-		"name": t.Name, "internal": t.Internal, "partitions": t.Partitions, "replicas": t.Replicas, "records": t.Records, "bytes": t.Bytes, "rate": t.Rate,
+		"name": t.Name, "internal": t.Internal, "partitions": t.Partitions, "replicas": t.Replicas, "records": t.Records, "bytes": t.Bytes, "remoteBytes": t.RemoteBytes, "rate": t.Rate,
 		"atMost": t.Records > 0 && r.mayHaveGaps(t.Name), "trouble": t.Trouble, "groups": readers, "written": r.cluster.Watch.Written(t.Name, p.At-24*hourMs), "at": p.At, "nodes": len(p.Nodes), "stale": p.Stale,
 	}, nil
 }

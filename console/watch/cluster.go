@@ -5,59 +5,73 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/admin/groupinfo"
 	"github.com/moldau/moldau/internal/admin/tierinfo"
 )
 
-// sizes holds the sizes reported by the log directories.
-type sizes struct {
-	topics  map[string]int64                     // summed over all replicas
-	leaders map[string]map[int32]map[int32]int64 // by topic, partition and node
-	nodes   map[int32][]Dir
-	tiers   tierinfo.State
+// adminTimeout is the timeout of the admin client. The quorum gets a quarter of it to respond.
+const adminTimeout = 8 * time.Second
+
+// readRoles sets the active controller in meta, or -1 if it is unknown. A Metadata response names an
+// arbitrary broker instead. readRoles also updates the internal topics.
+func (w *Watcher) readRoles(ctx context.Context, meta *kadm.Metadata) error {
+	meta.Controller = -1
+	if w.raw == nil {
+		return nil
+	}
+	client := admin.NewClient(w.raw, adminTimeout)
+	if quorum, err := client.DescribeQuorumAt(ctx, w.raw); err == nil {
+		meta.Controller = quorum.LeaderID
+	}
+	own, err := client.InternalTopics(ctx)
+	if err == nil {
+		w.own = own
+	}
+	return err
+}
+
+// listOffsets calls list for all topics. Without names, kadm omits the brokers' internal topics.
+func listOffsets(ctx context.Context, meta *kadm.Metadata, list func(context.Context, ...string) (kadm.ListedOffsets, error)) (kadm.ListedOffsets, error) {
+	internal := slices.DeleteFunc(meta.Topics.Names(), func(name string) bool { return !meta.Topics[name].IsInternal })
+	offsets, err := list(ctx)
+	if err != nil || len(internal) == 0 { // a broker that does not respond must not delay the poll twice
+		return offsets, err
+	}
+	more, err := list(ctx, internal...)
+	maps.Copy(offsets, more)
+	return offsets, err
 }
 
 // tier returns the state of a tiered partition, or nil.
-func (s *sizes) tier(topic string, partition, leader int32) *Tier {
-	replica, ok := s.tiers.Replicas[tierinfo.Key{Topic: topic, Partition: partition, Broker: leader}]
-	i := slices.IndexFunc(s.tiers.Brokers, func(b tierinfo.Broker) bool { return b.ID == leader })
+func (w *Watcher) tier(topic string, partition, leader int32) *Tier {
+	tiers := &w.sizes.Tiers
+	replica, ok := tiers.Replicas[tierinfo.Key{Topic: topic, Partition: partition, Broker: leader}]
+	i := slices.IndexFunc(tiers.Brokers, func(b tierinfo.Broker) bool { return b.ID == leader })
 	if !ok || i < 0 {
 		return nil
 	}
-	return &Tier{Replica: replica, Leader: s.tiers.Brokers[i]}
+	return &Tier{Replica: replica, Leader: tiers.Brokers[i]}
 }
 
-func readSizes(ctx context.Context, admin *kadm.Client, raw *kgo.Client) sizes {
-	s := sizes{topics: map[string]int64{}, leaders: map[string]map[int32]map[int32]int64{}, nodes: map[int32][]Dir{}}
-	all, _ := admin.DescribeAllLogDirs(ctx, nil) // brokers that do not respond are shown as unknown
-	if raw != nil {
-		s.tiers, _ = tierinfo.Read(ctx, raw)
-	}
-	for _, dir := range all.Sorted() {
+// dirs returns the log directories of a broker, or nil if it has not reported them.
+func (w *Watcher) dirs(broker int32) (dirs []Dir) {
+	for _, dir := range w.sizes.Dirs[broker].Sorted() {
 		d := Dir{Path: dir.Dir, Bytes: dir.Size(), Total: dir.TotalBytes, Free: dir.UsableBytes}
 		if dir.Err != nil {
 			d.Error = dir.Err.Error()
 		}
-		s.nodes[dir.Broker] = append(s.nodes[dir.Broker], d)
-		for _, p := range dir.Topics.Sorted() {
-			s.topics[p.Topic] += p.Size
-			if s.leaders[p.Topic] == nil {
-				s.leaders[p.Topic] = map[int32]map[int32]int64{}
-			}
-			if s.leaders[p.Topic][p.Partition] == nil {
-				s.leaders[p.Topic][p.Partition] = map[int32]int64{}
-			}
-			s.leaders[p.Topic][p.Partition][p.Broker] = p.Size
-		}
+		dirs = append(dirs, d)
 	}
-	return s
+	return dirs
 }
 
 // nodes returns the brokers with their replica counts and sizes.
@@ -70,7 +84,7 @@ func (w *Watcher) nodes(meta *kadm.Metadata, p *Picture) []Node {
 			n.Rack = *b.Rack
 		}
 		var wrong []string
-		if dirs, ok := w.sizes.nodes[n.ID]; ok {
+		if dirs := w.dirs(n.ID); dirs != nil {
 			n.Dirs, n.Bytes = dirs, 0
 			for _, d := range dirs {
 				n.Bytes += d.Bytes
@@ -113,6 +127,9 @@ func listGroups(ctx context.Context, admin *kadm.Client) (groups map[string]*Gro
 	for _, g := range listed.Sorted() {
 		if slices.Contains([]string{"", "consumer", "connect", groupinfo.Share, groupinfo.Streams}, g.ProtocolType) {
 			groups[g.Group] = &Group{Name: g.Group, State: g.State}
+			if g.ProtocolType == groupinfo.Share {
+				groups[g.Group].Type = groupinfo.Share
+			}
 			names = append(names, g.Group)
 		}
 	}
@@ -120,13 +137,14 @@ func listGroups(ctx context.Context, admin *kadm.Client) (groups map[string]*Gro
 }
 
 // readGroups reads all consumer groups with their members and offsets.
-func readGroups(ctx context.Context, client groupinfo.Client) (map[string]*Group, error) {
+func readGroups(ctx context.Context, client groupinfo.Client, topics kadm.TopicDetails) (map[string]*Group, error) {
 	groups, names, err := listGroups(ctx, client.Admin)
 	if len(names) == 0 {
 		return groups, err
 	}
 	described, describeErr := client.Describe(ctx, names...)
 	client.ReadOffsets(ctx, described)
+	client.ReadInFlight(ctx, described, topics)
 	for name, g := range groups { //det:ok groups are independent
 		d := described[name]
 		if errors.Is(d.Err, kerr.GroupIDNotFound) { // the group was just deleted, or is changing its type
@@ -135,18 +153,17 @@ func readGroups(ctx context.Context, client groupinfo.Client) (map[string]*Group
 		if d.Err != nil {
 			g.Error = d.Err.Error()
 		}
-		g.Type, g.State, g.Protocol = d.Type, cmp.Or(d.State, g.State), d.Assignor
+		g.Type, g.State, g.Protocol, g.Topology = cmp.Or(d.Type, g.Type), cmp.Or(d.State, g.State), d.Assignor, d.Topology
 		for _, m := range d.Members {
 			g.Members = append(g.Members, member(m))
 		}
-		for _, o := range d.Offsets.Sorted() {
-			if o.Err == nil && o.At >= 0 {
-				offset := Offset{Topic: o.Topic, Partition: o.Partition, Committed: o.At, Member: assignee(g.Members, o.Topic, o.Partition)}
-				offset.incomplete, offset.shared = d.Incomplete(o.Topic, o.Partition)
-				g.Offsets = append(g.Offsets, offset)
+		for _, p := range d.Positions(topics) {
+			o := Offset{Topic: p.Topic, Partition: p.Partition, Committed: p.Committed, InFlight: p.InFlight, position: p}
+			if p.Member != nil {
+				o.Member = p.Member.ID
 			}
+			g.Offsets = append(g.Offsets, o)
 		}
-		g.addUnread()
 	}
 	return groups, errors.Join(err, describeErr)
 }
@@ -160,36 +177,6 @@ func member(m groupinfo.Member) Member {
 		out.Assigned[t.Topic] = t.Partitions
 	}
 	return out
-}
-
-// addUnread adds the assigned partitions that have no committed offset.
-func (g *Group) addUnread() {
-	known := map[topicPartition]bool{}
-	for _, o := range g.Offsets {
-		known[topicPartition{o.Topic, o.Partition}] = true
-	}
-	for _, m := range g.Members {
-		for topic, partitions := range m.Assigned { //det:ok sorted below
-			for _, partition := range partitions {
-				if !known[topicPartition{topic, partition}] {
-					g.Offsets = append(g.Offsets, Offset{Topic: topic, Partition: partition, Committed: -1, Member: m.ID})
-				}
-			}
-		}
-	}
-	slices.SortFunc(g.Offsets, func(a, b Offset) int {
-		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
-}
-
-// assignee returns the member to which a partition is assigned, or "" if there is none.
-func assignee(members []Member, topic string, partition int32) string {
-	for _, m := range members {
-		if slices.Contains(m.Assigned[topic], partition) {
-			return m.ID
-		}
-	}
-	return ""
 }
 
 func count(n int, one, many string) string {

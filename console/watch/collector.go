@@ -40,7 +40,13 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 		send := func(d *prometheus.Desc, v float64) {
 			out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, g.Name)
 		}
-		send(c.lag, float64(g.Lag))
+		var lag int64
+		for _, o := range g.Offsets {
+			if o.Committed >= 0 { // as in the brokers' metric of the same name
+				lag += o.Lag
+			}
+		}
+		send(c.lag, float64(lag))
 		send(c.behind, float64(g.Behind.Ms)/1000)
 		send(c.members, float64(len(g.Members)))
 	}

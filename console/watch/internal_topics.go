@@ -7,7 +7,7 @@ import (
 )
 
 // MarkInternal makes the topics that match one of the patterns count as internal, in addition to
-// those that the brokers report as internal. In a pattern, * matches any text. Call it before Run.
+// those of the brokers and the services. In a pattern, * matches any text. Call it before Run.
 func (w *Watcher) MarkInternal(patterns []string) error {
 	for _, p := range patterns {
 		if _, err := path.Match(p, ""); err != nil {
@@ -19,7 +19,7 @@ func (w *Watcher) MarkInternal(patterns []string) error {
 }
 
 func (w *Watcher) markedInternal(topic string) bool {
-	return slices.ContainsFunc(w.internal, func(pattern string) bool {
+	return w.own.Has(topic) || slices.ContainsFunc(w.internal, func(pattern string) bool {
 		matches, _ := path.Match(pattern, topic) // MarkInternal has validated the pattern
 		return matches
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/internal/admin/groupinfo"
 	"github.com/moldau/moldau/internal/admin/tierinfo"
+	"github.com/moldau/moldau/internal/protocol/shareapi"
 )
 
 // Later is the placeholder for a number that has not been computed yet.
@@ -25,7 +26,7 @@ type Picture struct {
 	Trouble    string        // why the snapshot is stale or incomplete; empty otherwise
 	Stale      bool          // the last poll failed; all fields except Trouble are from the previous poll
 	ClusterID  string
-	Controller int32
+	Controller int32             // the active controller; -1 if unknown
 	Nodes      []Node            // sorted by ID
 	Topics     map[string]*Topic // by name
 	Groups     map[string]*Group // by name
@@ -61,16 +62,17 @@ type Dir struct {
 
 // Topic is a topic with its recent produce rate.
 type Topic struct {
-	Name       string
-	ID         kadm.TopicID
-	Internal   bool
-	Partitions []Partition // sorted by number
-	Replicas   int         // replication factor of the first partition
-	Records    int64       // end offset minus start offset, summed over all partitions; an upper bound
-	Bytes      int64       // summed over all replicas; -1 if unknown
-	Rate       float64     // records per second since the previous snapshot
-	Groups     []string    // groups with committed offsets, sorted
-	Trouble    string      // describes offline or under-replicated partitions
+	Name        string
+	ID          kadm.TopicID
+	Internal    bool
+	Partitions  []Partition // sorted by number
+	Replicas    int         // the largest replication factor of a partition
+	Records     int64       // end offset minus start offset, summed over all partitions; an upper bound
+	Bytes       int64       // on disk, summed over all replicas; -1 if unknown
+	RemoteBytes int64       // in the object store
+	Rate        float64     // records per second since the previous snapshot
+	Groups      []string    // groups that consume the topic, sorted
+	Trouble     string      // describes offline or under-replicated partitions
 }
 
 // Partition is the state of one partition.
@@ -83,6 +85,8 @@ type Partition struct {
 	End      int64   `json:"end"`
 	Bytes    int64   `json:"bytes"` // size of the leader's log; -1 if unknown
 	Tier     *Tier   `json:"tier,omitempty"`
+
+	outdated bool // End is from an earlier poll, or unknown
 }
 
 // Tier is the state of a tiered partition and of its leader.
@@ -103,17 +107,29 @@ type Group struct {
 	Behind   Lateness
 	Rate     float64 // records committed per second
 	Error    string
+	// Topology is set in a streams group.
+	Topology []groupinfo.Subtopology
+	// Partial is set if Within has removed offsets. The history of the lag includes them.
+	Partial bool
 }
 
 // Within returns the group with only the offsets and assignments of the given topics, as a cluster shows it to a
 // user who may not describe the other topics.
 func (g *Group) Within(topics map[string]*Topic) *Group {
 	hidden := func(o Offset) bool { return topics[o.Topic] == nil }
-	if !slices.ContainsFunc(g.Offsets, hidden) {
+	if !slices.ContainsFunc(g.Offsets, hidden) && g.Topology == nil {
 		return g
 	}
 	part := *g
 	part.Offsets = slices.DeleteFunc(slices.Clone(g.Offsets), hidden)
+	part.Partial = len(part.Offsets) < len(g.Offsets)
+	part.sum()
+	for _, s := range g.Topology {
+		names := slices.Concat(s.Sources, s.RepartitionSources, s.RepartitionSinks, s.Changelogs)
+		if slices.ContainsFunc(names, func(name string) bool { return topics[name] == nil }) {
+			part.Topology = nil
+		}
+	}
 	part.Members = slices.Clone(g.Members)
 	for i := range part.Members {
 		m := &part.Members[i]
@@ -121,6 +137,16 @@ func (g *Group) Within(topics map[string]*Topic) *Group {
 		maps.DeleteFunc(m.Assigned, func(topic string, _ []int32) bool { return topics[topic] == nil })
 	}
 	return &part
+}
+
+// sum derives the group's totals from its offsets.
+func (g *Group) sum() {
+	g.Lag, g.Behind, g.Rate = 0, Lateness{}, 0
+	for _, o := range g.Offsets {
+		g.Lag += o.Lag
+		g.Rate += o.rate
+		g.Behind = g.Behind.longer(o.Behind)
+	}
 }
 
 // Member is a member of a group.
@@ -138,15 +164,18 @@ type Member struct {
 type Offset struct {
 	Topic     string   `json:"topic"`
 	Partition int32    `json:"partition"`
-	Committed int64    `json:"committed"` // -1 for an assigned partition without a committed offset
+	Committed int64    `json:"committed"` // -1 if the group has no committed offset
 	End       int64    `json:"end"`
 	Lag       int64    `json:"lag"`
 	Behind    Lateness `json:"behind"`
 	Member    string   `json:"member,omitempty"`
+	// Unknown is set if a broker has not reported an offset. End and Lag are then the last known values.
+	Unknown bool `json:"unknown,omitempty"`
+	// InFlight is nil unless the partition's leader has reported it for a share group.
+	InFlight *shareapi.InFlight `json:"inFlight,omitempty"`
 
-	// incomplete is the lag that the broker reports for a share group, if shared is true.
-	incomplete int64
-	shared     bool
+	position groupinfo.Position
+	rate     float64 // records committed per second
 }
 
 // Lateness is a time lag: the age of the oldest record that a group has not consumed.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/moldau/moldau/internal/admin/groupinfo"
 )
 
 const (
@@ -77,13 +79,17 @@ type unread struct {
 	positions map[reader]*position
 }
 
-// lag returns the lag of a committed offset. The argument ends is the history of the partition's
+// lag returns the lag of a position. The argument ends is the history of the partition's
 // end offset.
-func (u *unread) lag(of reader, committed int64, part *Partition, ends *Series, now int64) (int64, Lateness) {
-	first, at := max(committed, part.Start), u.positions[of]
+func (u *unread) lag(of reader, p groupinfo.Position, part *Partition, ends *Series, now int64) (int64, Lateness) {
+	first, at := p.Next(part.Start), u.positions[of]
 	known := at != nil && at.looked && at.from <= first
 	if known {
 		first = max(first, at.next.Offset)
+	}
+	lag := p.Lag(part.Start, part.End, first)
+	if lag == 0 || p.Committed < 0 { // without an offset, auto.offset.reset may skip the old records
+		return lag, Lateness{}
 	}
 	l := lateness(ends, first, part.End, now)
 	if at != nil {
@@ -92,7 +98,7 @@ func (u *unread) lag(of reader, committed int64, part *Partition, ends *Series, 
 	if l.AtLeast && known && at.next.Timestamp > 0 {
 		l = Lateness{Ms: max(now-at.next.Timestamp, l.Ms)}
 	}
-	return max(part.End-first, 0), l
+	return lag, l
 }
 
 // lookup is a pending call of the Finder.
@@ -123,8 +129,8 @@ func (u *unread) refresh(ctx context.Context, poll int, groups map[string]*Group
 				}
 				continue
 			}
-			from := max(o.Committed, starts[o.Topic][o.Partition].Offset)
-			if o.Committed < 0 || from >= end.Offset {
+			from := o.position.Next(starts[o.Topic][o.Partition].Offset)
+			if from >= end.Offset {
 				continue
 			}
 			still := at == nil && before == nil || at != nil && at.committed == o.Committed

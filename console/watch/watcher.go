@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/admin/groupinfo"
 )
 
@@ -38,13 +39,14 @@ type Watcher struct {
 	every time.Duration
 
 	internal []string // patterns of the topics that count as internal
+	own      admin.InternalTopics
 
 	raw *kgo.Client // the client behind admin, or nil
 
 	historyBytes int // this cluster's share of historyBytesMax
 	points       int // maximum points per series in the current poll
 	polls        int
-	sizes        sizes
+	sizes        admin.Sizes
 	unread       unread
 	blocked      map[topicPartition]blockage // nil before the first poll
 
@@ -55,7 +57,7 @@ type Watcher struct {
 	written  map[string]*Series           // records per second, by topic
 	lag      map[string]*Series           // records, by group
 	behind   map[string]*Series           // milliseconds, by group
-	total    Series                       // records per second, over all topics
+	total    Series                       // records per second, over all topics that are not internal
 	node     map[int32]*Series            // log size in bytes, by node
 }
 
@@ -76,7 +78,7 @@ func New(admin *kadm.Client, dater Dater, on clock.Clock, log *slog.Logger, ever
 func (w *Watcher) SetFinder(f Finder) { w.unread.find = f }
 
 // SetClient sets the client behind the admin client, which the Watcher needs to describe streams
-// groups. Call it before Run.
+// groups, tiered storage and the controller. Call it before Run.
 func (w *Watcher) SetClient(client *kgo.Client) { w.raw = client }
 
 // ShareMemory sets the number of clusters that share the memory for history. Call it before Run.
@@ -152,19 +154,20 @@ func (w *Watcher) poll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	rolesErr := w.readRoles(ctx, &meta)
 	if p := w.Picture(); p.At == 0 { // in a large cluster, the rest takes seconds
 		w.publishPreview(ctx, &meta)
 	}
-	starts, startErr := w.admin.ListStartOffsets(ctx)
-	ends, endErr := w.admin.ListEndOffsets(ctx)
+	starts, startErr := listOffsets(ctx, &meta, w.admin.ListStartOffsets)
+	ends, endErr := listOffsets(ctx, &meta, w.admin.ListEndOffsets)
 	if endErr != nil && len(ends) == 0 && len(meta.Topics) > 0 {
 		return endErr
 	}
 	if w.polls%sizesEvery == 0 {
-		w.sizes = readSizes(ctx, w.admin, w.raw)
+		w.sizes, _ = admin.ReadSizes(ctx, w.admin, w.raw) // missing sizes are shown as unknown
 	}
 	w.polls++
-	groups, groupErr := readGroups(ctx, groupinfo.Client{Admin: w.admin, Raw: w.raw})
+	groups, groupErr := readGroups(ctx, groupinfo.Client{Admin: w.admin, Raw: w.raw}, meta.Topics)
 	open, stableErr := w.openTransactions(ctx, ends)
 	at := w.clock.Wall()
 	w.unread.refresh(ctx, w.polls, groups, &meta, starts, ends)
@@ -172,7 +175,7 @@ func (w *Watcher) poll(ctx context.Context) error {
 		return ctx.Err()
 	}
 	p := &Picture{At: at, Transactions: open, ClusterID: meta.Cluster, Controller: meta.Controller, Topics: map[string]*Topic{}, Groups: groups}
-	if err := errors.Join(startErr, cmp.Or(endErr, stableErr), groupErr); err != nil {
+	if err := errors.Join(startErr, cmp.Or(endErr, stableErr, rolesErr), groupErr); err != nil {
 		p.Trouble = "some brokers did not respond: " + err.Error()
 	}
 	p.Took = w.clock.Mono().Sub(began)
@@ -219,7 +222,8 @@ func (w *Watcher) compose(p *Picture, meta *kadm.Metadata, starts, ends kadm.Lis
 
 // topic builds a Topic from the cluster's responses and records its end offsets.
 func (w *Watcher) topic(detail *kadm.TopicDetail, starts, ends map[int32]kadm.ListedOffset, before *Picture, now int64) *Topic {
-	t := &Topic{Name: detail.Topic, ID: detail.ID, Internal: detail.IsInternal || w.markedInternal(detail.Topic), Bytes: -1}
+	size := w.sizes.Topic(detail)
+	t := &Topic{Name: detail.Topic, ID: detail.ID, Internal: detail.IsInternal || w.markedInternal(detail.Topic), Bytes: size.LocalBytes, RemoteBytes: size.RemoteBytes}
 	series := w.ends[t.Name]
 	if series == nil {
 		series = map[int32]*Series{}
@@ -228,25 +232,25 @@ func (w *Watcher) topic(detail *kadm.TopicDetail, starts, ends map[int32]kadm.Li
 	written, leaderless, thin := int64(0), 0, 0
 	old := before.Topics[t.Name]
 	for _, part := range detail.Partitions.Sorted() {
-		p := Partition{Number: part.Partition, Leader: part.Leader, Replicas: part.Replicas, ISR: part.ISR, Bytes: -1}
+		p := Partition{Number: part.Partition, Leader: part.Leader, Replicas: part.Replicas, ISR: part.ISR, outdated: true}
+		if old != nil && int(p.Number) < len(old.Partitions) { // in case the leader has not responded
+			p.Start, p.End = old.Partitions[p.Number].Start, old.Partitions[p.Number].End
+		}
 		if s, ok := starts[part.Partition]; ok && s.Err == nil {
 			p.Start = s.Offset
 		}
 		if e, ok := ends[part.Partition]; ok && e.Err == nil {
-			p.End = e.Offset
+			p.End, p.outdated = e.Offset, false
 			if series[p.Number] == nil {
 				series[p.Number] = &Series{}
 			}
 			series[p.Number].Add(now, float64(p.End), w.points)
-		} else if old != nil && int(p.Number) < len(old.Partitions) {
-			p.End = old.Partitions[p.Number].End // the end offset is unavailable
 		}
 		if old != nil && int(p.Number) < len(old.Partitions) {
 			written += max(p.End-old.Partitions[p.Number].End, 0)
 		}
-		if size, ok := w.sizes.leaders[t.Name][p.Number]; ok {
-			p.Bytes, p.Tier = size[p.Leader], w.sizes.tier(t.Name, p.Number, p.Leader)
-		}
+		p.Bytes, p.Tier = w.sizes.Replica(t.Name, p.Number, p.Leader), w.tier(t.Name, p.Number, p.Leader)
+		t.Replicas = max(t.Replicas, len(p.Replicas))
 		if part.Leader < 0 {
 			leaderless++
 		}
@@ -255,12 +259,6 @@ func (w *Watcher) topic(detail *kadm.TopicDetail, starts, ends map[int32]kadm.Li
 		}
 		t.Records += max(p.End-p.Start, 0)
 		t.Partitions = append(t.Partitions, p)
-	}
-	if len(t.Partitions) > 0 {
-		t.Replicas = len(t.Partitions[0].Replicas)
-	}
-	if size, ok := w.sizes.topics[t.Name]; ok {
-		t.Bytes = size
 	}
 	if before.At > 0 && old != nil {
 		t.Rate = float64(written) * 1000 / float64(max(now-before.At, 1))
@@ -287,51 +285,46 @@ func (w *Watcher) limit(meta *kadm.Metadata, groups int) int {
 func (w *Watcher) measure(p, before *Picture) {
 	limit, total := w.points, 0.0
 	for name, t := range p.Topics { //det:ok each topic has its own series, and the sum does not depend on the order
-		total += t.Rate
+		if !t.Internal {
+			total += t.Rate
+		}
 		add(w.written, name, p.At, t.Rate, limit)
 	}
 	w.total.Add(p.At, total, limit)
 	for _, name := range slices.Sorted(maps.Keys(p.Groups)) {
 		g := p.Groups[name]
-		var read int64
-		for i := range g.Offsets {
-			o := &g.Offsets[i]
-			t := p.Topics[o.Topic]
-			if t == nil || int(o.Partition) >= len(t.Partitions) {
-				continue
-			}
-			if !slices.Contains(t.Groups, name) {
-				t.Groups = append(t.Groups, name)
-			}
-			o.End = t.Partitions[o.Partition].End
-			if o.Committed < 0 {
-				continue // the start position depends on the member's auto.offset.reset
-			}
-			o.Lag, o.Behind = w.unread.lag(reader{name, t.ID, o.Topic, o.Partition}, o.Committed, &t.Partitions[o.Partition], w.ends[o.Topic][o.Partition], p.At)
-			if o.shared {
-				o.Lag = min(o.Lag, o.incomplete)
-			}
-			g.Lag += o.Lag
-			g.Behind = g.Behind.longer(o.Behind)
-		}
-		if old := before.Groups[name]; old != nil && before.At > 0 {
-			committed := map[string]map[int32]int64{}
-			for _, o := range old.Offsets {
-				if committed[o.Topic] == nil {
-					committed[o.Topic] = map[int32]int64{}
-				}
-				committed[o.Topic][o.Partition] = o.Committed
-			}
-			for _, o := range g.Offsets {
-				if was, ok := committed[o.Topic][o.Partition]; ok && was >= 0 {
-					read += max(o.Committed-was, 0)
-				}
-			}
-			g.Rate = float64(read) * 1000 / float64(max(p.At-before.At, 1))
-		}
+		w.measureGroup(g, p, before)
 		add(w.lag, name, p.At, float64(g.Lag), limit)
 		add(w.behind, name, p.At, float64(g.Behind.Ms), limit)
 	}
+}
+
+// measureGroup fills in the lag and the rate of a group, and adds the group to its topics.
+func (w *Watcher) measureGroup(g *Group, p, before *Picture) {
+	committed := map[topicPartition]int64{}
+	if old := before.Groups[g.Name]; old != nil {
+		for _, o := range old.Offsets {
+			committed[topicPartition{o.Topic, o.Partition}] = o.Committed
+		}
+	}
+	for i := range g.Offsets {
+		o := &g.Offsets[i]
+		t := p.Topics[o.Topic]
+		if t == nil || int(o.Partition) >= len(t.Partitions) || o.position.Err != nil {
+			o.Unknown = true
+			continue
+		}
+		if n := len(t.Groups); n == 0 || t.Groups[n-1] != g.Name {
+			t.Groups = append(t.Groups, g.Name)
+		}
+		part := &t.Partitions[o.Partition]
+		o.End, o.Unknown = part.End, part.outdated
+		o.Lag, o.Behind = w.unread.lag(reader{g.Name, t.ID, o.Topic, o.Partition}, o.position, part, w.ends[o.Topic][o.Partition], p.At)
+		if was, ok := committed[topicPartition{o.Topic, o.Partition}]; ok && was >= 0 {
+			o.rate = float64(max(o.Committed-was, 0)) * 1000 / float64(max(p.At-before.At, 1))
+		}
+	}
+	g.sum()
 }
 
 // prune removes the series of deleted topics and groups, and points older than a day.

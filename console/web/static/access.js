@@ -27,6 +27,23 @@ export function show(c) {
     ])), box];
 }
 
+/**
+ * Shows the ACLs that apply to a topic or group.
+ * @param {Context} c @param {string} path The API path of the ACLs.
+ * @param {{resource: 'topic' | 'group', name: string}} of
+ */
+export function resourceAcls(c, path, of) {
+  const { box, refresh } = poll(c, () => c.get(path), /** @param {Pick<Access, 'rules' | 'rulesError'>} a @returns {Child} */ (a) => (a.rulesError ? empty(a.rulesError) : [
+    h('div', { class: 'tools' }, h('small', null, 'Includes prefixed and wildcard ACLs. A denial takes precedence. Super users need no ACL.'), h('span', { class: 'grow' }),
+      c.readOnly ? null : button('Create ACL', () => createAcl(c, refresh, of))),
+    a.rules.length ? aclTable(c, a.rules, refresh) : empty(`No ACL applies to this ${of.resource}.`),
+  ]), 15000);
+  return box;
+}
+
+/** @param {Acl} acl */
+const patternNote = (acl) => (acl.pattern === 'prefixed' ? ' (prefixed)' : acl.name === '*' ? ' (wildcard)' : '');
+
 const operations = ['read', 'write', 'create', 'delete', 'alter', 'describe', 'describe_configs', 'alter_configs', 'cluster_action', 'idempotent_write'];
 const resourceTypes = ['topic', 'group', 'transactional_id', 'cluster'];
 
@@ -43,7 +60,7 @@ function aclTable(c, acls, refresh) {
   return table(['Principal', 'Permission', 'Resource', { text: 'Host', class: 'hide-s' }, ''], acls.map((acl) => [
     h('b', { class: 'wrap' }, acl.principal),
     [h('span', { class: 'tag ' + (acl.permission === 'deny' ? 'bad' : 'on') }, acl.permission), ' ', spaced(acl.operation)],
-    [spaced(acl.resource), acl.resource === 'cluster' ? '' : [' ', h('b', { class: 'wrap' }, acl.name), acl.pattern === 'prefixed' ? ' (prefixed)' : '']],
+    [spaced(acl.resource), acl.resource === 'cluster' ? '' : [' ', h('b', { class: 'wrap' }, acl.name), patternNote(acl)]],
     acl.host,
     c.readOnly ? '' : button('Delete', () => deleteAcl(c, acl, refresh)),
   ]), { label: 'ACLs' });
@@ -87,13 +104,14 @@ function checkAccess(c) {
   });
 }
 
-/** @param {Context} c @param {Refresh} refresh */
-function createAcl(c, refresh) {
+/** @param {Context} c @param {Refresh} refresh @param {{resource: string, name: string}} [of] The initial resource. */
+function createAcl(c, refresh, of) {
   dialog('Create ACL', (close) => {
     const principal = h('input', { required: true, autofocus: true, placeholder: 'Username, or * for all users' });
     const permission = selectOf(['allow', 'deny']), operation = selectOf([...operations, 'all']), type = selectOf(resourceTypes);
     const name = h('input', { placeholder: 'Name, or * for all resources' }), host = h('input', { placeholder: 'Any host' });
     const pattern = select([['literal', 'literal (exact name)'], ['prefixed', 'prefixed (all names with this prefix)']]);
+    if (of) [type.value, name.value] = [of.resource, of.name];
     return form('Create', [
       field('Principal', principal), field('Permission', permission), field('Operation', operation),
       field('Resource type', type), field('Resource name', name), field('Pattern type', pattern), field('Host', host),
@@ -112,7 +130,7 @@ function createAcl(c, refresh) {
 
 /** @param {Context} c @param {Acl} acl @param {Refresh} refresh */
 function deleteAcl(c, acl, refresh) {
-  const resource = `${spaced(acl.resource)} ${acl.name}${acl.pattern === 'prefixed' ? ' (prefixed)' : ''}`;
+  const resource = `${spaced(acl.resource)} ${acl.name}${patternNote(acl)}`;
   const text = `This ACL ${acl.permission === 'deny' ? 'denies' : 'allows'} ${acl.principal} the operation “${spaced(acl.operation)}” on ${resource}. Deleting it takes effect immediately.`;
   dialog('Delete this ACL?', (close) => form('Delete ACL', h('p', { class: 'wrap' }, text), async () => {
     await c.send('DELETE', '/access', acl);

@@ -1,4 +1,4 @@
-// The configuration table of a topic or broker.
+// The configuration table of a topic, group or broker.
 /** @import { Context } from './page.js' */
 /** @import { ConfigEntry } from './types.js' */
 import { button, dialog, errorMessage, field, form, h } from './dom.js';
@@ -49,7 +49,7 @@ function edit(c, path, entry, refresh) {
     showDiff();
     /** @param {{set: Record<string, string>} | {reset: string[]}} change */
     const apply = async (change) => {
-      await c.send('POST', path + '?dry=1', change);
+      await c.send('POST', path + (path.includes('?') ? '&' : '?') + 'dry=1', change);
       await c.send('POST', path, change);
       close();
       await refresh();

@@ -1,10 +1,14 @@
 // The list of consumer groups, and the page of one group.
 /** @import { Context } from './page.js' */
 /** @import { Group, GroupList, Member, ResetPlan, TimeLag } from './types.js' */
+import { resourceAcls } from './access.js';
 import { chart, roundDuration, sparkline } from './charts.js';
+import { configTable } from './configs.js';
 import { asyncButton, button, confirmByName, dialog, errorMessage, field, form, h, render, select } from './dom.js';
-import { count, duration, number, rate, timeLag } from './format.js';
+import { count, duration, messageCount, number, rate, timeLag } from './format.js';
+import { loadQueue, queueSummary, topology } from './group-types.js';
 import { empty, link, list, navigate, pager, poll, table } from './page.js';
+import { tabs } from './summary.js';
 import { fromInput, zone } from './zone.js';
 
 const lagWarningMs = 60_000, lagCriticalMs = 600_000;
@@ -12,7 +16,7 @@ const previewRowsMax = 50, partitionsMax = 100_000;
 
 /** @param {Context} c */
 export function show(c) {
-  if (c.parts.length) return showGroup(c, c.parts[0]);
+  if (c.parts.length) return showGroup(c, 'groups');
   const { box, filter } = list(c, '/groups', (/** @type {GroupList} */ data, state) => {
     if (!data.total) return empty(state.filter ? `No consumer groups match “${state.filter}”.` : 'No consumer groups yet.');
     return [table([
@@ -24,7 +28,7 @@ export function show(c) {
       h('a', { href: link(c, 'groups', g.name) }, h('b', null, g.name)),
       g.error ? h('span', { class: 'tag bad' }, g.error) : g.state,
       g.type,
-      ...(data.counting ? ['…', '…', '…', '…'] : [number(g.members), number(g.topics), number(g.lag), lagBadge(g.behind)]),
+      ...(data.counting ? ['…', '…', '…', '…'] : [number(g.members), number(g.topics), number(g.lag), lagBadge(g)]),
       rate(g.rate) + '/s',
       sparkline(g.line, g.behind.ms > lagWarningMs ? 'bad' : 'accent'),
     ]), { ...state, label: 'Consumer groups' }), pager(state.from, data.groups.length, data.total, state.seek)];
@@ -34,54 +38,79 @@ export function show(c) {
 
 /**
  * Shows a time lag, highlighted if it is large.
- * @param {TimeLag} lag
+ * @param {{lag: number, behind: TimeLag}} of A group or one of its offsets.
  */
-const lagBadge = (lag) => (lag.ms > lagWarningMs ? h('span', { class: 'tag ' + (lag.ms > lagCriticalMs ? 'bad' : 'warn') }, timeLag(lag)) : timeLag(lag));
+export function lagBadge({ lag, behind }) {
+  if (behind.ms > lagWarningMs) return h('span', { class: 'tag ' + (behind.ms > lagCriticalMs ? 'bad' : 'warn') }, timeLag(behind));
+  return lag < 0 ? 'unknown' : timeLag(behind);
+}
 
 /** @param {string} name */
 const groupPath = (name) => '/group?name=' + encodeURIComponent(name);
 
 /** @param {Context} c @param {string} name */
-function showGroup(c, name) {
-  c.title(name);
-  const { box } = poll(c, () => c.get(groupPath(name)), (/** @type {Group} */ g) => [
+function groupOverview(c, name) {
+  const load = async () => {
+    /** @type {Group} */
+    const g = await c.get(groupPath(name));
+    return { ...g, queue: g.type === 'share' ? await loadQueue(c, name) : null };
+  };
+  const { box } = poll(c, load, (g) => [
     h('p', { class: 'summary' }, h('span', { class: 'tag' }, g.state), ' ', g.type ? [h('span', { class: 'tag' }, `Type: ${g.type}`), ' '] : null,
       h('span', { class: 'tag' }, count(g.members.length, 'member')),
-      ' ', h('span', { class: 'nowrap' }, `Lag: ${count(g.lag, 'message')}, `, lagBadge(g.behind))),
+      ' ', h('span', { class: 'nowrap' }, g.lag < 0 ? 'Lag: unknown' : [`Lag: ${count(g.lag, 'message')}, `, lagBadge(g)])),
+    g.error ? h('p', { class: 'note bad wrap' }, g.error) : null,
     g.behind.ms > lagWarningMs ? h('div', { class: 'note' }, `The group is ${timeLag(g.behind)} behind and ${g.pace}.`) : null,
-    h('div', { class: 'grid wide' }, chart('Lag (time), last 24 hours', g.behindLine, duration, roundDuration), chart('Lag (messages), last 24 hours', g.lagLine, number)),
+    g.queue ? queueSummary(c, g, g.queue) : null,
+    g.partial ? h('p', { class: 'muted' }, 'The lag covers only the topics that you may describe.')
+      : h('div', { class: 'grid wide' }, chart('Lag (time), last 24 hours', g.behindLine, duration, roundDuration), chart('Lag (messages), last 24 hours', g.lagLine, number)),
     g.offsets.length ? offsetTable(c, g) : empty('The group has no committed offsets.'),
+    g.type === 'streams' ? topology(c, g) : null,
     g.members.length ? [h('h2', { class: 'section' }, 'Members'), memberTable(g.members)] : null,
   ]);
+  return h('div', { class: 'stack' }, box);
+}
+
+/** @param {Context} c @param {'groups' | 'queues'} page The list that the group's page belongs to. */
+export function showGroup(c, page) {
+  const [name] = c.parts, selector = '?name=' + encodeURIComponent(name);
+  c.title(name);
   const remove = () => confirmByName({
     name, title: `Delete consumer group ${name}?`, label: 'Delete group',
     text: 'The committed offsets will be deleted. Consumers that use this group ID later will start according to auto.offset.reset.',
   }, async () => {
     await c.send('DELETE', groupPath(name));
-    navigate(link(c, 'groups'));
+    navigate(link(c, page));
   });
   return [h('div', { class: 'page' }, h('h1', { class: 'long' }, name), h('div', { class: 'actions' }, c.readOnly ? null : [
     asyncButton('Reset offsets', () => resetOffsets(c, name)),
     asyncButton('Delete offsets', () => deleteOffsets(c, name)),
     button('Delete group', remove, { class: 'danger' }),
-  ])), h('div', { class: 'stack' }, box)];
+  ])), tabs(c, page, 'Group', {
+    status: ['Status', () => groupOverview(c, name)],
+    settings: ['Configuration', () => configTable(c, '/group/settings' + selector)],
+    acls: ['ACLs', () => resourceAcls(c, '/group/acls' + selector, { resource: 'group', name })],
+  })];
 }
 
 /** @param {Context} c @param {Group} g */
 function offsetTable(c, g) {
+  const share = g.type === 'share';
   return table([
-    'Topic', { text: 'Partition', class: 'num' }, { text: 'Consumer', class: 'hide-s' }, { text: 'Committed offset', class: 'num hide-s' },
+    'Topic', { text: 'Partition', class: 'num' }, share ? { text: 'In flight', class: 'num hide-s' } : { text: 'Consumer', class: 'hide-s' },
+    { text: share ? 'Start offset' : 'Committed offset', class: 'num hide-s' },
     { text: 'End offset', class: 'num hide-s' }, { text: 'Lag (messages)', class: 'num' }, { text: 'Lag (time)', class: 'num' },
   ], g.offsets.map((o) => {
     const member = g.members.find((m) => m.id === o.member), committed = o.committed >= 0;
+    const consumer = member ? [member.client, ' ', h('small', null, member.host)] : h('small', null, 'unassigned');
     return [
       h('a', { href: link(c, 'topics', o.topic), class: 'wrap' }, o.topic),
       String(o.partition),
-      member ? [member.client, ' ', h('small', null, member.host)] : h('small', null, 'unassigned'),
+      share ? number(o.inFlight?.acquired ?? -1) : consumer,
       committed ? number(o.committed) : h('small', null, 'none'),
-      number(o.end),
-      committed ? number(o.lag) : h('small', null, 'unknown'),
-      committed ? lagBadge(o.behind) : '',
+      number(o.unknown ? -1 : o.end),
+      messageCount(o.unknown ? -1 : o.lag, !committed),
+      committed && !o.unknown ? lagBadge(o) : '',
     ];
   }), { label: 'Offsets' });
 }

@@ -1,11 +1,13 @@
-// The Brokers page, and the configuration page of one broker.
+// The Brokers page, and the page of one broker.
+/** @import { Child } from './dom.js' */
 /** @import { Context } from './page.js' */
-/** @import { Brokers, Election, Encryption, Quorum } from './types.js' */
+/** @import { Broker, BrokerPartitions, Brokers, Election, Encryption, Quorum } from './types.js' */
 import { configTable } from './configs.js';
 import { asyncButton, h, toast } from './dom.js';
 import { bytes, count, number, time } from './format.js';
 import { brokerTable } from './overview.js';
-import { link, poll, table } from './page.js';
+import { empty, link, list, pager, poll, table } from './page.js';
+import { figure, tabs } from './summary.js';
 
 /** @param {Context} c */
 export function show(c) {
@@ -13,16 +15,19 @@ export function show(c) {
   const { box } = poll(c, () => c.get('/nodes'), (/** @type {Brokers} */ data) => [
     brokerTable(c, data),
     h('h2', { class: 'section' }, 'Log directories'),
-    table(['Broker', 'Path', { text: 'Log size', class: 'num' }, { text: 'Free space', class: 'num' }, { text: 'Capacity', class: 'num hide-s' }],
-      (data.nodes ?? []).flatMap((broker) => (broker.dirs ?? []).map((dir) => [
-        String(broker.id), [h('code', { class: 'wrap' }, dir.path), dir.error ? h('span', { class: 'tag bad' }, dir.error) : null], bytes(dir.bytes), bytes(dir.free), bytes(dir.total),
-      ])), { label: 'Log directories' }),
+    dirTable(data.nodes ?? []),
     h('h2', { class: 'section' }, 'Metadata quorum'),
     data.quorum ? quorumTable(data.quorum) : h('p', { class: 'muted' }, data.quorumError),
     data.encryption ? encryption(data.encryption) : null,
   ]);
   return [h('div', { class: 'page' }, h('h1', null, 'Brokers'), h('div', { class: 'actions' }, c.readOnly ? null : asyncButton('Elect preferred leaders', () => elect(c)))), box];
 }
+
+/** @param {Broker[]} brokers */
+const dirTable = (brokers) => table(['Broker', 'Path', { text: 'Log size', class: 'num' }, { text: 'Free space', class: 'num' }, { text: 'Capacity', class: 'num hide-s' }],
+  brokers.flatMap((broker) => (broker.dirs ?? []).map((dir) => [
+    String(broker.id), [h('code', { class: 'wrap' }, dir.path), dir.error ? h('span', { class: 'tag bad' }, dir.error) : null], bytes(dir.bytes), bytes(dir.free), bytes(dir.total),
+  ])), { label: 'Log directories' });
 
 /** @param {Encryption} keys */
 function encryption(keys) {
@@ -41,9 +46,9 @@ function encryption(keys) {
 }
 
 /** @param {Quorum} quorum */
-function quorumTable({ members, committed }) {
+function quorumTable({ members }) {
   return table(['Node', 'Role', { text: 'Log end offset', class: 'num' }, { text: 'Lag', class: 'num' }], members.map((m) => [
-    String(m.id), m.leading ? h('span', { class: 'tag on' }, 'active controller') : m.voter ? 'voter' : 'observer', number(m.logEnd), number(Math.max(committed - m.logEnd, 0)),
+    String(m.id), m.leading ? h('span', { class: 'tag on' }, 'active controller') : m.voter ? 'voter' : 'observer', number(m.logEnd), number(m.lag),
   ]), { label: 'Metadata quorum' });
 }
 
@@ -59,5 +64,45 @@ async function elect(c) {
 /** @param {Context} c @param {string} id */
 function showBroker(c, id) {
   c.title('Broker ' + id);
-  return [h('div', { class: 'page' }, h('h1', null, 'Broker ' + id), h('a', { class: 'link', href: link(c, 'nodes') }, 'All brokers')), configTable(c, `/nodes/${encodeURIComponent(id)}/settings`)];
+  const path = `/nodes/${encodeURIComponent(id)}`;
+  const { box } = poll(c, () => c.get('/nodes'), (/** @type {Brokers} */ data) => brokerSummary(data, Number(id)));
+  return [
+    h('div', { class: 'page' }, h('h1', { class: 'long' }, 'Broker ' + id), h('a', { class: 'link', href: link(c, 'nodes') }, 'All brokers')),
+    h('div', { class: 'stack' }, box),
+    tabs(c, 'nodes', 'Broker', {
+      settings: ['Configuration', () => configTable(c, path + '/settings')],
+      partitions: ['Partitions', () => brokerPartitions(c, path, Number(id))],
+    }),
+  ];
+}
+
+/** @param {Brokers} data @param {number} id @returns {Child} */
+function brokerSummary({ nodes, controller, quorum }, id) {
+  const b = nodes?.find((n) => n.id === id), member = quorum?.members.find((m) => m.id === id);
+  if (!b) return h('p', { class: 'note bad' }, 'No broker with this ID is in service.');
+  const role = id === controller ? 'active controller' : member?.voter ? 'standby controller' : member ? 'broker only' : null;
+  return [
+    h('p', null, h('code', { class: 'wrap' }, `${b.host}:${b.port}`), ' ', b.rack ? [h('span', { class: 'tag' }, `rack ${b.rack}`), ' '] : null,
+      role ? h('span', { class: 'tag on' }, role) : null),
+    b.trouble ? h('p', { class: 'note bad wrap' }, b.trouble) : null,
+    h('div', { class: 'grid' },
+      figure('Leaders', number(b.leads), `of ${count(b.replicas, 'replica')}`),
+      figure('Log size', bytes(b.bytes), 'on disk'),
+      figure('Disk usage', b.total > 0 ? `${Math.round(100 * (1 - b.free / b.total))}%` : 'unknown', b.total > 0 ? `${bytes(b.free)} free` : ''),
+      figure('Metadata lag', number(member?.lag ?? -1), 'records')),
+    b.dirs?.length ? dirTable([b]) : null,
+  ];
+}
+
+/** @param {Context} c @param {string} path @param {number} id */
+function brokerPartitions(c, path, id) {
+  const { box, filter } = list(c, path + '/partitions', (/** @type {BrokerPartitions} */ { partitions, total }, state) => {
+    if (!total) return empty(state.filter ? `No topics match “${state.filter}”.` : 'The broker has no replicas.');
+    return [table(['Topic', { text: 'Partition', class: 'num' }, 'Role', { text: 'Replicas', class: 'hide-s' }, { text: 'Size on the leader', class: 'num hide-s' }], partitions.map((p) => [
+      h('a', { href: link(c, 'topics', p.topic, 'partitions') }, h('b', null, p.topic)), String(p.partition),
+      p.leader < 0 ? h('span', { class: 'tag bad' }, 'no leader') : p.leader === id ? 'leader' : p.isr?.includes(id) ? 'follower' : h('span', { class: 'tag warn' }, 'out of sync'),
+      p.replicas.join(', '), bytes(p.bytes),
+    ]), { label: 'Partitions' }), pager(state.from, partitions.length, total, state.seek)];
+  });
+  return [h('div', { class: 'tools' }, filter), box];
 }

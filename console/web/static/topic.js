@@ -1,7 +1,8 @@
 // The page of one topic: its tabs and its actions.
 /** @import { Child } from './dom.js' */
 /** @import { Context } from './page.js' */
-/** @import { Brokers, Partition, Producers, ReassignmentPlan, Reassignments, Topic } from './types.js' */
+/** @import { Brokers, Partition, Producers, ReassignmentPlan, Reassignments, Topic, TopicFeatures } from './types.js' */
+import { resourceAcls } from './access.js';
 import { chart } from './charts.js';
 import { configTable } from './configs.js';
 import { asyncButton, button, confirmByName, dialog, errorMessage, field, form, h, render, toast } from './dom.js';
@@ -10,40 +11,67 @@ import { importFile } from './import.js';
 import { empty, link, navigate, poll, table } from './page.js';
 import { messages } from './records.js';
 import { redrive } from './redrive.js';
+import { tabs } from './summary.js';
 
 /** @param {string} text */
 const tag = (text) => h('span', { class: 'tag' }, text);
 
 /** @param {Context} c */
 export function show(c) {
-  const [name, tab = 'records'] = c.parts, path = `/topics/${encodeURIComponent(name)}`;
+  const [name] = c.parts, path = `/topics/${encodeURIComponent(name)}`;
   c.title(name);
   /** @type {Record<string, HTMLElement>} The number of rows on a tab. */
   const counts = { partitions: tag('…'), groups: tag('…') };
+  const tools = h('div', { class: 'topic-tools' });
   const summary = poll(c, () => c.get(path), (/** @type {Topic} */ t) => {
     counts.partitions.textContent = number(t.partitions.length);
     counts.groups.textContent = number(t.groups.length);
+    if (!c.readOnly && tools.dataset.internal !== String(t.internal)) render(tools, t.internal ? internalActions(c, path) : actions(c, name, path));
+    tools.dataset.internal = String(t.internal);
     return [
       tag(count(t.partitions.length, 'partition')), ' ', tag(`replication factor ${t.replicas}`), ' ', tag(`${messageCount(t.records, t.atMost)} ${t.records === 1 ? 'message' : 'messages'}`), ' ',
+      t.bytes > 0 ? [tag(`${bytes(t.bytes)} on disk`), ' '] : null, t.remoteBytes ? [tag(`${bytes(t.remoteBytes)} in the store`), ' '] : null,
+      t.internal ? [h('span', { class: 'tag on' }, 'internal'), ' '] : null,
       t.trouble ? h('span', { class: 'tag bad' }, t.trouble) : null,
     ];
   }, 5000, () => null); // The tab shows the error.
-  /** @type {Record<string, [string, () => Child]>} */
-  const tabs = {
+  const features = poll(c, () => c.get(path + '/features'), (/** @type {TopicFeatures} */ f) => featureTags(c, f), 60_000, () => null);
+  /** @type {Record<string, [Child, () => Child]>} */
+  const views = {
     records: ['Messages', () => messages(c, name)],
-    partitions: ['Partitions', () => partitions(c, path)],
-    groups: ['Consumer groups', () => consumers(c, path)],
+    partitions: [['Partitions ', counts.partitions], () => partitions(c, path)],
+    groups: [['Consumer groups ', counts.groups], () => consumers(c, path)],
     producers: ['Producers', () => producers(c, path)],
     settings: ['Configuration', () => configTable(c, path + '/settings')],
+    acls: ['ACLs', () => resourceAcls(c, path + '/acls', { resource: 'topic', name })],
   };
   return [
-    h('div', { class: 'page' }, h('h1', { class: 'long' }, name), summary.box),
-    c.readOnly ? null : actions(c, name, path),
-    h('nav', { class: 'tabs', 'aria-label': 'Topic' }, Object.entries(tabs).map(([id, [title]]) => (
-      h('a', { href: link(c, 'topics', name, id), 'aria-current': id === tab ? 'page' : null }, title, counts[id] ? [' ', counts[id]] : null)))),
-    (tabs[tab] ?? tabs.records)[1](),
+    h('div', { class: 'page' }, h('h1', { class: 'long' }, name), h('div', { class: 'topic-tags' }, summary.box, ' ', features.box)),
+    c.readOnly ? null : tools,
+    tabs(c, 'topics', 'Topic', views),
   ];
 }
+
+/** @param {Context} c @param {TopicFeatures} f @returns {Child} */
+function featureTags(c, f) {
+  /** @param {string} text @param {...string} page */
+  const mark = (text, ...page) => [h('a', { class: 'tag on', href: link(c, ...page) }, text), ' '];
+  return [
+    f.tiered && mark('tiered', 'topics', c.parts[0], 'partitions'),
+    f.mirror && mark(`read-only mirror: ${f.mirror}`, 'mirrors'),
+    f.flow && mark(`mirrored by ${f.flow}`, 'mirrors'),
+    f.restoring && mark('being restored', 'backups'),
+    f.tenant && mark(`tenant ${f.tenant}`, 'tenants'),
+    f.error && h('span', { class: 'tag warn' }, `details incomplete: ${f.error}`),
+  ];
+}
+
+/**
+ * Returns the actions of an internal topic. The other actions would destroy its owner's state.
+ * @param {Context} c @param {string} path
+ */
+const internalActions = (c, path) => h('div', { class: 'topic-actions', role: 'group', 'aria-label': 'Topic actions' },
+  asyncButton('Change replication factor', () => changeReplicas(c, path)));
 
 /** @param {Context} c @param {string} path */
 function partitions(c, path) {
@@ -69,7 +97,7 @@ function partitions(c, path) {
     chart('Messages in, last 24 hours', t.written, (v) => `${rate(v)}/s`),
     table([
       { text: 'Partition', class: 'num' }, 'Leader', { text: 'Replicas', class: 'hide-s' }, 'In-sync replicas',
-      { text: 'Start offset', class: 'num hide-s' }, { text: 'End offset', class: 'num hide-s' }, { text: 'Messages', class: 'num' }, { text: 'Size', class: 'num hide-s' },
+      { text: 'Start offset', class: 'num hide-s' }, { text: 'End offset', class: 'num hide-s' }, { text: 'Messages', class: 'num' }, { text: 'Size on the leader', class: 'num hide-s' },
     ], t.partitions.map((p) => partitionRow(p, t.atMost)), { label: 'Partitions' }),
     tiers(t.partitions),
   ]);
@@ -110,7 +138,7 @@ function consumers(c, path) {
   return poll(c, () => c.get(path), (/** @type {Topic} */ { groups }) => {
     if (!groups.length) return empty('No consumer group has committed offsets for this topic.');
     return table(['Group ID', { text: 'State', class: 'hide-s' }, { text: 'Members', class: 'num hide-s' }, { text: 'Lag (messages)', class: 'num' }, { text: 'Lag (time)', class: 'num' }],
-      groups.map((g) => [h('a', { href: link(c, 'groups', g.name) }, h('b', { class: 'wrap' }, g.name)), g.state, number(g.members), number(g.lag), timeLag(g.behind)]),
+      groups.map((g) => [h('a', { href: link(c, 'groups', g.name) }, h('b', { class: 'wrap' }, g.name)), g.state, number(g.members), number(g.lag), g.lag < 0 ? '' : timeLag(g.behind)]),
       { label: 'Consumer groups' });
   }).box;
 }

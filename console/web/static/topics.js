@@ -29,7 +29,9 @@ export function show(c) {
 /** @param {Context} c @param {TopicRow} t @param {boolean} counting */
 const topicRow = (c, t, counting) => [
   [h('a', { href: link(c, 'topics', t.name) }, h('b', null, t.name)), t.internal ? [' ', h('span', { class: 'tag' }, 'internal')] : null, t.trouble ? [' ', h('span', { class: 'tag bad' }, t.trouble)] : null],
-  number(t.partitions), messageCount(t.records, t.atMost), bytes(t.bytes), rate(t.rate) + '/s', sparkline(t.line, t.rate ? 'accent' : 'muted'),
+  number(t.partitions), messageCount(t.records, t.atMost),
+  [bytes(t.bytes), t.remoteBytes ? h('div', { class: 'muted' }, `${bytes(t.remoteBytes)} in the store`) : null],
+  rate(t.rate) + '/s', sparkline(t.line, t.rate ? 'accent' : 'muted'),
   t.cleanup?.includes('compact') ? 'compacted' : t.retention ? retention(t.retention) : '',
   [
     counting ? '…' : t.groups ? h('span', { class: 'nowrap' }, count(t.groups, 'group')) : h('small', null, 'none'),

@@ -51,9 +51,10 @@
  * @property {boolean} stale
  */
 
-/** @typedef {{committed: number, members: {id: number, logEnd: number, voter: boolean, leading: boolean}[]}} Quorum */
+/** @typedef {{committed: number, members: {id: number, logEnd: number, lag: number, voter: boolean, leading: boolean}[]}} Quorum */
 /** @typedef {{state: string, version: number, masterKey: string, rotatedMs: number, mixed: boolean, waiting: string[], shredded: {topic: string, state: string}[]}} Encryption */
 /** @typedef {{encryption?: Encryption, nodes: Broker[] | null, controller: number, stale: boolean, quorum?: Quorum, quorumError?: string}} Brokers */
+/** @typedef {{partitions: (Partition & {topic: string})[], total: number}} BrokerPartitions */
 /** @typedef {{elected: number, failed: number}} Election */
 
 /**
@@ -78,6 +79,7 @@
  * @property {number} records
  * @property {boolean} [atMost] True if `records` is an upper bound.
  * @property {number} bytes
+ * @property {number} [remoteBytes]
  * @property {number} rate
  * @property {string} [trouble] Describes offline or under-replicated partitions.
  * @property {number} groups
@@ -94,6 +96,9 @@
 /**
  * @typedef {object} Topic
  * @property {string} name
+ * @property {boolean} internal
+ * @property {number} bytes
+ * @property {number} remoteBytes
  * @property {Partition[]} partitions
  * @property {number} replicas
  * @property {number} records
@@ -103,6 +108,7 @@
  * @property {Point[] | null} written
  */
 
+/** @typedef {{tiered?: boolean, mirror?: string, restoring?: boolean, flow?: string, tenant?: string, error?: string}} TopicFeatures */
 /** @typedef {{writers: {id: number, epoch: number, partitions: number, last: number, open: boolean}[], total: number}} Producers */
 /** @typedef {{active: boolean, pending: number, throttle: number, slowed?: string, error?: string}} ReassignmentRun */
 /** @typedef {{moves: {partition: number, copied: number, bytes: number}[], of: number, run?: ReassignmentRun}} Reassignments */
@@ -146,6 +152,7 @@
  * @property {number} lag
  * @property {TimeLag} behind
  * @property {number} rate
+ * @property {InFlight} [inFlight]
  * @property {string} [error]
  * @property {Point[] | null} line
  */
@@ -153,7 +160,10 @@
 /** @typedef {{groups: GroupRow[], total: number, counting: boolean}} GroupList */
 /** @typedef {{id: string, instance?: string, client: string, host: string, protocol?: string, assigned: Record<string, number[] | null> | null, tasks?: Tasks}} Member */
 /** @typedef {{processId: string, endpoint?: string, active: string[], standby: string[], warmup: string[]}} Tasks */
-/** @typedef {{topic: string, partition: number, committed: number, end: number, lag: number, behind: TimeLag, member?: string}} GroupOffset */
+/** @typedef {{topic: string, partition: number, committed: number, end: number, lag: number, behind: TimeLag, member?: string, unknown?: boolean, inFlight?: InFlight}} GroupOffset */
+/** @typedef {{acquired: number, delayed: number, archiving: number}} InFlight */
+/** @typedef {{configs: Partial<Record<string, string>>, deadLetters?: number, error?: string}} Queue */
+/** @typedef {{id: string, sources?: string[], repartitionSources?: string[], repartitionSinks?: string[], changelogs?: string[]}} Subtopology */
 
 /**
  * @typedef {object} Group
@@ -161,6 +171,10 @@
  * @property {string} state
  * @property {Member[]} members
  * @property {GroupOffset[]} offsets
+ * @property {InFlight | null} inFlight
+ * @property {Subtopology[] | null} topology
+ * @property {boolean} partial True if the user may not describe all of its topics.
+ * @property {string} error
  * @property {number} lag
  * @property {TimeLag} behind
  * @property {string} pace The end of a sentence that states whether the group is catching up.
@@ -228,6 +242,16 @@
  * @typedef {{plan: BalancePlan, progress?: BalanceProgress | null, mode?: string, kind?: string, error?: string,
  *   findings?: BalanceFinding[], task?: BalanceTask | null, history?: BalanceTask[]}} BalanceStatus
  */
+
+// Backups.
+
+/** @typedef {{sequence: number, timeMs: number, partial: boolean, damaged?: boolean}} RestorePoint */
+/**
+ * @typedef {{enabled: boolean, coordinator: number, intervalMs: number, retentionMs?: number, newest?: RestorePoint, ageMs: number, missing?: string[],
+ *   uploadedBytes: number, error?: string, verifiedMs?: number, verifyError?: string, restoring?: string[], retentionPaused: boolean}} BackupStatus
+ */
+/** @typedef {{supported: boolean, status?: BackupStatus}} Backups */
+/** @typedef {{done: boolean, point: RestorePoint, partitions: number, bytes: number, totalBytes: number, missing?: string[] | null, problems?: string[]}} BackupUpdate */
 
 // Mirrors.
 

@@ -1,0 +1,25 @@
+// The figures and tabs at the top of the page of a topic, group or broker.
+/** @import { Child } from './dom.js' */
+/** @import { Context } from './page.js' */
+import { h } from './dom.js';
+import { link } from './page.js';
+
+/** @param {string} name @param {Child} value @param {Child} detail */
+export const figure = (name, value, detail) => h('div', { class: 'card stat' }, h('h2', null, name), h('b', null, value, ' ', h('i', { class: 'wrap' }, detail)));
+
+/**
+ * Creates a row of tabs, followed by the content of the tab that the URL selects. The first is the default.
+ * @param {Context} c
+ * @param {string} page The page's path segment, which is followed by a name and the tab.
+ * @param {string} label
+ * @param {Record<string, [Child, () => Child]>} all The title and the content of each tab.
+ * @returns {Child}
+ */
+export function tabs(c, page, label, all) {
+  const [name, tab] = c.parts, current = Object.hasOwn(all, tab) ? tab : Object.keys(all)[0];
+  return [
+    h('nav', { class: 'tabs', 'aria-label': label }, Object.entries(all).map(([id, [title]]) => (
+      h('a', { href: link(c, page, name, id), 'aria-current': id === current ? 'page' : null }, title)))),
+    all[current][1](),
+  ];
+}
