@@ -304,7 +304,7 @@ func visible(r *request, p *watch.Picture) (*watch.Picture, error) {
 			seen.Transactions = append(seen.Transactions, watch.Transaction{Topics: topics, Age: t.Age})
 		}
 	}
-	groups, err := r.reader.ListGroups(r.Context())
+	groups, err := r.describableGroups()
 	for name, g := range p.Groups { //det:ok copies a map into a map
 		if _, ok := groups[name]; ok {
 			seen.Groups[name] = g.Within(seen.Topics)

@@ -184,6 +184,12 @@ func TestEveryRoute(t *testing.T) {
 		return status
 	}
 	wait.True(t, waitTimeout, "bob sees a plan", func() bool { return rebalance("") == http.StatusOK })
+	for user, want := range map[string]bool{"root": true, "bob": false} { // Describe on the cluster does not cover groups
+		_, got := s.call(user, "GET", s.urls["console"]+"/api/clusters/-/groups", "")
+		if strings.Contains(got, "payroll") != want {
+			t.Errorf("%s sees the groups %s", user, got)
+		}
+	}
 	if status := rebalance("&dryrun=false"); status != http.StatusForbidden {
 		t.Errorf("executing a plan without the Alter permission got status %d", status)
 	}
