@@ -26,6 +26,9 @@ func attachServices(h *service.Host, c *api.Cluster) error {
 		return err
 	}
 	c.Registry, c.Connect, c.Balancer = proxyTo(registry), proxyTo(connect), proxyTo(balancer)
+	if connect != nil {
+		c.Worker = connect
+	}
 	if sql != nil {
 		c.SQL = sql
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/protocol/streamsinfo"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
@@ -25,6 +26,8 @@ type subscriptionInfo struct {
 	Topology string            `json:"topology"`
 	Writes   string            `json:"writes,omitempty"`  // earlier releases omit it
 	Layouts  map[string]string `json:"layouts,omitempty"` // earlier releases omit it
+	// Topics is for tools. Instances do not compare it.
+	Topics *streamsinfo.Topics `json:"topics,omitempty"`
 }
 
 // assignmentInfo is the user data that an instance receives with its partitions.
@@ -38,7 +41,7 @@ type assignmentInfo struct {
 	Again bool `json:"again,omitempty"`
 }
 
-func (b *balancer) ProtocolName() string { return "moldau-streams" }
+func (b *balancer) ProtocolName() string { return streamsinfo.Protocol }
 func (b *balancer) IsCooperative() bool  { return true }
 
 func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32, generation int32) []byte {
@@ -51,7 +54,8 @@ func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32
 		p.Topic, p.Partitions = topic, current[topic]
 		meta.OwnedPartitions = append(meta.OwnedPartitions, p)
 	}
-	meta.UserData, _ = json.Marshal(subscriptionInfo{b.a.cfg.Advertise, b.a.warmTasks(), b.a.fingerprint, b.a.writes, b.a.layouts}) // contains only strings, so it cannot fail
+	info := subscriptionInfo{b.a.cfg.Advertise, b.a.warmTasks(), b.a.fingerprint, b.a.writes, b.a.layouts, reportedTopics(b.a.built)}
+	meta.UserData, _ = json.Marshal(info) // every field has a JSON form
 	return meta.AppendTo(nil)
 }
 

@@ -50,6 +50,8 @@ type Cluster struct {
 	// SQL sends a request whose URL has only a path to the SQL server. It is nil if that service is not
 	// configured.
 	SQL http.RoundTripper
+	// Worker is like SQL, for the Connect worker.
+	Worker http.RoundTripper
 	// Balancer proxies requests to the balancer. It is nil if that service is not configured.
 	Balancer http.Handler
 }
@@ -159,6 +161,9 @@ func (a *API) routes() {
 	a.change("POST /users", "set the password of", setUser)
 	a.change("DELETE /users", "removed user", removeUser)
 	a.change("POST /quotas", "changed the quota of", setQuota)
+
+	a.read("/flow", flow)
+	a.read("/topics/{topic}/flow", topicFlow)
 
 	a.read("/sql", sqlCatalog)
 	a.stream("POST /sql", "", a.runSQL)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/admin/dataflow"
 	"github.com/moldau/moldau/internal/admin/groupinfo"
 	"github.com/moldau/moldau/internal/admin/tierinfo"
 )
@@ -154,6 +155,7 @@ func readGroups(ctx context.Context, client groupinfo.Client, topics kadm.TopicD
 			g.Error = d.Err.Error()
 		}
 		g.Type, g.State, g.Protocol, g.Topology = cmp.Or(d.Type, g.Type), cmp.Or(d.State, g.State), d.Assignor, d.Topology
+		g.Flow = dataflow.NewGroup(d)
 		for _, m := range d.Members {
 			g.Members = append(g.Members, member(m))
 		}
@@ -166,6 +168,15 @@ func readGroups(ctx context.Context, client groupinfo.Client, topics kadm.TopicD
 		}
 	}
 	return groups, errors.Join(err, describeErr)
+}
+
+// rememberFlows keeps the topics of Streams applications that have stopped since the previous poll.
+func rememberFlows(groups, previous map[string]*Group) {
+	for name, g := range groups { //det:ok groups are independent
+		if earlier := previous[name]; earlier != nil {
+			g.Flow.Remember(earlier.Flow)
+		}
+	}
 }
 
 func member(m groupinfo.Member) Member {

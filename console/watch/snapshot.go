@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/moldau/moldau/internal/admin/dataflow"
 	"github.com/moldau/moldau/internal/admin/groupinfo"
 	"github.com/moldau/moldau/internal/admin/tierinfo"
 	"github.com/moldau/moldau/internal/protocol/shareapi"
@@ -111,6 +112,8 @@ type Group struct {
 	Topology []groupinfo.Subtopology
 	// Partial is set if Within has removed offsets. The history of the lag includes them.
 	Partial bool
+	// Flow is the input of the data flow graph, which omits hidden topics itself.
+	Flow dataflow.Group
 }
 
 // Within returns the group with only the offsets and assignments of the given topics, as a cluster shows it to a

@@ -168,6 +168,7 @@ func (w *Watcher) poll(ctx context.Context) error {
 	}
 	w.polls++
 	groups, groupErr := readGroups(ctx, groupinfo.Client{Admin: w.admin, Raw: w.raw}, meta.Topics)
+	rememberFlows(groups, w.Picture().Groups)
 	open, stableErr := w.openTransactions(ctx, ends)
 	at := w.clock.Wall()
 	w.unread.refresh(ctx, w.polls, groups, &meta, starts, ends)

@@ -45,6 +45,20 @@ func (f ServiceFlag) Find(a *App, value string) (string, error) {
 	return a.localService(f.Name), nil
 }
 
+// FindWith is like Find, for a command that is already connected.
+func (f ServiceFlag) FindWith(ctx context.Context, a *App, client *admin.Client, value string) string {
+	if address := a.serviceAddress(f, value); address != "" {
+		return address
+	}
+	seeds, _ := admin.ParseSeeds(a.Brokers) // Dial has validated them
+	return admin.LocalService(ctx, client.Kafka(), seeds, f.Name)
+}
+
+// SQLFlag returns the flag that selects a SQL server.
+func SQLFlag() ServiceFlag {
+	return ServiceFlag{Name: "sql", Variable: "MOLDAU_SQL", Default: "http://localhost:8088"}
+}
+
 // RegistryFlag returns the flag that selects a Schema Registry.
 func RegistryFlag() ServiceFlag {
 	return ServiceFlag{Name: "registry", Variable: "MOLDAU_REGISTRY", Default: "http://127.0.0.1:8081"}

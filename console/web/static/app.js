@@ -15,6 +15,7 @@ import { preferZone, selectZone, zone, zoneChoices, zoneOf } from './zone.js';
  */
 const pages = {
   overview: { name: 'Overview', load: () => import('./overview.js') },
+  flow: { name: 'Data flow', overflow: true, load: () => import('./flow.js') },
   topics: { name: 'Topics', load: () => import('./topics.js') },
   groups: { name: 'Consumer groups', load: () => import('./groups.js') },
   queues: { name: 'Queues', overflow: true, load: () => import('./queues.js') },

@@ -149,13 +149,13 @@ export function form(submitLabel, fields, submit, otherButtons) {
 
 /**
  * Opens a dialog that requires the user to type a name before an irreversible action.
- * @param {{title: string, text: string, name: string, label: string}} options
+ * @param {{title: string, text: string, name: string, label: string, details?: Child}} options
  * @param {() => Promise<void>} action
  */
-export function confirmByName({ title, text, name, label }, action) {
-  dialog(title, (close) => {
+export function confirmByName({ title, text, name, label, details }, action) {
+  return dialog(title, (close) => {
     const typed = h('input', { autofocus: true, autocomplete: 'off', 'aria-label': 'Name' });
-    return form(label, [h('p', null, text), field(`Type “${name}” to confirm`, typed)], async () => {
+    return form(label, [h('p', null, text), details, field(`Type “${name}” to confirm`, typed)], async () => {
       if (typed.value !== name) throw new Error('The name does not match.');
       await action();
       close();

@@ -12,6 +12,7 @@ import { empty, link, navigate, poll, table } from './page.js';
 import { messages } from './records.js';
 import { redrive } from './redrive.js';
 import { tabs } from './summary.js';
+import { deleteTopic, topicFlow } from './topic-flow.js';
 
 /** @param {string} text */
 const tag = (text) => h('span', { class: 'tag' }, text);
@@ -42,6 +43,7 @@ export function show(c) {
     partitions: [['Partitions ', counts.partitions], () => partitions(c, path)],
     groups: [['Consumer groups ', counts.groups], () => consumers(c, path)],
     producers: ['Producers', () => producers(c, path)],
+    flow: ['Data flow', () => topicFlow(c, name)],
     settings: ['Configuration', () => configTable(c, path + '/settings')],
     acls: ['ACLs', () => resourceAcls(c, path + '/acls', { resource: 'topic', name })],
   };
@@ -162,19 +164,13 @@ function actions(c, name, path) {
     await c.send('POST', path + '/empty');
     dispatchEvent(new Event('messages-changed'));
   });
-  const deleteTopic = () => confirmByName({
-    name, title: `Delete topic ${name}?`, label: 'Delete topic', text: 'The topic, its messages and its configuration will be permanently deleted.',
-  }, async () => {
-    await c.send('DELETE', path);
-    navigate(link(c, 'topics'));
-  });
   return h('div', { class: 'topic-actions', role: 'group', 'aria-label': 'Topic actions' },
     button('Import messages', () => importFile(c, path)),
     button('Redrive dead letters', () => redrive(c, name, path)),
     asyncButton('Add partitions', () => addPartitions(c, path)),
     asyncButton('Change replication factor', () => changeReplicas(c, path)),
     button('Delete all messages', emptyTopic, { class: 'danger' }),
-    button('Delete topic', deleteTopic, { class: 'danger' }));
+    button('Delete topic', () => deleteTopic(c, name), { class: 'danger' }));
 }
 
 /** @param {Context} c @param {string} path */

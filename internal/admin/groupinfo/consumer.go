@@ -19,7 +19,7 @@ func (c Client) describeClassic(ctx context.Context, names []string) (out []*Gro
 		for _, m := range d.Members {
 			member := Member{ID: m.MemberID, InstanceID: m.InstanceID, ClientID: m.ClientID, ClientHost: m.ClientHost, Assigned: kadm.TopicsSet{}}
 			if joined, ok := m.Join.AsConsumer(); ok {
-				member.Subscribed = joined.Topics
+				member.Subscribed, member.UserData = joined.Topics, joined.UserData
 			}
 			if assigned, ok := m.Assigned.AsConsumer(); ok {
 				for _, t := range assigned.Topics {

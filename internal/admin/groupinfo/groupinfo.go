@@ -62,6 +62,8 @@ type Member struct {
 	Target kadm.TopicsSet
 	// Tasks is nil unless the group is a streams group.
 	Tasks *Tasks
+	// UserData is what the member of a classic group has sent to its assignor.
+	UserData []byte
 }
 
 // Groups holds groups by name.

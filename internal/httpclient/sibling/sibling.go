@@ -73,6 +73,12 @@ func New(c Config) (*Service, error) {
 // String returns the configured URL without its password, or else the kind of the service.
 func (s *Service) String() string { return cmp.Or(redact.URL(s.config.URL), s.config.Kind) }
 
+// Configured reports whether the service has a configured URL, or the node runs it.
+func (s *Service) Configured() bool {
+	_, managed := s.config.Host.Sibling(s.config.Kind)
+	return managed || s.config.URL != ""
+}
+
 // RoundTrip forwards a request with the credentials that it has. It adds none.
 func (s *Service) RoundTrip(r *http.Request) (*http.Response, error) {
 	if s.config.URL != "" {

@@ -110,6 +110,7 @@ func (e *Engine) describePersistent(ctx context.Context, st *state, q *catalog.Q
 	deployed := st.queries[q.ID]
 	d := describePlan(deployed.plan, q.Statement)
 	d.ID, d.Group, d.State = q.ID, deployed.app, "RUNNING"
+	d.DeadLetters = deployed.plan.DeadLetters
 	d.ExecutionPlan += describeRules(deployed.plan, deployed.rules)
 	for _, name := range deployed.overrides {
 		d.Overrides[name] = deployed.settings[name]

@@ -49,6 +49,8 @@ type Query struct {
 	Group         string            `json:"consumerGroupId"`
 	// Stats is an extension.
 	Stats Stats `json:"stats"`
+	// DeadLetters is the dead letter topic, which only the Catalog reports.
+	DeadLetters string `json:"-"`
 }
 
 // Stats holds the counters of a persistent query on the server that responds.

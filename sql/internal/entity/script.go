@@ -92,4 +92,7 @@ type CatalogQuery struct {
 	Sinks   List[string]     `json:"sinks"`
 	Stats   Stats            `json:"stats"`
 	Errors  List[QueryError] `json:"errors"`
+	// Group is the consumer group of the query, and DeadLetters its dead letter topic.
+	Group       string `json:"group"`
+	DeadLetters string `json:"deadLetters,omitempty"`
 }

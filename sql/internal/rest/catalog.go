@@ -39,7 +39,10 @@ func (a *api) catalog(w http.ResponseWriter, r *http.Request) error {
 		case *entity.QueryDescriptions:
 			for _, q := range result.Queries {
 				if q.Type == "PERSISTENT" {
-					out.Queries = append(out.Queries, entity.CatalogQuery{ID: q.ID, State: q.State, Sources: q.Sources, Sinks: q.Sinks, Stats: q.Stats, Errors: q.Errors})
+					out.Queries = append(out.Queries, entity.CatalogQuery{
+						ID: q.ID, State: q.State, Sources: q.Sources, Sinks: q.Sinks, Stats: q.Stats, Errors: q.Errors,
+						Group: q.Group, DeadLetters: q.DeadLetters,
+					})
 				}
 			}
 		}

@@ -27,12 +27,12 @@ input, it runs the statements and stops at the first one that fails. With
   moldau sql -f pipeline.sql --sql http://kafka:8088`
 	var address string
 	var local cobra.Command // the subcommands do not inherit the flag
-	serverFlag().Register(a, &local, &address, "the SQL server")
+	clikit.SQLFlag().Register(a, &local, &address, "the SQL server")
 	c.Flags().AddFlagSet(local.PersistentFlags())
 	texts := c.Flags().StringArrayP("execute", "e", nil, "statements to run, after the files (repeatable)")
 	files := c.Flags().StringArrayP("file", "f", nil, "file with statements to run, or - for the standard input (repeatable)")
 	c.RunE = func(*cobra.Command, []string) error {
-		at, client, err := serverFlag().Client(a, address, 0)
+		at, client, err := clikit.SQLFlag().Client(a, address, 0)
 		if err != nil {
 			return err
 		}

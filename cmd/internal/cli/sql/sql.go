@@ -20,11 +20,6 @@ import (
 // importTimeout limits the execution of an imported script.
 const importTimeout = 10 * time.Minute
 
-// serverFlag returns the flag that selects a SQL server.
-func serverFlag() clikit.ServiceFlag {
-	return clikit.ServiceFlag{Name: "sql", Variable: "MOLDAU_SQL", Default: "http://localhost:8088"}
-}
-
 // Command returns the command. def is the definition of the SQL service.
 func Command(a *clikit.App, def *service.Definition) *cobra.Command {
 	server := serve.Command(a, def)
@@ -47,7 +42,7 @@ run the script with --execute, or both systems write to the same topics.`,
 	}
 	c.Flags().StringVar(&serviceID, "service-id", "default_", "ksql.service.id of the ksqlDB cluster")
 	c.Flags().BoolVar(&execute, "execute", false, "run the script on the SQL server instead of printing it")
-	serverFlag().Register(a, c, &address, "the SQL server")
+	clikit.SQLFlag().Register(a, c, &address, "the SQL server")
 	c.RunE = func(*cobra.Command, []string) error {
 		ctx, cancel := context.WithTimeout(context.Background(), a.Timeout)
 		defer cancel()
@@ -73,7 +68,7 @@ type outcome struct {
 
 // run executes a script, and prints the outcomes of its statements.
 func run(a *clikit.App, address, script string) error {
-	at, client, err := serverFlag().Client(a, address, importTimeout)
+	at, client, err := clikit.SQLFlag().Client(a, address, importTimeout)
 	if err != nil {
 		return err
 	}

@@ -122,19 +122,6 @@ func createCommand(a *clikit.App) *cobra.Command {
 	return c
 }
 
-func deleteCommand(a *clikit.App) *cobra.Command {
-	var ifExists bool
-	c := &cobra.Command{Use: "delete TOPIC...", Short: "Delete topics and their records", Args: cobra.MinimumNArgs(1)}
-	c.Flags().BoolVar(&ifExists, "if-exists", false, "do not fail if a topic does not exist")
-	c.RunE = func(_ *cobra.Command, names []string) error {
-		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
-			deleted, err := client.DeleteTopics(ctx, ifExists, names...)
-			return a.PrintNames("deleted topic", deleted, err)
-		})
-	}
-	return c
-}
-
 func alterCommand(a *clikit.App) *cobra.Command {
 	var change admin.TopicChange
 	var flags config.ChangeFlags
