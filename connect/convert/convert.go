@@ -35,8 +35,9 @@ type Kind struct {
 
 // Options describes how a converter is used.
 type Options struct {
-	Key  bool         // the converter is for record keys
-	HTTP *http.Client // used to reach the Schema Registry
+	Key    bool         // the converter is for record keys
+	Header bool         // the converter is for record headers
+	HTTP   *http.Client // used to reach the Schema Registry
 }
 
 // Kinds returns all converters.

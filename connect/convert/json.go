@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -21,6 +20,7 @@ const schemasMax = 1000
 // jsonConverter implements Kafka's JsonConverter.
 type jsonConverter struct {
 	schemas bool
+	part    string // the part of a record that the converter reads
 	write   structWriter
 	fixed   *sdk.Schema // from schema.content
 	written map[*sdk.Schema][]byte
@@ -28,8 +28,9 @@ type jsonConverter struct {
 	size    int // size of the last written value, an estimate for the next
 }
 
-func openJSON(c *sdk.Config, _ Options) (Converter, error) {
+func openJSON(c *sdk.Config, o Options) (Converter, error) {
 	j := &jsonConverter{
+		part:    o.part(),
 		schemas: c.Bool("schemas.enable"),
 		write:   structWriter{JSON: sdk.JSON{DecimalsAsBytes: c.Lower("decimal.format") == "base64", DefaultForNull: c.Bool("replace.null.with.default")}},
 		written: map[*sdk.Schema][]byte{}, read: map[string]*sdk.Schema{},
@@ -81,8 +82,6 @@ func (j *jsonConverter) Append(out []byte, d sdk.Data) ([]byte, error) {
 	return out, err
 }
 
-var errEnvelope = errors.New(`with schemas.enable=true, a value must have exactly the fields "schema" and "payload"; for plain JSON set schemas.enable=false`)
-
 func (j *jsonConverter) Read(_ context.Context, _ string, b []byte) (sdk.Data, error) {
 	if len(b) == 0 {
 		return sdk.Data{}, nil
@@ -91,7 +90,7 @@ func (j *jsonConverter) Read(_ context.Context, _ string, b []byte) (sdk.Data, e
 	if j.schemas && s == nil {
 		var envelope map[string]json.RawMessage
 		if err := json.Unmarshal(b, &envelope); err != nil || len(envelope) != 2 || envelope["payload"] == nil || envelope["schema"] == nil {
-			return sdk.Data{}, errEnvelope
+			return sdk.Data{}, envelopeError(j.part, b)
 		}
 		payload = envelope["payload"]
 		if text := envelope["schema"]; string(text) != "null" {
@@ -107,7 +106,11 @@ func (j *jsonConverter) Read(_ context.Context, _ string, b []byte) (sdk.Data, e
 			}
 		}
 	}
-	return parseValue(s, payload, j.write.DefaultForNull)
+	data, err := parseValue(s, payload, j.write.DefaultForNull)
+	if err != nil {
+		return data, adviseConverter(j.part, b, err)
+	}
+	return data, nil
 }
 
 // parseWith parses a JSON value with a schema, which may be nil.

@@ -283,6 +283,7 @@ func (p *Plan) converterProblems() (wrong []sdk.Problem) {
 func (p *Plan) converter(which string, o convert.Options) (convert.Converter, error) {
 	class, values := p.converterConfig(which)
 	o.Key = which == "key.converter"
+	o.Header = which == "header.converter"
 	c, err := convert.New(class, values, o)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", which, err)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"runtime/debug"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -219,7 +220,7 @@ func (r *run) supervise(ctx context.Context) {
 		}
 		delay = retry.Between(restartDelayMin, delayMax).Next(delay)
 		r.log.Warn("the task failed and will be restarted", "in", delay, "error", trace)
-		r.report(Failed, fmt.Sprintf("%s\nThe task restarts in %s.", trace, delay))
+		r.report(Failed, fmt.Sprintf("%s.\nThe task restarts in %s.", strings.TrimSuffix(trace, "."), delay))
 		if !r.Clock.Sleep(delay, ctx.Done()) {
 			return
 		}
