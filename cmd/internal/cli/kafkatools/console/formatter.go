@@ -44,6 +44,9 @@ func (v variant) newFormatter(c *tool.Call) (formatter, error) {
 	if err != nil {
 		return nil, err
 	}
+	if legacy := legacyFormatter(c.String("formatter")); legacy != nil {
+		return legacy, nil
+	}
 	class := clients.ClassName(c.String("formatter"))
 	switch topic, types := coordinatorRecords(class); {
 	case topic != "":
