@@ -37,6 +37,9 @@ run: build ## build and start one node with all services (DATA=data, ARGS="--lis
 		echo "$$data is not empty and is not a Moldau data directory; choose another one, for example: make run DATA=node-data" >&2; exit 1; }; \
 	exec bin/moldau start --data "$$data" --hints --with all $(ARGS)
 
+demo: build ## build and start a temporary node with sample data and the console
+	@exec bin/moldau demo $(ARGS)
+
 cluster: build ## start three nodes on this host (DATA=data/cluster; their ports are above BASE=9092)
 	@exec tools/cluster bin/moldau $(or $(DATA),data/cluster)
 
@@ -211,7 +214,7 @@ console-figures: ## measure the console on an otherwise idle host (ONLY=Paint|Si
 
 ##@ Release
 
-console-pictures: ## retake the README's screenshots of the console (four minutes)
+console-pictures: ## retake the README's screenshots of the console from the demo (one minute)
 	@cd tests && HEAVY_TESTS=1 go test ./console -run '^TestReadmePictures$$' -count=1 -timeout 0 -pictures $(CURDIR)/docs/images
 
 timeline-picture: ## retake the manual's screenshot of the simulator's timeline

@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/consume"
 	"github.com/moldau/moldau/cmd/internal/cli/contexts"
 	"github.com/moldau/moldau/cmd/internal/cli/convert"
+	"github.com/moldau/moldau/cmd/internal/cli/demo"
 	"github.com/moldau/moldau/cmd/internal/cli/dump"
 	"github.com/moldau/moldau/cmd/internal/cli/group"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools"
@@ -80,7 +81,8 @@ func emptyRoot() *cobra.Command {
 		Short: "A Kafka-compatible broker, its services and its tools in one binary",
 		Long: `Moldau is a Kafka-compatible broker, its services and its tools in one binary.
 The client commands work with any cluster that supports the Kafka protocol.`,
-		Example: `  moldau start
+		Example: `  moldau demo
+  moldau start
   moldau topic create orders --partitions 3
   echo hello | moldau produce orders
   moldau consume orders --exit-at-end`,
@@ -97,7 +99,7 @@ func rootCommand(a *clikit.App) *cobra.Command {
 		}
 		root.AddCommand(commands...)
 	}
-	add("servers", "Run a node or a service", append(serviceCommands(a), start.Command(a, services()))...)
+	add("servers", "Run a node or a service", append(serviceCommands(a), start.Command(a, services()), demo.Command(a, services()))...)
 	add("data", "Topics and records", topic.Command(a), produce.Command(a), consume.Command(a), group.Command(a), txn.Command(a))
 	add("integration", "Schemas, connectors and stream processing", schema.Command(a), connector.Command(a), streams.Command(a))
 	add("operations", "Cluster operations", apply.Command(a), apply.GetCommand(a), cluster.Command(a), broker.Command(a), config.Command(a), quota.Command(a), tenant.Command(a), backup.Command(a), store.Command(a), monitoring.Command(a), dump.Command(a))

@@ -32,6 +32,8 @@ type Process struct {
 	Stdout, Stderr io.Writer
 	// Ready is called once, when the node serves requests.
 	Ready func(Addresses)
+	// Stop, if not nil, stops the node when it is closed. The caller then handles the signals.
+	Stop <-chan struct{}
 }
 
 // Addresses are the addresses that a node has bound. Each is a comma-separated
@@ -54,8 +56,10 @@ func (p *Process) Run() error {
 	}
 
 	signals := make(chan os.Signal, 2)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	defer signal.Stop(signals)
+	if p.Stop == nil {
+		signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+		defer signal.Stop(signals)
+	}
 	supervisor, err := services.NewSupervisor(p.Services, cfg.Services, cfg.ServiceMemoryBytes, logger, p.Stdout, logs)
 	if err != nil {
 		return err
@@ -72,13 +76,14 @@ func (p *Process) Run() error {
 		select {
 		case s := <-signals:
 			logger.Info("stopping", "signal", s.String())
-			go func() { // services stop first, because they need the broker to leave their groups
-				supervisor.Stop()
-				stop()
-			}()
+		case <-p.Stop:
 		case <-finished:
 			return
 		}
+		go func() { // services stop first, because they need the broker to leave their groups
+			supervisor.Stop()
+			stop()
+		}()
 		select {
 		case <-signals:
 			logs.Close()

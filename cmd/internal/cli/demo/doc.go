@@ -1,0 +1,9 @@
+// Package demo implements the demo command, which runs a temporary node with a small shop:
+//
+//	generator ─► orders ─┬─► SQL query ─► revenue ───► sink ─► SQLite file
+//	                     └─► SQL query ─► shipments ─► share group
+//
+// The node runs in this process, so its services exit even if the process is killed. The shop uses
+// only the addresses that the node and its services have bound. It ignores contexts and the
+// environment, which may describe another cluster.
+package demo

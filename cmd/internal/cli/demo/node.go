@@ -1,0 +1,94 @@
+package demo
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/cmd/internal/node"
+	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/service"
+)
+
+// anyPort is the address of a listener for which the operating system picks the port.
+const anyPort = "127.0.0.1:0"
+
+// defaultAddresses returns the addresses at which clients look for a node and its services. The demo
+// uses all of them or none, so that no client combines one cluster with the services of another.
+func defaultAddresses(services []service.Definition) []string {
+	all := []string{clikit.DefaultBrokers}
+	for _, def := range services {
+		if !def.OnRequest {
+			all = append(all, fmt.Sprintf("127.0.0.1:%d", def.Port))
+		}
+	}
+	return all
+}
+
+// available reports whether all addresses can be bound. It does not connect to them.
+func available(addresses []string) bool {
+	for _, address := range addresses {
+		l, err := net.Listen("tcp", address)
+		if err != nil || l.Close() != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// newNode returns a node that keeps all its files in dir.
+func newNode(dir string, services []service.Definition, defaultPorts bool, log io.Writer) (*node.Process, *readiness, error) {
+	if strings.ContainsAny(dir, ",\\?\n") { // lists, properties files and JDBC URLs interpret these characters
+		return nil, nil, fmt.Errorf("the demo cannot use the directory %q: set TMPDIR to a path without special characters", dir)
+	}
+	selected, err := configureServices(dir, defaultPorts)
+	if err != nil {
+		return nil, nil, err
+	}
+	properties := []config.Property{
+		{Name: "log.dirs", Value: filepath.Join(dir, "data")},
+		{Name: "log.retention.ms", Value: "3600000"},
+		{Name: "log.roll.ms", Value: "600000"},
+		{Name: "group.initial.rebalance.delay.ms", Value: "0"},
+		{Name: "moldau.log.level", Value: "warn"},
+		{Name: "moldau.services", Value: strings.Join(selected, ",")},
+	}
+	listen := clikit.DefaultBrokers
+	if !defaultPorts {
+		listen = anyPort
+		properties = append(properties, config.Property{Name: "moldau.http.listen", Value: anyPort})
+	}
+	cfg, report, err := config.Load(append(properties, config.Property{Name: "listeners", Value: "PLAINTEXT://" + listen + ",CONTROLLER://" + anyPort}))
+	if err != nil {
+		return nil, nil, err
+	}
+	bound := newReadiness(dir)
+	return &node.Process{Config: cfg, Services: services, Warnings: report.Warnings, Stdout: bound, Stderr: log, Ready: bound.nodeReady}, bound, nil
+}
+
+// configureServices writes the properties files of the services, and returns the elements of moldau.services.
+func configureServices(dir string, defaultPorts bool) (selected []string, err error) {
+	files := map[string][]string{
+		"registry": nil,
+		"connect":  {"offset.flush.interval.ms=1000"},
+		"console":  {"moldau.console.name=demo", "moldau.console.refresh.ms=2000"},
+		"sql":      {"ksql.streams.state.dir=" + filepath.Join(dir, "sql"), "ksql.streams.commit.interval.ms=500"},
+	}
+	common := []string{"moldau.log.level=warn"}
+	if !defaultPorts {
+		common = append(common, "listeners=http://"+anyPort)
+		files["sql"] = append(files["sql"], "moldau.sql.postgres.listener="+anyPort)
+	}
+	for _, name := range clikit.SortedKeys(files) {
+		path := filepath.Join(dir, name+".properties")
+		if err := os.WriteFile(path, []byte(strings.Join(append(files[name], common...), "\n")), 0o600); err != nil {
+			return nil, err
+		}
+		selected = append(selected, name+"="+path)
+	}
+	return selected, nil
+}

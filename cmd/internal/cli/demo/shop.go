@@ -1,0 +1,126 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/clock/sysclock"
+	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/httpclient"
+	"github.com/moldau/moldau/internal/httpclient/connectclient"
+	"github.com/moldau/moldau/internal/httpclient/jsonapi"
+	"github.com/moldau/moldau/serde"
+	"github.com/moldau/moldau/serde/schema"
+	"github.com/moldau/moldau/sql/shell"
+)
+
+const (
+	ordersTopic    = "orders"
+	shipmentsTopic = "shipments"
+	packersGroup   = "packers"
+	// requestTimeout limits each request to the node and its services.
+	requestTimeout = time.Minute
+)
+
+const orderSchema = `{"type": "record", "name": "Order", "namespace": "shop", "fields": [
+  {"name": "id", "type": "long"},
+  {"name": "product", "type": "string"},
+  {"name": "quantity", "type": "int"},
+  {"name": "cents", "type": "long", "doc": "The total price."},
+  {"name": "delivery", "type": "string", "doc": "pickup, standard or express"}
+]}`
+
+const queries = `SET 'auto.offset.reset' = 'earliest';
+CREATE STREAM orders (store STRING KEY) WITH (KAFKA_TOPIC = 'orders', VALUE_FORMAT = 'AVRO');
+CREATE TABLE revenue WITH (KAFKA_TOPIC = 'revenue') AS
+  SELECT store, COUNT(*) AS sales, SUM(cents) AS cents FROM orders GROUP BY store;
+CREATE STREAM shipments WITH (KAFKA_TOPIC = 'shipments') AS
+  SELECT store, id, product, quantity, delivery FROM orders WHERE delivery <> 'pickup';`
+
+// shop is the demo's application.
+type shop struct {
+	at       addresses
+	log      io.Writer
+	http     *http.Client
+	producer *kgo.Client
+	schemaID serde.ID
+	codec    *serde.Codec
+}
+
+// newShop returns a shop. The caller must close its producer.
+func newShop(at addresses, log io.Writer) (*shop, error) {
+	producer, err := kgo.NewClient(kgo.SeedBrokers(at.Brokers), kgo.ClientID("checkout"), kgo.RecordDeliveryTimeout(requestTimeout))
+	client := httpclient.New(httpclient.Options{Direct: true, NoKeepAlive: true, Timeout: requestTimeout})
+	return &shop{at: at, log: log, http: client, producer: producer}, err
+}
+
+// create creates the shop's resources.
+func (s *shop) create(ctx context.Context) error {
+	for _, step := range []struct {
+		name string
+		run  func(context.Context) error
+	}{
+		{"topic", s.createTopic}, {"schema", s.createSchema}, {"queue", s.createQueue}, {"queries", s.createQueries}, {"sink", s.createSink},
+	} {
+		if err := step.run(ctx); err != nil {
+			return fmt.Errorf("create the demo's %s: %w", step.name, err)
+		}
+	}
+	return nil
+}
+
+func (s *shop) createTopic(ctx context.Context) error {
+	_, err := admin.NewClient(s.producer, requestTimeout).CreateTopics(ctx, admin.TopicSpec{Partitions: 3, ReplicationFactor: 1}, ordersTopic)
+	return err
+}
+
+func (s *shop) createSchema(ctx context.Context) error {
+	registry, err := serde.NewRegistry(serde.Config{URL: s.at.Registry, HTTP: s.http})
+	if err != nil {
+		return err
+	}
+	s.schemaID, err = registry.Register(ctx, ordersTopic+"-value", schema.Avro, orderSchema)
+	if err != nil {
+		return err
+	}
+	s.codec, err = registry.Codec(ctx, s.schemaID)
+	return err
+}
+
+func (s *shop) createQueue(ctx context.Context) error {
+	group := admin.ConfigResource{Type: kmsg.ConfigResourceTypeGroupConfig, Name: packersGroup}
+	changes := []kadm.AlterConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}}
+	return admin.NewClient(s.producer, requestTimeout).EditConfigs(ctx, group, changes, false)
+}
+
+func (s *shop) createQueries(ctx context.Context) error {
+	session := &shell.Shell{URL: s.at.SQL, Client: s.http, Out: io.Discard, Unreachable: admin.Cause}
+	return session.Run(ctx, "", strings.NewReader(queries))
+}
+
+// createSink creates a sink that keeps one row for each store, so that its file does not grow.
+func (s *shop) createSink(ctx context.Context) error {
+	worker := connectclient.New(jsonapi.Endpoint{Name: "the worker", URL: s.at.Connect, HTTP: s.http}, sysclock.New(), requestTimeout)
+	_, err := worker.Configure(ctx, "revenue-to-sqlite", map[string]string{
+		"connector.class":                     "sql-sink",
+		"topics":                              "revenue",
+		"connection.url":                      "jdbc:sqlite:" + filepath.Join(s.at.Directory, "shop.db"),
+		"auto.create":                         "true",
+		"insert.mode":                         "upsert",
+		"pk.mode":                             "record_key",
+		"pk.fields":                           "STORE",
+		"key.converter":                       "string",
+		"value.converter":                     "avro",
+		"value.converter.schema.registry.url": s.at.Registry,
+	})
+	return err
+}

@@ -1,0 +1,84 @@
+package quickstart
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/moldau/moldau/internal/testkit/node"
+	"github.com/moldau/moldau/internal/testkit/wait"
+)
+
+// TestDemo runs the demo without a PATH, in an environment that describes another cluster.
+func TestDemo(t *testing.T) {
+	t.Parallel()
+	other, contacted := listenAsOtherCluster(t)
+	home := t.TempDir()
+	env := []string{"HOME=" + home, "TMPDIR=" + home, "MOLDAU_BROKERS=" + other}
+	for _, name := range []string{"MOLDAU_REGISTRY", "MOLDAU_CONNECT", "MOLDAU_SQL", "HTTP_PROXY"} {
+		env = append(env, name+"=http://"+other)
+	}
+	demo := node.StartDemo(t, env...)
+	welcome := demo.Output()
+
+	commands := regexp.MustCompile(`(?m)^  .* -b .*$`).FindAllString(welcome, -1)
+	if len(commands) != 4 {
+		t.Fatalf("the example commands are %q", commands)
+	}
+	for _, c := range []struct{ line, want string }{
+		{commands[0], `"product":`},
+		{commands[1], `prague +[1-9]\d+ `},
+		{commands[2], `revenue-to-sqlite.*RUNNING`},
+		{commands[3], `shipments +\d +[1-9]`},
+		{strings.Replace(commands[3], "packers", "connect-revenue-to-sqlite", 1), `revenue +\d +[1-9]`},
+	} {
+		wait.For(t, time.Minute, func() error {
+			cmd := exec.Command("sh", "-c", c.line)
+			cmd.Env = env
+			out, err := cmd.CombinedOutput()
+			return wait.Expect(err == nil && regexp.MustCompile(c.want).Match(out), "%s: %v\n%s", c.line, err, out)
+		})
+	}
+
+	if err := demo.Interrupt(); err != nil {
+		t.Fatal(err)
+	}
+	if out := demo.Output(); out != welcome || !strings.HasPrefix(out, "The demo is running.") {
+		t.Error("the demo logged a warning")
+	}
+	if left, err := os.ReadDir(home); err != nil || len(left) > 0 {
+		t.Errorf("the demo left the files %v: %v", left, err)
+	}
+	processes, _ := filepath.Glob("/proc/[0-9]*/cmdline") // only Linux has them
+	for _, path := range processes {
+		if line, err := os.ReadFile(path); err == nil && strings.Contains(string(line), home) {
+			t.Errorf("a service is still running: %q", line)
+		}
+	}
+	if contacted.Load() {
+		t.Error("the other cluster received a connection")
+	}
+}
+
+// listenAsOtherCluster returns an address, and a flag that is set by the first connection to it.
+func listenAsOtherCluster(t *testing.T) (address string, contacted *atomic.Bool) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	contacted = new(atomic.Bool)
+	go func() {
+		if c, err := l.Accept(); err == nil {
+			contacted.Store(true)
+			c.Close()
+		}
+	}()
+	return l.Addr().String(), contacted
+}
