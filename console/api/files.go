@@ -119,7 +119,7 @@ func importRecords(r *request) (any, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("only %d of %d messages were produced: %w", written, len(list), err)
+		return nil, fmt.Errorf("only %d of %d messages were produced: %w", written, len(list), r.admin().ExplainProduce(r.Context(), r.PathValue("topic"), err))
 	}
 	return map[string]any{"records": written}, nil
 }

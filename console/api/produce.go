@@ -39,7 +39,7 @@ func writeRecord(r *request) (any, error) {
 	}
 	done, err := r.client.ProduceSync(r.Context(), e.Record).First()
 	if err != nil {
-		return nil, err
+		return nil, r.admin().ExplainProduce(r.Context(), e.Topic, err)
 	}
 	return map[string]any{"partition": done.Partition, "offset": done.Offset}, nil
 }

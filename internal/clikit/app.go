@@ -89,7 +89,7 @@ func (a *App) Setup(root *cobra.Command) {
 // Execute runs a command line, prints any error, and returns the exit status.
 func (a *App) Execute(root *cobra.Command, args []string) int {
 	root.SetArgs(args)
-	err := root.Execute()
+	command, err := root.ExecuteC()
 	if err == nil {
 		if err = a.output.failure(); err == nil {
 			return ExitOK
@@ -98,7 +98,7 @@ func (a *App) Execute(root *cobra.Command, args []string) int {
 	}
 	message := strings.Join(strings.Fields(err.Error()), " ")
 	if !a.started || errors.As(err, new(usageError)) {
-		fmt.Fprintf(a.Err, "moldau: %s\nTry 'moldau --help'.\n", message)
+		fmt.Fprintf(a.Err, "moldau: %s\nTry '%s --help'.\n", message, command.CommandPath())
 		return ExitUsage
 	}
 	if a.connector != nil {

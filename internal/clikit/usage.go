@@ -53,8 +53,14 @@ func normalizeFlag(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	return pflag.NormalizedName(name)
 }
 
-// flagError replaces a parser's error with a description of the valid values.
+// flagError replaces a parser's error with a description of the valid values, or adds the flag
+// that the user probably meant.
 func flagError(c *cobra.Command, err error) error {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedShortnames() == "" {
+		if hint := flagHint(c, unknown.GetSpecifiedName()); hint != "" {
+			return fmt.Errorf("%w; %s", err, hint)
+		}
+	}
 	var invalid interface{ GetValue() string } // implemented by pflag's error
 	if !errors.As(err, &invalid) {
 		return err

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/exec"
@@ -83,6 +84,9 @@ func (e *Engine) produce(ctx context.Context, r *kgo.Record, done func(error)) {
 func wrapWrite(topic string, err error) error {
 	if err == nil {
 		return nil
+	}
+	if errors.Is(err, kerr.PolicyViolation) {
+		err = admin.RequestError(err, admin.ProducePolicies)
 	}
 	return fmt.Errorf("cannot write to the topic %s: %w", topic, err)
 }

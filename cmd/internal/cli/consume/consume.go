@@ -118,11 +118,10 @@ func hintGroupType(err error) error {
 // decodeBefore returns a printer that decodes each record and passes it to print.
 func decodeBefore(decode schema.Decoder, print printer) printer {
 	return func(w io.Writer, r *kgo.Record) error {
-		decoded, err := decode(r)
-		if err != nil {
+		if err := decode(r); err != nil {
 			return err
 		}
-		return print(w, decoded)
+		return print(w, r)
 	}
 }
 

@@ -217,7 +217,7 @@ func (p *producer) explain(r *kgo.Record, err error) error {
 	if strings.HasPrefix(err.Error(), "invalid record partitioning choice") {
 		return fmt.Errorf("partition %d does not exist", p.partition)
 	}
-	return err
+	return p.rejections.withReason(err)
 }
 
 // record converts a line to a record. The text of an error completes a sentence that starts with

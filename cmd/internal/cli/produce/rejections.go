@@ -16,6 +16,7 @@ import (
 // discards the broker's error messages, and does not report errors that it retries.
 type rejections struct {
 	mu      sync.Mutex
+	reasons map[error]string         // the most recent message for each error code
 	newest  map[int32]string         // the error of the most recent batch
 	first   map[int32]batchRejection // the first rejection for invalid records since the last reset
 	resetAt time.Time                // the time of the last reset
@@ -28,7 +29,7 @@ type batchRejection struct {
 }
 
 func newRejections() *rejections {
-	return &rejections{newest: map[int32]string{}, first: map[int32]batchRejection{}}
+	return &rejections{reasons: map[error]string{}, newest: map[int32]string{}, first: map[int32]batchRejection{}}
 }
 
 // isRecordError reports whether a broker rejected records because of their content. Such records
@@ -71,6 +72,7 @@ func (r *rejections) note(sent time.Time, p *kmsg.ProduceResponseTopicPartition)
 	if p.ErrorMessage != nil {
 		message = *p.ErrorMessage
 	}
+	r.reasons[code] = message
 	why := batchRejection{text: admin.RequestError(code, message).Error(), records: map[int]string{}}
 	r.newest[p.Partition] = why.text
 	// After a rejection, the client library fails all later batches that are in flight. Their
@@ -94,6 +96,17 @@ func (r *rejections) latest(partition int32) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.newest[partition]
+}
+
+// withReason adds the broker's message to an error code of the client library.
+func (r *rejections) withReason(err error) error {
+	code, ok := errors.AsType[*kerr.Error](err)
+	if !ok {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return admin.RequestError(err, r.reasons[code])
 }
 
 // reset clears the recorded rejections before the next records are sent.

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/admin"
@@ -262,7 +261,6 @@ func (w *writer) finish(cause error) error {
 		cause = errors.New("interrupted")
 	default:
 		cause = fmt.Errorf("produce to %s: %w", w.p.topic, admin.RequestError(cause, ""))
-		cause = clikit.Hint(cause, kerr.PolicyViolation, "the topic may be a mirror topic or an unfinished restore, or its tenant may have reached its storage limit: run moldau tenant usage")
 	}
 	if left != nil {
 		return fmt.Errorf("%w; %w", cause, left)

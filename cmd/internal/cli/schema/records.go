@@ -93,9 +93,9 @@ func (e *Encoding) encoder(ctx context.Context, a *clikit.App, records *serde.Re
 	}, nil
 }
 
-// A Decoder returns a copy of a record in which a key or value that starts with
-// a schema ID is converted to JSON.
-type Decoder func(*kgo.Record) (*kgo.Record, error)
+// A Decoder converts a key or value that starts with a schema ID to JSON. It changes the record in
+// place, because a copy of a share group's record has no delivery count.
+type Decoder func(*kgo.Record) error
 
 // NewDecoder returns a Decoder that uses the registry at the given address.
 func NewDecoder(a *clikit.App, registry string) (Decoder, error) {
@@ -114,19 +114,18 @@ func NewDecoder(a *clikit.App, registry string) (Decoder, error) {
 		return text, err
 	}
 	keys := keyDecoder{records: records, unknown: map[serde.ID]bool{}}
-	return func(r *kgo.Record) (*kgo.Record, error) {
-		shown := *r
+	return func(r *kgo.Record) error {
 		var keyErr, valueErr error
 		if header := headerOf(r, serde.KeyHeader); header != nil {
-			shown.Key, keyErr = decode(r.Key, header)
+			r.Key, keyErr = decode(r.Key, header)
 		} else {
-			shown.Key, keyErr = keys.decode(r.Key)
+			r.Key, keyErr = keys.decode(r.Key)
 		}
-		shown.Value, valueErr = decode(r.Value, headerOf(r, serde.ValueHeader))
+		r.Value, valueErr = decode(r.Value, headerOf(r, serde.ValueHeader))
 		if err := cmp.Or(keyErr, valueErr); err != nil {
-			return nil, fmt.Errorf("record %s-%d at %d: %w", r.Topic, r.Partition, r.Offset, err)
+			return fmt.Errorf("record %s-%d at %d: %w", r.Topic, r.Partition, r.Offset, err)
 		}
-		return &shown, nil
+		return nil
 	}, nil
 }
 
