@@ -73,22 +73,26 @@ func TestManual(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newSession(t, root, name, text)
-			for section := range strings.SplitSeq(text, "\n## ") {
-				if !strings.Contains(section, "\n```sh\n") {
-					continue
-				}
-				title, _, _ := strings.Cut(section, "\n")
-				completed := false
-				t.Run(title, func(t *testing.T) {
-					s.run(t, section)
-					completed = !t.Failed()
-				})
-				if !completed {
-					return
-				}
-			}
+			newSession(t, root, name, text).runPage(t, text)
 		})
+	}
+}
+
+// runPage runs the sections of a page until one fails or is skipped.
+func (s *session) runPage(t *testing.T, text string) {
+	for section := range strings.SplitSeq(text, "\n## ") {
+		if !strings.Contains(section, "\n```sh\n") {
+			continue
+		}
+		title, _, _ := strings.Cut(section, "\n")
+		completed := false
+		t.Run(title, func(t *testing.T) {
+			s.run(t, section)
+			completed = !t.Failed()
+		})
+		if !completed {
+			return
+		}
 	}
 }
 
@@ -149,7 +153,8 @@ func newSession(t *testing.T, root, name, text string) *session {
 		url := node.Service(t, "sql", n.Kafka, "ksql.streams.state.dir="+filepath.Join(dir, "sql"))
 		s.env = append(s.env, "MOLDAU_SQL="+url)
 		s.addresses = append(s.addresses, "http://127.0.0.1:8088", url, "127.0.0.1:5433", node.PostgresAddress(t, url))
-	} else if strings.Contains(script, "psql ") {
+	}
+	if usesPostgres(script) {
 		// sdktest.Postgres would skip the whole page if the server were missing.
 		if s.postgresMissing = !postgresInstalled(); !s.postgresMissing {
 			port := fmt.Sprint(sdktest.Postgres(t).Port)
@@ -170,6 +175,16 @@ func startOtherCluster(t *testing.T, page string) string {
 		start = framework.StartKafka
 	}
 	return start(t, framework.Config{}).Address()
+}
+
+// usesPostgres reports whether a script runs psql against PostgreSQL, and not only against the SQL service.
+func usesPostgres(script string) bool {
+	for line := range strings.Lines(script) {
+		if strings.Contains(line, "psql ") && !strings.Contains(line, ":5433") {
+			return true
+		}
+	}
+	return false
 }
 
 // postgresInstalled reports whether sdktest.Postgres will find a server binary.
@@ -203,7 +218,7 @@ func (s *session) run(t *testing.T, section string) {
 			peer.Program(t, program)
 		}
 	}
-	if s.postgresMissing && strings.Contains(shellText(section), "psql ") {
+	if s.postgresMissing && usesPostgres(shellText(section)) {
 		peer.Skip(t, "postgres", "not installed")
 	}
 	section = strings.NewReplacer(s.addresses...).Replace(section)

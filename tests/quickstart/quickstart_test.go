@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -29,6 +30,10 @@ var kafkaPrograms = map[string]string{
 	"kafka-console-consumer.sh": "org.apache.kafka.tools.consumer.ConsoleConsumer",
 	"kafka-consumer-groups.sh":  "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
 }
+
+// includedTool matches a call of one of Kafka's tools in the binary. TestQuickStart runs Apache's
+// script instead, and TestFirstHour runs the call as written.
+var includedTool = regexp.MustCompile(`bin/moldau (kafka-[a-z-]+)`)
 
 // running maps the addresses in the README to those of the test's node.
 type running struct {
@@ -192,7 +197,7 @@ func TestQuickStart(t *testing.T) {
 				r.withKafkaPrograms(t)
 			}
 			for _, c := range block {
-				out := strings.TrimSpace(r.run(t, c.line))
+				out := strings.TrimSpace(r.run(t, includedTool.ReplaceAllString(c.line, "$1.sh")))
 				lines := strings.Split(out, "\n")
 				if c.hasOutput && lines[len(lines)-1] != c.prints {
 					t.Errorf("block %d: %s\nprinted %q, but the README expects %q", i+1, c.line, out, c.prints)
