@@ -138,11 +138,15 @@ func (f *protobufFormat) toJSON(payload []byte) ([]byte, error) {
 	if err := (proto.UnmarshalOptions{Resolver: f.types}).Unmarshal(b, m); err != nil {
 		return nil, legible(err)
 	}
+	return f.messageJSON(m)
+}
+
+func (f *protobufFormat) messageJSON(m *dynamicpb.Message) ([]byte, error) {
 	text, err := protojson.MarshalOptions{EmitDefaultValues: true, Resolver: f.types}.Marshal(m)
 	if err != nil {
 		return nil, legible(err)
 	}
-	return f.display(d, text)
+	return f.display(m.Descriptor(), text)
 }
 
 func (f *protobufFormat) fromJSON(text []byte) ([]byte, error) {

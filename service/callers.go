@@ -224,7 +224,7 @@ func (c *callers) authenticate(caller *Caller, creds credentials) {
 		caller.err = c.authenticateLocally(caller, creds)
 		return
 	}
-	client, err := c.host.client(creds.as, append(callerRetryOpts(), kgo.WithHooks(revoker{caller})))
+	client, err := c.host.client(creds.as, append(c.clientOpts(), kgo.WithHooks(revoker{caller})))
 	if err != nil {
 		caller.err = err
 		return
@@ -240,9 +240,9 @@ func (c *callers) authenticate(caller *Caller, creds credentials) {
 	}
 }
 
-// callerRetryOpts returns the options that limit how long a caller's client retries.
-func callerRetryOpts() []kgo.Opt {
-	return []kgo.Opt{kgo.RetryTimeout(callerTimeout), kgo.RequestRetries(2)}
+// clientOpts returns the options of a caller's client. They limit how long it retries.
+func (c *callers) clientOpts() []kgo.Opt {
+	return append([]kgo.Opt{kgo.RetryTimeout(callerTimeout), kgo.RequestRetries(2)}, c.host.def.CallerOptions...)
 }
 
 // closeAll closes the callers' clients when they are no longer in use.

@@ -6,6 +6,7 @@ import (
 	"net"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/audit"
@@ -54,6 +55,8 @@ type Definition struct {
 	// while its live heap is smaller than that. It saves CPU time in a service that allocates for
 	// each record. Zero means Go's default, and the GOGC variable takes precedence.
 	HeapHeadroom int64
+	// CallerOptions are added to the Kafka client of each authenticated caller.
+	CallerOptions []kgo.Opt
 	// Rights returns the ACLs, without a principal, that the service's user needs on a cluster with
 	// an authorizer. It is nil if the service needs none.
 	Rights func(*Settings) []acl.Rule

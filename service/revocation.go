@@ -35,7 +35,7 @@ func (c *callers) recheck(caller *Caller, creds credentials, r *http.Request) {
 		return
 	}
 	caller.checked = c.host.Clock.Mono()
-	client, err := c.host.client(creds.as, append(callerRetryOpts(), kgo.WithHooks(revoker{caller})))
+	client, err := c.host.client(creds.as, append(c.clientOpts(), kgo.WithHooks(revoker{caller})))
 	if err != nil {
 		return
 	}

@@ -75,6 +75,14 @@ type CatalogSource struct {
 	Kind    string              `json:"kind"`
 	Topic   string              `json:"topic"`
 	Columns List[CatalogColumn] `json:"columns"`
+	Window  *CatalogWindow      `json:"window,omitempty"`
+}
+
+// CatalogWindow describes the keys of a windowed CatalogSource.
+type CatalogWindow struct {
+	Type      string `json:"type"`
+	SizeMs    int64  `json:"sizeMs,omitempty"`
+	KeyFormat string `json:"keyFormat"`
 }
 
 // CatalogColumn is a column of a CatalogSource.

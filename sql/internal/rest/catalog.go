@@ -24,6 +24,9 @@ func (a *api) catalog(w http.ResponseWriter, r *http.Request) error {
 		for _, c := range s.Schema {
 			source.Columns = append(source.Columns, entity.CatalogColumn{Name: c.Name, Type: c.Type.Format(ast.QuoteName), Key: c.Role == types.RoleKey})
 		}
+		if s.Windowed() {
+			source.Window = &entity.CatalogWindow{Type: s.Window.Type.String(), SizeMs: s.Window.SizeMs, KeyFormat: string(s.Key.Name)}
+		}
 		out.Sources = append(out.Sources, source)
 	}
 	for _, show := range []*ast.Show{{Kind: ast.ShowQueries, Extended: true}, {Kind: ast.ShowFunctions}} {
