@@ -42,6 +42,8 @@ func Service() service.Definition {
 			{Name: "moldau.console.read-only", Kind: service.Truth, Default: "false", Doc: "Reject all changes made through this console."},
 			{Name: "moldau.console.masks", Kind: service.List, Doc: "Parts of records to mask, each as topic:value.path, topic:key or topic:header.name. A topic name that ends in * is a prefix."},
 			{Name: "moldau.console.masks.except", Kind: service.List, Doc: "Users who see unmasked records after signing in."},
+			{Name: "moldau.console.protobuf.descriptors", Kind: service.List, Doc: "Protobuf descriptor sets for records without a schema ID, as written by protoc --include_imports --descriptor_set_out."},
+			{Name: "moldau.console.formats", Kind: service.List, Doc: "Formats of topics, each as topic:key=MESSAGE, topic:value=MESSAGE or topic:window=KIND. MESSAGE is the full name of a Protobuf message. KIND is time, session, store, none or a window size such as 5m. A topic name that ends in * is a prefix."},
 			{Name: "moldau.console.search.rate", Kind: service.Number, Default: "0", Doc: "Maximum bytes per second that a search reads. With 0, a search reads as fast as it can without increasing broker latency."},
 			{Name: "moldau.console.refresh.ms", Kind: service.Millis, Default: "5000", Doc: "Interval at which the console polls each cluster. The interval grows if polling is slow."},
 			{Name: "schema.registry.url", Default: "http://127.0.0.1:8081", Doc: "URL of the cluster's Schema Registry. Leave empty if there is none. If this is not set, the console uses the registry of its node or host."},
@@ -56,7 +58,7 @@ func Service() service.Definition {
 			{Name: "moldau.console.balancer.url", Doc: "URL of a balancer of the cluster. If this is not set, the console uses the balancer of its node, if there is one."},
 			{Name: "connect.url", Default: "http://127.0.0.1:8083", Doc: "URL of a Connect worker of the cluster. Leave empty if there is none. If this is not set, the console uses the worker of its node or host."},
 		},
-		Run: run, Rights: requiredACLs,
+		Run: run, Rights: requiredACLs, CallerOptions: []kgo.Opt{kgo.RecordPartitioner(api.Partitioner())},
 	}
 }
 
@@ -72,6 +74,10 @@ func requiredACLs(*service.Settings) []acl.Rule {
 
 func run(ctx context.Context, h *service.Host) error {
 	masks, err := parseMasks(h.Settings.List("moldau.console.masks"))
+	if err != nil {
+		return err
+	}
+	layouts, err := loadLayouts(h)
 	if err != nil {
 		return err
 	}
@@ -103,6 +109,7 @@ func run(ctx context.Context, h *service.Host) error {
 		mux.Handle("/api/sign-in/", signIn)
 		mux.Handle("/api/sign-out", signIn)
 	}
+	asks.Layouts = layouts
 	handler := api.New(asks)
 	defer func() {
 		if err := handler.Close(); err != nil {

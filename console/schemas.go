@@ -64,7 +64,8 @@ func (s *schemas) decode(reader *service.Caller, data []byte) *records.Decoded {
 		return &records.Decoded{Error: "schema " + id.String() + ": " + err.Error()}
 	}
 	_, avro := codec.Schema().(*schema.AvroSchema)
-	return &records.Decoded{JSON: text, Schema: "schema " + id.String(), Unions: avro}
+	_, protobuf := codec.Schema().(*schema.ProtobufSchema)
+	return &records.Decoded{JSON: text, Schema: "schema " + id.String(), Unions: avro, Protobuf: protobuf}
 }
 
 func (s *schemas) codec(reader *service.Caller, id serde.ID) (*serde.Codec, error) {

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/console/internal/layout"
 	"github.com/moldau/moldau/console/records"
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/internal/admin"
@@ -67,6 +68,8 @@ type Config struct {
 	Masks    []Mask
 	// Unmasked lists the users to whom Masks do not apply.
 	Unmasked []string
+	// Layouts holds the formats of records that have no schema ID.
+	Layouts layout.Config
 	// SignedIn reports whether a request belongs to a browser session, from which the user can sign
 	// out. It is nil if sign-in is disabled.
 	SignedIn func(*http.Request) bool
@@ -127,6 +130,8 @@ func (a *API) routes() {
 	a.read("/topics/{topic}/record", a.oneRecord)
 	a.change("POST /topics/{topic}/records", "produced a message to", writeRecord)
 	a.change("POST /topics/{topic}/import", "imported messages into", importRecords)
+	a.read("/topics/{topic}/message-types", messageTypes)
+	a.read("/topics/{topic}/dead-letter-sinks", deadLetterSinks)
 	a.stream("POST /topics/{topic}/redrive", "redrove messages from", a.redrive)
 
 	a.read("/groups", groups)
@@ -333,16 +338,17 @@ func (a *API) proxy(below, of string, to func(*Cluster) http.Handler, none strin
 			reply(w, nil, errReadOnly)
 		default:
 			prefix := "/api/clusters/" + r.PathValue("cluster") + strings.TrimSuffix(below, "/")
+			did, what := describeProxied(r, below, of)
 			result := &statusRecorder{ResponseWriter: w, status: http.StatusOK}
 			http.StripPrefix(prefix, to(req.cluster)).ServeHTTP(result, r)
 			if !changes {
 				return
 			}
-			_, req.about, _ = strings.Cut(r.URL.Path, below)
+			req.about = what
 			if err = nil; result.status >= http.StatusBadRequest {
 				err = fmt.Errorf("failed with status %d", result.status)
 			}
-			a.logChange(req, "changed "+of+" ("+r.Method+")", err)
+			a.logChange(req, did, err)
 		}
 	})
 }

@@ -21,11 +21,13 @@ const (
 )
 
 // masks returns the masks that apply to the caller in the request's topic.
-func (r *request) masks() (m records.Masks) {
+func (r *request) masks() records.Masks { return r.masksOf(r.PathValue("topic")) }
+
+// masksOf returns the masks that apply to the caller in a topic.
+func (r *request) masksOf(topic string) (m records.Masks) {
 	if c := service.CallerOf(r.Context()); c != nil && c.Name != "" && slices.Contains(r.api.Unmasked, c.Name) {
 		return nil
 	}
-	topic := r.PathValue("topic")
 	for _, mask := range r.api.Masks {
 		if beginning, ok := strings.CutSuffix(mask.Topic, "*"); mask.Topic == topic || ok && strings.HasPrefix(topic, beginning) {
 			m = append(m, mask.Path)
@@ -38,10 +40,9 @@ func (r *request) masks() (m records.Masks) {
 // records of aborted and open transactions, unless the parameter committed is set too.
 func (a *API) reader(r *request) (*records.Reader, error) {
 	params := r.URL.Query()
-	key, keyErr := records.ParseFormat(params.Get("keyFormat"))
-	value, valueErr := records.ParseFormat(params.Get("valueFormat"))
-	if err := cmp.Or(keyErr, valueErr); err != nil {
-		return nil, badRequest(err.Error())
+	formats, err := r.formats()
+	if err != nil {
+		return nil, err
 	}
 	decoder := r.cluster.Decoder
 	if r.cluster.DecoderOf != nil {
@@ -49,7 +50,7 @@ func (a *API) reader(r *request) (*records.Reader, error) {
 	}
 	return &records.Reader{
 		Client: r.client, Topic: r.PathValue("topic"), Committed: params.Get("uncommitted") == "" || params.Get("committed") != "",
-		Formats: records.Formats{Key: key, Value: value}, Decoder: decoder, RateMax: a.SearchRate,
+		Formats: formats, Decoder: decoder, RateMax: a.SearchRate,
 	}, nil
 }
 

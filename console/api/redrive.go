@@ -12,66 +12,57 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/console/internal/deadletter"
 	"github.com/moldau/moldau/console/records"
 )
 
-// originHeaders are the headers that name the original topic of a dead letter. Kafka Connect and
-// Moldau set the first, and Spring Kafka sets the second.
-var originHeaders = [...]string{"__connect.errors.topic", "kafka_dlt-original-topic"}
+// redriveBytesMax is the size at which a redrive produces the records that it has collected.
+const redriveBytesMax = 4 << 20
 
-// errorHeaders are the prefixes of the headers that describe the error of a dead letter.
-var errorHeaders = [...]string{"__connect.errors.", "kafka_dlt-"}
-
-// deadLetterSuffixes are the common suffixes that turn a topic name into the name of its dead
-// letter queue.
-var deadLetterSuffixes = [...]string{".dead-letters", ".dead-letter", "-dead-letters", "-dead-letter", ".dlq", "-dlq", ".DLT", "-dlt", "_dlq", ".dlt", "-DLT"}
-
-// origin returns the original topic of a dead letter, or "" if it is unknown.
-func origin(topic string, headers []kgo.RecordHeader) string {
-	for _, h := range headers {
-		if slices.Contains(originHeaders[:], h.Key) {
-			return string(h.Value)
-		}
-	}
-	for _, ending := range deadLetterSuffixes {
-		if source, ok := strings.CutSuffix(topic, ending); ok && source != "" {
-			return source
-		}
-	}
-	return ""
-}
-
-// withoutErrorHeaders returns a copy of a dead letter, addressed to the given topic, without the
-// headers that describe the error.
-func withoutErrorHeaders(rec *records.Record, to string) *kgo.Record {
-	out := &kgo.Record{Topic: to, Key: rec.Key, Value: rec.Value}
-	for _, h := range rec.Headers {
-		if !slices.ContainsFunc(errorHeaders[:], func(beginning string) bool { return strings.HasPrefix(h.Key, beginning) }) {
-			out.Headers = append(out.Headers, h)
-		}
-	}
-	return out
+// redriveParams is the body of a redrive request.
+type redriveParams struct {
+	To     string   `json:"to"`     // overrides the original topic
+	Only   []string `json:"only"`   // if not nil, the destinations that the user has confirmed
+	Rate   int      `json:"rate"`   // records per second; 0 means unlimited
+	Remove bool     `json:"remove"` // delete the records from the queue after all were sent
 }
 
 // redriveProgress reports the progress of a redrive.
 type redriveProgress struct {
-	To       map[string]int   `json:"to"`      // number of records by target topic
-	Unknown  int              `json:"unknown"` // number of records without a valid target topic
-	Sent     int              `json:"sent"`
-	Removed  bool             `json:"removed,omitempty"`
-	Progress records.Progress `json:"progress"`
-	Done     bool             `json:"done,omitempty"`
+	To       map[string]int            `json:"to"`      // number of records by target topic
+	Unknown  int                       `json:"unknown"` // number of skipped records, without duplicates
+	Skipped  map[deadletter.Reason]int `json:"skipped,omitempty"`
+	Sent     int                       `json:"sent"`
+	Removed  bool                      `json:"removed,omitempty"`
+	Progress records.Progress          `json:"progress"`
+	Done     bool                      `json:"done,omitempty"`
+}
+
+// collect routes dead letters until it has redriveBytesMax to send, and counts those that it skips.
+func (p *redriveProgress) collect(router *letterRouter, list []*records.Record) (send []*kgo.Record, rest []*records.Record, err error) {
+	for size := 0; len(list) > 0 && size < redriveBytesMax; list = list[1:] {
+		rec, why, err := router.route(list[0])
+		if err != nil {
+			return nil, nil, err
+		}
+		if why == "" {
+			send = append(send, rec)
+			size += (&records.Record{Key: rec.Key, Value: rec.Value, Headers: rec.Headers}).Size()
+			continue
+		}
+		p.Skipped[why]++
+		if why != skipDuplicate {
+			p.Unknown++
+		}
+	}
+	return send, list, nil
 }
 
 // redrive sends the records of a dead letter queue back to their original topics and streams its
 // progress. With the query parameter dry, it only counts the records for each target topic. It
 // stops when the client disconnects.
 func (a *API) redrive(r *request, out *lines) (err error) {
-	var params struct {
-		To     string `json:"to"`     // overrides the original topic
-		Rate   int    `json:"rate"`   // records per second; 0 means unlimited
-		Remove bool   `json:"remove"` // delete the records from the queue after all were sent
-	}
+	var params redriveParams
 	if err := body(r, &params); err != nil {
 		return err
 	}
@@ -79,7 +70,7 @@ func (a *API) redrive(r *request, out *lines) (err error) {
 	if err != nil {
 		return err
 	}
-	state, acked := redriveProgress{To: map[string]int{}}, kadm.Offsets{}
+	state, acked := redriveProgress{To: map[string]int{}, Skipped: map[deadletter.Reason]int{}}, kadm.Offsets{}
 	reader.Committed = true // aborted records must not become visible
 	r.about = reader.Topic
 	if params.To != "" && len(r.masks()) > 0 { // the target topic may not be masked
@@ -110,45 +101,42 @@ func (a *API) redrive(r *request, out *lines) (err error) {
 		r.about = fmt.Sprintf("%s (%s to %s)", reader.Topic, plural(state.Sent, "message"), strings.Join(slices.Sorted(maps.Keys(state.To)), ", "))
 	}()
 	report := func(p records.Progress) error { state.Progress = p; return out.object(state) }
+	router := &letterRouter{request: r, params: params, known: known, origins: map[string]*records.Reader{}, seen: map[deadletter.ID]bool{}}
 	p, err := reader.Search(r.Context(), a.Clock, q, func(list []*records.Record, p records.Progress) error {
-		var send []*kgo.Record
-		for _, rec := range list {
-			to := params.To
-			if to == "" {
-				to = origin(reader.Topic, rec.Headers)
+		count := func(sent []*kgo.Record) error {
+			if !dry {
+				state.Sent += len(sent)
 			}
-			if !known.Has(to) || to == reader.Topic {
-				state.Unknown++
-				continue
-			}
-			if dry {
-				state.To[to]++
-				continue
-			}
-			send = append(send, withoutErrorHeaders(rec, to))
-		}
-		if dry || len(list) == 0 {
-			return report(p)
-		}
-		if err := a.producePaced(r.Context(), r.client, send, params.Rate, func(sent []*kgo.Record) error {
-			state.Sent += len(sent)
 			for _, rec := range sent {
 				state.To[rec.Topic]++
 			}
 			return report(p)
-		}); err != nil {
-			return err
 		}
-		last := list[len(list)-1] // a batch is from one partition, in offset order
-		acked.AddOffset(reader.Topic, last.Partition, last.Offset+1, -1)
-		return nil
+		for len(list) > 0 {
+			send, rest, err := state.collect(router, list)
+			if err != nil {
+				return err
+			}
+			if dry {
+				err = count(send)
+			} else {
+				err = a.producePaced(r.Context(), r.client, send, params.Rate, count)
+			}
+			if err != nil {
+				return err
+			}
+			last := list[len(list)-len(rest)-1] // a batch is from one partition, in offset order
+			acked.AddOffset(reader.Topic, last.Partition, last.Offset+1, -1)
+			list = rest
+		}
+		return report(p)
 	})
 	if err != nil {
 		return fmt.Errorf("the redrive failed after %s sent: %w", messagesWere(state.Sent), err)
 	}
 	if params.Remove && !dry {
 		if state.Unknown > 0 {
-			return fmt.Errorf("nothing was deleted: %s not sent because the target topic is unknown or does not exist", messagesWere(state.Unknown))
+			return fmt.Errorf("nothing was deleted, because %s skipped", messagesWere(state.Unknown))
 		}
 		if err := r.admin().DeleteRecords(r.Context(), acked); err != nil {
 			return fmt.Errorf("all messages were sent, but deleting them from the dead letter queue failed: %w", err)

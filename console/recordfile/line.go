@@ -52,6 +52,8 @@ func lineOf(rec *records.Record, masks records.Masks) Line {
 			return nil, ""
 		case p.Form == "binary":
 			return nil, p.Text
+		case p.Base64 != nil && len(data) == 0: // an import would take the JSON of an empty Protobuf message for its bytes
+			return new(""), ""
 		case p.Schema != "" && !v.Masked:
 			return &p.Text, base64.StdEncoding.EncodeToString(data)
 		}

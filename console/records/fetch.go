@@ -36,6 +36,8 @@ type Reader struct {
 	// Pause waits before the leader is looked up again. The wait grows with each attempt.
 	Pause func(try int)
 
+	recent recentFetch
+
 	mu       sync.Mutex
 	id       kadm.TopicID
 	leaders  map[int32]int32
@@ -79,14 +81,18 @@ type fetched struct {
 }
 
 // fetch reads records starting at an offset. It may omit records that filter rejects.
-func (r *Reader) fetch(ctx context.Context, partition int32, offset int64, filter Filter) (out fetched, err error) {
+func (r *Reader) fetch(ctx context.Context, partition int32, offset int64, filter Filter) (fetched, error) {
+	return r.fetchUpTo(ctx, partition, offset, filter, fetchBytes)
+}
+
+// fetchUpTo is like fetch, with a limit on the size of the response.
+func (r *Reader) fetchUpTo(ctx context.Context, partition int32, offset int64, filter Filter, bytes int64) (out fetched, err error) {
 	for try := 0; ; try++ {
 		leader, id, known := r.leader(partition)
 		if !known {
 			return out, fmt.Errorf("topic %s has no partition %d", r.Topic, partition)
 		}
 		if leader >= 0 {
-			bytes := int64(fetchBytes)
 			if r.RateMax > 0 {
 				bytes = min(bytes, r.RateMax) // otherwise a rate-limited search would show nothing for a long time
 			}

@@ -328,6 +328,9 @@ func parseField(word string) (getter, error) {
 	part := func(whole func(*Record) ([]byte, *Decoded, Format)) getter {
 		return func(r *Record, match func(field) bool) bool {
 			raw, d, format := whole(r)
+			if !deeper && d.window != nil { // see orInnerKey
+				return false
+			}
 			if !deeper && (d.Schema == "" || format != "") {
 				return raw != nil && match(fieldOf(raw, d, format))
 			}
@@ -355,7 +358,7 @@ func parseField(word string) (getter, error) {
 	case "size":
 		return number(func(r *Record) int64 { return int64(r.Size()) })
 	case "key":
-		return part(func(r *Record) ([]byte, *Decoded, Format) { return r.Key, r.KeyDecoded(), r.formats.Key }), nil
+		return part(func(r *Record) ([]byte, *Decoded, Format) { return r.Key, r.KeyDecoded(), r.formats.Key }).orInnerKey(), nil
 	case "value":
 		return part(func(r *Record) ([]byte, *Decoded, Format) { return r.Value, r.ValueDecoded(), r.formats.Value }), nil
 	}

@@ -9,15 +9,21 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/moldau/moldau/console/internal/layout"
 )
 
 // Format selects how the bytes of a key or value are displayed and compared: text, int, uint,
 // float, uuid, hex or base64. Numbers are big-endian, as Kafka's serializers write them. The empty
-// Format guesses an integer or a UUID from the length of binary data.
+// Format recognizes small integers and standard UUIDs in binary data.
 type Format string
 
 // Formats holds the formats of a topic's keys and values.
-type Formats struct{ Key, Value Format }
+type Formats struct {
+	Key, Value Format
+	// Layout describes data without a schema ID. It may be nil.
+	Layout *layout.Topic
+}
 
 // ParseFormat validates the name of a Format.
 func ParseFormat(name string) (Format, error) {
@@ -39,6 +45,9 @@ const uuidSize = 16
 // display formats data, which d describes. It does not guess a format for text or for data that was
 // decoded with a schema.
 func (f Format) display(data []byte, d *Decoded) Display {
+	if d != nil && d.window != nil { // the format applies to the key inside
+		return Display{}
+	}
 	if f != "" {
 		return f.apply(data)
 	}
@@ -46,6 +55,25 @@ func (f Format) display(data []byte, d *Decoded) Display {
 		return Display{}
 	}
 	return byLength(data)
+}
+
+// shown is like display, but guesses only if the data has more than the length of its type. An integer
+// must start with a byte that only extends its sign, as no Protobuf message does. A UUID must have a
+// standard version and variant.
+func (f Format) shown(data []byte, d *Decoded) Display {
+	out := f.display(data, d)
+	if f != "" || out.Type == "" {
+		return out
+	}
+	likely := data[0] == 0 || data[0] == 0xff
+	if len(data) == uuidSize {
+		version := data[6] >> 4
+		likely = version >= 1 && version <= 8 && data[8]>>6 == 0b10
+	}
+	if !likely {
+		return Display{}
+	}
+	return out
 }
 
 // byLength formats data as a UUID or as an integer.

@@ -3,13 +3,14 @@ package records
 import (
 	"bytes"
 	"strconv"
+	"strings"
 )
 
 // lookup finds the value at a path of field names and array indexes in JSON text, without decoding
 // the rest. It returns the start and end of the value. It returns false if the path does not exist
 // or the JSON before the value is invalid.
 func lookup(d *Decoded, path []string) (from, to int, ok bool) {
-	s := scanner{text: d.JSON, unions: d.Unions}
+	s := scanner{text: d.JSON, unions: d.Unions, protobuf: d.Protobuf}
 	return s.find(path)
 }
 
@@ -19,6 +20,13 @@ type scanner struct {
 	at   int
 	// unions lets a path skip over a single-field object that it does not name; see Decoded.
 	unions bool
+	// protobuf lets a path name a field as its .proto file does.
+	protobuf bool
+}
+
+// names reports whether a step of a path names a field.
+func (s *scanner) names(field []byte, step string) bool {
+	return string(field) == step || s.protobuf && strings.Contains(step, "_") && strings.EqualFold(string(field), strings.ReplaceAll(step, "_", ""))
 }
 
 // last reports whether the next value is the last value of its object.
@@ -71,7 +79,7 @@ func (s *scanner) find(path []string) (from, to int, ok bool) {
 			if !ok || !s.take(':') {
 				return 0, 0, false
 			}
-			if string(name) == path[0] {
+			if s.names(name, path[0]) {
 				return s.find(path[1:])
 			}
 			if first && s.unions && s.last() {

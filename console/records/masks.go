@@ -34,10 +34,11 @@ func (m Masks) header(name string) bool {
 	return false
 }
 
-// redact replaces all values at the given paths with the mask. The text must be valid JSON.
-func redact(text []byte, paths [][]string, unions bool) []byte {
+// redact replaces all values at the given paths with the mask. The JSON must be valid.
+func redact(d *Decoded, paths [][]string) []byte {
+	text := d.JSON
 	for _, path := range paths {
-		c := redactor{scanner: scanner{text: text, unions: unions}}
+		c := redactor{scanner: scanner{text: text, unions: d.Unions, protobuf: d.Protobuf}}
 		c.value(path)
 		text = append(c.out, text[c.copied:]...)
 	}
@@ -67,7 +68,7 @@ func (c *redactor) value(path []string) {
 			switch {
 			case first && c.unions && string(name) != path[0] && path[0] != "*" && c.last():
 				c.value(path)
-			case path[0] == "*" || string(name) == path[0]:
+			case path[0] == "*" || c.names(name, path[0]):
 				c.value(path[1:])
 			default:
 				c.skip()

@@ -34,6 +34,11 @@ type Decoded struct {
 	// Unions is set for Avro, whose JSON encoding wraps the value of a union in an object: {"int":
 	// 5}.
 	Unions bool
+	// Protobuf is set for Protobuf, whose JSON has the field card_number as cardNumber.
+	Protobuf bool
+
+	oneWay bool         // the console cannot encode the JSON again
+	window *windowedKey // nil unless the data is a windowed key
 }
 
 // Decoder decodes a key or value that was serialized with a Schema Registry. It returns nil for
@@ -45,10 +50,16 @@ func (r *Record) decode(known **Decoded, isKey bool, data []byte) *Decoded {
 		return *known
 	}
 	var d *Decoded
-	if r.decoder != nil && data != nil {
+	if isKey {
+		d = r.decodeWindow()
+	}
+	if d == nil && r.decoder != nil && data != nil {
 		if framed := r.framed(isKey, data); len(framed) >= 5 && framed[0] <= 1 {
 			d = r.decoder("", isKey, framed)
 		}
+	}
+	if d == nil {
+		d = r.decodeMessage(isKey, data)
 	}
 	if d == nil {
 		d = r.blank(isKey)

@@ -80,9 +80,7 @@ type search struct {
 // Search scans for records and calls report with new results and progress several times per second.
 // It returns when all ranges are read, the limit is reached, ctx is done, or report fails.
 func (r *Reader) Search(ctx context.Context, on clock.Clock, q Query, report func(found []*Record, p Progress) error) (Progress, error) {
-	if r.Pause == nil {
-		r.Pause = func(try int) { on.Sleep(time.Duration(try+1)*100*time.Millisecond, ctx.Done()) }
-	}
+	r.defaultPause(ctx, on)
 	s := &search{Reader: r, q: q, clock: on, began: on.Mono(), report: report, working: make(chan struct{}, readersMax), pace: newPace(r.RateMax, runtime.GOMAXPROCS(0))}
 	s.reportedAt, s.progress.Withheld = s.began, q.Withheld
 	for _, part := range q.Ranges {
@@ -114,6 +112,13 @@ func (r *Reader) Search(ctx context.Context, on clock.Clock, q Query, report fun
 		return s.progress, ctx.Err()
 	}
 	return s.progress, s.err
+}
+
+// defaultPause sets Pause if it is nil.
+func (r *Reader) defaultPause(ctx context.Context, on clock.Clock) {
+	if r.Pause == nil {
+		r.Pause = func(try int) { on.Sleep(time.Duration(try+1)*100*time.Millisecond, ctx.Done()) }
+	}
 }
 
 // each calls do for every range, with limited concurrency.

@@ -4,6 +4,9 @@ import (
 	"encoding/base64"
 	"slices"
 	"unicode/utf8"
+
+	"github.com/moldau/moldau/console/internal/deadletter"
+	"github.com/moldau/moldau/console/internal/layout"
 )
 
 // shownBytesMax is the size at which a key or value is truncated in search results.
@@ -29,6 +32,10 @@ type View struct {
 	// Masked is set if a mask has hidden anything. Such a view cannot be used to produce the record
 	// again.
 	Masked bool `json:"masked,omitempty"`
+	// DeadLetter is set if the headers are those of a dead letter.
+	DeadLetter bool `json:"deadLetter,omitempty"`
+	// SuggestedWindow is the kind of window that an undecoded key may end with.
+	SuggestedWindow string `json:"suggestedWindow,omitempty"`
 }
 
 // Part is a key, value or header as text.
@@ -42,6 +49,10 @@ type Part struct {
 	Cut bool `json:"cut,omitempty"`
 	// Display is the data in the Reader's format. Pages prefer it to Text.
 	Display Display `json:"display,omitzero"`
+	// Window holds the parts of a windowed key.
+	Window *windowedKey `json:"window,omitempty"`
+	// Base64 is the original data if Text cannot be encoded again. Only a whole view has it.
+	Base64 *string `json:"base64,omitempty"`
 
 	masked bool
 }
@@ -53,6 +64,10 @@ func (r *Record) View(masks Masks, whole bool) View {
 		Key: part(r.Key, r.KeyDecoded(), masks.key(), whole), Value: part(r.Value, r.ValueDecoded(), masks.value(), whole),
 	}
 	v.Masked = v.Key.masked || v.Value.masked
+	v.DeadLetter = deadletter.Is(r.Headers)
+	if v.Key.Form == "binary" {
+		v.SuggestedWindow = layout.Suggest(r.Key)
+	}
 	if masks.key() == nil {
 		v.Key.show(r.Key, r.KeyDecoded(), r.formats.Key, whole)
 	}
@@ -68,7 +83,7 @@ func (r *Record) View(masks Masks, whole bool) View {
 			form = "null"
 		case !isText(h.Value):
 			form, text = "binary", base64.StdEncoding.EncodeToString(h.Value)
-			if shown := Format("").display(h.Value, nil); shown.Type != "" {
+			if shown := Format("").shown(h.Value, nil); shown.Type != "" {
 				if v.HeaderDisplays == nil {
 					v.HeaderDisplays = make([]Display, len(r.Headers))
 				}
@@ -89,7 +104,7 @@ func (p *Part) show(data []byte, d *Decoded, f Format, whole bool) {
 	if cut {
 		data = data[:shownBytesMax]
 	}
-	p.Display = f.display(data, d)
+	p.Display = f.shown(data, d)
 	if p.Display.Type != "" {
 		p.Cut = p.Cut || cut
 	}
@@ -104,11 +119,20 @@ func part(data []byte, d *Decoded, mask [][]string, whole bool) Part {
 	case data == nil:
 		p.Form = "null"
 		return p
-	case d.valid():
-		p.Form, p.Text = "json", string(redact(d.JSON, mask, d.Unions))
+	case d.valid() && (d.window == nil || mask == nil): // the paths of masks do not describe a windowed key
+		p.Form, p.Text = "json", string(redact(d, mask))
 		p.masked = p.Text != string(d.JSON)
+		if whole || len(p.Text) <= shownBytesMax {
+			p.Window = d.window
+		}
+		if whole && d.oneWay && !p.masked {
+			p.Base64 = new(base64.StdEncoding.EncodeToString(data))
+		}
 	case mask != nil: // a mask applies but the data cannot be parsed, so hide all of it
 		p.Form, p.Text, p.masked = "text", masked, true
+		if p.Error != "" {
+			p.Error = "the data cannot be decoded" // the cause can quote a masked value
+		}
 	case isText(data):
 		p.Form, p.Text = "text", string(data)
 	default:

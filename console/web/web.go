@@ -5,7 +5,8 @@
 // dom.js, which never parses text as HTML, and the content security policy allows only the
 // console's own scripts.
 //
-// The modules are typed with JSDoc. Run tools/js/lint to check them.
+// The modules are typed with JSDoc. Run tools/js/lint to check them. The directory third-party holds
+// CodeMirror, which tools/js/bundle rebuilds.
 package web
 
 import (

@@ -279,13 +279,14 @@ func TestConsole(t *testing.T) {
 
 	b.visit("topics", "orders.dead-letters")
 	b.press("Redrive dead letters")
-	b.press("Dry run")
 	b.see("1 would be sent to payments")
 	b.press("Redrive")
 	b.see("1 sent to payments")
 	b.press("Close")
 	b.openRecord()
-	b.press("Send to original topic")
+	b.press("Redrive message")
+	b.see("1 would be sent to payments")
+	b.press("Redrive")
 	b.see("1 sent to payments")
 
 	b.visit("groups")

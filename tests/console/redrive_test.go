@@ -45,7 +45,7 @@ func TestRedriveDeletesWhatItSent(t *testing.T) {
 		}
 		var list []*kgo.Record
 		for i := range int32(20) {
-			list = append(list, &kgo.Record{Topic: "jobs.dlq", Partition: i % 2, Value: fmt.Append(nil, i)})
+			list = append(list, &kgo.Record{Topic: "jobs.dlq", Partition: i % 2, Value: fmt.Append(nil, i), Headers: []kgo.RecordHeader{{Key: "__connect.errors.topic", Value: []byte("jobs")}}})
 		}
 		if err := client.ProduceSync(t.Context(), list...).FirstErr(); err != nil {
 			t.Fatal(err)

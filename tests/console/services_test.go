@@ -87,7 +87,7 @@ func TestSchemasAndConnectors(t *testing.T) {
 	b.press("Delete connector")
 	b.see("No connectors yet.")
 	b.visit("activity")
-	b.see("changed connectors")
+	b.see("created connector read-lines")
 	b.checkNoErrors()
 }
 

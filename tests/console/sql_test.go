@@ -10,7 +10,7 @@ import (
 
 func (b *tab) runSQL(text string) {
 	b.t.Helper()
-	b.fill("Statements", text)
+	b.enterSQL(text, 0)
 	b.press("Run")
 }
 
@@ -42,7 +42,7 @@ SELECT page, SUM(n) AS total FROM clicks GROUP BY page EMIT CHANGES;`)
 	b.see("Stopped.")
 	b.runSQL("SELECT\n  pag FROM totals;")
 	b.press("Line 2, column 3")
-	b.until("the cause to be selected", `document.activeElement.selectionStart === 9 && document.activeElement.selectionEnd === 12`)
+	b.until("the cause to be selected", `editorView.state.selection.main.from === 9 && editorView.state.selection.main.to === 12`)
 	b.press("Graph")
 	b.see("1 error")
 	b.see("Recent errors")

@@ -48,7 +48,7 @@ func newLedger(t *testing.T, brokers, console string) *ledger {
 
 // quickConsole returns the properties of a console that polls often.
 func quickConsole() []string {
-	return []string{"schema.registry.url=", "connect.url=", "moldau.console.refresh.ms=100"}
+	return []string{"schema.registry.url=", "connect.url=", "moldau.console.sql.url=", "moldau.console.refresh.ms=100"}
 }
 
 func (l *ledger) must(err error) {
@@ -251,7 +251,7 @@ func checkMarkedRecords(l *ledger) {
 			l.Errorf("%s: the import of %s returns %d %s", form, file, status, response)
 		}
 	}
-	if _, got := call(l.T, l.console, "POST", path+"/redrive?from=oldest&uncommitted=1", "{}"); !strings.Contains(got, `"sent":2,`) || strings.Contains(got, `"sent":3`) || !strings.Contains(got, `"withheld":9`) {
+	if _, got := call(l.T, l.console, "POST", path+"/redrive?from=oldest&uncommitted=1", `{"to":"pay"}`); !strings.Contains(got, `"sent":2,`) || strings.Contains(got, `"sent":3`) || !strings.Contains(got, `"withheld":9`) {
 		l.Errorf("the redrive returns %s", got)
 	}
 	endOpen(kgo.TryCommit)

@@ -145,7 +145,7 @@ async function route() {
   history.replaceState(null, '', link(cluster, page, ...parts) + search);
   /** @type {Context} */
   const context = {
-    cluster, parts, signal, readOnly: session.readOnly, query,
+    cluster, parts, signal, readOnly: session.readOnly, user: session.user, query,
     title: (name) => (document.title = `${name} · Moldau`),
     get: (path) => request('GET', clusterPath(cluster) + path, undefined, signal),
     send: (method, path, body) => send(method, clusterPath(cluster) + path, body),

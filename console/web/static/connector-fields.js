@@ -8,6 +8,7 @@ import { button, errorMessage, field, h, select } from './dom.js';
  * @property {HTMLElement} element
  * @property {() => ConnectorConfig} read Returns the configuration, or throws an error.
  * @property {(errors: Map<string, string>) => string[]} mark Shows errors at their fields, and returns the names that have no field.
+ * @property {(name: string) => boolean} touched Reports whether the user has edited or left the field of a property, or the property has a value.
  */
 
 /** HIDDEN replaces a secret in text. */
@@ -15,6 +16,9 @@ export const HIDDEN = '(hidden)';
 
 /** WORKER_GROUPS lists the groups that the worker defines. They follow the connector's own groups. */
 const WORKER_GROUPS = ['Common', 'Transforms', 'Predicates', 'Error Handling', 'Topic Creation', 'Exactly Once Support', 'Plugin Process'];
+
+/** CONVERTERS lists the properties that are always visible, because their defaults do not suit most topics. */
+const CONVERTERS = ['key.converter', 'value.converter'];
 
 const SECRET_WORD = '(password|passwd|passphrase|secret|token|credentials?|jaas\\.config|user\\.info|(api|access|private|secret)[-_.]?key)';
 const containsSecretWord = new RegExp(SECRET_WORD, 'i'), endsWithSecretWord = new RegExp(SECRET_WORD + '$', 'i');
@@ -63,7 +67,9 @@ export function jsonEditor(config, definitions, onName) {
     }));
   };
   const hint = `Kafka Connect configuration in JSON, or a connector definition with “name” and “config”. ${HIDDEN} keeps the value of a secret.`;
-  return { element: field('Configuration', text, hint), read, mark: (errors) => [...errors.keys()] };
+  const initial = text.value;
+  const touched = (/** @type {string} */ name) => text.value !== initial || Object.hasOwn(config, name);
+  return { element: field('Configuration', text, hint), read, touched, mark: (errors) => [...errors.keys()] };
 }
 
 /**
@@ -109,20 +115,35 @@ function control({ definition, value: { recommended_values } }, value, set) {
 const unlisted = (name) => ({ definition: { name, type: '', documentation: '', required: false, default_value: null }, value: { errors: [] } });
 
 /**
- * Creates the form. Required and configured properties come first, and the others are in collapsed
- * groups. An empty field removes its property.
+ * Returns the definition of schemas.enable, which belongs to a converter and not to the connector.
+ * @param {string} converter
+ * @returns {ValidatedProperty}
+ */
+function schemasEnable(converter) {
+  const { definition, value } = unlisted(converter + '.schemas.enable');
+  return { definition: { ...definition, type: 'BOOLEAN', documentation: 'For the JSON converter. Select false for plain JSON, which has no “schema” and “payload” fields.' }, value };
+}
+
+/**
+ * Creates the form. Required and configured properties and the converters come first, and the others
+ * are in collapsed groups. An empty field removes its property.
  * @param {ConnectorConfig} config
  * @param {ValidatedProperty[]} properties
  * @returns {Editor}
  */
 export function formEditor(config, properties) {
-  const values = new Map(Object.entries(config));
+  const values = new Map(Object.entries(config)), visited = new Set(values.keys());
   /** @type {Map<string, {input: HTMLElement, error: HTMLElement}>} */
   const fields = new Map();
   const row = (/** @type {ValidatedProperty} */ property) => {
     const { name, required, documentation } = property.definition;
     const input = control(property, values.get(name) ?? '', (value) => (value ? values.set(name, value) : values.delete(name)));
     const error = h('small', { class: 'error', hidden: true });
+    for (const type of ['input', 'change']) input.addEventListener(type, () => visited.add(name));
+    input.addEventListener('blur', (event) => { // An error that appears during a click would move the clicked button.
+      const next = /** @type {FocusEvent} */ (event).relatedTarget;
+      if (!visited.has(name) && next instanceof Element && next.matches('input, select, textarea')) input.dispatchEvent(new Event('input', { bubbles: true }));
+    });
     input.ariaLabel = name;
     input.ariaRequired = String(required);
     fields.set(name, { input, error });
@@ -133,6 +154,7 @@ export function formEditor(config, properties) {
   const main = h('div', { class: 'fields' }), additional = h('div', { class: 'fields' });
   /** @type {Map<string, HTMLElement[]>} */
   const groups = new Map();
+  const converters = h('div', { class: 'fields' }, CONVERTERS.map((name) => [row(properties.find((p) => p.definition.name === name) ?? unlisted(name)), row(schemasEnable(name))]));
   const password = properties.find((p) => p.definition.type === 'PASSWORD'); // It is optional, but usually needed.
   for (const property of properties) {
     const { name, required, group } = property.definition, title = group ?? 'Connector';
@@ -170,6 +192,6 @@ export function formEditor(config, properties) {
     return [...errors.keys()].filter((name) => !fields.has(name));
   };
   const sections = [...groups].sort(([a], [b]) => Number(WORKER_GROUPS.includes(a)) - Number(WORKER_GROUPS.includes(b))).map(([title, rows]) => h('details', null, h('summary', null, `${title} (${rows.length})`), h('div', { class: 'fields' }, rows)));
-  const element = h('div', { class: 'connector-form' }, main, sections, additional, h('div', { class: 'add' }, newName, button('Add property', add)));
-  return { element, read: () => Object.fromEntries(values), mark };
+  const element = h('div', { class: 'connector-form' }, main, converters, sections, additional, h('div', { class: 'add' }, newName, button('Add property', add)));
+  return { element, read: () => Object.fromEntries(values), mark, touched: (name) => visited.has(name) || !fields.has(name) };
 }

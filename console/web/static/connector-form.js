@@ -1,6 +1,7 @@
 // The dialog that creates or edits a connector. The worker validates the configuration as the user types.
 /** @import { Context } from './page.js' */
 /** @import { ConnectorConfig, Plugin, ValidatedProperty } from './types.js' */
+import { converterCheck } from './connector-converters.js';
 import { formEditor, jsonEditor } from './connector-fields.js';
 import { asyncButton, button, dialog, errorMessage, field, form, h, render, select } from './dom.js';
 import { link, navigate } from './page.js';
@@ -32,14 +33,16 @@ const invalidText = (n) => (n === 1 ? '1 property is invalid.' : `${n} propertie
 
 /** ConfigPane holds the current editor and the result of its latest validation. */
 class ConfigPane {
-  /** @param {Context} c @param {HTMLInputElement} name */
-  constructor(c, name) {
+  /** @param {Context} c @param {HTMLInputElement} name @param {ConnectorConfig} saved */
+  constructor(c, name, saved) {
     this.c = c;
     this.name = name;
     this.box = h('div');
     this.status = h('ul', { class: 'checks', 'aria-live': 'polite' });
     this.editor = formEditor({}, []);
     this.isJSON = false;
+    this.submitted = false;
+    this.converters = converterCheck(c, saved, (properties) => void this.set(properties).catch((/** @type {unknown} */ err) => this.showError(err)));
     // The counters identify the latest request of each kind, because responses can arrive in any order.
     this.loads = 0;
     this.checks = 0;
@@ -70,6 +73,12 @@ class ConfigPane {
     this.refresh(false);
   }
 
+  /** @param {ConnectorConfig} properties */
+  async set(properties) {
+    await this.show({ ...this.editor.read(), ...properties }, this.isJSON);
+    this.refresh(true);
+  }
+
   /** @param {unknown} err */
   showError(err) {
     render(this.status, h('li', { class: 'muted' }, errorMessage(err)));
@@ -82,13 +91,26 @@ class ConfigPane {
   async check(complete) {
     clearTimeout(this.timer);
     const id = ++this.checks, config = this.editor.read(), name = complete ? this.name.value.trim() : '';
-    const { errors } = await validate(this.c, config, name);
-    if (id === this.checks) {
-      const others = this.editor.mark(errors).map((key) => h('li', null, h('code', null, key), ' ', h('span', { class: 'error' }, errors.get(key))));
-      const summary = errors.size ? `Properties to correct: ${[...errors.keys()].join(', ')}` : name ? 'The configuration is valid.' : 'The values are well-formed.';
-      render(this.status, others, others.length && others.length === errors.size ? null : h('li', { class: 'muted wrap' }, summary));
-    }
-    return { config, invalid: errors.size };
+    const { errors, properties } = await validate(this.c, config, name);
+    if (id === this.checks) this.showErrors(errors, !!name);
+    const isSink = properties.some((p) => p.definition.name === 'topics.regex');
+    return { config, invalid: errors.size, unsuitable: complete && !await this.converters.accepts(isSink ? config : {}) };
+  }
+
+  /**
+   * Shows the errors of the touched properties, or all errors after a submission.
+   * @param {Map<string, string>} errors @param {boolean} complete
+   */
+  showErrors(errors, complete) {
+    const shown = new Map([...errors].filter(([key]) => this.submitted || this.editor.touched(key)));
+    const pending = [...errors.keys()].filter((key) => !shown.has(key));
+    const others = this.editor.mark(shown).map((key) => h('li', null, h('code', null, key), ' ', h('span', { class: 'error' }, errors.get(key))));
+    const lines = [
+      shown.size > others.length && `Properties to correct: ${[...shown.keys()].join(', ')}`,
+      pending.length > 0 && `Properties to complete: ${pending.join(', ')}`,
+      !errors.size && (complete ? 'The configuration is valid.' : 'The values are well-formed.'),
+    ];
+    render(this.status, others, lines.map((text) => text && h('li', { class: 'muted wrap' }, text)));
   }
 
   /** @param {boolean} complete */
@@ -105,13 +127,15 @@ class ConfigPane {
 export async function editConnector(c, existing) {
   const plugins = existing ? [] : await /** @type {Promise<Plugin[]>} */ (c.get('/connect/connector-plugins')).catch(() => []);
   const name = h('input', { value: existing?.name ?? '', required: true, readonly: !!existing, autofocus: !existing });
-  const pane = new ConfigPane(c, name);
+  const pane = new ConfigPane(c, name, existing?.config ?? {});
   if (existing) await pane.show(existing.config, false).catch(() => pane.open(existing.config, true, [])); // The plugin may be missing.
 
   const plugin = select([['', 'Select a plugin']]), pluginField = field('Plugin', plugin);
   plugin.append(...plugins.map((p) => h('option', { value: p.class }, p.about ? `${p.class}: ${p.about}` : `${p.class.split('.').pop()} (${p.type})`)));
   plugin.addEventListener('change', () => {
     const config = { [CLASS]: plugin.value };
+    pane.submitted = false;
+    pane.converters.accepts(config); // Removes the findings for the previous plugin.
     pane.show(config, pane.isJSON).catch(() => pane.open(config, true, [])).finally(updateToggle);
   });
   const toggle = asyncButton('', async () => {
@@ -126,10 +150,12 @@ export async function editConnector(c, existing) {
   updateToggle();
 
   dialog(existing ? `Edit connector ${existing.name}` : 'Create connector', (close) => form(existing ? 'Save' : 'Create', [
-    existing ? null : pluginField, field('Name', name), pane.box, pane.status,
+    existing ? null : pluginField, field('Name', name), pane.box, pane.status, pane.converters.element,
   ], async () => {
-    const { config, invalid } = await pane.check(true), connector = existing?.name ?? name.value.trim();
+    pane.submitted = true;
+    const { config, invalid, unsuitable } = await pane.check(true), connector = existing?.name ?? name.value.trim();
     if (invalid) throw new Error(invalidText(invalid));
+    if (unsuitable) throw new Error('Change the converters, or select “Keep these converters”.');
     // POST rejects the name of another connector, whose configuration PUT would replace.
     if (existing) await c.send('PUT', `/connect/connectors/${encodeURIComponent(connector)}/config`, config);
     else await c.send('POST', '/connect/connectors', { name: connector, config: { ...config, name: connector } });

@@ -121,6 +121,15 @@ export const select = (options) => h('select', null, options.map(([value, label]
 export const button = (label, onclick, props) => h('button', { type: 'button', ...props, onclick }, label);
 
 /**
+ * Creates a button that only small screens show. It unfolds the elements that the style sheet hides there.
+ * @param {string} label
+ */
+export function foldButton(label) {
+  const b = button(label, () => b.setAttribute('aria-expanded', String(b.ariaExpanded !== 'true')), { class: 'fold', 'aria-expanded': 'false' });
+  return b;
+}
+
+/**
  * Creates a form that shows errors above its buttons and is disabled while it is being submitted.
  * @param {string} submitLabel
  * @param {Child} fields

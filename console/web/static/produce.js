@@ -24,7 +24,7 @@ export function produce(c, path, original) {
     ], async () => {
       result.textContent = '';
       await subjects.loaded;
-      const hadEmptyKey = original?.key.form === 'text' && original.key.text === ''; // An empty key differs from a null key.
+      const hadEmptyKey = (original?.key.form === 'text' && original.key.text === '') || original?.key.base64 === ''; // An empty key differs from a null key.
       const k = key.read(), v = tombstone.checked ? { text: null, base64: '' } : value.read();
       /** @type {{partition: number, offset: number}} */
       const produced = await c.send('POST', path + '/records', {
@@ -42,10 +42,11 @@ export function produce(c, path, original) {
  * @param {Payload | undefined} original @param {Props} props
  */
 function payloadEditor(original, props) {
-  const binary = original?.form === 'binary', text = original && !binary ? original.text : '';
+  const bytes = original?.form === 'binary' ? original.text : original?.base64; // Decoded text would not be encoded again.
+  const binary = bytes !== undefined, text = original && !binary ? original.text : '';
   const input = h('textarea', { ...props, class: 'mono', value: text, placeholder: binary ? 'Binary data. It is sent unchanged unless you type here.' : null });
   const initial = input.value; // A textarea normalizes line endings.
-  return { input, read: () => (input.value !== initial ? { text: input.value, base64: '' } : binary ? { text: null, base64: original.text } : { text, base64: '' }) };
+  return { input, read: () => (input.value !== initial ? { text: input.value, base64: '' } : bytes ? { text: null, base64: bytes } : { text, base64: '' }) };
 }
 
 /**

@@ -1,13 +1,14 @@
 // The Messages tab of a topic: search, live tail, export and message details.
+/** @import { Child } from './dom.js' */
 /** @import { Context } from './page.js' */
 /** @import { Message, Payload, Progress, SearchUpdate } from './types.js' */
 import { base } from './address.js';
 import { query, stream } from './api.js';
-import { asyncButton, button, dialog, errorMessage, field, form, h, render, select, toast } from './dom.js';
+import { asyncButton, button, dialog, errorMessage, field, foldButton, form, h, render, select, toast } from './dom.js';
 import { bytes, duration, indent, number, time } from './format.js';
 import { apiUrl, empty, updateQuery } from './page.js';
 import { produce } from './produce.js';
-import { isDeadLetter, pageFormats, redriveOne } from './redrive.js';
+import { pageFormats, redriveOffer } from './redrive.js';
 import { fromInput, toInput, zoneOf } from './zone.js';
 
 const rowsMax = 2000; // The number of rows that a live tail keeps.
@@ -16,12 +17,14 @@ const savedSearchesKey = 'moldau.searches' + base.slice(0, -1); // Several conso
 const startPositions = [['newest', 'Newest'], ['oldest', 'Oldest'], ['time', 'From timestamp'], ['offset', 'From offset'], ['live', 'Live']];
 /** @type {[string, string][]} */
 const formats = [['', 'Automatic'], ['text', 'Text'], ['int', 'Integer'], ['uint', 'Unsigned'], ['float', 'Float'], ['uuid', 'UUID'], ['hex', 'Hex'], ['base64', 'Base64']];
+/** @type {[string, string][]} */
+const windows = [['', 'Automatic'], ['none', 'None'], ['time', 'Time'], ['session', 'Session'], ['store', 'Window store']];
 const transactionNotes = {
   aborted: 'This message belongs to an aborted transaction. Consumers with isolation.level=read_committed skip it.',
   open: 'The transaction of this message was still open when the search read it. The producer may commit or abort it.',
 };
 
-/** @typedef {Record<'from' | 'at' | 'q' | 'partition' | 'uncommitted' | 'keyFormat' | 'valueFormat' | 'limit', string> & {tz?: string}} SearchParams */
+/** @typedef {Record<'from' | 'at' | 'q' | 'partition' | 'uncommitted' | 'keyFormat' | 'valueFormat' | 'window' | 'limit', string> & {tz?: string}} SearchParams */
 
 /**
  * Shows the search form and its results as they arrive.
@@ -34,18 +37,19 @@ export function messages(c, topic) {
   /** @type {SearchParams} */
   const params = {
     from: param('from') || 'newest', at: param('at'), q: param('q'), partition: param('partition'),
-    uncommitted: param('uncommitted'), keyFormat: param('keyFormat'), valueFormat: param('valueFormat'), limit: param('limit'),
+    uncommitted: param('uncommitted'), keyFormat: param('keyFormat'), valueFormat: param('valueFormat'), window: param('window'), limit: param('limit'),
   };
+  const redrive = redriveOffer(c, topic, path);
   let search = new AbortController();
   c.signal.addEventListener('abort', () => search.abort());
   addEventListener('messages-changed', () => params.from === 'live' || run(), { signal: c.signal });
 
-  const rows = h('tbody'), status = h('div', { class: 'progress', 'aria-live': 'polite' }), notice = h('div'), footer = h('div');
+  const rows = h('tbody'), status = h('div', { class: 'progress', 'aria-live': 'polite' }), notice = h('div'), suggestion = h('div'), footer = h('div');
   const head = ['Timestamp', 'Partition', 'Offset', 'Key', 'Value'].map((text, i) => h('th', { class: i === 1 || i === 2 ? 'num hide-s' : null }, text));
   const results = h('div', { class: 'table record', tabindex: 0, role: 'region', 'aria-label': 'Messages' }, h('table', null, h('thead', null, h('tr', null, head)), rows));
   const filter = h('input', { class: 'grow mono', value: params.q, 'aria-label': 'Filter', placeholder: 'Search text, or a filter: value.total > 500 and key startswith "cz-"', spellcheck: 'false' });
   const position = h('input', { type: toInput(params.at) ? 'datetime-local' : 'text', value: toInput(params.at) || params.at, 'aria-label': 'Timestamp or offset', hidden: !['time', 'offset'].includes(params.from) });
-  const partition = h('input', { type: 'number', min: 0, value: params.partition, placeholder: 'All partitions', 'aria-label': 'Partition', class: 'narrow' });
+  const partition = h('input', { type: 'number', min: 0, value: params.partition, placeholder: 'All partitions', 'aria-label': 'Partition', class: 'narrow folded' });
   const start = h('div', { class: 'seg', role: 'group', 'aria-label': 'Start position' }, startPositions.map(([id, label]) => h('button', {
     type: 'button',
     'aria-pressed': String(id === params.from),
@@ -61,16 +65,29 @@ export function messages(c, topic) {
   }, label)));
 
   const uncommitted = h('input', { type: 'checkbox', checked: !!params.uncommitted, onchange: () => run() });
-  /** @param {string} label @param {'keyFormat' | 'valueFormat'} name */
-  const formatField = (label, name) => {
-    const list = select(formats);
+  /** @param {'keyFormat' | 'valueFormat' | 'window'} name @param {[string, string][]} options */
+  const formatList = (name, options) => {
+    const list = select(options.some(([id]) => id === params[name]) ? options : [...options, [params[name], params[name].replace('protobuf:', '')]]);
     list.value = params[name];
     list.addEventListener('change', () => {
       params[name] = list.value;
       run();
     });
-    return h('label', { class: 'check' }, label, list);
+    return list;
   };
+  const keyFormat = formatList('keyFormat', formats), valueFormat = formatList('valueFormat', formats), keyWindow = formatList('window', windows);
+  /** @type {Promise<string[]>} */ (c.get(path + '/message-types')).then((names) => {
+    for (const list of names.length ? [keyFormat, valueFormat] : []) {
+      list.append(h('optgroup', { label: 'Protobuf' }, names.map((name) => h('option', { value: 'protobuf:' + name }, name))));
+    }
+  }, () => {}); // The search reports why the topic cannot be read.
+
+  /** @param {string} kind */
+  const windowNotice = (kind) => h('div', { class: 'note' }, 'Some keys end with a timestamp, as the windowed keys of Streams and SQL do. ',
+    button(`Show as ${kind} windows`, () => {
+      params.window = keyWindow.value = kind;
+      run();
+    }, { class: 'plain' }));
 
   /**
    * Reports that an open transaction hides messages.
@@ -101,6 +118,7 @@ export function messages(c, topic) {
     rows.replaceChildren();
     notice.replaceChildren();
     footer.replaceChildren();
+    suggestion.replaceChildren();
     results.hidden = false;
     /** @type {Progress} */
     let progress = { found: 0, looked: 0, total: 0, ms: 0, bytes: 0, share: 0 };
@@ -109,7 +127,10 @@ export function messages(c, topic) {
         progress = update.progress;
         if (progress.withheld && !notice.firstChild) notice.append(withheldNotice(progress.withheld));
         if (!progress.withheld) notice.replaceChildren();
-        const added = (update.records ?? []).slice(-rowsMax).map((m) => messageRow(c, path, topic, m));
+        redrive.observe(update.records ?? []);
+        const kind = update.records?.find((m) => m.suggestedWindow)?.suggestedWindow;
+        if (kind && !params.window && !suggestion.firstChild) suggestion.append(windowNotice(kind));
+        const added = (update.records ?? []).slice(-rowsMax).map((m) => messageRow(m, () => details(c, path, m, redrive.buttonFor(m))));
         if (params.from === 'live') rows.prepend(...added.reverse());
         else rows.append(...added);
         while (rows.children.length > rowsMax) rows.lastElementChild?.remove();
@@ -144,15 +165,20 @@ export function messages(c, topic) {
     e.preventDefault();
     run();
   };
+  const options = foldButton('Options');
+  if (params.partition || params.uncommitted) options.click(); // They change which messages appear.
   queueMicrotask(run);
   return [
-    h('form', { class: 'tools', onsubmit }, start, position, partition, h('span', { class: 'grow' }),
-      h('button', { type: 'button', popovertarget: 'search-menu' }, 'Save or export'), searchMenu(c, path, topic, params),
+    h('form', { class: 'tools search', onsubmit }, start, position, partition, h('span', { class: 'grow' }),
+      h('button', { type: 'button', class: 'folded', popovertarget: 'search-menu' }, 'Save or export'), searchMenu(c, path, topic, params),
+      options, redrive.button,
       c.readOnly ? null : button('Produce message', () => produce(c, path, null), { class: 'main' }),
       h('div', { class: 'row' }, filter, h('button', null, 'Search')),
-      h('div', { class: 'view-options' }, formatField('Key as', 'keyFormat'), formatField('Value as', 'valueFormat'),
+      h('div', { class: 'view-options folded' },
+        [['Key as', keyFormat], ['Key window', keyWindow], ['Value as', valueFormat]].map((content) => h('label', { class: 'check' }, content)),
         h('label', { class: 'check' }, uncommitted, 'Include aborted and open transactions'))),
     notice,
+    suggestion,
     status,
     results,
     footer,
@@ -193,41 +219,48 @@ function searchMenu(c, path, topic, params) {
 
 /**
  * Creates a table row that expands to the details of its message.
- * @param {Context} c @param {string} path @param {string} topic @param {Message} m
+ * @param {Message} m @param {() => HTMLElement} expand
  */
-function messageRow(c, path, topic, m) {
+function messageRow(m, expand) {
   const row = h('tr', { tabindex: 0, class: m.transaction ? 'uncommitted' : null },
     h('td', { class: 'mono' }, time(m.timestamp)), h('td', { class: 'num hide-s' }, String(m.partition)), h('td', { class: 'num hide-s' }, number(m.offset)),
-    h('td', { class: 'clip key mono' }, oneLine(m.key)), h('td', { class: 'clip mono' },
+    h('td', { class: m.key.window ? 'clip key mono windowed' : 'clip key mono' }, oneLine(m.key)), h('td', { class: 'clip mono' },
       m.transaction ? [h('span', { class: m.transaction === 'open' ? 'tag warn' : 'tag bad', title: transactionNotes[m.transaction] }, m.transaction), ' '] : null, oneLine(m.value)));
   const toggle = () => {
     if (String(getSelection())) return; // The user is selecting text.
     if (row.nextElementSibling?.classList.contains('open')) row.nextElementSibling.remove();
-    else row.after(h('tr', { class: 'open' }, h('td', { colspan: 5 }, details(c, path, topic, m))));
+    else row.after(h('tr', { class: 'open' }, h('td', { colspan: 5 }, expand())));
   };
   row.addEventListener('click', toggle);
   row.addEventListener('keydown', (e) => e.key === 'Enter' && e.target === row && toggle());
   return row;
 }
 
+/** @param {{start: number, end?: number}} bounds */
+const windowBounds = ({ start, end }) => h('small', { class: 'window' }, h('span', null, `from ${time(start)}`), end === undefined ? null : [' ', h('span', null, `to ${time(end)}`)]);
+
 /**
  * Shows a key or value on one line.
  * @param {Payload} p @param {number} [maxLength]
+ * @returns {Child}
  */
 export function oneLine(p, maxLength = 400) {
   if (p.form === 'null') return h('span', { class: 'tag' }, 'null');
+  if (p.window) return [oneLine(p.window.key, maxLength), windowBounds(p.window)];
   const failed = p.error ? h('span', { class: 'tag warn' }, 'deserialization failed') : null;
   if (p.display?.type) return [p.display.text?.slice(0, maxLength), ' ', h('span', { class: 'tag hide-s' }, p.display.type), failed];
-  if (p.form === 'binary') return [h('span', { class: 'tag' }, 'binary'), ' ', p.text.slice(0, maxLength)];
+  if (p.form === 'binary') return [h('span', { class: 'tag' }, 'binary'), failed, ' ', p.text.slice(0, maxLength)];
   return [failed, p.text.slice(0, maxLength)];
 }
 
 /**
  * Shows a key or value in full.
  * @param {Payload} p
+ * @returns {Child}
  */
 function fullText(p) {
   if (p.form === 'null') return h('p', null, h('span', { class: 'tag' }, 'null'));
+  if (p.window) return [fullText(p.window.key), windowBounds(p.window)];
   const pre = h('pre', { class: 'json', tabindex: 0 });
   if (p.display?.type) pre.append(p.display.text ?? '');
   else if (p.form === 'json') highlight(pre, indent(p.text));
@@ -256,8 +289,8 @@ async function copy(m) {
   toast('Copied to the clipboard.');
 }
 
-/** @param {Context} c @param {string} path @param {string} topic @param {Message} message */
-function details(c, path, topic, message) {
+/** @param {Context} c @param {string} path @param {Message} message @param {Child} redriveButton */
+function details(c, path, message, redriveButton) {
   const box = h('div'), shownAs = pageFormats();
   /** @returns {Promise<Message>} */
   const loadInFull = () => c.get(`${path}/record${query({ ...shownAs, partition: message.partition, offset: message.offset })}`);
@@ -273,7 +306,7 @@ function details(c, path, topic, message) {
     h('div', { class: 'tools' },
       m.key.cut || m.value.cut ? asyncButton('Show full message', async () => show(await loadInFull())) : null,
       c.readOnly || m.masked ? null : asyncButton('Edit and resend', async () => produce(c, path, await loadInFull())),
-      c.readOnly || m.transaction || !isDeadLetter(topic, m.headers) ? null : asyncButton('Send to original topic', async () => toast(await redriveOne(c, path, m))),
+      redriveButton,
       asyncButton('Copy as JSON', () => copy(m)),
       h('a', { class: 'button', href: location.pathname + query({ from: 'offset', at: m.offset, partition: m.partition, uncommitted: new URLSearchParams(location.search).get('uncommitted'), ...shownAs }) }, 'Permalink')));
   show(message);

@@ -1,45 +1,70 @@
 // The table that shows the rows of a SQL statement while they arrive.
 /** @import { SqlRow, SqlTable } from './types.js' */
-import { h, render } from './dom.js';
-import { count, number } from './format.js';
+import { button, h, render } from './dom.js';
+import { count, number, time } from './format.js';
+import { download, isNumeric, toCSV, toJSON } from './sql-export.js';
 
-const rowsMax = 1000, cellCharactersMax = 2000, unwrappedMax = 32, redrawMs = 200;
+const shownMax = 1000, cellCharactersMax = 2000, unwrappedMax = 32, redrawMs = 200;
+const keptMax = 100_000, liveKeptMax = 10_000, keptCharactersMax = 50_000_000; // The limits of an export.
 
 /**
  * Creates a table. A query that ends shows its first rows. A push query shows its latest rows first, or
  * updates each row in place if the rows have a key.
  * @param {SqlTable} table
  */
-export function resultTable({ columns, types, live, keyed, key = [] }) {
-  /** @type {Map<string | number, {cells: SqlRow, deleted: boolean}>} */
+export function resultTable({ columns, types = [], live, keyed, key = [] }) {
+  /** @type {Map<string | number, {cells: SqlRow, deleted: boolean, size: number}>} */
   const rows = new Map();
-  const classes = columns.map((_, i) => (/^(INTEGER|BIGINT|DOUBLE|DECIMAL)/.test(types?.[i] ?? '') ? 'num' : null));
-  const body = h('tbody'), summary = h('small');
-  let received = 0, timer = 0, dropped = false;
-  /** @param {string | null} cell @param {boolean} deleted */
-  const content = (cell, deleted) => (cell === null ? h('span', { class: 'muted' }, deleted ? 'deleted' : 'NULL')
-    : cell.length > cellCharactersMax ? cell.slice(0, cellCharactersMax) + '…' : cell);
+  const isTime = columns.map((name, i) => types[i] === 'BIGINT' && /(^|_)WINDOW_?(START|END)$/i.test(name));
+  const classes = columns.map((_, i) => (isNumeric(types[i]) && !isTime[i] ? 'num' : null));
+  const body = h('tbody'), summary = h('small', { class: 'grow' }), which = live ? 'latest' : 'first';
+  let received = 0, characters = 0, timer = 0, dropped = false;
+  /** @param {string | null} cell @param {number} i @param {boolean} deleted */
+  const content = (cell, i, deleted) => {
+    if (cell === null) return h('span', { class: 'muted' }, deleted ? 'deleted' : 'NULL');
+    if (isTime[i] && Number.isSafeInteger(Number(cell))) return h('span', { title: cell }, time(Number(cell)));
+    return cell.length > cellCharactersMax ? cell.slice(0, cellCharactersMax) + '…' : cell;
+  };
   const draw = () => {
     timer = 0;
-    const shown = live && !keyed ? [...rows.values()].reverse() : [...rows.values()];
-    render(body, shown.map(({ cells, deleted }) => h('tr', null, cells.map((cell, i) => h('td', { class: classes[i] ?? ((cell?.length ?? 0) > unwrappedMax ? 'long' : null) }, content(cell, deleted))))));
+    const shown = live ? [...rows.values()].slice(-shownMax) : [...rows.values()].slice(0, shownMax);
+    if (live && !keyed) shown.reverse();
+    render(body, shown.map(({ cells, deleted }) => h('tr', null, cells.map((cell, i) => h('td', { class: classes[i] ?? ((cell?.length ?? 0) > unwrappedMax ? 'long' : null) }, content(cell, i, deleted))))));
     const total = keyed ? `${count(rows.size, 'row')}, ${count(received, 'update')}` : count(received, 'row');
-    render(summary, live ? [h('span', { class: 'tag on' }, 'Live'), ' '] : null, total, dropped ? `; showing the ${live ? 'latest' : 'first'} ${number(rowsMax)}` : '');
+    render(summary, live ? [h('span', { class: 'tag on' }, 'Live'), ' '] : null, total,
+      dropped || rows.size > shownMax ? `; showing the ${which} ${number(shown.length)}` : '', dropped ? `; an export has only the ${which} ${number(rows.size)}` : '');
   };
+  /** @param {string | number} id */
+  const remove = (id) => {
+    characters -= rows.get(id)?.size ?? 0;
+    rows.delete(id);
+  };
+  const result = () => {
+    const all = [...rows.values()];
+    if (!all.some((row) => row.deleted)) return { columns, types, rows: all.map((row) => row.cells) };
+    return { columns: [...columns, '(deleted)'], types: [...types, 'BOOLEAN'], rows: all.map((row) => [...row.cells, String(row.deleted)]) };
+  };
+  const fileName = () => (dropped ? `result-${which}-${rows.size}` : 'result');
   const table = {
     box: h('div', null, h('div', { class: 'table', tabindex: 0, role: 'region', 'aria-label': 'Result' },
-      h('table', { class: 'mono' }, h('thead', null, h('tr', null, columns.map((name, i) => h('th', { scope: 'col', class: classes[i], title: types?.[i] }, name)))), body)), summary),
+      h('table', { class: 'mono' }, h('thead', null, h('tr', null, columns.map((name, i) => h('th', { scope: 'col', class: classes[i], title: types[i] }, name)))), body)),
+    h('div', { class: 'sql-summary' }, summary,
+      button('Export as CSV', () => download(fileName() + '.csv', 'text/csv', toCSV(result())), { class: 'plain' }),
+      button('Export as JSON', () => download(fileName() + '.json', 'application/json', toJSON(result())), { class: 'plain' }))),
     /** @param {SqlRow} cells @param {boolean} deleted */
     add(cells, deleted) {
       const id = keyed ? JSON.stringify(key.map((i) => cells[i])) : received;
       received++;
-      if (keyed && deleted) rows.delete(id);
-      else rows.set(id, { cells, deleted });
-      if (rows.size > rowsMax) {
-        dropped = true;
-        rows.delete(live ? rows.keys().next().value ?? id : id);
-      }
       timer ||= setTimeout(draw, redrawMs);
+      if (keyed && deleted) return remove(id);
+      if (dropped && !live && !rows.has(id)) return;
+      const size = cells.reduce((n, cell) => n + 1 + (cell?.length ?? 0), 0);
+      characters += size - (rows.get(id)?.size ?? 0);
+      rows.set(id, { cells, deleted, size });
+      while (rows.has(id) && (rows.size > (live ? liveKeptMax : keptMax) || characters > keptCharactersMax)) {
+        dropped = true;
+        remove(live ? rows.keys().next().value ?? id : id);
+      }
     },
     end() {
       clearTimeout(timer);

@@ -4,8 +4,12 @@
 import { stream } from './api.js';
 import { button, errorMessage, h, render, select } from './dom.js';
 import { apiUrl, link, poll } from './page.js';
+import { createEditor } from './sql-editor.js';
 import { graph, selectFrom } from './sql-graph.js';
+import { remember, showHistory } from './sql-history.js';
 import { resultTable } from './sql-results.js';
+
+/** @typedef {ReturnType<typeof createEditor>} Editor */
 
 /** The text of the editor, which survives a visit to another page. A statement can contain secrets, so it is not stored. */
 let draft = '';
@@ -24,11 +28,10 @@ export function show(c) {
 
 /** @param {Context} c */
 function editor(c) {
-  const input = h('textarea', { class: 'mono', rows: 8, spellcheck: 'false', autocapitalize: 'off', 'aria-label': 'Statements',
-    placeholder: 'SELECT * FROM orders EMIT CHANGES;', value: (draft = c.query.get('q') ?? draft), oninput: () => (draft = input.value) });
+  draft = c.query.get('q') ?? draft;
   const start = select([['', 'Start: default'], ['earliest', 'Start: earliest'], ['latest', 'Start: latest']]);
   start.ariaLabel = 'Where new queries start';
-  const results = h('div', { class: 'sql-results' }), status = h('small', { role: 'status' }, 'Ctrl+Enter runs the selection, or everything.');
+  const results = h('div', { class: 'sql-results' }), status = h('small', { role: 'status' }, 'Ctrl+Enter runs the selection, or everything. Ctrl+Space completes.');
   /** @type {AbortController | undefined} */
   let running;
   const run = async () => {
@@ -41,22 +44,17 @@ function editor(c) {
   };
   const toggle = () => (running ? running.abort() : run());
   const action = button('Run', toggle, { class: 'main' });
-  input.addEventListener('keydown', (e) => {
-    if (e.key === 'Escape') running?.abort();
-    if (e.key !== 'Enter' || !(e.ctrlKey || e.metaKey)) return;
-    e.preventDefault();
-    toggle();
-  });
-  const insert = (/** @type {SqlSource} */ source) => {
-    const statement = selectFrom(source), before = input.value.trim() ? input.value.trimEnd() + '\n' : '';
-    input.value = draft = before + statement;
-    input.focus();
-    input.setSelectionRange(before.length, input.value.length);
+  /** @type {Editor} */
+  const input = createEditor(draft, { change: (text) => (draft = text), run: toggle, stop: () => running?.abort() }, c.signal);
+  const insert = (/** @type {SqlSource} */ source) => input.append(selectFrom(source));
+  const load = async () => {
+    /** @type {SqlCatalog} */
+    const catalog = await c.get('/sql');
+    input.setCatalog(catalog);
+    return catalog.sources.map((s) => ({ ...s, rate: 0 }));
   };
-  /** @returns {Promise<SqlSource[]>} */
-  const load = async () => /** @type {SqlCatalog} */ (await c.get('/sql')).sources.map((s) => ({ ...s, rate: 0 }));
   return h('div', { class: 'sql' },
-    h('div', null, input, h('div', { class: 'tools' }, action, start, status), results),
+    h('div', null, input.element, h('div', { class: 'tools' }, action, start, button('History', () => showHistory(c, input.append)), status), results),
     h('aside', { 'aria-label': 'Streams and tables' }, poll(c, load, (sources) => sourceList(sources, insert)).box));
 }
 
@@ -71,19 +69,21 @@ function sourceList(sources, insert) {
 
 /**
  * Runs the selected text, or all text, and returns a description of the outcome.
- * @param {Context} c @param {HTMLTextAreaElement} input @param {string} start @param {HTMLElement} results @param {AbortSignal} signal
+ * @param {Context} c @param {Editor} input @param {string} start @param {HTMLElement} results @param {AbortSignal} signal
  */
 async function execute(c, input, start, results, signal) {
-  const { value, selectionStart: from, selectionEnd: to } = input;
+  const value = input.text(), { from, to } = input.selection();
   const ksql = from < to ? value.slice(0, from).replace(/[^\n]/gu, ' ') + value.slice(from, to) : value; // The spaces keep the positions of errors.
   /** @type {ReturnType<typeof resultTable> | undefined} */
   let table;
-  let outcome = 'Done.';
+  let outcome = 'Done.', parsed = false;
   render(results);
   try {
     await stream(apiUrl(c, '/sql'), signal, (/** @type {SqlEvent} */ e) => {
       if (e.row || e.deleted) return table?.add(e.row ?? e.deleted ?? [], !e.row);
       if (e.warning) return results.append(h('p', { class: 'note wrap' }, 'Warning: ' + e.warning));
+      if (e.begin && !parsed) remember(c, ksql.trim());
+      parsed = true;
       table?.end();
       table = e.table && resultTable(e.table);
       if (table) results.append(table.box);
@@ -102,13 +102,12 @@ async function execute(c, input, start, results, signal) {
   return outcome;
 }
 
-/** @param {SqlFailure} failure @param {HTMLTextAreaElement} input */
+/** @param {SqlFailure} failure @param {Editor} input */
 function failureView({ message, line, column }, input) {
   const reveal = () => {
-    const lines = input.value.split('\n');
+    const lines = input.text().split('\n');
     const at = lines.slice(0, line - 1).reduce((n, text) => n + text.length + 1, 0) + [...(lines[line - 1] ?? '')].slice(0, column - 1).join('').length;
-    input.focus();
-    input.setSelectionRange(at, at + (/^\w+/.exec(input.value.slice(at))?.[0].length ?? 1));
+    input.select(at, at + (/^\w+/.exec(input.text().slice(at))?.[0].length ?? 1));
   };
   return h('p', { class: 'note bad wrap', role: 'alert' }, button(`Line ${line}, column ${column}`, reveal, { class: 'plain' }), ': ', message);
 }

@@ -5,12 +5,11 @@
 import { resourceAcls } from './access.js';
 import { chart } from './charts.js';
 import { configTable } from './configs.js';
-import { asyncButton, button, confirmByName, dialog, errorMessage, field, form, h, render, toast } from './dom.js';
+import { asyncButton, button, confirmByName, dialog, errorMessage, field, foldButton, form, h, render, toast } from './dom.js';
 import { ago, bytes, count, messageCount, number, rate, timeLag } from './format.js';
 import { importFile } from './import.js';
 import { empty, link, navigate, poll, table } from './page.js';
 import { messages } from './records.js';
-import { redrive } from './redrive.js';
 import { tabs } from './summary.js';
 import { deleteTopic, topicFlow } from './topic-flow.js';
 
@@ -165,8 +164,8 @@ function actions(c, name, path) {
     dispatchEvent(new Event('messages-changed'));
   });
   return h('div', { class: 'topic-actions', role: 'group', 'aria-label': 'Topic actions' },
+    foldButton('Topic actions'),
     button('Import messages', () => importFile(c, path)),
-    button('Redrive dead letters', () => redrive(c, name, path)),
     asyncButton('Add partitions', () => addPartitions(c, path)),
     asyncButton('Change replication factor', () => changeReplicas(c, path)),
     button('Delete all messages', emptyTopic, { class: 'danger' }),

@@ -118,7 +118,7 @@
 
 /** @typedef {'null' | 'json' | 'text' | 'binary'} Format Binary data is encoded in base64. */
 /** @typedef {{type?: string, text?: string}} Display Data in a chosen or guessed format, such as int64. */
-/** @typedef {{form: Format, text: string, display?: Display, schema?: string, error?: string, cut?: boolean}} Payload A key or value. `cut` is true if the text is truncated. */
+/** @typedef {{form: Format, text: string, display?: Display, schema?: string, error?: string, cut?: boolean, base64?: string, window?: {key: Payload, start: number, end?: number}}} Payload A key or value. `cut` is true if the text is truncated. */
 
 /**
  * @typedef {object} Message
@@ -127,6 +127,8 @@
  * @property {number} timestamp
  * @property {Payload} key
  * @property {Payload} value
+ * @property {boolean} [deadLetter]
+ * @property {string} [suggestedWindow]
  * @property {[string, string][]} [headers]
  * @property {Format[]} [headerForms]
  * @property {Display[]} [headerDisplays]
@@ -137,7 +139,7 @@
 
 /** @typedef {{found: number, looked: number, total: number, bytes: number, ms: number, share: number, withheld?: number}} Progress */
 /** @typedef {{records?: Message[], progress: Progress, done?: boolean}} SearchUpdate */
-/** @typedef {{to: Record<string, number>, unknown: number, removed?: boolean, progress: Progress, done?: boolean}} RedriveUpdate */
+/** @typedef {{to: Record<string, number>, unknown: number, skipped?: Record<string, number>, removed?: boolean, progress: Progress, done?: boolean}} RedriveUpdate */
 /** @typedef {{records: number, first?: Message[] | null, ignored?: string[]}} ImportResult Only a dry run has `first` and `ignored`. */
 
 // Consumer groups.
@@ -211,7 +213,7 @@
 
 // SQL.
 
-/** @typedef {{name: string, kind: string, topic: string, rate?: number, columns: {name: string, type: string, key?: boolean}[]}} SqlSource */
+/** @typedef {{name: string, kind: string, topic: string, rate?: number, window?: {type: string}, columns: {name: string, type: string, key?: boolean}[]}} SqlSource */
 /** @typedef {{processedRecords: number, lag: number, lateRecords: number, processingErrors: number, failures: number}} SqlStats */
 /** @typedef {{id: string, state: string, sources: string[], sinks: string[], stats: SqlStats, errors: {timestamp: number, errorMessage: string}[]}} SqlQuery */
 /** @typedef {{sources: SqlSource[], queries: SqlQuery[], functions: string[], keywords: string[]}} SqlCatalog */

@@ -40,6 +40,7 @@ type options struct {
 	schema     bool
 	registry   string
 	share      shareOptions
+	protobuf   protobufOptions
 }
 
 // Command returns the consume command.
@@ -65,6 +66,7 @@ func Command(a *clikit.App) *cobra.Command {
 	cmd.Flags().BoolVar(&c.schema, "schema", a.Getenv("MOLDAU_REGISTRY") != "", "decode keys and values that start with a schema ID and print them as JSON; implied by --registry or MOLDAU_REGISTRY")
 	schema.RegistryFlag(a, cmd, &c.registry)
 	c.share.register(cmd)
+	c.protobuf.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c.topics = args
 		if c.count < 0 {
@@ -77,15 +79,23 @@ func Command(a *clikit.App) *cobra.Command {
 		if err != nil {
 			return clikit.Usagef("%w", err)
 		}
-		if c.schema || cmd.Flags().Changed("registry") {
-			if a.JSON() {
-				print = func(w io.Writer, r *kgo.Record) error { return clikit.WriteJSONLine(w, newDecodedJSON(r)) }
-			}
+		decodeProtobuf, err := c.protobuf.decoder()
+		if err != nil {
+			return err
+		}
+		withRegistry := c.schema || cmd.Flags().Changed("registry")
+		if a.JSON() && (withRegistry || decodeProtobuf != nil) {
+			print = func(w io.Writer, r *kgo.Record) error { return clikit.WriteJSONLine(w, newDecodedJSON(r)) }
+		}
+		if withRegistry {
 			decode, err := schema.NewDecoder(a, c.registry)
 			if err != nil {
 				return err
 			}
 			print = decodeBefore(decode, print)
+		}
+		if decodeProtobuf != nil {
+			print = decodeBefore(decodeProtobuf, print)
 		}
 		from, err := parseStart(c.offset, time.Now())
 		if err != nil {
