@@ -121,7 +121,7 @@ func (d *authorizingConn) requirements(req kmsg.Request) (list []requirement, er
 			add(acl.Topic, t.Topic)
 		}
 	case *kmsg.DescribeClusterRequest:
-		return backupRequirements(r)
+		return describeClusterRequirements(r)
 	case *kmsg.DescribeConfigsRequest:
 		for _, res := range r.Resources {
 			add(configResource(res.ResourceType, res.ResourceName))

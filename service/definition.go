@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/audit"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 
 // Definition describes a service.
@@ -91,4 +92,8 @@ type Edges struct {
 	// Sibling returns the URL of another service of the node that started this service. managed is
 	// false if the node does not run that service. The URL is empty while that service is not ready.
 	Sibling func(name string) (url string, managed bool)
+	// ReportToParent receives the service's health reports. If it is nil and ReportToCluster is set, the
+	// service sends them to the brokers.
+	ReportToParent  func(healthapi.Service)
+	ReportToCluster bool
 }

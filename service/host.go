@@ -46,6 +46,7 @@ type Host struct {
 	clients    *clients
 	peerTLS    func() *tls.Config // for outgoing HTTP connections
 	once       *sync.Once         // announces the first readiness
+	firstReady chan struct{}      // closed by once
 }
 
 // Run runs a service until ctx is canceled. The HTTP server starts immediately. Until the service
@@ -54,7 +55,7 @@ func Run(ctx context.Context, def *Definition, settings *Settings, edges Edges) 
 	h := &Host{
 		Life: edges.Life, Clock: edges.Clock, Entropy: edges.Entropy, Dial: edges.Dial, Listen: edges.Listen,
 		ReadFile: edges.ReadFile, Logger: edges.Logger, Settings: settings, def: def, edges: edges,
-		clients: &clients{}, once: new(sync.Once),
+		clients: &clients{}, once: new(sync.Once), firstReady: make(chan struct{}),
 	}
 	bootstrap, err := settings.bootstrap()
 	if err != nil {
@@ -85,7 +86,12 @@ func Run(ctx context.Context, def *Definition, settings *Settings, edges Edges) 
 		err = errors.Join(err, <-serving)
 		h.clients.close(h.Clock)
 	}()
+	stopReports, err := h.reportHealth(registry)
+	if err != nil {
+		return err
+	}
 	err = h.runService(ctx)
+	stopReports(ctx.Err() != nil || err == nil || errors.Is(err, context.Canceled))
 	if ctx.Err() != nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.Cause(ctx))) {
 		return nil
 	}
@@ -140,6 +146,7 @@ func (h *Host) announce() {
 		return
 	}
 	h.once.Do(func() {
+		close(h.firstReady)
 		h.Logger.Info("ready", "url", h.URL)
 		if h.edges.Told != nil {
 			h.edges.Told(h.URL)

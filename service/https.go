@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/secure"
 )
@@ -86,6 +88,15 @@ func (h *Host) serverTLS(listener string, byCertificate bool) (*tls.Config, erro
 		return nil, fmt.Errorf("https: %w", err)
 	}
 	current := h.reloading(keeper)
+	err = h.Metrics.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "moldau_certificate_not_after_seconds", Help: "Expiry time of the listener's certificate, in seconds since the Unix epoch.", ConstLabels: prometheus.Labels{"listener": listener},
+	}, func() float64 {
+		current() // reloads a replaced file
+		return float64(keeper.NotAfter().Unix())
+	}))
+	if err != nil && !errors.As(err, new(prometheus.AlreadyRegisteredError)) { // listeners with one name share a certificate
+		return nil, err
+	}
 	return &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return current(), nil }}, nil
 }
 

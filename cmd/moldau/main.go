@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/contexts"
 	"github.com/moldau/moldau/cmd/internal/cli/convert"
 	"github.com/moldau/moldau/cmd/internal/cli/demo"
+	"github.com/moldau/moldau/cmd/internal/cli/doctor"
 	"github.com/moldau/moldau/cmd/internal/cli/dump"
 	"github.com/moldau/moldau/cmd/internal/cli/group"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools"
@@ -102,7 +103,7 @@ func rootCommand(a *clikit.App) *cobra.Command {
 	add("servers", "Run a node or a service", append(serviceCommands(a), start.Command(a, services()), demo.Command(a, services()))...)
 	add("data", "Topics and records", topic.Command(a), produce.Command(a), consume.Command(a), group.Command(a), txn.Command(a))
 	add("integration", "Schemas, connectors and stream processing", schema.Command(a), connector.Command(a), streams.Command(a))
-	add("operations", "Cluster operations", apply.Command(a), apply.GetCommand(a), cluster.Command(a), broker.Command(a), config.Command(a), quota.Command(a), tenant.Command(a), backup.Command(a), store.Command(a), monitoring.Command(a), dump.Command(a))
+	add("operations", "Cluster operations", apply.Command(a), apply.GetCommand(a), cluster.Command(a), doctor.Command(a), broker.Command(a), config.Command(a), quota.Command(a), tenant.Command(a), backup.Command(a), store.Command(a), monitoring.Command(a), dump.Command(a))
 	add("migration", "Migration from and to Apache Kafka", convert.ImportCommand(a), convert.ExportCommand(a))
 	add("security", "Security", acl.Command(a), user.Command(a), token.Command(a), keys.Command(a), cert.Command(a), audit.Command(a))
 	add("other", "Other commands", contexts.Command(a), kafkatools.Command(a), sim.Command(a), version.Command(a))

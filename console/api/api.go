@@ -89,6 +89,7 @@ type API struct {
 	Config
 	activity activity
 	probes   probes
+	facts    factCache
 	mover    mover
 	mux      *http.ServeMux
 }

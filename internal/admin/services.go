@@ -18,10 +18,11 @@ import (
 // or from another vendor. Instances publish their address in the metadata of
 // their group membership.
 type Service struct {
-	Kind   string `json:"kind"` // "registry" or "connect"
+	Kind   string `json:"kind"` // such as "registry" or "connect"
 	Group  string `json:"group"`
 	URL    string `json:"url"`
-	Leader bool   `json:"isLeader"` // the registry instance that handles writes
+	Leader bool   `json:"isLeader"`       // the registry instance that handles writes
+	Down   bool   `json:"down,omitempty"` // the instance has stopped reporting its health
 }
 
 // serviceKind returns the kind of service that uses a group protocol type, or "".

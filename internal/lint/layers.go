@@ -23,7 +23,7 @@ var layers = [...]struct {
 		"service", "streams", "serde", "connect/sdk",
 	}},
 	{"Cluster clients", []string{
-		"internal/clikit", "internal/declare", "internal/admin", "internal/balance", "internal/mirroring",
+		"internal/clikit", "internal/declare", "internal/admin", "internal/balance", "internal/health", "internal/mirroring",
 		"internal/kafkaclient", "secure",
 	}},
 	{"Node", []string{

@@ -11,8 +11,8 @@ import (
 // pure lists the packages whose results depend only on their input. Their subpackages are pure too,
 // unless impure lists them.
 var (
-	pure   = append(slices.Clone(purePackages), "broker/raftmeta/vigil", "internal/balance", "balancer/internal/policy")
-	impure = []string{"broker/seglog/logdir", "broker/metaimage/published", "internal/balance/clusterload", "internal/balance/moves"}
+	pure   = append(slices.Clone(purePackages), "broker/raftmeta/vigil", "internal/balance", "internal/health", "balancer/internal/policy")
+	impure = []string{"broker/seglog/logdir", "broker/metaimage/published", "internal/balance/clusterload", "internal/balance/moves", "internal/health/gather"}
 )
 
 // impureImports lists the packages that pure packages must not import.

@@ -15,7 +15,7 @@ func TestOnApacheKafka(t *testing.T) {
 	fillCluster(t, brokers)
 	b := open(t, node.Service(t, "console", brokers, "schema.registry.url=", "connect.url=", "moldau.console.refresh.ms=200"))
 	b.visit("overview")
-	b.see("Healthy.")
+	b.see("the broker does not report its health")
 	b.visit("topics")
 	b.press("Create topic")
 	b.fill("Name", "made-here")

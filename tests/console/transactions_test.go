@@ -371,7 +371,7 @@ func checkOpenTransaction(l *ledger) {
 	l.awaitAPI("/overview", "No issues found.")
 	on.aheadMs.Store(time.Hour.Milliseconds())
 	l.awaitAPI("/overview", `{"level":"warn","text":"Transaction stuck has been open for 6`)
-	l.awaitAPI("/overview", `minutes. Consumers of blocked with isolation.level=read_committed cannot read past it.","page":"topic","name":"blocked"}`)
+	l.awaitAPI("/overview", `minutes. Consumers of blocked with isolation.level=read_committed cannot read past it.","page":"topic","name":"blocked",`)
 	end(kgo.TryAbort)
 	l.await("the overview", "false", func() string { return fmt.Sprint(strings.Contains(l.get("/overview"), "has been open")) })
 }

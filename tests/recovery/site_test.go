@@ -95,6 +95,14 @@ func (c *site) writeFile(h *host, name string, lines ...string) {
 	must(c.T, os.WriteFile(filepath.Join(h.dir, name), []byte(strings.Join(lines, "\n")+"\n"), 0o600))
 }
 
+// storeURL returns the site's store. Without a bucket, that is a directory.
+func (c *site) storeURL() string {
+	if c.bucket.Client == nil {
+		return "file://" + filepath.Join(c.dir, "store")
+	}
+	return c.bucket.URL(c.store)
+}
+
 // configure writes a host's properties files.
 func (c *site) configure(h *host) {
 	properties := []string{
@@ -104,7 +112,7 @@ func (c *site) configure(h *host) {
 		"controller.listener.names=CONTROLLER", "inter.broker.listener.name=PLAINTEXT",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
 		"moldau.audit.file=" + filepath.Join(h.dir, "audit.jsonl"), "moldau.encryption.key=file://" + filepath.Join(c.dir, "master.key"),
-		"moldau.store.url=" + c.bucket.URL(c.store), "moldau.backup.enable=true", "moldau.backup.interval.ms=5000",
+		"moldau.store.url=" + c.storeURL(), "moldau.backup.enable=true", "moldau.backup.interval.ms=5000",
 		"offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2", "group.initial.rebalance.delay.ms=0",
 		"log.retention.check.interval.ms=1000", "log.segment.delete.delay.ms=500",
 		// Long failure timeouts suit a busy host.

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -20,6 +21,7 @@ import (
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/cmd/internal/node/auditlog"
+	"github.com/moldau/moldau/cmd/internal/node/diagnosis"
 	"github.com/moldau/moldau/cmd/internal/node/logging"
 	"github.com/moldau/moldau/cmd/internal/node/memlimit"
 	"github.com/moldau/moldau/cmd/internal/node/resident"
@@ -41,13 +43,17 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 	defer e.close()
 	network, events, keys, notice := e.network, e.events, e.keys, e.config.Notice
 	e.config.Restore, e.config.LogLevel, e.config.InitialUsers = restore, level, users
+	doctor := &diagnosis.Handler{ID: cfg.NodeID, More: keys.metrics(), Children: supervisor.Health, CPUProfile: cpuProfile(cfg), FilesMax: openFilesMax(), Clock: sysclock.New()}
+	e.config.Diagnose = doctor.Serve
 	node, err := broker.New(e.config)
 	if err != nil {
 		return err
 	}
+	source := snapshots{node, logs, new(sync.Mutex)}
+	doctor.Node, doctor.Source = node, source
 	httpAddress := ""
 	if cfg.HTTPListen != "" {
-		server, err := serveHTTP(network, cfg, snapshots{node, logs}, supervisor, events, keys.metrics(), logger)
+		server, err := serveHTTP(network, cfg, source, supervisor, events, keys.metrics(), logger)
 		if err != nil {
 			return err
 		}

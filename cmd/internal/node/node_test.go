@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/moldau/moldau/broker"
@@ -85,7 +86,7 @@ func TestSnapshotOfTheProcess(t *testing.T) {
 	logging.NewLogger(q, cfg).Info("line")
 	q.Close()
 	var s observe.Snapshot
-	snapshots{node, q}.Snapshot(&s)
+	snapshots{node, q, new(sync.Mutex)}.Snapshot(&s)
 	if s.Version != buildinfo.Read().Version || s.Version == "" || s.LogLinesDropped != 1 {
 		t.Errorf("got %+v", s)
 	}

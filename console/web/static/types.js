@@ -17,7 +17,7 @@
 
 /** @typedef {{t: number, v: number}} Point */
 /** @typedef {{ms: number, atLeast?: boolean}} TimeLag */
-/** @typedef {{level: Level, text: string, page: string, name?: string}} Issue */
+/** @typedef {{level: Level | 'unknown', text: string, page: string, name?: string, check: string, detail?: string, remedy: string, command: string, manual: string}} Issue */
 /** @typedef {{path: string, bytes: number, total: number, free: number, error?: string}} LogDir */
 
 /**
@@ -37,7 +37,7 @@
 
 /**
  * @typedef {object} Overview
- * @property {{level: Level, text: string, more: string, notes: Issue[]}} verdict The health of the cluster.
+ * @property {{level: Level | 'unknown', text: string, more: string, notes: Issue[]}} verdict The health of the cluster.
  * @property {{enabled: boolean, ageMs: number} | null} backup The age is -1 if there is no whole backup.
  * @property {Broker[] | null} nodes
  * @property {number} controller

@@ -19,10 +19,10 @@ import (
 
 // Command returns the cluster command.
 func Command(a *clikit.App) *cobra.Command {
-	c := &cobra.Command{Use: "cluster", Short: "Show cluster status and manage the metadata quorum", Args: cobra.NoArgs, RunE: show(a, printStatus)}
+	c := &cobra.Command{Use: "cluster", Short: "Show cluster status and manage the metadata quorum", Args: cobra.NoArgs, RunE: status(a)}
 	c.AddCommand(
 		safeToStopCommand(a),
-		&cobra.Command{Use: "status", Short: "Show a summary of the cluster's health", Args: cobra.NoArgs, RunE: show(a, printStatus)},
+		&cobra.Command{Use: "status", Short: "Show a summary of the cluster's health", Args: cobra.NoArgs, RunE: status(a)},
 		&cobra.Command{Use: "nodes", Short: "List nodes with their roles", Args: cobra.NoArgs, RunE: show(a, printNodes)},
 		rebalanceCommand(a),
 		quorumCommand(a),
@@ -64,6 +64,9 @@ func printStatus(a *clikit.App, cluster *admin.Cluster) error {
 		role := ""
 		if s.Leader {
 			role = " (leader)"
+		}
+		if s.Down {
+			role = " (down)"
 		}
 		a.Printlnf("service %s at %s%s", s.Kind, clikit.Printable(cmp.Or(s.URL, "an unknown address")), role)
 	}

@@ -74,7 +74,9 @@ connect-standalone.properties. Offsets are stored in the Kafka cluster.`,
 		if a.Getenv("GOGC") == "" {
 			debug.SetGCPercent(connectGCPercent)
 		}
-		if err := serve.NewProcess(a, &def).Run(&def, settings, warnings); err != nil && !errors.Is(err, connect.ErrIdle) {
+		process := serve.NewProcess(a, &def)
+		process.Unlisted = true // the exit status reports a failure
+		if err := process.Run(&def, settings, warnings); err != nil && !errors.Is(err, connect.ErrIdle) {
 			return err
 		}
 		return nil

@@ -48,7 +48,9 @@ offsets are translated exactly. Use 'moldau mirror status' on a target to see th
 			return err
 		}
 		resident.Trim()
-		return serve.NewProcess(a, def).Run(def, settings, warnings)
+		process := serve.NewProcess(a, def)
+		process.Unlisted = true // the flows write their status to their targets
+		return process.Run(def, settings, warnings)
 	}
 	return c
 }

@@ -36,6 +36,8 @@ type Process struct {
 	Stdout io.Writer
 	// OpenAudit opens the service's own audit log.
 	OpenAudit func(path string, logger *slog.Logger) (record func(audit.Entry), stop func(), err error)
+	// Unlisted disables the health reports to the brokers.
+	Unlisted bool
 
 	siblings siblings
 }
@@ -105,6 +107,8 @@ func (p *Process) Run(def *service.Definition, settings *service.Settings, warni
 		ReadFile: os.ReadFile, Logger: logger, Hostname: host,
 		Collectors: []prometheus.Collector{collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{})},
 		Told:       p.Ready, Getenv: p.Getenv, Audit: record, Sibling: p.siblings.url,
+		ReportToParent:  p.reportToParent(),
+		ReportToCluster: !p.Unlisted,
 	})
 	if errors.Is(err, context.Canceled) {
 		return nil

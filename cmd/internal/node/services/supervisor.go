@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/moldau/moldau/internal/base/retry"
+	"github.com/moldau/moldau/internal/protocol/healthapi"
 	"github.com/moldau/moldau/service"
 )
 
@@ -32,7 +33,7 @@ const (
 	restartDelayMax = 30 * time.Second // the delay doubles with each restart, up to this limit
 	stableUptime    = time.Minute      // running this long resets the delay
 	stopTimeout     = 15 * time.Second // the time a child gets to exit before it is killed
-	lineBytesMax    = 64 << 10         // the maximum length of a line of output, in bytes
+	lineBytesMax    = 1 << 20          // the maximum length of a line of output, in bytes
 )
 
 // Supervisor runs the services of a node as child processes of the same binary, and restarts them
@@ -62,6 +63,9 @@ type child struct {
 	mu    sync.Mutex
 	state string // a description for /readyz
 	url   string // empty unless the service is ready
+
+	health   healthapi.Service
+	reported time.Time // when health arrived
 }
 
 func (c *child) setState(format string, args ...any) {
@@ -157,6 +161,7 @@ func (c *Supervisor) supervise(one *child, node *Login) {
 			delay = restartDelayMin
 		}
 		c.log.Warn("a service exited", "service", one.name, "error", err, "again_in", delay)
+		one.setExit(err)
 		one.setState("exited (%v), restarting in %s", err, delay)
 		select {
 		case <-c.stopping:
@@ -190,7 +195,7 @@ func (c *Supervisor) run(one *child, node *Login) error {
 		return err
 	}
 	out := &lineWriter{each: func(line string) {
-		if takeAudit(line, node.Audit) {
+		if takeAudit(line, node.Audit) || one.takeHealth(line) {
 			return
 		}
 		if at, ok := strings.CutPrefix(line, "ready "+one.name+"="); ok {

@@ -1,0 +1,115 @@
+package health
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+func riskChecks() []check {
+	return []check{
+		{
+			id: "single-broker", severity: Risk, page: "nodes", manual: "add-and-remove-nodes.md",
+			when:   "The cluster has one broker.",
+			remedy: "For production, add two nodes or enable backups. The command shows the state of backups.",
+			run:    singleBroker,
+		},
+		{
+			id: "single-replica", severity: Risk, page: "topics", manual: "reassign-partitions.md",
+			when:   "A partition has one replica, although the cluster has several brokers.",
+			remedy: "Add replicas.",
+			run:    singleReplicas,
+		},
+		{
+			id: "single-rack", severity: Risk, page: "topics", manual: "balance-a-cluster.md",
+			when:   "All replicas of a partition are in one rack, although the cluster has several racks.",
+			remedy: "Spread the replicas over the racks.",
+			run:    singleRack,
+		},
+		{
+			id: "settings-differ", severity: Risk, page: "nodes", manual: "configure-a-broker.md",
+			when:   "The release, or a property that does not describe a host, differs between brokers.",
+			remedy: "Use the same value on all nodes. The command shows where a broker's values come from.",
+			run:    settingsDiffer,
+		},
+		{
+			id: "file-limit", severity: Risk, page: "nodes", manual: "diagnose-a-cluster.md#risks",
+			when:   "A broker may open fewer than 16,384 files.",
+			remedy: "Raise the hard limit (LimitNOFILE in systemd, --ulimit nofile in Docker), and restart the node. The command checks whether a restart is safe.",
+			run:    fileLimits,
+		},
+	}
+}
+
+const filesMin = 16_384
+
+func singleBroker(e *evaluation) {
+	if len(e.Brokers) == 1 {
+		e.add("", e.command("backup status"), "The cluster has one broker, so every partition has a single replica.")
+	}
+}
+
+func singleReplicas(e *evaluation) {
+	if len(e.Brokers) > 1 {
+		topics := e.topicsWith(func(p Partition) bool { return len(p.Replicas) == 1 })
+		command := fmt.Sprint("topic reassign --replication-factor ", min(len(e.Brokers), 3))
+		e.addTopics(topics, command, "Partitions of %s have a single replica. The loss of one disk loses their records.")
+	}
+}
+
+func singleRack(e *evaluation) {
+	rackOf, racks := map[int32]string{}, map[string]bool{}
+	for _, b := range e.Brokers {
+		if b.Rack != "" {
+			rackOf[b.ID], racks[b.Rack] = b.Rack, true
+		}
+	}
+	topics := e.topicsWith(func(p Partition) bool {
+		return len(p.Replicas) > 1 && !slices.ContainsFunc(p.Replicas, func(r int32) bool { return rackOf[r] == "" || rackOf[r] != rackOf[p.Replicas[0]] })
+	})
+	if len(racks) > 1 && len(topics) > 0 {
+		e.add(only(topics), e.command("cluster rebalance --execute"), "Partitions of %s have all their replicas in one rack.", Abbreviate(topics))
+	}
+}
+
+// describesHost reports whether a property normally differs between the nodes of a cluster.
+func describesHost(name string) bool {
+	suffixes := []string{".id", ".rack", ".roles", ".dir", ".dirs", ".file", ".location", ".listen", "listeners", ".protocol.map", ".threads", ".shards", ".throttled.rate"}
+	prefixes := []string{"controller.quorum.voters", "controller.quorum.bootstrap", "controller.quorum.auto", "moldau.service", "moldau.maintenance", "moldau.log."}
+	return slices.ContainsFunc(suffixes, func(s string) bool { return strings.HasSuffix(name, s) }) ||
+		slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(name, p) })
+}
+
+func settingsDiffer(e *evaluation) {
+	type setting struct {
+		broker int32
+		value  string
+	}
+	all := map[string][]setting{}
+	for _, b := range e.Brokers {
+		for name, value := range b.Configs { //det:ok fills a map
+			if !describesHost(name) {
+				all["Property "+name] = append(all["Property "+name], setting{b.ID, value})
+			}
+		}
+		if b.Report != nil {
+			all["The release"] = append(all["The release"], setting{b.ID, b.Report.Version})
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		first := all[name][0]
+		if i := slices.IndexFunc(all[name], func(s setting) bool { return s.value != first.value }); i >= 0 {
+			other := all[name][i]
+			e.add(id(other.broker), e.command("config describe broker", id(other.broker)), "%s is %q on broker %d, but %q on broker %d.", name, first.value, first.broker, other.value, other.broker)
+		}
+	}
+}
+
+func fileLimits(e *evaluation) {
+	for _, b := range e.Brokers {
+		if b.Report != nil && b.Report.FilesMax > 0 && b.Report.FilesMax < filesMin {
+			e.add(id(b.ID), e.command("cluster safe-to-stop", id(b.ID)), "Broker %d may open only %d files, which limits its connections and open segments.", b.ID, b.Report.FilesMax)
+		}
+	}
+}

@@ -1,0 +1,137 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/protocol/healthapi"
+)
+
+func serviceChecks() []check {
+	return []check{
+		{
+			id: "service-down", severity: Broken, manual: "diagnose-a-cluster.md#services",
+			when:   "An instance of a service has exited unexpectedly, or has not reported for 15 seconds.",
+			remedy: "Start the instance again. If you have removed it, forget it with the command.",
+			run:    servicesDown,
+		},
+		{
+			id: "service-unready", severity: Broken, manual: "diagnose-a-cluster.md#services",
+			when:   "An instance is not ready, and started more than 20 seconds ago.",
+			remedy: "Fix the cause in the service's log. The service then recovers automatically. Check again with the command.",
+			run:    servicesUnready,
+		},
+		{
+			id: "service-starting", severity: Unknown, manual: "diagnose-a-cluster.md#services",
+			when:   "An instance is still starting.",
+			remedy: "Wait, and check again.",
+			run:    servicesStarting,
+		},
+		{
+			id: "service-absent", severity: Unknown, manual: "diagnose-a-cluster.md#services",
+			when:   "The state topic of Schema Registry, Connect, SQL or the balancer exists, but no instance is known.",
+			remedy: "Start the service with its configuration; the command uses the defaults. If you no longer use it, delete the topic.",
+			run:    servicesAbsent,
+		},
+		{
+			id: "service-not-checked", severity: Unknown, manual: "diagnose-a-cluster.md#services",
+			when:   "A service's group has members, but no instance reports its health.",
+			remedy: "Upgrade the service, and allow its user to describe the cluster. Then check again.",
+			run:    servicesNotChecked,
+		},
+	}
+}
+
+const startupMs = 20_000
+
+// footprint is what a service leaves in a cluster. Unlike its reports, that survives a restart of all brokers.
+type footprint struct {
+	kind, command            string
+	protocolType             string // of its group
+	topicPrefix, topicSuffix string // of its state topic, with the default configuration
+}
+
+var footprints = [...]footprint{
+	{"registry", "registry", "sr", "_schemas", "_schemas"},
+	{"connect", "connect", "connect", "", "connect-configs"},
+	{"sql", "sql server", "", "_moldau-sql-", "_commands"},
+	{"balancer", "balancer", "balancer", "_moldau-balancer", "_moldau-balancer"},
+}
+
+func servicesDown(e *evaluation) {
+	for _, s := range e.services {
+		if !s.Down() {
+			continue
+		}
+		f := e.add(s.Kind, e.command("doctor --forget "+quote(s.URL)), "The %s has stopped reporting. It has crashed, is frozen or cannot reach the cluster.", instance(s))
+		if s.Exit != "" {
+			f.Cause, f.Detail = fmt.Sprintf("The %s has exited.", instance(s)), s.Exit
+		}
+		if s.Node != nil {
+			f.Remedy = "Fix the cause in the node's log, or end the service's process if it is frozen. The node restarts it. Then check again."
+			f.Command = e.command("doctor")
+		}
+	}
+}
+
+func servicesUnready(e *evaluation) {
+	for _, s := range e.services {
+		if !s.Down() && s.Unready != "" && s.Unready != "stopping" && s.UptimeMs > startupMs {
+			e.add(s.Kind, e.command("doctor"), "The %s is not ready.", instance(s)).Detail = s.Unready
+		}
+	}
+}
+
+func servicesStarting(e *evaluation) {
+	for _, s := range e.services {
+		if !s.Down() && s.Unready != "" && s.UptimeMs <= startupMs {
+			e.add(s.Kind, e.command("doctor"), "The %s is starting.", instance(s))
+		}
+	}
+}
+
+// unreported returns the services of which no instance reports. It returns none if no broker has passed
+// on any reports, which is a finding of its own.
+func (e *evaluation) unreported() (all []footprint) {
+	if !slices.ContainsFunc(e.Brokers, func(b Broker) bool { return b.Report != nil }) {
+		return nil
+	}
+	for _, p := range footprints {
+		if !slices.ContainsFunc(e.services, func(s healthapi.Service) bool { return s.Kind == p.kind }) {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+func (e *evaluation) runs(p footprint) bool {
+	return p.protocolType != "" && e.HasMembers(p.protocolType)
+}
+
+func servicesAbsent(e *evaluation) {
+	for _, p := range e.unreported() {
+		i := slices.IndexFunc(e.Topics, func(t Topic) bool {
+			return strings.HasPrefix(t.Name, p.topicPrefix) && strings.HasSuffix(t.Name, p.topicSuffix) && !e.mirrored(t.Name)
+		})
+		if i >= 0 && !e.runs(p) {
+			e.add(p.kind, e.command(p.command), "Topic %s holds the state of service %s, but no instance reports to the cluster.", e.Topics[i].Name, p.kind)
+		}
+	}
+}
+
+// mirrored reports whether a topic follows another cluster. A standby does not run the services.
+func (e *evaluation) mirrored(topic string) bool {
+	return slices.ContainsFunc(e.Mirrors, func(m mirrorinfo.Status) bool {
+		return slices.ContainsFunc(m.Topics, func(t mirrorinfo.TopicStatus) bool { return t.Topic == topic && t.State != mirrorinfo.Promoted })
+	})
+}
+
+func servicesNotChecked(e *evaluation) {
+	for _, p := range e.unreported() {
+		if e.runs(p) {
+			e.add(p.kind, e.command("doctor"), "The group of service %s has members, but none of them reports its health.", p.kind)
+		}
+	}
+}

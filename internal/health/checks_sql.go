@@ -1,0 +1,60 @@
+package health
+
+import (
+	"strings"
+)
+
+func sqlChecks() []check {
+	return []check{
+		{
+			id: "query-failed", severity: Broken, alerts: "MoldauSQLQueryFailed", page: "sql", manual: "run-sql.md#find-out-why-a-query-fails",
+			when:   "A persistent query has failed and has not recovered.",
+			remedy: "Fix the errors that the command shows. The query then continues.",
+			metric: "moldau_sql_query_failed",
+			each:   onQuery("Query %s has failed."),
+		},
+		{
+			id: "query-retrying", severity: Warning, alerts: "MoldauSQLQueryRetrying", page: "sql", manual: "run-sql.md#find-out-why-a-query-fails",
+			when:   "A query has recently restarted or retried.",
+			remedy: "Fix the errors that the command shows. The query then continues.",
+			metric: "moldau_sql_query_failures_total",
+			each:   onQuery("Query %s has recently restarted or retried after an error."),
+		},
+		{
+			id: "query-skipping", severity: Warning, alerts: "MoldauSQLRecordsSkipped", page: "sql", manual: "run-sql.md#find-out-why-a-query-fails",
+			when:   "A query has recently failed to process records.",
+			remedy: "Correct the producer or the query. The command shows the errors.",
+			metric: "moldau_sql_query_processing_errors_total",
+			each:   onQuery("Query %s could not process some records."),
+		},
+		{
+			id: "query-behind", severity: Warning, alerts: "MoldauSQLQueryLag", page: "sql", manual: "run-sql.md#run-several-servers",
+			when:   "A query lags by more than 100,000 records on a server.",
+			remedy: "Add SQL servers, up to the number of partitions. The command describes the query.",
+			metric: "moldau_sql_query_lag_records",
+			each:   onQuery("Query %s is more than 100,000 records behind."),
+		},
+		{
+			id: "sql-degraded", severity: Broken, alerts: "MoldauSQLServerDegraded", page: "sql", manual: "run-sql.md#run-several-servers",
+			when:   "A SQL server cannot apply a command.",
+			remedy: "Upgrade the server to the release of the other servers. Then check again.",
+			metric: "moldau_sql_degraded",
+			each:   sqlDegraded,
+		},
+	}
+}
+
+// onQuery returns a function that adds a finding. format receives the query's ID.
+func onQuery(format string) func(*evaluation, sample) {
+	return func(e *evaluation, s sample) {
+		name := s.Labels["query"]
+		statement := "EXPLAIN `" + strings.ReplaceAll(name, "`", "``") + "`;"
+		if s.current() {
+			e.add(name, e.command("sql -e "+quote(statement)+s.addressFlag("sql")), format, name)
+		}
+	}
+}
+
+func sqlDegraded(e *evaluation, s sample) {
+	e.add("", e.command("doctor"), "The %s cannot apply a command, so it rejects changes.", s.origin())
+}

@@ -1,0 +1,93 @@
+package health
+
+import (
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/health/sampler"
+	"github.com/moldau/moldau/internal/protocol/healthapi"
+)
+
+func withReport(report healthapi.Node) *Facts {
+	return &Facts{NowMs: dayMs, Brokers: []Broker{{ID: 1, Report: &report}}, Topics: []Topic{{Name: "t"}}}
+}
+
+func TestEveryMetricCausesItsFinding(t *testing.T) {
+	labels := map[string]string{"topic": "t", "connector": "c", "query": "q", "status": "failed", "reason": "error", "state": "archiving", "kind": "full-disk"}
+	for _, c := range checks() {
+		if c.metric == "" {
+			continue
+		}
+		s := healthapi.Sample{Name: c.metric, Labels: labels, UnchangedMs: 2 * moveStallMs}
+		if c.id == "certificate-expiring" {
+			s.Value = 2 * dayMs / 1000
+		}
+		r := Evaluate(withReport(healthapi.Node{Metrics: healthapi.Metrics{Samples: []healthapi.Sample{s}}}), true)
+		if !slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Check == c.id && !strings.Contains(f.Cause, "%!") }) {
+			t.Errorf("%s: %+v", c.id, r)
+		}
+	}
+}
+
+func TestUnknownIsNeverHealthy(t *testing.T) {
+	if r := Evaluate(withReport(healthapi.Node{}), true); r.Status != Healthy {
+		t.Fatalf("a single node: %+v", r)
+	}
+	for name, change := range map[string]func(*Facts){
+		"denied":           func(f *Facts) { f.Gaps = []Gap{{Denied: true}} },
+		"timed out":        func(f *Facts) { f.Gaps = []Gap{{}} },
+		"no lag":           func(f *Facts) { f.Brokers[0].Report.LagUnknown = true },
+		"truncated":        func(f *Facts) { f.Brokers[0].Report.Incomplete = "too many" },
+		"starting":         func(f *Facts) { f.Brokers[0].Report.Services = []healthapi.Service{{Unready: "starting"}} },
+		"vanished service": func(f *Facts) { f.Topics[0].Name = "connect-configs" },
+		"foreign service":  func(f *Facts) { f.Brokers[0].Groups = []Group{{ProtocolType: "sr", State: "Stable"}} },
+	} {
+		f := withReport(healthapi.Node{})
+		change(f)
+		if r := Evaluate(f, false); r.Status != Unknown || strings.Contains(r.Summary, "Healthy") {
+			t.Errorf("%s: %+v", name, r)
+		}
+	}
+}
+
+func TestCountersExpireAndFindingsAreLimited(t *testing.T) {
+	registry := prometheus.NewRegistry()
+	letters := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "moldau_connect_dead_letters_total"}, []string{"connector"})
+	registry.MustRegister(letters)
+	var series sampler.Sampler
+	expect := func(at time.Duration, want int) {
+		t.Helper()
+		worker := healthapi.Service{Kind: "connect", URL: "http://untrusted", Metrics: series.Sample(registry, clock.Mono(0).Add(at), 1<<20)}
+		r := Evaluate(withReport(healthapi.Node{Services: []healthapi.Service{worker}}), false)
+		if len(r.Findings) != want || strings.Contains(fmt.Sprint(r), worker.URL) {
+			t.Fatalf("want %d findings without the worker's address: %+v", want, r)
+		}
+	}
+	for i := range 100 {
+		letters.WithLabelValues(fmt.Sprint(i)).Inc()
+	}
+	expect(0, findingsMax+1)
+	expect(time.Hour, 0)
+	letters.WithLabelValues("7").Inc()
+	expect(time.Hour, 1)
+	if series.Sample(registry, 0, 500).Incomplete == "" {
+		t.Error("a truncated report claims to be complete")
+	}
+}
+
+func TestShellReadsNamesUnchanged(t *testing.T) {
+	for _, name := range []string{"plain", "", "it's $(echo) `echo` \"x\" \\ * ~", "a\nb\x1b[2J1", "žluťoučký", "\xff'", "a->b"} {
+		word := quote(name)
+		out, err := exec.Command("bash", "-c", "printf '[%s]' "+word).Output()
+		if err != nil || string(out) != "["+name+"]" || strings.ContainsAny(word, "\n\x1b") {
+			t.Errorf("%q as %q gives %q, %v", name, word, out, err)
+		}
+	}
+}
