@@ -65,7 +65,7 @@ func (o *observer) Skipped(r sdk.Record, reason string) {
 // Retried implements sdk.Observer.
 func (o *observer) Retried(cause error) {
 	o.task.counters.retries.Add(1)
-	o.task.call.markRetried()
+	o.task.call.markRetried(o.task.Clock.Mono())
 	o.task.log.Warn("retrying after a transient error", "error", o.task.hide(cause.Error()))
 }
 

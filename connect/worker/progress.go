@@ -22,6 +22,8 @@ type call struct {
 	what    string     // "" between calls
 	due     clock.Mono // when the call counts as stalled
 	retried bool       // the connector has retried an operation during the call
+	// firstRetry and lastRetry are valid if retried is set.
+	firstRetry, lastRetry clock.Mono
 }
 
 // calling records the start of a call to the connector. The caller calls done when it has returned.
@@ -37,10 +39,20 @@ func (t *task) calling(what string) (done func()) {
 	}
 }
 
-func (c *call) markRetried() {
+func (c *call) markRetried(now clock.Mono) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.retried = true
+	if !c.retried {
+		c.firstRetry = now
+	}
+	c.retried, c.lastRetry = true, now
+}
+
+// keepsRetrying reports whether the connector has been in a retry loop of its own for some time.
+func (c *call) keepsRetrying() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.what != "" && c.retried && c.lastRetry.Sub(c.firstRetry) >= retryReportTime
 }
 
 // pollKey marks the context of Poll.

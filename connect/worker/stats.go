@@ -69,6 +69,7 @@ func (w *Worker) Stats() map[TaskID]Stats {
 		}
 		if o := r.lastObserver.Load(); o != nil {
 			s.Gauges, s.Problems, s.Stalled = o.currentGauges(), len(o.currentProblems()), o.currentStall() != ""
+			s.Retrying = s.Retrying || o.task.call.keepsRetrying()
 		}
 		out[id] = s
 	}
