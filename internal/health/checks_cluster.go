@@ -84,7 +84,7 @@ func clusterChecks() []check {
 		{
 			id: "not-checked", severity: Unknown, manual: "diagnose-a-cluster.md#unknown-results",
 			when:   "A request that a check needs fails, times out or is not supported.",
-			remedy: "Fix the other findings first. If the cluster is slow, check again with a longer timeout.",
+			remedy: "If the broker does not support the check, use its own monitoring. Otherwise fix the other findings, and check again with a longer timeout.",
 			run:    notChecked,
 		},
 		{

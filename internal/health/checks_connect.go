@@ -31,7 +31,7 @@ func connectChecks() []check {
 		{
 			id: "task-retrying", severity: Warning, alerts: "MoldauConnectTaskRetrying", page: "connectors", manual: "handle-connector-errors.md",
 			when:   "A task has been retrying a call for five seconds.",
-			remedy: "Restore the external system. The task then continues. The command shows the status.",
+			remedy: "Restore the external system; the worker's log has the error. The task then continues. The command shows the status.",
 			metric: "moldau_connect_task_retrying",
 			each:   onConnector("status", "A task of connector %s keeps retrying and makes no progress."),
 		},

@@ -30,11 +30,11 @@ func TestDoctorBundle(t *testing.T) {
 	t.Parallel()
 	const planted = "planted"
 	c := diagnosedSite(t, 1)
-	c.start(startCommand+" --set moldau.services=connect=connect.properties --set ssl.key.password=planted-key --set custom.value=planted-custom"+
+	c.start(startCommand+" --set moldau.services=connect=connect.properties --set delegation.token.secret.key=planted-key-of-at-least-thirty-two-characters --set custom.value=planted-custom"+
 		" --set moldau.pyroscope.url=http://ann:planted-url@"+ports.Address(t), c.hosts...)
 	c.run("moldau topic create lines -c retention.ms=123456789")
 	c.produce(c.client(), &kgo.Record{Topic: "lines", Value: []byte("planted-value"), Headers: []kgo.RecordHeader{{Key: "planted-header"}}})
-	c.createSink("out", "lines", "file-sink", "file", filepath.Join(c.dir, "password", "planted-error"))
+	c.breakSink("out", "planted-error")
 	wait.Contains(t, waitTimeout, "planted-error", func() string { return c.run("moldau cluster status") })
 
 	c.contains(c.fail("moldau doctor --bundle report.zip"), "task-failed", "planted-error", "wrote report.zip")

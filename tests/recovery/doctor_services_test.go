@@ -24,6 +24,14 @@ func (c *site) createSink(name, topic, class, property, value string) {
 		"value.converter":"org.apache.kafka.connect.storage.StringConverter"}`, class, topic, property, value), "")
 }
 
+// breakSink creates a sink of the topic "lines" whose file is a link into a missing directory.
+func (c *site) breakSink(name, file string) (repair func()) {
+	link := filepath.Join(c.dir, file)
+	must(c.T, os.Symlink(filepath.Join(c.dir, "missing", "out"), link))
+	c.createSink(name, "lines", "file-sink", "file", link)
+	return func() { must(c.T, os.Remove(link)) }
+}
+
 // signalChild sends a signal to a service of the first node.
 func (c *site) signalChild(service string, signal syscall.Signal) {
 	out, err := c.spawn(c.dir, fmt.Sprintf("pgrep -P %d -f %s.properties", c.hosts[0].node.cmd.Process.Pid, service)).wait()
@@ -46,10 +54,7 @@ func workFailures(t *testing.T) {
 	write()
 	c.cure(
 		failure{"unwritable sink", "task-failed", "directory", func() func() {
-			dir := t.TempDir()
-			restore := c.obstruct(dir)
-			c.createSink("it's <b> $HOME", "lines", "file-sink", "file", filepath.Join(dir, "out"))
-			return restore
+			return c.breakSink("it's <b> $HOME", "out")
 		}},
 		failure{"unavailable destination", "task-retrying", "hook", func() func() {
 			var status atomic.Int64
