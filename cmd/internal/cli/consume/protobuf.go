@@ -45,7 +45,7 @@ func (o *protobufOptions) decoder() (schema.Decoder, error) {
 			return nil, clikit.Usagef("%s has no message %q: it defines %s", o.file, name, strings.Join(set.Messages(), ", "))
 		}
 	}
-	return func(r *kgo.Record) (*kgo.Record, error) {
+	return func(r *kgo.Record) error {
 		decode := func(message, header string, data []byte) ([]byte, error) {
 			_, _, err := serde.Split(data, nil)
 			hasID := err == nil || slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == header })
@@ -54,13 +54,12 @@ func (o *protobufOptions) decoder() (schema.Decoder, error) {
 			}
 			return set.ToJSON(message, data)
 		}
-		shown := *r
 		var keyErr, valueErr error
-		shown.Key, keyErr = decode(o.key, serde.KeyHeader, r.Key)
-		shown.Value, valueErr = decode(o.value, serde.ValueHeader, r.Value)
+		r.Key, keyErr = decode(o.key, serde.KeyHeader, r.Key)
+		r.Value, valueErr = decode(o.value, serde.ValueHeader, r.Value)
 		if err := cmp.Or(keyErr, valueErr); err != nil {
-			return nil, fmt.Errorf("record %s-%d at %d: %w", r.Topic, r.Partition, r.Offset, err)
+			return fmt.Errorf("record %s-%d at %d: %w", r.Topic, r.Partition, r.Offset, err)
 		}
-		return &shown, nil
+		return nil
 	}, nil
 }
