@@ -36,10 +36,13 @@ func TestReadmePictures(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	b.do(chromedp.EmulateViewport(1280, 600))
+	b.do(chromedp.EmulateViewport(1280, 588))
 	b.visit("overview")
 	b.see("Healthy")
-	picture("overview.png", 600)
+	picture("overview.png", 588)
+	b.visit("flow")
+	b.until("the graph is drawn", `document.querySelector('.vertex') !== null`)
+	picture("flow.png", 448)
 	b.visit("topics", "orders")
 	b.fill("Filter", `value.cents > 1500 and value.delivery = "express"`)
 	b.press("Search")

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"sync"
 	"syscall"
 	"time"
 
@@ -106,12 +105,7 @@ func runShop(ctx context.Context, a *clikit.App, bound *readiness) error {
 	if err := a.Print(at, nil, func() error { return welcome(a, at) }); err != nil {
 		return err
 	}
-	var running sync.WaitGroup
-	for i := range packers {
-		running.Go(func() { s.pack(ctx, fmt.Sprintf("packer-%d", i+1)) })
-	}
-	s.sell(ctx)
-	running.Wait()
+	s.run(ctx)
 	return nil
 }
 

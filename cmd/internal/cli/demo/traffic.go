@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,6 +20,8 @@ const (
 	tick = 200 * time.Millisecond
 	// catchUpMax limits the time for which the generator makes up after a pause, such as a suspended host.
 	catchUpMax = 2 * time.Second
+	// leaveTimeout limits the wait for the clients at the end. They may be retrying a request.
+	leaveTimeout = 2 * time.Second
 	// releaseEvery is the distance between the shipments that need a second delivery.
 	releaseEvery = 25
 )
@@ -48,6 +51,22 @@ func newOrder(id int64) (store string, o order) {
 // ordersPerSecond varies between 20 and 100, so that the console's charts have a shape.
 func ordersPerSecond(elapsed time.Duration) float64 {
 	return 60 + 30*math.Sin(elapsed.Seconds()/20) + 10*math.Sin(elapsed.Seconds()/3)
+}
+
+// run produces orders and processes shipments until ctx is done.
+func (s *shop) run(ctx context.Context) {
+	var clients sync.WaitGroup
+	clients.Go(func() { s.sell(ctx) })
+	for i := range packers {
+		clients.Go(func() { s.pack(ctx, fmt.Sprintf("packer-%d", i+1)) })
+	}
+	<-ctx.Done()
+	leaving, left := context.WithTimeout(context.Background(), leaveTimeout)
+	go func() {
+		clients.Wait()
+		left()
+	}()
+	<-leaving.Done()
 }
 
 // sell produces orders until ctx is done.
