@@ -77,7 +77,8 @@ func (b *tab) completeSQL() {
 	for _, c := range []struct{ before, typed, after, want string }{
 		{"", "sele", "", "SELECT"},
 		{"SELECT ", "1/ucas", "", "1/UCASE"},
-		{"SELECT * FROM ", "min", "", "MINUTES"},
+		{"SELECT * FROM ", "vis", "", "VISITS"},
+		{"SELECT * FROM ", "min", "", "`MINUTES`"}, // also a keyword
 		{"SELECT * FROM ", "`w", "", "`web-log`"},
 		{"SELECT ", "m.windows", " FROM minutes m", "m.WINDOWSTART"},
 		{"-- totals\nSELECT 'a;', ", "amo", " FROM `web-log`;", "AMOUNT"},
