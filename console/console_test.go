@@ -37,7 +37,7 @@ func start(t *testing.T, unmasked string, more ...properties.Property) (url stri
 		{Name: "security.protocol", Value: "SASL_PLAINTEXT"}, {Name: "sasl.mechanism", Value: "PLAIN"},
 		{Name: "sasl.jaas.config", Value: `org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="pass";`},
 		{Name: "moldau.console.name", Value: "one"}, {Name: "moldau.console.clusters", Value: "two=" + brokers[1]}, {Name: "moldau.console.masks", Value: "secrets:value.x"},
-		{Name: "schema.registry.url", Value: ""}, {Name: "connect.url", Value: ""}, {Name: "moldau.console.masks.except", Value: unmasked},
+		{Name: "schema.registry.url", Value: ""}, {Name: "connect.url", Value: ""}, {Name: "moldau.console.sql.url", Value: ""}, {Name: "moldau.console.masks.except", Value: unmasked},
 	}, more...))
 	if err != nil || len(warnings) > 0 {
 		t.Fatal(err, warnings)

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"context"
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -120,7 +120,7 @@ func (a *API) redrive(r *request, out *lines) (err error) {
 			if dry {
 				err = count(send)
 			} else {
-				err = a.producePaced(r.Context(), r.client, send, params.Rate, count)
+				err = r.producePaced(send, params.Rate, count)
 			}
 			if err != nil {
 				return err
@@ -170,20 +170,27 @@ func checkRemovable(r *request) error {
 
 // producePaced produces records at no more than rate per second, and calls sent for each
 // acknowledged batch.
-func (a *API) producePaced(ctx context.Context, client *kgo.Client, list []*kgo.Record, rate int, sent func([]*kgo.Record) error) error {
+func (r *request) producePaced(list []*kgo.Record, rate int, sent func([]*kgo.Record) error) error {
+	ctx := r.Context()
 	for len(list) > 0 {
 		n := min(len(list), 1000)
 		if rate > 0 {
 			n = min(n, max(rate/10, 1))
 		}
-		if err := client.ProduceSync(ctx, list[:n]...).FirstErr(); err != nil {
-			return err
+		var acked []*kgo.Record
+		var failure error
+		for _, result := range r.client.ProduceSync(ctx, list[:n]...) {
+			if result.Err == nil {
+				acked = append(acked, result.Record)
+			} else if failure == nil {
+				failure = fmt.Errorf("topic %s: %w", result.Record.Topic, r.admin().ExplainProduce(ctx, result.Record.Topic, result.Err))
+			}
 		}
-		if err := sent(list[:n]); err != nil {
+		if err := cmp.Or(failure, sent(acked)); err != nil {
 			return err
 		}
 		list = list[n:]
-		if rate > 0 && !a.Clock.Sleep(time.Duration(n)*time.Second/time.Duration(rate), ctx.Done()) {
+		if rate > 0 && !r.api.Clock.Sleep(time.Duration(n)*time.Second/time.Duration(rate), ctx.Done()) {
 			return ctx.Err()
 		}
 	}

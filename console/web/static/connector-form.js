@@ -92,9 +92,10 @@ class ConfigPane {
     clearTimeout(this.timer);
     const id = ++this.checks, config = this.editor.read(), name = complete ? this.name.value.trim() : '';
     const { errors, properties } = await validate(this.c, config, name);
-    if (id === this.checks) this.showErrors(errors, !!name);
     const isSink = properties.some((p) => p.definition.name === 'topics.regex');
-    return { config, invalid: errors.size, unsuitable: complete && !await this.converters.accepts(isSink ? config : {}) };
+    const unsuitable = complete && !await this.converters.accepts(isSink ? config : {});
+    if (id === this.checks) this.showErrors(errors, !!name && !unsuitable);
+    return { config, invalid: errors.size, unsuitable };
   }
 
   /**

@@ -9,7 +9,7 @@ const theme = cm.EditorView.theme({
   '&.cm-focused': { outline: 'none' },
   '.cm-scroller': { fontFamily: 'var(--mono)', lineHeight: '1.55', overflow: 'auto', borderRadius: '6px' },
   '.cm-content': { minHeight: '170px', padding: '7px 0', caretColor: 'var(--text)' },
-  '.cm-gutters': { background: 'var(--sunken)', color: 'var(--muted)', border: 'none' },
+  '.cm-gutters': { background: 'none', color: 'var(--muted)', border: 'none' },
   '.cm-placeholder': { color: 'var(--muted)' },
   '.cm-tooltip': { background: 'var(--surface)', border: '1px solid var(--line)', borderRadius: '6px', overflow: 'hidden', boxShadow: '0 8px 30px #0004' },
   '.cm-tooltip.cm-tooltip-autocomplete > ul': { fontFamily: 'var(--mono)' },
