@@ -171,9 +171,9 @@ export function messages(c, topic) {
   return [
     h('form', { class: 'tools search', onsubmit }, start, position, partition, h('span', { class: 'grow' }),
       h('button', { type: 'button', class: 'folded', popovertarget: 'search-menu' }, 'Save or export'), searchMenu(c, path, topic, params),
-      options, redrive.button,
+      options,
       c.readOnly ? null : button('Produce message', () => produce(c, path, null), { class: 'main' }),
-      h('div', { class: 'row' }, filter, h('button', null, 'Search')),
+      h('div', { class: 'row' }, filter, h('button', null, 'Search'), redrive.button),
       h('div', { class: 'view-options folded' },
         [['Key as', keyFormat], ['Key window', keyWindow], ['Value as', valueFormat]].map((content) => h('label', { class: 'check' }, content)),
         h('label', { class: 'check' }, uncommitted, 'Include aborted and open transactions'))),
