@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/health/sampler"
+	"github.com/moldau/moldau/internal/kafkaclient/healthclient"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 
@@ -87,7 +88,7 @@ func (a *announcer) send(report healthapi.Service) {
 	var all sync.WaitGroup
 	for i, b := range brokers {
 		all.Go(func() {
-			errs[i] = healthapi.Send(ctx, b, healthapi.Request{Op: healthapi.OpAnnounce, Service: &report}, new(any))
+			errs[i] = healthclient.Send(ctx, b, healthapi.Request{Op: healthapi.OpAnnounce, Service: &report}, new(any))
 		})
 	}
 	var refreshErr error

@@ -32,7 +32,7 @@ func serviceChecks() []check {
 		{
 			id: "service-absent", severity: Unknown, manual: "diagnose-a-cluster.md#services",
 			when:   "The state topic of Schema Registry, Connect, SQL or the balancer exists, but no instance is known.",
-			remedy: "Start the service with its configuration; the command uses the defaults. If you no longer use it, delete the topic.",
+			remedy: "Start the service with its configuration; the command uses the defaults. If it is running, allow its user to describe the cluster. If you no longer use it, delete the topic.",
 			run:    servicesAbsent,
 		},
 		{

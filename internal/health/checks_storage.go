@@ -194,9 +194,13 @@ func backupFailing(e *evaluation) {
 }
 
 func backupOld(e *evaluation) {
+	var waitedMs int64 // since the brokers started, if there is no whole backup
+	for _, s := range e.samples["moldau_backup_age_seconds"] {
+		waitedMs = max(waitedMs, int64(s.Value*1000))
+	}
 	switch b := e.Backup; {
 	case b == nil || !b.Enabled:
-	case b.AgeMs < 0 && b.Error != "":
+	case b.AgeMs < 0 && (b.Error != "" || waitedMs > b.IntervalMs+backupOverdueMs):
 		e.add("", e.command("backup now"), "There is no whole backup.").Detail = b.Error
 	case b.AgeMs > b.IntervalMs+backupOverdueMs:
 		e.add("", e.command("backup now"), "The newest whole backup is %s old.", Duration(b.AgeMs)).Detail = b.Error

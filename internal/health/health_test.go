@@ -12,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/health/sampler"
+	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 
@@ -88,6 +89,19 @@ func TestShellReadsNamesUnchanged(t *testing.T) {
 		out, err := exec.Command("bash", "-c", "printf '[%s]' "+word).Output()
 		if err != nil || string(out) != "["+name+"]" || strings.ContainsAny(word, "\n\x1b") {
 			t.Errorf("%q as %q gives %q, %v", name, word, out, err)
+		}
+	}
+}
+
+func TestOverdueBackups(t *testing.T) {
+	for _, c := range []struct {
+		ageMs, intervalMs int64
+		want              Severity
+	}{{-1, dayMs, Healthy}, {-1, 1000, Broken}, {dayMs, dayMs, Healthy}, {dayMs, 1000, Broken}} {
+		f := withReport(healthapi.Node{Metrics: healthapi.Metrics{Samples: []healthapi.Sample{{Name: "moldau_backup_age_seconds", Value: dayMs / 1000}}}})
+		f.Backup = &backupapi.Status{Enabled: true, AgeMs: c.ageMs, IntervalMs: c.intervalMs}
+		if r := Evaluate(f, false); r.Status != c.want {
+			t.Errorf("%+v: %+v", c, r)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func TestOverviewFindings(t *testing.T) {
 	b.see("Warning: Retention is paused")
 	b.until("no injected element", `!document.querySelector('.finding img')`)
 	b.screenshot("findings")
+	b.checkNoErrors() // the title of the next page contains the name
 	b.press("View details")
 	b.until("the connector's page", fmt.Sprintf(`document.querySelector('h1').textContent.includes(%q)`, name))
-	b.checkNoErrors()
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/health"
+	"github.com/moldau/moldau/internal/kafkaclient/healthclient"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 	"github.com/moldau/moldau/internal/security/redact"
 )
@@ -120,7 +121,7 @@ func (g *gatherer) broker(ctx context.Context, b *health.Broker) {
 		return
 	}
 	g.privileged(ctx, "disks, the store, keys, certificates, lag and services", func(ctx context.Context) error {
-		return healthapi.Send(ctx, to, healthapi.Request{Op: healthapi.OpReport}, &b.Report)
+		return healthclient.Send(ctx, to, healthapi.Request{Op: healthapi.OpReport}, &b.Report)
 	})
 	if b.Report != nil && b.Report.ID != b.ID {
 		b.Unreachable = fmt.Sprintf("broker %d responds at that address", b.Report.ID)

@@ -24,6 +24,7 @@ var thresholds = map[string]float64{
 	"kafka_cluster_partition_underminisr":                      0,
 	"kafka_log_logcleanermanager_uncleanable_partitions_count": 0,
 
+	"moldau_backup_age_seconds":                   300,
 	"moldau_certificate_not_after_seconds":        0,
 	"moldau_corruption_found_total":               0,
 	"moldau_corruption_missing_offsets":           0,
@@ -95,7 +96,7 @@ func (s *Sampler) Sample(from prometheus.Gatherer, now clock.Mono, bytesMax int)
 			for _, label := range series.GetLabel() {
 				sample.Labels[label.GetName()] = label.GetValue()
 			}
-			if sample.Labels["status"] == "running" {
+			if status := sample.Labels["status"]; status != "" && status != "failed" && status != "restarting" {
 				continue
 			}
 			key, _ := json.Marshal(sample) // strings and a finite number

@@ -5,13 +5,11 @@
 package healthapi
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
@@ -20,7 +18,7 @@ import (
 const (
 	tag = 10400
 	// RequestBytesMax limits a request, and therefore the report of a service.
-	RequestBytesMax = 512 << 10
+	RequestBytesMax = 128 << 10
 	// Interval is the time between two reports of a service.
 	Interval = 3 * time.Second
 	// Silence is the time without a report after which a service counts as down.
@@ -114,26 +112,21 @@ type Sample struct {
 // ErrUnsupported means that a broker ignored a health request.
 var ErrUnsupported = errors.New("the broker does not report its health: it is Apache Kafka, an embedded broker or an older release")
 
-// Send sends a request, and decodes the response into result.
-func Send(ctx context.Context, to kmsg.Requestor, r Request, result any) error {
+// NewRequest encodes a request.
+func NewRequest(r Request) (*kmsg.DescribeClusterRequest, error) {
 	body, err := json.Marshal(r)
-	if err != nil {
-		return err
-	}
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.UnknownTags.Set(tag, body)
-	resp, err := req.RequestWith(ctx, to)
-	switch {
-	case err != nil:
-		return err
-	case resp.ErrorCode == kerr.UnknownServerError.Code && resp.ErrorMessage != nil:
-		return errors.New(*resp.ErrorMessage)
-	case resp.ErrorCode != 0:
-		return kerr.ErrorForCode(resp.ErrorCode)
-	case tagged(&resp.UnknownTags) == nil:
+	return req, err
+}
+
+// ParseResponse decodes a response without an error code into result.
+func ParseResponse(resp *kmsg.DescribeClusterResponse, result any) error {
+	body := tagged(&resp.UnknownTags)
+	if body == nil {
 		return ErrUnsupported
 	}
-	return json.Unmarshal(tagged(&resp.UnknownTags), result)
+	return json.Unmarshal(body, result)
 }
 
 // ParseRequest decodes a request. ok is false if it is no health request.

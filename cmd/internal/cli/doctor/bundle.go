@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
 	"github.com/moldau/moldau/internal/health"
+	"github.com/moldau/moldau/internal/kafkaclient/healthclient"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 	"github.com/moldau/moldau/internal/security/redact"
 )
@@ -126,7 +127,7 @@ func (b *bundle) addBroker(ctx context.Context, client *kgo.Client, broker healt
 	b.addJSON(dir+"config.json", broker.Configs, unavailable)
 	for _, name := range healthapi.Files() {
 		var data []byte
-		err := healthapi.Send(ctx, client.Broker(int(broker.ID)), healthapi.Request{Op: healthapi.OpFile, Name: name}, &data)
+		err := healthclient.Send(ctx, client.Broker(int(broker.ID)), healthapi.Request{Op: healthapi.OpFile, Name: name}, &data)
 		b.add(dir+name, data, err)
 	}
 }

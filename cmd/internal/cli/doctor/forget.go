@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/kafkaclient/healthclient"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
@@ -24,7 +25,7 @@ func forget(ctx context.Context, client *admin.Client, name string) error {
 	known := false
 	for _, id := range brokers {
 		var found bool
-		failure := healthapi.Send(ctx, client.Kafka().Broker(int(id)), healthapi.Request{Op: healthapi.OpForget, Name: name}, &found)
+		failure := healthclient.Send(ctx, client.Kafka().Broker(int(id)), healthapi.Request{Op: healthapi.OpForget, Name: name}, &found)
 		if failure != nil {
 			err = errors.Join(err, fmt.Errorf("broker %d: %w", id, admin.RequestError(failure, "")))
 		}
