@@ -128,6 +128,7 @@ func (b *tab) useBackups(l *ledger, store string) {
 	b.press("Restore…")
 	b.fill("Topic", "clicks")
 	b.fill("New name", "clicks-before")
+	b.fill("Object store", "file://"+l.TempDir())
 	b.review("restore")
 	commands, err := chromedp.Run(b.ctx, chromedp.Evaluate[[]string](`[...document.querySelectorAll('.command')].map((e) => e.textContent)`))
 	l.must(err)

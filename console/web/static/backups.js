@@ -122,7 +122,10 @@ async function showRestore(c, point) {
   const { store, clusterId } = await c.get('/backups/source');
   const at = `--at ${new Date(point.timeMs).toISOString()}`;
   const topic = h('input', { autofocus: true }), renamed = h('input', { placeholder: 'The same name' }), command = h('code', { class: 'command' });
+  const newStore = h('input'), start = h('code', { class: 'command' });
   const update = () => {
+    const set = newStore.value.trim() && ` --set moldau.store.url=${shellQuote(newStore.value.trim())}`;
+    start.textContent = `moldau start --restore ${shellQuote(store || 'STORE_URL')} --source-cluster ${shellQuote(clusterId)} ${at}${set} --data restored`;
     command.textContent = `moldau backup restore --topic ${shellQuote(topic.value.trim() || 'TOPIC')} ${at}${renamed.value.trim() && ' --as ' + shellQuote(renamed.value.trim())}`;
   };
   update();
@@ -133,6 +136,6 @@ async function showRestore(c, point) {
     h('h2', null, 'Restore the whole cluster'),
     h('p', null, 'Start each node of a new cluster with a new data directory. Add --drill to keep connectors and mirrors paused.',
       store ? null : ' Replace STORE_URL with the brokers’ moldau.store.url.'),
-    h('code', { class: 'command' }, `moldau start --restore ${shellQuote(store || 'STORE_URL')} --source-cluster ${shellQuote(clusterId)} ${at} --data restored`),
+    field('Object store of the new cluster', newStore, 'The URL of a new, empty location. It is required if the backup has tiered topics.'), start,
     h('div', { class: 'buttons' }, button('Close', close))));
 }
