@@ -206,6 +206,9 @@ const firstCluster = "-"
 
 // request resolves the cluster that r addresses and the client to use for it.
 func (a *API) request(r *http.Request) (*request, error) {
+	if err := checkDryRun(r); err != nil {
+		return nil, err
+	}
 	name := r.PathValue("cluster")
 	i := slices.IndexFunc(a.Clusters, func(c *Cluster) bool { return c.Name == name })
 	if i < 0 && (name != firstCluster || len(a.Clusters) == 0) {

@@ -25,8 +25,8 @@ const (
 	pointBytes      = 16
 	pointsMax       = 720 // per series
 	// sizesEvery and restFactor limit the load on the cluster. Log directories are described once
-	// in sizesEvery polls, and the pause between polls is at least restFactor times the duration of
-	// a poll.
+	// in sizesEvery polls, and when the number of topics changes. The pause between polls is at least
+	// restFactor times the duration of a poll.
 	sizesEvery = 6
 	restFactor = 4
 )
@@ -163,7 +163,7 @@ func (w *Watcher) poll(ctx context.Context) error {
 	if endErr != nil && len(ends) == 0 && len(meta.Topics) > 0 {
 		return endErr
 	}
-	if w.polls%sizesEvery == 0 {
+	if w.polls%sizesEvery == 0 || len(meta.Topics) != len(w.Picture().Topics) {
 		w.sizes, _ = admin.ReadSizes(ctx, w.admin, w.raw) // missing sizes are shown as unknown
 	}
 	w.polls++

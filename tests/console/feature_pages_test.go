@@ -18,7 +18,7 @@ import (
 func (b *tab) review(name string) {
 	b.t.Helper()
 	b.do(chromedp.EmulateViewport(360, 900))
-	b.until(name+" fits", `document.documentElement.scrollWidth <= 360`)
+	b.until(name+" fits", `document.documentElement.scrollWidth <= 360 && [...document.querySelectorAll('.table')].every((e) => e.scrollWidth <= e.clientWidth)`)
 	b.do(chromedp.EmulateViewport(1280, 900))
 	b.screenshot(name)
 }
