@@ -59,7 +59,7 @@ func (l *ledger) must(err error) {
 }
 
 func (l *ledger) client(opts ...kgo.Opt) *kgo.Client {
-	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(l.brokers), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
+	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(strings.Split(l.brokers, ",")...), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
 	l.must(err)
 	l.Cleanup(client.Close)
 	return client
