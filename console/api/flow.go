@@ -89,7 +89,7 @@ func flowFacts(p *watch.Picture) *dataflow.Facts {
 	}
 	for name, t := range p.Topics { //det:ok copies a map into a map
 		f.Topics[name] = dataflow.Topic{
-			Partitions: len(t.Partitions), Internal: t.Internal, Rate: rate(t.Rate), Problem: t.Trouble,
+			Partitions: len(t.Partitions), Internal: t.Internal, HasRecords: t.Records > 0, Rate: rate(t.Rate), Problem: t.Trouble,
 			Offline: slices.ContainsFunc(t.Partitions, func(part watch.Partition) bool { return part.Leader < 0 }),
 		}
 	}

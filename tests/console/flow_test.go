@@ -124,7 +124,7 @@ func TestDataFlow(t *testing.T) {
 	worker, sql := node.StartService(t, "connect", n.Kafka), node.StartService(t, "sql", n.Kafka, "ksql.streams.default.dsl.store=in_memory")
 	l := newLedger(t, n.Kafka, node.Service(t, "console", n.Kafka,
 		"schema.registry.url=", "connect.url="+worker.URL, "moldau.console.sql.url="+sql.URL, "moldau.console.refresh.ms=200"))
-	l.create("orders", "retries", "scores", "jobs", "dlq.jobs", "unused")
+	l.create("orders", "retries", "scores", "jobs", "dlq.jobs", "unused", "LARGE")
 	stopApplication := startRetryLoop(l)
 	createPipeline(l, sql.URL)
 	l.awaitEdges(
@@ -145,6 +145,8 @@ func TestDataFlow(t *testing.T) {
 	b.visit("flow")
 	b.seeVertex(".failed", "search")
 	b.seeVertex(".warning", "1 error")
+	b.seeVertex("", "<i>archive0/s · lag 0")
+	b.seeVertex("", "bad-orders0/s · has messages")
 	b.seeVertex("", trap+"no members · lag 2")
 	b.until("no groups of services, and no state", `!/connect-|_moldau|changelog/.test(document.querySelector('.graph').textContent)`)
 	b.checkNoOverlap()
@@ -205,7 +207,7 @@ func TestDataFlowOfLargeCluster(t *testing.T) {
 	}
 	b := open(t, node.Service(t, "console", l.brokers, "schema.registry.url=", "connect.url=", "moldau.console.sql.url="))
 	b.visit("flow")
-	b.see("Showing 120 nodes. Search or select a node to reach 1,881 more. 3,999 topics")
+	b.see("Showing 25 nodes. Search or select a node to reach 1,976 more. 3,999 topics")
 	b.checkNoOverlap()
 	b.screenshot("flow-large")
 	b.fill("Search the graph", "4996")

@@ -11,7 +11,7 @@ import { link, table } from './page.js';
 /** @typedef {TimeLag & {records: number}} FlowLag */
 /**
  * @typedef {{id: string, kind: string, name: string, health: string, state?: string, error?: string, rate?: number, lag?: FlowLag,
- *   sql?: string[], incomplete?: string, selected?: boolean, more?: number}} FlowNode
+ *   hasRecords?: boolean, sql?: string[], incomplete?: string, selected?: boolean, more?: number}} FlowNode
  */
 /** @typedef {{what: string, reason: string}} FlowGap */
 /** @typedef {{node: FlowNode, role: string, lag?: FlowLag}} FlowUse */
@@ -71,7 +71,7 @@ export function flowRenderer(c) {
       kind: deadLetters.has(node.id) ? 'Dead letter topic' : capitalize(node.kind),
       href: focusLink(c, node.id),
       stores: node.kind === 'topic',
-      status: [status(node), node.incomplete ? h('i', null, 'may use more topics') : null],
+      status: [status(node), deadLetters.has(node.id) && node.hasRecords ? ' · has messages' : null, node.incomplete ? h('i', null, 'may use more topics') : null],
     })), edges.map((e) => ({ ...e, style: edgeStyles[e.role] })));
   };
 }

@@ -18,7 +18,7 @@ import { components, layOut } from './graph-layout.js';
  */
 
 // The widths are minimums. A drawing stretches horizontally if there is space.
-const nodeWidth = 164, gap = 36, pitch = nodeWidth + gap, stretchMax = 1.4;
+const nodeWidth = 164, gap = 36, pitch = nodeWidth + gap;
 const rowHeight = 100;
 const backwardShift = 16; // Separates the two edges of a cycle between two nodes.
 
@@ -56,7 +56,7 @@ function drawing(byId, ids, arcs) {
     const own = edges.filter(({ arc }) => arc.from === slot.id || arc.to === slot.id);
     const inputs = own.filter(({ arc }) => arc.to === slot.id).map(({ arc }) => byId.get(arc.from)?.name);
     const a = vertexLink(vertex, inputs.join(', '));
-    Object.assign(a.style, { left: 100 * slot.column * pitch / width + '%', top: slot.y + 'px', width: 100 * nodeWidth / width + '%' });
+    setVariables(a, { x: 100 * slot.column * pitch / width + '%', y: slot.y + 'px', column: String(slot.column) });
     for (const type of ['mouseenter', 'focus', 'mouseleave', 'blur']) {
       a.addEventListener(type, () => own.forEach((e) => e.element.classList.toggle('lit', type === 'mouseenter' || type === 'focus')));
     }
@@ -69,10 +69,20 @@ function drawing(byId, ids, arcs) {
     });
     links.set(slot, a);
   }
-  return h('div', { class: 'card', role: 'group', 'aria-label': 'Graph of ' + byId.get(ids[0])?.name, style: { flexBasis: width + 'px' } },
-    h('div', { style: { minWidth: width + 'px', maxWidth: width * stretchMax + 'px', height: height + 'px' } },
+  const card = h('div', { class: 'card', role: 'group', 'aria-label': 'Graph of ' + byId.get(ids[0])?.name },
+    h('div', null,
       svg('svg', { width: '100%', height, viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', 'aria-hidden': 'true' }, edges.map((e) => e.element)),
       [...links.values()]));
+  setVariables(card, { width: width + 'px', vertex: 100 * nodeWidth / width + '%' });
+  return card;
+}
+
+/**
+ * Passes positions to the style sheet, which shows a list instead of the drawing on a phone.
+ * @param {HTMLElement} element @param {Record<string, string>} values
+ */
+function setVariables(element, values) {
+  for (const [name, value] of Object.entries(values)) element.style.setProperty('--' + name, value);
 }
 
 /**
@@ -94,6 +104,7 @@ function vertexLink(v, inputs) {
     h('small', null, v.stores ? null : h('span', { class: 'dot ' + tones[health] }), v.kind),
     h('b', null, v.name),
     h('small', null, v.status),
+    inputs ? h('small', { class: 'inputs' }, 'from ' + inputs) : null,
     v.more ? h('span', { class: 'tag' }, `+${v.more} more`) : null);
 }
 

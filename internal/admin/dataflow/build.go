@@ -49,7 +49,7 @@ func (b builder) add(id string, kind Kind, name string) *Node {
 
 func (b builder) addTopic(name string, t Topic) {
 	n := b.add(TopicID(name), KindTopic, name)
-	n.Rate, n.Error, n.internal = t.Rate, t.Problem, t.Internal
+	n.Rate, n.Error, n.HasRecords, n.internal = t.Rate, t.Problem, t.HasRecords, t.Internal
 	if t.Offline {
 		n.Health, n.State = Failed, "offline"
 	} else if t.Problem != "" {

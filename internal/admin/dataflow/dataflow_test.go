@@ -88,8 +88,8 @@ func TestStreamsApplications(t *testing.T) {
 	if u := g.Uses("topic:shop-sum-changelog"); len(u.Downstream) != 1 || u.Downstream[0].Name != "shop-eu" {
 		t.Errorf("got %+v downstream of the changelog, want shop-eu", u.Downstream)
 	}
-	if u := g.Uses("topic:plain-news-changelog"); len(u.Gaps) != 1 || u.Gaps[0].What != "Streams application shop-eu" {
-		t.Errorf("got the gaps %v, want the application with unknown outputs", u.Gaps)
+	if u := g.Uses("topic:plain-news-changelog"); len(u.Gaps) != 2 || u.Gaps[0].What != "producers" || u.Gaps[1].What != "Streams application shop-eu" {
+		t.Errorf("got the gaps %v, want the active producer and the application with unknown outputs", u.Gaps)
 	}
 }
 
@@ -131,6 +131,17 @@ func TestLargeGraph(t *testing.T) {
 	}
 	if v := g.View(Selection{Search: "T4"}); v.Nodes[0].Name != "t4" || v.Omitted != 1111-matchesMax {
 		t.Errorf("got %s first and %d omitted, want the exact match first", v.Nodes[0].Name, v.Omitted)
+	}
+}
+
+func TestLongChainDoesNotHideProblems(t *testing.T) {
+	f := withTopics()
+	for i := range 200 {
+		f.Topics[fmt.Sprint("t", i)] = Topic{Offline: i == 0 || i == 199}
+		f.Groups = append(f.Groups, stable(fmt.Sprint("g", i), "range", "", fmt.Sprint("t", i), fmt.Sprint("t", max(i-1, 0))))
+	}
+	if v := Build(f).View(Selection{}); len(v.Nodes) != nodesMax || v.Nodes[0].Name != "t0" || v.Nodes[1].Name != "t199" {
+		t.Errorf("got %d nodes, first %s and %s, want both ends of the chain", len(v.Nodes), v.Nodes[0].Name, v.Nodes[1].Name)
 	}
 }
 

@@ -30,6 +30,7 @@ type Facts struct {
 type Topic struct {
 	Partitions int
 	Internal   bool
+	HasRecords bool
 	Rate       *float64
 	Offline    bool   // a partition has no leader
 	Problem    string // describes offline or under-replicated partitions

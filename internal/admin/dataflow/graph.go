@@ -82,6 +82,8 @@ type Node struct {
 	Error  string   `json:"error,omitempty"`
 	Rate   *float64 `json:"rate,omitempty"` // records per second
 	Lag    *Lag     `json:"lag,omitempty"`
+	// HasRecords reports that a topic is known not to be empty.
+	HasRecords bool `json:"hasRecords,omitempty"`
 	// SQL lists the streams and tables that are defined on a topic, as in "stream ORDERS".
 	SQL []string `json:"sql,omitempty"`
 	// Incomplete explains why the node may use more topics than its edges show.

@@ -48,7 +48,11 @@ func (g *Graph) Uses(id string) *Uses {
 	if n.Kind != KindTopic {
 		return u
 	}
-	reached, incomplete := downstream(n), 0
+	if len(u.Inputs) == 0 && n.Rate != nil && *n.Rate > 0 {
+		u.Gaps = append(u.Gaps, Gap{"producers", "an unidentified producer is writing to this topic"})
+	}
+	reached := reachable(n, func(l link) bool { return !l.incoming || l.Role == StoresState }) // an application depends on its state
+	incomplete := 0
 	for _, other := range g.sorted {
 		if other.Kind == KindTopic || direct[other] {
 			continue
@@ -71,12 +75,12 @@ func (g *Graph) Uses(id string) *Uses {
 
 func (n *Node) gap() Gap { return Gap{string(n.Kind) + " " + n.Name, n.Incomplete} }
 
-// downstream returns the nodes that depend on a node's data. An application depends on its own state.
-func downstream(start *Node) map[*Node]bool {
+// reachable returns the nodes to which the selected links lead.
+func reachable(start *Node, follow func(link) bool) map[*Node]bool {
 	reached := map[*Node]bool{start: true}
 	for queue := []*Node{start}; len(queue) > 0; queue = queue[1:] {
 		for _, l := range queue[0].links {
-			if (!l.incoming || l.Role == StoresState) && !reached[l.other] {
+			if follow(l) && !reached[l.other] {
 				reached[l.other] = true
 				queue = append(queue, l.other)
 			}

@@ -1,6 +1,7 @@
 package dataflow
 
 import (
+	"maps"
 	"slices"
 	"strings"
 )
@@ -66,12 +67,7 @@ func (g *Graph) View(s Selection) View {
 		selected = min(len(matches), matchesMax)
 		p.spread(1, false, matches[:selected]...)
 	default:
-		for _, n := range matches {
-			attached := slices.ContainsFunc(n.links, func(l link) bool { return p.has[l.other] })
-			if !p.has[n] && (!attached || n.Health.isProblem() || len(matches) <= nodesMax) {
-				p.spread(nodesMax, true, n)
-			}
-		}
+		p.overview(matches)
 	}
 	v.Omitted = len(slices.DeleteFunc(matches, func(n *Node) bool { return p.has[n] }))
 	for i, n := range p.nodes {
@@ -121,6 +117,23 @@ func (p *picker) hides(n *Node) bool {
 		return n.internal
 	}
 	return !slices.ContainsFunc(n.links, func(l link) bool { return l.Role != StoresState })
+}
+
+// overview adds the given nodes. If there are too many, it adds the problems, and then the surroundings of
+// one node in each connected part.
+func (p *picker) overview(nodes []*Node) {
+	if len(nodes) <= nodesMax {
+		p.spread(0, false, nodes...)
+		return
+	}
+	p.spread(1, false, slices.DeleteFunc(slices.Clone(nodes), func(n *Node) bool { return !n.Health.isProblem() })...)
+	covered := map[*Node]bool{}
+	for _, n := range nodes {
+		if !covered[n] && len(p.nodes)+neighborsMax < nodesMax {
+			maps.Copy(covered, reachable(n, func(link) bool { return true }))
+			p.spread(nodesMax, true, n)
+		}
+	}
 }
 
 // spread adds the start nodes, and then the nodes up to depth edges upstream and downstream of them, nearest
