@@ -51,6 +51,9 @@ func (f ServiceFlag) FindWith(ctx context.Context, a *App, client *admin.Client,
 		return address
 	}
 	seeds, _ := admin.ParseSeeds(a.Brokers) // Dial has validated them
+	if f == SQLFlag() {
+		return client.ChildService(ctx, seeds, f.Name)
+	}
 	return admin.LocalService(ctx, client.Kafka(), seeds, f.Name)
 }
 

@@ -36,7 +36,8 @@ func deleteCommand(a *clikit.App) *cobra.Command {
 
 With --dry-run, the command deletes nothing, and lists the connectors, queries,
 applications, mirrors and groups that would break. In a terminal, a deletion
-prints the same list as warnings.
+prints the same list as warnings. Without --connect and --sql, the command uses
+only the services on this host that the cluster confirms.
 
 ` + unlistedClients,
 		Example: "  moldau topic delete orders --dry-run\n  moldau topic delete orders",
