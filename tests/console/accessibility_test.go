@@ -38,7 +38,7 @@ func TestAccessibility(t *testing.T) {
 	}
 	n := node.Start(t, node.Options{})
 	fillCluster(t, n.Kafka)
-	b := open(t, node.Service(t, "console", n.Kafka, "schema.registry.url=", "connect.url=", "moldau.console.refresh.ms=200"))
+	b := open(t, node.Service(t, "console", n.Kafka, "schema.registry.url=", "connect.url=", "moldau.console.sql.url=", "moldau.console.refresh.ms=200"))
 	b.visit("overview")
 	b.see("Healthy.")
 	loaded, err := chromedp.Run(b.ctx, chromedp.Evaluate[int](`performance.getEntries().reduce((n, e) => n + (e.transferSize || 0), 0)`))

@@ -217,7 +217,7 @@ func fillCluster(t *testing.T, brokers string) {
 func TestConsole(t *testing.T) {
 	n := node.Start(t, node.Options{Flags: []string{"--set", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "--set", "super.users=User:ANONYMOUS", "--set", quickCleaner}})
 	fillCluster(t, n.Kafka)
-	b := open(t, behindProxy(t, proxyStyle{strips: true}, n.Kafka, "schema.registry.url=", "connect.url=", "moldau.console.refresh.ms=200"))
+	b := open(t, behindProxy(t, proxyStyle{strips: true}, n.Kafka, "schema.registry.url=", "connect.url=", "moldau.console.sql.url=", "moldau.console.refresh.ms=200"))
 	if _, err := chromedp.Call(b.ctx, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Europe/Prague"}); err != nil {
 		t.Fatal(err)
 	}
