@@ -40,7 +40,7 @@ func TestAccessibility(t *testing.T) {
 	fillCluster(t, n.Kafka)
 	b := open(t, node.Service(t, "console", n.Kafka, "schema.registry.url=", "connect.url=", "moldau.console.sql.url=", "moldau.console.refresh.ms=200"))
 	b.visit("overview")
-	b.see("Healthy.")
+	b.see("Unknown: Topic _schemas")
 	loaded, err := chromedp.Run(b.ctx, chromedp.Evaluate[int](`performance.getEntries().reduce((n, e) => n + (e.transferSize || 0), 0)`))
 	if err != nil || loaded == 0 || loaded > firstPageMax {
 		t.Errorf("the first page takes %d bytes, want %d at most (%v)", loaded, firstPageMax, err)

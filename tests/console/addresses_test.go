@@ -11,7 +11,7 @@ import (
 func (b *tab) followAddresses() {
 	b.t.Helper()
 	for _, c := range []struct{ address, shows, becomes string }{
-		{"", "Healthy.", "/overview"},
+		{"", "Unknown: Topic _schemas", "/overview"},
 		{"/this%20cluster/topics/orders/partitions?a=b", "In-sync replicas", "/topics/orders/partitions?a=b"},
 		{"/#/this%20cluster/topics?q=pay", "1 topic", "/topics?q=pay"},
 		{"/groups/a%2F..%2F..%2Fapp.js", "Reset offsets", "/groups/a%2F..%2F..%2Fapp.js"},

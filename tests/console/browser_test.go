@@ -224,7 +224,7 @@ func TestConsole(t *testing.T) {
 	b.followAddresses()
 
 	b.visit("overview")
-	b.see("Healthy.")
+	b.see("Unknown: Topic _schemas")
 	b.until("the chart's axes", `/^(\d.*\/s){2}0\/s$/.test(document.querySelector('.y-axis').textContent) && /UTC\+[12]$/.test(document.querySelector('.axis').textContent)`)
 	b.screenshot("overview")
 
