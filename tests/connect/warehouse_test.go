@@ -49,7 +49,7 @@ func TestMySQLToWarehouses(t *testing.T) {
 		CREATE TABLE orders (id INT PRIMARY KEY, item VARCHAR(40) NOT NULL, price DECIMAL(8,2), due DATE);
 		INSERT INTO orders SELECT seq, CONCAT('čaj ', seq), seq + 0.25, '2024-02-28' + INTERVAL seq DAY FROM seq_1_to_300`)
 	worker := start()
-	for _, file := range connectorFiles(t, map[string]map[string]string{
+	for _, file := range connectorFiles(t, "load-a-warehouse.md", map[string]map[string]string{
 		"shop":     {"database.hostname": "127.0.0.1", "database.port": port, "database.user": "test"},
 		"bigquery": bigQuery.Config(), "snowflake": snowflake.Config(), "redshift": redshift.Config(),
 	}) {
@@ -88,15 +88,15 @@ func output(t *testing.T, name string, args ...string) string {
 	return string(out)
 }
 
-// connectorFiles saves the JSON blocks of the page, and returns their paths. connections holds the
+// connectorFiles saves the JSON blocks of a how-to page, and returns their paths. connections holds the
 // properties that select the test's server, by connector name.
-func connectorFiles(t *testing.T, connections map[string]map[string]string) (paths []string) {
+func connectorFiles(t *testing.T, name string, connections map[string]map[string]string) (paths []string) {
 	t.Helper()
 	root, err := node.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile(filepath.Join(root, "docs", "how-to", "load-a-warehouse.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "how-to", name))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-// Package iceberg provides a sink that appends records exactly once to the Apache Iceberg tables of
+// Package iceberg provides a sink that writes records exactly once to the Apache Iceberg tables of
 // a REST catalog.
 package iceberg
 
@@ -7,5 +7,5 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 )
 
-// Sink returns the connector that appends records to Iceberg tables.
+// Sink returns the connector that writes records to Iceberg tables.
 func Sink() *sdk.Connector { return iceberg.Sink() }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/connect/connectors/internal/tabular"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -219,7 +220,7 @@ func (s *sink) bind(r *row, t *target) error {
 		}
 		var err error
 		c.arg, err = s.encoder.argument(c.field, r.schemas[i], r.values[i])
-		if c.unavailable = i >= len(r.keys) && s.placeholder != "" && isUnavailable(r.values[i], s.placeholder); c.unavailable {
+		if c.unavailable = i >= len(r.keys) && tabular.IsPlaceholder(r.values[i], s.placeholder); c.unavailable {
 			if r.unavailable++; err != nil || c.kind != textKind && c.kind != bytesKind { // the type cannot hold the placeholder
 				c.arg, err = nil, nil
 			}

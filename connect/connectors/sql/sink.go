@@ -11,6 +11,10 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 )
 
+// unavailableKey is the property that holds the placeholder for a value that is not in the source's
+// log, such as an unchanged TOAST value of PostgreSQL.
+const unavailableKey = "unavailable.value.placeholder"
+
 // flatKey is the property that is enabled for the Debezium sink's class.
 const flatKey = "table.name.flat"
 

@@ -35,6 +35,8 @@ type Client struct {
 	// Explain extracts the error code and the message from the body of an error response. It may be
 	// nil.
 	Explain func(body []byte) (code, message string)
+	// Sign signs an HTTP request that has all of its other headers. It may be nil.
+	Sign func(*http.Request) error
 
 	timeout    time.Duration
 	http, grpc *http.Client
@@ -135,6 +137,11 @@ func (c *Client) send(ctx context.Context, r Request) (*Response, error) {
 	}
 	if err := c.authorize(ctx, req.Header); err != nil {
 		return nil, err
+	}
+	if c.Sign != nil {
+		if err := c.Sign(req); err != nil {
+			return nil, err
+		}
 	}
 	resp, err := c.http.Transport.RoundTrip(req) // the errors of Do would quote the query
 	if err != nil {

@@ -26,6 +26,7 @@ type catalog struct {
 	client *hosted.Client
 	header http.Header
 	base   string // the URL up to /namespaces
+	region string // the signing region, or ""
 	// settings holds the properties without catalogPrefix, merged with the catalog's own.
 	settings map[string]string
 }
@@ -48,6 +49,14 @@ func openCatalog(ctx context.Context, config *sdk.Config, now func() time.Time) 
 	c.client.Explain = explain
 	for name, value := range withPrefix(own, "header.") { //det:ok builds a map
 		c.header.Set(name, value)
+	}
+	if signs(config) {
+		s, err := newSigner(ctx, own, now)
+		if err != nil {
+			return nil, err
+		}
+		c.client.Sign = s.sign
+		c.region = s.region
 	}
 	c.authenticate(own, now)
 	uri, query := strings.TrimRight(own["uri"], "/"), ""
@@ -76,10 +85,13 @@ func errUnexpected() error {
 
 func explain(body []byte) (code, message string) {
 	var response struct {
-		Error struct{ Type, Message string }
+		Error   struct{ Type, Message string }
+		Message string // from AWS
 	}
 	_ = json.Unmarshal(body, &response) // the error then quotes the body
-	return response.Error.Type, response.Error.Message
+	// After a wrong signature, AWS quotes the request with its tokens.
+	message, _, _ = strings.Cut(cmp.Or(response.Error.Message, response.Message), "The Canonical String")
+	return response.Error.Type, message
 }
 
 // authenticate configures OAuth client credentials or a fixed bearer token.
@@ -104,17 +116,17 @@ func (c *catalog) authenticate(own map[string]string, now func() time.Time) {
 // escape encodes a path segment for servers that decode + as a space, and for servers that do not.
 func escape(segment string) string { return strings.ReplaceAll(url.QueryEscape(segment), "+", "%20") }
 
-func (c *catalog) tablesURL(namespace []string) string {
+func (c *catalog) namespaceURL(namespace []string) string {
 	levels := make([]string, len(namespace))
 	for i, level := range namespace {
 		levels[i] = escape(level)
 	}
-	return c.base + "/namespaces/" + strings.Join(levels, cmp.Or(c.settings["namespace-separator"], "%1F")) + "/tables"
+	return c.base + "/namespaces/" + strings.Join(levels, cmp.Or(c.settings["namespace-separator"], "%1F"))
 }
 
 func (c *catalog) tableURL(name tableName) string {
 	namespace, table := name.split()
-	return c.tablesURL(namespace) + "/" + escape(table)
+	return c.namespaceURL(namespace) + "/tables/" + escape(table)
 }
 
 // call sends a request whose response describes a table.
@@ -148,8 +160,8 @@ func (c *catalog) load(ctx context.Context, name tableName) (*loaded, error) {
 func (c *catalog) create(ctx context.Context, name tableName, s schema, p spec, properties map[string]string) error {
 	namespace, table := name.split()
 	properties["format-version"] = cmp.Or(properties["format-version"], "2")
-	request := object{"name": table, "schema": s, "partition-spec": p, "properties": properties}
-	_, err := c.call(ctx, http.MethodPost, c.tablesURL(namespace), request)
+	request := object{"name": table, "schema": s, "partition-spec": p, "properties": properties, "stage-create": false}
+	err := c.postTable(ctx, name, request)
 	if hasStatus(err, http.StatusNotFound) {
 		for i := range namespace {
 			_, err := c.client.Do(ctx, hosted.Request{Method: http.MethodPost, URL: c.base + "/namespaces", Header: c.header, Body: object{"namespace": namespace[:i+1]}})
@@ -157,11 +169,35 @@ func (c *catalog) create(ctx context.Context, name tableName, s schema, p spec, 
 				return fmt.Errorf("cannot create the namespace: %w", err)
 			}
 		}
-		_, err = c.call(ctx, http.MethodPost, c.tablesURL(namespace), request)
+		err = c.postTable(ctx, name, request)
 	}
 	if hasStatus(err, http.StatusConflict) {
 		return nil
 	}
+	return err
+}
+
+// postTable requests a new table. If the catalog requires a location, as Glue does, the table goes
+// below the location of its namespace.
+func (c *catalog) postTable(ctx context.Context, name tableName, request object) error {
+	namespace, table := name.split()
+	parent := c.namespaceURL(namespace)
+	_, err := c.call(ctx, http.MethodPost, parent+"/tables", request)
+	if !hasStatus(err, http.StatusBadRequest) || !strings.Contains(strings.ToLower(err.Error()), "location") {
+		return err
+	}
+	var response struct {
+		Properties struct{ Location, LocationURI string }
+	}
+	if err := c.client.JSON(ctx, hosted.Request{Method: http.MethodGet, URL: parent, Header: c.header}, &response); err != nil {
+		return err
+	}
+	location := cmp.Or(response.Properties.Location, response.Properties.LocationURI)
+	if location == "" {
+		return fmt.Errorf("set the location of the namespace, or create the table yourself: %w", err)
+	}
+	request["location"] = strings.TrimRight(location, "/") + "/" + table
+	_, err = c.call(ctx, http.MethodPost, parent+"/tables", request)
 	return err
 }
 

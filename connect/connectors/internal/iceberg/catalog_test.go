@@ -22,15 +22,23 @@ import (
 	"github.com/moldau/moldau/connect/connectors/internal/conntest"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
+	"github.com/moldau/moldau/internal/testkit/icebergjvm"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
-// lake is a REST catalog, an S3 server and the Python readers.
+// lake is a REST catalog, an S3 server and the Python and Java readers.
 type lake struct {
 	conntest.Config
 	catalogURL, s3URL string
 	ask               io.Writer
 	results           *bufio.Reader
+	java              *icebergjvm.Engine
+}
+
+func configFor(catalogURL, s3URL string) conntest.Config {
+	return conntest.Config{}.With("iceberg.catalog.uri=" + catalogURL + " iceberg.catalog.s3.endpoint=" + s3URL +
+		" iceberg.catalog.s3.path-style-access=true iceberg.catalog.s3.access-key-id=test iceberg.catalog.s3.secret-access-key=secret-word iceberg.catalog.client.region=us-east-1" +
+		" iceberg.tables.auto-create-enabled=true iceberg.tables.evolve-schema-enabled=true iceberg.control.commit.interval-ms=0")
 }
 
 func TestCatalog(t *testing.T) {
@@ -39,9 +47,8 @@ func TestCatalog(t *testing.T) {
 	catalog, minio := sdktest.IcebergCatalog(t), sdktest.MinIO(t)
 	must(t, os.Mkdir(filepath.Join(minio.Dir, "lake"), 0o700)) // creates the bucket
 	l := &lake{catalogURL: fmt.Sprint("http://127.0.0.1:", catalog.Port), s3URL: fmt.Sprint("http://127.0.0.1:", minio.Port)}
-	l.Config = conntest.Config{}.With("iceberg.catalog.uri=" + l.catalogURL + " iceberg.catalog.warehouse=file://" + catalog.Dir + " iceberg.catalog.s3.endpoint=" + l.s3URL +
-		" iceberg.catalog.s3.path-style-access=true iceberg.catalog.s3.access-key-id=test iceberg.catalog.s3.secret-access-key=secret-word iceberg.catalog.client.region=us-east-1" +
-		" iceberg.tables.auto-create-enabled=true iceberg.tables.evolve-schema-enabled=true iceberg.control.commit.interval-ms=0")
+	l.Config = configFor(l.catalogURL, l.s3URL).With("iceberg.catalog.warehouse=file://" + catalog.Dir)
+	l.java = icebergjvm.Start(t, l.catalogURL)
 	readers.Args, readers.Env, readers.Stderr = append(readers.Args, l.catalogURL, l.s3URL), []string{"HOME=" + t.TempDir(), "AWS_EC2_METADATA_DISABLED=true"}, os.Stderr
 	in, err := readers.StdinPipe()
 	must(t, err)
@@ -56,6 +63,8 @@ func TestCatalog(t *testing.T) {
 	}{
 		{"generated", l.generated}, {"kills", l.kills}, {"partitions", l.partitions}, {"existing", l.existing}, {"maintenance", l.maintenance}, {"competing", l.competing},
 		{"buffer", l.buffer}, {"invalid", l.invalid}, {"routing", l.routing}, {"credentials", l.credentials}, {"hostile", l.hostile},
+		{"upsertKills", l.upsertKills}, {"upsertZombies", l.upsertZombies}, {"upsertKeys", l.upsertKeys}, {"truncates", l.truncates},
+		{"compaction", l.compaction}, {"expiry", l.expiry}, {"signed", l.signed},
 	} {
 		t.Run(c.name, c.test)
 	}
@@ -146,7 +155,11 @@ func (l *lake) partitions(t *testing.T) {
 		"day(date),hour(zoned),bucket(int,7),bucket(long,7),bucket(text,7),bucket(bytes,7),bucket(amount,7),bucket(local,7),bucket(clock,7)",
 	} {
 		name := fmt.Sprint("partitions", i)
-		must(t, l.bench(t, "iceberg.tables.default-partition-by="+by+" iceberg.tables=db."+name).TryPut(records))
+		b := l.bench(t, merging+"iceberg.tables.default-partition-by="+by+" iceberg.tables=db."+name)
+		for batch := range slices.Chunk(records, 6) {
+			must(t, b.TryPut(batch))
+		}
+		l.expect(t, "len((t := table('db."+name+"')).current_snapshot().manifests(t.io))", 2)
 		l.expect(t, "misplaced('db."+name+"')", 0)
 		l.expectRows(t, name, "true", want)
 		l.expectRows(t, name, "zoned < '1970-01-01T00:00:00+00:00'", slices.DeleteFunc(slices.Clone(want), func(row any) bool { at, _ := row.(object)["zoned"].(string); return at == "" || at >= "1970" }))
@@ -189,20 +202,23 @@ func (l *lake) competing(t *testing.T) {
 			records[j].From.Partition = int32(i % 2)
 		}
 		task := conntest.OpenSink(t, Sink(), l.With("iceberg.tables=db.competing"))
-		running.Go(func() {
-			for batch := range slices.Chunk(records, 1+i) {
-				err := task.Put(t.Context(), batch)
-				for try := 0; sdk.IsRetriable(err) && try < 10; try++ {
-					err = task.Put(t.Context(), batch)
-				}
-				if err != nil {
-					t.Error(err)
-				}
-			}
-		})
+		running.Go(func() { putAll(t, task, records, 1+i) })
 	}
 	running.Wait()
 	l.expectRows(t, "competing", "true", ids(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23))
+}
+
+// putAll delivers records in batches, and retries as the worker does.
+func putAll(t *testing.T, task sdk.SinkTask, records []sdk.Record, size int) {
+	for batch := range slices.Chunk(records, size) {
+		err := task.Put(t.Context(), batch)
+		for try := 0; sdk.IsRetriable(err) && try < 10; try++ {
+			err = task.Put(t.Context(), batch)
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	}
 }
 
 // buffer checks that offsets wait for the commit, and that revoked and orphaned rows are not written.

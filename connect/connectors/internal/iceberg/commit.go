@@ -23,6 +23,8 @@ const (
 	conflictsMax = 20
 	// conflictPause is the average growth of the pause after each conflict.
 	conflictPause = 50 * time.Millisecond
+	// positionPrefix starts the table properties that hold positions.
+	positionPrefix = "moldau.position."
 )
 
 // staged describes the stored files of a snapshot that is not committed yet.
@@ -32,6 +34,10 @@ type staged struct {
 	bytes     int64
 	// before and after hold the position properties that the files depend on and lead to.
 	before, after map[string]string
+	deleteSpec    spec
+	truncation    *row // the event that deletes all earlier files, or nil
+	mergeTried    bool
+	merges        []merged
 }
 
 func (t *table) branch() string { return cmp.Or(t.setting("commit-branch"), mainBranch) }
@@ -39,21 +45,16 @@ func (t *table) branch() string { return cmp.Or(t.setting("commit-branch"), main
 // positionKey returns the name of the table property that holds a partition's position. Unlike the
 // summary of a snapshot, a table property survives the expiry of snapshots.
 func (t *table) positionKey(from sdk.TopicPartition) string {
-	return fmt.Sprintf("moldau.position.%s/%s/%s/%d", t.Connector, t.branch(), from.Topic, from.Partition)
+	return fmt.Sprintf(positionPrefix+"%s/%s/%s/%d", t.Connector, t.branch(), from.Topic, from.Partition)
 }
 
-// commit appends the buffered rows that the table does not hold yet. It is safe to repeat after any
+// commit writes the buffered rows that the table does not hold yet. It is safe to repeat after any
 // error, including an error that leaves the outcome unknown.
 func (t *table) commit(ctx context.Context) error {
 	var s *staged
 	for try := 1; len(t.rows) > 0; try++ {
-		err := t.load(ctx)
-		if err == nil && !s.isValid(t.loaded.Metadata.Properties) {
-			s, err = t.stage(ctx)
-		}
-		if err == nil && len(s.manifests) > 0 {
-			err = t.publish(ctx, s)
-		}
+		var err error
+		s, err = t.attempt(ctx, s)
 		switch {
 		case err == nil:
 			t.rows = nil
@@ -66,6 +67,24 @@ func (t *table) commit(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// attempt tries to commit once. It reuses the files of the previous attempt if it can.
+func (t *table) attempt(ctx context.Context, s *staged) (*staged, error) {
+	if err := t.load(ctx); err != nil {
+		return s, err
+	}
+	deleteSpec, err := t.prepareDeletes(ctx)
+	if err == nil && (!s.isValid(t.loaded.Metadata.Properties) || s.deleteSpec.ID != deleteSpec.ID) {
+		s, err = t.stage(ctx, deleteSpec)
+	}
+	if err == nil && s.truncation != nil {
+		err = t.checkTruncation(s)
+	}
+	if err != nil || len(s.manifests) == 0 && s.truncation == nil {
+		return s, err
+	}
+	return s, t.publish(ctx, s)
 }
 
 // isValid reports whether the staged files hold exactly the rows that a table is missing.
@@ -103,10 +122,10 @@ func (t *table) missing(s *staged) (rows []*row, err error) {
 	return rows, nil
 }
 
-// groupBy groups rows by a key, in the order of each key's first row.
-func groupBy[K comparable](rows []*row, key func(*row) K) (groups [][]*row) {
+// groupBy groups values by a key, in the order of each key's first value.
+func groupBy[V any, K comparable](values []V, key func(V) K) (groups [][]V) {
 	index := map[K]int{}
-	for _, r := range rows {
+	for _, r := range values {
 		at, ok := index[key(r)]
 		if !ok {
 			at, index[key(r)], groups = len(groups), len(groups), append(groups, nil)
@@ -116,12 +135,21 @@ func groupBy[K comparable](rows []*row, key func(*row) K) (groups [][]*row) {
 	return groups
 }
 
-// stage stores one manifest for each layout, and one data file for each partition of a layout.
-func (t *table) stage(ctx context.Context) (*staged, error) {
-	s := &staged{snapshot: 1 + mathrand.Int64N(math.MaxInt64), before: map[string]string{}, after: map[string]string{}}
+// stage stores one manifest for each layout, and one file for each partition of a layout.
+func (t *table) stage(ctx context.Context, deleteSpec spec) (*staged, error) {
+	s := &staged{snapshot: 1 + mathrand.Int64N(math.MaxInt64), before: map[string]string{}, after: map[string]string{}, deleteSpec: deleteSpec}
 	rows, err := t.missing(s)
 	if err != nil {
 		return nil, err
+	}
+	var keys []string
+	rows, keys, s.truncation = reduce(rows)
+	if len(keys) > 0 {
+		deletes, err := t.keys.deleteRows(t.layout.schema, deleteSpec, keys)
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, deletes...)
 	}
 	m := &t.loaded.Metadata
 	for _, group := range groupBy(rows, func(r *row) *layout { return r.layout }) {
@@ -139,8 +167,8 @@ func (t *table) stage(ctx context.Context) (*staged, error) {
 			files, s.bytes = append(files, f), s.bytes+f.bytes
 		}
 		data, entry, err := encodeManifest(w.layout, s.snapshot, files)
-		if entry.path = m.path("metadata", rand.Text()+"-m0.avro"); err == nil {
-			err = t.storage.put(ctx, t.loaded, entry.path, data)
+		if err == nil {
+			err = t.putManifest(ctx, &entry, data)
 		}
 		if err != nil {
 			return nil, err
@@ -165,31 +193,36 @@ func (t *table) publish(ctx context.Context, s *staged) error {
 		return err
 	}
 	moved := m.Refs[branch]
-	unchanged := object{"type": "assert-ref-snapshot-id", "ref": branch, "snapshot-id": moved.SnapshotID}
 	moved.Action, moved.Name, moved.Type, moved.SnapshotID = "set-snapshot-ref", branch, "branch", &next.ID
-	result, err := t.catalog.commit(ctx, t.name, m, []object{unchanged}, object{"action": "add-snapshot", "snapshot": next}, moved, object{"action": "set-properties", "updates": s.after})
-	if err == nil && !slices.ContainsFunc(result.Metadata.Snapshots, func(s snapshot) bool { return s.ID == next.ID }) {
+	result, err := t.catalog.commit(ctx, t.name, m, []object{m.assertRef(branch)}, object{"action": "add-snapshot", "snapshot": next}, moved, object{"action": "set-properties", "updates": s.after})
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(result.Metadata.Snapshots, func(s snapshot) bool { return s.ID == next.ID }) {
 		return sdk.Retriable(errors.New("the catalog's response does not contain the new snapshot"))
 	}
-	return err
+	t.maintain(ctx, &result.Metadata)
+	return nil
 }
 
 // putList stores the manifest list of the next snapshot, and sets the snapshot's parent.
 func (t *table) putList(ctx context.Context, s *staged, parent, next *snapshot) error {
 	manifests := slices.Clone(s.manifests)
-	for i := range manifests {
-		manifests[i].sequence, manifests[i].minSequence = next.Sequence, next.Sequence
-	}
 	if parent != nil {
-		data, err := t.storage.get(ctx, t.loaded, parent.ManifestList)
+		existing, err := t.inherited(ctx, s, parent)
 		if err != nil {
 			return err
 		}
-		existing, err := decodeList(data, parent)
-		if err != nil {
-			return fmt.Errorf("cannot read the manifest list %s: %w", parent.ManifestList, err)
-		}
 		manifests, next.ParentID = append(manifests, existing...), &parent.ID
+	}
+	for i, m := range manifests {
+		if m.snapshot != next.ID {
+			continue
+		}
+		manifests[i].sequence = next.Sequence
+		if m.files[countIndex(statusExisting)] == 0 {
+			manifests[i].minSequence = next.Sequence
+		}
 	}
 	data, err := encodeList(next, manifests)
 	if err != nil {
@@ -198,20 +231,43 @@ func (t *table) putList(ctx context.Context, s *staged, parent, next *snapshot) 
 	return t.storage.put(ctx, t.loaded, next.ManifestList, data)
 }
 
+// inherited returns the manifests that describe the parent's files in the next snapshot.
+func (t *table) inherited(ctx context.Context, s *staged, parent *snapshot) ([]manifest, error) {
+	manifests, err := t.readList(ctx, parent)
+	if err != nil {
+		return nil, err
+	}
+	manifests = slices.DeleteFunc(manifests, func(m manifest) bool { return m.liveFiles() == 0 })
+	if s.truncation != nil {
+		return t.truncate(ctx, s, manifests)
+	}
+	return t.merge(ctx, s, manifests), nil
+}
+
 // summary returns the summary of a snapshot. It has a total only if the parent has that total.
 func (s *staged) summary(parent *snapshot) map[string]string {
 	added := map[string]int64{"data-files": 0, "records": 0, "files-size": s.bytes, "delete-files": 0, "position-deletes": 0, "equality-deletes": 0}
 	for _, m := range s.manifests {
-		added["data-files"] += m.files[0]
-		added["records"] += m.rows[0]
+		files, rows := "data-files", "records"
+		if m.content == contentDeletes {
+			files, rows = "delete-files", "equality-deletes"
+		}
+		added[files] += m.files[0]
+		added[rows] += m.rows[0]
 	}
+	// Other writers rely on the operation to find the snapshots that conflict with theirs.
 	summary := map[string]string{"operation": "append", "engine-name": "moldau"}
+	if added["data-files"] == 0 {
+		summary["operation"] = "delete"
+	} else if added["delete-files"] > 0 || s.truncation != nil {
+		summary["operation"] = "overwrite"
+	}
 	maps.Copy(summary, s.after)
 	for name, n := range added { //det:ok builds a map
 		if n > 0 {
 			summary["added-"+name] = fmt.Sprint(n)
 		}
-		if parent == nil {
+		if parent == nil || s.truncation != nil {
 			summary["total-"+name] = fmt.Sprint(n)
 		} else if total, err := strconv.ParseInt(parent.Summary["total-"+name], 10, 64); err == nil {
 			summary["total-"+name] = fmt.Sprint(total + n)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
+	"github.com/moldau/moldau/connect/connectors/internal/tabular"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -22,15 +23,24 @@ const (
 	createPrefix = "iceberg.tables.auto-create-props."
 )
 
-// Sink returns the connector that appends records to Iceberg tables.
+// The properties for upserts and maintenance.
+const (
+	upsertKey      = "iceberg.tables.upsert-mode-enabled"
+	cdcFieldKey    = "iceberg.tables.cdc-field"
+	truncateKey    = "iceberg.tables.truncate-enabled"
+	placeholderKey = "unavailable.value.placeholder"
+	expireKey      = "iceberg.tables.expire-snapshots-enabled"
+)
+
+// Sink returns the connector that writes records to Iceberg tables.
 func Sink() *sdk.Connector {
 	return &sdk.Connector{
 		Name: "iceberg-sink", Classes: []string{"org.apache.iceberg.connect.IcebergSinkConnector", "io.tabular.iceberg.connect.IcebergSinkConnector"}, Kind: sdk.Sink,
-		About:  "appends records to the Apache Iceberg tables of a REST catalog",
+		About:  "appends, upserts and deletes rows in the Apache Iceberg tables of a REST catalog",
 		Config: append(catalogKeys(), tableKeys()...),
 		Always: map[string]string{
-			catalogPrefix + "type": "rest", catalogPrefix + "catalog-impl": "org.apache.iceberg.rest.RESTCatalog", catalogPrefix + "rest.sigv4-enabled": "false",
-			"iceberg.tables.upsert-mode-enabled": "false", "iceberg.tables.cdc-field": "", "iceberg.tables.write-props.write.format.default": "parquet",
+			catalogPrefix + "type": "rest", catalogPrefix + "catalog-impl": "org.apache.iceberg.rest.RESTCatalog",
+			"iceberg.tables.write-props.write.format.default": "parquet",
 		},
 		NoEffect: []string{
 			"iceberg.catalog", catalogPrefix + "io-impl", catalogPrefix + "token-refresh-enabled", catalogPrefix + "s3.staging-dir", "iceberg.kafka.", "iceberg.coordinator.", "iceberg.connect.group-id",
@@ -63,7 +73,13 @@ func catalogKeys() []sdk.Key {
 		{Name: catalogPrefix + "credential", Type: sdk.Password, Group: "Catalog", Doc: "OAuth client credentials, as CLIENT_ID:SECRET."},
 		{Name: catalogPrefix + "scope", Default: "catalog", Group: "Catalog", Doc: "The OAuth scope."},
 		{Name: catalogPrefix + "oauth2-server-uri", Check: checkURL, Group: "Catalog", Doc: "The OAuth token endpoint. The default is the catalog's /v1/oauth/tokens."},
-		{Name: catalogPrefix + "rest.auth.type", OneOf: []string{"none", "oauth2"}, Group: "Catalog", Doc: "The authentication type. The sink uses OAuth whenever a token or credentials are set."},
+		{Name: catalogPrefix + "rest.auth.type", OneOf: []string{"none", "oauth2", "sigv4"}, Group: "Catalog", Doc: "The authentication type. The sink uses OAuth whenever a token or credentials are set."},
+		{Name: catalogPrefix + "rest.sigv4-enabled", Type: sdk.Bool, Default: "false", Group: "Catalog", Doc: "Whether to sign requests with AWS SigV4, like iceberg.catalog.rest.auth.type=sigv4."},
+		{Name: catalogPrefix + "rest.signing-name", Group: "Catalog", Doc: "The service name for SigV4. The default is glue or s3tables for their endpoints, and otherwise execute-api."},
+		{Name: catalogPrefix + "rest.signing-region", Group: "Catalog", Doc: "The region for SigV4. The default comes from the endpoint, iceberg.catalog.client.region or the AWS configuration."},
+		{Name: catalogPrefix + "rest.access-key-id", Group: "Catalog", Doc: "The access key ID for SigV4. By default, credentials come from the AWS default chain."},
+		{Name: catalogPrefix + "rest.secret-access-key", Type: sdk.Password, Group: "Catalog", Doc: "The secret access key for SigV4."},
+		{Name: catalogPrefix + "rest.session-token", Type: sdk.Password, Group: "Catalog", Doc: "The session token for SigV4."},
 		{Name: "iceberg.request.timeout.ms", Type: sdk.Long, Default: "120000", Min: 1, Max: 1 << 40, Group: "Catalog", Doc: "The maximum duration of a request to the catalog or to S3, in milliseconds."},
 		{Name: catalogPrefix + "client.region", Also: []string{catalogPrefix + "s3.region"}, Group: "S3", Doc: "The AWS region of the bucket."},
 		{Name: catalogPrefix + "s3.endpoint", Check: checkURL, Group: "S3", Doc: "The URL of an S3-compatible server to use instead of Amazon S3."},
@@ -92,7 +108,12 @@ func tableKeys() []sdk.Key {
 		flag("replace-null-with-default", "Whether to write the default value of an optional field instead of null."),
 		flag("round-values", "Whether to round a value that its column cannot hold exactly instead of rejecting its record. The default is true for the Java class names."),
 		{Name: "iceberg.tables.default-partition-by", Group: "Tables", Doc: "The partition fields of new tables, such as region,day(created),bucket(id, 16)."},
-		{Name: "iceberg.tables.default-id-columns", Type: sdk.List, Group: "Tables", Doc: "The identifier fields of new tables. The sink does not use them for upserts."},
+		{Name: "iceberg.tables.default-id-columns", Type: sdk.List, Group: "Tables", Doc: "The identifier fields of new tables, and the key for upserts. The default key is the table's identifier fields, or the fields of the record key for a new table."},
+		{Name: upsertKey, Type: sdk.Bool, Default: "false", Group: "Upserts", Doc: "Whether a record replaces the row with the same key. The sink then applies Debezium change events and tombstones."},
+		{Name: cdcFieldKey, Group: "Upserts", Doc: "The field that holds the operation of a record: I, C, R, U or D. Setting it enables upserts."},
+		{Name: truncateKey, Type: sdk.Bool, Default: "false", Group: "Upserts", Doc: "Whether to apply truncate events instead of rejecting them. Each table must receive one topic with one partition."},
+		{Name: placeholderKey, Default: tabular.DefaultPlaceholder, Group: "Upserts", Doc: "The source's placeholder for an unchanged TOAST value. The sink rejects an upsert that contains it."},
+		{Name: expireKey, Type: sdk.Bool, Default: "false", Group: "Commits", Doc: "Whether to expire snapshots and delete their files, according to each table's history.expire properties."},
 		{Name: "iceberg.tables.default-commit-branch", Default: mainBranch, Group: "Commits", Doc: "The branch to commit to."},
 		{Name: "iceberg.control.commit.interval-ms", Type: sdk.Long, Default: "300000", Min: 0, Max: 1 << 40, Group: "Commits", Doc: "How long a task buffers records before it commits them, in milliseconds."},
 		{Name: "iceberg.buffer.bytes", Type: sdk.Long, Default: "134217728", Min: 1, Max: 1 << 32, Group: "Commits", Doc: "The size of the buffered records at which a task commits early, in bytes."},
@@ -133,8 +154,10 @@ func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 		return problem(key, errors.New("only format version 2 is supported"))
 	}
 	catalog, err := openCatalog(ctx, c, time.Now)
-	if hasStatus(err, http.StatusUnauthorized, http.StatusForbidden) {
-		return problem(catalogPrefix+"credential", fmt.Errorf("check iceberg.catalog.credential or iceberg.catalog.token: %w", err))
+	if denied := hasStatus(err, http.StatusUnauthorized, http.StatusForbidden); denied && signs(c) {
+		return problem(catalogPrefix+"rest.access-key-id", fmt.Errorf("check the AWS credentials, their permissions, iceberg.catalog.rest.signing-name and iceberg.catalog.rest.signing-region: %w", err))
+	} else if denied {
+		return problem(catalogPrefix+"credential", fmt.Errorf("check iceberg.catalog.credential or iceberg.catalog.token, or set iceberg.catalog.rest.auth.type=sigv4 for AWS: %w", err))
 	} else if err != nil {
 		return problem(catalogPrefix+"uri", err)
 	}
@@ -145,7 +168,7 @@ func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 			continue
 		}
 		if err == nil {
-			_, err = t.Metadata.layout()
+			_, _, err = name.describe(c, &t.Metadata)
 		}
 		if err == nil {
 			_, err = newStorage(c, catalog).resolve(t.Metadata.path("data", ""))
@@ -159,7 +182,7 @@ func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 
 func warn(_ context.Context, c *sdk.Config) []sdk.Problem {
 	const key = catalogPrefix + "uri"
-	if c.Text(catalogPrefix+"credential")+c.Text(catalogPrefix+"token") != "" && hosted.CheckURL(c.Text(key)) != nil {
+	if (signs(c) || c.Text(catalogPrefix+"credential")+c.Text(catalogPrefix+"token") != "") && hosted.CheckURL(c.Text(key)) != nil {
 		return problem(key, errors.New("credentials are sent without encryption: use https://"))
 	}
 	return nil

@@ -6,5 +6,9 @@
 // only if the branch has not changed since the task read those properties. The task skips the rows
 // that the positions include, so a repeated, late or concurrent commit never adds a row twice.
 //
+// In upsert mode, a snapshot has the last row of each changed key, and equality deletes for those keys.
+// A commit also merges the sink's small manifests. Snapshots expire in a separate request, and the sink
+// deletes their files only after the catalog has confirmed that request.
+//
 // A primitive value is a byte slice in Iceberg's single-value serialization throughout this package.
 package iceberg

@@ -18,6 +18,8 @@ type layout struct {
 	leaves     []leaf      // the Parquet columns
 	first      map[int]int // the index of each field's first leaf, by field ID
 	transforms []transform // for each field of spec
+	// content is contentDeletes if the rows are equality deletes. root then has only the key columns.
+	content int64
 }
 
 // leaf is a primitive field.

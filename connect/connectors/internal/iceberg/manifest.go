@@ -13,6 +13,12 @@ import (
 	"github.com/moldau/moldau/internal/codec/avrobin"
 )
 
+// The statuses of a manifest's entries.
+const statusExisting, statusAdded, statusDeleted = 0, 1, 2
+
+// contentDeletes is the content of a manifest of delete files. The content of other manifests is 0.
+const contentDeletes = 1
+
 // dataFile describes a stored Parquet file.
 type dataFile struct {
 	path        string
@@ -39,16 +45,25 @@ type summary struct {
 	lower, upper []byte
 }
 
-func entrySchema(l *layout) object {
+// fileSchema returns the Avro type of data_file.
+func fileSchema(l *layout) object {
 	var partition []object
 	for i, f := range l.spec.Fields {
 		partition = append(partition, optionalField(f.FieldID, avroName(f.Name), avroType(l.transforms[i].result, f.FieldID)))
 	}
-	file := avroRecord("r2",
+	fields := []object{
 		requiredField(134, "content", "int"), requiredField(100, "file_path", "string"), requiredField(101, "file_format", "string"),
 		requiredField(102, "partition", avroRecord("r102", partition...)), requiredField(103, "record_count", "long"), requiredField(104, "file_size_in_bytes", "long"),
 		optionalField(109, "value_counts", avroMap(119, 120, "long")), optionalField(110, "null_value_counts", avroMap(121, 122, "long")),
-		optionalField(125, "lower_bounds", avroMap(126, 127, "bytes")), optionalField(128, "upper_bounds", avroMap(129, 130, "bytes")))
+		optionalField(125, "lower_bounds", avroMap(126, 127, "bytes")), optionalField(128, "upper_bounds", avroMap(129, 130, "bytes")),
+	}
+	if l.content == contentDeletes {
+		fields = append(fields, optionalField(135, "equality_ids", object{"type": "array", "element-id": 136, "items": "int"}))
+	}
+	return avroRecord("r2", fields...)
+}
+
+func entrySchema(file any) object {
 	return avroRecord("manifest_entry",
 		requiredField(0, "status", "int"), optionalField(1, "snapshot_id", "long"), optionalField(3, "sequence_number", "long"),
 		optionalField(4, "file_sequence_number", "long"), requiredField(2, "data_file", file))
@@ -57,9 +72,13 @@ func entrySchema(l *layout) object {
 // appendEntry appends the entry of an added file. The entry inherits its sequence numbers from the
 // manifest list, so the manifest remains valid if the commit is repeated.
 func appendEntry(to []byte, l *layout, snapshot int64, f *dataFile) []byte {
-	const statusAdded, contentData = 1, 0
-	to = append(avrobin.AppendLong(append(avrobin.AppendLong(to, statusAdded), present), snapshot), absent, absent)
-	to = avrobin.AppendBytes(avrobin.AppendBytes(avrobin.AppendLong(to, contentData), f.path), "PARQUET")
+	const fileData, fileEqualityDeletes = 0, 2
+	content := int64(fileData)
+	if l.content == contentDeletes {
+		content = fileEqualityDeletes
+	}
+	to = entry{status: statusAdded, snapshot: snapshot, sequence: unknownNumber, fileSequence: unknownNumber}.append(to)
+	to = avrobin.AppendBytes(avrobin.AppendBytes(avrobin.AppendLong(to, content), f.path), "PARQUET")
 	rest := []byte(f.partition)
 	for _, t := range l.transforms {
 		var value []byte
@@ -81,13 +100,20 @@ func appendEntry(to []byte, l *layout, snapshot int64, f *dataFile) []byte {
 	for _, entries := range [][][]byte{values, nulls, lower, upper} {
 		to = appendOptionalArray(to, entries)
 	}
+	if l.content == contentDeletes {
+		var ids [][]byte
+		for _, c := range l.leaves {
+			ids = append(ids, appendLongs(nil, int64(c.ID)))
+		}
+		to = appendOptionalArray(to, ids)
+	}
 	return to
 }
 
-// encodeManifest returns a manifest file that adds data files, and its entry without a path and
+// encodeManifest returns a manifest file that adds files, and its entry without a path and
 // sequence numbers.
 func encodeManifest(l *layout, snapshot int64, files []dataFile) ([]byte, manifest, error) {
-	m := manifest{spec: int64(l.spec.ID), snapshot: snapshot}
+	m := manifest{spec: int64(l.spec.ID), content: l.content, snapshot: snapshot}
 	var entries []byte
 	for i := range files {
 		entries = appendEntry(entries, l, snapshot, &files[i])
@@ -96,9 +122,9 @@ func encodeManifest(l *layout, snapshot int64, files []dataFile) ([]byte, manife
 	}
 	schemaText, err1 := json.Marshal(l.schema)
 	specText, err2 := json.Marshal(append([]specField{}, l.spec.Fields...))
-	file, err3 := avroFile(entrySchema(l), map[string]string{
+	file, err3 := avroFile(entrySchema(fileSchema(l)), map[string]string{
 		"schema": string(schemaText), "schema-id": fmt.Sprint(l.schema.ID), "partition-spec": string(specText), "partition-spec-id": fmt.Sprint(l.spec.ID),
-		"format-version": "2", "content": "data",
+		"format-version": "2", "content": [...]string{"data", "deletes"}[l.content],
 	}, len(files), entries)
 	m.length, m.partitions = int64(len(file)), summarize(l, files)
 	return file, m, errors.Join(err1, err2, err3)
@@ -116,6 +142,10 @@ func summarize(l *layout, files []dataFile) []summary {
 			fields[i].add(t.result, value)
 		}
 	}
+	return summariesOf(l, fields)
+}
+
+func summariesOf(l *layout, fields []stats) []summary {
 	out := []summary{}
 	for i, s := range fields {
 		if l.transforms[i].result.isFloat() {

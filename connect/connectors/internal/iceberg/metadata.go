@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 )
@@ -105,6 +106,29 @@ func (m *metadata) head(branch string) (*snapshot, error) {
 		return nil, fmt.Errorf("the metadata has no snapshot %d", *id)
 	}
 	return &m.Snapshots[at], nil
+}
+
+// assertRef returns the requirement that a branch or a tag has not changed.
+func (m *metadata) assertRef(name string) object {
+	return object{"type": "assert-ref-snapshot-id", "ref": name, "snapshot-id": m.Refs[name].SnapshotID}
+}
+
+// enabled returns a table property whose default is true.
+func (m *metadata) enabled(name string) bool {
+	return strings.EqualFold(cmp.Or(m.Properties[name], "true"), "true")
+}
+
+// number returns a numeric table property.
+func (m *metadata) number(name string, fallback int64) (int64, error) {
+	text, ok := m.Properties[name]
+	if !ok {
+		return fallback, nil
+	}
+	n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
+	if err != nil || n < 0 {
+		return 0, fmt.Errorf("the table property %s must be a whole number that is not negative, but it is %.40q", name, text)
+	}
+	return n, nil
 }
 
 // path returns the location of a new file. kind is data or metadata.

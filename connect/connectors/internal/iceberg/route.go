@@ -16,11 +16,15 @@ type router struct {
 	patterns []*regex.Regexp // for each table, if field is set
 	field    string
 	dynamic  bool
+	upserts  bool
 }
 
 func newRouter(c *sdk.Config) (*router, []sdk.Problem) {
 	const key = "iceberg.tables"
-	r := &router{field: c.Text("iceberg.tables.route-field"), dynamic: c.Bool("iceberg.tables.dynamic-enabled")}
+	r := &router{field: c.Text("iceberg.tables.route-field"), dynamic: c.Bool("iceberg.tables.dynamic-enabled"), upserts: upserts(c)}
+	if r.upserts && (strings.HasPrefix(r.field, "after.") || strings.HasPrefix(r.field, "before.")) {
+		return nil, problem("iceberg.tables.route-field", errors.New("must be a field that both inserts and deletes have, such as source.table"))
+	}
 	switch names := c.List(key); {
 	case r.dynamic && r.field == "":
 		return nil, problem("iceberg.tables.route-field", errors.New("is required if iceberg.tables.dynamic-enabled is true"))
@@ -45,24 +49,42 @@ func newRouter(c *sdk.Config) (*router, []sdk.Problem) {
 	return r, nil
 }
 
+// fieldAt returns the value at a dotted path. The value is null if a field on the path is null.
+func fieldAt(d sdk.Data, path string) (value sdk.Data, found bool) {
+	for name := range strings.SplitSeq(path, ".") {
+		fields, _ := tabular.FieldsOf(d) // another type has no fields
+		at := slices.IndexFunc(fields, func(f tabular.Field) bool { return f.Name == name })
+		if at < 0 {
+			return sdk.Data{}, false
+		}
+		if d = fields[at].Data; tabular.IsNull(d.Value) {
+			break
+		}
+	}
+	return d, true
+}
+
 // route returns the tables of a record, or a tabular.Skip if there are none.
 func (r *router) route(record *sdk.Record) ([]tableName, error) {
-	if tabular.IsNull(record.Value.Value) {
+	tombstone := tabular.IsNull(record.Value.Value)
+	if tombstone && !r.upserts {
 		return nil, tabular.Skip("an append-only table cannot hold a tombstone")
 	}
 	if r.field == "" {
 		return r.tables, nil
 	}
-	d := record.Value
-	for name := range strings.SplitSeq(r.field, ".") {
-		fields, _ := tabular.FieldsOf(d) // another type has no fields
-		at := slices.IndexFunc(fields, func(f tabular.Field) bool { return f.Name == name })
-		if at < 0 {
-			return nil, tabular.Invalid("the record has no field %s, which iceberg.tables.route-field names", r.field)
-		}
-		if d = fields[at].Data; tabular.IsNull(d.Value) {
-			return nil, tabular.Skip("the field that iceberg.tables.route-field names is null")
-		}
+	source := record.Value
+	if tombstone {
+		source = record.Key
+	}
+	d, found := fieldAt(source, r.field)
+	switch {
+	case !found && tombstone:
+		return nil, tabular.Skip("the key of a tombstone does not have the field that iceberg.tables.route-field names")
+	case !found:
+		return nil, tabular.Invalid("the record has no field %s, which iceberg.tables.route-field names", r.field)
+	case tabular.IsNull(d.Value):
+		return nil, tabular.Skip("the field that iceberg.tables.route-field names is null")
 	}
 	value, err := tabular.Raw(d)
 	name := tableName(strings.ToLower(string(value)))

@@ -9,13 +9,16 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 )
 
-// row is a record in the form that a layout requires.
+// row is a record in the form that a layout requires. A deletion has no layout and no cells.
 type row struct {
 	layout    *layout
 	partition string // the encoded partition values
 	cells     []byte
 	from      sdk.TopicPartition
 	position  tabular.Position
+	op        operation
+	// key identifies the row in upsert mode. oldKey is its key before an update, if that is known.
+	key, oldKey string
 }
 
 // rules describes how fields map to columns.
@@ -52,7 +55,7 @@ func (e *encoder) encode(l *layout, r *sdk.Record) (row, error) {
 		return row{}, err
 	}
 	partition, err := l.partitionOf(columns)
-	return row{l, partition, bytes.Join(columns, nil), r.From, tabular.PositionOf(r)}, err
+	return row{layout: l, partition: partition, cells: bytes.Join(columns, nil), from: r.From, position: tabular.PositionOf(r)}, err
 }
 
 func (e *encoder) put(f *field, d sdk.Data, l levels) error {

@@ -2,6 +2,7 @@ package iceberg
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,7 +14,7 @@ import (
 
 const (
 	// rowOverheadBytes is the memory that a buffered row takes in addition to its values.
-	rowOverheadBytes = 128
+	rowOverheadBytes = 160
 	// tablesMax is the number of tables at which a task commits and discards their metadata.
 	tablesMax = 1000
 	// ignoredMax is the maximum number of ignored fields, and of rounded columns, that a task logs.
@@ -27,6 +28,7 @@ type sink struct {
 	storage *storage
 	router  *router
 	encoder encoder
+	changes *changeRules // nil unless the sink upserts
 	tables  map[tableName]*table
 	ignored map[string]bool
 	rounded map[string]bool
@@ -51,6 +53,9 @@ func openSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 	}
 	if c.Bool(roundKey) {
 		s.encoder.rounded = s.logRounded
+	}
+	if upserts(c) {
+		s.changes = &changeRules{cdcField: c.Text(cdcFieldKey), placeholder: c.Text(placeholderKey), truncate: c.Bool(truncateKey)}
 	}
 	var wrong []sdk.Problem
 	if s.router, wrong = newRouter(c); wrong != nil {
@@ -88,7 +93,7 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 		}
 		r := &records[i]
 		err := s.add(ctx, r)
-		if reason, ok := err.(tabular.Skip); ok {
+		if reason, ok := errors.AsType[tabular.Skip](err); ok {
 			s.Skip(*r, string(reason))
 		} else if tabular.IsInvalid(err) {
 			if err := s.Reject(ctx, *r, err); err != nil {
@@ -108,14 +113,21 @@ func (s *sink) add(ctx context.Context, r *sdk.Record) error {
 	if err != nil {
 		return err
 	}
-	rows := make([]row, len(names))
-	for i, name := range names {
+	rows, targets := make([]row, 0, len(names)), make([]*table, 0, len(names))
+	for _, name := range names {
 		if s.tables[name] == nil {
 			s.tables[name] = &table{sink: s, name: name}
 		}
-		if rows[i], err = s.tables[name].encode(ctx, r); err != nil {
+		encoded, err := s.tables[name].encode(ctx, r)
+		if errors.Is(err, errNothingToDelete) {
+			continue
+		} else if err != nil {
 			return fmt.Errorf("table %s: %w", name, err)
 		}
+		rows, targets = append(rows, encoded), append(targets, s.tables[name])
+	}
+	if len(rows) == 0 {
+		return tabular.Skip(errNothingToDelete.Error())
 	}
 	if s.bytes == 0 {
 		s.since = s.Now()
@@ -123,9 +135,9 @@ func (s *sink) add(ctx context.Context, r *sdk.Record) error {
 	if _, known := s.safe[r.From]; !known {
 		s.safe[r.From] = r.Offset
 	}
-	for i, name := range names {
-		s.tables[name].rows = append(s.tables[name].rows, rows[i])
-		s.bytes += int64(len(rows[i].cells) + len(rows[i].partition) + rowOverheadBytes)
+	for i, t := range targets {
+		t.rows = append(t.rows, rows[i])
+		s.bytes += int64(len(rows[i].cells) + len(rows[i].partition) + len(rows[i].key) + len(rows[i].oldKey) + rowOverheadBytes)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -24,7 +25,7 @@ import (
 	"github.com/moldau/moldau/internal/httpclient/s3client"
 )
 
-// listBytesMax is the maximum size of a manifest list.
+// listBytesMax is the maximum size of a manifest or a manifest list.
 const listBytesMax = 256 << 20
 
 // storage reads and writes the files of tables, in S3 or in the local file system.
@@ -34,7 +35,7 @@ type storage struct {
 	localRoot string
 	timeout   time.Duration
 	http      *http.Client
-	ambient   *aws.Config // the AWS default configuration, once it has been needed
+	ambient   atomic.Pointer[aws.Config] // the AWS default configuration, once it has been needed
 }
 
 func newStorage(c *sdk.Config, catalog *catalog) *storage {
@@ -86,21 +87,22 @@ func (s *storage) settings(t *loaded, location string) map[string]string {
 // client returns a client for the store that the catalog names. The AWS default configuration
 // supplies at most the credentials and the region, so that its endpoint cannot divert a table's files.
 func (s *storage) client(ctx context.Context, settings map[string]string) (*s3.Client, error) {
-	o := aws.Config{Region: cmp.Or(settings["client.region"], settings["s3.region"], os.Getenv("AWS_REGION")), HTTPClient: s.http}
+	o := aws.Config{Region: cmp.Or(settings["client.region"], settings["s3.region"], s.catalog.region, os.Getenv("AWS_REGION")), HTTPClient: s.http}
 	switch id := settings["s3.access-key-id"]; {
 	case id != "":
 		o.Credentials = credentials.NewStaticCredentialsProvider(id, settings["s3.secret-access-key"], settings["s3.session-token"])
 	case strings.EqualFold(settings["s3.remote-signing-enabled"], "true"):
 		return nil, errors.New("remote signing is not supported: set iceberg.catalog.header.X-Iceberg-Access-Delegation=vended-credentials, or iceberg.catalog.s3.access-key-id")
 	default:
-		if s.ambient == nil {
+		if s.ambient.Load() == nil {
 			ambient, err := awsconfig.Load(ctx, awsconfig.Options{})
 			if err != nil {
 				return nil, err
 			}
-			s.ambient = &ambient
+			s.ambient.Store(&ambient)
 		}
-		o.Credentials, o.Region = s.ambient.Credentials, cmp.Or(o.Region, s.ambient.Region)
+		ambient := s.ambient.Load()
+		o.Credentials, o.Region = ambient.Credentials, cmp.Or(o.Region, ambient.Region)
 	}
 	o.Region = cmp.Or(o.Region, "us-east-1")
 	pathStyle := strings.EqualFold(settings["s3.path-style-access"], "true")
@@ -167,7 +169,11 @@ func (s *storage) get(ctx context.Context, t *loaded, location string) ([]byte, 
 		return nil, err
 	}
 	if at.bucket == "" {
-		return os.ReadFile(at.path)
+		data, err := os.ReadFile(at.path)
+		if errors.Is(err, os.ErrNotExist) { // its snapshot may have expired since the table was loaded
+			err = sdk.Retriable(err)
+		}
+		return data, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
@@ -187,6 +193,28 @@ func (s *storage) get(ctx context.Context, t *loaded, location string) ([]byte, 
 	return data, classify("read", location, err)
 }
 
+// remove deletes a file if it exists. It is safe for concurrent use.
+func (s *storage) remove(ctx context.Context, t *loaded, location string) error {
+	at, err := s.resolve(location)
+	if err != nil {
+		return err
+	}
+	if at.bucket == "" {
+		if err := os.Remove(at.path); !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	client, err := s.client(ctx, s.settings(t, location))
+	if err != nil {
+		return err
+	}
+	_, err = client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &at.bucket, Key: &at.path})
+	return classify("delete", location, err)
+}
+
 // classify marks the errors of S3 as retriable, except denied requests. A retry loads the table
 // again, which renews temporary credentials.
 func classify(verb, location string, err error) error {
@@ -196,7 +224,7 @@ func classify(verb, location string, err error) error {
 	err = fmt.Errorf("cannot %s %s: %w", verb, location, err)
 	var response interface{ HTTPStatusCode() int }
 	if errors.As(err, &response) && response.HTTPStatusCode() == http.StatusForbidden {
-		return fmt.Errorf("%w; the sink requires s3:PutObject and s3:GetObject", err)
+		return fmt.Errorf("%w; the sink requires s3:PutObject and s3:GetObject, and s3:DeleteObject to expire snapshots", err)
 	}
 	return sdk.Retriable(err)
 }

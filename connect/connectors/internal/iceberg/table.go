@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/moldau/moldau/connect/connectors/internal/tabular"
 	"github.com/moldau/moldau/connect/sdk"
@@ -20,13 +21,27 @@ type table struct {
 	name     tableName
 	loaded   *loaded // nil until the table has been loaded
 	layout   *layout
-	loadedIn int   // the value of sink.puts at the last load
-	rows     []row // not committed yet, in the order of arrival
+	keys     keyColumns // nil unless the sink upserts
+	warned   bool       // the number of snapshots has been logged
+	loadedIn int        // the value of sink.puts at the last load
+	rows     []row      // not committed yet, in the order of arrival
 }
 
 // setting returns a property of this table, or the default for all tables.
-func (t *table) setting(name string) string {
-	return cmp.Or(t.Config.Text(tablePrefix+string(t.name)+"."+name), t.Config.Text("iceberg.tables.default-"+name))
+func (t *table) setting(name string) string { return t.name.setting(t.Config, name) }
+
+func (n tableName) setting(c *sdk.Config, name string) string {
+	return cmp.Or(c.Text(tablePrefix+string(n)+"."+name), c.Text("iceberg.tables.default-"+name))
+}
+
+// describe returns the current layout of a table, and its key if the sink upserts.
+func (n tableName) describe(c *sdk.Config, m *metadata) (*layout, keyColumns, error) {
+	l, err := m.layout()
+	if err != nil || !upserts(c) {
+		return l, nil, err
+	}
+	keys, err := newKeyColumns(l.schema, splitList(n.setting(c, "id-columns")), c.Bool("iceberg.tables.schema-case-insensitive"))
+	return l, keys, err
 }
 
 // load reads the table's current metadata.
@@ -40,11 +55,14 @@ func (t *table) load(ctx context.Context) error {
 	}
 	m := &current.Metadata
 	if t.layout == nil || t.loaded.Metadata.UUID != m.UUID || t.layout.schema.ID != m.SchemaID || t.layout.spec.ID != m.SpecID {
-		l, err := m.layout()
+		l, keys, err := t.name.describe(t.Config, m)
 		if err != nil {
 			return err
 		}
-		t.layout = l
+		if t.loaded != nil && (!slices.Equal(keys.ids(), t.keys.ids()) || !slices.Equal(keys.names(), t.keys.names())) {
+			return errors.New("the identifier columns have changed, so the task must read its uncommitted records again")
+		}
+		t.layout, t.keys = l, keys
 	}
 	t.loaded, t.loadedIn = current, t.puts
 	return nil
@@ -52,17 +70,31 @@ func (t *table) load(ctx context.Context) error {
 
 // encode converts a record to a row. It creates the table or changes its schema, if that is enabled.
 func (t *table) encode(ctx context.Context, r *sdk.Record) (row, error) {
-	if t.loaded == nil {
-		err := t.load(ctx)
-		if errors.Is(err, errNoTable) && t.Config.Bool("iceberg.tables.auto-create-enabled") {
-			err = t.create(ctx, r)
-		} else if errors.Is(err, errNoTable) && t.Config.Bool("iceberg.tables.dynamic-enabled") {
-			err = tabular.Invalid("%w", err)
-		}
-		if err != nil {
-			return row{}, err
-		}
+	if t.changes != nil {
+		return t.encodeChange(ctx, r)
 	}
+	if err := t.open(ctx, func() error { return t.create(ctx, r, splitList(t.setting("id-columns"))) }); err != nil {
+		return row{}, err
+	}
+	return t.fit(ctx, r)
+}
+
+// open loads the table for its first record. It calls create for a missing table, if that is enabled.
+func (t *table) open(ctx context.Context, create func() error) error {
+	if t.loaded != nil {
+		return nil
+	}
+	err := t.load(ctx)
+	if errors.Is(err, errNoTable) && t.Config.Bool("iceberg.tables.auto-create-enabled") {
+		return create()
+	} else if errors.Is(err, errNoTable) && t.Config.Bool("iceberg.tables.dynamic-enabled") {
+		return tabular.Invalid("%w", err)
+	}
+	return err
+}
+
+// fit converts a record's value to a row of the loaded table.
+func (t *table) fit(ctx context.Context, r *sdk.Record) (row, error) {
 	for range changesMax {
 		encoded, err := t.encoder.encode(t.layout, r)
 		switch {
@@ -92,7 +124,7 @@ func (t *table) try(s schema, p spec, r *sdk.Record) error {
 	return err
 }
 
-func (t *table) create(ctx context.Context, r *sdk.Record) error {
+func (t *table) create(ctx context.Context, r *sdk.Record, identifiers []string) error {
 	e := evolution{rules: t.encoder.rules, create: true}
 	s, err := e.fit(schema{}, r.Value)
 	if err == nil && len(s.Fields) == 0 {
@@ -101,7 +133,7 @@ func (t *table) create(ctx context.Context, r *sdk.Record) error {
 	if err != nil {
 		return tabular.Invalid("cannot create the table: %w", err)
 	}
-	for _, name := range splitList(t.setting("id-columns")) {
+	for _, name := range identifiers {
 		at := s.root().find(name, e.ignoreCase)
 		if at < 0 || s.Fields[at].Type.isNested() || s.Fields[at].Type.isFloat() {
 			return fmt.Errorf("cannot create the table: the identifier column %s must be a top-level field that is neither nested nor floating point", name)
@@ -115,7 +147,11 @@ func (t *table) create(ctx context.Context, r *sdk.Record) error {
 	if err != nil {
 		return tabular.Invalid("cannot create the table: %w", err)
 	}
-	if err := t.catalog.create(ctx, t.name, s, p, withPrefix(t.Config.Map(), createPrefix)); err != nil {
+	properties := withPrefix(t.Config.Map(), createPrefix)
+	if key := "write.metadata.delete-after-commit.enabled"; t.Config.Bool(expireKey) { // the catalog writes those files
+		properties[key] = cmp.Or(properties[key], "true")
+	}
+	if err := t.catalog.create(ctx, t.name, s, p, properties); err != nil {
 		return fmt.Errorf("cannot create the table: %w", err)
 	}
 	t.Logger.Info("created a table", "table", t.name)

@@ -83,6 +83,22 @@ func indexOf(fields []Field, name string) int {
 	return slices.IndexFunc(fields, func(f Field) bool { return f.Name == name })
 }
 
+// Event is a Debezium change event.
+type Event struct {
+	Op            string
+	Before, After sdk.Data
+}
+
+// EventOf returns the change event that the fields of a value form, if they form one.
+func EventOf(fields []Field) (Event, bool) {
+	op, before, after, source := indexOf(fields, "op"), indexOf(fields, "before"), indexOf(fields, "after"), indexOf(fields, "source")
+	if min(op, before, after, source) < 0 || !isObject(fields[source].Value) { // an audit table may have columns with these names
+		return Event{}, false
+	}
+	name, _ := fields[op].Value.(string)
+	return Event{name, fields[before].Data, fields[after].Data}, true
+}
+
 // unwrap returns the fields of the row that a value describes, and whether the row is deleted. For a
 // Debezium change event, it returns the fields of after, or of before if that is the only row.
 func unwrap(value sdk.Data) (fields []Field, deleted bool, err error) {
@@ -92,16 +108,16 @@ func unwrap(value sdk.Data) (fields []Field, deleted bool, err error) {
 	if fields, err = FieldsOf(value); err != nil {
 		return nil, false, err
 	}
-	op, before, after, source := indexOf(fields, "op"), indexOf(fields, "before"), indexOf(fields, "after"), indexOf(fields, "source")
-	if min(op, before, after, source) < 0 || !isObject(fields[source].Value) { // an audit table may have columns with these names
+	event, ok := EventOf(fields)
+	if !ok {
 		return fields, false, nil
 	}
-	row := fields[after].Data
+	row := event.After
 	if deleted = isNull(row.Value); deleted {
-		row = fields[before].Data
+		row = event.Before
 	}
 	switch {
-	case fields[op].Value == "t":
+	case event.Op == "t":
 		return nil, false, Skip("the connector does not apply truncate events")
 	case isNull(row.Value):
 		return nil, true, nil
@@ -127,9 +143,6 @@ type Keying struct {
 	Hint string
 }
 
-// unavailable is Debezium's placeholder for a value that the database's log does not contain.
-const unavailable = "__debezium_unavailable_value"
-
 // Change returns the change that a record describes. A tombstone and a Debezium delete event delete
 // the row.
 func (k Keying) Change(r *sdk.Record) (Change, error) {
@@ -152,26 +165,11 @@ func (k Keying) Change(r *sdk.Record) (Change, error) {
 			continue
 		}
 		if IsUnavailable(f.Value) {
-			return c, Invalid("field %s has Debezium's placeholder instead of its unchanged value: set REPLICA IDENTITY FULL on the source table", f.Name)
+			return c, Unavailable(f.Name)
 		}
 		c.Fields = append(c.Fields, f)
 	}
 	return c, nil
-}
-
-// IsUnavailable reports whether a value is Debezium's placeholder for an unchanged value.
-func IsUnavailable(value any) bool {
-	switch v := value.(type) {
-	case []byte:
-		return string(v) == unavailable
-	case string:
-		return v == unavailable || v == `{"`+unavailable+`":"`+unavailable+`"}`
-	case []any:
-		return len(v) == 1 && IsUnavailable(v[0])
-	case map[string]any:
-		return len(v) == 1 && IsUnavailable(v[unavailable])
-	}
-	return false
 }
 
 func (k Keying) keys(r *sdk.Record, value []Field) (keys []Field, err error) {

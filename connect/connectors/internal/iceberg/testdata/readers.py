@@ -55,6 +55,15 @@ def difference(got, want):
     return next(filter(None, (difference(*pair) for pair in pairs)), None)
 
 
+def failure(action):
+    """Returns the text of the exception that an action raises."""
+    try:
+        action()
+    except Exception as e:
+        return str(e)
+    return ""
+
+
 def duck(name, where="true"):
     db.execute("SET TimeZone='UTC'")
     return rows(db.execute("SELECT * FROM lake.%s WHERE %s" % (name, where)).to_arrow_table())
