@@ -110,6 +110,14 @@ func (l *lake) expectRows(t *testing.T, table, where string, want []any) {
 	l.expect(t, fmt.Sprintf("difference(pyiceberg('db.%s', %q), json.loads(%q))", table, where, text), nil)
 }
 
+// expectCount checks that Java can read every row of a table.
+func (l *lake) expectCount(t *testing.T, table string, want int) {
+	t.Helper()
+	if got := len(l.java.Run(t, "rows db."+table)); got != want {
+		t.Errorf("Java reads %d rows of %s, want %d", got, table, want)
+	}
+}
+
 func ids(numbers ...int) (rows []any) {
 	for _, n := range numbers {
 		rows = append(rows, object{"id": fmt.Sprint(n)})
@@ -124,6 +132,7 @@ func (l *lake) generated(t *testing.T) {
 		codec := []string{"zstd", "snappy", "gzip", "uncompressed"}[seed%4]
 		must(t, l.bench(t, "iceberg.tables.default-partition-by=bucket(id,2) iceberg.tables=db."+name+" "+createPrefix+"write.parquet.compression-codec="+codec).TryPut(records))
 		l.expectRows(t, name, "true", want)
+		l.expectCount(t, name, len(want))
 	}
 }
 
@@ -161,6 +170,7 @@ func (l *lake) partitions(t *testing.T) {
 		}
 		l.expect(t, "len((t := table('db."+name+"')).current_snapshot().manifests(t.io))", 2)
 		l.expect(t, "misplaced('db."+name+"')", 0)
+		l.expectCount(t, name, len(want))
 		l.expectRows(t, name, "true", want)
 		l.expectRows(t, name, "zoned < '1970-01-01T00:00:00+00:00'", slices.DeleteFunc(slices.Clone(want), func(row any) bool { at, _ := row.(object)["zoned"].(string); return at == "" || at >= "1970" }))
 	}

@@ -68,7 +68,7 @@ func (t *table) expire(ctx context.Context, m *metadata) error {
 	}
 	files, err := t.unreachable(ctx, expired, result.Metadata.heirs())
 	if err == nil {
-		err = t.removeAll(ctx, slices.DeleteFunc(files, func(location string) bool { return !m.owns(location) }))
+		err = t.removeAll(ctx, slices.DeleteFunc(files, func(location string) bool { return !t.storage.owns(m, location) }))
 	}
 	t.report(ctx, "delete the expired files", err)
 	return nil

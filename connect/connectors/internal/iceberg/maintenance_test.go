@@ -48,6 +48,17 @@ func TestRetention(t *testing.T) {
 	}
 }
 
+func TestExpiryStaysInTable(t *testing.T) {
+	s, m := &storage{localRoot: "/w"}, &metadata{Location: "file:///w/t", Properties: map[string]string{"write.data.path": "s3://b/d"}}
+	for location, want := range map[string]bool{
+		"file:/w/t/metadata/a": true, "s3a://b/d/p/a": true, "s3://b/d2/a": false, "s3://c/d/a": false, "file:///w/t/metadata/../../u/a": false,
+	} {
+		if s.owns(m, location) != want {
+			t.Errorf("%s: want %t", location, want)
+		}
+	}
+}
+
 // numberedManifest returns the manifest of commit n, which adds one file with a partition value.
 func numberedManifest(t testing.TB, n int64, value []byte) ([]byte, manifest) {
 	l, err := newLayout(schema{Fields: []*field{{ID: 1, Name: "a", Type: &dataType{kind: kindInt}}}}, spec{Fields: []specField{{1, firstPartitionID, "a", "identity"}}})

@@ -118,9 +118,9 @@ func codecOf(name string) compress.Codec {
 
 // fileWriter writes the data files of one layout.
 type fileWriter struct {
-	layout *layout
-	kinds  []parquet.Kind
-	to     *parquet.GenericWriter[any]
+	layout  *layout
+	kinds   []parquet.Kind
+	options []parquet.WriterOption
 }
 
 func newFileWriter(l *layout, codec string) *fileWriter {
@@ -128,15 +128,15 @@ func newFileWriter(l *layout, codec string) *fileWriter {
 	for _, c := range l.leaves {
 		w.kinds = append(w.kinds, parquetLeaf(c.Type).Type().Kind())
 	}
-	w.to = parquet.NewGenericWriter[any](new(bytes.Buffer), parquet.NewSchema("table", parquetGroup(l.root)),
-		parquet.Compression(codecOf(codec)), parquet.DataPageVersion(1), parquet.CreatedBy("moldau", "1", ""))
+	w.options = []parquet.WriterOption{parquet.NewSchema("table", parquetGroup(l.root)),
+		parquet.Compression(codecOf(codec)), parquet.DataPageVersion(1), parquet.CreatedBy("moldau", "1", "")}
 	return w
 }
 
 // write returns a Parquet file and the statistics of its leaves.
 func (w *fileWriter) write(rows []*row) ([]byte, []stats, error) {
 	var file bytes.Buffer
-	w.to.Reset(&file)
+	to := parquet.NewGenericWriter[any](&file, w.options...) // Reset would erase the column paths, which Java's reader requires
 	columns, values := make([]stats, len(w.kinds)), []parquet.Row{nil}
 	for _, r := range rows {
 		values[0] = values[0][:0]
@@ -147,10 +147,10 @@ func (w *fileWriter) write(rows []*row) ([]byte, []stats, error) {
 			columns[c.leaf].add(t, c.value)
 			values[0] = append(values[0], parquetValue(t, w.kinds[c.leaf], c.value).Level(int(c.repetition), int(c.definition), c.leaf))
 		}
-		if _, err := w.to.WriteRows(values); err != nil {
+		if _, err := to.WriteRows(values); err != nil {
 			return nil, nil, err
 		}
 	}
-	err := w.to.Close()
+	err := to.Close()
 	return file.Bytes(), columns, err
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"strings"
 )
 
 // snapshotAgeMsDefault is Iceberg's default for history.expire.max-snapshot-age-ms: five days.
@@ -66,9 +65,4 @@ func (m *metadata) heirs() []snapshot {
 	return slices.DeleteFunc(slices.Clone(m.Snapshots), func(s snapshot) bool {
 		return s.ParentID != nil && byID[*s.ParentID] != nil && s.Summary["source-snapshot-id"] == "" && !named[s.ID]
 	})
-}
-
-// owns reports whether a file is in the table's directories. An imported file may have other users.
-func (m *metadata) owns(location string) bool {
-	return !strings.Contains(location, "/../") && (strings.HasPrefix(location, m.path("data", "")) || strings.HasPrefix(location, m.path("metadata", "")))
 }

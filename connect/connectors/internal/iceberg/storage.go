@@ -69,6 +69,21 @@ func (s *storage) resolve(location string) (address, error) {
 	return address{}, fmt.Errorf("the location %s is not supported: must start with s3://, s3a:// or file:", location)
 }
 
+// owns reports whether a file is in a table's directories. An imported file may have other users.
+func (s *storage) owns(m *metadata, location string) bool {
+	file, err := s.resolve(location)
+	if err != nil {
+		return false
+	}
+	for _, kind := range []string{"data", "metadata"} {
+		directory, err := s.resolve(m.path(kind, ""))
+		if err == nil && file.bucket == directory.bucket && strings.HasPrefix(file.path, strings.TrimRight(directory.path, "/")+"/") {
+			return true
+		}
+	}
+	return false
+}
+
 // settings returns the storage properties for a location. The table's properties, which may hold
 // temporary credentials, take precedence.
 func (s *storage) settings(t *loaded, location string) map[string]string {
