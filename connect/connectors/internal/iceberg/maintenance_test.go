@@ -101,6 +101,30 @@ func TestMergeKeepsEntries(t *testing.T) {
 	}
 }
 
+// Merges leave few manifests, copy each entry only a few times, and spare the manifests of other writers.
+func TestMergePlans(t *testing.T) {
+	const commits = 10_000
+	foreign := manifest{path: "a20083be-1d5f-48ac-af70-b88fefefb507-m0.avro"}
+	list, copied := []manifest{foreign}, int64(0)
+	for n := range commits {
+		for _, set := range planMerges(list, mergeCountDefault, manifestBytesDefault) {
+			m := merged{manifest{path: fmt.Sprint(n, "/M", manifestSuffix)}, map[string]bool{}}
+			for _, input := range set {
+				m.inputs[input.path] = true
+				m.files[1] += input.liveFiles()
+			}
+			copied += m.liveFiles()
+			if list = m.apply(list); len(list) > 8 || m.inputs[foreign.path] {
+				t.Fatalf("commit %d leaves %v", n, list)
+			}
+		}
+		list = append(list, manifest{path: fmt.Sprint(n, "/A", manifestSuffix), files: [3]int64{1}})
+	}
+	if copied < commits || copied > 7*commits {
+		t.Errorf("copied %d entries", copied)
+	}
+}
+
 func FuzzManifest(f *testing.F) {
 	seed, m := numberedManifest(f, 1, int32Value(1))
 	f.Add(seed)

@@ -30,7 +30,7 @@ func (m manifest) isOwn() bool {
 func (m manifest) liveFiles() int64 { return m.files[0] + m.files[1] }
 
 // planMerges returns the sets of manifests to merge. A large manifest joins a set only if the set has
-// at least as many files, so that an entry is copied only a few times.
+// at least half as many files, so that an entry is copied only a few times.
 func planMerges(manifests []manifest, countMin, targetBytes int64) (sets [][]manifest) {
 	small := slices.DeleteFunc(slices.Clone(manifests), func(m manifest) bool { return !m.isOwn() || m.length > targetBytes/2 })
 	for _, group := range groupBy(small, func(m manifest) [2]int64 { return [2]int64{m.spec, m.content} }) {
@@ -41,7 +41,7 @@ func planMerges(manifests []manifest, countMin, targetBytes int64) (sets [][]man
 		var set []manifest
 		var files, bytes int64
 		for i, m := range group {
-			if i == mergeInputsMax || bytes+m.length > targetBytes || i > len(group)/2 && m.liveFiles() > files {
+			if i == mergeInputsMax || bytes+m.length > targetBytes || i > len(group)/2 && m.liveFiles() > 2*files {
 				break
 			}
 			set = append(set, m)
