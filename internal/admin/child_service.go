@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/url"
 
+	"github.com/moldau/moldau/internal/kafkaclient/healthclient"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 
@@ -17,7 +18,7 @@ func (c *Client) ChildService(ctx context.Context, seeds []string, kind string) 
 		}
 	}
 	var node healthapi.Node
-	if healthapi.Send(ctx, c.seed, healthapi.Request{Op: healthapi.OpReport}, &node) != nil {
+	if healthclient.Send(ctx, c.seed, healthapi.Request{Op: healthapi.OpReport}, &node) != nil {
 		return ""
 	}
 	for _, s := range node.Services {
