@@ -27,13 +27,16 @@ func restorePoints(r *request) (any, error) {
 }
 
 // backupSource returns the arguments of a restore that identify the backups. The URL of the store is
-// empty if the caller may not describe the configuration of brokers.
+// empty if backups are disabled, or if the caller may not describe the configuration of brokers.
 func backupSource(r *request) (any, error) {
 	s, err := r.admin().BackupStatus(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	configs, err := r.configValues(admin.BrokerResource(s.Coordinator))
+	var configs map[string]string
+	if s.Enabled {
+		configs, err = r.configValues(admin.BrokerResource(s.Coordinator))
+	}
 	return map[string]any{"store": configs["moldau.store.url"], "clusterId": r.cluster.Watch.Glance(r.Context()).ClusterID}, unlessDenied(err)
 }
 
