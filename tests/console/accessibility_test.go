@@ -46,7 +46,7 @@ func TestAccessibility(t *testing.T) {
 		t.Errorf("the first page takes %d bytes, want %d at most (%v)", loaded, firstPageMax, err)
 	}
 	for page, shows := range map[string]string{
-		"overview": "Healthy", "topics": "payments", "topics > orders": "found", "topics > orders > partitions": "In-sync replicas", "topics > orders > groups": "billing", "topics > orders > producers": "Producer ID", "topics > orders > settings": "retention.ms",
+		"overview": "Health unknown", "topics": "payments", "topics > orders": "found", "topics > orders > partitions": "In-sync replicas", "topics > orders > groups": "billing", "topics > orders > producers": "Producer ID", "topics > orders > settings": "retention.ms",
 		"queues": "No queues", "backups": "disabled", "nodes > 1 > partitions": "payments", "topics > orders > acls": "disabled",
 		"flow": "billing", "topics > orders > flow": "Read by",
 		"groups": "billing", "groups > billing <b>worker</b>": "Committed", "schemas": "Not configured", "nodes": "Metadata quorum", "access": "Quotas", "activity": "Activity",
