@@ -30,8 +30,15 @@ type Purge struct {
 
 // PlanPurge returns the new log start offsets of topics. It fails unless all topics can be purged.
 func (c *Client) PlanPurge(ctx context.Context, spec PurgeSpec, topics ...string) ([]Purge, error) {
+	internal, err := c.InternalTopics(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var plan []Purge
 	for _, topic := range slices.Compact(slices.Sorted(slices.Values(topics))) {
+		if internal.Has(topic) {
+			return nil, fmt.Errorf("purge topic %s: it is an internal topic, which holds the state of the cluster or of a service", topic)
+		}
 		part, err := c.planTopicPurge(ctx, spec, topic)
 		if err != nil {
 			return nil, fmt.Errorf("purge topic %s: %w", topic, RequestError(err, ""))
@@ -42,9 +49,6 @@ func (c *Client) PlanPurge(ctx context.Context, spec PurgeSpec, topics ...string
 }
 
 func (c *Client) planTopicPurge(ctx context.Context, spec PurgeSpec, topic string) ([]Purge, error) {
-	if IsInternalTopic(topic) {
-		return nil, errors.New("it is an internal topic, which holds the state of the cluster or of a service")
-	}
 	if obstacle := purgeObstacle(topic, c.topicValues(ctx, topic)); obstacle != "" {
 		return nil, RequestError(kerr.PolicyViolation, obstacle)
 	}
