@@ -220,7 +220,8 @@ func (s *sink) bind(r *row, t *target) error {
 		}
 		var err error
 		c.arg, err = s.encoder.argument(c.field, r.schemas[i], r.values[i])
-		if c.unavailable = i >= len(r.keys) && tabular.IsPlaceholder(r.values[i], s.placeholder); c.unavailable {
+		c.unavailable = i >= len(r.keys) && tabular.IsPlaceholder(r.values[i], s.placeholder)
+		if c.unavailable {
 			if r.unavailable++; err != nil || c.kind != textKind && c.kind != bytesKind { // the type cannot hold the placeholder
 				c.arg, err = nil, nil
 			}
