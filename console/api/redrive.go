@@ -138,13 +138,27 @@ func (a *API) redrive(r *request, out *lines) (err error) {
 		if state.Unknown > 0 {
 			return fmt.Errorf("nothing was deleted, because %s skipped", messagesWere(state.Unknown))
 		}
-		if err := r.admin().DeleteRecords(r.Context(), acked); err != nil {
+		if err := r.deleteRedriven(known[reader.Topic].ID, acked); err != nil {
 			return fmt.Errorf("all messages were sent, but deleting them from the dead letter queue failed: %w", err)
 		}
 		state.Removed = len(acked) > 0
 	}
 	state.Done = true
 	return report(p)
+}
+
+// deleteRedriven deletes the records before the given offsets, if the request's topic still has the given
+// ID. DeleteRecords identifies a topic only by its name, and a redrive can take hours.
+func (r *request) deleteRedriven(id kadm.TopicID, before kadm.Offsets) error {
+	name := r.PathValue("topic")
+	current, err := r.fetchTopics(name)
+	if err = cmp.Or(err, current[name].Err); err != nil {
+		return err
+	}
+	if current[name].ID != id {
+		return fmt.Errorf("topic %s was recreated during the redrive", name)
+	}
+	return r.admin().DeleteRecords(r.Context(), before)
 }
 
 func messagesWere(n int) string {

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -88,6 +89,40 @@ func TestRedriveOfShareGroups(t *testing.T) {
 	l.post("/topics/other/redrive", `{"to":"tiny","remove":true}`, "failed after 0 messages were sent: topic tiny")
 	l.post("/topics/jobs/empty", `{}`)
 	l.post("/topics/dlq.false/redrive", `{"remove":true}`, "is deleted or not committed", "nothing was deleted")
+}
+
+func TestRedriveDeletesOnlyWhatItSent(t *testing.T) {
+	t.Parallel()
+	brokers := startSmallNode(t)
+	l := newLedger(t, brokers, node.Service(t, "console", brokers, quickConsole()...))
+	l.create("jobs", "alike", "recreated", "target")
+	t.Run("different records from one position", func(t *testing.T) {
+		l := newLedger(t, brokers, l.console)
+		for _, r := range []*kgo.Record{{}, {Value: []byte{}}, {Headers: []kgo.RecordHeader{{Key: "job"}}}, {}} {
+			r.Topic, r.Key = "alike", []byte("k")
+			for _, h := range [][2]string{{"topic", "jobs"}, {"partition", "0"}, {"offset", "0"}} {
+				r.Headers = append(r.Headers, kgo.RecordHeader{Key: "__dlq.errors." + h[0], Value: []byte(h[1])})
+			}
+			l.must(l.plain.ProduceSync(t.Context(), r).FirstErr())
+		}
+		l.post("/topics/alike/redrive", `{"remove":true}`, `"to":{"jobs":3}`, `has the same message":1`, `"removed":true`)
+	})
+	t.Run("recreated queue", func(t *testing.T) {
+		l := newLedger(t, brokers, l.console)
+		l.write(l.plain, "recreated", "a", "b", "c", "d")
+		var redrive sync.WaitGroup
+		defer redrive.Wait()
+		redrive.Go(func() {
+			call(t, l.console, "POST", "/topics/recreated/redrive", `{"to":"target","rate":1,"remove":true}`)
+		})
+		l.awaitAPI("/topics/target/records", `"text":"a"`)
+		_, err := l.admin.DeleteTopic(t.Context(), "recreated")
+		l.must(err)
+		l.create("recreated")
+		l.write(l.client(), "recreated", "1", "2", "3", "4", "5")
+		redrive.Wait()
+		l.command("consume recreated -e -f %v", "12345")
+	})
 }
 
 func TestRedriveOfSQL(t *testing.T) {

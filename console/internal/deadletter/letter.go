@@ -156,8 +156,14 @@ func (l *Letter) ID() (ID, bool) {
 	if l.writer != share { // a share group stamps a dead letter with the time of the failure
 		fmt.Fprintln(h, l.Timestamp.UnixMilli())
 	}
-	fmt.Fprintln(h, l.Topic, l.Partition, l.Offset, len(l.Key))
-	h.Write(l.Key)
-	h.Write(l.Value)
+	fmt.Fprintln(h, l.Topic, l.Partition, l.Offset)
+	parts := [][]byte{l.Key, l.Value} // a recreated topic has other records at the same positions
+	for _, header := range l.Headers {
+		parts = append(parts, []byte(header.Key), header.Value)
+	}
+	for _, part := range parts {
+		fmt.Fprintln(h, len(part), part == nil)
+		h.Write(part)
+	}
 	return ID(h.Sum(nil)), l.located()
 }
