@@ -65,7 +65,7 @@ func (s *schemas) decode(reader *service.Caller, data []byte) *records.Decoded {
 	}
 	_, avro := codec.Schema().(*schema.AvroSchema)
 	_, protobuf := codec.Schema().(*schema.ProtobufSchema)
-	return &records.Decoded{JSON: text, Schema: "schema " + id.String(), Unions: avro, Protobuf: protobuf}
+	return &records.Decoded{JSON: text, Schema: "schema " + id.String(), Unions: avro, Protobuf: protobuf, HasJSONName: codec.HasJSONName}
 }
 
 func (s *schemas) codec(reader *service.Caller, id serde.ID) (*serde.Codec, error) {

@@ -34,7 +34,7 @@ func ParseDescriptors(data []byte) (*Descriptors, error) {
 	if err != nil {
 		return nil, fmt.Errorf("invalid descriptor set: %w; %s", legible(err), advice)
 	}
-	d := &Descriptors{format: &protobufFormat{files: files, types: resolver{dynamicpb.NewTypes(files)}, hasForms: hasForms(files)}}
+	d := &Descriptors{format: &protobufFormat{files: files, types: resolver{dynamicpb.NewTypes(files)}, hasForms: hasForms(files), jsonNames: jsonNamesOf(files)}}
 	for file := range files.RangeFiles {
 		d.addNames(file.Messages())
 	}

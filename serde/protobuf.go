@@ -24,6 +24,8 @@ type protobufFormat struct {
 	types   resolver
 	// hasForms is set if the files define a message type that has a form.
 	hasForms bool
+	// jsonNames returns the JSON names of all fields, by field name.
+	jsonNames func() map[string][]string
 }
 
 func newProtobufFormat(s *schema.ProtobufSchema, name string) (*protobufFormat, error) {
@@ -35,7 +37,7 @@ func newProtobufFormat(s *schema.ProtobufSchema, name string) (*protobufFormat, 
 	if err != nil {
 		return nil, err
 	}
-	f := &protobufFormat{schema: s, files: files, types: resolver{dynamicpb.NewTypes(files)}, hasForms: hasForms(files)}
+	f := &protobufFormat{schema: s, files: files, types: resolver{dynamicpb.NewTypes(files)}, hasForms: hasForms(files), jsonNames: jsonNamesOf(files)}
 	if name == "" {
 		var ok bool
 		if name, ok = s.File.MessageName([]int{0}); !ok {

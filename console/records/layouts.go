@@ -34,7 +34,7 @@ func (r *Record) decodeMessage(isKey bool, data []byte) *Decoded {
 	if err != nil {
 		return &Decoded{Error: err.Error()}
 	}
-	return &Decoded{JSON: text, Schema: m.Name, Protobuf: true, oneWay: true}
+	return &Decoded{JSON: text, Schema: m.Name, Protobuf: true, HasJSONName: m.In.HasJSONName, oneWay: true}
 }
 
 // decodeWindow decodes a windowed key to an object with the fields key, windowStart and windowEnd. It

@@ -38,7 +38,7 @@ func (m Masks) header(name string) bool {
 func redact(d *Decoded, paths [][]string) []byte {
 	text := d.JSON
 	for _, path := range paths {
-		c := redactor{scanner: scanner{text: text, unions: d.Unions, protobuf: d.Protobuf}}
+		c := redactor{scanner: scanner{text: text, unions: d.Unions, protobuf: d.Protobuf}, hasJSONName: d.HasJSONName}
 		c.value(path)
 		text = append(c.out, text[c.copied:]...)
 	}
@@ -50,6 +50,8 @@ type redactor struct {
 	scanner
 	out    []byte
 	copied int // bytes of text copied so far
+
+	hasJSONName func(field, jsonName string) bool // as in Decoded
 }
 
 // value consumes one value.
@@ -68,7 +70,7 @@ func (c *redactor) value(path []string) {
 			switch {
 			case first && c.unions && string(name) != path[0] && path[0] != "*" && c.last():
 				c.value(path)
-			case path[0] == "*" || c.names(name, path[0]):
+			case path[0] == "*" || c.names(name, path[0]) || c.hasJSONName != nil && c.hasJSONName(path[0], string(name)):
 				c.value(path[1:])
 			default:
 				c.skip()

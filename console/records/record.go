@@ -36,6 +36,8 @@ type Decoded struct {
 	Unions bool
 	// Protobuf is set for Protobuf, whose JSON has the field card_number as cardNumber.
 	Protobuf bool
+	// HasJSONName, if not nil, reports whether the schema gives a field that name in JSON.
+	HasJSONName func(field, jsonName string) bool
 
 	oneWay bool         // the console cannot encode the JSON again
 	window *windowedKey // nil unless the data is a windowed key

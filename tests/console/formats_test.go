@@ -21,7 +21,7 @@ import (
 
 const shopDescriptors = `file { name: "shop.proto" package: "shop" syntax: "proto3"
 	message_type { name: "Order" field { name: "id" number: 1 type: TYPE_INT32 } field { name: "card_number" number: 2 type: TYPE_STRING } }
-	message_type { name: "Note" field { name: "title" number: 1 type: TYPE_STRING } field { name: "text" number: 2 type: TYPE_STRING } } }`
+	message_type { name: "Note" field { name: "title" number: 1 type: TYPE_STRING } field { name: "text" number: 2 type: TYPE_STRING json_name: "body" } } }`
 
 // eightBytes is a shop.Order with the length of an int64.
 const eightBytes = "\x08\x07\x12\x04<hr>"
@@ -36,7 +36,7 @@ func startWithDescriptors(t *testing.T) (l *ledger, file string) {
 	l.must(err)
 	l.must(os.WriteFile(file, data, 0o600))
 	l.console = node.Service(t, "console", brokers, append(quickConsole(), "moldau.console.protobuf.descriptors="+file,
-		"moldau.console.formats=orders*:value=shop.Order,visits:window=session", "moldau.console.masks=orders-masked:value.card_number")...)
+		"moldau.console.formats=orders*:value=shop.Order,visits:window=session,notes:value=shop.Note", "moldau.console.masks=orders-masked:value.card_number,notes:value.text")...)
 	for _, topic := range []string{"orders", "orders-masked", "unknown"} {
 		l.create(topic)
 		l.write(l.plain, topic, eightBytes)
@@ -48,9 +48,12 @@ func TestProtobufDescriptors(t *testing.T) {
 	t.Parallel()
 	l, file := startWithDescriptors(t)
 	raw := base64.StdEncoding.EncodeToString([]byte(eightBytes))
+	l.create("notes")
+	l.write(l.plain, "notes", "\x0a\x01a\x12\x06secret")
 	for path, want := range map[string]string{
-		"orders/records?q=value.id%3D7":                  `"found":1`,
-		"orders/records?q=value.card_number+contains+hr": `"found":1`,
+		"notes/export":                                         `{\"title\":\"a\",\"body\":\"•••\"}`,
+		"orders/records?q=value.id%3D7":                        `"found":1`,
+		"orders/records?q=value.card_number+contains+hr":       `"found":1`,
 		"orders/export":                                        `"value":"{\"id\":7,\"cardNumber\":\"<hr>\"}","valueBase64":"` + raw,
 		"orders/export?form=csv":                               `""cardNumber"":""<hr>""`,
 		"orders/records?valueFormat=protobuf:shop.Note":        "the field title has another type",
