@@ -4,17 +4,25 @@ func balancerChecks() []check {
 	return []check{
 		{
 			id: "balancer-blocked", severity: Broken, alerts: "MoldauBalancerBlocked", page: "balance", manual: "balance-a-cluster.md",
-			when:   "No plan solves a problem that the balancer has found.",
+			when:   "No plan moves all replicas off a dead broker.",
 			remedy: "Add a broker or disk space. The command shows the best plan.",
 			metric: "moldau_balancer_finding_blocked",
-			each:   onBalancer("cluster rebalance", "The balancer has no plan that moves all affected replicas."),
+			each:   where("kind", []string{"dead-broker"}, onBalancer("cluster rebalance", "The balancer has no plan that moves all affected replicas.")),
 		},
 		{
 			id: "balancer-waiting", severity: Warning, alerts: "MoldauBalancerWaiting", page: "balance", manual: "balance-a-cluster.md",
-			when:   "The balancer has found a dead broker or a full disk.",
+			when:   "The balancer has found a dead broker.",
 			remedy: "Unless a task is running, execute the plan on the console's Balance page. The command shows the running moves.",
 			metric: "moldau_balancer_finding",
-			each:   where("kind", []string{"dead-broker", "full-disk"}, onBalancer("topic reassign --status", "Replicas must move off a dead broker or a full disk.")),
+			each:   where("kind", []string{"dead-broker"}, onBalancer("topic reassign --status", "Replicas must move off a dead broker.")),
+		},
+		{
+			// Such a disk can have terabytes free. The storage checks report a real shortage.
+			id: "balancer-disk-threshold", severity: Risk, page: "balance", manual: "balance-a-cluster.md",
+			when:   "The usage of a disk exceeds the balancer's `disk.capacity.threshold`.",
+			remedy: "Move replicas, or add a broker or disk space. The command shows the best plan.",
+			metric: "moldau_balancer_finding",
+			each:   where("kind", []string{"full-disk"}, onBalancer("cluster rebalance", "The usage of a disk exceeds the balancer's threshold.")),
 		},
 		{
 			id: "balancer-failed", severity: Warning, alerts: "MoldauBalancerTaskFailed", page: "balance", manual: "balance-a-cluster.md",

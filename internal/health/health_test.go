@@ -21,10 +21,14 @@ func withReport(report healthapi.Node) *Facts {
 }
 
 func TestEveryMetricCausesItsFinding(t *testing.T) {
-	labels := map[string]string{"topic": "t", "connector": "c", "query": "q", "status": "failed", "reason": "error", "state": "archiving", "kind": "full-disk"}
+	labels := map[string]string{"topic": "t", "connector": "c", "query": "q", "status": "failed", "reason": "error", "state": "archiving"}
 	for _, c := range checks() {
 		if c.metric == "" {
 			continue
+		}
+		labels["kind"] = "dead-broker"
+		if c.id == "balancer-disk-threshold" {
+			labels["kind"] = "full-disk"
 		}
 		s := healthapi.Sample{Name: c.metric, Labels: labels, UnchangedMs: 2 * moveStallMs}
 		if c.id == "certificate-expiring" {
@@ -103,5 +107,13 @@ func TestOverdueBackups(t *testing.T) {
 		if r := Evaluate(f, false); r.Status != c.want {
 			t.Errorf("%+v: %+v", c, r)
 		}
+	}
+}
+
+func TestDiskAboveTheBalancersThresholdIsOnlyARisk(t *testing.T) {
+	labels := map[string]string{"kind": "full-disk"}
+	samples := []healthapi.Sample{{Name: "moldau_balancer_finding", Labels: labels}, {Name: "moldau_balancer_finding_blocked", Labels: labels}}
+	if r := Evaluate(withReport(healthapi.Node{Metrics: healthapi.Metrics{Samples: samples}}), true); r.Status != Healthy {
+		t.Errorf("%+v", r)
 	}
 }
