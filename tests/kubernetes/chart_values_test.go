@@ -102,6 +102,22 @@ services: {connect: {enabled: true, env: [{name: A, value: b}], volumes: [{name:
 	}
 }
 
+func TestChartLetsEveryServiceReportItsHealth(t *testing.T) {
+	helm := exec.CommandContext(t.Context(), Program(t, "helm"), "template", "moldau", chartDir, "--values=-", "--kube-version=1.34.0",
+		"--set=auth.enabled=true,image.repository=example.com/moldau,image.tag=v1")
+	helm.Stdin = strings.NewReader(chartServices)
+	manifests, err := helm.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, manifests)
+	}
+	for _, service := range []string{"registry", "connect", "console", "sql", "balancer", "mirror"} {
+		// Alter implies Describe.
+		if !regexp.MustCompile(`"--allow=moldau-` + service + `","--operation=(describe|alter)(,[a-z-]+)?","--cluster"`).Match(manifests) {
+			t.Errorf("the user of service %s may not describe the cluster", service)
+		}
+	}
+}
+
 func TestChartRejectsInvalidValues(t *testing.T) {
 	r := newChartRelease(t)
 	r.image = "example.com/moldau:1"

@@ -50,7 +50,8 @@
 
 {{/*
 The ACLs of a service, as a YAML list with the flags of one `moldau acl add` in each element. They equal the ACLs
-that a node grants with --with. The arguments are the service's name and its flattened properties.
+that a node grants with --with, plus Describe on the cluster for health reports (Alter implies it).
+The arguments are the service's name and its flattened properties.
 */}}
 {{- define "moldau.serviceACLs" -}}
 {{- $service := first . }}{{ $config := last . -}}
@@ -58,6 +59,7 @@ that a node grants with --with. The arguments are the service's name and its fla
 {{- $topic := dig "kafkastore.topic" "_schemas" $config }}{{ $group := dig "schema.registry.group.id" "schema-registry" $config }}
 - [--operation=all, "--topic={{ $topic }}", "--group={{ $group }}", "--transactional-id=moldau-registry-{{ $group }}-{{ $topic }}"]
 - [--operation=read, --topic=_moldau-mirror]
+- [--operation=describe, --cluster]
 {{- else if eq $service "connect" -}}
 {{- $group := dig "group.id" "connect-cluster" $config }}
 - - --operation=all
@@ -67,6 +69,7 @@ that a node grants with --with. The arguments are the service's name and its fla
   - "--topic={{ dig "offset.storage.topic" "connect-offsets" $config }}"
   - "--topic={{ dig "status.storage.topic" "connect-status" $config }}"
 - [--operation=all, --prefixed, --group=connect-, "--transactional-id={{ $group }}"]
+- [--operation=describe, --cluster]
 {{- else if eq $service "console" }}
 - ["--operation=describe,describe-configs", --cluster, "--topic=*"]
 - [--operation=describe, "--group=*"]
@@ -75,6 +78,7 @@ that a node grants with --with. The arguments are the service's name and its fla
 {{- $id := dig "ksql.service.id" "default_" $config }}
 - [--operation=all, --prefixed, "--topic=_moldau-sql-{{ $id }}", "--group=_moldau-sql-{{ $id }}", "--transactional-id=_moldau-sql-{{ $id }}"]
 - [--operation=all, "--topic={{ dig "ksql.logging.processing.topic.name" (print $id "ksql_processing_log") $config }}"]
+- [--operation=describe, --cluster]
 {{- $anonymous := eq (dig "authentication.method" "" $config | upper) "NONE" }}
 {{- $passwordFile := and (or (hasKey $config "moldau.http.password.file") (hasKey $config "authentication.realm")) (ne (get $config "moldau.http.password.acls") "true") }}
 {{- if not (or $anonymous $passwordFile) }}
@@ -91,6 +95,8 @@ that a node grants with --with. The arguments are the service's name and its fla
 - ["--operation=create,read,write,alter,alter-configs", "--topic=*"]
 {{- if ne (get $config "sync.acls") "false" }}
 - [--operation=alter, --cluster]
+{{- else }}
+- [--operation=describe, --cluster]
 {{- end }}
 {{- end }}
 {{- end -}}
