@@ -88,8 +88,8 @@ func clusterChecks() []check {
 			run:    notChecked,
 		},
 		{
-			id: "controller-not-checked", severity: Unknown, page: "nodes", manual: "check-health.md#check-a-node", doctorOnly: true,
-			when:   "A voter is not a broker, so clients cannot request its report. Only `moldau doctor` shows this.",
+			id: "controller-not-checked", severity: Unknown, page: "nodes", manual: "check-health.md#check-a-node",
+			when:   "A voter is not a broker, so clients cannot request its report.",
 			remedy: "Monitor the node's HTTP endpoints. The command shows the voters.",
 			run:    controllersNotChecked,
 		},

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/health/sampler"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
@@ -52,7 +53,10 @@ func TestUnknownIsNeverHealthy(t *testing.T) {
 		"truncated":        func(f *Facts) { f.Brokers[0].Report.Incomplete = "too many" },
 		"starting":         func(f *Facts) { f.Brokers[0].Report.Services = []healthapi.Service{{Unready: "starting"}} },
 		"vanished service": func(f *Facts) { f.Topics[0].Name = "connect-configs" },
-		"foreign service":  func(f *Facts) { f.Brokers[0].Groups = []Group{{ProtocolType: "sr", State: "Stable"}} },
+		"only a controller": func(f *Facts) {
+			f.Quorum = &admin.Quorum{LeaderID: 9, Voters: []admin.QuorumReplica{{ReplicaID: 9}}}
+		},
+		"foreign service": func(f *Facts) { f.Brokers[0].Groups = []Group{{ProtocolType: "sr", State: "Stable"}} },
 	} {
 		f := withReport(healthapi.Node{})
 		change(f)

@@ -56,8 +56,6 @@ type check struct {
 	remedy   string
 	manual   string // relative to docs/how-to
 	page     string
-	// doctorOnly excludes the check when risks are excluded.
-	doctorOnly bool
 	// A check has either run, or a metric and a function that receives each of its samples.
 	run    func(*evaluation)
 	metric string
@@ -96,7 +94,7 @@ func Evaluate(facts *Facts, risks bool) Report {
 	e.indexSamples()
 	r := Report{Status: Healthy, Findings: []Finding{}}
 	for _, c := range checks() {
-		if risks || c.severity != Risk && !c.doctorOnly {
+		if risks || c.severity != Risk {
 			r.Findings = append(r.Findings, e.findings(c)...)
 		}
 	}
