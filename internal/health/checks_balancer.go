@@ -4,10 +4,10 @@ func balancerChecks() []check {
 	return []check{
 		{
 			id: "balancer-blocked", severity: Broken, alerts: "MoldauBalancerBlocked", page: "balance", manual: "balance-a-cluster.md",
-			when:   "No plan moves all replicas off a dead broker.",
+			when:   "The balancer has no plan for a dead broker, a new broker or an imbalance.",
 			remedy: "Add a broker or disk space. The command shows the best plan.",
 			metric: "moldau_balancer_finding_blocked",
-			each:   where("kind", []string{"dead-broker"}, onBalancer("cluster rebalance", "The balancer has no plan that moves all affected replicas.")),
+			each:   where("kind", []string{"dead-broker", "new-broker", "imbalance"}, onBalancer("cluster rebalance", "The balancer has no plan that moves all affected replicas.")),
 		},
 		{
 			id: "balancer-waiting", severity: Warning, alerts: "MoldauBalancerWaiting", page: "balance", manual: "balance-a-cluster.md",
