@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -118,11 +119,16 @@ func (h *plantHunt) build(ctx context.Context, o *options, kind engine.Kind) (*r
 	}
 	own := *o
 	own.out, own.plant = filepath.Join(o.out, "plants", h.plant.Name), h.plant.Name
-	guest, err := engine.Build(ctx, engine.Config{Engine: kind, Package: guestPackage, Dir: ".", Replace: files, Tags: h.plant.Tags()})
+	r, err := withGuest(&own, nil)
 	if err != nil {
-		return nil, fmt.Errorf("plant %s: %w", h.plant.Name, err)
+		return nil, err
 	}
-	return withGuest(&own, guest)
+	// The guests of all plants would fill a disk, so each one is removed with its runner.
+	r.guest, err = engine.Build(ctx, engine.Config{Engine: kind, Package: guestPackage, Dir: ".", Out: r.work, Replace: files, Tags: h.plant.Tags()})
+	if err != nil {
+		return nil, fmt.Errorf("plant %s: %w", h.plant.Name, errors.Join(err, os.RemoveAll(r.work)))
+	}
+	return r, nil
 }
 
 // run tries the seeds until one finds the bug.
