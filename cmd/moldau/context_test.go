@@ -70,6 +70,7 @@ func TestContexts(t *testing.T) {
 	u.expect(map[string]string{"MOLDAU_BROKERS": open}, "topic list", "on-open")
 	u.expect(nil, "topic list --context qa", "the contexts are dev, prod")
 	u.expect(nil, "registry --context dev", "a service does not use contexts")
+	u.expect(nil, "registry --tls --set invalid", "a service does not use --tls")
 
 	u.expect(nil, "context use dev", "using context dev")
 	u.expect(nil, "schema list --format json", "from-registry")

@@ -78,6 +78,16 @@ func (a *App) selectContext() (s selectedContext, err error) {
 // ContextFlagGiven reports whether the command line has --context.
 func (a *App) ContextFlagGiven() bool { return a.flags != nil && a.flags.Changed("context") }
 
+// SecurityFlagGiven returns the name of a TLS or SASL flag on the command line, or "".
+func (a *App) SecurityFlagGiven() string {
+	for _, name := range []string{"command-config", "user", "password-file", "sasl-mechanism", "keytab", "kerberos-service", "tls-ca", "tls"} {
+		if a.flags != nil && a.flags.Changed(name) {
+			return name
+		}
+	}
+	return ""
+}
+
 // serviceAddress returns the address of a service, given the value of its flag.
 func (a *App) serviceAddress(f ServiceFlag, value string) string {
 	if value == "" || a.context.explicit && value == a.Getenv(f.Variable) {
