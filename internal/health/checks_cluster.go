@@ -145,7 +145,7 @@ func (b *Broker) problems() []string {
 func nodeProblems(e *evaluation) {
 	for _, b := range e.Brokers {
 		for _, problem := range b.problems() {
-			if !strings.HasPrefix(problem, "log directory ") { // disks have their own checks
+			if !strings.HasPrefix(problem, "log directory ") && !strings.HasPrefix(problem, MasterKeyProblem) { // these have their own checks
 				e.add(id(b.ID), e.command("cluster safe-to-stop", id(b.ID)), "Broker %d reports: %s.", b.ID, problem)
 			}
 		}

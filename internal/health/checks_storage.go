@@ -113,6 +113,12 @@ func storageChecks() []check {
 			each:   onBroker("keys status --no-scan", "Broker %s cannot use the master key or store the key ring."),
 		},
 		{
+			id: "master-key-lost", severity: Broken, page: "nodes", manual: "encrypt-data-at-rest.md",
+			when:   "The master key no longer opens the key ring of a running broker.",
+			remedy: "Do not stop the node. Restore the key file, or the access to the key server. The command shows the required key.",
+			run:    masterKeysLost,
+		},
+		{
 			id: "key-errors", severity: Broken, alerts: "MoldauEncryptionKeyUnavailable", page: "nodes", manual: "encrypt-data-at-rest.md",
 			when:   "A broker has recently failed to encrypt or decrypt records.",
 			remedy: "Give the node its master keys. The command shows the keys of each node.",
@@ -221,4 +227,17 @@ func retentionPaused(e *evaluation) {
 
 func keysIncomplete(e *evaluation, _ sample) {
 	e.add("", e.command("keys status --no-scan"), "A change of the encryption keys is not complete. The old master keys are still needed.")
+}
+
+// MasterKeyProblem starts the problem that a broker reports if the probe of its master key fails.
+const MasterKeyProblem = "master key: "
+
+func masterKeysLost(e *evaluation) {
+	for _, b := range e.Brokers {
+		for _, problem := range b.problems() {
+			if why, ok := strings.CutPrefix(problem, MasterKeyProblem); ok {
+				e.add(id(b.ID), e.command("keys status --no-scan"), "Broker %d cannot use its master key, so it could not start again.", b.ID).Detail = why
+			}
+		}
+	}
 }

@@ -106,6 +106,12 @@ func storageFailures(t *testing.T) {
 			c.run("moldau config alter broker --config moldau.retention.paused=true")
 			return nil
 		}},
+		failure{"replaced master key", "master-key-lost", "does not contain this key", func() func() {
+			key := filepath.Join(c.dir, "master.key")
+			must(t, os.Rename(key, key+".saved"))
+			must(t, os.WriteFile(key, []byte(strings.Repeat("a5", 32)), 0o600))
+			return func() { must(t, os.Rename(key+".saved", key)) }
+		}},
 		failure{"lost store", "store-unavailable", "", func() func() {
 			restore := c.obstruct(filepath.Join(c.dir, "store"))
 			return func() {

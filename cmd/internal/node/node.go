@@ -45,6 +45,7 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 	e.config.Restore, e.config.LogLevel, e.config.InitialUsers = restore, level, users
 	doctor := &diagnosis.Handler{ID: cfg.NodeID, More: keys.metrics(), Children: supervisor.Health, CPUProfile: cpuProfile(cfg), FilesMax: openFilesMax(), Clock: sysclock.New()}
 	e.config.Diagnose = doctor.Serve
+	e.config.MasterKey = doctor.WatchKey(e.config.MasterKey)
 	node, err := broker.New(e.config)
 	if err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/cmd/internal/node/buildinfo"
+	"github.com/moldau/moldau/internal/health"
 	"github.com/moldau/moldau/internal/health/sampler"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
@@ -42,6 +43,7 @@ type Handler struct {
 	FilesMax   int
 	Clock      clock.Clock
 
+	key     watchedKey
 	roster  roster
 	mu      sync.Mutex // guards sampler
 	sampler sampler.Sampler
@@ -83,13 +85,21 @@ func (h *Handler) report() healthapi.Node {
 			s.Groups = nil
 		}
 	})
+	keyKnown, keyErr := h.key.check(h.Clock)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return healthapi.Node{
+	report := healthapi.Node{
 		ID: h.ID, Version: buildinfo.Read().Version, FilesMax: h.FilesMax, Problems: h.Node.Troubles(), LagUnknown: lagUnknown,
 		Metrics:  h.sampler.Sample(metrics, h.Clock.Mono(), samplesBytesMax),
 		Services: append(h.Children(h.ID), h.roster.list(h.Clock.Mono())...),
 	}
+	if keyErr != nil {
+		report.Problems = append(report.Problems, health.MasterKeyProblem+keyErr.Error())
+	}
+	if !keyKnown {
+		report.Incomplete = "the key server has not responded yet"
+	}
+	return report
 }
 
 // registry returns the node's metrics, without those that trim removes.
