@@ -50,7 +50,10 @@ func (c *site) diagnose() (report health.Report, verdict api.Verdict, err error)
 
 func (c *site) checkHealthy() error {
 	report, verdict, err := c.diagnose()
-	return errors.Join(err, wait.Expect(report.Status == health.Healthy && verdict.Level == "good", "doctor: %+v\noverview: %+v", report, verdict))
+	// A steady load does fill a small disk within days, so the console's forecast depends on the host.
+	onlyForecast := len(verdict.Notes) > 0 && !slices.ContainsFunc(verdict.Notes, func(n api.Note) bool { return n.Check != "disk-filling" })
+	good := verdict.Level == "good" || onlyForecast
+	return errors.Join(err, wait.Expect(report.Status == health.Healthy && good, "doctor: %+v\noverview: %+v", report, verdict))
 }
 
 // awaitFinding waits until both views have a finding, or until neither has it.
