@@ -19,7 +19,7 @@ func TestPurge(t *testing.T) {
 		{"t _schemas", "internal topic", "abcd"},
 		{"t -p 0,2", "partition 2 does not exist", "abcd"},
 		{"t --before 2", "partition 1 ends at offset 1", "abcd"},
-		{"t --before=", "must be an offset or @TIME", "abcd"},
+		{"t --before=", "--before has no value", "abcd"},
 		{"t --partition=", "invalid", "abcd"},
 		{"t --before -1", "must be an offset or @TIME", "abcd"},
 		{"t --before @2999-01-01T00:00:00Z", "in the future", "abcd"},

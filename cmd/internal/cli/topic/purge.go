@@ -23,10 +23,8 @@ func purgeCommand(a *clikit.App) *cobra.Command {
 	c.Flags().StringVar(&before, "before", "", "delete only the records before an offset or @TIME")
 	dryRun := clikit.DryRunFlag(c)
 	c.RunE = func(_ *cobra.Command, names []string) error {
-		if c.Flags().Changed("before") { // an unset shell variable must not delete everything
-			if err := parseBefore(&spec, before, time.Now()); err != nil {
-				return err
-			}
+		if err := parseBefore(&spec, before, time.Now()); err != nil {
+			return err
 		}
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 			plan, err := client.PlanPurge(ctx, spec, names...)
@@ -41,6 +39,9 @@ func purgeCommand(a *clikit.App) *cobra.Command {
 
 // parseBefore stores the value of --before in spec.
 func parseBefore(spec *admin.PurgeSpec, text string, now time.Time) error {
+	if text == "" {
+		return nil
+	}
 	if when, ok := strings.CutPrefix(text, "@"); ok {
 		ms, err := clikit.ParseTime(when, now)
 		if err != nil {
