@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"strings"
 	"sync"
 	"time"
@@ -159,7 +158,7 @@ func (c *factCache) refresh(r *request, e *cachedFacts) {
 	may, err := service.CallerOf(ctx).MayDescribeCluster(ctx)
 	config := gather.Config{Client: r.client, Clock: r.api.Clock, Timeout: checkTimeout, Restricted: !may && err == nil}
 	if r.cluster.Worker != nil {
-		worker := jsonapi.Endpoint{Name: "the worker", URL: "http://connect", HTTP: httpclient.Over(asCaller{r.cluster.Worker}, checkTimeout)}
+		worker := jsonapi.Endpoint{Name: "the worker", URL: "http://connect", HTTP: httpclient.Over(withCallerCredentials{r.cluster.Worker}, checkTimeout)}
 		config.Connectors = func(ctx context.Context) (map[string]connectclient.Entry, error) {
 			return connectclient.New(worker, r.api.Clock, 0).List(ctx, false)
 		}
@@ -175,15 +174,4 @@ func (c *factCache) refresh(r *request, e *cachedFacts) {
 	defer c.mu.Unlock()
 	close(e.running)
 	e.facts, e.at, e.running = facts, now, nil
-}
-
-// asCaller adds the credentials of the caller in a request's context.
-type asCaller struct{ next http.RoundTripper }
-
-func (t asCaller) RoundTrip(r *http.Request) (*http.Response, error) {
-	if header := service.CallerOf(r.Context()).Authorization(); header != "" {
-		r = r.Clone(r.Context())
-		r.Header.Set("Authorization", header)
-	}
-	return t.next.RoundTrip(r)
 }
