@@ -368,7 +368,11 @@ func checkOpenTransaction(l *ledger) {
 	defer server.Close()
 	l.console = server.URL
 	l.await("the open transaction", "stuck", func() string { return fmt.Sprint(watcher.Picture().Transactions) })
-	l.awaitAPI("/overview", "No issues found.")
+	withoutIssues := "Healthy. No issues found."
+	if strings.Contains(l.Name(), "ApacheKafka") { // its brokers give no health report
+		withoutIssues = "Health unknown. Some checks could not run."
+	}
+	l.awaitAPI("/overview", withoutIssues)
 	on.aheadMs.Store(time.Hour.Milliseconds())
 	l.awaitAPI("/overview", `{"level":"warn","text":"Transaction stuck has been open for 6`)
 	l.awaitAPI("/overview", `minutes. Consumers of blocked with isolation.level=read_committed cannot read past it.","page":"topic","name":"blocked",`)
