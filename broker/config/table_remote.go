@@ -65,7 +65,7 @@ func remoteEntries() []Entry {
 		{Name: "remote.log.storage.system.enable", Type: Boolean, Scope: ScopeBroker, Default: value("false"), Importance: Medium,
 			Doc: "Whether topics may enable tiered storage. If the property is not set, moldau.store.url enables tiered storage."},
 		{Name: "moldau.store.url", Type: String, Scope: ScopeBroker, Default: value(""), Importance: Medium,
-			Doc: "The object store of the cluster, as s3://bucket/prefix or file:///path. All brokers must use the same store."},
+			Doc: "The object store of the cluster, as s3://bucket/prefix, gs://bucket/prefix, azblob://container/prefix?account=name or file:///path. All brokers must use the same store."},
 		{Name: "moldau.store.replacement.enable", Type: Boolean, Scope: ScopeBroker, Default: value("false"), Importance: Low,
 			Doc: "Whether the broker starts although moldau.store.url is not the store that the cluster has used so far. It writes no records there until moldau store replace has run."},
 		{Name: "moldau.tier.cache.bytes", Type: Long, Scope: ScopeBroker, Default: value("268435456"), Valid: atLeast{1 << 10}, Importance: Medium,

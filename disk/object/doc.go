@@ -2,8 +2,8 @@
 // backups. It is injected like the clock, the network and the disk.
 //
 // Package dirstore implements it in a directory, and package s3store on Amazon S3 and compatible
-// servers. Package simstore keeps objects in memory and injects faults. All three pass the contract
-// test in package objecttest.
+// servers. Package storeurl also opens stores in Azure Blob Storage and Google Cloud Storage. Package
+// simstore keeps objects in memory and injects faults. All pass the contract test in package objecttest.
 //
 // A user may assume only that a Put that returned nil is whole, durable and readable. In
 // particular:

@@ -30,7 +30,7 @@ func URL(address string) string {
 // The patterns of secrets within text.
 var (
 	userInfo = regexp.MustCompile(`(://[^\s/:@]*:)\S+@|(://)[^\s/:@]+@`)
-	option   = regexp.MustCompile(`(?i)((?:password|passwd|pwd|secret|token|api[-_.]?key|access[-_.]?key|authorization|cookie|signature|[?&](?:key|sig|code))["']?\s*[=:]\s*)[^\n]+`)
+	option   = regexp.MustCompile(`(?i)((?:password|passwd|pwd|secret|token|api[-_.]?key|(?:access|account)[-_.]?key|authorization|cookie|signature|[?&](?:key|sig|code))["']?\s*[=:]\s*)[^\n]+`)
 )
 
 // Text masks the credentials of URLs, and options such as password=… in connection strings, queries
@@ -53,7 +53,7 @@ func Embedded(text string) (secrets []string) {
 	return secrets
 }
 
-var secretName = regexp.MustCompile(`(?i)(password|passwd|passphrase|pwd|secret|token|credentials?|authorization|jaas\.config|user\.info|(api|access|private|secret|account|keystore)[-_.]?key|sslkey)$`)
+var secretName = regexp.MustCompile(`(?i)(password|passwd|passphrase|pwd|secret|token|credentials?|authorization|jaas\.config|user\.info|(api|access|private|secret|account|keystore)[-_.]?key|sslkey|sas-token\..+|credentials\.json)$`)
 
 // IsSecretName reports whether the name of a property suggests that its value is a secret.
 func IsSecretName(name string) bool { return secretName.MatchString(name) }
