@@ -31,7 +31,7 @@ func moldauEntries() []Entry {
 		{Name: "moldau.audit.topic", Type: String, Scope: ScopeBroker, Default: value(""), Importance: Medium,
 			Doc: "The topic to which brokers copy moldau.audit.file, for use with 'moldau audit verify --topic'. An empty value disables the copy."},
 		{Name: "moldau.encryption.key", Type: List, Scope: ScopeBroker, Default: value(""), Importance: Medium, Protects: true,
-			Doc: "The master key for encryption at rest: file:///PATH, vault://HOST:PORT/MOUNT/KEY or awskms:///KEY. If several are listed, the first protects new keys and the others only open older keys. An empty value leaves the data unencrypted."},
+			Doc: "The master key for encryption at rest: file:///PATH, vault://HOST:PORT/MOUNT/KEY, awskms:///KEY, gcpkms://KEY or azurekeyvault://HOST/keys/KEY. If several are listed, the first protects new keys and the others only open older keys. An empty value leaves the data unencrypted."},
 		{Name: "moldau.http.listen", Type: String, Scope: ScopeBroker, Default: value("127.0.0.1:9644"), Importance: Medium,
 			Doc: "The address of the HTTP server for /metrics, /healthz, /readyz and /debug/pprof. An empty value disables the server."},
 		{Name: "moldau.controller.plaintext", Type: String, Scope: ScopeBroker, Default: value("never"), Valid: oneOf{"never", "accept", "connect"}, Importance: Low,
