@@ -24,6 +24,8 @@ const (
 	NodeName = "node"
 	NodeIP   = "10.88.0.1"
 	Zone     = "zone-a"
+	// OutsideIP is the address of clients in the network of Cluster.Outside.
+	OutsideIP = "10.91.0.2"
 
 	// Timeout limits each command and each wait.
 	Timeout = 6 * time.Minute
@@ -42,6 +44,7 @@ var upScript []byte
 
 // Cluster is a running Kubernetes cluster. It is safe for concurrent use.
 type Cluster struct {
+	Network
 	dir string
 	pid int // the first process in the cluster's namespaces
 	// stop stops the cluster. It is nil if the cluster outlives the test process.
@@ -87,12 +90,12 @@ func open(dir string) (c *Cluster, err error) {
 	text, _ := os.ReadFile(filepath.Join(dir, "pid")) // a missing file means that no cluster runs
 	pid, _ := strconv.Atoi(string(text))
 	if cwd, _ := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid)); cwd == filepath.Join(dir, "state") {
-		return &Cluster{dir: dir, pid: pid}, nil
+		return &Cluster{Network: nodeNetwork(pid), dir: dir, pid: pid}, nil
 	}
 	return launch(dir, false)
 }
 
-// lock excludes other test processes that use the directory, until unlock is called.
+// lock excludes other tests that use the directory, until unlock is called.
 func lock(dir string) (unlock func(), err error) {
 	file, err := os.Open(dir)
 	if err != nil {
@@ -169,6 +172,7 @@ func (c *Cluster) record(unshare int) error {
 	if c.pid, err = strconv.Atoi(strings.TrimSpace(string(out))); err != nil {
 		return err
 	}
+	c.Network = nodeNetwork(c.pid)
 	run := fmt.Sprintf("#!/bin/sh\nexport PATH=%s KUBECONFIG=%q HOME=%q\nunset http_proxy https_proxy HTTP_PROXY HTTPS_PROXY\n"+
 		"exec nsenter --target %d --net --mount --pid --uts env --chdir \"$PWD\" \"$@\"\n", searchPath, c.path("kubeconfig"), c.path(""), c.pid)
 	stop := fmt.Sprintf("#!/bin/sh\n[ \"$(readlink /proc/%d/cwd)\" = %q ] && kill %[1]d\n", c.pid, c.path(""))

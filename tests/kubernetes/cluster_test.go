@@ -1,10 +1,12 @@
 package kubernetes
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -12,6 +14,7 @@ func TestMain(m *testing.M) { os.Exit(Main(m)) }
 
 // TestCluster checks what the other tests rely on: volumes, DNS, services and the protection of the host.
 func TestCluster(t *testing.T) {
+	t.Parallel()
 	n := Start(t).Namespace(t)
 	n.Apply(fmt.Sprintf(`
 apiVersion: v1
@@ -55,6 +58,11 @@ spec:
 	})
 	if got := n.Kubectl("exec", "deployment/web", "--", "busybox", "wget", "-qO-", "http://web"); got != "hello" {
 		t.Errorf("the pod got %q from its service", got)
+	}
+	for _, address := range []string{n.Get("pods", "{.items[0].status.podIP}:8080"), n.Get("service/web", "{.spec.clusterIP}:80")} {
+		if _, err := n.Outside().Dial(t.Context(), "tcp", address); !errors.Is(err, syscall.ENETUNREACH) {
+			t.Errorf("connecting to %s from outside: got %v, want no route", address, err)
+		}
 	}
 	writable, err := n.Run("", "find", "/proc/sys/vm/swappiness", "/proc/sys/kernel/pid_max", "/sys/fs/cgroup", "/sys/module", "-maxdepth", "1", "-writable")
 	if err != nil || strings.TrimSpace(writable) != "" {

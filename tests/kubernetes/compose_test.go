@@ -26,6 +26,7 @@ type composeService struct {
 // TestCompose validates the Compose file with Docker Compose. It then runs the file's Moldau containers
 // as pods, with their unchanged commands, variables, host names and health checks.
 func TestCompose(t *testing.T) {
+	t.Parallel()
 	n := Start(t).Namespace(t)
 	config := exec.Command(Program(t, "docker-compose"), "--file", "../../deploy/compose.yaml", "config", "--format", "json")
 	config.Stderr, config.Env = os.Stderr, []string{"HOME=" + t.TempDir()}

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// dialIn connects to an IP address in the network namespace of a process. A socket stays in the
+// dialIn connects to an IP address in the network namespace at a path. A socket stays in the
 // namespace of the thread that created it.
-func dialIn(ctx context.Context, pid int, network, address string) (net.Conn, error) {
+func dialIn(ctx context.Context, namespace, network, address string) (net.Conn, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	own, err := os.Open("/proc/thread-self/ns/net")
@@ -20,7 +20,7 @@ func dialIn(ctx context.Context, pid int, network, address string) (net.Conn, er
 		return nil, err
 	}
 	defer own.Close()
-	other, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", pid))
+	other, err := os.Open(namespace)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,6 @@ import (
 	"net"
 )
 
-func dialIn(context.Context, int, string, string) (net.Conn, error) {
+func dialIn(context.Context, string, string, string) (net.Conn, error) {
 	return nil, errors.ErrUnsupported
 }

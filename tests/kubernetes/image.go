@@ -28,6 +28,9 @@ func (c *Cluster) Image(t testing.TB, name, binary string) string {
 	must(t, err)
 	sum := sha256.Sum256(content)
 	reference := fmt.Sprintf("localhost/%s:sha-%x", name, sum[:6])
+	unlock, err := lock(c.dir)
+	must(t, err)
+	defer unlock()
 	loaded, err := c.Run("", "ctr", "--namespace", "k8s.io", "images", "list", "--quiet")
 	must(t, err)
 	if !strings.Contains(loaded, reference) {

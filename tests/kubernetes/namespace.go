@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// freeVolumes is the number of unclaimed persistent volumes that each new namespace can rely on.
-	freeVolumes = 24
+	// freeVolumes is the number of unclaimed persistent volumes that the running tests share.
+	freeVolumes = 40
 	// keepEnv set to 1 keeps the namespace of a failed test.
 	keepEnv = "KUBERNETES_KEEP"
 )
@@ -56,6 +56,9 @@ func (n *Namespace) With(t testing.TB) *Namespace {
 // whose claims were deleted. Like a new ext4 disk, a volume belongs to root and contains lost+found.
 func (n *Namespace) provideVolumes() {
 	n.t.Helper()
+	unlock, err := lock(n.path("volumes"))
+	must(n.t, err)
+	defer unlock()
 	volumes := func(phase string) []string {
 		return strings.Fields(n.Get("persistentvolumes", `{.items[?(@.status.phase=="`+phase+`")].metadata.name}`))
 	}
@@ -142,6 +145,13 @@ func (n *Namespace) Await(object, template, want string) {
 		}
 		return err
 	})
+}
+
+// AssignLoadBalancer waits for a service, and gives its load balancer an address, which kube-proxy routes.
+func (n *Namespace) AssignLoadBalancer(service, ip string) {
+	n.t.Helper()
+	n.Await("service/"+service, "{.spec.type}", "LoadBalancer")
+	n.Kubectl("patch", "service/"+service, "--subresource=status", "--patch", `{"status":{"loadBalancer":{"ingress":[{"ip":"`+ip+`"}]}}}`)
 }
 
 // Secret returns the decoded value of a secret's key.

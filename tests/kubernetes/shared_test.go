@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -42,6 +43,10 @@ func Start(t testing.TB) *Cluster {
 
 // Main runs the tests, and then stops the cluster and removes its files. Call it from TestMain.
 func Main(m *testing.M) int {
+	// The tests mostly wait, so their number does not follow the CPUs. The command line takes precedence.
+	if err := flag.Set("test.parallel", "4"); err != nil {
+		panic(err)
+	}
 	code := m.Run()
 	if c := shared.cluster; c != nil && c.stop != nil {
 		if err := c.stop(); err != nil {

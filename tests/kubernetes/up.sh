@@ -39,6 +39,17 @@ isolate() {
 	ip route add default dev cni0 # kube-proxy translates the addresses of services; nothing leaves the namespace
 }
 
+# The network "outside" has routes only to the node and to load balancers.
+connect_outside() {
+	ip netns add outside
+	ip link add outside type veth peer name eth0 netns outside
+	ip address add 10.91.0.1/24 dev outside
+	ip link set outside up
+	ip -netns outside address add 10.91.0.2/24 dev eth0
+	ip -netns outside link set eth0 up
+	for target in $address/32 10.90.0.0/16; do ip -netns outside route add $target via 10.91.0.1; done
+}
+
 configure() {
 	cat >cni/10-pods.conflist <<-END
 		{"cniVersion": "1.0.0", "name": "pods", "plugins": [{"type": "bridge", "bridge": "cni0", "isGateway": true, "hairpinMode": true,
@@ -146,6 +157,7 @@ start() {
 }
 
 isolate
+connect_outside
 configure
 if [[ ${1:-} == attached ]]; then
 	exec 3<&0
