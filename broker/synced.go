@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,8 +11,8 @@ import (
 )
 
 // Synced is a stricter readiness check than Healthy, for rolling restarts. It also returns an error
-// while one of the node's replicas is out of sync, or if the node is a configured voter that does
-// not take part in the quorum.
+// while a replica of this or another running broker is out of sync, or if the node is a configured
+// voter that does not take part in the quorum. As with InSync, lag never fails it on all brokers.
 func (b *Broker) Synced() error {
 	if err := b.Healthy(); err != nil {
 		return err
@@ -28,21 +29,75 @@ func (b *Broker) Synced() error {
 	if !set.IsBroker {
 		return nil
 	}
-	if behind := replicasBehind(b.manager.Load().Image(), set.NodeID); behind > 0 {
+	return checkLag(brokerLags(b.manager.Load().Image()), set.NodeID, true)
+}
+
+// InSync is the readiness check of a node that has passed Synced. Unlike Healthy, it returns an
+// error while the node's replicas are out of sync, so that a disruption budget keeps other nodes
+// running. One broker always passes regardless of lag, so that clients can bootstrap.
+func (b *Broker) InSync() error {
+	if err := b.Healthy(); err != nil || !b.cfg.Settings.IsBroker {
+		return err
+	}
+	return checkLag(brokerLags(b.manager.Load().Image()), b.cfg.Settings.NodeID, false)
+}
+
+// brokerLag is the number of a broker's replicas that are not in the ISR.
+type brokerLag struct {
+	id     int32
+	behind int
+}
+
+// checkLag decides whether lag makes a broker unready. brokers is a result of brokerLags. A starting
+// broker also waits for the others, because a rolling update stops the next node when it is ready.
+func checkLag(brokers []brokerLag, self int32, starting bool) error {
+	own := slices.IndexFunc(brokers, func(l brokerLag) bool { return l.id == self })
+	if own < 0 {
+		return errors.New("the broker is fenced or shutting down")
+	}
+	// The exempt broker is the oldest one in sync, or else the oldest one. The newest broker is no
+	// candidate, because a rolling update may be waiting for it.
+	exempt := max(0, slices.IndexFunc(brokers[:len(brokers)-1], func(l brokerLag) bool { return l.behind == 0 }))
+	if own == exempt {
+		return nil
+	}
+	if behind := brokers[own].behind; behind > 0 {
 		return fmt.Errorf("%d replicas are catching up", behind)
+	}
+	for i, other := range brokers {
+		if other.behind > 0 && (starting || i == exempt) {
+			return fmt.Errorf("%d replicas of broker %d are catching up", other.behind, other.id)
+		}
 	}
 	return nil
 }
 
-// replicasBehind counts a broker's replicas that are not in the ISR. It skips replicas that a
+// brokerLags returns the available brokers in the order of their registration.
+func brokerLags(img *metaimage.Image) (brokers []brokerLag) {
+	behind := replicasBehind(img)
+	for id, broker := range img.Brokers() {
+		if broker.Available() {
+			brokers = append(brokers, brokerLag{id, behind[id]})
+		}
+	}
+	slices.SortStableFunc(brokers, func(a, b brokerLag) int {
+		return cmp.Compare(img.Broker(a.id).BrokerEpoch, img.Broker(b.id).BrokerEpoch)
+	})
+	return brokers
+}
+
+// replicasBehind counts each broker's replicas that are not in the ISR. It skips replicas that a
 // reassignment is adding, and partitions without a leader, in which no replica can catch up.
-func replicasBehind(img *metaimage.Image, broker int32) (n int) {
+func replicasBehind(img *metaimage.Image) map[int32]int {
+	behind := map[int32]int{}
 	for _, topic := range img.Topics() {
 		for _, p := range topic.Partitions() {
-			if p.HasReplica(broker) && !p.InISR(broker) && p.Leader != metaimage.NoLeader && !slices.Contains(p.Adding, broker) {
-				n++
+			for _, id := range p.Replicas {
+				if !p.InISR(id) && p.Leader != metaimage.NoLeader && !slices.Contains(p.Adding, id) {
+					behind[id]++
+				}
 			}
 		}
 	}
-	return n
+	return behind
 }

@@ -25,8 +25,42 @@ func TestReplicasBehind(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if got := replicasBehind(img, 2); got != test.want {
+		if got := replicasBehind(img)[2]; got != test.want {
 			t.Errorf("%s: got %d, want %d", name, got, test.want)
 		}
+	}
+}
+
+// TestLagBlocksStopsAndLeavesOneBrokerReady tries every set of lagging brokers.
+func TestLagBlocksStopsAndLeavesOneBrokerReady(t *testing.T) {
+	for size := 3; size <= 6; size++ {
+		for set := range 1 << size {
+			var brokers []brokerLag
+			lagging := 0
+			for id := range size {
+				brokers = append(brokers, brokerLag{int32(id), set >> id & 1})
+				lagging += brokers[id].behind
+			}
+			for _, starting := range []bool{false, true} {
+				var unready []brokerLag
+				for _, b := range brokers {
+					if checkLag(brokers, b.id, starting) != nil {
+						unready = append(unready, b)
+					}
+				}
+				// A budget of one allows the eviction of the only unready pod.
+				safe := len(unready) >= min(lagging, 2) && (len(unready) != 1 || unready[0].behind > 0)
+				needless := len(unready) > lagging && (!starting || lagging == 0)
+				if !safe || needless || len(unready) == size {
+					t.Errorf("%v, starting %t: the unready brokers are %v", brokers, starting, unready)
+				}
+			}
+			if err := checkLag(brokers, int32(size-1), true); (err != nil) != (lagging > 0) {
+				t.Errorf("%v: the restarted broker got %v", brokers, err)
+			}
+		}
+	}
+	if checkLag([]brokerLag{{1, 0}}, 1, true) != nil || checkLag(nil, 1, false) == nil {
+		t.Error("a single broker must be ready unless it is fenced")
 	}
 }

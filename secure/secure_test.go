@@ -190,6 +190,33 @@ func TestInline(t *testing.T) {
 }
 
 // A rotated certificate is loaded. After a partial rotation, the old one stays in use.
+func TestKubernetesSecret(t *testing.T) {
+	secret := map[string][]byte{}
+	renew := func() {
+		_, node := issued(t)
+		for _, block := range blocks(node) {
+			name := "/s/tls.key"
+			if block.Type == "CERTIFICATE" {
+				name = "/s/tls.crt"
+			}
+			secret[name] = pem.EncodeToMemory(block)
+		}
+	}
+	renew()
+	keeper, err := Keep(files(map[string]string{"ssl.keystore.location": "/s/tls-combined.pem"}, secret), Source.Server)
+	if err != nil {
+		t.Fatal(err)
+	}
+	renew()
+	if changed, err := keeper.Refresh(); !changed || err != nil {
+		t.Errorf("after a renewal: changed %t, %v", changed, err)
+	}
+	delete(secret, "/s/tls.key")
+	if _, err := keeper.Refresh(); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("without a key: %v", err)
+	}
+}
+
 func TestKeeper(t *testing.T) {
 	_, node := issued(t)
 	_, other := issued(t)

@@ -10,6 +10,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -66,7 +67,7 @@ func (s Source) keyPairs() ([]tls.Certificate, error) {
 	if file == "" {
 		return nil, nil
 	}
-	b, err := s.Read(file)
+	b, err := s.readKeystore(file)
 	if err != nil {
 		return nil, fmt.Errorf("ssl.keystore.location: %w", err)
 	}
@@ -86,6 +87,22 @@ func (s Source) keyPairs() ([]tls.Certificate, error) {
 		return nil, fmt.Errorf("ssl.keystore.location %s: %w", file, err)
 	}
 	return pairs, nil
+}
+
+// readKeystore reads a keystore file. In a mounted Kubernetes TLS secret, tls-combined.pem is an
+// optional concatenation of tls.key and tls.crt, so those files replace it if it is missing.
+func (s Source) readKeystore(file string) ([]byte, error) {
+	b, err := s.Read(file)
+	dir, combined := strings.CutSuffix(file, "/tls-combined.pem")
+	if !combined || !errors.Is(err, fs.ErrNotExist) {
+		return b, err
+	}
+	key, keyErr := s.Read(dir + "/tls.key")
+	chain, chainErr := s.Read(dir + "/tls.crt")
+	if pairErr := cmp.Or(keyErr, chainErr); pairErr != nil {
+		return nil, fmt.Errorf("%w, and tls.key with tls.crt cannot replace it: %w", err, pairErr)
+	}
+	return slices.Concat(key, chain), nil
 }
 
 // inline restores PEM text from a property value, in which spaces or \n replace the line breaks.

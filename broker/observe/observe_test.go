@@ -298,6 +298,17 @@ func TestReadinessWaitsForTheFirstSync(t *testing.T) {
 	}
 }
 
+func TestReadinessDelaysTheFirstSuccessAndThenReportsLag(t *testing.T) {
+	c := serve(t, Config{Source: &source{}, Synced: func() error { return nil }, InSync: func() error { return errors.New("behind") }})
+	for _, step := range [][2]string{
+		{"?synced&delay=5", "must be a duration"}, {"?synced&delay=1h", "less than 1h"}, {"?synced", "ok"}, {"?synced&delay=1h", "behind"}, {"", "ok"},
+	} {
+		if status, body := fetch(t, c, "/readyz"+step[0]); !strings.Contains(body, step[1]) || (status == 200) != (step[1] == "ok") {
+			t.Errorf("%s: got %d %q, want %q", step[0], status, body, step[1])
+		}
+	}
+}
+
 // exhausted is a listener in a process that initially has no file descriptors left.
 type exhausted struct {
 	transport.Listener

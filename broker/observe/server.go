@@ -51,6 +51,8 @@ type Config struct {
 	// Synced, if not nil, is a stricter Ready that also fails while the node is catching up.
 	// /readyz?synced uses it instead of Ready until it has passed once.
 	Synced func() error
+	// InSync, if not nil, replaces Ready in /readyz?synced after Synced has passed.
+	InSync func() error
 	// Troubles, if not nil, returns problems that need an operator's attention. Both health checks
 	// list them, one per line, after their result.
 	Troubles func() []string
@@ -133,24 +135,40 @@ func handler(cfg *Config) http.Handler {
 }
 
 // readiness returns the handler of /readyz. With the parameter synced, a rolling restart can wait
-// until the node has caught up. A node that falls behind later stays ready, because it still serves
-// clients.
+// until the node has caught up. The parameter delay postpones the first success by a duration.
 func readiness(cfg *Config) http.HandlerFunc {
-	var synced atomic.Bool
-	ready := probe(cfg.Ready, cfg.Troubles)
-	catchingUp := probe(func() error {
-		err := cfg.Synced()
-		if err == nil {
-			synced.Store(true)
+	var (
+		firstSynced atomic.Pointer[clock.Mono]
+		started     atomic.Bool
+	)
+	starting := func(delay time.Duration) error {
+		if err := cfg.Synced(); err != nil {
+			return err
 		}
-		return err
-	}, cfg.Troubles)
+		now := cfg.Clock.Mono()
+		firstSynced.CompareAndSwap(nil, &now)
+		if delay > 0 && now.Sub(*firstSynced.Load()) < delay {
+			return fmt.Errorf("the node caught up less than %s ago", delay)
+		}
+		started.Store(true)
+		return nil
+	}
 	return func(w http.ResponseWriter, r *http.Request) {
-		if cfg.Synced != nil && r.URL.Query().Has("synced") && !synced.Load() {
-			catchingUp(w, r)
+		query := r.URL.Query()
+		delay, err := time.ParseDuration(cmp.Or(query.Get("delay"), "0"))
+		if err != nil {
+			http.Error(w, "delay must be a duration, such as 5s", http.StatusBadRequest)
 			return
 		}
-		ready(w, r)
+		check := cfg.Ready
+		switch {
+		case cfg.Synced == nil || !query.Has("synced"):
+		case !started.Load():
+			check = func() error { return starting(delay) }
+		case cfg.InSync != nil:
+			check = cfg.InSync
+		}
+		probe(check, cfg.Troubles)(w, r)
 	}
 }
 

@@ -145,7 +145,7 @@ func serveHTTP(network *tcp.Network, cfg *config.Broker, node snapshots, supervi
 	}
 	server, err := observe.New(observe.Config{
 		Listener: listener, Source: node, Clock: sysclock.New(), Events: events, Logger: logger, Process: true, More: more, CPUProfile: cpuProfile(cfg),
-		Live: node.node.Live, Ready: node.node.Healthy, Synced: node.node.Synced,
+		Live: node.node.Live, Ready: node.node.Healthy, Synced: node.node.Synced, InSync: node.node.InSync,
 		Troubles: func() []string { return append(node.node.Troubles(), supervisor.States()...) },
 	})
 	if err != nil {
