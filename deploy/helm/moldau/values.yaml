@@ -43,7 +43,7 @@ rack:
   # The node label that defines racks and the spreading of pods.
   label: topology.kubernetes.io/zone
   # pod reads the copy of the zone label that Kubernetes 1.35 and later add to a pod.
-  # node reads the label through the API, which needs a ClusterRole. auto prefers pod.
+  # node reads the label through the API, which needs a ClusterRole. auto prefers pod if Helm can see the cluster.
   source: auto
 
 spread:
@@ -52,7 +52,16 @@ spread:
   hosts: ScheduleAnyway
 
 podDisruptionBudget:
+  # Allows the eviction of one node, and of one pod of each service, at a time.
   enabled: true
+
+networkPolicy:
+  # Restricts incoming connections. The lists contain peers, such as {namespaceSelector: {matchLabels: {team: shop}}}.
+  enabled: false
+  # The clients of the brokers and the services. Empty allows all pods in the release's namespace.
+  clients: []
+  # The pods that scrape metrics. They also reach the services' APIs, which use the same ports.
+  monitoring: []
 
 tls:
   # Encrypts all listeners except the nodes' metrics. By default, the chart generates a CA and certificates.
@@ -65,7 +74,8 @@ tls:
     enabled: false
     # An issuer that provides ca.crt, such as {name: my-ca, kind: ClusterIssuer}. Empty creates a self-signed CA.
     issuerRef: {}
-  # Your own secrets for the nodes and the services, with the keys ca.crt and tls-combined.pem (key and chain).
+  # Your own secrets for the nodes and the services, with the keys ca.crt, tls.crt and tls.key.
+  # tls-combined.pem (key and chain) can replace the last two.
   existingSecret: ""
   existingServicesSecret: ""
 
@@ -92,6 +102,19 @@ external:
   annotations: {}
   loadBalancerClass: ""
   loadBalancerSourceRanges: []
+  # Local preserves the clients' addresses. Empty means Cluster.
+  externalTrafficPolicy: ""
+  # The annotations, loadBalancerIP, port and nodePort of the bootstrap service.
+  bootstrap: {}
+  # The same values for each node's service, in the order of the IDs, and advertisedPort for a node behind a proxy.
+  nodes: []
+  # A separate certificate for external clients. It requires tls.enabled.
+  tls:
+    # A secret with the keys tls.crt and tls.key.
+    existingSecret: ""
+    # Or an issuer of cert-manager, which signs hosts, *.DOMAIN and extraHosts, such as the bootstrap name.
+    issuerRef: {}
+    extraHosts: []
   # Allows external access without auth.enabled.
   allowUnauthenticated: false
 
@@ -106,13 +129,14 @@ metrics:
   # The labels by which your Prometheus selects monitors and rules.
   labels: {}
 
-# Besides enabled, each service accepts replicas, config (its properties), resources, env, volumes,
-# volumeMounts, nodeSelector and tolerations.
+# Besides enabled, each service accepts replicas, config (its properties), resources, podLabels, podAnnotations,
+# and the values that the last block of this file sets for the nodes.
 services:
   registry: {enabled: false}
   connect: {enabled: false}
   console: {enabled: false}
   sql: {enabled: false}
+  rest: {enabled: false}
   balancer: {enabled: false}
   # Requires config."source.bootstrap.servers".
   mirror: {enabled: false}
@@ -131,7 +155,11 @@ podLabels: {}
 priorityClassName: ""
 
 # These values apply to the nodes.
+# An existing service account. Empty creates an account with serviceAccountAnnotations.
+serviceAccountName: ""
 serviceAccountAnnotations: {}
+# Mounts the account's token even if neither the chart nor Vault needs it.
+mountServiceAccountToken: false
 nodeSelector: {}
 tolerations: []
 affinity: {}

@@ -1,4 +1,13 @@
-{{/* The arguments of both templates are the root context, and the names and IP addresses of each certificate. */}}
+{{/* The DNS names and the IP addresses in a list of hosts, as JSON. */}}
+{{- define "moldau.splitHosts" -}}
+{{- $names := list }}{{ $ips := list -}}
+{{- range uniq . -}}
+{{- if regexMatch "^[0-9.]+$|:" . }}{{ $ips = append $ips . }}{{ else }}{{ $names = append $names . }}{{ end -}}
+{{- end -}}
+{{ dict "names" $names "ips" $ips | toJson }}
+{{- end -}}
+
+{{/* The arguments of the next two templates are the root context, and the names and IP addresses of each certificate. */}}
 
 {{- define "moldau.certManager" -}}
 {{- $ := first . }}{{ $name := include "moldau.name" $ }}{{ $tls := $.Values.tls }}

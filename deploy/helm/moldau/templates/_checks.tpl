@@ -19,14 +19,22 @@
 {{- if and (not $v.auth.enabled) (or $v.auth.existingSecret $v.auth.superUsers) -}}
 {{- fail "the values below auth require auth.enabled" -}}
 {{- end -}}
-{{- if and $external (not $v.auth.enabled) (not $v.external.allowUnauthenticated) -}}
-{{- fail "external access requires auth.enabled, or external.allowUnauthenticated" -}}
+{{- if and (include "moldau.externalTLSSecret" .) (not (and $external $v.tls.enabled)) -}}
+{{- fail "the values below external.tls require external.type and tls.enabled" -}}
 {{- end -}}
-{{- if and $external $v.external.hosts (lt (len $v.external.hosts) (int $v.replicas)) -}}
-{{- fail "external.hosts must have one host for each node" -}}
+{{- if $external }}{{ include "moldau.checkExternal" . }}{{ end -}}
+{{- /* The chart does not choose another name, because an installed release would lose its volumes. */ -}}
+{{- $name := include "moldau.name" . -}}
+{{- if and (regexMatch "^[0-9]" $name) (not $v.fullnameOverride) (not (lookup "v1" "Service" .Release.Namespace $name)) -}}
+{{- fail (printf "most Kubernetes versions reject the service name %s: set fullnameOverride to a name that starts with a letter, or to %s if this release already runs" $name $name) -}}
 {{- end -}}
-{{- if and $external $v.tls.enabled (not (or $v.external.hosts $v.external.domain $v.tls.extraHosts $v.tls.existingSecret)) -}}
-{{- fail "the certificate must contain the external addresses: set external.hosts, external.domain or tls.extraHosts" -}}
+{{- with $v.networkPolicy -}}
+{{- if and (not .enabled) (or .clients .monitoring) -}}
+{{- fail "the values below networkPolicy require networkPolicy.enabled" -}}
+{{- end -}}
+{{- if and .enabled $v.metrics.podMonitor.enabled (not .monitoring) -}}
+{{- fail "the network policies would block Prometheus: select its pods in networkPolicy.monitoring" -}}
+{{- end -}}
 {{- end -}}
 {{- if and $v.rack.enabled (eq $v.rack.source "pod") (not (has $v.rack.label (list "topology.kubernetes.io/zone" "topology.kubernetes.io/region"))) -}}
 {{- fail "Kubernetes copies only the zone and the region to a pod: set rack.source to node" -}}
@@ -66,8 +74,11 @@ state of lower ordinals. An upgrade can therefore safely repair only the highest
 The arguments are the root context and the number of nodes that stay.
 */}}
 {{- define "moldau.checkReady" -}}
-{{- $ := first . }}{{ $ready := dict }}{{ $down := "" -}}
+{{- $ := first . }}{{ $ready := dict }}{{ $running := dict }}{{ $down := "" }}{{ $lagging := list -}}
 {{- range $pod := (lookup "v1" "Pod" $.Release.Namespace "").items -}}
+{{- range $pod.status.containerStatuses -}}
+{{- if and (eq .name "moldau") .state.running }}{{ $_ := set $running $pod.metadata.name true }}{{ end -}}
+{{- end -}}
 {{- range $pod.status.conditions -}}
 {{- if and (eq .type "Ready") (eq .status "True") (not $pod.metadata.deletionTimestamp) }}{{ $_ := set $ready $pod.metadata.name true }}{{ end -}}
 {{- end -}}
@@ -76,9 +87,14 @@ The arguments are the root context and the number of nodes that stay.
 {{- $pod := printf "%s-%d" (include "moldau.name" $) . -}}
 {{- if not (hasKey $ready $pod) -}}
 {{- $down = $pod -}}
+{{- if hasKey $running $pod }}{{ $lagging = append $lagging $pod }}{{ end -}}
 {{- else if $down -}}
 {{- fail (printf "%s is not ready, and an upgrade could also stop %s: wait until %s is ready, or set allowDowntime" $down $pod $down) -}}
 {{- end -}}
+{{- end -}}
+{{- /* Each of two lagging nodes may have replicas that the other one needs. */ -}}
+{{- if and (gt (len $lagging) 1) (hasKey $ready (print (include "moldau.name" $) "-0")) -}}
+{{- fail (printf "%s is not ready, and an upgrade could also stop %s: wait until they have caught up, or set allowDowntime" (first $lagging) (last $lagging)) -}}
 {{- end -}}
 {{- end -}}
 

@@ -104,3 +104,16 @@ imagePullSecrets:
     secretName: {{ include "moldau.authSecret" (first .) | quote }}
     items: [{key: {{ last . }}, path: password}]
 {{- end -}}
+
+{{/*
+The affinity of pods, as JSON. The arguments are the root context, the component and the user's affinity.
+The scheduler ignores all soft spread constraints for a host without the zone label, so anti-affinity separates the pods.
+*/}}
+{{- define "moldau.affinity" -}}
+{{- $labels := set (include "moldau.selector" (first .) | fromYaml) "app.kubernetes.io/component" (index . 1) -}}
+{{- $term := dict "weight" 50 "podAffinityTerm" (dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" $labels)) -}}
+{{- $affinity := last . | default dict | deepCopy }}{{ $anti := $affinity.podAntiAffinity | default dict -}}
+{{- $preferred := "preferredDuringSchedulingIgnoredDuringExecution" -}}
+{{- $_ := set $anti $preferred (append (get $anti $preferred | default list) $term) -}}
+{{ set $affinity "podAntiAffinity" $anti | toJson }}
+{{- end -}}

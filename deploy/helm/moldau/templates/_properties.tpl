@@ -38,19 +38,6 @@ Nested maps are flattened, because --set config.log.retention.hours=1 creates th
 {{- end -}}
 {{- end -}}
 
-{{/* The host that a node advertises to external clients. The arguments are the root context and the node ID. */}}
-{{- define "moldau.externalHost" -}}
-{{- $ := first . -}}
-{{- if $.Values.external.hosts -}}
-{{- $host := index $.Values.external.hosts (last .) -}}
-{{ contains ":" $host | ternary (print "[" $host "]") $host }}
-{{- else if $.Values.external.domain -}}
-{{ include "moldau.name" $ }}-{{ last . }}.{{ $.Values.external.domain }}
-{{- else -}}
-${kubernetes:address}
-{{- end -}}
-{{- end -}}
-
 {{/* The properties of a node. The arguments are the root context and the node ID. */}}
 {{- define "moldau.nodeProperties" -}}
 {{- $ := first . }}{{ $id := last . }}{{ $v := $.Values -}}
@@ -63,9 +50,8 @@ ${kubernetes:address}
 {{- $voter := lt $id (int $v.controllers) -}}
 {{- if $voter }}{{ $listeners = append $listeners "CONTROLLER://:9093" }}{{ end -}}
 {{- if ne $v.external.type "None" -}}
-{{- $port := eq $v.external.type "NodePort" | ternary (add $v.external.nodePort 1 $id) (int64 $v.external.port) -}}
 {{- $listeners = append $listeners "EXTERNAL://:9094" }}{{ $protocols = append $protocols (print "EXTERNAL:" $protocol) -}}
-{{- $advertised = append $advertised (printf "EXTERNAL://%s:%d" (include "moldau.externalHost" .) $port) -}}
+{{- $advertised = append $advertised (print "EXTERNAL://" (include "moldau.externalAddress" .)) -}}
 {{- end -}}
 {{- $fixed := dict
   "node.id" $id
@@ -80,9 +66,15 @@ ${kubernetes:address}
   "moldau.http.listen" ":9644" -}}
 {{- /* CPU throttling pauses a container for up to 100 ms at a time, so the timeouts are longer than the binary's defaults. */ -}}
 {{- $defaults := dict "moldau.raft.heartbeat.ms" 1000 "moldau.raft.lease.ms" 1000 "controller.quorum.election.timeout.ms" 1000 "broker.session.timeout.ms" 3000 -}}
+{{- /* Brokers read the registry's topic to validate schemas. */ -}}
+{{- $registry := dict }}{{ include "moldau.flatten" (list $registry "" (($v.services.registry).config | default dict)) -}}
+{{- with get $registry "kafkastore.topic" }}{{ $_ := set $defaults "moldau.schema.registry.topic" . }}{{ end -}}
 {{- if $v.tls.enabled -}}
 {{- $_ := set $fixed "ssl.keystore.location" "/etc/moldau/tls/tls-combined.pem" -}}
 {{- $_ = set $fixed "ssl.truststore.location" "/etc/moldau/tls/ca.crt" -}}
+{{- end -}}
+{{- if include "moldau.externalTLSSecret" $ -}}
+{{- $_ := set $fixed "listener.name.external.ssl.keystore.location" "/etc/moldau/external-tls/tls-combined.pem" -}}
 {{- end -}}
 {{- if $v.auth.enabled -}}
 {{- $users := list -}}

@@ -1,6 +1,6 @@
 {{/* The HTTP port of a service, by name. */}}
 {{- define "moldau.servicePort" -}}
-{{ get (dict "console" 8080 "registry" 8081 "connect" 8083 "mirror" 8085 "sql" 8088 "balancer" 9090) . }}
+{{ get (dict "console" 8080 "registry" 8081 "rest" 8082 "connect" 8083 "mirror" 8085 "sql" 8088 "balancer" 9090) . }}
 {{- end -}}
 
 {{/* The URL of a service, or nothing if it is disabled. The arguments are the root context and the service's name. */}}
@@ -25,6 +25,9 @@
   "connect.url" $connect
   "moldau.console.sql.url" (include "moldau.serviceURL" (list $ "sql"))
   "moldau.console.balancer.url" (include "moldau.serviceURL" (list $ "balancer")) -}}
+{{- else if eq $service "rest" -}}
+{{- $peers := printf "%s://%s-rest-peers.%s:8082" ($v.tls.enabled | ternary "https" "http") (include "moldau.name" $) (include "moldau.domain" $) -}}
+{{- $defaults = dict "schema.registry.url" $registry "moldau.rest.peers" $peers -}}
 {{- else if eq $service "sql" -}}
 {{- $defaults = dict "ksql.streams.state.dir" "/tmp/state" "ksql.schema.registry.url" $registry "ksql.connect.url" $connect -}}
 {{- if and $registry $v.auth.enabled -}}
@@ -55,6 +58,9 @@ The arguments are the service's name and its flattened properties.
 */}}
 {{- define "moldau.serviceACLs" -}}
 {{- $service := first . }}{{ $config := last . -}}
+{{- $method := dig "authentication.method" "" $config | upper -}}
+{{- $passwordFile := pick $config "moldau.http.password.file" "authentication.realm" -}}
+{{- $checksCallers := and (ne $method "NONE") (or (not $passwordFile) (eq (get $config "moldau.http.password.acls") "true")) -}}
 {{- if eq $service "registry" -}}
 {{- $topic := dig "kafkastore.topic" "_schemas" $config }}{{ $group := dig "schema.registry.group.id" "schema-registry" $config }}
 - [--operation=all, "--topic={{ $topic }}", "--group={{ $group }}", "--transactional-id=moldau-registry-{{ $group }}-{{ $topic }}"]
@@ -79,10 +85,14 @@ The arguments are the service's name and its flattened properties.
 - [--operation=all, --prefixed, "--topic=_moldau-sql-{{ $id }}", "--group=_moldau-sql-{{ $id }}", "--transactional-id=_moldau-sql-{{ $id }}"]
 - [--operation=all, "--topic={{ dig "ksql.logging.processing.topic.name" (print $id "ksql_processing_log") $config }}"]
 - [--operation=describe, --cluster]
-{{- $anonymous := eq (dig "authentication.method" "" $config | upper) "NONE" }}
-{{- $passwordFile := and (or (hasKey $config "moldau.http.password.file") (hasKey $config "authentication.realm")) (ne (get $config "moldau.http.password.acls") "true") }}
-{{- if not (or $anonymous $passwordFile) }}
+{{- if $checksCallers }}
 - ["--operation=read,write,describe-configs", "--topic=*"]
+{{- end }}
+{{- else if eq $service "rest" }}
+- [--operation=describe, --cluster]
+{{- /* The proxy acts for callers whom the brokers cannot authenticate. Unlike a node, the chart grants nothing for callers without ACLs. */}}
+{{- if and $checksCallers (or (eq $method "CERTIFICATE") $passwordFile (pick $config "sasl.oauthbearer.expected.issuer" "sasl.oauthbearer.jwks.endpoint.url")) }}
+- [--operation=all, --cluster, "--topic=*", "--group=*"]
 {{- end }}
 {{- else if eq $service "balancer" }}
 - ["--operation=alter,alter-configs", --cluster]

@@ -19,7 +19,8 @@ spec:
         {{- include "moldau.selector" . | nindent 8 }}
         app.kubernetes.io/component: finalize
         {{- with $v.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
-      {{- with $v.podAnnotations }}
+      {{- /* Vault's injector would reject this pod, which has no token, and its sidecar would never exit. */}}
+      {{- with omit ($v.podAnnotations | default dict) "vault.hashicorp.com/agent-inject" }}
       annotations: {{ toJson . }}
       {{- end }}
     spec:

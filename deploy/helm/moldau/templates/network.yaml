@@ -30,6 +30,7 @@ spec:
 {{- /* The ID -1 stands for the bootstrap service. */}}
 {{- range $id := untilStep -1 (int .Values.replicas) 1 }}
 {{- $suffix := lt $id 0 | ternary "" (print "-" $id) }}
+{{- $own := include "moldau.externalService" (list $ $id) | fromJson }}
 {{- $annotations := deepCopy $external.annotations }}
 {{- if $external.domain }}
 {{- $_ := set $annotations "external-dns.alpha.kubernetes.io/hostname" (print $name $suffix "." $external.domain) }}
@@ -39,11 +40,14 @@ apiVersion: v1
 kind: Service
 metadata:
   {{- include "moldau.metadata" (list $ (print $suffix "-external")) | nindent 2 }}
-  {{- with $annotations }}
+  {{- with mergeOverwrite $annotations ($own.annotations | default dict) }}
   annotations: {{ toJson . }}
   {{- end }}
 spec:
   type: {{ $external.type }}
+  {{- with $external.externalTrafficPolicy }}
+  externalTrafficPolicy: {{ . }}
+  {{- end }}
   # A node leads partitions before it has caught up with all of them.
   publishNotReadyAddresses: {{ ge $id 0 }}
   selector:
@@ -54,11 +58,15 @@ spec:
     {{- end }}
   ports:
     - name: tcp-kafka
-      port: {{ $external.port }}
+      port: {{ int $own.port }}
       targetPort: 9094
-      {{- if eq $external.type "NodePort" }}
-      nodePort: {{ add $external.nodePort 1 $id }}
+      {{- if $own.nodePort }}
+      nodePort: {{ int $own.nodePort }}
       {{- end }}
+  {{- with $own.loadBalancerIP }}
+  {{- if ne $external.type "LoadBalancer" }}{{ fail "loadBalancerIP requires the external.type LoadBalancer" }}{{ end }}
+  loadBalancerIP: {{ quote . }}
+  {{- end }}
   {{- if eq $external.type "LoadBalancer" }}
   {{- range $field := list "loadBalancerClass" "loadBalancerSourceRanges" }}
   {{- with get $external $field }}

@@ -3,17 +3,23 @@
 {{- $v := .Values }}
 {{- $name := include "moldau.name" . }}
 {{- $external := ne $v.external.type "None" }}
-{{- $rackFromPod := and $v.rack.enabled (or (eq $v.rack.source "pod") (and (eq $v.rack.source "auto") (eq $v.rack.label "topology.kubernetes.io/zone") (semverCompare ">=1.35.0-0" .Capabilities.KubeVersion.Version))) }}
+{{- /* Without a cluster, Helm knows no kinds, and it guesses the version. */}}
+{{- $podHasZone := and (.Capabilities.APIVersions.Has "apps/v1/StatefulSet") (semverCompare ">=1.35.0-0" .Capabilities.KubeVersion.Version) }}
+{{- $rackFromPod := and $v.rack.enabled (or (eq $v.rack.source "pod") (and (eq $v.rack.source "auto") (eq $v.rack.label "topology.kubernetes.io/zone") $podHasZone)) }}
 {{- $rackFromNode := and $v.rack.enabled (not $rackFromPod) }}
 {{- $discover := and $external (not $v.external.hosts) (not $v.external.domain) }}
 {{- $readsNode := or $rackFromNode (and $discover (eq $v.external.type "NodePort")) }}
 {{- $readsService := and $discover (eq $v.external.type "LoadBalancer") }}
+{{- $addressChanges := include "moldau.addressChanges" . }}
+{{- $inputs := $addressChanges }}
+{{- range until (int $v.controllers) }}{{ $inputs = print $inputs (include "moldau.nodeProperties" (list $ .)) }}{{ end }}
 {{- include "moldau.rbac" (list . $readsNode $readsService) }}
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- include "moldau.metadata" (list . "-nodes") | nindent 2 }}
+  annotations: {moldau/address-changes: {{ quote $addressChanges }}}
 data:
   {{- range until (int $v.replicas) }}
   {{ $name }}-{{ . }}.properties: |
@@ -48,18 +54,24 @@ spec:
         {{- with $v.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
         # The checksum does not depend on replicas, so adding a node restarts no other node.
-        checksum/config: {{ print (include "moldau.nodeProperties" (list . 0)) $v.external.hosts | sha256sum | quote }}
+        checksum/config: {{ sha256sum $inputs | quote }}
+        {{- with $v.serviceAccountAnnotations }}
+        # The webhooks of AWS and Azure read these annotations only when a pod is created.
+        checksum/account: {{ toJson . | sha256sum | quote }}
+        {{- end }}
         {{- with $v.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "moldau.pod" . | nindent 6 }}
-      serviceAccountName: {{ $name }}
-      automountServiceAccountToken: {{ or $readsNode $readsService }}
+      serviceAccountName: {{ $v.serviceAccountName | default $name | quote }}
+      # The token does not depend on the version of Kubernetes, because other programs may use it.
+      automountServiceAccountToken: {{ or $discover (and $v.rack.enabled (ne $v.rack.source "pod")) (include "moldau.mountsToken" (list $v $v.podAnnotations)) }}
+      affinity: {{ include "moldau.affinity" (list . "node" $v.affinity) }}
       topologySpreadConstraints:
         - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: {{ $v.spread.hosts }}, labelSelector: {matchLabels: *selector}}
         {{- if ne $v.rack.label "kubernetes.io/hostname" }}
         - {maxSkew: 1, topologyKey: {{ quote $v.rack.label }}, whenUnsatisfiable: {{ $v.spread.zones }}, labelSelector: {matchLabels: *selector}}
         {{- end }}
-      {{- range $field := list "nodeSelector" "tolerations" "affinity" }}
+      {{- range $field := list "nodeSelector" "tolerations" }}
       {{- with get $v $field }}
       {{ $field }}: {{ toJson . }}
       {{- end }}
@@ -104,8 +116,9 @@ spec:
             {{- end }}
           # The HTTP listener opens before log recovery starts, so no startup probe is necessary.
           livenessProbe: {httpGet: {path: /healthz, port: metrics}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
-          # A restarted node is ready when it has caught up. Rolling updates and evictions wait for that.
-          readinessProbe: {httpGet: {path: "/readyz?synced", port: metrics}, periodSeconds: 3, timeoutSeconds: 3}
+          # A node is not ready while it catches up, so rolling updates and evictions wait. Lag leaves at least one node ready.
+          # The delay replaces minReadySeconds, which evictions and the rollouts of older Kubernetes versions ignore.
+          readinessProbe: {httpGet: {path: "/readyz?synced&delay=5s", port: metrics}, periodSeconds: 2, timeoutSeconds: 3}
           resources: {{ toJson $v.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}
@@ -117,6 +130,9 @@ spec:
             {{- if $v.auth.enabled }}
             - {name: admin, mountPath: /etc/moldau/admin}
             {{- end }}
+            {{- if include "moldau.externalTLSSecret" . }}
+            - {name: external-listener-tls, mountPath: /etc/moldau/external-tls}
+            {{- end }}
             {{- with $v.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - {name: config, configMap: {name: {{ $name }}-nodes}}
@@ -126,6 +142,9 @@ spec:
         {{- end }}
         {{- if $v.auth.enabled }}
         {{- include "moldau.passwordVolume" (list . "admin" "admin-password") | nindent 8 }}
+        {{- end }}
+        {{- with include "moldau.externalTLSSecret" . }}
+        - {name: external-listener-tls, secret: {secretName: {{ quote . }}}}
         {{- end }}
         {{- with $v.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:

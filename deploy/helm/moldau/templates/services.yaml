@@ -13,6 +13,11 @@ spec:
   selector:
     {{- include "moldau.selector" . | nindent 4 }}
     moldau/service: "true"
+  # Service meshes route only the declared ports.
+  ports:
+    {{- range $enabled }}
+    - {name: tcp-{{ . }}, port: {{ include "moldau.servicePort" . }}}
+    {{- end }}
 {{- end }}
 {{- range $service := $enabled }}
 {{- $own := get $v.services $service }}
@@ -29,6 +34,10 @@ spec:
 {{- if and $v.auth.enabled (not (dig "config.providers" "dir" $config | nospace | splitList "," | has "dir")) }}
 {{- fail (printf "services.%s.config: config.providers must contain dir, which supplies the service's password" $service) }}
 {{- end }}
+{{- $labels := mergeOverwrite (dict) ($v.podLabels | default dict) ($own.podLabels | default dict) }}
+{{- $annotations := mergeOverwrite (dict) ($v.podAnnotations | default dict) ($own.podAnnotations | default dict) }}
+{{- $account := include "moldau.serviceAccountOf" (list $ $service) }}
+{{- if $account }}{{ include "moldau.serviceAccount" (list $ (print "-" $service) $own) }}{{ end }}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -51,6 +60,36 @@ spec:
   # Each instance has its own sessions.
   sessionAffinity: ClientIP
   {{- end }}
+{{- if eq $service "rest" }}
+---
+# A proxy forwards the requests of a consumer to the proxy that holds the consumer.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "moldau.metadata" (list $ "-rest-peers") | nindent 2 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "moldau.selector" $ | nindent 4 }}
+    app.kubernetes.io/component: rest
+  ports: [{name: tcp-rest, port: {{ $port }}}]
+{{- end }}
+{{- if $v.podDisruptionBudget.enabled }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  {{- include "moldau.metadata" (list $ (print "-" $service)) | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  # A service keeps no data in its pod, so a failing pod must not block a drain.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      {{- include "moldau.selector" $ | nindent 6 }}
+      app.kubernetes.io/component: {{ $service }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -70,13 +109,20 @@ spec:
         {{- include "moldau.selector" $ | nindent 8 }}
         app.kubernetes.io/component: {{ $service }}
         moldau/service: "true"
-        {{- with $v.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- with $labels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
         checksum/config: {{ sha256sum $properties | quote }}
-        {{- with $v.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- with $own.serviceAccountAnnotations }}
+        checksum/account: {{ toJson . | sha256sum | quote }}
+        {{- end }}
+        {{- with $annotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "moldau.pod" $ | nindent 6 }}
-      automountServiceAccountToken: false
+      {{- with $account }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      automountServiceAccountToken: {{ include "moldau.mountsToken" (list $own $annotations) }}
+      affinity: {{ include "moldau.affinity" (list $ $service $own.affinity) }}
       topologySpreadConstraints:
         - {maxSkew: 1, topologyKey: {{ quote $v.rack.label }}, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: *selector}}
       {{- range $field := list "nodeSelector" "tolerations" }}
