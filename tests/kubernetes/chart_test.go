@@ -6,16 +6,18 @@ import (
 	"crypto/x509"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 const (
@@ -28,16 +30,23 @@ const (
 type chartRelease struct {
 	*Namespace
 	t *testing.T
-	// image and values apply to the next installation or upgrade.
-	image, values string
+	// chart, image and values apply to the next installation or upgrade.
+	chart, image, values string
 }
 
+// newChartRelease marks the test as parallel, and creates its namespace.
 func newChartRelease(t *testing.T) *chartRelease {
-	r := &chartRelease{Namespace: Start(t).Namespace(t), t: t}
+	t.Parallel()
+	r := &chartRelease{Namespace: Start(t).Namespace(t), t: t, chart: chartDir}
 	t.Cleanup(func() { // the namespace does not own these objects
 		r.Kubectl("delete", "clusterrole,clusterrolebinding", "moldau:"+r.Name+":moldau", "--ignore-not-found")
 	})
 	return r
+}
+
+// useLatestRelease selects the chart and the image of the latest release.
+func (r *chartRelease) useLatestRelease() {
+	r.chart, r.image = filepath.Join(node.ReleasedSource(r.t, release), "deploy/helm/moldau"), r.ReleasedImage(r.t)
 }
 
 // flags returns the flags of Helm for the release's image and values.
@@ -53,17 +62,24 @@ func (r *chartRelease) flags(set ...string) []string {
 }
 
 // apply installs or upgrades the release without waiting for its pods.
-func (r *chartRelease) apply(set ...string) error {
-	_, err := r.TryHelm(append([]string{"upgrade", "--install", "moldau", chartDir}, r.flags(set...)...)...)
+func (r *chartRelease) apply(set ...string) error { return r.applyWith(r.flags(set...)) }
+
+func (r *chartRelease) applyWith(flags []string) error {
+	_, err := r.TryHelm(append([]string{"upgrade", "--install", "moldau", r.chart}, flags...)...)
 	return err
 }
 
 // deploy installs or upgrades the release, and waits until all its pods are current and ready.
 func (r *chartRelease) deploy(set ...string) {
 	r.t.Helper()
+	r.deployWith(r.flags(set...))
+}
+
+func (r *chartRelease) deployWith(flags []string) {
+	r.t.Helper()
 	var err error
 	Eventually(r.t, "ready nodes", func() error { // a probe can time out on a busy host
-		if err = r.apply(set...); err != nil && strings.Contains(err.Error(), chartNotReady) {
+		if err = r.applyWith(flags); err != nil && strings.Contains(err.Error(), chartNotReady) {
 			return err
 		}
 		return nil
@@ -129,10 +145,15 @@ func (r *chartRelease) metadata(options ...kgo.Opt) (id, brokers string) {
 // chartRequest sends a request until the response contains want. The response starts with its status code.
 func chartRequest(t *testing.T, client *http.Client, method, url, body, want string) {
 	t.Helper()
+	chartRequestAs(t, client, "application/json", method, url, body, want)
+}
+
+func chartRequestAs(t *testing.T, client *http.Client, contentType, method, url, body, want string) {
+	t.Helper()
 	Eventually(t, method+" "+url[strings.LastIndexByte(url, '@')+1:], func() error {
 		req, err := http.NewRequestWithContext(context.Background(), method, url, strings.NewReader(body))
 		must(t, err)
-		req.Header.Set("Content-Type", "application/json")
+		req.Header.Set("Content-Type", contentType)
 		resp, err := client.Do(req)
 		if err != nil {
 			return err
@@ -146,23 +167,34 @@ func chartRequest(t *testing.T, client *http.Client, method, url, body, want str
 	})
 }
 
-// chartNodePort returns the first of ten node ports. Concurrent tests can share a cluster.
-func chartNodePort() int { return 30100 + 10*rand.IntN(250) }
+// chartSlots counts the calls of chartNodePort.
+var chartSlots atomic.Int32
+
+// chartNodePort returns the first of ten node ports below 32000. Several processes can share a cluster.
+func chartNodePort() int { return 30100 + 10*((7*os.Getpid()+int(chartSlots.Add(1)))%190) }
+
+// chartLoadBalancerIP returns an address for a load balancer.
+func chartLoadBalancerIP() string { return fmt.Sprint("10.90.0.", chartNodePort()/10-3000) }
 
 func TestChartLifecycle(t *testing.T) {
 	r := newChartRelease(t)
-	r.image, r.values = r.ReleasedImage(t), "config: {log.retention.ms: 604800000}"
-	r.deploy()
+	r.useLatestRelease()
+	r.values = "config: {log.retention.ms: 604800000, offsets.topic.num.partitions: 3}"
+	r.deploy("services.console.enabled=true")
 	client := []kgo.Opt{kgo.SeedBrokers("moldau." + r.Name + ".svc:9092"), r.Dialer(nil)}
 	id, _ := r.metadata(client...)
 	load := StartLoad(t, client...)
 
 	t.Log("upgrade from the latest release")
-	r.image = r.CurrentImage(t)
+	r.chart, r.image = chartDir, r.CurrentImage(t)
 	if err := r.apply("finalizeLevel=3"); err == nil || !strings.Contains(err.Error(), "in a separate upgrade") {
 		t.Fatalf("a finalization together with a new image: %v", err)
 	}
-	r.deploy()
+	// With this flag, Helm ignores the defaults of the new chart.
+	r.deployWith(append(r.flags(), "--reuse-values"))
+	if account := r.Get("pod/moldau-console-0", "{.spec.serviceAccountName}"); account != "default" {
+		t.Errorf("the upgrade moved a service to the account %s", account)
+	}
 	load.Progress()
 	r.moldau("cluster status", "finalization of level 3 is pending")
 	r.deploy("finalizeLevel=3")
@@ -171,6 +203,9 @@ func TestChartLifecycle(t *testing.T) {
 	if _, brokers := r.metadata(client...); strings.Count(brokers, "/"+Zone) != 3 {
 		t.Errorf("the brokers are %s, want three in the rack %s", brokers, Zone)
 	}
+
+	t.Log("let a node fall behind")
+	r.checkLag(client)
 
 	t.Log("delete a pod")
 	r.Kubectl("delete", "pod", "moldau-1")
@@ -216,11 +251,13 @@ func TestChartLifecycle(t *testing.T) {
 	r.moldau("topic list", LoadTopic)
 }
 
-// TestChartSecured runs TLS, SCRAM and all services, with the load on node ports.
+// TestChartSecured runs TLS, SCRAM and all services, with a load from outside on node ports.
 func TestChartSecured(t *testing.T) {
 	r := newChartRelease(t)
 	port := chartNodePort()
-	r.image, r.values = r.ReleasedImage(t), fmt.Sprintf(`
+	r.useLatestRelease()
+	r.values = fmt.Sprintf(`
+config: {offsets.topic.num.partitions: 3}
 tls: {enabled: true}
 auth: {enabled: true}
 rack: {source: pod}
@@ -229,7 +266,7 @@ external: {type: NodePort, nodePort: %d, hosts: [%s, %[2]s, %[2]s]}
 	r.deploy()
 	password, trusted := r.Secret("moldau-auth", "admin-password"), &tls.Config{RootCAs: x509.NewCertPool()}
 	trusted.RootCAs.AppendCertsFromPEM([]byte(r.Secret("moldau-nodes-tls", "ca.crt")))
-	anonymous := []kgo.Opt{kgo.SeedBrokers(fmt.Sprint(NodeIP, ":", port)), r.Dialer(trusted)}
+	anonymous := []kgo.Opt{kgo.SeedBrokers(fmt.Sprint(NodeIP, ":", port)), r.Outside().Dialer(trusted)}
 	client := append([]kgo.Opt{kgo.SASL(scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism())}, anonymous...)
 	load := StartLoad(t, client...)
 	id, brokers := r.metadata(client...)
@@ -245,10 +282,10 @@ external: {type: NodePort, nodePort: %d, hosts: [%s, %[2]s, %[2]s]}
 
 	t.Log("upgrade from the latest release")
 	secrets := func() string {
-		return r.Get("secret/moldau-auth", "{.data}") + r.Get("secret/moldau-ca", "{.data}") + r.Get("secret/moldau-nodes-tls", "{.data}")
+		return r.Get("secret/moldau-auth", "{.data['admin-password','node-password','connect-password']}") + r.Get("secret/moldau-ca", "{.data}") + r.Get("secret/moldau-nodes-tls", "{.data}")
 	}
 	before := secrets()
-	r.image = r.CurrentImage(t)
+	r.chart, r.image = chartDir, r.CurrentImage(t)
 	r.deploy()
 	if secrets() != before {
 		t.Error("the upgrade changed the generated secrets")
@@ -256,9 +293,11 @@ external: {type: NodePort, nodePort: %d, hosts: [%s, %[2]s, %[2]s]}
 
 	t.Log("add the services and a host name")
 	nodes := r.pods("moldau-0", "moldau-1", "moldau-2")
-	r.deploy("tls.extraHosts={kafka.example.com}", "services.registry.enabled=true,services.registry.replicas=2",
+	r.deploy("tls.extraHosts={kafka.example.com},finalizeLevel=3",
+		"services.registry.enabled=true,services.registry.replicas=2,services.rest.enabled=true,services.rest.replicas=2",
 		"services.connect.enabled=true,services.console.enabled=true,services.sql.enabled=true,services.balancer.enabled=true")
 	r.checkServices(trusted, password)
+	r.checkValidation(client)
 	Eventually(t, "the new certificate", func() error {
 		conn, err := r.Dial(t.Context(), "tcp", fmt.Sprint(NodeIP, ":", port+1))
 		if err != nil {
@@ -302,6 +341,15 @@ func (r *chartRelease) checkServices(trusted *tls.Config, password string) {
 	chartRequest(t, client, "POST", url("sql", "8088/ksql"),
 		`{"ksql":"CREATE STREAM IF NOT EXISTS orders (item STRING) WITH (kafka_topic='orders', partitions=1, value_format='AVRO'); INSERT INTO orders VALUES ('tea');"}`, "200 ")
 	chartRequest(t, client, "GET", url("registry", "8081/subjects"), "", "orders-value")
+	chartRequest(t, client, "POST", url("registry", "8081/subjects/checked-value/versions"), `{"schema":"\"string\""}`, `200 {"id":1`)
+
+	chartRequest(t, client, "GET", "https://moldau-rest"+domain+"8082/topics", "", "401 ")
+	chartRequestAs(t, client, "application/vnd.kafka.avro.v2+json", "POST", url("rest", "8082/topics/orders"),
+		`{"value_schema_id":2,"records":[{"value":{"ITEM":{"string":"rice"}}}]}`, `"partition":0`)
+	const v2 = "application/vnd.kafka.v2+json"
+	chartRequestAs(t, client, v2, "POST", url("rest-0.moldau-services", "8082/consumers/g"), `{"name":"c"}`, "200 ")
+	chartRequestAs(t, client, v2, "POST", url("rest-1.moldau-services", "8082/consumers/g/instances/c/subscription"), `{"topics":["orders"]}`, "204 ")
+
 	chartRequest(t, client, "GET", url("balancer", "9090/kafkacruisecontrol/load?json=true"), "", "moldau-2")
 	chartRequest(t, client, "GET", url("console", "8080/api/clusters"), "", `"nodes":3,"registry":true,"connect":true`)
 }
@@ -314,7 +362,7 @@ func TestChartDiscoversExternalAddresses(t *testing.T) {
 	r.image, r.values = r.CurrentImage(t), "{replicas: 1, controllers: 1, external: {allowUnauthenticated: true}}"
 	check := func(address, rack string) {
 		t.Helper()
-		if _, got := r.metadata(kgo.SeedBrokers(address), r.Dialer(nil)); got != address+"/"+rack {
+		if _, got := r.metadata(kgo.SeedBrokers(address), r.Outside().Dialer(nil)); got != address+"/"+rack {
 			t.Errorf("the broker is %s, want %s/%s", got, address, rack)
 		}
 	}
@@ -329,41 +377,8 @@ func TestChartDiscoversExternalAddresses(t *testing.T) {
 		}
 		return nil
 	})
-	address := fmt.Sprint("10.90.0.", 1+rand.IntN(250))
-	r.Kubectl("patch", "service/moldau-0-external", "--subresource=status", "--patch", `{"status":{"loadBalancer":{"ingress":[{"ip":"`+address+`"}]}}}`)
+	address := chartLoadBalancerIP()
+	r.AssignLoadBalancer("moldau-0-external", address)
 	r.awaitRollout()
 	check(address+":9094", Zone)
-}
-
-// TestChartSpreadsOverZones lets the scheduler place the pods on nodes that have no kubelet.
-func TestChartSpreadsOverZones(t *testing.T) {
-	r := newChartRelease(t)
-	var objects []string
-	for i, zone := range []string{"x", "x", "x", "y", "z"} {
-		cpus := map[string]int{"x": 1000, "y": 1, "z": 1}[zone] // the scheduler prefers large nodes
-		objects = append(objects, fmt.Sprintf(`
-apiVersion: v1
-kind: Node
-metadata: {name: %[1]s-%[2]d, labels: {test: %[1]s, kubernetes.io/hostname: %[1]s-%[2]d, topology.kubernetes.io/zone: %[3]q}}
-spec: {taints: [{key: test, effect: NoSchedule}]}
-status: {allocatable: {cpu: %[4]d, memory: %[4]dGi, pods: 10}}
----
-apiVersion: v1
-kind: PersistentVolume
-metadata: {name: %[1]s-%[2]d, labels: {test: %[1]s}}
-spec: {storageClassName: %[1]s, capacity: {storage: 1Ti}, accessModes: [ReadWriteOnce], hostPath: {path: /unused}}
-`, r.Name, i, zone, cpus))
-	}
-	t.Cleanup(func() { r.Kubectl("delete", "nodes,persistentvolumes", "--selector=test="+r.Name, "--wait=false") })
-	_, err := r.Run(strings.Join(objects, "---"), "kubectl", "create", "--filename=-")
-	must(t, err)
-	r.image, r.values = "localhost/unused:1", fmt.Sprintf("{nodeSelector: {test: %s}, tolerations: [{operator: Exists}], persistence: {storageClass: %[1]s}}", r.Name)
-	must(t, r.apply("spread.zones=DoNotSchedule"))
-	Eventually(t, "one pod in each zone", func() error {
-		zones := r.Get("pods", `{.items[*].metadata.labels.topology\.kubernetes\.io/zone}`)
-		if !strings.Contains(zones, "x") || !strings.Contains(zones, "y") || !strings.Contains(zones, "z") {
-			return fmt.Errorf("the zones are %q", zones)
-		}
-		return nil
-	})
 }

@@ -14,7 +14,7 @@ import (
 )
 
 const chartServices = `services: {registry: {enabled: true, replicas: 2}, connect: {enabled: true}, console: {enabled: true}, sql: {enabled: true},
-  balancer: {enabled: true}, mirror: {enabled: true, config: {source.bootstrap.servers: "old:9092"}}}
+  rest: {enabled: true}, balancer: {enabled: true}, mirror: {enabled: true, config: {source.bootstrap.servers: "old:9092"}}}
 `
 
 // chartInstallCRDs installs the real definitions of the custom resources that the chart creates.
@@ -36,7 +36,10 @@ func chartInstallCRDs(t *testing.T, n *Namespace) {
 			n.Kubectl("apply", "--server-side", "--filename", filepath.Join(downloaded.Dir, file))
 		}
 	}
-	n.Kubectl("wait", "customresourcedefinitions", "--all", "--for=condition=Established")
+	Eventually(t, "the definitions", func() error { // kubectl fails on a definition that has no status yet
+		_, err := n.TryKubectl("wait", "customresourcedefinitions", "--all", "--for=condition=Established")
+		return err
+	})
 }
 
 // render returns the manifests of a release without contacting the cluster.
@@ -65,6 +68,13 @@ func TestChartPassesLintAndServerValidation(t *testing.T) {
 		{"issuer", "tls: {enabled: true, certManager: {enabled: true, issuerRef: {name: own, kind: ClusterIssuer}}}", "ClusterIssuer"},
 		{"existing", "tls: {enabled: true, existingSecret: a, existingServicesSecret: b}\nauth: {enabled: true, existingSecret: c, superUsers: [ann]}\n" +
 			chartServices, "super.users=User:admin;User:node;User:ann"},
+		{"public", secure + "external: {type: LoadBalancer, domain: example.com, tls: {issuerRef: {name: acme}, extraHosts: [example.com]}}",
+			`dnsNames: ["example.com","*.example.com"]`},
+		{"fixed", secure + `external: {type: LoadBalancer, hosts: [a, a, a], externalTrafficPolicy: Local, bootstrap: {port: 9000},
+  nodes: [{loadBalancerIP: 192.0.2.1}, {port: 9095, annotations: {a: b}}, {advertisedPort: 443}]}`, "EXTERNAL://a:443"},
+		{"policies", chartServices + monitored + "networkPolicy: {enabled: true, monitoring: [{namespaceSelector: {}}]}", "kind: NetworkPolicy"},
+		{"rest", secure + "services: {rest: {enabled: true, config: {authentication.method: CERTIFICATE}}}", `"--allow=moldau-rest","--operation=all"`},
+		{"1st", "fullnameOverride: first", "name: first-nodes"},
 		{"numbers", `config: {log: {segment: {bytes: 1073741824}}, log.cleaner.min.cleanable.ratio: 0.5, log.cleanup.policy: [compact, delete]}`,
 			"ratio=0.5\n    log.cleanup.policy=compact,delete\n    log.dirs=/var/lib/kafka/data/log\n    log.segment.bytes=1073741824"},
 		{"text", `config: {a: "x\\y\nnode.id=7 {{ z }}"}`, `a=x\\y\nnode.id=7 {{ z }}`},
@@ -97,8 +107,37 @@ services: {connect: {enabled: true, env: [{name: A, value: b}], volumes: [{name:
 		}
 	}
 	r.values = ""
-	if manifests, err := r.render("moldau", "--kube-version=1.35.0"); err != nil || strings.Contains(manifests, "ClusterRole") {
+	if manifests, err := r.render("moldau", "--kube-version=1.35.0"); err != nil || !strings.Contains(manifests, "MOLDAU_KUBERNETES_RACK_LABEL") {
+		t.Errorf("without a cluster, the rack must not depend on the version: %v", err)
+	}
+	if manifests, err := r.render("moldau", "--kube-version=1.35.0", "--api-versions=apps/v1/StatefulSet"); err != nil || strings.Contains(manifests, "ClusterRole") {
 		t.Errorf("Kubernetes 1.35 must not need a ClusterRole: %v", err)
+	}
+}
+
+func TestChartGivesEachServiceItsIdentity(t *testing.T) {
+	r := newChartRelease(t)
+	r.image, r.values = "example.com/moldau:1", `
+rack: {enabled: false}
+serviceAccountName: brokers
+podLabels: {team: all}
+env: [{name: KEY, value: "vault://vault.invalid/transit/k?auth=kubernetes&role=r"}]
+services:
+  connect: {enabled: true, serviceAccountAnnotations: {role: sinks}, podLabels: {team: data}}
+  console: {enabled: true, podAnnotations: {vault.hashicorp.com/agent-inject: "true"}}
+  sql: {enabled: true, serviceAccountName: own, mountServiceAccountToken: true}`
+	manifests, err := r.render("moldau")
+	must(t, err)
+	got, err := r.Run(manifests, "kubectl", "create", "--dry-run=server", "--filename=-", "--output=jsonpath={.kind}/{.metadata.name} {.metadata.annotations.role}"+
+		`{.spec.unhealthyPodEvictionPolicy}{..serviceAccountName} {..automountServiceAccountToken} {..team}{"\n"}`)
+	must(t, err)
+	for _, want := range []string{
+		"StatefulSet/moldau brokers true all", "StatefulSet/moldau-connect moldau-connect false data", "StatefulSet/moldau-console moldau-console true all",
+		"StatefulSet/moldau-sql own true all", "ServiceAccount/moldau-connect sinks", "PodDisruptionBudget/moldau-connect AlwaysAllow",
+	} {
+		if !strings.Contains(got, want) || strings.Count(got, "ServiceAccount/") != 2 {
+			t.Errorf("want two accounts and %q in:\n%s", want, got)
+		}
 	}
 }
 
@@ -110,7 +149,7 @@ func TestChartLetsEveryServiceReportItsHealth(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v: %s", err, manifests)
 	}
-	for _, service := range []string{"registry", "connect", "console", "sql", "balancer", "mirror"} {
+	for _, service := range []string{"registry", "connect", "console", "sql", "rest", "balancer", "mirror"} {
 		// Alter implies Describe.
 		if !regexp.MustCompile(`"--allow=moldau-` + service + `","--operation=(describe|alter)(,[a-z-]+)?","--cluster"`).Match(manifests) {
 			t.Errorf("the user of service %s may not describe the cluster", service)
@@ -133,12 +172,20 @@ func TestChartRejectsInvalidValues(t *testing.T) {
 		{"external: {type: NodePort}", "requires auth.enabled"},
 		{"{auth: {enabled: true}, external: {type: NodePort, hosts: [a]}}", "one host for each node"},
 		{"{auth: {enabled: true}, tls: {enabled: true}, external: {type: NodePort}}", "must contain the external addresses"},
+		{"{auth: {enabled: true}, external: {type: LoadBalancer, hosts: [a, b, A]}}", "0 and 2 would both advertise a:9094"},
+		{"external: {tls: {existingSecret: a}}", "require external.type and tls.enabled"},
+		{"{serviceAccountName: a, serviceAccountAnnotations: {b: c}}", "annotate it yourself"},
+		{"{networkPolicy: {enabled: true}, metrics: {podMonitor: {enabled: true}}}", "would block Prometheus"},
 		{"services: {mirror: {enabled: true}}", "source.bootstrap.servers"},
 	} {
 		r.values = test[0]
 		if _, err := r.render("moldau"); err == nil || !strings.Contains(err.Error(), test[1]) {
 			t.Errorf("%s: got %v, want an error with %q", test[0], err, test[1])
 		}
+	}
+	r.values = ""
+	if _, err := r.render("1prod"); err == nil || !strings.Contains(err.Error(), "starts with a letter") {
+		t.Errorf("a name that starts with a digit: got %v", err)
 	}
 }
 

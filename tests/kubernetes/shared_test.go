@@ -44,7 +44,7 @@ func Start(t testing.TB) *Cluster {
 // Main runs the tests, and then stops the cluster and removes its files. Call it from TestMain.
 func Main(m *testing.M) int {
 	// The tests mostly wait, so their number does not follow the CPUs. The command line takes precedence.
-	if err := flag.Set("test.parallel", "4"); err != nil {
+	if err := flag.Set("test.parallel", "6"); err != nil {
 		panic(err)
 	}
 	code := m.Run()
