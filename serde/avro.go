@@ -48,7 +48,7 @@ func (f *avroFormat) fromJSON(text []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := avroWriter{}
+	w := newAvroWriter(len(text))
 	if err := w.value(f.root, v, 0); err != nil {
 		return nil, err
 	}

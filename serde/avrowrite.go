@@ -1,6 +1,7 @@
 package serde
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -19,6 +20,15 @@ type avroWriter struct {
 	path []string
 	// inDefault is set while a default is written. A default has the form of the base type.
 	inDefault bool
+	// stepsLeft and bytesMax limit the conversion. Unions without branch names and nested defaults could
+	// otherwise need exponential time and memory.
+	stepsLeft, bytesMax int
+}
+
+var errAvroWork = errors.New("the conversion exceeds the limit on work: name the branches of unions, and rely on fewer defaults")
+
+func newAvroWriter(textBytes int) *avroWriter {
+	return &avroWriter{stepsLeft: min(1<<16+256*textBytes, 1<<23), bytesMax: 16<<20 + 8*textBytes}
 }
 
 func (w *avroWriter) fail(format string, args ...any) error {
@@ -31,10 +41,21 @@ func (w *avroWriter) fail(format string, args ...any) error {
 
 func (w *avroWriter) long(n int64) { w.out = avrobin.AppendLong(w.out, n) }
 
+// spare subtracts a lower limit of a value's size from room. It stops when the result is negative.
+func spare(v *tree.Value, room int) int {
+	room -= len(v.Text)
+	for i := 0; i < len(v.Members) && room >= 0; i++ {
+		room = spare(&v.Members[i].Value, room-1-len(v.Members[i].Name))
+	}
+	return room
+}
+
 func describe(v *tree.Value) string {
 	const bytesMax = 60
-	if text := v.String(); len(text) <= bytesMax {
-		return text
+	if spare(v, bytesMax) >= 0 {
+		if text := v.String(); len(text) <= bytesMax {
+			return text
+		}
 	}
 	if v.Kind == tree.String || v.Kind == tree.Number {
 		return "a " + v.Kind.String()
@@ -43,6 +64,10 @@ func describe(v *tree.Value) string {
 }
 
 func (w *avroWriter) value(t *schema.AvroType, v *tree.Value, depth int) error {
+	w.stepsLeft--
+	if w.stepsLeft < 0 || len(w.out) > w.bytesMax {
+		return errAvroWork
+	}
 	if depth > avroDepthMax {
 		return w.fail("a value is nested more than %d levels deep", avroDepthMax)
 	}
@@ -191,8 +216,8 @@ func (w *avroWriter) union(t *schema.AvroType, v *tree.Value, depth int) error {
 			w.out = w.out[:start]
 			w.long(int64(i))
 			err := w.value(b, v, depth+1)
-			if err == nil {
-				return nil
+			if err == nil || errors.Is(err, errAvroWork) {
+				return err
 			}
 			if b.Kind != "null" {
 				last = err

@@ -38,6 +38,10 @@ func (d *authorizingConn) requirements(req kmsg.Request) (list []requirement, er
 			add(acl.Topic, name)
 		}
 	}
+	if groups, ok := groupsOf(req); ok {
+		add(acl.Group, groups...)
+		return list, err
+	}
 	switch r := req.(type) {
 	case *kmsg.MetadataRequest: // the response is filtered
 		key = kmsg.CreateTopics // for the topics that the request would create

@@ -89,7 +89,7 @@ func (d *authorizingConn) Write(b []byte) (int, error) {
 		return 0, &denied{d.caller.who.Principal, n.op, n.on, n.name}
 	}
 	switch r := req.(type) {
-	case *kmsg.MetadataRequest, *kmsg.ListGroupsRequest:
+	case *kmsg.MetadataRequest, *kmsg.ListGroupsRequest, *kmsg.OffsetFetchRequest:
 		d.expect(pendingRequest{req: req})
 	case *kmsg.ProduceRequest:
 		if r.Acks != 0 { // acks=0 has no response
@@ -165,6 +165,11 @@ func (d *authorizingConn) next() error {
 	rules, err := d.caller.rules.rules(d.life)
 	if err != nil {
 		return err
+	}
+	if offsets, ok := resp.(*kmsg.OffsetFetchResponse); ok {
+		if err := d.filterOffsets(offsets, rules); err != nil {
+			return err
+		}
 	}
 	filter(of.req, resp, &authorizer{rules, d.caller.who})
 	d.begin(header, resp)

@@ -43,7 +43,9 @@ type Caller struct {
 	who   acl.Caller
 	rules *aclCache
 
-	header string // the Authorization header; empty for a certificate
+	key    [sha256.Size]byte // identifies the credentials
+	as     []kgo.Opt         // make a client act as the caller
+	header string            // the Authorization header; empty for a certificate
 	// valid is canceled by revoke, when the cluster rejects credentials that it had accepted.
 	valid      context.Context
 	revoke     context.CancelFunc
@@ -176,6 +178,7 @@ func (c *callers) identify(r *http.Request, shown string, session bool) (*Caller
 		old = c.evict(now)
 		caller = &Caller{Name: cmp.Or(creds.name, shown), expires: now.Add(callerTTL), authenticated: make(chan struct{}), header: creds.header, checked: now}
 		caller.who.Principal = acl.User(creds.name)
+		caller.key, caller.as = creds.key, creds.as
 		caller.valid, caller.revoke = context.WithCancel(context.Background())
 		c.cache[creds.key] = caller
 	}

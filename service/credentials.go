@@ -121,13 +121,14 @@ func (c *callers) authenticateLocally(caller *Caller, creds credentials) error {
 	caller.expires = min(caller.expires, ends)
 	c.mu.Unlock()
 	dial := c.host.clients.security.dialer(c.host.Dial)
-	caller.Client, err = c.host.client(c.host.clients.security.own, append(c.clientOpts(), kgo.DisableClientMetrics(), kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+	caller.as = append(slices.Clone(c.host.clients.security.own), kgo.DisableClientMetrics(), kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
 		return &authorizingConn{Conn: conn, caller: caller, life: c.host.Life}, nil
-	})))
+	}))
+	caller.Client, err = c.host.client(caller.as, c.clientOpts())
 	return err
 }
 

@@ -87,6 +87,8 @@ type Edges struct {
 	Told func(url string)
 	// Getenv returns an environment variable.
 	Getenv func(name string) string
+	// LookupHost returns the addresses of a host name.
+	LookupHost func(ctx context.Context, host string) ([]string, error)
 	// Audit records a change or a denied request. It must not block.
 	Audit func(audit.Entry)
 	// Sibling returns the URL of another service of the node that started this service. managed is

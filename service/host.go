@@ -179,6 +179,14 @@ func (h *Host) Serve(ctx context.Context, handler http.Handler) error {
 	return nil
 }
 
+// LookupHost returns the addresses of a host name for Dial. Without Edges.LookupHost, it returns the name.
+func (h *Host) LookupHost(ctx context.Context, host string) ([]string, error) {
+	if h.edges.LookupHost == nil {
+		return []string{host}, nil
+	}
+	return h.edges.LookupHost(ctx, host)
+}
+
 // Sibling returns the URL of another service of the node that started this service. managed is false
 // if no node runs that service alongside this one. The URL is empty while that service is not ready.
 func (h *Host) Sibling(name string) (url string, managed bool) {

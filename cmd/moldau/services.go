@@ -6,6 +6,7 @@ import (
 	"github.com/moldau/moldau/console"
 	"github.com/moldau/moldau/mirror"
 	"github.com/moldau/moldau/registry"
+	"github.com/moldau/moldau/rest"
 	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sql"
 )
@@ -20,5 +21,6 @@ func services() []service.Definition {
 		sql.Service(),
 		mirror.Service(),
 		balancer.Service(),
+		rest.Service(),
 	}
 }

@@ -15,8 +15,8 @@ type importRule struct {
 
 // Groups of packages that the rules refer to.
 var (
-	services            = []string{"service", "serde", "registry", "connect", "console", "sql", "mirror", "balancer", "streams", "connect/sdk"}
-	servers             = []string{"registry", "connect", "console", "sql", "mirror", "balancer"}
+	services            = []string{"service", "serde", "registry", "connect", "console", "sql", "mirror", "balancer", "rest", "streams", "connect/sdk"}
+	servers             = []string{"registry", "connect", "console", "sql", "mirror", "balancer", "rest"}
 	handlers            = []string{"broker/api", "broker/internal/access", "broker/internal/fetchsession"}
 	stateMachines       = []string{"broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window"}
 	purePackages        = []string{"broker/batch", "broker/seglog", "broker/metarecord", "broker/metaimage", "broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window", "broker/quota", "broker/internal/tenancy", "broker/internal/telemetry", "broker/internal/tier/format", "broker/internal/tier/policy"}

@@ -17,7 +17,7 @@ var layers = [...]struct {
 		"sim",
 	}},
 	{"Services", []string{
-		"registry", "connect", "console", "sql", "mirror", "balancer",
+		"registry", "connect", "console", "sql", "mirror", "balancer", "rest",
 	}},
 	{"Libraries", []string{
 		"service", "streams", "serde", "connect/sdk",

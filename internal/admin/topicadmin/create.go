@@ -26,6 +26,8 @@ type Spec struct {
 	Partitions int32 // -1 for the cluster's default
 	Replicas   int16 // -1 for the cluster's default
 	Configs    map[string]string
+	// Assignments lists the replicas of each partition. Partitions and Replicas must then be -1.
+	Assignments map[int32][]int32
 	// State declares that the topic holds the state of a service. If such a topic was deleted, the
 	// creation fails with kerr.UnknownTopicOrPartition.
 	State bool
@@ -98,6 +100,9 @@ func firstBatch(specs []Spec) (batch []kmsg.CreateTopicsRequestTopic) {
 		t := kmsg.CreateTopicsRequestTopic{Topic: s.Name, NumPartitions: s.Partitions, ReplicationFactor: s.Replicas}
 		for _, name := range slices.Sorted(maps.Keys(s.Configs)) {
 			t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: new(s.Configs[name])})
+		}
+		for _, partition := range slices.Sorted(maps.Keys(s.Assignments)) {
+			t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: partition, Replicas: s.Assignments[partition]})
 		}
 		if s.State {
 			stateapi.Declare(&t)

@@ -104,7 +104,7 @@ func (p *Process) Run(def *service.Definition, settings *service.Settings, warni
 		Life: context.Background(), Clock: sysclock.New(), Entropy: sysclock.Entropy{},
 		Dial:     (&net.Dialer{Timeout: admin.DialTimeout}).DialContext,
 		Listen:   listen,
-		ReadFile: os.ReadFile, Logger: logger, Hostname: host,
+		ReadFile: os.ReadFile, Logger: logger, Hostname: host, LookupHost: net.DefaultResolver.LookupHost,
 		Collectors: []prometheus.Collector{collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{})},
 		Told:       p.Ready, Getenv: p.Getenv, Audit: record, Sibling: p.siblings.url,
 		ReportToParent:  p.reportToParent(),

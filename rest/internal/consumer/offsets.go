@@ -1,0 +1,189 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/rest/internal/metadata"
+	"github.com/moldau/moldau/rest/internal/wire"
+)
+
+// autoCommitTimeout limits a commit that the caller has not requested.
+const autoCommitTimeout = 5 * time.Second
+
+// Offset is a committed offset.
+type Offset struct {
+	Offset   int64
+	Metadata string
+}
+
+func (in *Instance) member() *kgo.Client {
+	if in.subscription == nil {
+		return nil
+	}
+	return in.subscription.member
+}
+
+// Commit commits offsets, or the current positions if offsets is nil.
+func (in *Instance) Commit(ctx context.Context, offsets map[metadata.Key]Offset) error {
+	if err := in.awaitAssignment(ctx); err != nil {
+		return err
+	}
+	if offsets == nil {
+		return in.commitPositions(ctx, in.member(), true)
+	}
+	return in.commit(ctx, in.commitRequest(in.member()), offsets)
+}
+
+func (in *Instance) autoCommit(ctx context.Context) error { return in.autoCommitAs(ctx, in.member()) }
+
+// autoCommitAs is also called by rebalances, concurrently with a request.
+func (in *Instance) autoCommitAs(ctx context.Context, member *kgo.Client) error {
+	if !in.AutoCommit {
+		return nil
+	}
+	ctx, cancel := timeout.Context(ctx, in.config.Host.Clock, autoCommitTimeout)
+	defer cancel()
+	return in.commitPositions(ctx, member, false)
+}
+
+func (in *Instance) commitPositions(ctx context.Context, member *kgo.Client, all bool) error {
+	req := in.commitRequest(member) // before the positions are read, so that a rebalance fences them
+	offsets := map[metadata.Key]Offset{}
+	in.mu.Lock()
+	for key, p := range in.positions { //det:ok copies a map
+		if p.offset >= 0 && (p.dirty || all) {
+			offsets[key] = Offset{Offset: p.offset}
+		}
+	}
+	in.mu.Unlock()
+	if err := in.commit(ctx, req, offsets); err != nil {
+		return err
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for key, committed := range offsets { //det:ok each entry is independent
+		if p := in.positions[key]; p != nil && p.offset == committed.Offset {
+			p.dirty = false
+		}
+	}
+	return nil
+}
+
+func (in *Instance) commitRequest(member *kgo.Client) *kmsg.OffsetCommitRequest {
+	req := kmsg.NewPtrOffsetCommitRequest()
+	req.Group = in.id.Group
+	if member != nil {
+		req.MemberID, req.Generation = member.GroupMetadata()
+	}
+	return req
+}
+
+func (in *Instance) commit(ctx context.Context, req *kmsg.OffsetCommitRequest, offsets map[metadata.Key]Offset) error {
+	if len(offsets) == 0 {
+		return nil
+	}
+	for _, key := range metadata.Sorted(offsets) {
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != key.Topic {
+			topic, err := metadata.Topic(ctx, in.client.Load(), key.Topic, metadata.Recent)
+			if err != nil {
+				return fmt.Errorf("commit the offset of %s: %w", key, err)
+			}
+			req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: key.Topic, TopicID: topic.TopicID})
+		}
+		p := kmsg.NewOffsetCommitRequestTopicPartition()
+		p.Partition, p.Offset, p.Metadata = key.Partition, offsets[key].Offset, new(offsets[key].Metadata)
+		topic := &req.Topics[len(req.Topics)-1]
+		topic.Partitions = append(topic.Partitions, p)
+	}
+	return admin.Retry(ctx, func() error {
+		resp, err := req.RequestWith(ctx, in.client.Load())
+		if err != nil {
+			return err
+		}
+		for _, t := range resp.Topics {
+			for _, p := range t.Partitions {
+				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+					return fmt.Errorf("commit the offsets of group %s: %w", in.id.Group, err)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// Committed returns the group's offsets in those partitions that have one.
+func (in *Instance) Committed(ctx context.Context, keys []metadata.Key) (map[metadata.Key]Offset, error) {
+	offsets := map[metadata.Key]Offset{}
+	if len(keys) == 0 {
+		return offsets, nil
+	}
+	var all kadm.OffsetResponses
+	err := admin.Retry(ctx, func() (err error) {
+		all, err = kadm.NewClient(in.client.Load()).FetchOffsets(kadm.RequireStable(ctx), in.id.Group)
+		return err
+	})
+	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return nil, fmt.Errorf("fetch the offsets of group %s: %w", in.id.Group, err)
+	}
+	for _, key := range keys {
+		switch o, ok := all.Lookup(key.Topic, key.Partition); {
+		case o.Err != nil:
+			return nil, fmt.Errorf("fetch the offset of %s: %w", key, o.Err)
+		case ok && o.At >= 0:
+			offsets[key] = Offset{o.At, o.Metadata}
+		}
+	}
+	return offsets, nil
+}
+
+// resolve sets the missing positions from the committed offsets or from auto.offset.reset.
+func (in *Instance) resolve(ctx context.Context, cursors []*cursor) error {
+	var missing []metadata.Key
+	for _, c := range cursors {
+		if c.offset == unresolved {
+			missing = append(missing, c.key)
+		}
+	}
+	committed, err := in.Committed(ctx, missing)
+	if err != nil {
+		return err
+	}
+	resets := map[metadata.Key]int64{}
+	for _, c := range cursors {
+		switch found, ok := committed[c.key]; {
+		case c.offset >= 0:
+		case ok:
+			in.place(c, found.Offset)
+		case in.Reset == "earliest":
+			resets[c.key] = metadata.Start
+		case in.Reset == "latest":
+			resets[c.key] = metadata.End
+		default:
+			return wire.Errorf(wire.IllegalState, "The partition %s has no valid offset, and auto.offset.reset is none.", c.key)
+		}
+	}
+	offsets, err := metadata.Offsets(ctx, in.client.Load(), in.config.Isolation, resets)
+	for _, c := range cursors {
+		if offset, ok := offsets[c.key]; ok {
+			in.place(c, offset)
+		}
+	}
+	return err
+}
+
+func (in *Instance) place(c *cursor, offset int64) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	c.offset = offset
+	c.position.move(offset)
+}

@@ -1,0 +1,90 @@
+package formats
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/moldau/moldau/serde"
+	"github.com/moldau/moldau/serde/schema"
+)
+
+// Schema is a registered schema. It is immutable.
+type Schema struct {
+	ID      serde.ID
+	Format  Format
+	Subject string
+	Version int // zero if it is unknown
+
+	codec *serde.Codec
+	// base is the codec of an Avro schema without its logical types. Confluent's clients exchange the
+	// values of the base types. It is nil if the schema has no logical types.
+	base *serde.Codec
+	size int // of the texts
+}
+
+func newSchema(id serde.ID, parsed schema.Schema) (s *Schema, err error) {
+	text := parsed.Format("resolved")
+	s = &Schema{ID: id, Format: Format(parsed.Type()), size: len(text)}
+	if parsed.Type() == schema.JSON {
+		s.Format = JSONSchema
+	}
+	s.codec, err = serde.NewCodec(parsed)
+	if err != nil || s.Format != Avro || !strings.Contains(text, `"logicalType"`) {
+		return s, err
+	}
+	if parsed, err = schema.ParseStored(schema.Avro, text); err != nil {
+		return nil, err
+	}
+	removeLogicalTypes(parsed.(*schema.AvroSchema).Root, map[*schema.AvroType]bool{})
+	s.base, err = serde.NewCodec(parsed)
+	return s, err
+}
+
+func removeLogicalTypes(t *schema.AvroType, seen map[*schema.AvroType]bool) {
+	if t == nil || seen[t] {
+		return
+	}
+	seen[t] = true
+	t.Props = nil
+	removeLogicalTypes(t.Items, seen)
+	for _, branch := range t.Branches {
+		removeLogicalTypes(branch, seen)
+	}
+	for _, field := range t.Fields {
+		removeLogicalTypes(field.Type, seen)
+	}
+}
+
+// Encode returns a JSON value in the wire format of the schema registry.
+func (s *Schema) Encode(value jsontext.Value) ([]byte, error) {
+	if IsNull(value) {
+		return nil, nil
+	}
+	payload, err := cmp.Or(s.base, s.codec).FromJSON(value)
+	if err != nil && s.base != nil { // the value may have readable forms, such as 12.34 for a decimal
+		payload, err = s.codec.FromJSON(value)
+	}
+	if err != nil {
+		return nil, err
+	}
+	const idBytes = 5
+	return append(s.ID.Append(make([]byte, 0, idBytes+len(payload))), payload...), nil
+}
+
+func (s *Schema) decode(payload []byte) ([]byte, error) {
+	if s.Format == Protobuf {
+		var message proto.Message
+		if err := s.codec.Unmarshal(payload, &message); err != nil {
+			return nil, err
+		}
+		// The standard mapping fails for an Any that holds a type of the schema, which only the codec can resolve.
+		if text, err := (protojson.MarshalOptions{EmitDefaultValues: true}).Marshal(message); err == nil {
+			return compact(text), nil
+		}
+	}
+	return cmp.Or(s.base, s.codec).ToJSON(payload)
+}
