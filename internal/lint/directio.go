@@ -14,6 +14,7 @@ import (
 //   - streams, which runs in users' programs (its logic is in streams/internal/engine);
 //   - the connection of internal/security/kerberos to the operating system, and its test KDC;
 //   - internal/security/masterkey, which reads key files and calls key servers for the injected master key;
+//   - internal/security/identity and internal/httpclient/awsconfig, which share the real clock and files with the clouds' libraries;
 //   - internal/kafkaclient/wake, a workaround for franz-go that uses that library's clock.
 var directIOAllowed = []string{
 	"internal/simhook/simcore", "sim/overlay", "sim/engine", "sim/selftest", "sim/host", "sim/plant", "sim/internal/mutant", "sim/internal/inventory", "clock/sysclock", "net/tcp", "disk/osfs", "disk/object/s3store", "cmd", "tests", "tools", "bench", "internal/lint", "streams",
@@ -23,6 +24,7 @@ var directIOAllowed = []string{
 	"sql/internal/ksqltest", "sql/internal/sqltest", // test harnesses
 	"internal/admin", "internal/declare", "internal/clikit", "internal/base/sleep",
 	"internal/security/kerberos/system", "internal/security/kerberos/kdctest", "internal/security/masterkey",
+	"internal/security/identity", "internal/httpclient/awsconfig",
 	"internal/testkit",
 	"sql/shell", "sql/examples", // command-line clients
 	"sim/simtest", // runs in users' tests, on the clock of the process or of a synctest bubble

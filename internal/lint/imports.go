@@ -63,7 +63,7 @@ var forbiddenImports = [...]importRule{
 		"a shard that waits for a socket stalls all of its partitions"},
 	{[]string{"broker/shard"}, []string{"broker/controller", "broker/quorum", "broker/uplink"},
 		"a shard follows the published metadata image and sends no requests"},
-	{[]string{"broker"}, []string{"internal/httpclient", "internal/security/kerberos", "internal/security/masterkey"},
+	{[]string{"broker"}, []string{"internal/httpclient", "internal/security/identity", "internal/security/kerberos", "internal/security/masterkey"},
 		"the program that embeds the broker injects the clients of external systems"},
 	{doubles, realImplementations,
 		"a simulated disk, network or clock must not reach the real one"},

@@ -1,0 +1,98 @@
+package azureid
+
+import (
+	"context"
+	"os"
+	"time"
+
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
+	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
+
+	"github.com/moldau/moldau/internal/security/identity"
+)
+
+// ScopeStorage is the scope of Blob Storage in all Azure clouds.
+const ScopeStorage = "https://storage.azure.com/.default"
+
+const (
+	provider identity.Provider = "Azure"
+
+	certificateVariable = "AZURE_CLIENT_CERTIFICATE_PATH"
+	tokenFileVariable   = "AZURE_FEDERATED_TOKEN_FILE"
+)
+
+// Default returns the tokens of the identity that the current environment selects.
+func Default(ctx context.Context, scope string) *identity.Tokens {
+	const check = "check AZURE_TENANT_ID, AZURE_CLIENT_ID and "
+	var fetch identity.Fetch[string]
+	switch {
+	case os.Getenv("AZURE_CLIENT_SECRET") != "":
+		fetch = fromEntra(scope, principal, check+"AZURE_CLIENT_SECRET, which may have expired")
+	case os.Getenv(certificateVariable) != "":
+		fetch = fromEntra(scope, certificate, check+certificateVariable+", and that the application has the certificate")
+	case os.Getenv(tokenFileVariable) != "":
+		fetch = fromEntra(scope, workload, check+tokenFileVariable+", and that the identity has a federated credential for the pod's service account")
+	default:
+		fetch = newManaged(scope).fetch
+	}
+	return identity.NewSource(ctx, provider, fetch)
+}
+
+// constructor creates a credential of Entra ID. Instance discovery stays off, because it asks the public
+// cloud about AZURE_AUTHORITY_HOST, which the operator has chosen.
+type constructor func(context.Context, azcore.ClientOptions) (azcore.TokenCredential, error)
+
+// fromEntra creates a credential for each token, so that the library reads its files again.
+func fromEntra(scope string, create constructor, remedy string) identity.Fetch[string] {
+	return func(ctx context.Context) (string, time.Time, error) {
+		x := identity.NewExchange(provider)
+		x.Begin(ctx)
+		var token azcore.AccessToken
+		credential, err := create(ctx, clientOptions(x.Client()))
+		if err == nil {
+			token, err = credential.GetToken(ctx, policy.TokenRequestOptions{Scopes: []string{scope}})
+		}
+		if err != nil {
+			return "", time.Time{}, x.Explain(err, remedy)
+		}
+		return token.Token, token.ExpiresOn, nil
+	}
+}
+
+// clientOptions disables the library's retries, because the callers retry.
+func clientOptions(transport policy.Transporter) azcore.ClientOptions {
+	return azcore.ClientOptions{Transport: transport, Retry: policy.RetryOptions{MaxRetries: -1}}
+}
+
+func principal(_ context.Context, o azcore.ClientOptions) (azcore.TokenCredential, error) {
+	return azidentity.NewEnvironmentCredential(&azidentity.EnvironmentCredentialOptions{ClientOptions: o, DisableInstanceDiscovery: true})
+}
+
+func certificate(ctx context.Context, o azcore.ClientOptions) (azcore.TokenCredential, error) {
+	path := os.Getenv(certificateVariable)
+	if _, err := identity.ReadFile(path); err != nil { // the errors below would quote the variable
+		return nil, err
+	}
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	chain, _, err := azidentity.ParseCertificates(data, []byte(os.Getenv("AZURE_CLIENT_CERTIFICATE_PASSWORD")))
+	if err != nil {
+		return nil, err
+	}
+	var expires time.Time
+	for _, c := range chain {
+		expires = identity.Earliest(expires, c.NotAfter)
+	}
+	identity.Report(ctx, certificateVariable, expires, nil)
+	return principal(ctx, o)
+}
+
+func workload(_ context.Context, o azcore.ClientOptions) (azcore.TokenCredential, error) {
+	if _, err := identity.ReadFile(os.Getenv(tokenFileVariable)); err != nil { // the library reads it only after a request
+		return nil, err
+	}
+	return azidentity.NewWorkloadIdentityCredential(&azidentity.WorkloadIdentityCredentialOptions{ClientOptions: o, DisableInstanceDiscovery: true})
+}
