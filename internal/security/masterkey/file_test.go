@@ -111,6 +111,8 @@ func TestInvalidURLs(t *testing.T) {
 	for url, message := range map[string]string{
 		"hunter2": "must be file:///PATH", "/etc/hunter2": "must be file:///PATH", "file://etc/key": "three slashes", "file:///does/not/exist": "keys generate",
 		"vault://u:hunter2@host/transit/k": "must not contain credentials", "vault://host/transit/k?token=hunter2": "only the options token-file",
+		"vault://host/t/k?auth=approle&secret-id=hunter2": "secret-id-file", "vault://host/t/k?auth=kubernetes": "needs role=NAME",
+		"gcpkms://hunter2": "must have the form", "azurekeyvault://v.vault.test/keys/k/hunter2": "without a version",
 		"vault://host/k": "a mount and a key", "awskms://": "needs a key id", "awskms://arn:aws:kms:eu-west-1:1:key/k": "awskms:///KEY",
 	} {
 		_, err := Open([]string{url})

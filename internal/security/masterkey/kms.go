@@ -1,22 +1,14 @@
 package masterkey
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
-	"time"
-
-	"github.com/aws/aws-sdk-go-v2/aws"
-	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
 	"github.com/moldau/moldau/internal/httpclient/awsconfig"
 )
@@ -71,8 +63,6 @@ func (k *kms) Unwrap(ctx context.Context, wrapped []byte, id string) ([]byte, er
 }
 
 func (k *kms) call(ctx context.Context, operation string, in kmsData) (out kmsData, err error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	cfg, err := awsconfig.Load(ctx, awsconfig.Options{Region: k.region})
 	if err != nil {
 		return out, err
@@ -83,12 +73,16 @@ func (k *kms) call(ctx context.Context, operation string, in kmsData) (out kmsDa
 	if regionOf(in.KeyID) != cfg.Region {
 		in.KeyID = k.key
 	}
-	in.EncryptionContext = map[string]string{"purpose": "moldau ring key"}
-	req, err := k.request(ctx, &cfg, operation, in)
+	in.EncryptionContext = map[string]string{"purpose": purpose}
+	body, _ := json.Marshal(in) // the fields cannot fail
+	header := http.Header{"Content-Type": {"application/x-amz-json-1.1"}, "X-Amz-Target": {"TrentService." + operation}}
+	req, err := awsconfig.Service{ID: "KMS", Endpoint: k.endpoint}.Request(ctx, cfg, header, body)
 	if err != nil {
 		return out, err
 	}
-	resp, body, err := send(cfg.HTTPClient, req, "set AWS_CA_BUNDLE to its PEM file")
+	limited, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	resp, body, err := send(cfg.HTTPClient, req.WithContext(limited), "set AWS_CA_BUNDLE to its PEM file")
 	switch {
 	case err != nil:
 		return out, err
@@ -98,28 +92,6 @@ func (k *kms) call(ctx context.Context, operation string, in kmsData) (out kmsDa
 		return out, fmt.Errorf("the response of %s is not from AWS KMS; check the endpoint", req.URL.Host)
 	}
 	return out, nil
-}
-
-// request returns a signed request.
-func (k *kms) request(ctx context.Context, cfg *aws.Config, operation string, in kmsData) (*http.Request, error) {
-	credentials, err := cfg.Credentials.Retrieve(ctx)
-	if err != nil { // the service that issues a role's credentials may be down
-		return nil, unavailable{fmt.Errorf("no AWS credentials were found; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the machine a role (%v)", err)}
-	}
-	standard := "https://kms." + cfg.Region + ".amazonaws.com"
-	if strings.HasPrefix(cfg.Region, "cn-") {
-		standard += ".cn"
-	}
-	endpoint := cmp.Or(k.endpoint, os.Getenv("AWS_ENDPOINT_URL_KMS"), standard)
-	body, _ := json.Marshal(in) // the fields cannot fail
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimSuffix(endpoint, "/")+"/", bytes.NewReader(body))
-	if err != nil || req.URL.Scheme != "https" && req.URL.Scheme != "http" {
-		return nil, errors.New("the KMS endpoint must have the form https://HOST[:PORT]")
-	}
-	req.Header.Set("Content-Type", "application/x-amz-json-1.1")
-	req.Header.Set("X-Amz-Target", "TrentService."+operation)
-	sum := sha256.Sum256(body)
-	return req, v4.NewSigner().SignHTTP(ctx, credentials, req, hex.EncodeToString(sum[:]), "kms", cfg.Region, time.Now())
 }
 
 // explainKMS converts an error response. KMS reports throttling with status 400, so the type

@@ -1,9 +1,9 @@
 // Package masterkey implements broker.MasterKey for the URLs of moldau.encryption.key: a key file,
-// the transit engine of Vault or OpenBao, and AWS KMS.
+// the transit engine of Vault or OpenBao, AWS KMS, Google Cloud KMS and Azure Key Vault.
 //
 // A master key wraps only ring keys, so a node uses it a few times at startup and at each rotation.
 // Each call reads its file, token or credentials again. They can therefore be replaced while the
-// node runs, and no expired credentials are ever cached.
+// node runs. Only the token of a Vault login is cached, and Renew keeps it valid.
 package masterkey
 
 import (
@@ -64,8 +64,12 @@ func open(text string) (provider, error) {
 		return openTransit(u)
 	case u.Scheme == "awskms":
 		return openKMS(u)
+	case u.Scheme == "gcpkms":
+		return openGoogleKMS(u)
+	case u.Scheme == "azurekeyvault":
+		return openKeyVault(u)
 	}
-	return nil, errors.New("the value must be file:///PATH, vault://HOST:PORT/MOUNT/KEY or awskms:///KEY")
+	return nil, errors.New("the value must be file:///PATH, vault://HOST:PORT/MOUNT/KEY, awskms:///KEY, gcpkms://projects/… or azurekeyvault://HOST/keys/KEY")
 }
 
 // options returns the query of a URL, which may have only the given names.
@@ -100,7 +104,11 @@ func (l list) Unwrap(ctx context.Context, wrapped []byte, id string) ([]byte, er
 	if len(failures) == 0 {
 		return nil, errors.New("moldau.encryption.key does not name this key; append its URL to the list")
 	}
-	return nil, errors.Join(failures...)
+	err := errors.Join(failures...)
+	if slices.ContainsFunc(failures, isTemporary) { // the key that is unavailable may be the right one
+		err = unavailable{err}
+	}
+	return nil, err
 }
 
 // unavailable is a failure that a retry may fix.
@@ -108,8 +116,15 @@ type unavailable struct{ error }
 
 func (unavailable) Temporary() bool { return true }
 
+func isTemporary(err error) bool {
+	var t interface{ Temporary() bool }
+	return errors.As(err, &t) && t.Temporary()
+}
+
 const (
-	// requestTimeout limits one call, including the search for credentials.
+	// purpose is authenticated together with a wrapped key.
+	purpose = "moldau ring key"
+	// requestTimeout limits one request.
 	requestTimeout = 10 * time.Second
 	// responseBytesMax is the length of a response that is read.
 	responseBytesMax = 64 << 10

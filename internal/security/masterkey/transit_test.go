@@ -20,7 +20,7 @@ import (
 )
 
 func clearVaultEnv(t *testing.T) {
-	for _, name := range []string{"TOKEN", "NAMESPACE", "CACERT"} {
+	for _, name := range []string{"TOKEN", "NAMESPACE", "CACERT", "CACERT_BYTES", "CAPATH", "CLIENT_CERT", "CLIENT_KEY", "TLS_SERVER_NAME"} {
 		t.Setenv("VAULT_"+name, "")
 		t.Setenv("BAO_"+name, "")
 	}
@@ -149,6 +149,7 @@ func TestTransitVerifiesTheServer(t *testing.T) {
 	server.StartTLS()
 	defer server.Close()
 	url := strings.Replace(server.URL, "https", "vault", 1) + "/transit/moldau?namespace=team"
+	t.Setenv("BAO_TOKEN", "not a token")
 	_, _, err := mustOpen(t, url).Wrap(t.Context(), ringKey())
 	requireError(t, err, "set VAULT_TOKEN", false)
 	t.Setenv("BAO_TOKEN", "token")

@@ -1,0 +1,120 @@
+package masterkey
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/moldau/moldau/internal/testkit/wait"
+)
+
+func mustRenew(t *testing.T, k Key) Renewal {
+	t.Helper()
+	r, err := Renew(t.Context(), k)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+func TestRealVaultRenewal(t *testing.T) {
+	clearVaultEnv(t)
+	v := startVault(t)
+	v.post("keys/transit/keys/moldau", `{}`)
+	v.post("sys/policies/acl/moldau", `{"policy":"path \"keys/*\" { capabilities = [\"update\"] }\npath \"auth/apps/role/moldau/secret-id/lookup\" { capabilities = [\"update\"] }"}`)
+	url := "vault+http://" + v.address + "/keys/transit/moldau"
+	for options, expires := range map[string]bool{`"period":"1h"`: false, `"ttl":"1h"`: false, `"ttl":"1h","renewable":false`: true} {
+		token := v.post("auth/token/create", `{"policies":["moldau"],`+options+`}`)
+		if r := mustRenew(t, mustOpen(t, url+"?token-file="+write(t, token))); r.Due.IsZero() || r.Expires.IsZero() == expires {
+			t.Errorf("a token with %s: %+v", options, r)
+		}
+	}
+	capped := mustOpen(t, url+"?token-file="+write(t, v.post("auth/token/create", `{"policies":["moldau"],"ttl":"1h","explicit_max_ttl":"1h"}`)))
+	wait.True(t, time.Minute, "the expiry at the maximum TTL", func() bool { return !mustRenew(t, capped).Expires.IsZero() })
+	_, _, err := mustOpen(t, url).Wrap(t.Context(), ringKey())
+	requireError(t, err, "set VAULT_TOKEN", false)
+
+	const role = "auth/apps/role/moldau"
+	v.post("sys/auth/apps", `{"type":"approle"}`)
+	v.post(role, `{"role_id":"id","token_policies":["moldau"],"token_ttl":"1h","token_max_ttl":"2h"}`)
+	v.post(role+"/custom-secret-id", `{"secret_id":"first-secret","ttl":"24h"}`)
+	file := write(t, "\ufefffirst-secret\r\n")
+	k := mustOpen(t, url+"?auth=approle&auth-mount=apps&role-id=id&secret-id-file="+file)
+	wrapped, id := mustWrap(t, k)
+	l := k.(list)[0].(*transit).auth.(*login)
+	first := l.current.Auth.Token
+	l.renewAt = time.Now()
+	if r := mustRenew(t, k); l.current.Auth.Token != first || time.Until(r.Due) < time.Minute || r.Expires.IsZero() {
+		t.Errorf("want a renewal of the same token, and the expiry of the secret ID: %+v", r)
+	}
+	v.post(role, `{"token_ttl":"30m","token_max_ttl":"30m"}`)
+	l.renewAt = time.Now()
+	if mustRenew(t, k); l.current.Auth.Token == first {
+		t.Error("no login at the maximum TTL")
+	}
+	revoke := func() { v.post("auth/token/revoke", `{"token":"`+l.current.Auth.Token+`"}`) }
+	for range 2 {
+		revoke()
+		mustUnwrap(t, k, wrapped, id)
+	}
+
+	v.post(role+"/secret-id/destroy", `{"secret_id":"first-secret"}`)
+	_, err = Renew(t.Context(), k)
+	requireError(t, err, "could not start again", false)
+	revoke()
+	for range 10 { // would lock the role
+		_, err = k.Unwrap(t.Context(), wrapped, id)
+		requireError(t, err, "put a valid secret ID", false)
+	}
+	v.post(role+"/custom-secret-id", `{"secret_id":"second-secret"}`)
+	if err := os.WriteFile(file, []byte("second-secret"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	mustUnwrap(t, k, wrapped, id)
+	if r := mustRenew(t, k); !r.Expires.IsZero() {
+		t.Errorf("a secret ID without a TTL expires at %v", r.Expires)
+	}
+	v.post("sys/seal", "")
+	requireError(t, l.logIn(t.Context()), "sealed", true)
+}
+
+func TestAgentReplacesItsToken(t *testing.T) {
+	for left, expires := range map[int64]bool{1000: false, 300: true} {
+		r := tokenInfo{TTL: left, CreationTTL: 3600, Renewable: true, Path: "auth/aws/login"}.outlook(time.Now(), true)
+		if r.Expires.IsZero() == expires {
+			t.Errorf("%d seconds left: %+v", left, r)
+		}
+	}
+}
+
+func TestVaultProxyWithMutualTLS(t *testing.T) {
+	clearVaultEnv(t)
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("X-Vault-Request") == "true" && r.Header["X-Vault-Token"] == nil && r.TLS.ServerName == "example.com" {
+			io.WriteString(w, `{"data":{"ciphertext":"vault:v1:AAAA"}}`)
+		}
+	}))
+	server.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.StartTLS()
+	defer server.Close()
+	key, _ := x509.MarshalPKCS8PrivateKey(server.TLS.Certificates[0].PrivateKey)
+	cert := write(t, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
+	t.Setenv("VAULT_CAPATH", filepath.Dir(cert))
+	t.Setenv("VAULT_TLS_SERVER_NAME", "example.com")
+	t.Setenv("VAULT_CLIENT_CERT", cert)
+	k := mustOpen(t, strings.Replace(server.URL, "https", "vault", 1)+"/transit/moldau")
+	_, _, err := k.Wrap(t.Context(), ringKey())
+	requireError(t, err, "VAULT_CLIENT_KEY", false)
+	t.Setenv("VAULT_CLIENT_KEY", write(t, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))))
+	mustWrap(t, k)
+}
