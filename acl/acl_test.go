@@ -110,7 +110,7 @@ func TestSpellingsOfAddresses(t *testing.T) {
 		deny := rule(Deny, "User:alice", Read, Literal, "t")
 		deny.Host = host
 		a := Authorizer{Rules: Compile([]Rule{rule(Allow, "User:alice", Read, Literal, "t"), deny})}
-		if a.Allowed(Caller{User("alice"), from}, Read, Topic, "t") || !a.Allowed(Caller{User("alice"), "::2"}, Read, Topic, "t") {
+		if a.Allowed(Caller{Principal: User("alice"), Host: from}, Read, Topic, "t") || !a.Allowed(Caller{Principal: User("alice"), Host: "::2"}, Read, Topic, "t") {
 			t.Errorf("a denial for %s does not stop %s alone", host, from)
 		}
 	}

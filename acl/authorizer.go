@@ -12,23 +12,38 @@ type Authorizer struct {
 	AllowUnspoken bool
 }
 
-// Caller is a principal and its IP address.
+// Caller is a principal with its IP address and its user groups.
 type Caller struct {
 	Principal Principal
 	Host      string
+	Groups    Groups
+}
+
+// SuperUser returns the entry of SuperUsers that names the caller or one of its groups.
+func (a *Authorizer) SuperUser(c Caller) (entry Principal, found bool) {
+	for _, p := range a.SuperUsers {
+		if p == c.Principal || p.Type == GroupType && c.Groups.has(p.Name) {
+			return p, true
+		}
+	}
+	return Principal{}, false
 }
 
 // Allowed reports whether the caller may perform an operation on a resource. Super users may do
 // everything. A Deny ACL takes precedence over an Allow ACL. Without a matching Allow ACL, access
 // is denied, unless the resource has no ACLs at all and AllowUnspoken is set.
 func (a *Authorizer) Allowed(c Caller, op Operation, t ResourceType, name string) bool {
-	if slices.Contains(a.SuperUsers, c.Principal) {
+	if _, super := a.SuperUser(c); super {
 		return true
 	}
 	if a.Rules == nil || t < 0 || t > UserResource {
 		return a.AllowUnspoken
 	}
 	allow, deny := a.Rules.masks(c.Principal, c.Host, t, name)
+	if c.Groups != "" && len(a.Rules.groups) > 0 {
+		groupsAllow, groupsDeny := a.Rules.groupMasks(&c, t, name)
+		allow, deny = allow|groupsAllow, deny|groupsDeny
+	}
 	bit := uint32(1) << op
 	switch {
 	case deny&bit != 0:
@@ -53,8 +68,7 @@ func (a *Authorizer) AllowedSome(c Caller, op Operation, t ResourceType) bool {
 		return false
 	}
 	var allows, denies []*Rule
-	every := Principal{UserType, Everything}
-	for _, who := range []Principal{c.Principal, every} {
+	for _, who := range c.principals() {
 		g := a.Rules.of[who]
 		if g == nil {
 			continue
@@ -132,16 +146,17 @@ type Decision struct {
 
 // Explain makes the same decision as Allowed, and returns its reason. It is slower.
 func (a *Authorizer) Explain(c Caller, op Operation, t ResourceType, name string) Decision {
-	if slices.Contains(a.SuperUsers, c.Principal) {
+	if _, super := a.SuperUser(c); super {
 		return Decision{Allowed: true, Reason: SuperUser}
 	}
 	var allows *Rule
+	principals := c.principals()
 	if a.Rules != nil {
 		for i := range a.Rules.list {
 			r := &a.Rules.list[i]
 			h := newHostMatcher(r.Host)
 			about := r.matches(t, name) && r.covers()&(1<<op) != 0 && h.matches(c.Host)
-			if !about || r.Principal != c.Principal.String() && r.Principal != UserType+":"+Everything {
+			if of, valid := ParsePrincipal(r.Principal); !about || !valid || !slices.Contains(principals, of) {
 				continue
 			}
 			if r.Permission == Deny {

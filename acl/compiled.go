@@ -13,10 +13,11 @@ import (
 // are therefore on one chain, which starts at the greatest prefix that does not sort after the
 // name.
 type Rules struct {
-	of    map[Principal]*granted
-	every *granted // the ACLs of User:*
-	names [UserResource + 1]*nameSet
-	list  []Rule
+	of     map[Principal]*granted
+	every  *granted            // the ACLs of User:*
+	groups map[string]*granted // the ACLs of Group principals, by name
+	names  [UserResource + 1]*nameSet
+	list   []Rule
 }
 
 // granted holds one principal's ACLs by resource type.
@@ -77,7 +78,7 @@ type nameSet struct {
 
 // Compile indexes a list of ACLs.
 func Compile(list []Rule) *Rules {
-	c := &Rules{of: map[Principal]*granted{}, list: slices.Clone(list)}
+	c := &Rules{of: map[Principal]*granted{}, groups: map[string]*granted{}, list: slices.Clone(list)}
 	for i := range c.list {
 		c.add(&c.list[i])
 	}
@@ -104,6 +105,9 @@ func (c *Rules) add(r *Rule) {
 	if g == nil {
 		g = &granted{}
 		c.of[principal] = g
+		if principal.Type == GroupType {
+			c.groups[principal.Name] = g
+		}
 	}
 	if c.names[r.Resource] == nil {
 		c.names[r.Resource] = &nameSet{literal: map[string]bool{}}

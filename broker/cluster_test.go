@@ -42,9 +42,10 @@ type cluster struct {
 	tuning broker.Tuning
 	store  object.Store // nil for none
 	// masters holds the master keys of the nodes that have one.
-	masters map[int32]broker.MasterKey
-	restore *broker.Restore
-	notice  func(audit.Entry) // nil for no audit log
+	masters  map[int32]broker.MasterKey
+	restore  *broker.Restore
+	security *broker.Security
+	notice   func(audit.Entry) // nil for no audit log
 	// nodeNet, if not nil, is the nodes' view of net.
 	nodeNet transport.Network
 }
@@ -89,7 +90,7 @@ func (c *cluster) begin(id int32, properties ...config.Property) *node {
 	}
 	n := newNode(c.t, c.seed+1000*uint64(uint32(id)), broker.Config{
 		Settings: settings, FS: fsys, Network: cmp.Or[transport.Network](c.nodeNet, c.net), Clock: clk,
-		Shards: 1, Tuning: c.tuning, Store: c.store, MasterKey: c.masters[id], Restore: c.restore, Notice: c.notice,
+		Shards: 1, Tuning: c.tuning, Store: c.store, MasterKey: c.masters[id], Restore: c.restore, Notice: c.notice, Security: c.security,
 	})
 	n.net = c.net
 	c.nodes[id] = n

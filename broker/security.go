@@ -39,6 +39,9 @@ type Security struct {
 	// Token validates an OAUTHBEARER token and returns its user and expiration time. If Token is
 	// nil, all tokens are rejected.
 	Token func(listener, token string) (user string, ends time.Time, err error)
+	// TokenWithGroups replaces Token, and also returns the user's groups. It is required if a listener
+	// has a groups claim.
+	TokenWithGroups func(listener, token string) (user string, groups acl.Groups, ends time.Time, err error)
 	// KerberosServer starts a GSSAPI exchange with a client of a listener. KerberosClient starts one
 	// with the listener of that name on another host. They are required if GSSAPI is configured.
 	KerberosServer func(listener string) sasl.Server
@@ -75,6 +78,7 @@ func (b *Broker) newLogins() (*api.Logins, error) {
 	cfg.TokenSecret = b.cfg.Settings.Tokens().Secret
 	if b.cfg.Security != nil {
 		cfg.Token, cfg.Kerberos = b.cfg.Security.Token, b.cfg.Security.KerberosServer
+		cfg.TokenWithGroups = b.cfg.Security.TokenWithGroups
 	}
 	for _, l := range b.cfg.Settings.Listeners {
 		if !l.SASL() {
@@ -83,6 +87,9 @@ func (b *Broker) newLogins() (*api.Logins, error) {
 		login, err := b.cfg.Settings.Login(l.Name)
 		if err != nil {
 			return nil, err
+		}
+		if login.Groups && cfg.TokenWithGroups == nil {
+			return nil, fmt.Errorf("broker config: listener %s has a groups claim, but Config.Security does not provide TokenWithGroups", l.Name)
 		}
 		cfg.Of[l.Name] = login
 	}

@@ -29,12 +29,13 @@ const (
 // allow.everyone.if.no.acl.found are broker settings and not ACLs, so the service has the same
 // settings.
 type aclCache struct {
-	host         *Host
-	superUsers   []acl.Principal
-	allowIfNoACL bool
-	allowAll     bool                        // the ACLs do not apply
-	own          func() (*kgo.Client, error) // uses the service's credentials
-	refreshing   longlock.Lock
+	host          *Host
+	superUsers    []acl.Principal
+	allowIfNoACL  bool
+	allowAll      bool                        // the ACLs do not apply
+	groupsUnknown bool                        // the callers may have groups that the service does not read
+	own           func() (*kgo.Client, error) // uses the service's credentials
+	refreshing    longlock.Lock
 
 	mu      sync.Mutex
 	current *acl.Authorizer
@@ -73,6 +74,9 @@ func (b *aclCache) rules(ctx context.Context) (*acl.Authorizer, error) {
 	}
 	start := b.host.Clock.Mono()
 	list, disabled, err := b.fetch(ctx)
+	if err == nil && b.groupsUnknown {
+		err = b.checkGroupDenials(ctx, list)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/audit"
 )
 
@@ -19,6 +20,7 @@ const auditNameBytesMax = 1024
 // auditNote collects the facts about a request that the audit log and the request log need.
 type auditNote struct {
 	user           string
+	groups         acl.Groups
 	resource, name string
 	rejected       bool // the request had invalid credentials
 	denied         bool
@@ -57,7 +59,7 @@ func (n *auditNote) entry(r *http.Request, service string, status int) (audit.En
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)
 	e := audit.Entry{
 		Principal: "User:" + cmp.Or(n.user, "ANONYMOUS"), Host: host, Request: service + " " + cmp.Or(r.Pattern, "authentication"),
-		Resource: n.resource, Name: n.name[:min(len(n.name), auditNameBytesMax)], Allowed: !denied,
+		Resource: n.resource, Name: n.name[:min(len(n.name), auditNameBytesMax)], Allowed: !denied, Groups: n.groups.String(),
 	}
 	if !denied && status >= http.StatusBadRequest {
 		e.Error = "HTTP " + strconv.Itoa(status)

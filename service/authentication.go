@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/moldau/moldau/internal/protocol/usergroups"
 	"github.com/moldau/moldau/secure"
 )
 
@@ -64,6 +65,11 @@ func (c *callers) configureTokens() (err error) {
 		return errors.New("the validation of tokens (sasl.oauthbearer.expected.issuer, sasl.oauthbearer.jwks.endpoint.url) requires authentication.method=BEARER")
 	case provider:
 		c.tokens, err = c.host.tokenChecker()
+		if s.plain(usergroups.ClaimProperty) == "" {
+			c.tokenRules = c.rules.withoutGroups()
+		}
+	case s.plain(usergroups.ClaimProperty)+s.plain(usergroups.DelimiterProperty) != "":
+		return errors.New(usergroups.ClaimProperty + " requires sasl.oauthbearer.expected.issuer; if the brokers validate the tokens, set it only on the brokers")
 	case s.plain("sasl.oauthbearer.expected.audience")+s.plain("moldau.sasl.oauthbearer.required.scopes") != "":
 		return errors.New("sasl.oauthbearer.expected.audience and moldau.sasl.oauthbearer.required.scopes require sasl.oauthbearer.expected.issuer")
 	}

@@ -107,6 +107,7 @@ type callers struct {
 
 	passwords     *passwordFile // nil if the cluster verifies passwords
 	passwordRules *aclCache     // authorizes the users of the password file
+	tokenRules    *aclCache     // replaces rules for tokens if the service reads no groups from them
 
 	mu    sync.Mutex
 	cache map[[sha256.Size]byte]*Caller
@@ -146,7 +147,7 @@ func (c *callers) authenticated(w http.ResponseWriter, r *http.Request, shown st
 		return
 	}
 	defer caller.using.Done()
-	note.user = caller.auditName()
+	note.user, note.groups = caller.auditName(), caller.who.Groups
 	ctx, cancel := context.WithCancel(context.WithValue(r.Context(), callerKey{}, caller))
 	defer cancel()
 	defer context.AfterFunc(caller.valid, func() {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"net/url"
@@ -21,9 +22,23 @@ import (
 )
 
 // callerHeader names the original caller of a request that another service forwards. Its value is
-// an address and a URL-encoded user name. It is accepted only if the connection's certificate
-// belongs to a super user.
+// an address, a URL-encoded user name and the URL-encoded groups, if any. It is accepted only if the
+// connection's certificate belongs to a super user.
 const callerHeader = "X-Moldau-Caller"
+
+// formatCaller returns the value of callerHeader.
+func formatCaller(who acl.Caller) string {
+	return strings.TrimSpace(cmp.Or(who.Host, "-") + " " + url.QueryEscape(who.Principal.Name) + " " + url.QueryEscape(string(who.Groups)))
+}
+
+// parseCaller is the inverse of formatCaller. It rejects a caller without a name.
+func parseCaller(header string) (who acl.Caller, ok bool) {
+	host, rest, _ := strings.Cut(header, " ")
+	name, groups, _ := strings.Cut(rest, " ")
+	name, nameErr := url.QueryUnescape(name)
+	groups, groupsErr := url.QueryUnescape(groups)
+	return acl.Caller{Principal: acl.User(name), Host: host, Groups: acl.Groups(groups)}, name != "" && nameErr == nil && groupsErr == nil
+}
 
 // credentials holds the unverified identity that a request presents.
 type credentials struct {
@@ -35,7 +50,7 @@ type credentials struct {
 	rules  *aclCache // replaces the service's ACL cache if it is not nil
 	// verify checks the credentials locally and returns how long they remain valid. If it is nil,
 	// the cluster checks them.
-	verify func() (user string, left time.Duration, err error)
+	verify func() (user string, groups acl.Groups, left time.Duration, err error)
 }
 
 func (c *callers) byCertificate() bool { return c.method == "CERTIFICATE" }
@@ -49,8 +64,8 @@ func (c *callers) credentialsOf(r *http.Request, session bool) (credentials, err
 			return credentials{}, errUnknownCaller
 		}
 		host, _, _ := net.SplitHostPort(r.RemoteAddr)
-		return credentials{key: sha256.Sum256([]byte(host + " " + header)), header: header, host: host, rules: c.passwordRules, verify: func() (string, time.Duration, error) {
-			return name, callerTTL, nil
+		return credentials{key: sha256.Sum256([]byte(host + " " + header)), header: header, host: host, rules: c.passwordRules, verify: func() (string, acl.Groups, time.Duration, error) {
+			return name, "", callerTTL, nil
 		}}, nil
 	}
 	if (c.method == "BASIC" || session) && basic {
@@ -64,9 +79,9 @@ func (c *callers) credentialsOf(r *http.Request, session bool) (credentials, err
 			return credentials{key: sha256.Sum256([]byte(header)), header: header, as: []kgo.Opt{kgo.SASL(tokenMechanism(token))}}, nil
 		}
 		host, _, _ := net.SplitHostPort(r.RemoteAddr)
-		return credentials{key: sha256.Sum256([]byte(host + " " + header)), header: header, host: host, verify: func() (string, time.Duration, error) {
-			user, ends, err := c.tokens.Check(token)
-			return user, ends.Sub(c.host.now()), err
+		return credentials{key: sha256.Sum256([]byte(host + " " + header)), header: header, host: host, rules: c.tokenRules, verify: func() (string, acl.Groups, time.Duration, error) {
+			user, groups, ends, err := c.tokens.CheckWithGroups(token)
+			return user, groups, ends.Sub(c.host.now()), err
 		}}, nil
 	case c.byCertificate() && r.TLS != nil && len(r.TLS.VerifiedChains) > 0:
 		return c.certificateCredentials(r)
@@ -85,22 +100,22 @@ func (c *callers) certificateCredentials(r *http.Request) (creds credentials, er
 		c.host.Logger.Info("cannot map a certificate to a user", "error", err)
 		return creds, errUnknownCaller
 	}
+	var groups acl.Groups
 	if other := r.Header.Get(callerHeader); other != "" {
-		host, escaped, _ := strings.Cut(other, " ")
-		name, err := url.QueryUnescape(escaped)
-		if err != nil || name == "" || !slices.Contains(c.rules.superUsers, acl.User(creds.name)) {
+		original, ok := parseCaller(other)
+		if !ok || !slices.Contains(c.rules.superUsers, acl.User(creds.name)) {
 			c.host.Logger.Warn("rejected a forwarded request: the forwarding user must be listed in super.users", "by", creds.name)
 			return creds, errUnknownCaller
 		}
-		creds.host, creds.name = host, name
+		creds.host, creds.name, groups = original.Host, original.Principal.Name, original.Groups
 	}
-	creds.key = sha256.Sum256(append([]byte(creds.host+" "+creds.name+" "), shown.Raw...))
+	creds.key = sha256.Sum256(append(fmt.Appendf(nil, "%q %q %q", creds.host, creds.name, string(groups)), shown.Raw...))
 	user, left := creds.name, shown.NotAfter.Sub(c.host.now())
-	creds.verify = func() (string, time.Duration, error) {
+	creds.verify = func() (string, acl.Groups, time.Duration, error) {
 		if left <= 0 { // the certificate was valid when the connection was opened
-			return "", 0, errors.New("the certificate has expired")
+			return "", "", 0, errors.New("the certificate has expired")
 		}
-		return user, left, nil
+		return user, groups, left, nil
 	}
 	return creds, nil
 }
@@ -109,13 +124,16 @@ func (c *callers) certificateCredentials(r *http.Request) (creds credentials, er
 // caller's client uses the service's own credentials and sends only the requests that the ACLs
 // allow for the caller.
 func (c *callers) authenticateLocally(caller *Caller, creds credentials) error {
-	user, left, err := creds.verify()
+	user, groups, left, err := creds.verify()
 	if err != nil {
 		c.host.Logger.Info("rejected a caller's credentials", "error", err)
 		return errUnknownCaller
 	}
 	caller.Name, caller.rules = cmp.Or(caller.Name, user), cmp.Or(creds.rules, c.rules)
-	caller.who = acl.Caller{Principal: acl.User(user), Host: creds.host}
+	caller.who = acl.Caller{Principal: acl.User(user), Host: creds.host, Groups: groups}
+	if err := caller.rules.checkForwarding(); err != nil {
+		return err
+	}
 	ends := c.host.Clock.Mono().Add(left)
 	c.mu.Lock()
 	caller.expires = min(caller.expires, ends)

@@ -1,11 +1,9 @@
 package service
 
 import (
-	"cmp"
 	"crypto/tls"
 	"fmt"
 	"net/http"
-	"net/url"
 
 	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/security/tlshost"
@@ -102,7 +100,7 @@ func (t forwardingTransport) RoundTrip(r *http.Request) (*http.Response, error) 
 	out := r.Clone(r.Context())
 	out.Header.Del(callerHeader) // the peer trusts this service, so a caller must not supply the header
 	if caller != nil {           // a peer that authenticates by certificate would otherwise grant this service's permissions
-		out.Header.Set(callerHeader, cmp.Or(caller.who.Host, "-")+" "+url.QueryEscape(caller.who.Principal.Name))
+		out.Header.Set(callerHeader, formatCaller(caller.who))
 	}
 	return t.RoundTripper.RoundTrip(out)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/protocol/usergroups"
 	"github.com/moldau/moldau/internal/security/providers"
 )
 
@@ -97,7 +98,7 @@ func tokenSettings() (names []string) {
 	} {
 		names = append(names, "sasl.oauthbearer."+name)
 	}
-	return append(names, "moldau.sasl.oauthbearer.required.scopes")
+	return append(names, "moldau.sasl.oauthbearer.required.scopes", usergroups.ClaimProperty, usergroups.DelimiterProperty)
 }
 
 // securitySetting reports whether name is a supported security setting that the table does not

@@ -145,6 +145,7 @@ func TestUnenforceableSettingsPreventStartup(t *testing.T) {
 		"authentication.method=BEARER": "requires sasl.oauthbearer.expected.issuer",
 		"authentication.roles=admin":   "requires a password file",
 		"sasl.oauthbearer.expected.issuer=https://idp.test":             "requires authentication.method=BEARER",
+		"moldau.sasl.oauthbearer.groups.claim.name=groups":              "requires sasl.oauthbearer.expected.issuer",
 		"moldau.http.password.file=DIR/jetty":                           "requires authentication.method=BASIC",
 		"BASIC moldau.http.password.file=DIR/empty":                     "has no users",
 		"BASIC moldau.http.password.file=DIR/crypt":                     "line 1: CRYPT",

@@ -5,11 +5,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/usergroups"
 )
 
 // The API keys that need special parsing or handling.
@@ -84,6 +86,9 @@ func (h *Handler) apiVersions(req *server.Request, r *kmsg.ApiVersionsRequest) k
 	resp.ApiKeys = h.rules.apiKeys()
 	img := h.cfg.Manager.Image()
 	h.rules.addFeatures(r, resp, img)
+	if usergroups.Marked(&r.UnknownTags) && access.AssignsGroups(h.cfg.Logins, img) {
+		usergroups.Mark(&resp.UnknownTags)
+	}
 	if backupapi.HasDrill(&r.UnknownTags) && isDrill(img) {
 		backupapi.MarkDrill(&resp.UnknownTags)
 	}

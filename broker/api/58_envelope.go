@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/quota"
 	"github.com/moldau/moldau/broker/server"
+	"github.com/moldau/moldau/internal/protocol/usergroups"
 )
 
 // keyEnvelope is the key of Envelope (KIP-590), which forwards a client's request from a broker to
@@ -26,31 +27,43 @@ func envelope(r kmsg.Request, who acl.Caller, client string) *kmsg.EnvelopeReque
 	e := kmsg.NewPtrEnvelopeRequest()
 	// Strip the length prefix, which a request inside an envelope does not have.
 	e.RequestData = kmsg.NewRequestFormatter(kmsg.FormatterClientID(client)).AppendRequest(nil, r, 1)[4:]
-	e.RequestPrincipal = appendPrincipal(nil, who.Principal)
+	e.RequestPrincipal = appendPrincipal(nil, who)
 	if a, err := netip.ParseAddr(who.Host); err == nil {
 		e.ClientHostAddress = a.AsSlice()
 	}
 	return e
 }
 
-// appendPrincipal writes Kafka's DefaultPrincipalData, version 0.
-func appendPrincipal(dst []byte, p acl.Principal) []byte {
+// appendPrincipal writes Kafka's DefaultPrincipalData, version 0, with the groups in a tagged field.
+func appendPrincipal(dst []byte, who acl.Caller) []byte {
 	w := writer{dst: dst, flexible: true}
 	w.int16(0)
-	w.string(p.Type)
-	w.string(p.Name)
+	w.string(who.Principal.Type)
+	w.string(who.Principal.Name)
 	w.raw([]byte{0}) // not authenticated with a delegation token
-	w.noTags()
+	if who.Groups == "" {
+		w.noTags()
+		return w.dst
+	}
+	w.uvarint(1)
+	w.uvarint(usergroups.Tag)
+	w.uvarint(len(who.Groups))
+	w.raw([]byte(who.Groups))
 	return w.dst
 }
 
-func readPrincipal(b []byte) (acl.Principal, bool) {
+func readPrincipal(b []byte) (who acl.Caller, ok bool) {
 	r := newReader(b, true)
 	r.Take(2)
 	kind, name := r.string(), r.string()
 	r.Take(1)
-	r.tags()
-	return acl.Principal{Type: string(kind), Name: string(name)}, !r.Bad() && len(kind) > 0
+	r.taggedFields(func(tag int, value *kafka.Reader) {
+		if tag == usergroups.Tag {
+			who.Groups = acl.Groups(value.Take(value.Len()))
+		}
+	})
+	who.Principal = acl.Principal{Type: string(kind), Name: string(name)}
+	return who, !r.Bad() && len(kind) > 0
 }
 
 // unwrapEnvelope decodes the response inside an Envelope response.
@@ -84,8 +97,9 @@ func (h *ControllerHandler) handleEnvelope(req *server.Request, e *kmsg.Envelope
 		return out
 	}
 	host, _ := netip.AddrFromSlice(e.ClientHostAddress)
-	may := access.OfCaller(h.access, acl.Caller{Principal: who, Host: host.String()}, h.image())
-	resp := h.serveAuthorized(req, &may, &quota.Payer{User: who.Name, ClientID: client}, inner)
+	who.Host = host.String()
+	may := access.OfCaller(h.access, who, h.image())
+	resp := h.serveAuthorized(req, &may, &quota.Payer{User: who.Principal.Name, ClientID: client}, inner)
 	if resp == nil {
 		return nil
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/event"
@@ -311,7 +310,7 @@ func (h *Handler) forwardFor(req *server.Request, r kmsg.Request) kmsg.Response 
 	if !wanted || img.Level() < metaimage.LevelSecurity { // older controllers do not support Envelope
 		return h.forward(r)
 	}
-	resp, err := h.cfg.Controllers.Forward(envelope(r, acl.Caller{Principal: req.Conn.Principal, Host: req.Conn.Host}, string(req.ClientID)))
+	resp, err := h.cfg.Controllers.Forward(envelope(r, req.Conn.Caller(), string(req.ClientID)))
 	if err == nil {
 		resp, err = unwrapEnvelope(r, resp.(*kmsg.EnvelopeResponse))
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/protocol/usergroups"
 	"github.com/moldau/moldau/internal/security/jaas"
 )
 
@@ -29,6 +30,8 @@ type Login struct {
 	Own map[string]Credentials
 	// Kerberos holds the JAAS options for GSSAPI, such as keyTab and principal.
 	Kerberos map[string]string
+	// Groups is true if OAuth tokens give users their groups.
+	Groups bool
 	// ReauthMax is the time after which a client must reauthenticate. Zero disables
 	// reauthentication.
 	ReauthMax time.Duration
@@ -97,6 +100,7 @@ func (b *Broker) Login(listener string) (Login, error) {
 	if len(l.Mechanisms) == 0 {
 		return l, fmt.Errorf("sasl.enabled.mechanisms is empty, but listener %s requires SASL authentication", listener)
 	}
+	l.Groups = slices.Contains(l.Mechanisms, "OAUTHBEARER") && trim(b.MechanismValue(listener, "OAUTHBEARER", usergroups.ClaimProperty)) != ""
 	ms, _ := parseInt(trim(b.ListenerValue(listener, "connections.max.reauth.ms")), 64)
 	l.ReauthMax = time.Duration(ms) * time.Millisecond
 	ms, _ = parseInt(trim(b.ListenerValue(listener, "connection.failed.authentication.delay.ms")), 64)
@@ -173,6 +177,7 @@ func (l *loader) security(b *Broker) {
 		l.warn("the controller listener accepts connections without TLS and authentication: remove moldau.controller.plaintext after all nodes have migrated")
 	}
 	l.checkNodeCredentials(b)
+	l.checkUserGroups(b)
 	for _, e := range table.brokers {
 		text, set := l.static[e.Name]
 		if !set || !e.Protects {

@@ -61,6 +61,9 @@ const (
 	// LevelBackupPolicy is supported by the brokers that declare their backup policy in the metadata.
 	// Older brokers ignore those entries, so the cluster need not have this level.
 	LevelBackupPolicy = fourth
+	// LevelUserGroups allows ACLs for user groups. An older controller would ignore the groups of a
+	// forwarded request.
+	LevelUserGroups = fourth
 	// LevelReplicaTargets allows the topic property with which the controller raises a replication factor.
 	LevelReplicaTargets = fourth
 	// LevelStateTopics allows the entries that name the state topics of services. They would prevent an

@@ -35,6 +35,8 @@ type Conn struct {
 	// Principal is the client's identity. Only the reader goroutine changes it, while no other
 	// request is being served.
 	Principal acl.Principal
+	// Groups are the user groups from the client's last authentication. The rule for Principal applies.
+	Groups acl.Groups
 	// Trusted is set for in-process connections, which bypass authorization.
 	Trusted bool
 	// Login holds the handler's authentication state. Unproven is set until the client has
@@ -581,3 +583,8 @@ var (
 	errEvicted = errors.New("request evicted: the client stopped sending it while other requests waited for memory")
 	errUnread  = errors.New("response evicted: the client stopped reading it while other requests waited for memory")
 )
+
+// Caller returns the client as the ACLs see it.
+func (c *Conn) Caller() acl.Caller {
+	return acl.Caller{Principal: c.Principal, Host: c.Host, Groups: c.Groups}
+}

@@ -240,7 +240,7 @@ func (c *Conn) handOver() {
 	c.srv.drop(c)
 	c.srv.wg.Done()
 	_ = c.tc.SetReadTimeout(0) // the next read reports a closed connection
-	c.Listener.sniffer.Take(c.tc, acl.Caller{Principal: c.Principal, Host: c.Host}, c.in[c.inFrom:])
+	c.Listener.sniffer.Take(c.tc, c.Caller(), c.in[c.inFrom:])
 }
 
 // drop removes a connection from the server.

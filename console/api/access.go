@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/admin"
 )
 
 const aclsDisabled = "ACLs are disabled on this cluster, so every operation is allowed. Set authorizer.class.name to enable them."
@@ -63,6 +65,10 @@ func access(r *request) (any, error) {
 	result["rules"], result["rulesError"] = orEmpty(list), errorText(err)
 	if errors.Is(err, kerr.SecurityDisabled) {
 		result["rulesError"] = aclsDisabled
+	}
+	if slices.ContainsFunc(list, func(r rule) bool { return strings.HasPrefix(r.Principal, acl.GroupType+":") }) {
+		warning, err := r.admin().GroupsWarning(r.Context())
+		result["rulesWarning"] = cmp.Or(warning, errorText(err))
 	}
 	type user struct {
 		Name       string   `json:"name"`
@@ -204,23 +210,22 @@ func checkAccess(r *request) (any, error) {
 	if !known || !ok || name == "" {
 		return nil, badRequest("a principal, a valid operation and a valid resource type are required")
 	}
-	who, ok := acl.ParsePrincipal(name)
-	if !ok {
-		who = acl.User(name)
+	who, err := admin.ParseCaller(name, q.Get("host"), q["memberOf"])
+	if err != nil {
+		return nil, badRequest(err.Error())
 	}
-	a, err := r.admin().Authorizer(r.Context())
+	d, err := r.admin().CheckAccess(r.Context(), who, operation, resource, q.Get("name"))
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return map[string]any{"allowed": true, "why": aclsDisabled}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	d := a.Explain(acl.Caller{Principal: who, Host: q.Get("host")}, operation, resource, q.Get("name"))
 	why := "No ACL allows this operation. The broker properties super.users and allow.everyone.if.no.acl.found may still allow it."
 	if d.Rule != nil {
 		why = d.Rule.String()
 	} else if d.Allowed {
 		why = "The broker property super.users or allow.everyone.if.no.acl.found allows this operation."
 	}
-	return map[string]any{"allowed": d.Allowed, "why": why}, nil
+	return map[string]any{"allowed": d.Allowed, "why": why, "notes": orEmpty(d.Notes)}, nil
 }

@@ -123,7 +123,7 @@ func tokenError(err error) error {
 		text string
 	}{
 		{kerr.DelegationTokenAuthDisabled, "delegation tokens are disabled: set delegation.token.secret.key on all brokers and controllers"},
-		{kerr.DelegationTokenRequestNotAllowed, "delegation token requests require authentication with a password, a certificate, Kerberos or OAuth, and not with a delegation token"},
+		{kerr.DelegationTokenRequestNotAllowed, "delegation token requests require authentication with a password, a certificate, Kerberos or OAuth, and not with a delegation token or with an OAuth token that has groups"},
 		{kerr.DelegationTokenAuthorizationFailed, "creating a delegation token for another user requires the CreateTokens permission on that user"},
 		{kerr.DelegationTokenOwnerMismatch, "only the owner and the renewers of a delegation token may renew or expire it"},
 		{kerr.DelegationTokenNotFound, "no delegation token with this id exists, or you may not describe it"},

@@ -67,6 +67,8 @@ func (e execution) runStage(ctx context.Context, changes []*Change) {
 		resizes := func(c *Change) bool { return c.op.(updateTopic).replicas > 0 }
 		e.runConcurrently(ctx, slices.DeleteFunc(slices.Clone(changes), resizes))
 		e.runEach(ctx, slices.DeleteFunc(slices.Clone(changes), func(c *Change) bool { return !resizes(c) }))
+	case stageACL, stageDelete:
+		e.runEach(ctx, e.restrictFirst(ctx, changes))
 	case stageDeleteTopic, stageQuota, stageUser:
 		e.runConcurrently(ctx, changes)
 	default:

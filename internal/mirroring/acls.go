@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 )
 
 // ACLCopier makes the target's ACLs follow the source's.
@@ -67,6 +68,9 @@ func (a *ACLCopier) copy(ctx context.Context, scope *ACLScope, source []rule) (A
 	if errors.Is(err, kerr.SecurityDisabled) && !slices.ContainsFunc(source, scope.copies) {
 		return ACLPlan{}, scope.err
 	}
+	if err == nil {
+		err = a.compareGroups(ctx, scope, toACLs(source))
+	}
 	plan := scope.merge(source, target, a.created, a.Seen)
 	if err == nil && (!a.loaded || len(plan.Create)+len(plan.Delete) > 0) { // another process may have created or held ACLs
 		err = a.load(ctx)
@@ -96,6 +100,20 @@ func (a *ACLCopier) copy(ctx context.Context, scope *ACLScope, source []rule) (A
 		err = a.store(ctx, without(a.created, forgotten))
 	}
 	return plan, err
+}
+
+// compareGroups notes in scope what the target would do with the source's ACLs for user groups.
+func (a *ACLCopier) compareGroups(ctx context.Context, scope *ACLScope, source []acl.Rule) error {
+	if !slices.ContainsFunc(source, acl.Rule.ForGroup) {
+		return nil
+	}
+	target, err := clusterlevel.Read(ctx, a.Target.Client)
+	if err != nil {
+		return err
+	}
+	scope.rejectsGroups = !target.Allows(clusterlevel.FourthRelease)
+	scope.losesDenials, err = admin.LosesGroupDenials(ctx, a.Source.administrator(), a.Target.administrator(), source)
+	return err
 }
 
 func (a *ACLCopier) log(message string, rules []rule) {

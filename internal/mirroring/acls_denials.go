@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/protocol/usergroups"
 )
 
 // compensate adjusts the source's ACLs, so that the copies allow nothing that a denial which is not
@@ -15,7 +16,9 @@ func (s *ACLScope) compensate(source, target []rule, guard lockoutGuard) (wanted
 	wanted, unguarded = slices.Clone(source), map[rule]rule{}
 	for _, denial := range source {
 		ofCluster := denial.Resource == acl.Cluster && denial.Permission == acl.Deny && denial.Operation == acl.All
-		if has(target, denial) || !ofCluster && !(guard.deniesAdministrator(denial) && s.copies(denial)) {
+		omitted := !has(target, denial) && (ofCluster || guard.deniesAdministrator(denial) && s.copies(denial))
+		ignored := s.losesDenials && acl.Rule(denial).DeniesGroup() && s.copies(denial)
+		if !omitted && !ignored {
 			continue
 		}
 		for _, grant := range source {
@@ -56,11 +59,18 @@ func restricts(denial, grant rule) bool {
 }
 
 // explainUnguarded reports the grants that compensate has removed. remaining is what the target keeps.
-func (p *ACLPlan) explainUnguarded(unguarded map[rule]rule, remaining []rule) {
+func (p *ACLPlan) explainUnguarded(unguarded map[rule]rule, remaining []rule, losesDenials bool) {
 	for _, grant := range slices.SortedFunc(maps.Keys(unguarded), compareRules) {
 		format := "the ACL (%s) is not copied, because the target does not have the ACL (%s), which restricts it"
 		if has(remaining, grant) {
 			format = "the target allows more than the source, because it has the ACL (%s) without the ACL (%s), which restricts it"
+		}
+		if losesDenials && acl.Rule(unguarded[grant]).ForGroup() {
+			format = "the ACL (%s) is not copied"
+			if has(remaining, grant) {
+				format = "the ACL (%s) allows more in the target than in the source"
+			}
+			format += ", because the target cannot enforce the ACL (%s), which restricts it: its brokers need " + usergroups.ClaimProperty
 		}
 		p.Withheld = append(p.Withheld, fmt.Sprintf(format, acl.Rule(grant), acl.Rule(unguarded[grant])))
 	}

@@ -49,6 +49,9 @@ type ACLScope struct {
 	// Ancestor has the ACLs that both clusters had at the last copy. It is nil if they are unknown.
 	Ancestor map[mirrorinfo.ACL]bool
 
+	losesDenials  bool // the target would ignore the denials for user groups that the source enforces
+	rejectsGroups bool // the target's level does not allow ACLs for user groups
+
 	err error // the first error of Selected, after which no ACL may change
 }
 
@@ -132,6 +135,8 @@ func (s *ACLScope) plan(source, target, created []rule, seen map[rule]bool) (p A
 			p.followed = append(p.followed, r)
 		case s.Split && seen[r] && !s.ofOneTopic(r): // it was deleted in the target
 		case r.Resource == acl.Cluster && !guard.clusterHasACL: // with allow.everyone.if.no.acl.found, it would close the cluster
+		case s.rejectsGroups && acl.Rule(r).ForGroup():
+			p.Withheld = append(p.Withheld, fmt.Sprintf("the ACL (%s) is not copied, because it requires cluster level 3: run 'moldau cluster finalize' in the target", acl.Rule(r)))
 		case guard.deniesAdministrator(r):
 			p.Withheld = append(p.Withheld, fmt.Sprintf("the ACL (%s) is not copied, because it could lock out the mirror or an administrator", acl.Rule(r)))
 		default:
@@ -158,7 +163,7 @@ func (s *ACLScope) plan(source, target, created []rule, seen map[rule]bool) (p A
 			p.Withheld = append(p.Withheld, fmt.Sprintf("the source has deleted the ACL (%s), but it stays, because the mirror or an administrator may need it", acl.Rule(r)))
 		}
 	}
-	p.explainUnguarded(unguarded, without(target, p.Delete))
+	p.explainUnguarded(unguarded, without(target, p.Delete), s.losesDenials)
 	revoked := slices.DeleteFunc(without(target, source), func(r rule) bool {
 		return r.Permission != acl.Allow || has(p.Delete, r) || !has(created, r) && !seen[r]
 	})
@@ -181,9 +186,10 @@ func (p *ACLPlan) keepExceptions(revoked []rule) {
 	})
 }
 
-// overlap reports whether two ACLs can apply to the same principal and resource.
+// overlap reports whether two ACLs can apply to the same principal and resource. Any user can be a
+// member of any group.
 func overlap(a, b rule) bool {
-	principals := a.Principal == b.Principal || a.Principal == everyone || b.Principal == everyone
+	principals := a.Principal == b.Principal || a.Principal == everyone || b.Principal == everyone || acl.Rule(a).ForGroup() || acl.Rule(b).ForGroup()
 	return a.Resource == b.Resource && principals && (includes(a, b) || includes(b, a))
 }
 
@@ -221,6 +227,9 @@ func (g lockoutGuard) deniesAdministrator(r rule) bool {
 	}
 	if r.Principal == everyone {
 		return r.Host == acl.Everything && len(g.administrators) > 0
+	}
+	if r.Principal == acl.GroupType+":"+acl.Everything {
+		return slices.ContainsFunc(g.administrators, func(name string) bool { return acl.Rule{Principal: name}.ForGroup() })
 	}
 	return slices.Contains(g.administrators, r.Principal)
 }

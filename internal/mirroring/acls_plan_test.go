@@ -19,10 +19,12 @@ func TestACLPlan(t *testing.T) {
 	fence := on(acl.Topic, everyone, acl.Write, acl.Deny)
 	broad, exception := on(acl.Topic, "User:shop", acl.Read, acl.Allow), on(acl.Topic, "User:shop", acl.All, acl.Deny)
 	broad.Name, broad.Pattern = "ord", acl.Prefixed
+	temps := on(acl.Topic, "Group:temps", acl.Read, acl.Deny)
 	unrelated := broad
 	unrelated.Name = "pay"
 	for name, c := range map[string]struct {
 		source, target, created, seen []rule
+		loses, rejects                bool
 		split, final                  bool
 		want                          string // the numbers of created, deleted and withheld ACLs
 	}{
@@ -47,6 +49,10 @@ func TestACLPlan(t *testing.T) {
 		"the exception to a shared grant":    {target: []rule{broad, exception}, created: []rule{exception, broad}, split: true, want: "0 0 0"},
 		"the exception to an original":       {target: []rule{broad, exception}, created: []rule{exception}, seen: []rule{broad}, want: "0 0 0"},
 		"a denial beside a shared grant":     {target: []rule{unrelated, exception}, created: []rule{exception, unrelated}, split: true, want: "0 1 0"},
+		"a group's denial":                   {source: []rule{temps, broad}, want: "2 0 0"},
+		"a denial that the target ignores":   {source: []rule{temps, broad, group}, loses: true, want: "2 0 1"},
+		"a denial that the target rejects":   {source: []rule{temps, broad, group}, loses: true, rejects: true, want: "1 0 2"},
+		"a group's exception to an original": {target: []rule{broad, temps}, created: []rule{temps}, seen: []rule{broad}, want: "0 0 0"},
 		"the exception to a withheld grant": {
 			target: []rule{administrator, public, exception}, seen: []rule{public, exception}, final: true, want: "0 0 1",
 		},
@@ -56,7 +62,7 @@ func TestACLPlan(t *testing.T) {
 			seen[r] = true
 		}
 		slices.SortFunc(c.target, compareRules)
-		scope := ACLScope{Selected: regex.All, Topics: []string{"orders"}, Split: c.split, Final: c.final}
+		scope := ACLScope{Selected: regex.All, Topics: []string{"orders"}, Split: c.split, Final: c.final, losesDenials: c.loses, rejectsGroups: c.rejects}
 		p := scope.plan(c.source, c.target, c.created, seen)
 		if got := fmt.Sprint(len(p.Create), len(p.Delete), len(p.Withheld)); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)

@@ -17,6 +17,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/base/longlock"
 )
 
@@ -35,6 +36,8 @@ type Config struct {
 	// Get fetches a document. Now returns the current time.
 	Get func(url string) ([]byte, error)
 	Now func() time.Time
+
+	groups groupsClaim // set by Read
 }
 
 // retryAfter is the minimum time between two attempts to fetch the keys.
@@ -68,36 +71,45 @@ func algorithms() []jose.SignatureAlgorithm {
 
 // Check validates a token, and returns its user and its expiry time.
 func (c *Checker) Check(text string) (user string, ends time.Time, err error) {
+	user, _, ends, err = c.CheckWithGroups(text)
+	return user, ends, err
+}
+
+// CheckWithGroups is like Check, and also returns the user's groups if the properties name their claim.
+func (c *Checker) CheckWithGroups(text string) (user string, groups acl.Groups, ends time.Time, err error) {
 	token, err := jwt.ParseSigned(text, algorithms())
 	if err != nil {
-		return "", ends, errors.New("the token is malformed")
+		return "", "", ends, errors.New("the token is malformed")
 	}
 	key, err := c.key(token.Headers[0].KeyID)
 	if err != nil {
-		return "", ends, err
+		return "", "", ends, err
 	}
 	var registered jwt.Claims
 	all := map[string]any{}
 	if err := token.Claims(key, &registered, &all); err != nil {
-		return "", ends, errors.New("the token's signature is invalid")
+		return "", "", ends, errors.New("the token's signature is invalid")
 	}
 	if registered.Expiry == nil {
-		return "", ends, errors.New("the token has no expiry time")
+		return "", "", ends, errors.New("the token has no expiry time")
 	}
 	expected := jwt.Expected{Issuer: c.cfg.Issuer, AnyAudience: c.cfg.Audiences, Time: c.cfg.Now()}
 	if err := registered.ValidateWithLeeway(expected, c.cfg.Skew); err != nil {
-		return "", ends, fmt.Errorf("the token is not valid: %s", strings.TrimPrefix(err.Error(), "go-jose/go-jose/jwt: "))
+		return "", "", ends, fmt.Errorf("the token is not valid: %s", strings.TrimPrefix(err.Error(), "go-jose/go-jose/jwt: "))
 	}
 	if user, _ = all[c.cfg.UserClaim].(string); user == "" {
-		return "", ends, fmt.Errorf("the token has no claim %s, which names the user", c.cfg.UserClaim)
+		return "", "", ends, fmt.Errorf("the token has no claim %s, which names the user", c.cfg.UserClaim)
 	}
 	granted := scopes(all[c.cfg.ScopeClaim])
 	for _, scope := range c.cfg.Scopes {
 		if !slices.Contains(granted, scope) {
-			return "", ends, fmt.Errorf("the token is missing the scope %s in its claim %s", scope, c.cfg.ScopeClaim)
+			return "", "", ends, fmt.Errorf("the token is missing the scope %s in its claim %s", scope, c.cfg.ScopeClaim)
 		}
 	}
-	return user, registered.Expiry.Time(), nil
+	if groups, err = c.cfg.groups.read(all); err != nil {
+		return "", "", ends, fmt.Errorf("cannot read the groups in the token's claim %s: %w", c.cfg.groups.path, err)
+	}
+	return user, groups, registered.Expiry.Time(), nil
 }
 
 // scopes parses a scope claim. Providers use either a space-separated string or a list.

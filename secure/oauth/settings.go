@@ -43,5 +43,7 @@ func Read(setting func(name string) string) (Config, error) {
 	if c.Issuer == "" && text("allow.unverified.issuer", "") != "true" {
 		return c, errors.New("set sasl.oauthbearer.expected.issuer, or sasl.oauthbearer.allow.unverified.issuer=true")
 	}
-	return c, nil
+	var err error
+	c.groups, err = readGroupsClaim(setting)
+	return c, err
 }

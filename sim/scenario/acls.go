@@ -50,7 +50,8 @@ func loginListener(id int32) []config.Property {
 	return []config.Property{
 		{Name: "listeners", Value: fmt.Sprintf("PLAINTEXT://n%d:%d,LOGIN://n%d:%d,CONTROLLER://n%d:%d", id, world.ClientPort, id, loginPort, id, world.ControllerPort)},
 		{Name: "listener.security.protocol.map", Value: "PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"},
-		{Name: "inter.broker.listener.name", Value: "PLAINTEXT"}, {Name: "sasl.enabled.mechanisms", Value: "PLAIN,SCRAM-SHA-256"},
+		{Name: "inter.broker.listener.name", Value: "PLAINTEXT"}, {Name: "sasl.enabled.mechanisms", Value: "PLAIN,SCRAM-SHA-256,OAUTHBEARER"},
+		{Name: "moldau.sasl.oauthbearer.groups.claim.name", Value: "groups"},
 		{Name: "delegation.token.secret.key", Value: "s"},
 		{Name: "connection.failed.authentication.delay.ms", Value: "0"},
 		{Name: "authorizer.class.name", Value: config.StandardAuthorizer}, {Name: "super.users", Value: "User:ANONYMOUS"},
@@ -138,6 +139,7 @@ func (r *aclChanger) round(ctx context.Context, admin *kadm.Client, user string)
 	allowed := r.allow(ctx, admin, rule)
 	r.holds(ctx, user, "allowed")
 	r.tokenRound(ctx, user)
+	r.groupRound(ctx, admin, user)
 	r.write(ctx, user, "before it may")
 	writes := r.allow(ctx, admin, write)
 	r.write(ctx, user, "")

@@ -220,7 +220,7 @@ func (n *Node) Start() error {
 		master = n.cfg.MasterKey()
 	}
 	b, err := broker.New(broker.Config{
-		MasterKey: master, Store: store,
+		MasterKey: master, Store: store, Security: &broker.Security{TokenWithGroups: readToken},
 		Settings: set, FS: n.Disk.Mount(p.fence), Network: n.world.Fabric.Join(n.Host, p.fence), Clock: clk,
 		Entropy: simclock.NewEntropy(p.fence, n.streams.Stream("entropy/"+strconv.Itoa(p.number))),
 		Events:  sink{n, p}, Shards: max(n.cfg.Shards, 1), Tuning: tuning,

@@ -108,7 +108,7 @@ func TestServicesEnforceACLs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	allow(kadm.NewACLs().Topics("_schemas", "connect-configs", "orders").Allow("User:alice").Operations(kadm.OpRead))
+	allow(kadm.NewACLs().Topics("_schemas", "connect-configs", "orders").Allow("User:alice", "Group:data team").Operations(kadm.OpRead))
 
 	common := []string{
 		"listeners=https://127.0.0.1:0", "ssl.keystore.location=" + file("front.pem", issue("front")), "ssl.truststore.location=" + file("ca.pem", ca),
@@ -119,7 +119,7 @@ func TestServicesEnforceACLs(t *testing.T) {
 		return node.Service(t, name, n.Kafka, append(append([]string{"authentication.method=CERTIFICATE"}, common...), set...)...)
 	}
 	registry, connect := start("registry"), start("connect")
-	console := start("console", "schema.registry.url="+registry, "connect.url="+connect) + "/api/clusters/this%20cluster"
+	console := start("console", "schema.registry.url="+registry, "connect.url="+connect, "moldau.console.sql.url=") + "/api/clusters/this%20cluster"
 	tokens := node.Service(t, "registry", n.Kafka, append(append([]string{}, common...), "authentication.method=BEARER", "schema.registry.group.id=other",
 		"sasl.oauthbearer.expected.issuer="+provider.URL, "sasl.oauthbearer.expected.audience=kafka")...)
 
@@ -172,6 +172,14 @@ func TestServicesEnforceACLs(t *testing.T) {
 	// An Authorization header must not make the console forward a request under its own name.
 	if status, response := as("bob", "anything").do("GET", console+"/registry/subjects", ""); status != http.StatusForbidden {
 		t.Errorf("bob with an Authorization header: %d %s", status, response)
+	}
+
+	// A console that validates a token forwards its groups to a registry that knows only certificates.
+	front := start("console", append(provider.properties(), "authentication.method=BEARER", groupsClaim, "connect.url=", "moldau.console.sql.url=", "schema.registry.url="+registry)...)
+	for group, want := range map[string]int{"data team": 200, "data": 403} {
+		if status, response := as("", provider.member(t, "carol", []string{"all", group})).do("GET", front+"/api/clusters/this%20cluster/registry/subjects", ""); status != want {
+			t.Errorf("a member of %s: %d %s", group, status, response)
+		}
 	}
 
 	// Only trusted callers may act on behalf of another user.

@@ -48,7 +48,11 @@ func newIDP(t *testing.T) *idp {
 		point, _ := key.PublicKey.Bytes()
 		switch r.URL.Path {
 		case "/.well-known/openid-configuration":
-			fmt.Fprintf(w, `{"issuer":%q,"jwks_uri":%q}`, p.URL, p.URL+"/keys")
+			fmt.Fprintf(w, `{"issuer":%q,"jwks_uri":%q,"authorization_endpoint":%q,"token_endpoint":%q}`, p.URL, p.URL+"/keys", p.URL+"/authorize", p.URL+"/redeem")
+		case "/authorize": // the test adds the code
+			fmt.Fprintf(w, "%s?state=%s", r.FormValue("redirect_uri"), r.FormValue("state"))
+		case "/redeem":
+			p.signIn(t, w, r)
 		case "/keys":
 			fmt.Fprintf(w, `{"keys":[{"kty":"EC","crv":"P-256","kid":"k","x":%q,"y":%q}]}`, encode(point[1:33]), encode(point[33:]))
 		case "/token": // client credentials grant
@@ -67,7 +71,11 @@ func newIDP(t *testing.T) *idp {
 
 // token returns a token for alice that is valid in the given interval.
 func (p *idp) token(t *testing.T, begins, ends time.Time) string {
-	claims, _ := json.Marshal(map[string]any{"iss": p.URL, "aud": "kafka", "sub": "alice", "nbf": begins.Unix(), "iat": begins.Unix(), "exp": ends.Unix()})
+	return p.sign(t, map[string]any{"iss": p.URL, "aud": "kafka", "sub": "alice", "nbf": begins.Unix(), "iat": begins.Unix(), "exp": ends.Unix()})
+}
+
+func (p *idp) sign(t *testing.T, content map[string]any) string {
+	claims, _ := json.Marshal(content)
 	text := encode([]byte(`{"alg":"ES256","kid":"k"}`)) + "." + encode(claims)
 	digest := sha256.Sum256([]byte(text))
 	r, s, err := ecdsa.Sign(rand.Reader, p.key, digest[:])

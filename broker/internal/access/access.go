@@ -79,7 +79,7 @@ func OfConn(a *Access, c *server.Conn, img func() *metaimage.Image) Permissions 
 	if a == nil || c.Trusted || !a.cfg.Authorize && a.cfg.Notice == nil {
 		return Permissions{}
 	}
-	r := OfCaller(a, acl.Caller{Principal: c.Principal, Host: c.Host}, img())
+	r := OfCaller(a, c.Caller(), img())
 	if a.cfg.Notice != nil {
 		r.trail = &auditTrail{to: a.cfg.Notice}
 	}

@@ -79,13 +79,14 @@ func (r *Permissions) AuditRestore(topic, as, point string) {
 	}
 	settings := "point=" + point + ",as=" + as
 	r.trail.to(audit.Entry{
-		Principal: r.who.Principal.String(), Host: r.who.Host, Request: RestoreTopic, Resource: acl.Topic.String(), Name: topic,
+		Principal: r.who.Principal.String(), Groups: r.who.Groups.String(), Host: r.who.Host, Request: RestoreTopic, Resource: acl.Topic.String(), Name: topic,
 		Allowed: true, Settings: settings[:min(len(settings), settingsMax)],
 	})
 }
 
 func (n *auditTrail) log(who acl.Caller, request string, a auditResource, allowed bool) {
 	e := audit.Entry{Principal: who.Principal.String(), Host: who.Host, Request: request, Resource: a.kind, Name: a.name, Allowed: allowed, Settings: a.settings}
+	e.Groups = who.Groups.String()
 	if a.err != kafka.ErrNone {
 		e.Error = a.err.Name()
 	}
@@ -101,7 +102,7 @@ func (r *Permissions) AuditRepair(request, detail string, allowed bool, code kaf
 		return
 	}
 	e := audit.Entry{
-		Principal: r.who.Principal.String(), Host: r.who.Host, Request: request, Resource: acl.Cluster.String(), Name: acl.ClusterName,
+		Principal: r.who.Principal.String(), Groups: r.who.Groups.String(), Host: r.who.Host, Request: request, Resource: acl.Cluster.String(), Name: acl.ClusterName,
 		Allowed: allowed, Settings: detail[:min(len(detail), settingsMax)],
 	}
 	if code != kafka.ErrNone {

@@ -45,6 +45,8 @@ type LoginsConfig struct {
 	// Token validates an OAUTHBEARER token and returns its user and expiration time. If it is nil,
 	// all tokens are rejected.
 	Token func(listener, token string) (user string, ends time.Time, err error)
+	// TokenWithGroups replaces Token if it is not nil.
+	TokenWithGroups func(listener, token string) (user string, groups acl.Groups, ends time.Time, err error)
 	// Kerberos starts a GSSAPI exchange. It is required if a listener enables that mechanism.
 	Kerberos func(listener string) sasl.Server
 	// TokenSecret is the key that signs delegation tokens. If it is empty, they are rejected.
@@ -81,10 +83,11 @@ func (l *Logins) Wants(listener string) bool {
 // login is the authentication state of a connection.
 type login struct {
 	of        config.Login
-	mechanism string // empty before the handshake
-	user      string // the user name that the client last presented
-	token     string // the id of the delegation token that the client last presented
-	byToken   bool   // the client has authenticated with a delegation token
+	mechanism string     // empty before the handshake
+	user      string     // the user name that the client last presented
+	token     string     // the id of the delegation token that the client last presented
+	byToken   bool       // the client has authenticated with a delegation token
+	groups    acl.Groups // of the OAuth token that the client last presented
 	exchange  sasl.Server
 	expires   time.Time  // expiration of the credential; zero if it does not expire
 	until     clock.Mono // reauthentication deadline; 0 if there is none
@@ -174,7 +177,7 @@ func (l *Logins) handshake(d Decoder, req *server.Request, in *login) (server.Bo
 		resp.ErrorCode, req.Last = int16(kafka.ErrIllegalSASLState), true
 		return resp, true, nil
 	}
-	in.user, in.token, in.expires = "", "", time.Time{}
+	in.user, in.token, in.groups, in.expires = "", "", "", time.Time{}
 	in.mechanism, in.exchange = mechanism, l.newExchange(req.Conn, in, mechanism)
 	if req.Version == 0 { // version 0 is followed by raw tokens until authentication completes
 		conn := req.Conn
@@ -235,7 +238,7 @@ func authFailureText(mechanism string, err error) string {
 }
 
 // complete admits a client that has authenticated. A client that reauthenticates must keep the same
-// principal.
+// principal, and gets the groups of its new token.
 func (l *Logins) complete(c *server.Conn, in *login) (err error) {
 	who, entry := acl.User(in.exchange.User()), audit.Entry{Host: c.Host, Allowed: true}
 	if in.token != "" {
@@ -248,7 +251,8 @@ func (l *Logins) complete(c *server.Conn, in *login) (err error) {
 		return errors.New("the principal cannot change during reauthentication")
 	}
 	c.Principal, c.Unproven, in.exchange, in.byToken = who, false, nil, in.token != ""
-	entry.Principal = who.String()
+	c.Groups = in.groups
+	entry.Principal, entry.Groups = who.String(), c.Groups.String()
 	l.notice(entry)
 	l.counters[loginKind{c.Listener.Name, in.mechanism}].succeeded.Add(1)
 	now := l.cfg.Clock.Mono()
@@ -256,7 +260,7 @@ func (l *Logins) complete(c *server.Conn, in *login) (err error) {
 	if !own {
 		life = in.of.ReauthMax
 	}
-	if in.node && l.cfg.MayJoin(acl.Caller{Principal: who, Host: c.Host}) {
+	if in.node && l.cfg.MayJoin(c.Caller()) {
 		life = 0 // nodes never reauthenticate, because an expired session would stop replication
 	}
 	if !in.expires.IsZero() {
@@ -322,12 +326,7 @@ func (l *Logins) newExchange(c *server.Conn, in *login, mechanism string) sasl.S
 		return l.cfg.Kerberos(c.Listener.Name)
 	case sasl.OAuthBearer:
 		return sasl.NewBearer(func(token string) (string, error) {
-			if l.cfg.Token == nil {
-				return "", sasl.ErrRefused
-			}
-			user, ends, err := l.cfg.Token(c.Listener.Name, token)
-			in.expires = ends
-			return user, err
+			return l.checkBearer(c.Listener.Name, in, token)
 		})
 	}
 	var nonce [24]byte

@@ -30,6 +30,23 @@ func mayManageTokens(c *server.Conn) bool {
 	return c.Principal != acl.Anonymous
 }
 
+// boundByGroups reports whether a Deny ACL of a group can apply to the caller, now or later. A delegation
+// token has no groups, so such a caller must not obtain or extend one.
+func (r *Permissions) boundByGroups() bool {
+	if r.by == nil || r.who.Groups == "" {
+		return false
+	}
+	_, super := r.by.SuperUser(r.who)
+	return !super
+}
+
+// revokesToken reports whether a request ends a token immediately. With a positive period,
+// ExpireDelegationToken can extend a token.
+func revokesToken(r kmsg.Request) bool {
+	expire, ok := r.(*kmsg.ExpireDelegationTokenRequest)
+	return ok && expire.ExpiryPeriodMillis <= 0
+}
+
 // ChangeToken authorizes and audits a request that changes a token. submit sends the request to the
 // controller.
 func ChangeToken(l *Logins, c *server.Conn, may *Permissions, img *metaimage.Image, r kmsg.Request, submit func() kmsg.Response) kmsg.Response {
@@ -56,7 +73,7 @@ func ChangeToken(l *Logins, c *server.Conn, may *Permissions, img *metaimage.Ima
 
 // checkTokenChange returns the error that this node can determine without the controller.
 func (l *Logins) checkTokenChange(c *server.Conn, may *Permissions, img *metaimage.Image, r kmsg.Request) kafka.ErrorCode {
-	if !mayManageTokens(c) {
+	if !mayManageTokens(c) || may.boundByGroups() && !revokesToken(r) {
 		may.AuditDenied(r.Key())
 		return kafka.ErrDelegationTokenRequestNotAllowed
 	}
@@ -123,7 +140,7 @@ func (l *Logins) tokenIDOf(img *metaimage.Image, r kmsg.Request) string {
 func DescribeTokens(l *Logins, c *server.Conn, may *Permissions, img *metaimage.Image, r *kmsg.DescribeDelegationTokenRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeDelegationTokenResponse()
 	switch {
-	case !mayManageTokens(c):
+	case !mayManageTokens(c) || may.boundByGroups():
 		resp.ErrorCode = int16(kafka.ErrDelegationTokenRequestNotAllowed)
 		return resp
 	case l.cfg.TokenSecret == "":

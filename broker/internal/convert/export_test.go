@@ -128,6 +128,7 @@ func TestExportRejects(t *testing.T) {
 		"tiered records of /b/torn-0":            {&metarecord.NoOp{Roots: []metarecord.Root{{TopicID: topicID("torn"), Tiered: true, End: 12, Manifest: "m"}}}},
 		"topic torn is a read-only mirror topic": {topicConfig("torn", "moldau.mirror.state", "following")},
 		"encrypts its data":                      {entry("keys/versions")},
+		"ignore the ACL (deny Group:temps":       {&metarecord.AccessControlEntry{ID: kafka.UUID{9}, ResourceType: 2, ResourceName: "t", PatternType: 3, Principal: "Group:temps", Host: "*", Operation: 3, PermissionType: 2}},
 		"the entry unknown/x":                    {entry("unknown/x")},
 		"tenant red":                             {&metarecord.Config{ResourceType: int8(metaimage.ResourceTenant), ResourceName: "red", Name: "a", Value: new("b")}},
 		"partition torn-0 has no replica":        {lost},

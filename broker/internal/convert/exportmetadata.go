@@ -77,6 +77,13 @@ func (ex *exporter) checkFeatures(img *metaimage.Image) {
 	if t := img.TopicByName(kafka.OffsetsTopicName); t != nil && !t.KafkaHash {
 		ex.report.reject("topic %s assigns groups to partitions as Moldau's first release did, so Kafka would not find their offsets: copy the topics and groups with a mirror", t.Name)
 	}
+	for _, r := range img.Rules() {
+		if r.DeniesGroup() {
+			ex.report.reject("Kafka would ignore the ACL (%s), because it has no user groups: replace it with ACLs for users", r)
+		} else if r.ForGroup() {
+			ex.report.warn("the ACL (%s) has no effect in Kafka, which has no user groups", r)
+		}
+	}
 	seen := map[string]bool{}
 	for e := range img.Entries("") {
 		switch kind, _, _ := strings.Cut(e.Key, "/"); {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/clock"
@@ -30,7 +31,7 @@ const (
 type certificates struct {
 	server, client map[string]*secure.Keeper
 	names          map[string]secure.Names
-	tokens         func(listener, token string) (string, time.Time, error)
+	tokens         func(listener, token string) (string, acl.Groups, time.Time, error)
 }
 
 // loadCertificates reads the keys of every listener that uses TLS.
@@ -78,7 +79,7 @@ func (c *certificates) security() *broker.Security {
 		}
 	}
 	return &broker.Security{
-		ServerTLS: of(c.server), ClientTLS: of(c.client), Token: c.tokens,
+		ServerTLS: of(c.server), ClientTLS: of(c.client), TokenWithGroups: c.tokens,
 		UserOf: func(listener string, state *tls.ConnectionState) (string, error) {
 			return c.names[listener].User(secure.DN(state.PeerCertificates[0].RawSubject))
 		},

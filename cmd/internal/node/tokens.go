@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/secure/oauth"
@@ -19,7 +20,7 @@ const providerTimeout = 5 * time.Second
 
 // tokenCheckers returns a function that validates a token for a listener with OAUTHBEARER. It
 // returns nil if there is no such listener.
-func tokenCheckers(cfg *config.Broker) (func(listener, token string) (string, time.Time, error), error) {
+func tokenCheckers(cfg *config.Broker) (func(listener, token string) (string, acl.Groups, time.Time, error), error) {
 	client := httpclient.New(httpclient.Options{Redirects: httpclient.FollowReads, Timeout: providerTimeout})
 	all := map[string]*oauth.Checker{}
 	for _, l := range cfg.Listeners {
@@ -43,5 +44,7 @@ func tokenCheckers(cfg *config.Broker) (func(listener, token string) (string, ti
 	if len(all) == 0 {
 		return nil, nil
 	}
-	return func(listener, token string) (string, time.Time, error) { return all[listener].Check(token) }, nil
+	return func(listener, token string) (string, acl.Groups, time.Time, error) {
+		return all[listener].CheckWithGroups(token)
+	}, nil
 }

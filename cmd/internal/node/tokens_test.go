@@ -58,7 +58,7 @@ func TestOAuthProperties(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		user, _, err := check("CLIENTS", token)
+		user, _, _, err := check("CLIENTS", token)
 		if c.wantErr == "" && user != "alice" || c.wantErr != "" && (err == nil || !strings.Contains(err.Error(), c.wantErr)) {
 			t.Errorf("%+v: user %q, %v", c, user, err)
 		}

@@ -12,6 +12,7 @@ import { empty, poll, table } from './page.js';
 export function show(c) {
   const { box, refresh } = poll(c, () => c.get('/access'), /** @param {Access} a @returns {Child} */ (a) => [
     h('h2', { class: 'section' }, 'ACLs'),
+    a.rulesWarning ? h('p', { class: 'error wrap' }, `Warning: ${a.rulesWarning}.`) : null,
     a.rulesError ? h('p', { class: 'muted' }, a.rulesError) : aclTable(c, a.rules, refresh),
     h('h2', { class: 'section' }, 'Users'),
     a.usersError ? h('p', { class: 'muted' }, a.usersError) : userTable(c, a.users, refresh),
@@ -91,15 +92,19 @@ function checkAccess(c) {
   dialog('Check access', (close) => {
     const principal = h('input', { required: true, autofocus: true, placeholder: 'Username' });
     const operation = selectOf(operations), type = selectOf(resourceTypes), name = h('input'), host = h('input', { placeholder: 'Any host' });
+    const groups = h('textarea', { rows: 2 });
     const result = h('p', { class: 'wrap', 'aria-live': 'polite' });
     return form('Check', [
       field('Principal', principal), field('Operation', operation), field('Resource type', type), field('Resource name', name),
+      field('Member of', groups, 'The groups in the user’s OAuth token, one per line.'),
       field('Host', host, 'The client’s IP address. Only needed if an ACL is restricted to a host.'), result,
     ], async () => {
       const q = new URLSearchParams({ principal: principal.value, host: host.value, operation: operation.value, resource: type.value, name: resourceName(type.value, name.value) });
+      for (const group of groups.value.split('\n')) q.append('memberOf', group);
       /** @type {AccessDecision} */
-      const { allowed, why } = await c.get('/access/may?' + q);
+      const { allowed, why, notes = [] } = await c.get('/access/may?' + q);
       result.replaceChildren(h('span', { class: 'tag ' + (allowed ? 'on' : 'bad') }, allowed ? 'allowed' : 'denied'), ' ', why);
+      for (const note of notes) result.append(h('br'), h('small', null, `Note: ${note}.`));
     }, button('Close', close));
   });
 }
@@ -107,7 +112,7 @@ function checkAccess(c) {
 /** @param {Context} c @param {Refresh} refresh @param {{resource: string, name: string}} [of] The initial resource. */
 function createAcl(c, refresh, of) {
   dialog('Create ACL', (close) => {
-    const principal = h('input', { required: true, autofocus: true, placeholder: 'Username, or * for all users' });
+    const principal = h('input', { required: true, autofocus: true, placeholder: 'Username, Group:NAME, or * for all users' });
     const permission = selectOf(['allow', 'deny']), operation = selectOf([...operations, 'all']), type = selectOf(resourceTypes);
     const name = h('input', { placeholder: 'Name, or * for all resources' }), host = h('input', { placeholder: 'Any host' });
     const pattern = select([['literal', 'literal (exact name)'], ['prefixed', 'prefixed (all names with this prefix)']]);

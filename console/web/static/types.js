@@ -191,8 +191,8 @@
 /** @typedef {{principal: string, host: string, resource: string, name: string, pattern: string, operation: string, permission: string}} Acl */
 /** @typedef {{name: string, mechanisms: string[] | null}} User */
 /** @typedef {{who: string, of: Record<string, string>, values: Partial<Record<string, number>>}} Quota */
-/** @typedef {{rules: Acl[], rulesError: string, users: User[], usersError: string, quotas: Quota[], quotasError: string}} Access */
-/** @typedef {{allowed: boolean, why: string}} AccessDecision */
+/** @typedef {{rules: Acl[], rulesError: string, rulesWarning?: string, users: User[], usersError: string, quotas: Quota[], quotasError: string}} Access */
+/** @typedef {{allowed: boolean, why: string, notes?: string[]}} AccessDecision */
 
 // The Schema Registry's REST API.
 

@@ -108,7 +108,7 @@ func (s *ACLSpec) target(string) string { return s.Principal }
 
 func (s *ACLSpec) check(c *checker) {
 	if kind, name, _ := strings.Cut(s.Principal, ":"); kind == "" || name == "" {
-		c.failf("spec.principal", "invalid value %q for spec.principal: must have the form User:NAME", s.Principal)
+		c.failf("spec.principal", "invalid value %q for spec.principal: must have the form User:NAME or Group:NAME", s.Principal)
 		return
 	}
 	checkRules(c, "spec.acls", s.ACLs, s.Principal)

@@ -155,6 +155,8 @@ func ParseMembers(list string) (members []acl.Principal, err error) {
 		kind, name, _ := strings.Cut(text, ":")
 		member := acl.Principal{Type: kind, Name: name}
 		switch {
+		case kind == acl.GroupType:
+			return nil, fmt.Errorf("%q must have the form User:NAME: a group cannot be a member, but ACLs can give it access to the tenant's prefix", text)
 		case kind != "User" || name == "":
 			return nil, fmt.Errorf("%q must have the form User:NAME", text)
 		case name == "*" || name == "ANONYMOUS":

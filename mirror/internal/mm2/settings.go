@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/protocol/ownership"
+	"github.com/moldau/moldau/internal/protocol/usergroups"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 )
 
@@ -163,8 +164,23 @@ func (f *flow) syncACLs(ctx context.Context) error {
 		r.Name = f.remote(r.Name)
 		rules = append(rules, r)
 	}
+	ignored, err := admin.LosesGroupDenials(ctx, adminOf(f.source.control), adminOf(f.target.control), rules)
+	if err != nil {
+		return err
+	}
+	restricted := map[string]bool{} // the topics whose grants would allow more in the target
+	for _, r := range rules {
+		if ignored && r.DeniesGroup() {
+			restricted[r.Name] = true
+		}
+	}
+	rules = slices.DeleteFunc(rules, func(r acl.Rule) bool { return restricted[r.Name] && (r.Permission == acl.Allow || r.ForGroup()) })
 	if err := adminOf(f.target.control).CreateACLs(ctx, rules); err != nil {
 		return fmt.Errorf("cannot create ACLs in cluster %s: %w", f.Target, err)
+	}
+	if ignored {
+		return fmt.Errorf("the grants on %v are not copied, because cluster %s would ignore the denials for user groups: its brokers need %s",
+			slices.Sorted(maps.Keys(restricted)), f.Target, usergroups.ClaimProperty)
 	}
 	return nil
 }

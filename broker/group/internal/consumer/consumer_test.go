@@ -128,7 +128,7 @@ func TestRegexMatchesWholeNamesThatTheCallerMayDescribe(t *testing.T) {
 	w := newWorld(t)
 	w.topics = map[string]int{"ta": 1, "tb": 1, "tab": 1, "xta": 1}
 	allow := func(topics ...string) {
-		var rules []acl.Rule
+		rules := []acl.Rule{{Resource: acl.Topic, Name: "ta", Pattern: acl.Literal, Principal: "Group:ops", Host: "*", Operation: acl.Describe, Permission: acl.Allow}}
 		for _, name := range topics {
 			rules = append(rules, acl.Rule{Resource: acl.Topic, Name: name, Pattern: acl.Literal, Principal: "User:*", Host: "*", Operation: acl.Describe, Permission: acl.Allow})
 		}
@@ -151,8 +151,10 @@ func TestRegexMatchesWholeNamesThatTheCallerMayDescribe(t *testing.T) {
 	expect("3 ta[0] tc[0]")
 	allow("tb")
 	expect("4 tb[0]")
-	w.want(w.beat("a", 4, nil, matching("a)|(b")), "INVALID_REGULAR_EXPRESSION")
-	w.want(w.beat("a", 4, nil, matching(strings.Repeat(".{1000}", 1000))), "INVALID_REGULAR_EXPRESSION")
+	w.caller.Groups = "ops"
+	expect("5 ta[0] tb[0]")
+	w.want(w.beat("a", 5, nil, matching("a)|(b")), "INVALID_REGULAR_EXPRESSION")
+	w.want(w.beat("a", 5, nil, matching(strings.Repeat(".{1000}", 1000))), "INVALID_REGULAR_EXPRESSION")
 }
 
 // TestRegexRefreshWritesOnlyChanges checks that the periodic refresh of a regular expression writes

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/group/internal/core"
 	"github.com/moldau/moldau/broker/group/internal/modern"
 )
@@ -20,6 +21,8 @@ type member struct {
 	deadline core.Timer
 	// syncDeadline limits the time between a classic member's JoinGroup and its SyncGroup.
 	syncDeadline core.Timer
+	// userGroups are the groups of the member's principal, if it has a pattern. They are not stored.
+	userGroups acl.Groups
 }
 
 // profile is the part of a member that the member's requests provide. Its slices are immutable.

@@ -118,12 +118,16 @@ func (p *pattern) noticeTopics(names []string) {
 	})
 }
 
-// resolveIfDue starts to resolve the member's regular expression, if topics or ACLs have changed or
-// the refresh interval has passed. The result contains only topics that the caller may describe.
+// resolveIfDue starts to resolve the member's regular expression, if topics, ACLs or the member's
+// user groups have changed, or the refresh interval has passed.
+// The result contains only topics that the caller may describe.
 func (g *Group) resolveIfDue(mb *member, caller coord.Caller) {
 	p := g.patterns[mb.regex]
 	if p == nil || p.resolving {
 		return
+	}
+	if mb.userGroups != caller.Groups {
+		mb.userGroups, p.outdated = caller.Groups, true
 	}
 	if p.compiled != nil {
 		age := g.m.Now.Mono.Sub(p.resolvedAt)

@@ -3,8 +3,10 @@ package acl
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -38,6 +40,9 @@ func addCommand(a *clikit.App) *cobra.Command {
 		}
 		warnPrincipalTypes(a, slices.Concat(f.allow, f.deny)...)
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
+			if err := warnUnassignedGroups(ctx, a, client, rules); err != nil {
+				return err
+			}
 			if *dryRun {
 				_, err := preview(ctx, a, client, rules, "already exists", "would add")
 				return err
@@ -52,6 +57,18 @@ func addCommand(a *clikit.App) *cobra.Command {
 		})
 	}
 	return c
+}
+
+// warnUnassignedGroups warns about ACLs for groups that no client of the brokers can have.
+func warnUnassignedGroups(ctx context.Context, a *clikit.App, client *admin.Client, rules []acl.Rule) error {
+	if !slices.ContainsFunc(rules, acl.Rule.ForGroup) {
+		return nil
+	}
+	warning, err := client.GroupsWarning(ctx)
+	if warning != "" {
+		fmt.Fprintln(a.Err, "warning:", warning)
+	}
+	return err
 }
 
 // preview prints each rule with a label that depends on whether the cluster has
@@ -158,21 +175,26 @@ type decisionJSON struct {
 	Allowed bool      `json:"allowed"`
 	Reason  string    `json:"reason"`
 	Rule    *ruleJSON `json:"rule"`
+	Notes   []string  `json:"notes,omitempty"`
 }
 
 func checkCommand(a *clikit.App) *cobra.Command {
 	var f ruleFlags
 	var user, host string
+	var groups []string
 	c := &cobra.Command{
 		Use: "check", Short: "Check whether a user is authorized, and show the deciding ACL", Args: cobra.NoArgs,
 		Long: `Check whether a user is authorized for an operation, and show the ACL that decides.
 
 In this command, --user selects the user to check. To authenticate, use MOLDAU_USER or
---command-config.`,
-		Example: "  moldau acl check --user alice --operation read --topic orders",
+--command-config.
+
+The groups of a user are in its OAuth token, so list them with --member-of.`,
+		Example: "  moldau acl check --user alice --operation read --topic orders\n  moldau acl check --user alice --member-of ops --member-of temps --operation read --topic orders",
 	}
 	f.registerResources(c)
 	c.Flags().StringVar(&user, "user", "", "user to check")
+	c.Flags().StringArrayVar(&groups, "member-of", nil, "user group to which the user belongs (repeatable)")
 	c.Flags().StringVar(&host, "from", "127.0.0.1", "IP address from which the user connects")
 	c.Flags().StringSliceVar(&f.operations, "operation", nil, "operation to check, such as read or write")
 	c.RunE = func(*cobra.Command, []string) error {
@@ -187,14 +209,21 @@ In this command, --user selects the user to check. To authenticate, use MOLDAU_U
 			return clikit.Usagef("invalid value %q for --from: must be an IP address", host)
 		}
 		warnPrincipalTypes(a, user)
-		p, _ := acl.ParsePrincipal(principal(user))
+		who, err := admin.ParseCaller(user, host, groups)
+		if err != nil {
+			return clikit.Usagef("invalid value for --member-of: %v", err)
+		}
+		for _, name := range groups {
+			if strings.Contains(name, ",") && !strings.Contains(name, "=") { // not a distinguished name
+				fmt.Fprintf(a.Err, "warning: %q is checked as one group; repeat --member-of for several groups\n", name)
+			}
+		}
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
-			authorizer, err := client.Authorizer(ctx)
+			d, err := client.CheckAccess(ctx, who, operations[0], resources[0].kind, resources[0].name)
 			if err != nil {
 				return err
 			}
-			d := authorizer.Explain(acl.Caller{Principal: p, Host: acl.Address(host)}, operations[0], resources[0].kind, resources[0].name)
-			out := decisionJSON{Allowed: d.Allowed, Reason: explain(d)}
+			out := decisionJSON{Allowed: d.Allowed, Reason: explain(d), Notes: d.Notes}
 			if d.Rule != nil {
 				out.Rule = newRuleJSON(*d.Rule)
 			}
@@ -204,6 +233,9 @@ In this command, --user selects the user to check. To authenticate, use MOLDAU_U
 					result = "allowed"
 				}
 				a.Printlnf("%s: %s", result, out.Reason)
+				for _, note := range out.Notes {
+					a.Printlnf("note: %s", note)
+				}
 				return nil
 			})
 		})
@@ -212,9 +244,12 @@ In this command, --user selects the user to check. To authenticate, use MOLDAU_U
 }
 
 // explain returns the reason for a decision.
-func explain(d acl.Decision) string {
+func explain(d admin.AccessCheck) string {
 	switch d.Reason {
 	case acl.SuperUser:
+		if d.SuperUser.Type == acl.GroupType {
+			return d.SuperUser.String() + " is in super.users"
+		}
 		return "the user is in super.users"
 	case acl.Unspoken:
 		return "the resource has no ACLs, and allow.everyone.if.no.acl.found is true"

@@ -33,8 +33,8 @@ func (f *ruleFlags) registerResources(c *cobra.Command) {
 func (f *ruleFlags) register(c *cobra.Command) {
 	f.registerResources(c)
 	c.Flags().BoolVar(&f.prefixed, "prefixed", false, "treat resource names as prefixes")
-	c.Flags().StringArrayVar(&f.allow, "allow", nil, "user to allow, or '*' for all users (repeatable)")
-	c.Flags().StringArrayVar(&f.deny, "deny", nil, "user to deny; a deny takes precedence over any allow (repeatable)")
+	c.Flags().StringArrayVar(&f.allow, "allow", nil, "user or Group:NAME to allow, or '*' for all users (repeatable)")
+	c.Flags().StringArrayVar(&f.deny, "deny", nil, "user or Group:NAME to deny; a deny takes precedence over any allow (repeatable)")
 	c.Flags().StringArrayVar(&f.hosts, "host", nil, "client IP address or CIDR range; all hosts by default (repeatable)")
 	c.Flags().StringSliceVar(&f.operations, "operation", nil, "operations: "+operationNames)
 }
@@ -129,8 +129,8 @@ func principal(name string) string {
 // parsed as a principal type that no client can have.
 func warnPrincipalTypes(a *clikit.App, names ...string) {
 	for _, name := range names {
-		if p, ok := acl.ParsePrincipal(name); ok && p.Type != acl.UserType {
-			fmt.Fprintf(a.Err, "warning: %s is parsed as a principal of type %s, but all clients have the type User; for a user with this name, write User:%s\n", name, p.Type, name)
+		if p, ok := acl.ParsePrincipal(name); ok && p.Type != acl.UserType && p.Type != acl.GroupType {
+			fmt.Fprintf(a.Err, "warning: %s is parsed as a principal of type %s, but only the types User and Group match clients; for a user with this name, write User:%s\n", name, p.Type, name)
 		}
 	}
 }

@@ -125,7 +125,10 @@ func remove(key string) kadm.AlterConfig { return kadm.AlterConfig{Op: kadm.Dele
 func principals(users []string) string {
 	list := make([]string, len(users))
 	for i, user := range users {
-		list[i] = "User:" + strings.TrimPrefix(strings.TrimSpace(user), "User:")
+		list[i] = strings.TrimSpace(user)
+		if !strings.HasPrefix(list[i], "Group:") { // the cluster rejects a group
+			list[i] = "User:" + strings.TrimPrefix(list[i], "User:")
+		}
 	}
 	return strings.Join(list, tenant.MemberSeparator)
 }

@@ -1,0 +1,160 @@
+package broker_test
+
+import (
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/audit"
+	"github.com/moldau/moldau/broker"
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/sasl"
+	"github.com/moldau/moldau/disk/osfs"
+	"github.com/moldau/moldau/internal/protocol/usergroups"
+)
+
+// groupTokens accepts tokens of the form USER/GROUP/GROUP.
+func groupTokens() *broker.Security {
+	return &broker.Security{TokenWithGroups: func(_, token string) (string, acl.Groups, time.Time, error) {
+		names := strings.Split(token, "/")
+		groups, err := acl.NewGroups(names[1:]...)
+		return names[0], groups, time.Now().Add(time.Hour), err
+	}}
+}
+
+func groupProperties() []config.Property {
+	return []config.Property{
+		{Name: "listener.security.protocol.map", Value: "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"},
+		{Name: "sasl.enabled.mechanisms", Value: "PLAIN,OAUTHBEARER"}, {Name: "sasl.mechanism.inter.broker.protocol", Value: "PLAIN"},
+		{Name: "sasl.jaas.config", Value: `x required username="node" password="s" user_node="s";`},
+		{Name: "authorizer.class.name", Value: config.StandardAuthorizer}, {Name: "super.users", Value: "User:node;User:ANONYMOUS;Group:admins"},
+		{Name: "delegation.token.secret.key", Value: "s"}, {Name: usergroups.ClaimProperty, Value: "groups"},
+	}
+}
+
+// presentToken authenticates with OAUTHBEARER, and returns the message of a rejection.
+func (c *client) presentToken(token string) string {
+	c.roundTrip(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: sasl.OAuthBearer})
+	for message := "n,,\x01auth=Bearer " + token + "\x01\x01"; ; message = "\x01" {
+		r := c.roundTrip(&kmsg.SASLAuthenticateRequest{Version: 1, SASLAuthBytes: []byte(message)}).(*kmsg.SASLAuthenticateResponse)
+		if r.ErrorCode != 0 {
+			return *r.ErrorMessage
+		}
+		if len(r.SASLAuthBytes) == 0 {
+			return ""
+		}
+	}
+}
+
+func (c *client) withToken(token string) *client {
+	c.t.Helper()
+	if rejection := c.presentToken(token); rejection != "" {
+		c.t.Fatal(rejection)
+	}
+	return c
+}
+
+func (c *client) createACLOnAllTopics(principal string, permission kmsg.ACLPermissionType) int16 {
+	return c.roundTrip(&kmsg.CreateACLsRequest{Version: 3, Creations: []kmsg.CreateACLsRequestCreation{{
+		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "*", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+		Principal: principal, Host: "*", Operation: kmsg.ACLOperationAll, PermissionType: permission,
+	}}}).(*kmsg.CreateACLsResponse).Results[0].ErrorCode
+}
+
+// Groups apply on every broker and on the controller, and follow each reauthentication.
+func TestUserGroups(t *testing.T) {
+	c := newCluster(t)
+	var audited atomic.Bool
+	c.security = groupTokens()
+	c.notice = func(e audit.Entry) {
+		if e.Request == "CreateTopics" && !e.Allowed && e.Groups == "ops;temps" {
+			audited.Store(true)
+		}
+	}
+	c.voters(groupProperties()...)
+	defer c.stopAll()
+	admin := c.nodes[1].client().withToken("root/admins")
+	if admin.createACLOnAllTopics("Group:ops", kmsg.ACLPermissionTypeAllow) != 0 || admin.createACLOnAllTopics("Group:temps", kmsg.ACLPermissionTypeDeny) != 0 {
+		t.Fatal("a member of a group in super.users cannot create ACLs")
+	}
+	create := &kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 10_000, ValidateOnly: true, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "t", NumPartitions: 1, ReplicationFactor: 1}}}
+	describe := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}}
+	for id, n := range c.nodes {
+		alice := n.client()
+		for _, token := range []string{"alice/ops", "alice/temps/ops", "alice/ops", "alice"} {
+			got := [2]kafka.ErrorCode{
+				kafka.ErrorCode(alice.withToken(token).roundTrip(create).(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode),
+				kafka.ErrorCode(alice.roundTrip(describe).(*kmsg.MetadataResponse).Topics[0].ErrorCode),
+			}
+			want := [2]kafka.ErrorCode{kafka.ErrTopicAuthorizationFailed, kafka.ErrTopicAuthorizationFailed}
+			if token == "alice/ops" {
+				want = [2]kafka.ErrorCode{kafka.ErrNone, kafka.ErrUnknownTopicOrPartition}
+			}
+			if got != want {
+				t.Errorf("%s at node %d: got %v, want %v", token, id, got, want)
+			}
+		}
+	}
+	if !audited.Load() {
+		t.Error("the audit log does not name the groups of a denied request")
+	}
+
+	// A user who has joined a group can only revoke its delegation token.
+	alice, request := c.nodes[2].client().withToken("alice"), &kmsg.CreateDelegationTokenRequest{Version: 2, MaxLifetimeMillis: -1}
+	own := alice.roundTrip(request).(*kmsg.CreateDelegationTokenResponse)
+	expire := func(ms int64) int16 {
+		return alice.roundTrip(&kmsg.ExpireDelegationTokenRequest{Version: 2, HMAC: own.HMAC, ExpiryPeriodMillis: ms}).(*kmsg.ExpireDelegationTokenResponse).ErrorCode
+	}
+	const denied = int16(kafka.ErrDelegationTokenRequestNotAllowed)
+	got := [...]int16{
+		own.ErrorCode,
+		alice.withToken("alice/temps").roundTrip(request).(*kmsg.CreateDelegationTokenResponse).ErrorCode,
+		alice.roundTrip(&kmsg.DescribeDelegationTokenRequest{Version: 2}).(*kmsg.DescribeDelegationTokenResponse).ErrorCode,
+		alice.roundTrip(&kmsg.RenewDelegationTokenRequest{Version: 2, HMAC: own.HMAC}).(*kmsg.RenewDelegationTokenResponse).ErrorCode,
+		expire(1 << 30),
+		expire(-1),
+		admin.roundTrip(request).(*kmsg.CreateDelegationTokenResponse).ErrorCode,
+	}
+	if want := [...]int16{0, denied, denied, denied, denied, 0, 0}; got != want {
+		t.Errorf("delegation token requests: got %v, want %v", got, want)
+	}
+}
+
+func TestUserGroupsNeedTheirLevel(t *testing.T) {
+	n := newNode(t, 1, broker.Config{Settings: nodeSettings(t, append(firstDirectory(t), groupProperties()...)...), FS: osfs.New(), Security: groupTokens()})
+	n.begin()
+	n.awaitReady()
+	defer n.stop()
+	if rejection := n.client().presentToken("alice/ops"); !strings.Contains(rejection, "requires cluster level 3") {
+		t.Errorf("a token at level 2: %q", rejection)
+	}
+	admin := n.client()
+	admin.logIn(sasl.NewPlainClient("node", "s"), sasl.Plain)
+	if code := kafka.ErrorCode(admin.createACLOnAllTopics("Group:temps", kmsg.ACLPermissionTypeDeny)); code != kafka.ErrInvalidRequest {
+		t.Errorf("an ACL at level 2: %s", code)
+	}
+	admin.roundTrip(&kmsg.UpdateFeaturesRequest{Version: 1, TimeoutMillis: 10_000, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{
+		{Feature: metaimage.FeatureLevels, MaxVersionLevel: int16(metaimage.LevelUserGroups), UpgradeType: 1},
+	}})
+	if code := n.client().withToken("root/admins").createACLOnAllTopics("Group:temps", kmsg.ACLPermissionTypeDeny); code != 0 {
+		t.Errorf("an ACL after the finalization: %s", kafka.ErrorCode(code))
+	}
+}
+
+func TestUserGroupsClaimWithoutEffect(t *testing.T) {
+	for want, p := range map[string]config.Property{
+		"no listener has OAUTHBEARER":       {Name: "sasl.enabled.mechanisms", Value: "PLAIN"},
+		"claim.name requires an authorizer": {Name: "authorizer.class.name"},
+		"does not apply to a listener":      {Name: "listener.name.plaintext.plain." + usergroups.ClaimProperty, Value: "groups"},
+	} {
+		if _, _, err := config.Load(append(groupProperties(), config.Property{Name: "super.users"}, p)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", p.Name, err, want)
+		}
+	}
+}

@@ -1,0 +1,18 @@
+package scenario
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
+)
+
+// groupRound gives one new user group access to the topic, and denies it to another. On every node, the
+// grant must admit a member, and the denial must override the grant that the user has.
+func (r *aclChanger) groupRound(ctx context.Context, admin *kadm.Client, user string) {
+	staff, temps := "staff-"+user, "temps-"+user
+	rules := kadm.NewACLs().Topics(ruled).ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpDescribe)
+	r.allow(ctx, admin, rules.Allow("Group:"+staff).AllowHosts("*").Deny("Group:"+temps).DenyHosts("*"))
+	r.holdsFor(ctx, "a member of "+staff, oauth.Auth{Token: "guest/" + staff}.AsMechanism(), "allowed")
+	r.holdsFor(ctx, "a member of "+temps, oauth.Auth{Token: user + "/" + staff + "/" + temps}.AsMechanism(), "denied")
+}
