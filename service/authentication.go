@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/protocol/usergroups"
+	"github.com/moldau/moldau/internal/security/mskiam"
 	"github.com/moldau/moldau/secure"
 )
 
@@ -42,6 +43,9 @@ func newCallers(h *Host) (c *callers, err error) {
 	}
 	if err := c.configureTokens(); err != nil {
 		return nil, err
+	}
+	if c.method == "BASIC" && c.passwords == nil && h.clients.security.mechanism == mskiam.Mechanism {
+		return nil, errors.New("authentication.method=BASIC requires a password file in moldau.http.password.file: the IAM listener of Amazon MSK verifies no passwords")
 	}
 	if strings.HasPrefix(strings.ToUpper(s.client("security.protocol")), "SASL_") {
 		return c, nil

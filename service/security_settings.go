@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/protocol/usergroups"
+	"github.com/moldau/moldau/internal/security/mskiam"
 	"github.com/moldau/moldau/internal/security/providers"
 )
 
@@ -35,7 +36,7 @@ func unsupportedSettings() (rows []Setting) {
 	add("use a reverse proxy", []string{"0"}, "server.connection.limit", "connector.connection.limit")
 	add("use a keystore file", off, "ssl.spire.enabled", "ssl.spire.trust.only.enabled")
 	add("ZooKeeper is not used", off, "zookeeper.set.acl")
-	add("Java classes cannot be loaded", nil, "security.providers", "sasl.login.class", "sasl.client.callback.handler.class")
+	add("Java classes cannot be loaded", nil, "security.providers", "sasl.login.class")
 	return rows
 }
 
@@ -80,7 +81,9 @@ func clientSetting(name string) (values []string, known bool) {
 		return nil, true
 	case "sasl.login.callback.handler.class":
 		const pkg = "org.apache.kafka.common.security.oauthbearer."
-		return []string{pkg + "OAuthBearerLoginCallbackHandler", pkg + "secured.OAuthBearerLoginCallbackHandler"}, true
+		return []string{pkg + "OAuthBearerLoginCallbackHandler", pkg + "secured.OAuthBearerLoginCallbackHandler", mskiam.BearerHandler}, true
+	case "sasl.client.callback.handler.class":
+		return []string{mskiam.ClientHandler, mskiam.BearerHandler}, true
 	}
 	for _, prefix := range []string{"sasl.kerberos.", "moldau.sasl.kerberos.", "sasl.login.refresh.", "sasl.login.retry.", "sasl.login.connect.", "sasl.login.read."} {
 		if strings.HasPrefix(name, prefix) {

@@ -146,6 +146,8 @@ func TestUnenforceableSettingsPreventStartup(t *testing.T) {
 		"authentication.roles=admin":   "requires a password file",
 		"sasl.oauthbearer.expected.issuer=https://idp.test":             "requires authentication.method=BEARER",
 		"moldau.sasl.oauthbearer.groups.claim.name=groups":              "requires sasl.oauthbearer.expected.issuer",
+		"BASIC security.protocol=SASL_SSL sasl.mechanism=AWS_MSK_IAM":   "verifies no passwords",
+		"sasl.client.callback.handler.class=x":                          "must be software.amazon",
 		"moldau.http.password.file=DIR/jetty":                           "requires authentication.method=BASIC",
 		"BASIC moldau.http.password.file=DIR/empty":                     "has no users",
 		"BASIC moldau.http.password.file=DIR/crypt":                     "line 1: CRYPT",

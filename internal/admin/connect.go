@@ -13,10 +13,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/kafkaclient/wake"
+	"github.com/moldau/moldau/internal/security/mskiam"
 	"github.com/moldau/moldau/secure"
 	"github.com/moldau/moldau/secure/client"
 )
@@ -77,6 +79,7 @@ type Connector struct {
 	tracker *tracker
 
 	principal string // see Principal
+	usesIAM   bool
 }
 
 // NewConnector loads the certificates and credentials that cfg names. It does not connect.
@@ -91,6 +94,7 @@ func NewConnector(cfg Config) (*Connector, error) {
 	}
 	c := &Connector{seeds: cfg.Seeds, timeout: cfg.Timeout, tracker: newTracker(cfg.Seeds)}
 	c.tracker.tls, c.principal = security.TLS, principalOf(security)
+	c.usesIAM = security.Mechanism == mskiam.Mechanism
 	if security.Login != nil {
 		c.sasl = append(c.sasl, kgo.SASL(security.Login))
 	}
@@ -133,6 +137,8 @@ func (c *Connector) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, err
 		case errors.As(err, &dialErr) && dialErr.advertised:
 		case dialErr != nil: // the message below already names the address
 			err = dialErr.cause
+		case c.usesIAM && errors.Is(err, kerr.SaslAuthenticationFailed):
+			err = fmt.Errorf("%w; %s", err, mskiam.Remedy)
 		default:
 			if controller := findController(ping, raw, seeds); controller != "" {
 				return nil, &ControllerListenerError{controller}

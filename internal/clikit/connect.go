@@ -12,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/security/mskiam"
 	"github.com/moldau/moldau/internal/security/providers"
 )
 
@@ -27,7 +28,7 @@ func (s *securityFlags) register(f *pflag.FlagSet, getenv func(string) string) {
 	f.StringVar(&s.config, "command-config", getenv("MOLDAU_COMMAND_CONFIG"), "Kafka client properties file with security.protocol, ssl.* and sasl.* (env MOLDAU_COMMAND_CONFIG)")
 	f.StringVar(&s.User, "user", getenv("MOLDAU_USER"), "SASL user name (env MOLDAU_USER)")
 	f.StringVar(&s.passwordFile, "password-file", getenv("MOLDAU_PASSWORD_FILE"), "file that contains the SASL password (env MOLDAU_PASSWORD_FILE, or set the password in MOLDAU_PASSWORD)")
-	f.StringVar(&s.Mechanism, "sasl-mechanism", getenv("MOLDAU_SASL_MECHANISM"), "SASL mechanism: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or GSSAPI (default SCRAM-SHA-512, env MOLDAU_SASL_MECHANISM)")
+	f.StringVar(&s.Mechanism, "sasl-mechanism", getenv("MOLDAU_SASL_MECHANISM"), "SASL mechanism: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, GSSAPI or AWS_MSK_IAM (default SCRAM-SHA-512, env MOLDAU_SASL_MECHANISM)")
 	f.StringVar(&s.kerberos.Keytab, "keytab", getenv("MOLDAU_KEYTAB"), "Kerberos keytab of the principal in --user; implies GSSAPI, which otherwise uses the ticket from kinit (env MOLDAU_KEYTAB)")
 	f.StringVar(&s.kerberos.Service, "kerberos-service", getenv("MOLDAU_KERBEROS_SERVICE"), "Kerberos service name of the brokers (default kafka, env MOLDAU_KERBEROS_SERVICE)")
 	f.StringVar(&s.CAFile, "tls-ca", getenv("MOLDAU_TLS_CA"), "CA certificate file used to verify brokers; implies --tls (env MOLDAU_TLS_CA)")
@@ -60,6 +61,11 @@ func (s *securityFlags) properties() (map[string]string, error) {
 	}
 	var err error
 	switch {
+	case strings.EqualFold(s.Mechanism, mskiam.Mechanism):
+		if s.User != "" {
+			return nil, Usagef("the mechanism AWS_MSK_IAM uses AWS credentials: remove --user")
+		}
+		set["security.protocol"], set["sasl.mechanism"] = "SASL_SSL", mskiam.Mechanism
 	case s.User == "":
 	case s.passwordFile != "":
 		if s.Password, err = ReadPassword(s.passwordFile); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/moldau/moldau/internal/security/jaas"
+	"github.com/moldau/moldau/internal/security/mskiam"
 	"github.com/moldau/moldau/secure"
 	tokensource "github.com/moldau/moldau/secure/oauth"
 )
@@ -51,11 +52,21 @@ func New(s secure.Source) (out Security, err error) {
 	}
 	line := text("sasl.jaas.config")
 	login, err := jaas.Parse(line)
-	if err != nil && (line != "" || out.Mechanism != "OAUTHBEARER") {
+	if err != nil && (line != "" || out.Mechanism != "OAUTHBEARER" && out.Mechanism != mskiam.Mechanism) {
 		return out, fmt.Errorf("invalid sasl.jaas.config: %w", err)
 	}
 	if text("sasl.mechanism") == "" && strings.HasSuffix(login.Module, "Krb5LoginModule") {
 		out.Mechanism = "GSSAPI" // Kafka's default, which Kerberos configurations often omit
+	}
+	mskHandler := func(name string) bool { return strings.EqualFold(text(name), mskiam.BearerHandler) }
+	mskBearer := mskHandler("sasl.login.callback.handler.class") || mskHandler("sasl.client.callback.handler.class")
+	if out.Mechanism == mskiam.Mechanism || out.Mechanism == "OAUTHBEARER" && mskBearer {
+		out.Login, err = mskiam.New(out.Mechanism, login.Options)
+		out.Mechanism = mskiam.Mechanism // its tokens must not be sent to HTTP services
+		return out, err
+	}
+	if login.Module == mskiam.LoginModule {
+		return out, errors.New("IAMLoginModule is not supported with this mechanism: set sasl.mechanism=AWS_MSK_IAM")
 	}
 	if out.Mechanism == "OAUTHBEARER" {
 		out.Login, err = tokens(s, login.Options)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/jaas"
+	"github.com/moldau/moldau/internal/security/mskiam"
 )
 
 // securityNames lists the security properties that need no check. A name that ends with a dot is a
@@ -48,8 +49,8 @@ var restrictedProperties = [...]struct {
 	{"ssl.keystore.type", []string{"JKS", "JCEKS", "PKCS12", "PEM"}},
 	{"ssl.truststore.type", []string{"JKS", "JCEKS", "PKCS12", "PEM"}},
 	{"sasl.login.class", nil},
-	{"sasl.client.callback.handler.class", nil},
-	{"sasl.login.callback.handler.class", []string{oauthPackage + "OAuthBearerLoginCallbackHandler", oauthPackage + "secured.OAuthBearerLoginCallbackHandler"}},
+	{"sasl.client.callback.handler.class", []string{mskiam.ClientHandler, mskiam.BearerHandler}},
+	{"sasl.login.callback.handler.class", []string{oauthPackage + "OAuthBearerLoginCallbackHandler", oauthPackage + "secured.OAuthBearerLoginCallbackHandler", mskiam.BearerHandler}},
 	{"sasl.oauthbearer.jwt.retriever.class", []string{oauthPackage + "DefaultJwtRetriever", oauthPackage + "ClientCredentialsJwtRetriever"}},
 	{"sasl.oauthbearer.jwt.validator.class", []string{oauthPackage + "DefaultJwtValidator", oauthPackage + "ClientJwtValidator"}},
 	{"sasl.oauthbearer.header.urlencode", []string{"false"}},
@@ -162,7 +163,7 @@ func clientLogin(path string) (string, error) {
 
 // checkLogin rejects a JAAS line that the tools would not apply as Kafka does.
 func checkLogin(p Properties) error {
-	if p["sasl.jaas.config"] == "" && !strings.EqualFold(p["sasl.mechanism"], "OAUTHBEARER") {
+	if p["sasl.jaas.config"] == "" && !slices.Contains([]string{"OAUTHBEARER", mskiam.Mechanism}, strings.ToUpper(p["sasl.mechanism"])) {
 		return errors.New("SASL requires sasl.jaas.config, or -Djava.security.auth.login.config=FILE in KAFKA_OPTS")
 	}
 	login, err := jaas.Parse(p["sasl.jaas.config"])
@@ -170,7 +171,7 @@ func checkLogin(p Properties) error {
 		return nil // package secure/client reports the error
 	}
 	module := login.Module[strings.LastIndex(login.Module, ".")+1:]
-	if !slices.Contains([]string{"PlainLoginModule", "ScramLoginModule", "OAuthBearerLoginModule", "Krb5LoginModule", "moldau"}, module) {
+	if !slices.Contains([]string{"PlainLoginModule", "ScramLoginModule", "OAuthBearerLoginModule", "Krb5LoginModule", "IAMLoginModule", "moldau"}, module) {
 		return fmt.Errorf("the login module %s is not supported, because it requires Java code", login.Module)
 	}
 	if cmp.Or(p["sasl.mechanism"], "GSSAPI") == "GSSAPI" && login.Options["password"] != "" {

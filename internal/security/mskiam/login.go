@@ -1,0 +1,113 @@
+package mskiam
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
+
+	"github.com/moldau/moldau/internal/base/longlock"
+	"github.com/moldau/moldau/internal/httpclient/awsconfig"
+	"github.com/moldau/moldau/internal/security/identity"
+)
+
+// Remedy is the advice for a client that MSK has rejected.
+const Remedy = "check the AWS credentials and the region, and that an IAM policy allows kafka-cluster:Connect on the cluster"
+
+// Login is a SASL mechanism for Amazon MSK. It is safe for concurrent use.
+type Login struct {
+	mechanism string
+	options   awsconfig.Options
+
+	loading longlock.Lock
+	loaded  *aws.Config
+}
+
+// New returns the mechanism AWS_MSK_IAM or OAUTHBEARER for the options of sasl.jaas.config. It reads no
+// credentials yet.
+func New(mechanism string, options map[string]string) (sasl.Mechanism, error) {
+	o, err := parseOptions(options)
+	if err != nil {
+		return nil, fmt.Errorf("invalid sasl.jaas.config: %w", err)
+	}
+	return &Login{mechanism: mechanism, options: o}, nil
+}
+
+// Name implements sasl.Mechanism.
+func (l *Login) Name() string { return l.mechanism }
+
+// Authenticate implements sasl.Mechanism.
+func (l *Login) Authenticate(ctx context.Context, address string) (sasl.Session, []byte, error) {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, nil, err
+	}
+	cfg, err := l.config(ctx, host)
+	if err != nil {
+		return nil, nil, loginError{err}
+	}
+	keys, err := cfg.Credentials.Retrieve(ctx)
+	if err != nil {
+		return nil, nil, cmp.Or[error](ctx.Err(), loginError{err})
+	}
+	region := cmp.Or(regionOf(host), cfg.Region)
+	if l.mechanism != Mechanism {
+		host = "kafka." + region + ".amazonaws.com"
+	}
+	signed, err := presign(ctx, keys, host, region, time.Now())
+	if err != nil {
+		return nil, nil, loginError{err}
+	}
+	if l.mechanism != Mechanism {
+		return oauth.Auth{Token: token(signed)}.AsMechanism().Authenticate(ctx, address)
+	}
+	message, err := payload(signed)
+	return session{}, message, err
+}
+
+// config loads the AWS configuration on first use, because the broker's region is the default for STS.
+func (l *Login) config(ctx context.Context, host string) (*aws.Config, error) {
+	l.loading.Lock()
+	defer l.loading.Unlock()
+	if l.loaded != nil {
+		return l.loaded, nil
+	}
+	o := l.options
+	o.DefaultRegion = regionOf(host)
+	cfg, err := awsconfig.Load(context.WithoutCancel(ctx), o)
+	if err != nil {
+		return nil, err
+	}
+	if cfg.Region == "" {
+		return nil, fmt.Errorf("the name of broker %s contains no region: set AWS_REGION", host)
+	}
+	l.loaded = &cfg
+	return l.loaded, nil
+}
+
+// session receives the only response of AWS_MSK_IAM.
+type session struct{}
+
+// Challenge implements sasl.Session.
+func (session) Challenge(response []byte) (done bool, next []byte, err error) {
+	if !json.Valid(response) {
+		return false, nil, errors.New("the broker did not confirm the authentication with AWS_MSK_IAM")
+	}
+	return true, nil, nil
+}
+
+// loginError does not wrap its cause, because the client would take a network error of STS for one of
+// the broker.
+type loginError struct{ cause error }
+
+func (e loginError) Error() string { return "cannot authenticate to Amazon MSK: " + e.cause.Error() }
+
+// Temporary makes the client retry during an outage.
+func (e loginError) Temporary() bool { return identity.Temporary(e.cause) }
