@@ -166,6 +166,10 @@ func TestUserGroupsInMirrors(t *testing.T) {
 	node.Service(t, "mirror", enforcing.node.Kafka, set...)
 	wait.Equal(t, waitTimeout, source.moldau("acl", "list"), func() string { return enforcing.moldau("acl", "list") })
 	wait.Contains(t, waitTimeout, "cannot enforce the ACL (deny Group:temps", node.StartService(t, "mirror", ignoring.node.Kafka, set...).Log)
+	source.moldau("acl", "add", "--deny", "Group:temps", "--operation", "read", "--topic", "orders") // MirrorMaker copies only literal ACLs
+	_, log := source.background("mm2", "mirror maker", append(rootLogin(""), "clusters=a,b", "a->b.enabled=true", "topics=orders", "replication.factor=1",
+		"sync.topic.acls.interval.seconds=1", "a.bootstrap.servers="+source.node.Kafka, "b.bootstrap.servers="+ignoring.node.Kafka)...)
+	wait.Contains(t, waitTimeout, "the grants on [a.orders] are not copied", log)
 	if list := ignoring.moldau("acl", "list"); strings.Contains(list, "ALLOW") {
 		t.Errorf("a target without groups has:\n%s", list)
 	}

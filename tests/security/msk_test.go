@@ -3,6 +3,7 @@ package security
 import (
 	"crypto/rand"
 	"crypto/tls"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -92,6 +93,31 @@ func TestMSKCommands(t *testing.T) {
 	}
 }
 
+// background starts a command whose last argument is a file with the given properties. It does not wait.
+func (s *stack) background(name, command string, set ...string) (url string, log func() string) {
+	url = "http://" + ports.Address(s.t)
+	out, err := os.Create(s.file(name+".log", ""))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer out.Close()
+	log = func() string {
+		text, _ := os.ReadFile(out.Name())
+		return string(text)
+	}
+	file := s.file(name+".properties", strings.Join(append(set, "listeners="+url), "\n"))
+	cmd := exec.CommandContext(s.t.Context(), node.Binary(s.t), append(strings.Fields(command), file)...)
+	cmd.Stderr = out
+	if err := cmd.Start(); err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() {
+		_ = cmd.Wait()
+		s.t.Logf("log of %s:\n%s", name, log())
+	})
+	return url, log
+}
+
 // The mirrors and the services start during an outage of STS, and survive another in which their keys expire.
 func TestMSKServices(t *testing.T) {
 	peer.Heavy(t)
@@ -99,26 +125,9 @@ func TestMSKServices(t *testing.T) {
 	m, target := startMSK(t), node.Start(t, node.Options{})
 	m.expect("created", "topic create orders")
 	m.account.SetSTS(lifetime, true)
-	urls, logs := map[string]string{}, map[string]string{}
+	urls, logs := map[string]string{}, map[string]func() string{}
 	start := func(name, command string, set ...string) {
-		address := ports.Address(t)
-		urls[name], logs[name] = "http://"+address, m.file(name+".log", "")
-		log, err := os.Create(logs[name])
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer log.Close()
-		file := m.file(name+".properties", strings.Join(append(set, "listeners="+urls[name]), "\n"))
-		cmd := exec.CommandContext(t.Context(), node.Binary(t), append(strings.Fields(command), file)...)
-		cmd.Stderr = log
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = cmd.Wait() })
-	}
-	logOf := func(name string) string {
-		text, _ := os.ReadFile(logs[name])
-		return string(text)
+		urls[name], logs[name] = m.background(name, command, set...)
 	}
 	own := " -b " + m.address + " --config"
 	start("registry", "registry"+own, m.properties(0, "kafkastore.")...)
@@ -129,24 +138,34 @@ func TestMSKServices(t *testing.T) {
 	start("mirror", "mirror run --config", append(m.properties(0, "source."), "source.bootstrap.servers="+m.address, "bootstrap.servers="+target.Kafka, "topics=orders")...)
 	start("mirrormaker", "mirror maker", append(m.properties(1, "msk."), "clusters=msk,b", "msk.bootstrap.servers="+m.address, "b.bootstrap.servers="+target.Kafka,
 		"msk->b.enabled=true", "topics=orders", "replication.factor=1")...)
+	get := func(url string) string {
+		resp, err := http.Get(url)
+		if err != nil {
+			return err.Error()
+		}
+		defer resp.Body.Close()
+		body, _ := io.ReadAll(resp.Body) // the callers retry
+		return resp.Status + " " + string(body)
+	}
 	for round := 1; round <= 2; round++ {
-		// In the second round, the mirror has failed to reauthenticate.
-		before := len(logOf("mirror")) * (round - 1)
 		m.account.SetSTS(lifetime, true)
-		wait.Contains(t, waitTimeout, "cannot authenticate to Amazon MSK", func() string { return logOf("mirror")[before:] })
+		for _, name := range []string{"mirror", "registry"} {
+			wait.Contains(t, waitTimeout, `moldau_credential_failing{owner="Amazon MSK"} 1`, func() string { return get(urls[name] + "/metrics") })
+			if round > 1 {
+				wait.Contains(t, waitTimeout, `moldau_credential_remaining_seconds{owner="Amazon MSK"} 0`+"\n", func() string { return get(urls[name] + "/metrics") })
+			}
+			wait.Contains(t, waitTimeout, "token service is unavailable", logs[name])
+		}
 		m.expect("produced 1 record", "produce orders")
 		m.account.SetSTS(lifetime, false)
 		for name, url := range urls {
 			wait.For(t, waitTimeout, func() error {
-				resp, err := http.Get(url + "/readyz")
-				if err == nil {
-					resp.Body.Close()
-				}
-				return wait.Expect(err == nil && resp.StatusCode == 200 && !strings.Contains(logOf(name), planted), "%s is not ready, or logs a secret:\n%s", name, logOf(name))
+				state, log := get(url+"/readyz"), logs[name]()
+				return wait.Expect(strings.HasPrefix(state, "200") && !strings.Contains(log, planted), "%s is not ready, or logs a secret: %s\n%s", name, state, log)
 			})
 		}
 		for _, topic := range []string{"orders", "msk.orders"} {
-			wait.Contains(t, waitTimeout, strings.Repeat("\"tea\"\n", round), func() string { return m.output("consume " + topic + " -n " + strconv.Itoa(round) + " -b " + target.Kafka) })
+			wait.Contains(t, waitTimeout, strings.Repeat("\"tea\"\n", round), func() string { return m.output("consume " + topic + " -e -b " + target.Kafka) })
 		}
 		m.eventually("POST", urls["registry"]+"/subjects/s"+strconv.Itoa(round)+"/versions", `{"schema":"\"string\""}`, `"id":1`)
 		m.eventually("GET", urls["console"]+"/api/clusters/this%20cluster/topics", "", "orders")

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -57,6 +58,10 @@ func (l *Login) Authenticate(ctx context.Context, address string) (sasl.Session,
 	if err != nil {
 		return nil, nil, cmp.Or[error](ctx.Err(), loginError{err})
 	}
+	if strings.HasPrefix(keys.Source, "SharedConfigCredentials") {
+		// Keys in a file are replaced without notice, and a mechanism does not learn of a rejection.
+		awsconfig.Expire(cfg.Credentials)
+	}
 	region := cmp.Or(regionOf(host), cfg.Region)
 	if l.mechanism != Mechanism {
 		host = "kafka." + region + ".amazonaws.com"
@@ -81,12 +86,14 @@ func (l *Login) config(ctx context.Context, host string) (*aws.Config, error) {
 	}
 	o := l.options
 	o.DefaultRegion = regionOf(host)
-	cfg, err := awsconfig.Load(context.WithoutCancel(ctx), o)
-	if err != nil {
-		return nil, err
+	ctx, release := identity.WithOwner(context.WithoutCancel(ctx), "Amazon MSK") // a service's login lasts as long as its process
+	cfg, err := awsconfig.Load(ctx, o)
+	if err == nil && cfg.Region == "" {
+		err = fmt.Errorf("the name of broker %s contains no region: set AWS_REGION", host)
 	}
-	if cfg.Region == "" {
-		return nil, fmt.Errorf("the name of broker %s contains no region: set AWS_REGION", host)
+	if err != nil {
+		release()
+		return nil, err
 	}
 	l.loaded = &cfg
 	return l.loaded, nil
@@ -103,8 +110,8 @@ func (session) Challenge(response []byte) (done bool, next []byte, err error) {
 	return true, nil, nil
 }
 
-// loginError does not wrap its cause, because the client would take a network error of STS for one of
-// the broker.
+// loginError does not wrap its cause, because callers would take a system error for one of the
+// connection to the broker.
 type loginError struct{ cause error }
 
 func (e loginError) Error() string { return "cannot authenticate to Amazon MSK: " + e.cause.Error() }

@@ -78,3 +78,20 @@ func TestLogin(t *testing.T) {
 		}
 	}
 }
+
+func TestKeysInAFileAreReadAgain(t *testing.T) {
+	a := fakemsk.NewAccount(t)
+	m, err := New(Mechanism, map[string]string{"awsProfileName": "p"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range [][2]string{{"old", "invalid signature"}, {fakemsk.SecretKey, "as user"}} {
+		text := "[p]\naws_access_key_id=" + fakemsk.AccessKey + "\naws_secret_access_key=" + c[0]
+		if err := os.WriteFile(os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got := outcome(t, a, m, broker); got != c[1] {
+			t.Errorf("got %s, want %s", got, c[1])
+		}
+	}
+}
