@@ -137,7 +137,9 @@ func TestUserGroupsInServices(t *testing.T) {
 	provider := newIDP(t)
 	for _, set := range [][]string{nil, append(provider.properties(), groupsClaim)} {
 		s := startWithGroupACLs(t, provider)
-		checkMembers(t, provider, "GET", s.startBearer("registry", set...).URL+"/subjects", "")
+		registry := s.startBearer("registry", set...).URL
+		checkMembers(t, provider, "GET", registry+"/subjects", "")
+		checkMembers(t, provider, "GET", s.startBearer("rest", append(set, "schema.registry.url="+registry)...).URL+"/topics/orders", "")
 		checkMembers(t, provider, "GET", s.startBearer("connect", set...).URL+"/connectors", "")
 		sql := s.startBearer("sql", append(set, "ksql.streams.state.dir="+s.dir)...).URL
 		checkMembers(t, provider, "POST", sql+"/ksql", `{"ksql":"CREATE OR REPLACE STREAM s (a INT) WITH (kafka_topic='orders', value_format='JSON');"}`)

@@ -133,6 +133,7 @@ func TestMSKServices(t *testing.T) {
 	start("registry", "registry"+own, m.properties(0, "kafkastore.")...)
 	start("connect", "connect"+own, slices.Concat(m.properties(1, ""), m.properties(1, "producer."), m.properties(1, "consumer."))...)
 	start("console", "console"+own, append(m.properties(0, ""), "schema.registry.url="+urls["registry"], "connect.url="+urls["connect"], "moldau.console.sql.url=")...)
+	start("rest", "rest"+own, append(m.properties(0, "client."), "schema.registry.url="+urls["registry"])...)
 	start("balancer", "balancer"+own, m.properties(0, "")...)
 	start("sql", "sql server"+own, append(m.properties(0, ""), "moldau.sql.postgres.listener=none", "ksql.streams.state.dir=DIR", "ksql.schema.registry.url="+urls["registry"])...)
 	start("mirror", "mirror run --config", append(m.properties(0, "source."), "source.bootstrap.servers="+m.address, "bootstrap.servers="+target.Kafka, "topics=orders")...)

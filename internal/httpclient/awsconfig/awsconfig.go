@@ -42,6 +42,8 @@ type Options struct {
 	AccessKeyID, SecretAccessKey, SessionToken string
 	// Profile selects a profile of the configuration files.
 	Profile string
+	// FIPS selects the FIPS endpoints.
+	FIPS bool
 	// RoleARN is a role to assume with the other credentials. The remaining fields apply to that request.
 	RoleARN, RoleSessionName, ExternalID, STSRegion string
 }
@@ -85,6 +87,9 @@ func (o Options) forSDK() loadOptions {
 		config.WithAssumeRoleCredentialOptions(func(o *stscreds.AssumeRoleOptions) { o.RoleSessionName = cmp.Or(o.RoleSessionName, sessionName) }),
 		// Later loads keep the present choice of a metadata service.
 		config.WithEC2IMDSEndpoint(os.Getenv(metadataVariable)),
+	}
+	if o.FIPS {
+		options = append(options, config.WithUseFIPSEndpoint(aws.FIPSEndpointStateEnabled))
 	}
 	if metadataDisabled() {
 		options = append(options, config.WithEC2IMDSClientEnableState(imds.ClientDisabled))

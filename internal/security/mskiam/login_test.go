@@ -48,6 +48,7 @@ func TestLogin(t *testing.T) {
 		{role, "REGION=", broker, "as role/aws-msk-iam-auth/"},
 		{role + " awsRoleSessionName=shop awsRoleExternalId=42 awsStsRegion=us-west-2", "", broker, "as role/shop/42"},
 		{role + " awsRoleAccessKeyId=" + fakemsk.AccessKey + " awsRoleSecretAccessKey=" + fakemsk.SecretKey, noKey, broker, "as role/"},
+		{role + " awsShouldUseFips=true", "", broker, "FIPS and custom endpoint"},
 		{role + "-other", "", broker, "AccessDenied"},
 		{role + " awsRoleSecretAccessKey=Pl4nted", "", broker, "set both"},
 		{"awsRoleSecretAccessKey=Pl4nted", "", broker, "requires awsRoleArn"},

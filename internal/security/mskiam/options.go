@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/moldau/moldau/internal/httpclient/awsconfig"
 )
@@ -25,13 +26,14 @@ const sessionName = "aws-msk-iam-auth"
 // parseOptions reads the options of sasl.jaas.config. It rejects an unknown option, because the client
 // could otherwise connect with another identity than intended.
 func parseOptions(given map[string]string) (o awsconfig.Options, err error) {
-	var ignored string
+	var fips, ignored string
 	ofRole := map[string]*string{
 		"awsRoleExternalId": &o.ExternalID, "awsRoleAccessKeyId": &o.AccessKeyID,
 		"awsRoleSecretAccessKey": &o.SecretAccessKey, "awsRoleSessionToken": &o.SessionToken,
 	}
 	general := map[string]*string{
 		"awsProfileName": &o.Profile, "awsRoleArn": &o.RoleARN, "awsRoleSessionName": &o.RoleSessionName, "awsStsRegion": &o.STSRegion,
+		"awsShouldUseFips": &fips,
 		// The client always retries, and never falls back to other credentials.
 		"awsDebugCreds": &ignored, "awsMaxRetries": &ignored, "awsMaxBackOffTimeMs": &ignored, "awsAddDefaultProviders": &ignored,
 	}
@@ -50,6 +52,7 @@ func parseOptions(given map[string]string) (o awsconfig.Options, err error) {
 	if o.AccessKeyID+o.SecretAccessKey+o.SessionToken != "" && (o.AccessKeyID == "" || o.SecretAccessKey == "") {
 		return o, errors.New("set both awsRoleAccessKeyId and awsRoleSecretAccessKey")
 	}
+	o.FIPS = strings.EqualFold(fips, "true")
 	o.RoleSessionName = cmp.Or(o.RoleSessionName, sessionName)
 	return o, nil
 }
