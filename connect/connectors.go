@@ -21,7 +21,7 @@ import (
 func Connectors() worker.Connectors {
 	return worker.Connectors{file.Source(), file.Sink(), http.Sink(), http.Source(), mysql.Source(), opensearch.Sink(), postgres.Source(), s3.Sink(), sql.Source(), sql.Sink(),
 		mongodb.Source(), mongodb.ChangeStreamSource(), mongodb.Sink(),
-		mqtt.Source(), mqtt.Sink(), redis.Sink(), iceberg.Sink(),
+		mqtt.Source(), mqtt.Sink(), redis.Sink(), iceberg.Sink(), s3.AzureSink(), s3.GCSSink(),
 		saas.SalesforceBulkSource(), saas.SalesforceCDCSource(), saas.SalesforceEventSource(), saas.SalesforceSink(), saas.SalesforceEventSink(),
 		saas.ServiceNowSource(), saas.ServiceNowSink(),
 		warehouse.BigQuerySink(), warehouse.SnowflakeSink(), warehouse.RedshiftSink()}

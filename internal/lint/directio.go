@@ -28,7 +28,8 @@ var directIOAllowed = []string{
 	"internal/testkit",
 	"internal/security/mskiam", // a signature needs the real time, as the AWS SDK does
 	"sql/shell", "sql/examples", // command-line clients
-	"sim/simtest", // runs in users' tests, on the clock of the process or of a synctest bubble
+	"internal/httpclient/blob", // a real implementation of disk/object
+	"sim/simtest",              // runs in users' tests, on the clock of the process or of a synctest bubble
 }
 
 // anyName matches every name in a package.

@@ -1,5 +1,5 @@
 // Package s3peer starts real S3 servers with an empty bucket, for tests of tiered storage and
-// backups.
+// backups. Its tests also cover the emulators of Azure Blob Storage and Google Cloud Storage.
 package s3peer
 
 import (

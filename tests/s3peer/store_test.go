@@ -11,7 +11,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/moldau/moldau/disk/object"
-	"github.com/moldau/moldau/disk/object/objecttest"
 	"github.com/moldau/moldau/disk/object/storeurl"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
@@ -30,11 +29,8 @@ func TestRealServers(t *testing.T) {
 	Setenv(t)
 	for name, start := range Servers {
 		t.Run(name, func(t *testing.T) {
-			b, stores := start(t), 0
-			objecttest.Run(t, func(t *testing.T) object.Store {
-				stores++
-				return open(t, b.URL(fmt.Sprint("contract/", stores)))
-			})
+			b := start(t)
+			contract(t, b.URL)
 			t.Run("several pages", func(t *testing.T) { testPages(t, open(t, b.URL("pages"))) })
 			t.Run("mistakes", func(t *testing.T) { testMistakes(t, b) })
 			t.Run("object lock", func(t *testing.T) {

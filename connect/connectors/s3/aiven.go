@@ -129,17 +129,16 @@ func aivenTemplate(c *sdk.Config, extension string) (template, error) {
 	return parseTemplate(c.Text("file.name.prefix") + text)
 }
 
-// aivenFormat returns the format that writes the selected record fields. Objects are compressed
-// unless the compression type is none.
-func aivenFormat(c *sdk.Config) *format {
+// aivenFormat returns the format that writes the selected record fields.
+func aivenFormat(c *sdk.Config, v vendor) *format {
 	kind, fields := c.Lower("format.output.type"), c.List("format.output.fields")
-	compressed := !c.Given("s3.compression.type") || c.Lower("s3.compression.type") == "gzip"
+	compressed := v.aivenCompresses && !c.Given(v.compressionKey) || c.Lower(v.compressionKey) == "gzip"
 	if kind == "parquet" {
 		codec, extension := "none", ""
 		if compressed {
 			codec, extension = "gzip", ".gz"
 		}
-		f := parquetFormat(codec, c.Number("s3.part.size"))
+		f := parquetFormat(codec, c.Number(v.partSizeKey))
 		f.extension = extension
 		return f
 	}

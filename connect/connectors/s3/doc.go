@@ -1,6 +1,6 @@
-// Package s3 implements a sink connector that writes topics to objects in Amazon S3 or an
-// S3-compatible store. It accepts the configurations of the Confluent and Aiven sinks and uses
-// their object names:
+// Package s3 implements the sink connectors that write topics to objects in Amazon S3 or an
+// S3-compatible store, in Azure Blob Storage and in Google Cloud Storage. They accept the
+// configurations of the Confluent and Aiven sinks and use their object names:
 //
 //	topics/orders/partition=0/orders+0+0000000000.json
 //	        topic  partitioner        partition, first offset

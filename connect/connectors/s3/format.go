@@ -27,23 +27,23 @@ type format struct {
 }
 
 // newFormat returns the configured format.
-func newFormat(c *sdk.Config) *format {
+func newFormat(c *sdk.Config, v vendor) *format {
 	if isAivens(c) {
-		return aivenFormat(c)
+		return aivenFormat(c, v)
 	}
 	kind := shortClassName(c.Text("format.class"), formats...)
 	switch kind {
 	case "Avro":
 		return avroFormat(c.Lower("avro.codec"))
 	case "Parquet":
-		return parquetFormat(c.Lower("parquet.codec"), c.Number("s3.part.size"))
+		return parquetFormat(c.Lower("parquet.codec"), c.Number(v.partSizeKey))
 	}
 	f := &format{extension: ".json"}
 	encode := func(d sdk.Data) ([]byte, error) { return sdk.JSON{}.Append(nil, d) }
 	if kind == "ByteArray" {
 		f.extension, encode = ".bin", asBytes
 	}
-	compressed := c.Lower("s3.compression.type") == "gzip"
+	compressed := c.Lower(v.compressionKey) == "gzip"
 	if compressed {
 		f.extension += ".gz"
 	}

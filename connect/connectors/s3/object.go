@@ -3,27 +3,18 @@ package s3
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"reflect"
-	"slices"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/middleware"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/s3/types"
-	"github.com/aws/smithy-go"
-	smithyhttp "github.com/aws/smithy-go/transport/http"
-
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient/blob"
 )
 
 // abortTimeout is how long a task may take to abort its uploads when it stops or loses partitions.
 const abortTimeout = 5 * time.Second
 
-// object is an open S3 object. It is buffered in memory, and uploaded in parts once it is large.
+// object is an open object. It is buffered in memory, and uploaded in parts once it is large.
 type object struct {
 	*sink
 	name    string
@@ -32,31 +23,30 @@ type object struct {
 	buffer  bytes.Buffer
 	encoder encoder
 	closed  bool
-	upload  *string
-	parts   []types.CompletedPart
+	upload  blob.Upload
+	parts   int
 }
-
-// originKey is the key of the object metadata that identifies an object's first record.
-const originKey = "moldau-first-record"
 
 // originOf identifies a record. The timestamp distinguishes the records of a recreated topic.
 func originOf(r *sdk.Record) string {
 	return fmt.Sprintf("%s+%d+%d+%d", r.From.Topic, r.From.Partition, r.Offset, r.Time.UnixMilli())
 }
 
-func (o *object) metadata() map[string]string { return map[string]string{originKey: o.origin} }
-
 // checkOrigin returns an error if the object would overwrite an object that starts with a different
 // record. After a restart, an object with the same first record is overwritten on purpose.
 func (o *object) checkOrigin(ctx context.Context) error {
-	head, err := call(ctx, o.sink, o.client.HeadObject, &s3.HeadObjectInput{Bucket: o.bucket(), Key: &o.name})
+	var other string
+	err := o.call(ctx, func(ctx context.Context) (err error) {
+		other, err = o.to.Origin(ctx, o.name)
+		return err
+	})
 	if sdk.IsRetriable(err) {
 		return err
 	}
-	if err != nil { // the object does not exist, or the optional s3:GetObject is not granted
+	if err != nil { // the object does not exist, or the optional permission to read it is missing
 		return nil
 	}
-	if other := head.Metadata[originKey]; other != "" && other != o.origin {
+	if other != "" && other != o.origin {
 		return fmt.Errorf("the object %s holds other records (its first record is %s, not %s): if the topic was recreated, change topics.dir or file.name.prefix; if a transform gives several topics one name, remove the transform", o.name, other, o.origin)
 	}
 	return nil
@@ -74,44 +64,41 @@ func (o *object) accepts(s *sdk.Schema) bool {
 	return true
 }
 
-func (s *sink) bucket() *string { return aws.String(s.Config.Text("s3.bucket.name")) }
-
-// call sends one request within s3.request.timeout.ms, and classifies its error.
-func call[In, Out any](ctx context.Context, s *sink, operation func(context.Context, *In, ...func(*s3.Options)) (*Out, error), in *In) (*Out, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.Config.Millis("s3.request.timeout.ms"))
+// call runs one operation within the request timeout, and marks a temporary error as retriable.
+func (o *object) call(ctx context.Context, operation func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, o.Config.Millis(o.vendor.timeoutKey))
 	defer cancel()
-	out, err := operation(ctx, in)
-	return out, classify(err)
+	if err := operation(ctx); err != nil {
+		return o.vendor.classify(fmt.Errorf("cannot write %s: %w", o.name, err))
+	}
+	return nil
 }
 
 // part uploads the buffer as a part if it is large enough.
 func (o *object) part(ctx context.Context) error {
-	if int64(o.buffer.Len()) < o.Config.Number("s3.part.size") {
+	if int64(o.buffer.Len()) < o.Config.Number(o.vendor.partSizeKey) {
 		return nil
 	}
-	return o.send(ctx)
-}
-
-func (o *object) send(ctx context.Context) error {
-	if o.upload == nil {
-		o.abortOrphans(ctx)
-		begun, err := call(ctx, o.sink, o.client.CreateMultipartUpload, &s3.CreateMultipartUploadInput{Bucket: o.bucket(), Key: &o.name, Metadata: o.metadata()})
+	return o.call(ctx, func(ctx context.Context) error {
+		if o.upload == nil {
+			upload, err := o.to.Begin(ctx, o.name, o.origin)
+			if err != nil {
+				return err
+			}
+			o.upload = upload
+		}
+		n, err := o.upload.Add(ctx, o.buffer.Bytes())
 		if err != nil {
 			return err
 		}
-		o.upload = begun.UploadId
-	}
-	number := int32(len(o.parts) + 1)
-	sent, err := call(ctx, o.sink, o.client.UploadPart, &s3.UploadPartInput{Bucket: o.bucket(), Key: &o.name, UploadId: o.upload, PartNumber: &number, Body: bytes.NewReader(o.buffer.Bytes())})
-	if err != nil {
-		return err
-	}
-	o.parts = append(o.parts, types.CompletedPart{ETag: sent.ETag, PartNumber: &number})
-	o.buffer.Reset()
-	return nil
+		o.parts++
+		data := o.buffer.Bytes()
+		o.buffer.Truncate(copy(data, data[n:]))
+		return nil
+	})
 }
 
-// end completes the object. It returns nil when S3 has stored the object.
+// end completes the object. It returns nil when the object is stored.
 func (o *object) end(ctx context.Context) error {
 	if !o.closed {
 		if err := o.encoder.close(); err != nil { // writes to memory
@@ -122,74 +109,20 @@ func (o *object) end(ctx context.Context) error {
 	if err := o.checkOrigin(ctx); err != nil {
 		return err
 	}
-	if o.upload == nil {
-		_, err := call(ctx, o.sink, o.client.PutObject, &s3.PutObjectInput{Bucket: o.bucket(), Key: &o.name, Metadata: o.metadata(), Body: bytes.NewReader(o.buffer.Bytes())})
-		return err
-	}
-	if o.buffer.Len() > 0 {
-		if err := o.send(ctx); err != nil {
-			return err
+	return o.call(ctx, func(ctx context.Context) error {
+		if o.upload == nil {
+			return o.to.Put(ctx, o.name, o.origin, o.buffer.Bytes())
 		}
-	}
-	completed, err := call(ctx, o.sink, o.client.CompleteMultipartUpload, &s3.CompleteMultipartUploadInput{
-		Bucket: o.bucket(), Key: &o.name, UploadId: o.upload, MultipartUpload: &types.CompletedMultipartUpload{Parts: o.parts},
+		return o.upload.Complete(ctx, o.buffer.Bytes())
 	})
-	if err != nil {
-		return err
-	}
-	// S3 sends the status 200 before it assembles the object, so only the body confirms the upload.
-	if resp, ok := middleware.GetRawResponse(completed.ResultMetadata).(*smithyhttp.Response); ok && resp.ContentLength == 0 {
-		return sdk.Retriable(errors.New("the server did not confirm the multipart upload of " + o.name))
-	}
-	return nil
 }
 
-// abort aborts the object's multipart upload, if there is one. S3 charges for the parts until then.
+// abort aborts the object's upload, if there is one. S3 charges for the parts until then.
 func (o *object) abort(ctx context.Context) {
-	if o.upload != nil {
-		o.abortUpload(ctx, o.upload)
-	}
-}
-
-func (o *object) abortUpload(ctx context.Context, id *string) {
-	_, err := call(ctx, o.sink, o.client.AbortMultipartUpload, &s3.AbortMultipartUploadInput{Bucket: o.bucket(), Key: &o.name, UploadId: id})
-	if err != nil && errorCode(err) != "NoSuchUpload" {
-		o.Logger.Warn("cannot abort a multipart upload; grant s3:AbortMultipartUpload, or add a lifecycle rule to the bucket", "object", o.name, "error", err)
-	}
-}
-
-// abortOrphans aborts the uploads of the same object that a killed task has left behind.
-func (o *object) abortOrphans(ctx context.Context) {
-	listed, err := call(ctx, o.sink, o.client.ListMultipartUploads, &s3.ListMultipartUploadsInput{Bucket: o.bucket(), Prefix: &o.name})
-	if err != nil { // s3:ListBucketMultipartUploads is optional
-		o.Logger.Debug("cannot list the multipart uploads", "object", o.name, "error", err)
+	if o.upload == nil {
 		return
 	}
-	for _, u := range listed.Uploads {
-		if aws.ToString(u.Key) == o.name {
-			o.abortUpload(ctx, u.UploadId)
-		}
+	if err := o.upload.Abort(ctx); err != nil {
+		o.Logger.Warn("cannot abort a multipart upload", "object", o.name, "error", err)
 	}
-}
-
-func errorCode(err error) string {
-	var apiErr smithy.APIError
-	if errors.As(err, &apiErr) {
-		return apiErr.ErrorCode()
-	}
-	return ""
-}
-
-// classify marks connection failures, throttling and server-side errors as retriable.
-func classify(err error) error {
-	var response interface{ HTTPStatusCode() int }
-	if !errors.As(err, &response) {
-		return sdk.Retriable(err)
-	}
-	status := response.HTTPStatusCode() // 200 if CompleteMultipartUpload reports an error in its body
-	if status < 300 || status >= 500 || status == http.StatusRequestTimeout || status == http.StatusConflict || status == http.StatusTooManyRequests ||
-		slices.Contains([]string{"RequestTimeout", "IncompleteBody", "BadDigest", "ExpiredToken", "RequestTimeTooSkewed"}, errorCode(err)) {
-		return sdk.Retriable(err)
-	}
-	return err
 }

@@ -9,15 +9,14 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient/blob"
 )
 
 const (
 	// objectsMax is the maximum number of open objects per partition.
 	objectsMax = 1000
-	// nameBytesMax is S3's limit for the size of an object name.
+	// nameBytesMax is the stores' limit for the size of an object name.
 	nameBytesMax = 1024
 	// partsMax is S3's limit for the number of parts of an upload.
 	partsMax = 10_000
@@ -25,7 +24,9 @@ const (
 
 type sink struct {
 	*sdk.Task
-	client      *s3.Client
+	vendor      vendor
+	to          blob.Writer
+	release     func()
 	partitioner *partitioner
 	format      *format
 	names       template // nil for Confluent's object names
@@ -35,7 +36,7 @@ type sink struct {
 // partitionState holds the offsets and open objects of a topic partition.
 type partitionState struct {
 	next    int64 // next expected offset
-	safe    int64 // all records before this offset are in S3
+	safe    int64 // all records before this offset are stored
 	records int64 // number of records since safe
 	first   time.Time
 	since   time.Time // wall-clock time
@@ -44,13 +45,13 @@ type partitionState struct {
 	order   []string
 }
 
-func newSink(ctx context.Context, t *sdk.Task) (*sink, error) {
-	to, err := client(ctx, t.Config)
+func newSink(ctx context.Context, t *sdk.Task, v vendor) (*sink, error) {
+	to, release, err := v.open(ctx, t)
 	if err != nil {
 		return nil, err
 	}
 	f, err := newPartitioner(t)
-	s := &sink{Task: t, client: to, partitioner: f, format: newFormat(t.Config), partitions: map[sdk.TopicPartition]*partitionState{}}
+	s := &sink{Task: t, vendor: v, to: to, release: release, partitioner: f, format: newFormat(t.Config, v), partitions: map[sdk.TopicPartition]*partitionState{}}
 	if err == nil && isAivens(t.Config) {
 		s.names, err = aivenTemplate(t.Config, s.format.extension)
 	}
@@ -106,7 +107,7 @@ func (s *sink) startsObject(p *partitionState, r *sdk.Record, directory string) 
 		return true
 	}
 	if o := p.objects[directory]; o != nil {
-		return !o.accepts(r.Value.Schema) || len(o.parts) >= partsMax-1
+		return !o.accepts(r.Value.Schema) || o.parts >= partsMax-1
 	}
 	return directory != "" && len(p.objects) >= objectsMax
 }
@@ -143,6 +144,9 @@ func (s *sink) add(p *partitionState, directory string, r *sdk.Record) (*object,
 		}
 		if len(name) > nameBytesMax || !utf8.ValidString(name) {
 			return nil, fmt.Errorf("the object name %.100q… must be valid UTF-8 of at most %d bytes", name, nameBytesMax)
+		}
+		if err := s.to.CheckKey(name); err != nil {
+			return nil, err
 		}
 		o = &object{sink: s, name: name, origin: originOf(r), schema: r.Value.Schema}
 		var err error
@@ -190,7 +194,7 @@ func (s *sink) end(ctx context.Context, p *partitionState) error {
 	return nil
 }
 
-// Flush returns the offsets up to which records are in S3. It completes objects only if scheduled
+// Flush returns the offsets up to which records are stored. It completes objects only if scheduled
 // rotation is due.
 func (s *sink) Flush(ctx context.Context) (map[sdk.TopicPartition]int64, error) {
 	out := map[sdk.TopicPartition]int64{}
@@ -235,5 +239,6 @@ func (s *sink) ClosePartitions(partitions []sdk.TopicPartition) {
 // Close discards all open objects.
 func (s *sink) Close() error {
 	s.ClosePartitions(slices.Collect(maps.Keys(s.partitions))) //det:ok the partitions are independent
+	s.release()
 	return nil
 }

@@ -9,8 +9,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash"
-	"io"
 	"net/http"
 	"net/url"
 	"os"
@@ -24,19 +22,28 @@ import (
 
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/internal/httpclient/awsconfig"
+	"github.com/moldau/moldau/internal/httpclient/blob"
+	"github.com/moldau/moldau/internal/httpclient/s3client"
+	"github.com/moldau/moldau/internal/security/identity"
 )
 
 // client sends signed requests to one bucket.
 type client struct {
 	bucket      url.URL
 	region      string
-	http        aws.HTTPClient
+	http        http.Client
 	signer      *v4.Signer
-	credentials atomic.Pointer[aws.CredentialsProvider]
-	needsMD5    atomic.Bool // the bucket has Object Lock, which requires Content-MD5
+	credentials aws.CredentialsProvider
+	encryption  s3client.Encryption
+	// needsMD5 is set for Object Lock, and for compatible servers, which may not verify the SHA-256.
+	needsMD5 atomic.Bool
 }
 
 func newClient(ctx context.Context, o Options) (*client, error) {
+	encryption, err := s3client.NewEncryption(o.Encryption, o.KMSKeyID)
+	if err != nil {
+		return nil, err
+	}
 	cfg, err := awsconfig.Load(ctx, awsconfig.Options{Region: o.Region, DefaultRegion: "us-east-1"})
 	if err != nil {
 		return nil, err
@@ -47,14 +54,22 @@ func newClient(ctx context.Context, o Options) (*client, error) {
 			return nil, errors.New("the S3 endpoint must have the form https://HOST[:PORT] or http://HOST[:PORT]")
 		}
 		where.Endpoint, where.ForcePathStyle = &endpoint, aws.Bool(!o.VirtualHost)
+	} else {
+		variant := s3client.Variant(cfg)
+		where.UseFIPS = aws.Bool(variant.UseFIPSEndpoint == aws.FIPSEndpointStateEnabled)
+		where.UseDualStack = aws.Bool(variant.UseDualStackEndpoint == aws.DualStackEndpointStateEnabled)
+	}
+	if where.Endpoint == nil && strings.HasSuffix(o.Bucket, "--x-s3") {
+		return nil, errors.New("directory buckets (S3 Express One Zone) do not list objects in order: use a general purpose bucket")
 	}
 	resolved, err := s3.NewDefaultEndpointResolverV2().ResolveEndpoint(ctx, where)
 	if err != nil {
 		return nil, fmt.Errorf("cannot find the endpoint of bucket %s: %w", o.Bucket, err)
 	}
-	c := &client{bucket: resolved.URI, region: cfg.Region, http: cfg.HTTPClient}
+	c := &client{bucket: resolved.URI, region: cfg.Region, http: *cfg.HTTPClient.(*http.Client), credentials: cfg.Credentials, encryption: encryption}
+	c.http.CheckRedirect = c.checkRedirect
 	c.signer = v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
-	c.credentials.Store(&cfg.Credentials)
+	c.needsMD5.Store(where.Endpoint != nil && !isAmazon(&c.bucket))
 	return c, nil
 }
 
@@ -82,10 +97,12 @@ func (c *client) do(ctx context.Context, r request) (*http.Response, error) {
 		return c.send(ctx, r, used)
 	case errors.Is(err, object.ErrCredentials):
 		// The credentials may have been revoked early, or replaced in a file.
-		if cfg, err := awsconfig.Load(ctx, awsconfig.Options{Region: c.region}); err == nil {
-			c.credentials.Store(&cfg.Credentials)
+		awsconfig.Expire(c.credentials)
+		fresh, err := c.retrieve(ctx)
+		if err != nil {
+			return nil, err
 		}
-		if fresh, err := c.retrieve(ctx); err == nil && (fresh.SecretAccessKey != used.SecretAccessKey || fresh.SessionToken != used.SessionToken) {
+		if fresh.AccessKeyID != used.AccessKeyID || fresh.SecretAccessKey != used.SecretAccessKey || fresh.SessionToken != used.SessionToken {
 			return c.send(ctx, r, fresh)
 		}
 	}
@@ -96,11 +113,11 @@ func (c *client) retrieve(ctx context.Context) (aws.Credentials, error) {
 	if ctx.Err() != nil {
 		return aws.Credentials{}, ctx.Err()
 	}
-	found, err := (*c.credentials.Load()).Retrieve(ctx)
-	if err != nil {
-		return found, cmp.Or(ctx.Err(), fmt.Errorf("%w: none were found; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the machine a role (%v)", object.ErrCredentials, err))
+	found, err := c.credentials.Retrieve(ctx)
+	if identity.Permanent(err) {
+		err = fmt.Errorf("%w: %w", object.ErrCredentials, err)
 	}
-	return found, nil
+	return found, err
 }
 
 func (c *client) send(ctx context.Context, r request, credentials aws.Credentials) (*http.Response, error) {
@@ -109,22 +126,38 @@ func (c *client) send(ctx context.Context, r request, credentials aws.Credential
 		u.Path, u.RawPath = strings.TrimSuffix(u.Path, "/")+"/"+r.key, ""
 	}
 	u.RawQuery = strings.ReplaceAll(r.query.Encode(), "+", "%20")
+	for to, redirects := &u, 0; ; redirects++ {
+		resp, err := c.sendTo(ctx, to, r, credentials)
+		if err != nil || resp.StatusCode/100 == 2 {
+			return resp, err
+		}
+		err = c.explain(resp, r)
+		blob.Discard(resp)
+		to = c.signedRedirect(resp)
+		if to == nil || redirects == redirectsMax {
+			return nil, err
+		}
+	}
+}
+
+func (c *client) sendTo(ctx context.Context, u *url.URL, r request, credentials aws.Credentials) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, r.method, u.String(), nil)
 	if err != nil {
 		return nil, err
 	}
-	if content := newBody(r.body); content.left > 0 {
-		req.Body, req.ContentLength = content, content.left
-		defer content.Close()
+	release := blob.Attach(req, r.body)
+	defer release()
+	if r.method == http.MethodPut {
+		c.encryption.SetHeaders(req.Header)
 	}
 	if r.byteRange != "" {
 		req.Header.Set("Range", r.byteRange)
 	}
 	if r.method == http.MethodPut && c.needsMD5.Load() {
-		req.Header.Set("Content-MD5", base64.StdEncoding.EncodeToString(digest(md5.New(), r.body)))
+		req.Header.Set("Content-MD5", base64.StdEncoding.EncodeToString(blob.Digest(md5.New(), r.body...)))
 	}
-	// The server verifies this hash, so a body that is corrupted on the way is not stored.
-	sum := hex.EncodeToString(digest(sha256.New(), r.body))
+	// Amazon S3 verifies this hash, so a body that is corrupted on the way is not stored.
+	sum := hex.EncodeToString(blob.Digest(sha256.New(), r.body...))
 	req.Header.Set("X-Amz-Content-Sha256", sum)
 	if err := c.signer.SignHTTP(ctx, credentials, req, sum, "s3", c.region, time.Now()); err != nil {
 		return nil, err
@@ -133,22 +166,5 @@ func (c *client) send(ctx context.Context, r request, credentials aws.Credential
 	if err != nil {
 		return nil, cmp.Or(ctx.Err(), c.explainConnection(err))
 	}
-	if resp.StatusCode/100 != 2 {
-		defer discard(resp)
-		return nil, c.explain(resp, r)
-	}
 	return resp, nil
-}
-
-func digest(h hash.Hash, parts [][]byte) []byte {
-	for _, p := range parts {
-		h.Write(p)
-	}
-	return h.Sum(nil)
-}
-
-// discard closes a response. It reads a short rest first, so that the connection can be reused.
-func discard(resp *http.Response) {
-	_, _ = io.CopyN(io.Discard, resp.Body, 4096) // an error only costs the connection
-	resp.Body.Close()
 }

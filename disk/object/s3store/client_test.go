@@ -15,7 +15,7 @@ func TestCompatibleStores(t *testing.T) {
 		}
 		resp, err := c.do(t.Context(), request{method: http.MethodGet, key: "key"})
 		if err == nil {
-			discard(resp)
+			resp.Body.Close()
 		}
 		return err
 	})

@@ -11,12 +11,10 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/disk/object"
+	"github.com/moldau/moldau/internal/httpclient/blob"
 )
 
-var (
-	errRange    = errors.New("the range is not satisfiable")
-	errNeedsMD5 = errors.New("the bucket requires Content-MD5")
-)
+var errNeedsMD5 = errors.New("the bucket requires Content-MD5")
 
 // errorBytesMax is the length of an error response that is read.
 const errorBytesMax = 64 << 10
@@ -38,6 +36,8 @@ func (c *client) explain(resp *http.Response, r request) error {
 		return fmt.Errorf("%w at %s: create it, or correct its name, region or endpoint", object.ErrNoBucket, c.bucket.Host)
 	case "InvalidAccessKeyId", "InvalidSecurity":
 		return fmt.Errorf("%w: %s does not know the access key; check AWS_ACCESS_KEY_ID", object.ErrCredentials, c.bucket.Host)
+	case "Unauthorized": // Cloudflare R2
+		return fmt.Errorf("%w: check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", object.ErrCredentials)
 	case "SignatureDoesNotMatch":
 		return fmt.Errorf("%w: the secret does not match the access key; check AWS_SECRET_ACCESS_KEY", object.ErrCredentials)
 	case "ExpiredToken", "InvalidToken", "InvalidTokenId", "TokenRefreshRequired":
@@ -48,7 +48,14 @@ func (c *client) explain(resp *http.Response, r request) error {
 		if strings.Contains(e.Message, "kms:") {
 			return fmt.Errorf("%w: grant kms:GenerateDataKey and kms:Decrypt on the bucket's key", object.ErrDenied)
 		}
+		if r.method == http.MethodPut {
+			return fmt.Errorf("%w: grant %s on the bucket; if its policy demands an encryption header, add sse=AES256, sse=aws:kms or sse-kms-key-id=KEY to the store's URL", object.ErrDenied, r.permission)
+		}
 		return fmt.Errorf("%w: grant %s on the bucket", object.ErrDenied, r.permission)
+	case "RetentionPolicyNotMet", "ObjectUnderActiveHold", "ObjectLockedByBucketPolicy": // Google and Cloudflare
+		return blob.ErrRetained
+	case "KMS.DisabledException", "KMS.NotFoundException", "KMS.KMSInvalidStateException", "KMS.InvalidKeyUsageException", "KMS.AccessDeniedException":
+		return fmt.Errorf("%w (%s): enable the KMS key and grant access to it, or correct sse-kms-key-id in the store's URL", object.ErrDenied, e.Code)
 	case "InvalidObjectState":
 		return fmt.Errorf("%w: the object was archived; restore it, and remove the bucket's lifecycle rule", object.ErrDenied)
 	case "InvalidArgument":
@@ -61,7 +68,7 @@ func (c *client) explain(resp *http.Response, r request) error {
 		}
 	}
 	if resp.StatusCode == http.StatusRequestedRangeNotSatisfiable {
-		return errRange
+		return blob.ErrRange
 	}
 	if e.Code == "" {
 		return fmt.Errorf("%s responded with status %s", c.bucket.Host, resp.Status)

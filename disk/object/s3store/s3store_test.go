@@ -120,6 +120,10 @@ func TestErrors(t *testing.T) {
 		{403, "AccessDenied", "<Message>not authorized to perform: kms:Decrypt</Message>", object.ErrDenied, "grant kms:"},
 		{400, "ExpiredToken", "<Token-0>planted</Token-0>", object.ErrCredentials, "expired"},
 		{403, "RequestTimeTooSkewed", "", object.ErrCredentials, "clock"},
+		{401, "Unauthorized", "", object.ErrCredentials, "AWS_ACCESS_KEY_ID"},
+		{403, "RetentionPolicyNotMet", "", object.ErrDenied, "retention policy"},
+		{400, "KMS.DisabledException", "", object.ErrDenied, "enable the KMS key"},
+		{400, "KMS.ThrottlingException", "", nil, "Throttling"},
 	} {
 		s := serve(t, func(w http.ResponseWriter, _ *http.Request) { fail(w, c.status, c.code, c.rest) })
 		_, read := s.Get(t.Context(), "a", 0, object.ToEnd)
@@ -187,11 +191,11 @@ func TestEndpoints(t *testing.T) {
 		"https://store.example/logs":                  {Bucket: "logs", Endpoint: "https://store.example/"},
 		"https://logs.store.example":                  {Bucket: "logs", Endpoint: "https://store.example", VirtualHost: true},
 	} {
-		s, err := Open(t.Context(), o)
+		c, err := newClient(t.Context(), o)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.TrimSuffix(s.client.bucket.String(), "/"); got != want {
+		if got := strings.TrimSuffix(c.bucket.String(), "/"); got != want {
 			t.Errorf("%+v: got %s, want %s", o, got, want)
 		}
 	}

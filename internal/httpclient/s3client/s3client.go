@@ -16,6 +16,13 @@ type Options struct {
 	Endpoint string
 	// PathStyle puts the bucket into the path instead of the host name.
 	PathStyle bool
+	// Variant replaces the variant of the AWS configuration, unless it is nil.
+	Variant *s3.EndpointResolverOptions
+}
+
+// Variant returns whether a configuration selects Amazon's FIPS and dual-stack endpoints.
+func Variant(cfg aws.Config) *s3.EndpointResolverOptions {
+	return new(s3.NewFromConfig(cfg).Options().EndpointOptions)
 }
 
 // New returns a client, usually for the result of awsconfig.Load. The client does not retry, because
@@ -24,6 +31,9 @@ func New(cfg aws.Config, store Options) *s3.Client {
 	return s3.NewFromConfig(cfg, func(o *s3.Options) {
 		o.Retryer = aws.NopRetryer{}
 		o.UsePathStyle = store.PathStyle
+		if store.Variant != nil {
+			o.EndpointOptions = *store.Variant
+		}
 		if store.Endpoint != "" {
 			o.BaseEndpoint = &store.Endpoint
 			// Many compatible stores reject the CRC checksums that the SDK adds by default.

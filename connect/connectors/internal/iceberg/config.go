@@ -37,7 +37,7 @@ func Sink() *sdk.Connector {
 	return &sdk.Connector{
 		Name: "iceberg-sink", Classes: []string{"org.apache.iceberg.connect.IcebergSinkConnector", "io.tabular.iceberg.connect.IcebergSinkConnector"}, Kind: sdk.Sink,
 		About:  "appends, upserts and deletes rows in the Apache Iceberg tables of a REST catalog",
-		Config: append(catalogKeys(), tableKeys()...),
+		Config: slices.Concat(catalogKeys(), cloudKeys(), tableKeys()),
 		Always: map[string]string{
 			catalogPrefix + "type": "rest", catalogPrefix + "catalog-impl": "org.apache.iceberg.rest.RESTCatalog",
 			"iceberg.tables.write-props.write.format.default": "parquet",
@@ -46,9 +46,10 @@ func Sink() *sdk.Connector {
 			"iceberg.catalog", catalogPrefix + "io-impl", catalogPrefix + "token-refresh-enabled", catalogPrefix + "s3.staging-dir", "iceberg.kafka.", "iceberg.coordinator.", "iceberg.connect.group-id",
 			"iceberg.control.topic", "iceberg.control.group-id", "iceberg.control.group-id-prefix", "iceberg.control.commit.timeout-ms", "iceberg.control.commit.threads",
 			"iceberg.control.commit.max-consecutive-failures", "iceberg.tables.write-props.write.target-file-size-bytes",
+			catalogPrefix + "gcs.project-id", catalogPrefix + "gcs.oauth2.token-expires-at", catalogPrefix + "gcs.channel.", catalogPrefix + "adls.read.", catalogPrefix + "adls.write.",
 		},
 		Accepts: func(key string) bool {
-			return strings.HasPrefix(key, createPrefix) || strings.HasPrefix(key, catalogPrefix+"header.") ||
+			return strings.HasPrefix(key, createPrefix) || strings.HasPrefix(key, catalogPrefix+"header.") || isAccountKey(key) ||
 				strings.HasPrefix(key, tablePrefix) && slices.Contains([]string{"commit-branch", "id-columns", "partition-by", "route-regex"}, key[strings.LastIndexByte(key, '.')+1:])
 		},
 		Adapt: func(class string, values map[string]string) {
@@ -80,7 +81,7 @@ func catalogKeys() []sdk.Key {
 		{Name: catalogPrefix + "rest.access-key-id", Group: "Catalog", Doc: "The access key ID for SigV4. By default, credentials come from the AWS default chain."},
 		{Name: catalogPrefix + "rest.secret-access-key", Type: sdk.Password, Group: "Catalog", Doc: "The secret access key for SigV4."},
 		{Name: catalogPrefix + "rest.session-token", Type: sdk.Password, Group: "Catalog", Doc: "The session token for SigV4."},
-		{Name: "iceberg.request.timeout.ms", Type: sdk.Long, Default: "120000", Min: 1, Max: 1 << 40, Group: "Catalog", Doc: "The maximum duration of a request to the catalog or to S3, in milliseconds."},
+		{Name: "iceberg.request.timeout.ms", Type: sdk.Long, Default: "120000", Min: 1, Max: 1 << 40, Group: "Catalog", Doc: "The maximum duration of a request to the catalog or to the object store, in milliseconds."},
 		{Name: catalogPrefix + "client.region", Also: []string{catalogPrefix + "s3.region"}, Group: "S3", Doc: "The AWS region of the bucket."},
 		{Name: catalogPrefix + "s3.endpoint", Check: checkURL, Group: "S3", Doc: "The URL of an S3-compatible server to use instead of Amazon S3."},
 		{Name: catalogPrefix + "s3.path-style-access", Type: sdk.Bool, Default: "false", Group: "S3", Doc: "Whether to put the bucket in the URL path instead of the host name."},
@@ -171,7 +172,7 @@ func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 			_, _, err = name.describe(c, &t.Metadata)
 		}
 		if err == nil {
-			_, err = newStorage(c, catalog).resolve(t.Metadata.path("data", ""))
+			err = newStorage(c, catalog).check(ctx, t)
 		}
 		if err != nil {
 			return problem("iceberg.tables", fmt.Errorf("table %s: %w", name, err))

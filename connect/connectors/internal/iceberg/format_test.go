@@ -133,7 +133,7 @@ func TestInvalidConfiguration(t *testing.T) {
 
 // A catalog cannot make the worker write outside the configured warehouse.
 func TestLocalLocations(t *testing.T) {
-	for _, c := range [][2]string{{"", "file:///w/t"}, {"/w", "file:///w/../x"}, {"/w", "/w2/t"}, {"/w", "gs://b/t"}} {
+	for _, c := range [][2]string{{"", "file:///w/t"}, {"/w", "file:///w/../x"}, {"/w", "/w2/t"}, {"/w", "hdfs://b/t"}} {
 		if _, err := (&storage{localRoot: c[0]}).resolve(c[1]); err == nil {
 			t.Errorf("accepted %v", c)
 		}

@@ -51,7 +51,7 @@ func TestRetention(t *testing.T) {
 func TestExpiryStaysInTable(t *testing.T) {
 	s, m := &storage{localRoot: "/w"}, &metadata{Location: "file:///w/t", Properties: map[string]string{"write.data.path": "s3://b/d"}}
 	for location, want := range map[string]bool{
-		"file:/w/t/metadata/a": true, "s3a://b/d/p/a": true, "s3://b/d2/a": false, "s3://c/d/a": false, "file:///w/t/metadata/../../u/a": false,
+		"file:/w/t/metadata/a": true, "s3a://b/d/p/a": true, "s3://b/d2/a": false, "s3://c/d/a": false, "gs://b/d/a": false, "file:///w/t/metadata/../../u/a": false,
 	} {
 		if s.owns(m, location) != want {
 			t.Errorf("%s: want %t", location, want)

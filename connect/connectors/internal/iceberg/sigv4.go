@@ -19,6 +19,7 @@ import (
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/httpclient/awsconfig"
+	"github.com/moldau/moldau/internal/security/identity"
 )
 
 // signer signs the requests to a catalog with AWS Signature Version 4.
@@ -67,8 +68,11 @@ func newSigner(ctx context.Context, own map[string]string, now func() time.Time)
 
 func (s *signer) sign(r *http.Request) error {
 	keys, err := s.credentials.Retrieve(r.Context())
+	if identity.Permanent(err) {
+		return fmt.Errorf("%w; alternatively, set iceberg.catalog.rest.access-key-id", err)
+	}
 	if err != nil {
-		return sdk.Retriable(fmt.Errorf("no AWS credentials for the catalog: set iceberg.catalog.rest.access-key-id, or give the worker a role: %w", err))
+		return sdk.Retriable(err)
 	}
 	body, err := r.GetBody()
 	if err != nil {

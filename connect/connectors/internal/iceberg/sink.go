@@ -189,5 +189,6 @@ func (s *sink) ClosePartitions(partitions []sdk.TopicPartition) {
 func (s *sink) Close() error {
 	s.catalog.client.Close()
 	s.storage.http.CloseIdleConnections()
+	s.storage.clouds.Close()
 	return nil
 }

@@ -1,11 +1,10 @@
 package iceberg
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"os"
@@ -15,32 +14,30 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/credentials"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/httpclient"
-	"github.com/moldau/moldau/internal/httpclient/awsconfig"
-	"github.com/moldau/moldau/internal/httpclient/s3client"
+	"github.com/moldau/moldau/internal/httpclient/blob"
 )
 
 // listBytesMax is the maximum size of a manifest or a manifest list.
 const listBytesMax = 256 << 20
 
-// storage reads and writes the files of tables, in S3 or in the local file system.
+// storage reads and writes the files of tables, in an object store or in the local file system.
 type storage struct {
 	catalog *catalog
 	// localRoot is the only directory that the catalog may name, or "" if it may name none.
 	localRoot string
 	timeout   time.Duration
 	http      *http.Client
+	clouds    *blob.Client
 	ambient   atomic.Pointer[aws.Config] // the AWS default configuration, once it has been needed
 }
 
 func newStorage(c *sdk.Config, catalog *catalog) *storage {
 	s := &storage{catalog: catalog, timeout: c.Millis("iceberg.request.timeout.ms")}
 	s.http = httpclient.New(httpclient.Options{Redirects: httpclient.FollowRepeats})
+	s.clouds = blob.NewClient(c.Host.Identity)
 	s.localRoot, _ = localPath(c.Text(catalogPrefix + "warehouse"))
 	return s
 }
@@ -53,7 +50,21 @@ func localPath(location string) (path string, ok bool) {
 }
 
 // address is the location of a file: a bucket and a key, or a local path without a bucket.
-type address struct{ bucket, path string }
+// A bucket in Azure has the form CONTAINER@HOST, or CONTAINER if the properties name the account.
+type address struct{ scheme, bucket, path string }
+
+// The values of address.scheme.
+const (
+	schemeS3     = "s3"
+	schemeGoogle = "gs"
+	schemeAzure  = "abfss"
+)
+
+// schemes maps the scheme of a location to that of its address.
+var schemes = map[string]string{
+	"s3": schemeS3, "s3a": schemeS3, "s3n": schemeS3, "gs": schemeGoogle,
+	"abfs": schemeAzure, "abfss": schemeAzure, "wasb": schemeAzure, "wasbs": schemeAzure, "azblob": schemeAzure,
+}
 
 func (s *storage) resolve(location string) (address, error) {
 	if path, ok := localPath(location); ok {
@@ -63,10 +74,10 @@ func (s *storage) resolve(location string) (address, error) {
 		return address{path: path}, nil
 	}
 	scheme, rest, _ := strings.Cut(location, "://")
-	if bucket, key, _ := strings.Cut(rest, "/"); bucket != "" && (scheme == "s3" || scheme == "s3a" || scheme == "s3n") {
-		return address{bucket, key}, nil
+	if bucket, key, _ := strings.Cut(rest, "/"); bucket != "" && schemes[scheme] != "" {
+		return address{schemes[scheme], bucket, key}, nil
 	}
-	return address{}, fmt.Errorf("the location %s is not supported: must start with s3://, s3a:// or file:", location)
+	return address{}, fmt.Errorf("the location %s is not supported: must start with s3://, s3a://, gs://, abfss://, wasbs://, azblob:// or file:", location)
 }
 
 // owns reports whether a file is in a table's directories. An imported file may have other users.
@@ -77,7 +88,7 @@ func (s *storage) owns(m *metadata, location string) bool {
 	}
 	for _, kind := range []string{"data", "metadata"} {
 		directory, err := s.resolve(m.path(kind, ""))
-		if err == nil && file.bucket == directory.bucket && strings.HasPrefix(file.path, strings.TrimRight(directory.path, "/")+"/") {
+		if err == nil && file.scheme == directory.scheme && file.bucket == directory.bucket && strings.HasPrefix(file.path, strings.TrimRight(directory.path, "/")+"/") {
 			return true
 		}
 	}
@@ -99,31 +110,6 @@ func (s *storage) settings(t *loaded, location string) map[string]string {
 	return settings
 }
 
-// client returns a client for the store that the catalog names. The AWS default configuration
-// supplies at most the credentials and the region, so that its endpoint cannot divert a table's files.
-func (s *storage) client(ctx context.Context, settings map[string]string) (*s3.Client, error) {
-	o := aws.Config{Region: cmp.Or(settings["client.region"], settings["s3.region"], s.catalog.region, os.Getenv("AWS_REGION")), HTTPClient: s.http}
-	switch id := settings["s3.access-key-id"]; {
-	case id != "":
-		o.Credentials = credentials.NewStaticCredentialsProvider(id, settings["s3.secret-access-key"], settings["s3.session-token"])
-	case strings.EqualFold(settings["s3.remote-signing-enabled"], "true"):
-		return nil, errors.New("remote signing is not supported: set iceberg.catalog.header.X-Iceberg-Access-Delegation=vended-credentials, or iceberg.catalog.s3.access-key-id")
-	default:
-		if s.ambient.Load() == nil {
-			ambient, err := awsconfig.Load(ctx, awsconfig.Options{})
-			if err != nil {
-				return nil, err
-			}
-			s.ambient.Store(&ambient)
-		}
-		ambient := s.ambient.Load()
-		o.Credentials, o.Region = ambient.Credentials, cmp.Or(o.Region, ambient.Region)
-	}
-	o.Region = cmp.Or(o.Region, "us-east-1")
-	pathStyle := strings.EqualFold(settings["s3.path-style-access"], "true")
-	return s3client.New(o, s3client.Options{Endpoint: settings["s3.endpoint"], PathStyle: pathStyle}), nil
-}
-
 // put stores a new file durably.
 func (s *storage) put(ctx context.Context, t *loaded, location string, data []byte) error {
 	at, err := s.resolve(location)
@@ -133,29 +119,7 @@ func (s *storage) put(ctx context.Context, t *loaded, location string, data []by
 	if at.bucket == "" {
 		return s.putLocal(at.path, data)
 	}
-	settings, request := s.settings(t, location), &s3.PutObjectInput{Bucket: &at.bucket, Key: &at.path, Body: bytes.NewReader(data)}
-	switch kind := strings.ToLower(settings["s3.sse.type"]); kind {
-	case "", "none":
-	case "s3":
-		request.ServerSideEncryption = types.ServerSideEncryptionAes256
-	case "kms":
-		if request.ServerSideEncryption = types.ServerSideEncryptionAwsKms; settings["s3.sse.key"] != "" {
-			request.SSEKMSKeyId = aws.String(settings["s3.sse.key"])
-		}
-	default:
-		return fmt.Errorf("s3.sse.type=%s is not supported", kind)
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.timeout)
-	defer cancel()
-	client, err := s.client(ctx, settings)
-	if err != nil {
-		return err
-	}
-	response, err := client.PutObject(ctx, request)
-	if err == nil && response.ETag == nil {
-		err = errors.New("the response has no ETag, so it is not from an S3 server")
-	}
-	return classify("write", location, err)
+	return s.remote(ctx, t, location, at, "write", func(ctx context.Context, f remoteFile) error { return f.put(ctx, data) })
 }
 
 // putLocal writes a file, and syncs it and its directories. This guarantees that the file is durable
@@ -190,22 +154,20 @@ func (s *storage) get(ctx context.Context, t *loaded, location string) ([]byte, 
 		}
 		return data, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.timeout)
-	defer cancel()
-	client, err := s.client(ctx, s.settings(t, location))
-	if err != nil {
-		return nil, err
-	}
-	response, err := client.GetObject(ctx, &s3.GetObjectInput{Bucket: &at.bucket, Key: &at.path})
-	if err != nil {
-		return nil, classify("read", location, err)
-	}
-	defer response.Body.Close()
-	data, err := httpclient.ReadBody(response.Body, listBytesMax)
+	var data []byte
+	err = s.remote(ctx, t, location, at, "read", func(ctx context.Context, f remoteFile) error {
+		body, err := f.open(ctx)
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		data, err = httpclient.ReadBody(body, listBytesMax)
+		return err
+	})
 	if _, ok := errors.AsType[*httpclient.TooLargeError](err); ok {
 		return nil, fmt.Errorf("%s is larger than %d bytes: rewrite the table's manifests", location, listBytesMax)
 	}
-	return data, classify("read", location, err)
+	return data, err
 }
 
 // remove deletes a file if it exists. It is safe for concurrent use.
@@ -220,26 +182,47 @@ func (s *storage) remove(ctx context.Context, t *loaded, location string) error 
 		}
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.timeout)
-	defer cancel()
-	client, err := s.client(ctx, s.settings(t, location))
-	if err != nil {
-		return err
-	}
-	_, err = client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &at.bucket, Key: &at.path})
-	return classify("delete", location, err)
+	return s.remote(ctx, t, location, at, "delete", func(ctx context.Context, f remoteFile) error { return f.remove(ctx) })
 }
 
-// classify marks the errors of S3 as retriable, except denied requests. A retry loads the table
-// again, which renews temporary credentials.
-func classify(verb, location string, err error) error {
-	if err == nil {
-		return nil
+// remoteFile is a file in an object store.
+type remoteFile interface {
+	put(ctx context.Context, data []byte) error
+	open(ctx context.Context) (io.ReadCloser, error)
+	remove(ctx context.Context) error
+	// classify marks an error as retriable if loading the table again can help. That also renews the
+	// credentials that the catalog vends.
+	classify(err error) error
+}
+
+// locate returns a file with the credentials of its table. It sends no request.
+func (s *storage) locate(ctx context.Context, t *loaded, location string, at address) (remoteFile, error) {
+	if at.scheme == schemeS3 {
+		return s.inS3(ctx, s.settings(t, location), at)
 	}
-	err = fmt.Errorf("cannot %s %s: %w", verb, location, err)
-	var response interface{ HTTPStatusCode() int }
-	if errors.As(err, &response) && response.HTTPStatusCode() == http.StatusForbidden {
-		return fmt.Errorf("%w; the sink requires s3:PutObject and s3:GetObject, and s3:DeleteObject to expire snapshots", err)
+	return s.inCloud(ctx, s.settings(t, location), at)
+}
+
+// remote runs an operation on a file within the request timeout.
+func (s *storage) remote(ctx context.Context, t *loaded, location string, at address, verb string, operation func(context.Context, remoteFile) error) error {
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	f, err := s.locate(ctx, t, location, at)
+	if err != nil {
+		return fmt.Errorf("cannot %s %s: %w", verb, location, err)
 	}
-	return sdk.Retriable(err)
+	if err := operation(ctx, f); err != nil {
+		return f.classify(fmt.Errorf("cannot %s %s: %w", verb, location, err))
+	}
+	return nil
+}
+
+// check returns an error if the location or the settings of a table's data files are invalid.
+func (s *storage) check(ctx context.Context, t *loaded) error {
+	location := t.Metadata.path("data", "")
+	at, err := s.resolve(location)
+	if err == nil && at.bucket != "" {
+		_, err = s.locate(ctx, t, location, at)
+	}
+	return err
 }

@@ -1,9 +1,10 @@
 """Reads Iceberg tables with pyiceberg and DuckDB. Evaluates one expression for each input line."""
-import datetime, decimal, glob, importlib, json, struct, sys, uuid
+import datetime, decimal, glob, importlib, json, os, struct, sys, urllib.parse, urllib.request, uuid
 
 import duckdb
 import pyarrow
 from pyiceberg.catalog import load_catalog
+from pyiceberg.io.pyarrow import PyArrowFileIO
 from pyiceberg.transforms import BucketTransform
 
 uri, s3 = sys.argv[1:]
@@ -42,6 +43,24 @@ def rows(arrow):
 
 def pyiceberg(name, where="true"):
     return rows(table(name).scan(row_filter=where).to_arrow())
+
+
+class Downloads(PyArrowFileIO):
+    """Reads the files of an emulator from a URL in which {} stands for the object's name."""
+
+    def __init__(self, url):
+        super().__init__()
+        self.url = url
+
+    def new_input(self, location):
+        name = urllib.parse.quote(location.split("/", 3)[3], safe="")
+        path, _ = urllib.request.urlretrieve(self.url.format(name), os.path.expanduser("~/%s" % uuid.uuid4()))
+        return super().new_input(path)
+
+    def rows(self, name):
+        t = table(name)
+        t.io = self
+        return rows(t.scan().to_arrow())
 
 
 def difference(got, want):

@@ -1,0 +1,70 @@
+package blob
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/moldau/moldau/disk/object"
+	"github.com/moldau/moldau/internal/security/identity/googleid"
+)
+
+// GoogleOptions locates a bucket. The first of Token, Key, KeyFile and Anonymous that is set applies.
+// Without any, the client uses the default credentials of the process.
+type GoogleOptions struct {
+	Bucket string
+	// Endpoint is the URL that precedes /storage/v1. The default is Google's.
+	Endpoint            string
+	Token, Key, KeyFile Secret
+	// Anonymous sends no credentials. AnonymousSetting tells users how to select it.
+	Anonymous        bool
+	AnonymousSetting string
+}
+
+// isGoogleHost reports whether a host is the global or a regional endpoint of Cloud Storage.
+func isGoogleHost(host string) bool {
+	return host == "storage.googleapis.com" || consistsOf(host, "-.") && strings.HasPrefix(host, "storage.") && strings.HasSuffix(host, ".rep.googleapis.com")
+}
+
+// Google returns a bucket in Google Cloud Storage. It sends no request.
+func (c *Client) Google(ctx context.Context, o GoogleOptions) (Service, error) {
+	if !consistsOf(o.Bucket, "-_.") {
+		return nil, errors.New(`the name of a bucket must consist of lower-case letters, digits and the characters "-_."`)
+	}
+	endpoint, err := parseEndpoint(cmp.Or(strings.TrimSuffix(strings.TrimRight(o.Endpoint, "/"), "/storage/v1"), "https://storage.googleapis.com"))
+	if err != nil {
+		return nil, err
+	}
+	// A key file belongs to the host too: it can be the file of the default credentials.
+	if o.Token.Value+o.Key.Value == "" && (o.KeyFile.Value != "" || !o.Anonymous) {
+		if err := c.checkRecipient(endpoint, isGoogleHost(endpoint.Hostname()), o.AnonymousSetting); err != nil {
+			return nil, err
+		}
+	}
+	g := &google{bucket: o.Bucket, objects: "/storage/v1/b/" + o.Bucket + "/o"}
+	g.sender = sender{transport: c.http.Transport, endpoint: endpoint, explain: g.failure}
+	switch {
+	case o.Token.Value != "":
+		g.remedy = "check " + o.Token.Setting
+		g.tokens = fixedToken(strings.TrimSpace(o.Token.Value))
+	case o.Key.Value != "":
+		g.remedy = "check " + o.Key.Setting
+		g.tokens, err = googleid.Key(ctx, googleid.ScopeStorage, o.Key.Value)
+	case o.KeyFile.Value != "":
+		g.remedy = "check " + o.KeyFile.Setting
+		g.tokens, err = googleid.KeyFile(ctx, googleid.ScopeStorage, o.KeyFile.Value)
+	case o.Anonymous:
+		g.remedy = "remove " + o.AnonymousSetting
+		g.tokens = fixedToken("")
+	default:
+		g.remedy = "check GOOGLE_APPLICATION_CREDENTIALS, or the service account of the workload"
+		c.googleOnce.Do(func() { c.google = googleid.Default(ctx, googleid.ScopeStorage) })
+		g.tokens = c.google
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", object.ErrCredentials, err)
+	}
+	return g, nil
+}
