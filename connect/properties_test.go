@@ -18,6 +18,8 @@ func TestRequiredJavaProperties(t *testing.T) {
 	for _, c := range []string{
 		"connector.class=io.confluent.connect.s3.S3SinkConnector topics=t s3.bucket.name=b flush.size=1 partitioner.class=io.confluent.connect.storage.partitioner.TimeBasedPartitioner path.format='y'=YYYY locale=en-US timezone=UTC",
 		"connector.class=io.aiven.kafka.connect.s3.AivenKafkaConnectS3SinkConnector topics=t aws.s3.bucket.name=b",
+		"connector.class=io.aiven.kafka.connect.gcs.GcsSinkConnector topics=t gcs.bucket.name=b gcs.credentials.default=true format.output.type=json",
+		"connector.class=io.confluent.connect.azure.blob.AzureBlobStorageSinkConnector topics=t flush.size=3 azblob.account.name=a azblob.account.key=k azblob.container.name=c az.compression.type=gzip",
 		"connector.class=io.confluent.connect.mqtt.MqttSourceConnector mqtt.server.uri=tcp://h mqtt.topics=a/+ kafka.topic=t mqtt.clean.session.enabled=true mqtt.qos=0 confluent.topic.bootstrap.servers=b",
 		"connector.class=io.confluent.connect.mqtt.MqttSinkConnector topics=t mqtt.server.uri=ssl://h mqtt.qos=2 mqtt.ssl.trust.store.path=t.jks confluent.license=",
 		"connector.class=com.redis.kafka.connect.RedisSinkConnector topics=t redis.uri=redis://h redis.command=HSET redis.type=HASH",

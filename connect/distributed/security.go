@@ -24,7 +24,7 @@ func securitySettings() []service.Setting {
 		{Name: "admin.listeners", Kind: service.Unsupported, Doc: "only the empty value is supported, which disables the /admin routes"},
 		{Name: "config.providers", Kind: service.List, Doc: "Configuration providers that connectors and this file may use. If this is not set, connectors may use file, dir and env."},
 		{Name: "connector.host.identity.enable", Kind: service.Truth, Default: "false",
-			Doc: "Whether MongoDB connectors may authenticate with the worker's own cloud identity, and MongoDB and Redis connectors may connect to a metadata address."},
+			Doc: "Whether connectors may use the worker's own cloud identity with MongoDB and with endpoints outside Azure and Google Cloud, and MongoDB and Redis connectors may connect to a metadata address."},
 		{Name: worker.OverridePolicy, Default: "All", OneOf: names, Doc: "Which client properties a connector may override: All, None, Principal or Allowlist."},
 		{Name: worker.OverrideAllowlist, Doc: "Client properties that a connector may override with the policy Allowlist."},
 	}

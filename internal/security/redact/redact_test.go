@@ -14,7 +14,7 @@ func TestSecretsAreMasked(t *testing.T) {
 	}
 	for _, text := range []string{
 		"postgres://ann:s3cret@host/db", "https://s3cret@host", "jdbc:mysql://host/db?user=ann&password=s3cret&ssl=true", "jdbc:sqlserver://host;Password=s3cret;a=b",
-		"Accept: text/plain|X-Api-Key: s3cret", "https://host/feed?a=b&key=s3cret",
+		"Accept: text/plain|X-Api-Key: s3cret", "https://host/feed?a=b&key=s3cret", "AccountName=a;AccountKey=s3cret;b=c",
 	} {
 		if got := Text(text); strings.Contains(got, "s3cret") || !slices.Contains(Embedded(text), "s3cret") {
 			t.Errorf("%q: got %q and %q", text, got, Embedded(text))
