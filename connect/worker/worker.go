@@ -20,6 +20,7 @@ import (
 	"github.com/moldau/moldau/internal/base/longlock"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/internal/security/identity"
 )
 
 // State is the state of a connector or task, named as in Kafka Connect.
@@ -252,6 +253,8 @@ func (r *run) once(ctx context.Context) (plan *Plan, err error) {
 	defer t.observer.close()
 	defer t.observer.logOmitted(0)
 	defer t.watchWrites(ctx)()
+	ctx, release := identity.WithOwner(ctx, "connector:"+r.id.Connector)
+	defer release()
 	if plan.Connector.Kind == sdk.Source {
 		return plan, r.source(ctx, t)
 	}

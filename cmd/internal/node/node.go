@@ -27,6 +27,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/resident"
 	"github.com/moldau/moldau/cmd/internal/node/services"
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/security/identity"
 	"github.com/moldau/moldau/net/tcp"
 	"github.com/moldau/moldau/net/transport"
 )
@@ -36,6 +37,7 @@ import (
 // so that health checks can report startup progress.
 func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, users []broker.InitialUser, logger *slog.Logger, level *slog.LevelVar, logs *logging.Queue, supervisor *services.Supervisor, ready func(Addresses, *services.Login)) (err error) {
 	memlimit.Apply()
+	ctx, credentials := identity.WithMonitor(ctx, logger)
 	e, err := openEnvironment(ctx, cfg, logger)
 	if err != nil {
 		return err
@@ -43,9 +45,10 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 	defer e.close()
 	network, events, keys, notice := e.network, e.events, e.keys, e.config.Notice
 	e.config.Restore, e.config.LogLevel, e.config.InitialUsers = restore, level, users
-	doctor := &diagnosis.Handler{ID: cfg.NodeID, More: keys.metrics(), Children: supervisor.Health, CPUProfile: cpuProfile(cfg), FilesMax: openFilesMax(), Clock: sysclock.New()}
+	metrics := append(keys.metrics(), credentials)
+	doctor := &diagnosis.Handler{ID: cfg.NodeID, More: metrics, Children: supervisor.Health, CPUProfile: cpuProfile(cfg), FilesMax: openFilesMax(), Clock: sysclock.New()}
 	e.config.Diagnose = doctor.Serve
-	e.config.MasterKey = doctor.WatchKey(e.config.MasterKey)
+	e.config.MasterKey = doctor.WatchKey(ctx, e.config.MasterKey)
 	node, err := broker.New(e.config)
 	if err != nil {
 		return err
@@ -54,7 +57,7 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 	doctor.Node, doctor.Source = node, source
 	httpAddress := ""
 	if cfg.HTTPListen != "" {
-		server, err := serveHTTP(network, cfg, source, supervisor, events, keys.metrics(), logger)
+		server, err := serveHTTP(network, cfg, source, supervisor, events, metrics, logger)
 		if err != nil {
 			return err
 		}
@@ -68,8 +71,8 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 	defer stopProfiles()
 	defer followLoad(sysclock.New())()
 
-	copying, stopCopying := context.WithCancel(ctx)
-	defer stopCopying()
+	background, stopBackground := context.WithCancel(ctx)
+	defer stopBackground()
 	ended := make(chan struct{})
 	watching := make(chan struct{})
 	go func() {
@@ -77,18 +80,19 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 		select {
 		case <-node.Ready():
 			go settle(sysclock.New(), ended)
+			go doctor.MaintainKey(background)
 			resident.Trim()
 			login := &services.Login{Config: cfg, Bound: node.Addrs(), CreateUser: node.ServiceUser, Audit: notice}
 			ready(boundAddresses(node, cfg, httpAddress), login)
 			if cfg.AuditTopic != "" && cfg.IsBroker {
-				auditlog.CopyToTopic(copying, cfg, login, logger)
+				auditlog.CopyToTopic(background, cfg, login, logger)
 			}
 		case <-ended:
 		}
 	}()
 	err = node.Run(ctx)
 	close(ended)
-	stopCopying()
+	stopBackground()
 	<-watching
 	switch {
 	case errors.Is(err, transport.ErrInUse):

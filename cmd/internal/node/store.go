@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/object/storeurl"
+	"github.com/moldau/moldau/internal/security/identity"
 )
 
 // openStore returns the object store that moldau.store.url names, or nil if the node needs none. It
@@ -18,6 +19,7 @@ func openStore(ctx context.Context, cfg *config.Broker) (object.Store, error) {
 	if cfg.StoreURL == "" || !cfg.IsBroker {
 		return nil, nil
 	}
+	ctx, _ = identity.WithOwner(ctx, "store") // lasts as long as the monitor
 	store, err := storeurl.Open(ctx, cfg.StoreURL)
 	if err != nil {
 		return nil, fmt.Errorf("invalid moldau.store.url: %w", err)

@@ -29,6 +29,8 @@ var thresholds = map[string]float64{
 	"moldau_corruption_found_total":               0,
 	"moldau_corruption_missing_offsets":           0,
 	"moldau_corruption_replicas":                  0,
+	"moldau_credential_failing":                   0,
+	"moldau_credential_remaining_seconds":         -1,
 	"moldau_disk_full":                            0,
 	"moldau_disk_sync_running_ms":                 5000,
 	"moldau_encryption_incomplete":                0,

@@ -1,5 +1,5 @@
-// Package diagnosis handles a node's health requests, which package healthapi defines. It does no work
-// between requests.
+// Package diagnosis handles a node's health requests, which package healthapi defines. Between
+// requests, it only maintains the master key.
 package diagnosis
 
 import (

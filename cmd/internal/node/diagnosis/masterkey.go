@@ -8,6 +8,8 @@ import (
 
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/health"
+	"github.com/moldau/moldau/internal/security/identity"
 )
 
 const (
@@ -21,6 +23,7 @@ const (
 // its master key, so only a probe finds a loss before the next start fails.
 type watchedKey struct {
 	broker.MasterKey
+	owner context.Context // receives the reports about its credentials
 
 	mu      sync.Mutex
 	wrapped []byte
@@ -35,11 +38,12 @@ type keyProbe struct {
 }
 
 // WatchKey returns the master key that the node must use for the reports to cover it. key may be nil.
-func (h *Handler) WatchKey(key broker.MasterKey) broker.MasterKey {
+func (h *Handler) WatchKey(ctx context.Context, key broker.MasterKey) broker.MasterKey {
 	if key == nil {
 		return nil
 	}
 	h.key.MasterKey = key
+	h.key.owner, _ = identity.WithOwner(context.WithoutCancel(ctx), health.MasterKeyOwner) // lasts as long as the monitor
 	return &h.key
 }
 
@@ -92,7 +96,8 @@ func (k *watchedKey) recentProbe(now clock.Mono) *keyProbe {
 	k.probe = p
 	go func() {
 		defer close(p.done)
-		_, p.err = k.MasterKey.Unwrap(context.Background(), wrapped, id) // each provider has a timeout
+		_, p.err = k.MasterKey.Unwrap(k.owner, wrapped, id) // each provider has a timeout
+		identity.Report(k.owner, "probe", time.Time{}, p.err)
 	}()
 	return p
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/memlimit"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/security/identity"
 	"github.com/moldau/moldau/service"
 )
 
@@ -100,12 +101,13 @@ func (p *Process) Run(def *service.Definition, settings *service.Settings, warni
 		return err
 	}
 	defer stopAudit()
+	life, credentials := identity.WithMonitor(context.Background(), logger)
 	err = service.Run(ctx, def, settings, service.Edges{
-		Life: context.Background(), Clock: sysclock.New(), Entropy: sysclock.Entropy{},
+		Life: life, Clock: sysclock.New(), Entropy: sysclock.Entropy{},
 		Dial:     (&net.Dialer{Timeout: admin.DialTimeout}).DialContext,
 		Listen:   listen,
 		ReadFile: os.ReadFile, Logger: logger, Hostname: host, LookupHost: net.DefaultResolver.LookupHost,
-		Collectors: []prometheus.Collector{collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{})},
+		Collectors: []prometheus.Collector{collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), credentials},
 		Told:       p.Ready, Getenv: p.Getenv, Audit: record, Sibling: p.siblings.url,
 		ReportToParent:  p.reportToParent(),
 		ReportToCluster: !p.Unlisted,
