@@ -320,6 +320,7 @@ func TestSalesforceValidation(t *testing.T) {
 		{bulk, bulkConfig(f, "salesforce.username=user", "salesforce.password=password", "salesforce.password.token=TOKEN", "salesforce.version=latest"), ""},
 		{bulk, bulkConfig(f, "salesforce.username=user", "salesforce.jwt.keystore.path="+key, "salesforce.consumer.secret="), ""},
 		{bulk, bulkConfig(f, "salesforce.username=user", "salesforce.password=password"), "check the password and salesforce.password.token"},
+		{bulk, bulkConfig(f, "salesforce.username=user", "salesforce.jwt.private.key="+fakes.KeyPEM(), "salesforce.consumer.secret="), ""},
 		{bulk, bulkConfig(f, "salesforce.grant.type=JWT_BEARER"), "salesforce.username is required"},
 		{bulk, bulkConfig(f, "salesforce.consumer.secret=wrong"), "My Domain"},
 		{bulk, bulkConfig(f, "salesforce.object=Contacts"), "check its API name"},

@@ -196,10 +196,12 @@ func TestServiceNowValidation(t *testing.T) {
 	f.Save(nil, 0)
 	for property, want := range map[string]string{
 		"servicenow.password=wrong": "check the credentials", "servicenow.user=": "set servicenow.user", "servicenow.table=incidents": "check the table's name",
+		"servicenow.api.key=wrong":  "check the key",
 		"servicenow.table=Incident": "not a label", "servicenow.query=a=1^NQb=2": "remove NQ", "servicenow.timestamp.field=modified": "sys_created_on",
 	} {
 		expectText(t, problems(t, saas.ServiceNowSource(), with(f.Config(), "kafka.topic=t", property)), want)
 	}
+	expect(t, problems(t, saas.ServiceNowSink(), with(f.Config(), "servicenow.user=", "servicenow.api.key=key")), "")
 }
 
 // A task uses one session, and one request for each record. It starts a new session when needed.

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/fakes"
+	"github.com/moldau/moldau/internal/testkit/fakes/fakeidentity"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
@@ -192,6 +193,7 @@ func TestBigQueryValidation(t *testing.T) {
 	check(t, os.WriteFile(file, []byte("\ufeff"+s.config["keyfile"]+"\r\n"), 0o600))
 	s.bench(t, "keySource=FILE keyfile="+file)
 	t.Setenv("GOOGLE_APPLICATION_CREDENTIALS", "")
+	t.Setenv("CLOUDSDK_CONFIG", t.TempDir())
 	t.Setenv("GCE_METADATA_HOST", strings.TrimPrefix(fake.URL, "http://"))
 	s.bench(t, "keySource=APPLICATION_DEFAULT")
 	s.wantProblem(t, "keySource=FILE", "keyfile", "set keySource=JSON")
@@ -201,4 +203,18 @@ func TestBigQueryValidation(t *testing.T) {
 	s.wantProblem(t, "topic2TableMap=a", "topic2TableMap", "topic:table")
 	s.config["keyfile"] = strings.Replace(s.config["keyfile"], "sink@", "other@", 1)
 	s.wantProblem(t, "", "keyfile", "invalid_grant")
+}
+
+func TestBigQueryTokenService(t *testing.T) {
+	s, _ := bigQuery(t)
+	tokens := fakeidentity.Start(t)
+	fakeidentity.Setenv(t, tokens.Env()...)
+	s.wantProblem(t, `keyfile={"type":"external_account"}`, "keyfile", "in the worker's environment")
+	for status, retriable := range map[int]bool{503: true, 403: false} {
+		tokens.Fail(status)
+		err := deliver(t.Context(), s.open(t, "keySource=APPLICATION_DEFAULT"), numbered("t", 1))
+		if err == nil || sdk.IsRetriable(err) != retriable {
+			t.Errorf("status %d: %v", status, err)
+		}
+	}
 }

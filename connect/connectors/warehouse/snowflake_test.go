@@ -179,3 +179,14 @@ func TestSnowflakeValidation(t *testing.T) {
 	s.wantProblem(t, "snowflake.role.name=other", "snowflake.role.name", "OTHER")
 	s.wantProblem(t, "snowflake.topic2table.map=a", "snowflake.topic2table.map", "topic:table")
 }
+
+func TestSnowflakeOAuth(t *testing.T) {
+	const oauth = "snowflake.authenticator=oauth snowflake.private.key= snowflake.oauth.client.id=client+ snowflake.oauth.client.secret=secret/ snowflake.oauth.refresh.token="
+	s, fake := snowflake(t)
+	s.wantProblem(t, oauth+"old", "snowflake.oauth.client.secret", "has not expired")
+	task, records := s.open(t, oauth+"refresh"), numbered("t", 2)
+	check(t, deliver(t.Context(), task, records[:1]))
+	fake.ExpireTokens()
+	check(t, deliver(t.Context(), task, records[1:]))
+	s.expect(t, "t", "id", numbers(2)...)
+}

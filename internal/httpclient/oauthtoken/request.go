@@ -72,6 +72,7 @@ func (r Request) Send(ctx context.Context, client *http.Client) (Response, error
 // excerpt prepares the endpoint's text for an error. Some endpoints quote the secret that they reject.
 func (r Request) excerpt(text string) string {
 	text = redact.ClientSecret(text, r.ClientID, r.ClientSecret)
+	text = redact.ClientSecret(text, "", strings.TrimPrefix(r.Header.Get("Authorization"), "Basic "))
 	for _, name := range []string{"assertion", "client_assertion", "refresh_token", "client_secret", "password"} {
 		text = redact.ClientSecret(text, r.Form.Get("client_id"), r.Form.Get(name))
 	}

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
-	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/sdk"
@@ -37,7 +36,7 @@ func connectionKeys() []sdk.Key {
 	return []sdk.Key{
 		{Name: "project", Need: true, Group: group, Check: matches(`^[a-z0-9][a-z0-9.:-]*$`, "a project ID"), Doc: "The ID of the Google Cloud project that owns the datasets."},
 		{Name: "defaultDataset", Need: true, Group: group, Check: matches(`^\w+$`, "a dataset name, without the project"), Doc: "The dataset to write to. It must already exist."},
-		{Name: "keySource", Default: "FILE", OneOf: []string{"FILE", "JSON", "APPLICATION_DEFAULT"}, Group: group, Doc: "Whether keyfile is the path of a key file or the key's JSON text. APPLICATION_DEFAULT uses GOOGLE_APPLICATION_CREDENTIALS, or the service account of the host or pod."},
+		{Name: "keySource", Default: "FILE", OneOf: []string{"FILE", "JSON", "APPLICATION_DEFAULT"}, Group: group, Doc: "Whether keyfile is the path of a key file or the key's JSON text. APPLICATION_DEFAULT uses the worker's GOOGLE_APPLICATION_CREDENTIALS, which may configure federation, or gcloud's login, or the service account of the host or pod."},
 		{Name: "keyfile", Type: sdk.Password, Group: group, Doc: "The JSON key of a service account, or its path."},
 		{Name: "bigQueryEndpoint", Default: "https://bigquery.googleapis.com", Check: hosted.CheckURL, Group: group, Doc: "The URL of the REST API."},
 		{Name: "storageWriteEndpoint", Default: "https://bigquerystorage.googleapis.com", Check: hosted.CheckURL, Group: group, Doc: "The URL of the Storage Write API."},
@@ -120,7 +119,7 @@ func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 	case c.Lower("timePartitioningType") == "none" && c.Text("timestampPartitionFieldName")+c.Text("partitionExpirationMs") != "":
 		return problem("timePartitioningType", "timestampPartitionFieldName and partitionExpirationMs require a partitioning type other than NONE")
 	}
-	a, err := newAPI(c, time.Now)
+	a, err := newAPI(ctx, c)
 	if err != nil {
 		return problem("keyfile", err.Error())
 	}

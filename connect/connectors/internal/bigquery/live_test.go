@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/connectors/internal/livetest"
@@ -18,7 +17,7 @@ import (
 func warehouse(t *testing.T, config map[string]string) (livetest.Warehouse, *api) {
 	config["allowNewBigQueryFields"] = "true"
 	c, _ := sdk.NewConfig(Sink().Config, config)
-	a, err := newAPI(c, time.Now)
+	a, err := newAPI(t.Context(), c)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,11 +8,9 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/httpclient/oauthtoken"
 )
 
 // queryRequestsMax is the maximum number of requests for the result of a query. Each request waits
@@ -28,14 +26,14 @@ type api struct {
 	region string
 }
 
-func newAPI(c *sdk.Config, now func() time.Time) (*api, error) {
+func newAPI(ctx context.Context, c *sdk.Config) (*api, error) {
 	a := &api{
 		Client: hosted.NewClient("BigQuery", c.Millis("requestTimeoutMs")), project: c.Text("project"), dataset: c.Text("defaultDataset"),
 		rest:    strings.TrimRight(c.Text("bigQueryEndpoint"), "/") + "/bigquery/v2/",
 		storage: strings.TrimRight(c.Text("storageWriteEndpoint"), "/") + "/google.cloud.bigquery.storage.v1.BigQueryWrite/",
 	}
-	fetch, err := credentials(c, a.Client, now)
-	a.Token, a.Explain = oauthtoken.NewCache(now, fetch), explain
+	tokens, err := credentials(ctx, c)
+	a.Token, a.Explain = hosted.CloudTokens{Tokens: tokens}, explain
 	return a, err
 }
 

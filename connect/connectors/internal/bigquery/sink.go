@@ -24,9 +24,9 @@ type sink struct {
 	upserts, deletes, sanitizeTopics, originalTopic bool
 }
 
-func openSink(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
+func openSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 	c := t.Config
-	a, err := newAPI(c, t.Now)
+	a, err := newAPI(ctx, c)
 	if err != nil {
 		return nil, err
 	}

@@ -31,7 +31,7 @@ type Client struct {
 	// Service is the name of the service in errors.
 	Service string
 	// Token authenticates the requests. It may be nil.
-	Token *oauthtoken.Cache
+	Token Tokens
 	// Explain extracts the error code and the message from the body of an error response. It may be
 	// nil.
 	Explain func(body []byte) (code, message string)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/moldau/moldau/connect/connectors/internal/tabular"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/security/identity"
 )
 
 const (
@@ -20,6 +21,12 @@ const (
 	bucketKey  = "s3.bucket.name"
 	formatKey  = "table.name.format"
 	timeoutKey = "query.timeout.ms"
+
+	userKey      = "aws.redshift.user"
+	authKey      = "aws.redshift.authentication"
+	clusterKey   = "aws.redshift.cluster.id"
+	workgroupKey = "aws.redshift.workgroup"
+	regionKey    = "aws.redshift.region"
 )
 
 // Sink returns the connector that writes records to Redshift tables.
@@ -38,8 +45,12 @@ func keys() []sdk.Key {
 		{Name: domainKey, Need: true, Group: "Redshift", Check: checkDomain, Doc: "The host name of the cluster or workgroup."},
 		{Name: "aws.redshift.port", Type: sdk.Number, Default: "5439", Min: 1, Max: 65535, Group: "Redshift", Doc: "The port of the cluster or workgroup."},
 		{Name: "aws.redshift.database", Need: true, Group: "Redshift", Doc: "The database to write to."},
-		{Name: "aws.redshift.user", Also: []string{"connection.user"}, Need: true, Group: "Redshift", Doc: "The database user."},
+		{Name: userKey, Also: []string{"connection.user"}, Group: "Redshift", Doc: "The database user. With IAM, it is optional for a cluster and does not apply to a workgroup."},
 		{Name: "aws.redshift.password", Also: []string{"connection.password"}, Type: sdk.Password, Group: "Redshift", Doc: "The password of the database user."},
+		{Name: authKey, Default: "password", OneOf: []string{"password", "iam"}, Group: "Redshift", Doc: "Whether to use the configured password, or to obtain temporary passwords with AWS credentials."},
+		{Name: clusterKey, Group: "Redshift", Doc: "The cluster, for IAM. By default it is taken from the host name."},
+		{Name: workgroupKey, Group: "Redshift", Doc: "The serverless workgroup, for IAM. By default it is taken from the host name."},
+		{Name: regionKey, Group: "Redshift", Doc: "The AWS region, for IAM with a custom host name."},
 		{Name: sslModeKey, Default: "verify-full", OneOf: []string{"verify-full", "verify-ca", "require", "disable"}, Group: "Redshift", Doc: "Whether to use TLS, and how to verify the server's certificate."},
 		{Name: "aws.redshift.ssl.root.cert", Group: "Redshift", Doc: "The file with the CA certificates. By default, the system's certificates are used."},
 		{Name: "insert.mode", Default: "insert", OneOf: []string{"insert", "upsert", "update"}, Group: "Writes", Doc: "How to write rows. With upsert, a row is inserted or replaces the row with the same key."},
@@ -58,7 +69,7 @@ func keys() []sdk.Key {
 		{Name: "s3.ssea.name", OneOf: []string{"AES256", "aws:kms"}, Group: "COPY", Doc: "The server-side encryption to request, for a bucket whose policy demands it."},
 		{Name: "s3.sse.kms.key.id", Group: "COPY", Doc: "The KMS key that encrypts the files. It implies aws:kms."},
 		{Name: "store.url", Group: "COPY", Doc: "The URL of the S3 endpoint, if it is not the public one."},
-		{Name: "aws.access.key.id", Group: "COPY", Doc: "The AWS access key ID with which the connector writes the files. By default credentials come from the AWS default chain: environment, profile or role."},
+		{Name: "aws.access.key.id", Group: "COPY", Doc: "The AWS access key ID with which the connector writes the files and obtains passwords. By default credentials come from the AWS default chain: environment, profile or role."},
 		{Name: "aws.secret.access.key", Type: sdk.Password, Group: "COPY", Doc: "The AWS secret access key."},
 		{Name: roleKey, Default: "default", Group: "COPY", Doc: "The ARN of the IAM role with which Redshift reads the files, or default for the cluster's default role."},
 		{Name: "max.retries", Type: sdk.Number, Default: "10", Min: 0, Max: 1 << 20, Group: "Retries", Doc: "The maximum number of times to retry a transaction after a retriable error."},
@@ -78,6 +89,8 @@ func checkDomain(host string) error {
 func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 	problem := func(key, text string) []sdk.Problem { return []sdk.Problem{{Key: key, Text: text}} }
 	switch mode := c.Lower("insert.mode"); {
+	case c.Text(userKey) == "" && c.Lower(authKey) != "iam":
+		return problem(userKey, "set the database user, or set "+authKey+"=iam")
 	case c.Bool("delete.enabled") && c.Lower("pk.mode") != tabular.RecordKey:
 		return problem("delete.enabled", "Delete support requires pk.mode=record_key")
 	case mode != "insert" && c.Lower("pk.mode") == tabular.NoKey:
@@ -89,6 +102,8 @@ func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 	defer db.close()
 	if err := db.connect(ctx); err != nil {
 		switch code := sqlState(err); {
+		case errors.Is(err, errIAM):
+			return problem(authKey, err.Error())
 		case strings.HasPrefix(code, "28"):
 			return problem("aws.redshift.password", err.Error())
 		case code == "3D000":
@@ -104,6 +119,9 @@ func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 	b, err := newBucket(ctx, c)
 	if err == nil {
 		err = b.check(ctx)
+	}
+	if e, ok := errors.AsType[*identity.Error](err); ok {
+		return problem("aws.access.key.id", e.Error())
 	}
 	if err != nil {
 		return problem(bucketKey, err.Error()+": the connector requires s3:ListBucket, s3:PutObject and s3:DeleteObject")

@@ -16,8 +16,8 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/moldau/moldau/connect/sdk"
-	"github.com/moldau/moldau/internal/httpclient/awsconfig"
 	"github.com/moldau/moldau/internal/httpclient/s3client"
+	"github.com/moldau/moldau/internal/security/identity"
 )
 
 // bucket is the S3 bucket that holds the files for COPY.
@@ -30,9 +30,7 @@ type bucket struct {
 }
 
 func newBucket(ctx context.Context, c *sdk.Config) (*bucket, error) {
-	cfg, err := awsconfig.Load(ctx, awsconfig.Options{
-		Region: c.Text("s3.region"), AccessKeyID: c.Text("aws.access.key.id"), SecretAccessKey: c.Text("aws.secret.access.key"),
-	})
+	cfg, err := loadAWS(ctx, c, c.Text("s3.region"))
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +61,7 @@ func (b *bucket) put(ctx context.Context, key string, body []byte) error {
 		return nil
 	}
 	err = fmt.Errorf("cannot write to bucket %s: %w", b.name, err)
-	if e, ok := errors.AsType[*smithyhttp.ResponseError](err); ok && (e.HTTPStatusCode() == 403 || e.HTTPStatusCode() == 404) {
+	if e, ok := errors.AsType[*smithyhttp.ResponseError](err); identity.Permanent(err) || ok && (e.HTTPStatusCode() == 403 || e.HTTPStatusCode() == 404) {
 		return err
 	}
 	return sdk.Retriable(err)

@@ -40,7 +40,11 @@ func (db *database) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	config.Database, config.User, config.Password = c.Text("aws.redshift.database"), c.Text("aws.redshift.user"), c.Text("aws.redshift.password")
+	a, err := login(ctx, c)
+	if err != nil {
+		return err
+	}
+	config.Database, config.User, config.Password = c.Text("aws.redshift.database"), a.User, a.Password
 	if db.conn, err = pgconn.ConnectConfig(ctx, config); err != nil {
 		return classify(ctx, err)
 	}

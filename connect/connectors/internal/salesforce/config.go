@@ -21,6 +21,7 @@ const (
 	passwordTokenKey    = "salesforce.password.token"
 	keystoreKey         = "salesforce.jwt.keystore.path"
 	keystorePasswordKey = "salesforce.jwt.keystore.password"
+	privateKeyKey       = "salesforce.jwt.private.key"
 	audienceKey         = "salesforce.jwt.audience"
 	versionKey          = "salesforce.version"
 	timeoutKey          = "request.timeout.ms"
@@ -138,6 +139,7 @@ func connector(c sdk.Connector) *sdk.Connector {
 		{Name: passwordTokenKey, Type: sdk.Password, Group: group, Doc: "The user's security token."},
 		{Name: keystoreKey, Group: group, Doc: "The JKS, PKCS12 or PEM file with the RSA key for the JWT bearer flow."},
 		{Name: keystorePasswordKey, Type: sdk.Password, Group: group, Doc: "The password of that file."},
+		{Name: privateKeyKey, Type: sdk.Password, Group: group, Doc: "The RSA key for the JWT bearer flow as PEM or base64, instead of a file. The keystore's password decrypts it."},
 		{Name: audienceKey, Group: group, Doc: "The audience of the JWT. The default is Salesforce's login URL for production or for sandboxes."},
 		{Name: versionKey, Default: defaultVersion, Check: checkVersion, Group: group, Doc: "The API version. The value latest selects the default."},
 		{Name: timeoutKey, Type: sdk.Long, Default: "130000", Min: 1, Max: math.MaxInt32, Group: group, Doc: "The timeout of a request, in milliseconds."},

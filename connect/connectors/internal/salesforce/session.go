@@ -67,7 +67,7 @@ func grantType(c *sdk.Config) string {
 	switch {
 	case c.Given(grantKey):
 		return c.Lower(grantKey)
-	case c.Text(keystoreKey) != "":
+	case c.Text(keystoreKey)+c.Text(privateKeyKey) != "":
 		return "jwt_bearer"
 	case c.Text(passwordKey) != "":
 		return "password"
@@ -78,7 +78,7 @@ func grantType(c *sdk.Config) string {
 func requiredCredentials(c *sdk.Config) []string {
 	switch grantType(c) {
 	case "jwt_bearer":
-		return []string{userKey, keystoreKey}
+		return []string{userKey, keyProperty(c)}
 	case "password":
 		return []string{secretKey, userKey, passwordKey}
 	}
@@ -97,9 +97,9 @@ func (s *session) grant() (form url.Values, advice string, err error) {
 		form.Set("password", c.Text(passwordKey)+c.Text(passwordTokenKey))
 		return form, "check the password and " + passwordTokenKey + ", or use another flow, because new organizations block this flow", nil
 	}
-	key, err := readKey(c.Text(keystoreKey), c.Text(keystorePasswordKey))
+	key, err := readKey(c)
 	if err != nil {
-		return nil, "", fmt.Errorf("cannot read the key in %s: %w", keystoreKey, err)
+		return nil, "", fmt.Errorf("cannot read the key in %s: %w", keyProperty(c), err)
 	}
 	audience, now := "https://login.salesforce.com", s.clock.Local()
 	if instance := c.Lower(instanceKey); strings.Contains(instance, "//test.") || strings.Contains(instance, ".sandbox.") || strings.Contains(instance, ".scratch.") {
@@ -112,7 +112,19 @@ func (s *session) grant() (form url.Values, advice string, err error) {
 	return form, "check that the application has the key's certificate and that the user is preauthorized", err
 }
 
-func readKey(file, password string) (*rsa.PrivateKey, error) {
+// keyProperty returns the property that supplies the key of the JWT bearer flow.
+func keyProperty(c *sdk.Config) string {
+	if c.Text(privateKeyKey) != "" {
+		return privateKeyKey
+	}
+	return keystoreKey
+}
+
+func readKey(c *sdk.Config) (*rsa.PrivateKey, error) {
+	file, password := c.Text(keystoreKey), c.Text(keystorePasswordKey)
+	if keyProperty(c) == privateKeyKey {
+		return hosted.ParseRSAKey(c.Text(privateKeyKey), password)
+	}
 	b, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err

@@ -23,6 +23,7 @@ const (
 	passwordKey = "servicenow.password"
 	clientKey   = "servicenow.oauth.client.id"
 	secretKey   = "servicenow.oauth.client.secret"
+	apiKeyKey   = "servicenow.api.key"
 	timeoutKey  = "read.timeout.ms"
 	retriesKey  = "retry.max.times"
 
@@ -77,6 +78,7 @@ func connector(c sdk.Connector) *sdk.Connector {
 		{Name: passwordKey, Type: sdk.Password, Group: group, Doc: "The user's password."},
 		{Name: clientKey, Group: group, Doc: "The OAuth client. It selects the password grant if a user is set, and otherwise client credentials."},
 		{Name: secretKey, Type: sdk.Password, Group: group, Doc: "The secret of the OAuth client."},
+		{Name: apiKeyKey, Type: sdk.Password, Group: group, Doc: "A REST API key, instead of a user or an OAuth client."},
 		{Name: timeoutKey, Type: sdk.Long, Default: "70000", Min: 1, Max: math.MaxInt32, Group: group, Doc: "The timeout of a request, in milliseconds."},
 		{Name: retriesKey, Type: sdk.Number, Default: "3", Max: 1000, Group: group, Doc: "How often to repeat a request after a transient error."},
 	}, c.Config)

@@ -43,6 +43,10 @@ func newTable(c *sdk.Config, now func() time.Time) *table {
 		_ = json.Unmarshal(body, &e) // the error then quotes the body
 		return e.Error.Message, e.Error.Detail
 	}
+	if key := strings.TrimSpace(c.Text(apiKeyKey)); key != "" {
+		t.header = http.Header{"X-Sn-Apikey": {key}}
+		return t
+	}
 	if c.Text(clientKey) == "" {
 		t.header = http.Header{"Authorization": {"Basic " + base64.StdEncoding.EncodeToString([]byte(c.Text(userKey)+":"+c.Text(passwordKey)))}}
 		return t
@@ -56,13 +60,15 @@ func newTable(c *sdk.Config, now func() time.Time) *table {
 }
 
 func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
-	if c.Text(userKey)+c.Text(clientKey) == "" {
-		return []sdk.Problem{{Key: userKey, Text: fmt.Sprintf("set %s and %s, or %s and %s", userKey, passwordKey, clientKey, secretKey)}}
+	if c.Text(userKey)+c.Text(clientKey)+c.Text(apiKeyKey) == "" {
+		return []sdk.Problem{{Key: userKey, Text: fmt.Sprintf("set %s and %s, or %s and %s, or %s", userKey, passwordKey, clientKey, secretKey, apiKeyKey)}}
 	}
 	t := newTable(c, time.Now)
 	defer t.client.Close()
 	rows, _, err := t.list(ctx, url.Values{"sysparm_limit": {"1"}})
 	switch status := hosted.AsError(err).Status; {
+	case status == http.StatusUnauthorized && c.Text(apiKeyKey) != "":
+		return []sdk.Problem{{Key: apiKeyKey, Text: err.Error() + ": check the key, and that an access policy allows it for the Table API"}}
 	case status == http.StatusUnauthorized:
 		return []sdk.Problem{{Key: passwordKey, Text: err.Error() + ": check the credentials"}}
 	case status == http.StatusBadRequest || status == http.StatusForbidden:

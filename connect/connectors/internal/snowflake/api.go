@@ -3,9 +3,6 @@ package snowflake
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"crypto/x509"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,6 +36,7 @@ type api struct {
 	ingestURL              string // set when the scoped token is fetched
 	database, schema, role string
 	fingerprint            string
+	oauth                  bool // both hosts receive the same OAuth token
 }
 
 // accountURL completes the value of snowflake.url.name.
@@ -49,11 +47,7 @@ func accountURL(text string) string {
 	return text
 }
 
-func newAPI(c *sdk.Config, now func() time.Time) (*api, error) {
-	key, err := hosted.ParseRSAKey(c.Text(privateKeyKey), c.Text("snowflake.private.key.passphrase"))
-	if err != nil {
-		return nil, err
-	}
+func newAPI(c *sdk.Config, now func() time.Time) (_ *api, err error) {
 	a := &api{
 		Client:   hosted.NewClient("Snowflake", c.Millis("snowflake.request.timeout.ms")),
 		database: resolve(c.Text("snowflake.database.name")), schema: resolve(c.Text(schemaKey)), role: resolve(c.Text("snowflake.role.name")),
@@ -61,18 +55,19 @@ func newAPI(c *sdk.Config, now func() time.Time) (*api, error) {
 	if a.account, err = url.Parse(accountURL(c.Text(urlKey))); err != nil {
 		return nil, err
 	}
-	public, _ := x509.MarshalPKIXPublicKey(&key.PublicKey) // supports RSA
-	digest := sha256.Sum256(public)
-	a.fingerprint = "SHA256:" + base64.StdEncoding.EncodeToString(digest[:])
-	account, _, _ := strings.Cut(cmp.Or(c.Text("snowflake.account.name"), a.account.Hostname()), ".")
-	user := strings.ToUpper(account + "." + c.Text("snowflake.user.name"))
+	host := a.account.Hostname()
 	a.account.Host = strings.ReplaceAll(a.account.Host, "_", "-") // the certificate has hyphens
-	a.Explain = explain
-	a.Token = oauthtoken.NewCache(now, func(context.Context) (string, time.Duration, error) {
-		issued := now()
-		token, err := hosted.SignJWT(key, map[string]any{"iss": user + "." + a.fingerprint, "sub": user, "iat": issued.Unix(), "exp": issued.Add(tokenLifetime).Unix()})
-		return token, tokenLifetime, err
-	})
+	a.Explain, a.oauth = explain, usesOAuth(c)
+	var fetch oauthtoken.Fetch
+	if a.oauth {
+		fetch, err = a.oauthTokens(c)
+	} else {
+		fetch, err = a.keyPairTokens(c, host, now)
+	}
+	if err != nil {
+		return nil, err
+	}
+	a.Token = oauthtoken.NewCache(now, fetch)
 	a.ingest = a.WithToken(oauthtoken.NewCache(now, a.scopedToken))
 	return a, nil
 }
@@ -89,7 +84,11 @@ func explain(body []byte) (code, message string) {
 }
 
 func (a *api) accountRequest(method, path string, body any) hosted.Request {
-	return hosted.Request{Method: method, URL: a.account.String() + path, Body: body, Header: http.Header{"X-Snowflake-Authorization-Token-Type": {"KEYPAIR_JWT"}}}
+	kind := "KEYPAIR_JWT"
+	if a.oauth {
+		kind = "OAUTH"
+	}
+	return hosted.Request{Method: method, URL: a.account.String() + path, Body: body, Header: http.Header{tokenTypeHeader: {kind}}}
 }
 
 // word returns the value of a response that is either a JSON object with one field or plain text.
@@ -120,6 +119,10 @@ func (a *api) scopedToken(ctx context.Context) (string, time.Duration, error) {
 	}
 	if err := hosted.CheckURL(a.ingestURL); err != nil {
 		return "", 0, fmt.Errorf("the URL of Snowpipe Streaming %w", err)
+	}
+	if a.oauth { // the request above has shown that the token is valid
+		token, err := a.Token.Get(ctx)
+		return token, time.Minute, err
 	}
 	form := url.Values{"grant_type": {"urn:ietf:params:oauth:grant-type:jwt-bearer"}, "scope": {host}}
 	if a.role != "" {

@@ -15,6 +15,9 @@ const (
 
 	urlKey            = "snowflake.url.name"
 	privateKeyKey     = "snowflake.private.key"
+	authenticatorKey  = "snowflake.authenticator"
+	clientIDKey       = "snowflake.oauth.client.id"
+	clientSecretKey   = "snowflake.oauth.client.secret"
 	schemaKey         = "snowflake.schema.name"
 	tableMapKey       = "snowflake.topic2table.map"
 	schematizationKey = "snowflake.enable.schematization"
@@ -37,7 +40,7 @@ func Sink() *sdk.Connector {
 			"snowflake.streaming.validate.compatibility.with.classic", "snowflake.streaming.classic.offset.migration.include.connector.name", "enable.streaming.client.optimization",
 		},
 		Always: map[string]string{
-			"snowflake.authenticator": "snowflake_jwt", "snowflake.autocreate.table.type": "snowflake", "snowflake.streaming.iceberg.enabled": "false",
+			"snowflake.autocreate.table.type": "snowflake", "snowflake.streaming.iceberg.enabled": "false",
 			"snowflake.streaming.classic.offset.migration": "skip", "snowflake.topic2table.map.regex.replacement": "false",
 		},
 		Adapt: func(class string, values map[string]string) {
@@ -63,8 +66,15 @@ func keys() []sdk.Key {
 		{Name: urlKey, Need: true, Group: group, Check: func(v string) error { return hosted.CheckURL(accountURL(v)) }, Doc: "The URL of the account, such as myorg-myaccount.snowflakecomputing.com."},
 		{Name: "snowflake.account.name", Group: group, Doc: "The account identifier. By default it is the first part of the host name."},
 		{Name: "snowflake.user.name", Need: true, Group: group, Doc: "The login name of the user."},
-		{Name: privateKeyKey, Type: sdk.Password, Need: true, Group: group, Doc: "The user's RSA private key, as PEM or as base64."},
+		{Name: privateKeyKey, Type: sdk.Password, Group: group, Doc: "The user's RSA private key, as PEM or as base64."},
 		{Name: "snowflake.private.key.passphrase", Type: sdk.Password, Group: group, Doc: "The passphrase of an encrypted private key."},
+		{Name: authenticatorKey, Default: "snowflake_jwt", OneOf: []string{"snowflake_jwt", "oauth"}, Group: group, Doc: "Whether to authenticate with the private key or with OAuth."},
+		{Name: clientIDKey, Group: group, Doc: "The OAuth client."},
+		{Name: clientSecretKey, Type: sdk.Password, Group: group, Doc: "The secret of the OAuth client."},
+		{Name: "snowflake.oauth.refresh.token", Type: sdk.Password, Group: group, Doc: "A reusable refresh token. Without one, the connector uses the client credentials grant."},
+		{Name: "snowflake.oauth.token.endpoint", Check: hosted.CheckURL, Group: group, Doc: "The token endpoint of an external OAuth provider. By default, Snowflake issues the tokens."},
+		flag("snowflake.oauth.include.scope", "false", group, "Whether token requests have a scope."),
+		{Name: "snowflake.oauth.scope", Group: group, Doc: "The scope of those requests. The default is session:role: followed by the role."},
 		{Name: "snowflake.role.name", Group: group, Doc: "The role to use. By default it is the user's default role."},
 		{Name: "snowflake.database.name", Need: true, Group: group, Doc: "The database to write to."},
 		{Name: schemaKey, Need: true, Group: group, Doc: "The schema to write to. It must already exist."},
@@ -94,13 +104,22 @@ func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
 	if c.Bool(upsertKey) && !c.Bool(schematizationKey) {
 		return problem(upsertKey, "upserts require "+schematizationKey+"=true")
 	}
+	credentialKey := privateKeyKey
+	if usesOAuth(c) {
+		credentialKey = clientSecretKey
+	}
 	a, err := newAPI(c, time.Now)
 	if err != nil {
-		return problem(privateKeyKey, err.Error())
+		return problem(credentialKey, err.Error())
 	}
 	defer a.Close()
+	if _, err := a.Token.Get(ctx); err != nil {
+		return problem(credentialKey, err.Error())
+	}
 	_, err = a.execute(ctx, "DESCRIBE SCHEMA "+quote(a.database)+"."+quote(a.schema))
 	switch e := hosted.AsError(err); {
+	case e.Status == http.StatusUnauthorized && a.oauth:
+		return problem(authenticatorKey, err.Error()+": check the account's security integration and the token's scope")
 	case e.Status == http.StatusUnauthorized:
 		return problem(privateKeyKey, err.Error()+": check the account and the user, and that DESCRIBE USER shows the key fingerprint "+a.fingerprint)
 	case e.Code == doesNotExist:

@@ -145,8 +145,9 @@ func (s *Server) token(w http.ResponseWriter, r *http.Request) {
 func (s *Server) route(method, suffix string, handler http.HandlerFunc) {
 	s.mux.HandleFunc(method+" /api/now/table/{table}"+suffix, func(w http.ResponseWriter, r *http.Request) {
 		user, password, _ := r.BasicAuth()
+		known := user == "admin" && password == "secret" || r.Header.Get("X-Sn-Apikey") == "key"
 		switch {
-		case (user != "admin" || password != "secret") && !s.now.Before(s.tokens[strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")]), !s.resume(w, r):
+		case !known && !s.now.Before(s.tokens[strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")]), !s.resume(w, r):
 			fail(w, http.StatusUnauthorized, "User Not Authenticated", "Required to provide Auth information")
 		case r.PathValue("table") != "incident":
 			fail(w, http.StatusBadRequest, "Invalid table "+r.PathValue("table"), "")

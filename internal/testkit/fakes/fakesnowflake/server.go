@@ -135,13 +135,22 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) route(r *http.Request, body []byte, token string) (int, any) {
 	host, _, _ := strings.Cut(r.Host, ":")
+	kind := r.Header.Get("X-Snowflake-Authorization-Token-Type")
+	authenticated := kind == "OAUTH" && s.tokens[token] || isUser(token) && (kind == "KEYPAIR_JWT" || !strings.HasPrefix(r.URL.Path, "/api/"))
 	switch path := r.URL.Path; {
 	case strings.HasPrefix(path, "/v2/streaming/") && path != "/v2/streaming/hostname":
 		if !s.tokens[token] {
 			return failure(http.StatusUnauthorized, "390303", "Invalid OAuth access token.")
 		}
 		return s.stream(r, body)
-	case !isUser(token) || strings.HasPrefix(path, "/api/") && r.Header.Get("X-Snowflake-Authorization-Token-Type") != "KEYPAIR_JWT":
+	case path == "/oauth/token-request":
+		if id, secret, _ := r.BasicAuth(); id != "client+" || secret != "secret/" || r.PostFormValue("refresh_token") != "refresh" {
+			return http.StatusBadRequest, fakes.Object{"error": "invalid_grant"}
+		}
+		token = rand.Text()
+		s.tokens[token] = true
+		return http.StatusOK, fakes.Object{"access_token": token, "expires_in": 600}
+	case !authenticated:
 		claims, err := fakes.Verify(token)
 		return failure(http.StatusUnauthorized, "390144", fmt.Sprintf("JWT token is invalid: %s for %s: %v", claims.Issuer, claims.Subject, err))
 	case path == "/v2/streaming/hostname":
