@@ -496,6 +496,40 @@ tests:
               description: "Consumers that reach the records in this object get KAFKA_STORAGE_ERROR and cannot continue. The log event tier-read-failed names the object. See the section Troubleshooting in docs/how-to/tiered-storage.md. If that does not help, see the section Lost manifest in docs/how-to/disaster-runbook.md."
   - interval: 30s
     input_series:
+      - series: "moldau_credential_failing{instance=\"a\",owner=\"store\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauCredentialFailing
+      - eval_time: 20m
+        alertname: MoldauCredentialFailing
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: "a"
+              owner: "store"
+            exp_annotations:
+              summary: "a cannot obtain or renew a credential"
+              description: "A token service or key server is unavailable, or rejects the process. The label owner names the store, the master key or a connector. The process uses its last token until that expires, but a restart would fail or wait. The log message `a credential is failing` has the cause and the remedy. Do not restart nodes while their master key is failing. See docs/how-to/identity.md."
+  - interval: 30s
+    input_series:
+      - series: "moldau_credential_remaining_seconds{instance=\"a\",owner=\"store\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauCredentialExpiring
+      - eval_time: 20m
+        alertname: MoldauCredentialExpiring
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: "a"
+              owner: "store"
+            exp_annotations:
+              summary: "A credential of a expires in 2h 46m 39s"
+              description: "A credential that the process cannot renew expires within seven days. It is a Vault token or secret ID, the certificate of an Azure application, or a token whose renewal is failing. Replace the credential, or use a login that needs no stored secret. See docs/how-to/identity.md."
+  - interval: 30s
+    input_series:
       - series: "moldau_connect_task_status{connector=\"c\",task=\"0\",status=\"failed\"}"
         values: "9999x60"
     alert_rule_test:

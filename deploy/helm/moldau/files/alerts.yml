@@ -250,6 +250,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} found a missing or corrupt object"
           description: "Consumers that reach the records in this object get KAFKA_STORAGE_ERROR and cannot continue. The log event tier-read-failed names the object. See the section Troubleshooting in docs/how-to/tiered-storage.md. If that does not help, see the section Lost manifest in docs/how-to/disaster-runbook.md."
+      - alert: MoldauCredentialFailing
+        expr: moldau_credential_failing > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot obtain or renew a credential"
+          description: "A token service or key server is unavailable, or rejects the process. The label owner names the store, the master key or a connector. The process uses its last token until that expires, but a restart would fail or wait. The log message `a credential is failing` has the cause and the remedy. Do not restart nodes while their master key is failing. See docs/how-to/identity.md."
+      - alert: MoldauCredentialExpiring
+        expr: moldau_credential_remaining_seconds < 7 * 86400
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A credential of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "A credential that the process cannot renew expires within seven days. It is a Vault token or secret ID, the certificate of an Azure application, or a token whose renewal is failing. Replace the credential, or use a login that needs no stored secret. See docs/how-to/identity.md."
       - alert: MoldauConnectTaskFailed
         expr: sum by (connector) (moldau_connect_task_status{status=~"failed|restarting"}) > 0
         for: 2m
