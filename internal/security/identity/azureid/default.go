@@ -2,6 +2,7 @@ package azureid
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"time"
 
@@ -72,7 +73,7 @@ func principal(_ context.Context, o azcore.ClientOptions) (azcore.TokenCredentia
 func certificate(ctx context.Context, o azcore.ClientOptions) (azcore.TokenCredential, error) {
 	path := os.Getenv(certificateVariable)
 	if _, err := identity.ReadFile(path); err != nil { // the errors below would quote the variable
-		return nil, err
+		return nil, fmt.Errorf("cannot read the certificate: %w", err)
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -92,7 +93,7 @@ func certificate(ctx context.Context, o azcore.ClientOptions) (azcore.TokenCrede
 
 func workload(_ context.Context, o azcore.ClientOptions) (azcore.TokenCredential, error) {
 	if _, err := identity.ReadFile(os.Getenv(tokenFileVariable)); err != nil { // the library reads it only after a request
-		return nil, err
+		return nil, fmt.Errorf("cannot read the token file: %w", err)
 	}
 	return azidentity.NewWorkloadIdentityCredential(&azidentity.WorkloadIdentityCredentialOptions{ClientOptions: o, DisableInstanceDiscovery: true})
 }
