@@ -22,6 +22,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/doctor"
 	"github.com/moldau/moldau/cmd/internal/cli/dump"
 	"github.com/moldau/moldau/cmd/internal/cli/group"
+	"github.com/moldau/moldau/cmd/internal/cli/image"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
 	"github.com/moldau/moldau/cmd/internal/cli/keys"
@@ -100,7 +101,7 @@ func rootCommand(a *clikit.App) *cobra.Command {
 		}
 		root.AddCommand(commands...)
 	}
-	add("servers", "Run a node or a service", append(serviceCommands(a), start.Command(a, services()), demo.Command(a, services()))...)
+	add("servers", "Run a node or a service", append(serviceCommands(a), start.Command(a, services()), demo.Command(a, services()), image.Command(a, services()))...)
 	add("data", "Topics and records", topic.Command(a), produce.Command(a), consume.Command(a), group.Command(a), txn.Command(a))
 	add("integration", "Schemas, connectors and stream processing", schema.Command(a), connector.Command(a), streams.Command(a))
 	add("operations", "Cluster operations", apply.Command(a), apply.GetCommand(a), cluster.Command(a), doctor.Command(a), broker.Command(a), config.Command(a), quota.Command(a), tenant.Command(a), backup.Command(a), store.Command(a), monitoring.Command(a), dump.Command(a))

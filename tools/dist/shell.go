@@ -15,6 +15,8 @@ import (
 
 	"github.com/blakesmith/ar"
 	"github.com/ulikunitz/xz"
+
+	"github.com/moldau/moldau/tools/dist/layout"
 )
 
 // debianCache is the directory for downloaded packages.
@@ -54,13 +56,8 @@ const applets = `awk base64 basename cat chmod chown cp cut date df dirname du e
 	mkdir mktemp mv netstat nslookup printf ps readlink rm sed seq sleep sort stat tail tar tee test timeout touch tr true uname uniq wc wget which xargs`
 
 // shellEntries returns the shell, its commands and their licenses.
-func shellEntries(arch string) ([]entry, error) {
-	entries := []entry{
-		{name: "usr/share/", mode: 0o755}, {name: "usr/share/doc/", mode: 0o755}, {name: "usr/share/common-licenses/", mode: 0o755},
-		{name: "usr/share/doc/LICENSE", mode: 0o644, from: "LICENSE"},
-		{name: "usr/share/doc/SHELL-NOTICE", mode: 0o644, from: files + "/SHELL-NOTICE"},
-		{name: "usr/bin/sh", link: "bash"}, {name: "usr/bin/nc", mode: 0o755, from: files + "/nc"},
-	}
+func shellEntries(arch string) ([]layout.Entry, error) {
+	entries := []layout.Entry{{Name: "usr/share/doc/SHELL-NOTICE", Mode: 0o644, From: files + "/SHELL-NOTICE"}}
 	for _, p := range shellPackages() {
 		content, err := p.download(arch)
 		if err != nil {
@@ -72,7 +69,7 @@ func shellEntries(arch string) ([]entry, error) {
 		}
 		entries = append(entries, taken...)
 	}
-	return append(entries, links("usr/bin", strings.Fields(applets), "busybox")...), nil
+	return append(entries, layout.Links("usr/bin", strings.Fields(applets), "busybox")...), nil
 }
 
 // download returns the package from the cache or from Debian, after it has verified the checksum. It
@@ -105,7 +102,7 @@ func (p debianPackage) download(arch string) ([]byte, error) {
 }
 
 // extract returns the entries for p.files.
-func (p debianPackage) extract(content []byte) (entries []entry, err error) {
+func (p debianPackage) extract(content []byte) (entries []layout.Entry, err error) {
 	members := ar.NewReader(bytes.NewReader(content))
 	for name := ""; !strings.HasPrefix(name, "data.tar.xz"); {
 		member, err := members.Next()
@@ -128,7 +125,7 @@ func (p debianPackage) extract(content []byte) (entries []entry, err error) {
 			if err != nil {
 				return nil, err
 			}
-			entries = append(entries, entry{name: name, mode: header.Mode, text: string(text)})
+			entries = append(entries, layout.Entry{Name: name, Mode: header.Mode, Text: string(text)})
 		}
 	}
 	return entries, nil

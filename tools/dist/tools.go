@@ -24,11 +24,3 @@ func toolNames() (names []string, err error) {
 	}
 	return names, err
 }
-
-// links returns a symbolic link to target in dir for each name.
-func links(dir string, names []string, target string) (entries []entry) {
-	for _, name := range names {
-		entries = append(entries, entry{name: dir + "/" + name, link: target})
-	}
-	return entries
-}

@@ -26,6 +26,8 @@ type Process struct {
 	InitialUsers []broker.InitialUser
 	// Services are the services that Config.Services can select.
 	Services []service.Definition
+	// Env makes the services read their environment variables.
+	Env bool
 	// Warnings are logged before the node starts.
 	Warnings []string
 	// Stdout receives the output of services. Stderr receives the log.
@@ -66,6 +68,11 @@ func (p *Process) Run() error {
 	}
 	if len(cfg.Services) > 0 && !cfg.IsBroker {
 		return errors.New("services require a broker, but this node has only the controller role")
+	}
+	if p.Env {
+		if err := supervisor.UseVariables(os.Environ()); err != nil {
+			return err
+		}
 	}
 	defer supervisor.Stop()
 	ctx, stop := context.WithCancel(context.Background())

@@ -2,12 +2,14 @@ package serve
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/cmd/internal/node/auditlog"
+	"github.com/moldau/moldau/cmd/internal/node/container"
 	"github.com/moldau/moldau/cmd/internal/node/services"
 	"github.com/moldau/moldau/internal/clikit"
 	"github.com/moldau/moldau/internal/java/properties"
@@ -19,6 +21,10 @@ type Flags struct {
 	Config string   // a properties file
 	Listen string   // host:port or a URL
 	Set    []string // name=value
+
+	env      bool     // read environment variables
+	child    bool     // a node started the service
+	warnings []string // about the variables
 }
 
 // Command returns the command that runs a service.
@@ -38,8 +44,19 @@ resembles a security property.
 	c.Flags().StringVar(&f.Config, "config", "", "properties file")
 	c.Flags().StringVar(&f.Listen, "listen", "", fmt.Sprintf("address to listen on, as host:port or https://host:port (listeners, default 127.0.0.1:%d)", def.Port))
 	c.Flags().StringArrayVar(&f.Set, "set", nil, "set a property, as name=value (repeatable)")
+	image, hasImage := container.ImageOf(def)
+	if hasImage {
+		c.Flags().BoolVar(&f.env, "env", false, "also read properties from "+image.Prefix+"* environment variables and listen on all interfaces by default, like Confluent's container image")
+	}
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		process := NewProcess(a, def)
+		f.child = process.IsChild()
+		if ready := process.Ready; f.env && !f.child {
+			process.Ready = func(url string) {
+				ready(url)
+				a.Printlnf("%s", image.Started)
+			}
+		}
 		inherited, err := process.Inherited()
 		if err != nil {
 			return err
@@ -55,7 +72,7 @@ resembles a security property.
 		if err != nil {
 			return err
 		}
-		return process.Run(def, settings, warnings)
+		return process.Run(def, settings, append(f.warnings, warnings...))
 	}
 	return c
 }
@@ -77,8 +94,8 @@ func propertiesHelp(def *service.Definition) string {
 	return strings.TrimRight(b.String(), "\n")
 }
 
-// Properties returns the properties from the file, the flags and --set, in this
-// order. The file's bootstrap.servers applies unless brokersGiven is true.
+// Properties returns the properties from the file, the variables, the flags and --set, in this
+// order. A configured bootstrap.servers applies unless brokersGiven is true.
 func (f *Flags) Properties(a *clikit.App, def *service.Definition, brokersGiven bool) ([]properties.Property, error) {
 	if a.ContextFlagGiven() {
 		return nil, clikit.Usagef("a service does not use contexts: pass --brokers, and put its credentials into its properties")
@@ -89,6 +106,15 @@ func (f *Flags) Properties(a *clikit.App, def *service.Definition, brokersGiven 
 	given, err := services.ReadProperties(f.Config)
 	if err != nil {
 		return nil, err
+	}
+	if f.env {
+		loaded, err := container.LoadService(def, given, os.Environ(), !f.child, container.ReadFile)
+		if err != nil {
+			return nil, err
+		}
+		given, f.warnings = loaded.Properties, loaded.Warnings
+	} else {
+		f.warnings = container.UnreadVariables(def, os.Environ(), "add --env to read properties from environment variables")
 	}
 	inFile := slices.ContainsFunc(given, func(p properties.Property) bool { return strings.TrimPrefix(p.Name, def.Prefix) == "bootstrap.servers" })
 	if brokersGiven || !inFile {

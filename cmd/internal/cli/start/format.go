@@ -20,6 +20,11 @@ func FileProperties(path string) ([]config.Property, error) {
 	return resolveProviders(properties)
 }
 
+// EnvProperties returns the properties that the start command would use with the flag --env.
+func EnvProperties() ([]config.Property, error) {
+	return startProperties(&options{env: true, nodeID: -1})
+}
+
 // Settings loads the settings that the start command would use with the flags --config, --env and
 // --set. It returns the warnings about them.
 func Settings(path string, env bool, set []string) (*config.Broker, []string, error) {

@@ -103,12 +103,15 @@ same --restore flags. A node that has completed its restore ignores these flags.
 		}
 		process := node.Process{
 			Config: cfg, Restore: restore, Services: services, Warnings: slices.Concat(s.warnings, report.Warnings), Stdout: a.Out, Stderr: a.Err,
-			InitialUsers: plan.Users,
+			InitialUsers: plan.Users, Env: s.env,
 			Ready: func(bound node.Addresses) {
 				if err := formatted.Remove(cfg); err != nil {
 					fmt.Fprintln(a.Err, "WARN", err)
 				}
 				ready(a, cfg, bound, program)
+				if s.env {
+					a.Printlnf("%s", container.StartedLine(cfg.NodeID))
+				}
 			},
 		}
 		return process.Run()
@@ -214,6 +217,11 @@ func startProperties(s *options) ([]config.Property, error) {
 			return nil, clikit.Usagef("invalid value %q for --set: must be name=value", text)
 		}
 		properties = append(properties, config.Property{Name: name, Value: value})
+	}
+	if s.env {
+		if err := container.RejectZooKeeper(properties); err != nil {
+			return nil, err
+		}
 	}
 	return resolveProviders(properties)
 }

@@ -20,6 +20,12 @@ const MountedFile = "/mnt/shared/config/server.properties"
 // another port if this one is in use.
 const DefaultHTTPListen = ":9644"
 
+// StartedLine returns the line that a node prints when it serves clients. It has the three log messages
+// of Kafka for which Testcontainers' modules and other scripts wait.
+func StartedLine(nodeID int32) string {
+	return fmt.Sprintf("[KafkaServer id=%d] started. Transitioning from RECOVERY to RUNNING. Kafka Server started.", nodeID)
+}
+
 // javaVariables are the variables of the Apache Kafka image that configure its scripts and the JVM.
 var javaVariables = []string{
 	"KAFKA_VERSION", "KAFKA_HEAP_OPTS", "KAFKA_LOG4J_OPTS", "KAFKA_JMX_OPTS", "KAFKA_JMX_PORT", "KAFKA_JMX_HOSTNAME",
@@ -97,6 +103,8 @@ func (c *Config) property(name, value string) (taken bool, err error) {
 	switch {
 	case slices.Contains([]string{"CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"}, name):
 		c.warn("%s has no effect: a new cluster generates a random ID, so that a node that has lost its disk is not mistaken for its former self", name)
+	case strings.HasPrefix(name, restPrefix): // see LoadService
+	case name == "KAFKA_TLS_CLIENT_AUTH" && value == "none": // Bitnami's name for the default of ssl.client.auth
 	case slices.Contains(javaVariables, name):
 		c.warn("%s has no effect: it configures Java or Log4j", name)
 	case name == "KAFKA_SECURITY_PROTOCOL" && c.usesProtocol(value):

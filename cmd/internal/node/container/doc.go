@@ -4,5 +4,7 @@
 //
 // For example, KAFKA_LOG_DIRS sets log.dirs. Variables override a mounted properties file.
 //
+// The services read the variables of Confluent's images, such as CONNECT_GROUP_ID, by the same rules.
+//
 // In a pod, the package can also read the rack and the external address from the Kubernetes API.
 package container

@@ -5,6 +5,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/jaas"
 )
 
@@ -69,6 +70,30 @@ func (c *Config) secret(name, value string) (taken bool, err error) {
 	return true, nil
 }
 
+// ignoredOption returns the warning about a Java option. name is the text before the equals sign.
+func ignoredOption(variable, name string) string {
+	if !strings.HasPrefix(name, "-") {
+		name = "an argument that is not an option"
+	}
+	return fmt.Sprintf("%s: %s has no effect: it configures Java", variable, name)
+}
+
+// readJAAS returns the sections of a JAAS file.
+func readJAAS(file string, read func(string) ([]byte, error)) (sections map[string]string, err error) {
+	b, err := read(file)
+	if err != nil {
+		return nil, err
+	}
+	text, err := properties.Decode(b)
+	if err == nil {
+		sections, err = jaas.Sections(text)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot parse %s: %w", file, err)
+	}
+	return sections, nil
+}
+
 // javaOptions reads the JAAS file that the Java options name, and warns about all other options.
 func (c *Config) javaOptions(variable, options string) error {
 	const login = "-Djava.security.auth.login.config="
@@ -76,19 +101,12 @@ func (c *Config) javaOptions(variable, options string) error {
 		file, ok := strings.CutPrefix(strings.Trim(option, `"'`), login)
 		if !ok {
 			name, _, _ := strings.Cut(strings.Trim(option, `"'`), "=") // the value may be a password
-			if !strings.HasPrefix(name, "-") {
-				name = "an argument that is not an option"
-			}
-			c.warn("%s: %s has no effect: it configures Java", variable, name)
+			c.Warnings = append(c.Warnings, ignoredOption(variable, name))
 			continue
 		}
-		b, err := c.read(strings.Trim(strings.TrimPrefix(file, "="), `"'`))
+		sections, err := readJAAS(strings.Trim(strings.TrimPrefix(file, "="), `"'`), c.read)
 		if err != nil {
 			return err
-		}
-		sections, err := jaas.Sections(string(b))
-		if err != nil {
-			return fmt.Errorf("cannot parse %s: %w", file, err)
 		}
 		found := false
 		for name, text := range sections { //det:ok each section sets a different property

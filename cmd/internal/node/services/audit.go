@@ -16,7 +16,7 @@ const auditPrefix = "audit "
 // auditLog returns the function that records a service's audit entries, or nil. A child process
 // without its own file sends them to its parent.
 func (p *Process) auditLog(path string, logger *slog.Logger) (record func(audit.Entry), stop func(), err error) {
-	if path != "" || !p.isChild() {
+	if path != "" || !p.IsChild() {
 		return p.OpenAudit(path, logger)
 	}
 	var mu sync.Mutex // the parent reads the pipe continuously, so a write does not wait

@@ -14,7 +14,7 @@ const healthPrefix = "health "
 
 // reportToParent returns the function that sends health reports to the parent node, or nil if there is none.
 func (p *Process) reportToParent() func(healthapi.Service) {
-	if !p.isChild() {
+	if !p.IsChild() {
 		return nil
 	}
 	return func(report healthapi.Service) {

@@ -50,11 +50,11 @@ func (s *Login) listenerFor(protocol string) config.Listener {
 }
 
 // Prepare returns the broker address for a service, and the properties to connect to it. The
-// service's own properties file, which may be empty, takes precedence.
-func (s *Login) Prepare(def *service.Definition, file string) (broker string, given []properties.Property, err error) {
+// service's own properties file, which may be empty, and its variables take precedence.
+func (s *Login) Prepare(def *service.Definition, file string, variables ...properties.Property) (broker string, given []properties.Property, err error) {
 	own, err := ReadProperties(file)
 	if err == nil {
-		own, err = Resolve(own)
+		own, err = Resolve(append(own, variables...))
 	}
 	if err != nil {
 		return "", nil, err
@@ -115,13 +115,13 @@ func (s *Login) Prepare(def *service.Definition, file string) (broker string, gi
 
 // checkCallers returns an error if a service would connect with the node's certificate, and thus as
 // a super user, on behalf of callers that it does not authenticate.
-func checkCallers(def *service.Definition, file string, given []properties.Property, authorize bool) error {
+func checkCallers(def *service.Definition, file string, given []properties.Property, authorize bool, variables ...properties.Property) error {
 	own, err := ReadProperties(file)
 	has := func(names ...string) func(properties.Property) bool {
 		return func(p properties.Property) bool { return slices.Contains(names, p.Name) }
 	}
 	if err != nil || !authorize || !slices.ContainsFunc(given, has("ssl.keystore.location", "ssl.keystore.key")) ||
-		slices.ContainsFunc(slices.Concat(given, own), has("authentication.method", "rest.extension.classes")) {
+		slices.ContainsFunc(slices.Concat(given, own, variables), has("authentication.method", "rest.extension.classes")) {
 		return err
 	}
 	return fmt.Errorf("any caller would have the permissions of the node's certificate: set authentication.method in a file for --with %s=FILE (NONE accepts this risk)", def.Name)

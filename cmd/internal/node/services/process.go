@@ -43,13 +43,13 @@ type Process struct {
 	siblings siblings
 }
 
-// isChild reports whether a Supervisor started this process.
-func (p *Process) isChild() bool { return p.Getenv(childVariable) != "" }
+// IsChild reports whether a Supervisor started this process.
+func (p *Process) IsChild() bool { return p.Getenv(childVariable) != "" }
 
 // Inherited returns the properties that the parent node sent to this process,
 // or nil if there is no parent node. It must be called at most once, before Run.
 func (p *Process) Inherited() ([]properties.Property, error) {
-	if !p.isChild() {
+	if !p.IsChild() {
 		return nil, nil
 	}
 	in := bufio.NewReader(p.Stdin)
@@ -80,7 +80,7 @@ func (p *Process) Run(def *service.Definition, settings *service.Settings, warni
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if p.isChild() {
+	if p.IsChild() {
 		if err := limitMemory(p.Getenv(memoryVariable)); err != nil {
 			logger.Warn("cannot set the memory limit", "error", err)
 		}

@@ -17,7 +17,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/moldau/moldau/cmd/internal/node/container"
 	"github.com/moldau/moldau/internal/base/retry"
+	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 	"github.com/moldau/moldau/service"
 )
@@ -59,6 +61,8 @@ type child struct {
 	file  string // the properties file, or ""
 	args  []string
 	moved chan struct{} // signals that the URL of a service has changed
+
+	variables []properties.Property // the properties that the child reads from the environment
 
 	mu    sync.Mutex
 	state string // a description for /readyz
@@ -107,6 +111,30 @@ func NewSupervisor(available []service.Definition, selected []string, memory int
 		c.all = append(c.all, one)
 	}
 	return c, nil
+}
+
+// UseVariables makes the services read their environment variables. The supervisor needs the same
+// properties to choose a service's listener and ACLs. Call it before Start.
+func (c *Supervisor) UseVariables(environ []string) error {
+	for _, def := range c.available {
+		if _, reads := container.ImageOf(&def); !reads {
+			continue
+		}
+		i := slices.IndexFunc(c.all, func(one *child) bool { return one.name == def.Name })
+		if i < 0 {
+			for _, warning := range container.UnreadVariables(&def, environ, "to run the service in this container, add "+def.Name+" to MOLDAU_SERVICES") {
+				c.log.Warn(warning)
+			}
+			continue
+		}
+		loaded, err := container.LoadService(&def, nil, environ, false, container.ReadFile)
+		if err != nil {
+			return err
+		}
+		c.all[i].variables = loaded.Properties
+		c.all[i].args = append(c.all[i].args, "--env")
+	}
+	return nil
 }
 
 func (c *Supervisor) has(name string) bool {
@@ -175,11 +203,11 @@ func (c *Supervisor) supervise(one *child, node *Login) {
 // run starts one process for a child and waits for it to exit.
 func (c *Supervisor) run(one *child, node *Login) error {
 	def := &c.available[slices.IndexFunc(c.available, func(d service.Definition) bool { return d.Name == one.name })]
-	broker, given, err := node.Prepare(def, one.file)
+	broker, given, err := node.Prepare(def, one.file, one.variables...)
 	if err != nil {
 		return err
 	}
-	if err := checkCallers(def, one.file, given, node.Config.Authorize); err != nil {
+	if err := checkCallers(def, one.file, given, node.Config.Authorize, one.variables...); err != nil {
 		return err
 	}
 	program, err := os.Executable()

@@ -32,7 +32,7 @@ const help = `Wait until a cluster or a service is ready.
 
 Usage:
   cub kafka-ready -b HOST:PORT,... [-c FILE] [-s PROTOCOL] BROKERS SECONDS
-  cub sr-ready|connect-ready|ksql-server-ready HOST PORT SECONDS [--secure] [--ignore_cert] [--username USER --password PASSWORD]`
+  cub sr-ready|connect-ready|ksql-server-ready|kr-ready HOST PORT SECONDS [--secure] [--ignore_cert] [--username USER --password PASSWORD]`
 
 // Tool returns cub.
 func Tool() tool.Tool {
@@ -52,6 +52,8 @@ func run(c *tool.Call) (err error) {
 		err = serviceReady(c, flags, "/", "version")
 	case "ksql-server-ready":
 		err = serviceReady(c, flags, "/info", "Ksql")
+	case "kr-ready":
+		err = serviceReady(c, flags, "/topics", "[")
 	case "-h", "--help":
 		err = pflag.ErrHelp
 	default:
