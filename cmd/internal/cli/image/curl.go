@@ -138,7 +138,7 @@ func (c *curl) request(url string, in io.Reader) (*http.Request, error) {
 func (c *curl) client() (*http.Client, error) {
 	o := httpclient.Options{TLS: &tls.Config{InsecureSkipVerify: c.insecure}, Timeout: time.Duration(c.seconds * float64(time.Second)), NoKeepAlive: true}
 	if c.follow {
-		o.Redirects = httpclient.FollowRepeats
+		o.Redirects = httpclient.FollowReads
 	}
 	if c.ca != "" {
 		text, err := os.ReadFile(c.ca)
