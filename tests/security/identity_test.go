@@ -71,7 +71,7 @@ func TestVaultLogins(t *testing.T) {
 		"&role=moldau", "&role=moldau&jwt-file="+files.Write("jwt", jwt), "token_ttl=1h", "token_ttl=6s token_max_ttl=12s", "720h", "48h")
 	admin.run(blocks[0] + blocks[1] + blocks[3])
 	options := func(property string) node.Options {
-		return node.Options{Flags: node.SetFlags(strings.TrimSpace(property)), Env: files.Env()}
+		return node.Options{Data: t.TempDir(), Flags: node.SetFlags(strings.TrimSpace(property)), Env: files.Env()}
 	}
 	awaitDoctor := func(n *node.Node, want string) {
 		t.Helper()
