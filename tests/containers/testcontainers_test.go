@@ -71,7 +71,9 @@ func modules() []module {
 	return []module{
 		{"java-apache", javaEnv, "9092", "/tmp" + starter, advertise + "broker:9093\n/etc/kafka/docker/run", running, ""},
 		{"java-confluent", javaEnv, "9092", "/tmp" + starter, advertise + "broker:9093\n" + run, running, ""},
-		{"java-deprecated", zookeeperEnv + transactions + connect, "9093", starter, prepare + zookeeper + run, started, ""},
+		{"java-deprecated", zookeeperEnv + transactions + connect, "9093", "/tmp" + starter,
+			prepare + strings.ReplaceAll(zookeeper, "zookeeper.properties", "/tmp/zookeeper.properties") + run, started, ""},
+		{"java-deprecated-older", zookeeperEnv + transactions + connect, "9093", starter, prepare + zookeeper + run, started, ""},
 		{"java-deprecated-kraft", kraftEnv + transactions, "9093", starter, prepare + edit + format(clusterID) + run, running, ""},
 		{"go", kraftEnv + transactions + "KAFKA_REST_BOOTSTRAP_SERVERS=" + kraftListeners, "9093", "bash /usr/sbin" + starter,
 			source + prepare + edit + format(`"$(kafka-storage random-uuid)"`) + steps, running, ""},
