@@ -130,7 +130,7 @@ func TestMSKServices(t *testing.T) {
 		urls[name], logs[name] = m.background(name, command, set...)
 	}
 	own := " -b " + m.address + " --config"
-	start("registry", "registry"+own, m.properties(0, "kafkastore.")...)
+	start("registry", "registry"+own, append(m.properties(0, "kafkastore."), "kafkastore.init.timeout.ms=600000")...)
 	start("connect", "connect"+own, slices.Concat(m.properties(1, ""), m.properties(1, "producer."), m.properties(1, "consumer."))...)
 	start("console", "console"+own, append(m.properties(0, ""), "schema.registry.url="+urls["registry"], "connect.url="+urls["connect"], "moldau.console.sql.url=")...)
 	start("rest", "rest"+own, append(m.properties(0, "client."), "schema.registry.url="+urls["registry"])...)
