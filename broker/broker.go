@@ -25,6 +25,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/status"
 	"github.com/moldau/moldau/broker/internal/tail"
 	"github.com/moldau/moldau/broker/internal/tier"
+	"github.com/moldau/moldau/broker/internal/validation"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metaimage/published"
@@ -40,6 +41,7 @@ import (
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/base/life"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
+	"github.com/moldau/moldau/internal/protocol/schemaapi"
 	"github.com/moldau/moldau/net/memnet"
 	"github.com/moldau/moldau/net/tlsnet"
 	"github.com/moldau/moldau/net/transport"
@@ -81,6 +83,8 @@ type Config struct {
 	// Diagnose, if not nil, handles the authorized requests of `moldau doctor`. Only Moldau's own binary
 	// can set it.
 	Diagnose func(healthapi.Request) ([]byte, error)
+	// Schemas is required for schema validation. Package registry/resolver provides its values.
+	Schemas func(schemaapi.Broker) schemaapi.Resolver
 	// InitialUsers are created at startup if the cluster has no SCRAM users yet.
 	InitialUsers []InitialUser
 	// Tuning holds optional internal parameters. The zero value selects the defaults.
@@ -115,6 +119,7 @@ type Broker struct {
 	corrupt      chan struct{} // wakes repair; capacity 1
 	tier         *tier.Service
 	handler      *api.Handler
+	validation   *validation.Service
 	inside       atomic.Pointer[api.Handler] // serves the requests that this broker sends to itself
 	courier      *courier.Courier
 	server       *server.Server

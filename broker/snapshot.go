@@ -63,6 +63,7 @@ func (b *Broker) snapshotBroker(s *observe.Snapshot, manager *shard.Manager, img
 	b.snapshotRepair(&s.Repair)
 	status.Tenants(s, &b.tenants, img)
 	status.Tier(s, b.tier)
+	s.Schemas = b.validation.Reports()
 	status.Clients(&s.Clients, b.handler.WithClientMetrics, b.cfg.Clock.Mono())
 	s.FetchSessions = b.handler.FetchSessions()
 	s.Shares = status.Shares(b.handler.Shares().Stats())

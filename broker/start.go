@@ -140,6 +140,7 @@ func (b *Broker) startManager() error {
 // serve starts accepting client connections.
 func (b *Broker) serve() error {
 	b.labeled("backup", b.startBackup)
+	b.validation = b.newValidation()
 	b.handler = api.New(api.Config{
 		ProducerEpochLast: b.cfg.Tuning.ProducerEpochLast,
 		NodeID:            b.cfg.Settings.NodeID, ClusterID: b.identity.ClusterID, Settings: b.cfg.Settings,
@@ -147,7 +148,7 @@ func (b *Broker) serve() error {
 		Manager: b.manager.Load(), Controllers: controllers{b.uplink, b.cfg.Settings.RequestTimeout, b.stop}, Dirs: b.dirs, Layers: b.layers, Synced: b.synced, CatchUp: b.catchUp, Coordinators: b.kinds,
 		Access: b.access, Logins: b.logins, Backup: b.serveBackup, Repair: b.repair.Load().Serve, Tenants: &b.tenants, LogLevel: b.cfg.LogLevel, Throttle: b.newThrottle(quota.Leader),
 		Send: b.courier.Send, Stop: b.stop, Keys: b.keys, Encryption: &b.encryption, Tier: b.tier,
-		Leaders: leaders{b}, ReplaceStore: b.replaceStore, ArrivalMax: b.unthrottledLag(), Diagnose: b.diagnose(),
+		Leaders: leaders{b}, ReplaceStore: b.replaceStore, ArrivalMax: b.unthrottledLag(), Diagnose: b.diagnose(), Validation: b.validation,
 	})
 	b.inside.Store(b.handler)
 	cfg := b.serverConfig(b.cfg.Settings.RequestMemoryBytes)

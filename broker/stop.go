@@ -64,6 +64,7 @@ func (b *Broker) close(clean bool) error {
 	}
 	if b.server != nil {
 		keep("close connections", b.server.Close())
+		b.validation.Close()
 	}
 	cleanDirs := clean // an offline or full directory does not prevent a clean shutdown of the others
 	for _, d := range b.dirs {

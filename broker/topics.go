@@ -57,6 +57,7 @@ func (b *Broker) topicConfig(img *metaimage.Image, topic string) shard.TopicConf
 	}
 	log.ProducerExpirationMs = config.ProducerIDExpirationMs(layers)
 	log.JitterSeed = uint64(b.cfg.Settings.NodeID)
+	schema := b.schemaPolicy(img, img.TopicByName(topic))
 	return shard.TopicConfig{
 		Replica: replica.Config{
 			Log: log, Durability: t.Durability, MinISR: t.MinInsync(replicas), FlushMessages: t.FlushMessages, FlushMs: max(t.FlushMs, 1),
@@ -68,7 +69,7 @@ func (b *Broker) topicConfig(img *metaimage.Image, topic string) shard.TopicConf
 			FileDeleteDelay: t.FileDeleteDelay,
 			IndexBytes:      t.SegmentIndexBytes,
 		},
-		Settings: shard.Settings{Policy: policy(&t), Tiered: t.Tier.Enable, Compacted: t.Compact, Compaction: compact.Config{
+		Settings: shard.Settings{Policy: policy(&t), Schema: schema, Tiered: t.Tier.Enable, Compacted: t.Compact, Compaction: compact.Config{
 			On: t.Compact, DirtyRatio: t.MinCleanableDirtyRatio, LagMin: t.MinCompactionLagMs, LagMax: t.MaxCompactionLagMs,
 			DeleteRetention: t.DeleteRetentionMs, SegmentBytes: t.SegmentBytes, IndexBytes: t.SegmentIndexBytes, IndexInterval: t.IndexIntervalBytes,
 		}},

@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/internal/access"
+	"github.com/moldau/moldau/broker/internal/validation"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/quota"
@@ -48,6 +49,7 @@ type produceCall struct {
 	transaction *shard.Admission
 	elements    int  // must be returned to the gate
 	awaited     bool // the request has waited for an election
+	held        bool // a batch of the request has waited for schemas
 
 	topics []produceTopic
 	parts  []producePart
@@ -231,10 +233,17 @@ func (c *produceCall) part(req *server.Request, topic *metaimage.Topic, records 
 	if hd == nil || !c.chargeOwner(p, req, topic.Name, len(records)) {
 		return
 	}
-	policy := hd.Settings().Policy
+	settings := hd.Settings()
+	policy, unpack := settings.Policy, c.h.unpack
 	policy.ProduceVersion = c.version
+	var check *validation.Check
+	behind := producerOf(req.Conn).Arrive(topic.ID)
+	if behind || settings.Schema != nil {
+		check, unpack = c.beginCheck(hd, settings.Schema)
+		policy.Inspector = check
+	}
 	budgets, late := c.h.budgets[hd.Dir()], false
-	info, err := c.h.unpack.validate(records, policy, now, &budgets.rewritten, func() bool {
+	info, err := unpack.validate(records, policy, now, &budgets.rewritten, func() bool {
 		late = !c.awaitBudget(req, &budgets.rewritten)
 		return !late
 	})
@@ -256,6 +265,10 @@ func (c *produceCall) part(req *server.Request, topic *metaimage.Topic, records 
 	if info.Header.IsTransactional() && (c.transaction == nil || info.Header.ProducerID < 0) {
 		part.Data.Release()
 		p.code, p.message = kafka.ErrTransactionalIDAuthorizationFailed, "a transactional batch requires a transactional ID and a producer ID"
+		return
+	}
+	if check != nil && !late && (behind || !check.Passed()) {
+		c.submit(req, check, unpack, part, info.Header)
 		return
 	}
 	part.Seal()
@@ -379,6 +392,11 @@ func (c *produceCall) send(req *server.Request) {
 	}
 	clear(c.frames) // the call lives until the response is sent, but the memory can be freed earlier
 	c.frames = c.frames[:0]
+	c.flush(req)
+}
+
+// flush sends the unsent messages.
+func (c *produceCall) flush(req *server.Request) {
 	if c.slot == nil {
 		c.slot = req.Slot()
 	}

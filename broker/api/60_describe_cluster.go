@@ -32,6 +32,9 @@ func (h *Handler) describeCluster(req *server.Request, r *kmsg.DescribeClusterRe
 	if resp := h.repair(req, r); resp != nil {
 		return resp
 	}
+	if resp := h.schemas(req, r); resp != nil {
+		return resp
+	}
 	resp := kmsg.NewPtrDescribeClusterResponse()
 	if r.IncludeClusterAuthorizedOperations {
 		may := h.accessFor(req)

@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/internal/share/leader"
 	"github.com/moldau/moldau/broker/internal/tier"
+	"github.com/moldau/moldau/broker/internal/validation"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/seglog/logdir"
@@ -100,6 +101,8 @@ type Config struct {
 	Diagnose func(healthapi.Request) ([]byte, error)
 	// Repair handles an authorized repair request. If it is nil, such requests are not supported.
 	Repair func(repairapi.Request) (*repairapi.Response, error)
+	// Validation checks records against their schemas. It may be nil if no topic has a schema policy.
+	Validation *validation.Service
 	// Stop is closed when the node shuts down. It may be nil.
 	Stop <-chan struct{}
 	// Life cancels waiting requests when the node stops. If it is nil, they are never canceled.
@@ -134,6 +137,8 @@ type Handler struct {
 	// admitted client requests may be waiting for replication.
 	followerGate gate
 	unpack       *decompressors
+	// unpackPayloads replaces unpack for the topics whose payloads are validated.
+	unpackPayloads *decompressors
 	// budgets has an entry for each log directory.
 	budgets map[*logdir.Dir]*dirBudgets
 	// freeParts holds the part lists of finished Produce messages, as *[]shard.ProducePart.
@@ -169,7 +174,7 @@ func New(cfg Config) *Handler {
 			Throttle: cfg.Throttle, ArrivalMax: cfg.ArrivalMax,
 		}),
 		unpack: newDecompressors(), budgets: budgets, creating: make(map[*coord.Kind]chan string), wanted: newWantedTopics(),
-		confirmations: confirmations{wake: make(chan struct{}, 1)},
+		confirmations: confirmations{wake: make(chan struct{}, 1)}, unpackPayloads: newDecompressors(),
 	}
 	h.shares = newShares(h)
 	for _, k := range cfg.Coordinators {

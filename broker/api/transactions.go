@@ -28,6 +28,9 @@ func (h *Handler) Inside(req kmsg.Request) kmsg.Response {
 	case *kmsg.ListOffsetsRequest:
 		return h.listOffsets(nil, r)
 	case *kmsg.DescribeClusterRequest:
+		if resp := h.schemas(nil, r); resp != nil {
+			return resp
+		}
 		return h.backup(nil, r)
 	}
 	return h.insideForShares(req)

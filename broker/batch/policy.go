@@ -34,6 +34,9 @@ type Policy struct {
 	// TrustCompressed is the opposite of moldau.compression.validate. If it is set, the records of a
 	// compressed batch are read only if another rule needs them.
 	TrustCompressed bool
+	// Inspector, if not nil, receives the decompressed records of a valid batch. They are valid only during
+	// the call. It overrides TrustCompressed.
+	Inspector interface{ Inspect(h Header, body []byte) }
 }
 
 // Info describes a batch after Validate has checked and modified it.

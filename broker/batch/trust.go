@@ -27,7 +27,7 @@ func (v *validation) trusts() bool {
 	switch {
 	case !p.TrustCompressed, h.Codec() == CodecNone:
 		return false
-	case p.Compacted, v.rewrites(), p.MaxRecordBytes > 0 && p.MaxRecordBytes < DefaultMaxDecompressed:
+	case p.Compacted, p.Inspector != nil, v.rewrites(), p.MaxRecordBytes > 0 && p.MaxRecordBytes < DefaultMaxDecompressed:
 		return false // these rules need the records
 	case h.TimestampType() != CreateTime, h.BaseTimestamp < 0, h.MaxTimestamp < h.BaseTimestamp:
 		return false

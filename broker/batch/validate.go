@@ -51,6 +51,9 @@ func Validate(codecs *Codecs, raw []byte, p Policy, nowMs int64) (Info, error) {
 	if err != nil {
 		return Info{}, err
 	}
+	if p.Inspector != nil {
+		p.Inspector.Inspect(v.header, v.body)
+	}
 	return info, nil
 }
 

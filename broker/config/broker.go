@@ -60,6 +60,8 @@ type Broker struct {
 
 	StoreURL string // moldau.store.url; empty if the node has no object store
 
+	SchemasTopic string // moldau.schema.registry.topic
+
 	// EncryptionKeys holds the URLs of the master keys. The first wraps new keys.
 	EncryptionKeys []string
 
@@ -226,6 +228,7 @@ func (b *Broker) fill(l Layers) {
 	plain := v("moldau.controller.plaintext").Text
 	b.ControllerPlain, b.ToControllersPlain = plain != "never", plain == "connect"
 	b.StoreURL = v("moldau.store.url").Text
+	b.SchemasTopic = v("moldau.schema.registry.topic").Text
 	b.HTTPListen = v("moldau.http.listen").Text
 	b.PyroscopeURL = v("moldau.pyroscope.url").Text
 	b.Services = v("moldau.services").List

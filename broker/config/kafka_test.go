@@ -118,7 +118,7 @@ func TestTableMatchesKafka(t *testing.T) {
 	for _, scope := range []Scope{ScopeBroker, ScopeTopic, ScopeGroup} {
 		for _, e := range Entries(scope) {
 			key := scope.String() + " " + e.Name
-			if !seen[key] && !ours[key] && !strings.HasPrefix(e.Name, "moldau.") {
+			if !seen[key] && !ours[key] && !strings.HasPrefix(e.Name, "moldau.") && !strings.HasPrefix(e.Name, "confluent.") {
 				t.Errorf("%s is not a Kafka property: prefix it with moldau.", key)
 			}
 		}

@@ -49,6 +49,9 @@ func ValidateTopicSet(l Layers) error {
 	if err := t.check(); err != nil {
 		return &validationError{ErrInvalid, err.Error()}
 	}
+	if problem := schemaProblem(l, &t); problem != "" {
+		return &validationError{ErrInvalid, problem}
+	}
 	if problem := tierProblem(l, &t); problem != "" {
 		return &validationError{ErrInvalid, problem}
 	}

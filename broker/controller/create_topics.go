@@ -116,6 +116,9 @@ func (c *creation) create(requested *kmsg.CreateTopicsRequestTopic, res *kmsg.Cr
 	if rejected := c.x.checkReplicaTarget(values); rejected != nil {
 		return rejected
 	}
+	if rejected := c.x.checkSchemaValidation(values); rejected != nil {
+		return rejected
+	}
 	if rejected := c.x.checkNewMirror(requested.Topic, values); rejected != nil {
 		return rejected
 	}

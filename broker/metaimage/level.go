@@ -69,6 +69,8 @@ const (
 	// LevelStateTopics allows the entries that name the state topics of services. They would prevent an
 	// export by an older release.
 	LevelStateTopics = fourth
+	// LevelSchemaValidation allows the topic properties of schema validation, which every leader must enforce.
+	LevelSchemaValidation = fourth
 )
 
 // LevelNewest is the highest level that this binary supports.

@@ -71,6 +71,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	e.tier(s.Tier)
 	e.backup(&s.Backup)
 	e.repair(&s.Repair)
+	e.schemas(s.Schemas)
 	e.moves(&s.Moves)
 	e.clients(&s.Clients)
 }

@@ -31,7 +31,7 @@ See also the [alerts](alerts.md), the [log events](log-events.md) and the [confi
 
 ## Limits on series
 
-- Label values come from the state of the node, never directly from a request.
+- Label values come from the state of the node, never directly from a request. The exception is the client ID of schema violations.
 - A node with more than %d partitions exports only totals, without per-partition series.
 - Each node exports the consumer lag of the groups that it coordinates, up to the %d groups with the highest lag.
   It measures lag in the background every few seconds, and only while it is being scraped.

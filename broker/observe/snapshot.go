@@ -1,6 +1,10 @@
 package observe
 
-import "github.com/moldau/moldau/internal/base/histogram"
+import (
+	"github.com/moldau/moldau/internal/base/histogram"
+
+	"github.com/moldau/moldau/internal/protocol/schemaapi"
+)
 
 // Source provides a node's metrics.
 type Source interface {
@@ -43,6 +47,7 @@ type Snapshot struct {
 	Shares        Shares
 	Backup        Backup
 	Repair        Repair
+	Schemas       []schemaapi.Report
 	Moves         Moves
 	Clients       ClientTelemetry
 	ImageOffset   int64

@@ -113,10 +113,13 @@ func (r *Replica) checkLeader(p *Produce) (kafka.ErrorCode, string) {
 		return kafka.ErrNotLeaderOrFollower, fmt.Sprintf("the leader epoch is %d, but the writer has %d", r.role.LeaderEpoch, p.LeaderEpoch)
 	case r.waiting() >= bound.Of("replica.acks-waiting", AcksWaitingMax, 4, 16):
 		mark.Hit("replica.acks-at-bound")
-		return kafka.ErrNotLeaderOrFollower, "too many appends are in progress"
+		return kafka.ErrNotLeaderOrFollower, "too many appends are waiting for their acknowledgement"
 	}
 	return kafka.ErrNone, ""
 }
+
+// LateMessage is the error message for a late batch that reaches the leader and is no duplicate.
+const LateMessage = "too many appends are in progress"
 
 // checkAppend returns the error, if any, that currently prevents appending a new batch.
 func (r *Replica) checkAppend(p *Produce) (kafka.ErrorCode, string) {
@@ -132,7 +135,7 @@ func (r *Replica) checkAppend(p *Produce) (kafka.ErrorCode, string) {
 		// All clients retry this error. After a timeout, librdkafka before 2.3 assumes that the
 		// batch was written and then fails with OUT_OF_ORDER_SEQUENCE_NUMBER on the next batch.
 		// Older clients do not retry KAFKA_STORAGE_ERROR.
-		return kafka.ErrNotLeaderOrFollower, "too many appends are in progress"
+		return kafka.ErrNotLeaderOrFollower, LateMessage
 	}
 	return kafka.ErrNone, ""
 }

@@ -51,6 +51,9 @@ type Conn struct {
 	Raw func(frame []byte) (response []byte, err error)
 	// State belongs to the handler. Only the reader goroutine accesses it.
 	State any
+	// Producer is the handler's state for Produce requests, or nil. Only the reader goroutine accesses it.
+	// Hurry is called when a request must wait for earlier responses, and must not block.
+	Producer interface{ Hurry() }
 	// SoftwareName and SoftwareVersion come from the client's ApiVersions request.
 	SoftwareName, SoftwareVersion string
 	// Admitted is set once the handler has checked the connection against the limits of tenants.
@@ -328,6 +331,9 @@ func (c *Conn) admit(pipelined bool) (waited bool, err error) {
 		room = bound.Of("server.pipeline", pipelineLenMax, 1, 3) - 1
 	}
 	for len(c.ring) > room && !c.failed {
+		if !waited && c.Producer != nil {
+			c.Producer.Hurry()
+		}
 		waited = true
 		c.drained.Wait()
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/compact"
 	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/internal/protocol/schemaapi"
 	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
@@ -61,6 +62,8 @@ type Settings struct {
 	// Policy is the validation policy for produced batches. The caller sets ProduceVersion from the
 	// request.
 	Policy batch.Policy
+	// Schema is the topic's schema validation, or nil.
+	Schema *schemaapi.Policy
 	// Compacted reports whether cleanup.policy includes compact. Compaction configures the cleaner.
 	Compacted  bool
 	Compaction compact.Config

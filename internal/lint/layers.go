@@ -33,7 +33,7 @@ var layers = [...]struct {
 	{"Requests", []string{
 		"broker/api", "broker/internal/access", "broker/internal/fetchsession", "broker/server", "broker/quorum",
 		"broker/uplink", "broker/fetcher", "broker/internal/share/leader", "broker/internal/repair",
-		"broker/internal/tier", "broker/internal/errorresponse", "broker/observe", "broker/dump",
+		"broker/internal/tier", "broker/internal/validation", "broker/internal/errorresponse", "broker/observe", "broker/dump",
 	}},
 	{"Shards and storage", []string{
 		"broker/shard", "broker/cleaner", "broker/seglog/logdir", "broker/raftmeta", "broker/identity",

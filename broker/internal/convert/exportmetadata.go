@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
+	"github.com/moldau/moldau/internal/protocol/schemaapi"
 )
 
 // The values of metadata.version that introduced a field or a record.
@@ -178,7 +179,7 @@ func (ex *exporter) exportConfig(img *metaimage.Image, r *metarecord.Config, sta
 			ex.report.warn("%s loses its tiered storage, and each replica stores all records", ownerOf(owner))
 		}
 		return nil
-	case strings.HasPrefix(r.Name, "moldau."):
+	case strings.HasPrefix(r.Name, "moldau."), schemaapi.IsProperty(r.Name):
 		if r.Name != durability && !strings.HasPrefix(r.Name, mirrorapi.ConfigPrefix) {
 			ex.report.warn("%s loses the property %s, which Kafka does not have", ownerOf(owner), r.Name)
 		}

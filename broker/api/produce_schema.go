@@ -1,0 +1,106 @@
+package api
+
+import (
+	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/buffer"
+	"github.com/moldau/moldau/broker/internal/validation"
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/server"
+	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/protocol/schemaapi"
+)
+
+// producerOf returns the validation state of a connection.
+func producerOf(conn *server.Conn) *validation.Connection {
+	state, ok := conn.Producer.(*validation.Connection)
+	if !ok {
+		state = &validation.Connection{}
+		conn.Producer = state
+	}
+	return state
+}
+
+// beginCheck starts the schema validation of a batch. It also returns the decompressors to use. Payload
+// checks have their own, because they occupy a slot for much longer.
+func (c *produceCall) beginCheck(hd *shard.Handle, policy *schemaapi.Policy) (*validation.Check, *decompressors) {
+	check := c.h.cfg.Validation.Begin(validation.Batch{
+		Policy: policy, Topic: hd.Topic, Partition: hd.ID, Acknowledged: c.acks != int16(replica.AcksNone), Timeout: c.timeout,
+	})
+	if policy != nil && policy.Payload {
+		return check, c.h.unpackPayloads
+	}
+	return check, c.h.unpack
+}
+
+// checkedPart is a batch that has violations or must wait. It has its own message to the shard.
+//
+// A refused batch goes to the shard too, marked as late. The replica then acknowledges it if it is a
+// duplicate, and otherwise keeps the producer's later batches from overtaking it.
+type checkedPart struct {
+	call           *produceCall
+	check          *validation.Check
+	message        shard.Produce
+	bytes, records int
+	refusal        *batch.Error
+	count          bool
+}
+
+// submit passes a batch to its shard when schema validation has decided.
+func (c *produceCall) submit(req *server.Request, check *validation.Check, unpack *decompressors, part shard.ProducePart, h batch.Header) {
+	check.Client = schemaapi.Client{ID: string(req.ClientID), Principal: req.Conn.Principal.String(), Host: req.Conn.Host}
+	k := &checkedPart{call: c, check: check, bytes: h.Size(), records: int(h.Count)}
+	k.message = shard.Produce{
+		Acks: int8(c.acks), Timeout: c.timeout, Admission: c.transaction, KnowsAbortable: c.version >= 11,
+		Parts: []shard.ProducePart{part}, Done: k,
+	}
+	c.flush(req)            // the request may have an earlier batch for the partition
+	if check.Acknowledged { // with acks=0, the connection's later requests need not wait
+		c.left.Add(1)
+	}
+	retained := h.Size()
+	if !c.held {
+		retained = max(retained, len(req.Body))
+	}
+	inspect := func(data []byte) {
+		err := unpack.withBody(h, data, func(body []byte) error {
+			check.Inspect(h, body)
+			return nil
+		})
+		invariant.Check(err == nil, "a validated batch cannot be decompressed: %v", err)
+	}
+	queued := producerOf(req.Conn).Submit(validation.Submission{Check: check, Data: part.Data.Bytes, Bytes: retained, Inspect: inspect, Forward: k.forward})
+	c.held = c.held || queued
+}
+
+func (k *checkedPart) forward(refusal *batch.Error, count bool) {
+	k.refusal, k.count = refusal, count
+	part := &k.message.Parts[0]
+	if refusal == nil {
+		part.Seal()
+		k.call.h.stats.produced(part.Handle.Topic, k.bytes, k.records)
+	} else {
+		part.Data.Release()
+		part.Data, part.Late = buffer.Slice{}, true
+		k.call.h.stats.rejected(k.bytes)
+	}
+	k.message.Send()
+}
+
+// ProduceDone implements shard.ProduceDone.
+func (k *checkedPart) ProduceDone(p *shard.Produce) {
+	part := &p.Parts[0]
+	refused := k.refusal != nil && part.Code == kafka.ErrNotLeaderOrFollower && part.Message == replica.LateMessage
+	if k.count && (refused || k.refusal == nil && part.Code == kafka.ErrNone) {
+		k.check.Count()
+	}
+	if !k.check.Acknowledged {
+		return
+	}
+	if refused {
+		part.Code, part.Message = k.refusal.Code, k.refusal.Message
+		k.call.parts[part.Index].records = k.refusal.Records
+	}
+	k.call.ProduceDone(p)
+}
