@@ -15,6 +15,7 @@ func Catalog() []Section {
 		{"Tiered storage", tierEvents()},
 		{"Consumer groups, transactions and topics", coordinatorEvents()},
 		{"Share groups", shareEvents()},
+		{"Schema validation", schemaEvents()},
 		{"Encryption", encryptionEvents()},
 		{"Backup and restore", backupEvents()},
 		{"Connections and authentication", connectionEvents()},

@@ -49,6 +49,10 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 	doctor := &diagnosis.Handler{ID: cfg.NodeID, More: metrics, Children: supervisor.Health, CPUProfile: cpuProfile(cfg), FilesMax: openFilesMax(), Clock: sysclock.New()}
 	e.config.Diagnose = doctor.Serve
 	e.config.MasterKey = doctor.WatchKey(ctx, e.config.MasterKey)
+	e.config.Schemas, err = openSchemas(cfg, logger)
+	if err != nil {
+		return err
+	}
 	node, err := broker.New(e.config)
 	if err != nil {
 		return err
