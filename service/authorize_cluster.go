@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
+	"github.com/moldau/moldau/internal/protocol/schemaapi"
 )
 
 // describeClusterRequirements is like requirements for DescribeCluster. Each tagged field of that request
@@ -18,6 +19,9 @@ func describeClusterRequirements(req *kmsg.DescribeClusterRequest) ([]requiremen
 	}
 	if r, _, err := healthapi.ParseRequest(req); err == nil && r.Op == healthapi.OpReport && req.UnknownTags.Len() == 1 {
 		return []requirement{{r.Op.Permission(), acl.Cluster, acl.ClusterName}}, nil
+	}
+	if r, err := schemaapi.ParseRequest(req); err == nil && r.Read == nil && req.UnknownTags.Len() == 1 {
+		return []requirement{{acl.Read, acl.Topic, r.Topic}}, nil
 	}
 	if op, _, ok := backupapi.ParseRequest(req); ok && req.UnknownTags.Len() == 1 {
 		switch op {

@@ -31,9 +31,9 @@ type settingList struct {
 
 // describeConfigs returns the configuration of a resource, with the documentation of each
 // property.
-func describeConfigs(r *request, of kmsg.ConfigResourceType, name string, own kmsg.ConfigSource) (*settingList, error) {
+func describeConfigs(r *request, of kmsg.ConfigResourceType, name string, own kmsg.ConfigSource, only ...string) (*settingList, error) {
 	req, resource := kmsg.NewPtrDescribeConfigsRequest(), kmsg.NewDescribeConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName = of, name
+	resource.ResourceType, resource.ResourceName, resource.ConfigNames = of, name, only
 	req.Resources, req.IncludeSynonyms, req.IncludeDocumentation = append(req.Resources, resource), true, true
 	resp, err := req.RequestWith(r.Context(), r.client)
 	if err != nil {

@@ -63,7 +63,7 @@ type check struct {
 }
 
 func checks() []check {
-	return slices.Concat(clusterChecks(), storageChecks(), credentialChecks(), clientChecks(), serviceChecks(), connectChecks(), sqlChecks(), mirrorChecks(), balancerChecks(), riskChecks())
+	return slices.Concat(clusterChecks(), storageChecks(), credentialChecks(), clientChecks(), schemaChecks(), serviceChecks(), connectChecks(), sqlChecks(), mirrorChecks(), balancerChecks(), riskChecks())
 }
 
 const (

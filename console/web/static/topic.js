@@ -12,6 +12,7 @@ import { empty, link, navigate, poll, table } from './page.js';
 import { messages } from './records.js';
 import { tabs } from './summary.js';
 import { deleteTopic, topicFlow } from './topic-flow.js';
+import { validation } from './validation.js';
 
 /** @param {string} text */
 const tag = (text) => h('span', { class: 'tag' }, text);
@@ -42,6 +43,7 @@ export function show(c) {
     partitions: [['Partitions ', counts.partitions], () => partitions(c, path)],
     groups: [['Consumer groups ', counts.groups], () => consumers(c, path)],
     producers: ['Producers', () => producers(c, path)],
+    validation: ['Validation', () => validation(c, path)],
     flow: ['Data flow', () => topicFlow(c, name)],
     settings: ['Configuration', () => configTable(c, path + '/settings')],
     acls: ['ACLs', () => resourceAcls(c, path + '/acls', { resource: 'topic', name })],

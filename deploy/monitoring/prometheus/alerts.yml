@@ -162,6 +162,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has corrupt records of which no good copy is available"
           description: "Consumers that reach these offsets cannot continue. All other offsets remain readable. The log event no-good-copy and `moldau topic verify` list the offsets. Start any offline replica. See docs/how-to/repair-corrupt-replicas.md. If that does not help, see the section No good copy in docs/how-to/disaster-runbook.md."
+      - alert: MoldauSchemaViolations
+        expr: increase(moldau_schema_violations_total{outcome="rejected"}[15m]) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Topic {{ $labels.topic }} rejects records that fail schema validation"
+          description: "A producer sends invalid records. The valid records in the same batches are rejected too. The metric moldau_schema_client_violations_total and the topic's page in the console name the clients. See docs/how-to/validate-schemas.md."
+      - alert: MoldauSchemaLookupsFailing
+        expr: moldau_schema_lookups_failing > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot look up schemas"
+          description: "Producers cannot write records with a schema that the broker does not know yet. The log event schema-lookups-failing has the cause. See docs/how-to/validate-schemas.md."
       - alert: MoldauMoveStalled
         expr: moldau_move_remaining_bytes > 0 and resets(moldau_move_remaining_bytes[5m]) == 0
         for: 10m

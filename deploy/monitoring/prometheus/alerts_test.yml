@@ -317,6 +317,40 @@ tests:
               description: "Consumers that reach these offsets cannot continue. All other offsets remain readable. The log event no-good-copy and `moldau topic verify` list the offsets. Start any offline replica. See docs/how-to/repair-corrupt-replicas.md. If that does not help, see the section No good copy in docs/how-to/disaster-runbook.md."
   - interval: 30s
     input_series:
+      - series: "moldau_schema_violations_total{instance=\"a\",outcome=\"rejected\",topic=\"t\"}"
+        values: "0+1x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauSchemaViolations
+      - eval_time: 20m
+        alertname: MoldauSchemaViolations
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: "a"
+              outcome: "rejected"
+              topic: "t"
+            exp_annotations:
+              summary: "Topic t rejects records that fail schema validation"
+              description: "A producer sends invalid records. The valid records in the same batches are rejected too. The metric moldau_schema_client_violations_total and the topic's page in the console name the clients. See docs/how-to/validate-schemas.md."
+  - interval: 30s
+    input_series:
+      - series: "moldau_schema_lookups_failing{instance=\"a\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauSchemaLookupsFailing
+      - eval_time: 20m
+        alertname: MoldauSchemaLookupsFailing
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              instance: "a"
+            exp_annotations:
+              summary: "a cannot look up schemas"
+              description: "Producers cannot write records with a schema that the broker does not know yet. The log event schema-lookups-failing has the cause. See docs/how-to/validate-schemas.md."
+  - interval: 30s
+    input_series:
       - series: "moldau_move_remaining_bytes{instance=\"a\"}"
         values: "9999x60"
     alert_rule_test:

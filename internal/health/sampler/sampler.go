@@ -39,6 +39,8 @@ var thresholds = map[string]float64{
 	"moldau_group_behind_seconds":                 LagSeconds,
 	"moldau_move_remaining_bytes":                 0,
 	"moldau_partition_oldest_transaction_seconds": TransactionSeconds,
+	"moldau_schema_lookups_failing":               0,
+	"moldau_schema_violations_total":              0,
 	"moldau_share_records":                        0,
 	"moldau_store_up":                             -1,
 	"moldau_tier_damaged_reads_total":             0,

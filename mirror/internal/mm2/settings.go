@@ -18,9 +18,14 @@ import (
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/protocol/ownership"
+	"github.com/moldau/moldau/internal/protocol/schemaapi"
 	"github.com/moldau/moldau/internal/protocol/usergroups"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 )
+
+// copyable reports whether a flow may copy a topic property. Schema validation would reject the flow's own
+// records, because the remote topic has another name and another registry.
+func copyable(name string) bool { return !ownership.IsLocal(name) && !schemaapi.IsProperty(name) }
 
 // copiedConfigs returns the properties of a topic that the flow copies. If defaults is true, the
 // result includes those that the topic inherits from its brokers.
@@ -33,7 +38,7 @@ func (f *flow) copiedConfigs(c kadm.ResourceConfig, defaults bool) (map[string]s
 		if err != nil {
 			return nil, fmt.Errorf("property %s: %w", one.Key, err)
 		}
-		if (own || inherited) && one.Value != nil && !one.Sensitive && !excluded && !ownership.IsLocal(one.Key) {
+		if (own || inherited) && one.Value != nil && !one.Sensitive && !excluded && copyable(one.Key) {
 			out[one.Key] = *one.Value
 		}
 	}
@@ -46,7 +51,7 @@ func (f *flow) publishConfigs(topic kadm.ResourceConfig) {
 	var names []string
 	for _, one := range topic.Configs {
 		excluded, err := f.ExcludedConfigs.Match(one.Key) // the copy reports the error
-		if err == nil && !excluded && !ownership.IsLocal(one.Key) && !strings.HasPrefix(one.Key, "moldau.") {
+		if err == nil && !excluded && copyable(one.Key) && !strings.HasPrefix(one.Key, "moldau.") {
 			names = append(names, one.Key)
 		}
 	}
