@@ -12,12 +12,12 @@ TARGETS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 # The packages that have files with the build tag "explore".
 EXPLORED := ./internal/simhook/guard ./broker/replica ./sim/explore
 # The variables that name the directories of other projects' test suites.
-OUTSIDE := KAFKA_TESTS KSQL_TESTS KARAPACE_SOURCE DEBEZIUM_EXAMPLES STRIMZI_EXAMPLES
+OUTSIDE := KAFKA_TESTS KSQL_TESTS KARAPACE_SOURCE KAFKA_REST_OPENAPI DEBEZIUM_EXAMPLES STRIMZI_EXAMPLES
 FUZZTIME ?= 10s
 BENCH ?= .
 ARGS ?=
 QUICK_LOADS := lz4,1k-16k,50-producers
-# The Karapace commit that tests/registry/testdata/karapace/exclusions.txt refers to.
+# The Karapace commit that tests/*/testdata/karapace/exclusions.txt refer to.
 KARAPACE := 3bbc1f8d30d7b650f49b75128ba9a46fdab61a67
 
 export CGO_ENABLED ?= 0
@@ -97,10 +97,10 @@ chaos: ## inject faults into three real nodes and check what clients saw (DURATI
 round-trip: ## copy generated tables through Connect and compare the databases (SEEDS=1-500, ONLY=postgres|mysql|binlog, BINARY=path)
 	@cd tests && $(if $(BINARY),MOLDAU_BINARY=$(abspath $(BINARY))) nice go test ./connect -run '^TestRoundTrip$$/$(ONLY)' -count=1 -timeout 0 -seeds $(or $(SEEDS),$(SEED),1-500)
 
-karapace: ## run Karapace's integration tests against the Schema Registry (FROM=repository, ONLY=pytest -k expression)
+karapace: ## run Karapace's integration tests against the Schema Registry and the REST Proxy (FROM=repository, ONLY=pytest -k expression)
 	@test -e bin/peers/karapace/.git || git clone -q --no-checkout $(or $(FROM),https://github.com/Aiven-Open/karapace) bin/peers/karapace
 	@git -C bin/peers/karapace checkout -q $(KARAPACE) -- src tests
-	@cd tests && HEAVY_TESTS=1 KARAPACE_SOURCE=$(CURDIR)/bin/peers/karapace ONLY="$(ONLY)" go test ./registry -run '^TestKarapace$$' -count=1 -v -timeout 30m
+	@cd tests && HEAVY_TESTS=1 KARAPACE_SOURCE=$(CURDIR)/bin/peers/karapace ONLY="$(ONLY)" go test -p 1 ./registry ./rest -run '^TestKarapace$$' -count=1 -v -timeout 30m
 
 ##@ Lint and generate
 

@@ -96,7 +96,8 @@ type registryTransport struct {
 }
 
 func (t *registryTransport) RoundTrip(r *http.Request) (resp *http.Response, err error) {
-	as := sibling.Identity{Caller: service.CallerOf(r.Context()).Authorization(), Own: true}
+	caller := service.CallerOf(r.Context())
+	as := sibling.Identity{Caller: caller.Authorization(), Own: caller == nil} // a caller must not gain the proxy's permissions
 	next := int(t.preferred.Load())
 	for range t.instances {
 		if resp, err = t.instances[next].Send(r, as); err == nil {

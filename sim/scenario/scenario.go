@@ -166,7 +166,7 @@ func Clusters() []Scenario {
 		lastStanding(), pausedMajority(), rottenLeads(),
 		directoryFails(), growth(), worlds(), replicasMove(), recordsDeleted(),
 		readsFormerLeader(), idleElections(), joinsWhileStopping(), voterLosesPower(), olderEntry(),
-		reconfigured(), lastBackIsEmpty(), fullLeader(), diskErrors(), voterWiped(), bareMajority(), lateRepeatElsewhere(), compactedReplicas(), registries(), connectors(), processors(), lateRepeatRestartedLog(), acls(), transactions(), impolite(), secondCandidate(), tenants(),
+		reconfigured(), lastBackIsEmpty(), fullLeader(), diskErrors(), voterWiped(), bareMajority(), lateRepeatElsewhere(), compactedReplicas(), registries(), proxies(), connectors(), processors(), lateRepeatRestartedLog(), acls(), transactions(), impolite(), secondCandidate(), tenants(),
 		dirMovesReplicated(),
 		streamsGroups(),
 		sqlServers(),

@@ -140,6 +140,9 @@ func newSession(t *testing.T, root, name, text string) *session {
 		url := node.Service(t, "registry", n.Kafka)
 		s.env = append(s.env, "MOLDAU_REGISTRY="+url)
 		s.addresses = append(s.addresses, "http://127.0.0.1:8081", url)
+		if strings.Contains(script, "127.0.0.1:8082") {
+			s.addresses = append(s.addresses, "http://127.0.0.1:8082", node.Service(t, "rest", n.Kafka, "schema.registry.url="+url))
+		}
 	}
 	if strings.Contains(script, "127.0.0.1:9090/kafkacruisecontrol") {
 		s.addresses = append(s.addresses, "http://127.0.0.1:9090", node.Service(t, "balancer", n.Kafka, "disk.capacity.threshold=1"))

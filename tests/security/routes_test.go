@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
@@ -56,6 +57,10 @@ func readRoutes(t *testing.T) (all []route) {
 func (r route) url(s *stack) string {
 	path := strings.NewReplacer("{$}", "", "{subject}", "orders-value", "{version}", "1", "{id}", "1", "{name}", "orders", "{task}", "0", "{plugin}", "file-sink",
 		"{logger}", "root", "{topic}", "orders", "{node}", "1", "{type}", "stream", "{action}", "create").Replace(r.pattern)
+	if r.service == "rest" { // it has a topic of its own, which its rows create and delete
+		path = strings.NewReplacer("{$}", "", "{cluster_id}", s.clusterID, "{topic}", "proxied", "{group}", "proxied", "{partition_id}", "0", "{broker_id}", "1",
+			"{config}", "compression.type").Replace(r.pattern)
+	}
 	path = regexp.MustCompile(`\{[^}]*\}`).ReplaceAllString(path, "orders")
 	if r.service == "console" && !strings.HasPrefix(path, "/api/") && !slices.Contains([]string{"/", "/healthz", "/readyz", "/metrics"}, path) {
 		path = "/api/clusters/-" + path
@@ -157,6 +162,12 @@ func TestEveryRoute(t *testing.T) {
 	if out := s.moldau("connector", "list", "--connect", s.urls["connect"]); !strings.Contains(out, "payroll") {
 		t.Errorf("moldau connector list printed %q", out)
 	}
+
+	cluster, err := kadm.NewClient(client).BrokerMetadata(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.clusterID = cluster.Cluster
 
 	for _, r := range readRoutes(t) {
 		for i, user := range []string{"", "bob", "root"} {

@@ -24,6 +24,8 @@ type stack struct {
 	dir  string
 	node *node.Node
 	urls map[string]string // by service
+	// clusterID is set by the tests that need it.
+	clusterID string
 }
 
 func passwordOf(user string) string { return planted + "-" + user }
@@ -41,7 +43,7 @@ func (s *stack) file(name, text string) string {
 // addresses.
 func (s *stack) start(nodeSettings string, serviceSettings map[string]string) {
 	var with []string
-	s.urls = map[string]string{"registry": "", "connect": "", "console": "", "sql": "", "balancer": ""}
+	s.urls = map[string]string{"registry": "", "connect": "", "console": "", "sql": "", "balancer": "", "rest": ""}
 	if serviceSettings["mirror"] != "" { // it needs a source cluster
 		s.urls["mirror"] = ""
 	}

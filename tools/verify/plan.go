@@ -113,6 +113,8 @@ func outsideSuites() []step {
 		suite("clients/strimzi", "STRIMZI_EXAMPLES", nil, heavyTest+"-run=Strimzi ./tests/apply"),
 		suite("connect/debezium", "DEBEZIUM_EXAMPLES", nil, heavyTest+"-run=^TestDebeziumExamples$ ./connect"),
 		suite("registry/karapace", "KARAPACE_SOURCE", nil, heavyTest+"-run=^TestKarapace$ ./tests/registry"),
+		suite("rest/karapace", "KARAPACE_SOURCE", nil, heavyTest+"-run=^TestKarapace$ ./tests/rest"),
+		suite("rest/openapi", "KAFKA_REST_OPENAPI", nil, heavyTest+"-run=^TestOpenAPI$ ./tests/rest"),
 		ksql,
 	}
 }

@@ -183,6 +183,7 @@ func (p *poll) read(c *cursor, result *kmsg.FetchResponseTopicPartition) error {
 	if partition.Err != nil && next <= c.offset {
 		return cmp.Or(limited.denied, wire.Errorf(wire.KafkaError, "Cannot read %s at offset %d: %v", c.key, c.offset, partition.Err))
 	}
+	p.reserve(partition.Records)
 	for _, r := range partition.Records {
 		if err := p.add(r); err != nil || p.full {
 			return err

@@ -2,8 +2,10 @@ package consumer
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -128,6 +130,18 @@ func (p *poll) current() (cursors []*cursor) {
 	}
 	p.turn++
 	return cursors
+}
+
+// reserve grows the response once for the records of a fetch. Growing it for each record would copy it repeatedly.
+func (p *poll) reserve(records []*kgo.Record) {
+	const fieldBytes = 100
+	size, left := 0, p.maxBytes-p.size
+	for i := 0; i < len(records) && left > 0; i++ {
+		data := len(records[i].Key) + len(records[i].Value)
+		size += fieldBytes + len(records[i].Topic) + base64.StdEncoding.EncodedLen(data)
+		left -= int64(data)
+	}
+	p.body = slices.Grow(p.body, max(min(size, responseBytesMax-len(p.body)), 0))
 }
 
 // add appends a record to the response, or sets full.

@@ -191,7 +191,7 @@ func (r *Registry) withText(ctx context.Context, s Selector) (*Schema, error) {
 
 func (r *Registry) register(ctx context.Context, topic, subject string, text registryclient.Schema) (version registryclient.Schema, err error) {
 	caller, topics := service.CallerOf(ctx), []string{topic}
-	if r.config.SharedLogin || caller.Authorization() == "" { // the registry may see only the proxy's user
+	if r.config.SharedLogin { // the registry cannot authorize the caller
 		owner, isKey := strings.CutSuffix(subject, "-key")
 		if !isKey {
 			owner = strings.TrimSuffix(subject, "-value")

@@ -50,7 +50,7 @@ def pytest_collection_modifyitems(items):
             reason = line
     unused = set(reasons)
     for item in items:
-        name, _, case = item.nodeid.removeprefix("tests/integration/").rstrip("]").partition("[")
+        name, _, case = item.nodeid.removeprefix("tests/integration/").removeprefix("kafka_rest_apis/").rstrip("]").partition("[")
         for pattern, reason in reasons.items():
             test, _, ending = pattern.rstrip("]").partition("[")
             if name == test and case.endswith(ending):

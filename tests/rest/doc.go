@@ -1,0 +1,2 @@
+// Package rest tests the REST Proxy with real processes.
+package rest

@@ -1,0 +1,93 @@
+package rest
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/moldau/moldau/internal/testkit/node"
+	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/ports"
+)
+
+const authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
+func grant(user, operation, kind, name string) string {
+	return fmt.Sprintf(`{"principal":"User:%s","operation":%q,"resource_type":%q,"resource_name":%q,"pattern_type":"LITERAL","host":"*","permission":"ALLOW"}`, user, operation, kind, name)
+}
+
+// checkCallers checks a proxy whose users are the super user root, ann and bob.
+func checkCallers(c client) {
+	root, ann, bob := c.as("root"), c.as("ann"), c.as("bob")
+	cluster := root.cluster()
+	root.createTopic("orders", 1)
+	root.createTopic("payroll", 1)
+	root.expect("POST /topics/payroll", records("1"), 200)
+	hidden := root.subscribe("shop", "payroll", true)
+	root.expect("GET "+hidden+"/records", "", 200, `"value":1`)
+	root.expect("DELETE "+hidden, "", 204)
+	root.expect("POST "+cluster+"/acls:batch", `{"data":[`+strings.Join([]string{
+		grant("bob", "DESCRIBE", "TOPIC", "orders"), grant("bob", "READ", "GROUP", "audit"),
+		grant("ann", "READ", "GROUP", "shop"), grant("ann", "READ", "TOPIC", "orders"), grant("ann", "WRITE", "TOPIC", "orders"),
+	}, ",")+`]}`, 201)
+
+	c.expect("GET /topics", "", 401)
+	ann.eventually("GET /topics", "", 200, `["orders"]`)
+	ann.expect("POST /topics/orders", records("1"), 200, `"offset":0`)
+	bob.expect("POST /topics/orders", records("2"), 403, "40301")
+	bob.expect("POST "+cluster+"/topics/orders/records", "{}", 200, "40301")
+	bob.expect("DELETE "+cluster+"/topics/orders", "", 403, "40301")
+	bob.expect("GET "+cluster+"/consumer-groups/shop", "", 403, "40301")
+	bob.expect("GET "+bob.subscribe("shop", "orders", true)+"/records", "", 403, "40301")
+	bob.expect("GET "+bob.subscribe("audit", "orders", true)+"/records", "", 403, "40301")
+
+	instance := ann.subscribe("shop", "orders", true)
+	bob.expect("GET "+instance+"/records", "", 404, "40403")
+	root.expect("DELETE "+instance, "", 404, "40403")
+	ann.expect("GET "+instance+"/records", "", 200, `"value":1`)
+	ann.expect("POST "+instance+"/offsets", "", 200)
+	ann.expect("GET "+instance+"/offsets", `{"partitions":[{"topic":"payroll","partition":0}]}`, 200, `{"offsets":[]}`)
+	ann.expect("GET "+cluster+"/consumer-groups/shop/lags", "", 200, `"current_offset":1,`)
+	ann.expect("POST "+instance+"/subscription", `{"topics":["payroll"]}`, 403, "40301")
+	root.expect("GET "+cluster+"/consumer-groups/missing", "", 404)
+}
+
+func TestCallersOfAPasswordFile(t *testing.T) {
+	t.Parallel()
+	peer.Heavy(t) // the proxy caches the ACLs for seconds
+	var users string
+	for _, user := range []string{"root", "ann", "bob"} {
+		users += user + ": " + passwordOf(user) + "\n"
+	}
+	n := startNode(t, authorizer, "super.users=User:ANONYMOUS")
+	checkCallers(startProxy(t, n.Kafka, "authentication.method=BASIC", "super.users=User:root", "moldau.http.password.acls=true", "moldau.http.password.file="+writeFile(t, users)))
+}
+
+func TestCallersOfTheCluster(t *testing.T) {
+	t.Parallel()
+	address := ports.Address(t)
+	n := node.Start(t, node.Options{Flags: append(
+		node.SetFlags(authorizer, "super.users=User:root", "group.initial.rebalance.delay.ms=0", "sasl.enabled.mechanisms=SCRAM-SHA-512",
+			"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
+		"--first-user", "root", "--first-user-password-file", writeFile(t, passwordOf("root")),
+		"--with", "rest="+writeFile(t, "listeners=http://"+address)+",registry="+writeFile(t, "listeners=http://127.0.0.1:0"),
+	)})
+	t.Cleanup(func() { _ = n.Stop() }) // also stops the services
+	for _, user := range []string{"ann", "bob"} {
+		cmd := exec.Command(node.Binary(t), "user", "set", user, "-b", n.Kafka, "--new-password-file", writeFile(t, passwordOf(user)))
+		cmd.Env = append(os.Environ(), "MOLDAU_USER=root", "MOLDAU_PASSWORD="+passwordOf("root"))
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+	}
+	c := client{t: t, url: "http://" + address, format: "json"}
+	c.eventually("GET /readyz", "", 200)
+	checkCallers(c)
+	c.as("root").expect("POST "+c.as("root").cluster()+"/acls", grant("ann", "ALL", "TOPIC", "_schemas"), 201)
+	c.as("ann").eventually("GET /topics", "", 200, "_schemas")
+	c.in("avro").as("ann").eventually("POST /topics/orders", withSchema(`"int"`, "1"), 200, `"value_schema_id":1`)
+	c.in("avro").as("bob").expect("POST /topics/orders", withSchema(`"long"`, "1"), 403, "40301")
+	c.as("root").expect("POST /topics/automatic", records("1"), 200, `"offset":0`)
+}
