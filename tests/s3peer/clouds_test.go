@@ -77,14 +77,16 @@ func contract(t *testing.T, url func(prefix string) string) {
 func (c cloud) run(t *testing.T) {
 	fakeidentity.Setenv(t, c.env...)
 	t.Run("contract", func(t *testing.T) { contract(t, c.url) })
-	t.Run("tiering, restore and replacement", c.lifecycle)
+	t.Run("tiering and restore and replacement", c.lifecycle)
 	t.Run("several pages", func(t *testing.T) { testPages(t, open(t, c.url("pages"))) })
 }
 
 // refused checks that a node exits, and that it prints the remedy on one line and no secret.
 func (c cloud) refused(t *testing.T, store, remedy string, env ...string) {
 	t.Helper()
-	output := fmt.Sprint(node.Refused(t, withStore(store, slices.Concat(c.env, env)...)))
+	o := withStore(store, slices.Concat(c.env, env)...)
+	o.Data = t.TempDir()
+	output := fmt.Sprint(node.Refused(t, o))
 	lines := slices.DeleteFunc(strings.Split(output, "\n"), func(line string) bool { return !strings.Contains(line, remedy) })
 	t.Log(lines)
 	secrets := []string{"planted", "sig=", emulator.Key, url.QueryEscape(emulator.Key), fakeidentity.Secret}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/moldau/moldau/disk/object"
@@ -60,6 +61,9 @@ func (c *Client) Google(ctx context.Context, o GoogleOptions) (Service, error) {
 		g.tokens = fixedToken("")
 	default:
 		g.remedy = "check GOOGLE_APPLICATION_CREDENTIALS, or the service account of the workload"
+		if os.Getenv("GOOGLE_APPLICATION_CREDENTIALS") != "" {
+			g.alternative = "GOOGLE_APPLICATION_CREDENTIALS to another file"
+		}
 		c.googleOnce.Do(func() { c.google = googleid.Default(ctx, googleid.ScopeStorage) })
 		g.tokens = c.google
 	}

@@ -105,6 +105,7 @@ func run(t *testing.T, program, arguments string) *url.URL {
 func front(t *testing.T, direct *url.URL, valid func(token string) bool) *Server {
 	s, proxy := &Server{}, httputil.NewSingleHostReverseProxy(direct)
 	proxy.Transport = &http.Transport{DisableKeepAlives: true} // Azurite closes idle connections early
+	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case s.Down.Load():
