@@ -79,12 +79,21 @@ func run(ctx context.Context, o options) error {
 		return err
 	}
 	if err := errors.Join(
-		cluster.Register(m, kube, o.domain), managed.Register(ctx, m, kube, o.domain),
+		cluster.Register(m, kube, o.domain, o.home()), managed.Register(ctx, m, kube, o.domain),
 		m.AddHealthzCheck("ping", healthz.Ping), m.AddReadyzCheck("ping", healthz.Ping),
 	); err != nil {
 		return err
 	}
 	return m.Start(ctx)
+}
+
+// home returns the namespace of the operator's pod. An operator outside a pod must have --lease-namespace.
+func (o options) home() string {
+	name, err := os.ReadFile("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
+	if err != nil {
+		return o.leaseNamespace
+	}
+	return strings.TrimSpace(string(name))
 }
 
 // cache limits the watches to the selected namespaces, and to the pods and claims of nodes.

@@ -18,7 +18,6 @@ import (
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/balance/moves"
-	"github.com/moldau/moldau/internal/testkit/node"
 )
 
 const (
@@ -27,35 +26,18 @@ const (
 	operatorGroup     = "kafka.moldau.io"
 )
 
-// installOperator installs the manifests of the repository, with the binary of this source tree or
-// the binary that MOLDAU_OPERATOR_BINARY names. The operator stays installed, because it must remove
-// its finalizers while the namespaces of the tests are deleted.
-func installOperator(t *testing.T, c *Cluster) {
-	binary := os.Getenv("MOLDAU_OPERATOR_BINARY")
-	if binary == "" {
-		t.Setenv("GOWORK", "off")
-		binary = node.Build(t, operatorDir, ".")
-		must(t, os.Unsetenv("GOWORK"))
-	}
-	dir, err := filepath.Abs(operatorDir + "/install")
-	must(t, err)
-	manifests, err := c.Run("", "kubectl", "kustomize", dir)
-	must(t, err)
-	system := &Namespace{Cluster: c, Name: operatorNamespace, t: t}
-	system.Apply(strings.ReplaceAll(manifests, "moldau-operator:latest", c.Image(t, "moldau-operator", binary)))
-	system.Kubectl("rollout", "status", "deployment/moldau-operator")
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Log(system.Report())
-		}
-	})
-}
+// smallHost is a part of a spec for a host with a full disk and few CPUs.
+const smallHost = "  scaling: {diskLimitPercent: 100}\n  config: {offsets.topic.num.partitions: 3, transaction.state.log.num.partitions: 3}\n"
 
 // operated is a KafkaCluster in the namespace of a test.
 type operated struct {
 	*Namespace
 	cluster string
 	trusted *atomic.Pointer[x509.CertPool] // the CAs of the test's clients
+}
+
+func newOperated(t *testing.T, c *Cluster, name string) operated {
+	return operated{c.Namespace(t), name, new(atomic.Pointer[x509.CertPool])}
 }
 
 // step runs a subtest, and stops the test if the subtest fails.
@@ -86,6 +68,12 @@ func (o operated) example(name, image string) string {
 func (o operated) set(path, value string) {
 	o.t.Helper()
 	o.Kubectl("patch", o.object(), "--type=json", fmt.Sprintf(`--patch=[{"op": "add", "path": "/spec/%s", "value": %s}]`, path, value))
+}
+
+// merge merges a YAML object into the spec.
+func (o operated) merge(spec string) {
+	o.t.Helper()
+	o.Kubectl("patch", o.object(), "--type=merge", "--patch=spec: "+spec)
 }
 
 func (o operated) annotate(object, name, value string) {

@@ -3,11 +3,9 @@ package kubernetes
 import (
 	"bytes"
 	"crypto/rand"
-	"crypto/x509"
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,12 +14,10 @@ import (
 	"github.com/moldau/moldau/secure"
 )
 
-// TestOperatorGuards gives a cluster with dedicated controllers and a supplied certificate changes
+// operatorGuards gives a cluster with dedicated controllers and a supplied certificate changes
 // that the operator must not carry out.
-func TestOperatorGuards(t *testing.T) {
-	c := Start(t)
-	installOperator(t, c)
-	o, image := operated{c.Namespace(t), "large", new(atomic.Pointer[x509.CertPool])}, c.CurrentImage(t)
+func operatorGuards(t *testing.T, c *Cluster) {
+	o, image := newOperated(t, c, "large"), c.CurrentImage(t)
 	o.step(t, "install with a supplied certificate", func(t *testing.T, o operated) {
 		o.Apply(o.example("dedicated-controllers.yaml", image) + "  superUsers: [admin]\n  tls: {secretName: supplied}\n" +
 			o.managedResource("KafkaUser", "admin", "{authentication: {type: scram-sha-512}}"))
@@ -63,6 +59,22 @@ func TestOperatorGuards(t *testing.T) {
 		o.awaitReady()
 		o.expectRunning(slices.DeleteFunc(before, func(p string) bool { return strings.HasPrefix(p, "large-100/") }))
 	})
+	o.step(t, "only a crashing pod can be evicted", func(t *testing.T, o operated) {
+		evict := func(pod string) error {
+			_, err := o.Run(`{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "`+pod+`"}}`,
+				"kubectl", "create", "--filename=-", "--raw=/api/v1/namespaces/"+o.Name+"/pods/"+pod+"/eviction?dryRun=All")
+			return err
+		}
+		o.set("pools/1/config", `{"moldau.audit.file": "/missing/audit.log"}`)
+		o.awaitReason(o.object(), "RollingRestart", "/missing")
+		o.Await("poddisruptionbudget/large-nodes", "{.status.desiredHealthy} {.status.currentHealthy}", "6 5")
+		must(t, evict("large-100"))
+		if err := evict("large-101"); err == nil || !strings.Contains(err.Error(), "disruption budget") {
+			t.Errorf("evicting a second broker: got %v", err)
+		}
+		o.set("pools/1/config", `{}`)
+		o.awaitReady()
+	})
 	o.step(t, "a controller loses its volume", func(_ *testing.T, o operated) { o.replaceVolume(2, "100,101,102", "1,2,3") })
 	o.step(t, "a topic with one replica", func(_ *testing.T, o operated) {
 		before := o.processes()
@@ -83,12 +95,10 @@ func TestOperatorGuards(t *testing.T) {
 	})
 }
 
-// TestOperatorKeepsForeignObjects creates a cluster with the name of a Helm release, whose Service
+// operatorKeepsForeignObjects creates a cluster with the name of a Helm release, whose Service
 // for the nodes has the same name as the operator's.
-func TestOperatorKeepsForeignObjects(t *testing.T) {
-	c := Start(t)
-	installOperator(t, c)
-	o := operated{Namespace: c.Namespace(t), cluster: "demo"}
+func operatorKeepsForeignObjects(t *testing.T, c *Cluster) {
+	o := newOperated(t, c, "demo")
 	o.Apply("---\n{apiVersion: v1, kind: Service, metadata: {name: demo-nodes}, spec: {clusterIP: None, selector: {app: helm}}}")
 	o.Apply(o.example("cluster.yaml", "localhost/unused:1"))
 	Eventually(t, "the report of the conflict", func() error {
@@ -104,11 +114,12 @@ func TestOperatorKeepsForeignObjects(t *testing.T) {
 	o.Await("pod/demo-1", "{.metadata.name}", "demo-1")
 }
 
-func operatorSupplyCertificate(t *testing.T, o operated, hosts ...string) {
+func operatorSupplyCertificate(t *testing.T, o operated, hosts ...string) *secure.Authority {
 	ca, err := secure.NewAuthority(rand.Reader, "company", time.Now(), 24*time.Hour)
 	must(t, err)
 	pair, err := ca.Issue(rand.Reader, "large", hosts, time.Now(), 24*time.Hour)
 	must(t, err)
 	at := bytes.Index(pair, []byte("-----BEGIN CERTIFICATE"))
 	o.Apply(fmt.Sprintf("---\n{apiVersion: v1, kind: Secret, metadata: {name: supplied}, stringData: {tls.key: %q, tls.crt: %q, ca.crt: %q}}\n", pair[:at], pair[at:], ca.Certificate()))
+	return ca
 }

@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -15,42 +14,59 @@ import (
 	"github.com/moldau/moldau/internal/admin"
 )
 
-// TestOperator takes a cluster through its life, with a producer and a consumer running until the
-// cluster is deleted.
-func TestOperator(t *testing.T) {
-	c := Start(t)
-	installOperator(t, c)
-	o := operated{c.Namespace(t), "demo", new(atomic.Pointer[x509.CertPool])}
-	released, current := c.ReleasedImage(t), c.CurrentImage(t)
+// operatorUpgrade creates a cluster with the released operator and image, upgrades both, and takes the
+// cluster through its life. A producer and a consumer run until the cluster is deleted.
+func operatorUpgrade(t *testing.T, c *Cluster, operator string) {
+	o, current := newOperated(t, c, "demo"), c.CurrentImage(t)
+	load := o.install(t, o.example("cluster.yaml", c.ReleasedImage(t))+"---\n"+o.example("resources.yaml", ""))
+	before, certificate := o.processes(), o.certificate(1)
+	installOperator(t, c, operator)
+	t.Parallel() // the other tests need the current operator
+	o.stepUnder(t, load, "operator", func(t *testing.T, o operated) {
+		o.Await(o.object(), "{.status.services.connect}", "https://demo-connect."+o.Name+".svc.cluster.local:8083")
+		o.awaitReady()
+		o.expectRunning(before)
+		if !o.certificate(1).Equal(certificate) {
+			t.Error("the new operator has replaced the certificate")
+		}
+	})
+	o.stepUnder(t, load, "image", func(t *testing.T, o operated) { operatorUpgrades(t, o, current) })
+	o.stepUnder(t, load, "certificates", operatorRotatesCertificates)
+	o.stepUnder(t, load, "topics", operatorManagesTopics)
+	o.stepUnder(t, load, "connectors", operatorManagesConnectors)
+	o.stepUnder(t, load, "users", operatorManagesUsers)
+	load.Check()
+	o.step(t, "delete the cluster", func(t *testing.T, o operated) { operatorRetainsData(t, o, current) })
+}
+
+// operatorScaling adds, removes and replaces nodes while a producer and a consumer run.
+func operatorScaling(t *testing.T, c *Cluster) {
+	o := newOperated(t, c, "demo")
+	cluster, _, _ := strings.Cut(o.example("cluster.yaml", c.CurrentImage(t)), "  connect:")
+	load := o.install(t, cluster+o.managedResource("KafkaUser", "admin", "{authentication: {type: scram-sha-512}}"))
+	o.stepUnder(t, load, "scale to five and back", operatorScales)
+	o.stepUnder(t, load, "add and remove a controller", operatorChangesQuorum)
+	o.stepUnder(t, load, "delete a pod and its volume", operatorReplacesVolume)
+	o.stepUnder(t, load, "kill the operator in a roll", operatorSurvivesKill)
+	o.stepUnder(t, load, "dynamic settings", operatorReconfigures)
+	load.Check()
+}
+
+// install creates a cluster with the super user admin, and starts a load.
+func (o operated) install(t *testing.T, manifests string) *Load {
 	o.step(t, "install", func(_ *testing.T, o operated) {
-		o.Apply(o.example("cluster.yaml", released) + "---\n" + o.example("resources.yaml", ""))
+		o.Apply(manifests)
 		o.awaitReady()
 		o.awaitReason("kafkauser/admin", "Ready", "")
 		o.trust()
 		o.Await("poddisruptionbudget/demo-nodes", "{.status.disruptionsAllowed}", "1")
 	})
-	load := StartLoad(t, o.login("admin")...)
-	for _, s := range []struct {
-		name string
-		run  func(*testing.T, operated)
-	}{
-		{"upgrade", func(t *testing.T, o operated) { operatorUpgrades(t, o, current) }},
-		{"scale to five and back", operatorScales},
-		{"add and remove a controller", operatorChangesQuorum},
-		{"delete a pod", operatorReplacesPod},
-		{"delete a pod and its volume", operatorReplacesVolume},
-		{"kill the operator in a roll", operatorSurvivesKill},
-		{"dynamic settings", operatorReconfigures},
-		{"certificates", operatorRotatesCertificates},
-		{"topics", operatorManagesTopics},
-		{"connectors", operatorManagesConnectors},
-		{"users", operatorManagesUsers},
-	} {
-		o.step(t, s.name, s.run)
-		load.Progress()
-	}
-	load.Check()
-	o.step(t, "delete the cluster", func(t *testing.T, o operated) { operatorRetainsData(t, o, current) })
+	return StartLoad(t, o.login("admin")...)
+}
+
+func (o operated) stepUnder(t *testing.T, load *Load, name string, run func(*testing.T, operated)) {
+	o.step(t, name, run)
+	load.Progress()
 }
 
 func operatorUpgrades(t *testing.T, o operated, image string) {

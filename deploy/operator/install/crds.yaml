@@ -44,22 +44,23 @@ spec:
                 description: allowDowntime permits restarts that can never be safe,
                   because a partition or the quorum has too few replicas.
                 type: boolean
-              config:
-                description: config holds broker properties. Cluster-wide dynamic
-                  properties change without a restart.
-                type: object
-                x-kubernetes-preserve-unknown-fields: true
-              connect:
-                description: connect runs Connect workers, which KafkaConnector resources
-                  require.
+              balancer:
+                description: balancer runs the balancer.
                 properties:
+                  allowFrom:
+                    description: allowFrom lists the sources that the network policy
+                      admits instead of networkPolicy.clients.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    type: array
                   config:
-                    description: config holds worker properties.
+                    description: config holds the properties of the service.
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   image:
-                    description: image is the image of the workers. The default is
-                      the image of the cluster.
+                    description: image is the image of the instances. The default
+                      is the image of the cluster.
                     type: string
                   pod:
                     description: pod customizes the pods.
@@ -71,7 +72,22 @@ spec:
                         additionalProperties:
                           type: string
                         type: object
+                      automountServiceAccountToken:
+                        description: automountServiceAccountToken mounts the token
+                          that Vault's Kubernetes login and Vault's injector need.
+                          The default is false.
+                        type: boolean
                       env:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      envFrom:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      initContainers:
                         items:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
@@ -96,19 +112,258 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                       serviceAccountName:
                         type: string
+                      sidecars:
+                        description: sidecars are additional containers.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
                       tolerations:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      topologySpreadConstraints:
+                        description: topologySpreadConstraints replace the default,
+                          which prefers different racks and hosts. A constraint without
+                          a labelSelector selects the pods of its pool or service.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      volumeMounts:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      volumes:
                         items:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         type: array
                     type: object
                   replicas:
-                    description: replicas is the number of workers.
+                    description: replicas is the number of instances. The default
+                      is 1.
                     format: int32
                     minimum: 1
                     type: integer
-                required:
-                - replicas
+                type: object
+              config:
+                description: config holds broker properties. Cluster-wide dynamic
+                  properties change without a restart.
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              connect:
+                description: connect runs Connect workers, which KafkaConnector resources
+                  require.
+                properties:
+                  allowFrom:
+                    description: allowFrom lists the sources that the network policy
+                      admits instead of networkPolicy.clients.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    type: array
+                  config:
+                    description: config holds the properties of the service.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  image:
+                    description: image is the image of the instances. The default
+                      is the image of the cluster.
+                    type: string
+                  pod:
+                    description: pod customizes the pods.
+                    properties:
+                      affinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      automountServiceAccountToken:
+                        description: automountServiceAccountToken mounts the token
+                          that Vault's Kubernetes login and Vault's injector need.
+                          The default is false.
+                        type: boolean
+                      env:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      envFrom:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      initContainers:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      labels:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      nodeSelector:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      priorityClassName:
+                        type: string
+                      resources:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      securityContext:
+                        description: securityContext replaces the default, which runs
+                          the pod as user and group 1000.
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      serviceAccountName:
+                        type: string
+                      sidecars:
+                        description: sidecars are additional containers.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      tolerations:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      topologySpreadConstraints:
+                        description: topologySpreadConstraints replace the default,
+                          which prefers different racks and hosts. A constraint without
+                          a labelSelector selects the pods of its pool or service.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      volumeMounts:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      volumes:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                    type: object
+                  replicas:
+                    description: replicas is the number of instances. The default
+                      is 1.
+                    format: int32
+                    minimum: 1
+                    type: integer
+                type: object
+              console:
+                description: console runs the web console.
+                properties:
+                  allowFrom:
+                    description: allowFrom lists the sources that the network policy
+                      admits instead of networkPolicy.clients.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    type: array
+                  config:
+                    description: config holds the properties of the service.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  image:
+                    description: image is the image of the instances. The default
+                      is the image of the cluster.
+                    type: string
+                  pod:
+                    description: pod customizes the pods.
+                    properties:
+                      affinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      automountServiceAccountToken:
+                        description: automountServiceAccountToken mounts the token
+                          that Vault's Kubernetes login and Vault's injector need.
+                          The default is false.
+                        type: boolean
+                      env:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      envFrom:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      initContainers:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      labels:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      nodeSelector:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      priorityClassName:
+                        type: string
+                      resources:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      securityContext:
+                        description: securityContext replaces the default, which runs
+                          the pod as user and group 1000.
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      serviceAccountName:
+                        type: string
+                      sidecars:
+                        description: sidecars are additional containers.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      tolerations:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      topologySpreadConstraints:
+                        description: topologySpreadConstraints replace the default,
+                          which prefers different racks and hosts. A constraint without
+                          a labelSelector selects the pods of its pool or service.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      volumeMounts:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      volumes:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                    type: object
+                  replicas:
+                    description: replicas is the number of instances. The default
+                      is 1.
+                    format: int32
+                    minimum: 1
+                    type: integer
                 type: object
               deletionPolicy:
                 description: deletionPolicy set to Delete deletes the volume claims
@@ -141,6 +396,311 @@ spec:
                   - name
                   type: object
                 type: array
+              listeners:
+                description: listeners are opened in addition to the SCRAM listener
+                  on port 9092.
+                items:
+                  properties:
+                    allowFrom:
+                      description: allowFrom lists the sources that the network policy
+                        admits. The default is any source for nodeport and loadbalancer,
+                        and otherwise networkPolicy.clients.
+                      items:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      type: array
+                    authentication:
+                      description: authentication selects how clients authenticate.
+                        The default is SCRAM.
+                      properties:
+                        audience:
+                          description: audience is the audience that tokens must have.
+                          type: string
+                        clientCASecretName:
+                          description: clientCASecretName names a Secret whose ca.crt
+                            verifies client certificates. Without it, the listener
+                            accepts the certificates of KafkaUsers.
+                          type: string
+                        issuer:
+                          description: issuer is the URL of the OpenID Connect provider.
+                          type: string
+                        type:
+                          enum:
+                          - scram-sha-512
+                          - tls
+                          - oauth
+                          type: string
+                      required:
+                      - type
+                      type: object
+                    bootstrap:
+                      description: bootstrap customizes the Service that reaches any
+                        ready broker.
+                      properties:
+                        annotations:
+                          additionalProperties:
+                            type: string
+                          type: object
+                        host:
+                          description: host is the host name or IP address that clients
+                            use. The default is the address of the load balancer,
+                            of the Kubernetes node or of the Service.
+                          type: string
+                        loadBalancerIP:
+                          type: string
+                        nodePort:
+                          description: nodePort is the port on the Kubernetes nodes.
+                            By default, Kubernetes chooses it.
+                          format: int32
+                          maximum: 65535
+                          minimum: 1
+                          type: integer
+                        port:
+                          description: port is the port that clients use, and the
+                            port of the Service.
+                          format: int32
+                          maximum: 65535
+                          minimum: 1
+                          type: integer
+                      type: object
+                    brokers:
+                      additionalProperties:
+                        properties:
+                          annotations:
+                            additionalProperties:
+                              type: string
+                            type: object
+                          host:
+                            description: host is the host name or IP address that
+                              clients use. The default is the address of the load
+                              balancer, of the Kubernetes node or of the Service.
+                            type: string
+                          loadBalancerIP:
+                            type: string
+                          nodePort:
+                            description: nodePort is the port on the Kubernetes nodes.
+                              By default, Kubernetes chooses it.
+                            format: int32
+                            maximum: 65535
+                            minimum: 1
+                            type: integer
+                          port:
+                            description: port is the port that clients use, and the
+                              port of the Service.
+                            format: int32
+                            maximum: 65535
+                            minimum: 1
+                            type: integer
+                        type: object
+                      description: brokers customizes the Services of single brokers,
+                        by node ID.
+                      type: object
+                    config:
+                      description: config holds OAuth, TLS and connection properties,
+                        without the prefix listener.name.NAME.
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    domain:
+                      description: domain gives each Service the host name SERVICE.DOMAIN,
+                        and an annotation for ExternalDNS.
+                      type: string
+                    name:
+                      description: name is a part of the names of the listener's Services.
+                      pattern: ^[a-z][a-z0-9]{0,10}$
+                      type: string
+                    port:
+                      description: port is the port of the pods and of the Services.
+                      format: int32
+                      maximum: 65535
+                      minimum: 1024
+                      type: integer
+                    service:
+                      description: service customizes all Services of the listener.
+                      properties:
+                        annotations:
+                          additionalProperties:
+                            type: string
+                          type: object
+                        externalTrafficPolicy:
+                          enum:
+                          - Cluster
+                          - Local
+                          type: string
+                        labels:
+                          additionalProperties:
+                            type: string
+                          type: object
+                        loadBalancerClass:
+                          type: string
+                        loadBalancerSourceRanges:
+                          items:
+                            type: string
+                          type: array
+                      type: object
+                    tlsSecretName:
+                      description: tlsSecretName names a Secret with tls.crt and tls.key.
+                        Without it, the cluster's CA issues the certificate.
+                      type: string
+                    type:
+                      description: type selects the Service that each broker gets.
+                        An internal listener uses the DNS names of the pods instead.
+                      enum:
+                      - internal
+                      - cluster-ip
+                      - nodeport
+                      - loadbalancer
+                      type: string
+                  required:
+                  - name
+                  - port
+                  - type
+                  type: object
+                maxItems: 16
+                type: array
+              mirror:
+                description: mirror copies the cluster that source.bootstrap.servers
+                  names into this cluster.
+                properties:
+                  allowFrom:
+                    description: allowFrom lists the sources that the network policy
+                      admits instead of networkPolicy.clients.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    type: array
+                  config:
+                    description: config holds the properties of the service.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  image:
+                    description: image is the image of the instances. The default
+                      is the image of the cluster.
+                    type: string
+                  pod:
+                    description: pod customizes the pods.
+                    properties:
+                      affinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      automountServiceAccountToken:
+                        description: automountServiceAccountToken mounts the token
+                          that Vault's Kubernetes login and Vault's injector need.
+                          The default is false.
+                        type: boolean
+                      env:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      envFrom:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      initContainers:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      labels:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      nodeSelector:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      priorityClassName:
+                        type: string
+                      resources:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      securityContext:
+                        description: securityContext replaces the default, which runs
+                          the pod as user and group 1000.
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      serviceAccountName:
+                        type: string
+                      sidecars:
+                        description: sidecars are additional containers.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      tolerations:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      topologySpreadConstraints:
+                        description: topologySpreadConstraints replace the default,
+                          which prefers different racks and hosts. A constraint without
+                          a labelSelector selects the pods of its pool or service.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      volumeMounts:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      volumes:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                    type: object
+                  replicas:
+                    description: replicas is the number of instances. The default
+                      is 1.
+                    format: int32
+                    minimum: 1
+                    type: integer
+                type: object
+              monitoring:
+                description: monitoring creates PodMonitors and alerts for the Prometheus
+                  operator.
+                properties:
+                  alerts:
+                    description: alerts set to false omits the PrometheusRule.
+                    type: boolean
+                  interval:
+                    description: interval is the time between two scrapes. The default
+                      is 30s.
+                    pattern: ^[1-9][0-9]*[smh]$
+                    type: string
+                  labels:
+                    additionalProperties:
+                      type: string
+                    description: labels are the labels by which Prometheus selects
+                      monitors and rules.
+                    type: object
+                type: object
+              networkPolicy:
+                description: networkPolicy creates policies that restrict the connections
+                  to the pods.
+                properties:
+                  clients:
+                    description: clients may connect to port 9092 and to the services.
+                      The default is all pods of the namespace.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    type: array
+                  metrics:
+                    description: metrics lists the sources that may connect to port
+                      9644 and to the services.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    type: array
+                type: object
               pools:
                 description: pools are the groups of nodes that share their roles
                   and their pod settings.
@@ -173,7 +733,22 @@ spec:
                           additionalProperties:
                             type: string
                           type: object
+                        automountServiceAccountToken:
+                          description: automountServiceAccountToken mounts the token
+                            that Vault's Kubernetes login and Vault's injector need.
+                            The default is false.
+                          type: boolean
                         env:
+                          items:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          type: array
+                        envFrom:
+                          items:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          type: array
+                        initContainers:
                           items:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
@@ -198,7 +773,32 @@ spec:
                           x-kubernetes-preserve-unknown-fields: true
                         serviceAccountName:
                           type: string
+                        sidecars:
+                          description: sidecars are additional containers.
+                          items:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          type: array
                         tolerations:
+                          items:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          type: array
+                        topologySpreadConstraints:
+                          description: topologySpreadConstraints replace the default,
+                            which prefers different racks and hosts. A constraint
+                            without a labelSelector selects the pods of its pool or
+                            service.
+                          items:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          type: array
+                        volumeMounts:
+                          items:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          type: array
+                        volumes:
                           items:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
@@ -246,6 +846,217 @@ spec:
                 description: rackLabel is the label of a Kubernetes node that becomes
                   broker.rack. The default is topology.kubernetes.io/zone.
                 type: string
+              registry:
+                description: registry runs Schema Registry, which the brokers also
+                  use for schema validation.
+                properties:
+                  allowFrom:
+                    description: allowFrom lists the sources that the network policy
+                      admits instead of networkPolicy.clients.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    type: array
+                  config:
+                    description: config holds the properties of the service.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  image:
+                    description: image is the image of the instances. The default
+                      is the image of the cluster.
+                    type: string
+                  pod:
+                    description: pod customizes the pods.
+                    properties:
+                      affinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      automountServiceAccountToken:
+                        description: automountServiceAccountToken mounts the token
+                          that Vault's Kubernetes login and Vault's injector need.
+                          The default is false.
+                        type: boolean
+                      env:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      envFrom:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      initContainers:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      labels:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      nodeSelector:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      priorityClassName:
+                        type: string
+                      resources:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      securityContext:
+                        description: securityContext replaces the default, which runs
+                          the pod as user and group 1000.
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      serviceAccountName:
+                        type: string
+                      sidecars:
+                        description: sidecars are additional containers.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      tolerations:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      topologySpreadConstraints:
+                        description: topologySpreadConstraints replace the default,
+                          which prefers different racks and hosts. A constraint without
+                          a labelSelector selects the pods of its pool or service.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      volumeMounts:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      volumes:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                    type: object
+                  replicas:
+                    description: replicas is the number of instances. The default
+                      is 1.
+                    format: int32
+                    minimum: 1
+                    type: integer
+                type: object
+              rest:
+                description: rest runs the REST Proxy.
+                properties:
+                  allowFrom:
+                    description: allowFrom lists the sources that the network policy
+                      admits instead of networkPolicy.clients.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    type: array
+                  config:
+                    description: config holds the properties of the service.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  image:
+                    description: image is the image of the instances. The default
+                      is the image of the cluster.
+                    type: string
+                  pod:
+                    description: pod customizes the pods.
+                    properties:
+                      affinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      automountServiceAccountToken:
+                        description: automountServiceAccountToken mounts the token
+                          that Vault's Kubernetes login and Vault's injector need.
+                          The default is false.
+                        type: boolean
+                      env:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      envFrom:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      initContainers:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      labels:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      nodeSelector:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      priorityClassName:
+                        type: string
+                      resources:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      securityContext:
+                        description: securityContext replaces the default, which runs
+                          the pod as user and group 1000.
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      serviceAccountName:
+                        type: string
+                      sidecars:
+                        description: sidecars are additional containers.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      tolerations:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      topologySpreadConstraints:
+                        description: topologySpreadConstraints replace the default,
+                          which prefers different racks and hosts. A constraint without
+                          a labelSelector selects the pods of its pool or service.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      volumeMounts:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      volumes:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                    type: object
+                  replicas:
+                    description: replicas is the number of instances. The default
+                      is 1.
+                    format: int32
+                    minimum: 1
+                    type: integer
+                type: object
               scaling:
                 description: scaling controls the replica moves of a scale-up or a
                   scale-down.
@@ -266,8 +1077,114 @@ spec:
                     pattern: ^[0-9]+(\.[0-9]+)?([KMGTP]i|[kMGTP])?$
                     x-kubernetes-int-or-string: true
                 type: object
+              sql:
+                description: sql runs SQL servers.
+                properties:
+                  allowFrom:
+                    description: allowFrom lists the sources that the network policy
+                      admits instead of networkPolicy.clients.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    type: array
+                  config:
+                    description: config holds the properties of the service.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  image:
+                    description: image is the image of the instances. The default
+                      is the image of the cluster.
+                    type: string
+                  pod:
+                    description: pod customizes the pods.
+                    properties:
+                      affinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      automountServiceAccountToken:
+                        description: automountServiceAccountToken mounts the token
+                          that Vault's Kubernetes login and Vault's injector need.
+                          The default is false.
+                        type: boolean
+                      env:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      envFrom:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      initContainers:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      labels:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      nodeSelector:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      priorityClassName:
+                        type: string
+                      resources:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      securityContext:
+                        description: securityContext replaces the default, which runs
+                          the pod as user and group 1000.
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      serviceAccountName:
+                        type: string
+                      sidecars:
+                        description: sidecars are additional containers.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      tolerations:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      topologySpreadConstraints:
+                        description: topologySpreadConstraints replace the default,
+                          which prefers different racks and hosts. A constraint without
+                          a labelSelector selects the pods of its pool or service.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      volumeMounts:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      volumes:
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                    type: object
+                  replicas:
+                    description: replicas is the number of instances. The default
+                      is 1.
+                    format: int32
+                    minimum: 1
+                    type: integer
+                type: object
               superUsers:
                 description: superUsers are the names of the users that need no ACLs.
+                  Group:NAME names a group of OAuth users.
                 items:
                   type: string
                 type: array
@@ -352,6 +1269,20 @@ spec:
                 description: level is the cluster level.
                 format: int32
                 type: integer
+              listeners:
+                description: listeners holds the addresses of the additional listeners.
+                items:
+                  properties:
+                    bootstrapServers:
+                      description: bootstrapServers is the value of bootstrap.servers
+                        for the listener's clients.
+                      type: string
+                    name:
+                      type: string
+                  required:
+                  - name
+                  type: object
+                type: array
               nodes:
                 items:
                   properties:
@@ -392,6 +1323,11 @@ spec:
                 description: readyNodes is the number of ready pods and the number
                   of wanted nodes, as in 3/3.
                 type: string
+              services:
+                additionalProperties:
+                  type: string
+                description: services holds the URL of each service.
+                type: object
               voters:
                 description: voters lists the members of the metadata quorum.
                 items:
@@ -507,8 +1443,8 @@ spec:
                 format: int64
                 type: integer
               secret:
-                description: secret is the Secret with the generated password of a
-                  user.
+                description: secret is the Secret with the generated password or certificate
+                  of a user.
                 type: string
               secretVersions:
                 description: secretVersions identifies the versions of the Secrets
@@ -720,8 +1656,8 @@ spec:
                 format: int64
                 type: integer
               secret:
-                description: secret is the Secret with the generated password of a
-                  user.
+                description: secret is the Secret with the generated password or certificate
+                  of a user.
                 type: string
               secretVersions:
                 description: secretVersions identifies the versions of the Secrets
@@ -865,8 +1801,8 @@ spec:
                 format: int64
                 type: integer
               secret:
-                description: secret is the Secret with the generated password of a
-                  user.
+                description: secret is the Secret with the generated password or certificate
+                  of a user.
                 type: string
               secretVersions:
                 description: secretVersions identifies the versions of the Secrets

@@ -25,16 +25,22 @@ rules:
     verbs: [get, create, update, delete]
   - apiGroups: [""]
     resources: [services]
-    verbs: [get, create, patch, delete]
+    verbs: [get, list, create, patch, delete]
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [create]
   - apiGroups: [apps]
     resources: [statefulsets]
-    verbs: [get, create, patch, delete]
+    verbs: [get, list, create, patch, delete]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
-    verbs: [get, create, patch]
+    verbs: [get, list, create, patch, delete]
+  - apiGroups: [networking.k8s.io]
+    resources: [networkpolicies]
+    verbs: [get, list, create, patch, delete]
+  - apiGroups: [monitoring.coreos.com]
+    resources: [podmonitors, prometheusrules]
+    verbs: [get, list, create, patch, delete]
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
@@ -47,7 +53,7 @@ metadata: {name: moldau-operator}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: moldau-operator}
 subjects: [{kind: ServiceAccount, name: moldau-operator, namespace: moldau-system}]
 ---
-# The operator reads the zone of the Kubernetes node that runs a broker.
+# The operator reads the zone and the address of the Kubernetes node that runs a broker.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: moldau-operator-racks}

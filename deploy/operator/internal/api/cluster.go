@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	quantity "k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -23,7 +24,7 @@ type ClusterSpec struct {
 	Pools []Pool `json:"pools" schema:"minItems=1"`
 	// Config holds broker properties. Cluster-wide dynamic properties change without a restart.
 	Config resource.Config `json:"config,omitempty"`
-	// SuperUsers are the names of the users that need no ACLs.
+	// SuperUsers are the names of the users that need no ACLs. Group:NAME names a group of OAuth users.
 	SuperUsers []string `json:"superUsers,omitempty"`
 	// RackLabel is the label of a Kubernetes node that becomes broker.rack. The default is topology.kubernetes.io/zone.
 	RackLabel string `json:"rackLabel,omitempty"`
@@ -36,7 +37,43 @@ type ClusterSpec struct {
 	// DeletionPolicy set to Delete deletes the volume claims of removed nodes, and all claims and credentials together with the cluster. The default is Retain.
 	DeletionPolicy string `json:"deletionPolicy,omitempty" schema:"enum=Retain|Delete"`
 	// Connect runs Connect workers, which KafkaConnector resources require.
-	Connect *Connect `json:"connect,omitempty"`
+	Connect *Service `json:"connect,omitempty"`
+	// Registry runs Schema Registry, which the brokers also use for schema validation.
+	Registry *Service `json:"registry,omitempty"`
+	// SQL runs SQL servers.
+	SQL *Service `json:"sql,omitempty"`
+	// REST runs the REST Proxy.
+	REST *Service `json:"rest,omitempty"`
+	// Console runs the web console.
+	Console *Service `json:"console,omitempty"`
+	// Balancer runs the balancer.
+	Balancer *Service `json:"balancer,omitempty"`
+	// Mirror copies the cluster that source.bootstrap.servers names into this cluster.
+	Mirror *Service `json:"mirror,omitempty"`
+	// Listeners are opened in addition to the SCRAM listener on port 9092.
+	Listeners []Listener `json:"listeners,omitempty" schema:"maxItems=16"`
+	// NetworkPolicy creates policies that restrict the connections to the pods.
+	NetworkPolicy *NetworkPolicy `json:"networkPolicy,omitempty"`
+	// Monitoring creates PodMonitors and alerts for the Prometheus operator.
+	Monitoring *Monitoring `json:"monitoring,omitempty"`
+}
+
+// NetworkPolicy lists the sources that may connect, in addition to the cluster's pods and the operator.
+type NetworkPolicy struct {
+	// Clients may connect to port 9092 and to the services. The default is all pods of the namespace.
+	Clients []networkingv1.NetworkPolicyPeer `json:"clients,omitempty"`
+	// Metrics lists the sources that may connect to port 9644 and to the services.
+	Metrics []networkingv1.NetworkPolicyPeer `json:"metrics,omitempty"`
+}
+
+// Monitoring describes the objects for the Prometheus operator.
+type Monitoring struct {
+	// Labels are the labels by which Prometheus selects monitors and rules.
+	Labels map[string]string `json:"labels,omitempty"`
+	// Interval is the time between two scrapes. The default is 30s.
+	Interval string `json:"interval,omitempty" schema:"pattern=^[1-9][0-9]*[smh]$"`
+	// Alerts set to false omits the PrometheusRule.
+	Alerts *bool `json:"alerts,omitempty"`
 }
 
 // Pool is a group of nodes with consecutive IDs.
@@ -76,6 +113,16 @@ type PodSettings struct {
 	Affinity           *corev1.Affinity            `json:"affinity,omitempty"`
 	PriorityClassName  string                      `json:"priorityClassName,omitempty"`
 	ServiceAccountName string                      `json:"serviceAccountName,omitempty"`
+	EnvFrom            []corev1.EnvFromSource      `json:"envFrom,omitempty"`
+	Volumes            []corev1.Volume             `json:"volumes,omitempty"`
+	VolumeMounts       []corev1.VolumeMount        `json:"volumeMounts,omitempty"`
+	InitContainers     []corev1.Container          `json:"initContainers,omitempty"`
+	// Sidecars are additional containers.
+	Sidecars []corev1.Container `json:"sidecars,omitempty"`
+	// AutomountServiceAccountToken mounts the token that Vault's Kubernetes login and Vault's injector need. The default is false.
+	AutomountServiceAccountToken bool `json:"automountServiceAccountToken,omitempty"`
+	// TopologySpreadConstraints replace the default, which prefers different racks and hosts. A constraint without a labelSelector selects the pods of its pool or service.
+	TopologySpreadConstraints []corev1.TopologySpreadConstraint `json:"topologySpreadConstraints,omitempty"`
 	// SecurityContext replaces the default, which runs the pod as user and group 1000.
 	SecurityContext *corev1.PodSecurityContext `json:"securityContext,omitempty"`
 }
@@ -109,13 +156,15 @@ func (s Scaling) Limits() moves.Limits {
 	return moves.Limits{Throttle: s.Throttle.Value()}
 }
 
-// Connect describes the Connect workers of a cluster.
-type Connect struct {
-	// Replicas is the number of workers.
-	Replicas int32 `json:"replicas" schema:"minimum=1"`
-	// Image is the image of the workers. The default is the image of the cluster.
+// Service describes the instances of a service, such as the Connect workers.
+type Service struct {
+	// Replicas is the number of instances. The default is 1.
+	Replicas int32 `json:"replicas,omitempty" schema:"minimum=1"`
+	// Image is the image of the instances. The default is the image of the cluster.
 	Image string `json:"image,omitempty"`
-	// Config holds worker properties.
+	// AllowFrom lists the sources that the network policy admits instead of networkPolicy.clients.
+	AllowFrom []networkingv1.NetworkPolicyPeer `json:"allowFrom,omitempty"`
+	// Config holds the properties of the service.
 	Config resource.Config `json:"config,omitempty"`
 	// Pod customizes the pods.
 	Pod PodSettings `json:"pod,omitzero"`
@@ -134,6 +183,10 @@ type ClusterStatus struct {
 	PendingLevel int32 `json:"pendingLevel,omitempty"`
 	// BootstrapServers is the address for clients in the Kubernetes cluster.
 	BootstrapServers string `json:"bootstrapServers,omitempty"`
+	// Listeners holds the addresses of the additional listeners.
+	Listeners []ListenerStatus `json:"listeners,omitempty"`
+	// Services holds the URL of each service.
+	Services map[string]string `json:"services,omitempty"`
 	// ReadyNodes is the number of ready pods and the number of wanted nodes, as in 3/3.
 	ReadyNodes string `json:"readyNodes,omitempty"`
 	// Voters lists the members of the metadata quorum.

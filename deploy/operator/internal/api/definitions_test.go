@@ -119,7 +119,7 @@ func (c comments) schema(t reflect.Type) object {
 		return object{"x-kubernetes-int-or-string": true, "pattern": `^[0-9]+(\.[0-9]+)?([KMGTP]i|[kMGTP])?$`}
 	case t == reflect.TypeFor[metav1.Time]():
 		return object{"type": "string", "format": "date-time"}
-	case t == reflect.TypeFor[resource.Config](), t == reflect.TypeFor[json.RawMessage](), t.PkgPath() == "k8s.io/api/core/v1":
+	case t == reflect.TypeFor[resource.Config](), t == reflect.TypeFor[json.RawMessage](), strings.HasPrefix(t.PkgPath(), "k8s.io/api/"):
 		return object{"type": "object", "x-kubernetes-preserve-unknown-fields": true}
 	}
 	switch t.Kind() {

@@ -29,9 +29,10 @@ const (
 	// AnnotationDeletionPolicy set to Delete makes the deletion of a KafkaTopic delete its topic.
 	AnnotationDeletionPolicy = resource.Group + "/deletion-policy"
 	// Each change of one of these annotations of a cluster is a request.
-	AnnotationRestart   = resource.Group + "/restart"
-	AnnotationRenew     = resource.Group + "/renew-certificate"
-	AnnotationReplaceCA = resource.Group + "/replace-ca"
+	AnnotationRestart         = resource.Group + "/restart"
+	AnnotationRenew           = resource.Group + "/renew-certificate"
+	AnnotationReplaceCA       = resource.Group + "/replace-ca"
+	AnnotationReplaceClientCA = resource.Group + "/replace-client-ca"
 	// Finalizer delays the deletion of a resource until the operator has cleaned up.
 	Finalizer = resource.Group + "/cleanup"
 )
@@ -74,7 +75,7 @@ type ManagedStatus struct {
 	Cluster string `json:"cluster,omitempty"`
 	// Name is the name of the topic, user or connector in the cluster.
 	Name string `json:"name,omitempty"`
-	// Secret is the Secret with the generated password of a user.
+	// Secret is the Secret with the generated password or certificate of a user.
 	Secret string `json:"secret,omitempty"`
 	// SecretVersions identifies the versions of the Secrets whose values the cluster has.
 	SecretVersions string `json:"secretVersions,omitempty"`

@@ -23,7 +23,6 @@ import (
 )
 
 const (
-	keyIssuer     = "issuer.json"
 	keyExtendedAt = "extended-at"
 	// defaultOverlap is the default of spec.tls.caOverlapHours.
 	defaultOverlap = 30 * 24 * time.Hour
@@ -78,43 +77,62 @@ func (p *pass) targetIdentity(ctx context.Context, current pki.Identity, served 
 	if err := p.kube.Get(ctx, client.ObjectKey{Namespace: p.Namespace, Name: name}, &secret); err != nil {
 		return pki.Identity{}, fmt.Errorf("cannot read spec.tls.secretName: %w", err)
 	}
-	id := pki.Identity{
-		KeyPair: slices.Concat(secret.Data[corev1.TLSPrivateKeyKey], []byte("\n"), secret.Data[corev1.TLSCertKey]), Trusted: secret.Data[render.KeyTrusted],
-	}
-	if err := id.Check(p.RequiredHosts(p.Spec.Connect != nil), time.Now()); err != nil {
+	id := pki.Identity{KeyPair: keyPairOf(&secret), Trusted: secret.Data[render.KeyTrusted]}
+	if err := id.Check(p.RequiredHosts(), time.Now()); err != nil {
 		return id, fmt.Errorf("cannot use tls.key, tls.crt and ca.crt of the Secret %s: %w", name, err)
 	}
 	return id, nil
 }
 
+func keyPairOf(secret *corev1.Secret) []byte {
+	return slices.Concat(secret.Data[corev1.TLSPrivateKeyKey], []byte("\n"), secret.Data[corev1.TLSCertKey])
+}
+
 func (p *pass) generatedIdentity(ctx context.Context, current pki.Identity, served bool) (pki.Identity, error) {
-	var issuer pki.Issuer
-	secret, err := p.secret(ctx, p.IssuerSecret())
+	secret, issuer, err := p.loadIssuer(ctx, p.IssuerSecret())
+	if err != nil {
+		return current, err
+	}
+	issuer, change, err := issuer.Advance(pki.Request{
+		Name: p.object.Name, Hosts: p.Hosts(), Now: time.Now(), Random: rand.Reader, Overlap: p.overlap(), Served: served && issuer.Issued(current),
+		Renew: p.object.Annotations[api.AnnotationRenew], Replace: p.object.Annotations[api.AnnotationReplaceCA],
+	})
+	if err == nil && change != "" {
+		err = p.storeIssuer(ctx, secret, issuer, change)
+	}
+	if err == nil {
+		p.issuer = issuer
+	}
+	return issuer.Identity, err
+}
+
+func (p *pass) overlap() time.Duration {
+	if hours := p.Spec.TLS.CAOverlapHours; hours != nil {
+		return time.Duration(*hours) * time.Hour
+	}
+	return defaultOverlap
+}
+
+func (p *pass) loadIssuer(ctx context.Context, name string) (secret *corev1.Secret, issuer pki.Issuer, err error) {
+	secret, err = p.secret(ctx, name)
 	if err == nil && len(secret.Data) > 0 {
-		err = json.Unmarshal(secret.Data[keyIssuer], &issuer)
+		err = json.Unmarshal(secret.Data[render.KeyIssuer], &issuer)
 	}
 	if err != nil {
-		return current, fmt.Errorf("cannot read the Secret %s: %w", p.IssuerSecret(), err)
+		return nil, issuer, fmt.Errorf("cannot read the Secret %s: %w", name, err)
 	}
-	request := pki.Request{
-		Name: p.object.Name, Hosts: p.Hosts(), Now: time.Now(), Random: rand.Reader, Overlap: defaultOverlap, Served: served && issuer.Issued(current),
-		Renew: p.object.Annotations[api.AnnotationRenew], Replace: p.object.Annotations[api.AnnotationReplaceCA],
-	}
-	if hours := p.Spec.TLS.CAOverlapHours; hours != nil {
-		request.Overlap = time.Duration(*hours) * time.Hour
-	}
-	issuer, change, err := issuer.Advance(request)
-	if err != nil || change == "" {
-		return issuer.Identity, err
-	}
+	return secret, issuer, nil
+}
+
+func (p *pass) storeIssuer(ctx context.Context, secret *corev1.Secret, issuer pki.Issuer, change string) error {
 	text, err := json.Marshal(issuer)
 	if err == nil {
-		err = p.store(ctx, secret, map[string][]byte{keyIssuer: text})
+		err = p.store(ctx, secret, map[string][]byte{render.KeyIssuer: text})
 	}
 	if err == nil {
 		p.event(ctx, corev1.EventTypeNormal, rotating, change)
 	}
-	return issuer.Identity, err
+	return err
 }
 
 // served reports whether every running node presents the certificate of an identity. A node that

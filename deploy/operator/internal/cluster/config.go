@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/declare/resource"
 	"github.com/moldau/moldau/internal/protocol/ownership"
 
 	"github.com/moldau/moldau/deploy/operator/internal/managed"
@@ -33,6 +34,9 @@ func (p *pass) syncDynamicConfig(ctx context.Context) error {
 	}
 	for _, name := range names {
 		markers = append(markers, ownership.OperatorPrefix+name)
+	}
+	for _, s := range p.Enabled() {
+		markers = append(markers, ownership.OperatorObject(resource.KindUser, p.Account(s).User))
 	}
 	// The names are recorded first, so that an operator that is killed still knows what to reset.
 	p.status.DynamicConfig = owned

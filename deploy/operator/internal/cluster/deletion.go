@@ -51,7 +51,7 @@ func (p *pass) deleteData(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, name := range []string{names.CredentialsSecret(), names.IssuerSecret(), names.TLSSecret(), names.TrustSecret()} {
+	for _, name := range []string{names.CredentialsSecret(), names.IssuerSecret(), names.TLSSecret(), names.TrustSecret(), names.ListenerSecret(), names.ClientIssuerSecret()} {
 		secret, err := p.secret(ctx, name)
 		if err == nil && secret.UID != "" {
 			err = p.remove(ctx, secret)

@@ -11,7 +11,7 @@ import (
 )
 
 // syncLevel reports the level of a cluster whose nodes match the spec. A finalization cannot be undone,
-// so it also waits for the Connect workers and for all other work.
+// so it also waits for the services and for all other work.
 func (p *pass) syncLevel(ctx context.Context) error {
 	ctx, cancel := p.admin.Bound(ctx)
 	defer cancel()

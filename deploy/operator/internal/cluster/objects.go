@@ -19,6 +19,13 @@ import (
 
 // apply creates or updates objects with server-side apply, which keeps the fields that users add.
 func (p *pass) apply(ctx context.Context, objects ...client.Object) error {
+	return applyAll(ctx, p, objects)
+}
+
+func applyAll[T client.Object](ctx context.Context, p *pass, objects []T) error {
+	for _, o := range objects {
+		p.keep(o)
+	}
 	for _, o := range objects {
 		kind, err := p.kube.GroupVersionKindFor(o)
 		if err != nil {
@@ -39,6 +46,20 @@ func (p *pass) apply(ctx context.Context, objects ...client.Object) error {
 		}
 	}
 	return nil
+}
+
+// syncMonitors applies the objects for the Prometheus operator.
+func (p *pass) syncMonitors(ctx context.Context) error {
+	monitors, err := p.Monitors(p.alerts)
+	if err != nil {
+		return err
+	}
+	err = applyAll(ctx, p, monitors)
+	if isUnknownKind(err) {
+		p.warnings = append(p.warnings, "spec.monitoring has no effect until the Prometheus operator is installed")
+		return nil
+	}
+	return err
 }
 
 // checkOwnership returns an error if another application, such as a Helm release, uses the name of
@@ -89,6 +110,9 @@ func (p *pass) maintainClaim(ctx context.Context, claim *corev1.PersistentVolume
 	want, size, class := n.Pool.Storage, claim.Spec.Resources.Requests.Storage(), claim.Spec.StorageClassName
 	if want.Size.Cmp(*size) < 0 || want.Class != nil && class != nil && *want.Class != *class {
 		p.warnings = append(p.warnings, fmt.Sprintf("the claim %s cannot shrink or change its storage class: move the nodes to a new pool", claim.Name))
+	}
+	if progress := resizeProgress(claim, want.Size); progress != "" {
+		p.await("ExpandingVolumes", progress)
 	}
 	if want.Size.Cmp(*size) <= 0 || claim.Status.Phase != corev1.ClaimBound {
 		return nil

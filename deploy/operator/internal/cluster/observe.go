@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -59,13 +60,25 @@ func (p *pass) observeKubernetes(ctx context.Context) error {
 			ID: id, Wanted: p.Wanted[id].Roles, Record: records[id], Volume: volumeState(p.claims[id]), Pod: podPhase(p.pods[id]),
 		})
 	}
+	p.comparePods()
+	return nil
+}
+
+// comparePods compares each pod with the pod that the operator would create.
+func (p *pass) comparePods() {
 	for i := range p.state.Nodes {
-		if n := &p.state.Nodes[i]; n.Pod != decide.Missing {
-			n.PodRoles = decide.ParseRoles(p.pods[n.ID].Annotations[render.AnnotationRoles])
-			n.Outdated = p.Outdated(p.pods[n.ID], n.Pod == decide.Ready, p.node(n.ID), p.discovery())
+		n := &p.state.Nodes[i]
+		node, pod := p.node(n.ID), p.pods[n.ID]
+		n.Unexposed = (n.Held | n.Wanted).Has(decide.Broker) && len(node.Addresses) < len(p.Spec.Listeners)
+		if pod == nil {
+			continue
+		}
+		n.PodRoles = decide.ParseRoles(pod.Annotations[render.AnnotationRoles])
+		n.Outdated = p.Outdated(pod, n.Pod == decide.Ready, node, p.discovery()) || awaitsRemount(p.claims[n.ID], pod, time.Now())
+		if n.Unexposed && n.Pod == decide.Ready { // its successor would not have the listener
+			n.Outdated = false
 		}
 	}
-	return nil
 }
 
 // byNode indexes objects by their node IDs. It skips objects with other names, such as copies for debugging.
@@ -86,7 +99,13 @@ func byNode[T any, P interface {
 // node returns the description of a node with the roles that it holds.
 func (p *pass) node(id int32) render.Node {
 	i := slices.IndexFunc(p.state.Nodes, func(n decide.Node) bool { return n.ID == id })
-	return render.Node{ID: id, Roles: p.state.Nodes[i].Held, Pool: p.Pool(id, p.pools[id])}
+	n := render.Node{ID: id, Roles: p.state.Nodes[i].Held, Pool: p.Pool(id, p.pools[id]), Addresses: map[string]render.Address{}}
+	for listener, addresses := range p.addresses {
+		if a, known := addresses[id]; known {
+			n.Addresses[listener] = a
+		}
+	}
+	return n
 }
 
 func (p *pass) discovery() render.Discovery {

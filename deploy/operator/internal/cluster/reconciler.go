@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -21,17 +22,20 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/moldau/moldau/deploy/monitoring"
 	"github.com/moldau/moldau/internal/admin"
 
 	"github.com/moldau/moldau/deploy/operator/internal/access"
 	"github.com/moldau/moldau/deploy/operator/internal/api"
 	"github.com/moldau/moldau/deploy/operator/internal/decide"
+	"github.com/moldau/moldau/deploy/operator/internal/pki"
 	"github.com/moldau/moldau/deploy/operator/internal/render"
 )
 
 const (
-	// The pauses before the next pass: after a step, while waiting, and for a ready cluster.
-	stepPause, waitPause, readyPause = 200 * time.Millisecond, 3 * time.Second, 30 * time.Second
+	// The pauses before the next pass: after a step, while waiting, and for a ready cluster. The last
+	// pause is also how long the disruption budget can miss a replica that has left the ISR.
+	stepPause, waitPause, readyPause = 200 * time.Millisecond, 3 * time.Second, 10 * time.Second
 	// passTimeout limits one pass.
 	passTimeout = 2 * time.Minute
 	// provisionRoundsMax limits how often one pass provisions and observes again.
@@ -47,11 +51,21 @@ type reconciler struct {
 	events  events.EventRecorder
 	metrics *metrics
 	domain  string
+	home    string // the namespace of the operator
+	alerts  []byte // a Prometheus rule file
 }
 
 // Register adds the controllers for clusters and racks to a manager. kube must not use a cache.
-func Register(m manager.Manager, kube client.Client, domain string) error {
-	r := &reconciler{kube: kube, cache: m.GetCache(), events: m.GetEventRecorder("moldau-operator"), metrics: newMetrics(), domain: domain}
+// home is the namespace of the operator.
+func Register(m manager.Manager, kube client.Client, domain, home string) error {
+	files, err := monitoring.Files()
+	if err != nil {
+		return err
+	}
+	r := &reconciler{
+		kube: kube, cache: m.GetCache(), events: m.GetEventRecorder("moldau-operator"), metrics: newMetrics(),
+		domain: domain, home: home, alerts: files["prometheus/alerts.yml"],
+	}
 	toCluster := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, o client.Object) []reconcile.Request {
 		return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: o.GetNamespace(), Name: o.GetLabels()[api.LabelCluster]}}}
 	})
@@ -71,8 +85,12 @@ type pass struct {
 	status *api.ClusterStatus // becomes object.Status when it is saved
 	*render.Cluster
 
-	connectPassword string
-	tlsDigest       string // identifies the content of the Secret that the nodes mount
+	credentials map[string][]byte
+	issuer      pki.Issuer          // has no CA if the user supplies the certificate
+	tlsDigest   string              // identifies the content of the Secrets that the nodes mount
+	addresses   map[string]exposure // of the listeners whose TLS files exist
+	unaddressed []string            // the Services that have no address yet
+	kept        map[string]bool     // KIND/NAME of the objects that the spec needs
 
 	login  access.Login
 	admin  *admin.Client // nil unless state.Observed is set
@@ -92,7 +110,7 @@ type pass struct {
 func (r *reconciler) Reconcile(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, passTimeout)
 	defer cancel()
-	p := &pass{reconciler: r, object: &api.Cluster{}}
+	p := &pass{reconciler: r, object: &api.Cluster{}, addresses: map[string]exposure{}, kept: map[string]bool{}}
 	if err := r.kube.Get(ctx, request.NamespacedName, p.object); err != nil {
 		r.metrics.forget(request.NamespacedName)
 		return reconcile.Result{}, client.IgnoreNotFound(err)
@@ -157,23 +175,35 @@ func (p *pass) run(ctx context.Context) (decide.Step, error) {
 		return none, err
 	}
 	p.fail(err)
+	p.fail(applyAll(ctx, p, p.NetworkPolicies(p.home)))
+	if err := p.syncListeners(ctx); err != nil {
+		return none, err
+	}
+	if len(p.unaddressed) > 0 {
+		p.await(waitingForAddress, "waiting for the load balancers of the Services "+strings.Join(p.unaddressed, ", "))
+	}
+	p.fail(p.syncMonitors(ctx))
 	if err := p.provision(ctx); err != nil {
 		return none, err
 	}
 	if p.unreachable = p.observeCluster(ctx); p.unreachable == nil {
 		defer p.admin.Close()
 		p.fail(p.syncDynamicConfig(ctx))
-		p.fail(p.syncConnect(ctx))
+		p.syncServices(ctx)
 	}
 	p.fail(p.maintain(ctx))
 	step := decide.Next(p.state)
 	if step.Action == decide.CheckStop {
 		if err := p.checkStop(ctx, step.Node); err != nil {
-			return decide.Step{Action: decide.Wait, Reason: step.Reason, Message: fmt.Sprintf("%s: %v", step.Message, err)}, nil
+			step = decide.Step{Action: decide.Wait, Reason: step.Reason, Message: fmt.Sprintf("%s: %v", step.Message, err)}
+		} else {
+			step = decide.Next(p.state)
 		}
-		step = decide.Next(p.state)
 	}
 	p.fail(p.apply(ctx, p.DisruptionBudget(decide.MinAvailable(p.state, step))))
+	if p.state.Observed {
+		p.fail(p.prune(ctx))
+	}
 	if step.Action == decide.Done {
 		return step, p.syncLevel(ctx)
 	}

@@ -32,7 +32,7 @@ func (p *pass) secret(ctx context.Context, name string) (*corev1.Secret, error) 
 
 // store writes the data of a Secret if it has changed. It fails if the Secret has changed since it was read.
 func (p *pass) store(ctx context.Context, secret *corev1.Secret, data map[string][]byte) error {
-	if maps.EqualFunc(secret.Data, data, bytes.Equal) {
+	if secret.ResourceVersion != "" && maps.EqualFunc(secret.Data, data, bytes.Equal) {
 		return nil
 	}
 	if secret.Data = data; secret.ResourceVersion == "" {
@@ -41,23 +41,16 @@ func (p *pass) store(ctx context.Context, secret *corev1.Secret, data map[string
 	return p.kube.Update(ctx, secret)
 }
 
-// syncCredentials generates the passwords of a new cluster, and loads the operator's password.
+// syncCredentials generates the passwords of a new cluster or service, and loads the operator's password.
 func (p *pass) syncCredentials(ctx context.Context) error {
 	secret, err := p.secret(ctx, p.CredentialsSecret())
 	if err != nil {
 		return err
 	}
-	if len(secret.Data) == 0 {
-		if p.state.Formed {
-			return fmt.Errorf("the Secret %s is missing, and the cluster would reject new passwords: restore the Secret", secret.Name)
-		}
-		connect := rand.Text()
-		err = p.store(ctx, secret, map[string][]byte{
-			render.KeyPassword: []byte(rand.Text()), render.KeyConnectPassword: []byte(connect),
-			render.KeyNodeLogin:    []byte("sasl.jaas.config=" + render.JAAS(render.NodeUser, rand.Text()) + "\n"),
-			render.KeyConnectLogin: []byte("sasl.jaas.config=" + render.JAAS(render.ConnectUser, connect) + "\n"),
-		})
+	if len(secret.Data) == 0 && p.state.Formed {
+		return fmt.Errorf("the Secret %s is missing, and the cluster would reject new passwords: restore the Secret", secret.Name)
 	}
-	p.login.Password, p.connectPassword = string(secret.Data[render.KeyPassword]), string(secret.Data[render.KeyConnectPassword])
-	return err
+	p.credentials = p.Credentials(secret.Data, rand.Text)
+	p.login.Password = string(p.credentials[render.KeyPassword])
+	return p.store(ctx, secret, p.credentials)
 }

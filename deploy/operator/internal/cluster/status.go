@@ -1,9 +1,11 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -43,11 +45,14 @@ func (p *pass) report(ctx context.Context, step decide.Step) error {
 
 // summarize returns the reason and the message of the Ready condition, and whether the user must act.
 func (p *pass) summarize(step decide.Step) (reason, message string, alarming bool) {
+	address := slices.IndexFunc(p.pending, func(s decide.Step) bool { return s.Reason == waitingForAddress })
 	switch {
 	case p.invalid != nil:
 		return "InvalidSpec", strings.ReplaceAll(p.invalid.Error(), "\n", "; "), true
 	case len(p.failures) > 0:
 		return "Failed", strings.ReplaceAll(errors.Join(p.failures...).Error(), "\n", "; "), true
+	case address >= 0 && step.Action == decide.Wait && step.Reason != decide.Unavailable:
+		return waitingForAddress, p.pending[address].Message + "; " + step.Message + p.podTrouble(), false
 	case step.Action == decide.Wait:
 		return step.Reason, step.Message + p.podTrouble(), step.Reason == decide.RestartBlocked || step.Reason == decide.Unavailable
 	case step.Action != decide.Done:
@@ -61,30 +66,37 @@ func (p *pass) summarize(step decide.Step) (reason, message string, alarming boo
 // podTrouble explains why the first pod that has crashed or is pending does not run.
 func (p *pass) podTrouble() string {
 	for _, n := range p.state.Nodes {
-		if n.Pod != decide.Crashed && n.Pod != decide.Pending {
-			continue
-		}
-		pod := p.pods[n.ID]
-		c, cause := containerStatus(pod), ""
-		for _, condition := range pod.Status.Conditions {
-			if condition.Type == corev1.PodScheduled {
-				cause = condition.Message
-			}
-		}
-		if c.State.Waiting != nil {
-			cause = c.State.Waiting.Message
-		}
-		for _, exit := range []*corev1.ContainerStateTerminated{c.LastTerminationState.Terminated, c.State.Terminated} {
-			if exit != nil { // the last line of a node's log gives the reason for its exit
-				log := strings.TrimSpace(exit.Reason + "\n" + exit.Message)
-				cause = log[strings.LastIndex(log, "\n")+1:]
-			}
-		}
-		if cause != "" {
-			return fmt.Sprintf(" (pod %s: %s)", pod.Name, cause)
+		if trouble := troubleOf(p.pods[n.ID]); trouble != "" {
+			return trouble
 		}
 	}
 	return ""
+}
+
+// troubleOf explains why a pod has crashed or is pending, or returns "". The pod may be nil.
+func troubleOf(pod *corev1.Pod) string {
+	if phase := podPhase(pod); phase != decide.Crashed && phase != decide.Pending {
+		return ""
+	}
+	c, cause := containerStatus(pod), ""
+	for _, condition := range pod.Status.Conditions {
+		if condition.Type == corev1.PodScheduled {
+			cause = condition.Message
+		}
+	}
+	if c.State.Waiting != nil {
+		cause = cmp.Or(c.State.Waiting.Message, c.State.Waiting.Reason)
+	}
+	for _, exit := range []*corev1.ContainerStateTerminated{c.LastTerminationState.Terminated, c.State.Terminated} {
+		if exit != nil { // the last line of the log gives the reason for the exit
+			log := strings.TrimSpace(exit.Reason + "\n" + exit.Message)
+			cause = log[strings.LastIndex(log, "\n")+1:]
+		}
+	}
+	if cause == "" {
+		return ""
+	}
+	return fmt.Sprintf(" (pod %s: %s)", pod.Name, cause)
 }
 
 func (p *pass) describeNodes() {

@@ -153,3 +153,18 @@ func TestMinAvailable(t *testing.T) {
 		t.Errorf("got %d when idle, %d in a restart and %d with a lagging replica, want 4, 5 and 5", idle, restarting, lagging)
 	}
 }
+
+func TestOnlyNewBrokersWaitForTheirListeners(t *testing.T) {
+	const both = Broker | Controller
+	s := State{Formed: true, Nodes: []Node{
+		{ID: 1, Wanted: both, Record: Record{Held: both}, Volume: VolumePresent, Unexposed: true},
+		{ID: 2, Wanted: both, Unexposed: true},
+	}}
+	if steps := Provision(s); len(steps) != 1 || steps[0].Action != CreatePod || steps[0].Node != 1 {
+		t.Errorf("got %+v, want only the pod of node 1", steps)
+	}
+	s.Formed = false
+	if steps := Provision(s); len(steps) != 0 {
+		t.Errorf("node 1 would bootstrap without node 2: %+v", steps)
+	}
+}

@@ -1,10 +1,15 @@
 package decide
 
+import "slices"
+
 // Provision returns the steps that give each node its volume claim and its pod. The steps are
 // independent, so a failure for one node does not delay the others. None of them stops a running
 // process. The caller observes the state again and repeats the call until it returns no steps.
 func Provision(s State) (steps []Step) {
 	// The first pods list all controllers, so the records must be complete before any pod is created.
+	if !s.Formed && slices.ContainsFunc(s.Nodes, postponed) {
+		return nil
+	}
 	for _, phase := range []func(*State, Node) *Step{provisionVolume, provisionPod} {
 		for _, n := range s.Nodes {
 			if next := phase(&s, n); next != nil {
@@ -18,8 +23,14 @@ func Provision(s State) (steps []Step) {
 	return steps
 }
 
+// postponed reports whether a new broker must wait, because some clients could not reach its
+// partitions. An existing broker does not wait, and starts without the listener.
+func postponed(n Node) bool { return n.Unexposed && n.Held == 0 }
+
 func provisionVolume(s *State, n Node) *Step {
 	switch {
+	case postponed(n):
+		return nil
 	case n.Volume == VolumeMissing && n.Held|n.Wanted != 0:
 		n.Held |= n.Wanted
 		return step(CreateVolume, n, Provisioning, "creating the volume claim of node %d", n.ID)

@@ -79,6 +79,8 @@ type Node struct {
 	Pod      Phase
 	PodRoles Roles
 	Outdated bool // the pod differs from the pod that the operator would create
+	// Unexposed means that a listener of the broker has no address or no certificate yet.
+	Unexposed bool
 
 	// The other fields are valid only if State.Observed is set.
 	Registered, InService bool // as a broker

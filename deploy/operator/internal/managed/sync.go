@@ -75,7 +75,7 @@ func (s *shared) sync(ctx context.Context, i *item, rival string) error {
 		return err
 	}
 	if spec, ok := i.Spec.(*resource.UserSpec); ok {
-		if err := s.generatePassword(ctx, i, spec); err != nil {
+		if err := s.generateCredentials(ctx, i, spec); err != nil {
 			return err
 		}
 	}

@@ -2,7 +2,6 @@ package pki
 
 import (
 	"bytes"
-	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
@@ -35,14 +34,8 @@ func (id Identity) Leaf() *x509.Certificate {
 
 // Check returns an error unless nodes with this identity can reach each other at the given hosts.
 func (id Identity) Check(hosts []string, now time.Time) error {
-	pair, err := tls.X509KeyPair(id.KeyPair, id.KeyPair)
-	if err != nil {
+	if err := CheckKeyPair(id.KeyPair, hosts, now); err != nil {
 		return err
-	}
-	for _, host := range hosts {
-		if err := pair.Leaf.VerifyHostname(host); err != nil {
-			return err
-		}
 	}
 	if err := verify(id.KeyPair, id.Trusted, now); err != nil {
 		return fmt.Errorf("the CA certificate does not verify the certificate: %w", err)

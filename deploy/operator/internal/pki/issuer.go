@@ -61,9 +61,7 @@ func (i Issuer) Advance(r Request) (next Issuer, change string, err error) {
 	}
 	if change == "" {
 		_, hosts, end, err := secure.Issued(i.Identity.KeyPair)
-		// A certificate cannot outlive its CA, so renewing it near the CA's end would gain nothing.
-		due := end.Sub(r.Now) < certificateLife/3 && end.Before(notAfter(i.Signer))
-		if err == nil && !due && slices.Equal(hosts, r.Hosts) && (r.Renew == "" || r.Renew == i.Renewed) {
+		if err == nil && !i.due(end, r.Now) && slices.Equal(hosts, r.Hosts) && (r.Renew == "" || r.Renew == i.Renewed) {
 			return i, "", nil
 		}
 		change = "renewed the certificate of the nodes"
@@ -75,6 +73,12 @@ func (i Issuer) Advance(r Request) (next Issuer, change string, err error) {
 	i.Renewed, i.Identity.Trusted = r.Renew, slices.Concat(i.Previous, signer.Certificate(), certificatesOf(i.Next))
 	i.Identity.KeyPair, err = signer.Issue(r.Random, r.Name, r.Hosts, r.Now, certificateLife)
 	return i, change, err
+}
+
+// due reports whether a certificate must be renewed. A certificate cannot outlive its CA, so
+// renewing it near the CA's end would gain nothing.
+func (i Issuer) due(end, now time.Time) bool {
+	return end.Sub(now) < certificateLife/3 && end.Before(notAfter(i.Signer))
 }
 
 // advanceAuthority creates the first CA, or moves a replacement to its next stage.

@@ -32,7 +32,12 @@ type Node struct {
 	ID    int32
 	Roles decide.Roles
 	Pool  *api.Pool
+	// Addresses holds the advertised addresses, by the name of the listener. A broker does not open
+	// a listener without an address.
+	Addresses map[string]Address
 }
+
+func (n Node) isBroker() bool { return n.Roles.Has(decide.Broker) }
 
 // New validates a spec, which need not be the current spec of the resource.
 func New(object *api.Cluster, text []byte, domain string) (*Cluster, error) {
@@ -44,7 +49,7 @@ func New(object *api.Cluster, text []byte, domain string) (*Cluster, error) {
 		Names: Names{object.Name, object.Namespace, domain}, Spec: spec, Wanted: map[int32]Node{},
 		owner: *metav1.NewControllerRef(object, api.GroupVersion().WithKind(api.KindCluster)), restart: object.Annotations[api.AnnotationRestart],
 	}
-	if err := errors.Join(c.addPools(), c.checkNames()); err != nil {
+	if err := errors.Join(c.addPools(), c.checkNames(), c.checkListeners(), c.checkPolicy()); err != nil {
 		return nil, err
 	}
 	return c, c.checkProperties()
@@ -77,7 +82,7 @@ func (c *Cluster) addPools() error {
 			if other, taken := c.Wanted[id]; taken {
 				return fmt.Errorf("pools %s and %s both contain node %d: set firstNodeId so that their IDs do not overlap", other.Pool.Name, pool.Name, id)
 			}
-			c.Wanted[id] = Node{id, poolRoles(pool), pool}
+			c.Wanted[id] = Node{ID: id, Roles: poolRoles(pool), Pool: pool}
 			all |= poolRoles(pool)
 		}
 	}
@@ -98,19 +103,17 @@ func poolRoles(pool *api.Pool) (roles decide.Roles) {
 func (c *Cluster) checkNames() error {
 	problems := []error{checkConfig("spec.config", c.Spec.Config, true)}
 	for _, pool := range c.Spec.Pools {
-		problems = append(problems, checkConfig("the config of pool "+pool.Name, pool.Config, true))
+		problems = append(problems, checkConfig("the config of pool "+pool.Name, pool.Config, true), checkPod("the pod of pool "+pool.Name, pool.Pod))
 		for _, name := range pool.Config.Names() {
 			if _, shared := c.Spec.Config[name]; shared && isDynamic(name) {
 				problems = append(problems, fmt.Errorf("%s in pool %s would have no effect, because the dynamic value from spec.config takes precedence", name, pool.Name))
 			}
 		}
 	}
-	if c.Spec.Connect != nil {
-		problems = append(problems, checkConfig("spec.connect.config", c.Spec.Connect.Config, false))
-	}
+	problems = append(problems, c.checkServices()...)
 	for _, user := range c.Spec.SuperUsers {
-		if user == "" || strings.ContainsAny(user, ";:") {
-			problems = append(problems, fmt.Errorf("invalid name %q in spec.superUsers: must be a user name without 'User:' and ';'", user))
+		if name := strings.TrimPrefix(user, groupPrefix); name == "" || strings.ContainsAny(name, ";:") {
+			problems = append(problems, fmt.Errorf("invalid name %q in spec.superUsers: must be a user name without 'User:' and ';', or Group:NAME", user))
 		}
 	}
 	return errors.Join(problems...)
@@ -133,8 +136,12 @@ func checkConfig(where string, properties resource.Config, broker bool) error {
 
 // checkProperties loads the properties of each pool as a node would, so that an invalid value never reaches a pod.
 func (c *Cluster) checkProperties() error {
+	addresses := map[string]Address{}
+	for _, l := range c.Spec.Listeners {
+		addresses[l.Name] = Address{c.host(c.bootstrap()), l.Port}
+	}
 	for i, pool := range c.Spec.Pools {
-		all := c.properties(Node{1, poolRoles(&pool), &c.Spec.Pools[i]})
+		all := c.properties(Node{1, poolRoles(&pool), &c.Spec.Pools[i], addresses})
 		maps.Copy(all, c.Dynamic())
 		all["controller.quorum.bootstrap.servers"], all["sasl.jaas.config"] = c.Address(2, ControllerPort), JAAS(NodeUser, "unused")
 		var list []config.Property

@@ -42,6 +42,10 @@ const (
 	// AnnotationRack names the ConfigMap from which a pod reads its rack.
 	AnnotationRack      = resource.Group + "/rack-config-map"
 	AnnotationRackLabel = resource.Group + "/rack-label"
+	// AnnotationNodeAddress lists the key pairs that must cover the address of a pod's Kubernetes node.
+	AnnotationNodeAddress = resource.Group + "/node-address-certificates"
+	// AnnotationAccount identifies the account that the operator has created for a service.
+	AnnotationAccount = resource.Group + "/account"
 	// AnnotationTLS identifies the TLS files that a pod should have.
 	AnnotationTLS      = resource.Group + "/tls"
 	annotationRevision = resource.Group + "/revision"
@@ -50,20 +54,20 @@ const (
 
 // The values of LabelComponent.
 const (
-	ComponentNode    = "node"
-	ComponentSecret  = "secret"
-	componentConnect = "connect"
+	ComponentNode     = "node"
+	ComponentSecret   = "secret"
+	ComponentListener = "listener"
 )
 
 // The keys of the cluster's Secrets, which are also the names of the mounted files.
 const (
-	KeyPassword        = "password" // of OperatorUser
-	KeyConnectPassword = "connect-password"
-	KeyNodeLogin       = "node.properties"
-	KeyConnectLogin    = "connect.properties"
-	KeyKeyPair         = "node.pem"
-	KeyTrusted         = "ca.crt"
-	KeyRack            = "rack"
+	KeyPassword    = "password" // of OperatorUser
+	KeyNodeLogin   = "node.properties"
+	KeyKeyPair     = "node.pem"
+	KeyTrusted     = "ca.crt"
+	KeyRack        = "rack"
+	KeyNodeAddress = "address"
+	KeyIssuer      = "issuer.json"
 )
 
 // Names derives the names of a cluster's objects and hosts.
@@ -83,6 +87,12 @@ func (n Names) CredentialsSecret() string { return n.Cluster + "-credentials" }
 
 // IssuerSecret returns the name of the Secret with the generated CA.
 func (n Names) IssuerSecret() string { return n.Cluster + "-ca" }
+
+// ClientIssuerSecret returns the name of the Secret with the CA that issues the certificates of KafkaUsers.
+func (n Names) ClientIssuerSecret() string { return n.Cluster + "-client-issuer" }
+
+// ListenerSecret returns the name of the Secret with the TLS files of the additional listeners. Only brokers mount it.
+func (n Names) ListenerSecret() string { return n.Cluster + "-listener-files" }
 
 // TLSSecret returns the name of the Secret that the nodes mount.
 func (n Names) TLSSecret() string { return n.Cluster + "-node-tls" }
@@ -113,20 +123,26 @@ func (n Names) ConnectURL() string {
 	return fmt.Sprintf("https://%s:%d", n.host(n.Connect()), connectPort)
 }
 
-// Hosts returns the names in a generated certificate.
-func (n Names) Hosts() []string {
-	hosts := []string{"*." + n.host(n.nodes()), "*." + n.host(n.Connect())}
-	for _, service := range []string{n.bootstrap(), n.Connect()} {
-		hosts = append(hosts, service, service+"."+n.Namespace, service+"."+n.Namespace+".svc", n.host(service))
+// Hosts returns the names in a generated certificate of the nodes and the services.
+func (c *Cluster) Hosts() []string {
+	hosts, services := []string{"*." + c.host(c.nodes()), "*." + c.host(c.Connect())}, []string{c.bootstrap(), c.Connect()}
+	for _, s := range c.Enabled() {
+		if s.Name != connect {
+			hosts = append(hosts, c.host(c.headless(s)), "*."+c.host(c.headless(s)))
+			services = append(services, c.ServiceName(s))
+		}
+	}
+	for _, service := range services {
+		hosts = append(hosts, service, service+"."+c.Namespace, service+"."+c.Namespace+".svc", c.host(service))
 	}
 	return hosts
 }
 
 // RequiredHosts returns samples of the names that a supplied certificate must cover.
-func (n Names) RequiredHosts(connect bool) []string {
-	hosts := []string{n.host(n.bootstrap()), "any-pod." + n.host(n.nodes())}
-	if connect {
-		hosts = append(hosts, n.host(n.Connect()), "any-pod."+n.host(n.Connect()))
+func (c *Cluster) RequiredHosts() []string {
+	hosts := []string{c.host(c.bootstrap()), "any-pod." + c.host(c.nodes())}
+	for _, s := range c.Enabled() {
+		hosts = append(hosts, c.host(c.ServiceName(s)), c.host(c.headless(s)), "any-pod."+c.host(c.headless(s)))
 	}
 	return hosts
 }

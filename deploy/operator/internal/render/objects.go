@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"strconv"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
+	"github.com/moldau/moldau/deploy/operator/internal/api"
 	"github.com/moldau/moldau/deploy/operator/internal/decide"
 )
 
@@ -57,51 +57,30 @@ func (c *Cluster) Services() (nodes, bootstrap *corev1.Service) {
 	// The nodes must reach each other before they can become ready.
 	nodes.Spec.ClusterIP, nodes.Spec.PublishNotReadyAddresses = corev1.ClusterIPNone, true
 	bootstrap.Spec.Selector[labelBroker] = "true"
+	// A service mesh routes only the declared ports, and reads their protocol from the name.
+	nodes.Spec.Ports = append(nodes.Spec.Ports,
+		corev1.ServicePort{Name: "tcp-clients", Port: ClientPort, TargetPort: intstr.FromInt32(ClientPort)},
+		corev1.ServicePort{Name: "tcp-controller", Port: ControllerPort, TargetPort: intstr.FromInt32(ControllerPort)})
+	for _, l := range c.Spec.Listeners {
+		if l.Type == api.Internal {
+			nodes.Spec.Ports = append(nodes.Spec.Ports, corev1.ServicePort{Name: portName(l), Port: l.Port, TargetPort: intstr.FromInt32(l.Port)})
+			bootstrap.Spec.Ports = append(bootstrap.Spec.Ports, corev1.ServicePort{Name: portName(l), Port: l.Port, TargetPort: intstr.FromString(portName(l))})
+		}
+	}
 	return nodes, bootstrap
 }
 
 // DisruptionBudget returns the budget that keeps a number of nodes running. Kubernetes supports
 // only an absolute minimum for pods that belong to a custom resource.
 func (c *Cluster) DisruptionBudget(minAvailable int) *policyv1.PodDisruptionBudget {
-	return &policyv1.PodDisruptionBudget{ObjectMeta: c.owned(c.nodes(), ComponentNode), Spec: policyv1.PodDisruptionBudgetSpec{
-		MinAvailable: new(intstr.FromInt(minAvailable)), Selector: &metav1.LabelSelector{MatchLabels: c.Selector(ComponentNode)},
-	}}
+	budget := c.budget(c.nodes(), ComponentNode)
+	budget.Spec.MinAvailable = new(intstr.FromInt(minAvailable))
+	return budget
 }
 
-// ConnectService returns the Service that names the Connect workers.
-func (c *Cluster) ConnectService() *corev1.Service {
-	service := c.service(c.Connect(), componentConnect, "https", connectPort)
-	service.Spec.ClusterIP = corev1.ClusterIPNone
-	return service
-}
-
-// ConnectWorkers returns the StatefulSet of the Connect workers. A worker reads the CA certificates
-// for its broker connections at startup, so the workers restart when those certificates change.
-func (c *Cluster) ConnectWorkers(trusted []byte) *appsv1.StatefulSet {
-	spec := c.Spec.Connect
-	image := spec.Image
-	if image == "" {
-		image = c.Spec.Image
-	}
-	properties := map[string]string{
-		"security.protocol": "SASL_SSL", "sasl.mechanism": "SCRAM-SHA-512", "authentication.method": "BASIC",
-		"ssl.keystore.location": tlsDir + "/" + KeyKeyPair, "ssl.truststore.location": tlsDir + "/" + KeyTrusted,
-		"listeners": fmt.Sprintf("https://0.0.0.0:%d", connectPort), "moldau.http.hosts": c.host(c.Connect()),
-	}
-	for name, value := range spec.Config {
-		properties[name] = value.Text
-	}
-	t := c.template(componentConnect, spec.Pod, image, KeyConnectLogin)
-	t.Annotations[AnnotationTLS], t.Spec.TopologySpreadConstraints = Digest(trusted), c.spread(c.Selector(componentConnect))
-	container := &t.Spec.Containers[0]
-	container.Env = append(container.Env, corev1.EnvVar{Name: "POD_NAME", ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.name"}}})
-	container.Args = append([]string{
-		"connect", "--brokers=" + c.Bootstrap(), "--config=" + credentialsDir + "/" + KeyConnectLogin, "--set=host.name=$(POD_NAME)." + c.host(c.Connect()),
-	}, arguments(properties)...)
-	container.Ports = []corev1.ContainerPort{{Name: "https", ContainerPort: connectPort}}
-	setProbes(container, connectPort, corev1.URISchemeHTTPS)
-	return &appsv1.StatefulSet{ObjectMeta: c.owned(c.Connect(), componentConnect), Spec: appsv1.StatefulSetSpec{
-		Replicas: &spec.Replicas, ServiceName: c.Connect(), PodManagementPolicy: appsv1.ParallelPodManagement,
-		Selector: &metav1.LabelSelector{MatchLabels: c.Selector(componentConnect)}, Template: t,
+// budget returns a budget that protects only ready pods, so that a crashing pod does not block the drain of its host.
+func (c *Cluster) budget(name, component string) *policyv1.PodDisruptionBudget {
+	return &policyv1.PodDisruptionBudget{ObjectMeta: c.owned(name, component), Spec: policyv1.PodDisruptionBudgetSpec{
+		Selector: &metav1.LabelSelector{MatchLabels: c.Selector(component)}, UnhealthyPodEvictionPolicy: new(policyv1.AlwaysAllow),
 	}}
 }

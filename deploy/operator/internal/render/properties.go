@@ -16,6 +16,12 @@ const (
 	dataDir        = "/var/lib/kafka/data"
 	tlsDir         = "/etc/moldau/tls"
 	credentialsDir = "/etc/moldau/credentials"
+	listenersDir   = "/etc/moldau/listeners"
+)
+
+const (
+	advertisedListeners = "advertised.listeners"
+	groupPrefix         = "Group:"
 )
 
 // JAAS returns the value of sasl.jaas.config for a generated password.
@@ -23,7 +29,7 @@ func JAAS(user, password string) string {
 	return fmt.Sprintf("org.apache.kafka.common.security.scram.ScramLoginModule required username=%q password=%q;", user, password)
 }
 
-// isReserved reports whether the operator manages a property of a node or of a Connect worker.
+// isReserved reports whether the operator manages a property of a node or of a service.
 func isReserved(name string) bool {
 	return slices.ContainsFunc([]string{
 		"node.id", "broker.id", "broker.rack", "process.roles", "listener", "advertised.", "inter.broker.listener", "controller.listener",
@@ -53,7 +59,13 @@ func (c *Cluster) Dynamic() map[string]string {
 // properties returns the static properties of a node, except for its rack, its password and the
 // addresses of the controllers.
 func (c *Cluster) properties(n Node) map[string]string {
-	superUsers := "User:" + strings.Join(append([]string{NodeUser, OperatorUser}, c.Spec.SuperUsers...), ";User:")
+	superUsers := "User:" + NodeUser + ";User:" + OperatorUser
+	for _, name := range c.Spec.SuperUsers {
+		if !strings.HasPrefix(name, groupPrefix) {
+			name = "User:" + name
+		}
+		superUsers += ";" + name
+	}
 	p := map[string]string{
 		"node.id": fmt.Sprint(n.ID), "process.roles": n.Roles.String(),
 		"log.dirs":           dataDir + "/log", // the root of a volume can contain lost+found
@@ -79,7 +91,11 @@ func (c *Cluster) properties(n Node) map[string]string {
 	if n.Roles.Has(decide.Controller) {
 		listen("CONTROLLER", ControllerPort)
 	}
-	p["listeners"], p["advertised.listeners"] = strings.Join(listeners, ","), strings.Join(advertised, ",")
+	p["listeners"], p[advertisedListeners] = strings.Join(listeners, ","), strings.Join(advertised, ",")
+	c.addListenerProperties(p, n)
+	if topic := c.schemasTopic(); topic != defaultSchemasTopic { // brokers read the schemas from that topic
+		p["moldau.schema.registry.topic"] = topic
+	}
 	for name, value := range c.Spec.Config {
 		if !isDynamic(name) {
 			p[name] = value.Text
@@ -117,7 +133,11 @@ func (d Discovery) property(c *Cluster, self int32) (name, value string) {
 // arguments returns the --set flags for properties. It escapes $, which the kubelet would expand.
 func arguments(properties map[string]string) (args []string) {
 	for _, name := range slices.Sorted(maps.Keys(properties)) {
-		args = append(args, "--set="+strings.ReplaceAll(name+"="+properties[name], "$", "$$"))
+		arg := "--set=" + name + "=" + properties[name]
+		if name != advertisedListeners { // its only $ is that of NodeAddress
+			arg = strings.ReplaceAll(arg, "$", "$$")
+		}
+		args = append(args, arg)
 	}
 	return args
 }
