@@ -94,7 +94,7 @@ func (r *Registry) byID(ctx context.Context, id serde.ID) (*Schema, error) {
 		if err != nil {
 			return nil, err
 		}
-		return newSchema(id, codec.Schema())
+		return newSchema(id, codec.Schema(), r.config.Clock)
 	})
 	if statusOf(err) == http.StatusNotFound {
 		return nil, err // the record is invalid
@@ -111,7 +111,7 @@ func (r *Registry) fetch(ctx context.Context, id int32) (*Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newSchema(stored.ID, parsed)
+	return newSchema(stored.ID, parsed, r.config.Clock)
 }
 
 func (r *Registry) withID(ctx context.Context, s Selector) (*Schema, error) {
@@ -156,7 +156,7 @@ func (r *Registry) withVersion(ctx context.Context, s Selector) (*Schema, error)
 	if err != nil {
 		return nil, err
 	}
-	found, err := newSchema(version.ID, version.Codec.Schema())
+	found, err := newSchema(version.ID, version.Codec.Schema(), r.config.Clock)
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +168,7 @@ func (r *Registry) withText(ctx context.Context, s Selector) (*Schema, error) {
 	var found *Schema
 	parsed, err := schema.Parse(s.Format.schemaType(), s.Text)
 	if err == nil {
-		found, err = newSchema(serde.ID{}, parsed)
+		found, err = newSchema(serde.ID{}, parsed, r.config.Clock)
 	}
 	if err != nil {
 		return nil, wire.Errorf(wire.InvalidSchema, "Invalid schema: %v", err)

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"
 )
@@ -22,15 +23,26 @@ type Schema struct {
 	codec *serde.Codec
 	// base is the codec of an Avro schema without its logical types. Confluent's clients exchange the
 	// values of the base types. It is nil if the schema has no logical types.
-	base *serde.Codec
-	size int // of the texts
+	base     *serde.Codec
+	size     int // of the texts
+	validate func(payload []byte, work *int) error
 }
 
-func newSchema(id serde.ID, parsed schema.Schema) (s *Schema, err error) {
+// check validates a payload with limited work. Callers choose the schemas, which can demand exponential work.
+func (s *Schema) check(payload []byte) error {
+	const stepsMin, stepsPerByte = 1 << 19, 256
+	return s.validate(payload, new(stepsMin+stepsPerByte*min(len(payload), 1<<20)))
+}
+
+func newSchema(id serde.ID, parsed schema.Schema, clk clock.Clock) (s *Schema, err error) {
 	text := parsed.Format("resolved")
 	s = &Schema{ID: id, Format: Format(parsed.Type()), size: len(text)}
 	if parsed.Type() == schema.JSON {
 		s.Format = JSONSchema
+	}
+	s.validate, err = serde.NewValidator(parsed, clk)
+	if err != nil {
+		return nil, err
 	}
 	s.codec, err = serde.NewCodec(parsed)
 	if err != nil || s.Format != Avro || !strings.Contains(text, `"logicalType"`) {
@@ -64,10 +76,7 @@ func (s *Schema) Encode(value jsontext.Value) ([]byte, error) {
 	if IsNull(value) {
 		return nil, nil
 	}
-	payload, err := cmp.Or(s.base, s.codec).FromJSON(value)
-	if err != nil && s.base != nil { // the value may have readable forms, such as 12.34 for a decimal
-		payload, err = s.codec.FromJSON(value)
-	}
+	payload, err := s.payload(value)
 	if err != nil {
 		return nil, err
 	}
@@ -75,8 +84,25 @@ func (s *Schema) Encode(value jsontext.Value) ([]byte, error) {
 	return append(s.ID.Append(make([]byte, 0, idBytes+len(payload))), payload...), nil
 }
 
+func (s *Schema) payload(value jsontext.Value) ([]byte, error) {
+	if s.Format == JSONSchema {
+		value = compact(value)
+		return value, s.check(value)
+	}
+	payload, err := cmp.Or(s.base, s.codec).FromJSON(value)
+	if err != nil && s.base != nil { // the value may have readable forms, such as 12.34 for a decimal
+		payload, err = s.codec.FromJSON(value)
+	}
+	return payload, err
+}
+
 func (s *Schema) decode(payload []byte) ([]byte, error) {
-	if s.Format == Protobuf {
+	switch s.Format {
+	case Avro:
+		if err := s.check(payload); err != nil {
+			return nil, err
+		}
+	case Protobuf:
 		var message proto.Message
 		if err := s.codec.Unmarshal(payload, &message); err != nil {
 			return nil, err
