@@ -54,11 +54,14 @@ type Config struct {
 type Producer struct {
 	config   Config
 	sessions sessions
-	turn     atomic.Uint32 // selects the partition for records without a key
+	byKey    kgo.TopicPartitioner // has no state for records with a key
+	turn     atomic.Uint32        // selects the partition for records without a key
 }
 
 // New returns a Producer.
-func New(config Config) *Producer { return &Producer{config: config} }
+func New(config Config) *Producer {
+	return &Producer{config: config, byKey: kgo.StickyKeyPartitioner(nil).ForTopic("")}
+}
 
 // Now returns the timestamp for new records.
 func (p *Producer) Now() int64 { return p.config.Clock.Wall() }
@@ -120,7 +123,6 @@ func (p *Producer) find(ctx context.Context, client *kgo.Client, name string) (*
 
 // distribute assigns the records to partitions. Keys are hashed as in Kafka's Java producer.
 func (p *Producer) distribute(topic *kmsg.MetadataResponseTopic, records []Record, s *session) (queues []*queue) {
-	byKey := kgo.StickyKeyPartitioner(nil).ForTopic(*topic.Topic)
 	keyless := p.nextAvailable(topic)
 	byPartition := map[int32]*queue{}
 	var keyed kgo.Record
@@ -132,7 +134,7 @@ func (p *Producer) distribute(topic *kmsg.MetadataResponseTopic, records []Recor
 			r.Partition = keyless
 		default:
 			keyed.Key = r.Key
-			r.Partition = int32(byKey.Partition(&keyed, len(topic.Partitions)))
+			r.Partition = int32(p.byKey.Partition(&keyed, len(topic.Partitions)))
 		}
 		switch {
 		case r.Err != nil:
