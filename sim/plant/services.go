@@ -24,6 +24,11 @@ func services() []Plant {
 			},
 		},
 		{
+			Name: "cached-miss-rejects", Scenario: "schema-validation", By: by,
+			About: "a lookup from before a schema's registration rejects a valid record",
+			Edits: []Edit{{"broker/internal/validation/inspect.go", "e.succeeded > first.lookups", "e.succeeded > min(first.lookups, 0)"}},
+		},
+		{
 			Name: "commit-before-put", Scenario: "connectors", By: by,
 			About: "a sink's offsets are committed before its records are written",
 			Edits: []Edit{{"connect/worker/put.go", "s.markOffered(raw, origins)", "s.markAccepted(raw)\n\t_ = s.flush(ctx)\n\ts.markOffered(raw, origins)"}},

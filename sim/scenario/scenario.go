@@ -182,6 +182,7 @@ func Clusters() []Scenario {
 		uncleanTransactions(), compactedDiskLost(),
 		together(), idExpiry(),
 		quorumChanges(),
+		schemaValidation(),
 	}
 }
 

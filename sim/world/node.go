@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/clock/simclock"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/simfs"
+	"github.com/moldau/moldau/internal/protocol/schemaapi"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
 )
@@ -43,6 +44,8 @@ type NodeConfig struct {
 	MasterKey func() broker.MasterKey
 	// Store returns the object store of a process. If it is nil, the node has none.
 	Store func(n *Node, fence *simcore.Fence, clk clock.Clock) object.Store
+	// Schemas is broker.Config.Schemas.
+	Schemas func(schemaapi.Broker) schemaapi.Resolver
 	// CapacityBytes is the size of the disk. Zero means 1 TiB.
 	CapacityBytes int64
 	// SyncLatency is the duration of a sync in the absence of faults.
@@ -220,7 +223,7 @@ func (n *Node) Start() error {
 		master = n.cfg.MasterKey()
 	}
 	b, err := broker.New(broker.Config{
-		MasterKey: master, Store: store, Security: &broker.Security{TokenWithGroups: readToken},
+		MasterKey: master, Store: store, Security: &broker.Security{TokenWithGroups: readToken}, Schemas: n.cfg.Schemas,
 		Settings: set, FS: n.Disk.Mount(p.fence), Network: n.world.Fabric.Join(n.Host, p.fence), Clock: clk,
 		Entropy: simclock.NewEntropy(p.fence, n.streams.Stream("entropy/"+strconv.Itoa(p.number))),
 		Events:  sink{n, p}, Shards: max(n.cfg.Shards, 1), Tuning: tuning,
