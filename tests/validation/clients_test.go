@@ -5,11 +5,13 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/peer"
+	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/confluent"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 )
@@ -69,12 +71,16 @@ func TestProducersContinueAfterARejection(t *testing.T) {
 			s := newSite(t, "confluent.schema.registry.url="+unreliableRegistry(t))
 			s.cli("topic create t" + validated)
 			s.expect("NONE@0", s.plain("t", id+"start"))
-			want := "start\n" + s.run(command(t, s.node.Kafka))
-			got := strings.NewReplacer(id, "", " ", "").Replace(s.cli("consume t -e --read-committed"))
-			if got != want || strings.Count(got, "last") != 15 {
-				t.Errorf("the log has:\n%s\nthe producers report:\n%s", got, want)
+			// The output also has Java's log.
+			written := regexp.MustCompile(`(?m)^[\w-]+\n`).FindAllString(s.run(command(t, s.node.Kafka)), -1)
+			want := "start\n" + strings.Join(written, "")
+			if n := strings.Count(want, "last"); n != 15 {
+				t.Errorf("%d of 15 producers have continued", n)
 			}
-			t.Logf("15 producers have written %d records", strings.Count(got, "\n")-1)
+			wait.Equal(t, timeout, want, func() string { // the last commit marker may be in flight
+				return strings.NewReplacer(id, "", " ", "").Replace(s.cli("consume t -e --read-committed --schema=false"))
+			})
+			t.Logf("the log has exactly the %d acknowledged records", len(written))
 		})
 	}
 }

@@ -36,7 +36,7 @@ func TestCost(t *testing.T) {
 		{"protobuf", payloads, "PROTOBUF", `syntax="proto3"; message R { int64 id = 1; string user = 2; double price = 3; string note = 4; }`},
 		{"json", payloads, "JSON", `{"properties":{"id":{"type":"integer"},"user":{"type":"string"},"price":{"type":"number"},"note":{"type":"string"}}}`},
 	}
-	for _, perBatch := range []int{150, 8000} { // the default batch sizes of Java and librdkafka
+	for _, perBatch := range []int{150, 7000} { // the default batch sizes of Java and librdkafka
 		t.Run(fmt.Sprint(perBatch), func(t *testing.T) {
 			s := newSite(t).withRegistry()
 			nanos := make([]float64, len(cases))

@@ -90,12 +90,12 @@ func TestApplyRestoreAndDoctor(t *testing.T) {
 	s.cli("backup restore --topic t")
 	s.expect("INVALID_RECORD", s.plain("t", "text"))
 	lost := s.register("t-value", "AVRO", `"long"`) + "\x02"
-	s.expect("NONE@1", s.plain("t", kept, lost))
+	s.expect("NONE@2", s.plain("t", kept, lost)) // after the record and the marker that ends the restore
 
 	_, err := kadm.NewClient(s.client).DeleteTopic(t.Context(), "_schemas")
 	s.must(err)
 	s.contains(s.send(s.plain("t", "\x00\x00\x00\x00\x63")), "NOT_ENOUGH_REPLICAS")
-	s.contains(s.send(s.plain("t", kept, lost)), "NONE@3")
+	s.contains(s.send(s.plain("t", kept, lost)), "NONE@4")
 	findings := s.try("doctor")
 	s.contains(findings, "cannot look up new schemas for topic t")
 	s.contains(findings, "Topic t has rejected records")

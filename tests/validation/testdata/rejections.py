@@ -5,7 +5,7 @@ import sys
 from confluent_kafka import KafkaException, Producer
 
 
-def send(producer, transactional, name, invalid):
+def send(producer, transactional, name, invalid, repeated=False):
     results = {}
     if transactional:
         producer.begin_transaction()
@@ -21,8 +21,12 @@ def send(producer, transactional, name, invalid):
             producer.commit_transaction(60)
             assert invalid is None, name
         except KafkaException as e:
-            assert invalid is not None and e.args[0].txn_requires_abort(), (name, e)
+            assert e.args[0].txn_requires_abort(), (name, e)
             producer.abort_transaction(60)
+            # librdkafka keeps its epoch after a rejection, so its next transaction skips sequence numbers.
+            if e.args[0].name() == 'OUT_OF_ORDER_SEQUENCE_NUMBER' and not repeated:
+                return send(producer, transactional, name, invalid, True)
+            assert invalid is not None, (name, e)
             return
     assert producer.flush(60) == 0, name
     assert invalid is None or results[invalid].name() == 'INVALID_RECORD', (name, results)
