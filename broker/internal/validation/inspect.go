@@ -84,6 +84,11 @@ func (in *inspection) records(b []byte) {
 		if checkValues && valueLen >= 0 && (ofValue != nil || !values.passed.starts(b, valueAt, valueLen)) {
 			in.check(&values, b[valueAt:valueAt+valueLen], ofValue)
 		}
+		if !checkKeys && end-at == 1 { // the next records probably have no headers either
+			var skipped int32
+			end, skipped = values.passed.skipPassed(b, end)
+			in.index += skipped
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package validation
 import (
 	"encoding/binary"
 	"errors"
+	"math/bits"
 
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
 )
@@ -93,4 +94,42 @@ func (s *idSet) starts(b []byte, at, n int) bool {
 	}
 	id := binary.BigEndian.Uint32(b[at+1 : at+numberLen])
 	return s[id%16] == uint64(id)+1
+}
+
+// skipPassed returns the position and the number of the records from b[at:] on that have no schema ID header,
+// and whose value starts with an ID of the set. It decodes from registers, and stops at any unusual record.
+func (s *idSet) skipPassed(b []byte, at int) (next int, records int32) {
+	const continues = 0x8080808080808080
+	for ; len(b)-at >= 16; records++ {
+		head := (*[16]byte)(b[at:])
+		size, n := short(binary.LittleEndian.Uint64(head[:]))
+		u := binary.LittleEndian.Uint64(head[n&3+1:]) // after the attributes
+		ends := ^u & continues
+		deltas := (bits.TrailingZeros64(ends&(ends-1)) + 1) >> 3
+		keyLen, k := short(u >> (8 * deltas & 63))
+		valueAt := at + n + 1 + deltas + k + max(keyLen, 0)
+		if n == 0 || k == 0 || deltas > 6 || valueAt > len(b)-8 {
+			break
+		}
+		u = binary.LittleEndian.Uint64(b[valueAt:])
+		valueLen, v := short(u)
+		u >>= 8 * v & 63
+		id, end := bits.ReverseBytes32(uint32(u>>8)), at+n+size
+		if valueLen < numberLen || byte(u) != magicNumber || s[id%16] != uint64(id)+1 || end-valueAt-valueLen > len(keyHeader) {
+			break
+		}
+		at = end
+	}
+	return at, records
+}
+
+// short decodes the varint in the lowest bytes of u. It returns zeros if the varint has more than two bytes.
+func short(u uint64) (n, bytes int) {
+	switch {
+	case u&0x80 == 0:
+		return int(u>>1&0x3f) ^ -int(u&1), 1
+	case u&0x8000 == 0:
+		return int(u>>1&0x3f|u>>2&0x1fc0) ^ -int(u&1), 2
+	}
+	return 0, 0
 }
