@@ -99,7 +99,9 @@ func Load(def *Definition, given []properties.Property) (s *Settings, warnings [
 	var wrong []error
 	for _, p := range given {
 		name, where := s.canonical(p.Name), ""
-		if p.File != "" {
+		if p.File != "" && p.Line == 0 { // File names an environment variable
+			where = " (" + p.File + ")"
+		} else if p.File != "" {
 			where = " (" + p.Place() + ")"
 		}
 		var err error
