@@ -40,7 +40,8 @@ func (n Network) Dial(ctx context.Context, network, address string) (net.Conn, e
 		}}
 		found, err := resolver.LookupIP(ctx, "ip4", strings.TrimSuffix(host, ".cluster.local")+".cluster.local.")
 		if err != nil {
-			return nil, err
+			// net.Dialer returns this type. franz-go fails its records after an error of another type.
+			return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 		}
 		host = found[0].String()
 	}
