@@ -26,7 +26,7 @@ function clients(v) {
     table(['Client and last violation', { text: 'Rejected', class: 'num' }, { text: 'Accepted', class: 'num' }], v.clients.map((client) => [
       [
         h('b', { class: 'wrap' }, client.clientId || '(no client ID)'), ' ',
-        h('small', { class: 'wrap' }, `${client.principal} at ${client.host}, ${ago(client.lastMs)}`),
+        h('small', { class: 'doc' }, `${client.principal} at ${client.host}, ${ago(client.lastMs)}`),
         h('div', { class: 'wrap' }, client.reason),
       ],
       number(client.rejected), number(client.accepted),
