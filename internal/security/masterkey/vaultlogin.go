@@ -94,6 +94,9 @@ func (l *login) token(ctx context.Context, rejected string) (string, error) {
 	defer l.mu.Unlock()
 	if rejected == "" || rejected != l.current.Auth.Token {
 		err := l.refresh(ctx)
+		if l.current.Auth.Token != "" && !isTemporary(err) {
+			err = nil // the token may still be valid; renew reports the failed login
+		}
 		return l.current.Auth.Token, err
 	}
 	if l.denied && time.Since(l.loggedIn) < loginInterval && l.alive(ctx) {
@@ -138,7 +141,10 @@ func (l *login) logIn(ctx context.Context) error {
 	}
 	var issued lease
 	err = l.server.do(ctx, vaultRequest{route: path.Join(l.mount, "login"), body: p, secret: p.JWT + p.SecretID}, &issued)
+	response, _ := errors.AsType[*vaultError](err)
 	switch {
+	case response != nil && response.message == "": // a load balancer's page says nothing about the credentials
+		return err
 	case rejection(err) != 0 && l.appRole:
 		err = fmt.Errorf("%w; check auth-mount and the role ID, and put a valid secret ID into secret-id-file", err)
 		l.refusal = refusal{p, time.Now().Add(lockoutPause), err}

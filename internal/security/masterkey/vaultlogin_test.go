@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -117,4 +118,42 @@ func TestVaultProxyWithMutualTLS(t *testing.T) {
 	requireError(t, err, "VAULT_CLIENT_KEY", false)
 	t.Setenv("VAULT_CLIENT_KEY", write(t, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))))
 	mustWrap(t, k)
+}
+
+// cappedAppRole returns a key whose tokens are near their maximum TTL. Login number failing, counted
+// from 1, receives status and body.
+func cappedAppRole(t *testing.T, failing int32, status int, body string) Key {
+	clearVaultEnv(t)
+	var logins atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case !strings.HasSuffix(r.URL.Path, "/login"):
+			io.WriteString(w, `{"auth":{"lease_duration":1800},"data":{"ciphertext":"vault:v1:AAAA"}}`)
+		case logins.Add(1) == failing:
+			http.Error(w, body, status)
+		default:
+			io.WriteString(w, `{"auth":{"client_token":"token","lease_duration":3600}}`)
+		}
+	}))
+	t.Cleanup(server.Close)
+	return mustOpen(t, "vault+"+server.URL+"/transit/moldau?auth=approle&role-id=id")
+}
+
+func TestErrorPageDoesNotPauseLogins(t *testing.T) {
+	for _, status := range []int{http.StatusOK, http.StatusForbidden, http.StatusNotFound} {
+		k := cappedAppRole(t, 1, status, "no backend")
+		if _, err := Renew(t.Context(), k); err == nil {
+			t.Errorf("a page with status %d counts as a login", status)
+		}
+		mustWrap(t, k)
+	}
+}
+
+func TestTokenOutlivesItsSecretID(t *testing.T) {
+	k := cappedAppRole(t, 2, http.StatusBadRequest, `{"errors":["invalid role or secret ID"]}`)
+	mustWrap(t, k)
+	k.(list)[0].(*transit).auth.(*login).renewAt = time.Now()
+	mustWrap(t, k)
+	_, err := Renew(t.Context(), k)
+	requireError(t, err, "put a valid secret ID", false)
 }
