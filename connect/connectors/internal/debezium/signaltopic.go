@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/security/mskiam"
 	"github.com/moldau/moldau/secure"
 	"github.com/moldau/moldau/secure/client"
 )
@@ -86,6 +87,10 @@ func signalClientOptions(c *sdk.Config) ([]kgo.Opt, *sdk.Problem) {
 	}})
 	if err != nil {
 		return nil, &sdk.Problem{Key: SignalClientPrefix + "security.protocol", Text: err.Error()}
+	}
+	if _, iam := security.Login.(*mskiam.Login); iam && !c.Host.Identity { // the brokers could reuse the signed login
+		const text = "IAM authentication can use the identity of the worker's host, which requires connector.host.identity.enable=true in the worker"
+		return nil, &sdk.Problem{Key: SignalClientPrefix + "sasl.mechanism", Text: text}
 	}
 	options := []kgo.Opt{
 		kgo.SeedBrokers(brokers...), kgo.ClientID("connector-signals-" + c.Text("topic.prefix")), kgo.ConsumeTopics(signalTopicName(c)),
