@@ -60,3 +60,33 @@ func TestVariablesOfServices(t *testing.T) {
 		}
 	}
 }
+
+func TestUsersOwnVariables(t *testing.T) {
+	load := func(variable string, alone bool) error {
+		def, err := container.Role(services(), []string{"CONNECT_GROUP_ID=g"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		environ := []string{"CONNECT_" + variable + "=x", "CONNECT_SSL_KEY_PASSWORD=${env:CONNECT_TLS_KEY_PASSPHRASE}"}
+		loaded, err := container.LoadService(def, nil, environ, alone, nil)
+		if err == nil {
+			_, _, err = service.Load(def, loaded.Properties)
+		}
+		return err
+	}
+	for _, alone := range []bool{false, true} {
+		for name := range strings.FieldsSeq(`DB_PASSWORD PASSWORD ADMIN_PASSWORD SASL_PASSWORD CLIENT_SECRET AWS_SECRET_ACCESS_KEY
+			PG_SSL_MODE SALESFORCE_LOGIN_URL MYSQL_ROOT_PASSWORD SOURCE_DB_PASSWORD TLS_KEY_PASSPHRASE`) {
+			if err := load(name, alone); err != nil {
+				t.Errorf("CONNECT_%s: %v", name, err)
+			}
+		}
+		for name := range strings.FieldsSeq(`AUTHENTICATON_METHOD SECURTY_PROTOCOL SSL_CLIENT_AUTH SSL_KEYSTORE_PASWORD LISTENRS
+			LISTENRS_HTTPS_SSL_CIPHER_SUITES ADMIN_LISTENERS PUBLIC_KEY_PATH LDAP_USER_SEARCH_BASE OAUTHBEARER_JWKS_ENDPOINT_URL
+			CONFLUENT_METADATA_BOOTSTRAP_SERVER_URLS PRODUCER_SECURITY_PROTOCOL REST_SERVLET_INITIALIZOR_CLASSES`) {
+			if load(name, alone) == nil {
+				t.Errorf("CONNECT_%s was ignored", name)
+			}
+		}
+	}
+}

@@ -120,6 +120,9 @@ func (s *Service) take(variable, name string) {
 		name = "host.name"
 	case s.def.Name == "sql" && s.defines(s.def.Prefix+name): // ksqlDB accepts Kafka Streams properties without their prefix
 		name = s.def.Prefix + name
+	case s.belongsToUser(variable, name):
+		s.Warnings = append(s.Warnings, variable+" is not a setting: it has no effect unless a configuration provider reads it")
+		return
 	}
 	s.add(variable, name, s.env[variable])
 }
