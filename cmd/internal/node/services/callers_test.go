@@ -19,6 +19,13 @@ func TestNodeCertificateRequiresAuthentication(t *testing.T) {
 	if checkCallers(def, "", keys, true) == nil {
 		t.Error("the service would start")
 	}
+	extension := properties.Property{Name: "rest.extension.classes", Value: service.BasicExtension}
+	if checkCallers(def, "", keys, true, extension, properties.Property{Name: extension.Name}) == nil {
+		t.Error("an empty variable counts as authentication")
+	}
+	if err := checkCallers(def, "", keys, true, extension); err != nil {
+		t.Error(err)
+	}
 	for _, err := range []error{checkCallers(def, file, keys, true), checkCallers(def, "", keys, false), checkCallers(def, "", nil, true)} {
 		if err != nil {
 			t.Error(err)

@@ -120,8 +120,12 @@ func checkCallers(def *service.Definition, file string, given []properties.Prope
 	has := func(names ...string) func(properties.Property) bool {
 		return func(p properties.Property) bool { return slices.Contains(names, p.Name) }
 	}
+	last := map[string]string{} // Compose passes an unset variable as an empty one
+	for _, p := range slices.Concat(given, own, variables) {
+		last[p.Name] = strings.TrimSpace(p.Value)
+	}
 	if err != nil || !authorize || !slices.ContainsFunc(given, has("ssl.keystore.location", "ssl.keystore.key")) ||
-		slices.ContainsFunc(slices.Concat(given, own, variables), has("authentication.method", "rest.extension.classes")) {
+		last["authentication.method"]+last["rest.extension.classes"] != "" {
 		return err
 	}
 	return fmt.Errorf("any caller would have the permissions of the node's certificate: set authentication.method in a file for --with %s=FILE (NONE accepts this risk)", def.Name)
