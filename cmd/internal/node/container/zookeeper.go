@@ -61,9 +61,7 @@ func (c *Config) kraftVariables() []string {
 		fmt.Sprintf("CONTROLLER_QUORUM_VOTERS=%s@%s", id, net.JoinHostPort(c.internalHost(), strconv.Itoa(port))),
 		fmt.Sprintf("LISTENERS=%s,CONTROLLER://:%d", strings.Join(listeners, ","), port),
 	}
-	if protocols := c.text("listener.security.protocol.map"); protocols != "" && !strings.Contains(protocols, "CONTROLLER:") {
-		out = append(out, "LISTENER_SECURITY_PROTOCOL_MAP="+protocols+",CONTROLLER:PLAINTEXT")
-	}
+	out = append(out, c.controllerSecurity(listeners)...)
 	if c.source("advertised.listeners") == "" && c.text("advertised.listeners")+c.text("advertised.host.name") != "" { // the default ends when listeners is set
 		host := cmp.Or(c.text("advertised.host.name"), "localhost")
 		out = append(out, "ADVERTISED_LISTENERS=PLAINTEXT://"+net.JoinHostPort(host, cmp.Or(c.text("advertised.port"), "9092")))
@@ -71,9 +69,41 @@ func (c *Config) kraftVariables() []string {
 	return out
 }
 
+// controllerSecurity returns the variables that give the controller's listener the protocol of the
+// inter-broker listener.
+func (c *Config) controllerSecurity(listeners []string) []string {
+	protocols := c.text("listener.security.protocol.map")
+	if strings.Contains(protocols, "CONTROLLER:") {
+		return nil
+	}
+	entries := strings.Split(protocols, ",")
+	if protocols == "" { // each listener has the name of its protocol
+		entries = nil
+		for _, listener := range listeners {
+			name, _, _ := strings.Cut(listener, ":")
+			entries = append(entries, name+":"+name)
+		}
+	}
+	protocol := "PLAINTEXT"
+	for _, entry := range entries {
+		if name, value, _ := strings.Cut(entry, ":"); strings.EqualFold(name, c.internalListener()) {
+			protocol = strings.ToUpper(value)
+		}
+	}
+	out := []string{"LISTENER_SECURITY_PROTOCOL_MAP=" + strings.Join(entries, ",") + ",CONTROLLER:" + protocol}
+	if strings.HasPrefix(protocol, "SASL_") {
+		out = append(out, "SASL_MECHANISM_CONTROLLER_PROTOCOL="+cmp.Or(c.text("sasl.mechanism.inter.broker.protocol"), "GSSAPI"))
+	}
+	return out
+}
+
+func (c *Config) internalListener() string {
+	return cmp.Or(c.text("inter.broker.listener.name"), c.text("security.inter.broker.protocol"), "PLAINTEXT")
+}
+
 // internalHost returns the host name by which other brokers reach this broker.
 func (c *Config) internalHost() string {
-	internal := cmp.Or(c.text("inter.broker.listener.name"), c.text("security.inter.broker.protocol"), "PLAINTEXT")
+	internal := c.internalListener()
 	for listener := range strings.SplitSeq(c.text("advertised.listeners"), ",") {
 		name, address, _ := strings.Cut(listener, "://")
 		if host, _, err := net.SplitHostPort(address); err == nil && host != "" && strings.EqualFold(name, internal) {

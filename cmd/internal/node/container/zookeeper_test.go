@@ -37,3 +37,20 @@ func TestVariablesInsteadOfZooKeeper(t *testing.T) {
 		}
 	}
 }
+
+// An unprotected controller would let anyone administer a cluster whose brokers require authentication.
+func TestSuggestedControllerHasTheBrokersProtocol(t *testing.T) {
+	for environ, want := range map[string]string{
+		"KAFKA_LISTENERS=SSL://:9093 KAFKA_SECURITY_INTER_BROKER_PROTOCOL=SSL": "_MAP=SSL:SSL,CONTROLLER:SSL ",
+		"KAFKA_LISTENERS=IN://:9093 KAFKA_INTER_BROKER_LISTENER_NAME=IN KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=IN:SASL_SSL " +
+			"KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN": "CONTROLLER:SASL_SSL KAFKA_SASL_MECHANISM_CONTROLLER_PROTOCOL=PLAIN ",
+	} {
+		old, err := Load(nil, strings.Fields(environ+" KAFKA_ZOOKEEPER_CONNECT=z"), func(string) ([]byte, error) { return nil, fs.ErrNotExist })
+		if err != nil {
+			t.Fatal(err)
+		}
+		if message := fmt.Sprint(RejectZooKeeper(old.Properties)); !strings.Contains(message, want) {
+			t.Errorf("%s does not contain %s", message, want)
+		}
+	}
+}
