@@ -56,6 +56,7 @@ func TestChartPassesLintAndServerValidation(t *testing.T) {
 	longest := strings.Repeat("n", 53)
 	for _, test := range []struct{ name, values, want string }{
 		{"moldau", "", "node.id=2"},
+		{"bare", "services: null", "node.id=2"},
 		{"single", "{replicas: 1, controllers: 1, podDisruptionBudget: {enabled: false}, rack: {enabled: false}}", "automountServiceAccountToken: false"},
 		{"large", "{replicas: 12, controllers: 5, rack: {label: kubernetes.io/hostname}, clusterDomain: corp.internal}", ".svc.corp.internal:9093"},
 		{"finalize", secure + "finalizeLevel: 3", "--level=3"},

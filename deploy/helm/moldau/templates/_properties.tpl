@@ -67,7 +67,7 @@ Nested maps are flattened, because --set config.log.retention.hours=1 creates th
 {{- /* CPU throttling pauses a container for up to 100 ms at a time, so the timeouts are longer than the binary's defaults. */ -}}
 {{- $defaults := dict "moldau.raft.heartbeat.ms" 1000 "moldau.raft.lease.ms" 1000 "controller.quorum.election.timeout.ms" 1000 "broker.session.timeout.ms" 3000 -}}
 {{- /* Brokers read the registry's topic to validate schemas. */ -}}
-{{- $registry := dict }}{{ include "moldau.flatten" (list $registry "" (($v.services.registry).config | default dict)) -}}
+{{- $registry := dict }}{{ include "moldau.flatten" (list $registry "" ((($v.services).registry).config | default dict)) -}}
 {{- with get $registry "kafkastore.topic" }}{{ $_ := set $defaults "moldau.schema.registry.topic" . }}{{ end -}}
 {{- if $v.tls.enabled -}}
 {{- $_ := set $fixed "ssl.keystore.location" "/etc/moldau/tls/tls-combined.pem" -}}
