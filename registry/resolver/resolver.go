@@ -120,6 +120,9 @@ func recordNames(s schema.Schema) []string {
 	if p, ok := s.(*schema.ProtobufSchema); ok {
 		return messageNames(p.File.Package, p.File.Messages)
 	}
+	if a, ok := s.(*schema.AvroSchema); ok { // Confluent's Python serializer also names enums and primitive types
+		return []string{a.Root.FullName()}
+	}
 	if s.Name() == "" {
 		return nil
 	}

@@ -1,0 +1,28 @@
+package resolver
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/moldau/moldau/internal/protocol/schemaapi"
+)
+
+func TestAvroTypesOtherThanRecordsHaveRecordNames(t *testing.T) {
+	for name, text := range map[string]string{
+		"string":    `"string"`,
+		"array":     `{"type":"array","items":"int"}`,
+		"shop.Size": `{"type":"enum","name":"Size","namespace":"shop","symbols":["S"]}`,
+	} {
+		l := &leader{generation: "a", log: []schemaapi.Record{{
+			Key:   fmt.Appendf(nil, `{"keytype":"SCHEMA","subject":"t-%s","version":1,"magic":1}`, name),
+			Value: fmt.Appendf(nil, `{"id":1,"schema":%q}`, text),
+		}}}
+		for _, topic := range []string{"t", "other"} {
+			q := schemaapi.Query{Topic: topic, Strategy: schemaapi.TopicRecordName, ID: schemaapi.ID{Number: 1}}
+			s, err := Topic(schemaapi.Broker{Read: l.read}).Resolve(t.Context(), q)
+			if err != nil || rejects(s) != (topic == "other") {
+				t.Errorf("%s in topic %s: %+v, %v", name, topic, s, err)
+			}
+		}
+	}
+}
