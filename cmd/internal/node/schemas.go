@@ -26,7 +26,10 @@ func openSchemas(cfg *config.Broker, logger *slog.Logger) (func(schemaapi.Broker
 		value, _ := get(name)
 		return strings.TrimSpace(value)
 	}
-	urls := strings.Fields(strings.ReplaceAll(text("schema.registry.url"), ",", " "))
+	urls, err := registryURLs(text("schema.registry.url"))
+	if err != nil {
+		return nil, err
+	}
 	if len(urls) == 0 || !cfg.IsBroker {
 		return resolver.Topic, nil
 	}
@@ -48,6 +51,17 @@ func openSchemas(cfg *config.Broker, logger *slog.Logger) (func(schemaapi.Broker
 		},
 	})
 	return resolver.HTTP(urls, authorization, client.Transport)
+}
+
+// registryURLs splits a list. Its error quotes nothing, because an item may be a part of a password.
+func registryURLs(list string) ([]string, error) {
+	urls := strings.Fields(strings.ReplaceAll(list, ",", " "))
+	for _, url := range urls {
+		if !strings.Contains(url, "://") {
+			return nil, errors.New("each URL in confluent.schema.registry.url must start with http:// or https://: in a password, write a comma as %2C and a space as %20")
+		}
+	}
+	return urls, nil
 }
 
 // registryAuthorization returns the Authorization header, or "" to use the credentials in the URL.
