@@ -243,9 +243,13 @@ func (c *produceCall) part(req *server.Request, topic *metaimage.Topic, records 
 		policy.Inspector = check
 	}
 	budgets, late := c.h.budgets[hd.Dir()], false
-	info, err := unpack.validate(records, policy, now, &budgets.rewritten, func() bool {
-		late = !c.awaitBudget(req, &budgets.rewritten)
-		return !late
+	var info batch.Info
+	var err error
+	check.Admit(func() {
+		info, err = unpack.validate(records, policy, now, &budgets.rewritten, func() bool {
+			late = !c.awaitBudget(req, &budgets.rewritten)
+			return !late
+		})
 	})
 	if err != nil {
 		c.h.stats.rejected(len(records))

@@ -174,7 +174,7 @@ func New(cfg Config) *Handler {
 			Throttle: cfg.Throttle, ArrivalMax: cfg.ArrivalMax,
 		}),
 		unpack: newDecompressors(), budgets: budgets, creating: make(map[*coord.Kind]chan string), wanted: newWantedTopics(),
-		confirmations: confirmations{wake: make(chan struct{}, 1)}, unpackPayloads: newDecompressors(),
+		confirmations: confirmations{wake: make(chan struct{}, 1)}, unpackPayloads: newPayloadDecompressors(),
 	}
 	h.shares = newShares(h)
 	for _, k := range cfg.Coordinators {

@@ -22,6 +22,13 @@ func producerOf(conn *server.Conn) *validation.Connection {
 	return state
 }
 
+// newPayloadDecompressors has a slot for each payload check, even on a machine with few CPUs.
+func newPayloadDecompressors() *decompressors {
+	d := newDecompressors()
+	d.sizes[0].open(validation.PayloadChecksMax, d.sizes[0].limits)
+	return d
+}
+
 // beginCheck starts the schema validation of a batch. It also returns the decompressors to use. Payload
 // checks have their own, because they occupy a slot for much longer.
 func (c *produceCall) beginCheck(hd *shard.Handle, policy *schemaapi.Policy) (*validation.Check, *decompressors) {
@@ -64,11 +71,13 @@ func (c *produceCall) submit(req *server.Request, check *validation.Check, unpac
 		retained = max(retained, len(req.Body))
 	}
 	inspect := func(data []byte) {
-		err := unpack.withBody(h, data, func(body []byte) error {
-			check.Inspect(h, body)
-			return nil
+		check.Admit(func() {
+			err := unpack.withBody(h, data, func(body []byte) error {
+				check.Inspect(h, body)
+				return nil
+			})
+			invariant.Check(err == nil, "a validated batch cannot be decompressed: %v", err)
 		})
-		invariant.Check(err == nil, "a validated batch cannot be decompressed: %v", err)
 	}
 	queued := producerOf(req.Conn).Submit(validation.Submission{Check: check, Data: part.Data.Bytes, Bytes: retained, Inspect: inspect, Forward: k.forward})
 	c.held = c.held || queued

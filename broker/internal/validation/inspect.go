@@ -19,10 +19,11 @@ const (
 	// countedAge is how long a lookup is reused for batches that are only counted.
 	countedAge = time.Second
 
-	// The steps that the payloads of a batch may take.
-	workBase    = 1 << 20
-	workPerByte = 512
-	workMax     = 1 << 28
+	// The steps that the payloads of a batch may take. A few bytes can need many steps, as for a long oneOf.
+	workBase      = 1 << 23
+	workPerRecord = 1 << 16
+	workPerByte   = 512
+	workMax       = 1 << 28
 )
 
 // findings is the result of one inspection.
@@ -51,6 +52,16 @@ type field struct {
 	current bool
 }
 
+// Admit calls inspect, which decompresses and inspects the batch. It first waits if the topic already has its
+// share of the payload checks, so that a costly schema cannot occupy all slots. c may be nil.
+func (c *Check) Admit(inspect func()) {
+	if c != nil && c.Policy != nil && c.Policy.Payload {
+		c.topic.payloadSlots <- struct{}{}
+		defer func() { <-c.topic.payloadSlots }()
+	}
+	inspect()
+}
+
 // Inspect checks the records of a valid batch against the cached schemas.
 func (c *Check) Inspect(h batch.Header, body []byte) {
 	c.findings = findings{}
@@ -62,7 +73,8 @@ func (c *Check) Inspect(h batch.Header, body []byte) {
 		c.s.payloadSlots <- struct{}{}
 		defer func() { <-c.s.payloadSlots }()
 	}
-	in := inspection{Check: c, work: workBase + workPerByte*min(len(body), workMax/workPerByte)}
+	work := workBase + workPerRecord*int64(h.Count) + workPerByte*int64(len(body))
+	in := inspection{Check: c, work: int(min(work, workMax))}
 	in.records(body)
 }
 

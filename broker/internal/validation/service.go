@@ -15,8 +15,10 @@ import (
 const (
 	// lookupsMax is the maximum number of concurrent lookups of all topics.
 	lookupsMax = 64
-	// payloadChecksMax is the maximum number of batches whose payloads are checked concurrently.
-	payloadChecksMax = 8
+	// PayloadChecksMax is the maximum number of batches whose payloads are checked concurrently.
+	PayloadChecksMax = 8
+	// topicChecksMax is the part of them that one topic may use.
+	topicChecksMax = 6
 )
 
 // Config configures a Service.
@@ -54,7 +56,7 @@ type Service struct {
 func New(cfg Config) *Service {
 	s := &Service{
 		cfg: cfg, topics: map[kafka.UUID]*topic{},
-		lookupSlots: make(chan struct{}, lookupsMax), payloadSlots: make(chan struct{}, payloadChecksMax),
+		lookupSlots: make(chan struct{}, lookupsMax), payloadSlots: make(chan struct{}, PayloadChecksMax),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	cfg.Life.OnEnd(s.cancel)
@@ -80,6 +82,7 @@ func (s *Service) topic(id kafka.UUID, name string) *topic {
 	if s.topics[id] == nil {
 		s.topics[id] = &topic{
 			id: id, name: name, entries: map[schemaapi.Query]*entry{}, retried: map[fingerprint]arrival{}, changed: make(chan struct{}),
+			payloadSlots: make(chan struct{}, topicChecksMax),
 		}
 	}
 	if !s.refreshing {

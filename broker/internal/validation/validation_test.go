@@ -63,7 +63,7 @@ func (w *world) Resolve(ctx context.Context, q schemaapi.Query) (*schemaapi.Sche
 	case q.ID.Number > highest:
 		return &schemaapi.Schema{Rejection: errors.New("unregistered")}, nil
 	}
-	return &schemaapi.Schema{}, nil
+	return &schemaapi.Schema{Payload: costlyPayload}, nil
 }
 
 func (w *world) set(highest int32, delay time.Duration, failure error) {
