@@ -137,8 +137,14 @@ func TestKilledProxiesAndBrokers(t *testing.T) {
 	})
 	t.Logf("%d records were sent, %d were acknowledged, and %d are in the topic", l.next.Load(), len(l.places), len(found))
 
-	wait.Contains(t, waitTimeout, "has stopped reporting", func() string {
-		out, _ := exec.Command(node.Binary(t), "doctor", "-b", cluster.Seeds()).CombinedOutput() // findings are a nonzero status
-		return string(out)
-	})
+	// A restart of all brokers forgets the crashed instances, so one more proxy crashes after it has reported.
+	await := func(text string, command ...string) {
+		wait.Contains(t, waitTimeout, text, func() string {
+			out, _ := exec.Command(node.Binary(t), append(command, "-b", cluster.Seeds())...).CombinedOutput() // findings are a nonzero status
+			return string(out)
+		})
+	}
+	await(c.url, "cluster", "status")
+	must(t, proxies[0].Load().Process.Kill())
+	await("has stopped reporting", "doctor")
 }
