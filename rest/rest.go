@@ -3,13 +3,11 @@ package rest
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/kafkaclient/compression"
 	"github.com/moldau/moldau/rest/internal/apiv2"
 	"github.com/moldau/moldau/rest/internal/apiv3"
@@ -26,19 +24,6 @@ func Service() service.Definition {
 		Name: "rest", About: "a REST Proxy that is compatible with Confluent's", Port: 8082, Prefix: "client.", OptionsVariable: "KAFKAREST_OPTS",
 		OnRequest: true, Streaming: true, HeapHeadroom: 32 << 20, Settings: settings(), Rights: requiredACLs, Run: run,
 	}
-}
-
-// requiredACLs returns the ACLs of the proxy's own user. That user needs access to data only if the callers
-// have no credentials that the cluster can verify. A node selects BASIC unless a method is given.
-func requiredACLs(s *service.Settings) []acl.Rule {
-	method := strings.ToUpper(s.Text("authentication.method"))
-	verifiers := []string{"moldau.http.password.file", "authentication.realm", "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.jwks.endpoint.url"}
-	if method == "CERTIFICATE" || method == "NONE" && s.Given("authentication.method") || slices.ContainsFunc(verifiers, s.Given) {
-		return []acl.Rule{
-			service.Right(acl.All, acl.Cluster, acl.ClusterName), service.Right(acl.All, acl.Topic, acl.Everything), service.Right(acl.All, acl.Group, acl.Everything),
-		}
-	}
-	return []acl.Rule{service.Right(acl.Describe, acl.Cluster, acl.ClusterName)}
 }
 
 func run(ctx context.Context, h *service.Host) error {
@@ -70,6 +55,9 @@ func run(ctx context.Context, h *service.Host) error {
 	background.Go(func() { cluster.run(serving) })
 	select {
 	case <-cluster.known:
+		if err := checkOwnACLs(ctx, h, client); err != nil {
+			return err
+		}
 		return h.Serve(ctx, server)
 	case <-ctx.Done():
 		return nil

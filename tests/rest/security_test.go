@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/ports"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 const authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
@@ -90,4 +91,37 @@ func TestCallersOfTheCluster(t *testing.T) {
 	c.in("avro").as("ann").eventually("POST /topics/orders", withSchema(`"int"`, "1"), 200, `"value_schema_id":1`)
 	c.in("avro").as("bob").expect("POST /topics/orders", withSchema(`"long"`, "1"), 403, "40301")
 	c.as("root").expect("POST /topics/automatic", records("1"), 200, `"offset":0`)
+}
+
+func TestCallersWithoutACLsAreNotAdministrators(t *testing.T) {
+	t.Parallel()
+	peer.Heavy(t)
+	for _, settings := range []string{"authentication.method=NONE", "moldau.http.password.file=" + writeFile(t, "ann: "+passwordOf("ann"))} {
+		address, password := ports.Address(t), writeFile(t, passwordOf("root"))
+		options := node.Options{Data: t.TempDir(), Flags: append(
+			node.SetFlags(authorizer, "super.users=User:root", "sasl.enabled.mechanisms=SCRAM-SHA-512", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
+			"--first-user", "root", "--first-user-password-file", password, "--with", "rest="+writeFile(t, settings+"\nlisteners=http://"+address),
+		)}
+		n := node.Start(t, options)
+		changeACLs := func(verb string) {
+			run(t, "acl", verb, "--allow", "moldau-rest-1", "--operation", "all", "--cluster", "--topic", "*", "--group", "*", "-b", n.Kafka, "--user", "root", "--password-file", password)
+		}
+		c := client{t: t, url: "http://" + address, format: "json", user: "ann"}
+		c.eventually("GET /brokers", "", 200)
+		c.expect("POST "+c.cluster()+"/acls", grant("ann", "ALL", "TOPIC", "*"), 403)
+		c.expect("POST /topics/orders", records("1"), 403)
+		changeACLs("add") // as a node does for CERTIFICATE
+		must(t, n.Stop())
+		if t.Failed() {
+			return
+		}
+
+		n = node.Start(t, options)
+		wait.For(t, waitTimeout, func() error {
+			return wait.Expect(strings.Contains(n.Log(), "every caller would be an administrator"), "the proxy has not rejected its ACLs")
+		})
+		changeACLs("remove")
+		c.eventually("POST /topics/orders", records("1"), 403)
+		must(t, n.Stop())
+	}
 }

@@ -158,6 +158,9 @@ func fetchRequest(cursors []*cursor, maxBytes int32) *kmsg.FetchRequest {
 		partition := kmsg.NewFetchRequestTopicPartition()
 		partition.Partition, partition.CurrentLeaderEpoch = c.key.Partition, c.leaderEpoch
 		partition.FetchOffset, partition.PartitionMaxBytes = c.offset, maxBytes
+		if c.needsCheck() {
+			partition.LastFetchedEpoch = c.checked.epoch
+		}
 		topic := &req.Topics[index[c.key.Topic]]
 		topic.Partitions = append(topic.Partitions, partition)
 	}
@@ -167,12 +170,20 @@ func fetchRequest(cursors []*cursor, maxBytes int32) *kmsg.FetchRequest {
 // read adds the fetched records of one partition to the response.
 func (p *poll) read(c *cursor, result *kmsg.FetchResponseTopicPartition) error {
 	if result.ErrorCode == kerr.OffsetOutOfRange.Code {
-		c.offset = outOfRange
+		if !c.needsCheck() { // otherwise the broker may only lack the epoch, so the next fetch omits it
+			c.offset = outOfRange
+		}
+		c.checked = checkedEpoch{}
 		return errReset
 	}
 	if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
 		return fmt.Errorf("fetch %s: %w", c.key, err)
 	}
+	if end := result.DivergingEpoch.EndOffset; c.needsCheck() && end >= 0 && end < c.offset {
+		p.config.Host.Logger.Warn("the log was truncated; a consumer instance moves back", "group", p.id.Group, "partition", c.key.String(), "from", c.offset, "to", end)
+		c.offset = end
+	}
+	c.checked = checkedEpoch{c.leaderEpoch, c.leaderEpoch >= 0}
 	options := kgo.ProcessFetchPartitionOpts{Offset: c.offset, Topic: c.key.Topic, Partition: c.key.Partition}
 	if p.config.Isolation != 0 {
 		options.IsolationLevel = kgo.ReadCommitted()

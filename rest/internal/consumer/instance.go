@@ -58,6 +58,14 @@ type position struct {
 	offset  int64    // or unresolved, or outOfRange
 	dirty   bool     // changed since the last commit
 	topicID [16]byte // zero until the first poll
+	checked checkedEpoch
+}
+
+// checkedEpoch is the last leader epoch in which an offset was valid. A later leader reports whether its log
+// has lost records before that offset, as it can after a restore or an unclean leader election.
+type checkedEpoch struct {
+	epoch int32
+	known bool
 }
 
 func (p *position) move(offset int64) {

@@ -185,5 +185,6 @@ func (in *Instance) place(c *cursor, offset int64) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	c.offset = offset
+	c.checked, c.position.checked = checkedEpoch{}, checkedEpoch{}
 	c.position.move(offset)
 }

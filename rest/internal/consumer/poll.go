@@ -33,7 +33,11 @@ type cursor struct {
 	offset              int64
 	topicID             [16]byte
 	leader, leaderEpoch int32
+	checked             checkedEpoch
 }
+
+// needsCheck reports whether the leader has changed since the last fetch.
+func (c *cursor) needsCheck() bool { return c.checked.known && c.checked.epoch < c.leaderEpoch }
 
 // poll builds one response.
 type poll struct {
@@ -84,6 +88,7 @@ func (in *Instance) Poll(r *wire.Request, registry *formats.Registry, limit time
 	defer in.mu.Unlock()
 	for at, c := range p.cursors { //det:ok each entry is independent
 		at.move(c.offset)
+		at.checked = c.checked
 	}
 	return nil
 }
@@ -124,7 +129,7 @@ func (p *poll) current() (cursors []*cursor) {
 				p.full = true
 				return nil
 			}
-			p.cursors[at] = &cursor{key: key, position: at, offset: at.offset}
+			p.cursors[at] = &cursor{key: key, position: at, offset: at.offset, checked: at.checked}
 		}
 		cursors = append(cursors, p.cursors[at])
 	}

@@ -23,11 +23,12 @@ const replicationTimeoutMs = 10_000
 
 // delivery sends the queues of one request.
 type delivery struct {
-	config  *Config
-	client  *kgo.Client
-	topic   *kmsg.MetadataResponseTopic
-	session *session
-	queues  []*queue // that have records
+	config   *Config
+	client   *kgo.Client
+	topic    *kmsg.MetadataResponseTopic
+	sessions *sessions
+	session  *session
+	queues   []*queue // that have records
 }
 
 // run returns when every record has a result.
@@ -55,7 +56,12 @@ func (d *delivery) refresh(ctx context.Context, pause time.Duration) error {
 	topic, err := metadata.Topic(ctx, d.client, *d.topic.Topic, pause)
 	switch {
 	case err == nil:
-		if topic.TopicID != d.topic.TopicID { // the topic was created again
+		if topic.TopicID != d.topic.TopicID { // the topic was created again, or belongs to another cluster
+			next, err := d.sessions.take(ctx, d.client, d.config.Clock, topic)
+			if err != nil {
+				return err
+			}
+			d.session = next
 			for _, q := range d.queues {
 				q.sequence, q.inDoubt = d.session.sequence(topic, q.partition), false
 			}

@@ -86,13 +86,13 @@ func (p *Producer) Produce(ctx context.Context, client *kgo.Client, name string,
 			return nil, err
 		}
 	}
-	s, err := p.sessions.take(ctx, client, p.config.Clock)
+	s, err := p.sessions.take(ctx, client, p.config.Clock, topic)
 	if err != nil {
 		return nil, err
 	}
-	d := delivery{config: &p.config, client: client, topic: topic, session: s, queues: p.distribute(topic, records, s)}
+	d := delivery{config: &p.config, client: client, topic: topic, sessions: &p.sessions, session: s, queues: p.distribute(topic, records, s)}
 	d.run(ctx)
-	p.sessions.put(s)
+	p.sessions.put(d.session)
 	failed := 0
 	for i := range records {
 		if records[i].Err != nil {

@@ -20,17 +20,19 @@ const (
 	idleSessionsMax = 256
 	sequencesMax    = 2048 // per idle session
 	epochMax        = 30_000
-	// sessionLifetime limits the use of a producer ID, which a restored cluster can assign again.
+	topicsMax       = 50_000
+	// sessionLifetime limits the use of a producer ID.
 	sessionLifetime = 10 * time.Minute
 )
 
 // session is a producer ID with its sequence numbers. One request uses it at a time.
 type session struct {
-	id        int64
-	epoch     int16
-	created   clock.Mono
-	sequences map[partitionID]*sequence
-	retired   bool // the ID must not be used for another request
+	id         int64
+	epoch      int16
+	created    clock.Mono
+	generation uint64 // of the pool, before the ID was requested
+	sequences  map[partitionID]*sequence
+	retired    bool // the ID must not be used for another request
 }
 
 type partitionID struct {
@@ -54,14 +56,42 @@ func (s *session) sequence(topic *kmsg.MetadataResponseTopic, partition int32) *
 }
 
 // sessions holds the idle sessions.
+//
+// The brokers' address can move to another cluster, such as a mirror. There, an old producer ID belongs to another
+// producer, and a broker would acknowledge a batch as a duplicate without writing it. A session therefore writes
+// only to the topic IDs that were known before it was created.
 type sessions struct {
-	mu   sync.Mutex
-	idle []*session
+	mu         sync.Mutex
+	idle       []*session
+	topics     map[string]knownTopic
+	generation uint64 // increases with each new topic ID
 }
 
-func (all *sessions) take(ctx context.Context, client *kgo.Client, clk clock.Clock) (_ *session, err error) {
+type knownTopic struct {
+	id         [16]byte
+	generation uint64
+}
+
+// observe returns the oldest generation that may write to a topic, and the current generation.
+func (all *sessions) observe(topic *kmsg.MetadataResponseTopic) (oldest, current uint64) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	known, ok := all.topics[*topic.Topic]
+	if ok && known.id == topic.TopicID {
+		return known.generation, all.generation
+	}
+	if ok || all.topics == nil || len(all.topics) >= topicsMax { // after a changed ID, the other topics may be those of the previous cluster
+		all.topics = map[string]knownTopic{}
+	}
+	all.generation++
+	all.topics[*topic.Topic] = knownTopic{topic.TopicID, all.generation}
+	return all.generation, all.generation
+}
+
+func (all *sessions) take(ctx context.Context, client *kgo.Client, clk clock.Clock, topic *kmsg.MetadataResponseTopic) (_ *session, err error) {
 	now := clk.Mono()
-	if s := all.pop(); s != nil && now.Sub(s.created) < sessionLifetime {
+	oldest, current := all.observe(topic)
+	if s := all.pop(); s != nil && s.generation >= oldest && now.Sub(s.created) < sessionLifetime {
 		return s, nil
 	}
 	for range backoff().Attempts(clk, ctx.Done()) {
@@ -70,7 +100,7 @@ func (all *sessions) take(ctx context.Context, client *kgo.Client, clk clock.Clo
 			err = kerr.ErrorForCode(resp.ErrorCode)
 		}
 		if err == nil {
-			return &session{id: resp.ProducerID, epoch: resp.ProducerEpoch, created: now, sequences: map[partitionID]*sequence{}}, nil
+			return &session{id: resp.ProducerID, epoch: resp.ProducerEpoch, created: now, generation: current, sequences: map[partitionID]*sequence{}}, nil
 		}
 		if !wire.Retriable(err) {
 			break

@@ -90,7 +90,7 @@ The arguments are the service's name and its flattened properties.
 {{- end }}
 {{- else if eq $service "rest" }}
 - [--operation=describe, --cluster]
-{{- /* The proxy acts for callers whom the brokers cannot authenticate. Unlike a node, the chart grants nothing for callers without ACLs. */}}
+{{- /* The proxy acts for callers whom the brokers cannot authenticate. It gets nothing for callers without ACLs. */}}
 {{- if and $checksCallers (or (eq $method "CERTIFICATE") $passwordFile (pick $config "sasl.oauthbearer.expected.issuer" "sasl.oauthbearer.jwks.endpoint.url")) }}
 - [--operation=all, --cluster, "--topic=*", "--group=*"]
 {{- end }}
