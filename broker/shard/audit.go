@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/moldau/moldau/broker/kafka"
@@ -21,7 +22,7 @@ func (m *Manager) auditImage(img *metaimage.Image, d *metaimage.Delta) {
 		p := img.Partition(h.ID)
 		invariant.Expect(p != nil && p.HasReplica(m.cfg.NodeID), "shard: a deleted or reassigned replica stays open")
 		cfg := m.topic(img, h.Topic)
-		invariant.Expect(*h.Settings() == cfg.Settings, "shard: a replica has outdated settings")
+		invariant.Expect(reflect.DeepEqual(h.Settings(), &cfg.Settings), "shard: a replica has outdated settings")
 		h.shard.in.Offer(&auditRole{h, m.role(img, h.Topic, p), cfg.Replica})
 	}
 }
