@@ -512,16 +512,25 @@ func (k *killer) readRecords() {
 	for len(left) > 0 && !k.t.Failed() {
 		fetches := c.PollFetches(ctx)
 		if ctx.Err() != nil {
-			k.t.Fatalf("round %d: acked records are missing: %v, read so far %d", k.round, left, len(k.seen))
+			for id, end := range left {
+				k.t.Errorf("round %d: %s-%d has acked records up to offset %d, but reading stopped at %d", k.round, id.topic, id.partition, end, k.seen[id].next)
+			}
+			k.t.FailNow()
 		}
+		advanced := false
 		fetches.EachError(func(topic string, p int32, err error) { k.t.Errorf("fetch %s-%d: %v", topic, p, err) })
 		fetches.EachRecord(func(r *kgo.Record) {
 			id := partitionID{r.Topic, r.Partition}
 			k.record(id, r)
-			if end, ok := left[id]; ok && k.seen[id].next >= end {
+			end, awaited := left[id]
+			advanced = advanced || awaited
+			if awaited && k.seen[id].next >= end {
 				delete(left, id)
 			}
 		})
+		if advanced { // the last round reads gigabytes, so the timeout applies to a stall
+			ctx = k.waitContext()
+		}
 	}
 }
 
