@@ -45,7 +45,7 @@ func keys() []sdk.Key {
 		{Name: domainKey, Need: true, Group: "Redshift", Check: checkDomain, Doc: "The host name of the cluster or workgroup."},
 		{Name: "aws.redshift.port", Type: sdk.Number, Default: "5439", Min: 1, Max: 65535, Group: "Redshift", Doc: "The port of the cluster or workgroup."},
 		{Name: "aws.redshift.database", Need: true, Group: "Redshift", Doc: "The database to write to."},
-		{Name: userKey, Also: []string{"connection.user"}, Group: "Redshift", Doc: "The database user. With IAM, it is optional for a cluster and does not apply to a workgroup."},
+		{Name: "aws.redshift.user", Also: []string{"connection.user"}, Group: "Redshift", Doc: "The database user. With IAM, it is optional for a cluster and does not apply to a workgroup."},
 		{Name: "aws.redshift.password", Also: []string{"connection.password"}, Type: sdk.Password, Group: "Redshift", Doc: "The password of the database user."},
 		{Name: authKey, Default: "password", OneOf: []string{"password", "iam"}, Group: "Redshift", Doc: "Whether to use the configured password, or to obtain temporary passwords with AWS credentials."},
 		{Name: clusterKey, Group: "Redshift", Doc: "The cluster, for IAM. By default it is taken from the host name."},
