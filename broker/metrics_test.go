@@ -84,6 +84,9 @@ func TestEveryMetricMoves(t *testing.T) {
 		if slices.Contains(authenticationMetrics, name) || isFeatureMetric(name) || isTierMetric(name) || isBackupMetric(name) || isRepairMetric(name) || isMoveMetric(name) {
 			continue
 		}
+		if strings.HasPrefix(name, "moldau_schema_") { // these need a registry, and are covered by tests/validation
+			continue
+		}
 		if len(w.seen[name]) < 2 && !slices.Contains(processMetrics, name) && !slices.Contains(movedBetweenBrokers, name) && !slices.Contains(cleanerProblemMetrics, name) {
 			t.Errorf("%s never moved: %v", name, w.seen[name])
 		}

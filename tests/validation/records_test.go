@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -112,4 +113,10 @@ func TestExternalRegistry(t *testing.T) {
 	proxy.Close()
 	wait.Contains(t, timeout, "cannot reach the registry", func() string { return s.send(s.plain("t", "\x00\x00\x00\x00\x63")) })
 	s.contains(s.send(s.plain("t", known, fresh)), "NONE@3")
+	metrics := s.get("http://" + s.node.HTTP + "/metrics")
+	for _, name := range []string{"lookups_failing", "unchecked_batches_total", "client_violations_total"} {
+		if !regexp.MustCompile(`\nmoldau_schema_` + name + `\{.*\} [1-9]`).MatchString(metrics) {
+			t.Errorf("moldau_schema_%s is zero or missing", name)
+		}
+	}
 }
