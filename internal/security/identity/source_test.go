@@ -46,7 +46,7 @@ func TestSourceOutlastsAnOutage(t *testing.T) {
 		})
 		expect := func(after time.Duration, want int, metrics string) {
 			t.Helper()
-			time.Sleep(after)
+			time.Sleep(after) // virtual time
 			got, err := s.Get(ctx)
 			synctest.Wait()
 			if series := scrape(t, monitor); got != want || Temporary(err) != (want == 0) || series != metrics {
@@ -62,7 +62,7 @@ func TestSourceOutlastsAnOutage(t *testing.T) {
 		expect(time.Minute, 0, "failing=1 remaining_seconds=0")
 
 		down = false
-		time.Sleep(retryPause)
+		time.Sleep(retryPause) // virtual time
 		scrape(t, monitor)
 		if got := scrape(t, monitor); got != "failing=0" {
 			t.Errorf("an idle source still reports %q", got)
@@ -82,7 +82,7 @@ func TestCallersShareASlowFetch(t *testing.T) {
 		fetches := 0
 		s := NewSource(t.Context(), cloud, func(ctx context.Context) (int, time.Time, error) {
 			fetches++
-			time.Sleep(5 * time.Second)
+			time.Sleep(5 * time.Second) // virtual time
 			return fetches, time.Time{}, ctx.Err()
 		})
 		short, cancel := context.WithTimeout(t.Context(), time.Second)
