@@ -163,7 +163,19 @@ func (c *Cleaner) loop() {
 	for !c.stopped() {
 		set := c.cfg.Settings()
 		if set.Threads == 0 || !c.round(&set) {
-			c.cfg.Clock.Sleep(max(set.Backoff, backoffMin), c.stop)
+			c.backOff(set)
+		}
+	}
+}
+
+// settingsEvery is the interval at which a long backoff checks whether the settings have changed.
+const settingsEvery = 15 * time.Second
+
+// backOff pauses for log.cleaner.backoff.ms, or until the settings differ from set.
+func (c *Cleaner) backOff(set Settings) {
+	for left := max(set.Backoff, backoffMin); left > 0; left -= settingsEvery {
+		if !c.cfg.Clock.Sleep(min(left, settingsEvery), c.stop) || c.cfg.Settings() != set {
+			return
 		}
 	}
 }
