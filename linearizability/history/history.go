@@ -133,6 +133,12 @@ const (
 	// EventFalseBelief reports that the state of a node differs from the truth. Name is as for
 	// EventTierBreach.
 	EventFalseBelief EventKind = "false-belief"
+	// EventCalm means that no fault is active and that all nodes run, until the next EventCalmEnd.
+	EventCalm    EventKind = "calm"
+	EventCalmEnd EventKind = "calm-end"
+	// EventOverdue reports work that the cluster has not done by its deadline. Name is as for
+	// EventTierBreach.
+	EventOverdue EventKind = "overdue"
 	// EventIDExpired means that a coordinator has removed the idle transactional ID Name.
 	EventIDExpired   EventKind = "id-expired"
 	EventNetworkCut  EventKind = "network-cut"

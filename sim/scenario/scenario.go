@@ -96,6 +96,8 @@ type Plan struct {
 	Prompt time.Duration
 
 	groups *truth.GroupRules // see truth.Config.Groups
+	// deadlines gives the run calm phases, and requires all due work in them and at its end.
+	deadlines bool
 	// modelOnly is set if the run drives state machines outside its nodes. Its rare states do not count.
 	modelOnly bool
 	// keepsRecords is set if no client may be added that deletes records.
