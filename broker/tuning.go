@@ -33,6 +33,8 @@ type Tuning struct {
 	// retains nothing, so every lagging node receives the snapshot.
 	MetadataTrailingLen   int
 	MetadataTrailingBytes int64
+	// FirstLevel sets controller.Config.FirstLevel.
+	FirstLevel int16
 	// ProducerEpochLast sets txn.Config.EpochLast.
 	ProducerEpochLast int16
 	// ProducerCheck is the interval at which replicas look for expired producers.

@@ -62,6 +62,8 @@ type Config struct {
 	// Supported limits the levels that UpdateFeatures may set.
 	Bootstrap []FeatureLevel
 	Supported []FeatureRange
+	// FirstLevel is the level of a new cluster. Zero means the newest level. Only tests lower it.
+	FirstLevel int16
 	// Restored, if not empty, holds the records of a backup. They replace Bootstrap.
 	Restored []metarecord.Record
 

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -98,7 +99,7 @@ func (m *Machine) Activate(img *metaimage.Image, nextOffset int64, epoch int32, 
 			switch {
 			case f.Name == metaimage.FeatureMetadataVersion:
 				// A new cluster starts at the newest level. Older nodes are rejected.
-				records = append(records, atLevel(metaimage.LevelNewest, f.Level))
+				records = append(records, atLevel(cmp.Or(metaimage.Level(m.cfg.FirstLevel), metaimage.LevelNewest), f.Level))
 			case f.Level > 0:
 				records = append(records, &metarecord.FeatureLevel{Name: f.Name, FeatureLevel: f.Level})
 			}
