@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/internal/base/life"
 	"github.com/moldau/moldau/internal/base/rate"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // dirMove moves a replica to another log directory of this broker (KIP-113). Each move has its own
@@ -196,6 +197,7 @@ func (mv *dirMove) run() {
 	m.cfg.Events.Emit(ReplicaDirMoveStarted{event})
 	future := logdir.NewFuture(h.Partition(), mv.to)
 	mv.future.Store(future)
+	defer yield.Begin(yield.Move, h.ID.Topic, h.ID.Partition).End()
 	switch err := mv.move(future); {
 	case errors.Is(err, ErrStopped):
 	case err == nil:

@@ -152,6 +152,7 @@ func (l *loader) load(j loadJob) {
 	codecs := batch.NewCodecs(batch.Limits{})
 	var buf []byte
 	if j.from < j.upTo { // most partitions of a new cluster are empty, and the buffer takes megabytes
+		defer yield.Begin(yield.Load, j.h.ID.Topic, j.h.ID.Partition).End()
 		buf = make([]byte, 0, bound.Of("coord.load-bytes", min(j.h.coord.kind.LoadBytes, loadBytesMax), 1, 2048))
 	}
 	repairs := j.h.Partition().Repairs()

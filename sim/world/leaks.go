@@ -16,9 +16,6 @@ import (
 	"github.com/moldau/moldau/linearizability/history"
 )
 
-// processLabel is the pprof label that holds the process name on all goroutines of a process.
-const processLabel = "process"
-
 // outlivedAfter is the time within which all goroutines of an ended process must exit. Raft's
 // timers use the guest's clock, not the node's, so its goroutines notice the end only when those
 // timers fire.
@@ -66,7 +63,7 @@ func (w *World) spare(living []stackGroup) []stackGroup {
 
 // label assigns the calling goroutine and its future descendants to a process.
 func label(name string) {
-	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels(processLabel, name)))
+	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels(mark.Label, name)))
 	mark.Attribute(name)
 }
 
@@ -157,7 +154,7 @@ func parseStackGroup(block string) (process string, a stackGroup) {
 		case len(fields) > 1 && fields[1] == "@":
 			a.count, _ = strconv.ParseInt(fields[0], 10, 64)
 		case strings.HasPrefix(line, "# labels: "):
-			if _, rest, found := strings.Cut(line, strconv.Quote(processLabel)+":"); found {
+			if _, rest, found := strings.Cut(line, strconv.Quote(mark.Label)+":"); found {
 				process, _ = strconv.Unquote(strings.TrimRight(rest, "}"))
 			}
 		case len(fields) > 2 && fields[0] == "#":

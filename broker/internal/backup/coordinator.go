@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 const (
@@ -86,6 +87,7 @@ var (
 
 // cut takes one cut. It tries to cover all partitions, except those that the base is missing too.
 func (c *coordinator) cut(began clock.Mono) error {
+	defer yield.Begin(yield.BackupCut, [16]byte{}, yield.All).End()
 	for attempt := 1; ; attempt++ {
 		img, err := c.catchUp()
 		if err != nil {

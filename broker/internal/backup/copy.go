@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // readsPerObject divides the object size to give the size of a read.
@@ -41,6 +42,7 @@ type logCopy struct {
 
 // copyLog executes a job. After an error, the extents are a valid beginning of the range.
 func (u *uploader) copyLog(ctx context.Context, job *catalog.Job, put func(catalog.Object, []byte)) ([]catalog.Extent, error) {
+	defer yield.Begin(yield.BackupCopy, job.ID.Topic, job.ID.Partition).End()
 	h := u.s.cfg.Manager.Find(job.ID)
 	if h == nil {
 		return nil, errChanged

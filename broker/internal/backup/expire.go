@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // listPage is the number of objects in one listing request.
@@ -112,6 +113,7 @@ func (s *Service) deletePoints(points []backupapi.Point, oldest backupapi.Point)
 
 // sweep deletes the objects that no kept or future cut can name. It must follow loadOldest.
 func (s *Service) sweep(img *metaimage.Image, oldest backupapi.Point) error {
+	defer yield.Begin(yield.BackupExpiry, [16]byte{}, yield.All).End()
 	a := s.archive
 	err := s.checkStore(img)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/keyring"
 	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // problemsMax is the maximum number of problems that a verification lists.
@@ -95,6 +96,7 @@ type verifier struct {
 // run verifies a restore point, and records the result in the metadata. Missing and corrupt objects
 // are Problems, and not errors.
 func (v *verifier) run(ctx context.Context, point backupapi.Point) error {
+	defer yield.Begin(yield.BackupCheck, [16]byte{}, yield.All).End()
 	before := v.s.cfg.Metadata.Load()
 	v.Point, v.Done = point, true
 	err := v.readPoint(ctx, damageOf(before))

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
 	"github.com/moldau/moldau/internal/simhook/bound"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // patchBytesMax is the size of the largest hole that is filled in place, and thus in memory.
@@ -118,6 +119,7 @@ func (a *attempt) handOver() {
 
 // run fills the holes that it can fill, and records the offsets without a copy in a.missing.
 func (a *attempt) run() error {
+	defer yield.Begin(yield.Repair, a.h.ID.Topic, a.h.ID.Partition).End()
 	var rewrites, blocked []int64 // base offsets of segments
 	whole := false
 	for _, l := range holesOf(a.v) {

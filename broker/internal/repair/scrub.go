@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/internal/base/rate"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 const (
@@ -58,6 +59,7 @@ func (s *Service) scrubAll() {
 // scrubReplica scrubs the segments that the replica has now. It takes a new view for each segment,
 // because a scan takes long enough for the log to change.
 func (s *Service) scrubReplica(h *shard.Handle, pace *pacer) {
+	defer yield.Begin(yield.Scrub, h.ID.Topic, h.ID.Partition).End()
 	for next, end := int64(0), int64(-1); (end < 0 || next < end) && pace.wait(segmentCostBytes) == nil; {
 		p := h.Partition()
 		v, err := p.View()

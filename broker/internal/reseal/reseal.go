@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/protocol/encryption"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 const (
@@ -148,6 +149,7 @@ func (r *Rewriter) withView(l Log, use func(*logdir.CleanView, *logdir.CleanJob)
 	err := logdir.ErrChanged
 	for i := 0; i < attempts && errors.Is(err, logdir.ErrChanged) && !r.stopped(); i++ {
 		r.cfg.Exclusively(func(pace func(int) error) {
+			defer yield.Begin(yield.Reseal, l.Partition.ID().Topic, l.Partition.ID().Partition).End()
 			var views []logdir.CleanView
 			if views, err = l.Partition.Dir().CleanViews([]*logdir.Partition{l.Partition}); err == nil && len(views[0].Segments) > 0 {
 				err = use(&views[0], &logdir.CleanJob{Config: l.Config, Codecs: r.codecs, Buffer: bufferBytes, Pace: pace})

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 const (
@@ -54,6 +55,7 @@ var errOlderMetadata = errors.New("the store has newer objects than the cluster'
 // list finds the objects that the root does not name. It fails if the store is ahead of the
 // metadata, because deletions would then destroy records.
 func (j *job) list(now clock.Mono) error {
+	defer yield.Begin(yield.RemoteDeletion, j.state.Root.TopicID, j.state.Root.PartitionID).End()
 	root := j.state.Root
 	var unnamed []format.Name
 	var ahead format.Name
@@ -152,6 +154,7 @@ func (j *job) mayCollect(now clock.Mono) bool {
 // collect deletes the garbage that no root can name again. It forgets the objects that the newest
 // root names.
 func (j *job) collect(now clock.Mono) (err error) {
+	defer yield.Begin(yield.RemoteDeletion, j.state.Root.TopicID, j.state.Root.PartitionID).End()
 	root, deleted := j.bound(), 0
 	if root == nil {
 		return nil

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // errOutdated means that a job was planned from a state that has changed since.
@@ -113,6 +114,7 @@ func (j *job) change(now clock.Mono) error {
 
 // commitManifest commits the manifest that build leaves in the job, if it has changed.
 func (j *job) commitManifest(now clock.Mono, build func() error) (err error) {
+	defer yield.Begin(yield.Upload, j.state.Root.TopicID, j.state.Root.PartitionID).End()
 	root := j.state.Root
 	defer func() {
 		if err != nil { // the commit may still succeed, so the roots decide

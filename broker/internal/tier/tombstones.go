@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // tombstoneLoop removes the objects of deleted topics, and reports the objects of unknown topics.
@@ -56,7 +57,7 @@ func (s *Service) removeDeletedTopics() error {
 		if !permitted[t.ID] || last && max(now-t.Emptied, t.Emptied-now) < s.tuning.TombstoneTime.Milliseconds() {
 			continue
 		}
-		if err := s.client.Each(format.TopicPrefix(s.cfg.ClusterID, t.ID), s.client.Delete); err != nil {
+		if err := s.deleteObjectsOf(t.ID); err != nil {
 			return err
 		}
 		t.Emptied, t.Version = now, t.Version+1
@@ -67,6 +68,11 @@ func (s *Service) removeDeletedTopics() error {
 		}
 	}
 	return nil
+}
+
+func (s *Service) deleteObjectsOf(topic kafka.UUID) error {
+	defer yield.Begin(yield.RemoteDeletion, topic, yield.All).End()
+	return s.client.Each(format.TopicPrefix(s.cfg.ClusterID, topic), s.client.Delete)
 }
 
 // reportUnknownTopics reports the prefixes of topics that the metadata does not know. They are never

@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/compact"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/simhook/bound"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // CleanJob describes one compaction of a log.
@@ -45,6 +46,7 @@ type CleanResult struct {
 // exchanged stay exchanged. ErrCorrupt means that a segment is corrupt, and that segment is left
 // unchanged.
 func (v *CleanView) Clean(j *CleanJob) (r CleanResult, err error) {
+	defer yield.Begin(yield.Cleaning, v.p.id.Topic, v.p.id.Partition).End()
 	defer func() {
 		if err != nil && v.outdated() { // any step may find files missing or changed
 			err = ErrChanged

@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // removal is a scheduled removal of files or of a directory.
@@ -85,6 +86,7 @@ func (d *Dir) detachPartitions(parts []*Partition, stays bool, take func(*commit
 	d.noteStaleCheckpoints(out)
 	for _, p := range out {
 		d.background.put(job{kind: jobRemoveDir, p: p, stays: stays})
+		yield.Ended(yield.Deletion, p.id.Topic, p.id.Partition)
 	}
 	return result
 }
@@ -248,6 +250,7 @@ func (b *background) renameDetached(all bool) error {
 // new names. It does nothing if the log has restarted, because the restart removed the files and
 // may have created others with the same names.
 func (b *background) renameDetachedSegment(s *segment) error {
+	defer yield.Begin(yield.Retention, s.p.id.Topic, s.p.id.Partition).End()
 	s.p.filesMu.Lock()
 	defer s.p.filesMu.Unlock()
 	if s.unlinked() {

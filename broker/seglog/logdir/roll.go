@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // newSegment returns the in-memory state of an empty segment.
@@ -150,6 +151,7 @@ func (l *lane) deleteSegments(p *Partition, bases []int64) {
 	t.detached = append(slices.DeleteFunc(t.detached, (*segment).unlinked), doomed...)
 	it := l.item(p)
 	it.detached = append(it.detached, doomed...)
+	yield.Ended(yield.Retention, p.id.Topic, p.id.Partition)
 	if start := staying[0].base; start > t.start {
 		t.start = start
 		t.epochs = t.epochs.TruncateStart(start)

@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 // cutOp is an OpTruncate or OpRestartAt in progress.
@@ -107,6 +108,7 @@ func (l *lane) cut() {
 			d.Last, d.Producers = &last, o.producers.restored
 		}
 		l.addCompletion(o.p, d)
+		yield.Ended(yield.Truncation, o.p.id.Topic, o.p.id.Partition)
 		l.change(o.p)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/internal/simhook/bound"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 const (
@@ -44,6 +45,7 @@ func (r *Reader) recentFailure(at position, now clock.Mono) error {
 
 // newBlock returns the block that contains an offset, without data. It blocks on the store.
 func (r *Reader) newBlock(root *metarecord.Root, offset int64) (*block, error) {
+	defer yield.Begin(yield.RemoteRead, root.TopicID, root.PartitionID).End()
 	ref, index, err := r.cfg.Catalog.Locate(root, offset)
 	if p := r.cfg.Image().Partition(root.ID()); errors.Is(err, object.ErrNotFound) && p != nil && p.Root != nil && p.Root.Sequence == root.Sequence {
 		ref, index, err = r.cfg.Catalog.locateLater(root, offset, err)
@@ -87,6 +89,7 @@ func (r *Reader) startQueued(now clock.Mono) {
 
 // load reads a block that has memory.
 func (r *Reader) load(b *block) {
+	defer yield.Begin(yield.RemoteRead, b.root.TopicID, b.root.PartitionID).End()
 	if !r.pacer.Wait(r.clock, r.stop, b.size(), func() float64 { return float64(r.cfg.BytesPerSecond()) }) {
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/internal/simhook/yield"
 )
 
 const (
@@ -77,6 +78,7 @@ func (s *Search) run() {
 		return
 	}
 	root := s.q.Root
+	defer yield.Begin(yield.RemoteRead, root.TopicID, root.PartitionID).End()
 	s.err = s.object(&format.Ref{Name: root.Manifest, Start: root.Start, End: root.End, MaxTimestamp: root.MaxTimestamp})
 	if s.err != nil && !errors.Is(s.err, ErrTimeout) && !s.r.report(root, s.q.From, s.err) {
 		s.err = ErrOutdated
