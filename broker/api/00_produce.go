@@ -271,7 +271,7 @@ func (c *produceCall) part(req *server.Request, topic *metaimage.Topic, records 
 		p.code, p.message = kafka.ErrTransactionalIDAuthorizationFailed, "a transactional batch requires a transactional ID and a producer ID"
 		return
 	}
-	if check != nil && !late && (behind || !check.Passed()) {
+	if check != nil && !late && (behind || !check.Passed() || producerOf(req.Conn).Gaps.Affects(hd.ID, &info.Header)) {
 		c.submit(req, check, unpack, part, info.Header)
 		return
 	}

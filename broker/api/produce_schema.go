@@ -41,23 +41,25 @@ func (c *produceCall) beginCheck(hd *shard.Handle, policy *schemaapi.Policy) (*v
 	return check, c.h.unpack
 }
 
-// checkedPart is a batch that has violations or must wait. It has its own message to the shard.
+// checkedPart is a batch that has violations, must wait, or follows a rejection. It has its own message to the shard.
 //
 // A refused batch goes to the shard too, marked as late. The replica then acknowledges it if it is a
 // duplicate, and otherwise keeps the producer's later batches from overtaking it.
 type checkedPart struct {
-	call           *produceCall
-	check          *validation.Check
-	message        shard.Produce
-	bytes, records int
-	refusal        *batch.Error
-	count          bool
+	call       *produceCall
+	check      *validation.Check
+	message    shard.Produce
+	header     batch.Header
+	gaps       *validation.Gaps
+	followsGap bool
+	refusal    *batch.Error
+	count      bool
 }
 
 // submit passes a batch to its shard when schema validation has decided.
 func (c *produceCall) submit(req *server.Request, check *validation.Check, unpack *decompressors, part shard.ProducePart, h batch.Header) {
 	check.Client = schemaapi.Client{ID: string(req.ClientID), Principal: req.Conn.Principal.String(), Host: req.Conn.Host}
-	k := &checkedPart{call: c, check: check, bytes: h.Size(), records: int(h.Count)}
+	k := &checkedPart{call: c, check: check, header: h, gaps: &producerOf(req.Conn).Gaps}
 	k.message = shard.Produce{
 		Acks: int8(c.acks), Timeout: c.timeout, Admission: c.transaction, KnowsAbortable: c.version >= 11,
 		Parts: []shard.ProducePart{part}, Done: k,
@@ -86,13 +88,14 @@ func (c *produceCall) submit(req *server.Request, check *validation.Check, unpac
 func (k *checkedPart) forward(refusal *batch.Error, count bool) {
 	k.refusal, k.count = refusal, count
 	part := &k.message.Parts[0]
+	k.followsGap = k.gaps.Observe(part.Handle.ID, &k.header, refusal != nil && refusal.Code == kafka.ErrInvalidRecord)
 	if refusal == nil {
 		part.Seal()
-		k.call.h.stats.produced(part.Handle.Topic, k.bytes, k.records)
+		k.call.h.stats.produced(part.Handle.Topic, k.header.Size(), int(k.header.Count))
 	} else {
 		part.Data.Release()
 		part.Data, part.Late = buffer.Slice{}, true
-		k.call.h.stats.rejected(k.bytes)
+		k.call.h.stats.rejected(k.header.Size())
 	}
 	k.message.Send()
 }
@@ -111,5 +114,21 @@ func (k *checkedPart) ProduceDone(p *shard.Produce) {
 		part.Code, part.Message = k.refusal.Code, k.refusal.Message
 		k.call.parts[part.Index].records = k.refusal.Records
 	}
+	if k.followsGap {
+		k.failAfterGap(part)
+	}
 	k.call.ProduceDone(p)
+}
+
+// failAfterGap replaces an error after which librdkafka would retry. UNKNOWN_PRODUCER_ID instead makes it abort
+// and start a new epoch. Java renumbers its batches, and retries after this error if the log start offset is unknown.
+func (k *checkedPart) failAfterGap(part *shard.ProducePart) {
+	switch part.Code {
+	case kafka.ErrNone:
+		k.gaps.Close(part.Handle.ID)
+	case kafka.ErrOutOfOrderSequenceNumber, kafka.ErrNotEnoughReplicas, kafka.ErrNotLeaderOrFollower:
+		if k.call.h.otherLeader(part.Handle.ID) == nil {
+			part.Code, part.Message, part.LogStart = kafka.ErrUnknownProducerID, validation.GapMessage, -1
+		}
+	}
 }

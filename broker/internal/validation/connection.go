@@ -14,6 +14,9 @@ const overheadBytes = 4 << 10
 
 // Connection keeps the batches of one connection in order. Only its reader goroutine may call the methods.
 type Connection struct {
+	// Gaps is safe for concurrent use.
+	Gaps Gaps
+
 	first  kafka.UUID // the first topic
 	shared bool       // the connection has carried another topic
 	queues []*queue

@@ -23,8 +23,8 @@ def send(producer, transactional, name, invalid, repeated=False):
         except KafkaException as e:
             assert e.args[0].txn_requires_abort(), (name, e)
             producer.abort_transaction(60)
-            # librdkafka keeps its epoch after a rejection, so its next transaction skips sequence numbers.
-            if e.args[0].name() == 'OUT_OF_ORDER_SEQUENCE_NUMBER' and not repeated:
+            # If its last batch was rejected, librdkafka keeps its epoch, and its next transaction skips sequence numbers.
+            if e.args[0].name() == 'UNKNOWN_PRODUCER_ID' and not repeated:
                 return send(producer, transactional, name, invalid, True)
             assert invalid is not None, (name, e)
             return
