@@ -357,7 +357,7 @@ func (h *Handler) topicHandle(t *metaimage.Topic, partition int32) (*shard.Handl
 	switch {
 	case hd != nil:
 		return hd, kafka.ErrNone
-	case !p.HasReplica(h.cfg.NodeID) || h.cfg.Manager.Leaves(id):
+	case p.DirectoryOf(h.cfg.NodeID) == kafka.DirUnassigned, h.cfg.Manager.Leaves(id): // no replica, or a new one that waits for its directory
 		return nil, kafka.ErrNotLeaderOrFollower
 	}
 	return nil, kafka.ErrKafkaStorageError
