@@ -20,7 +20,7 @@ func (r *run) compacted(p *partition, a *appended, offset, by int64) bool {
 	if p.topic.AppendTime || stamped <= 0 {
 		stamped, _ = r.wallRange(a.first.Invoke, min(a.returned(), by))
 	}
-	if _, now := r.wallRange(a.first.Invoke, by); max(now, r.extrapolatedWall(by))-stamped < p.topic.LagMs {
+	if _, now := r.wallRange(a.first.Invoke, by); p.topic.LagMs > 0 && max(now, r.extrapolatedWall(by))-stamped < p.topic.LagMs {
 		return false
 	}
 	return r.tombstoneExpired(p, a, by) || slices.ContainsFunc(p.appends, func(b *appended) bool {

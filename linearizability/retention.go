@@ -92,7 +92,7 @@ func (c *retention) justified() {
 		}
 		for produced < len(c.p.produces) && c.p.produces[produced].Invoke <= op.Return {
 			if c.p.produces[produced].Outcome != history.OutcomeFailed {
-				sent += c.p.produces[produced].Produce.Bytes
+				sent += c.p.produces[produced].Produce.Bytes + c.p.topic.OverheadBytes
 			}
 			produced++
 		}
@@ -113,7 +113,7 @@ func bytesOf(a *appended) int64 {
 // mayBeGone reports whether a record may have been deleted by the time an operation returned. left
 // is an upper bound on the size in bytes of the remaining records.
 func (c *retention) mayBeGone(s locatedRecord, op *history.Op, left int64) bool {
-	return c.deleted(s.offset, op.Return) || c.expired(s, op.Return, left) || c.compacted(c.p, s.a, s.offset, op.Return) || c.excused(c.p, c.p.committed(), s.a.first.Invoke, op.Return) ||
+	return c.deleted(s.offset, op.Return) || c.untiered(s, op.Return) || c.expired(s, op.Return, left) || c.compacted(c.p, s.a, s.offset, op.Return) || c.excused(c.p, c.p.committed(), s.a.first.Invoke, op.Return) ||
 		s.a.ack != nil && c.excused(c.p, Expect(c.p.topic.Durability, s.a.acks), s.a.first.Invoke, op.Return)
 }
 
@@ -128,6 +128,14 @@ func (c *retention) deleted(offset, by int64) bool {
 			return d.Delete.Before > offset
 		}
 		return !d.OK() || d.Delete.LowWatermark > offset
+	})
+}
+
+// untiered reports whether a client had turned off tiered storage by the given time, which deletes the
+// records that are only in the object store. The record must have been sent before that change.
+func (c *retention) untiered(s locatedRecord, by int64) bool {
+	return slices.ContainsFunc(c.settings("remote.storage.enable"), func(op *history.Op) bool {
+		return op.Config.Value == "false" && op.Invoke <= by && (!op.OK() || s.a.first.Invoke <= op.Return)
 	})
 }
 

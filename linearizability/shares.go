@@ -137,6 +137,9 @@ func (r *run) shareLosses(group string, limit int16, lives map[shareKey]*shareLi
 			if a.ack == nil || a.acks != -1 || a.returned() > r.events[end].At-shareDrainNs {
 				continue
 			}
+			if p.final.start > max(a.offset, 0) || r.compacted(p, a, a.offset, r.h.End) && !slices.ContainsFunc(p.final.records, func(x history.Record) bool { return x.Value == a.sent.Value }) {
+				continue // the log no longer has the record
+			}
 			life := lives[shareKey{group, p, a.sent.Value}]
 			if life == nil {
 				life = &shareLife{}

@@ -61,6 +61,8 @@ type Topic struct {
 	// TombstonesMs is how long a tombstone is kept after its first compaction. It may then be
 	// removed even if no newer record exists.
 	TombstonesMs int64 `json:"tombstonesMs,omitzero"`
+	// OverheadBytes is the size that brokers may add to each batch, for example to encrypt it.
+	OverheadBytes int64 `json:"overheadBytes,omitzero"`
 }
 
 // EventKind is the type of a fault, or of a mark that a checker needs.

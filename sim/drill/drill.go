@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,9 +17,11 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
 	"github.com/moldau/moldau/net/memnet"
+	"github.com/moldau/moldau/sim/secrets"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -38,6 +41,10 @@ type Driller struct {
 	Rand   *rand.Rand
 	// RetentionMs is the cluster's moldau.backup.retention.ms.
 	RetentionMs int64
+	// Lapses is set if backups are sometimes disabled. The newest restore point then expires too.
+	Lapses bool
+	// Keys is the key server of an encrypted cluster, or nil.
+	Keys *secrets.Server
 	// Passed and Failed count the drills.
 	Passed, Failed int64
 }
@@ -45,12 +52,16 @@ type Driller struct {
 // Run is a world.Program.
 func (d *Driller) Run(ctx context.Context, on world.Seams) error {
 	for on.Clock.Sleep(time.Duration(d.Rand.Int64N(int64(drillPauseMax))), ctx.Done()) && d.Failed == 0 {
-		bucket := d.Store.Bucket.Clone()
+		var key broker.MasterKey
+		if d.Keys != nil {
+			key = d.Keys.Clone()
+		}
+		bucket := cmp.Or(d.Store.watched, &d.Store.Bucket).Clone()
 		cluster, point, ok := d.choose(ctx, bucket, on.Clock.Wall())
 		if !ok {
 			continue
 		}
-		c, err := restore(on, &broker.Restore{Store: d.Store.client(bucket, drillHost, on.Clock), AtMs: point.TimeMs})
+		c, err := d.restore(on, key, &broker.Restore{Store: d.Store.client(bucket, drillHost, on.Clock), AtMs: point.TimeMs})
 		if err == nil {
 			err = d.Ledger.check(c, point.TimeMs, d.Store.storedAt(point.Name(cluster)))
 		}
@@ -71,7 +82,7 @@ func (d *Driller) choose(ctx context.Context, bucket *simstore.Bucket, nowMs int
 	cluster, _ = backupapi.FindCluster(ctx, store) // without a cluster there are no points
 	points, _ := backupapi.Points(ctx, store, cluster)
 	points = slices.DeleteFunc(points, func(p backupapi.Point) bool { return p.Partial })
-	for len(points) > 1 && points[0].TimeMs < nowMs-d.RetentionMs {
+	for (len(points) > 1 || len(points) == 1 && d.Lapses) && points[0].TimeMs < nowMs-d.RetentionMs {
 		points = points[1:]
 	}
 	if len(points) == 0 {
@@ -86,7 +97,7 @@ func (discard) Emit(event.Event) {}
 
 // restore runs a node that restores a backup, and reads it. The node has its own network, and does
 // not clean the restored logs.
-func restore(on world.Seams, r *broker.Restore) (c *contents, err error) {
+func (d *Driller) restore(on world.Seams, key broker.MasterKey, r *broker.Restore) (c *contents, err error) {
 	settings, _, err := config.Load([]config.Property{
 		{Name: "log.cleaner.enable", Value: "false"},
 		{Name: "log.dirs", Value: "data"}, {Name: "listeners", Value: "PLAINTEXT://" + drillAddress + ",CONTROLLER://" + drillHost + ":9093"},
@@ -94,9 +105,14 @@ func restore(on world.Seams, r *broker.Restore) (c *contents, err error) {
 	if err != nil {
 		return nil, err
 	}
+	var store object.Store
+	if d.Ledger.Tiered {
+		store = &simstore.Client{Bucket: &simstore.Bucket{}}
+	}
 	network := memnet.New(on.Clock)
 	node, err := broker.New(broker.Config{
 		Settings: settings, FS: memfs.New(), Network: network, Clock: on.Clock, Entropy: on.Entropy, Events: discard{}, Shards: 1, Restore: r,
+		Store: store, MasterKey: key,
 	})
 	if err != nil {
 		return nil, err

@@ -44,6 +44,10 @@ type write struct {
 type Ledger struct {
 	Seeds []string
 	Rand  *rand.Rand
+	// Pause is an additional pause after each write of the chain and each transaction.
+	Pause time.Duration
+	// Tiered makes the replicated topics tiered.
+	Tiered bool
 
 	mu           sync.Mutex
 	chain, pairs []write
@@ -56,7 +60,7 @@ func (l *Ledger) Run(ctx context.Context, on world.Seams) error {
 		return err
 	}
 	defer closeWith(ctx, client)()
-	for !createTopics(ctx, kadm.NewClient(client)) {
+	for !l.createTopics(ctx, kadm.NewClient(client)) {
 		if !on.Clock.Sleep(retryPause, ctx.Done()) {
 			return nil
 		}
@@ -88,7 +92,7 @@ func (l *Ledger) options(on world.Seams) []kgo.Opt {
 	}
 }
 
-func createTopics(ctx context.Context, admin *kadm.Client) bool {
+func (l *Ledger) createTopics(ctx context.Context, admin *kadm.Client) bool {
 	create := func(name string, replicas int16, more ...string) bool {
 		configs := map[string]*string{"moldau.durability": new("sync"), "retention.ms": new("-1")}
 		for i := 0; i < len(more); i += 2 {
@@ -97,7 +101,11 @@ func createTopics(ctx context.Context, admin *kadm.Client) bool {
 		_, err := admin.CreateTopic(ctx, partitions, replicas, configs, name)
 		return err == nil || errors.Is(err, kerr.TopicAlreadyExists)
 	}
-	return create(chainTopic, 3) && create(soloTopic, 1) && create(pairsTopic, 3) &&
+	var tier []string
+	if l.Tiered {
+		tier = []string{"remote.storage.enable", "true", "local.retention.bytes", "0", "internal.segment.bytes", "600"}
+	}
+	return create(chainTopic, 3, tier...) && create(soloTopic, 1) && create(pairsTopic, 3, tier...) &&
 		create(tableTopic, 1, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0", "delete.retention.ms", "0", "internal.segment.bytes", "600")
 }
 
@@ -118,6 +126,7 @@ func (l *Ledger) writeChain(ctx context.Context, on world.Seams, client *kgo.Cli
 			return err
 		}
 		l.acknowledge(&l.chain, n, on.Clock.Wall())
+		l.pause(ctx, on)
 		if l.Rand.IntN(10) == 0 {
 			on.Clock.Sleep(retryPause, ctx.Done())
 		}
@@ -145,6 +154,7 @@ func (l *Ledger) transact(ctx context.Context, on world.Seams, draw *rand.Rand) 
 			return
 		}
 		l.acknowledge(&l.pairs, n, on.Clock.Wall())
+		l.pause(ctx, on)
 	}
 }
 
@@ -159,4 +169,10 @@ func (l *Ledger) acknowledge(list *[]write, index int, nowMs int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	(*list)[index].ackedMs = nowMs
+}
+
+func (l *Ledger) pause(ctx context.Context, on world.Seams) {
+	if l.Pause > 0 {
+		on.Clock.Sleep(l.Pause, ctx.Done())
+	}
 }

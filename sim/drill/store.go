@@ -9,11 +9,14 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/disk/object/simstore"
+	"github.com/moldau/moldau/sim/world"
 )
 
 // Store is the bucket of the cluster that is backed up, with its faults.
 type Store struct {
 	Bucket simstore.Bucket
+
+	watched *simstore.Bucket // replaces Bucket, unless it is nil
 
 	mu     sync.Mutex
 	rand   *rand.Rand
@@ -54,11 +57,11 @@ func (s *Store) client(bucket *simstore.Bucket, host string, clk clock.Clock) ob
 }
 
 func (s *Store) fault(host string, op simstore.Op, name string, nowMs int64) simstore.Fault {
+	if op == simstore.Put {
+		s.writing(name, nowMs)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if op == simstore.Put && strings.Contains(name, "/points/") && s.stored[name] == 0 {
-		s.stored[name] = nowMs
-	}
 	f := simstore.Fault{Delay: time.Duration(1+s.rand.IntN(20)) * time.Millisecond}
 	switch n := s.rand.IntN(200); {
 	case s.down[host]:
@@ -81,3 +84,14 @@ func (s *Store) storedAt(name string) int64 {
 	defer s.mu.Unlock()
 	return s.stored[name]
 }
+
+func (s *Store) writing(name string, nowMs int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if strings.Contains(name, "/points/") && s.stored[name] == 0 {
+		s.stored[name] = nowMs
+	}
+}
+
+// Watch makes the drills restore from another store, which the cluster uses instead of Client.
+func (s *Store) Watch(other *world.Store) { s.watched, other.Writing = &other.Bucket, s.writing }

@@ -95,6 +95,7 @@ func runHunt(ctx context.Context, o *options, out io.Writer) (int, error) {
 	}
 	if t.runs > 0 {
 		t.reportMarks(out, ".")
+		t.pairs.report(out)
 	}
 	t.reportOutages(out)
 	fmt.Fprintln(out, t.summary(o.jobs))

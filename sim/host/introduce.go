@@ -52,6 +52,9 @@ func (r *runner) introduce(w io.Writer, o *outcome) {
 	row("cluster", setup.Cluster)
 	row("topics", setup.Topics...)
 	row("features", setup.Features...)
+	if len(setup.Settings) > 0 {
+		row("settings", setup.Settings...)
+	}
 	row("clients", setup.Clients...)
 	row("faults", setup.Faults...)
 	row("checks", linearizability.Checkers()...)

@@ -50,6 +50,7 @@ func (r *runner) batch(ctx context.Context, jobs []job, keepGoing bool, out io.W
 	})
 	if len(jobs) > 1 {
 		t.reportMarks(out, ".")
+		t.pairs.report(out)
 		t.reportOutages(out)
 		for _, line := range failures {
 			fmt.Fprintln(out, line)
@@ -95,6 +96,7 @@ type tally struct {
 	cpu            time.Duration // CPU time of the guests
 	start          time.Duration // total startup time of the guests, if known
 	marks          map[string]int64
+	pairs          pairs
 	violationsSeen []string
 	outages        map[string][]time.Duration // by scenario
 }
@@ -120,6 +122,7 @@ func (t *tally) add(o *outcome) {
 	}
 	d := o.output.done
 	t.events, t.faults, t.ops, t.acked = t.events+d.Events, t.faults+d.Faults, t.ops+d.Ops, t.acked+d.Acked
+	t.pairs.add(&d.Setup)
 	t.requests += d.Requests
 	t.virtual += time.Duration(d.VirtualNs)
 	for name, n := range d.Marks {

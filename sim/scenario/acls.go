@@ -17,7 +17,6 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -26,20 +25,25 @@ func acls() Scenario {
 	return Scenario{
 		Name: "rights", Libraries: true,
 		About: "users, ACLs and delegation tokens are created and deleted while nodes are killed: an acknowledged change applies on every broker in service, and a denied write is never stored",
-		Plan: func(d *Draw) Plan {
-			nodes := three.nodeConfigs(d.Rand)
-			for i := range nodes {
-				nodes[i].Own = append(nodes[i].Own, loginListener(nodes[i].ID)...)
-			}
-			return Plan{
-				Nodes: nodes, Topics: replicated(d.Rand, 1, 3, 2), Net: lan(d.Rand), Faults: d.swarm("kill", "kill-at", "stop", "power"), Resettle: clusterSettings,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{idempotent(d.Rand, topics), reader(d.Rand, topics)}
-				},
-				Script: changeACLs,
-			}
-		},
+		Plan: preset(func(g *generator) {
+			g.Topics, g.Faults = replicated(g.Rand, 1, 3, 2), g.swarm("kill", "kill-at", "stop", "power")
+			g.addClients(writerAndReader)
+			g.authorize(50 * time.Millisecond)
+		}),
 	}
+}
+
+// authorize adds a listener with authentication, and a client that creates a user with ACLs after each pause.
+func (g *generator) authorize(pause time.Duration) {
+	for i := range g.Nodes {
+		n := &g.Nodes[i]
+		own := loginListener(n.ID)
+		if n.Roles == world.BrokerOnly {
+			own[0].Value, _, _ = strings.Cut(own[0].Value, ",CONTROLLER")
+		}
+		n.Own = append(n.Own, own...)
+	}
+	g.addScript("acls", func(s *Stage) { changeACLs(s, pause) })
 }
 
 // loginPort is the port of the authenticated listener. Clients of the other listeners are super
@@ -59,14 +63,14 @@ func loginListener(id int32) []config.Property {
 }
 
 // changeACLs runs a client that changes users and ACLs until the run is over.
-func changeACLs(s *Stage) {
-	r := &aclChanger{image: s.image, nodes: map[string]int32{}, fenced: map[string]bool{}}
+func changeACLs(s *Stage, pause time.Duration) {
+	r := &aclChanger{pause: pause, image: s.image, nodes: map[string]int32{}, fenced: map[string]bool{}}
 	for _, n := range s.World.Nodes() {
 		r.open = append(r.open, n.Address())
 		at := fmt.Sprintf("%s:%d", n.Host, loginPort)
 		r.closed, r.nodes[at] = append(r.closed, at), n.ID
 	}
-	desk := s.World.AddHost("u1", r.run)
+	desk := s.World.AddHost("acls", r.run)
 	if err := desk.Start(); err != nil {
 		panic(err)
 	}
@@ -84,6 +88,7 @@ type aclChanger struct {
 	open, closed []string // addresses without and with authentication
 	on           world.Seams
 	seen, late   int64
+	pause        time.Duration // between two users
 
 	// A change does not wait for a broker that is out of service. fenced holds the addresses of such
 	// brokers at the latest acknowledgement.
@@ -119,7 +124,7 @@ func (r *aclChanger) run(ctx context.Context, on world.Seams) error {
 	})
 	for n := 0; ctx.Err() == nil; n++ {
 		r.round(ctx, admin, fmt.Sprint("r", n))
-		on.Clock.Sleep(50*time.Millisecond, ctx.Done())
+		on.Clock.Sleep(r.pause, ctx.Done())
 	}
 	return r.readAll(admin)
 }
@@ -139,7 +144,9 @@ func (r *aclChanger) round(ctx context.Context, admin *kadm.Client, user string)
 	allowed := r.allow(ctx, admin, rule)
 	r.holds(ctx, user, "allowed")
 	r.tokenRound(ctx, user)
-	r.groupRound(ctx, admin, user)
+	if r.image().Level() >= metaimage.LevelUserGroups {
+		r.groupRound(ctx, admin, user)
+	}
 	r.write(ctx, user, "before it may")
 	writes := r.allow(ctx, admin, write)
 	r.write(ctx, user, "")

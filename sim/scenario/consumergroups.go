@@ -1,10 +1,9 @@
 package scenario
 
 import (
-	"fmt"
+	"math/rand/v2"
 	"time"
 
-	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/sim/workload"
 )
 
@@ -26,41 +25,37 @@ func groupMigration() Scenario {
 	}
 }
 
-// rebalancing returns a plan with the given number of members, one of them static and one mortal.
-// classic is the probability that a member uses the classic protocol.
+// rebalancing returns a plan in which partitions are added to the topics of a consumer group.
 func rebalancing(d *Draw, classic float64, members int) Plan {
+	g := newGenerator(d, three)
+	g.Topics = replicated(d.Rand, 2, 3, 2)
+	g.addClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+		return []workload.Actor{idempotent(draw, topics), workload.Admin{Topics: topics, Every: time.Second, Timeout: clientTimeout, AddPartitions: 6}}
+	})
+	g.rebalance(classic, members)
+	return g.Plan
+}
+
+// rebalance adds a consumer group with the given number of members, one of them static and one mortal.
+// classic is the probability that a member uses the classic protocol.
+func (g *generator) rebalance(classic float64, members int) {
 	const session, heartbeat = 4 * time.Second, 200 * time.Millisecond
-	ms := func(name string, v time.Duration) config.Property {
-		return config.Property{Name: name, Value: fmt.Sprint(v.Milliseconds())}
-	}
-	timing := []config.Property{
-		ms("group.consumer.session.timeout.ms", session), ms("group.consumer.min.session.timeout.ms", session), ms("group.min.session.timeout.ms", session),
-		ms("group.consumer.heartbeat.interval.ms", heartbeat), ms("group.consumer.min.heartbeat.interval.ms", heartbeat),
-		ms("group.consumer.assignment.interval.ms", OneOf(d.Rand, 0, time.Second)),
-	}
-	nodes := three.nodeConfigs(d.Rand)
-	for i := range nodes {
-		nodes[i].Own = append(nodes[i].Own, timing...)
-	}
+	g.timeGroups("consumer", session, heartbeat)
+	g.set("group.min.session.timeout.ms", session.Milliseconds())
+	g.set("group.consumer.assignment.interval.ms", OneOf(g.Rand, 0, 1000))
 	ownership := &workload.Ownership{}
-	return Plan{
-		Nodes: nodes, Topics: replicated(d.Rand, 2, 3, 2), Net: lan(d.Rand), Faults: d.swarm(clusterFaults...), Resettle: clusterSettings, Settle: true,
-		Clients: func(topics []*workload.Topic) []workload.Actor {
-			return []workload.Actor{idempotent(d.Rand, topics), workload.Admin{Topics: topics, Every: time.Second, Timeout: clientTimeout, AddPartitions: 6}}
-		},
-		Unrecorded: func(topics []*workload.Topic) (actors []workload.Actor) {
-			for i := range members {
-				r := workload.Rebalancer{
-					Group: "rebalancing", Topics: topics, Classic: classic, Churn: OneOf(d.Rand, 0.02, 0.05), Mortal: i == 1,
-					Session: session, Every: heartbeat, Timeout: clientTimeout, Ownership: ownership,
-				}
-				if i == 0 {
-					r.InstanceID = "static"
-				}
-				actors = append(actors, r)
+	g.addCheck(ownership.Violations)
+	g.addUnrecorded(func(draw *rand.Rand, topics []*workload.Topic) (actors []workload.Actor) {
+		for i := range members {
+			r := workload.Rebalancer{
+				Group: "rebalancing", Topics: topics, Classic: classic, Churn: OneOf(draw, 0.02, 0.05), Mortal: i == 1,
+				Session: session, Every: heartbeat, Timeout: clientTimeout, Ownership: ownership,
 			}
-			return actors
-		},
-		Violations: ownership.Violations,
-	}
+			if i == 0 {
+				r.InstanceID = "static"
+			}
+			actors = append(actors, r)
+		}
+		return actors
+	})
 }

@@ -76,10 +76,11 @@ func dirMovesReplicated() Scenario {
 
 // dirMover requests moves between log directories, and checks what they leave on the disks.
 type dirMover struct {
-	unplug  bool // a node may restart without the target of a move
-	nodes   []*world.Node
-	started atomic.Int64 // moves that have reached their rename
-	asked   int64
+	unplug   bool // a node may restart without the target of a move
+	nodes    []*world.Node
+	started  atomic.Int64 // moves that have reached their rename
+	asked    int64
+	pauseMax time.Duration // between two moves
 }
 
 // newDirMover gives the nodes three log directories, and sometimes a throttle.
@@ -89,7 +90,7 @@ func newDirMover(d *Draw, nodes []world.NodeConfig) *dirMover {
 		nodes[i].LogDirs = []string{"d1", "d2", "d3"}
 		nodes[i].Own = append(nodes[i].Own, config.Property{Name: "replica.alter.log.dirs.io.max.bytes.per.second", Value: rate})
 	}
-	return &dirMover{}
+	return &dirMover{pauseMax: 400 * time.Millisecond}
 }
 
 // run moves one replica after another. A request may replace or cancel an earlier move.
@@ -97,7 +98,7 @@ func (m *dirMover) run(s *Stage) {
 	m.nodes = s.World.Nodes()
 	operator := workload.NewOperator(s.Env("dirs"), operatorWait)
 	defer operator.Close()
-	for s.next(s.between(0, 400*time.Millisecond)) {
+	for s.next(s.between(0, m.pauseMax)) {
 		n := m.nodes[s.Rand.IntN(len(m.nodes))]
 		var hosted []partitionKey
 		for _, dir := range n.LogDirs() {
@@ -138,7 +139,7 @@ func ofMove(name string) bool {
 func (m *dirMover) move(s *Stage, operator *workload.Operator, n *world.Node, f partitionKey, dir string) {
 	s.World.Trace("inject", fmt.Sprintf("dir-moves: %s of %s to %s", f.name(), n.Host, dir))
 	fence, release, crash := n.Fence(), func() {}, false
-	if s.Rand.IntN(8) == 0 {
+	if s.Rand.IntN(8) == 0 && !s.crashesOne {
 		release, crash = s.Injector.Site("script", n).Keep()
 	}
 	trap := simcore.Trap{Match: ofMove, Nth: 1 + s.Rand.IntN(moveCallsMax), Where: simcore.Where(s.Rand.IntN(3)), Ending: OneOf(s.Rand, simcore.Kill, simcore.PowerLoss, simcore.PowerLoss)}

@@ -24,23 +24,23 @@ func encrypted() Scenario {
 		About: "encrypted nodes fail while keys are rotated, logs rewritten, topics shredded and old master keys destroyed: " +
 			"no plaintext or key reaches a disk, no nonce is reused, and no record is lost",
 		Plan: func(d *Draw) Plan {
-			plan := OneOf(d.Rand, cluster, compactedReplicas, compactedReplicas, transactions, shares)().Plan(d)
-			o := &keyOperator{server: &secrets.Server{}}
-			o.enabled.Store(d.Rand.IntN(4) > 0)
-			plan.Secrets = &secrets.Checker{Server: o.server, Mixed: !o.enabled.Load()}
-			for i := range plan.Nodes {
-				plan.Nodes[i].MasterKey = o.masterKey
-			}
-			script := plan.Script
-			plan.Script = func(s *Stage) {
-				defer s.spawn("keys", o.script)()
-				if script != nil {
-					script(s)
-				}
-			}
-			return plan
+			g := generator{d, OneOf(d.Rand, cluster, compactedReplicas, compactedReplicas, transactions, shares)().Plan(d)}
+			g.encrypt()
+			return g.Plan
 		},
 	}
+}
+
+// encrypt gives the nodes a master key, sometimes only during the run, and adds an operator who changes the keys.
+func (g *generator) encrypt() *keyOperator {
+	o := &keyOperator{server: &secrets.Server{}}
+	o.enabled.Store(g.Rand.IntN(4) > 0)
+	g.Secrets = &secrets.Checker{Server: o.server, Mixed: !o.enabled.Load()}
+	for i := range g.Nodes {
+		g.Nodes[i].MasterKey = o.masterKey
+	}
+	g.addScript("keys", o.script)
+	return o
 }
 
 // inspectDisks runs the checks of an encrypted run. It searches all bytes only in some scans, because

@@ -20,7 +20,7 @@ func mirrored() Scenario {
 		Name: "mirror", Libraries: true,
 		About: "links, mirrors and brokers fail while two clusters fail over and back: every target log is a prefix of its source, and no aborted record is visible",
 		Plan: func(d *Draw) Plan {
-			first, second := siteNodes(d.Rand, 10), siteNodes(d.Rand, 20)
+			first, second := siteNodes(d.Rand, 10, OneOf(d.Rand, 1, 3)), siteNodes(d.Rand, 20, OneOf(d.Rand, 1, 3))
 			return Plan{
 				Nodes: shape{nodes: 1, voters: 1}.nodeConfigs(d.Rand), Topics: replicated(d.Rand, 1, 1, 1), Net: lan(d.Rand),
 				Clients: func(topics []*workload.Topic) []workload.Actor {
@@ -42,9 +42,8 @@ func mirrored() Scenario {
 	}
 }
 
-// siteNodes draws a cluster of one or three nodes, whose IDs follow base.
-func siteNodes(draw *rand.Rand, base int) (nodes []world.NodeConfig) {
-	size := OneOf(draw, 1, 3)
+// siteNodes draws a cluster whose node IDs follow base.
+func siteNodes(draw *rand.Rand, base, size int) (nodes []world.NodeConfig) {
 	var voters []string
 	for id := base + 1; id <= base+size; id++ {
 		voters = append(voters, fmt.Sprintf("%d@n%d:%d", id, id, world.ControllerPort))

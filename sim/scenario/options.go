@@ -39,6 +39,8 @@ func ParseOptions(text string) (c Changes, err error) {
 			_, err = changed(fault.Swarm{}, c.Faults, 1)
 		case "beliefs", "audits", "trials", "sleepers", "races", "laggards":
 			err = c.Checks.set(key, value)
+		case "features":
+			c.Checks.features, err = value, checkFeatures(value)
 		case "aim":
 			c.Aim, err = aim.Parse(value)
 		case "bounds":
@@ -50,7 +52,7 @@ func ParseOptions(text string) (c Changes, err error) {
 		default:
 			var known bool
 			if known, err = c.Reduction.Set(key, value); !known {
-				err = fmt.Errorf("unknown key %q; valid options are faults=none,name,name:2s,-name, aim=hold,stall, without=rule,rule, bounds=none,all,name,name:3,-name, schedule=uniform:8, beliefs=none, audits=none, trials=none, sleepers=all, races=all, laggards=all, rounds=kill@3120.14, idle=c1,c2, nodes=1 and heal=all", key)
+				err = fmt.Errorf("unknown key %q; valid options are faults=none,name,name:2s,-name, features=none,all,name,-name, aim=hold,stall, without=rule,rule, bounds=none,all,name,name:3,-name, schedule=uniform:8, beliefs=none, audits=none, trials=none, sleepers=all, races=all, laggards=all, rounds=kill@3120.14, idle=c1,c2, nodes=1 and heal=all", key)
 			}
 		}
 		if err != nil {
@@ -75,6 +77,8 @@ type Checks struct {
 	Races string
 	// Laggards selects the conditions that leave followers behind.
 	Laggards string
+
+	features string // changes the features of the scenario everything
 }
 
 // set applies the option beliefs, audits, trials, sleepers, races or laggards.

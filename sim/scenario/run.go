@@ -193,7 +193,7 @@ func (r *run) abandon() {
 
 // build draws the plan and creates its nodes.
 func (r *run) build() (err error) {
-	d := &Draw{Rand: r.streams.Stream("plan"), Streams: r.streams.Sub("plan"), Duration: r.o.Duration}
+	d := &Draw{Rand: r.streams.Stream("plan"), Streams: r.streams.Sub("plan"), Duration: r.o.Duration, features: r.o.Checks.features}
 	r.plan = r.o.Scenario.Plan(d)
 	r.drewFaults, r.ledger = len(r.plan.Faults.Faults) > 0, r.newLedger()
 	if r.plan.Faults, err = changed(r.plan.Faults, r.o.Faults, r.plan.CopiesLostMax); err != nil {

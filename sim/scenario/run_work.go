@@ -123,7 +123,7 @@ func (r *run) work() error {
 // stage returns the Stage for a script.
 func (r *run) stage(injector *fault.Injector, stop <-chan struct{}) *Stage {
 	s := &Stage{
-		World: r.world, Topics: r.topics, Clients: r.hosts, Stop: stop, Injector: injector,
+		World: r.world, Topics: r.topics, Clients: r.hosts, Stop: stop, Injector: injector, crashesOne: r.plan.crashesOne,
 		DurableEnds: r.recordDurableEnds, image: r.newestImage, rotted: r.rotted, schedule: r.schedule,
 		engine: func(seed uint64, episodes int) { r.exerciseEngine(seed, episodes, stop) },
 		Leave:  func(l history.Leftover) { r.leftovers = append(r.leftovers, l) },

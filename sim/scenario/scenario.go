@@ -45,6 +45,8 @@ type Draw struct {
 	Streams simcore.Streams
 	// Duration is the time during which clients run and faults are injected.
 	Duration time.Duration
+
+	features string // the option features
 }
 
 // Plan describes one run.
@@ -98,6 +100,10 @@ type Plan struct {
 	groups *truth.GroupRules // see truth.Config.Groups
 	// deadlines gives the run calm phases, and requires all due work in them and at its end.
 	deadlines bool
+	// generated is set if the seed has chosen the features.
+	generated *combination
+	// crashesOne is set if only the script that corrupts replicas may crash a node.
+	crashesOne bool
 	// modelOnly is set if the run drives state machines outside its nodes. Its rare states do not count.
 	modelOnly bool
 	// keepsRecords is set if no client may be added that deletes records.
@@ -136,6 +142,8 @@ type Stage struct {
 	DurableEnds func(n *world.Node)
 	// Leave adds a leftover for the checkers to evaluate at the end.
 	Leave func(history.Leftover)
+
+	crashesOne bool // see Plan.crashesOne
 
 	// expect requires that the metadata satisfies a condition when the clients have stopped.
 	expect      func(what string, holds func(*metaimage.Image) bool)
@@ -185,6 +193,7 @@ func Clusters() []Scenario {
 		together(), idExpiry(),
 		quorumChanges(),
 		schemaValidation(),
+		everything(),
 	}
 }
 

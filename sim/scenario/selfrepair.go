@@ -12,7 +12,6 @@ import (
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -34,23 +33,26 @@ func selfRepair() Scenario {
 	return Scenario{
 		Name:  "self-repair",
 		About: "bits rot on all nodes, in at most one copy of any record, while one node crashes and the network fails: the brokers repair everything without an operator",
-		Plan: func(d *Draw) Plan {
-			nodes, topics := three.nodeConfigs(d.Rand), replicated(d.Rand, 2, 3, 2)
-			if d.Rand.IntN(2) == 0 {
-				cleaning(d.Rand, nodes)
-				compacted(d.Rand, topics[1:])
+		Plan: preset(func(g *generator) {
+			g.Topics, g.Faults = replicated(g.Rand, 2, 3, 2), g.swarm(slices.Concat(networkFaults[:], []string{"disk-slow"})...)
+			if g.Rand.IntN(2) == 0 {
+				cleaning(g.Rand, g.Nodes)
+				compacted(g.Rand, g.Topics[1:])
 			}
-			for i := range nodes {
-				nodes[i].Own = append(nodes[i].Own, config.Property{Name: "moldau.scrub.interval.ms", Value: OneOf(d.Rand, "1000", "4000")})
-			}
-			return Plan{
-				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Faults: d.swarm(slices.Concat(networkFaults[:], []string{"disk-slow"})...),
-				keepsRecords: true, // brokers do not repair deleted batches, but the final scan reads them
-				Clients:      func(topics []*workload.Topic) []workload.Actor { return clusterClients(d.Rand, topics) },
-				Script:       rotAndCrash,
-			}
-		},
+			g.scrub()
+			g.addClients(clusterClients)
+			g.Script = rotAndCrash
+		}),
 	}
+}
+
+// scrub prepares a plan for rotAndCrash.
+func (g *generator) scrub() {
+	for i := range g.Nodes {
+		g.Nodes[i].Own = append(g.Nodes[i].Own, config.Property{Name: "moldau.scrub.interval.ms", Value: OneOf(g.Rand, "1000", "4000")})
+	}
+	g.crashesOne = true
+	g.keepsRecords = true // brokers do not repair deleted batches, but the final scan reads them
 }
 
 func rotAndCrash(s *Stage) {
@@ -71,11 +73,19 @@ func rotAndCrash(s *Stage) {
 			f, compacted = OneOf(s.Rand, offsets...), true
 		}
 		for _, n := range nodes {
-			if s.Rand.IntN(2) == 0 && (n != spared || !compacted) {
+			if s.Rand.IntN(2) == 0 && (!compacted || n != spared && slices.Contains(s.replicasOf(f), spared.ID)) {
 				s.rot(n, f, topic.Spec.Compacted && f.topic != groupsTopic)
 			}
 		}
 	}
+}
+
+// replicasOf returns the replicas of a partition, or nil if no node knows them.
+func (s *Stage) replicasOf(f partitionKey) []int32 {
+	if t := s.image().TopicByName(f.topic); t != nil {
+		return t.Partition(f.partition).Replicas
+	}
+	return nil
 }
 
 // partitionsOf returns a node's replicas of a topic that have records.
@@ -86,20 +96,21 @@ func partitionsOf(n *world.Node, topic string) (list []partitionKey) {
 	return list
 }
 
-// rot corrupts one batch of a node's replica, if all other nodes have a good copy of its offsets. If
+// rot corrupts one batch of a node's replica, if all other replicas have a good copy of its offsets. If
 // sparse is set it spares the base offset, which no checksum covers. A consumer notices a wrong base
 // offset only in a log whose records have consecutive offsets.
 func (s *Stage) rot(n *world.Node, f partitionKey, sparse bool) {
 	batches, _ := validBatches(n, f)
-	if len(batches) == 0 {
+	replicas := s.replicasOf(f)
+	if len(batches) == 0 || !slices.Contains(replicas, n.ID) {
 		return
 	}
 	if s.Rand.IntN(2) == 0 { // clients and followers are reading the newest batches
 		batches = batches[max(0, len(batches)-5):]
 	}
 	b := OneOf(s.Rand, batches...)
-	for _, other := range s.World.Nodes() {
-		if theirs, _ := validBatches(other, f); !cover(theirs, &b.Header) {
+	for _, other := range replicas {
+		if theirs, _ := validBatches(s.World.Node(other), f); !cover(theirs, &b.Header) {
 			return
 		}
 	}

@@ -19,6 +19,9 @@ func (r *run) summary() setup.Summary {
 	if r.plan.Script != nil {
 		s.Faults = append(s.Faults, "the scenario's script")
 	}
+	if c := r.plan.generated; c != nil {
+		s.Offered, s.Features, s.Settings = featureNames(), c.effective(r), c.settings
+	}
 	return s
 }
 

@@ -2,10 +2,9 @@ package scenario
 
 import (
 	"fmt"
-	"slices"
+	"math/rand/v2"
 	"time"
 
-	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/sim/workload"
 )
 
@@ -15,44 +14,37 @@ func streamsGroups() Scenario {
 		Name: "streams-groups",
 		About: "members of a streams group leave, die, pause and release tasks late while coordinators move: " +
 			"no task has two owners, no zombie commits, and the group converges",
-		Plan: func(d *Draw) Plan {
-			const session = 3 * time.Second
-			standbys := d.Rand.IntN(3)
-			nodes := three.nodeConfigs(d.Rand)
-			properties := []config.Property{
-				{Name: "group.streams.session.timeout.ms", Value: fmt.Sprint(session.Milliseconds())},
-				{Name: "group.streams.min.session.timeout.ms", Value: "1000"},
-				{Name: "group.streams.heartbeat.interval.ms", Value: "500"},
-				{Name: "group.streams.min.heartbeat.interval.ms", Value: "500"},
-				{Name: "group.streams.num.standby.replicas", Value: fmt.Sprint(standbys)},
-				{Name: "group.streams.num.warmup.replicas", Value: OneOf(d.Rand, "0", "1", "2")},
-				{Name: "group.streams.initial.rebalance.delay.ms", Value: OneOf(d.Rand, "0", "1000")},
-				{Name: "group.streams.assignment.interval.ms", Value: OneOf(d.Rand, "0", "500")},
-				{Name: "leader.imbalance.check.interval.seconds", Value: "2"},
-			}
-			for i := range nodes {
-				nodes[i].Own = append(nodes[i].Own, properties...)
-			}
-			topics := replicated(d.Rand, 1, 3, 2)
-			topics[0].Partitions = int32(2 + d.Rand.IntN(5))
-			return Plan{
-				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Resettle: clusterSettings, Settle: true,
-				// A member's lease assumes that the clocks of the nodes do not run fast.
-				Faults: d.swarm(slices.Concat(processFaults[:], networkFaults[:], []string{"clock-jump", "disk-slow"})...),
-				Clients: func(topics []*workload.Topic) (actors []workload.Actor) {
-					for i := range 3 + d.Rand.IntN(3) {
-						thread := workload.StreamThread{
-							Group: "app", Process: fmt.Sprint("p", d.Rand.IntN(4)), Input: topics[0],
-							Standbys: standbys, Session: session, Rebalance: 4 * time.Second, Timeout: time.Second,
-						}
-						if i == 0 {
-							thread.InstanceID = "static"
-						}
-						actors = append(actors, thread)
-					}
-					return actors
-				},
-			}
-		},
+		Plan: preset(func(g *generator) {
+			g.Topics = replicated(g.Rand, 1, 3, 2)
+			g.Topics[0].Partitions = int32(2 + g.Rand.IntN(5))
+			g.Faults = g.Faults.Without("disk-hang")
+			g.set("leader.imbalance.check.interval.seconds", 2)
+			g.runTasks(3 + g.Rand.IntN(3))
+		}),
 	}
+}
+
+// runTasks adds a streams group whose input is the first topic.
+func (g *generator) runTasks(members int) {
+	const session = 3 * time.Second
+	standbys := g.Rand.IntN(3)
+	g.timeGroups("streams", session, 500*time.Millisecond)
+	g.set("group.streams.num.standby.replicas", standbys)
+	g.set("group.streams.num.warmup.replicas", g.Rand.IntN(3))
+	g.set("group.streams.initial.rebalance.delay.ms", OneOf(g.Rand, 0, 1000))
+	g.set("group.streams.assignment.interval.ms", OneOf(g.Rand, 0, 500))
+	g.Faults = g.Faults.Without("clock-drift", "clock-coarse") // a member's lease assumes that the clocks of the nodes do not run fast
+	g.addClients(func(draw *rand.Rand, topics []*workload.Topic) (actors []workload.Actor) {
+		for i := range members {
+			thread := workload.StreamThread{
+				Group: "app", Process: fmt.Sprint("p", draw.IntN(4)), Input: topics[0],
+				Standbys: standbys, Session: session, Rebalance: 4 * time.Second, Timeout: time.Second,
+			}
+			if i == 0 {
+				thread.InstanceID = "static"
+			}
+			actors = append(actors, thread)
+		}
+		return actors
+	})
 }

@@ -5,37 +5,25 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker"
-	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
 
-// withStore gives a plan an object store, and makes its nodes write small objects quickly.
-func withStore(draw *rand.Rand, p Plan) Plan {
+// addStore gives the nodes an object store, and makes them write small objects quickly.
+func (g *generator) addStore() {
+	draw := g.Rand
 	segment, tuning := OneOf[int64](draw, 2<<10, 8<<10), broker.TierTuning{
 		ObjectBytes: OneOf[int64](draw, 3<<10, 64<<10), ChunkBytes: OneOf[int64](draw, 256, 2<<10), PageLen: OneOf(draw, 2, 5, 50),
 		Interval: 100 * time.Millisecond, BackoffMax: time.Second, RequestTimeout: time.Second,
 		DeleteDelay: OneOf(draw, time.Millisecond, 500*time.Millisecond), SweepInterval: 8 * time.Second, TombstoneTime: 4 * time.Second,
 	}
-	tune := func(set world.Settings) world.Settings {
-		set.Tuning.SegmentBytesMax, set.Tuning.Tier = segment, tuning
-		return set
-	}
-	own := []config.Property{
-		{Name: "log.retention.check.interval.ms", Value: OneOf(draw, "300", "2000")},
-		{Name: "moldau.tier.upload.ms", Value: OneOf(draw, "1500", "3600000")},
-		{Name: "moldau.tier.cache.bytes", Value: OneOf(draw, "40000", "1000000")},
-		{Name: "follower.fetch.last.tiered.offset.enable", Value: OneOf(draw, "true", "true", "false")},
-	}
-	for i := range p.Nodes {
-		p.Nodes[i].Settings, p.Nodes[i].Own = tune(p.Nodes[i].Settings), append(p.Nodes[i].Own, own...)
-	}
-	if resettle := p.Resettle; resettle != nil {
-		p.Resettle = func(draw *rand.Rand) world.Settings { return tune(resettle(draw)) }
-	}
-	p.Store = &world.Store{}
-	return p
+	g.tune(func(set *world.Settings) { set.Tuning.SegmentBytesMax, set.Tuning.Tier = segment, tuning })
+	g.set(retentionCheck, OneOf(draw, 300, 2000))
+	g.set("moldau.tier.upload.ms", OneOf(draw, 1500, 3600000))
+	g.set("moldau.tier.cache.bytes", OneOf(draw, 40000, 1000000))
+	g.set("follower.fetch.last.tiered.offset.enable", OneOf(draw, true, true, false))
+	g.Store = &world.Store{}
 }
 
 // tiering makes topics tiered. Most keep only a few records on disk.
@@ -63,24 +51,23 @@ func tiered() Scenario {
 		Name: "tiered",
 		About: "tiered topics are written, read from the start, searched, trimmed and deleted while nodes and the object store fail: " +
 			"clients cannot tell where a record is stored, and no object is lost or left behind",
-		Plan: func(d *Draw) Plan {
+		Plan: preset(func(g *generator) {
 			// The first topic keeps all records, the second has retention limits, and clients delete
 			// records of the third.
-			topics := tiering(d.Rand, replicated(d.Rand, 4, 3, 2))
-			topics[1].Partitions, topics[1].RetentionMs, topics[1].RetentionBytes = 1, OneOf[int64](d.Rand, -1, 10_000), OneOf[int64](d.Rand, 20_000, 40_000)
+			topics := tiering(g.Rand, replicated(g.Rand, 4, 3, 2))
+			topics[1].Partitions, topics[1].RetentionMs, topics[1].RetentionBytes = 1, OneOf[int64](g.Rand, -1, 10_000), OneOf[int64](g.Rand, 20_000, 40_000)
 			churn := topics[3]
 			churn.Name, churn.Partitions = "brief", 1
-			return withStore(d.Rand, Plan{
-				Nodes: three.nodeConfigs(d.Rand), Topics: topics[:3], Net: lan(d.Rand), Faults: d.swarm(clusterFaults...), Resettle: clusterSettings,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					return []workload.Actor{
-						idempotent(d.Rand, topics), plain(d.Rand, topics), reader(d.Rand, topics), rereader(d.Rand, topics),
-						workload.Admin{Topics: topics[2:], Every: 400 * time.Millisecond, Timeout: clientTimeout, DeleteRecords: true},
-						workload.Admin{Every: paceLeast / 2, Timeout: clientTimeout, Churn: churn, Steps: 60},
-					}
-				},
+			g.Topics = topics[:3]
+			g.addStore()
+			g.addClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+				return []workload.Actor{
+					idempotent(draw, topics), plain(draw, topics), reader(draw, topics), rereader(draw, topics),
+					workload.Admin{Topics: topics[2:], Every: 400 * time.Millisecond, Timeout: clientTimeout, DeleteRecords: true},
+					workload.Admin{Every: paceLeast / 2, Timeout: clientTimeout, Churn: churn, Steps: 60},
+				}
 			})
-		},
+		}),
 	}
 }
 
@@ -88,25 +75,21 @@ func tieredTransactions() Scenario {
 	return Scenario{
 		Name:  "tiered-transactions",
 		About: "transactions commit and abort across the boundaries of objects and tiers: read_committed consumers that start again see only committed records",
-		Plan: func(d *Draw) Plan {
-			nodes := three.nodeConfigs(d.Rand)
-			resettle := coordinated(d.Rand, nodes)
-			for i := range nodes { // a marker without a response is retried well within the progress deadline
-				nodes[i].Own = append(nodes[i].Own, config.Property{Name: "request.timeout.ms", Value: "6000"})
-			}
-			topics := tiering(d.Rand, synced(d.Rand, 2))
+		Plan: preset(func(g *generator) {
+			g.Resettle = coordinated(g.Rand, g.Nodes)
+			g.set("request.timeout.ms", 6000) // a marker without a response is retried well within the progress deadline
+			topics := tiering(g.Rand, synced(g.Rand, 2))
 			for i := range topics {
 				topics[i].Replicas, topics[i].MinInsync, topics[i].Transactional, topics[i].AppendTime = 3, 2, i > 0, false
 			}
-			return withStore(d.Rand, Plan{
-				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Faults: d.swarm("kill", "power", "pause", "net-delay", "net-lost-replies", "disk-slow"), Resettle: resettle,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					again := rereader(d.Rand, topics[1:])
-					again.Committed = true
-					return append(transactionClients(d.Rand, topics, nil), again)
-				},
+			g.Topics, g.Faults = topics, g.swarm("kill", "power", "pause", "net-delay", "net-lost-replies", "disk-slow")
+			g.addStore()
+			g.addClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+				again := rereader(draw, topics[1:])
+				again.Committed = true
+				return append(transactionClients(draw, topics, nil), again)
 			})
-		},
+		}),
 	}
 }
 
@@ -115,12 +98,13 @@ func tieredUnclean() Scenario {
 		Name:  "tiered-unclean",
 		About: "a replica that is behind the object store is elected uncleanly: it continues at the end of the store, and no uploaded record is lost",
 		Plan: func(d *Draw) Plan {
-			p := uncleanAllowed().Plan(d)
-			p.Topics = tiering(d.Rand, p.Topics)
-			p.Clients = func(topics []*workload.Topic) []workload.Actor {
+			g := generator{d, uncleanAllowed().Plan(d)}
+			g.Topics = tiering(d.Rand, g.Topics)
+			g.Clients = func(topics []*workload.Topic) []workload.Actor {
 				return []workload.Actor{idempotent(d.Rand, topics), plain(d.Rand, topics), rereader(d.Rand, topics)}
 			}
-			return withStore(d.Rand, p)
+			g.addStore()
+			return g.Plan
 		},
 	}
 }
@@ -161,7 +145,7 @@ func (s *Stage) stopAtStoreCall(n *world.Node) {
 		Ops: []simcore.Op{world.OpStorePut, world.OpStoreDelete}, Nth: 1 + s.Rand.IntN(4), Where: OneOf(s.Rand, simcore.Before, simcore.After),
 		Do: func() { n.Kill() },
 	}
-	pauses := s.Rand.IntN(2) == 0
+	pauses := s.Rand.IntN(2) == 0 || s.crashesOne
 	if pauses {
 		trap.Do = func() { n.Pause() }
 	}

@@ -59,7 +59,7 @@ func newTierAudit(r *run) *tierAudit {
 		defer a.mu.Unlock()
 		a.written[name] = data
 	}
-	if r.o.Duration >= uploadsWithin {
+	if r.o.Duration >= uploadsWithin && r.plan.generated == nil { // a sweep reports the generated runs that upload
 		r.recorder.Event(history.Event{Kind: history.EventPromised, Node: history.Unknown, Name: string(history.EventTierAudited)})
 	}
 	return a
@@ -100,7 +100,8 @@ func (a *tierAudit) observe(img *metaimage.Image) {
 
 func (a *tierAudit) checkRoot(topic string, root *metarecord.Root) {
 	before := a.roots[root.ID()]
-	if before != nil && (root.Start < before.Start || root.End < before.End) {
+	_, resets := a.newest.Config(metaimage.Resource{Type: metaimage.ResourceTopic, Name: topic}, "remote.log.delete.on.disable")
+	if before != nil && !resets && (root.Start < before.Start || root.End < before.End) {
 		a.breach("root-fell", "%s/%d: the root went from the offsets %d to %d back to %d to %d", topic, root.PartitionID, before.Start, before.End, root.Start, root.End)
 	}
 	if before != nil && before.Sequence == root.Sequence {
@@ -242,7 +243,7 @@ func (a *tierAudit) finish(homes map[replicaKey]bool) {
 					continue
 				}
 				for _, o := range root.data {
-					a.r.scanner.Scan(n.ID, t, number, a.written[o.name][:o.bytes], true)
+					a.r.scanner.Scan(n.ID, t, number, a.r.plan.Secrets.PlainLog(a.written[o.name][:o.bytes], t.ID, number), true)
 				}
 			}
 		}

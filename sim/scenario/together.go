@@ -2,10 +2,10 @@ package scenario
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
@@ -20,42 +20,34 @@ func together() Scenario {
 		About: "transactions with offsets, idempotent producers and read_committed consumers share compacted topics whose tombstones and markers expire, " +
 			"while the coordinators' logs are compacted too, and leaders and coordinators fail",
 		Plan: func(d *Draw) Plan {
-			nodes := OneOf(d.Rand, three, spare).nodeConfigs(d.Rand)
-			resettle := probed(d.Rand, nodes)
-			cleaning(d.Rand, nodes)
-			expire := OneOf(d.Rand, "0", "1500", "86400000") // for the coordinators' logs
-			timeout := OneOf(d.Rand, "2000", "6000")         // with the first, a held marker arrives after its retry
-			for i := range nodes {
-				nodes[i].Own = append(nodes[i].Own,
-					config.Property{Name: "leader.imbalance.check.interval.seconds", Value: "1"},
-					config.Property{Name: "request.timeout.ms", Value: timeout},
-					config.Property{Name: "log.cleaner.delete.retention.ms", Value: expire},
-					config.Property{Name: "log.cleaner.min.cleanable.ratio", Value: "0.1"},
-					config.Property{Name: "log.retention.check.interval.ms", Value: "1000"},
-				)
+			g := newGenerator(d, OneOf(d.Rand, three, spare))
+			g.Topics, g.Resettle, g.Evicts = togetherTopics(d), probed(d.Rand, g.Nodes), len(g.Nodes) == spare.nodes
+			g.cleanAll()
+			g.set("leader.imbalance.check.interval.seconds", 1)
+			g.set("request.timeout.ms", OneOf(d.Rand, 2000, 6000)) // with the first, a held marker arrives after its retry
+			g.set(retentionCheck, 1000)
+			g.fewFaults("net-resets")
+			g.addClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+				sharing := idempotent(draw, topics[1:])
+				sharing.ValueBytes = min(sharing.ValueBytes, 256)
+				return []workload.Actor{sharing, member(draw, "plain", topics[:1])}
+			})
+			g.transact()
+			if g.Evicts {
+				g.addScript("move", func(s *Stage) {
+					s.replaceReplicas(slices.Concat(s.Topics[1:], s.Topics[1:2], s.Topics[1:2]), kafka.OffsetsTopicName, kafka.TransactionsTopicName)
+				})
 			}
-			faults := d.swarm(clusterFaults...)
-			if d.Rand.IntN(2) == 0 { // only the script and aimed faults cause failovers, so that clients get more work done
-				faults.Faults = d.swarm("net-delay", "net-lost-replies", "disk-slow").With(named("net-resets")...).Faults
-			}
-			endings := make(chan workload.Ending)
-			return Plan{
-				Nodes: nodes, Topics: togetherTopics(d), Net: lan(d.Rand), Faults: faults, Resettle: resettle, Evicts: len(nodes) == spare.nodes,
-				Clients: func(topics []*workload.Topic) []workload.Actor {
-					sharing := idempotent(d.Rand, topics[1:])
-					sharing.ValueBytes = min(sharing.ValueBytes, 256)
-					return append([]workload.Actor{sharing}, append(transactionClients(d.Rand, topics, endings), member(d.Rand, "plain", topics[:1]))...)
-				},
-				Unrecorded: func(topics []*workload.Topic) []workload.Actor { return probingClients(d.Rand, topics[1:]) },
-				Script: func(s *Stage) {
-					if len(s.World.Nodes()) == spare.nodes {
-						defer s.spawn("move", (*Stage).replaceReplicas)()
-					}
-					s.disruptEndings(endings)
-				},
-			}
+			return g.Plan
 		},
 	}
+}
+
+// cleanAll makes the nodes compact continuously, also the logs of the coordinators.
+func (g *generator) cleanAll() {
+	cleaning(g.Rand, g.Nodes)
+	g.set("log.cleaner.delete.retention.ms", OneOf(g.Rand, 0, 1500, 86400000))
+	g.set("log.cleaner.min.cleanable.ratio", 0.1)
 }
 
 // spare has one broker more than a partition has replicas.
@@ -63,17 +55,16 @@ var spare = shape{nodes: 4, voters: 3}
 
 // replaceReplicas reassigns one partition after another, including those of the coordinators. Each new
 // replica derives its state from a log that the cleaner has changed.
-func (s *Stage) replaceReplicas() {
+func (s *Stage) replaceReplicas(topics []*workload.Topic, internal ...string) {
 	operator := workload.NewOperator(s.Env("move"), clientTimeout)
 	defer operator.Close()
-	topics := slices.Clone(s.Topics[1:])
-	for _, name := range []string{kafka.OffsetsTopicName, kafka.TransactionsTopicName} {
-		topics = append(topics, s.Topics[1], &workload.Topic{Spec: workload.TopicSpec{Name: name}})
+	for _, name := range internal {
+		topics = append(slices.Clip(topics), &workload.Topic{Spec: workload.TopicSpec{Name: name}})
 	}
 	for s.next(s.between(500*time.Millisecond, 3*time.Second)) {
 		topic := OneOf(s.Rand, topics...)
 		partition, replicas := s.Rand.Int32N(max(1, topic.Partitions())), s.anyReplicas(spare.nodes-1)
-		s.World.Trace("inject", fmt.Sprintf("together: %s/%d moves to %v", topic.Spec.Name, partition, replicas))
+		s.World.Trace("inject", fmt.Sprintf("%s/%d moves to %v", topic.Spec.Name, partition, replicas))
 		if err := operator.Reassign(topic, partition, replicas); err != nil {
 			s.World.Trace("operator", err.Error())
 		}

@@ -19,40 +19,32 @@ func transactions() Scenario {
 		Name: "transactions", Weight: 6,
 		About: "group members, including zombies, consume, transform and produce in transactions, and other producers vanish, " +
 			"while coordinators and leaders fail during commits: each record takes effect exactly once, and no transaction stays open",
-		Plan: func(d *Draw) Plan {
-			nodes := three.nodeConfigs(d.Rand)
-			resettle := probed(d.Rand, nodes)
-			for i := range nodes {
-				// Leadership returns to preferred replicas quickly, so it can change twice while
-				// one marker is in flight. A marker without a response is retried well within the
-				// progress deadline after the heal.
-				nodes[i].Own = append(nodes[i].Own,
-					config.Property{Name: "leader.imbalance.check.interval.seconds", Value: "1"},
-					config.Property{Name: "request.timeout.ms", Value: "6000"},
-				)
+		Plan: preset(func(g *generator) {
+			g.Resettle, g.Topics = probed(g.Rand, g.Nodes), transactionTopics(g.Rand, g.Nodes)
+			g.set("leader.imbalance.check.interval.seconds", 1) // leadership can change twice while one marker is in flight
+			g.set("request.timeout.ms", 6000)                   // a marker without a response is retried well within the progress deadline
+			g.fewFaults()
+			if g.Rand.IntN(2) == 0 { // appends of batches, markers and decisions fail
+				g.Faults = g.Faults.With(named("disk-full")...)
 			}
-			topics := transactionTopics(d.Rand, nodes)
-			faults := d.swarm(clusterFaults...)
-			if d.Rand.IntN(2) == 0 { // few other faults, so that they do not disturb the script
-				faults.Faults = d.swarm("net-delay", "net-lost-replies", "disk-slow").Faults
+			g.transact()
+			if last := len(g.Topics) - 1; int(g.Topics[last].Replicas) < len(g.Nodes) {
+				g.addScript("move", func(s *Stage) { s.moveSlowly(s.Topics[last]) })
 			}
-			if d.Rand.IntN(2) == 0 { // appends of batches, markers and decisions fail
-				faults = faults.With(named("disk-full")...)
-			}
-			endings := make(chan workload.Ending)
-			return Plan{
-				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Faults: faults, Resettle: resettle,
-				Clients:    func(topics []*workload.Topic) []workload.Actor { return transactionClients(d.Rand, topics, endings) },
-				Unrecorded: func(topics []*workload.Topic) []workload.Actor { return probingClients(d.Rand, topics[1:]) },
-				Script: func(s *Stage) {
-					if last := s.Topics[len(s.Topics)-1]; int(last.Spec.Replicas) < len(nodes) {
-						defer s.spawn("move", func(s *Stage) { s.moveSlowly(last) })()
-					}
-					s.disruptEndings(endings)
-				},
-			}
-		},
+		}),
 	}
+}
+
+// transact adds transactions from the first topic to the others, and faults while they end.
+func (g *generator) transact() {
+	endings := make(chan workload.Ending)
+	g.addClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+		return transactionClients(draw, topics, endings)
+	})
+	g.addUnrecorded(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+		return probingClients(draw, topics[1:])
+	})
+	g.addScript("endings", func(s *Stage) { s.disruptEndings(endings) })
 }
 
 // transactionTopics draws the input and output topics. In half of the runs, the last output has one

@@ -231,3 +231,6 @@ func (c *Checker) Violations() (all []history.Leftover) {
 	}
 	return all
 }
+
+// Sealed reports whether an inspection has found an encrypted batch.
+func (c *Checker) Sealed() bool { return len(c.used) > 0 }

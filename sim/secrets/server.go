@@ -82,3 +82,10 @@ func (s *Server) wrappedKeys() [][]byte {
 	defer s.mu.Unlock()
 	return slices.Clone(s.ringKeys)
 }
+
+// Clone returns an available server with the keys that exist now.
+func (s *Server) Clone() *Server {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return &Server{newest: s.newest, destroyed: slices.Clone(s.destroyed)}
+}

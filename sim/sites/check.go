@@ -11,11 +11,13 @@ import (
 
 	"github.com/moldau/moldau/internal/java/regex"
 	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/sim/workload"
 )
 
 // partitionLog is the content of a partition.
 type partitionLog struct {
 	start, stable, end int64
+	compacted          bool
 	// all holds the records by offset, and visible those that read_committed consumers get.
 	all, visible map[int64]*kgo.Record
 }
@@ -31,24 +33,49 @@ func partitionName(topic string, partition int32) string {
 	return fmt.Sprintf("%s-%d", topic, partition)
 }
 
-func (s *site) read(ctx context.Context) (*contents, error) {
-	catalog, err := s.Describe(ctx, regex.All)
+// has is a regex.Matcher for the mirrored topics.
+func (s *site) has(name string) (bool, error) {
+	return slices.ContainsFunc(s.topics, func(t workload.TopicSpec) bool { return t.Name == name }), nil
+}
+
+// describe returns the mirrored topics, or an error if one is missing.
+func (s *site) describe(ctx context.Context) ([]*mirroring.Topic, error) {
+	catalog, err := s.Describe(ctx, s.has)
 	if err != nil {
 		return nil, err
 	}
-	if len(catalog.Topics) != 2 {
+	if len(catalog.Topics) != len(s.topics) {
 		return nil, fmt.Errorf("site %s has %d topics", s.name, len(catalog.Topics))
+	}
+	return catalog.Topics, nil
+}
+
+func (o *Operator) readBoth(from, to *site) (source, target *contents, err error) {
+	err = o.retry("read both sites", func(ctx context.Context) (err error) {
+		if target, err = to.read(ctx); err == nil {
+			source, err = from.read(ctx)
+		}
+		return err
+	})
+	return source, target, err
+}
+
+func (s *site) read(ctx context.Context) (*contents, error) {
+	topics, err := s.describe(ctx)
+	if err != nil {
+		return nil, err
 	}
 	var at [3]mirroring.Offsets
 	for i, position := range []mirroring.Position{mirroring.LogStart(), mirroring.LastStable(), mirroring.HighWatermark()} {
-		if at[i], err = s.Offsets(ctx, catalog.Topics, position); err != nil {
+		if at[i], err = s.Offsets(ctx, topics, position); err != nil {
 			return nil, err
 		}
 	}
 	c := &contents{name: s.name, logs: map[string]*partitionLog{}, offsets: map[string]int64{}}
-	for _, t := range catalog.Topics {
+	for _, t := range topics {
 		for p, ref := range t.Partitions {
 			l := &partitionLog{start: at[0][t.Name][p], stable: at[1][t.Name][p], end: at[2][t.Name][p]}
+			l.compacted = slices.ContainsFunc(s.topics, func(spec workload.TopicSpec) bool { return spec.Name == t.Name && spec.Compacted })
 			if l.visible, err = s.records(ctx, ref, l.start, l.stable, true); err != nil {
 				return nil, err
 			}
@@ -111,7 +138,7 @@ func (c *contents) checkAcked(acked []*kgo.Record) error {
 // entry in ends, and shows only records that the source shows. With whole, both must be equal.
 func (c *contents) checkPrefix(source *contents, ends map[string]int64, whole bool) error {
 	for _, name := range sorted(c.logs) {
-		to, from, end, compacted := c.logs[name], source.logs[name], ends[name], name == partitionName(tableTopic, 0)
+		to, from, end, compacted := c.logs[name], source.logs[name], ends[name], c.logs[name].compacted
 		offset, committed := c.offsets[name]
 		switch want, ok := source.offsets[name]; {
 		case end > from.end || whole && end < from.end:

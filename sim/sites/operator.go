@@ -104,13 +104,8 @@ func (o *Operator) round(n int, from, to *site, failover, last bool) error {
 	if err != nil {
 		return err
 	}
-	var source, target *contents
-	if err := o.retry("read both sites", func(ctx context.Context) (err error) {
-		if target, err = to.read(ctx); err == nil {
-			source, err = from.read(ctx)
-		}
-		return err
-	}); err != nil {
+	source, target, err := o.readBoth(from, to)
+	if err != nil {
 		return err
 	}
 	o.trace("%d acknowledged events; promoted at %v", w.count(), ends)

@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/mirror"
 	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -33,16 +34,17 @@ const (
 
 // site is one cluster.
 type site struct {
-	name  string
-	nodes []*world.Node
-	seeds []string
+	name   string
+	nodes  []*world.Node
+	seeds  []string
+	topics []workload.TopicSpec // that are mirrored
 	*mirroring.Cluster
 }
 
 func (o *Operator) newSite(name string, nodes []world.NodeConfig) *site {
 	w := world.New(world.Config{Timebase: o.World.Timebase(), Streams: o.World.Streams().Sub(name), Trace: o.World.Trace, Event: func(history.Event) {}})
 	w.Fabric, w.Marks = o.World.Fabric, o.World.Marks
-	s := &site{name: name}
+	s := &site{name: name, topics: []workload.TopicSpec{{Name: eventsTopic}, {Name: tableTopic, Compacted: true}}}
 	for _, cfg := range nodes {
 		n := w.AddNode(cfg)
 		s.nodes, s.seeds = append(s.nodes, n), append(s.seeds, n.Address())
@@ -81,10 +83,15 @@ func (o *Operator) client(s *site, opts ...kgo.Opt) *kgo.Client {
 func (o *Operator) startMirror(from, to *site) *world.Host {
 	o.instances++
 	lanes := fmt.Sprint(1 + o.Rand.IntN(2))
+	var topics []string
+	for _, t := range from.topics {
+		topics = append(topics, t.Name)
+	}
 	h := o.World.AddHost(fmt.Sprint("m", o.instances), func(ctx context.Context, on world.Seams) error {
 		def := mirror.Service()
 		settings, _, err := service.Load(&def, []properties.Property{
 			{Name: "source.bootstrap.servers", Value: strings.Join(from.seeds, ",")}, {Name: "bootstrap.servers", Value: strings.Join(to.seeds, ",")},
+			{Name: "topics", Value: strings.Join(topics, "|")},
 			{Name: "listeners", Value: "http://:8085"}, {Name: "connections", Value: lanes}, {Name: "sync.interval.ms", Value: "1000"},
 			{Name: "request.timeout.ms", Value: "2000"}, {Name: "session.timeout.ms", Value: "6000"}, {Name: "replication.factor", Value: fmt.Sprint(len(to.nodes))},
 		})

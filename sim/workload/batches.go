@@ -96,12 +96,14 @@ type batchMaker struct {
 	// tombstones is the inverse probability that a record is a tombstone, or 0 for none. Half of
 	// the tombstones delete the latest key.
 	tombstones int
+	spreadMs   int64  // see TopicSpec.TimeSpread
 	bytes      []byte // keys and values of the batch
 }
 
 // suit configures the maker for a topic.
 func (m *batchMaker) suit(s *TopicSpec) {
 	m.keyed, m.keys, m.tombstones = s.Compacted, cmp.Or(s.Keys, keys), s.Tombstones
+	m.spreadMs = s.TimeSpread.Milliseconds()
 }
 
 func newBatchMaker(env *Env) *batchMaker {
@@ -116,6 +118,9 @@ func (m *batchMaker) fill(n, valueBytes int, b records.Batch) ([]byte, []history
 	b.LeaderEpoch = history.Unknown
 	sent := make([]history.Record, n)
 	now := m.env.Clock.Wall()
+	if m.spreadMs > 0 && m.env.Rand.IntN(8) == 0 {
+		now += m.env.Rand.Int64N(2*m.spreadMs) - m.spreadMs
+	}
 	m.bytes = m.bytes[:0]
 	for i := range sent {
 		number := m.env.Recorder.NewValue()

@@ -20,12 +20,12 @@ const (
 // Consumer is an actor that reads manually assigned partitions.
 type Consumer struct {
 	Topics    []*Topic
-	Sessions  bool // use incremental fetch sessions, with shadow fetches
-	Polls     bool // record polls, which are checked against each other; otherwise each fetch is checked against its position
-	Committed bool // read_committed
-	MinBytes  int32
-	MaxBytes  int32 // per response; the per-partition limit is half of it
-	MaxWait   time.Duration
+	Sessions  bool          // use incremental fetch sessions, with shadow fetches
+	Polls     bool          // record polls, which are checked against each other; otherwise each fetch is checked against its position
+	Committed bool          // read_committed
+	MinBytes  int32         `range:"0,2147483647"`
+	MaxBytes  int32         `range:"2,2147483647"` // per response; the per-partition limit is half of it
+	MaxWait   time.Duration `range:"0s,1s"`
 	Every     time.Duration // mean time between fetches
 	Rests     time.Duration // mean idle time before a quarter of its steps, until Env.Calm; 0 for none
 	Timeout   time.Duration
@@ -104,7 +104,11 @@ func (c *consumer) lookUp(at *cursor) {
 			c.fetcher.epochEnd(at, c.env.Rand.Int32N(known.epoch+1))
 		}
 	default:
-		offset, ok := c.fetcher.listOffset(at, c.env.Clock.Wall()-c.env.Rand.Int64N(pick[int64](c.env.Rand, timesBackMs, 3*timesBackMs, lookbackMs)))
+		now := c.env.Clock.Wall()
+		if spreadMs := at.topic.Spec.TimeSpread.Milliseconds(); spreadMs > 0 && c.env.Rand.IntN(2) == 0 {
+			now += c.env.Rand.Int64N(2*spreadMs) - spreadMs
+		}
+		offset, ok := c.fetcher.listOffset(at, now-c.env.Rand.Int64N(pick[int64](c.env.Rand, timesBackMs, 3*timesBackMs, lookbackMs)))
 		if ok && offset >= 0 && c.env.Rand.IntN(4) == 0 {
 			c.fetcher.seek(at, offset)
 		}

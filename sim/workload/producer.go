@@ -31,13 +31,13 @@ type Producer struct {
 	Repeats    bool  // retry without idempotence, which may duplicate records
 	KeepsID    bool  // report rejected sequences to the checkers; requires that no fault can lose producer state
 	Codec      records.Codec
-	RecordsMax int           // per batch, at least 1
-	ValueBytes int           // maximum size of a value
-	PartsMax   int           // partitions per request, at least 1
-	InFlight   int           // requests in flight per node, 1 to 5
+	RecordsMax int           `range:"1,12"`  // per batch, at least 1
+	ValueBytes int           `range:"0,512"` // maximum size of a value
+	PartsMax   int           `range:"1,6"`   // partitions per request, at least 1
+	InFlight   int           `range:"1,5"`   // requests in flight per node, 1 to 5
 	Every      time.Duration // mean time between requests
-	Burst      int           // maximum number of back-to-back requests; the first may be rejected while later ones are in flight
-	Rests      time.Duration // mean idle time before a quarter of its requests, with none in flight, until Env.Calm; 0 for none
+	Burst      int           `range:"1,3"`   // maximum number of back-to-back requests; the first may be rejected while later ones are in flight
+	Rests      time.Duration `range:"0s,3s"` // mean idle time before a quarter of its requests, with none in flight, until Env.Calm; 0 for none
 	Timeout    time.Duration // the connection is closed if a response takes longer
 	Hasty      bool          // retry quickly, to measure when the cluster is available again
 	GiveUp     int           // per 1000 requests, how many close the connection right after sending

@@ -36,7 +36,7 @@ func (m *sharer) exchange(node int32) bool {
 		return false
 	}
 	if s == nil || s.link != l {
-		s = &shareSession{link: l, held: map[part][]history.ShareRecord{}}
+		s = &shareSession{link: l, held: map[part][]history.ShareRecord{}, gaps: map[part][]int64{}}
 		m.sessions[node] = s
 	}
 	x := m.prepare(s, wanted)
@@ -83,9 +83,9 @@ func (m *sharer) prepare(s *shareSession, wanted []part) *shareExchange {
 	}
 	for _, p := range x.parts {
 		reads, out := slices.Contains(wanted, p), kmsg.ShareFetchRequestTopicPartition{Partition: p.number}
-		if records := m.decide(s, p, x.req.IsRenewAck, reads); len(records) > 0 {
+		if records := m.decide(s, p, x.req.IsRenewAck, reads); len(records)+len(s.gaps[p]) > 0 {
 			x.acks[p] = m.begin(history.KindShareAck, s.link, p, records)
-			for _, r := range records {
+			for _, r := range s.withGaps(p, records) {
 				out.AcknowledgementBatches = append(out.AcknowledgementBatches,
 					kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{FirstOffset: r.Offset, LastOffset: r.Offset, AcknowledgeTypes: []int8{int8(r.Ack)}})
 			}
@@ -99,6 +99,17 @@ func (m *sharer) prepare(s *shareSession, wanted []part) *shareExchange {
 	}
 	s.parts = wanted
 	return x
+}
+
+// withGaps adds the acknowledgements for the acquired offsets that have no record.
+func (s *shareSession) withGaps(p part, records []history.ShareRecord) []history.ShareRecord {
+	all := slices.Clone(records)
+	for _, offset := range s.gaps[p] {
+		all = append(all, history.ShareRecord{Offset: offset})
+	}
+	delete(s.gaps, p)
+	slices.SortStableFunc(all, func(a, b history.ShareRecord) int { return cmp.Compare(a.Offset, b.Offset) })
+	return slices.CompactFunc(all, func(a, b history.ShareRecord) bool { return a.Offset == b.Offset })
 }
 
 // decide returns the acknowledgements for the held records of a partition.
@@ -145,10 +156,14 @@ func (m *sharer) take(s *shareSession, x *shareExchange, p part, got *kmsg.Share
 		return
 	}
 	delete(x.fetches, p)
-	records, _, err := m.reader.read(got.Records, 0)
+	records, end, err := m.reader.read(got.Records, 0)
 	for _, a := range got.AcquiredRecords {
 		for offset := a.FirstOffset; offset <= a.LastOffset; offset++ {
 			i := slices.IndexFunc(records, func(r history.Record) bool { return r.Offset == offset })
+			if i < 0 && offset < end && slices.ContainsFunc(m.Topics, func(t *Topic) bool { return t.ID == p.topic && t.Spec.sparse() }) {
+				s.gaps[p] = append(s.gaps[p], offset)
+				continue
+			}
 			if i < 0 {
 				m.env.Recorder.Fail(m.env.Name, fmt.Sprintf("a ShareFetch response omits the acquired offset %d: %v", offset, err))
 				break

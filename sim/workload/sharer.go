@@ -21,8 +21,8 @@ type Sharer struct {
 	Configs [][2]string
 	// Limit is the group's delivery limit.
 	Limit      int16
-	MaxRecords int32
-	Exact      bool // use the acquire mode record_limit
+	MaxRecords int32 `range:"1,2147483647"`
+	Exact      bool  // use the acquire mode record_limit
 	// Naps, Deaths and Leaves are the chances per thousand steps that the member pauses for longer
 	// than its locks last, vanishes, or leaves in an orderly way. It then returns with a new ID.
 	Naps, Deaths, Leaves int
@@ -53,6 +53,7 @@ type shareSession struct {
 	epoch int32
 	parts []part
 	held  map[part][]history.ShareRecord
+	gaps  map[part][]int64 // acquired offsets of markers and compacted records
 }
 
 // Run implements Actor.

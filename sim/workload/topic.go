@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/moldau/moldau/linearizability/history"
 )
@@ -27,10 +28,13 @@ type TopicSpec struct {
 	Tombstones     int               // if compacted, one in this many records is a tombstone; 0 for none
 	TombstonesMs   int64             // delete.retention.ms, if compacted
 	Transactional  bool              // transactions write to it
+	TimeSpread     time.Duration     // some timestamps lie this far in the past or the future
+	OverheadBytes  int64             // that brokers may add to each batch
 }
 
-// Tiered reports whether the topic moves old records to the object store.
-func (s *TopicSpec) Tiered() bool { return s.Configs["remote.storage.enable"] == "true" }
+// Tiered reports whether the topic may move old records to the object store. A topic that starts
+// with the value false is tiered later.
+func (s *TopicSpec) Tiered() bool { return s.Configs["remote.storage.enable"] != "" }
 
 // sparse reports whether offsets may be missing.
 func (s *TopicSpec) sparse() bool { return s.Compacted || s.Transactional }
@@ -91,7 +95,7 @@ func (t *Topic) declared() history.Topic {
 	return history.Topic{
 		ID: t.Text(), Name: t.Spec.Name, Partitions: t.Partitions(), Durability: t.Spec.Durability,
 		RetentionMs: t.Spec.RetentionMs, RetentionBytes: t.Spec.RetentionBytes, AppendTime: t.Spec.AppendTime,
-		Sparse: t.Spec.sparse(), Compacted: t.Spec.Compacted, LagMs: t.Spec.LagMs, TombstonesMs: t.Spec.TombstonesMs,
+		Sparse: t.Spec.sparse(), Compacted: t.Spec.Compacted, LagMs: t.Spec.LagMs, TombstonesMs: t.Spec.TombstonesMs, OverheadBytes: t.Spec.OverheadBytes,
 	}
 }
 

@@ -45,6 +45,8 @@ type Store struct {
 	// Written is called after a Put has succeeded, and Deleting before a Delete starts.
 	Written  func(n *Node, name string, data []byte)
 	Deleting func(n *Node, name string)
+	// Writing is called before a Put starts, with the wall time of its node.
+	Writing func(name string, nowMs int64)
 
 	mu      sync.Mutex
 	faults  StoreFaults
@@ -109,6 +111,9 @@ type storeClient struct {
 
 func (c *storeClient) Put(ctx context.Context, name string, parts ...[]byte) error {
 	c.fence.Enter(OpStorePut, name)
+	if c.store.Writing != nil {
+		c.store.Writing(name, c.Clock.Wall())
+	}
 	err := c.Client.Put(ctx, name, parts...)
 	if err == nil && c.store.Written != nil {
 		c.store.Written(c.node, name, bytes.Join(parts, nil))

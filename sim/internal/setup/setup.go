@@ -7,4 +7,7 @@ type Summary struct {
 	Features []string `json:"features"`
 	Clients  []string `json:"clients"`
 	Faults   []string `json:"faults"`
+	// Offered lists all features of a generated run, and Settings the settings that it drew from their definitions.
+	Offered  []string `json:"offered,omitempty"`
+	Settings []string `json:"settings,omitempty"`
 }

@@ -1,0 +1,86 @@
+package scenario
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
+	"github.com/moldau/moldau/internal/protocol/ownership"
+	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/world"
+)
+
+// This file has the features of the scenario everything that coordinate and restrict clients.
+
+func (c *combination) addTransactions() {
+	c.Resettle = probed(c.Rand, c.Nodes)
+	for i := range c.Topics {
+		c.Topics[i].Transactional = i != inputTopic
+	}
+	endings := make(chan workload.Ending)
+	c.addClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+		all := transactionClients(draw, topics, endings)
+		return []workload.Actor{all[1], all[2], all[len(all)-1]} // the consumer, a member and a job
+	})
+	if !c.has("repair") && c.Rand.IntN(2) == 0 {
+		c.addScript("endings", func(s *Stage) { s.disruptEndings(endings) })
+	}
+}
+
+func (c *combination) addClassicGroups() {
+	c.addClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+		return []workload.Actor{member(draw, "classic", topics), member(draw, "classic", topics)}
+	})
+}
+
+func (c *combination) addConsumerGroups() {
+	c.rebalance(OneOf(c.Rand, 0, 0.5), 3)
+}
+
+func (c *combination) addShareGroups() {
+	c.share(2)
+}
+
+func (c *combination) addStreamsGroups() {
+	c.runTasks(2 + c.Rand.IntN(2))
+}
+
+func (c *combination) addQuotas() {
+	quota := func(s *Stage, limits ...string) workload.Change {
+		name := OneOf(s.Rand, "producer_byte_rate", "consumer_byte_rate", "request_percentage")
+		return workload.Change{Client: OneOf(s.Rand, s.Clients...), Values: values(name, OneOf(s.Rand, limits...))}
+	}
+	applied := false
+	throttle := func(s *switcher) {
+		limit := OneOf(s.Rand, "1", "500", "5000", "9e18")
+		on := workload.Change{Client: OneOf(s.Rand, s.Clients...), Values: values("producer_byte_rate", limit, "consumer_byte_rate", limit, "request_percentage", limit)}
+		applied = s.briefly(on, removal(on)) || applied
+	}
+	c.switches = append(c.switches, throttle, throttle)
+	c.invalid = append(c.invalid, func(s *Stage) workload.Change { return quota(s, "0", "-1") })
+	c.evidence["quotas"] = func(*run) bool { return applied }
+}
+
+func (c *combination) addACLs() { c.authorize(2 * time.Second) }
+
+// addClusterLevel starts the cluster as an upgrade that is not finalized.
+func (c *combination) addClusterLevel() {
+	c.tune(func(s *world.Settings) { s.Tuning.FirstLevel = clusterlevel.AutomaticMax })
+	level := func(to metaimage.Level) workload.Change {
+		return workload.Change{Features: true, Values: values(clusterlevel.Feature, fmt.Sprint(to)), Downgrade: to < metaimage.LevelNewest}
+	}
+	requested := false
+	c.switches = append(c.switches, func(s *switcher) {
+		if !requested {
+			s.mustReject(s.topicChange(inputTopic, ownership.ReplicasProperty, "3"))
+		}
+		requested = true
+		if s.operator.Apply(level(metaimage.LevelNewest)) == nil {
+			s.expect("the upgrade is finalized", func(img *metaimage.Image) bool { return img.Level() == metaimage.LevelNewest })
+			s.mustReject(level(clusterlevel.AutomaticMax))
+		}
+	})
+	c.invalid = append(c.invalid, func(s *Stage) workload.Change { return level(OneOf(s.Rand, 1, metaimage.LevelNewest+1)) })
+}

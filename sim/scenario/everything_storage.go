@@ -1,0 +1,221 @@
+package scenario
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"time"
+
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/extremes"
+	"github.com/moldau/moldau/sim/sites"
+	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/world"
+)
+
+// This file has the features of the scenario everything that store, copy and delete records.
+
+// edgeOf draws a short value of a numeric topic setting, or an edge of its definition.
+func (c *combination) edgeOf(name string, short ...int64) int64 {
+	entry := config.Lookup(config.ScopeTopic, name)
+	valid, _ := extremes.Values(entry)
+	edge, _ := entry.Parse(OneOf(c.Rand, valid...)) // the value is valid
+	return OneOf(c.Rand, append(short, edge.Int)...)
+}
+
+func (c *combination) addRetention() {
+	t := &c.Topics[trimmedTopic]
+	t.RetentionMs, t.RetentionBytes = c.edgeOf("retention.ms", 3000, 10_000), c.edgeOf("retention.bytes", -1, 10_000)
+	c.tune(func(s *world.Settings) { s.Tuning.SegmentBytesMax = 4 << 10 })
+	c.addClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
+		admin := workload.Admin{Topics: topics[trimmedTopic:], Every: OneOf(draw, 400*time.Millisecond, 3*time.Second), Timeout: clientTimeout, DeleteRecords: true}
+		if c.has("share-groups") || draw.IntN(2) == 0 { // a share group must read all recorded topics
+			return []workload.Actor{admin}
+		}
+		brief := topics[trimmedTopic].Spec
+		brief.Name, brief.Partitions, brief.Transactional = "brief", 1, false
+		return []workload.Actor{admin, workload.Admin{Every: paceLeast / 2, Timeout: clientTimeout, Churn: brief, Steps: 60}}
+	})
+	c.switches = append(c.switches, func(s *switcher) {
+		s.briefly(s.topicChange(trimmedTopic, "retention.ms", "-1", "retention.bytes", "-1"),
+			s.topicChange(trimmedTopic, "retention.ms", fmt.Sprint(t.RetentionMs), "retention.bytes", fmt.Sprint(t.RetentionBytes)))
+	})
+}
+
+func (c *combination) addCompaction() {
+	c.cleanAll()
+	t := &compacted(c.Rand, c.Topics[outputTopic:trimmedTopic])[0]
+	t.Keys = OneOf(c.Rand, 0, 0, 200)
+	if !c.has("mirroring") { // a mirror must not lag by more than delete.retention.ms
+		t.TombstonesMs = c.edgeOf("delete.retention.ms", 0, 2000)
+	}
+	if c.has("retention") && c.Rand.IntN(3) == 0 {
+		both := &c.Topics[trimmedTopic]
+		both.Compacted, both.Tombstones, both.TombstonesMs = true, t.Tombstones, t.TombstonesMs
+		both.Configs["cleanup.policy"] = "compact,delete"
+	}
+	c.switches = append(c.switches, func(s *switcher) {
+		s.briefly(s.topicChange(outputTopic, "cleanup.policy", "delete"), s.topicChange(outputTopic, "cleanup.policy", "compact"))
+	})
+	c.rejects(outputTopic, "min.compaction.lag.ms", "2", "max.compaction.lag.ms", "1")
+}
+
+func (c *combination) addTimestamps() {
+	const tenYears = 10 * 365 * 24 * time.Hour
+	for i := range c.Topics {
+		c.Topics[i].TimeSpread = OneOf(c.Rand, 10*time.Second, time.Hour, tenYears)
+		c.Topics[i].Configs["message.timestamp.after.max.ms"] = fmt.Sprint(int64(math.MaxInt64))
+	}
+}
+
+const tierSwitch = "remote.storage.enable"
+
+func (c *combination) addTiering() {
+	c.addStore()
+	c.evidence["tiering"] = func(r *run) bool { return len(r.tiers.committed) > 0 }
+	for i := range c.Topics {
+		c.rejects(i, tierSwitch, "true", "cleanup.policy", "compact")
+		c.rejects(i, tierSwitch, "true", "retention.ms", "1000", "local.retention.ms", "1001")
+		if !c.Topics[i].Compacted {
+			c.tier(i)
+		}
+	}
+}
+
+// tier makes a topic tiered, from its creation or from a later switch.
+func (c *combination) tier(i int) {
+	t := &c.Topics[i]
+	local := func(name string, total int64, short ...int64) string {
+		limit := c.edgeOf(name, short...)
+		if total >= 0 && (limit > total || limit == -1) {
+			limit = total
+		}
+		t.Configs[name] = fmt.Sprint(limit)
+		return t.Configs[name]
+	}
+	const localMs, localBytes, readOnly = "local.retention.ms", "local.retention.bytes", "remote.log.copy.disable"
+	ms, bytes := local(localMs, t.RetentionMs, 200, 3000, -2), local(localBytes, t.RetentionBytes, 0, 6000, -2)
+	t.Configs[tierSwitch], t.Configs["file.delete.delay.ms"] = OneOf(c.Rand, "true", "true", "false"), OneOf(c.Rand, "0", "1000")
+	if t.Configs[tierSwitch] == "true" && i != trimmedTopic {
+		c.rejects(i, tierSwitch, "false")
+		c.rejects(i, "cleanup.policy", "compact,delete")
+		c.invalid = append(c.invalid, func(*Stage) workload.Change { return workload.Change{Values: values("log.cleanup.policy", "compact")} })
+	}
+	c.switches = append(c.switches, func(s *switcher) {
+		off := s.topicChange(i, readOnly, "true", localMs, "-2", localBytes, "-2")
+		if i == trimmedTopic && s.Rand.IntN(2) == 0 {
+			off = s.topicChange(i, tierSwitch, "false", "remote.log.delete.on.disable", "true")
+		}
+		s.briefly(off, s.topicChange(i, tierSwitch, "true", readOnly, "false", localMs, ms, localBytes, bytes))
+	})
+}
+
+// sealBytes is the size that encryption adds to a batch.
+const sealBytes = 49
+
+func (c *combination) addEncryption() {
+	c.keys = c.encrypt()
+	for i := range c.Topics {
+		c.Topics[i].OverheadBytes = sealBytes
+	}
+	if c.Secrets.Mixed {
+		c.switches = append(c.switches, func(s *switcher) { s.restartAll(nil) })
+	}
+	c.evidence["encryption"] = func(*run) bool { return c.Secrets.Sealed() }
+}
+
+func (c *combination) addBackup() {
+	if c.Store == nil {
+		c.addStore()
+	}
+	c.Faults = c.Faults.Without(clockFaults[:]...) // see backups
+	d := c.backUp()
+	d.Store.Watch(c.Store)
+	d.Ledger.Pause, d.Ledger.Tiered = paceLeast, c.has("tiering")
+	if c.keys != nil {
+		d.Keys = c.keys.server
+	}
+	c.addScript("drills", func(s *Stage) {
+		defer s.startDrills(d)()
+		<-s.Stop
+	})
+	c.evidence["backup"] = func(*run) bool { return d.Passed > 0 }
+	if c.Rand.IntN(3) > 0 {
+		return
+	}
+	d.Lapses = true
+	enabled := true
+	c.switches = append(c.switches, func(s *switcher) {
+		enabled = !enabled
+		s.restartAll(func(n *world.Node) {
+			set := c.Resettle(s.Rand)
+			set.Properties = append(set.Properties, config.Property{Name: "moldau.backup.enable", Value: fmt.Sprint(enabled)})
+			n.SetSettings(set)
+		})
+	})
+}
+
+// addMirroring copies the topics without retention to a second cluster, and promotes that at the end.
+func (c *combination) addMirroring() {
+	target := siteNodes(c.Rand, 20, 1)
+	target[0].Settings.Tuning.SegmentBytesMax = 1 << 20 // each batch of the source must fit
+	var promote func() error
+	c.addScript("mirror", func(s *Stage) {
+		env := s.Env("standby")
+		o := &sites.Operator{World: s.World, Net: world.Net{Network: env.Network, Base: s.World.Timebase()}, Clock: env.Clock, Rand: env.Rand}
+		var mirror *world.Host
+		mirror, promote = o.Standby(target, c.Topics[:trimmedTopic])
+		for s.next(s.between(2*time.Second, 15*time.Second)) {
+			mirror.Kill()
+			s.World.Sleep(s.between(0, switchMax), s.Stop)
+			if err := mirror.Start(); err != nil {
+				panic(err)
+			}
+		}
+	})
+	c.addCheck(func() []history.Leftover {
+		if err := promote(); err != nil {
+			return []history.Leftover{{What: "violations of the mirror's guarantees (" + err.Error() + ")", Count: 1}}
+		}
+		return nil
+	})
+}
+
+// addRepair has the same limits as selfRepair.
+func (c *combination) addRepair() {
+	c.Faults = c.Faults.Without(processFaults[:]...)
+	c.scrub()
+	rotted := false
+	c.addScript("rot", func(s *Stage) {
+		own := *s
+		own.Topics = s.Topics[:trimmedTopic]
+		own.rotted = func(n *world.Node, f partitionKey) {
+			rotted = true
+			s.rotted(n, f)
+		}
+		rotAndCrash(&own)
+	})
+	c.evidence["repair"] = func(*run) bool { return rotted }
+}
+
+func (c *combination) addMoves() {
+	c.Evicts = true
+	internal := []string{kafka.OffsetsTopicName}
+	if c.has("transactions") {
+		internal = append(internal, kafka.TransactionsTopicName)
+	}
+	if c.has("share-groups") {
+		internal = append(internal, "__share_group_state")
+	}
+	c.addScript("move", func(s *Stage) { s.replaceReplicas(s.Topics, internal...) })
+}
+
+func (c *combination) addDirMoves() {
+	m := newDirMover(c.Draw, c.Nodes)
+	m.pauseMax = 2 * time.Second
+	c.addScript("dirs", m.run)
+	c.addCheck(m.violations)
+	c.evidence["dir-moves"] = func(*run) bool { return m.started.Load() > 0 }
+}

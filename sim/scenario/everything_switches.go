@@ -1,0 +1,127 @@
+package scenario
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/world"
+)
+
+// This file changes the features of the scenario everything while it runs.
+
+const (
+	switchMax = 3 * time.Second        // for which a brief change lasts
+	undoPause = 200 * time.Millisecond // between two attempts to undo it
+)
+
+// switcher is the operator who changes the cluster.
+type switcher struct {
+	*Stage
+	operator *workload.Operator
+	undone   *restorer
+}
+
+// addSwitches adds the script that makes valid and invalid changes.
+func (c *combination) addSwitches() {
+	c.rejects(inputTopic, "no.such.setting", "1")
+	undone := &restorer{}
+	c.addUnrecorded(func(*rand.Rand, []*workload.Topic) []workload.Actor { return []workload.Actor{undone} })
+	c.addScript("switches", func(stage *Stage) {
+		s := &switcher{Stage: stage, operator: workload.NewOperator(stage.Env("switches"), clientTimeout), undone: undone}
+		defer s.operator.Close()
+		s.World.Trace("run", "features="+strings.Join(c.chosen, ","))
+		s.World.Trace("run", "settings: "+strings.Join(c.settings, " "))
+		for s.next(s.between(100*time.Millisecond, time.Second)) {
+			s.mustReject(OneOf(s.Rand, c.invalid...)(stage))
+			if len(c.switches) > 0 {
+				OneOf(s.Rand, c.switches...)(s)
+			}
+		}
+	})
+}
+
+// rejects adds a change of a topic that must be rejected at any time.
+func (c *combination) rejects(topic int, pairs ...string) {
+	c.invalid = append(c.invalid, func(s *Stage) workload.Change { return s.topicChange(topic, pairs...) })
+}
+
+func (s *Stage) topicChange(topic int, pairs ...string) workload.Change {
+	return workload.Change{Topic: s.Topics[topic], Values: values(pairs...)}
+}
+
+// values returns a map of alternating names and values.
+func values(pairs ...string) map[string]string {
+	m := map[string]string{}
+	for pair := range slices.Chunk(pairs, 2) {
+		m[pair[0]] = pair[1]
+	}
+	return m
+}
+
+// removal returns the change that deletes the values of another change.
+func removal(c workload.Change) workload.Change {
+	c.Values = maps.Clone(c.Values)
+	for name := range c.Values { //det:ok entries are independent
+		c.Values[name] = ""
+	}
+	return c
+}
+
+func (s *switcher) mustReject(c workload.Change) {
+	c.Invalid = true
+	if s.operator.Apply(c) == nil {
+		s.World.Event(history.Event{Kind: history.EventFalseBelief, Node: history.Unknown, Name: "invalid-change: the controller has accepted the change of " + c.String()})
+	}
+}
+
+// briefly makes a change, and undoes it a little later. It reports whether the change was acknowledged.
+func (s *switcher) briefly(change, undo workload.Change) bool {
+	if !slices.ContainsFunc(s.undone.changes, func(c workload.Change) bool { return c.String() == undo.String() }) {
+		s.undone.changes = append(s.undone.changes, undo)
+	}
+	err := s.operator.Apply(change)
+	s.World.Sleep(s.between(0, switchMax), s.Stop)
+	for s.operator.Apply(undo) != nil && s.World.Sleep(undoPause, s.Stop) {
+	}
+	return err == nil
+}
+
+// restartAll restarts the nodes that no fault holds, one at a time. It calls prepare, if that is not nil, for each node.
+func (s *switcher) restartAll(prepare func(*world.Node)) {
+	for _, n := range s.World.Nodes() {
+		if prepare != nil {
+			prepare(n)
+		}
+		if s.World.Sleep(undoPause, s.Stop) && !s.crashesOne {
+			stop := named("stop")[0]
+			stop.Strike(s.Injector.Site(stop.Name, n))
+		}
+	}
+}
+
+// restorer is a client that undoes all brief changes again after the heal. A request without a response may
+// have taken effect after its undo.
+type restorer struct{ changes []workload.Change }
+
+// Run implements workload.Actor.
+func (r *restorer) Run(env *workload.Env) {
+	<-env.Calm
+	operator := workload.NewOperator(env, clientTimeout)
+	defer operator.Close()
+	until := env.Clock.Mono().Add(progressMax)
+	for _, change := range slices.Backward(r.changes) {
+		for err := operator.Apply(change); err != nil; err = operator.Apply(change) {
+			if env.Clock.Mono() > until {
+				env.Recorder.Fail(env.Name, fmt.Sprintf("cannot change %s after the heal: %v", change, err))
+				return
+			}
+			env.Clock.Sleep(undoPause, nil)
+		}
+	}
+}

@@ -1,0 +1,75 @@
+package sites
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/moldau/moldau/internal/java/regex"
+	"github.com/moldau/moldau/internal/mirroring"
+	"github.com/moldau/moldau/internal/mirroring/cutover"
+	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/world"
+)
+
+// Standby mirrors topics of the run's own cluster to a new site. The caller may kill and restart the
+// mirror. After the topics' writers have stopped, it calls promote, which promotes the site, compares both
+// clusters and stops the site.
+func (o *Operator) Standby(nodes []world.NodeConfig, topics []workload.TopicSpec) (mirror *world.Host, promote func() error) {
+	from, to := &site{name: "a"}, o.newSite("b", nodes)
+	for _, n := range o.World.Nodes() {
+		from.seeds = append(from.seeds, n.Address())
+	}
+	from.Cluster = &mirroring.Cluster{Client: o.client(from), Clock: o.Clock, Timeout: 2 * requestWait}
+	from.topics, to.topics = topics, topics
+	mirror = o.startMirror(from, to)
+	o.mirrors = append(o.mirrors, mirror)
+	return mirror, func() error { return errors.Join(o.promoteStandby(from, to), o.shutDown([]*site{from, to})) }
+}
+
+func (o *Operator) promoteStandby(from, to *site) error {
+	if err := o.retry("wait for the mirror and the open transactions", func(ctx context.Context) error {
+		if _, err := to.describe(ctx); err != nil {
+			return err
+		}
+		return from.checkStable(ctx)
+	}); err != nil {
+		return err
+	}
+	ends, tools := map[string]int64{}, o.tools(from, to)
+	tools.Topics, tools.Groups = from.has, regex.Equal(group)
+	if err := o.retry("promote", func(ctx context.Context) error {
+		_, err := tools.Promote(ctx, stepMax/4, func(string) {})
+		if errors.Is(err, cutover.ErrNoTopics) { // an earlier attempt has succeeded without a response
+			err = nil
+		}
+		return errors.Join(err, to.promotedAt(ctx, ends))
+	}); err != nil {
+		return err
+	}
+	source, target, err := o.readBoth(from, to)
+	if err != nil {
+		return err
+	}
+	o.trace("promoted at %v", ends)
+	return target.checkPrefix(source, ends, true)
+}
+
+// checkStable returns an error if a transaction is open.
+func (s *site) checkStable(ctx context.Context) error {
+	topics, err := s.describe(ctx)
+	if err != nil {
+		return err
+	}
+	stable, err := s.Offsets(ctx, topics, mirroring.LastStable())
+	if err != nil {
+		return err
+	}
+	ends, err := s.Offsets(ctx, topics, mirroring.HighWatermark())
+	if err == nil && !maps.EqualFunc(stable, ends, slices.Equal) {
+		return fmt.Errorf("the last stable offsets are %v, and the high watermarks %v", stable, ends)
+	}
+	return err
+}
