@@ -111,7 +111,7 @@ func (r *run) sessionPart(op *history.Op, previous history.SessionPart, current,
 		case steady && before.Code != 0:
 			r.violation("session-omitted", []*history.Op{op}, "%s was omitted, but it has error %d", name, before.Code)
 		case before.Code != 0 || after.Code != 0:
-		case before.First >= 0 && after.First >= 0:
+		case before.First >= 0 && after.First >= 0 && !op.Session.Limited:
 			r.violation("session-omitted", []*history.Op{op}, "%s was omitted, but offset %d was available", name, before.First)
 		case !between(previous.HighWatermark, before.HighWatermark, after.HighWatermark):
 			r.violation("session-omitted", []*history.Op{op}, "%s was omitted, but its high watermark changed from %d to %d", name, previous.HighWatermark, before.HighWatermark)
@@ -132,6 +132,7 @@ func (r *run) sessionPart(op *history.Op, previous history.SessionPart, current,
 		r.violation("session-differs", []*history.Op{op}, "%s returned high watermark %d, but its shadow fetches returned %d and %d", name, current.HighWatermark, before.HighWatermark, after.HighWatermark)
 	case !between(current.LogStart, before.LogStart, after.LogStart):
 		r.violation("session-differs", []*history.Op{op}, "%s returned log start offset %d, but its shadow fetches returned %d and %d", name, current.LogStart, before.LogStart, after.LogStart)
+	case op.Session.Limited && min(before.First, current.First) < 0:
 	case before.First == after.First && current.First != before.First:
 		r.violation("session-differs", []*history.Op{op}, "%s returned records from offset %d, but its shadow fetches returned records from offset %d", name, current.First, before.First)
 	}

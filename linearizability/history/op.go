@@ -160,6 +160,8 @@ type Session struct {
 	Answered  []SessionPart    `json:"answered,omitempty"`
 	Before    []SessionPart    `json:"before,omitempty"`
 	After     []SessionPart    `json:"after,omitempty"`
+	// Limited is true if a quota, a broker's size limit or the object store may keep records out of a response.
+	Limited bool `json:"limited,omitzero"`
 }
 
 // SessionPart is one partition in a fetch request or response.

@@ -26,6 +26,7 @@ func (r *run) newLedger() *truth.Ledger {
 		Sealed: r.plan.Secrets != nil, Groups: r.plan.groups, Report: r.falseBelief, CompactedLater: workload.ScratchTopic,
 		Moment:       func(node int32, kind string) { r.trials.Offer(node, kind) },
 		Deleted:      func(id [16]byte) bool { return r.newestImage().Topic(id) == nil },
+		TierStart:    r.tierStart,
 		IDExpiration: r.plan.idExpiration,
 		GroupSizeMax: r.plan.groupSizeMax,
 		Expired: func(id string) {

@@ -95,6 +95,9 @@ func combine(d *Draw) Plan {
 			f.add(c)
 		}
 	}
+	for i := range c.Topics {
+		c.Topics[i].Limited = c.has("tiering") || c.has("quotas") || hasProperty(c.Nodes[0].Own, "fetch.max.bytes")
+	}
 	c.addSwitches()
 	c.generated = c
 	return c.Plan

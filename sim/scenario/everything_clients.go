@@ -19,6 +19,7 @@ func (c *combination) addTransactions() {
 	for i := range c.Topics {
 		c.Topics[i].Transactional = i != inputTopic
 	}
+	c.switchVersion(metaimage.FeatureTransactionVersion, 2)
 	endings := make(chan workload.Ending)
 	c.addClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
 		all := transactionClients(draw, topics, endings)
@@ -37,14 +38,26 @@ func (c *combination) addClassicGroups() {
 
 func (c *combination) addConsumerGroups() {
 	c.rebalance(OneOf(c.Rand, 0, 0.5), 3)
+	c.switchVersion(metaimage.FeatureGroupVersion, 1)
 }
 
 func (c *combination) addShareGroups() {
 	c.share(2)
+	c.switchVersion(metaimage.FeatureShareVersion, 2)
 }
 
 func (c *combination) addStreamsGroups() {
 	c.runTasks(2 + c.Rand.IntN(2))
+	c.switchVersion(metaimage.FeatureStreamsVersion, 1)
+}
+
+// switchVersion adds a switch that lowers one of Kafka's features from its newest level for a few seconds.
+func (c *combination) switchVersion(name string, newest int) {
+	level := func(to int) workload.Change {
+		return workload.Change{Features: true, Values: values(name, fmt.Sprint(to)), Downgrade: to < newest}
+	}
+	c.switches = append(c.switches, func(s *switcher) { s.briefly(level(s.Rand.IntN(newest)), level(newest)) })
+	c.invalid = append(c.invalid, func(*Stage) workload.Change { return level(newest + 1) })
 }
 
 func (c *combination) addQuotas() {

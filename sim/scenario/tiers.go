@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker"
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
@@ -157,4 +158,12 @@ func (s *Stage) stopAtStoreCall(n *world.Node) {
 	} else if !fence.Alive() && n.Start() == nil {
 		s.World.Trace("inject", "store: restarted "+n.Host)
 	}
+}
+
+// tierStart returns the log start offset in a partition's newest root, or 0.
+func (r *run) tierStart(topic [16]byte, partition int32) int64 {
+	if p := r.newestImage().Partition(kafka.TopicPartition{Topic: topic, Partition: partition}); p != nil && p.Root != nil {
+		return p.Root.Start
+	}
+	return 0
 }

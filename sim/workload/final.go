@@ -3,6 +3,7 @@ package workload
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -48,7 +49,9 @@ func FinalReads(env *Env, topics []*Topic, limit time.Duration, repair func() bo
 			client.describeTopics(b.node, env.Recorder.Topics(), true)
 			for _, t := range topics {
 				for _, name := range env.Recorder.Altered(t) {
-					client.describeSetting(b.node, t, name, true)
+					if !strings.HasPrefix(name, "internal.") { // DescribeConfigs hides these
+						client.describeSetting(b.node, t, name, true)
+					}
 				}
 			}
 		}

@@ -43,6 +43,7 @@ func (s *session) begin() {
 
 // includes reports whether the next request must list a cursor, and records its state.
 func (s *session) includes(at *cursor, epoch int32) bool {
+	s.op.Session.Limited = s.op.Session.Limited || at.topic.Spec.Limited
 	i := slices.IndexFunc(s.parts, func(p sessionPart) bool { return p.cursor == at })
 	switch {
 	case i < 0:

@@ -28,6 +28,7 @@ type TopicSpec struct {
 	Tombstones     int               // if compacted, one in this many records is a tombstone; 0 for none
 	TombstonesMs   int64             // delete.retention.ms, if compacted
 	Transactional  bool              // transactions write to it
+	Limited        bool              // see history.Session.Limited
 	TimeSpread     time.Duration     // some timestamps lie this far in the past or the future
 	OverheadBytes  int64             // that brokers may add to each batch
 }

@@ -32,7 +32,7 @@ func limits() []limit {
 		{names: "remote.storage.enable remote.log.copy.disable remote.log.delete.on.disable remote.log.storage.system.enable local.retention.* moldau.store.*"},
 		{names: "moldau.backup.enable moldau.drill moldau.mirror.* confluent.* moldau.schema.* moldau.replication.factor.target allow.everyone.*"},
 		// These define the cluster and its listeners.
-		{names: "node.id broker.id process.roles *.replication.factor *.min.isr moldau.controller.plaintext security.* ssl.* *.rebalance.protocols"},
+		{names: "node.id broker.id process.roles *.replication.factor *.min.isr moldau.controller.plaintext security.* ssl.* sasl.* *.reauth.ms *.rebalance.protocols"},
 		// The clients need these operations, and the checkers need this work.
 		{names: "delete.topic.enable log.cleaner.enable group.consumer.migration.policy"},
 		// The deadlines of the checkers assume these timeouts for the detection of failures.
@@ -51,7 +51,7 @@ func limits() []limit {
 		{names: "group.*.delay.ms group.*assignment.interval.ms replica.fetch.backoff.ms", most: 1000},
 		{names: "replica.fetch.wait.max.ms", least: 100, most: 1000},
 		{names: "replica.lag.time.max.ms offsets.commit.timeout.ms share.coordinator.write.timeout.ms", least: 1000, most: 5000},
-		{names: "connections.max.*.ms", least: 20_000, most: unlimited},
+		{names: "connections.max.idle.ms", least: 20_000, most: unlimited},
 		// The checker of retention learns a topic's codec only from a recorded change.
 		{names: "compression.type", brief: true},
 		// The checkers cannot tell these expiries from losses. The scenarios id-expiry and group-lifecycles have them.

@@ -40,6 +40,8 @@ type Config struct {
 	Groups *GroupRules
 	// Deleted reports whether the topic with the given ID no longer exists. Groups requires it.
 	Deleted func(id [16]byte) bool
+	// TierStart returns the log start offset that the metadata has for a tiered partition.
+	TierStart func(id [16]byte, partition int32) int64
 }
 
 // Ledger holds the true history of a cluster's partitions. It is safe for concurrent use.

@@ -166,8 +166,12 @@ func (r *replica) checkLastStable() {
 		p.violation("last-stable", "n%d has the last stable offset %d at the high watermark %d, but the first undecided offset is %d", r.Node, s.LastStable, s.HighWatermark, least)
 	}
 	newest := p.committed.last()
+	start := s.Start
+	if s.Tiered && len(last.open) > 0 { // the disk follows the metadata
+		start = max(start, p.ledger.cfg.TierStart(p.TopicID, p.Index))
+	}
 	for _, first := range last.open {
-		if max(first.base, s.Start) < s.LastStable && first.base >= p.restarted && newest.openOf(first.producer) == first && !r.recoveredMarker(first) && !p.mayHaveLost() {
+		if max(first.base, start) < s.LastStable && first.base >= p.restarted && newest.openOf(first.producer) == first && !r.recoveredMarker(first) && !p.mayHaveLost() {
 			p.violation("last-stable", "n%d has the last stable offset %d, but the transaction of producer %d at offset %d has no committed marker", r.Node, s.LastStable, first.producer, first.base)
 		}
 	}
