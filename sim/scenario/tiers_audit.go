@@ -100,8 +100,7 @@ func (a *tierAudit) observe(img *metaimage.Image) {
 
 func (a *tierAudit) checkRoot(topic string, root *metarecord.Root) {
 	before := a.roots[root.ID()]
-	_, resets := a.newest.Config(metaimage.Resource{Type: metaimage.ResourceTopic, Name: topic}, "remote.log.delete.on.disable")
-	if before != nil && !resets && (root.Start < before.Start || root.End < before.End) {
+	if before != nil && !untiered(a.newest, topic) && (root.Start < before.Start || root.End < before.End) {
 		a.breach("root-fell", "%s/%d: the root went from the offsets %d to %d back to %d to %d", topic, root.PartitionID, before.Start, before.End, root.Start, root.End)
 	}
 	if before != nil && before.Sequence == root.Sequence {
@@ -196,7 +195,7 @@ func (a *tierAudit) checkDisks() {
 					continue
 				}
 				led := partitionOn(a.r.world.Node(own.Leader), id)
-				if led != nil && led.Root != nil && led.LeaderEpoch == own.LeaderEpoch && bases[0] > max(own.Root.Next(), led.Root.Next()) {
+				if led != nil && led.Root != nil && led.LeaderEpoch == own.LeaderEpoch && bases[0] > max(own.Root.Next(), led.Root.Next()) && !untiered(a.r.newestImage(), t.Spec.Name) {
 					a.mu.Lock()
 					a.breach("neither-tier", "%s/%d: the log on %s starts at offset %d, but the store ends at %d", t.Spec.Name, number, n.Host, bases[0], led.Root.Next())
 					a.mu.Unlock()
@@ -204,6 +203,13 @@ func (a *tierAudit) checkDisks() {
 			}
 		}
 	}
+}
+
+// untiered reports whether tiering was turned off for a topic. That empties its roots, and each replica keeps
+// only the records on its own disk.
+func untiered(img *metaimage.Image, topic string) bool {
+	_, set := img.Config(metaimage.Resource{Type: metaimage.ResourceTopic, Name: topic}, "remote.log.delete.on.disable")
+	return set
 }
 
 // partitionOn returns a partition according to a node, or nil.
