@@ -7,7 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/connect/connectors/file"
+	"github.com/moldau/moldau/connect/connectors/internal/conntest"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/connect/sdk/sdktest"
 )
 
 // TestChangedFiles changes files while the task is running or stopped. No line may be lost, and no
@@ -152,5 +155,22 @@ func TestMissingDirectory(t *testing.T) {
 	}
 	if got := drain(s); got != `"1"` {
 		t.Errorf("got %s", got)
+	}
+}
+
+// The status names a directory that disappears, for example because its volume is unmounted.
+func TestDirectoryDisappears(t *testing.T) {
+	dir := t.TempDir()
+	conntest.Check(t, os.WriteFile(dir+"/a.log", []byte("1\n"), 0o600))
+	b := sdktest.New(t, file.Source(), map[string]string{"file": dir + "/*.log", "topic": "t"})
+	s := b.Open()
+	defer s.Close()
+	s.Read(1)
+	for i, move := range [][2]string{{dir, dir + "x"}, {dir + "x", dir}} {
+		conntest.Check(t, os.Rename(move[0], move[1]))
+		s.Wait()
+		if len(b.Problems()) != 1-i {
+			t.Errorf("after move %d, the status is %v", i, b.Problems())
+		}
 	}
 }

@@ -85,7 +85,42 @@ func (c *scan) list() error {
 		c.warned = true
 		c.task.Logger.Warn("the file does not exist yet", "file", given)
 	}
+	c.reportDirectory(given)
 	return nil
+}
+
+// reportDirectory reports in the status that the directory of the files has disappeared or cannot be
+// listed. A pattern then matches nothing, without an error.
+func (c *scan) reportDirectory(given string) {
+	const problem = "directory"
+	var err error
+	if len(c.names) == 0 {
+		err = c.checkDirectory(given)
+	}
+	if err != nil {
+		c.task.ReportProblem(problem, fmt.Sprintf("The task cannot look for %s: %v", given, err))
+	} else {
+		c.task.ClearProblem(problem)
+	}
+}
+
+func (c *scan) checkDirectory(given string) error {
+	dir := given
+	if _, retired := c.retired[given]; retired || c.files[given] != nil {
+		_, err := os.Stat(filepath.Dir(given))
+		return err
+	}
+	for isPattern(dir) {
+		dir = filepath.Dir(dir)
+	}
+	file, err := os.Open(dir + string(filepath.Separator)) // the separator keeps a named pipe from blocking
+	if err == nil {
+		return file.Close()
+	}
+	if errors.Is(err, os.ErrNotExist) && len(c.files)+len(c.retired) == 0 { // it may be created later
+		return nil
+	}
+	return err
 }
 
 // isHelper reports whether name is an auxiliary file that Excel, LibreOffice or macOS creates next

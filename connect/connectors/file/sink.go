@@ -109,6 +109,18 @@ func syncDir(name string) error {
 	return nil // some file systems cannot sync a directory
 }
 
+// writeLine buffers a line. It never divides a line between two writes, because other tasks append to
+// the same file.
+func (t *target) writeLine(line []byte) error {
+	if len(line) > t.Available() {
+		if err := t.Flush(); err != nil {
+			return err
+		}
+	}
+	_, err := t.Write(line)
+	return err
+}
+
 // sync makes the written records durable. Pipes and devices, such as /dev/stdout, cannot be synced.
 func (t *target) sync() error {
 	if !t.info.Mode().IsRegular() {
@@ -175,7 +187,7 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 		if err != nil {
 			return cmp.Or(s.flushBuffers(), sdk.Partly(i, err))
 		}
-		if _, err := t.Write(line); err != nil {
+		if err := t.writeLine(line); err != nil {
 			return err
 		}
 	}

@@ -1,13 +1,16 @@
 package file_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/connect/connectors/file"
+	"github.com/moldau/moldau/connect/connectors/internal/conntest"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 )
@@ -73,5 +76,24 @@ func TestSinkFileDeleted(t *testing.T) {
 func TestSinkToDevice(t *testing.T) {
 	if err := sdktest.New(t, file.Sink(), map[string]string{"file": os.DevNull}).TryPut(numberedLines(1)); err != nil {
 		t.Error(err)
+	}
+}
+
+// A second task appends to the file while the first task is within a large batch.
+func TestTasksShareFile(t *testing.T) {
+	dir := t.TempDir()
+	config := conntest.Config{"file": filepath.Join(dir, "${topic}")}
+	second, task := conntest.OpenSink(t, file.Sink(), config), conntest.Task(file.Sink(), config)
+	task.Reject = func(ctx context.Context, _ sdk.Record, _ error) error { return second.Put(ctx, numberedLines(1)) }
+	first, err := file.Sink().OpenSink(t.Context(), task)
+	conntest.Check(t, err)
+	defer first.Close()
+	records := numberedLines(10_000)
+	records[0].Topic, records[9000].Topic = "..", ".."
+	conntest.Check(t, first.Put(t.Context(), records))
+	text, err := os.ReadFile(filepath.Join(dir, "t"))
+	conntest.Check(t, err)
+	if whole := regexp.MustCompile(`(?m)^line \d+$`).FindAll(text, -1); len(whole) != len(records) {
+		t.Errorf("%d of %d lines are intact", len(whole), len(records))
 	}
 }
