@@ -10,7 +10,7 @@ const (
 	packetIDs = 1<<16 - 1
 	// runMin is the number of consecutive identifiers after which the broker is known to count upward.
 	runMin = 100
-	// gapReportTime is how long the status reports a gap.
+	// gapReportTime is how long the status reports a gap or a lost session.
 	gapReportTime = time.Hour
 )
 
@@ -54,5 +54,19 @@ func (s *source) reportGaps() {
 	case !g.seen.IsZero() && s.Now().Sub(g.seen) >= gapReportTime:
 		s.ClearProblem(name)
 		g.seen = time.Time{}
+	}
+}
+
+// reportLostSession updates the status after the broker has lost the session and its queue.
+func (s *source) reportLostSession() {
+	const name = "session"
+	switch at := time.UnixMilli(s.lostMs); {
+	case s.lostMs == 0:
+	case s.Now().Sub(at) < gapReportTime:
+		s.ReportProblem(name, fmt.Sprintf("The MQTT broker has lost the session %s, so messages from before %s may be missing. Enable persistence on the broker, and check mqtt.session.expiry.seconds.",
+			s.session.clientID, at.UTC().Format(time.RFC3339)))
+	default:
+		s.ClearProblem(name)
+		s.lostMs = 0
 	}
 }

@@ -180,13 +180,24 @@ func TestSession(t *testing.T) {
 			b.tool(t, "mosquitto_pub", "-q 1 -t c -m 3")
 			expect(t, s.Read(1), "c=3")
 			b.Stop()
-			if _, err := s.Task.Poll(t.Context()); !sdk.IsRetriable(err) {
+			_, err := s.Task.Poll(t.Context())
+			if err == nil { // it has read the response to a ping
+				_, err = s.Task.Poll(t.Context())
+			}
+			if !sdk.IsRetriable(err) {
 				t.Fatalf("got %v", err)
 			}
 			b.Start()
 			s.Wait()
 			b.tool(t, "mosquitto_pub", "-q 1 -t c -m 4")
 			expect(t, s.Read(1), "c=4")
+			s.Close()
+			s = bench.Open() // the report survives a restart
+			defer s.Close()
+			s.Wait()
+			if got := fmt.Sprint(bench.Problems()); !strings.Contains(got, "lost the session") {
+				t.Errorf("the status is %s", got)
+			}
 		})
 	}
 }
@@ -318,4 +329,21 @@ func TestCommitRule(t *testing.T) {
 			return up && b.tool(t, "mosquitto_sub", fmt.Sprint("-C 1 -W 60 -t t/", r.Offset)) == fmt.Sprintf("{\"id\":%d}\n", r.Offset)
 		},
 	}.Run(t)
+}
+
+// Mosquitto resumes a session after its restart, but without the shared subscriptions.
+func TestSharedSubscriptionAfterRestart(t *testing.T) {
+	b := mosquitto(t)
+	b.tool(t, "mosquitto_pub", "-q 1 -r -t plain -m retained")
+	bench := b.source(t, "mqtt.topics=$share/g/t,plain mqtt.version=3.1.1")
+	s := bench.Open()
+	expect(t, s.Read(1), "plain=retained")
+	s.Close()
+	b.Stop()
+	b.Start()
+	s = bench.Open()
+	defer s.Close()
+	b.tool(t, "mosquitto_pub", "-q 1 -t t -m 1")
+	b.tool(t, "mosquitto_pub", "-q 1 -t plain -m 2")
+	expect(t, s.Read(1)[:1], "t=1")
 }

@@ -19,9 +19,10 @@ const (
 	pollBytesMax = 4 << 20
 )
 
-// source is a task of the MQTT source. Its offset has two fields. The field sequence counts the
+// source is a task of the MQTT source. In its offset, the field sequence counts the
 // messages, so that Commit knows which messages Kafka has stored. The field filters lists the
-// subscriptions of the session, because MQTT has no request that returns them.
+// subscriptions of the session, because MQTT has no request that returns them. The field lost is
+// the time at which the task found that the broker had lost the session.
 type source struct {
 	*sdk.Task
 	session   session
@@ -37,7 +38,8 @@ type source struct {
 	unacked       []unacked    // the messages of this connection, in the order of arrival
 	inFlight      map[uint16]bool
 	gaps          gaps
-	idle          bool // the last Poll returned no message
+	lostMs        int64 // 0 unless the status reports a lost session
+	idle          bool  // the last Poll returned no message
 	retired       []*retired
 	scanned       time.Time // when the task last looked for retired sessions
 	schemas       struct{ text, bytes, number, flag *sdk.Schema }
@@ -72,6 +74,7 @@ func newSource(t *sdk.Task, clientID string) *source {
 	s.sequence, _ = stored["sequence"].(int64)
 	s.subscribed, _ = stored["filters"].([]any)
 	s.subscribedQoS, _ = stored["qos"].(int64)
+	s.lostMs, _ = stored["lost"].(int64)
 	return s
 }
 
@@ -80,19 +83,23 @@ func (s *source) connect(ctx context.Context) (err error) {
 		return err
 	}
 	if !s.conn.resumed && !s.session.clean && s.subscribed != nil {
-		s.Logger.Warn("the MQTT broker has lost the session, so messages may be missing; enable persistence on the broker", "client", s.session.clientID)
+		s.lostMs = s.Now().UnixMilli()
 	}
 	wanted := make([]any, len(s.filters))
 	for i, f := range s.filters {
 		wanted[i] = f
 	}
 	unchanged := s.subscribedQoS == int64(s.qos) && slices.EqualFunc(s.subscribed, s.filters, func(a any, b string) bool { return a == b })
-	// A new subscription would deliver the retained messages again. The other tasks have only shared
-	// subscriptions, which have no retained messages, and which the first task may have removed.
-	if s.conn.resumed && unchanged && !s.conn.v5 && s.ID == 0 {
+	// With MQTT 3.1.1, a new subscription would deliver the retained messages again. Shared subscriptions
+	// have no retained messages, and the first task or a restart of Mosquitto may have removed them.
+	filters := s.filters
+	if s.conn.resumed && unchanged && !s.conn.v5 {
+		filters = slices.DeleteFunc(slices.Clone(filters), func(f string) bool { return !isShared(f) })
+	}
+	if len(filters) == 0 {
 		return nil
 	}
-	if err := s.subscribe(ctx); err != nil {
+	if err := s.subscribe(ctx, filters); err != nil {
 		return err
 	}
 	s.subscribed, s.subscribedQoS = wanted, int64(s.qos)
@@ -100,25 +107,25 @@ func (s *source) connect(ctx context.Context) (err error) {
 	return nil
 }
 
-// subscribe replaces the subscriptions of the session.
-func (s *source) subscribe(ctx context.Context) error {
+// subscribe subscribes to filters, and removes the subscriptions that are no longer configured.
+func (s *source) subscribe(ctx context.Context, filters []string) error {
 	const retainedIfNew = 1 << 4
 	options := s.qos
 	if s.conn.v5 {
 		options |= retainedIfNew
 	}
 	body := appendProperties([]byte{0, 1}, s.conn.v5, nil)
-	for _, f := range s.filters {
+	for _, f := range filters {
 		body = append(appendString(body, f), options)
 	}
 	granted, err := s.request(ctx, packet{typeSubscribe, 2, body}, typeSubAck)
 	if err != nil {
 		return err
 	}
-	if len(granted) != len(s.filters) {
+	if len(granted) != len(filters) {
 		return errMalformed
 	}
-	for i, f := range s.filters {
+	for i, f := range filters {
 		if code := reason(granted[i]); code >= reasonFailure {
 			return fmt.Errorf("the broker rejected the subscription to %s: %w", f, code)
 		} else if granted[i] < s.qos {
@@ -183,7 +190,11 @@ func (s *source) receive(ctx context.Context) (packet, error) {
 }
 
 func (s *source) offset() map[string]any {
-	return map[string]any{"sequence": s.sequence, "filters": s.subscribed, "qos": s.subscribedQoS}
+	offset := map[string]any{"sequence": s.sequence, "filters": s.subscribed, "qos": s.subscribedQoS}
+	if s.lostMs != 0 {
+		offset["lost"] = s.lostMs
+	}
+	return offset
 }
 
 func (s *source) record(m *message) sdk.Record {
@@ -227,6 +238,7 @@ func (s *source) Poll(ctx context.Context) ([]sdk.Record, error) {
 			s.Retrying(err) // the broker does not repeat the received messages that have QoS 0
 		}
 	}
+	s.reportLostSession()
 	s.readRetired(ctx)
 	records := s.ready
 	s.ready, s.idle = nil, !slices.ContainsFunc(records, func(r sdk.Record) bool { return r.Topic != "" })
