@@ -9,10 +9,13 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/moldau/moldau/connect/sdk"
@@ -109,12 +112,14 @@ const frameHeaderBytes = 5
 
 // Stream is a gRPC call. One goroutine may call Send while another calls Receive.
 type Stream struct {
-	client *Client
-	body   *io.PipeWriter
-	cancel context.CancelFunc
-	ready  chan struct{} // closed when resp or err is set
-	resp   *http.Response
-	err    error
+	client  *Client
+	body    *io.PipeWriter
+	cancel  context.CancelFunc
+	ready   chan struct{} // closed when resp or err is set
+	resp    *http.Response
+	err     error
+	conn    atomic.Pointer[net.Conn] // nil until the call has a connection
+	expired atomic.Bool
 }
 
 // Open starts a gRPC call, which lasts until Close or until an error. The URL ends with the service
@@ -127,13 +132,14 @@ func (c *Client) Open(ctx context.Context, method string, metadata http.Header) 
 	}
 	life, cancel := context.WithCancel(context.Background())
 	reader, writer := io.Pipe()
+	s := &Stream{client: c, body: writer, cancel: cancel, ready: make(chan struct{})}
+	life = httptrace.WithClientTrace(life, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) { s.conn.Store(&got.Conn) }})
 	req, err := http.NewRequestWithContext(life, http.MethodPost, method, reader)
 	if err != nil {
 		cancel()
 		return nil, err
 	}
 	req.Header = header
-	s := &Stream{client: c, body: writer, cancel: cancel, ready: make(chan struct{})}
 	go func() { // a server may withhold its headers until it has received a message
 		defer close(s.ready)
 		s.resp, s.err = c.grpc.Transport.RoundTrip(req)
@@ -175,11 +181,21 @@ func (s *Stream) Send(ctx context.Context, m Message) {
 
 // watch aborts the call if ctx is done or the timeout expires before stop is called.
 func (s *Stream) watch(ctx context.Context, timeout time.Duration) (stop func()) {
-	timer, stopWatching := time.AfterFunc(timeout, s.abort), context.AfterFunc(ctx, s.abort)
+	timer, stopWatching := time.AfterFunc(timeout, s.expire), context.AfterFunc(ctx, s.abort)
 	return func() {
 		timer.Stop()
 		stopWatching()
 	}
+}
+
+// expire aborts a call that has timed out, and closes its connection. If the server's host is gone,
+// the retries would otherwise use that connection until the next ping.
+func (s *Stream) expire() {
+	s.expired.Store(true)
+	if conn := s.conn.Load(); conn != nil {
+		_ = (*conn).Close() // it may be closed already
+	}
+	s.abort()
 }
 
 // ErrEnded is the cause of the error that Receive returns if the server has ended the call with the
@@ -217,7 +233,7 @@ func (s *Stream) Receive(ctx context.Context, timeout time.Duration) (Message, e
 }
 
 func (s *Stream) broken(ctx context.Context, err error) error {
-	if errors.Is(err, context.Canceled) { // by watch
+	if s.expired.Load() || errors.Is(err, context.Canceled) { // by watch
 		err = errors.New("the request timed out")
 	}
 	return s.client.unreachable(ctx, err)

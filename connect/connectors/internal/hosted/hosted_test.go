@@ -135,3 +135,32 @@ func TestCheckURL(t *testing.T) {
 		}
 	}
 }
+
+// The connection of a call that has timed out may lead to a host that no longer exists.
+func TestTimeoutEndsConnection(t *testing.T) {
+	clients := make(chan string)
+	c, url := serve(t, func(_ http.ResponseWriter, r *http.Request) {
+		clients <- r.RemoteAddr
+		<-r.Context().Done()
+	})
+	first := ""
+	for range 3 { // one call may still find the closed connection
+		s, err := c.Open(t.Context(), url, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		select {
+		case client := <-clients:
+			if first != "" && client != first {
+				return
+			}
+			first = client
+		case <-s.ready:
+		}
+		if _, err := s.Receive(t.Context(), 0); !sdk.IsRetriable(err) {
+			t.Fatalf("got %v", err)
+		}
+	}
+	t.Error("all calls used the same connection")
+}
