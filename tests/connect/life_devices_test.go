@@ -77,6 +77,15 @@ func mqttSource(s *system) {
 		s.check(s.trip.Configure(s.t.Context(), role, map[string]string{"mqtt.topics": share + strings.Join(topics, ",")}))
 		b.awaitSubscription(f, topics[1])
 	})
+	if share != "" { // Revoke restarts Mosquitto, which then drops the messages of shared subscriptions without a trace
+		delete(s.Events, roundtrip.Revoke)
+		s.on("restart", func() {
+			s.check(s.trip.Settle(s.t.Context()))
+			b.Stop()
+			b.Start()
+			b.awaitSubscription(f, "t0")
+		})
+	}
 	s.Events[roundtrip.Restore] = func(ctx context.Context) error { // the copy does not have the session
 		if err := s.trip.Settle(ctx); err != nil {
 			return err

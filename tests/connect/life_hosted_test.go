@@ -94,9 +94,20 @@ func salesforceBulkSource(s *system) {
 	s.contactSource(startSalesforce(s))
 }
 
+// subscribe configures a source of the Pub/Sub API. A healthy subscription may be silent for 270 seconds,
+// so the events that silence it run only on request: -events freeze,failover -seed-timeout 7m.
+func (s *system) subscribe(fake *fakesalesforce.Server) {
+	s.set("salesforce.pubsub.url=%s salesforce.initial.start=all", fake.URL)
+	if *lifeEvents == "" {
+		delete(s.Events, roundtrip.Freeze)
+		delete(s.Events, roundtrip.Failover)
+	}
+}
+
 func salesforceCDCSource(s *system) {
 	fake := startSalesforce(s)
-	s.set("salesforce.pubsub.url=%s salesforce.cdc.name=ContactChangeEvent salesforce.initial.start=all", fake.URL)
+	s.set("salesforce.cdc.name=ContactChangeEvent")
+	s.subscribe(fake)
 	s.contactSource(fake)
 }
 
@@ -110,7 +121,8 @@ func salesforceEvents(s *system) {
 	s.Connectors["sink"] = maps.Clone(s.Connectors[role])
 	maps.Copy(s.Connectors["sink"], map[string]string{"connector.class": "salesforce-platform-event-sink", "topics": topic, "consumer.override.session.timeout.ms": "6000"})
 	s.Events[roundtrip.Rescale] = s.trip.Rescaling("sink")
-	s.set("salesforce.pubsub.url=%s salesforce.initial.start=all kafka.topic=%s", fake.URL, s.trip.Name)
+	s.set("kafka.topic=%s", s.trip.Name)
+	s.subscribe(fake)
 	s.source(func(rows []fakes.Row) {
 		for _, row := range rows {
 			s.check(s.trip.Client.ProduceSync(s.t.Context(), &kgo.Record{Topic: topic, Key: s.encode(row), Value: s.encode(row)}).FirstErr())

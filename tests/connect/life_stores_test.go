@@ -22,7 +22,7 @@ import (
 // objectSink completes the subject of a sink that writes objects. list is a URL that ends with the
 // parameter for a prefix. In the URL object, {} stands for a name.
 func (s *system) objectSink(list, object string) {
-	pattern := regexp.MustCompile(`[">](topics/[^"<]+\.json)["<]`)
+	pattern := regexp.MustCompile(`(?:"name":"|<Key>|<Name>)(topics/[^"<]+\.json)["<]`)
 	names := func(listing string) (urls []string) {
 		for _, match := range pattern.FindAllStringSubmatch(listing, -1) {
 			urls = append(urls, strings.Replace(object, "{}", url.PathEscape(match[1]), 1))

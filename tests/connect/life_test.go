@@ -23,6 +23,7 @@ import (
 // TestConnectorLife runs the connectors that TestDatabaseLife and the MongoDB tests do not cover, while
 // their external systems fail and change.
 func TestConnectorLife(t *testing.T) {
+	fakeidentity.Setenv(t, fakeidentity.Start(t).Env()...)
 	for _, test := range []struct {
 		name  string
 		start func(*testing.T) opener // starts the servers that the seeds share
@@ -37,7 +38,7 @@ func TestConnectorLife(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			life := newLife(t)
-			fakeidentity.Setenv(t, fakeidentity.Start(t).Env()...)
+			t.Parallel()
 			open := test.start(t)
 			life.Open = func(_ context.Context, trip *roundtrip.Trip) (*roundtrip.Subject, error) {
 				s := newSystem(trip, test.name)
