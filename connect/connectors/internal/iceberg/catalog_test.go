@@ -64,6 +64,7 @@ func TestCatalog(t *testing.T) {
 		{"generated", l.generated}, {"kills", l.kills}, {"partitions", l.partitions}, {"existing", l.existing}, {"maintenance", l.maintenance}, {"competing", l.competing},
 		{"buffer", l.buffer}, {"invalid", l.invalid}, {"routing", l.routing}, {"credentials", l.credentials}, {"hostile", l.hostile},
 		{"upsertKills", l.upsertKills}, {"upsertZombies", l.upsertZombies}, {"upsertKeys", l.upsertKeys}, {"truncates", l.truncates},
+		{"distinctKeys", l.distinctKeys}, {"forkedExpiry", l.forkedExpiry},
 		{"compaction", l.compaction}, {"expiry", l.expiry}, {"signed", l.signed}, {"azure", l.azure}, {"google", l.google},
 	} {
 		t.Run(c.name, c.test)

@@ -135,6 +135,29 @@ func (c *change) complete(r *rules, key sdk.Data, names []string) error {
 	return nil
 }
 
+// checkDistinct fails if records with different keys could replace each other's rows.
+func (c *change) checkDistinct(r *rules, key sdk.Data, names []string) error {
+	const remedy = "load a new snapshot into a new table, or set iceberg.tables.default-id-columns to columns that are unique"
+	keys, _ := tabular.FieldsOf(key) // a primitive has no fields
+	for _, name := range names {
+		fromKey, inKey := r.find(keys, name)
+		if !inKey { // the record key has another purpose
+			return nil
+		}
+		fromRow, _ := r.find(c.row, name)
+		keyText, keyIsText := fromKey.Value.(string)
+		if text, isText := fromRow.Value.(string); c.isEvent && keyIsText && isText && text != keyText {
+			return tabular.Invalid("the identifier column %s differs from the record key: remove its mask, or set iceberg.tables.default-id-columns if its values are unique", name)
+		}
+	}
+	for _, f := range keys {
+		if !slices.ContainsFunc(names, func(name string) bool { return name == f.Name || r.ignoreCase && strings.EqualFold(name, f.Name) }) {
+			return tabular.Invalid("the record key has the field %.200s, which is not an identifier column, so different rows would replace each other: %s", f.Name, remedy)
+		}
+	}
+	return nil
+}
+
 // value returns the row as a struct. The fields of a schemaless record have no schemas.
 func (c *change) value() sdk.Data {
 	s := &sdk.Struct{Schema: &sdk.Schema{Type: sdk.Object, Fields: make([]sdk.Field, len(c.row))}, Values: make([]any, len(c.row))}
@@ -158,6 +181,11 @@ func (t *table) encodeChange(ctx context.Context, r *sdk.Record) (row, error) {
 	}
 	if err := c.complete(&t.encoder.rules, r.Key, t.keys.names()); err != nil {
 		return out, err
+	}
+	if t.setting("id-columns") == "" {
+		if err := c.checkDistinct(&t.encoder.rules, r.Key, t.keys.names()); err != nil {
+			return out, err
+		}
 	}
 	if c.op == opUpsert {
 		unwrapped := *r

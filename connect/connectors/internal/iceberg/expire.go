@@ -66,7 +66,7 @@ func (t *table) expire(ctx context.Context, m *metadata) error {
 	if len(remaining) == 0 || slices.ContainsFunc(expired, func(s snapshot) bool { return remaining[s.ID] != nil }) {
 		return errors.New("the catalog's response does not confirm the removal")
 	}
-	files, err := t.unreachable(ctx, expired, result.Metadata.heirs())
+	files, err := t.unreachable(ctx, expired, &result.Metadata)
 	if err == nil {
 		err = t.removeAll(ctx, slices.DeleteFunc(files, func(location string) bool { return !t.storage.owns(m, location) }))
 	}
@@ -90,8 +90,13 @@ func (t *table) manifestsOf(ctx context.Context, snapshots []snapshot) (map[stri
 }
 
 // unreachable returns the files that only removed snapshots need: their manifest lists, their
-// manifests, and the data and delete files that they deleted from the table.
-func (t *table) unreachable(ctx context.Context, removed, heirs []snapshot) ([]string, error) {
+// manifests, and the data and delete files that they deleted from the table. m describes the remaining
+// snapshots. Each of their files is in an heir, or was added by one of them.
+func (t *table) unreachable(ctx context.Context, removed []snapshot, m *metadata) ([]string, error) {
+	heirs, remaining, sequences := m.heirs(), m.snapshotsByID(), map[int64]bool{}
+	for _, s := range m.Snapshots {
+		sequences[s.Sequence] = true
+	}
 	old, err := t.manifestsOf(ctx, removed)
 	if err != nil {
 		return nil, err
@@ -109,7 +114,7 @@ func (t *table) unreachable(ctx context.Context, removed, heirs []snapshot) ([]s
 		delete(files, s.ManifestList)
 	}
 	for _, path := range sdk.SortedKeys(old) {
-		if _, ok := live[path]; !ok {
+		if _, ok := live[path]; !ok && remaining[old[path].snapshot] == nil {
 			files[path] = true
 		}
 		if !isRemoved[old[path].snapshot] || old[path].files[countIndex(statusDeleted)] == 0 {
@@ -120,7 +125,7 @@ func (t *table) unreachable(ctx context.Context, removed, heirs []snapshot) ([]s
 			return nil, err
 		}
 		for _, e := range f.entries {
-			if e.status == statusDeleted {
+			if e.status == statusDeleted && !sequences[max(e.fileSequence, e.sequence)] {
 				deleted[e.path] = true
 			}
 		}

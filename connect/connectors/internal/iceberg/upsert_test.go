@@ -165,6 +165,38 @@ func (l *lake) upsertKeys(t *testing.T) {
 	l.expect(t, "'equality deletes' in failure(lambda: table('db.keyless').scan().to_arrow())", true)
 }
 
+// distinctKeys has records with different keys and the same identifier.
+func (l *lake) distinctKeys(t *testing.T) {
+	const properties = upserting + "iceberg.tables=db.distinct"
+	s, b := newSource(0), l.bench(t, properties)
+	must(t, b.TryPut(s.emit(object{"id": "a"}, object{"id": "a", "tenant": "x"})))
+	wider := object{"id": "a", "tenant": "y"}
+	for _, value := range []any{event("c", nil, wider), wider, nil} {
+		conntest.WantError(t, b.TryPut(s.emit(wider, value)), "tenant, which is not an identifier column")
+	}
+	conntest.WantError(t, b.TryPut(s.emit(object{"id": "b"}, event("c", nil, object{"id": "***"}))), "differs from the record key")
+	l.expectJava(t, "distinct", "a|x")
+	must(t, l.bench(t, properties+" iceberg.tables.default-id-columns=id").TryPut(s.emit(wider, wider)))
+	l.expectJava(t, "distinct", "a|y")
+}
+
+// forkedExpiry expires a branch that starts in the middle of the snapshots that another branch retains.
+func (l *lake) forkedExpiry(t *testing.T) {
+	const properties = upserting + merging + expiring + "iceberg.tables=db.forked"
+	s, b := newSource(9), l.bench(t, properties)
+	s.commits(b, 3)
+	want := s.lines()
+	l.expect(t, "table('db.forked').manage_snapshots().create_branch(table('db.forked').current_snapshot().snapshot_id, 'audit', min_snapshots_to_keep=99).commit()", nil)
+	audit := l.bench(t, properties+" iceberg.tables.default-commit-branch=audit "+truncateKey+"=true")
+	must(t, audit.TryPut(s.emit(nil, event("t", nil, nil))))
+	s.commits(b, 1)
+	l.java.Run(t, "compact db.forked")
+	l.java.Run(t, "commit db.forked")
+	s.commits(b, 12)
+	l.expect(t, "table('db.forked').manage_snapshots().create_tag(table('db.forked').snapshots()[2].snapshot_id, 'fork').commit()", nil)
+	l.expectJava(t, "forked fork", want...)
+}
+
 func (l *lake) truncates(t *testing.T) {
 	s, b := newSource(5), l.bench(t, upserting+expiring+truncateKey+"=true iceberg.tables=db.truncated iceberg.tables.default-partition-by=region")
 	truncate := func() []sdk.Record {
