@@ -19,6 +19,7 @@ type table struct {
 	Logged      bool
 	Partition   bool
 	Parent      uint32 // the partitioned table, or the first table that this table inherits from
+	Attachment  uint32 // the transaction that attached the table to Parent; 0 while it is being detached
 	Storage     uint32 // the file node, which changes when the table is rewritten or truncated
 
 	Readable, Reachable, Owned bool // the user may read the table, may use its schema, owns it
@@ -64,6 +65,7 @@ func tablesQuery(details, condition string) string {
 	}
 	return `SELECT c.oid::int8 AS oid, n.nspname AS space, c.relname AS name, c.relkind AS kind, c.relpersistence = 'p' AS logged, c.relispartition AS partition,
 		(SELECT inhparent::int8 FROM pg_inherits WHERE inhrelid = c.oid AND inhseqno = 1) AS parent, c.relfilenode::int8 AS storage,
+		(SELECT i.xmin::text::int8 FROM pg_inherits i WHERE inhrelid = c.oid AND inhseqno = 1 AND to_json(i) ->> 'inhdetachpending' IS DISTINCT FROM 'true') AS attachment,
 		has_table_privilege(c.oid, 'SELECT') AS readable, has_schema_privilege(n.oid, 'USAGE') AS reachable, pg_has_role(c.relowner, 'USAGE') AS owned,
 		c.relrowsecurity AND row_security_active(c.oid) AS rowsecurity, c.relreplident AS identity,
 		` + keyColumns("indisprimary", "k.n") + ` AS key, ` + keyColumns("indisreplident", "a.attnum") + ` AS index,

@@ -169,7 +169,7 @@ func publicationClauses() []clause {
 		{name: "FOR ALL TABLES", setup: publish(`FOR ALL TABLES`)},
 		{name: "FOR ALL TABLES and a table without a key", setup: publish(`FOR ALL TABLES`) + `CREATE TABLE keyless (n int)`, config: onlyT(), warned: "makes the application's updates and deletes fail, because public.keyless"},
 		{name: "FOR ALL TABLES and a table that is swapped in", setup: `CREATE TABLE a (id int PRIMARY KEY); CREATE PUBLICATION dbz_publication FOR ALL TABLES`, config: []string{"table.include.list", "public.a,public.t"},
-			steps: []string{`CREATE TABLE staging (id int PRIMARY KEY, v text); INSERT INTO staging VALUES (3, 'a'); ALTER TABLE staging RENAME TO t`}, offline: true},
+			steps: []string{`CREATE TABLE staging (id int PRIMARY KEY, v text); INSERT INTO staging VALUES (3, 'a'); ALTER TABLE staging RENAME TO t`}, offline: true, warned: "public.t does not exist"},
 		{name: "FOR TABLE ONLY", setup: publish(`FOR TABLE ONLY t`)},
 		{name: "FOR TABLES IN SCHEMA", since: 15, setup: publish(`FOR TABLES IN SCHEMA public`)},
 		{name: "missing table", quick: true, setup: publish(``), rejected: `ALTER PUBLICATION "dbz_publication" ADD TABLE "public"."t"`},
@@ -216,6 +216,7 @@ func (c *clause) run(t *testing.T, d *database) {
 	}
 	s := d.start(c.config...)
 	s.drain()
+	reported := ""
 	for _, step := range c.steps {
 		if c.offline {
 			s.stop()
@@ -224,11 +225,12 @@ func (c *clause) run(t *testing.T, d *database) {
 			s.restart()
 		}
 		s.drain()
+		reported += s.status()
 	}
 	d.exec(cmp.Or(c.changes, standardChanges))
 	s.drain()
 	s.verify(d, "shop.public."+cmp.Or(c.topic, "t"), cmp.Or(c.want, "SELECT * FROM t"))
-	if got := s.warnings.String(); !strings.Contains(got, c.warned) || c.warned == "" && got != "" {
+	if got := s.warnings.String() + reported; !strings.Contains(got, c.warned) || c.warned == "" && got != "" {
 		t.Errorf("got warnings %q, want %q", got, c.warned)
 	}
 }

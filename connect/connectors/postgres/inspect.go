@@ -103,7 +103,7 @@ func (s *source) inspectOthers(f *debezium.Findings) {
 		}
 		switch parent := l.byOID[t.Parent]; {
 		case !matches(t) && parent != nil && !t.Partition && matches(parent):
-			f.Warn("table.include.list", "the rows of %s are not captured as rows of %s, from which it inherits: include both tables", t.full(), parent.full())
+			f.Omit("table.include.list", "the rows of %s are not captured as rows of %s, from which it inherits: include both tables", t.full(), parent.full())
 		case !matches(t), t.Partition && l.viaRoot && l.ancestor(t, matches) != nil:
 		case t.Kind == "r" && !t.Logged && streams(s.Config):
 			report("table.include.list", "the table %s is unlogged, so it is not captured: exclude it, or run ALTER TABLE %s SET LOGGED", t.full(), t.quoted())
@@ -125,7 +125,12 @@ func (s *source) inspectOthers(f *debezium.Findings) {
 	}
 	for _, full := range debezium.Literals(s.Config.List("table.include.list")) {
 		space, tableName, _ := strings.Cut(full, ".")
-		if s.filter.table(space, tableName) && !slices.ContainsFunc(l.tables, func(t *table) bool { return strings.EqualFold(t.full(), full) }) {
+		switch i := slices.IndexFunc(l.tables, func(t *table) bool { return strings.EqualFold(t.full(), full) }); {
+		case tableName == "":
+			f.Omit("table.include.list", "the entry %s of table.include.list matches no table: use the form schema.table", full)
+		case i >= 0 && !s.filter.schemas.Allows(l.tables[i].Space):
+			f.Omit("table.include.list", "the table %s is not captured, because schema.include.list or schema.exclude.list excludes its schema", full)
+		case i < 0 && s.filter.table(space, tableName):
 			f.Omit("table.include.list", "the table %s does not exist: create it, or remove it from table.include.list", full)
 		}
 	}

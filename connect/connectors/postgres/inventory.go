@@ -35,15 +35,18 @@ type inventory struct {
 type entry struct {
 	Name        string            `json:"name"`
 	InsertsOnly bool              `json:"inserts_only,omitempty"`
-	Selection   uint32            `json:"selection,omitempty"` // a hash of the row filter and the column list
-	Storage     map[uint32]uint32 `json:"storage"`             // the file node of each partition, or of the table
-	Shape       uint32            `json:"shape"`               // a hash of the columns
-	Labels      map[int]labels    `json:"labels,omitempty"`    // the values of each enum column
-	Columns     int               `json:"columns"`             // the highest column number
-	Required    []uint32          `json:"required,omitempty"`  // hashes of the names of the required fields
-	Listing     uint32            `json:"listing,omitempty"`   // membership.Listing
-	Key         []string          `json:"key,omitempty"`       // the columns of the record key
-	Hidden      []uint32          `json:"hidden,omitempty"`    // hashes of the names of the excluded columns
+	Selection   uint32            `json:"selection,omitempty"`   // a hash of the row filter and the column list
+	Storage     map[uint32]uint32 `json:"storage"`               // the file node of each partition, or of the table
+	Shape       uint32            `json:"shape"`                 // a hash of the columns
+	Labels      map[int]labels    `json:"labels,omitempty"`      // the values of each enum column
+	Columns     int               `json:"columns"`               // the highest column number
+	Required    []uint32          `json:"required,omitempty"`    // hashes of the names of the required fields
+	Listing     uint32            `json:"listing,omitempty"`     // membership.Listing
+	Key         []string          `json:"key,omitempty"`         // the columns of the record key
+	Hidden      []uint32          `json:"hidden,omitempty"`      // hashes of the names of the excluded columns
+	KeyTypes    uint32            `json:"key_types,omitempty"`   // a hash of the types of the key columns
+	Attachments map[uint32]uint32 `json:"attachments,omitempty"` // table.Attachment of the partitions at all levels
+	Since       uint64            `json:"since,omitempty"`       // the end of the WAL when the table was captured under Name
 }
 
 func hashOf(text string) uint32 { return crc32.ChecksumIEEE([]byte(text)) }
@@ -64,9 +67,33 @@ func (e *entry) relabeled(t *table) bool {
 	})
 }
 
+// addAttachments records how the partitions of t are attached.
+func (e *entry) addAttachments(t *table) {
+	for _, child := range t.children {
+		if child.Partition {
+			e.Attachments[child.OID] = child.Attachment
+			e.addAttachments(child)
+		}
+	}
+}
+
+// reattached reports whether a partition was detached and attached again since old.
+func (e *entry) reattached(old *entry) bool {
+	for oid, now := range e.Attachments { //det:ok the result is a disjunction
+		if before, ok := old.Attachments[oid]; ok && now != 0 && now != before {
+			return true
+		}
+	}
+	return false
+}
+
 // newEntry describes a table, whose previous entry is in v.
-func (v *inventory) newEntry(t *table) *entry {
-	e := &entry{Name: t.full(), InsertsOnly: t.InsertsOnly, Storage: map[uint32]uint32{}, Labels: map[int]labels{}}
+func (v *inventory) newEntry(t *table, walEnd uint64) *entry {
+	e := &entry{Name: t.full(), InsertsOnly: t.InsertsOnly, Storage: map[uint32]uint32{}, Labels: map[int]labels{}, Attachments: map[uint32]uint32{}, Since: walEnd}
+	if old := v.Tables[t.OID]; old != nil && old.Name == e.Name {
+		e.Since = old.Since
+	}
+	e.addAttachments(t)
 	e.Listing, e.Key = t.Listing, v.filter.recordKey(t)
 	if t.RowFilter != "" || t.Listed != nil {
 		e.Selection = hashOf(fmt.Sprint(t.RowFilter, t.Listed))
@@ -74,11 +101,14 @@ func (v *inventory) newEntry(t *table) *entry {
 	for _, leaf := range t.leaves() {
 		e.Storage[leaf.OID] = leaf.Storage
 	}
-	var shape []any
+	var shape, keyTypes []any
 	for i := range t.Columns {
 		a := &t.Columns[i]
 		if !v.filter.columns.Allows(e.Name + "." + a.Name) {
 			e.Hidden = append(e.Hidden, hashOf(a.Name))
+		}
+		if slices.Contains(e.Key, a.Name) {
+			keyTypes = append(keyTypes, a.Type, a.Modifier)
 		}
 		if a.Labels != nil {
 			e.Labels[a.Number] = labelsHash(a.Labels)
@@ -88,6 +118,7 @@ func (v *inventory) newEntry(t *table) *entry {
 		}
 	}
 	e.Shape = hashOf(fmt.Sprintln(shape...))
+	e.KeyTypes = hashOf(fmt.Sprint(keyTypes))
 	return e
 }
 
@@ -115,7 +146,7 @@ func (v *inventory) reset(l *layout) {
 	}
 	for _, t := range l.captured {
 		if l.contains(t) || t.InsertsOnly {
-			tables[t.OID], v.known[t.OID] = v.newEntry(t), t
+			tables[t.OID], v.known[t.OID] = v.newEntry(t, l.WALEnd), t
 		}
 	}
 	for oid, e := range v.Tables { //det:ok entries are independent

@@ -16,6 +16,7 @@ type server struct {
 	Version            int // such as 150004
 	Encoding, WALLevel string
 	Standby            bool
+	WALEnd             uint64
 	MoneyScale         int32
 	SenderTimeoutMs    int64
 	SynchronousNames   string
@@ -28,6 +29,7 @@ type server struct {
 const serverQuery = `SELECT current_setting('server_version_num')::int AS version, current_setting('server_encoding') AS encoding, current_setting('wal_level') AS wallevel,
 	pg_is_in_recovery() AS standby, current_setting('moldau.money_scale')::int AS moneyscale, current_setting('synchronous_standby_names') AS synchronousnames,
 	(SELECT setting::int8 FROM pg_settings WHERE name = 'wal_sender_timeout') AS sendertimeoutms, has_database_privilege(current_database(), 'CREATE') AS creates,
+	(` + walEnd + ` - '0/0'::pg_lsn)::int8 AS walend,
 	rolreplication OR rolsuper OR EXISTS (SELECT FROM pg_roles WHERE rolname = 'rds_replication' AND pg_has_role(oid, 'MEMBER')) AS replicates
 	FROM pg_roles WHERE rolname = current_user`
 

@@ -98,6 +98,8 @@ func (s *source) compare() {
 			v.streamed[t.OID] = true
 		case old == nil && !created && !takesSnapshots(s.Config):
 			complete = false
+		case old != nil && now.Selection != 0 && old.Selection != now.Selection && old.Listing != now.Listing: // renaming a column changes only the selection
+			s.coverage.Repair(t.full(), "has a new row filter or column list in the publication", true)
 		case old == nil, returned, old.Name != now.Name, old.Selection != now.Selection:
 			s.incremental.Add(debezium.Job{Table: t.full()})
 		default:
@@ -105,6 +107,7 @@ func (s *source) compare() {
 			s.compareTable(t, old, now)
 		}
 		if returned {
+			now.Since = s.layout.WALEnd
 			now.Required = nil // the topic's last schema is not known, and an optional field is compatible with any
 			s.coverage.Gap("table "+t.full()+" was replaced, or was not captured for a while", complete)
 		}
@@ -123,6 +126,10 @@ func (s *source) compareCapture(t *table, old, now *entry, rekeyed bool) {
 		s.coverage.Gap("table "+t.full()+" no longer has a record key", true)
 	case rekeyed:
 		s.coverage.Repair(t.full(), "has the new record key ("+strings.Join(now.Key, ", ")+")", snapshots)
+	case now.Key != nil && old.KeyTypes != 0 && old.KeyTypes != now.KeyTypes && !maps.Equal(old.Storage, now.Storage):
+		s.coverage.Repair(t.full(), "has a new type in its record key", snapshots)
+	case now.reattached(old):
+		s.coverage.Repair(t.full(), "lacked a partition for a while", snapshots && now.Key != nil)
 	case snapshots && slices.ContainsFunc(t.Columns, func(a attribute) bool {
 		return slices.Contains(old.Hidden, hashOf(a.Name)) && !slices.Contains(now.Hidden, hashOf(a.Name))
 	}):
@@ -141,10 +148,14 @@ func (s *source) repairAll(cause string) {
 }
 
 // missed handles changes to a table under a name that is not captured. If the table has since been
-// renamed to a captured name, the stream does not have all of its rows.
+// renamed to a captured name, the stream does not have all of its rows. If it had a captured name
+// before, it may have that name again before a survey sees the other name.
 func (s *source) missed(oid uint32) {
 	v := &s.inventory
-	if t := s.layout.byOID[oid]; t != nil && v.streamed[oid] {
+	if e, began := v.Tables[oid], s.log.decodeState.beginLSN; e != nil && (began == 0 || began >= e.Since) {
+		s.coverage.Leave(e.Name)
+		s.nextWatch = time.Time{}
+	} else if t := s.layout.byOID[oid]; t != nil && v.streamed[oid] {
 		delete(v.streamed, oid)
 		s.incremental.Add(debezium.Job{Table: t.full()})
 	} else if oid > v.Newest {

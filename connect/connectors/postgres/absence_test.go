@@ -1,0 +1,57 @@
+package postgres_test
+
+import (
+	"testing"
+
+	"github.com/moldau/moldau/connect/sdk/sdktest"
+	"github.com/moldau/moldau/internal/testkit/peer"
+)
+
+// TestUnseenChanges changes rows in ways that leave the table's name, key columns and OID as they were.
+func TestUnseenChanges(t *testing.T) {
+	peer.Heavy(t)
+	const (
+		plain       = "CREATE TABLE t (id int PRIMARY KEY)"
+		partitioned = plain + " PARTITION BY LIST (id); CREATE TABLE p PARTITION OF t DEFAULT PARTITION BY LIST (id); CREATE TABLE leaf PARTITION OF p DEFAULT"
+	)
+	eachVersion(t, func(t *testing.T, server *sdktest.Server) {
+		for _, test := range []struct {
+			name, setup, statements, status string
+			majorMin                        int
+		}{
+			{"renamed back", plain, "ALTER TABLE t RENAME TO away; UPDATE away SET id = 2; ALTER TABLE away RENAME TO t", "gap 1: table public.t was replaced, or was not captured", 0},
+			{"attached again", partitioned, "ALTER TABLE t DETACH PARTITION p; UPDATE p SET id = 2; ALTER TABLE t ATTACH PARTITION p DEFAULT", "gap 1: table public.t lacked a partition", 0},
+			{"key type", plain, "ALTER TABLE t ALTER id TYPE text", "gap 1: table public.t has a new type in its record key", 0},
+			{"row filter", plain, "INSERT INTO t VALUES (2); COMMIT; ALTER PUBLICATION dbz_publication SET TABLE t WHERE (id < 9)", "gap 1: table public.t has a new row filter", 15},
+			{"child", plain, "CREATE TABLE child () INHERITS (t); UPDATE t SET id = 2", "the rows of public.child are not captured", 0},
+			{"rewritten", plain, "CLUSTER t USING t_pkey; UPDATE t SET id = 2", "", 0},
+			{"renamed once", plain + "; CREATE TABLE away (id int PRIMARY KEY); CREATE PUBLICATION dbz_publication FOR ALL TABLES", "INSERT INTO away VALUES (1); ALTER TABLE away RENAME TO tt; UPDATE t SET id = 2", "", 0},
+		} {
+			t.Run(test.name, func(t *testing.T) {
+				d := emptyDatabase(t, server)
+				if d.major() < test.majorMin {
+					return
+				}
+				d.exec(test.setup + "; INSERT INTO t VALUES (1)")
+				c := d.start("table.include.list", "public.t+")
+				c.drain()
+				c.stop()
+				d.exec(test.statements)
+				c.records = nil
+				c.restart()
+				c.drain()
+				c.verify(d, "shop.public.t", "TABLE t")
+				c.restart()
+				c.expectStatus(test.status)
+			})
+		}
+		t.Run("listed in vain", func(t *testing.T) {
+			d := emptyDatabase(t, server)
+			d.exec(plain + "; CREATE TABLE bare (LIKE t); CREATE SCHEMA other; CREATE TABLE other.t (LIKE t)")
+			c := d.start("table.include.list", "public.t,bare,other.t", "schema.include.list", "public")
+			c.drain()
+			c.expectStatus("the entry bare of table.include.list matches no table")
+			c.expectStatus("the table other.t is not captured")
+		})
+	})
+}
