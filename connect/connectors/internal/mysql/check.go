@@ -184,7 +184,7 @@ func (s *source) inspectTable(f *debezium.Findings, o object) {
 	if r.key == nil && o.engine != "InnoDB" {
 		f.Warn(key, "the table %s has no key and the engine %s, so a snapshot can duplicate rows that are inserted while it runs", o.name, o.engine)
 	}
-	if cascades := strings.Contains(o.statement, " CASCADE") || strings.Contains(o.statement, " SET NULL"); cascades && strings.Contains(o.statement, " FOREIGN KEY ") && streams(s.Config) && (s.server.mariaDB || !s.server.atLeast(9, 6)) {
+	if cascades := strings.Contains(o.statement, " CASCADE") || strings.Contains(o.statement, " SET NULL"); cascades && strings.Contains(o.statement, " FOREIGN KEY ") && s.missesCascades() {
 		f.Warn(key, "a foreign key of %s has a cascading action, whose changes the server does not log and which produce no events", o.name)
 	}
 	for i := range r.columns {

@@ -86,6 +86,7 @@ func (s *source) record(name ddl.Name, t *ddl.Table, dropped bool) {
 	}
 	s.history.add(name, version{From: positionFields(at), Table: t, Dropped: dropped})
 	delete(l.tables, name)
+	delete(s.surveyed.cascades, name)
 	s.incremental.invalidate(name)
 }
 
@@ -112,7 +113,7 @@ func (s *source) define(step *ddl.Step) {
 	case step.Op == ddl.Create && (s.coverage.Rejoin(name.String()) || previous != nil):
 		s.coverage.Gap("table "+name.String()+" was dropped and created again", true)
 	case previous != nil && t != nil:
-		s.checkKey(name, s.filter.recordKey(name, previous), t)
+		s.checkAlteredKey(name, previous, t)
 	}
 }
 
@@ -149,7 +150,7 @@ func (s *source) rename(step *ddl.Step, replaced *ddl.Table) {
 	case copied != nil && strings.TrimLeft(name.Table, "_") == copied[1] && (copied[2] == "gho" || copied[2] == "new") && s.coverage.Rejoin(name.String()):
 		s.Logger.Warn("an online schema change has replaced a table: send a snapshot signal if it has changed the rows", "table", name.String())
 		if replaced != nil && t != nil {
-			s.checkKey(name, s.filter.recordKey(name, replaced), t)
+			s.checkAlteredKey(name, replaced, t)
 		}
 	default:
 		s.join(name, "was replaced by a rename")

@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -26,6 +27,8 @@ type surveyState struct {
 	// ended at until. The stream may still create them.
 	unknown []ddl.Name
 	until   binlog.Position
+	// cascades caches whether a delete from another table changes a table. DDL removes the entry.
+	cascades map[ddl.Name]bool
 }
 
 // watch surveys the server when that is due, and takes on the tables that the last survey has found.
@@ -63,6 +66,9 @@ func (s *source) survey() error {
 	if err == nil {
 		err = s.inspectCoverage(&found, tables)
 	}
+	if err == nil {
+		err = s.inspectCascades(&found, tables)
+	}
 	if err != nil {
 		return err
 	}
@@ -80,6 +86,40 @@ func (s *source) survey() error {
 	}
 	s.reviewDatabases()
 	v.due = s.Now().Add(min(max(surveyFactor*s.Now().Sub(began), surveyIntervalMin), surveyIntervalMax))
+	return nil
+}
+
+// cascadingDelete matches a foreign key with such an action in the result of SHOW CREATE TABLE.
+var cascadingDelete = regexp.MustCompile(`(?m)^ *CONSTRAINT .* FOREIGN KEY .* ON DELETE (CASCADE|SET NULL)`)
+
+// missesCascades reports whether the stream lacks the changes that foreign keys make.
+func (s *source) missesCascades() bool {
+	return streams(s.Config) && (s.server.mariaDB || !s.server.atLeast(9, 6))
+}
+
+// inspectCascades reports the tables that a delete from another table changes without events.
+func (s *source) inspectCascades(f *debezium.Findings, tables []object) error {
+	if !s.missesCascades() || s.skipped['d'] {
+		return nil
+	}
+	found := map[ddl.Name]bool{}
+	for _, o := range tables {
+		cascades, known := s.surveyed.cascades[o.name]
+		if !known {
+			row, err := s.server.QueryRow("SHOW CREATE TABLE "+o.name.Quoted(), 2)
+			if isMissing(err) || isDenied(err) {
+				continue
+			} else if err != nil {
+				return s.server.tableError(o.name, err)
+			}
+			cascades = cascadingDelete.MatchString(row[1])
+		}
+		found[o.name] = cascades
+		if cascades {
+			f.Omit("table.include.list", "a foreign key of %s has an ON DELETE action, whose changes the server does not log: apply the action in the consumers, or move it to the application", o.name)
+		}
+	}
+	s.surveyed.cascades = found
 	return nil
 }
 
@@ -119,6 +159,11 @@ func (s *source) inspectCoverage(f *debezium.Findings, tables []object) error {
 	for _, full := range debezium.Literals(s.Config.List("table.include.list")) {
 		database, table, _ := strings.Cut(full, ".")
 		name := s.server.name(database, table)
+		if table == "" {
+			f.Omit("table.include.list", "the entry %s of table.include.list matches no table: use the form database.table", full)
+		} else if !strings.Contains(table, ".") && !s.filter.database(database) {
+			f.Omit("table.include.list", "the table %s is not captured, because its database is excluded: check database.include.list and database.exclude.list", full)
+		}
 		if table == "" || !s.filter.captures(name) || slices.ContainsFunc(known, func(n ddl.Name) bool { return strings.EqualFold(n.String(), full) }) {
 			continue
 		}
@@ -184,6 +229,23 @@ func (s *source) repair(cause string, condition func(ddl.Name) bool) {
 }
 
 func (s *source) repairAll(cause string) { s.repair(cause, func(ddl.Name) bool { return true }) }
+
+// checkAlteredKey records a gap if DDL has changed the columns of a table's record key, or their schemas.
+func (s *source) checkAlteredKey(name ddl.Name, old, t *ddl.Table) {
+	key := s.filter.recordKey(name, old)
+	if !slices.Equal(key, s.filter.recordKey(name, t)) {
+		s.checkKey(name, key, t)
+		return
+	}
+	for _, column := range key {
+		before, _ := s.typeOf(name, &old.Columns[old.Column(column)])
+		now, _ := s.typeOf(name, &t.Columns[t.Column(column)])
+		if before != nil && now != nil && (before.Type != now.Type || before.Name != now.Name || before.Parameters["scale"] != now.Parameters["scale"]) {
+			s.coverage.Repair(name.String(), "has a new type in its record key", s.snapshots(name))
+			return
+		}
+	}
+}
 
 // checkKey records a gap if the record key of a table has changed. old is the previous key.
 func (s *source) checkKey(name ddl.Name, old []string, t *ddl.Table) {
