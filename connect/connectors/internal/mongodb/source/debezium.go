@@ -173,6 +173,7 @@ func (p *plan) readStreamOptions(c *sdk.Config, names nameFilter) error {
 	}
 	p.pipeline, _ = parsePipeline(c.Text("cursor.pipeline")) // validated already
 	p.userPipeline, p.nameStage = slices.Clone(p.pipeline), names.stage("")
+	p.hidesEvents = len(p.pipeline) > 0
 	p.listed = append(listedNames(c), p.listedScope()...)
 	switch stage := names.stage(p.signalCollection); c.Lower("cursor.pipeline.order") {
 	case "internal_first":

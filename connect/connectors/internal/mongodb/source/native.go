@@ -96,6 +96,7 @@ func compileNative(t *sdk.Task) (p *plan, err error) {
 	}
 	p.partition = map[string]any{"ns": p.partitionName(c)}
 	p.pipeline, _ = parsePipeline(c.Text("pipeline")) // validated already
+	p.hidesEvents = len(p.pipeline) > 0
 	p.keysHaveShardKey, p.listed = true, p.listedScope()
 	f := &documents{Task: t, pipeline: slices.DeleteFunc(slices.Clone(p.pipeline), func(stage bson.Doc) bool { return stage.Get(splitStage).Type != bson.Missing })}
 	if f.copied, err = regexp.Compile(c.Text(copyPrefix + "namespace.regex")); err != nil {

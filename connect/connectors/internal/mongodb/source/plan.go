@@ -21,6 +21,7 @@ type plan struct {
 	streamOptions        bson.Doc     // for the $changeStream stage
 	pipeline             []bson.Doc   // the stages after it
 	userPipeline         []bson.Doc   // the user's part of pipeline
+	hidesEvents          bool         // the user has stages, which may remove the events of renames
 	nameStage            bson.Doc     // the stage that selects the collections by name, or nil
 	listed               []listedName // the collections that the user has asked for
 	keysHaveShardKey     bool         // the key of a record is the field documentKey of its event

@@ -146,6 +146,9 @@ func (t *task) advance(e *event) {
 	}
 }
 
+// listInterval is how often a task lists the collections if its stream may not show that one was replaced.
+const listInterval = time.Minute
+
 func (t *task) fetch(ctx context.Context) (err error) {
 	if t.stream == nil {
 		t.stream, err = t.openStream(ctx)
@@ -157,7 +160,11 @@ func (t *task) fetch(ctx context.Context) (err error) {
 		return err
 	}
 	err = t.stream.Fetch(ctx, t.batch, min(t.wait, time.Second))
-	t.fetchedAt = t.Now()
+	now := t.Now()
+	if t.hidesEvents && !t.fetchedAt.IsZero() && now.Truncate(listInterval).After(t.fetchedAt) {
+		t.reconciled = false
+	}
+	t.fetchedAt = now
 	return err
 }
 
