@@ -50,13 +50,14 @@ type sinkRun struct {
 	next    map[sdk.TopicPartition]int64 // offset after the last record that was put or skipped
 	offered map[sdk.TopicPartition]int64 // offset after the last record that was passed to Put
 	done    map[sdk.TopicPartition]int64 // committed offsets
+	resumed map[sdk.TopicPartition]int64 // the group's offsets when the task received the partitions
 	joined  bool                         // the group has assigned partitions, or none, to this task
 }
 
 func newSinkRun(t *task) *sinkRun {
 	interval := t.plan.consumerMillis("max.poll.interval.ms", pollInterval)
 	s := &sinkRun{
-		task: t, topicIDs: map[string][16]byte{}, missing: map[string]bool{}, began: t.Clock.Mono(),
+		task: t, topicIDs: map[string][16]byte{}, missing: map[string]bool{}, began: t.Clock.Mono(), resumed: map[sdk.TopicPartition]int64{},
 		limit: batchLimit{int(t.plan.consumerNumber("max.poll.records", pollRecordsMax)), interval / 10},
 		lease: &lease{clock: t.Clock, session: t.plan.consumerMillis("session.timeout.ms", sessionTimeout), rebalance: interval},
 		next:  map[sdk.TopicPartition]int64{}, offered: map[sdk.TopicPartition]int64{}, done: map[sdk.TopicPartition]int64{},
@@ -100,6 +101,7 @@ func (r *run) sink(ctx context.Context, t *task) (err error) {
 		kgo.ClientID("connector-consumer-" + r.id.String()), kgo.ConsumerGroup(sinkGroup(r.id.Connector)), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.Balancers(kgo.CooperativeStickyBalancer()),
 		kgo.OnPartitionsAssigned(s.assigned), kgo.OnPartitionsRevoked(s.revoked), kgo.OnPartitionsLost(s.lost), kgo.MetadataMaxAge(metadataTime),
+		kgo.OnOffsetsFetched(s.offsetsFetched),
 	}
 	if pattern := t.plan.Common.Text("topics.regex"); pattern != "" {
 		translated, err := sdk.ParseRegex(pattern)
@@ -210,22 +212,6 @@ func (s *sinkRun) putTimed(ctx context.Context, records []*kgo.Record) error {
 	return err
 }
 
-// checkPosition detects that the consumer did not continue where the last poll ended.
-func (s *sinkRun) checkPosition(p kgo.FetchTopicPartition) {
-	if len(p.Records) == 0 {
-		return
-	}
-	next, first := s.nextOffset(partitionOf(p.Records[0])), p.Records[0].Offset
-	switch {
-	case next < 0:
-	case first < next: // the sink must not mistake the new records for records that it has written
-		s.log.Warn("the partition was truncated; reading it again", "topic", p.Topic, "partition", p.Partition, "expected", next, "offset", first)
-		s.closePartitions(map[string][]int32{p.Topic: {p.Partition}})
-	case first > next && p.LogStartOffset > next:
-		s.log.Warn("retention deleted offsets that the sink has not read", "topic", p.Topic, "partition", p.Partition, "expected", next, "offset", first)
-	}
-}
-
 func (s *sinkRun) assigned(context.Context, *kgo.Client, map[string][]int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -274,6 +260,7 @@ func (s *sinkRun) closePartitions(gone map[string][]int32) {
 			delete(s.next, tp)
 			delete(s.offered, tp)
 			delete(s.done, tp)
+			delete(s.resumed, tp)
 		}
 	}
 	s.mu.Unlock()
