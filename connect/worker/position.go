@@ -14,7 +14,7 @@ import (
 func (s *sinkRun) offsetsFetched(_ context.Context, _ *kgo.Client, resp *kmsg.OffsetFetchResponse) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, t := range resp.Topics {
+	for _, t := range resp.Groups[0].Topics { // the client converts older versions to this form
 		for _, p := range t.Partitions {
 			if p.ErrorCode == 0 && p.Offset >= 0 {
 				s.resumed[sdk.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Offset

@@ -8,6 +8,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/jackc/pgx/v5/pgtype"
+
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -44,7 +46,7 @@ type entry struct {
 	Listing     uint32            `json:"listing,omitempty"`     // membership.Listing
 	Key         []string          `json:"key,omitempty"`         // the columns of the record key
 	Hidden      []uint32          `json:"hidden,omitempty"`      // hashes of the names of the excluded columns
-	KeyTypes    uint32            `json:"key_types,omitempty"`   // a hash of the types of the key columns
+	KeyTypes    uint32            `json:"key_types,omitempty"`   // a hash of the types of the key columns, except for integers, whose width changes no value
 	Attachments map[uint32]uint32 `json:"attachments,omitempty"` // table.Attachment of the partitions at all levels
 	Since       uint64            `json:"since,omitempty"`       // the end of the WAL when the table was captured under Name
 }
@@ -107,7 +109,7 @@ func (v *inventory) newEntry(t *table, walEnd uint64) *entry {
 		if !v.filter.columns.Allows(e.Name + "." + a.Name) {
 			e.Hidden = append(e.Hidden, hashOf(a.Name))
 		}
-		if slices.Contains(e.Key, a.Name) {
+		if isInteger := a.Type == pgtype.Int2OID || a.Type == pgtype.Int4OID || a.Type == pgtype.Int8OID; !isInteger && slices.Contains(e.Key, a.Name) {
 			keyTypes = append(keyTypes, a.Type, a.Modifier)
 		}
 		if a.Labels != nil {

@@ -238,8 +238,12 @@ func (s *source) checkAlteredKey(name ddl.Name, old, t *ddl.Table) {
 		return
 	}
 	for _, column := range key {
-		before, _ := s.typeOf(name, &old.Columns[old.Column(column)])
-		now, _ := s.typeOf(name, &t.Columns[t.Column(column)])
+		from, to := &old.Columns[old.Column(column)], &t.Columns[t.Column(column)]
+		if familyOf(from) == integers && familyOf(to) == integers { // the width changes no value
+			continue
+		}
+		before, _ := s.typeOf(name, from)
+		now, _ := s.typeOf(name, to)
 		if before != nil && now != nil && (before.Type != now.Type || before.Name != now.Name || before.Parameters["scale"] != now.Parameters["scale"]) {
 			s.coverage.Repair(name.String(), "has a new type in its record key", s.snapshots(name))
 			return

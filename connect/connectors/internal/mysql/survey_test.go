@@ -22,6 +22,7 @@ func TestStatusNamesOmissions(t *testing.T) {
 	wantText(t, c.status(), "a foreign key of shop.child")
 	change("ALTER TABLE child DROP FOREIGN KEY f")
 	change("ALTER TABLE k MODIFY id varchar(9)")
+	change("ALTER TABLE t MODIFY id bigint")
 	c.expectHealthy()
 
 	d.exec("ALTER TABLE k MODIFY id int")
