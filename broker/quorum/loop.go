@@ -226,7 +226,6 @@ func (l *loop) tick() time.Duration {
 			l.propose(records, before, t.Wall)
 		}
 		l.raiseLevel(t.Wall)
-		l.releasePropagated() // a broker that a response waits for may have been fenced
 	}
 	if leader, _ := l.leader(); leader != l.lastLeader {
 		l.lastLeader = leader

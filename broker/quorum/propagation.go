@@ -1,6 +1,10 @@
 package quorum
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/metaimage"
+)
 
 // waitsForBrokers reports whether the response to req must wait until every unfenced broker has the
 // change. ACLs and credentials are then in force on all brokers when the change is acknowledged.
@@ -33,16 +37,19 @@ func (l *loop) releasePropagated() {
 	l.leadership.propagating = kept
 }
 
-// leastFollowed returns the offset up to which all unfenced brokers have the metadata.
+// leastFollowed returns the offset up to which all unfenced brokers have the metadata. A broker counts
+// until its fencing is committed, because the next controller may not have that record.
 func (l *loop) leastFollowed() int64 {
 	ends := map[int32]int64{}
 	for key, o := range l.observers { //det:ok takes the maximum per node
 		ends[key.node] = max(ends[key.node], o.end)
 	}
 	least := l.feed.next
-	for id, b := range l.machine.Image().Brokers() {
-		if !b.Fenced {
-			least = min(least, ends[id])
+	for _, img := range [...]*metaimage.Image{l.cfg.Holder.Load(), l.machine.Image()} {
+		for id, b := range img.Brokers() {
+			if !b.Fenced {
+				least = min(least, ends[id])
+			}
 		}
 	}
 	return least

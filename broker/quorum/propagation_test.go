@@ -1,12 +1,15 @@
 package quorum
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/disk/memfs"
 )
 
 func createACL(topic string) *kmsg.CreateACLsRequest {
@@ -106,6 +109,35 @@ func TestStopFailsUnpropagatedChanges(t *testing.T) {
 		}
 		if got := kafka.ErrorCode((<-response).(*kmsg.CreateACLsResponse).Results[0].ErrorCode); got != kafka.ErrNotController {
 			t.Errorf("got %s, want NOT_CONTROLLER", got.Name())
+		}
+	})
+}
+
+// TestSecurityChangeWaitsForACommittedFence checks that a broker counts until its fencing is committed. If
+// the controller fails before that, the broker stays in service without the change.
+func TestSecurityChangeWaitsForACommittedFence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		mem := newFS()
+		n := mustStart(t, mem, 1, func(c *Config) { c.StallLimit = time.Hour })
+		defer n.q.Kill()
+		<-n.q.Elected()
+		n.serveAs(2)
+		response := n.send(createACL("orders"))
+		synctest.Wait()
+		resumed := make(chan struct{})
+		mem.OnCall(func(c memfs.Call) error {
+			if c.Op == memfs.OpWrite && strings.Contains(c.Name, "moldau.raft.") {
+				<-resumed
+			}
+			return nil
+		})
+		time.Sleep(3 * n.q.cfg.Machine.SessionTimeout) // virtual time
+		if len(response) != 0 {
+			t.Error("the change was acknowledged before the broker's fencing was committed")
+		}
+		close(resumed)
+		if synctest.Wait(); len(response) != 1 {
+			t.Error("the change was not acknowledged after the broker was fenced")
 		}
 	})
 }

@@ -2,9 +2,14 @@ package plant
 
 const tierDir = "broker/internal/tier/"
 
-// tiers returns the bugs in tiered storage. Each reproduces a bug of another system.
+// tiers returns the bugs in tiered storage. Most reproduce a bug of another system.
 func tiers() []Plant {
 	return []Plant{
+		{
+			Name: "tier-ends-without-consent", Scenario: "everything", By: []string{"beliefs", "retention", "tiers"},
+			About: "the controller turns tiering off, and deletes the objects, without remote.log.delete.on.disable",
+			Edits: []Edit{{"broker/validator.go", "DeleteOnDisable: t.Tier.DeleteOnDisable,", "DeleteOnDisable: true,"}},
+		},
 		{
 			Name: "tier-counts-bytes-twice", Scenario: "tiered", By: []string{"retention"},
 			About: "segments that are in both tiers count twice toward retention.bytes (KAFKA-20732)",
