@@ -56,6 +56,7 @@ var checkers = [...]struct {
 	{"shares", checkShares},
 	{"tiers", checkTiers},
 	{"beliefs", checkBeliefs},
+	{"deadlines", checkDeadlines},
 }
 
 // Checkers returns the names that Options.Only accepts.

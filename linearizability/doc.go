@@ -20,6 +20,7 @@
 //	                  ├─> shares       queues: no loss, one holder, final acknowledgements
 //	                  ├─> tiers        objects exist, join, and are removed in the end
 //	                  ├─> beliefs      the nodes' memory and files against the truth
+//	                  ├─> deadlines    the work that is due while there are no faults
 //	                  └─> transactions atomicity, exactly-once processing, fencing
 //
 // A run declares what it will record (history.EventPromised). If a declared kind of event or
@@ -216,6 +217,11 @@
 //
 // The run records the objects' batches as scans, which log-order compares with the log. The other
 // checkers treat tiered records like any others.
+//
+// # deadlines
+//
+// The run records the work that has missed its deadline, and this checker reports it. See package
+// sim/internal/due.
 //
 // # beliefs
 //

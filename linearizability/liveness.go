@@ -34,6 +34,9 @@ func checkLiveness(r *run) {
 	r.stuck(healed)
 }
 
+// checkDeadlines reports the work that the cluster has not done in a phase without faults.
+func checkDeadlines(r *run) { r.relay(history.EventOverdue) }
+
 // leaks checks that the resources that a process leaves behind are within the event's allowance.
 func (r *run) leaks() {
 	for _, event := range r.events {

@@ -5,7 +5,7 @@ import "slices"
 // All returns all plants in a fixed order.
 func All() []Plant {
 	return slices.Concat(
-		single(), replicated(), replication(), aimed(), quorum(), consumerGroups(), compaction(), bounds(), dirMoves(), writePath(), streamsGroups(), transactions(), shares(), backups(),
+		single(), replicated(), replication(), aimed(), quorum(), consumerGroups(), compaction(), bounds(), dirMoves(), writePath(), streamsGroups(), transactions(), shares(), backups(), deadlines(),
 		encryption(), selfRepair(), tiers(), services(), processors(), sqlServers(), mirrors(), mirrorMakers(), balancers(), beliefs(), Histories(), fixes(),
 	)
 }

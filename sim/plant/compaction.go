@@ -83,7 +83,7 @@ func compaction() []Plant {
 			Edits: []Edit{{"broker/seglog/follows.go", "if b.BaseOffset >= l.next ||", "if b.BaseOffset >= 0 ||"}},
 		},
 		{
-			Name: "idle-segment-not-compacted", Scenario: "compaction", By: []string{"beliefs"},
+			Name: "idle-segment-not-compacted", Scenario: "compaction", By: []string{"deadlines"},
 			About: "the active segment of an idle log is not rolled for max.compaction.lag.ms",
 			Edits: []Edit{{"broker/cleaner/earlyroll.go", "x.active().Base || x.overdue(now) {", "x.active().Base {"}},
 		},

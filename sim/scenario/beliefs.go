@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/cleaner"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/linearizability/history"
@@ -50,9 +51,9 @@ func (r *run) falseBelief(anomaly, text string) {
 }
 
 // observe returns the observer of a process, or nil if the option beliefs is off. If transactional IDs
-// expire, the other checkers need the observer to record that.
+// expire, the other checkers need the observer to record that. Deadlines need it too.
 func (r *run) observe(n *world.Node, process int, alive func() bool) probe.Open {
-	if r.o.Checks.NoBeliefs && r.plan.idExpiration == 0 {
+	if r.o.Checks.NoBeliefs && r.plan.idExpiration == 0 && !r.plan.deadlines {
 		return nil
 	}
 	r.trials.Watch(n)
@@ -64,6 +65,8 @@ func (r *run) checkEvent(n *world.Node, e event.Event) {
 	switch e := e.(type) {
 	case replica.AnswerRefused:
 		r.ledger.Rejected(n.ID, e.Topic, e.Partition, e.Reason)
+	case shard.StrayReplica:
+		r.surveyor.noteStray(n, e)
 	case cleaner.LogCleaned:
 		r.ledger.Cleaned(n.ID, n.Disk.Peek(), truth.Pass{
 			TopicID: e.TopicID, Partition: e.Partition, Dir: e.Dir, End: e.End, Partial: e.Tail, NowMs: e.NowMs, DeleteRetentionMs: e.DeleteRetentionMs, Held: e.Away,

@@ -110,6 +110,6 @@ func (s *Stage) spawn(name string, script func(*Stage)) (wait func()) {
 	second := *s
 	second.play(replay.Script+"/"+name, s.World.Streams().Stream)
 	var wg sync.WaitGroup
-	wg.Go(func() { script(&second) })
+	wg.Go(func() { second.perform(script) })
 	return wg.Wait
 }

@@ -31,6 +31,7 @@ type switcher struct {
 func (c *combination) addSwitches() {
 	c.rejects(inputTopic, "no.such.setting", "1")
 	undone := &restorer{}
+	c.undo = undone.undo
 	c.addUnrecorded(func(*rand.Rand, []*workload.Topic) []workload.Actor { return []workload.Actor{undone} })
 	c.addScript("switches", func(stage *Stage) {
 		s := &switcher{Stage: stage, operator: workload.NewOperator(stage.Env("switches"), clientTimeout), undone: undone}
@@ -112,6 +113,10 @@ type restorer struct{ changes []workload.Change }
 // Run implements workload.Actor.
 func (r *restorer) Run(env *workload.Env) {
 	<-env.Calm
+	r.undo(env)
+}
+
+func (r *restorer) undo(env *workload.Env) {
 	operator := workload.NewOperator(env, clientTimeout)
 	defer operator.Close()
 	until := env.Clock.Mono().Add(progressMax)

@@ -111,3 +111,9 @@ func (s *Stage) play(name string, stream func(name string) *rand.Rand) *Stage {
 // next waits for the next round of the script's main loop. It returns false if the run ends first.
 // Shrinking can remove each round.
 func (s *Stage) next(wait time.Duration) bool { return s.track.Next(wait) }
+
+// perform runs a script, and ends its last round.
+func (s *Stage) perform(script func(*Stage)) {
+	script(s)
+	s.track.End()
+}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"runtime"
 	"sync"
 	"time"
@@ -119,6 +120,7 @@ type run struct {
 	ledger   *truth.Ledger
 	trials   *trial.Trials // nil if they are off
 	aimer    *aim.Aimer
+	surveyor *surveyor
 	scanner  *workload.Scanner
 	raft     *workload.RaftScanner
 	states   *workload.StateScanner
@@ -228,6 +230,7 @@ func (r *run) build() (err error) {
 	r.attachTrials()
 	r.shortenLag()
 	r.planScratch()
+	r.planDeadlines()
 	speeds := r.streams.Stream("disk-speed")
 	if r.plan.Store != nil {
 		r.tiers = newTierAudit(r)
@@ -269,7 +272,7 @@ func (r *run) env(name string, stop <-chan struct{}) *workload.Env {
 
 // runPhases executes the phases of the run in order.
 func (r *run) runPhases() error {
-	for _, phase := range []func() error{r.start, r.create, r.work, r.heal, r.progress, r.rejoin, r.quiet, r.repaired, r.finish} {
+	for _, phase := range []func() error{r.start, r.create, r.work, r.heal, r.progress, r.rejoin, r.served, r.quiet, r.repaired, r.finish} {
 		if err := phase(); err != nil {
 			return err
 		}
@@ -292,6 +295,7 @@ func (r *run) done() Done {
 		Marks: map[string]int64{}, Reads: r.meter.Reads(), Setup: r.summary(), Record: r.record,
 	}
 	r.ledger.Checks(d.Marks)
+	maps.Copy(d.Marks, r.surveyor.required)
 	for _, m := range r.world.Marks.All() {
 		d.Marks[m.Name] = m.Fired
 	}

@@ -30,7 +30,6 @@ func (r *run) quiet() error {
 	r.ledger.Rest()
 	r.world.Sleep(quietFor, nil)
 	r.ledger.CheckRested()
-	r.checkBacklog()
 	for _, e := range r.expected {
 		if !e.holds(r.newestImage()) {
 			r.falseBelief("change-lost", "the controller has confirmed that "+e.what+", but the metadata differs")
@@ -48,7 +47,7 @@ type expectation struct {
 // finish reads all partitions, stops the nodes and counts leaked resources.
 func (r *run) finish() error {
 	workload.FinalReads(r.env(adminName, nil), nil, finalMax, r.replaceReported)
-	r.awaitCompletions()
+	r.drain()
 	var homes map[replicaKey]bool
 	if len(r.world.Nodes()) > 1 {
 		homes = r.assignments()

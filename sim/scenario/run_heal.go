@@ -18,14 +18,7 @@ import (
 func (r *run) heal() error {
 	r.doubts.forget()
 	r.dead = r.leaveDead()
-	fault.Heal(r.world)
-	r.world.Fabric.SetNormal(r.plan.Net)
-	r.revive()
-	for _, n := range r.living() {
-		if n.Broker() {
-			r.electUnclean(n, nil)
-		}
-	}
+	r.restore()
 	r.doubts.noteMarked(r.newestImage())
 	if f, any := r.doubts.holdUp(r.unsynced()); any && len(r.dead) > 0 {
 		r.trace("run", "restarting the dead nodes, because the others may be missing records of "+f.name())

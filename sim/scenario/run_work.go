@@ -112,8 +112,12 @@ func (r *run) work() error {
 		r.wg.Go(func() { r.tiers.poll(r.stop) })
 		faults.Go(r.stage(injector, stop).spawn("store", func(s *Stage) { s.disruptStore(r.plan.Store) }))
 	}
+	if r.plan.deadlines {
+		r.wg.Go(func() { r.surveyor.watchTimers(r.stop) })
+		faults.Go(func() { r.calmWhile(stop) })
+	}
 	if r.plan.Script != nil {
-		r.plan.Script(r.stage(injector, stop))
+		r.stage(injector, stop).perform(r.plan.Script)
 	}
 	<-stop
 	faults.Wait()

@@ -1,7 +1,9 @@
 package scenario
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -13,6 +15,7 @@ import (
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/due"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -21,8 +24,6 @@ const (
 	// between audits of the disks.
 	auditEvery = 50 * time.Millisecond
 	disksEvery = 10
-	// tidyMax is the time after the final reads within which all uploads and deletions must be done.
-	tidyMax = 60 * time.Second
 	// uploadsWithin is the duration of a run that must upload something. A shorter run may fill no segment.
 	uploadsWithin = 20 * time.Second
 )
@@ -36,6 +37,7 @@ type tierAudit struct {
 	deleted map[string]int64  // the sequence number that the deleting node had for the partition
 	// committed holds the objects that a root has named.
 	committed map[string]bool
+	contents  map[string]due.Segment
 	newest    *metaimage.Image
 	roots     map[kafka.TopicPartition]*auditedRoot
 	reported  map[string]bool // by anomaly
@@ -50,7 +52,7 @@ type auditedRoot struct {
 
 func newTierAudit(r *run) *tierAudit {
 	a := &tierAudit{
-		r: r, written: map[string][]byte{}, deleted: map[string]int64{}, committed: map[string]bool{},
+		r: r, written: map[string][]byte{}, deleted: map[string]int64{}, committed: map[string]bool{}, contents: map[string]due.Segment{},
 		newest: metaimage.New(""), roots: map[kafka.TopicPartition]*auditedRoot{}, reported: map[string]bool{},
 	}
 	r.plan.Store.Deleting = a.deleting
@@ -223,20 +225,16 @@ func partitionOn(n *world.Node, id kafka.TopicPartition) *metaimage.Partition {
 	return nil
 }
 
-// finish waits until the uploads and deletions are done, and records the objects as a part of each
-// replica's final log.
+// finish checks that the objects of all roots exist, and records them as a part of each replica's final log.
 func (a *tierAudit) finish(homes map[replicaKey]bool) {
-	var anomaly, text string
-	for until := a.r.recorder.Now() + int64(tidyMax); ; a.r.world.Sleep(disksEvery*auditEvery, nil) {
-		a.observe(a.r.newestImage())
-		if anomaly, text = a.unfinished(); anomaly == "" || a.r.recorder.Now() > until {
-			break
-		}
-	}
+	stored := a.r.plan.Store.Bucket.Names() // first, because a later root may have dropped an object
+	a.observe(a.r.newestImage())
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if anomaly != "" {
-		a.breach(anomaly, "%s, long after all faults were healed", text)
+	for _, name := range slices.Sorted(maps.Keys(a.named())) {
+		if _, exists := a.r.plan.Store.Bucket.Object(name); !exists && !slices.Contains(stored, name) {
+			a.breach("object-missing", "%s is named by a root and does not exist", name)
+		}
 	}
 	if names := a.r.plan.Store.Bucket.Rewritten(); len(names) > 0 {
 		a.breach("name-reused", "%s was written with different contents", names[0])
@@ -259,35 +257,45 @@ func (a *tierAudit) finish(homes map[replicaKey]bool) {
 	}
 }
 
-// unfinished describes an upload or a deletion that is still due, or returns "".
-func (a *tierAudit) unfinished() (anomaly, text string) {
+// named returns the objects that the roots of the existing topics name. The caller holds the mutex.
+func (a *tierAudit) named() map[string]bool {
+	named := map[string]bool{}
+	for id, root := range a.roots { //det:ok fills a map
+		if a.newest.Topic(id.Topic) == nil {
+			continue
+		}
+		for _, name := range root.names {
+			named[name] = true
+		}
+	}
+	return named
+}
+
+// unnamed returns the objects of topics that no root names.
+func (a *tierAudit) unnamed() (list []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	named := map[string]bool{}
-	for _, t := range a.newest.Topics() {
-		for number, p := range t.Partitions() {
-			root, leader := a.roots[kafka.TopicPartition{Topic: t.ID, Partition: number}], a.r.world.Node(p.Leader)
-			if root == nil || leader == nil {
-				continue
-			}
-			for _, name := range root.names {
-				if _, exists := a.r.plan.Store.Bucket.Object(name); !exists {
-					return "object-missing", name + " is named by a root and does not exist"
-				}
-				named[name] = true
-			}
-			if bases := segmentBases(leader, t.Name, number); len(bases) > 0 && bases[len(bases)-1] > root.Next() {
-				return "upload-stalled", fmt.Sprintf("%s/%d: the store ends at offset %d, and the closed segments at %d", t.Name, number, root.Next(), bases[len(bases)-1])
-			}
-		}
-	}
+	named := a.named()
 	for _, name := range a.r.plan.Store.Bucket.Names() {
-		elements := strings.Split(name, "/")
-		topic, err := kafka.ParseUUID(elements[1])
+		topic, err := kafka.ParseUUID(strings.Split(name, "/")[1])
 		// A failed upload to a deleted topic may take effect after its tombstone has ended.
 		if err == nil && !named[name] && (a.newest.Topic(topic) != nil || a.committed[name]) {
-			return "object-left", name + " exists although no root names it"
+			list = append(list, name)
 		}
 	}
-	return "", ""
+	return list
+}
+
+// objects describes the data objects of a partition by their contents.
+func (a *tierAudit) objects(id kafka.TopicPartition) (list []due.Segment) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, o := range cmp.Or(a.roots[id], &auditedRoot{}).data {
+		if _, known := a.contents[o.name]; !known {
+			data := a.written[o.name]
+			a.contents[o.name] = describeSegment(data[:min(int(o.bytes), len(data))])
+		}
+		list = append(list, a.contents[o.name])
+	}
+	return list
 }

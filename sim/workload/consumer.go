@@ -69,7 +69,7 @@ func (c *consumer) step() {
 	switch draw := c.env.Rand.IntN(perMille); {
 	case draw < c.Lookups:
 		c.lookUp(at)
-	case draw < c.Lookups+c.Seeks:
+	case draw < c.Lookups+c.Seeks && !at.stalled():
 		c.move(at)
 	}
 	c.read()
@@ -109,7 +109,7 @@ func (c *consumer) lookUp(at *cursor) {
 			now += c.env.Rand.Int64N(2*spreadMs) - spreadMs
 		}
 		offset, ok := c.fetcher.listOffset(at, now-c.env.Rand.Int64N(pick[int64](c.env.Rand, timesBackMs, 3*timesBackMs, lookbackMs)))
-		if ok && offset >= 0 && c.env.Rand.IntN(4) == 0 {
+		if ok && offset >= 0 && !at.stalled() && c.env.Rand.IntN(4) == 0 {
 			c.fetcher.seek(at, offset)
 		}
 	}
@@ -166,6 +166,10 @@ func (c *consumer) read() {
 func (f *fetcher) advance(results []fetched) {
 	for i := range results {
 		a := &results[i]
+		a.cursor.misses++
+		if a.code == 0 && (a.next() > a.cursor.position || a.next() >= a.high) {
+			a.cursor.misses = 0
+		}
 		switch {
 		case a.code == 0:
 			a.cursor.position = a.next()

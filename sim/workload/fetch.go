@@ -17,7 +17,11 @@ type cursor struct {
 	number   int32
 	position int64 // next offset to read, or Unknown
 	asked    bool  // for a member: the committed offset has been requested
+	misses   int   // consecutive responses with an error, or without records below the high watermark
 }
+
+// stalled reports whether the consumer must keep its position. A seek would hide an offset that it cannot pass.
+func (s *cursor) stalled() bool { return s.misses > 1 }
 
 // key returns the partition's identifier in the history.
 func (s *cursor) key() history.TopicPartition {

@@ -28,6 +28,9 @@ const (
 //
 // All other lines belong to the history.
 type Recorder struct {
+	// Ended, if not nil, receives each completed operation. It must not call the Recorder.
+	Ended func(*history.Op)
+
 	base  simcore.Timebase
 	begin time.Time
 
@@ -314,6 +317,9 @@ func (r *Recorder) End(op *history.Op, outcome history.Outcome, code int16, at i
 		r.progress[op.Client] = new(history.Progress)
 	}
 	r.progress[op.Client].Take(op)
+	if r.Ended != nil {
+		r.Ended(op)
+	}
 	r.endLine(r.writer.Op(op))
 }
 

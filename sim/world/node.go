@@ -151,6 +151,8 @@ type process struct {
 	ended   chan struct{}   // closed when the process has ended
 	dirLost chan struct{}   // closed when the process has lost a log directory
 	joins   joins
+	static  config.Map
+	tuning  broker.Tuning
 
 	mu    sync.Mutex
 	err   error                   // the error with which it exited
@@ -233,6 +235,7 @@ func (n *Node) Start() error {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	p.stop, p.ready, p.image = cancel, b.Ready(), b.Image
+	p.static, p.tuning = set.Static, n.cfg.Tuning
 	n.current = p
 	p.fence.OnCrash(func(how simcore.Ending) { n.crashed(p, b, how) })
 	n.world.Trace(n.Host, fmt.Sprintf("start of process %d", p.number))

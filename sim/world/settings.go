@@ -14,3 +14,11 @@ type Settings struct {
 	// Tuning holds the settings that have no property.
 	Tuning broker.Tuning
 }
+
+// InForce returns the properties and the tuning with which the latest process has started.
+func (n *Node) InForce() (config.Map, broker.Tuning) {
+	if p := n.process(); p != nil {
+		return p.static, p.tuning
+	}
+	return nil, broker.Tuning{}
+}

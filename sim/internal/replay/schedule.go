@@ -58,9 +58,18 @@ type Schedule struct {
 	Reduction Reduction
 	// Journal, if not nil, receives a line whenever a round changes. See Record.Apply.
 	Journal io.Writer
+	// Suspended keeps rounds from starting.
+	Suspended atomic.Bool
 
-	newest atomic.Pointer[Track]
+	newest  atomic.Pointer[Track]
+	playing atomic.Int32
 }
+
+// The bounds of the pause of a track that finds the schedule suspended.
+const suspendedWaitMin, suspendedWaitMax = 100 * time.Millisecond, 3 * time.Second
+
+// Idle reports whether no round is in progress.
+func (s *Schedule) Idle() bool { return s.playing.Load() == 0 }
 
 // Track starts a track. The function open returns the track's stream, positioned at its start.
 func (s *Schedule) Track(name string, open func() *rand.Rand) *Track {
@@ -110,11 +119,7 @@ type Track struct {
 func (t *Track) Next(wait time.Duration) bool {
 	s := t.schedule
 	now := s.Now()
-	if t.playing {
-		current := &t.played[len(t.played)-1]
-		current.End, t.playing = max(current.At, now), false
-		t.journal()
-	}
+	t.endAt(now)
 	if s.Reduction.Fixed {
 		if len(t.pending) == 0 {
 			for s.Sleep(time.Hour) {
@@ -128,10 +133,28 @@ func (t *Track) Next(wait time.Duration) bool {
 	if !s.Sleep(wait) {
 		return false
 	}
+	for s.Suspended.Load() { // each track repeats its own wait, so that the faults do not all resume together
+		if !s.Sleep(max(min(wait, suspendedWaitMax), suspendedWaitMin)) {
+			return false
+		}
+	}
+	s.playing.Add(1)
 	at := max(s.Now(), now+wait) // Now may lag behind the clock
 	t.played, t.playing = append(t.played, Round{Track: t.name, At: at, End: at, Draws: t.source.draws}), true
 	t.journal()
 	return true
+}
+
+// End ends the current round of a track that has no further rounds.
+func (t *Track) End() { t.endAt(t.schedule.Now()) }
+
+func (t *Track) endAt(now time.Duration) {
+	if t.playing {
+		current := &t.played[len(t.played)-1]
+		current.End, t.playing = max(current.At, now), false
+		t.schedule.playing.Add(-1)
+		t.journal()
+	}
 }
 
 // Hits records the node that the current round affects.

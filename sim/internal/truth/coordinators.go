@@ -149,7 +149,9 @@ func (r *replica) readable() bool {
 // Serving implements probe.Observer. It compares the coordinator's memory with its log. Both include
 // the records that are not committed yet.
 func (r *observer) Serving(loaded bool) {
-	r.watchIdle(loaded)
+	if loaded {
+		r.startTenure()
+	}
 	if r.servings++; !loaded && (r.servings < servingsPerCheck || r.coordinated.tip == r.tip) || !r.Alive() {
 		return
 	}

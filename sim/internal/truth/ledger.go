@@ -58,6 +58,7 @@ type Ledger struct {
 	decisions  map[decision][]located
 	forced     map[decision]bool // the aborts that an operator has requested
 	checks     map[string]int64
+	contacts   contacts
 }
 
 // registration is a broker with one of its broker epochs.
@@ -120,6 +121,7 @@ type partition struct {
 	startMax  int64             // the highest log start offset of any leader
 	reached   map[following][]reach
 	groups    coordination // at the latest batch that changed a group
+	decided   coordination // at the latest call of Coordinators
 	sampled   Watermark    // the latest result of Watermarks
 
 	allowances

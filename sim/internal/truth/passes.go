@@ -54,7 +54,7 @@ func (l *Ledger) Cleaned(node int32, disk vfs.FS, pass Pass) {
 	var r *replica
 	for _, p := range l.partitions {
 		if x := p.replicaOn(node); x != nil && !x.closed && p.TopicID == pass.TopicID && p.Index == pass.Partition {
-			r = x
+			r, x.cleanedTo = x, pass.End
 		}
 	}
 	l.mu.Unlock()

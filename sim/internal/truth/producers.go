@@ -68,9 +68,11 @@ func (p *partition) derivable(node int32, tip *batch) bool {
 
 // checkProducers compares the producer state in memory with the path.
 func (r *observer) checkProducers() {
+	r.producers = nil
 	if r.p.derivable(r.Node, r.tip) && r.tip.end == r.state.Next {
+		r.producers = r.source.Producers()
 		r.p.ledger.checks["producers"]++
-		r.p.compareProducers(fmt.Sprintf("n%d", r.Node), r.tip, r.derived.at(r.tip), r.source.Producers(), cachedBatches)
+		r.p.compareProducers(fmt.Sprintf("n%d", r.Node), r.tip, r.derived.at(r.tip), r.producers, cachedBatches)
 	}
 }
 

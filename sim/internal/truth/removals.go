@@ -10,8 +10,7 @@ import (
 	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
-// This file checks that a group coordinator removes members, offsets and groups only with a cause, and
-// that it eventually removes all that are unused.
+// This file checks that a group coordinator removes members, offsets and groups only with a cause.
 
 // GroupRules describes a run's groups. The wall clocks must not jump or drift, no member may use a
 // regular expression, and rebalance timeouts must be longer than the run.
@@ -24,15 +23,8 @@ type GroupRules struct {
 	Transient string
 }
 
-const (
-	// clockSlackMs covers a coarse clock.
-	clockSlackMs = 250
-	// idleStepMaxMs is the most that the time between two calls of Serving counts, because a paused
-	// node needs several steps to catch up.
-	idleStepMaxMs = 200
-	// idleSlack covers the initial rebalance delay and the interval between checks for expired offsets.
-	idleSlack = 4 * time.Second
-)
+// clockSlackMs covers a coarse clock.
+const clockSlackMs = 250
 
 // named identifies a member or an instance ID of a group.
 type named struct{ group, id string }
@@ -50,46 +42,21 @@ type tenure struct {
 
 	generations map[string]*generation // the latest of each classic group
 
-	log            coordination
-	servedMs, idle int64 // idle is the time without appends and requests of members
+	log coordination
 }
 
-// watchIdle starts a tenure after a load. It checks that a coordinator whose members are gone ends up
-// with only its share groups.
-func (r *observer) watchIdle(loaded bool) {
-	p := r.p
-	rules := p.ledger.cfg.Groups
-	if rules == nil || !r.Alive() {
+// startTenure follows the load of a coordinator.
+func (r *observer) startTenure() {
+	l := r.p.ledger
+	if l.cfg.Groups == nil || !r.Alive() {
 		return
 	}
-	_, now, running := r.source.Clock()
-	p.ledger.mu.Lock()
-	defer p.ledger.mu.Unlock()
-	if loaded {
-		r.tenure = &tenure{
-			loadedMs: now, servedMs: now, requests: map[kmsg.Request]handled{}, alive: map[named]int64{}, leaving: map[named]bool{},
-			claimed: map[named]int64{}, issued: map[named]bool{}, generations: map[string]*generation{},
-		}
-	}
-	t := r.tenure
-	if t == nil || p.Topic != offsetsTopic || !r.readable() {
-		return
-	}
-	if running && r.tip != nil && len(r.tip.open) == 0 {
-		t.idle += min(now-t.servedMs, idleStepMaxMs)
-	}
-	// A rebalance can outlast one session without a record.
-	limit := 2*rules.Session + rules.Retention + idleSlack
-	if t.servedMs = now; t.idle < limit.Milliseconds() {
-		return
-	}
-	t.idle = 0
-	p.ledger.checks["expiries"]++
-	t.log.advance(p.Topic, r.tip)
-	groups := maps.Clone(t.log.Groups)
-	maps.DeleteFunc(groups, func(_ string, g probe.Group) bool { return g.Type == shareGroup && len(g.Members) == 0 })
-	if len(groups)+len(t.log.Offsets) > 0 {
-		p.violation("never-expires", "the coordinator on n%d was idle for %v, but still has the groups %+v and the offsets %+v", r.Node, limit, groups, t.log.Offsets)
+	_, now, _ := r.source.Clock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	r.tenure = &tenure{
+		loadedMs: now, requests: map[kmsg.Request]handled{}, alive: map[named]int64{}, leaving: map[named]bool{},
+		claimed: map[named]int64{}, issued: map[named]bool{}, generations: map[string]*generation{},
 	}
 }
 
@@ -99,7 +66,6 @@ func (r *replica) checkRemovals(b *batch) {
 	if t == nil || r.p.Topic != offsetsTopic || !r.Alive() || !r.readable() {
 		return
 	}
-	t.idle = 0
 	c := &t.log
 	c.advance(offsetsTopic, b.previous())
 	if b.marker != undecided {

@@ -45,6 +45,9 @@ type replica struct {
 	derived derivation
 	cleaned cleaning // after the latest pass
 
+	cleanedTo int64            // the end of the latest pass, even if it was not checked
+	producers []probe.Producer // at the latest comparison
+
 	unsynced []written     // appends that are not below the durable end yet
 	rested   probe.Marks   // the state when the clients stopped
 	rejected map[int32]int // rejected fetch responses, by leader epoch

@@ -63,6 +63,7 @@ func beatOf(req kmsg.Request) (b beat, ok bool) {
 
 // Handling implements probe.Observer.
 func (r *observer) Handling(req kmsg.Request) {
+	r.p.ledger.noteContact(req)
 	t := r.tenure
 	if t == nil || !r.Alive() {
 		return
@@ -70,7 +71,7 @@ func (r *observer) Handling(req kmsg.Request) {
 	wall, now, _ := r.source.Clock()
 	t.requests[req] = handled{r.source.Coordinator(), wall, now, r.state.Next}
 	if b, ok := beatOf(req); ok {
-		t.idle, t.leaving[b.named] = 0, t.leaving[b.named] || b.epoch < 0
+		t.leaving[b.named] = t.leaving[b.named] || b.epoch < 0
 		if b.epoch == 0 && b.instance != nil {
 			t.claimed[named{b.group, *b.instance}] = now
 		}
