@@ -221,12 +221,16 @@ func (s *eventSource) receive(ctx context.Context) (records []sdk.Record, err er
 	}
 	response, err := s.subscription.take(ctx)
 	if err != nil {
+		if hosted.AsStatus(err).Code == 0 && !errors.Is(err, hosted.ErrEnded) { // a new subscription starts without a response too
+			s.ReportProblem(s.topic, fmt.Sprintf("Salesforce has sent nothing for %s since the subscription failed: %v", s.topic, err))
+		}
 		if s.failures++; sdk.IsRetriable(s.api.expireIfRejected(err)) && s.failures > s.Config.Number(retriesKey)+1 {
 			return nil, fmt.Errorf("the subscription to %s has failed %d times: %s", s.topic, s.failures, err.Error())
 		}
 		return nil, err
 	}
 	s.failures = 0
+	s.ClearProblem(s.topic)
 	at, events := s.position, response.All(responseEvents)
 	if latest := response.Get(responseReplayID); len(events) == 0 && len(latest) > 0 {
 		at.replay = latest // keeps the position of a quiet topic within the retention time
