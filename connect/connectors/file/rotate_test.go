@@ -174,3 +174,24 @@ func TestDirectoryDisappears(t *testing.T) {
 		}
 	}
 }
+
+// The worker crashes before its first periodic commit, and the file is rotated.
+func TestRotatedBeforeFirstCommit(t *testing.T) {
+	dir := t.TempDir()
+	change(t, dir, "a.log.2<old\n", 3)
+	change(t, dir, "a.log<1\n", 2)
+	b := bench(t, dir+"/a.log")
+	s := b.Open()
+	records, err := s.Task.Poll(t.Context())
+	conntest.Check(t, err)
+	if task, ok := s.Task.(sdk.Acknowledging); ok && task.CommitDue() {
+		s.Store(&records[0])
+	}
+	s.Close()
+	for _, step := range []string{"a.log+2\n", "a.log>a.log.1", "a.log<3\n"} {
+		change(t, dir, step, 1)
+	}
+	if got := once(b); got != `"1" "2" "3"` {
+		t.Errorf("got %s", got)
+	}
+}

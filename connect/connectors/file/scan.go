@@ -48,9 +48,28 @@ func (s *source) scan() ([]sdk.Record, error) {
 		if s.files[name] == nil && !slices.Contains(c.taken, name) {
 			s.add(name).restart(name, c.listed[name])
 		}
+		if f := s.files[name]; c.followedAs(name) && f.position+f.headSize == 0 && c.listed[name].Size() > 0 {
+			c.identify(f)
+		}
 	}
 	c.enqueue()
 	return c.offsetRecords, nil
+}
+
+// identify stores the checksum of a new file's start before the file is read. Without an offset, a
+// task that restarts after a crash would not look for the file among the rotated files.
+func (c *scan) identify(f *follower) {
+	file, err := os.Open(f.path)
+	if err != nil { // reading the file reports the error
+		return
+	}
+	defer file.Close()
+	size := min(c.listed[f.name].Size(), headBytes)
+	if head, whole, _ := sumOf(file, 0, size); whole { // likewise
+		f.head, f.headSize = head, size
+		c.offsetRecords = append(c.offsetRecords, f.offsetRecord())
+		c.identified = true
+	}
 }
 
 // list finds the files to read.
@@ -174,13 +193,17 @@ func (c *scan) find() error {
 		if f.info != nil {
 			continue
 		}
-		if f.position == 0 { // any file would match, even one that another follower has read
+		if f.position == 0 && (f.headSize == 0 || c.listed[name] == nil) { // any file would match, even one that another follower has read
 			delete(c.files, name)
 			continue
 		}
 		if c.listed[name] != nil {
 			if found, err := c.try(f, name); err != nil {
 				return err
+			} else if found && f.position == 0 { // another follower may have read a file with the same start
+				f.close()
+				delete(c.files, name)
+				continue
 			} else if found {
 				continue
 			}
@@ -231,7 +254,7 @@ func (c *scan) candidates(f *follower) (paths []string) {
 		return nil
 	}
 	for _, name := range c.names {
-		if f.gone || name == f.name || c.followedAs(name) {
+		if f.gone || f.position == 0 || name == f.name || c.followedAs(name) {
 			continue
 		}
 		// A rename preserves the modification time. A different time means a new file with the same

@@ -80,6 +80,8 @@ type source struct {
 	open    int  // number of open files
 	busy    bool // the next poll may find more, even if no file changes
 	warned  bool // the missing file has been logged
+
+	identified bool // the last poll has returned the first offsets of files
 }
 
 func (s *source) add(name string) *follower {
@@ -90,7 +92,7 @@ func (s *source) add(name string) *follower {
 
 func (s *source) Poll(ctx context.Context) ([]sdk.Record, error) {
 	every := s.task.Config.Millis("poll.interval.ms")
-	s.busy = true
+	s.busy, s.identified = true, false
 	records, err := []sdk.Record(nil), error(nil)
 	if s.task.Now().Sub(s.scanned) < every { // scanning a large directory costs more than a batch
 		records, err = s.next(ctx)
@@ -135,6 +137,9 @@ func (s *source) next(ctx context.Context) ([]sdk.Record, error) {
 
 // AtEnd reports whether the last poll left nothing to read, not even a pending last line.
 func (s *source) AtEnd(context.Context) (bool, error) { return !s.busy, nil }
+
+// CommitDue implements sdk.Acknowledging.
+func (s *source) CommitDue() bool { return s.identified }
 
 func (s *source) Commit(context.Context, map[string]map[string]any) error { return nil }
 
