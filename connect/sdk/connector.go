@@ -85,6 +85,7 @@ type Acknowledging interface {
 
 // Confirming is an optional interface for Acknowledging sources that do not need their stored offsets
 // to resume. It halves the time until the external system receives an acknowledgement.
+// The worker still stores the offsets immediately after a Poll that returns a record without a topic.
 type Confirming interface {
 	// Confirm reports that Kafka has all records that Poll has returned. If CommitDue is true, the
 	// worker calls Confirm instead of storing the offsets immediately.

@@ -136,7 +136,7 @@ func (s *sourceRun) step(ctx context.Context) error {
 		return err
 	}
 	s.moved(moved)
-	if from, ok := s.from.(sdk.Confirming); ok && waits && s.pendingErr == nil && s.pending.settled() {
+	if from, ok := s.from.(sdk.Confirming); ok && waits && moved == len(records) && s.pendingErr == nil && s.pending.settled() {
 		if err := from.Confirm(ctx); err != nil {
 			return err
 		}

@@ -40,6 +40,7 @@ type source struct {
 	gaps          gaps
 	lostMs        int64 // 0 unless the status reports a lost session
 	idle          bool  // the last Poll returned no message
+	changed       bool  // the last Poll returned a change of the session
 	retired       []*retired
 	scanned       time.Time // when the task last looked for retired sessions
 	schemas       struct{ text, bytes, number, flag *sdk.Schema }
@@ -242,6 +243,7 @@ func (s *source) Poll(ctx context.Context) ([]sdk.Record, error) {
 	s.readRetired(ctx)
 	records := s.ready
 	s.ready, s.idle = nil, !slices.ContainsFunc(records, func(r sdk.Record) bool { return r.Topic != "" })
+	s.changed = slices.ContainsFunc(records, func(r sdk.Record) bool { return r.Topic == "" })
 	return records, nil
 }
 
@@ -277,9 +279,10 @@ func (s *source) gather(ctx context.Context) (more bool, err error) {
 }
 
 // CommitDue implements sdk.Acknowledging. A broker stops sending when it has too many
-// unacknowledged messages, and the limit may be as low as 10.
+// unacknowledged messages, and the limit may be as low as 10. A new session must be stored, so that a
+// task notices its loss after a crash.
 func (s *source) CommitDue() bool {
-	return len(s.unacked) > 0 || slices.ContainsFunc(s.retired, func(r *retired) bool { return len(r.unacked) > 0 })
+	return s.changed || len(s.unacked) > 0 || slices.ContainsFunc(s.retired, func(r *retired) bool { return len(r.unacked) > 0 })
 }
 
 // Confirm implements sdk.Confirming.
