@@ -13,6 +13,9 @@ import (
 // that guarantees timing gets none, because every mechanism delays clients.
 func (r *run) planAim() {
 	set := aim.Draw(r.streams.Stream("aim"))
+	if r.streams.Stream("aim/overlap").IntN(100) < overlapPercent(r.o.Scenario.Name) {
+		set |= aim.Overlap
+	}
 	switch s := r.o.Scenario; {
 	case s.Resumes > 0 || s.Strikes > 0 || r.plan.Prompt > 0:
 		set = 0
@@ -26,6 +29,20 @@ func (r *run) planAim() {
 	if slices.ContainsFunc(r.plan.Topics, func(t workload.TopicSpec) bool { return t.Transactional }) {
 		r.plan.Faults = r.plan.Faults.With(r.aimer.TransactionFaults()...)
 	}
+}
+
+// overlapPercent returns the share of a scenario's runs in which background jobs are paused. A pause
+// only delays the clients of a scenario that has few jobs.
+func overlapPercent(scenario string) int {
+	switch scenario {
+	case "everything":
+		return 100
+	case "tiered", "tiered-transactions", "compaction", "compacted-replicas", "retention", "backup", "encryption", "self-repair", "dir-moves", "dir-moves-replicated":
+		return 50
+	case "together":
+		return 25
+	}
+	return 0
 }
 
 // attachAim connects the mechanisms to the world, before any node starts.

@@ -32,10 +32,11 @@ const (
 	Stall                   // stall one goroutine of a node
 	Cling                   // keep clients on deposed nodes; package workload implements it
 	Dam                     // hold all messages of one kind while a role moves
+	Overlap                 // pause a background job until another job on its data has ended
 )
 
 // names holds the names of the mechanisms, in the order of their bits.
-var names = [...]string{"hold", "trigger", "stall", "cling", "dam"}
+var names = [...]string{"hold", "trigger", "stall", "cling", "dam", "overlap"}
 
 // descriptions explains the mechanisms that are faults.
 var descriptions = map[string]string{
@@ -43,6 +44,7 @@ var descriptions = map[string]string{
 	"aim-trigger": "A role moves or a fault follows immediately after an event, such as an election.",
 	"aim-stall":   "One goroutine of a node stops for some time, while the cluster may change.",
 	"aim-dam":     "All messages of one kind are held back, and are then delivered in random order.",
+	"aim-overlap": "A background job, such as a cleaning or an upload, is paused until another job on the same data has ended.",
 
 	"aim-verifications": "The responses of transaction coordinators to partition leaders are held back.",
 	"aim-markers":       "Transaction markers or their responses are held back while a coordinator or a replica moves.",
@@ -51,8 +53,9 @@ var descriptions = map[string]string{
 // Describe explains the fault of a mechanism. It returns "" for any other fault.
 func Describe(fault string) string { return descriptions[strings.TrimSuffix(fault, "-2")] }
 
-// Draw draws the mechanisms of a run. Each is on in half of the runs.
-func Draw(draw *rand.Rand) Set { return Set(draw.IntN(1 << len(names))) }
+// Draw draws the mechanisms of a run. Each is on in half of the runs, except for Overlap, which needs
+// a scenario with background jobs.
+func Draw(draw *rand.Rand) Set { return Set(draw.IntN(int(Overlap))) }
 
 // Parse parses "none", "all" or a comma-separated list of mechanisms.
 func Parse(text string) (*Set, error) {
@@ -95,6 +98,7 @@ type Aimer struct {
 
 	messages, events, points lottery
 	dams                     dams
+	jobs                     jobs
 }
 
 // strikeNames lists the faults that rounds inject. A repeated name is drawn more often.
@@ -142,6 +146,8 @@ func (a *Aimer) Faults() (faults []fault.Fault) {
 	add(Stall, "aim-stall", time.Second, a.stall)
 	add(Dam, "aim-dam", time.Second, a.dam)
 	add(Dam, "aim-dam-2", 2*time.Second, a.dam)
+	add(Overlap, "aim-overlap", 300*time.Millisecond, a.overlap)
+	add(Overlap, "aim-overlap-2", time.Second, a.overlap)
 	return faults
 }
 
@@ -156,6 +162,9 @@ func (a *Aimer) Attach(c Cluster) {
 	}
 	if a.Has(Trigger) {
 		a.observeEvents()
+	}
+	if a.Has(Overlap) {
+		a.observeJobs()
 	}
 }
 

@@ -66,7 +66,7 @@ func TestMechanismsKeepTheBudgetOfFaults(t *testing.T) {
 }
 
 func TestParse(t *testing.T) {
-	for text, want := range map[string]Set{"none": 0, "hold,cling": Hold | Cling, "all": Hold | Trigger | Stall | Cling | Dam} {
+	for text, want := range map[string]Set{"none": 0, "hold,cling": Hold | Cling, "all": Hold | Trigger | Stall | Cling | Dam | Overlap} {
 		if got, err := Parse(text); err != nil || *got != want {
 			t.Errorf("Parse(%q) = %v, %v; want %v", text, got, err, want)
 		}

@@ -13,6 +13,8 @@ import (
 )
 
 const (
+	// jobsReported is true if the nodes report their background jobs.
+	jobsReported = true
 	// stackDepth is the number of callers that identify a yield point.
 	stackDepth = 5
 	// modulePath is the prefix of the functions of this module.
@@ -25,25 +27,69 @@ type stack [stackDepth]uintptr
 // pointNames caches the names of stacks. A guest has one thread, so it needs no lock.
 var pointNames = map[stack]string{}
 
+// stalling is true while a round of Stall waits for a yield point.
+var stalling bool
+
 // observePoints passes the nodes' goroutines at yield points to visit, until stop is called.
 func (a *Aimer) observePoints() (stop func()) {
-	yield.Visit = func() {
-		n := a.process(mark.Process())
-		if n == nil {
-			return
+	yield.Visit, stalling = a.atPoint, true
+	return func() { stalling = false }
+}
+
+// atPoint implements yield.Visit.
+func (a *Aimer) atPoint() {
+	p := a.jobs.following()
+	if p == nil && !stalling {
+		return
+	}
+	n := a.process(mark.Process())
+	if n == nil {
+		return
+	}
+	var s stack
+	runtime.Callers(3, s[:]) // without Callers, this function and yield.Point
+	name, known := pointNames[s]
+	if !known {
+		name = s.name()
+		pointNames[s] = name
+	}
+	switch {
+	case name == "":
+	case p != nil:
+		a.pauseAt(p, name)
+	default:
+		a.visit(n, name)
+	}
+}
+
+// observeJobs passes the nodes' background jobs to the rounds of Overlap.
+func (a *Aimer) observeJobs() {
+	a.jobs.points = map[yield.Kind]int{}
+	yield.Visit = a.atPoint
+	yield.Started = func(kind yield.Kind, topic [16]byte, partition int32, pausable bool) func() {
+		j := job{kind, a.process(mark.Process()), topic, partition}
+		if j.node == nil {
+			return nil
 		}
-		var s stack
-		runtime.Callers(3, s[:]) // without Callers, this function and yield.Point
-		name, known := pointNames[s]
-		if !known {
-			name = s.name()
-			pointNames[s] = name
+		var p *pause
+		if pausable && a.jobs.following() == nil {
+			p = a.jobs.begin(j, a.Now(), mark.Fork)
 		}
-		if name != "" {
-			a.visit(n, name)
+		if p != nil {
+			a.pauseAt(p, "its start")
+		}
+		return func() { a.jobs.end(j, p) }
+	}
+}
+
+// pauseAt blocks a goroutine of a followed job if the job has reached the point of its pause.
+func (a *Aimer) pauseAt(p *pause, point string) {
+	if a.jobs.pass(p, point) {
+		select {
+		case <-p.resumed:
+		case <-p.job.node.Ended():
 		}
 	}
-	return func() { yield.Visit = nil }
 }
 
 // visit offers a goroutine at the named point to the lottery, and blocks it if a round takes it.
