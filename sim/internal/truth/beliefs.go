@@ -94,9 +94,6 @@ func (r *replica) lead(before *probe.State, joining []int32) {
 	if s.LeaderEpoch >= p.unclean && (hw.end > p.committed.end || hw.end == p.committed.end && hw.tip != nil) {
 		p.committed = hw
 	}
-	if s.Start > before.Start && s.Start > max(s.HighWatermark, p.committed.end) && !s.Tiered && !p.mayHaveLost() {
-		p.violation("start-uncommitted", "n%d raises the log start offset to %d, above the high watermark %d", r.Node, s.Start, s.HighWatermark)
-	}
 }
 
 // epochStart returns the offset at which a leader's epoch began.

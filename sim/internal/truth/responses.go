@@ -21,7 +21,6 @@ const (
 	errFencedInstanceID        = 82
 	errGroupSubscribedToTopic  = 86
 	errUnstableOffsetCommit    = 88
-	errTransactionalIDNotFound = 105
 	errFencedMemberEpoch       = 110
 	errStaleMemberEpoch        = 113
 )
@@ -32,8 +31,8 @@ const epochLeaveStatic = -2
 // handled is the state of a coordinator before a request.
 type handled struct {
 	probe.Coordinator
-	wallMs, timersMs int64
-	next             int64 // the log end offset
+	timersMs int64
+	next     int64 // the log end offset
 }
 
 // beat is a request of a member. typ is the type of group that the request requires, or "".
@@ -68,8 +67,8 @@ func (r *observer) Handling(req kmsg.Request) {
 	if t == nil || !r.Alive() {
 		return
 	}
-	wall, now, _ := r.source.Clock()
-	t.requests[req] = handled{r.source.Coordinator(), wall, now, r.state.Next}
+	_, now, _ := r.source.Clock()
+	t.requests[req] = handled{r.source.Coordinator(), now, r.state.Next}
 	if b, ok := beatOf(req); ok {
 		t.leaving[b.named] = t.leaving[b.named] || b.epoch < 0
 		if b.epoch == 0 && b.instance != nil {
