@@ -31,10 +31,13 @@ type lookups struct {
 	records  []history.Record // records that any client read, sorted by offset
 	low      int              // index of the first record that was never below a log start offset
 	greatest []int64          // greatest[i] is the highest timestamp of the permanent records in records[low:low+i+1]
+
+	transactional bool // the partition may have had transactions
 }
 
 func newLookups(r *run, p *partition) *lookups {
 	l := &lookups{run: r, p: p}
+	l.transactional = p.topic.Sparse && (!p.topic.Compacted || slices.ContainsFunc(p.produces, func(op *history.Op) bool { return op.Produce.Txn != "" }))
 	start, seen := int64(0), make(map[int64]struct{}, len(p.appends))
 	for _, op := range p.all() {
 		start = max(start, logStart(op))
@@ -68,7 +71,7 @@ func (l *lookups) permanent(record *history.Record) bool {
 
 // hidden reports whether an open transaction may have hidden committed offsets from a lookup.
 func (l *lookups) hidden(result *history.ListOffsets) bool {
-	return l.p.topic.Sparse && result.Committed
+	return l.transactional && result.Committed
 }
 
 // from returns the index of the first record at or after an offset.

@@ -1,6 +1,7 @@
 package plant
 
-// aimed returns the bugs that show only around a change of leader, which aimed faults cause often.
+// aimed returns the bugs that show only around a change of leader or an overlap of jobs, which aimed faults
+// cause often.
 func aimed() []Plant {
 	const role = "broker/replica/role.go"
 	return []Plant{
@@ -13,6 +14,11 @@ func aimed() []Plant {
 			Name: "load-ends-at-high-watermark", Scenario: "cluster", By: []string{"beliefs", "registers", "groups"},
 			About: "a new coordinator loads its log only up to the high watermark that it had as a follower",
 			Edits: []Edit{{"broker/shard/coordinator.go", "\thc.upTo, hc.started =", "\tst.Next = st.HighWatermark\n\thc.upTo, hc.started ="}},
+		},
+		{
+			Name: "cleaning-fails-after-retention", Scenario: "compaction", By: []string{"beliefs"},
+			About: "the cleaner abandons a log if retention deletes a segment that it is about to read",
+			Edits: []Edit{{"broker/seglog/logdir/cleanview.go", "(v.outdated() || !slices.Contains(v.p.segments(), v.segs[i]))", "v.outdated() && slices.Contains(v.segs, v.segs[i])"}},
 		},
 		{
 			Name: "follower-serves-old-epochs", Scenario: "cluster", By: []string{"log-order", "lookups", "retention", "beliefs"},

@@ -14,6 +14,11 @@ func encryption() []Plant {
 			Edits: []Edit{{"broker/shard/coordinator.go", "if err := h.seal(&p.Batch, &p.Data); err != nil {", "if err != nil {"}},
 		},
 		{
+			Name: "sealed-tombstones-stay", Scenario: "encryption", By: []string{"beliefs"},
+			About: "the tombstones and markers of an encrypted log never expire",
+			Edits: []Edit{{"broker/seglog/logdir/clean.go", "Tail: j.Tail, Away:", "Tail: j.Tail || c.opened, Away:"}},
+		},
+		{
 			Name: "cleaner-not-sealed", Scenario: "encryption", By: by,
 			About: "the log cleaner writes the retained records in plaintext",
 			Edits: []Edit{{"broker/seglog/logdir/reseal.go", "keys.Active() || c.opened {", "keys.Active() && !c.opened {"}},

@@ -3,6 +3,7 @@ package scenario
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/sim/world"
@@ -14,17 +15,21 @@ var diskAlarms = [...]string{
 	"replica-offline", "coordinator-load-failed", "metadata-snapshot-failed",
 }
 
+// missingKey is the text of an error that blames a key and not the disk. A broker can receive a batch
+// before the key server has opened its ring.
+const missingKey = "encryption key is not available"
+
 // checkAlarm reports a disk alarm in a run whose disks have kept all data. Such an alarm shows a
 // failure that the replicas would otherwise hide from clients.
 func (r *run) checkAlarm(n *world.Node, e event.Event) {
 	if !slices.Contains(diskAlarms[:], e.Kind()) {
 		return
 	}
-	// A script may damage disks without the injector, and a key service may fail.
-	if p := &r.plan; !r.drewFaults || p.CopiesLostMax > 0 || p.Secrets != nil {
+	if !r.drewFaults || r.plan.CopiesLostMax > 0 { // a script may damage disks without the injector
 		return
 	}
-	if !r.mayFillDisks() && r.disksSound() && r.losses.none(true) {
-		r.falseBelief("false-alarm", fmt.Sprintf("%s logs %s %v, although no disk has failed", n.Host, e.Kind(), e.Attrs()))
+	attrs := fmt.Sprint(e.Attrs())
+	if !strings.Contains(attrs, missingKey) && !r.filledDisks() && r.disksSound() && !r.losses.anyPowerLoss() {
+		r.falseBelief("false-alarm", fmt.Sprintf("%s logs %s %s, although no disk has failed", n.Host, e.Kind(), attrs))
 	}
 }

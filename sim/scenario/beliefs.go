@@ -24,7 +24,7 @@ const filesEvery = 1500 * time.Millisecond
 // newLedger returns the ledger that checks the nodes' beliefs and derived state.
 func (r *run) newLedger() *truth.Ledger {
 	return truth.New(truth.Config{
-		Sealed: r.plan.Secrets != nil, Groups: r.plan.groups, Report: r.falseBelief, CompactedLater: workload.ScratchTopic,
+		Decrypt: r.decrypt, Groups: r.plan.groups, Report: r.falseBelief, CompactedLater: workload.ScratchTopic,
 		Moment:       func(node int32, kind string) { r.trials.Offer(node, kind) },
 		Deleted:      func(id [16]byte) bool { return r.newestImage().Topic(id) == nil },
 		TierStart:    r.tierStart,
@@ -39,6 +39,17 @@ func (r *run) newLedger() *truth.Ledger {
 			return deleted || !intact || r.newestImage().Topic(p.TopicID) == nil
 		},
 	})
+}
+
+// decrypt implements truth.Config.Decrypt. A leader that is not ready yet has shown its rings to granted.
+func (r *run) decrypt(batch []byte, p probe.Partition) []byte {
+	if plain := r.keys.Open(batch, p.TopicID, p.Index); plain != nil {
+		return plain
+	}
+	for _, n := range r.world.Nodes() {
+		r.keys.Learn(n.Image())
+	}
+	return r.keys.Open(batch, p.TopicID, p.Index)
 }
 
 // falseBelief reports a violation to the checker beliefs.
@@ -129,10 +140,15 @@ func (r *run) recordWatermarks(stop <-chan struct{}) {
 
 // mayFillDisks reports whether a disk may become full.
 func (r *run) mayFillDisks() bool {
+	return r.filledDisks() || slices.Contains(r.plan.Faults.Names(), "disk-full")
+}
+
+// filledDisks reports whether a disk has been full, or is so small that it fills without a fault.
+func (r *run) filledDisks() bool {
 	for _, m := range r.world.Marks.All() {
 		if m.Name == "disk.full" && m.Fired > 0 { // an aimed fault need not be one of the plan's
 			return true
 		}
 	}
-	return slices.Contains(r.plan.Faults.Names(), "disk-full") || slices.ContainsFunc(r.plan.Nodes, func(n world.NodeConfig) bool { return n.CapacityBytes > 0 })
+	return slices.ContainsFunc(r.plan.Nodes, func(n world.NodeConfig) bool { return n.CapacityBytes > 0 })
 }

@@ -29,11 +29,11 @@ func cleaning(draw *rand.Rand, nodes []world.NodeConfig) {
 // tombstonesLast is a delete.retention.ms value that is longer than any run.
 const tombstonesLast = 3600_000
 
-// compacted makes the topics compacted, some with a compaction lag. Their tombstones never expire.
+// compacted makes the topics compacted, some with a compaction lag. Most tombstones expire during the run.
 func compacted(draw *rand.Rand, topics []workload.TopicSpec) []workload.TopicSpec {
 	for i := range topics {
 		topics[i].Compacted, topics[i].LagMs = true, OneOf[int64](draw, 0, 0, 2000)
-		topics[i].Tombstones, topics[i].TombstonesMs = OneOf(draw, 2, 6), tombstonesLast
+		topics[i].Tombstones, topics[i].TombstonesMs = OneOf(draw, 2, 6), OneOf[int64](draw, 0, 1000, tombstonesLast)
 		topics[i].RetentionMs, topics[i].RetentionBytes = -1, -1
 		topics[i].Configs = map[string]string{"min.cleanable.dirty.ratio": OneOf(draw, "0", "0.3"), "file.delete.delay.ms": OneOf(draw, "0", "1000")}
 	}

@@ -35,6 +35,7 @@ func (r *run) pollMetadata(stop <-chan struct{}) {
 // granted records the partition state that a new leader sees, because it may change before the next
 // poll.
 func (r *run) granted(n *world.Node, img *metaimage.Image, topic string, partition int32) {
+	r.keys.Learn(img)
 	if img != nil && len(r.world.Nodes()) > 1 {
 		r.states.Look(n.ID, img, topic, partition)
 	}

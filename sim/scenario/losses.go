@@ -149,13 +149,20 @@ func (l *losses) none(os bool) bool {
 	return len(l.lost)+len(l.damaged)+len(l.gaveUp) == 0 && (!os || len(l.power) == 0 && !l.killed)
 }
 
-// noneOf is like none for the replicas of one partition. A directory that went offline counts for all
-// partitions, because later partitions may have been assigned to it.
+// noneOf reports whether no replica of a partition has lost data. A kill loses none. A directory that went
+// offline counts for all partitions, because later partitions may have been assigned to it.
 func (l *losses) noneOf(f partitionKey, os bool, nodes []*world.Node) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	affected := slices.ContainsFunc(nodes, func(n *world.Node) bool { return l.affected(replicaKey{n.ID, f}, false, 0) })
-	return !affected && len(l.gaveUp) == 0 && (!os || len(l.power) == 0 && !l.killed)
+	return !affected && len(l.gaveUp) == 0 && (!os || len(l.power) == 0)
+}
+
+// anyPowerLoss reports whether a node has lost power.
+func (l *losses) anyPowerLoss() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.power) > 0
 }
 
 // markReported records that an election was reported to the checkers.

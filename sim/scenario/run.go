@@ -22,6 +22,7 @@ import (
 	"github.com/moldau/moldau/sim/internal/trial"
 	"github.com/moldau/moldau/sim/internal/truth"
 	"github.com/moldau/moldau/sim/schedule"
+	"github.com/moldau/moldau/sim/secrets"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
@@ -118,6 +119,7 @@ type run struct {
 	leads    *leadership
 	doubts   *doubts
 	ledger   *truth.Ledger
+	keys     secrets.Keys
 	trials   *trial.Trials // nil if they are off
 	aimer    *aim.Aimer
 	surveyor *surveyor

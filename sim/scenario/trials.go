@@ -27,7 +27,7 @@ func (r *run) attachTrials() {
 	}
 	r.trials = trial.New(trial.Config{
 		World: r.world, Ledger: r.ledger, Rand: r.streams.Stream("trials"), Now: r.watch.Latest, LogDir: r.recoveryOf, Lossy: nothingSurvives{},
-		Sound: r.disksSound, Report: r.falseBelief, Full: r.mayFillDisks(), Sealed: r.plan.Secrets != nil,
+		Sound: r.disksSound, Report: r.falseBelief, Full: r.mayFillDisks(),
 	})
 }
 

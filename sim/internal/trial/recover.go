@@ -92,7 +92,7 @@ func (c *dirCopy) checkStopped() error {
 				st.LogStart, st.End, st.HighWatermark, starts[name], ends[name], watermarks[name])
 		case known && !sameLog(&before, st):
 			err = fmt.Errorf("a clean restart changes the log from %+v to %+v", before, *st)
-		case !c.cfg.Sealed:
+		default:
 			err = CheckSegments(files, path.Join(c.path, name), st.LogStart, st.End, c.indexes)
 		}
 		if err != nil {

@@ -46,9 +46,8 @@ type Config struct {
 	Sound func() bool
 	// Report receives each violation.
 	Report func(anomaly, text string)
-	// Full is true if a disk may become full, so that index entries may be missing. Sealed is true if
-	// the batches may be encrypted.
-	Full, Sealed bool
+	// Full is true if a disk may become full, so that index entries may be missing.
+	Full bool
 }
 
 // Trials runs the trials of a run. The methods of a nil Trials do nothing.

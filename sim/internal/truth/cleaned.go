@@ -32,12 +32,13 @@ func (r *replica) readLog(segments [][]byte, end int64) (*stored, bool) {
 			if err != nil {
 				return nil, false
 			}
+			one := raw[:len(raw)-len(rest)]
 			if raw = rest; h.LastOffset() < log.start {
 				continue
 			}
 			if h.LastOffset() >= end {
 				end = log.end
-			} else if max(h.BaseOffset, log.start) != log.end || !r.readBatch(log, h) {
+			} else if max(h.BaseOffset, log.start) != log.end || !r.readBatch(log, h, one) {
 				return nil, false
 			}
 		}
@@ -47,7 +48,7 @@ func (r *replica) readLog(segments [][]byte, end int64) (*stored, bool) {
 }
 
 // readBatch adds a batch of a segment to log.
-func (r *replica) readBatch(log *stored, h *records.Batch) bool {
+func (r *replica) readBatch(log *stored, h *records.Batch, raw []byte) bool {
 	b := r.tip.at(h.BaseOffset)
 	switch {
 	case b == nil:
@@ -66,12 +67,13 @@ func (r *replica) readBatch(log *stored, h *records.Batch) bool {
 	case h.Check() != nil:
 		return false // other checkers report corruption
 	default:
-		if err := r.p.ledger.reader.Read(h); err != nil {
+		plain, err := r.p.decode(h, raw)
+		if err != nil {
 			r.p.violation("rewritten-batch", "n%d stores an invalid batch: %v", r.Node, err)
 			return false
 		}
-		r.checkRewritten(b, h)
-		for _, one := range h.Records {
+		r.checkRewritten(b, plain)
+		for _, one := range plain.Records {
 			log.add(h, h.BaseOffset+int64(one.Delta), h.Control || one.Value == nil)
 		}
 	}

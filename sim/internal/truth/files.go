@@ -60,7 +60,7 @@ func (r *replica) stable() bool {
 func (r *replica) withFiles(disk vfs.FS, check func(f *files, end int64)) {
 	p, l := r.p, r.p.ledger
 	l.mu.Lock()
-	before, cuts, stable, logs := r.state, r.cuts, r.stable(), (p.compacted || p.transactional) && !l.cfg.Sealed && !p.mirrored
+	before, cuts, stable, logs := r.state, r.cuts, r.stable(), (p.compacted || p.transactional) && !p.mirrored
 	l.mu.Unlock()
 	if !stable {
 		return

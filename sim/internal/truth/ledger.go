@@ -26,8 +26,8 @@ type Config struct {
 	MayHaveLost func(p probe.Partition, synced bool) bool
 	// Moment, if not nil, is called when a power loss of the node would be an informative test.
 	Moment func(node int32, kind string)
-	// Sealed is true if batches may be encrypted. The checks that need records are then skipped.
-	Sealed bool
+	// Decrypt returns the plain form of an encrypted batch, or nil if no key decrypts it.
+	Decrypt func(batch []byte, p probe.Partition) []byte
 	// CompactedLater names a topic whose cleanup policy may change to compact.
 	CompactedLater string
 	// IDExpiration is the idle time after which a transactional ID may expire, or 0 if none may. Expired
@@ -82,7 +82,7 @@ func (l *Ledger) ForcedAbort(producer int64, epoch int16) {
 	l.forced[decision{producer, epoch, aborted}] = true
 }
 
-// Corrupted excuses all violations in the partition with the given directory name, because a fault
+// Corrupted excuses most violations in the partition with the given directory name, because a fault
 // has silently changed its data. An empty name means all partitions.
 func (l *Ledger) Corrupted(name string) {
 	l.mu.Lock()
@@ -153,10 +153,20 @@ func (l *Ledger) partition(id probe.Partition) *partition {
 
 // violation reports a violation unless corruption explains it.
 func (p *partition) violation(anomaly, format string, args ...any) {
-	if !p.reported[anomaly] && !p.ledger.corrupt[p.name] && !p.ledger.corrupt[""] {
+	corrupt := p.ledger.corrupt[p.name] || p.ledger.corrupt[""]
+	if !p.reported[anomaly] && (!corrupt || independentOfFiles(anomaly)) {
 		p.reported[anomaly] = true
 		p.ledger.cfg.Report(anomaly, p.name+": "+fmt.Sprintf(format, args...))
 	}
+}
+
+// independentOfFiles reports whether an anomaly concerns only the messages between replicas.
+func independentOfFiles(anomaly string) bool {
+	switch anomaly {
+	case "commit-without-log", "joins-without-log", "joins-while-fenced", "watermark-stalled":
+		return true
+	}
+	return false
 }
 
 // mayHaveLost reports whether records that were committed may be missing.

@@ -1,6 +1,7 @@
 package truth
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/moldau/moldau/internal/simhook/probe"
@@ -175,7 +176,7 @@ func (r *replica) append(raw []byte) {
 			return
 		}
 		if r.state.Leading {
-			r.write(h, raw)
+			r.write(h, raw[:len(raw)-len(rest)])
 		} else if !r.copy(h) {
 			cleaned = true
 		}
@@ -195,10 +196,8 @@ func (r *replica) write(h *records.Batch, raw []byte) {
 	b := newBatch(h, raw)
 	l.serial++
 	b.serial = l.serial
-	if !h.Control && (!p.compacted || l.cfg.Sealed) || l.reader.Read(h) != nil {
+	if !h.Control && !p.compacted || !r.takeRecords(b, h, raw) {
 		p.opaque = true
-	} else {
-		b.take(h, p.Topic == offsetsTopic || p.Topic == transactionsTopic)
 	}
 	if r.tip != nil && r.tip.end != b.base {
 		r.tip = nil
@@ -208,6 +207,21 @@ func (r *replica) write(h *records.Batch, raw []byte) {
 	p.transactional = p.transactional || h.Transactional
 	r.checkWrite(b)
 	r.checkGroups(b)
+}
+
+// takeRecords gives b the records of the batch h, and reports whether they are readable.
+func (r *replica) takeRecords(b *batch, h *records.Batch, raw []byte) bool {
+	p := r.p
+	plain, err := p.decode(h, raw)
+	if errors.Is(err, errSealed) {
+		p.violation("unknown-key", "n%d appends offset %d: %v", r.Node, b.base, err)
+	}
+	if err != nil {
+		return false
+	}
+	b.format = formatOf(plain)
+	b.take(plain, p.Topic == offsetsTopic || p.Topic == transactionsTopic)
+	return true
 }
 
 // copy records a batch that a follower appends. It reports whether the batch is unchanged since a

@@ -130,7 +130,7 @@ const maxTimestampAt = 35
 func newBatch(h *records.Batch, raw []byte) *batch {
 	return &batch{
 		base: h.BaseOffset, end: h.LastOffset() + 1, crc: h.CRC, control: h.Control, timestamp: int64(binary.BigEndian.Uint64(raw[maxTimestampAt:])),
-		producer: h.ProducerID, producerEpoch: h.ProducerEpoch, lastSequence: lastSequence(h), format: formatOf(h),
+		producer: h.ProducerID, producerEpoch: h.ProducerEpoch, lastSequence: lastSequence(h),
 	}
 }
 

@@ -68,6 +68,11 @@ func TestAnomalies(t *testing.T) {
 			follower.append(t, 0)
 			leader.commit()
 		}},
+		{"commit-without-log", func(t *testing.T, leader, follower *node) {
+			leader.ledger().Corrupted("t-0")
+			follower.append(t, 1) // corruption explains the unknown batch, but not the commit
+			leader.commit()
+		}},
 		{"watermark-adopted", func(t *testing.T, _, follower *node) {
 			follower.append(t, 0)
 			follower.commit()
