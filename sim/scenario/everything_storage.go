@@ -47,7 +47,7 @@ func (c *combination) addRetention() {
 func (c *combination) addCompaction() {
 	c.cleanAll()
 	t := &compacted(c.Rand, c.Topics[outputTopic:trimmedTopic])[0]
-	t.Keys = OneOf(c.Rand, 0, 0, 200)
+	t.Keys, t.TombstonesMs = OneOf(c.Rand, 0, 0, 200), tombstonesLast
 	if !c.has("mirroring") { // a mirror must not lag by more than delete.retention.ms
 		t.TombstonesMs = c.edgeOf("delete.retention.ms", 0, 2000)
 	}
