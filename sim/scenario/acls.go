@@ -64,7 +64,7 @@ func loginListener(id int32) []config.Property {
 
 // changeACLs runs a client that changes users and ACLs until the run is over.
 func changeACLs(s *Stage, pause time.Duration) {
-	r := &aclChanger{pause: pause, image: s.image, nodes: map[string]int32{}, fenced: map[string]bool{}}
+	r := &aclChanger{pause: pause, world: s.World, image: s.image, nodes: map[string]int32{}, fenced: map[string]bool{}}
 	for _, n := range s.World.Nodes() {
 		r.open = append(r.open, n.Address())
 		at := fmt.Sprintf("%s:%d", n.Host, loginPort)
@@ -95,6 +95,9 @@ type aclChanger struct {
 	image  func() *metaimage.Image
 	nodes  map[string]int32 // by address with authentication
 	fenced map[string]bool
+	// stale is set if one of them was running, so that a write may reach it.
+	stale bool
+	world *world.World
 
 	denied       map[string]bool // by record value
 	read, landed int64
@@ -202,9 +205,9 @@ func (r *aclChanger) write(ctx context.Context, user, why string) {
 	value := user + " " + why
 	err = client.ProduceSync(ctx, &kgo.Record{Topic: guarded, Value: []byte(value)}).FirstErr()
 	switch {
-	case why != "" && (err == nil || errors.Is(err, kerr.TopicAuthorizationFailed)):
+	case why != "" && (err == nil && !r.stale || errors.Is(err, kerr.TopicAuthorizationFailed)):
 		r.denied[value] = true
-	case why == "" && errors.Is(err, kerr.TopicAuthorizationFailed):
+	case why == "" && !r.stale && errors.Is(err, kerr.TopicAuthorizationFailed):
 		r.late++
 		r.on.Trace(user + " is authorized to write but was denied")
 	}
@@ -249,8 +252,10 @@ func (r *aclChanger) until(ctx context.Context, change func(context.Context) err
 	for once = true; ctx.Err() == nil; once = false {
 		if change(ctx) == nil {
 			img := r.image()
+			r.stale = false
 			for _, at := range r.closed {
 				r.fenced[at] = !img.Broker(r.nodes[at]).Available()
+				r.stale = r.stale || r.fenced[at] && r.world.Node(r.nodes[at]).Image() != nil
 			}
 			return once
 		}

@@ -41,7 +41,7 @@ func selfRepair() Scenario {
 			}
 			g.scrub()
 			g.addClients(clusterClients)
-			g.Script = rotAndCrash
+			g.Script = func(s *Stage) { rotAndCrash(s, false) }
 		}),
 	}
 }
@@ -55,7 +55,9 @@ func (g *generator) scrub() {
 	g.keepsRecords = true // brokers do not repair deleted batches, but the final scan reads them
 }
 
-func rotAndCrash(s *Stage) {
+// rotAndCrash corrupts replicas while one node crashes. If keepsOffsets is set, it spares the base offsets
+// in the clients' topics.
+func rotAndCrash(s *Stage, keepsOffsets bool) {
 	nodes := s.World.Nodes()
 	first := s.Rand.IntN(len(nodes))
 	crashing, spared := nodes[first], nodes[(first+1)%len(nodes)]
@@ -74,7 +76,7 @@ func rotAndCrash(s *Stage) {
 		}
 		for _, n := range nodes {
 			if s.Rand.IntN(2) == 0 && (!compacted || n != spared && slices.Contains(s.replicasOf(f), spared.ID)) {
-				s.rot(n, f, topic.Spec.Compacted && f.topic != groupsTopic)
+				s.rot(n, f, (keepsOffsets || topic.Spec.Compacted) && f.topic != groupsTopic)
 			}
 		}
 	}

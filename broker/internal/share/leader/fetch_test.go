@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/broker/internal/share/window"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/disk/memfs"
 )
 
 // TestDelivery checks that only the owner of a lock can acknowledge a record, and that the state is
@@ -117,5 +118,18 @@ func TestDelayHeader(t *testing.T) {
 		w.wantFetch(a, "")
 		w.pass(time.Second)
 		w.wantFetch(a, "0-0#1")
+	})
+}
+
+// TestCorruptBatchIsNotAcquired checks that no member gets a batch with a wrong checksum, which it would reject.
+func TestCorruptBatchIsNotAcquired(t *testing.T) {
+	run(t, nil, func(w *world) {
+		w.produce("0", "1")
+		w.pass(time.Minute)
+		file, err := w.fsys.Open("d/jobs-0/00000000000000000000.log")
+		w.check(err)
+		defer file.Close()
+		file.(memfs.Damager).Damage([]byte{0xff}, batch.HeaderSize+1)
+		w.wantFetch(w.open("a"), "KAFKA_STORAGE_ERROR")
 	})
 }

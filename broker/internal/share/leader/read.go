@@ -159,19 +159,29 @@ func (r *reader) corrupt(cause error) error {
 // a retry nor a repair can change that.
 var errMalformed = errors.New("the producer sent a malformed batch")
 
+// verified returns the batch at a position, after checking its checksum.
+func (r *reader) verified(position int64, h batch.Header) ([]byte, error) {
+	raw, err := r.bytes(position, h.Size())
+	if err != nil {
+		return nil, err
+	}
+	if again, err := batch.ParseHeader(raw); err != nil || again != h { // the two reads returned different bytes
+		return nil, r.corrupt(errors.Join(err, batch.ErrPartial))
+	}
+	if err := batch.CheckCRC(raw); err != nil {
+		return nil, r.corrupt(err)
+	}
+	return raw, nil
+}
+
 // records visits the records of the batch at a position. If it returns errMalformed, it has visited no
 // record.
 func (r *reader) records(host Host, position int64, h batch.Header, visit func(*batch.Record)) error {
-	raw, err := r.bytes(position, h.Size())
+	raw, err := r.verified(position, h)
 	if err != nil {
 		return err
 	}
-	if again, err := batch.ParseHeader(raw); err != nil || again != h { // the two reads returned different bytes
-		return r.corrupt(errors.Join(err, batch.ErrPartial))
-	}
-	if err = batch.CheckCRC(raw); err == nil {
-		h, raw, err = r.log.Keys().Plain(h, raw, r.log.ID())
-	}
+	h, raw, err = r.log.Keys().Plain(h, raw, r.log.ID())
 	if err == nil && host.Records(h, raw, visit) != nil {
 		return errMalformed
 	}
@@ -192,11 +202,15 @@ type scan struct {
 	transactional []batch.Header
 }
 
-// run reads batch headers up to the last wanted offset.
+// run verifies the batches up to the last wanted offset. A consumer would reject a corrupt batch, and the
+// group would not receive its records after the repair.
 func (sc *scan) run(wanted []window.Range) error {
 	sc.positions = append(sc.positions, 0)
 	for position, unwanted := int64(0), 0; position < sc.reader.ext.Len && len(wanted) > 0; {
 		h, err := sc.reader.header(position)
+		if err == nil {
+			_, err = sc.reader.verified(position, h)
+		}
 		if err != nil {
 			return err
 		}

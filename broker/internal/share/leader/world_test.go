@@ -36,6 +36,7 @@ var jobs = kafka.TopicPartition{Topic: kafka.UUID{0: 1}}
 type world struct {
 	t       *testing.T
 	s       *Service
+	fsys    *memfs.FS
 	manager *shard.Manager
 	offset  int64 // of the next metadata record
 
@@ -52,8 +53,9 @@ func run(t *testing.T, properties config.Map, test func(*world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		clk, stop := sysclock.New(), make(chan struct{})
-		dir := openDir(t, clk)
-		w := &world{t: t, coordinator: state.New()}
+		fsys := memfs.New()
+		dir := openDir(t, fsys, clk)
+		w := &world{t: t, fsys: fsys, coordinator: state.New()}
 		w.manager = shard.NewManager(shard.Config{
 			NodeID: 1, Shards: 1, Clock: clk, Events: event.Discard{}, Dirs: []*logdir.Dir{dir}, Stall: time.Minute,
 			Topic: func(*metaimage.Image, string) shard.TopicConfig {
@@ -85,8 +87,7 @@ func run(t *testing.T, properties config.Map, test func(*world)) {
 	})
 }
 
-func openDir(t *testing.T, clk *sysclock.Clock) *logdir.Dir {
-	fsys := memfs.New()
+func openDir(t *testing.T, fsys *memfs.FS, clk *sysclock.Clock) *logdir.Dir {
 	if err := fsys.MkdirAll("d"); err != nil {
 		t.Fatal(err)
 	}
