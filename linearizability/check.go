@@ -56,6 +56,7 @@ var checkers = [...]struct {
 	{"shares", checkShares},
 	{"tiers", checkTiers},
 	{"beliefs", checkBeliefs},
+	{"causes", checkCauses},
 	{"deadlines", checkDeadlines},
 }
 

@@ -20,6 +20,7 @@
 //	                  ├─> shares       queues: no loss, one holder, final acknowledgements
 //	                  ├─> tiers        objects exist, join, and are removed in the end
 //	                  ├─> beliefs      the nodes' memory and files against the truth
+//	                  ├─> causes       each error that a client receives has a cause
 //	                  ├─> deadlines    the work that is due while there are no faults
 //	                  └─> transactions atomicity, exactly-once processing, fencing
 //
@@ -227,6 +228,11 @@
 //
 // The states of the nodes are too large for a history, so the run compares them with the truth and
 // records the differences. This checker reports them. See package sim/internal/truth.
+//
+// # causes
+//
+// The run looks for the cause of each error that a client receives, and records the errors that have
+// none. This checker reports them. See package sim/internal/causes.
 //
 // # Performance
 //

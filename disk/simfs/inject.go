@@ -20,6 +20,10 @@ func (fsys *FS) begin(op simcore.Op, name string) error {
 		return nil
 	}
 	delay, held := d.waits(op, name)
+	if held != nil || delay > d.config.SyncLatency {
+		since := d.base.Now()
+		defer func() { d.marks.kind[Slow].Lasted(d.config.Node, name, since, d.base.Now()) }()
+	}
 	if held != nil {
 		d.marks.hang.Hit(d.config.Node + ":" + name)
 		fsys.fence.Wait(held)

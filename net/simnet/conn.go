@@ -36,6 +36,11 @@ type pair struct {
 	stale          bool // one end's host restarted without it, so writes cause a reset
 	awaitsResponse bool // the client wrote last
 	tap            Tap  // may be nil
+
+	// failure is the fault that has reset or silenced the connection, or nil. It affects the client from
+	// its next use of the connection, at usedAt, until it closes the connection.
+	failure *simcore.Counter
+	usedAt  instant
 }
 
 // inUse reports whether the client is waiting for a response, or bytes are in flight.
@@ -61,7 +66,7 @@ type conn struct {
 func (f *Fabric) newPair(client, server *View, clientAddr, serverAddr string) *pair {
 	to := newPipe(f.link(client.host, server.host))
 	back := newPipe(f.link(server.host, client.host))
-	p := &pair{}
+	p := &pair{usedAt: held}
 	p.client = &conn{fabric: f, view: client, pair: p, in: back, out: to, local: clientAddr, remote: serverAddr}
 	p.server = &conn{fabric: f, view: server, pair: p, in: to, out: back, local: serverAddr, remote: clientAddr, accepted: true}
 	to.from, back.from = p.client, p.server
@@ -215,9 +220,11 @@ func (c *conn) finish(fault fault, done, all int64) (int64, error) {
 		} else {
 			c.resetBoth(now)
 		}
+		c.pair.usedAt = min(c.pair.usedAt, now)
 		return all, nil
 	case fault.reset:
 		f.marks.reset.Hit(fmt.Sprintf("%s>%s after %d of %d bytes", c.local, c.remote, done, all))
+		c.fail(f.marks.reset, now)
 		c.out.sendReset(c.out.arrival(now, 0), false)
 		c.in.sendReset(now, true)
 		return done, ErrReset
@@ -233,6 +240,9 @@ func (c *conn) write(p []byte) (done int, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	c.tap(p)
+	if c.pair.failure != nil {
+		c.pair.usedAt = min(c.pair.usedAt, f.now())
+	}
 	for done < len(p) {
 		room, err := c.space(false)
 		if err != nil {

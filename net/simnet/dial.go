@@ -164,6 +164,7 @@ func (d *dialing) attempt() (*conn, error) {
 	if !refused && len(l.backlog) >= l.view.host.backlogMax {
 		f.mu.Unlock()
 		f.marks.backlog.Hit(d.address)
+		d.there.impaired(f.marks.backlog, f.now(), f.now()+instant(retryEvery))
 		return nil, errAgain
 	}
 	if refused {
@@ -194,6 +195,7 @@ func (d *dialing) listener() (l *listener, refused bool) {
 	}
 	if d.there.from != to && (to.refuse || happens(f.draw.refuse, d.there.props.RefuseShare)) {
 		f.marks.refused.Hit(d.address)
+		d.there.impaired(f.marks.refused, f.now(), f.now())
 		return nil, true
 	}
 	return l, false

@@ -1,5 +1,7 @@
 package simnet
 
+import "github.com/moldau/moldau/internal/simhook/simcore"
+
 // This file implements the ways in which a connection ends. The caller of each method must hold the
 // fabric's mu.
 
@@ -33,6 +35,10 @@ func (c *conn) vanish(now instant) {
 
 // leave marks one end as closed and wakes its reader and writer.
 func (c *conn) leave() {
+	if p := c.pair; p.failure != nil && !c.accepted {
+		now := c.fabric.now()
+		c.out.link.impaired(p.failure, min(p.usedAt, now), now)
+	}
 	c.closed = true
 	c.in.readerClosed = true
 	c.in.dropped += c.in.length - c.in.ready
@@ -45,8 +51,19 @@ func (c *conn) leave() {
 	}
 }
 
+// fail records the fault that ends the connection.
+func (c *conn) fail(fault *simcore.Counter, now instant) {
+	p := c.pair
+	p.failure = fault
+	if p.awaitsResponse || p.inUse() {
+		p.usedAt = min(p.usedAt, now)
+	}
+	c.out.link.impaired(fault, now, now)
+}
+
 // silence stops all further arrivals at both ends.
 func (c *conn) silence(now instant) {
+	c.fail(c.fabric.marks.halfOpen, now)
 	for _, p := range []*pipe{c.in, c.out} {
 		if !p.silent {
 			p.advance(now)
@@ -57,6 +74,7 @@ func (c *conn) silence(now instant) {
 
 // resetBoth immediately resets both ends, and discards the bytes in flight.
 func (c *conn) resetBoth(now instant) {
+	c.fail(c.fabric.marks.reset, now)
 	c.in.sendReset(now, true)
 	c.out.sendReset(now, true)
 }

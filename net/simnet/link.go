@@ -118,6 +118,9 @@ func (l *link) transit(now instant, n int) instant {
 	if l.late = takes > instant(l.fabric.normal.Delay+l.fabric.normal.Jitter); l.late {
 		l.fabric.marks.delay.Add()
 	}
+	if l.late || left > now {
+		l.impaired(l.fabric.marks.delay, now, left+takes)
+	}
 	return left + takes
 }
 
@@ -153,6 +156,9 @@ func (f *Fabric) refresh(l *link) {
 	}
 	now, since := f.now(), l.since
 	l.blocked, l.since = blocked, now
+	if !blocked {
+		l.impaired(f.marks.partition, since, now+instant(retransmitMax))
+	}
 	for _, pair := range f.pairs {
 		for _, p := range []*pipe{pair.client.out, pair.server.out} {
 			switch {
@@ -171,3 +177,9 @@ func (f *Fabric) refresh(l *link) {
 
 // blocks marks that the link's block affected an operation.
 func (l *link) blocks(what string) { l.why.Hit(l.from.name + ">" + l.to.name + " " + what) }
+
+// impaired reports the time during which a fault affects the link's traffic.
+func (l *link) impaired(fault *simcore.Counter, from, to instant) {
+	origin := l.fabric.origin
+	fault.Lasted(l.from.name, l.to.name, origin.Add(time.Duration(from)), origin.Add(time.Duration(to)))
+}

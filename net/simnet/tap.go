@@ -34,11 +34,13 @@ func (w Written) Held() bool { return w.pipe.holding }
 func (w Written) Hold(from int) (release func()) {
 	p := w.pipe
 	p.holding, p.passing = true, p.length+from
+	f := p.link.fabric
+	since := f.now()
 	return func() {
-		f := p.link.fabric
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		p.holding = false
+		p.link.impaired(f.marks.delay, since, f.now())
 		if p.finSent && !p.silent { // a reader may drop a request if the end follows immediately
 			p.fin = max(p.fin, f.now()+upTo(f.draw.heal, finDelayMax))
 		}

@@ -37,7 +37,7 @@ func ParseOptions(text string) (c Changes, err error) {
 		case "faults":
 			c.Faults = strings.Split(value, ",")
 			_, err = changed(fault.Swarm{}, c.Faults, 1)
-		case "beliefs", "audits", "trials", "sleepers", "races", "laggards", "deadlines":
+		case "beliefs", "causes", "audits", "trials", "sleepers", "races", "laggards", "deadlines":
 			err = c.Checks.set(key, value)
 		case "features":
 			c.Checks.features, err = value, checkFeatures(value)
@@ -52,7 +52,7 @@ func ParseOptions(text string) (c Changes, err error) {
 		default:
 			var known bool
 			if known, err = c.Reduction.Set(key, value); !known {
-				err = fmt.Errorf("unknown key %q; valid options are faults=none,name,name:2s,-name, features=none,all,name,-name, aim=hold,stall, without=rule,rule, bounds=none,all,name,name:3,-name, schedule=uniform:8, beliefs=none, audits=none, trials=none, sleepers=all, races=all, laggards=all, deadlines=all, rounds=kill@3120.14, idle=c1,c2, nodes=1 and heal=all", key)
+				err = fmt.Errorf("unknown key %q; valid options are faults=none,name,name:2s,-name, features=none,all,name,-name, aim=hold,stall, without=rule,rule, bounds=none,all,name,name:3,-name, schedule=uniform:8, beliefs=none, causes=all, audits=none, trials=none, sleepers=all, races=all, laggards=all, deadlines=all, rounds=kill@3120.14, idle=c1,c2, nodes=1 and heal=all", key)
 			}
 		}
 		if err != nil {
@@ -69,6 +69,8 @@ type Checks struct {
 	NoBeliefs bool
 	// NoAudits turns off the audits in the broker.
 	NoAudits bool
+	// Causes selects the checker of errors. If it is empty, the scenario decides.
+	Causes string
 	// Trials selects the trial recoveries.
 	Trials string
 	// Deadlines selects the calm phases and the model of due work. If it is empty, the scenario decides.
@@ -83,7 +85,7 @@ type Checks struct {
 	features string // changes the features of the scenario everything
 }
 
-// set applies the option beliefs, audits, trials, sleepers, races or laggards.
+// set applies the option beliefs, causes, audits, trials, sleepers, races or laggards.
 func (c *Checks) set(key, value string) error {
 	if value != "all" && value != "none" {
 		return fmt.Errorf("invalid value %q for %s: must be all or none", value, key)
@@ -93,6 +95,8 @@ func (c *Checks) set(key, value string) error {
 		c.NoBeliefs = value == "none"
 	case "audits":
 		c.NoAudits = value == "none"
+	case "causes":
+		c.Causes = value
 	case "deadlines":
 		c.Deadlines = value
 	case "trials":

@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/aim"
 	"github.com/moldau/moldau/sim/internal/bounds"
+	"github.com/moldau/moldau/sim/internal/causes"
 	"github.com/moldau/moldau/sim/internal/replay"
 	"github.com/moldau/moldau/sim/internal/setup"
 	"github.com/moldau/moldau/sim/internal/trial"
@@ -122,6 +123,7 @@ type run struct {
 	keys     secrets.Keys
 	trials   *trial.Trials // nil if they are off
 	aimer    *aim.Aimer
+	causes   *causes.Log // nil if the checker is off
 	surveyor *surveyor
 	scanner  *workload.Scanner
 	raft     *workload.RaftScanner
@@ -217,6 +219,7 @@ func (r *run) build() (err error) {
 		return broken("%w", err)
 	}
 	r.origin = r.watch.Latest()
+	r.causes = r.newCauses()
 	r.promiseRecords()
 	r.setSchedule()
 	r.setBounds()
@@ -225,9 +228,10 @@ func (r *run) build() (err error) {
 	r.world = world.New(world.Config{
 		Timebase: r.meter, Streams: r.streams.Sub("world"), Trace: r.trace, Event: r.event, CopiesLostMax: r.plan.CopiesLostMax, Out: r.o.Without,
 		DiskStruck: r.onDiskFault, DirectoryGone: r.directoryGone, Elected: r.elected, Unsound: r.unsound, Leads: r.led, Controls: r.controls, Granted: r.granted,
-		LogCut: r.doubts.cutAt, Leaderless: r.doubts.withoutLeader, Observe: r.observe,
+		LogCut: r.doubts.cutAt, Leaderless: r.doubts.withoutLeader, Observe: r.observeReplicas,
 	})
 	r.world.Fabric.SetNormal(r.plan.Net)
+	r.world.Marks.Spans = r.causes.Span
 	r.attachAim()
 	r.attachTrials()
 	r.shortenLag()
@@ -255,6 +259,7 @@ func (r *run) over(what string, count int64) {
 func (r *run) trace(lane, what string) {
 	r.meter.Event()
 	r.recorder.Trace(lane, what)
+	r.causes.Trace(lane, what)
 }
 
 // env returns the environment for an actor that runs on its own host until stop is closed.
@@ -268,13 +273,13 @@ func (r *run) env(name string, stop <-chan struct{}) *workload.Env {
 	return &workload.Env{
 		Network: r.world.Fabric.Join(name, nil), Clock: simclock.New(r.meter, nil).Boot(nil),
 		Rand: r.streams.Stream("client/" + name), Recorder: r.recorder, Bootstrap: bootstrap, Name: name,
-		Calm: r.calm, Stop: stop, Clings: r.clings(name),
+		Calm: r.calm, Stop: stop, Clings: r.clings(name), Causes: r.causes,
 	}
 }
 
 // runPhases executes the phases of the run in order.
 func (r *run) runPhases() error {
-	for _, phase := range []func() error{r.start, r.create, r.work, r.heal, r.progress, r.rejoin, r.served, r.quiet, r.repaired, r.finish} {
+	for _, phase := range []func() error{r.start, r.create, r.work, r.heal, r.progress, r.rejoin, r.served, r.quiet, r.repaired, r.finish, r.checkCauses} {
 		if err := phase(); err != nil {
 			return err
 		}

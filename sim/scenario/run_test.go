@@ -26,13 +26,13 @@ var (
 	scenarioFlag = flag.String("scenario", "", "run this scenario alone")
 	durationFlag = flag.Duration("duration", 15*time.Second, "virtual time during which clients run and faults are injected")
 	faultsFlag   = flag.String("faults", "", "faults to add, or with '-' to leave out; none")
-	optionsFlag  = flag.String("options", "aim=none beliefs=none", "the options aim, beliefs and sleepers")
+	optionsFlag  = flag.String("options", "aim=none beliefs=none causes=none", "the options aim, beliefs, causes and sleepers")
 	keepFlag     = flag.String("keep", "", "directory for what runs write")
 )
 
 // TestSeeds runs the scenarios in a synctest bubble on all CPUs. The seed does not determine the
 // schedule, but the race detector can observe it. A failure cannot be replayed, so the search for rare
-// violations with aimed faults and beliefs is left to the guests.
+// violations with aimed faults, beliefs and causes is left to the guests.
 func TestSeeds(t *testing.T) {
 	for _, s := range scenario.All() {
 		if *scenarioFlag != "" && s.Name != *scenarioFlag || s.Libraries {

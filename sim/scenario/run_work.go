@@ -67,6 +67,7 @@ func (r *run) work() error {
 	}
 	for i, actor := range actors {
 		env := r.env(hosts[i], r.stop)
+		r.causes.Actor(hosts[i], actor)
 		if r.idle(hosts[i]) {
 			continue // the host remains, so that faults draw the same peers
 		}

@@ -91,7 +91,7 @@ func (c *client) link(node int32) *link {
 		c.stale = true // a refresh may return the node again
 		return c.link(anyNode)
 	}
-	conn, err := c.env.Network.Dial(addr, min(dialLimit, c.limit), c.env.Stop)
+	l, err := dial(c.env, node, addr, min(dialLimit, c.limit))
 	if err != nil {
 		// Forget the node's leaderships until the next refresh. Otherwise one step would wait for the
 		// dial timeout once for each partition of an offline node.
@@ -99,7 +99,6 @@ func (c *client) link(node int32) *link {
 		c.failed(fmt.Errorf("connect to %s: %w", addr, err))
 		return nil
 	}
-	l := newLink(c.env, node, addr, conn)
 	c.links = append(c.links, l)
 	if c.versions.supported == nil && !c.learnVersions(l) {
 		return nil

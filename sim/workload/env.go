@@ -6,9 +6,10 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/net/transport"
+	"github.com/moldau/moldau/sim/internal/causes"
 )
 
-// Env is the environment of one actor. All fields except Calm and Clings are required. Actors do not share an
+// Env is the environment of one actor. All fields except Calm, Clings and Causes are required. Actors do not share an
 // Env.
 type Env struct {
 	Network   transport.Network // the network as seen from the client's host
@@ -26,6 +27,8 @@ type Env struct {
 	Stop <-chan struct{}
 	// Clings, if not nil, draws when the actor keeps using a former leader or coordinator.
 	Clings *rand.Rand
+	// Causes, if not nil, receives every request with its response or its failure.
+	Causes *causes.Log
 }
 
 // Actor is one client of a run.

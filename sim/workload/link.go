@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/net/transport"
+	"github.com/moldau/moldau/sim/internal/causes"
 )
 
 const (
@@ -36,6 +37,7 @@ type link struct {
 	node      int32
 	addr      string
 	conn      transport.Conn
+	log       *causes.Conn
 	formatter *kmsg.RequestFormatter
 	frame     []byte
 	over      chan struct{} // closed when the reader has exited
@@ -66,15 +68,32 @@ func (c *call) unknown() history.Outcome {
 	return history.OutcomeFailed
 }
 
-// newLink returns a link that owns conn.
-func newLink(env *Env, node int32, addr string, conn transport.Conn) *link {
+// dial connects to a node.
+func dial(env *Env, node int32, addr string, limit time.Duration) (*link, error) {
+	log := env.Causes.Dial(env.Name, addr)
+	conn, err := env.Network.Dial(addr, limit, env.Stop)
+	if err != nil {
+		log.End(endingOf(err, causes.Unreachable, causes.Unreachable))
+		return nil, err
+	}
 	l := &link{
 		next: bound.Raise[int32]("client.correlation-id", 0, math.MaxInt32),
-		env:  env, node: node, addr: addr, conn: conn, over: make(chan struct{}),
+		env:  env, node: node, addr: addr, conn: conn, log: log, over: make(chan struct{}),
 		formatter: kmsg.NewRequestFormatter(kmsg.FormatterClientID(env.Name)),
 	}
 	go l.read()
-	return l
+	return l, nil
+}
+
+// endingOf classifies the error that has ended a connection or a connection attempt.
+func endingOf(err error, timeout, other causes.Ending) causes.Ending {
+	switch {
+	case errors.Is(err, errGivenUp), errors.Is(err, transport.ErrClosed):
+		return causes.Abandoned
+	case errors.Is(err, errTimeout), errors.Is(err, transport.ErrTimeout):
+		return timeout
+	}
+	return other
 }
 
 // isDead reports whether the connection has ended.
@@ -123,6 +142,7 @@ func (l *link) post(req kmsg.Request, limit time.Duration) (whole, part bool) {
 func (l *link) write(req kmsg.Request, id int32, limit time.Duration) bool {
 	l.env.Recorder.requests.Add(1)
 	l.frame = l.formatter.AppendRequest(l.frame[:0], req, id)
+	l.log.Request(id, req)
 	err := l.conn.SetWriteTimeout(limit)
 	if err == nil {
 		_, err = l.conn.Write(l.frame)
@@ -158,6 +178,7 @@ func (l *link) roundTripUntil(req kmsg.Request, limit time.Duration, stop <-chan
 
 // end marks the connection as dead and fails all of its calls.
 func (l *link) end(err error) {
+	l.log.End(endingOf(err, causes.TimedOut, causes.Closed))
 	_ = l.conn.Close() // stops the reader and the peer's reader
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -219,7 +240,7 @@ func (l *link) readOne(from *bufio.Reader) error {
 	if err != nil {
 		return l.fail(fmt.Errorf("%s sent an invalid %s v%d response: %w", l.addr, kmsg.NameForKey(c.req.Key()), c.req.GetVersion(), err))
 	}
-	l.checkCodes(resp)
+	l.log.Response(id, resp)
 	l.waiting = l.waiting[1:]
 	c.resp, c.at = resp, at
 	close(c.done)

@@ -81,12 +81,9 @@ func (r *metadataReader) connected(s *controllerCursor) bool {
 		s.link.close(errGivenUp)
 		s.link = nil
 	}
-	conn, err := r.env.Network.Dial(s.Address, r.Timeout, r.env.Stop)
-	if err != nil {
-		return false
-	}
-	s.link = newLink(r.env, s.Node, s.Address, conn)
-	return true
+	var err error
+	s.link, err = dial(r.env, s.Node, s.Address, r.Timeout)
+	return err == nil
 }
 
 // fetch fetches once from one controller. A standby controller that knows the active one rejects

@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/rejections"
 )
 
 const (
@@ -123,7 +124,7 @@ func (p *prober) coordinate(req kmsg.Request, least, most int16) kmsg.Response {
 			p.unsure = true
 			continue
 		}
-		code := slices.Max(producerCodes(resp))
+		code := int16(slices.Max(rejections.CodesOf(resp)))
 		if code == 0 {
 			return resp
 		}

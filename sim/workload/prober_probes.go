@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/sim/records"
+	"github.com/moldau/moldau/sim/rejections"
 )
 
 // This file has the probes that try to write. Most use the connection that acknowledged the latest
@@ -209,9 +210,12 @@ func (p *prober) misleadCoordinators() {
 	default:
 		resp = p.ask(txnKind, *p.id, &kmsg.AddOffsetsToTxnRequest{TransactionalID: *p.id, ProducerID: by, ProducerEpoch: epoch, Group: *p.id}, 0, 4)
 	}
-	for _, code := range producerCodes(resp) {
-		p.retriable(code)
-		p.expect("an invalid "+kmsg.NameForKey(resp.Key())+" request", code, unverifiedCodes...)
+	if resp == nil {
+		return
+	}
+	for _, code := range rejections.CodesOf(resp) {
+		p.retriable(int16(code))
+		p.expect("an invalid "+kmsg.NameForKey(resp.Key())+" request", int16(code), unverifiedCodes...)
 	}
 }
 

@@ -132,13 +132,10 @@ func (m *rebalancer) ok(code int16) bool {
 		return true
 	case kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable:
 		m.coordinator = anyNode
-	case kafka.ErrCoordinatorLoadInProgress, kafka.ErrUnreleasedInstanceID, kafka.ErrUnsupportedVersion:
 	case kafka.ErrFencedMemberEpoch, kafka.ErrIllegalGeneration, kafka.ErrRebalanceInProgress:
 		m.abandon()
 	case kafka.ErrUnknownMemberID, kafka.ErrGroupIDNotFound, kafka.ErrFencedInstanceID:
 		m.restart()
-	default:
-		m.env.Recorder.Fail(m.env.Name, "unexpected group error "+kafka.ErrorCode(code).Name())
 	}
 	return false
 }

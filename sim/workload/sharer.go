@@ -156,10 +156,6 @@ func (m *sharer) heartbeat() {
 		}
 	case kafka.ErrUnknownMemberID, kafka.ErrFencedMemberEpoch, kafka.ErrGroupIDNotFound:
 		m.epoch, m.assigned = 0, nil
-	case kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable, kafka.ErrCoordinatorLoadInProgress:
-	case kafka.ErrUnsupportedVersion: // while share.version is 0
-	default:
-		m.env.Recorder.Fail(m.env.Name, "ShareGroupHeartbeat failed with "+kafka.ErrorCode(resp.ErrorCode).Name())
 	}
 }
 

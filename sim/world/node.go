@@ -118,6 +118,18 @@ func (n *Node) SetSettings(set Settings) {
 	n.cfg.Settings = set
 }
 
+// Properties returns the properties that the scenario has set for the next start. A tuned segment size
+// appears as log.segment.bytes.
+func (n *Node) Properties() []config.Property {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	all := slices.Concat(n.cfg.Own, n.cfg.Properties)
+	if size := n.cfg.Tuning.SegmentBytesMax; size > 0 {
+		all = append(all, config.Property{Name: "log.segment.bytes", Value: fmt.Sprint(size)})
+	}
+	return all
+}
+
 // settings returns the configuration for the next process.
 func (n *Node) settings() (*config.Broker, error) {
 	n.mu.Lock()

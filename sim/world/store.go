@@ -81,6 +81,10 @@ func (s *Store) Open(n *Node, fence *simcore.Fence, clk clock.Clock) object.Stor
 			return true
 		}
 		f.Delay = time.Duration(draw.Int64N(int64(set.Delay + time.Millisecond)))
+		if set.Delay > 0 {
+			now := n.world.Timebase().Now()
+			n.world.Marks.Counter("store.slow").Lasted(n.Host, string(op), now, now.Add(f.Delay))
+		}
 		switch {
 		case hit(set.Errors, "error"):
 			f.Err = simstore.ErrUnavailable

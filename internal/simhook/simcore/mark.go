@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Counter counts the operations that one fault affected. A nil Counter counts nothing.
@@ -32,6 +33,14 @@ func (c *Counter) Hit(detail string) {
 	}
 }
 
+// Lasted reports that the fault affects a host from one time to another. The target is the peer
+// or the file. Lasted counts no hit.
+func (c *Counter) Lasted(host, target string, from, to time.Time) {
+	if c != nil && c.marks.Spans != nil {
+		c.marks.Spans(c.name, host, target, from, to)
+	}
+}
+
 // Mark is a fault's name and its number of hits.
 type Mark struct {
 	Name  string
@@ -40,6 +49,10 @@ type Mark struct {
 
 // Marks holds the counters of one run. Create it with NewMarks. A nil *Marks counts nothing.
 type Marks struct {
+	// Spans, if not nil, receives the calls of Lasted under the same conditions as the observer. It
+	// must be set before the first fault.
+	Spans func(name, host, target string, from, to time.Time)
+
 	observe func(name, detail string)
 
 	mu       sync.Mutex

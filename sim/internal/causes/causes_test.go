@@ -1,0 +1,149 @@
+package causes
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/internal/simhook/probe"
+)
+
+// script is a run in which c1 is connected to n1. That node leads t-0, with the offsets 10 to 20, and the
+// groups' log. It implements Clock and Node.
+type script struct {
+	*Log
+	now   time.Time
+	image *metaimage.Image
+	conn  *Conn
+}
+
+func (s *script) Now() time.Time                { return s.now }
+func (s *script) Latest() time.Time             { return s.now }
+func (s *script) Image() *metaimage.Image       { return s.image }
+func (s *script) Properties() []config.Property { return nil }
+func (s *script) wait(d time.Duration)          { s.now = s.now.Add(d) }
+
+var topicID = kafka.UUID{1}
+
+func newScript(t *testing.T) *script {
+	s := &script{}
+	s.Log = NewLog(s, func(visit func(int32, Node)) {
+		visit(1, s)
+		visit(2, s)
+	})
+	var records []metarecord.Record
+	for i, name := range []string{"t", kafka.OffsetsTopicName} {
+		id := kafka.UUID{byte(i + 1)}
+		records = append(records, &metarecord.Topic{Name: name, TopicID: id}, &metarecord.Partition{TopicID: id, Leader: 1})
+		o := s.Observe(1, func() bool { return true }, nil)(probe.Partition{Topic: name, TopicID: id}, nil)
+		o.Step(probe.State{Marks: probe.Marks{Leading: true, Start: 10, HighWatermark: 20, Written: 20}}, nil, nil)
+		o.Serving(true)
+	}
+	var err error
+	if s.image, _, err = metaimage.New("c").Apply(records, 0, 1); err != nil {
+		t.Fatal(err)
+	}
+	s.conn = s.Dial("c1", "n1:9092")
+	s.wait(time.Minute)
+	return s
+}
+
+func (s *script) exchange(req kmsg.Request, resp kmsg.Response) {
+	s.conn.Request(0, req)
+	s.wait(time.Millisecond)
+	resp.SetVersion(req.GetVersion())
+	s.conn.Response(0, resp)
+}
+
+func (s *script) fetch(version int16, offset int64, code kafka.ErrorCode) {
+	s.exchange(
+		&kmsg.FetchRequest{Version: version, Topics: []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{{FetchOffset: offset}}}}},
+		&kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{{Topic: "t", Partitions: []kmsg.FetchResponseTopicPartition{{ErrorCode: int16(code)}}}}})
+}
+
+func (s *script) heartbeat(member string, epoch int32, code kafka.ErrorCode) {
+	s.exchange(&kmsg.ShareGroupHeartbeatRequest{GroupID: "g", MemberID: member, MemberEpoch: epoch}, &kmsg.ShareGroupHeartbeatResponse{ErrorCode: int16(code), MemberEpoch: 5})
+}
+
+// choose returns a if the error has a cause, and otherwise b.
+func choose[T any](caused bool, a, b T) T {
+	if caused {
+		return a
+	}
+	return b
+}
+
+// Each case runs twice: with the cause of its error, and with a similar condition that is no cause.
+func TestErrorNeedsItsOwnCause(t *testing.T) {
+	for name, run := range map[string]func(s *script, caused bool){
+		"no-cause: offset below the start": func(s *script, caused bool) { s.fetch(11, choose[int64](caused, 9, 10), kafka.ErrOffsetOutOfRange) },
+		"no-cause: offset above the end":   func(s *script, caused bool) { s.fetch(11, choose[int64](caused, 21, 20), kafka.ErrOffsetOutOfRange) },
+		"no-rule: unexpected code": func(s *script, caused bool) {
+			s.fetch(11, 9, choose(caused, kafka.ErrOffsetOutOfRange, kafka.ErrUnknownServerError))
+		},
+		"no-rule: code of a later version": func(s *script, caused bool) {
+			s.Trace("fault", "disk.readerror n1:data/t-0/0.log")
+			s.fetch(choose[int16](caused, 6, 5), 10, kafka.ErrKafkaStorageError)
+		},
+		"no-cause: disk of another node": func(s *script, caused bool) {
+			s.Trace("fault", "disk.readerror "+choose(caused, "n1", "n2")+":data/t-0/0.log")
+			s.fetch(11, 10, kafka.ErrKafkaStorageError)
+		},
+		"no-cause: reset of another client": func(s *script, caused bool) {
+			s.Span("net.reset", choose(caused, "c1", "c2"), "n1", s.now, s.now)
+			s.conn.End(Closed)
+		},
+		"no-cause: pause that has ended": func(s *script, caused bool) {
+			s.Trace("n1", "paused")
+			s.Trace(choose(caused, "n2", "n1"), "resumed")
+			s.wait(time.Second)
+			s.conn.Request(0, &kmsg.FetchRequest{Version: 11})
+			s.wait(3 * time.Second)
+			s.conn.End(TimedOut)
+		},
+		"no-cause: live session": func(s *script, caused bool) {
+			s.heartbeat("m", 0, kafka.ErrNone)
+			s.wait(30 * time.Second)
+			s.heartbeat(choose(caused, "other", "m"), 5, kafka.ErrNone)
+			s.wait(30 * time.Second)
+			s.heartbeat("m", 5, kafka.ErrUnknownMemberID)
+		},
+		"no-cause: current member epoch": func(s *script, caused bool) {
+			s.heartbeat("m", 0, kafka.ErrNone)
+			s.heartbeat("m", choose[int32](caused, 3, 5), kafka.ErrFencedMemberEpoch)
+		},
+		"no-cause: another transactional ID": func(s *script, caused bool) {
+			s.exchange(&kmsg.InitProducerIDRequest{TransactionalID: new("x")}, &kmsg.InitProducerIDResponse{})
+			s.exchange(&kmsg.InitProducerIDRequest{TransactionalID: new(choose(caused, "x", "y"))}, &kmsg.InitProducerIDResponse{ProducerEpoch: 1})
+			s.exchange(&kmsg.EndTxnRequest{Version: 2, TransactionalID: "x"}, &kmsg.EndTxnResponse{ErrorCode: int16(kafka.ErrProducerFenced)})
+		},
+		"no-cause: live lock": func(s *script, caused bool) {
+			req := &kmsg.ShareFetchRequest{Version: 1, GroupID: new("g"), MemberID: new("m")}
+			respond := func(p kmsg.ShareFetchResponseTopicPartition) {
+				s.exchange(req, &kmsg.ShareFetchResponse{Topics: []kmsg.ShareFetchResponseTopic{{TopicID: topicID, Partitions: []kmsg.ShareFetchResponseTopicPartition{p}}}})
+			}
+			respond(kmsg.ShareFetchResponseTopicPartition{AcquiredRecords: []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord{{FirstOffset: 10, LastOffset: 12}}})
+			s.wait(choose(caused, 30*time.Second, 20*time.Second))
+			req.ShareSessionEpoch = 1
+			req.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{
+				AcknowledgementBatches: []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{{FirstOffset: 11, LastOffset: 12}},
+			}}}}
+			respond(kmsg.ShareFetchResponseTopicPartition{AcknowledgeErrorCode: int16(kafka.ErrInvalidRecordState)})
+		},
+	} {
+		for _, caused := range []bool{true, false} {
+			s := newScript(t)
+			run(s, caused)
+			got, err := s.Check()
+			if err != nil || len(got) != choose(caused, 0, 1) || !caused && !strings.HasPrefix(name, got[0].Anomaly) {
+				t.Errorf("%s, with a cause %v: got %+v, %v", name, caused, got, err)
+			}
+		}
+	}
+}

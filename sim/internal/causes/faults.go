@@ -1,0 +1,291 @@
+package causes
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// This file has the causes that are faults.
+
+const (
+	forever = time.Duration(math.MaxInt64 / 2)
+	// settle is the time that a healthy node needs to act on a change, or to clear a backlog.
+	settle = 500 * time.Millisecond
+	// recovery is the time that the nodes need to reconnect, elect and catch up after a fault.
+	recovery = 4 * time.Second
+	// stallMax is the longest time for which an aimed fault holds a goroutine.
+	stallMax = 4 * time.Second
+	// storeDelayMax is the longest call of a healthy object store.
+	storeDelayMax = 50 * time.Millisecond
+)
+
+// effectKind is what a fault does to a node.
+type effectKind uint8
+
+const (
+	down       effectKind = iota // from the end of a process, or the request to stop, until the next is ready
+	stalled                      // the process, a goroutine or a disk call waits
+	diskFailed                   // from a failed call until the end of the process
+	corrupted                    // a file, from then on
+	storeFailed
+	linkDelayed // between the node and a client
+	linkBroken
+	peerLink // any fault between two nodes
+)
+
+// effect is the effect of a fault on a node, or on any node if node is noNode.
+type effect struct {
+	node     int32
+	target   string // the other host, the file or the call of the object store
+	from, to time.Duration
+}
+
+func (c *checker) addEffect(kind effectKind, e effect) {
+	if e.node != noNode && c.views[e.node] == nil {
+		return // a node of another cluster
+	}
+	list := c.effects[kind]
+	if n := len(list) - 1; n >= 0 && list[n].node == e.node && list[n].target == e.target && list[n].from <= e.from && e.from <= list[n].to {
+		list[n].to = max(list[n].to, e.to)
+		return
+	}
+	c.effects[kind] = append(list, e)
+}
+
+// indexFaults derives the effects from the spans and the trace.
+func (c *checker) indexFaults() {
+	for _, s := range c.Spans {
+		c.addSpan(s)
+	}
+	for _, l := range c.Lines {
+		kind, _, _ := strings.Cut(l.Text, " ")
+		if strings.HasPrefix(kind, "bounds=") {
+			kind, _, _ = strings.Cut(kind, ":")
+		}
+		c.events[kind] = append(c.events[kind], l)
+	}
+	for _, l := range c.Lines {
+		switch node := nodeOf(l.Lane); {
+		case l.Lane == "fault":
+			c.addHit(l)
+		case strings.HasPrefix(l.Text, "rot: "):
+			words := strings.Fields(l.Text)
+			c.addEffect(corrupted, effect{nodeOf(words[1]), words[2], l.At, forever})
+		case node == noNode:
+		case l.Text == "paused":
+			c.addEffect(stalled, effect{node, "", l.At, min(c.next("resumed", node, l.At), c.next("end", node, l.At))})
+		case l.Text == "start of process 1":
+			c.addEffect(down, effect{node, "", 0, c.readyAfter(node, l.At)})
+		case l.Text == "stop requested", strings.HasPrefix(l.Text, "end of process"):
+			c.addEffect(down, effect{node, "", l.At, c.readyAfter(node, c.next("start", node, l.At))})
+		}
+	}
+}
+
+func (c *checker) addSpan(s span) {
+	e := effect{nodeOf(s.Host), s.Target, s.From, s.To}
+	if e.node == noNode {
+		e.node, e.target = nodeOf(s.Target), s.Host
+	}
+	switch {
+	case e.node == noNode:
+	case s.Fault == "disk.slow":
+		c.addEffect(stalled, e)
+	case s.Fault == "store.slow":
+		if s.To-s.From > storeDelayMax {
+			c.addEffect(storeFailed, e)
+		}
+	case nodeOf(e.target) != noNode:
+		c.addEffect(peerLink, e)
+	case s.Fault == "net.delay", s.Fault == "net.partition":
+		c.addEffect(linkDelayed, e)
+	default:
+		c.addEffect(linkBroken, e)
+	}
+}
+
+// addHit adds a line of the lane fault, such as "disk.full n1:FILE" or "aim.stall POINT on n1".
+func (c *checker) addHit(l line) {
+	mark, detail, _ := strings.Cut(l.Text, " ")
+	switch area, _, _ := strings.Cut(mark, "."); {
+	case mark == "aim.trigger", mark == "disk.hang":
+	case mark == "aim.dam" && strings.Contains(detail, "(within "):
+		c.addEffect(stalled, effect{noNode, "", l.At, l.At + stallMax})
+	case area == "aim" && (strings.Contains(detail, "(within ") || strings.Contains(detail, " on n")):
+		host := strings.TrimSuffix(detail[strings.LastIndexByte(detail, ' ')+1:], ")")
+		c.addEffect(stalled, effect{nodeOf(host), "", l.At, l.At + stallMax})
+	case area == "disk":
+		host, file, _ := strings.Cut(detail, ":")
+		e := effect{nodeOf(host), file, l.At, c.next("end", nodeOf(host), l.At)}
+		if mark == "disk.full" {
+			e.to = l.At + recovery
+		} else if slices.Contains([]string{"disk.rot", "disk.lostwrite", "disk.misdirect", "disk.replaced"}, mark) {
+			c.addEffect(corrupted, effect{e.node, file, l.At, forever})
+		}
+		c.addEffect(diskFailed, e)
+	case area == "store":
+		host, call, _ := strings.Cut(detail, " ")
+		c.addEffect(storeFailed, effect{nodeOf(host), call, l.At, l.At})
+	}
+}
+
+// next returns the time of a node's first event of a kind from a time on.
+func (c *checker) next(kind string, node int32, from time.Duration) time.Duration {
+	for _, l := range c.events[kind] {
+		if l.At >= from && nodeOf(l.Lane) == node {
+			return l.At
+		}
+	}
+	return forever
+}
+
+// readyAfter returns when a node was first seen ready after a time.
+func (c *checker) readyAfter(node int32, from time.Duration) time.Duration {
+	for _, v := range c.views[node] {
+		if v.at >= from && v.image != nil {
+			return v.at
+		}
+	}
+	return forever
+}
+
+// handledBy returns the time by which a node has handled or dropped a request without a response. The
+// request of a member waits only for faults, and for earlier requests on its connection.
+func (c *checker) handledBy(x *exchange) time.Duration {
+	until := x.at + settle
+	if !x.is(heartbeats...) && !x.is(classicAPIs...) || x.previous != nil && x.previous.resp == nil {
+		until = x.at + lateMax
+	}
+	for before := x.at; before < until; {
+		before = until
+		for _, kind := range []effectKind{linkDelayed, stalled} {
+			for _, e := range c.effects[kind] {
+				if e.from <= until && (e.node == x.node || e.node == noNode) && (kind == stalled || e.target == x.conn.Client) {
+					until = max(until, e.to+settle)
+				}
+			}
+		}
+	}
+	return until
+}
+
+// logged reports whether any node has logged an event with all the texts between a time and the failure.
+func (f *failure) logged(from time.Duration, kind string, texts ...string) bool {
+	return slices.ContainsFunc(f.events[kind], func(l line) bool {
+		return from <= l.At && l.At <= f.at && !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(l.Text+" ", text) })
+	})
+}
+
+// found reports whether a matching effect lasted between a time and the failure.
+func (f *failure) found(kind effectKind, from time.Duration, match func(effect) bool) bool {
+	return slices.ContainsFunc(f.effects[kind], func(e effect) bool { return e.from <= f.at && from <= e.to && match(e) })
+}
+
+// affected reports whether one of the effects was on a node, or on any node for noNode, since a time.
+func (f *failure) affected(node int32, from time.Duration, kinds ...effectKind) bool {
+	return slices.ContainsFunc(kinds, func(kind effectKind) bool {
+		return f.found(kind, from, func(e effect) bool { return node == noNode || e.node == noNode || e.node == node })
+	})
+}
+
+func (f *failure) onLink(e effect) bool { return e.node == f.node && e.target == f.conn.Client }
+
+// nodeDown holds if the node was not ready at some time during the request.
+func nodeDown(f *failure) bool { return f.affected(f.node, f.sent, down) }
+
+// nodeEnded holds if the process that accepted the connection has ended or is stopping.
+func nodeEnded(f *failure) bool { return f.affected(f.node, f.conn.Dialed, down) }
+
+func nodeStalled(f *failure) bool { return f.affected(f.node, f.sent-settle, stalled) }
+
+func nodeDiskFailed(f *failure) bool { return f.affected(f.node, f.sent-settle, diskFailed) }
+
+// replicaCorrupted holds if a fault has changed a file of this node's replica.
+func replicaCorrupted(f *failure) bool {
+	return f.found(corrupted, 0, func(e effect) bool { return e.node == f.node && f.hasFile(e) })
+}
+
+// partitionCorrupted is like replicaCorrupted for any replica. Followers cannot copy a corrupt batch.
+func partitionCorrupted(f *failure) bool { return f.found(corrupted, 0, f.hasFile) }
+
+func (p part) hasFile(e effect) bool {
+	return strings.Contains(e.target, fmt.Sprintf("/%s-%d/", p.topic, p.index))
+}
+
+// clientDelayed holds if the traffic between this client and this node was delayed.
+func clientDelayed(f *failure) bool { return f.found(linkDelayed, f.sent, f.onLink) }
+
+// clientCutOff holds if a connection between this client and this node was reset, silenced or refused.
+func clientCutOff(f *failure) bool { return f.found(linkBroken, f.conn.Dialed, f.onLink) }
+
+// peersFailed holds if a fault has recently affected a node or a link between nodes. It is a cause only
+// for requests that wait for followers, coordinators or the quorum.
+func peersFailed(f *failure) bool {
+	return f.affected(noNode, f.sent-recovery, down, stalled, diskFailed, peerLink)
+}
+
+// storeReadFailed holds if a read of this node from the object store has recently failed or was slow.
+func storeReadFailed(f *failure) bool {
+	return f.found(storeFailed, f.sent-recovery, func(e effect) bool { return e.node == f.node && strings.HasPrefix(e.target, "get") })
+}
+
+// keyUnavailable holds if the node's process has failed to get an encryption key.
+func keyUnavailable(f *failure) bool {
+	return slices.ContainsFunc(f.events["encryption-key-unavailable"], func(l line) bool {
+		return nodeOf(l.Lane) == f.node && l.At <= f.at && f.next("end", f.node, l.At) >= f.sent
+	})
+}
+
+// shrunk returns the cause that the run has a tiny value for a bound.
+func shrunk(bound string) cause {
+	return func(f *failure) bool { return len(f.events["bounds="+bound]) > 0 }
+}
+
+// sentAway holds if the node has closed its connections, because a fault cut it off from the controller.
+func sentAway(f *failure) bool {
+	return slices.ContainsFunc(f.events["clients-sent-away"], func(l line) bool {
+		return nodeOf(l.Lane) == f.node && f.conn.Dialed <= l.At && l.At <= f.at+settle && f.affected(noNode, l.At-recovery, down, stalled, diskFailed, peerLink)
+	})
+}
+
+// idle holds if the connection was unused for connections.max.idle.ms.
+func idle(f *failure) bool {
+	used := f.conn.Dialed
+	if x := f.previous; x != nil {
+		used = x.sent
+	}
+	return f.elapsed(used, f.least(600_000, "connections.max.idle.ms"))
+}
+
+// elapsed reports whether a timer of a node may have fired between its start and the failure. The
+// node's clock may run a tenth fast, and may be coarse.
+func (f *failure) elapsed(start time.Duration, timeoutMs int64) bool {
+	const coarseMs = 110
+	return (f.at-start).Milliseconds()*9/8+coarseMs >= timeoutMs
+}
+
+// afterUnacknowledged holds if the connection has carried a Produce request with acks=0. A node
+// reports the error of such a request by closing the connection.
+func afterUnacknowledged(f *failure) bool {
+	for x := f.previous; x != nil; x = x.previous {
+		if x.unacknowledged() {
+			return true
+		}
+	}
+	return false
+}
+
+// impatient holds if the client gave up before the wait that it had requested was over.
+func impatient(f *failure) bool {
+	return f.at-f.sent < time.Duration(f.asked.number("MaxWaitMillis"))*time.Millisecond+settle
+}
+
+// waitsForPeers holds unless the node can respond without any other node.
+func waitsForPeers(f *failure) bool {
+	return !f.is(kmsg.ApiVersions, kmsg.Fetch, kmsg.ListOffsets, kmsg.OffsetForLeaderEpoch, kmsg.DescribeProducers)
+}

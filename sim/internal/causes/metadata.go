@@ -1,0 +1,265 @@
+package causes
+
+import (
+	"math"
+	"slices"
+	"sort"
+	"strconv"
+	"time"
+
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metaimage"
+)
+
+// This file has the causes that are in the metadata.
+
+// saw reports whether a condition holds for some metadata that a node had between two times.
+func (c *checker) saw(node int32, from, to time.Duration, holds func(*metaimage.Image) bool) bool {
+	views := c.views[node]
+	for i := sort.Search(len(views), func(i int) bool { return views[i].at > to }) - 1; i >= 0; i-- {
+		if views[i].image != nil && holds(views[i].image) {
+			return true
+		}
+		if views[i].at < from {
+			break
+		}
+	}
+	return false
+}
+
+// anySaw is like saw for any node.
+func (c *checker) anySaw(from, to time.Duration, holds func(*metaimage.Image) bool) bool {
+	for node := range c.views { //det:ok the result is a disjunction
+		if c.saw(node, from, to, holds) {
+			return true
+		}
+	}
+	return false
+}
+
+// horizon returns the time of the oldest metadata on which the node may have acted. A stalled node
+// applies its metadata late.
+func (f *failure) horizon() time.Duration {
+	from := f.sent - settle
+	for moved := true; moved; {
+		moved = false
+		for _, e := range slices.Backward(f.effects[stalled]) {
+			if (e.node == f.node || e.node == noNode) && e.from-settle < from && from <= e.to {
+				from, moved = e.from-settle, true
+			}
+		}
+	}
+	return from
+}
+
+// sees reports whether a condition holds for some metadata on which the response may be based. The
+// metadata of a node that is not ready is unknown.
+func (f *failure) sees(holds func(*metaimage.Image) bool) bool {
+	if f.saw(f.node, f.sent, f.at, holds) {
+		return true
+	}
+	from := f.horizon()
+	if f.is(forwarded...) {
+		return f.anySaw(from, f.at+settle, holds) || peersFailed(f) && f.anySaw(from, f.at+lateMax, holds)
+	}
+	return f.saw(f.node, from, f.at, holds) || f.affected(f.node, from, down)
+}
+
+func (p part) topicIn(m *metaimage.Image) *metaimage.Topic {
+	if p.id != (kafka.UUID{}) {
+		return m.Topic(p.id)
+	}
+	return m.TopicByName(p.topic)
+}
+
+func (p part) in(m *metaimage.Image) *metaimage.Partition {
+	if t := p.topicIn(m); t != nil {
+		return t.Partition(p.index)
+	}
+	return nil
+}
+
+// seesPartition is like sees for a partition. It also holds if the partition is missing, or has changed
+// during the request, because some states are not sampled.
+func (f *failure) seesPartition(of part, holds func(*metaimage.Image, *metaimage.Partition) bool) bool {
+	var later *metaimage.Partition
+	return f.sees(func(m *metaimage.Image) bool {
+		p := of.in(m)
+		return p == nil || holds(m, p)
+	}) || f.saw(f.node, f.sent, f.at, func(m *metaimage.Image) bool {
+		p := of.in(m)
+		changed := later != nil && later.PartitionEpoch != p.PartitionEpoch
+		later = p
+		return changed
+	})
+}
+
+// values returns the values that settings have had so far: on any broker, for the topic or for the group.
+func (f *failure) values(names ...string) (list []string) {
+	for _, p := range f.Properties {
+		if slices.Contains(names, p.Name) {
+			list = append(list, p.Value)
+		}
+	}
+	var seen *metaimage.Image
+	f.saw(f.node, 0, f.at, func(m *metaimage.Image) bool {
+		if seen != nil && m.SameConfigs(seen) {
+			return false
+		}
+		seen = m
+		for key, v := range m.Configs() {
+			if slices.Contains(names, key.Key) && (key.Type == metaimage.ResourceBroker || key.Name == f.topic || key.Name == f.group) {
+				list = append(list, v.Value)
+			}
+		}
+		return false
+	})
+	return list
+}
+
+// least returns the least of a default and the values of numeric settings.
+func (f *failure) least(least int64, names ...string) int64 {
+	for _, value := range f.values(names...) {
+		if n, err := strconv.ParseInt(value, 10, 64); err == nil && n >= 0 {
+			least = min(least, n)
+		}
+	}
+	return least
+}
+
+// configured returns the cause that one of the settings does not have its default.
+func configured(names ...string) cause {
+	return func(f *failure) bool { return len(f.values(names...)) > 0 }
+}
+
+// expires returns the cause that the run has lasted as long as an expiration time.
+func expires(name string) cause {
+	return func(f *failure) bool { return f.elapsed(0, f.least(math.MaxInt32, name)) }
+}
+
+// featureOff returns the cause that a feature has the level 0.
+func featureOff(name string) cause {
+	return func(f *failure) bool { return f.sees(func(m *metaimage.Image) bool { return m.Feature(name) == 0 }) }
+}
+
+// absent holds if the topic or the partition does not exist, or if the topic was created again.
+func absent(f *failure) bool {
+	var id kafka.UUID
+	return f.sees(func(m *metaimage.Image) bool {
+		t := f.topicIn(m)
+		if t == nil || f.index != noIndex && t.Partition(f.index) == nil || id != (kafka.UUID{}) && id != t.ID {
+			return true
+		}
+		id = t.ID
+		return false
+	})
+}
+
+func exists(f *failure) bool {
+	return f.sees(func(m *metaimage.Image) bool { return m.TopicByName(f.topic) != nil })
+}
+
+// enoughPartitions holds if the topic already has the requested number of partitions.
+func enoughPartitions(f *failure) bool {
+	return f.sees(func(m *metaimage.Image) bool {
+		t := f.topicIn(m)
+		return t != nil && int64(t.NumPartitions()) >= f.number("Count")
+	})
+}
+
+// brokerFenced holds if some broker is not available for new replicas.
+func brokerFenced(f *failure) bool {
+	return f.sees(func(m *metaimage.Image) bool {
+		for _, b := range m.Brokers() {
+			if !b.Available() {
+				return true
+			}
+		}
+		return false
+	}) || peersFailed(f)
+}
+
+// partitionIs returns the cause that the partition's metadata satisfies a condition.
+func partitionIs(holds func(*metaimage.Partition) bool) cause {
+	return func(f *failure) bool {
+		return f.seesPartition(f.part, func(_ *metaimage.Image, p *metaimage.Partition) bool { return holds(p) })
+	}
+}
+
+func preferredLeads(p *metaimage.Partition) bool     { return p.Leader == p.Replicas[0] }
+func preferredOutOfSync(p *metaimage.Partition) bool { return !p.InISR(p.Replicas[0]) }
+func catchingUp(p *metaimage.Partition) bool         { return len(p.ISR) < len(p.Replicas) }
+func notMoving(p *metaimage.Partition) bool          { return !p.Reassigned() }
+
+func leaderless(f *failure) bool {
+	return f.seesPartition(f.part, func(m *metaimage.Image, p *metaimage.Partition) bool { return !m.Broker(p.Leader).Available() })
+}
+
+// notLeader holds if the node does not lead the partition, or has just started a leader epoch.
+func notLeader(f *failure) bool {
+	epoch := int32(-1)
+	return absent(f) || f.seesPartition(f.part, func(_ *metaimage.Image, p *metaimage.Partition) bool {
+		changed := epoch >= 0 && p.LeaderEpoch != epoch
+		epoch = p.LeaderEpoch
+		return p.Leader != f.node || changed || f.unplaced(p)
+	})
+}
+
+// unplaced reports whether the node has no replica, or waits for the controller to store its log directory.
+func (f *failure) unplaced(p *metaimage.Partition) bool {
+	return p.DirectoryOf(f.node) == kafka.DirUnassigned
+}
+
+func notReplica(f *failure) bool {
+	return absent(f) || f.seesPartition(f.part, func(_ *metaimage.Image, p *metaimage.Partition) bool { return f.unplaced(p) })
+}
+
+// deposed holds if another node knows a later leader epoch than this node.
+func deposed(f *failure) bool { return f.deposedIn(f.part, f.exchange) }
+
+func (c *checker) deposedIn(of part, x *exchange) bool {
+	epoch := int32(-1)
+	c.hadState(x.node, of, x.sent, x.sent, func(s state) bool {
+		epoch = s.LeaderEpoch
+		return true
+	})
+	return c.anySaw(x.at, x.at, func(m *metaimage.Image) bool {
+		p := of.in(m)
+		return p != nil && p.LeaderEpoch > epoch
+	})
+}
+
+// epochOlder and epochNewer compare the leader epoch of the request with the node's.
+func epochOlder(f *failure) bool {
+	epoch := f.fetched().number("CurrentLeaderEpoch")
+	return epoch != -1 && partitionIs(func(p *metaimage.Partition) bool { return epoch < int64(p.LeaderEpoch) })(f)
+}
+
+func epochNewer(f *failure) bool {
+	epoch := f.fetched().number("CurrentLeaderEpoch")
+	return partitionIs(func(p *metaimage.Partition) bool { return epoch > int64(p.LeaderEpoch) })(f)
+}
+
+// underMinISR holds if the ISR is smaller than a value that min.insync.replicas has had.
+func underMinISR(f *failure) bool {
+	most := 2 // the default
+	for _, value := range f.values("min.insync.replicas", "transaction.state.log.min.isr", "share.coordinator.state.topic.min.isr") {
+		if n, err := strconv.Atoi(value); err == nil {
+			most = max(most, n)
+		}
+	}
+	return partitionIs(func(p *metaimage.Partition) bool {
+		need := min(most, len(p.Replicas))
+		return len(p.ISR) < need || f.replicaWas(func(s state) bool { return int(s.ISR) < need })
+	})(f)
+}
+
+// throttled holds if a quota has existed since the connection was opened.
+func throttled(f *failure) bool {
+	return f.saw(f.node, f.conn.Dialed-settle, f.at, func(m *metaimage.Image) bool {
+		for range m.Quotas() {
+			return true
+		}
+		return false
+	})
+}

@@ -1,0 +1,179 @@
+package causes
+
+import (
+	"fmt"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/metaimage"
+)
+
+// This file has the causes that are in the logs of partitions, and in fetch sessions.
+
+func (r *replica) of(p part) bool { return p.same(part{r.Topic, r.TopicID, r.Index}) }
+
+// hadState reports whether a condition holds for some state of a node's replica between two times. For
+// noNode, any replica counts.
+func (c *checker) hadState(node int32, p part, from, to time.Duration, holds func(state) bool) bool {
+	for _, r := range c.Replicas {
+		if node != noNode && r.Node != node || !r.of(p) || len(r.States) == 0 || r.Closed > 0 && r.Closed < from || c.next("end", r.Node, r.States[0].At) < from {
+			continue
+		}
+		for i := sort.Search(len(r.States), func(i int) bool { return r.States[i].At > to }) - 1; i >= 0; i-- {
+			if holds(r.States[i]) {
+				return true
+			}
+			if r.States[i].At < from {
+				break
+			}
+		}
+	}
+	return false
+}
+
+// replicaWas is like hadState for the replica that has handled the request.
+func (f *failure) replicaWas(holds func(state) bool) bool {
+	return f.hadState(f.node, f.part, f.sent, f.at, holds)
+}
+
+// incarnation returns the partition with the ID that its topic has, because names are reused.
+func (f *failure) incarnation() part {
+	p := f.part
+	f.saw(f.node, f.at, f.at, func(m *metaimage.Image) bool {
+		if t := p.topicIn(m); t != nil {
+			p.id = t.ID
+		}
+		return true
+	})
+	return p
+}
+
+// fetched returns the request's item for the partition. In a fetch session, an earlier request may have it.
+func (f *failure) fetched() item {
+	it, ok := f.itemOf(f.part)
+	if id := f.asked.number("SessionID"); !ok && id > 0 {
+		f.last(f.byKey[kmsg.Fetch], func(x *exchange) bool {
+			earlier, ok := x.itemOf(f.part)
+			if ok = ok && x.conn.Client == f.conn.Client && x.got.number("SessionID") == id; ok {
+				it = earlier
+			}
+			return ok
+		})
+	}
+	return it
+}
+
+func (f *failure) offset() int64 { return f.fetched().number("FetchOffset", "Offset") }
+
+// belowStart holds if the offset is neither in the replica's log nor in the object store.
+func belowStart(f *failure) bool {
+	offset := f.offset()
+	root := func(holds func(start, end int64) bool, without bool) bool {
+		return f.sees(func(m *metaimage.Image) bool {
+			if p := f.in(m); p != nil && p.Root != nil && p.Root.Tiered {
+				return holds(p.Root.Start, p.Root.End)
+			}
+			return without
+		})
+	}
+	return root(func(start, _ int64) bool { return offset < start }, false) ||
+		f.replicaWas(func(s state) bool { return offset < s.Start }) && root(func(_, end int64) bool { return offset >= end }, true)
+}
+
+// beyondEnd holds if the offset is above the replica's log end offset.
+func beyondEnd(f *failure) bool {
+	offset := f.offset()
+	return f.replicaWas(func(s state) bool { return offset > s.End })
+}
+
+// epochNotInLog holds if the replica's log may have neither the request's last fetched epoch nor a later one.
+func epochNotInLog(f *failure) bool {
+	epoch := f.fetched().number("LastFetchedEpoch")
+	return epoch >= 0 && f.replicaWas(func(s state) bool { return !s.Leading || epoch > int64(s.LeaderEpoch) })
+}
+
+// aboveHighWatermark holds if the replica does not know that the offset is committed.
+func aboveHighWatermark(f *failure) bool {
+	offset := f.offset()
+	return f.replicaWas(func(s state) bool { return offset > s.HighWatermark })
+}
+
+// neverCommitted holds if no consumer can have reached the offset by reading.
+func neverCommitted(f *failure) bool {
+	offset := f.offset()
+	return !f.hadState(noNode, f.incarnation(), 0, f.sent, func(s state) bool { return s.Leading && s.HighWatermark >= offset })
+}
+
+// mayHaveLost holds if the partition has had an unclean election, or a replica has had to start again.
+func mayHaveLost(f *failure) bool {
+	name := fmt.Sprintf("topic=%s partition=%d ", f.topic, f.index)
+	return f.logged(0, "unclean-leader-elected", name) || f.logged(0, "unclean-leader", name) || f.logged(0, "lost-log-begun-anew", name)
+}
+
+// epochUnsettled holds if the leader's high watermark is below the start of its epoch (KIP-207).
+func epochUnsettled(f *failure) bool {
+	return f.replicaWas(func(s state) bool {
+		return !f.hadState(f.node, f.incarnation(), 0, s.At, func(first state) bool {
+			return first.Leading && first.LeaderEpoch == s.LeaderEpoch && first.End <= s.HighWatermark
+		})
+	})
+}
+
+func truncating(f *failure) bool { return f.replicaWas(func(s state) bool { return s.Truncating }) }
+
+// tiered holds if the partition has records in the object store.
+func tiered(f *failure) bool {
+	return partitionIs(func(p *metaimage.Partition) bool { return p.Root != nil })(f)
+}
+
+// remote holds if the offset is not on the replica's disk. A lookup has no offset.
+func remote(f *failure) bool {
+	offset := f.offset()
+	return tiered(f) && f.replicaWas(func(s state) bool { return offset < s.Start })
+}
+
+// rootReplaced holds if the partition has had a new root during the request, or the node's root is
+// outdated. The runs delete the objects of an old root within a millisecond.
+func rootReplaced(f *failure) bool {
+	return f.saw(f.node, f.sent, f.sent, func(own *metaimage.Image) bool {
+		return f.anySaw(f.at, f.at, func(m *metaimage.Image) bool {
+			p, other := f.in(own), f.in(m)
+			return p == nil || other == nil || p.Root != nil && other.Root != nil && other.Root.Sequence > p.Root.Sequence
+		})
+	})
+}
+
+// shortened holds if the replica has removed records or segments during the request.
+func shortened(f *failure) bool {
+	var later *state
+	return f.replicaWas(func(s state) bool {
+		changed := s.Truncating || later != nil && (s.Start < later.Start || s.End > later.End)
+		later = &s
+		return changed
+	}) || f.logged(f.sent, "log-cleaned", fmt.Sprintf("topic=%s partition=%d ", f.topic, f.index))
+}
+
+// changingDirectory holds if the replica has just moved to another log directory.
+func changingDirectory(f *failure) bool {
+	return f.since(0, f.byKey[kmsg.AlterReplicaLogDirs], func(x *exchange) bool {
+		_, named := x.itemOf(part{topic: f.topic, index: noIndex})
+		return x.node == f.node && named
+	}) && slices.ContainsFunc(f.Replicas, func(r *replica) bool {
+		return r.Node == f.node && r.of(f.part) && r.Closed >= f.horizon() && r.Closed <= f.at+settle
+	})
+}
+
+// sessionUse returns the latest response of the node in the request's fetch session, or nil.
+func (f *failure) sessionUse() *exchange {
+	id := f.asked.number("SessionID")
+	return f.last(f.byKey[kmsg.Fetch], func(x *exchange) bool { return x.node == f.node && x.got.number("SessionID") == id })
+}
+
+// sessionLost holds if the node's current process has not created the fetch session.
+func sessionLost(f *failure) bool {
+	use := f.sessionUse()
+	return use == nil || f.affected(f.node, use.sent, down)
+}

@@ -1,0 +1,197 @@
+package causes
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/kafka"
+)
+
+// This file has the causes that are in the requests of producers.
+
+// The first versions with which each transaction has its own epoch (KIP-890).
+const (
+	endTxnBumps      = 5
+	produceAdds      = 12
+	offsetCommitAdds = 5
+)
+
+// batchFor returns the first batch of a Produce request for a partition.
+func (x *exchange) batchFor(p part) (b kmsg.RecordBatch, ok bool) {
+	it, ok := x.itemOf(p)
+	ok = ok && x.key == kmsg.Produce && p.index != noIndex && b.ReadFrom(it.field("Records").Bytes()) == nil
+	return b, ok
+}
+
+// producer is a producer ID and epoch.
+type producer struct{ id, epoch int64 }
+
+func producerIn(it item) producer {
+	return producer{it.number("ProducerID"), it.number("ProducerEpoch")}
+}
+
+func (f *failure) producer() producer {
+	if b, ok := f.batchFor(f.part); ok {
+		return producer{b.ProducerID, int64(b.ProducerEpoch)}
+	}
+	return producerIn(f.asked)
+}
+
+// ownBatch returns a condition for the Produce requests that have a matching batch of the same producer
+// ID for the same partition.
+func (f *failure) ownBatch(match func(x *exchange, other, own *kmsg.RecordBatch) bool) func(*exchange) bool {
+	own, _ := f.batchFor(f.part)
+	return func(x *exchange) bool {
+		if x.conn.Client != f.conn.Client {
+			return false
+		}
+		other, ok := x.batchFor(f.part)
+		return ok && other.ProducerID == own.ProducerID && match(x, &other, &own)
+	}
+}
+
+// okFor reports whether the exchange has a response without an error for a partition.
+func (x *exchange) okFor(p part) bool {
+	return x.resp != nil && !slices.ContainsFunc(x.errors, func(e *failure) bool { return e.index == noIndex || e.same(p) })
+}
+
+// sequenceGap holds unless the batch is the first of its epoch, or follows a batch that was acknowledged
+// with acks=all.
+func sequenceGap(f *failure) bool {
+	if own, _ := f.batchFor(f.part); own.FirstSequence == 0 {
+		return false
+	}
+	before := f.last(f.byKey[kmsg.Produce], f.ownBatch(func(x *exchange, other, own *kmsg.RecordBatch) bool {
+		return other.ProducerEpoch == own.ProducerEpoch && (other.FirstSequence+other.NumRecords)&math.MaxInt32 == own.FirstSequence &&
+			x.okFor(f.part) && x.asked.number("Acks") == -1
+	}))
+	return before == nil
+}
+
+// retried holds if the producer has sent the batch before.
+func retried(f *failure) bool {
+	return f.since(0, f.byKey[kmsg.Produce], f.ownBatch(func(_ *exchange, other, own *kmsg.RecordBatch) bool {
+		return other.ProducerEpoch == own.ProducerEpoch && other.FirstSequence == own.FirstSequence
+	}))
+}
+
+// epochSuperseded holds if the producer has sent a batch with a later epoch.
+func epochSuperseded(f *failure) bool {
+	return f.since(0, f.byKey[kmsg.Produce], f.ownBatch(func(_ *exchange, other, own *kmsg.RecordBatch) bool { return other.ProducerEpoch > own.ProducerEpoch }))
+}
+
+// larger returns the cause that the batch exceeds a size limit. The node may compress it differently.
+func larger(limit int64, names ...string) cause {
+	return func(f *failure) bool {
+		const overheadBytes = 100 // the length, and encryption
+		b, _ := f.batchFor(f.part)
+		least := f.least(limit, names...)
+		return int64(b.Length)+overheadBytes > least || least < limit && configured("compression.type")(f)
+	}
+}
+
+func compacted(f *failure) bool {
+	return slices.ContainsFunc(f.values("cleanup.policy", "log.cleanup.policy"), func(v string) bool { return strings.Contains(v, "compact") })
+}
+
+// predatesZstd holds if the request's version does not support Zstandard.
+func predatesZstd(f *failure) bool {
+	return f.key == kmsg.Fetch && f.version < 10 || f.key == kmsg.Produce && f.version < 7
+}
+
+// grant returns the first exchange that gave the producer its ID and epoch, or nil.
+func (f *failure) grant() *exchange {
+	own := f.producer()
+	for _, x := range f.byTxn[f.txn] {
+		if x.is(kmsg.InitProducerID, kmsg.EndTxn) && x.ok() && producerIn(x.got) == own {
+			return x
+		}
+	}
+	return nil
+}
+
+// epochEnded holds if a request, a timeout or an expiry may have ended the epoch of a transactional producer.
+func epochEnded(f *failure) bool {
+	grant, own := f.grant(), f.producer()
+	if grant == nil {
+		return f.txn != "" && own.id >= 0
+	}
+	return f.since(grant.sent, f.byTxn[f.txn], func(x *exchange) bool {
+		return x != grant && (x.key == kmsg.InitProducerID || x.key == kmsg.EndTxn && x.version >= endTxnBumps && producerIn(x.asked) == own)
+	}) || f.timedOutSince(grant.sent) || f.elapsed(grant.sent, f.least(math.MaxInt32, "transactional.id.expiration.ms"))
+}
+
+// uninitialized holds if no producer has initialized the transactional ID.
+func uninitialized(f *failure) bool {
+	return f.last(f.byTxn[f.txn], func(x *exchange) bool { return x.key == kmsg.InitProducerID && x.ok() }) == nil
+}
+
+// timedOutSince reports whether a coordinator has aborted a transaction of the ID. The checker
+// transactions verifies the age of that transaction.
+func (f *failure) timedOutSince(from time.Duration) bool {
+	return f.logged(from, "transaction-timed-out", "transactional_id="+f.txn+" ")
+}
+
+// notInTransaction holds unless the producer has added the partition since it last tried to end a
+// transaction. For EndTxn, any partition counts. Newer versions of a write add their partition.
+func notInTransaction(f *failure) bool {
+	if f.txn == "" || f.key == kmsg.Produce && f.version >= produceAdds || f.key == kmsg.TxnOffsetCommit && f.version >= offsetCommitAdds {
+		return false
+	}
+	added := f.last(f.byTxn[f.txn], func(x *exchange) bool {
+		switch req := x.req.(type) {
+		case *kmsg.AddPartitionsToTxnRequest:
+			return x.ok() && slices.ContainsFunc(req.Topics, func(t kmsg.AddPartitionsToTxnRequestTopic) bool {
+				return f.key == kmsg.EndTxn || f.key == kmsg.Produce && t.Topic == f.topic && slices.Contains(t.Partitions, f.index)
+			})
+		case *kmsg.AddOffsetsToTxnRequest:
+			return x.ok() && (f.key == kmsg.EndTxn || req.Group == f.group)
+		}
+		return x.ok() && f.key == kmsg.EndTxn && x.is(kmsg.Produce, kmsg.TxnOffsetCommit)
+	})
+	return added == nil || f.since(added.sent, f.byTxn[f.txn], endsTransaction)
+}
+
+func endsTransaction(x *exchange) bool { return x.is(kmsg.EndTxn, kmsg.InitProducerID) }
+
+// completing holds if the markers of a transaction of the ID may still be in flight.
+func completing(f *failure) bool {
+	from := f.sent - recovery
+	return f.txn != "" && (endsTransaction(f.exchange) || f.since(from, f.byTxn[f.txn], endsTransaction) || f.timedOutSince(from) || anyUnavailable(f))
+}
+
+// offsetPending holds if a transaction that has not completed may have an offset for the partition.
+func offsetPending(f *failure) bool {
+	return f.since(0, f.byGroup[f.group], func(commit *exchange) bool {
+		if _, named := commit.itemOf(f.part); commit.key != kmsg.TxnOffsetCommit || !named {
+			return false
+		}
+		return commit.open() || !slices.ContainsFunc(f.byTxn[commit.asked.txn], func(x *exchange) bool {
+			return endsTransaction(x) && x.ok() && x.sent >= commit.at && x.at < f.sent-recovery
+		}) || anyUnavailable(f)
+	})
+}
+
+// siblingFailed holds if another part of the request has a different error.
+func siblingFailed(f *failure) bool {
+	return slices.ContainsFunc(f.errors, func(e *failure) bool { return e.code != f.code })
+}
+
+// codeSince holds the first request version that knows an error code (KIP-588, KIP-890).
+var codeSince = map[kafka.ErrorCode]map[kmsg.Key]int16{
+	kafka.ErrProducerFenced: {kmsg.InitProducerID: 4, kmsg.AddPartitionsToTxn: 2, kmsg.AddOffsetsToTxn: 2, kmsg.EndTxn: 2},
+	kafka.ErrTransactionAbortable: {
+		kmsg.Produce: 11, kmsg.InitProducerID: 5, kmsg.AddPartitionsToTxn: 4, kmsg.AddOffsetsToTxn: 4, kmsg.EndTxn: 4, kmsg.TxnOffsetCommit: 4,
+	},
+	kafka.ErrUnknownTopicID:     {kmsg.Produce: 13, kmsg.Fetch: 13, kmsg.OffsetCommit: 10, kmsg.TxnOffsetCommit: 6},
+	kafka.ErrOffsetNotAvailable: {kmsg.ListOffsets: 5},
+	kafka.ErrKafkaStorageError:  {kmsg.Fetch: 6},
+	kafka.ErrMemberIDRequired:   {kmsg.JoinGroup: 4},
+}
+
+// versionKnowsCode reports whether Kafka's clients of the request's version know the error code.
+func (f *failure) versionKnowsCode() bool { return f.version >= codeSince[f.code][f.key] }
