@@ -139,7 +139,3 @@ func (r *replica) wrongDelete(h *handled, resp *kmsg.DeleteGroupsResponse) strin
 	}
 	return ""
 }
-
-func stateName(x probe.Transaction) string {
-	return [...]string{"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"}[x.State]
-}
