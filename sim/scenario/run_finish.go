@@ -55,6 +55,7 @@ func (r *run) finish() error {
 		r.images()
 	}
 	if r.tiers != nil {
+		r.inspectDisks(false) // loads the newest ring, with which objects may have been rewritten
 		r.tiers.finish(homes)
 	}
 	if err := r.stopAll(); err != nil {
