@@ -44,6 +44,10 @@ const (
 // planDeadlines decides whether the run has calm phases.
 func (r *run) planDeadlines() {
 	r.plan.deadlines = r.plan.deadlines || slices.Contains(deadlineScenarios[:], r.o.Scenario.Name)
+	// The model needs the costly observers of the beliefs. The final audit of a store needs finished uploads.
+	if r.o.Checks.NoBeliefs && r.plan.Store == nil {
+		r.plan.deadlines = false
+	}
 	if option := r.o.Checks.Deadlines; option != "" {
 		r.plan.deadlines = option == "all"
 	}
