@@ -243,7 +243,12 @@ func (d *admin) use() {
 	}
 	results, _ := d.fetcher.fetch(l, []*cursor{d.at}, fetchLimits{maxBytes: memberFetchBytes, partBytes: memberFetchBytes}, nil)
 	d.fetcher.advance(results)
-	d.at.position = max(d.at.position, 0)
+	if d.at.position < 0 { // retention has passed the position
+		d.at.position = 0
+		if offset, ok := d.fetcher.listOffset(d.at, history.Earliest); ok {
+			d.fetcher.seek(d.at, offset)
+		}
+	}
 }
 
 // append appends one batch.
