@@ -69,6 +69,9 @@ type Journal struct {
 	committing bool        // a commit of the last transaction was attempted
 }
 
+// segmentBytes limits the uncompacted records that a starting worker reads from each partition.
+const segmentBytes = "67108864"
+
 // Open creates the topic if it does not exist, and sets its cleanup policy to compact.
 func Open(ctx context.Context, c Config) (*Journal, error) {
 	j := &Journal{Config: c}
@@ -80,7 +83,7 @@ func Open(ctx context.Context, c Config) (*Journal, error) {
 			j.client, err = c.Client(append(producerOpts(), opts...)...)
 			return j.client, err
 		},
-		Apply: keys.apply, Rebuilder: keys,
+		Apply: keys.apply, Rebuilder: keys, Configs: map[string]string{"segment.bytes": segmentBytes},
 	})
 	if err != nil {
 		return nil, err

@@ -34,6 +34,9 @@ type sourceRun struct {
 	began      clock.Mono
 	every      time.Duration             // transaction interval; 0 commits after each poll
 	unreported map[string]map[string]any // stored offsets not yet passed to the source's Commit
+
+	checkpointed bool       // an offset-only record has followed the last horizon
+	nextPoll     clock.Mono // the earliest time of the next poll
 }
 
 // endTime is how long a transaction may take to complete beyond its interval.
@@ -106,23 +109,16 @@ func (s *sourceRun) finish() error {
 
 // step polls once and sends the records.
 func (s *sourceRun) step(ctx context.Context) error {
+	if pause := s.nextPoll.Sub(s.Clock.Mono()); pause > 0 && !s.Clock.Sleep(pause, ctx.Done()) {
+		return nil
+	}
 	records, err := s.poll(ctx)
 	if err != nil {
 		return err
 	}
-	moved := 0
-	if len(records) > 0 {
-		s.ended.Store(false)
-	}
-	for i := range records {
-		if records[i].Topic == "" { // an offset-only record
-			s.pending.done(s.pending.add(&records[i]))
-			continue
-		}
-		if err := s.deliver(ctx, &records[i]); err != nil {
-			return err
-		}
-		moved++
+	moved, err := s.deliverAll(ctx, records)
+	if err != nil {
+		return err
 	}
 	confirm := moved > 0 && s.recovering.Load()
 	acknowledging, ok := s.from.(sdk.Acknowledging)
@@ -152,6 +148,31 @@ func (s *sourceRun) step(ctx context.Context) error {
 	}
 	s.progressed(confirm)
 	return s.updateEnded(ctx, moved)
+}
+
+// deliverAll delivers the records of a poll, and returns the number of those that have a topic.
+func (s *sourceRun) deliverAll(ctx context.Context, records []sdk.Record) (moved int, err error) {
+	if len(records) == 0 {
+		return 0, nil
+	}
+	s.ended.Store(false)
+	for ; len(records) > 0 && records[0].Topic == ""; records = records[1:] {
+		s.checkpoint(&records[0])
+	}
+	if err := s.storeHorizon(ctx); err != nil {
+		return 0, err
+	}
+	for i := range records {
+		if records[i].Topic == "" {
+			s.checkpoint(&records[i])
+			continue
+		}
+		if err := s.deliver(ctx, &records[i]); err != nil {
+			return moved, err
+		}
+		moved++
+	}
+	return moved, nil
 }
 
 // due reports whether offsets should be stored after a poll that returned the given number of
@@ -373,9 +394,9 @@ func (s *sourceRun) store(ctx context.Context) error {
 		stored[key] = offsets[key].Offset
 	}
 	defer s.backlog.add().Add(-1)
-	if err := s.client.ProduceSync(ctx, records...).FirstErr(); err != nil {
+	if err := s.writeOffsets(ctx, records...); err != nil {
 		s.pending.putBack(offsets) // a stopping task retries once
-		return fmt.Errorf("store the offsets: %w", explainDenied(err, "Write", s.OffsetLog.Topic))
+		return err
 	}
 	if s.open.Load() {
 		if err := s.client.EndTransaction(ctx, kgo.TryCommit); err != nil {

@@ -37,6 +37,8 @@ func TestOtherHistory(t *testing.T) {
 		c := d.start("table.include.list", "public.t")
 		c.drain()
 		c.stop()
+		const key = `{"server":"shop"}`
+		before := c.Offsets[key]
 		server.Stop()
 		older := server.Copy(t)
 		server.Start()
@@ -75,6 +77,13 @@ func TestOtherHistory(t *testing.T) {
 			}
 			d.exec(test.statements)
 			c.Offsets, c.Config["database.port"], c.Config["snapshot.mode"], c.records = maps.Clone(stored), fmt.Sprint(copied.Port), "initial", nil
+			c.Offsets[key] = before // the worker was killed before it stored the last offset
+			if s, err := c.TryOpen(); (err == nil) != (test.evidence == "") || !strings.Contains(fmt.Sprint(err), test.evidence) {
+				t.Fatalf("after a kill: got %v, want %q", err, test.evidence)
+			} else if err == nil {
+				s.Close()
+			}
+			c.Offsets[key] = stored[key]
 			want := "TABLE t EXCEPT VALUES (1), (2)"
 			if test.evidence != "" {
 				if _, err := c.TryOpen(); !strings.Contains(fmt.Sprint(err), test.evidence) {

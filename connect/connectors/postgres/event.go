@@ -14,6 +14,7 @@ type decodeState struct {
 	xid       uint32
 	lsn       uint64
 	beginLSN  uint64
+	commitLSN uint64 // the start of the commit record
 	when      time.Time
 	counted   position // the changes and events of this transaction so far
 	skip      position // the changes and events that were stored before a restart
@@ -80,7 +81,7 @@ func (s *source) events(ctx context.Context, wait time.Duration) ([]sdk.Record, 
 
 func (s *source) begin(d *decoder) {
 	l := &s.log.decodeState
-	d.uint64()
+	l.commitLSN = d.uint64()
 	l.when = d.time()
 	l.xid, l.counted, l.skip = d.uint32(), position{}, position{}
 	if s.continues && s.at.xid != 0 && (l.xid != s.at.xid || !l.when.Equal(s.at.when)) {

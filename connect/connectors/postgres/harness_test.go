@@ -14,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/moldau/moldau/connect/connectors/internal/conntest"
 	"github.com/moldau/moldau/connect/connectors/postgres"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
@@ -170,7 +171,7 @@ func (c *capture) store(records []sdk.Record) {
 // poll polls once without storing the result.
 func (c *capture) poll() []sdk.Record {
 	c.T.Helper()
-	records, err := c.Task.Poll(c.T.Context())
+	records, err := conntest.Poll(c.Source)
 	if err != nil {
 		c.T.Fatal(err)
 	}

@@ -129,6 +129,9 @@ func (s *source) queryChunk(ctx context.Context, t *table, j debezium.Job) error
 		return err
 	}
 	if j.Blocking || r.relation.key == nil { // without a key, changes cannot be matched with rows
+		if err := s.coverQuery(ctx); err != nil {
+			return err
+		}
 		n.cursor = r
 	} else if c.until, err = currentLSN(ctx, s.queries); err != nil {
 		return err

@@ -78,6 +78,24 @@ func (l *layout) publicationsHash() uint32 { return hashOf(quotedNames(l.publica
 // has. confirmed is the position of the slot.
 func (s *source) diverged(ctx context.Context, id identity, stored map[string]any, confirmed uint64) (string, error) {
 	old, at := lineageOf(stored), positionOf(stored).commit
+	if evidence, err := s.lacksPosition(ctx, id, old, at); evidence != "" || err != nil {
+		return evidence, err
+	}
+	if old.system == 0 || old.publications != s.layout.publicationsHash() || confirmed >= at {
+		return "", nil
+	}
+	commit, timeUs, err := s.lastCommit(ctx, at)
+	if s.unverifiable(err) {
+		return "", nil
+	}
+	if commit > old.commit || old.timeUs != 0 && old.commit > confirmed && (commit != old.commit || timeUs != old.timeUs) {
+		return "its last transaction before that position differs", err
+	}
+	return "", err
+}
+
+// lacksPosition returns the evidence that the server's WAL does not include an LSN of a lineage, or "".
+func (s *source) lacksPosition(ctx context.Context, id identity, old lineage, at uint64) (string, error) {
 	switch {
 	case old.system != 0 && old.system != id.system:
 		return "it is another database cluster", nil
@@ -92,17 +110,7 @@ func (s *source) diverged(ctx context.Context, id identity, stored map[string]an
 			return fmt.Sprintf("its timeline %d does not include that position of the timeline %d", id.timeline, old.timeline), err
 		}
 	}
-	if old.system == 0 || old.publications != s.layout.publicationsHash() || confirmed >= at {
-		return "", nil
-	}
-	commit, timeUs, err := s.lastCommit(ctx, at)
-	if s.unverifiable(err) {
-		return "", nil
-	}
-	if commit > old.commit || old.timeUs != 0 && old.commit > confirmed && (commit != old.commit || timeUs != old.timeUs) {
-		return "its last transaction before that position differs", err
-	}
-	return "", err
+	return "", nil
 }
 
 // unverifiable reports whether the server has refused a check, and logs that. The stream may not need

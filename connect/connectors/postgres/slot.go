@@ -56,6 +56,10 @@ func (s *source) missing(ctx context.Context, id identity, stored map[string]any
 		return subject + " has no publication " + s.Config.Text("publication.name"), nil
 	}
 	evidence, err := s.diverged(ctx, id, stored, confirmed)
+	if evidence == "" && err == nil {
+		evidence, err = s.lacksHorizon(ctx, id, max(at, confirmed))
+		at = extentOf(s.horizon.Stored()).end
+	}
 	if evidence == "" || err != nil {
 		return "", err
 	}

@@ -19,6 +19,7 @@ type snapshot struct {
 	resumed map[string]any // the offset within tables[0] to resume from, or nil
 	held    sdk.Record     // the last row, held until it is known whether it ends its table; unset if Topic is empty
 	first   bool
+	started bool           // the offset of the start has been returned, or is not needed
 	opened  bool           // the next row is the first of its table
 	current map[string]any // the offset of the last row
 }
@@ -26,7 +27,7 @@ type snapshot struct {
 // newSnapshot starts a transaction. exported names the snapshot taken when the slot was created,
 // which is available only on the slot's first connection.
 func (s *source) newSnapshot(ctx context.Context, exported string, stored map[string]any) (*snapshot, error) {
-	p := &snapshot{source: s, tables: s.layout.captured, first: !debezium.InSnapshot(stored)}
+	p := &snapshot{source: s, tables: s.layout.captured, first: stored["table"] == nil, started: stored != nil || !streams(s.Config)}
 	begin := beginRead
 	if exported != "" {
 		begin += "; SET TRANSACTION SNAPSHOT " + literal(exported)
@@ -40,7 +41,22 @@ func (s *source) newSnapshot(ctx context.Context, exported string, stored map[st
 		}
 		s.Logger.Info("resuming the snapshot", "table", stored["table"])
 	}
-	return p, nil
+	if exported != "" {
+		return p, nil
+	}
+	return p, s.coverQuery(ctx)
+}
+
+// start returns the offset of a new position once. The worker stores it with the horizon, before the
+// rows, so that a kill hides neither their history nor a gap.
+func (p *snapshot) start() []sdk.Record {
+	if p.started {
+		return nil
+	}
+	p.started = true
+	r := p.checkpoint()
+	r.SourceOffset["snapshot"] = "initial"
+	return []sdk.Record{r}
 }
 
 // next returns the next rows, or none when all rows have been read.
@@ -130,10 +146,13 @@ func (p *snapshot) lock(ctx context.Context, t *table) error {
 	defer p.coverage.Blocked("the snapshot of " + t.full() + " is waiting: another session has locked the table")()
 	rows, err := query(ctx, p.queries, fmt.Sprintf(`LOCK TABLE %s IN ACCESS SHARE MODE;
 		SELECT FROM pg_class WHERE oid IN (%s) AND relfilenode <> coalesce(pg_relation_filenode(oid), 0)`, t.source(), oidList(t)))
-	if err == nil && len(rows) > 0 {
-		_, err = query(ctx, p.queries, "COMMIT; "+beginRead+"; LOCK TABLE "+t.source()+" IN ACCESS SHARE MODE")
+	if err != nil || len(rows) == 0 {
+		return err
 	}
-	return err
+	if _, err := query(ctx, p.queries, "COMMIT; "+beginRead+"; LOCK TABLE "+t.source()+" IN ACCESS SHARE MODE"); err != nil {
+		return err
+	}
+	return p.coverQuery(ctx)
 }
 
 // oidList formats the OIDs of a table and its partitions for a statement.

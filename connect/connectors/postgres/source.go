@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/moldau/moldau/connect/connectors/internal/debezium"
+	"github.com/moldau/moldau/connect/internal/horizon"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -43,6 +45,8 @@ type source struct {
 	signalTopic   *debezium.SignalTopic // nil unless the kafka channel is enabled
 	at            position              // position after the last record
 	lineage       lineage
+	horizon       *horizon.Horizon
+	extent        extent         // the content of horizon
 	continues     bool           // the stream has the same transactions as that of the stored offset
 	abandoned     map[string]any // the stored offset of a lost history, or nil
 	lastHeartbeat time.Time
@@ -63,6 +67,7 @@ func newSource(t *sdk.Task) (s *source, problem *sdk.Problem) {
 		s.skipped[op] = true
 	}
 	s.inventory.filter = &s.filter
+	s.horizon = horizon.New(t, c.Text("topic.prefix"), c.Millis("poll.interval.ms"))
 	s.transactions = debezium.NewTransactions(c)
 	s.incremental.Reading, s.incremental.Discard = s.incremental.reading, s.incremental.discard
 	var err error
@@ -123,6 +128,7 @@ func (s *source) open(ctx context.Context) (err error) {
 	} else if err != nil {
 		return err
 	}
+	s.restoreHorizon(stored != nil)
 	if s.signalTopic, err = debezium.OpenSignalTopic(s.Task, stored); err != nil {
 		return err
 	}
@@ -177,7 +183,7 @@ func (s *source) Poll(ctx context.Context) (_ []sdk.Record, err error) {
 			return nil, s.fatal(err)
 		}
 		if len(records) > 0 {
-			return append(s.saveInventory(), records...), nil // a resumed snapshot needs it to notice added tables
+			return slices.Concat(s.snapshot.start(), s.saveInventory(), records), nil // a resumed snapshot needs the inventory to notice added tables
 		}
 		s.snapshot = nil
 		return nil, s.fatal(s.follow(ctx))
@@ -192,6 +198,7 @@ func (s *source) Poll(ctx context.Context) (_ []sdk.Record, err error) {
 	}
 	if len(records) > 0 {
 		s.goal = 0
+		s.coverStream()
 	}
 	if records, err = s.heartbeat(ctx, records); len(records) == 0 && err == nil {
 		return append(s.idleOffset(), s.saveInventory()...), nil

@@ -1,4 +1,4 @@
-// Package conntest holds the helpers that the tests of the MQTT, Redis and Iceberg connectors share.
+// Package conntest holds the helpers that the tests of several connectors share.
 package conntest
 
 import (

@@ -140,17 +140,26 @@ func TestHistory(t *testing.T) {
 	d.expect(catchUp(moved), "c2")
 	d.expectStatus(moved)
 
-	// One connector has read the lost change in its stream, and the other in its copy.
+	// One connector has read the lost change in its stream, and one in its copy. The third was killed
+	// before it stored the offset of that change.
 	streamed, copied := d.debezium(), d.debezium()
 	d.expect(catchUp(streamed), "r1")
+	killed := d.debezium()
+	d.expect(catchUp(killed), "r1")
+	before := killed.Offsets[key]
 	d.insert("c", "{_id: 3}")
+	for range 2 { // the same history delivers the change again
+		d.expect(catchUp(killed), "c3")
+		killed.Offsets[key] = before
+	}
 	d.expect(append(catchUp(streamed), catchUp(copied)...), "c3 r1 r3")
-	for _, b := range []*sdktest.Bench{streamed, copied} {
+	for _, b := range []*sdktest.Bench{streamed, copied, killed} {
 		b.Config["mongodb.connection.string"] = other.uri
 		_, err := b.TryOpen()
 		d.expectError(err, "restored from an older copy")
 		b.Config["snapshot.mode"] = "when_needed"
 		d.expect(catchUp(b), "r1 r2")
+		d.expect(catchUp(b), "")
 		d.expectStatus(b, "restored from an older copy")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo"
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
 
+	"github.com/moldau/moldau/connect/connectors/internal/conntest"
 	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
 	"github.com/moldau/moldau/connect/connectors/mongodb"
 	"github.com/moldau/moldau/connect/internal/bson"
@@ -171,7 +172,7 @@ func (d *database) sink(more ...string) *sdktest.Bench {
 // drain reads until the source is caught up. It continues after retriable errors, as the worker does.
 func drain(s *sdktest.Source) (all []sdk.Record, err error) {
 	for began := time.Now(); time.Since(began) < 2*time.Minute; {
-		records, err := s.Task.Poll(s.T.Context())
+		records, err := conntest.Poll(s)
 		if sdk.IsRetriable(err) {
 			time.Sleep(50 * time.Millisecond) // the worker's backoff
 			continue

@@ -34,7 +34,6 @@ type life struct {
 	collections          map[string]*generator
 	excluded             string // the collection that the filter omits
 	resnapshots          bool
-	failed               bool // the source has stopped for good
 }
 
 // TestLife copies generated collections while their server fails over, freezes, or is restored.
@@ -129,23 +128,6 @@ func (l *life) advance(ctx context.Context) error {
 	return errors.Join(l.trip.Write(ctx), l.trip.Settle(ctx))
 }
 
-// advanceOffset writes until the source has stored the offset of a new change. After a kill, only that
-// offset can reveal a restore. The first commit may have begun before the change.
-func (l *life) advanceOffset(ctx context.Context) error {
-	topic, first := "offsets-"+l.trip.Name, int64(-1)
-	for {
-		if err := l.advance(ctx); err != nil {
-			return err
-		}
-		ends, err := kadm.NewClient(l.trip.Client).ListEndOffsets(ctx, topic)
-		if end := ends[topic][0].Offset; first < 0 {
-			first = end
-		} else if end >= first+2 || l.failed {
-			return err
-		}
-	}
-}
-
 func (l *life) compare(_ context.Context, name string) error {
 	copies := l.copies.all(name)
 	originals := l.source.all(name)
@@ -197,13 +179,12 @@ func (l *life) failover(ctx context.Context) error {
 func (l *life) restore(ctx context.Context) error {
 	restore := l.server.Backup(l.trip.T)
 	l.reconnect()
-	if err := l.advanceOffset(ctx); err != nil {
+	if err := l.advance(ctx); err != nil {
 		return err
 	}
 	if l.resnapshots {
 		l.allowSurplus("")
 	} else {
-		l.failed = true
 		l.trip.Allow(roundtrip.Loss{Causes: []string{"reset the connector's offsets"}})
 	}
 	replace := func(ctx context.Context) error {

@@ -70,9 +70,9 @@ func (a *anchor) field() map[string]any {
 	return out
 }
 
-// anchorOf reads the anchor from an offset.
-func anchorOf(stored map[string]any) (a anchor) {
-	field, _ := stored[anchorName].(map[string]any)
+// anchorOf reads the result of field.
+func anchorOf(stored any) (a anchor) {
+	field, _ := stored.(map[string]any)
 	text := func(name string) string {
 		value, _ := field[name].(string)
 		return value

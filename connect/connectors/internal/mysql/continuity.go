@@ -35,7 +35,7 @@ func (s *source) checkPosition(stored map[string]any) (err error) {
 	if !server.gtids {
 		s.at.GTIDs = nil
 	}
-	s.log.anchor = anchorOf(stored)
+	s.log.anchor, s.latest = anchorOf(stored[anchorName]), anchorOf(s.horizon.Stored())
 	id, ours := stored[serverName]
 	local := id == server.id || !ours && s.at.GTIDs == nil // file and pos apply to this server
 	switch {
@@ -65,8 +65,10 @@ func (s *source) checkGTIDs(ours bool) error {
 		return err
 	}
 	delivered := s.at.GTIDs.Only(s.filter.source)
-	if g := s.log.anchor.gtid; g.Source != "" && s.filter.source(g.Source) && !delivered.Has(g) { // it is partly delivered
-		delivered.Add(g)
+	for _, g := range []binlog.GTID{s.log.anchor.gtid, s.latest.gtid} { // both may follow the position
+		if g.Source != "" && s.filter.source(g.Source) && !delivered.Has(g) {
+			delivered.Add(g)
+		}
 	}
 	if !executed.Contains(delivered) {
 		text := fmt.Sprintf("the server does not have all transactions that the connector has delivered (the connector is at %s, and the server at %s)", delivered, executed)
@@ -92,7 +94,8 @@ func (s *source) checkGTIDs(ours bool) error {
 	return nil
 }
 
-// checkAnchor verifies that the binlog has the transaction of an anchor, unless it is purged.
+// checkAnchor verifies that the binlog has the transaction of an anchor, unless it is purged. Once the
+// stream is open, the anchor must follow the position, so it cannot be purged.
 func (s *source) checkAnchor(want anchor) error {
 	from, found, err := s.locate(want)
 	if err != nil || !found {
@@ -119,7 +122,7 @@ func (s *source) checkAnchor(want anchor) error {
 		return got.file != "" || byGTID && !b.GTID.SameSequence(want.gtid), err
 	})
 	switch unreadable := hasCode(err, errReadingBinlog) || errors.Is(err, wire.ErrMalformed); {
-	case unreadable && byGTID: // purged; the server checks the position itself next
+	case unreadable && byGTID && s.log.reader == nil: // purged; the server checks the position itself next
 		return nil
 	case err != nil && !unreadable:
 		return s.logError(err)
@@ -204,10 +207,15 @@ func (s *source) adoptAnchor(stored map[string]any) error {
 	if stored[serverName] != nil && (!ends || when != 0 && seconds[0] != 0 && !slices.Contains(seconds[:], when)) {
 		return s.diverged("the transaction before that position differs")
 	}
-	before, err := s.server.withGTIDs(binlog.Position{File: last.file, Pos: last.pos})
-	last.previous = before.GTIDs.Last(last.gtid)
-	s.log.anchor = last
+	s.log.anchor, err = s.withPrevious(last)
 	return err
+}
+
+// withPrevious completes an anchor that a scan has found.
+func (s *source) withPrevious(a anchor) (anchor, error) {
+	before, err := s.server.withGTIDs(binlog.Position{File: a.file, Pos: a.pos})
+	a.previous = before.GTIDs.Last(a.gtid)
+	return a, err
 }
 
 // firstEvent is the position of the first event of a file.

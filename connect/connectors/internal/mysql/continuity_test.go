@@ -110,6 +110,45 @@ func testReset(d *database) {
 	wantText(d.T, err, "another history")
 }
 
+// TestRestoreAfterKill restores a copy that has the stored offsets, but not all delivered changes.
+func TestRestoreAfterKill(t *testing.T) {
+	peer.Heavy(t)
+	for _, flavor := range []string{"mysql", "mariadb"} {
+		t.Run(flavor, func(t *testing.T) {
+			server := startServer(t, flavor)
+			d := emptyDatabase(t, flavor, server.Port)
+			d.exec("CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (1), (2), (3)")
+			streamed, resumed := d.start(), d.prepare("max.batch.size=1")
+			streamed.stop()
+			resumed.restart()
+			resumed.pollUntil(1)
+			resumed.stop()
+			restore, before := server.Backup(t), streamed.Offsets[mainPartition]
+
+			dial(t, flavor, server.Port).exec("INSERT INTO shop.t VALUES (4)")
+			for range 2 { // the same history delivers the change again
+				streamed.restart()
+				streamed.expect(`t c {"id":4}`)
+				streamed.stop()
+				streamed.Offsets[mainPartition] = before
+			}
+			resumed.restart()
+			resumed.pollUntil(4) // the snapshot has the change, and the stream has not begun
+			resumed.restart()
+			resumed.stop()
+
+			restore()
+			for _, statement := range []string{"DO 1", "INSERT INTO shop.t VALUES (5)"} {
+				dial(t, flavor, server.Port).exec(statement)
+				for _, c := range []*capture{streamed, resumed} {
+					_, err := c.TryOpen()
+					wantText(t, err, "snapshot.mode=when_needed")
+				}
+			}
+		})
+	}
+}
+
 // prepareXA prepares a transaction in a session of its own, which it returns.
 func (d *database) prepareXA(id string, statements string) *database {
 	session := dial(d.T, d.flavor, d.port)

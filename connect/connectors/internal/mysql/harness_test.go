@@ -15,6 +15,7 @@ import (
 
 	_ "github.com/go-sql-driver/mysql" // the driver mysql
 
+	"github.com/moldau/moldau/connect/connectors/internal/conntest"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/peer"
@@ -190,7 +191,7 @@ func (c *capture) restart() {
 
 // poll polls once, and stores the records with their offsets.
 func (c *capture) poll() (int, error) {
-	records, err := c.Task.Poll(c.T.Context())
+	records, err := conntest.Poll(c.Source)
 	for i := range records {
 		if c.Store(&records[i]); records[i].Topic != "" {
 			c.records = append(c.records, records[i])

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -221,6 +222,9 @@ func (s *source) openCursor(r *reader, j debezium.Job) error {
 		if end, err := s.server.end(); err != nil || !s.reached(end) {
 			return err
 		}
+	}
+	if err := s.coverQuery(); err != nil {
+		return errors.New(err.Error()) // the code of the error does not concern the job
 	}
 	err := r.start(j.Filter, n.After, n.Columns, 0)
 	if err == nil {

@@ -35,10 +35,8 @@ func (s *source) offset() map[string]any {
 	out := positionFields(s.at)
 	out[serverName], out[filterName] = s.server.id, s.filterLists
 	out[rowFilterName] = s.rowLists
-	if t := &s.log.transaction; len(t.rows) > 0 && t.anchor.bytes > 0 { // the transaction is partly delivered
-		out[anchorName] = t.anchor.field()
-	} else if s.log.anchor.file != "" {
-		out[anchorName] = s.log.anchor.field()
+	if last := s.log.lastAnchor(); last.file != "" {
+		out[anchorName] = last.field()
 	}
 	if s.log.timeSec != 0 {
 		out["ts_sec"], out["server_id"] = int64(s.log.timeSec), int64(s.log.serverID)
@@ -53,6 +51,14 @@ func (s *source) offset() map[string]any {
 	s.coverage.AddTo(out)
 	s.signalTopic.AddOffsets(out)
 	return out
+}
+
+// lastAnchor returns the anchor of the last transaction that is at least partly delivered.
+func (l *logState) lastAnchor() anchor {
+	if t := &l.transaction; len(t.rows) > 0 && t.anchor.bytes > 0 {
+		return t.anchor
+	}
+	return l.anchor
 }
 
 func positionFields(p binlog.Position) map[string]any {

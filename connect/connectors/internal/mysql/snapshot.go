@@ -19,6 +19,7 @@ type snapshot struct {
 	tables     []ddl.Name // the remaining tables
 	reader     *reader    // reads tables[0]; nil before its query
 	resumed    map[string]any
+	unlocked   bool // the first transaction may see changes after the position
 
 	// startID is set once the start offset has been returned. stored is set once it is stored.
 	startID  string
@@ -53,7 +54,10 @@ func (s *source) resumeSnapshot(stored map[string]any) error {
 		return err
 	}
 	s.snapshot.setCatalog(catalog, from)
-	return s.snapshot.begin()
+	if err := s.snapshot.begin(); err != nil {
+		return err
+	}
+	return s.coverQuery()
 }
 
 // setCatalog selects the tables to read, starting at a table. The history also has the tables that

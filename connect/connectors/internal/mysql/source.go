@@ -11,6 +11,7 @@ import (
 	"github.com/moldau/moldau/connect/connectors/internal/mysql/binlog"
 	"github.com/moldau/moldau/connect/connectors/internal/mysql/ddl"
 	"github.com/moldau/moldau/connect/connectors/internal/mysql/wire"
+	"github.com/moldau/moldau/connect/internal/horizon"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -31,6 +32,8 @@ type source struct {
 	warnings             debezium.Warnings
 
 	at           binlog.Position // the end of the last complete transaction
+	horizon      *horizon.Horizon
+	latest       anchor // the content of horizon
 	history      *history
 	snapshot     *snapshot // nil when the initial snapshot is complete
 	log          logState
@@ -65,6 +68,7 @@ func newSource(t *sdk.Task) (s *source, problem *sdk.Problem) {
 		skipped: map[byte]bool{}, prefix: c.Text("topic.prefix"), partition: map[string]any{"server": c.Text("topic.prefix")},
 		batchSize: int(c.Number("max.batch.size")), tombstones: c.Bool("tombstones.on.delete"), includeQuery: c.Bool("include.query"),
 	}}
+	s.horizon = horizon.New(t, s.prefix, c.Millis("poll.interval.ms"))
 	s.log.tables, s.log.mapped = map[ddl.Name]*logTable{}, map[uint64]*logTable{}
 	s.log.xa.pending, s.log.xa.ended = map[string]*prepared{}, map[string]bool{}
 	s.incremental.Reading, s.incremental.Discard = s.incremental.reading, s.incremental.discard
@@ -200,6 +204,9 @@ func (s *source) stream() (out []sdk.Record, err error) {
 	}
 	if out, err = s.appendChunk(out); err != nil {
 		return nil, err
+	}
+	if len(out) > 0 {
+		s.coverStream(len(out) >= s.batchSize || s.incremental.active())
 	}
 	if out, err = s.heartbeat(out); err != nil {
 		return nil, err

@@ -24,6 +24,11 @@ func (s *source) resume(stored map[string]any) (err error) {
 		if err := s.follow(); err != nil {
 			return err
 		}
+		if s.isAhead(s.latest) {
+			if err := s.checkAnchor(s.latest); err != nil {
+				return err
+			}
+		}
 	}
 	s.log.delivered, _ = stored[deliveredName].(map[string]any)
 	s.incremental.Restore(stored)
@@ -95,6 +100,8 @@ const startAttemptsMax = 10
 
 // start takes a new position, and the table definitions at that position.
 func (s *source) start() error {
+	s.latest = anchor{}
+	s.horizon.Set(nil)
 	s.history.restore(s.Offsets(), binlog.Position{}, nil)
 	for name := range s.history.entries { //det:ok entries are independent
 		s.history.forget(name)
@@ -115,7 +122,10 @@ func (s *source) start() error {
 				return nil
 			}
 			s.log.anchor = anchor{}
-			return s.adoptAnchor(nil)
+			if err := s.adoptAnchor(nil); err != nil || !s.snapshot.unlocked {
+				return err
+			}
+			return s.coverQuery()
 		}
 	}
 }
@@ -174,7 +184,8 @@ func (p *snapshot) beginAtPosition() (at binlog.Position, err error) {
 	if at, err = server.end(); err != nil {
 		return at, err
 	}
-	if p.lock == nil && !server.gtids && streams(p.Config) {
+	p.unlocked = p.lock == nil
+	if p.unlocked && !server.gtids && streams(p.Config) {
 		p.Sleep(p.life, commitDelay)
 	}
 	if err = p.begin(); mode != "extended" {

@@ -76,7 +76,8 @@ func (life Life) Run(t *testing.T) {
 			T: t, Seed: seed, Lane: lane, Name: fmt.Sprint("life", seed), Random: rand.New(rand.NewPCG(seed, 1)),
 			Client: cluster.client, Registry: cluster.registry, timeout: cmp.Or(life.Timeout, 2*time.Minute),
 		}
-		trip.worker = newWorker(t, life.Binary, cluster.brokers, trip.Name)
+		flushMs := pick(rand.New(rand.NewPCG(seed, 2)), []int{100, 10_000}) // with the default, a kill loses offsets
+		trip.worker = newWorker(t, life.Binary, cluster.brokers, trip.Name, flushMs)
 		err := life.play(t.Context(), trip)
 		trip.worker.kill()
 		if err != nil {

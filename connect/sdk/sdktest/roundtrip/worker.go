@@ -21,20 +21,21 @@ import (
 type worker struct {
 	*process
 	binary, brokers, name, address, logFile string
+	flushMs                                 int // offset.flush.interval.ms
 }
 
 // requestTime is how long the worker may take to start, or to accept a configuration.
 const requestTime = 2 * time.Minute
 
-func newWorker(t *testing.T, binary, brokers, name string) *worker {
-	return &worker{binary: binary, brokers: brokers, name: name, address: ports.Address(t), logFile: filepath.Join(t.TempDir(), "log")}
+func newWorker(t *testing.T, binary, brokers, name string, flushMs int) *worker {
+	return &worker{binary: binary, brokers: brokers, name: name, flushMs: flushMs, address: ports.Address(t), logFile: filepath.Join(t.TempDir(), "log")}
 }
 
 func (w *worker) start(ctx context.Context) (err error) {
 	args := []string{"connect", "--listen", w.address, "--brokers", w.brokers}
 	for _, property := range []string{
 		"group.id=" + w.name, "config.storage.topic=configs-" + w.name, "offset.storage.topic=offsets-" + w.name, "status.storage.topic=status-" + w.name,
-		"offset.storage.partitions=1", "status.storage.partitions=1", "offset.flush.interval.ms=100", "session.timeout.ms=6000", "heartbeat.interval.ms=1000",
+		"offset.storage.partitions=1", "status.storage.partitions=1", fmt.Sprint("offset.flush.interval.ms=", w.flushMs), "session.timeout.ms=6000", "heartbeat.interval.ms=1000",
 	} {
 		args = append(args, "--set", property)
 	}

@@ -39,7 +39,11 @@ func (t *task) verifyHistory(ctx context.Context) error {
 	if !t.at.rewinds {
 		t.at.names = t.names
 	}
-	at := tokenTime(t.at.witness)
+	witness := t.at.witness
+	if follows(t.at.latest, witness) {
+		witness = t.at.latest
+	}
+	at := tokenTime(witness)
 	if at == 0 {
 		return nil
 	}
@@ -52,7 +56,7 @@ func (t *task) verifyHistory(ctx context.Context) error {
 	defer stream.Close()
 	for began := t.Now(); err == nil; err = stream.Fetch(ctx, 100, probeWait) {
 		for _, d := range stream.Batch {
-			if sameEvent(t.at.witness, d.Get("_id").Doc()) {
+			if sameEvent(witness, d.Get("_id").Doc()) {
 				return nil
 			}
 		}

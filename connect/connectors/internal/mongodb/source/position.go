@@ -21,6 +21,7 @@ type position struct {
 	after     bson.Value
 
 	witness bson.Doc // the token of the latest known change to a document, or nil
+	latest  bson.Doc // the witness in the horizon, which follows token after a kill, or nil
 	quiet   bson.Doc // the token of the last event, or the first token; the stream is empty from there on
 	names   string   // the digest of the names of the deployment that has issued token
 	rewinds bool     // the stream starts at quiet, and has not reached token yet

@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/connect/connectors/internal/debezium"
 	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
 	"github.com/moldau/moldau/connect/internal/bson"
+	"github.com/moldau/moldau/connect/internal/horizon"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -22,7 +23,8 @@ const idleInterval = 10 * time.Second
 type task struct {
 	*sdk.Task
 	*plan
-	at position
+	at      position
+	horizon *horizon.Horizon
 	// ledger is nil until the collections have been listed, and if there are too many.
 	ledger  *ledger
 	notices notices
@@ -66,6 +68,7 @@ func open(ctx context.Context, env *sdk.Task, compile func(*sdk.Task) (*plan, er
 	if err != nil {
 		return nil, fmt.Errorf("cannot use the stored offset; correct or reset it: %w", err)
 	}
+	t.restoreHorizon()
 	t.queue.Restore(stored)
 	if t.signalTopic, err = debezium.OpenSignalTopic(env, stored); err != nil {
 		return nil, err
@@ -192,6 +195,7 @@ func (t *task) Poll(ctx context.Context) ([]sdk.Record, error) {
 	t.showNotices(now)
 	if len(out) > 0 {
 		t.goal = 0
+		t.coverStream(len(out) >= t.batch || t.at.copying || len(t.queue.Jobs) > 0)
 	}
 	if t.heartbeat > 0 && t.at.token != nil && !t.at.copying && !t.unsaved && now.Sub(t.beatAt) >= t.heartbeat {
 		t.beatAt, out = now, append(out, t.heartbeatRecord(t.at.token))
@@ -249,6 +253,7 @@ func (t *task) restartIfLost(err error) bool {
 	}
 	t.Logger.Error("the server cannot continue from the connector's position, so changes are lost; starting again at the end of the oplog", "copy", t.copies, "error", err)
 	t.at, t.ledger, t.byTime = position{copying: t.copies}, nil, false
+	t.horizon.Set(nil)
 	t.announce("", "the connector has lost its position and started again, so its topics may lack deletes and other changes: "+err.Error())
 	return true
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // scopeDigest identifies the scope of the stream.
-func (p *plan) scopeDigest() digest { return digest(hash([]byte(p.database + "." + p.collection))) }
+func (p *plan) scopeDigest() digest { return digest(hash([]byte(p.scope()))) }
 
 // stagesDigest identifies the user's stages and queries that select the documents of a collection.
 func (p *plan) stagesDigest(namespace string) short {

@@ -1,0 +1,65 @@
+package horizon
+
+import (
+	"time"
+
+	"github.com/moldau/moldau/connect/sdk"
+)
+
+const (
+	// intervalMax is the longest pause that combines the changes of a source into one batch. The pause
+	// limits the rate of writes to the offsets topic.
+	intervalMax = 100 * time.Millisecond
+	// lagMax is the age of a change from which a source does not pause.
+	lagMax = 2 * time.Second
+)
+
+// Source is an optional interface for source tasks.
+type Source interface {
+	// Horizon returns the task's horizon. The worker calls it after each Poll that returns records.
+	Horizon() *Horizon
+}
+
+// Horizon passes the horizon from a task to the worker.
+type Horizon struct {
+	task      *sdk.Task
+	partition map[string]any
+	interval  time.Duration
+	next      *Update
+}
+
+// Update is a horizon that the worker must store.
+type Update struct {
+	// Record has only an offset.
+	Record sdk.Record
+	// Pause is the minimum time until the next Poll.
+	Pause time.Duration
+}
+
+// New returns the horizon of the source partition that name identifies.
+func New(t *sdk.Task, name any, pollInterval time.Duration) *Horizon {
+	return &Horizon{task: t, partition: map[string]any{"horizon": name}, interval: min(pollInterval, intervalMax)}
+}
+
+// Stored returns the stored horizon, or nil.
+func (h *Horizon) Stored() map[string]any { return h.task.Offset(h.partition) }
+
+// Set replaces the horizon. A nil offset deletes it.
+func (h *Horizon) Set(offset map[string]any) {
+	h.next = &Update{Record: sdk.Record{SourcePartition: h.partition, SourceOffset: offset}}
+}
+
+// Advance is like Set for a change from the log. more reports whether the source has further work.
+func (h *Horizon) Advance(offset map[string]any, committed time.Time, more bool) {
+	h.Set(offset)
+	if !more && h.task.Now().Sub(committed) < lagMax {
+		h.next.Pause = h.interval
+	}
+}
+
+// Take returns the update since the previous call, or nil.
+func (h *Horizon) Take() *Update {
+	next := h.next
+	h.next = nil
+	return next
+}
