@@ -24,7 +24,8 @@ func MongoDB(t *testing.T, options ...string) *Server {
 
 func stoppedMongod(t *testing.T, dir string, options []string) *Server {
 	t.Helper()
-	s := stoppedMongo(t, "mongod", dir, append([]string{"--dbpath", dir, "--wiredTigerCacheSizeGB", "0.25"}, options...))
+	const smallJournal = "--wiredTigerEngineConfigString=log=(file_max=4MB,prealloc=false)" // instead of 200 MB
+	s := stoppedMongo(t, "mongod", dir, append([]string{"--dbpath", dir, "--wiredTigerCacheSizeGB", "0.25", smallJournal}, options...))
 	s.with = func(t *testing.T, dir string, more []string) *Server {
 		return stoppedMongod(t, dir, slices.Concat(options, more))
 	}

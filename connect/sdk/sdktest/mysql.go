@@ -63,7 +63,10 @@ func MySQLWithBinlog(t *testing.T, options ...string) *Server {
 func startMySQL(t *testing.T, daemon string, options ...string) *Server {
 	t.Helper()
 	dir := sharedDir(t)
-	common := []string{"--innodb-flush-method=nosync", "--performance-schema=OFF", "--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=OFF"}
+	common := []string{
+		"--innodb-flush-method=nosync", "--performance-schema=OFF", "--innodb-flush-log-at-trx-commit=0", "--innodb-doublewrite=OFF",
+		"--innodb-buffer-pool-size=32M", "--innodb-log-buffer-size=4M", "--loose-innodb-redo-log-capacity=16M", "--loose-innodb-log-writer-threads=OFF",
+	}
 	run(t, as(t, "nobody", dir, exec.Command(daemon, append([]string{"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--initialize-insecure", "--tmpdir=" + dir}, common...)...)))
 	s := stoppedMySQL(t, daemon, "nobody", dir, slices.Concat(common, []string{"--mysqlx=OFF"}, options))
 	s.Start()

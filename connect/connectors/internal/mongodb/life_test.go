@@ -43,15 +43,21 @@ func TestLife(t *testing.T) {
 	if err := os.WriteFile(key, []byte("sharedsecret"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	template := sdktest.MongoDB(t)
+	users := connect(t, "mongodb://"+address(template), "admin")
+	users.run(`{createUser: "root", pwd: "secret", roles: ["root"]}`)
+	users.run(`{createUser: "cdc", pwd: "secret", roles: ["readAnyDatabase"]}`)
+	users.run(`{fsync: 1}`)
+	template.Stop()
 	roundtrip.Life{Binary: node.Binary(t), First: *firstLife, Last: *lastLife, Open: func(ctx context.Context, trip *roundtrip.Trip) (*roundtrip.Subject, error) {
 		l := &life{trip: trip, options: []string{"--replSet", "rs", "--keyFile", key}, collections: map[string]*generator{}, resnapshots: trip.Random.IntN(4) > 0}
-		l.server = sdktest.MongoDB(trip.T, l.options...)
+		l.server = template.Copy(trip.T, l.options...)
+		l.server.Start()
 		l.copies = connect(trip.T, "mongodb://"+address(destination), trip.Name)
 		l.network, l.destination = sdktest.NewProxy(trip.T, l.server.Port), sdktest.NewProxy(trip.T, destination.Port)
-		connect(trip.T, replicaSet(trip.T, l.server), "admin").run(`{createUser: "root", pwd: "secret", roles: ["root"]}`)
+		connect(trip.T, l.rootURI(), "admin").run(`{replSetInitiate: {_id: "rs", members: [{_id: 0, host: %q}], settings: {heartbeatIntervalMillis: 500}}}`, address(l.server))
 		l.source = new(database)
 		l.reconnect()
-		l.admin(`{createUser: "cdc", pwd: "secret", roles: ["readAnyDatabase"]}`)
 		for _, name := range []string{"c1", "c2"} {
 			l.collections[name] = &generator{Rand: trip.Random, database: l.source, collection: name}
 			l.collections[name].fill(20)
@@ -90,9 +96,13 @@ func (l *life) subject() *roundtrip.Subject {
 	}
 }
 
+func (l *life) rootURI() string {
+	return "mongodb://root:secret@" + address(l.server) + "/?directConnection=true"
+}
+
 // reconnect connects to the current server, and waits until it accepts writes.
 func (l *life) reconnect() {
-	*l.source = *connect(l.trip.T, "mongodb://root:secret@"+address(l.server)+"/?directConnection=true", "shop")
+	*l.source = *connect(l.trip.T, l.rootURI(), "shop")
 	l.await(l.source, "ismaster")
 	l.network.Switch(l.server.Port)
 	l.network.Cut()
