@@ -107,6 +107,20 @@ func TestOtherHistory(t *testing.T) {
 	})
 }
 
+// testOlderSlot replaces the slot with one from before the snapshot, as a second restore does.
+func testOlderSlot(d *database) {
+	d.exec("CREATE TABLE t (id int PRIMARY KEY); CREATE PUBLICATION dbz_publication FOR TABLE t")
+	d.exec("SELECT pg_create_logical_replication_slot('older', 'pgoutput')")
+	d.exec("INSERT INTO t VALUES (1)")
+	c := d.start()
+	c.drain()
+	c.stop()
+	c.Config["slot.name"] = "older"
+	if _, err := c.TryOpen(); !strings.Contains(fmt.Sprint(err), "its slot is older") {
+		d.t.Errorf("an older slot: %v", err)
+	}
+}
+
 // TestCoverage changes what the connector captures, while it is stopped.
 func TestCoverage(t *testing.T) {
 	eachVersion(t, func(t *testing.T, server *sdktest.Server) {
@@ -144,6 +158,7 @@ func TestCoverage(t *testing.T) {
 			c.stop()
 		}
 		t.Run("Dropped", func(t *testing.T) { testDropped(emptyDatabase(t, server)) })
+		t.Run("OlderSlot", func(t *testing.T) { testOlderSlot(emptyDatabase(t, server)) })
 		t.Run("Denied", func(t *testing.T) { testDenied(emptyDatabase(t, server)) })
 		t.Run("Prepared", func(t *testing.T) { testPrepared(emptyDatabase(t, server)) })
 	})

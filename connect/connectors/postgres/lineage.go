@@ -17,11 +17,14 @@ type lineage struct {
 	timeline uint32 // 0 on a standby, whose timeline can change during the stream
 	// publications is a hash of the publications, which determine the transactions in the stream.
 	publications uint32
-	// The stream has no transaction between commit and the position. If timeUs is not 0, a transaction
+	// The stream has no transaction between commit and the position. If timeUs is positive, a transaction
 	// with that commit time ends at commit.
 	commit uint64
 	timeUs int64
 }
+
+// slotCreated is the timeUs of a lineage whose commit is the position at which the slot was created.
+const slotCreated = -1
 
 const (
 	lineageName   = "lineage" // the offset field
@@ -80,6 +83,9 @@ func (s *source) diverged(ctx context.Context, id identity, stored map[string]an
 	old, at := lineageOf(stored), positionOf(stored).commit
 	if evidence, err := s.lacksPosition(ctx, id, old, at); evidence != "" || err != nil {
 		return evidence, err
+	}
+	if old.timeUs == slotCreated && confirmed < old.commit {
+		return "its slot is older than the slot that the connector has created", nil
 	}
 	if old.system == 0 || old.publications != s.layout.publicationsHash() || confirmed >= at {
 		return "", nil

@@ -112,6 +112,7 @@ func (s *source) openSlot(ctx context.Context, stored map[string]any) (_ map[str
 	if t == nil {
 		exported, err = s.createSlot(ctx)
 		s.adopt(id, nil)
+		s.lineage.timeUs = slotCreated
 		return nil, exported, err
 	}
 	if s.failover() && !t.Failover {

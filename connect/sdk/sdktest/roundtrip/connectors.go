@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -113,9 +114,11 @@ func configureSQL(ctx context.Context, c *Case) (map[string]string, error) {
 	return p, nil
 }
 
+var missingTable = regexp.MustCompile(`SQLSTATE 42P01|Error 1146`)
+
 func compareSQL(ctx context.Context, c *Case, t *Table) error {
 	got, err := c.Rows(ctx, c.To, t.Copy, t)
-	if err != nil {
+	if err != nil && !missingTable.MatchString(err.Error()) { // the sink creates a table for its first row
 		return err
 	}
 	want, err := c.Rows(ctx, c.From, t.Name, t)
