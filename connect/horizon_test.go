@@ -60,6 +60,7 @@ func TestHorizonPrecedesRecords(t *testing.T) {
 	for !slices.Contains(got, "change") {
 		client.PollFetches(t.Context()).EachRecord(func(r *kgo.Record) { got = append(got, string(r.Value)) })
 	}
+	got = slices.DeleteFunc(got, func(value string) bool { return value == "{}" }) // the journal's barriers
 	if want := []string{`{"gap":1}`, `{"latest":2}`, "change"}; len(got) < 3 || !slices.Equal(got[:3], want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
