@@ -13,6 +13,7 @@ func lostHistory(d *database) {
 	b := d.debezium()
 	catchUp(b)
 	const old = "8200000010000000012B0229296E04"
+	clear(b.Offsets) // the check of a horizon would receive one of the injected errors
 	b.Offsets[`{"server_id":"db"}`] = map[string]any{"resume_token": old}
 	d.fail(`{times: 2}`, `failCommands: ["getMore"], errorCode: 286`) // a new oplog is complete, so the error must be injected
 	s := b.Open()
