@@ -195,7 +195,7 @@ func (c *combination) addRepair() {
 			rotted = true
 			s.rotted(n, f)
 		}
-		rotAndCrash(&own, c.has("transactions") || c.has("share-groups") || c.has("mirroring")) // their clients accept gaps
+		rotAndCrash(&own, c.has("transactions") || c.has("mirroring")) // their clients accept gaps
 	})
 	c.evidence["repair"] = func(*run) bool { return rotted }
 }

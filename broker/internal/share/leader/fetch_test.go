@@ -133,3 +133,24 @@ func TestCorruptBatchIsNotAcquired(t *testing.T) {
 		w.wantFetch(w.open("a"), "KAFKA_STORAGE_ERROR")
 	})
 }
+
+// TestCorruptBaseOffsetSkipsNoRecord raises the base offset of a batch, which no checksum covers.
+func TestCorruptBaseOffsetSkipsNoRecord(t *testing.T) {
+	const batches, lowestByte = 4, 7
+	for corrupt := range int64(2) {
+		run(t, nil, func(w *world) {
+			for range batches {
+				w.produce("x")
+			}
+			w.pass(time.Minute)
+			file, err := w.fsys.Open("d/jobs-0/00000000000000000000.log")
+			w.check(err)
+			defer file.Close()
+			header := make([]byte, batch.HeaderSize)
+			_, err = file.ReadAt(header, 0)
+			w.check(err)
+			file.(memfs.Damager).Damage([]byte{2}, corrupt*batch.ClaimedSize(header)+lowestByte)
+			w.wantFetch(w.open("a"), "KAFKA_STORAGE_ERROR")
+		})
+	}
+}

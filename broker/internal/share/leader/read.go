@@ -215,8 +215,8 @@ func (sc *scan) run(wanted []window.Range) error {
 			return err
 		}
 		offsets := window.Range{First: h.BaseOffset, Last: h.LastOffset()}
-		if n := len(sc.found.Batches); n > 0 && offsets.First > sc.found.Batches[n-1].Last+1 {
-			sc.found.Void = append(sc.found.Void, window.Range{First: sc.found.Batches[n-1].Last + 1, Last: offsets.First - 1})
+		if n := len(sc.found.Batches); n > 0 && !seglog.Follows(sc.found.Batches[n-1].Last+1, offsets.First, offsets.Last) {
+			return sc.reader.corrupt(fmt.Errorf("a batch at offset %d follows offset %d", offsets.First, sc.found.Batches[n-1].Last))
 		}
 		if offsets.Last < wanted[0].First {
 			if unwanted += h.Size(); unwanted > unwantedBytesMax {
