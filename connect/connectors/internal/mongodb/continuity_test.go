@@ -115,8 +115,8 @@ func TestHistory(t *testing.T) {
 	server := sdktest.MongoDB(t, "--replSet", "rs")
 	d := connect(t, replicaSet(t, server), "shop")
 	d.insert("c", "{_id: 1}")
-	moved := d.debezium()
-	d.expect(catchUp(moved), "r1")
+	moved, killed := d.debezium(), d.debezium()
+	d.expect(append(catchUp(moved), catchUp(killed)...), "r1 r1")
 
 	// The copy has a change that is older than the token of the idle connector.
 	twin := server.Copy(t)
@@ -144,8 +144,6 @@ func TestHistory(t *testing.T) {
 	// before it stored the offset of that change.
 	streamed, copied := d.debezium(), d.debezium()
 	d.expect(catchUp(streamed), "r1")
-	killed := d.debezium()
-	d.expect(catchUp(killed), "r1")
 	before := killed.Offsets[key]
 	d.insert("c", "{_id: 3}")
 	for range 2 { // the same history delivers the change again
