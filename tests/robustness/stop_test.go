@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -141,7 +142,12 @@ func dumpAll(t *testing.T, data string) {
 	if len(logs) == 0 || len(indexes) == 0 || len(metadata) == 0 {
 		t.Fatalf("%d segments, %d other files, %d checkpoints", len(logs), len(indexes), len(metadata))
 	}
-	out := jars.DumpLogSegments(t, "--verify-index-only", "--files", strings.Join(append(logs, indexes...), ","))
+	const segmentsPerRun = 16 // the JVM buffers a line for each record
+	var out string
+	for some := range slices.Chunk(logs, segmentsPerRun) {
+		out += jars.DumpLogSegments(t, "--files", strings.Join(some, ","))
+	}
+	out += jars.DumpLogSegments(t, "--verify-index-only", "--files", strings.Join(indexes, ","))
 	out += jars.DumpLogSegments(t, "--files", strings.Join(indexes, ","))
 	out += jars.DumpLogSegments(t, "--cluster-metadata-decoder", "--files", strings.Join(metadata, ","))
 	if !strings.Contains(out, "TOPIC_RECORD") || !strings.Contains(out, "baseOffset") {
