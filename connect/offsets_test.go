@@ -46,7 +46,11 @@ func TestAlteredOffsets(t *testing.T) {
 		o.must("PUT", "/connectors/"+name+"/stop", nil)
 		eventually(t, "[]", func() string { return o.must("GET", "/connectors/"+name+"/tasks", nil) })
 	}
+	o.must("PATCH", "/connectors/r/offsets", json.RawMessage(`{"offsets":[{"partition":{"write_horizon":"db"},"offset":{"lsn":1}}]}`))
 	o.must("PATCH", "/connectors/r/offsets", stored)
+	if _, text := o.call("GET", "/connectors/r/offsets", nil); strings.Contains(text, "horizon") {
+		t.Errorf("the horizon has survived a change of the offsets: %s", text)
+	}
 	o.must("PATCH", "/connectors/w/offsets", json.RawMessage(`{"offsets":[{"partition":{"kafka_topic":"t","kafka_partition":0},"offset":{"kafka_offset":1}}]}`))
 	if err := os.Remove(out); err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/connect/internal/horizon"
 	"github.com/moldau/moldau/connect/journal"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/worker"
@@ -63,11 +64,12 @@ func (h *Herder) AlterOffsets(ctx context.Context, name string, to []worker.Offs
 	if h.isSink(c) {
 		return h.alterGroup(ctx, "connect-"+name, to)
 	}
-	if to == nil {
-		if err := h.Worker.OffsetLog.Barrier(ctx); err != nil { // the tasks stored offsets when they stopped
-			return err
-		}
-		for _, o := range h.Worker.Offsets.Of(name) {
+	if err := h.Worker.OffsetLog.Barrier(ctx); err != nil { // the tasks stored offsets when they stopped
+		return err
+	}
+	reset := to == nil
+	for _, o := range h.Worker.Offsets.Of(name) {
+		if reset || horizon.IsPartition(o.Partition) { // a horizon belongs to the history of the old offset
 			to = append(to, worker.Offset{Partition: o.Partition})
 		}
 	}

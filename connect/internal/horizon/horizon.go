@@ -7,6 +7,8 @@ import (
 )
 
 const (
+	// key is the field of a horizon's source partition. It sorts after the main partition, which scripts expect first.
+	key = "write_horizon"
 	// intervalMax is the longest pause that combines the changes of a source into one batch. The pause
 	// limits the rate of writes to the offsets topic.
 	intervalMax = 100 * time.Millisecond
@@ -38,8 +40,11 @@ type Update struct {
 
 // New returns the horizon of the source partition that name identifies.
 func New(t *sdk.Task, name any, pollInterval time.Duration) *Horizon {
-	return &Horizon{task: t, partition: map[string]any{"horizon": name}, interval: min(pollInterval, intervalMax)}
+	return &Horizon{task: t, partition: map[string]any{key: name}, interval: min(pollInterval, intervalMax)}
 }
+
+// IsPartition reports whether a source partition is that of a horizon.
+func IsPartition(partition map[string]any) bool { return len(partition) == 1 && partition[key] != nil }
 
 // Stored returns the stored horizon, or nil.
 func (h *Horizon) Stored() map[string]any { return h.task.Offset(h.partition) }
