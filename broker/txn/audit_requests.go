@@ -166,7 +166,7 @@ func (h *handling) endResult(r *kmsg.EndTxnRequest) (code kafka.ErrorCode, decid
 	case bumps && h.successor():
 		return kafka.ErrConcurrentTransactions, false
 	case bumps && (h.producer == coord.Producer{ID: was.producerID, Epoch: was.epoch - 1} || was.epoch == 0 && h.producer == coord.Producer{ID: was.previousID, Epoch: last}):
-		if code = endResults[1][was.state][column]; code == kafka.ErrNone && was.epoch > last {
+		if code = endResults[1][was.state][column]; was.version < 2 || code == kafka.ErrNone && was.epoch > last {
 			code = kafka.ErrProducerFenced
 		}
 		return code, false

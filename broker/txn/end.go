@@ -103,6 +103,8 @@ func (m *Machine) checkEnd(x *transaction, r *kmsg.EndTxnRequest) (code kafka.Er
 	switch {
 	case x.producerID != r.ProducerID && !rotated:
 		return kafka.ErrInvalidProducerIDMapping, false
+	case again && x.version < 2: // the last transaction kept its epoch, so it was a successor's
+		return kafka.ErrProducerFenced, false
 	case x.state.ending() && current && !r.Commit: // aborts the next transaction, whose batches wait for these markers
 		return kafka.ErrConcurrentTransactions, false
 	case x.state.ending() && !again,

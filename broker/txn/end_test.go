@@ -90,3 +90,22 @@ func TestTimeoutInLastEpoch(t *testing.T) {
 		t.Errorf("got %s, want PRODUCER_FENCED", got.Name())
 	}
 }
+
+// TestFencedProducerCannotEndTheTransactionOfAnOlderClient covers a successor that keeps its epoch. The fenced
+// producer's request has the previous epoch, but is no retry.
+func TestFencedProducerCannotEndTheTransactionOfAnOlderClient(t *testing.T) {
+	for _, commit := range []bool{true, false} {
+		a := newDriver(t, 10)
+		fenced, successor := a.begin(), a.begin()
+		a.write(successor)
+		req := endRequest(successor, commit)
+		req.Version = ownEpochFrom - 1
+		a.request(req)
+		for _, coordinator := range []string{"the same", "a new"} {
+			if got := codeOf(a.request(endRequest(fenced, commit))); got != kafka.ErrProducerFenced {
+				t.Errorf("commit %t with %s coordinator: got %s, want PRODUCER_FENCED", commit, coordinator, got.Name())
+			}
+			a.load(10)
+		}
+	}
+}
