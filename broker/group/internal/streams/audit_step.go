@@ -143,7 +143,7 @@ func (x *transition) memberCode(r *heartbeatRequest) kafka.ErrorCode {
 	if code := v.Identify(r.MemberID, r.InstanceID); code != kafka.ErrNone || r.MemberEpoch < 0 {
 		return code
 	}
-	foreign := slices.ContainsFunc(tasksIn(r.ActiveTasks, r.StandbyTasks, r.WarmupTasks), func(e task.Entry) bool { return !slices.Contains(withoutEpochs(m.assigned), e) })
+	foreign := slices.ContainsFunc(tasksIn(r.ActiveTasks, r.StandbyTasks, r.WarmupTasks), m.mustRelease)
 	if x.topology != nil && (r.MemberEpoch == m.epoch || r.MemberEpoch < m.epoch && r.MemberEpoch == m.previousEpoch && r.ActiveTasks != nil && !foreign) {
 		return kafka.ErrNone
 	}

@@ -82,12 +82,18 @@ func (g *group) identify(id string, instanceID *string) (*member, *rejection) {
 	return m, nil
 }
 
+// mustRelease reports whether the member may not have a task. A replica changes its role without a revocation.
+func (m *member) mustRelease(e task.Entry) bool {
+	assigned, found := m.assigned.Find(e.ID)
+	return !found || e.Role == task.Active && assigned.Role != task.Active
+}
+
 // checkEpoch fences a member whose epoch is not current. It accepts the previous epoch, because the
 // response with the current epoch may have been lost, if the member has only tasks that it may keep.
 func (m *member) checkEpoch(epoch int32, owned *task.Assignment) *rejection {
 	relation := "smaller"
 	switch {
-	case epoch == m.epoch, epoch < m.epoch && epoch == m.previousEpoch && owned != nil && m.assigned.ContainsAll(*owned):
+	case epoch == m.epoch, epoch < m.epoch && epoch == m.previousEpoch && owned != nil && !slices.ContainsFunc(*owned, m.mustRelease):
 		return nil
 	case epoch > m.epoch:
 		relation = "greater"
