@@ -232,11 +232,6 @@ func peersFailed(f *failure) bool {
 // controllerSilent holds if the request has waited, and a fault may have kept the controller from responding.
 func controllerSilent(f *failure) bool { return f.at-f.sent >= settle && peersFailed(f) }
 
-// electedWhileStalled holds if the leader's epoch may start after appends that its disk had not written yet.
-func electedWhileStalled(f *failure) bool {
-	return f.found(stalled, f.sent-recovery, func(e effect) bool { return e.node == f.node && f.movedSince(f.part, e.from) })
-}
-
 // storeReadFailed holds if a read of this node from the object store has recently failed or was slow.
 func storeReadFailed(f *failure) bool {
 	return f.found(storeFailed, f.sent-recovery, func(e effect) bool { return e.node == f.node && strings.HasPrefix(e.target, "get") })

@@ -115,11 +115,7 @@ func mayHaveLost(f *failure) bool {
 
 // epochUnsettled holds if the leader's high watermark is below the start of its epoch (KIP-207).
 func epochUnsettled(f *failure) bool {
-	return f.replicaWas(func(s state) bool {
-		return !f.hadState(f.node, f.incarnation(), 0, s.At, func(first state) bool {
-			return first.Leading && first.LeaderEpoch == s.LeaderEpoch && first.End <= s.HighWatermark
-		})
-	})
+	return f.replicaWas(func(s state) bool { return !s.Leading || s.HighWatermark < s.EpochStart })
 }
 
 func truncating(f *failure) bool { return f.replicaWas(func(s state) bool { return s.Truncating }) }

@@ -24,6 +24,7 @@ type state struct {
 	Start, HighWatermark, End    int64
 	LeaderEpoch, ISR             int32
 	Leading, Truncating, Offline bool
+	EpochStart                   int64 // it can exceed End, which counts only the written batches
 }
 
 // Observe returns an observer of the replicas of a process that also calls next, which may be nil.
@@ -60,7 +61,10 @@ func (o *observer) record(change func()) {
 }
 
 func (o *observer) Step(s probe.State, ops []probe.Op, joining []int32) {
-	now := state{o.last.At, s.Start, s.HighWatermark, s.Written, s.LeaderEpoch, int32(len(s.ISR)), s.Leading, s.Truncating, s.Offline}
+	now := state{o.last.At, s.Start, s.HighWatermark, s.Written, s.LeaderEpoch, int32(len(s.ISR)), s.Leading, s.Truncating, s.Offline, o.last.EpochStart}
+	if now.LeaderEpoch != o.last.LeaderEpoch || now.Leading != o.last.Leading {
+		now.EpochStart = s.Next
+	}
 	if now != o.last {
 		o.record(func() {
 			now.At = o.log.stamp()

@@ -97,7 +97,7 @@ func rules() []rule {
 		{codes{kafka.ErrOffsetOutOfRange}, fetch, anyOf(belowStart, epochNotInLog, allOf(beyondEnd, anyOf(neverCommitted, notLeader, deposed, mayHaveLost)))},
 		{codes{kafka.ErrOffsetOutOfRange}, apis{kmsg.DeleteRecords}, aboveHighWatermark},
 		{codes{kafka.ErrOffsetNotAvailable}, fetch, anyOf(truncating, allOf(notLeader, anyOf(aboveHighWatermark, remote)))},
-		{codes{kafka.ErrOffsetNotAvailable, kafka.ErrLeaderNotAvailable}, apis{kmsg.ListOffsets, kmsg.ShareFetch}, anyOf(epochUnsettled, electedWhileStalled)},
+		{codes{kafka.ErrOffsetNotAvailable, kafka.ErrLeaderNotAvailable}, apis{kmsg.ListOffsets, kmsg.ShareFetch}, epochUnsettled},
 		{codes{kafka.ErrRequestTimedOut}, apis{kmsg.ListOffsets}, allOf(tiered, anyOf(storeReadFailed, nodeStalled))},
 		{codes{kafka.ErrRequestTimedOut}, apis{kmsg.Produce, kmsg.DeleteRecords}, anyOf(unavailable, partitionIs(catchingUp), partitionCorrupted, txnUnavailable)},
 		{codes{kafka.ErrRequestTimedOut}, apis{kmsg.DeleteRecords}, shrunk("replica.deletes-waiting")},
@@ -129,9 +129,9 @@ func rules() []rule {
 		// Coordinators.
 		{codes{kafka.ErrCoordinatorNotAvailable}, apis{kmsg.FindCoordinator}, ofLog(leaderless, justMoved, nodeDiskFailed, changingDirectory, allOf(notReplica, peersFailed))},
 		{codes{kafka.ErrNotCoordinator}, coordinatorAPIs, ofLog(notLeader, nodeDiskFailed, changingDirectory)},
-		{codes{kafka.ErrNotCoordinator}, txnAPIs, controllerSilent},                      // it confirms the leader before a fatal error
-		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.EndTxn}, controllerSilent}, // it allocates producer IDs
-		{codes{kafka.ErrCoordinatorLoadInProgress}, coordinatorAPIs, ofLog(loading, nodeDiskFailed, changingDirectory)},
+		{codes{kafka.ErrNotCoordinator}, txnAPIs, controllerSilent},                                                                  // it confirms the leader before a fatal error
+		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.EndTxn}, controllerSilent},                                             // it allocates producer IDs
+		{codes{kafka.ErrCoordinatorLoadInProgress}, coordinatorAPIs, ofLog(loading, underMinISR, nodeDiskFailed, changingDirectory)}, // a rejected append causes a reload
 		{codes{kafka.ErrCoordinatorNotAvailable}, coordinatorAPIs, ofLog(peersFailed, underMinISR)},
 		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.OffsetFetch, kmsg.InitProducerID}, ofLog(peersFailed, underMinISR)},
 		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.TxnOffsetCommit}, anyOf(txnUnavailable, completing)},
