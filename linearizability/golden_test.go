@@ -74,7 +74,7 @@ const allAnomalies = `
 	session-stranger tiered time-beyond time-missed time-not-first time-wrong
 	cut-committed elected-damaged elected-doubtful elected-outside eligible-dropped eligible-kept leader-epoch-back leader-lacks not-durable strange-member two-leaders
 	commit-undone effect-never effect-twice fenced-for-nothing skipped-read torn-transaction
-	corrupt deposed images-differ late left-behind metadata-replaced no-progress not-in-sync outlived replica-differs replica-lacks stuck two-entries two-epochs two-offices unavailable unserved ok`
+	corrupt deposed images-differ late left-behind metadata-replaced no-progress not-in-sync outlived replica-differs replica-lacks stuck two-entries two-epochs two-offices thrown-out unavailable unserved ok`
 
 // TestEveryAnomalyIsPlanted keeps the goldens complete: every anomaly that the package can report
 // must be the expected result of some case.

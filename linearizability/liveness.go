@@ -20,6 +20,11 @@ func checkLiveness(r *run) {
 	r.available()
 	r.unserved()
 	r.stableLeadership()
+	for _, event := range r.events {
+		if event.Kind == history.EventThrownOut {
+			r.violation("thrown-out", nil, "at %s node %d did not recognize member %s, although its last contact was only %s earlier", seconds(event.At), event.Node, event.Name, seconds(event.DeadlineNs))
+		}
+	}
 	healed := r.healed()
 	if healed == nil {
 		r.note("no healed mark: progress was not checked")

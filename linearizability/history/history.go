@@ -98,6 +98,7 @@ const (
 	EventOffice     EventKind = "office"      // Node has become the active controller
 	EventKept       EventKind = "kept"        // despite current faults, no new controller (with a topic: no new partition leader) may be elected within DeadlineNs
 	EventForgotten  EventKind = "forgotten"   // Node rejected the next sequence of producer Name, and no fault explains the lost producer state
+	EventThrownOut  EventKind = "thrown-out"  // a group removed member Name, last seen DeadlineNs earlier, and no fault explains it
 	EventReadError  EventKind = "read-error"  // a single read of the partition's files failed
 	EventFlip       EventKind = "flip"        // a read of the partition's log returned a flipped bit; the data on disk is intact
 	// EventReplica means that Node is a replica of the partition at the end and that no fault

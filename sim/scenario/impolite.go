@@ -38,9 +38,12 @@ func impolite() Scenario {
 						clients = append(clients, p)
 					}
 					for range 2 {
-						clients = append(clients, member(d.Rand, "h", topics[:1]))
+						m := member(d.Rand, "h", topics[:1])
+						m.KeepsPlace = true
+						clients = append(clients, m)
 					}
 					t := transformer(d.Rand, topics[:1], topics[2:])
+					t.KeepsPlace = true
 					return append(clients, t, reader(d.Rand, topics[:1]))
 				},
 				Script: (*Stage).slowChanges,

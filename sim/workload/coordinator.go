@@ -164,6 +164,7 @@ func (m *member) sync(joined *kmsg.JoinGroupResponse) {
 		}
 	}
 	op := m.op(history.KindAssign, l.node)
+	asked := m.sendTime()
 	call := m.fetcher.recordUntil(l, req, op, m.Rebalance+m.Timeout, m.env.Stop)
 	if call.err != nil {
 		m.coordinator = anyNode
@@ -175,7 +176,7 @@ func (m *member) sync(joined *kmsg.JoinGroupResponse) {
 		if err != nil {
 			m.env.Recorder.Fail(m.env.Name, fmt.Sprintf("invalid assignment in a SyncGroup response: %v", err))
 		}
-		m.cursors, m.joined = cursors, true
+		m.cursors, m.joined, m.confirmedAt = cursors, true, asked
 		for _, at := range cursors {
 			op.Group.Partitions = append(op.Group.Partitions, at.key())
 		}
@@ -198,6 +199,7 @@ func (m *member) heartbeat() {
 	req.Group, req.Generation, req.MemberID, req.InstanceID = m.Group, m.generation, m.id, m.instance()
 	op := &history.Op{Client: m.env.Name, Node: l.node, Kind: history.KindMetadata}
 	m.env.Recorder.Begin(op)
+	asked := m.sendTime()
 	call := l.roundTrip(req, m.Timeout)
 	if call.err != nil {
 		m.env.Recorder.End(op, history.OutcomeFailed, 0, call.at)
@@ -207,6 +209,11 @@ func (m *member) heartbeat() {
 	}
 	m.fetcher.succeeded()
 	code := call.resp.(*kmsg.HeartbeatResponse).ErrorCode
+	// After a longer silence, the member may have expired despite this success, because a loading
+	// coordinator accepts all heartbeats.
+	if code == 0 && asked.Sub(m.confirmedAt) < m.Session {
+		m.confirmedAt = asked
+	}
 	if len(m.cursors) == 0 && m.joined {
 		m.env.Recorder.Answered(op, code, call.at)
 	} else {

@@ -39,6 +39,9 @@ type Member struct {
 	// Mortal makes the member die silently and permanently after Env.Calm. The other members must
 	// take over its partitions.
 	Mortal bool
+	// KeepsPlace reports to the checkers if the member is removed despite its heartbeats. Set it
+	// only if no fault can lose group state and no client evicts members.
+	KeepsPlace bool
 }
 
 // Run implements Actor.
@@ -80,6 +83,7 @@ type member struct {
 	planned     int32
 	cursors     []*cursor
 	beat        clock.Mono // when the next heartbeat is due
+	confirmedAt clock.Mono // send time of the last request that confirmed membership
 	checkedAt   clock.Mono // when the leader last checked for new partitions
 }
 
@@ -227,6 +231,7 @@ func (m *member) handleCode(code int16) bool {
 	case kafka.ErrRebalanceInProgress, kafka.ErrIllegalGeneration:
 		m.joined = false
 	case kafka.ErrUnknownMemberID, kafka.ErrFencedInstanceID:
+		m.thrownOut()
 		m.out = m.Mute
 		m.id, m.joined = "", false
 	case kafka.ErrCoordinatorLoadInProgress, kafka.ErrUnstableOffsetCommit:
@@ -234,6 +239,24 @@ func (m *member) handleCode(code int16) bool {
 		m.coordinator = anyNode
 	}
 	return false
+}
+
+// sendTime returns the current time if KeepsPlace needs it.
+func (m *member) sendTime() clock.Mono {
+	if !m.KeepsPlace {
+		return 0
+	}
+	return m.env.Clock.Mono()
+}
+
+// thrownOut reports an unjustified removal to the checkers: the member had an assignment and a
+// heartbeat well within its session timeout.
+func (m *member) thrownOut() {
+	if silent := m.sendTime().Sub(m.confirmedAt); m.KeepsPlace && m.joined && m.InstanceID == "" && silent < m.Session/2 {
+		m.env.Recorder.Event(history.Event{
+			Kind: history.EventThrownOut, Node: m.coordinator, Name: fmt.Sprintf("%s of generation %d in group %s", m.id, m.generation, m.Group), DeadlineNs: int64(silent),
+		})
+	}
 }
 
 // outside acts as a non-member until a removed mute member returns. This is the only progress that
