@@ -116,6 +116,7 @@ func onlyHistory(in io.Reader) io.Reader {
 
 // inBubble counts the goroutines in the bubble, ignoring the runtime's own.
 func inBubble() int {
+	synctest.Wait() // a timer may have fired at the same virtual time, and its goroutine may still be running
 	buf := make([]byte, 4<<20)
 	return strings.Count(string(buf[:runtime.Stack(buf, true)]), "synctest bubble")
 }
