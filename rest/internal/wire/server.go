@@ -120,6 +120,8 @@ func (s *Server) handler(handle func(*Request) error) http.HandlerFunc {
 			err = handle(r)
 		}
 		if err != nil && !r.started {
+			// The client may send its next request as soon as it has the error.
+			r.Release(max(0, r.charged-requestBytes))
 			r.fail(ErrorOf(err))
 		}
 	}

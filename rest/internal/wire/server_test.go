@@ -1,0 +1,43 @@
+package wire
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/moldau/moldau/clock/manual"
+)
+
+// chargeRecorder records the server's charged memory when the response starts.
+type chargeRecorder struct {
+	*httptest.ResponseRecorder
+	server  *Server
+	charged int64
+}
+
+func (r *chargeRecorder) SetWriteDeadline(time.Time) error { return nil }
+
+func (r *chargeRecorder) WriteHeader(status int) {
+	r.charged = r.server.Charged()
+	r.ResponseRecorder.WriteHeader(status)
+}
+
+func TestFailedRequestReleasesItsMemoryBeforeItResponds(t *testing.T) {
+	const limit = 1 << 20
+	reject := func(r *Request) error {
+		if err := r.Charge(limit / 2); err != nil {
+			return err
+		}
+		return Errorf(http.StatusBadRequest, "The request is invalid.")
+	}
+	server := NewServer(Config{Clock: manual.New(), MemoryBytesMax: limit}, []Route{{Pattern: "POST /topics", Handle: reject}})
+	response := &chargeRecorder{ResponseRecorder: httptest.NewRecorder(), server: server}
+	server.ServeHTTP(response, httptest.NewRequest(http.MethodPost, "/topics", nil))
+	if response.Code != http.StatusBadRequest || response.charged > requestBytes {
+		t.Errorf("got status %d with %d bytes charged; want 400 with at most %d", response.Code, response.charged, requestBytes)
+	}
+	if left := server.Charged(); left != 0 {
+		t.Errorf("%d bytes stay charged after the request", left)
+	}
+}
