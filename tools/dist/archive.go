@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/moldau/moldau/tools/dist/layout"
 )
 
 // archive writes a tar.gz with the binary and its related files in one directory.
-func (r *release) archive(t target, binary string) error {
+func (r *release) archive(t target, binary string, documents layout.Documents) error {
 	dir := "moldau_" + r.version + "_" + t.os + "_" + t.arch
 	samples, err := os.ReadDir(files + "/config")
 	if err != nil {
@@ -28,14 +29,14 @@ func (r *release) archive(t target, binary string) error {
 		return err
 	}
 	zipped := gzip.NewWriter(file)
-	err = layout.WriteTar(zipped, r.date, append([]layout.Entry{
+	err = layout.WriteTar(zipped, r.date, slices.Concat([]layout.Entry{
 		{Name: dir + "/", Mode: 0o755},
 		{Name: dir + "/moldau", Mode: 0o755, From: binary},
 		{Name: dir + "/LICENSE", Mode: 0o644, From: "LICENSE"},
 		{Name: dir + "/README.md", Mode: 0o644, From: "README.md"},
 		{Name: dir + "/server.properties", Mode: 0o644, From: files + "/server.properties"},
 		{Name: dir + "/moldau.service", Mode: 0o644, From: files + "/moldau.service"},
-	}, kafka...))
+	}, documents.Entries(dir), kafka))
 	return errors.Join(err, zipped.Close(), file.Close())
 }
 

@@ -15,13 +15,13 @@ import (
 )
 
 // image writes a container image for `docker load`. Package layout defines its files.
-func (r *release) image(t target, binary string) error {
+func (r *release) image(t target, binary string, documents layout.Documents) error {
 	shell, err := shellEntries(t.arch)
 	if err != nil {
 		return err
 	}
 	var files bytes.Buffer
-	err = layout.WriteTar(&files, r.date, slices.Concat(layout.Image(".", binary, r.tools), rootEntries(), shell))
+	err = layout.WriteTar(&files, r.date, slices.Concat(layout.Image(".", binary, r.tools, documents), rootEntries(), shell))
 	if err != nil {
 		return err
 	}

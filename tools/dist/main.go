@@ -4,7 +4,10 @@
 //	moldau_VERSION_OS_ARCH.tar.gz   the binary, Kafka's tools, license, configuration and systemd unit
 //	moldau_VERSION_ARCH.deb, .rpm   the same as packages, which also create a user
 //	moldau_VERSION_ARCH.image.tar   for `docker load`
+//	moldau_VERSION_OS_ARCH.cdx.json the SBOM of the binary
 //	SHA256SUMS
+//
+// Each archive, package and image contains the SBOM and the licenses of the third-party code.
 //
 // Run it from the root of the repository. Its dependencies stay in the tools module. The image's shell
 // comes from Debian's packages, which the command downloads once to bin/debian.
@@ -18,6 +21,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/moldau/moldau/tools/dist/inventory"
 )
 
 const files = "tools/dist/files"
@@ -85,18 +90,26 @@ func (r *release) write(t target) error {
 	if err := build.Run(); err != nil {
 		return fmt.Errorf("build: %w", err)
 	}
-	if err := r.archive(t, binary); err != nil {
+	documents, err := inventory.Documents(".", binary, r.version, r.date)
+	if err != nil {
+		return err
+	}
+	err = os.WriteFile(r.path(t.os+"_"+t.arch+".cdx.json"), []byte(documents.SBOM), 0o644)
+	if err != nil {
+		return err
+	}
+	if err := r.archive(t, binary, documents); err != nil {
 		return fmt.Errorf("archive: %w", err)
 	}
 	if t.os != "linux" {
 		return nil
 	}
 	for _, format := range []string{"deb", "rpm"} {
-		if err := r.pack(t, format, binary); err != nil {
+		if err := r.pack(t, format, binary, documents); err != nil {
 			return fmt.Errorf("%s: %w", format, err)
 		}
 	}
-	if err := r.image(t, binary); err != nil {
+	if err := r.image(t, binary, documents); err != nil {
 		return fmt.Errorf("image: %w", err)
 	}
 	return nil

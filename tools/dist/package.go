@@ -3,15 +3,19 @@ package main
 import (
 	"errors"
 	"os"
+	"path"
+	"path/filepath"
 
 	"github.com/goreleaser/nfpm/v2"
 	_ "github.com/goreleaser/nfpm/v2/deb"
 	contents "github.com/goreleaser/nfpm/v2/files"
 	_ "github.com/goreleaser/nfpm/v2/rpm"
+
+	"github.com/moldau/moldau/tools/dist/layout"
 )
 
 // pack writes a .deb or .rpm as defined by files/nfpm.yaml.
-func (r *release) pack(t target, format, binary string) error {
+func (r *release) pack(t target, format, binary string, documents layout.Documents) error {
 	values := map[string]string{"GOARCH": t.arch, "VERSION": r.version, "BINARY": binary}
 	config, err := nfpm.ParseFileWithEnvMapping(files+"/nfpm.yaml", func(name string) string { return values[name] })
 	if err != nil {
@@ -23,6 +27,14 @@ func (r *release) pack(t target, format, binary string) error {
 	}
 	for _, name := range r.tools {
 		info.Contents = append(info.Contents, &contents.Content{Source: "/usr/bin/moldau", Destination: "/usr/lib/moldau/bin/" + name, Type: contents.TypeSymlink})
+	}
+	for _, e := range documents.Entries("/usr/share/doc/moldau") {
+		source := filepath.Join(filepath.Dir(binary), path.Base(e.Name)) // nfpm reads only files
+		err := os.WriteFile(source, []byte(e.Text), 0o644)
+		if err != nil {
+			return err
+		}
+		info.Contents = append(info.Contents, &contents.Content{Source: source, Destination: e.Name, FileInfo: &contents.ContentFileInfo{Mode: os.FileMode(e.Mode)}})
 	}
 	info.MTime = r.date
 	info = nfpm.WithDefaults(info)

@@ -25,7 +25,7 @@ contents:
   - src: tools/dist/files/moldau.service
     dst: /usr/lib/systemd/system/moldau.service
     file_info: {mode: 0644}
-  # tools/dist adds the links to Kafka's tools.
+  # tools/dist adds the links to Kafka's tools, the third-party licenses and the SBOM.
   - {dst: /usr/lib/moldau, type: dir}
   - {dst: /usr/lib/moldau/bin, type: dir}
   - src: LICENSE

@@ -11,9 +11,9 @@ import (
 // owner is the user id of Apache Kafka's image, so that its volumes can be reused.
 const owner = 1000
 
-// Image returns the directories, the binary, the links to Kafka's tools and the scripts. source is the
+// Image returns the directories, the binary, its documents, the links to Kafka's tools and the scripts. source is the
 // repository's root directory. The caller adds Bash, BusyBox, their licenses and the root certificates.
-func Image(source, binary string, tools []string) []Entry {
+func Image(source, binary string, tools []string, documents Documents) []Entry {
 	script := func(name string, owner int) Entry {
 		return Entry{Name: name, Mode: 0o755, From: path.Join(source, "tools/dist/files/image", path.Base(name)), Owner: owner}
 	}
@@ -45,6 +45,7 @@ func Image(source, binary string, tools []string) []Entry {
 			{Name: "opt/bitnami/kafka/bin", Link: "../../kafka/bin"},
 			{Name: "kafka/bin", Link: "../opt/kafka/bin"},
 		},
+		documents.Entries("usr/share/doc"),
 		Links("usr/bin", tools, "moldau"),
 		Links("opt/kafka/bin", tools, "../../../usr/bin/moldau"),
 	)

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/tools/dist/inventory"
 	"github.com/moldau/moldau/tools/dist/layout"
 )
 
@@ -50,7 +51,12 @@ func run(source, binary, archive string) error {
 	for _, tool := range tools {
 		names = append(names, tool.Name, tool.Name+".sh")
 	}
-	entries, err := addDebian(layout.Image(source, binary, names))
+	now := time.Now().Truncate(time.Second)
+	documents, err := inventory.Documents(source, binary, "devel", now)
+	if err != nil {
+		return err
+	}
+	entries, err := addDebian(layout.Image(source, binary, names, documents))
 	if err != nil {
 		return err
 	}
@@ -58,7 +64,7 @@ func run(source, binary, archive string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(layout.WriteTar(file, time.Now().Truncate(time.Second), entries), file.Close())
+	return errors.Join(layout.WriteTar(file, now, entries), file.Close())
 }
 
 // addDebian adds the files of the installed packages, and links for BusyBox's commands.
