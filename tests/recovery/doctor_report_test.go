@@ -139,7 +139,7 @@ func TestDoctorRisks(t *testing.T) {
 
 func TestDoctorFigures(t *testing.T) {
 	if *figureTopics == 0 {
-		t.Skip("set -doctor-topics")
+		t.Skip("measures: set -doctor-topics")
 	}
 	c := diagnosedSite(t, 1)
 	c.hosts[0].kafka = node.Start(t, node.Options{}).Kafka

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
@@ -29,7 +30,7 @@ type Server struct {
 	with func(t *testing.T, dir string, options []string) *Server
 }
 
-// need returns the path of a binary, or skips the test if it is missing. If REQUIRE_PEERS is set,
+// need returns the path of a binary, or skips the test if it is missing. With REQUIRE_PEERS=1,
 // it fails the test instead.
 func need(t *testing.T, patterns ...string) string {
 	t.Helper()
@@ -38,10 +39,7 @@ func need(t *testing.T, patterns ...string) string {
 			return found[len(found)-1]
 		}
 	}
-	if os.Getenv("REQUIRE_PEERS") != "" {
-		t.Fatalf("%s is not installed", patterns[0])
-	}
-	t.Skipf("%s is not installed", patterns[0])
+	peer.Skip(t, patterns[0], "not installed")
 	return ""
 }
 

@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
@@ -26,7 +27,7 @@ import (
 func MinIO(t *testing.T) *Server {
 	t.Helper()
 	if _, err := exec.LookPath("micromamba"); err != nil && os.Getenv("REQUIRE_PEERS") != "" {
-		t.Skip("MinIO is installed from conda-forge, and micromamba is not available")
+		peer.LeaveOut(t, "MinIO", "it is installed from conda-forge, and micromamba is not available")
 	}
 	program := need(t, "/usr/local/lib/minio/bin/minio", "/usr/local/bin/minio", "/usr/bin/minio")
 	dir, at, console := sharedDir(t), ports.Number(t), ports.Number(t)
