@@ -19,6 +19,9 @@ ARGS ?=
 QUICK_LOADS := lz4,1k-16k,50-producers
 # The Karapace commit that tests/*/testdata/karapace/exclusions.txt refer to.
 KARAPACE := 3bbc1f8d30d7b650f49b75128ba9a46fdab61a67
+# These programs are not in tools/go.mod, because CI does not need them.
+ACTIONLINT ?= go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+GOVULNCHECK ?= go run golang.org/x/vuln/cmd/govulncheck@v1.10.0
 
 export CGO_ENABLED ?= 0
 # Go recompiles everything when the flags differ, so all targets use the flags of the binary.
@@ -31,7 +34,7 @@ help: ## list the targets
 
 ##@ Build and run
 
-run: build ## build and start one node with all services (DATA=data, ARGS="--listen ...")
+run: build ## build and start one node with the main services (DATA=data, ARGS="--listen ...")
 	@data="$(or $(DATA),data)"; \
 	[[ -z $$(ls "$$data" 2>/dev/null) || -e $$data/meta.properties || -e $$data/moldau.lock ]] || { \
 		echo "$$data is not empty and is not a Moldau data directory; choose another one, for example: make run DATA=node-data" >&2; exit 1; }; \
@@ -44,7 +47,7 @@ cluster: build ## start three nodes on this host (DATA=data/cluster; their ports
 	@exec tools/cluster bin/moldau $(or $(DATA),data/cluster)
 
 build: ## build the static binary bin/moldau, without debugger data
-	go build -ldflags=-w -o bin/moldau ./cmd/moldau
+	@tools/build
 
 operator: ## build the Kubernetes operator bin/moldau-operator
 	cd deploy/operator && GOWORK=off go build -ldflags=-w -o ../../bin/moldau-operator .
@@ -115,6 +118,13 @@ vet: bin/tools/staticcheck ## gofmt, go vet and staticcheck
 	bin/tools/staticcheck $(PACKAGES)
 	go vet -tags explore $(EXPLORED)
 	cd tools && export GOWORK=off && go vet ./... && ../bin/tools/staticcheck ./...
+
+lint-workflows: ## check the GitHub Actions workflows (ACTIONLINT=path uses an installed actionlint)
+	$(ACTIONLINT)
+
+vulncheck: ## look for known vulnerabilities in the binary and the operator (needs access to vuln.go.dev)
+	GOWORK=off $(GOVULNCHECK) ./cmd/moldau
+	cd deploy/operator && GOWORK=off $(GOVULNCHECK) .
 
 # The operator is not part of make vet and make test, because compiling its dependencies takes minutes.
 operator-ci: bin/tools/staticcheck ## go vet, staticcheck and the tests of the Kubernetes operator
@@ -231,7 +241,7 @@ cross-ci: ## the same for wasip1 and darwin/arm64 only, which cover all platform
 	GOWORK=off GOOS=wasip1 GOARCH=wasm go build ./broker/... ./sim/guest
 	GOWORK=off GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/moldau
 
-dist: ## build archives, .deb, .rpm and container images in dist/ (TARGETS="linux/amd64", VERSION=1.2.3)
+dist: ## build archives, .deb, .rpm, container images and SBOMs in dist/ (TARGETS="linux/amd64", VERSION=1.2.3)
 	cd tools && GOWORK=off go build -o ../bin/tools/dist ./dist
 	@bin/tools/dist -targets "$(TARGETS)" $(if $(VERSION),-version $(VERSION))
 

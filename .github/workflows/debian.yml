@@ -1,0 +1,66 @@
+# Runs one command as root on Debian, where .ci/peers can install the programs that the tests need.
+name: Debian
+
+on:
+  workflow_call:
+    inputs:
+      command:
+        type: string
+        required: true
+      artifact:
+        description: The name under which the job keeps `files`
+        type: string
+        default: ''
+      files:
+        type: string
+        default: ''
+
+permissions:
+  contents: read
+
+jobs:
+  run:
+    runs-on: ubuntu-24.04
+    container:
+      image: golang:1.26-bookworm
+      # Tests mount file systems and create namespaces. --init reaps the orphans of the processes that they kill.
+      options: --privileged --init
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # tests build the earlier releases
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 20
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          # The last version is the default. OpenSearch and the comparisons with Java need the newer one.
+          java-version: |
+            25
+            17
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - name: Prepare the host
+        run: |
+          git config --system --add safe.directory "$GITHUB_WORKSPACE"
+          mkdir -p /usr/lib/jvm
+          ln -s "$JAVA_HOME_25_X64" /usr/lib/jvm/temurin-25
+          apt-get update -q
+          apt-get install -qy --no-install-recommends iproute2 rpm
+      - name: ${{ inputs.command }}
+        timeout-minutes: 340 # GitHub cancels a job after 360 minutes, and the logs must be uploaded before that
+        env:
+          COMMAND: ${{ inputs.command }}
+        # Maven ignores HOME, which GitHub changes, and the tests look for its downloads there.
+        run: HOME=/root bash -c "$COMMAND"
+      - uses: actions/upload-artifact@v7
+        if: ${{ !cancelled() && inputs.artifact != '' }}
+        with:
+          name: ${{ inputs.artifact }}
+          path: ${{ inputs.files }}
