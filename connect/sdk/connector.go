@@ -156,6 +156,8 @@ type Task struct {
 	// and returns an error if it does not. A task that was paused for a long time may have lost them.
 	// Call it only from Put or Flush, and return or wrap its error. It may be nil.
 	ConfirmAssignment func(ctx context.Context) error
+	// Verify implements VerifyWrites. It may be nil.
+	Verify func(ctx context.Context) error
 	// Observer receives the calls of SetGauge, Skip, Retrying and ReportProblem. It may be nil.
 	Observer Observer
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // flush flushes the sink and commits the offsets that are safe. It is the only function that
-// commits the offsets of a sink.
+// advances the offsets of a sink.
 func (s *sinkRun) flush(ctx context.Context) error {
 	s.sinkMu.Lock()
 	defer s.sinkMu.Unlock()
@@ -36,6 +36,10 @@ func (s *sinkRun) flush(ctx context.Context) error {
 	}
 	if confirmed == nil && s.putErr != nil { // the failed Put may have discarded the sink's buffer
 		return s.putErr
+	}
+	s.markFlushed(confirmed)
+	if err := s.verifyPending(ctx); err != nil {
+		return err
 	}
 	if err := s.flushDeadLetters(ctx); err != nil {
 		return err
@@ -74,8 +78,8 @@ func (s *sinkRun) uncommitted() bool {
 	return false
 }
 
-// safeOffsets returns the offsets that may be committed and are not committed yet. confirmed is the
-// result of the sink's Flush.
+// safeOffsets returns the offsets that may be committed and are not committed yet with their
+// receipts. confirmed is the result of the sink's Flush.
 func (s *sinkRun) safeOffsets(confirmed map[sdk.TopicPartition]int64) map[sdk.TopicPartition]int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -88,6 +92,11 @@ func (s *sinkRun) safeOffsets(confirmed map[sdk.TopicPartition]int64) map[sdk.To
 		}
 		if next = s.holds.limit(tp, next); next > s.done[tp] {
 			safe[tp] = next
+		}
+	}
+	for tp, r := range s.receipts { //det:ok the result is a map
+		if safe[tp] == 0 && r.storedReceipt != r.committed && s.committedLocked(tp) > 0 {
+			safe[tp] = s.committedLocked(tp)
 		}
 	}
 	return safe
@@ -104,11 +113,27 @@ func (s *sinkRun) commit(ctx context.Context, offsets map[sdk.TopicPartition]int
 		}
 		request[tp.Topic][tp.Partition] = kgo.EpochOffset{Epoch: -1, Offset: at}
 	}
+	receipts := s.receiptsToCommit(offsets)
+	withReceipts := kgo.PreCommitFnContext(ctx, func(req *kmsg.OffsetCommitRequest) error {
+		for _, t := range req.Topics {
+			for i, p := range t.Partitions {
+				r := receipts[sdk.TopicPartition{Topic: t.Topic, Partition: p.Partition}]
+				if r != (storedReceipt{}) && !s.verified.tooLarge {
+					t.Partitions[i].Metadata = r.metadata()
+				}
+			}
+		}
+		return nil
+	})
 	var failed error
-	s.client.CommitOffsetsSync(ctx, request, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
+	s.client.CommitOffsetsSync(withReceipts, request, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
 		failed = commitError(resp, err)
 	})
 	switch {
+	case errors.Is(failed, kerr.OffsetMetadataTooLarge) && !s.verified.tooLarge:
+		s.verified.tooLarge = true
+		s.observer.SetProblem("receipts", "The task cannot store its receipts, so it does not notice a restore of its destination while it is stopped. Raise the brokers' offset.metadata.max.bytes, and restart the task.")
+		return s.commit(ctx, offsets)
 	case errors.Is(failed, kerr.UnknownMemberID):
 		return fmt.Errorf("commit offsets: %w: %w", errEvicted, failed)
 	case isRebalance(failed): // the next flush commits the offsets of the partitions that the task retains
@@ -122,7 +147,24 @@ func (s *sinkRun) commit(ctx context.Context, offsets map[sdk.TopicPartition]int
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.Copy(s.done, offsets)
+	for tp, r := range s.receipts { //det:ok the entries are independent
+		if offsets[tp] > 0 {
+			r.committed = receipts[tp]
+		}
+	}
 	return nil
+}
+
+func (s *sinkRun) receiptsToCommit(offsets map[sdk.TopicPartition]int64) map[sdk.TopicPartition]storedReceipt {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	receipts := map[sdk.TopicPartition]storedReceipt{}
+	for tp, r := range s.receipts { //det:ok the result is a map
+		if offsets[tp] > 0 {
+			receipts[tp] = r.storedReceipt
+		}
+	}
+	return receipts
 }
 
 // commitError returns the error of an offset commit, either for the whole request or for a

@@ -17,7 +17,9 @@ func (s *sinkRun) offsetsFetched(_ context.Context, _ *kgo.Client, resp *kmsg.Of
 	for _, t := range resp.Groups[0].Topics { // the client converts older versions to this form
 		for _, p := range t.Partitions {
 			if p.ErrorCode == 0 && p.Offset >= 0 {
-				s.resumed[sdk.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Offset
+				tp := sdk.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+				s.resumed[tp] = p.Offset
+				s.resumeReceiptLocked(tp, p.Metadata)
 			}
 		}
 	}

@@ -79,6 +79,8 @@ func (t *task) stall() string {
 	switch {
 	case what != "" && t.Clock.Mono().Sub(due) >= 0:
 		return fmt.Sprintf("The task makes no progress: it has been %s for more than %s. Check the external system.", what, t.stallTime)
+	case t.unjoined.Load():
+		return fmt.Sprintf("The task makes no progress: it has not been able to join the group %s for more than %s. Check the group's coordinator and its other members.", sinkGroup(t.id.Connector), t.stallTime)
 	case t.rejoins.Load() >= rejoinsMax:
 		return "The task makes no progress: it keeps losing its partitions before it can commit. The worker's log has the reason."
 	}

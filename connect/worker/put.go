@@ -49,9 +49,12 @@ func (s *sinkRun) put(ctx context.Context, raw []*kgo.Record) error {
 func (s *sinkRun) putOnce(ctx context.Context, records []sdk.Record, raw []*kgo.Record, origins []int) (written int, err error) {
 	s.sinkMu.Lock()
 	defer s.sinkMu.Unlock()
-	done := s.calling("writing a batch")
+	defer s.calling("writing a batch")()
+	err = s.verifyBeforeWrite(ctx)
+	if err != nil {
+		return 0, err
+	}
 	err = s.to.Put(ctx, records)
-	done()
 	if _, partly := errors.AsType[partialError](err); err != nil && !partly && !sdk.IsRetriable(err) && ctx.Err() == nil && s.holds.err() == nil {
 		s.putErr = err
 	}
@@ -59,6 +62,12 @@ func (s *sinkRun) putOnce(ctx context.Context, records []sdk.Record, raw []*kgo.
 		if written = sdk.Written(err); written < 0 || written > len(records) {
 			written = 0
 		}
+	}
+	s.markWritten(records[:written])
+	if err == nil {
+		err = s.verifyPending(ctx)
+	} else {
+		s.verified.valid, s.verified.resume = 0, 0
 	}
 	held := s.holds.err()
 	if held == nil {

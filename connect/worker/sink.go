@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,27 +32,32 @@ const (
 // sinkRun is the state of a running sink task.
 type sinkRun struct {
 	*task
-	client   *kgo.Client
-	to       sdk.SinkTask
-	began    clock.Mono
-	limit    batchLimit
-	lease    *lease
-	owned    context.Context     // canceled when the lease interrupts the task, but not when the task is stopped
-	draining atomic.Bool         // the next flush must write all buffered records
-	drained  atomic.Bool         // draining has been requested at least once
-	topicIDs map[string][16]byte // the IDs in the last fetch of each topic
-	missing  map[string]bool     // topics that do not exist
-	sinkMu   longlock.Lock       // serializes calls to the sink, since partitions may be revoked during the final flush
-	flushErr error               // the permanent error of a Flush; guarded by sinkMu
-	putErr   error               // the error of a Put that left the sink in an unknown state; guarded by sinkMu
-	flushed  atomic.Int64        // the clock.Mono at which the last flush ended
+	client    *kgo.Client
+	to        sdk.SinkTask
+	began     clock.Mono
+	limit     batchLimit
+	lease     *lease
+	owned     context.Context     // canceled when the lease interrupts the task, but not when the task is stopped
+	draining  atomic.Bool         // the next flush must write all buffered records
+	finishing atomic.Bool         // the next flush is the last
+	drained   atomic.Bool         // draining has been requested at least once
+	topicIDs  map[string][16]byte // the IDs in the last fetch of each topic
+	missing   map[string]bool     // topics that do not exist
+	sinkMu    longlock.Lock       // serializes calls to the sink, since partitions may be revoked during the final flush
+	flushErr  error               // the permanent error of a Flush; guarded by sinkMu
+	putErr    error               // the error of a Put that left the sink in an unknown state; guarded by sinkMu
+	verified  verification        // guarded by sinkMu
+	flushed   atomic.Int64        // the clock.Mono at which the last flush ended
 
-	mu      sync.Mutex
-	next    map[sdk.TopicPartition]int64 // offset after the last record that was put or skipped
-	offered map[sdk.TopicPartition]int64 // offset after the last record that was passed to Put
-	done    map[sdk.TopicPartition]int64 // committed offsets
-	resumed map[sdk.TopicPartition]int64 // the group's offsets when the task received the partitions
-	joined  bool                         // the group has assigned partitions, or none, to this task
+	mu       sync.Mutex
+	next     map[sdk.TopicPartition]int64 // offset after the last record that was put or skipped
+	offered  map[sdk.TopicPartition]int64 // offset after the last record that was passed to Put
+	done     map[sdk.TopicPartition]int64 // committed offsets
+	resumed  map[sdk.TopicPartition]int64 // the group's offsets when the task received the partitions
+	receipts map[sdk.TopicPartition]*receipt
+	member   bool       // the task is a member of its group
+	left     clock.Mono // when the task started, or last lost its membership
+	joined   bool       // the group has assigned partitions, or none, to this task
 }
 
 func newSinkRun(t *task) *sinkRun {
@@ -62,6 +68,7 @@ func newSinkRun(t *task) *sinkRun {
 		lease: &lease{clock: t.Clock, session: t.plan.consumerMillis("session.timeout.ms", sessionTimeout), rebalance: interval},
 		next:  map[sdk.TopicPartition]int64{}, offered: map[sdk.TopicPartition]int64{}, done: map[sdk.TopicPartition]int64{},
 	}
+	s.receipts, s.left = map[sdk.TopicPartition]*receipt{}, s.began
 	s.lease.heartbeat = s.confirmAssignment
 	s.flushed.Store(int64(s.began))
 	s.batch = min(cmp.Or(s.batch, s.limit.first()), s.limit.recordsMax)
@@ -79,7 +86,7 @@ func isRebalance(err error) bool {
 // sink runs a sink task until ctx is canceled.
 func (r *run) sink(ctx context.Context, t *task) (err error) {
 	s := newSinkRun(t)
-	t.given.ConfirmAssignment = s.confirmAssignment
+	t.given.ConfirmAssignment, t.given.Verify = s.confirmAssignment, s.verifyAll
 	defer t.closeDeadLetters()
 	done := t.calling("starting")
 	s.to, err = t.plan.Connector.OpenSink(ctx, t.given)
@@ -143,6 +150,7 @@ func (r *run) sink(ctx context.Context, t *task) (err error) {
 func (s *sinkRun) finish() error {
 	last, cancel := s.within(s.StopTime)
 	defer cancel()
+	s.finishing.Store(true)
 	return s.flushOwned(last)
 }
 
@@ -172,8 +180,9 @@ func (s *sinkRun) step(ctx context.Context) error {
 		}
 	}
 	s.mu.Lock()
-	joined := s.joined
+	joined, member, left := s.joined, s.member, s.left
 	s.mu.Unlock()
+	s.unjoined.Store(!member && s.Clock.Mono().Sub(left) >= s.stallTime && s.hasTopics())
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -215,7 +224,15 @@ func (s *sinkRun) putTimed(ctx context.Context, records []*kgo.Record) error {
 func (s *sinkRun) assigned(context.Context, *kgo.Client, map[string][]int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.joined = true
+	s.joined, s.member = true, true
+}
+
+// hasTopics reports whether a topic of the sink exists. The client does not join the group before that.
+func (s *sinkRun) hasTopics() bool {
+	return slices.ContainsFunc(s.client.GetConsumeTopics(), func(topic string) bool {
+		leader, _, err := s.client.PartitionLeader(topic, 0)
+		return leader >= 0 && err == nil
+	})
 }
 
 // revoked flushes the records of partitions before they move to another task. The client calls it
@@ -246,6 +263,11 @@ func (s *sinkRun) lost(_ context.Context, _ *kgo.Client, gone map[string][]int32
 	if s.uncommitted() && (s.partitionCloser() == nil || s.lease.addWriters(0) > 0) {
 		s.lease.interrupt(errEvicted)
 	}
+	s.mu.Lock()
+	if s.member {
+		s.member, s.left = false, s.Clock.Mono()
+	}
+	s.mu.Unlock()
 	s.closePartitions(gone)
 }
 
@@ -261,6 +283,8 @@ func (s *sinkRun) closePartitions(gone map[string][]int32) {
 			delete(s.offered, tp)
 			delete(s.done, tp)
 			delete(s.resumed, tp)
+			delete(s.receipts, tp)
+			s.reportLoss(tp, storedReceipt{})
 		}
 	}
 	s.mu.Unlock()

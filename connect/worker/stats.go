@@ -38,7 +38,7 @@ type Stats struct {
 	// or while the cluster has not acknowledged a write for some time.
 	Retrying bool
 	// Stalled is true while a call to the connector has not returned for some time, or while a sink
-	// keeps losing its partitions.
+	// keeps losing its partitions or cannot join its group.
 	Stalled bool
 	// Problems is the number of problems that the connector currently reports.
 	Problems int

@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -26,6 +27,7 @@ type task struct {
 	unacknowledged     backlog
 	call               call
 	stallTime          time.Duration
+	unjoined           atomic.Bool     // a sink has waited for its group for stallTime
 	idleSince          clock.Mono      // when the task last started or received records
 	topics             map[string]bool // topics already reported
 

@@ -118,7 +118,7 @@ func mqttSink(s *system) {
 
 // startRedis starts a durable server whose user has the privileges that the reference lists.
 func startRedis(t *testing.T) *sdktest.Server {
-	return sdktest.Redis(t, strings.Fields("--appendfsync always --repl-diskless-sync-delay 0 --user sink on >secret ~* +set +del +hset +hdel +hget +xadd +xtrim +expire +eval")...)
+	return sdktest.Redis(t, strings.Fields("--appendfsync always --repl-diskless-sync-delay 0 --user sink on >secret ~* +set +del +hset +hdel +hget +xadd +xtrim +expire +eval +info")...)
 }
 
 func (s *system) redis(server *sdktest.Server, command ...string) (reply string) {
@@ -140,18 +140,36 @@ func redisSink(s *system) {
 	s.sink(mode, func(topic string) []fakes.Row {
 		return s.decode(s.redis(server, "EVAL", "local all = {} "+script+" return all", "0", topic))
 	})
-	s.reloads(func() func() { return server.Backup(s.t) })
+	replicate := func() *sdktest.Server {
+		next := startRedis(s.t)
+		s.redis(next, "REPLICAOF", "127.0.0.1", fmt.Sprint(server.Port))
+		wait.True(s.t, waitTimeout, "the replica", func() bool {
+			return strings.Contains(s.redis(server, "INFO", "replication"), fmt.Sprint(next.Port, ",state=online")) &&
+				strings.Contains(s.redis(next, "INFO", "replication"), "master_link_status:up")
+		})
+		return next
+	}
+	s.reloads(func() func() {
+		if kind == "STREAM" && s.toss() {
+			return server.Backup(s.t)
+		}
+		next := replicate() // only streams have a history that survives a restart
+		s.redis(next, "REPLICAOF", "NO", "ONE")
+		wait.True(s.t, waitTimeout, "the copy", func() bool { return strings.Contains(s.redis(next, "INFO"), "aof_rewrite_in_progress:0") })
+		return func() {
+			server.Stop()
+			server = next
+			network.Switch(next.Port)
+		}
+	})
 	s.outage(roundtrip.Revoke, func(denied bool) {
 		sign := map[bool]string{true: "-", false: "+"}[denied]
 		s.redis(server, "ACL", "SETUSER", "sink", sign+"set", sign+"xadd")
 	}, "permission")
 	s.on(roundtrip.Failover, func() { // the primary becomes a replica while the sink is connected to it
-		next := startRedis(s.t)
-		port := fmt.Sprint(next.Port)
-		s.redis(next, "REPLICAOF", "127.0.0.1", fmt.Sprint(server.Port))
-		wait.True(s.t, waitTimeout, "the replica", func() bool { return strings.Contains(s.redis(server, "INFO", "replication"), port+",state=online") })
+		next := replicate()
 		s.check(s.trip.Write(s.t.Context()))
-		s.redis(server, "FAILOVER", "TO", "127.0.0.1", port)
+		s.redis(server, "FAILOVER", "TO", "127.0.0.1", fmt.Sprint(next.Port))
 		wait.True(s.t, waitTimeout, "the promotion", func() bool {
 			info := s.redis(next, "INFO")
 			return strings.Contains(info, "role:master") && strings.Contains(info, "aof_rewrite_in_progress:0")

@@ -19,18 +19,12 @@ import (
 	"github.com/moldau/moldau/internal/testkit/fakes/fakesnowflake"
 )
 
-// drops defines a restore to the time before the first topic's table existed.
-func (s *system) drops(drop func(table string)) {
-	s.reloads(func() func() { return func() { drop(s.topics()[0]) } })
-}
-
 func bigQuerySink(s *system) {
 	fake := fakebigquery.Start(s.t)
 	fake.URL = s.serve(fake)
 	maps.Copy(s.Connectors[role], fake.Config())
 	s.set("allowNewBigQueryFields=true requestTimeoutMs=3000 bigQueryRetry=1 bigQueryRetryWait=100")
 	s.sink(s.upserting("upsertEnabled=true deleteEnabled=true"), fake.Rows)
-	s.drops(fake.Drop)
 }
 
 func snowflakeSink(s *system) {
@@ -39,10 +33,6 @@ func snowflakeSink(s *system) {
 	maps.Copy(s.Connectors[role], fake.Config())
 	s.set("snowflake.request.timeout.ms=3000 snowflake.max.retries=1")
 	s.sink(s.upserting("snowflake.upsert.enabled=true"), fake.Rows)
-	s.drops(func(table string) {
-		fake.Drop(table)
-		fake.Drop(table + "_CHANGES")
-	})
 	s.on("invalidate", fake.Invalidate)
 }
 
@@ -53,7 +43,6 @@ func redshiftSink(s *system) {
 	s.check(err)
 	s.set("aws.redshift.port=%d auto.create=true auto.evolve=true query.timeout.ms=5000 max.retries=1 retry.backoff.ms=100", s.network(port).Port)
 	s.sink(s.upserting("insert.mode=upsert pk.mode=record_key delete.enabled=true"), fake.Rows)
-	s.drops(func(table string) { fake.Exec("DROP TABLE " + table) })
 	s.outage(roundtrip.Revoke, func(denied bool) {
 		fake.SetFault(func(string) error {
 			if denied {

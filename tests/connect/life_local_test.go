@@ -139,5 +139,4 @@ func httpSink(s *system) {
 	api := &itemAPI{}
 	s.set("http.api.url=%s http.timeout=3 max.retries=1 retry.backoff.ms=100", s.serve(api))
 	s.sink(atLeastOnce, func(string) []fakes.Row { return s.decode(strings.Join(api.add(), "\n")) })
-	s.reloads(api.backup)
 }

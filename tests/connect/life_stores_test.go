@@ -152,6 +152,7 @@ func openSearchSink(t *testing.T) opener {
 	return func(s *system) {
 		index := address + "/" + s.trip.Name
 		s.call(http.MethodPut, index, `{"settings": {"number_of_replicas": 0}}`)
+		s.call(http.MethodPut, address+"/_snapshot/"+s.trip.Name, `{"type": "fs", "settings": {"location": "`+s.trip.Name+`"}}`)
 		s.set("connection.url=%s index.name.format=%s read.timeout.ms=5000 max.retries=1 key.converter=string key.ignore=true", s.forward(address), s.trip.Name)
 		s.sink(s.upserting("key.ignore=false behavior.on.null.values=delete"), func(string) (rows []fakes.Row) {
 			s.call(http.MethodPost, index+"/_refresh", "")
@@ -173,14 +174,15 @@ func openSearchSink(t *testing.T) opener {
 		}
 		s.outage("block", block, "blocked")
 		s.reloads(func() func() {
-			block(true)
-			defer block(false)
-			s.call(http.MethodPost, index+"/_clone/"+s.trip.Name+"-copy?wait_for_active_shards=1", "")
+			snapshot := fmt.Sprint(address, "/_snapshot/", s.trip.Name, "/s", s.serial)
+			s.call(http.MethodPut, snapshot+"?wait_for_completion=true", `{"indices": "`+s.trip.Name+`"}`)
 			return func() {
-				s.call(http.MethodDelete, index, "")
-				s.call(http.MethodPost, index+"-copy/_clone/"+s.trip.Name+"?wait_for_active_shards=1", "")
-				s.call(http.MethodDelete, index+"-copy", "")
-				block(false)
+				if s.toss() {
+					s.call(http.MethodDelete, index, "")
+				} else {
+					s.call(http.MethodPost, index+"/_close", "")
+				}
+				s.call(http.MethodPost, snapshot+"/_restore?wait_for_completion=true", "")
 			}
 		})
 	}

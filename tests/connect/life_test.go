@@ -31,6 +31,7 @@ func TestConnectorLife(t *testing.T) {
 		{"mqtt-source", unshared(mqttSource)}, {"mqtt-sink", unshared(mqttSink)}, {"redis-sink", unshared(redisSink)},
 		{"file-source", unshared(fileSource)}, {"file-sink", unshared(fileSink)}, {"http-source", unshared(httpSource)}, {"http-sink", unshared(httpSink)},
 		{"s3-sink", s3Sink}, {"azure-blob-sink", azureSink}, {"gcs-sink", gcsSink}, {"iceberg-sink", icebergSink}, {"opensearch-sink", openSearchSink},
+		{"postgres-sink", postgresSink}, {"mysql-sink", mysqlSink}, {"mongodb-sink", unshared(mongoSink)},
 		{"bigquery-sink", unshared(bigQuerySink)}, {"snowflake-sink", unshared(snowflakeSink)}, {"redshift-sink", unshared(redshiftSink)},
 		{"salesforce-bulk-source", unshared(salesforceBulkSource)}, {"salesforce-cdc-source", unshared(salesforceCDCSource)},
 		{"salesforce-platform-event-source", unshared(salesforceEvents)}, {"salesforce-sink", unshared(salesforceSink)},

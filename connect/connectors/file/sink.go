@@ -31,7 +31,7 @@ func Sink() *sdk.Connector {
 			return nil
 		},
 		OpenSink: func(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
-			return &sink{task: t, files: map[string]*target{}}, nil
+			return &sink{task: t, files: map[string]*target{}, last: map[sdk.TopicPartition]string{}}, nil
 		},
 	}
 }
@@ -42,7 +42,8 @@ const filesOpenMax = 500
 type sink struct {
 	task  *sdk.Task
 	files map[string]*target
-	err   error // the first failed sync or close; the records since the last Flush may be lost
+	last  map[sdk.TopicPartition]string // the file of each partition's last record
+	err   error                         // the first failed sync or close; the records since the last Flush may be lost
 }
 
 // target is an open file.
@@ -190,6 +191,7 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 		if err := t.writeLine(line); err != nil {
 			return err
 		}
+		s.last[r.From] = name
 	}
 	return s.flushBuffers()
 }

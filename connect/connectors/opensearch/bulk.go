@@ -17,7 +17,8 @@ import (
 
 // result is the server's response to one action, or its error response to a whole request.
 type result struct {
-	Status int `json:"status"`
+	Index  string `json:"_index"`
+	Status int    `json:"status"`
 	Error  struct {
 		Type   string `json:"type"`
 		Reason string `json:"reason"`
@@ -142,7 +143,7 @@ func (s *sink) applyResults(ctx context.Context, batch []*action, results []resu
 	for i, a := range batch {
 		switch r := &results[i]; {
 		case r.Status/100 == 2, r.Status == http.StatusNotFound && a.op == "delete":
-			a.outcome = stored
+			a.outcome, s.last[a.record.From] = stored, r.Index
 		case r.Status == http.StatusConflict && a.version > 0 && s.Config.Lower("behavior.on.version.conflict") != "overwrite":
 			s.drop(a, "behavior.on.version.conflict", r.err())
 		case r.Status == http.StatusConflict && a.version > 0:

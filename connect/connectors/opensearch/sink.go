@@ -74,7 +74,7 @@ func newSink(t *sdk.Task) *sink {
 		indexes[strings.TrimSpace(topic)] = strings.ToLower(strings.TrimSpace(index))
 	}
 	client := httpclient.New(httpclient.Options{Timeout: t.Config.Millis("read.timeout.ms"), Redirects: httpclient.FollowWrites})
-	return &sink{Task: t, indexes: indexes, servers: t.Config.List("connection.url"), client: client}
+	return &sink{Task: t, indexes: indexes, servers: t.Config.List("connection.url"), client: client, last: map[sdk.TopicPartition]string{}}
 }
 
 func check(ctx context.Context, c *sdk.Config) []sdk.Problem {
@@ -95,6 +95,7 @@ type sink struct {
 	servers []string
 	indexes map[string]string // per-topic overrides of index.name.format
 	client  *http.Client
+	last    map[sdk.TopicPartition]string // the index of each partition's last document, instead of its alias
 }
 
 // request sends a request to the first server. After a failure, the next request goes to the next

@@ -31,10 +31,12 @@ type sink struct {
 	format      *format
 	names       template // nil for Confluent's object names
 	partitions  map[sdk.TopicPartition]*partitionState
+	completed   map[sdk.TopicPartition]completion
 }
 
 // partitionState holds the offsets and open objects of a topic partition.
 type partitionState struct {
+	from    sdk.TopicPartition
 	next    int64 // next expected offset
 	safe    int64 // all records before this offset are stored
 	records int64 // number of records since safe
@@ -52,6 +54,7 @@ func newSink(ctx context.Context, t *sdk.Task, v vendor) (*sink, error) {
 	}
 	f, err := newPartitioner(t)
 	s := &sink{Task: t, vendor: v, to: to, release: release, partitioner: f, format: newFormat(t.Config, v), partitions: map[sdk.TopicPartition]*partitionState{}}
+	s.completed = map[sdk.TopicPartition]completion{}
 	if err == nil && isAivens(t.Config) {
 		s.names, err = aivenTemplate(t.Config, s.format.extension)
 	}
@@ -70,7 +73,7 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 func (s *sink) put(ctx context.Context, r *sdk.Record) error {
 	p := s.partitions[r.From]
 	if p == nil {
-		p = &partitionState{next: r.Offset, safe: r.Offset, objects: map[string]*object{}}
+		p = &partitionState{from: r.From, next: r.Offset, safe: r.Offset, objects: map[string]*object{}}
 		s.partitions[r.From] = p
 	}
 	if r.Offset < p.next { // an earlier attempt accepted the record, but failed to upload
@@ -187,6 +190,7 @@ func (s *sink) end(ctx context.Context, p *partitionState) error {
 		if err := p.objects[p.order[0]].end(ctx); err != nil {
 			return err
 		}
+		s.markCompleted(p.from, p.objects[p.order[0]].name)
 		delete(p.objects, p.order[0])
 		p.order = p.order[1:]
 	}
@@ -233,6 +237,7 @@ func (s *sink) ClosePartitions(partitions []sdk.TopicPartition) {
 			}
 		}
 		delete(s.partitions, at)
+		delete(s.completed, at)
 	}
 }
 

@@ -121,7 +121,14 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 // writeAll writes rows and retries after retriable errors.
 func (s *sink) writeAll(ctx context.Context, rows []*row) error {
 	for try := int64(0); ; try++ {
-		written, err := s.write(ctx, rows)
+		var written int
+		var err error
+		if try > 0 {
+			err = s.VerifyWrites(ctx)
+		}
+		if err == nil {
+			written, err = s.write(ctx, rows)
+		}
 		if err == nil {
 			return nil
 		}

@@ -192,7 +192,7 @@ func OpenSearch(t *testing.T) *Server {
 	if err != nil || len(root) != 1 {
 		t.Fatal("the archive has an unexpected layout")
 	}
-	settings := fmt.Sprintf("discovery.type: single-node\nnetwork.host: 127.0.0.1\nhttp.port: %d\ntransport.port: %d\ncluster.routing.allocation.disk.threshold_enabled: false\n", at, inner)
+	settings := fmt.Sprintf("discovery.type: single-node\nnetwork.host: 127.0.0.1\nhttp.port: %d\ntransport.port: %d\ncluster.routing.allocation.disk.threshold_enabled: false\npath.repo: %s/snapshots\n", at, inner, dir)
 	if err := os.WriteFile(root[0]+"/config/opensearch.yml", []byte(settings), 0o644); err != nil {
 		t.Fatal(err)
 	}

@@ -201,6 +201,7 @@ func (t *table) publish(ctx context.Context, s *staged) error {
 	if !slices.ContainsFunc(result.Metadata.Snapshots, func(s snapshot) bool { return s.ID == next.ID }) {
 		return sdk.Retriable(errors.New("the catalog's response does not contain the new snapshot"))
 	}
+	t.markPublished(s, next)
 	t.maintain(ctx, &result.Metadata)
 	return nil
 }

@@ -39,11 +39,13 @@ type sink struct {
 	// next holds the offset after the last record of each partition. safe holds the offset before
 	// which the tables hold all records.
 	next, safe map[sdk.TopicPartition]int64
+	published  map[sdk.TopicPartition]string // the receipts since the last Verify
 }
 
 func openSink(ctx context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 	c := t.Config
 	s := &sink{Task: t, tables: map[tableName]*table{}, ignored: map[string]bool{}, rounded: map[string]bool{}, next: map[sdk.TopicPartition]int64{}, safe: map[sdk.TopicPartition]int64{}}
+	s.published = map[sdk.TopicPartition]string{}
 	s.encoder.rules = rules{
 		evolve: c.Bool("iceberg.tables.evolve-schema-enabled"), ignoreCase: c.Bool("iceberg.tables.schema-case-insensitive"),
 		forceOptional: c.Bool("iceberg.tables.schema-force-optional"), defaultForNull: c.Bool("iceberg.tables.replace-null-with-default"),
@@ -151,6 +153,12 @@ func (s *sink) commitIfDue(ctx context.Context) error {
 
 // commit commits the buffered rows of all tables.
 func (s *sink) commit(ctx context.Context) error {
+	if s.bytes > 0 { // a newer position would prevent a replay into a restored table
+		err := s.VerifyWrites(ctx)
+		if err != nil {
+			return err
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.tables)) {
 		if err := s.tables[name].commit(ctx); err != nil {
 			return fmt.Errorf("cannot commit to table %s: %w", name, err)
@@ -180,6 +188,7 @@ func (s *sink) ClosePartitions(partitions []sdk.TopicPartition) {
 	for _, p := range partitions {
 		delete(s.next, p)
 		delete(s.safe, p)
+		delete(s.published, p)
 	}
 	for _, t := range s.tables { //det:ok the tables are independent
 		t.rows = slices.DeleteFunc(t.rows, func(r row) bool { _, owned := s.next[r.from]; return !owned })

@@ -176,14 +176,20 @@ func (s *sink) entry(r *sdk.Record, ttl string) (keyed, error) {
 	return keyed{s.keyspace(r), append(head, pairs...)}, err
 }
 
+// positionOf returns the hash and the field that hold the position of a partition in a stream.
+func (s *sink) positionOf(stream string, from sdk.TopicPartition) (key, field string) {
+	key = stream + ":moldau-offsets"
+	if s.client.server.cluster && hashTag(stream) == stream { // both keys must have the same slot
+		key = "{" + stream + "}:moldau-offsets"
+	}
+	return key, fmt.Sprintf("%s/%s/%d", s.Connector, from.Topic, from.Partition)
+}
+
 // appendEntries returns the command that appends entries from one partition to one stream.
 func (s *sink) appendEntries(from sdk.TopicPartition, entries []keyed) keyed {
 	stream := entries[0].key
-	positions := stream + ":moldau-offsets"
-	if s.client.server.cluster && hashTag(stream) == stream { // both keys must have the same slot
-		positions = "{" + stream + "}:moldau-offsets"
-	}
-	c := command{"EVAL", streamScript, "2", stream, positions, fmt.Sprintf("%s/%s/%d", s.Connector, from.Topic, from.Partition), fmt.Sprint(s.Config.Number("redis.stream.maxlen"))}
+	positions, field := s.positionOf(stream, from)
+	c := command{"EVAL", streamScript, "2", stream, positions, field, fmt.Sprint(s.Config.Number("redis.stream.maxlen"))}
 	for _, e := range entries {
 		c = append(c, e.command...)
 	}

@@ -20,7 +20,8 @@ type sink struct {
 	*sdk.Task
 	kind     string
 	client   *client
-	reported bool // the task has logged that it skips records
+	streams  map[sdk.TopicPartition]string // the stream of each partition's last record
+	reported bool                          // the task has logged that it skips records
 }
 
 func openSink(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
@@ -28,7 +29,7 @@ func openSink(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
 	}
-	return &sink{Task: t, kind: kindOf(t.Config), client: &client{server: server}}, nil
+	return &sink{Task: t, kind: kindOf(t.Config), client: &client{server: server}, streams: map[sdk.TopicPartition]string{}}, nil
 }
 
 func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
@@ -112,6 +113,7 @@ func (s *sink) writeStream(ctx context.Context, from sdk.TopicPartition, entries
 	if err != nil {
 		return 0, fmt.Errorf("cannot append to the stream %s: %w", entries[0].key, err)
 	}
+	s.streams[from] = entries[0].key
 	if skipped, _ := replies[0].AsInt64(); skipped > 0 && !s.reported {
 		s.reported = true
 		s.Logger.Warn("skipping records that the stream has already received; to load them again, use another connector name", "stream", entries[0].key, "topic", from.Topic, "partition", from.Partition)

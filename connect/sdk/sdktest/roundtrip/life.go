@@ -121,5 +121,5 @@ func (life Life) play(ctx context.Context, trip *Trip) (err error) {
 	if err := trip.Write(ctx); err != nil {
 		return err
 	}
-	return trip.Settle(ctx)
+	return cmp.Or(trip.Settle(ctx), trip.falseAlarm(ctx))
 }

@@ -28,11 +28,12 @@ type Trip struct {
 	Client   *kgo.Client
 	Registry string
 
-	timeout time.Duration
-	subject *Subject
-	worker  *worker
-	losses  []Loss
-	history []string
+	timeout  time.Duration
+	subject  *Subject
+	worker   *worker
+	losses   []Loss
+	history  []string
+	restored bool // the destination was restored, and the sink's offsets have not been reset since
 }
 
 // Loss is a difference that is acceptable while a message in a connector's status names it.

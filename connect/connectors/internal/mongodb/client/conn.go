@@ -57,25 +57,27 @@ func (c *Conn) Run(ctx context.Context, database string, command bson.Doc) (bson
 
 // Write runs writes in order, as retryable writes unless the connection string disables them. If the
 // server rejects one write, Write returns its index and its error. With any other error, the index is -1.
-func (c *Conn) Write(ctx context.Context, namespace string, writes []mongo.WriteModel) (int, error) {
+// changed reports whether any write had an effect.
+func (c *Conn) Write(ctx context.Context, namespace string, writes []mongo.WriteModel) (changed bool, rejected int, err error) {
 	ctx, cancel := c.limit(ctx)
 	defer cancel()
 	// The driver's own write concern has no timeout that the server enforces.
 	bulk, concern := options.BulkWrite(), driverbson.D{{Key: "writeConcern", Value: driverbson.Raw(c.options.WriteConcern())}}
 	if err := xoptions.SetInternalBulkWriteOptions(bulk, "addCommandFields", concern); err != nil {
-		return -1, err
+		return false, -1, err
 	}
 	database, collection := SplitNamespace(namespace)
-	_, err := c.driver.Database(database).Collection(collection).BulkWrite(ctx, writes, bulk)
+	result, err := c.driver.Database(database).Collection(collection).BulkWrite(ctx, writes, bulk)
+	changed = result != nil && result.InsertedCount+result.ModifiedCount+result.DeletedCount+result.UpsertedCount > 0
 	failed, ok := errors.AsType[mongo.BulkWriteException](err)
 	switch {
 	case ok && failed.WriteConcernError != nil:
-		return -1, fmt.Errorf("the write concern is not satisfied: %w", &Error{Code: int64(failed.WriteConcernError.Code), Message: failed.WriteConcernError.Message})
+		return changed, -1, fmt.Errorf("the write concern is not satisfied: %w", &Error{Code: int64(failed.WriteConcernError.Code), Message: failed.WriteConcernError.Message})
 	case ok && len(failed.WriteErrors) > 0:
 		first := failed.WriteErrors[0]
-		return first.Index, &Error{Code: int64(first.Code), Message: first.Message}
+		return changed, first.Index, &Error{Code: int64(first.Code), Message: first.Message}
 	}
-	return -1, convert(err)
+	return changed, -1, convert(err)
 }
 
 // Close closes the connections. c may be nil. The driver may wait for a heartbeat that is in flight, so

@@ -45,7 +45,7 @@ func Connector() *sdk.Connector {
 		},
 		OpenSink: func(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 			options, err := client.ReadOptions(t.Config)
-			return &task{Task: t, options: options, mappings: map[string]*mapping{}}, err
+			return &task{Task: t, options: options, mappings: map[string]*mapping{}, changes: map[sdk.TopicPartition]receipt{}}, err
 		},
 	}
 }

@@ -28,12 +28,15 @@ type task struct {
 	options  *client.Options
 	conn     *client.Conn
 	mappings map[string]*mapping
+	applied  int64                          // the time of the oplog's end at the last Verify
+	changes  map[sdk.TopicPartition]receipt // the last change of each partition since then
 }
 
 // step is a write of a record, or the reason why the record has no write.
 type step struct {
 	write
 	record    int // the index in the records of Put
+	from      sdk.TopicPartition
 	namespace string
 	problem   error
 	alone     bool // the write needs a request of its own
@@ -75,7 +78,7 @@ func (t *task) plan(records []sdk.Record) (steps []step, err error) {
 			steps, writes = append(steps, step{record: i, problem: problem}), nil
 		}
 		for _, w := range writes {
-			steps = append(steps, step{write: w, record: i, namespace: namespace})
+			steps = append(steps, step{write: w, record: i, from: records[i].From, namespace: namespace})
 		}
 	}
 	return steps, nil
@@ -166,11 +169,9 @@ func (t *task) run(ctx context.Context, steps []step) (rejected int, err error) 
 	if err := ctx.Err(); err != nil {
 		return -1, err
 	}
-	if t.conn == nil {
-		t.conn, err = client.Dial(ctx, t.options, true)
-		if err != nil {
-			return -1, err
-		}
+	err = t.dial(ctx)
+	if err != nil {
+		return -1, err
 	}
 	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
@@ -179,7 +180,20 @@ func (t *task) run(ctx context.Context, steps []step) (rejected int, err error) 
 	for i := range steps {
 		models[i] = steps[i].model()
 	}
-	return t.conn.Write(patient, steps[0].namespace, models)
+	changed, rejected, err := t.conn.Write(patient, steps[0].namespace, models)
+	if changed && (err == nil || rejected >= 0) {
+		for i := range steps {
+			t.changes[steps[i].from] = receipt{namespace: steps[i].namespace, after: t.applied}
+		}
+	}
+	return rejected, err
+}
+
+func (t *task) dial(ctx context.Context) (err error) {
+	if t.conn == nil {
+		t.conn, err = client.Dial(ctx, t.options, true)
+	}
+	return err
 }
 
 // stored reports whether the collection has exactly the document of an insert.
