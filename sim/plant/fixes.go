@@ -6,7 +6,7 @@ import "slices"
 // the scenarios and checkers, so they measure how well the simulator finds unknown bugs. A name has
 // the number of Kafka's issue or the hash of Redpanda's fix.
 func fixes() []Plant {
-	return slices.Concat(transactionFixes(), compactionFixes(), replicationFixes(), coordinatorFixes(), secondFixes(), thirdFixes(), fourthFixes(), fifthFixes())
+	return slices.Concat(transactionFixes(), compactionFixes(), replicationFixes(), coordinatorFixes(), secondFixes(), thirdFixes(), fourthFixes(), fifthFixes(), sixthFixes())
 }
 
 func transactionFixes() []Plant {
