@@ -68,9 +68,9 @@ func startSalesforce(s *system) *fakesalesforce.Server {
 }
 
 // contactSource completes the subject of a source that reads contacts.
-func (s *system) contactSource(fake *fakesalesforce.Server) {
+func (s *system) contactSource(fake *fakesalesforce.Server) *feed {
 	s.set("kafka.topic=%s", s.trip.Name)
-	s.source(func(rows []fakes.Row) {
+	return s.source(func(rows []fakes.Row) {
 		for _, row := range rows {
 			fake.Create(maps.Clone(row), 0)
 		}
@@ -80,7 +80,11 @@ func (s *system) contactSource(fake *fakesalesforce.Server) {
 
 func salesforceBulkSource(s *system) {
 	s.set("salesforce.object=Contact poll.interval.ms=8700")
-	s.contactSource(startSalesforce(s))
+	fake := startSalesforce(s)
+	s.contactSource(fake).restores(fake.Backup, func(row fakes.Row) {
+		fake.Change("UPDATE", row, fake.Contacts()[0]["Id"])
+		fake.Advance(10 * time.Minute)
+	})
 }
 
 // subscribe configures a source of the Pub/Sub API. A healthy subscription may be silent for 270 seconds,
@@ -137,12 +141,13 @@ func startServiceNow(s *system) *fakeservicenow.Server {
 func serviceNowSource(s *system) {
 	fake := startServiceNow(s)
 	s.set("kafka.topic=%s poll.interval.s=1 servicenow.since=2025-01-01", s.trip.Name)
-	s.source(func(rows []fakes.Row) {
+	save := func(rows []fakes.Row) {
 		for _, row := range rows {
 			fake.Save(maps.Clone(row), 0)
 		}
 		fake.Advance(10 * time.Minute)
-	})
+	}
+	s.source(save).restores(fake.Backup, func(row fakes.Row) { save([]fakes.Row{row}) })
 }
 
 func serviceNowSink(s *system) {

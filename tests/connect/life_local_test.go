@@ -132,7 +132,7 @@ func httpSource(s *system) {
 	api := &itemAPI{}
 	s.set("http.request.url=%s kafka.topic=%s http.timeout=3 http.timer.interval.millis=200 http.response.record.pointer=/row", s.serve(api), s.trip.Name)
 	s.set("%s", s.pick("http.response.next.pointer=Link", "http.response.record.offset.pointer=n=/n http.request.params=after=${offset.n} http.offset.initial=n=0"))
-	s.source(func(rows []fakes.Row) { api.add(strings.Fields(s.lines(rows))...) })
+	s.source(func(rows []fakes.Row) { api.add(strings.Fields(s.lines(rows))...) }).restores(api.backup, nil)
 }
 
 func httpSink(s *system) {

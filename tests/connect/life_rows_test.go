@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -180,6 +181,34 @@ func (s *system) source(add func([]fakes.Row)) *feed {
 	s.Objects = func() []string { return []string{s.trip.Name} }
 	s.Compare = func(context.Context, string) error { return s.compare(f.read(), f.want, "row", atLeastOnce) }
 	return f
+}
+
+// restores defines the restore of a source system. backup copies the system, and returns the function that
+// restores the copy. The topic retains the rows that the restore removes. If update is not nil, it replaces
+// the first row before the restore, so the topic must receive the old version of that row again.
+func (f *feed) restores(backup func() (restore func()), update func(fakes.Row)) {
+	f.Events[roundtrip.Restore] = func(ctx context.Context) error {
+		f.check(f.trip.Settle(ctx))
+		restore, old := backup(), f.want[0]
+		f.check(f.trip.Write(ctx))
+		if update != nil {
+			f.want = append(f.want, f.newRow(old[f.columns[0]]))
+			update(maps.Clone(f.want[len(f.want)-1]))
+		}
+		f.check(f.trip.Settle(ctx))
+		if update != nil {
+			f.got = slices.DeleteFunc(f.got, func(row fakes.Row) bool { return row[f.columns[1]] == old[f.columns[1]] })
+		}
+		rewind := func(ctx context.Context) error {
+			f.trip.Note("-- restore the server")
+			restore()
+			return f.trip.Write(ctx)
+		}
+		if f.toss() {
+			return f.trip.Down(ctx, rewind)
+		}
+		return rewind(ctx)
+	}
 }
 
 // read returns the rows that have arrived so far.

@@ -47,6 +47,7 @@ func Source() *sdk.Connector {
 				}
 				return pointed(v)
 			}, Doc: "A JSON pointer to the next page's cursor or URL in the response. The cursor is available as ${offset.next}. Set this to Link to use the Link header."},
+			{Name: verifyKey, Type: sdk.Bool, Default: "true", Doc: "Whether each poll verifies that the server still has the last record, in order to notice a restore. This may repeat the request that returned the record."},
 			{Name: "kafka.topic", Need: true, Doc: "The topic to write to."},
 			{Name: "http.timer.interval.millis", Type: sdk.Long, Default: "60000", Min: 1, Max: 1 << 40, Doc: "The time to wait after the last page before polling again, in milliseconds."},
 			{Name: "http.timeout", Type: sdk.Number, Default: "30", Min: 1, Max: 3600, Doc: "The maximum time to wait for a response, in seconds."},
@@ -80,16 +81,18 @@ const (
 
 type source struct {
 	*caller
-	list, record, key, next pointer
-	paged                   bool   // the cursor is in the response
-	link                    bool   // the cursor is in the Link header
-	address                 bool   // the cursor is the next page's URL
-	cursorFields            []pair // the parts of a record that form the cursor
-	cursor                  map[string]any
-	seen                    int64
-	wait                    bool // wait before the next request
-	listSeen                bool // a response had the list, or its absence has been logged
-	gotRecords              bool // the last response had new records
+	witnesses
+	items, record, key, next pointer
+	paged                    bool   // the cursor is in the response
+	link                     bool   // the cursor is in the Link header
+	address                  bool   // the cursor is the next page's URL
+	cursorFields             []pair // the parts of a record that form the cursor
+	cursor                   map[string]any
+	seen                     int64
+	wait                     bool // wait before the next request
+	paging                   bool // the last request succeeded, and the next page follows immediately
+	listSeen                 bool // a response had the list, or its absence has been logged
+	gotRecords               bool // the last response had new records
 }
 
 // partition returns the only source partition. It omits the URL, which may contain a secret.
@@ -112,7 +115,7 @@ func newSource(t *sdk.Task) (*source, error) {
 		text string
 		to   *pointer
 	}{
-		{t.Config.Text("http.response.list.pointer"), &s.list}, {t.Config.Text("http.response.record.pointer"), &s.record},
+		{t.Config.Text("http.response.list.pointer"), &s.items}, {t.Config.Text("http.response.record.pointer"), &s.record},
 		{t.Config.Text("http.response.record.key.pointer"), &s.key}, {next, &s.next},
 	} {
 		if *one.to, err = newPointer(one.text); err != nil {
@@ -129,47 +132,78 @@ func newSource(t *sdk.Task) (*source, error) {
 	for _, p := range first {
 		s.cursor[p.name] = p.value
 	}
+	s.load(t, t.Offset(partition()))
 	if stored := t.Offset(partition()); stored != nil {
 		s.cursor = maps.Clone(stored)
 		if n, ok := stored[seenName].(int64); ok {
 			s.seen = n
 		}
 		delete(s.cursor, seenName)
+		delete(s.cursor, serialName)
 	}
 	return s, nil
 }
 
-// Poll sends one request.
+// Poll reads one page.
 func (s *source) Poll(ctx context.Context) ([]sdk.Record, error) {
 	if s.wait && !s.Sleep(ctx, s.Config.Millis("http.timer.interval.millis")) {
 		return nil, nil
 	}
-	s.wait = false // the worker applies its own backoff after an error
-	req, err := s.request(ctx)
-	if err != nil {
-		return nil, err
+	paging, rewound := s.paging, false
+	s.wait, s.paging = false, false // the worker applies its own backoff after an error
+	request := maps.Clone(s.cursor)
+	p, err := s.fetch(ctx, request)
+	if err == nil && !paging {
+		rewound, err = s.verify(ctx, p.items)
 	}
-	a, pause, err := s.call(ctx, req, responseBytesMax+1)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return nil, nil
 	case err != nil:
-		s.Sleep(ctx, pause)
 		return nil, err
-	case len(a.body) > responseBytesMax:
-		return nil, fmt.Errorf("the response from %s exceeds %d MB: request smaller pages", req.URL.Redacted(), responseBytesMax>>20)
+	case rewound:
+		return []sdk.Record{{SourcePartition: partition(), SourceOffset: s.offset()}}, nil
+	}
+	records, err := s.records(p.items)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", p.requested.Redacted(), err)
+	}
+	s.remember(request, p.items, records)
+	s.paging, err = s.nextPage(p.requested, p.response, p.whole, records)
+	s.wait, s.gotRecords = !s.paging, len(records) > 0
+	if s.wait {
+		s.known = nil
+	}
+	return records, err
+}
+
+// page is a parsed response.
+type page struct {
+	response
+	requested *url.URL
+	whole     any
+	items     []any
+}
+
+// fetch sends the request for a cursor.
+func (s *source) fetch(ctx context.Context, cursor map[string]any) (page, error) {
+	req, err := s.request(ctx, cursor)
+	if err != nil {
+		return page{}, err
+	}
+	a, pause, err := s.call(ctx, req, responseBytesMax+1)
+	if err != nil {
+		s.Sleep(ctx, pause)
+		return page{}, err
+	}
+	if len(a.body) > responseBytesMax {
+		return page{}, fmt.Errorf("the response from %s exceeds %d MB: request smaller pages", req.URL.Redacted(), responseBytesMax>>20)
 	}
 	whole, err := parseBody(a)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", req.URL.Redacted(), err)
+		return page{}, fmt.Errorf("%s: %w", req.URL.Redacted(), err)
 	}
-	records, err := s.records(whole)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", req.URL.Redacted(), err)
-	}
-	more, err := s.nextPage(req.URL, a, whole, records)
-	s.wait, s.gotRecords = !more, len(records) > 0
-	return records, err
+	return page{a, req.URL, whole, s.itemsOf(whole)}, nil
 }
 
 // AtEnd reports whether the last response was the last page. If the cursor comes from the records,
@@ -178,20 +212,25 @@ func (s *source) AtEnd(context.Context) (bool, error) {
 	return s.wait && (len(s.cursorFields) == 0 || !s.gotRecords), nil
 }
 
-// records returns the new records in a response.
-func (s *source) records(whole any) (out []sdk.Record, err error) {
-	found, ok := s.list.of(whole)
+// itemsOf returns the list of a response.
+func (s *source) itemsOf(whole any) []any {
+	found, ok := s.items.of(whole)
 	if s.listSeen = s.listSeen || ok; !s.listSeen && whole != nil {
 		s.listSeen = true
 		s.Logger.Warn("the response has no value at http.response.list.pointer; check the property if records are missing", "pointer", s.Config.Text("http.response.list.pointer"))
 	}
 	if !ok || found == nil {
-		return nil, nil // a response without records may omit the list
+		return nil // a response without records may omit the list
 	}
 	list, ok := found.([]any)
 	if !ok {
 		list = []any{found}
 	}
+	return list
+}
+
+// records returns the new records in the list of a response.
+func (s *source) records(list []any) (out []sdk.Record, err error) {
 	if len(s.cursorFields) > 0 {
 		return s.recordsAfterCursor(list)
 	}
@@ -262,6 +301,9 @@ func (s *source) newRecord(item any) (sdk.Record, error) {
 func (s *source) offset() map[string]any {
 	out := maps.Clone(s.cursor)
 	out[seenName] = s.seen
+	if s.serial > 0 {
+		out[serialName] = s.serial
+	}
 	return out
 }
 

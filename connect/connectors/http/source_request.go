@@ -21,9 +21,9 @@ import (
 var cursorReference = regexp.MustCompile(`\$\{offset\.([^}]*)\}`)
 
 // fill replaces each ${offset.NAME} in text with the escaped part of the cursor.
-func (s *source) fill(text string, escape func(string) string) string {
+func fill(cursor map[string]any, text string, escape func(string) string) string {
 	return cursorReference.ReplaceAllStringFunc(text, func(ref string) string {
-		value, _ := s.cursor[cursorReference.FindStringSubmatch(ref)[1]].(string) // empty if not set yet
+		value, _ := cursor[cursorReference.FindStringSubmatch(ref)[1]].(string) // empty if not set yet
 		return escape(value)
 	})
 }
@@ -35,9 +35,9 @@ func escapeJSON(value string) string {
 	return string(quoted[1 : len(quoted)-1])
 }
 
-// request returns the request for the current cursor.
-func (s *source) request(ctx context.Context) (*http.Request, error) {
-	address, err := s.requestURL()
+// request returns the request for a cursor.
+func (s *source) request(ctx context.Context, cursor map[string]any) (*http.Request, error) {
+	address, err := s.requestURL(cursor)
 	if err != nil {
 		return nil, err
 	}
@@ -47,14 +47,14 @@ func (s *source) request(ctx context.Context) (*http.Request, error) {
 	}
 	kind := "application/json"
 	for i, h := range headers {
-		if headers[i].value = s.fill(h.value, unescaped); hasControl(headers[i].value) {
+		if headers[i].value = fill(cursor, h.value, unescaped); hasControl(headers[i].value) {
 			return nil, fmt.Errorf("the cursor contains a control character, which is not allowed in header %s", h.name)
 		}
 		if strings.EqualFold(h.name, "Content-Type") {
 			kind = strings.ToLower(h.value)
 		}
 	}
-	body := s.fillBody(kind)
+	body := s.fillBody(cursor, kind)
 	req, err := http.NewRequestWithContext(ctx, strings.ToUpper(s.Config.Text("http.request.method")), address, strings.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -69,19 +69,19 @@ func (s *source) request(ctx context.Context) (*http.Request, error) {
 
 // fillBody returns the request body for a media type. In JSON, a reference within a string is
 // escaped. A reference outside of a string inserts JSON, such as a number or an array.
-func (s *source) fillBody(kind string) string {
+func (s *source) fillBody(cursor map[string]any, kind string) string {
 	template := s.Config.Text("http.request.body")
 	switch {
 	case strings.Contains(kind, "x-www-form-urlencoded"):
-		return s.fill(template, url.QueryEscape)
+		return fill(cursor, template, url.QueryEscape)
 	case !strings.Contains(kind, "json"):
-		return s.fill(template, unescaped)
+		return fill(cursor, template, unescaped)
 	}
 	return jsonPart.ReplaceAllStringFunc(template, func(part string) string {
 		if part[0] == '"' {
-			return s.fill(part, escapeJSON)
+			return fill(cursor, part, escapeJSON)
 		}
-		return s.fill(part, unescaped)
+		return fill(cursor, part, unescaped)
 	})
 }
 
@@ -89,11 +89,11 @@ func (s *source) fillBody(kind string) string {
 var jsonPart = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[^"]+`)
 
 // requestURL returns the URL of the next page, or the configured URL with its parameters.
-func (s *source) requestURL() (string, error) {
-	if next, _ := s.cursor[nextName].(string); s.paged && s.address && next != "" {
+func (s *source) requestURL(cursor map[string]any) (string, error) {
+	if next, _ := cursor[nextName].(string); s.paged && s.address && next != "" {
 		return next, nil
 	}
-	u, err := url.Parse(s.fill(s.Config.Text("http.request.url"), escapeQuery))
+	u, err := url.Parse(fill(cursor, s.Config.Text("http.request.url"), escapeQuery))
 	if err != nil {
 		return "", err
 	}
@@ -103,7 +103,7 @@ func (s *source) requestURL() (string, error) {
 	}
 	given := url.Values{}
 	for _, p := range params {
-		if value := s.fill(p.value, unescaped); value != "" {
+		if value := fill(cursor, p.value, unescaped); value != "" {
 			given.Add(p.name, value)
 		}
 	}

@@ -17,3 +17,26 @@ func Poll(s *sdktest.Source) ([]sdk.Record, error) {
 	}
 	return records, err
 }
+
+// Drain polls a source until it is at its end. It stores all offsets, and returns the records that have a topic.
+func Drain(s *sdktest.Source) (out []sdk.Record) {
+	s.T.Helper()
+	const pollsMax = 1000
+	for range pollsMax {
+		records, err := Poll(s)
+		Check(s.T, err)
+		for i := range records {
+			s.Store(&records[i])
+			if records[i].Topic != "" {
+				out = append(out, records[i])
+			}
+		}
+		ended, err := s.Task.(sdk.Ending).AtEnd(s.T.Context())
+		Check(s.T, err)
+		if ended {
+			return out
+		}
+	}
+	s.T.Fatal("the source did not reach its end")
+	return nil
+}

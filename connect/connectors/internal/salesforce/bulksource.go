@@ -3,6 +3,8 @@ package salesforce
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"strings"
 	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
@@ -12,6 +14,7 @@ import (
 // bulkSource reads the rows whose modification times are in consecutive intervals.
 type bulkSource struct {
 	*sdk.Task
+	*hosted.Witnesses
 	api       *session
 	partition map[string]any
 	// The current interval includes from and excludes to. from is zero for the first interval, and
@@ -20,6 +23,10 @@ type bulkSource struct {
 	resume   cursor
 	scan     *scan
 	caughtUp bool
+
+	modified string       // the field with the modification time
+	page     []sdk.Record // the records of the scan that wait for the check of the witnesses
+	done     bool         // page is the last page of the scan
 }
 
 func checkBulk(ctx context.Context, c *sdk.Config) []sdk.Problem {
@@ -43,6 +50,7 @@ func modificationField(o *object) (string, error) {
 
 func openBulk(_ context.Context, t *sdk.Task) (sdk.SourceTask, error) {
 	s := &bulkSource{Task: t, api: newSession(t.Config, t.Now), partition: map[string]any{"object": t.Config.Text(objectKey)}}
+	s.Witnesses = hosted.NewWitnesses(t, t.Config.Text(objectKey))
 	offset := t.Offset(s.partition)
 	var err error
 	if s.from, err = hosted.ParseSince(textOf(offset["from"])); err == nil {
@@ -80,15 +88,59 @@ func (s *bulkSource) read(ctx context.Context) ([]sdk.Record, error) {
 			return nil, err
 		}
 	}
-	records, done, err := s.scan.next(ctx)
-	if err != nil || len(records) == 0 && !done {
+	var err error
+	if len(s.page) == 0 && !s.done {
+		s.page, s.done, err = s.scan.next(ctx)
+	}
+	if err != nil {
+		s.page, s.done = nil, false
+	}
+	if len(s.page) == 0 && !s.done {
 		return nil, err
+	}
+	restored, err := s.Admit(s.witnessesOf(s.page), s.api.clock.Now(), func(ids []string) ([]hosted.Witness, int, error) { return s.lookup(ctx, ids) })
+	if err != nil {
+		return nil, err
+	}
+	records, done := s.page, s.done
+	s.page, s.done = nil, false
+	if restored {
+		s.from, s.to, s.scan = time.Time{}, time.Time{}, nil
+		return conclude(nil, s.partition, nil), nil
 	}
 	at := s.scan.cursor
 	if done {
 		s.from, s.to, s.scan, s.caughtUp, at = s.to, time.Time{}, nil, true, cursor{}
 	}
 	return conclude(records, s.partition, s.offset(at)), nil
+}
+
+func (s *bulkSource) witnessesOf(records []sdk.Record) (out []hosted.Witness) {
+	for i := range records {
+		row := records[i].Value.Value.(*sdk.Struct)
+		modified, ok := row.Get(s.modified).(time.Time)
+		if ok && textOf(row.Get("Id")) != "" {
+			out = append(out, hosted.Witness{ID: textOf(row.Get("Id")), Modified: modified.Format(time.DateTime)})
+		}
+	}
+	return out
+}
+
+// lookup is a hosted.Lookup. It also finds the records in the recycle bin.
+func (s *bulkSource) lookup(ctx context.Context, ids []string) ([]hosted.Witness, int, error) {
+	o := s.scan.object
+	query := fmt.Sprintf("SELECT Id,%s FROM %s WHERE Id IN ('%s')", s.modified, o.Name, strings.Join(ids, "','"))
+	var page queryPage
+	err := s.api.call(ctx, http.MethodGet, restQuery(query), nil, &page)
+	if err != nil {
+		return nil, 0, fmt.Errorf("cannot query %s: %w", o.Name, err)
+	}
+	var records []sdk.Record
+	for _, values := range page.Records {
+		delete(values, "attributes")
+		records = append(records, o.record(s.Config, values, o.Name, updated))
+	}
+	return s.witnessesOf(records), len(records), nil
 }
 
 // begin prepares the scan of the next interval. It reads the description again, to find new fields.
@@ -101,6 +153,7 @@ func (s *bulkSource) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.modified = modified
 	from, to := s.from, s.to
 	if from.IsZero() {
 		from, _ = hosted.ParseSince(s.Config.Text(sinceKey)) // already validated

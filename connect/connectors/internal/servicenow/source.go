@@ -22,6 +22,7 @@ type position struct{ time, id string }
 // source polls a table.
 type source struct {
 	*sdk.Task
+	*hosted.Witnesses
 	table     *table
 	field     string
 	partition map[string]any
@@ -41,18 +42,25 @@ func openSource(_ context.Context, t *sdk.Task) (sdk.SourceTask, error) {
 	name := t.Config.Text(tableKey)
 	s := &source{Task: t, table: newTable(t.Config, t.Now), field: t.Config.Text(timestampKey), partition: map[string]any{"table": name}}
 	s.keySchema = &sdk.Schema{Type: sdk.Object, Name: "servicenow." + name + ".Key", Fields: []sdk.Field{{Name: "sys_id", Schema: sdk.Required(sdk.String)}}}
-	offset, start := row(t.Offset(s.partition)), t.Config.Text(sinceKey)
+	s.Witnesses = hosted.NewWitnesses(t, name)
+	return s, s.seek(t.Offset(s.partition))
+}
+
+// seek moves to the position of an offset, or to the configured start if offset is nil.
+func (s *source) seek(offset row) error {
+	start := s.Config.Text(sinceKey)
 	if offset != nil {
-		start, s.id = offset.text("time"), offset.text("sys_id")
+		start = offset.text("time")
 	}
 	since, err := hosted.ParseSince(start)
 	if err != nil {
-		return nil, fmt.Errorf("the stored offset is invalid: time %w", err)
+		return fmt.Errorf("the stored offset is invalid: time %w", err)
 	}
+	s.position, s.end, s.hidden = position{id: offset.text("sys_id")}, "", 0
 	if !since.IsZero() {
 		s.time = since.Format(time.DateTime)
 	}
-	return s, nil
+	return nil
 }
 
 func (s *source) Poll(ctx context.Context) (records []sdk.Record, err error) {
@@ -91,6 +99,13 @@ func (s *source) read(ctx context.Context) ([]sdk.Record, error) {
 	if err := s.verify(ctx, rows); err != nil {
 		return nil, err
 	}
+	restored, err := s.Admit(s.witnessesOf(rows), s.table.clock.Now(), func(ids []string) ([]hosted.Witness, int, error) { return s.lookup(ctx, ids) })
+	if err != nil {
+		return nil, err
+	}
+	if restored {
+		return []sdk.Record{{SourcePartition: s.partition}}, s.seek(nil)
+	}
 	records := make([]sdk.Record, len(rows))
 	for i, r := range rows {
 		s.position = position{r.text(s.field), r.text("sys_id")}
@@ -108,6 +123,25 @@ func (s *source) read(ctx context.Context) ([]sdk.Record, error) {
 		s.hidden = 0
 	}
 	return records, nil
+}
+
+func (s *source) witnessesOf(rows []row) (out []hosted.Witness) {
+	for _, r := range rows {
+		out = append(out, hosted.Witness{ID: r.text("sys_id"), Modified: r.text(s.field)})
+	}
+	return out
+}
+
+// lookup is a hosted.Lookup. It ignores the configured query, which a row may no longer match.
+func (s *source) lookup(ctx context.Context, ids []string) ([]hosted.Witness, int, error) {
+	var conditions []string
+	for _, id := range ids {
+		conditions = append(conditions, "sys_id="+escape(id))
+	}
+	rows, total, err := s.table.list(ctx, url.Values{
+		"sysparm_query": {strings.Join(conditions, "^OR")}, "sysparm_fields": {"sys_id," + s.field}, "sysparm_limit": {strconv.Itoa(len(ids))},
+	})
+	return s.witnessesOf(rows), int(total), err
 }
 
 func (s *source) query() url.Values {

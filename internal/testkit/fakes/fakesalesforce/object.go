@@ -92,6 +92,25 @@ func (s *Server) Contacts() (rows []fakes.Row) {
 	return rows
 }
 
+// Backup returns a function that restores the present contacts, as the refresh of a sandbox does. It
+// publishes no events.
+func (s *Server) Backup() (restore func()) {
+	var saved []fakes.Row
+	s.update(func() {
+		for _, c := range s.contacts {
+			saved = append(saved, maps.Clone(c.Row))
+		}
+	})
+	return func() {
+		s.update(func() {
+			s.contacts = s.contacts[:len(saved)]
+			for i, row := range saved {
+				s.contacts[i].Row = row
+			}
+		})
+	}
+}
+
 // Create creates a contact and returns its ID. Its transaction commits after the delay.
 func (s *Server) Create(values fakes.Row, delay time.Duration) (id string) {
 	s.update(func() {

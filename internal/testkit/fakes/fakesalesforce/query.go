@@ -40,7 +40,7 @@ func (s *Server) run(query string, withDeleted bool) (names []string, rows []fak
 
 func conditions(text string) (tests []func(fakes.Row) bool, err error) {
 	const literal = `'(?:[^'\\\n\r]|\\['\\nrt])*'`
-	pattern := regexp.MustCompile(`^(?:IsDeleted = false|(SystemModstamp) (<|>=) ([\dT:-]{19})Z|Ext__c IN \((` + literal + `(?:,` + literal + `)*)\))(?: AND |$)`)
+	pattern := regexp.MustCompile(`^(?:IsDeleted = false|(SystemModstamp) (<|>=) ([\dT:-]{19})Z|(?:Ext__c|Id) IN \((` + literal + `(?:,` + literal + `)*)\))(?: AND |$)`)
 	for text != "" {
 		m := pattern.FindStringSubmatch(text)
 		if m == nil {
@@ -56,7 +56,7 @@ func conditions(text string) (tests []func(fakes.Row) bool, err error) {
 			case m[1] != "":
 				return (row[m[1]][:len(m[3])] < m[3]) == (m[2] == "<")
 			case values != nil:
-				return slices.Contains(values, strings.ToLower(row["Ext__c"]))
+				return slices.Contains(values, strings.ToLower(row[strings.Fields(m[0])[0]]))
 			}
 			return row["IsDeleted"] == "false"
 		})

@@ -43,6 +43,26 @@ func (s *Server) Rows() (rows []fakes.Row) {
 	return rows
 }
 
+// Backup returns a function that restores the present rows.
+func (s *Server) Backup() (restore func()) {
+	saved := s.Rows()
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.rows = nil
+		for _, values := range saved {
+			s.rows = append(s.rows, &row{values: values})
+		}
+	}
+}
+
+// Delete deletes a row.
+func (s *Server) Delete(id string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.rows = slices.DeleteFunc(s.rows, func(r *row) bool { return r.values["sys_id"] == id })
+}
+
 // Save creates or changes a row, and returns its sys_id. The row becomes visible after the delay.
 func (s *Server) Save(values fakes.Row, delay time.Duration) string {
 	s.mu.Lock()

@@ -1,0 +1,114 @@
+package hosted
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/moldau/moldau/connect/internal/horizon"
+	"github.com/moldau/moldau/connect/sdk"
+)
+
+const (
+	// witnessesMax is the number of rows that Witnesses keeps. Deleting fewer rows is not taken for a restore.
+	witnessesMax = 10
+	// witnessInterval is how often an idle source verifies its witnesses. A check costs an API request.
+	witnessInterval = 5 * time.Minute
+	witnessesName   = "rows" // the field of the horizon
+)
+
+// Witness is a row that a source has read. Modified is its modification time in a form that sorts as text.
+type Witness struct {
+	ID       string `json:"id"`
+	Modified string `json:"modified"`
+}
+
+// Witnesses holds the newest rows of a source that polls by modification time. A restore gives rows
+// their old times again, so polling would not find them. The witnesses are the source's horizon.
+type Witnesses struct {
+	task     *sdk.Task
+	table    string
+	horizon  *horizon.Horizon
+	rows     []Witness // the newest first
+	verified time.Time
+}
+
+// NewWitnesses returns the stored witnesses of a table.
+func NewWitnesses(t *sdk.Task, table string) *Witnesses {
+	w := &Witnesses{task: t, table: table, horizon: horizon.New(t, table, 0)}
+	text, _ := w.horizon.Stored()[witnessesName].(string)
+	if json.Unmarshal([]byte(text), &w.rows) != nil {
+		w.rows = nil
+	}
+	return w
+}
+
+// Horizon implements horizon.Source.
+func (w *Witnesses) Horizon() *horizon.Horizon { return w.horizon }
+
+// Lookup returns the rows that have the IDs. count also includes the rows that the user may not read.
+type Lookup func(ids []string) (found []Witness, count int, err error)
+
+// Admit verifies the witnesses, and then adds the rows that the source has just read. If the server
+// appears to be restored, the source must discard those rows and store an offset at the start of the table.
+func (w *Witnesses) Admit(read []Witness, now time.Time, lookup Lookup) (restored bool, err error) {
+	if len(read) == 0 && now.Sub(w.verified).Abs() < witnessInterval {
+		return false, nil
+	}
+	evidence, err := w.verify(lookup)
+	if err != nil {
+		return false, err
+	}
+	w.verified = now
+	if evidence != "" {
+		w.task.ReportProblem("restored", fmt.Sprintf("%s may have been restored from an older copy (%s), so the connector has started to read it again, and consumers may retain rows that no longer exist: restart the task to clear this message", w.table, evidence))
+		w.rows = nil
+		w.horizon.Set(nil)
+		return true, nil
+	}
+	w.add(read)
+	return false, nil
+}
+
+// verify returns the evidence of a restore, or "".
+func (w *Witnesses) verify(lookup Lookup) (string, error) {
+	if len(w.rows) == 0 {
+		return "", nil
+	}
+	var ids []string
+	for _, row := range w.rows {
+		ids = append(ids, row.ID)
+	}
+	found, count, err := lookup(ids)
+	if err != nil {
+		return "", err
+	}
+	if count == 0 {
+		return "the rows that were changed last no longer exist", nil
+	}
+	for _, row := range found {
+		i := slices.Index(ids, row.ID)
+		if i >= 0 && row.Modified != "" && row.Modified < w.rows[i].Modified {
+			return fmt.Sprintf("row %s has the time %s instead of %s", row.ID, row.Modified, w.rows[i].Modified), nil
+		}
+	}
+	return "", nil
+}
+
+func (w *Witnesses) add(read []Witness) {
+	if len(read) == 0 {
+		return
+	}
+	all := slices.Concat(w.rows, read)
+	slices.SortFunc(all, func(a, b Witness) int { return cmp.Or(cmp.Compare(b.Modified, a.Modified), cmp.Compare(b.ID, a.ID)) })
+	w.rows = nil
+	for _, row := range all {
+		if len(w.rows) < witnessesMax && !slices.ContainsFunc(w.rows, func(kept Witness) bool { return kept.ID == row.ID }) {
+			w.rows = append(w.rows, row)
+		}
+	}
+	text, _ := json.Marshal(w.rows) // strings
+	w.horizon.Set(map[string]any{witnessesName: string(text)})
+}
