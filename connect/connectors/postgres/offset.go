@@ -28,8 +28,11 @@ func (s *source) offset() map[string]any {
 	p := &s.at
 	out := s.offsets.of(p, s.lineage)
 	out["events"] = p.events
+	// A map with a ninth field costs three times as much. Without lsn_proc, Debezium resumes from lsn.
 	if p.changes > 0 {
 		out["changes"] = p.changes
+	} else {
+		out["lsn_proc"] = out["lsn"]
 	}
 	maps.Copy(out, s.incremental.Fields)
 	s.coverage.AddTo(out)
@@ -52,7 +55,7 @@ func (t *offsetTemplate) of(p *position, l lineage) map[string]any {
 			t.fields = map[string]any{behindName: true}
 		}
 		var commit any = int64(p.commit)
-		t.at, t.fields["lsn"], t.fields["lsn_commit"], t.fields["lsn_proc"] = at, commit, commit, commit
+		t.at, t.fields["lsn"], t.fields["lsn_commit"] = at, commit, commit
 		t.fields["txId"], t.fields["ts_usec"] = int64(p.xid), p.when.UnixMicro()
 		if l != t.lineage {
 			t.lineage, t.fields[lineageName] = l, l.String()
