@@ -12,6 +12,7 @@ func TestUnseenChanges(t *testing.T) {
 	peer.Heavy(t)
 	const (
 		plain       = "CREATE TABLE t (id int PRIMARY KEY)"
+		valued      = "CREATE TABLE t (id int PRIMARY KEY, v int DEFAULT 1)"
 		partitioned = plain + " PARTITION BY LIST (id); CREATE TABLE p PARTITION OF t DEFAULT PARTITION BY LIST (id); CREATE TABLE leaf PARTITION OF p DEFAULT"
 	)
 	eachVersion(t, func(t *testing.T, server *sdktest.Server) {
@@ -25,6 +26,11 @@ func TestUnseenChanges(t *testing.T) {
 			{"row filter", plain, "INSERT INTO t VALUES (2); COMMIT; ALTER PUBLICATION dbz_publication SET TABLE t WHERE (id < 9)", "gap 1: table public.t has a new row filter", 15},
 			{"child", plain, "CREATE TABLE child () INHERITS (t); UPDATE t SET id = 2", "the rows of public.child are not captured", 0},
 			{"rewritten", plain, "CLUSTER t USING t_pkey; UPDATE t SET id = 2", "", 0},
+			{"reloaded", plain, "TRUNCATE t; INSERT INTO t VALUES (1); GRANT SELECT ON t TO cdc", "", 0},
+			{"new type", valued, "ALTER TABLE t ALTER v TYPE bigint USING v * 100", "", 0},
+			{"same type", valued, "ALTER TABLE t ALTER v TYPE int USING v * 100", "gap 1: table public.t was rewritten by ALTER TABLE", 0},
+			{"enum value", "CREATE TYPE e AS ENUM ('a'); CREATE TABLE t (id int PRIMARY KEY, v e DEFAULT 'a')", "ALTER TYPE e RENAME VALUE 'a' TO 'b'", "", 0},
+			{"unlogged", plain + "; CREATE PUBLICATION dbz_publication FOR ALL TABLES", "ALTER TABLE t SET UNLOGGED; COMMIT; INSERT INTO t VALUES (2); COMMIT; ALTER TABLE t SET LOGGED; COMMIT; GRANT SELECT ON t TO cdc", "gap 1: table public.t was rewritten by ALTER TABLE", 0},
 			{"renamed once", plain + "; CREATE TABLE away (id int PRIMARY KEY); CREATE PUBLICATION dbz_publication FOR ALL TABLES", "INSERT INTO away VALUES (1); ALTER TABLE away RENAME TO tt; UPDATE t SET id = 2", "", 0},
 		} {
 			t.Run(test.name, func(t *testing.T) {
@@ -45,6 +51,15 @@ func TestUnseenChanges(t *testing.T) {
 				c.expectStatus(test.status)
 			})
 		}
+		t.Run("new type without snapshots", func(t *testing.T) {
+			d := emptyDatabase(t, server)
+			d.exec(valued)
+			c := d.start("snapshot.mode", "no_data")
+			c.drain()
+			d.exec("ALTER TABLE t ALTER v TYPE bigint USING v * 100")
+			c.drain()
+			c.expectStatus("gap 1: table public.t was rewritten with other columns or types")
+		})
 		t.Run("listed in vain", func(t *testing.T) {
 			d := emptyDatabase(t, server)
 			d.exec(plain + "; CREATE TABLE bare (LIKE t); CREATE SCHEMA other; CREATE TABLE other.t (LIKE t)")

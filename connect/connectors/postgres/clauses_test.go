@@ -110,18 +110,22 @@ func alterTableClauses() []clause {
 	rewrite := func(name, statement string) clause {
 		return clause{name: name, setup: plain + fill, steps: []string{statement, touchAll}, warned: "send a snapshot signal"}
 	}
+	// These clauses change the values of the existing rows, so they require a snapshot.
+	refresh := func(name, statement string) clause {
+		return clause{name: name, setup: plain + fill, steps: []string{statement}, warned: "taking a snapshot"}
+	}
 	return []clause{
 		rewrite("ADD COLUMN", `ALTER TABLE t ADD more int`),
-		rewrite("ADD COLUMN NOT NULL DEFAULT", `ALTER TABLE t ADD a bool NOT NULL DEFAULT true, ADD b int NOT NULL DEFAULT (random() * 9)::int, ADD c text[] NOT NULL DEFAULT '{}'`),
-		rewrite("ADD COLUMN with IDENTITY", `ALTER TABLE t ADD n int GENERATED ALWAYS AS IDENTITY`),
-		rewrite("ADD COLUMN GENERATED", `ALTER TABLE t ADD g int NOT NULL GENERATED ALWAYS AS (id + 1) STORED`),
-		rewrite("ALTER TYPE", `ALTER TABLE t ALTER id TYPE bigint`),
-		rewrite("ALTER TYPE USING", `ALTER TABLE t ALTER v TYPE text USING upper(v)`),
+		refresh("ADD COLUMN NOT NULL DEFAULT", `ALTER TABLE t ADD a bool NOT NULL DEFAULT true, ADD b int NOT NULL DEFAULT (random() * 9)::int, ADD c text[] NOT NULL DEFAULT '{}'`),
+		refresh("ADD COLUMN with IDENTITY", `ALTER TABLE t ADD n int GENERATED ALWAYS AS IDENTITY`),
+		refresh("ADD COLUMN GENERATED", `ALTER TABLE t ADD g int NOT NULL GENERATED ALWAYS AS (id + 1) STORED`),
+		refresh("ALTER TYPE", `ALTER TABLE t ALTER id TYPE bigint`),
+		{name: "ALTER TYPE USING", setup: plain + fill, steps: []string{`ALTER TABLE t ALTER v TYPE text USING upper(v)`}, warned: "rewritten by ALTER TABLE"},
 		rewrite("CLUSTER", `CLUSTER t USING t_pkey`),
 		{name: "ADD COLUMN and DROP DEFAULT", setup: plain + fill, steps: []string{`ALTER TABLE t ADD a int NOT NULL DEFAULT 7; ALTER TABLE t ALTER a DROP DEFAULT`}, changes: touchAll, warned: "snapshot signal"},
 		{name: "DROP COLUMN", setup: `CREATE TABLE t (old int, id int PRIMARY KEY, v text);` + fill, steps: []string{`UPDATE t SET old = 1; ALTER TABLE t DROP old`, touchAll}, warned: "snapshot signal"},
 		{name: "RENAME COLUMN", setup: `CREATE TABLE t (id int PRIMARY KEY, v text, a int NOT NULL DEFAULT 1);` + fill, steps: []string{`UPDATE t SET a = 2; ALTER TABLE t RENAME a TO b;` + touchAll}, offline: true, warned: "snapshot signal"},
-		{name: "SET EXPRESSION", since: 17, setup: `CREATE TABLE t (id int PRIMARY KEY, v text, g int GENERATED ALWAYS AS (id) STORED);` + fill, steps: []string{`ALTER TABLE t ALTER g SET EXPRESSION AS (-id)`, touchAll}, warned: "snapshot signal"},
+		{name: "SET EXPRESSION", since: 17, setup: `CREATE TABLE t (id int PRIMARY KEY, v text, g int GENERATED ALWAYS AS (id) STORED);` + fill, steps: []string{`ALTER TABLE t ALTER g SET EXPRESSION AS (-id)`}, warned: "rewritten by ALTER TABLE"},
 		{name: "DROP EXPRESSION", setup: `CREATE TABLE t (id int PRIMARY KEY, v text, g int GENERATED ALWAYS AS (id) STORED);` + fill, steps: []string{`ALTER TABLE t ALTER g DROP EXPRESSION`}},
 		alter("SET and DROP DEFAULT", `ALTER TABLE t ALTER v SET DEFAULT 'x'; INSERT INTO t VALUES (20, NULL)`, `ALTER TABLE t ALTER v DROP DEFAULT`),
 		alter("SET and DROP NOT NULL", `ALTER TABLE t ALTER v SET NOT NULL;`+touchAll, `ALTER TABLE t ALTER v DROP NOT NULL; INSERT INTO t VALUES (20, NULL)`),
@@ -155,7 +159,7 @@ func alterTableClauses() []clause {
 		{name: "REPLICA IDENTITY of a partition", setup: partitioned + `ALTER TABLE low ALTER v SET NOT NULL; CREATE UNIQUE INDEX i ON low (v); ALTER TABLE low REPLICA IDENTITY USING INDEX i`, rejected: `ALTER TABLE "public"."low" REPLICA IDENTITY FULL`},
 		alter("REPLICA IDENTITY changes", `ALTER TABLE t REPLICA IDENTITY FULL; DELETE FROM t WHERE id = 0; ALTER TABLE t REPLICA IDENTITY USING INDEX t_pkey; DELETE FROM t WHERE id = 3`, `ALTER TABLE t REPLICA IDENTITY DEFAULT`),
 		{name: "ALTER TYPE ADD VALUE", setup: `CREATE TYPE e AS ENUM ('a'); CREATE TABLE t (id int PRIMARY KEY, v text, k e DEFAULT 'a');` + fill, steps: []string{`ALTER TYPE e ADD VALUE 'b'`, `UPDATE t SET k = 'b' WHERE id = 3`}},
-		{name: "ALTER TYPE RENAME VALUE", setup: `CREATE TYPE e AS ENUM ('a'); CREATE TABLE t (id int PRIMARY KEY, v text, k e DEFAULT 'a');` + fill, steps: []string{`ALTER TYPE e RENAME VALUE 'a' TO 'b'`, touchAll}, warned: "snapshot signal"},
+		{name: "ALTER TYPE RENAME VALUE", setup: `CREATE TYPE e AS ENUM ('a'); CREATE TABLE t (id int PRIMARY KEY, v text, k e DEFAULT 'a');` + fill, steps: []string{`ALTER TYPE e RENAME VALUE 'a' TO 'b'`}, warned: "taking a snapshot"},
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,6 +52,10 @@ func matchDebezium(t *testing.T, d *database, dir string) {
 	s.drain()
 	script("changes.sql")
 	s.drain()
+	s.records = slices.DeleteFunc(s.records, func(r sdk.Record) bool { // Debezium takes no snapshot after ALTER COLUMN TYPE
+		event, _ := r.Value.Value.(*sdk.Struct)
+		return r.Topic == "shop.public.pairs" && event != nil && event.Get("source").(*sdk.Struct).Get("snapshot") == "incremental"
+	})
 	byTopic := map[string][]sdk.Record{}
 	for _, r := range s.records {
 		if _, err := chain.Apply(&r); err != nil {

@@ -140,7 +140,7 @@ func (s *source) open(ctx context.Context) (err error) {
 	} else {
 		s.incremental.Restore(stored)
 		s.inventory.restore(s.Offset(s.inventoryPartition()), before)
-		s.compare()
+		s.compare(ctx)
 	}
 	if debezium.InSnapshot(stored) || stored == nil && takesSnapshots(s.Config) || s.Config.Lower("snapshot.mode") == "always" {
 		s.snapshot, err = s.newSnapshot(ctx, exported, stored)

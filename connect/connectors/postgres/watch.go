@@ -43,7 +43,7 @@ func (s *source) watch(ctx context.Context) error {
 		return err
 	}
 	s.report(s.inspect())
-	s.compare()
+	s.compare(ctx)
 	return nil
 }
 
@@ -70,7 +70,7 @@ func (s *source) report(f debezium.Findings) {
 
 // compare compares s.layout with the inventory. It queues a snapshot for the rows that the stream
 // does not contain, and it reports the changes that events cannot express.
-func (s *source) compare() {
+func (s *source) compare(ctx context.Context) {
 	v := &s.inventory
 	before, newest, publication, keys := v.Tables, v.Newest, v.Publication, v.Keys
 	v.reset(s.layout)
@@ -104,7 +104,7 @@ func (s *source) compare() {
 			s.incremental.Add(debezium.Job{Table: t.full()})
 		default:
 			s.compareCapture(t, old, now, keys && !slices.Equal(old.Key, now.Key))
-			s.compareTable(t, old, now)
+			s.compareTable(ctx, t, old, now)
 		}
 		if returned {
 			now.Since = s.layout.WALEnd
@@ -176,14 +176,14 @@ func (s *source) replaced(full string, oid uint32) *table {
 	return s.layout.captured[i]
 }
 
-func (s *source) compareTable(t *table, old, now *entry) {
+func (s *source) compareTable(ctx context.Context, t *table, old, now *entry) {
 	var attached []string
-	rewritten := false
+	var rewritten []uint32
 	for _, oid := range slices.Sorted(maps.Keys(now.Storage)) {
 		if storage, ok := old.Storage[oid]; !ok {
 			attached = append(attached, fmt.Sprint(oid))
 		} else if storage != now.Storage[oid] {
-			rewritten = true
+			rewritten = append(rewritten, oid)
 		}
 	}
 	if attached != nil {
@@ -196,9 +196,15 @@ func (s *source) compareTable(t *table, old, now *entry) {
 		}
 	}
 	switch {
-	case old.Shape != now.Shape || old.relabeled(t):
+	case old.relabeled(t):
+		s.refresh(t, now, "has an enum value with a new name")
+	case rewritten != nil && old.Shape != now.Shape:
+		s.refresh(t, now, "was rewritten with other columns or types")
+	case slices.ContainsFunc(rewritten, func(oid uint32) bool { return s.altered(ctx, s.layout.byOID[oid]) }):
+		s.coverage.Repair(t.full(), "was rewritten by ALTER TABLE, as by ALTER COLUMN … USING or by SET UNLOGGED and SET LOGGED", takesSnapshots(s.Config) && now.Key != nil)
+	case old.Shape != now.Shape:
 		s.Logger.Warn("the columns of a table have changed, and PostgreSQL reports no updates for the existing rows: send a snapshot signal if consumers need their new values", "table", t.full())
-	case rewritten:
+	case rewritten != nil:
 		s.Logger.Warn("a table or partition was rewritten or truncated, and PostgreSQL reports no changes for its rows: send a snapshot signal if their values have changed", "table", t.full())
 	}
 }
