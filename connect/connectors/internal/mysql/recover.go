@@ -165,7 +165,7 @@ func (s *source) recoverTable(name ddl.Name) (*ddl.Table, error) {
 	if !existed {
 		s.join(name, "was hidden from the connector or replaced")
 	} else if old != nil && s.filter.captures(name) {
-		s.checkAlteredKey(name, old, t)
+		s.checkAltered(name, old, t)
 	}
 	return t, nil
 }

@@ -25,6 +25,7 @@ func (s *source) statement(q query) error {
 			if s.filter.captures(step.Name) && existed[step.Name] && !s.log.transaction.ignored {
 				return s.reject(s.topic(step.Name), fmt.Errorf("a change to %s was logged as a statement and not as rows: set binlog_format=ROW for all sessions, skip the statement with errors.tolerance=all, and take an incremental snapshot of the table", step.Name))
 			}
+			s.indirectWrite(step.Name)
 			continue
 		case ddl.Truncate:
 			s.truncate(step.Name)
@@ -44,6 +45,22 @@ func (s *source) statement(q query) error {
 		}
 	}
 	return nil
+}
+
+// indirectWrite handles a write to an object that is not captured, which was logged as a statement. Only
+// a user with further privileges can find out which tables it changes, so the source suspects those of
+// the same database. It reports each database once.
+func (s *source) indirectWrite(target ddl.Name) {
+	if s.log.transaction.ignored || slices.Contains(s.log.suspected, target.Database) {
+		return
+	}
+	for name := range s.history.entries { //det:ok the result is a disjunction
+		if name.Database == target.Database && name.Table != "" && s.filter.captures(name) {
+			s.log.suspected = append(s.log.suspected, target.Database)
+			s.coverage.Gap(fmt.Sprintf("a session without binlog_format=ROW has used %s, which may have changed the tables of %s as a view, as a function or through a trigger", target, target.Database), false)
+			return
+		}
+	}
 }
 
 // rowsMoved handles a statement that adds or removes rows without row events.
@@ -113,7 +130,7 @@ func (s *source) define(step *ddl.Step) {
 	case step.Op == ddl.Create && (s.coverage.Rejoin(name.String()) || previous != nil):
 		s.coverage.Gap("table "+name.String()+" was dropped and created again", true)
 	case previous != nil && t != nil:
-		s.checkAlteredKey(name, previous, t)
+		s.checkAltered(name, previous, t)
 	}
 }
 
@@ -150,7 +167,7 @@ func (s *source) rename(step *ddl.Step, replaced *ddl.Table) {
 	case copied != nil && strings.TrimLeft(name.Table, "_") == copied[1] && (copied[2] == "gho" || copied[2] == "new") && s.coverage.Rejoin(name.String()):
 		s.Logger.Warn("an online schema change has replaced a table: send a snapshot signal if it has changed the rows", "table", name.String())
 		if replaced != nil && t != nil {
-			s.checkAlteredKey(name, replaced, t)
+			s.checkAltered(name, replaced, t)
 		}
 	default:
 		s.join(name, "was replaced by a rename")

@@ -31,6 +31,8 @@ type logState struct {
 	// delivered is the stored offset field deliveredName, without the transactions that have ended.
 	delivered map[string]any
 
+	suspected []string // the databases that indirectWrite has reported
+
 	tables map[ddl.Name]*logTable
 	mapped map[uint64]*logTable // the table maps of the current transaction
 

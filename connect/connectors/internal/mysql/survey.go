@@ -230,25 +230,57 @@ func (s *source) repair(cause string, condition func(ddl.Name) bool) {
 
 func (s *source) repairAll(cause string) { s.repair(cause, func(ddl.Name) bool { return true }) }
 
-// checkAlteredKey records a gap if DDL has changed the columns of a table's record key, or their schemas.
-func (s *source) checkAlteredKey(name ddl.Name, old, t *ddl.Table) {
+// checkAltered handles DDL that has changed the record key or the values of a table's rows. The binlog has
+// no events for those rows.
+func (s *source) checkAltered(name ddl.Name, old, t *ddl.Table) {
 	key := s.filter.recordKey(name, old)
 	if !slices.Equal(key, s.filter.recordKey(name, t)) {
 		s.checkKey(name, key, t)
 		return
 	}
 	for _, column := range key {
-		from, to := &old.Columns[old.Column(column)], &t.Columns[t.Column(column)]
-		if familyOf(from) == integers && familyOf(to) == integers { // the width changes no value
-			continue
-		}
-		before, _ := s.typeOf(name, from)
-		now, _ := s.typeOf(name, to)
-		if before != nil && now != nil && (before.Type != now.Type || before.Name != now.Name || before.Parameters["scale"] != now.Parameters["scale"]) {
+		if s.retyped(name, &old.Columns[old.Column(column)], &t.Columns[t.Column(column)]) {
 			s.coverage.Repair(name.String(), "has a new type in its record key", s.snapshots(name))
 			return
 		}
 	}
+	column := s.rewrittenColumn(name, old, t)
+	switch {
+	case column == "":
+	case key != nil && s.snapshots(name):
+		s.Logger.Warn("taking a snapshot of a table, because ALTER TABLE may have changed the values of a column", "table", name.String(), "column", column)
+		s.incremental.Add(debezium.Job{Table: name.String()})
+	default: // without a key, a snapshot would only duplicate the rows
+		s.coverage.Repair(name.String(), "may have new values in the column "+column+" after ALTER TABLE", false)
+	}
+}
+
+// retyped reports whether the field for a column has another type.
+func (s *source) retyped(name ddl.Name, from, to *ddl.Column) bool {
+	if familyOf(from) == integers && familyOf(to) == integers { // the width changes no value
+		return false
+	}
+	before, _ := s.typeOf(name, from)
+	now, _ := s.typeOf(name, to)
+	return before != nil && now != nil && (before.Type != now.Type || before.Name != now.Name || before.Parameters["scale"] != now.Parameters["scale"])
+}
+
+// rewrittenColumn returns a column whose values the server has converted, rounded or computed, or "".
+func (s *source) rewrittenColumn(name ddl.Name, old, t *ddl.Table) string {
+	for i := range t.Columns {
+		to := &t.Columns[i]
+		at := old.Column(to.Name)
+		if at < 0 && i < len(old.Columns) && t.Column(old.Columns[i].Name) < 0 { // renamed
+			at = i
+		}
+		if at < 0 && (to.AutoIncrement || to.Default != nil && to.Default.Kind == ddl.Computed) {
+			return to.Name
+		}
+		if at >= 0 && (s.retyped(name, &old.Columns[at], to) || to.Rounds(&old.Columns[at])) {
+			return to.Name
+		}
+	}
+	return ""
 }
 
 // checkKey records a gap if the record key of a table has changed. old is the previous key.

@@ -33,3 +33,52 @@ func TestStatusNamesOmissions(t *testing.T) {
 	c = d.start("table.include.list=shop.t,child,other.t", "database.include.list=shop")
 	wantText(t, c.status(), "the entry child of table.include.list matches no table", "the table other.t is not captured")
 }
+
+// TestUnloggedValues changes the values of a table with statements that log no rows for it.
+func TestUnloggedValues(t *testing.T) {
+	peer.Heavy(t)
+	for _, flavor := range []string{"mariadb", "mysql"} {
+		t.Run(flavor, func(t *testing.T) {
+			d := emptyDatabase(t, flavor, startServer(t, flavor).Port)
+			d.exec("CREATE TABLE t (id int PRIMARY KEY, v decimal(5,2), at datetime(3))", "INSERT INTO t VALUES (1, 1.26, '1970-01-01 00:00:01.100')")
+			testAlteredValues(d)
+			testIndirectWrites(d)
+		})
+	}
+}
+
+func testAlteredValues(d *database) {
+	c := d.start("decimal.handling.mode=string")
+	defer c.stop()
+	d.exec("ALTER TABLE t MODIFY v decimal(9,2), MODIFY id bigint")
+	c.expect()
+	for _, step := range [][2]string{
+		{"MODIFY v decimal(9,1)", `"v":"1.3","at":1100`}, {"MODIFY at datetime", `"v":"1.3","at":1000`}, {"CHANGE v n int", `"n":1,"at":1000`},
+		{"ADD serial int AUTO_INCREMENT UNIQUE", `"n":1,"at":1000,"serial":1`},
+	} {
+		d.exec("ALTER TABLE t " + step[0])
+		c.expect(`t r {"id":1,` + step[1] + "}")
+	}
+	c.expectHealthy()
+	c.Config["snapshot.mode"] = "no_data"
+	c.restart()
+	d.exec("ALTER TABLE t MODIFY at date")
+	c.expect()
+	wantText(d.T, c.status(), "gap 1: table shop.t may have new values in the column at")
+}
+
+func testIndirectWrites(d *database) {
+	d.exec("CREATE VIEW v AS SELECT * FROM t", "CREATE TABLE u (id int)", "CREATE TRIGGER tr AFTER INSERT ON u FOR EACH ROW UPDATE t SET n = n + 1",
+		"CREATE FUNCTION f() RETURNS int DETERMINISTIC BEGIN UPDATE t SET n = n + 1; RETURN 1; END", "CREATE DATABASE tools", "CREATE TABLE tools.heartbeat (id int)")
+	for statement, object := range map[string]string{"UPDATE v SET n = n + 1": "shop.v", "INSERT INTO u VALUES (1)": "shop.u", "DO f()": "shop.f"} {
+		c := d.start("table.include.list=shop.t")
+		d.exec("SET binlog_format = STATEMENT", "INSERT INTO tools.heartbeat VALUES (1)")
+		c.expect()
+		c.expectHealthy()
+		d.exec(statement, "SET binlog_format = ROW")
+		c.expect()
+		c.restart()
+		wantText(d.T, c.status(), "gap 1: a session without binlog_format=ROW has used "+object)
+		c.stop()
+	}
+}

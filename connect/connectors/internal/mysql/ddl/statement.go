@@ -15,7 +15,7 @@ const (
 	Rename
 	Drop
 	Truncate
-	// Write is a statement that may change the rows of the table.
+	// Write is a statement that may change the rows of the table, or the call of a function.
 	Write
 )
 
@@ -98,6 +98,8 @@ func Parse(text string, session Session) []Step {
 		return []Step{{Op: Truncate, Name: p.tableName()}}
 	case p.is("INSERT", "REPLACE", "UPDATE", "DELETE", "LOAD", "WITH"):
 		return p.write()
+	case p.accept("SELECT"): // the server logs the call of a function that writes in this form
+		return []Step{{Op: Write, Name: p.tableName()}}
 	}
 	return nil
 }

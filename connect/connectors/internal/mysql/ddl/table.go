@@ -94,6 +94,20 @@ func (c *Column) Scale() int {
 	return c.Size[1]
 }
 
+// Rounds reports whether the column has fewer fractional digits than its old definition. The server
+// rounds the values even in strict mode.
+func (c *Column) Rounds(old *Column) bool {
+	switch c.Type {
+	case "TIME", "DATETIME", "TIMESTAMP":
+		return c.Length() < old.Length()
+	case "DECIMAL":
+		return old.Type != c.Type || c.Scale() < old.Scale()
+	case "FLOAT":
+		return old.Type != c.Type
+	}
+	return false
+}
+
 // Column returns the position of a column, or -1. Column names ignore case.
 func (t *Table) Column(name string) int {
 	return slices.IndexFunc(t.Columns, func(c Column) bool { return strings.EqualFold(c.Name, name) })
