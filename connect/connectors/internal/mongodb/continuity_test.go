@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/connect/connectors/internal/conntest"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/peer"
@@ -115,7 +116,10 @@ func TestHistory(t *testing.T) {
 	server := sdktest.MongoDB(t, "--replSet", "rs")
 	d := connect(t, replicaSet(t, server), "shop")
 	d.insert("c", "{_id: 1}")
-	moved, killed := d.debezium(), d.debezium()
+	moved, killed, ahead := d.debezium(), d.debezium(), d.debezium()
+	s := ahead.Open()
+	s.Wait() // stores the token
+	s.Close()
 	d.expect(append(catchUp(moved), catchUp(killed)...), "r1 r1")
 
 	// The copy has a change that is older than the token of the idle connector.
@@ -141,7 +145,7 @@ func TestHistory(t *testing.T) {
 	d.expectStatus(moved)
 
 	// One connector has read the lost change in its stream, and one in its copy. The third was killed
-	// before it stored the offset of that change.
+	// before it stored the offset of that change. The fourth has copied it ahead of its stream.
 	streamed, copied := d.debezium(), d.debezium()
 	d.expect(catchUp(streamed), "r1")
 	before := killed.Offsets[key]
@@ -151,7 +155,12 @@ func TestHistory(t *testing.T) {
 		killed.Offsets[key] = before
 	}
 	d.expect(append(catchUp(streamed), catchUp(copied)...), "c3 r1 r3")
-	for _, b := range []*sdktest.Bench{streamed, copied, killed} {
+	s = ahead.Open()
+	records, err := conntest.Poll(s)
+	conntest.Check(t, err)
+	s.Close()
+	d.expect(records, "r1 r3")
+	for _, b := range []*sdktest.Bench{streamed, copied, killed, ahead} {
 		b.Config["mongodb.connection.string"] = other.uri
 		_, err := b.TryOpen()
 		d.expectError(err, "restored from an older copy")

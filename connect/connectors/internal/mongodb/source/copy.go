@@ -90,6 +90,9 @@ func (t *task) readCopy(ctx context.Context) (out []sdk.Record, err error) {
 		} else {
 			c.cursor, err = t.startCopy(ctx, namespace)
 		}
+		if err == nil {
+			err = t.coverCopy(ctx)
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -18,6 +18,8 @@ import (
 const (
 	// probeWait is how long one request of a probe waits for events.
 	probeWait = 50 * time.Millisecond
+	// probeEvents is the number of events that one request of a probe returns at most.
+	probeEvents = 10_000
 	// searchTime limits the search for a first witness, and verifyTime the search for a known one.
 	searchTime, verifyTime = 10 * time.Second, 2 * time.Minute
 )
@@ -96,7 +98,7 @@ func (t *task) searchWindow(ctx context.Context, begin, end int64) error {
 	}
 	defer stream.Close()
 	for !stream.Done() {
-		if err := stream.Fetch(ctx, 10_000, probeWait); err != nil {
+		if err := stream.Fetch(ctx, probeEvents, probeWait); err != nil {
 			return err
 		}
 		for _, d := range stream.Batch {

@@ -2,6 +2,8 @@ package source
 
 import (
 	"cmp"
+	"context"
+	"slices"
 	"time"
 
 	"github.com/moldau/moldau/connect/internal/bson"
@@ -29,8 +31,40 @@ func (t *task) restoreHorizon() {
 
 // coverStream moves the horizon to the last change that the stream has read.
 func (t *task) coverStream(more bool) {
-	if follows(t.at.witness, t.at.latest) {
-		t.at.latest = t.at.witness
+	t.cover(t.at.witness, more)
+}
+
+func (t *task) cover(witness bson.Doc, more bool) {
+	if follows(witness, t.at.latest) {
+		t.at.latest = witness
 		t.horizon.Advance(map[string]any{witnessName: string(dataOf(t.at.latest)), scopeName: t.scope()}, time.Unix(tokenTime(t.at.latest)>>32, 0), more)
 	}
+}
+
+// coverCopy moves the horizon past the changes that a copy has seen so far. They are ahead of the
+// stream, so a second stream reads their tokens.
+func (t *task) coverCopy(ctx context.Context) error {
+	if t.copiesOnly || tokenTime(t.at.token) == 0 {
+		return nil
+	}
+	end, err := clusterTime(ctx, t.conn)
+	if err == nil && t.ahead == nil {
+		t.ahead, err = t.probe(ctx, max(tokenTime(t.at.token), tokenTime(t.at.latest)))
+	}
+	for err == nil && !t.ahead.Done() {
+		err = t.ahead.Fetch(ctx, probeEvents, time.Millisecond)
+		if err != nil {
+			break
+		}
+		for _, d := range slices.Backward(t.ahead.Batch) {
+			if changesDocument(d.Get("operationType").Text()) {
+				t.cover(bson.D("_data", d.Get("_id", "_data")), true)
+				break
+			}
+		}
+		if len(t.ahead.Batch) == 0 || tokenTime(t.ahead.Token) >= end {
+			break
+		}
+	}
+	return err
 }

@@ -69,6 +69,10 @@ func (t *task) readChunk(ctx context.Context) (out []sdk.Record, err error) {
 		return nil, err
 	}
 	defer cursor.Close()
+	err = t.coverCopy(ctx)
+	if err != nil {
+		return nil, err
+	}
 	marker := "incremental"
 	if job.Blocking {
 		marker = "true"

@@ -31,6 +31,7 @@ type task struct {
 
 	conn      *client.Conn
 	stream    *client.Cursor
+	ahead     *client.Cursor // the stream of coverCopy
 	copier    *copier
 	startedAt bson.Doc // the token up to which the events of stream are skipped, or nil
 	split     bson.Doc // the fragments of an event that have been received
@@ -179,8 +180,9 @@ func (t *task) disconnect() {
 		t.copier.cursor.Close()
 	}
 	t.stream.Close()
+	t.ahead.Close()
 	t.conn.Close()
-	t.conn, t.stream, t.copier, t.split, t.idle = nil, nil, nil, nil, false
+	t.conn, t.stream, t.ahead, t.copier, t.split, t.idle = nil, nil, nil, nil, nil, false
 }
 
 func (t *task) Poll(ctx context.Context) ([]sdk.Record, error) {
@@ -222,6 +224,10 @@ func (t *task) read(ctx context.Context) ([]sdk.Record, error) {
 	}
 	if err := t.readSignalTopic(ctx); err != nil {
 		return nil, err
+	}
+	if len(t.queue.Jobs) == 0 || t.queue.Paused {
+		t.ahead.Close()
+		t.ahead = nil
 	}
 	if t.chunkIsDue() {
 		return t.readChunk(ctx)
