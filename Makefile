@@ -216,7 +216,7 @@ gobench: bin/tools/benchstat ## run and summarize the Go benchmarks that match B
 	@mkdir -p out
 	go test -run '^$$' -bench '$(BENCH)' -benchmem -count 6 ./... | tee out/bench.txt && bin/tools/benchstat out/bench.txt
 
-footprint: ## measure startup, idle memory, console search and change capture (ONLY=Start|Connections|Search|Capture)
+footprint: ## measure startup, idle memory, console search, change capture and sinks (ONLY=Start|Connections|Search|Capture|Sinks)
 	@cd tests && go test ./footprint -run '^TestFigures($(or $(ONLY),.*))$$' -count=1 -v -timeout 0 -figures
 
 console-figures: ## measure the console on an otherwise idle host (ONLY=Paint|Size|Search, RECORDS=10000000)
