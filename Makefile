@@ -179,7 +179,7 @@ sim-coverage: bin/sim ## list the lines of the broker that no seed reaches
 hunt: bin/sim ## sweep seeds over all scenarios, resuming after the previous sweep
 	@bin/sim hunt -scenario all -spread $(SIM)
 
-plants: bin/sim ## check that the simulator finds each planted bug (PLANTS=a,b; BLIND=1 searches all scenarios for BUDGET=3m of CPU each; SHRINK=1 also shrinks each failure)
+plants: bin/sim ## check that the simulator finds each planted bug (PLANTS=a,b; BUDGET=3m of CPU each; BLIND=1 searches all scenarios; SHRINK=1 also shrinks each failure)
 	@bin/sim plants $(if $(PLANTS),-only $(PLANTS)) $(if $(filter-out 0,$(BLIND)),-blind) $(if $(BUDGET),-budget $(BUDGET)) $(SIM)
 
 mutants: bin/sim ## count the mutants that the simulator and the tests catch (SAMPLE=100, SEED=1, BUDGET=60s, ONLY=id,id or @file, TESTS=none|own|broker|all)

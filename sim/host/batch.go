@@ -14,7 +14,6 @@ import (
 
 	"github.com/moldau/moldau/linearizability"
 	"github.com/moldau/moldau/sim/engine"
-	"github.com/moldau/moldau/sim/plant"
 )
 
 // guestPackage is the main package of the guest.
@@ -92,6 +91,8 @@ type runner struct {
 	o     *options
 	guest *engine.Guest
 	work  string // directory for the output of runs in progress
+	// selections holds the options that select the planted bugs, if the guest combines them.
+	selections map[string]string
 }
 
 // newRunner builds the guest and writes any notes to out.
@@ -107,12 +108,10 @@ func newRunner(ctx context.Context, o *options, kind string, out io.Writer) (*ru
 	if strings.Contains(o.guest, "without=") {
 		c.Tags = []string{"explore"}
 	}
+	var selections map[string]string
 	if o.plant != "" {
-		p, err := plant.Find(o.plant)
+		selections, err = configurePlant(&c, o.plant, out)
 		if err != nil {
-			return nil, err
-		}
-		if c.Replace, err = p.Files("."); err != nil {
 			return nil, err
 		}
 	}
@@ -122,7 +121,12 @@ func newRunner(ctx context.Context, o *options, kind string, out io.Writer) (*ru
 	if err != nil {
 		return nil, err
 	}
-	return withGuest(o, guest)
+	r, err := withGuest(o, guest)
+	if err != nil {
+		return nil, err
+	}
+	r.selections = selections
+	return r, nil
 }
 
 func withGuest(o *options, guest *engine.Guest) (*runner, error) {
@@ -148,7 +152,15 @@ func (r *runner) stdout(j job, attempt int) string {
 
 // params returns the engine parameters for a job.
 func (r *runner) params(j job) engine.Params {
-	return engine.Params{Seed: j.seed, Scenario: j.scenario, Duration: j.duration, Events: r.o.events, Reads: r.o.reads, Options: j.options}
+	return engine.Params{Seed: j.seed, Scenario: j.scenario, Duration: j.duration, Events: r.o.events, Reads: r.o.reads, Options: r.guestOptions(j)}
+}
+
+// guestOptions returns the options of a job, after the selection of the planted bug if there is one.
+func (r *runner) guestOptions(j job) string {
+	if r.selections == nil {
+		return j.options
+	}
+	return r.selections[r.o.plant] + " " + j.options
 }
 
 // varyEnvironment gives each attempt different values for what a guest must not observe: the

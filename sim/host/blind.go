@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/moldau/moldau/sim/engine"
 	"github.com/moldau/moldau/sim/plant"
 	"github.com/moldau/moldau/sim/scenario"
 )
@@ -55,7 +54,7 @@ func splitBlind(o *options, plants []plant.Plant) (s *blindSweep, known []plant.
 }
 
 // run searches for each bug, prints the results and returns the number of bugs that it missed.
-func (s *blindSweep) run(ctx context.Context, kind engine.Kind, sound *runner, out io.Writer) (missed int, err error) {
+func (s *blindSweep) run(ctx context.Context, sound *runner, out io.Writer) (missed int, err error) {
 	if len(s.plants) == 0 {
 		return 0, nil
 	}
@@ -64,11 +63,11 @@ func (s *blindSweep) run(ctx context.Context, kind engine.Kind, sound *runner, o
 	jobs := s.o.jobsOf()
 	var total time.Duration
 	for _, p := range s.plants {
-		r, err := (&plantHunt{plant: p}).build(ctx, &s.o, kind)
+		r, err := sound.runnerOf(ctx, s.o.withPlant(p.Name), out)
 		if err != nil {
 			return missed, err
 		}
-		h := blindHunt{plant: p, without: sound.run, options: s.o.guest, budget: s.o.budget, hostCPU: ownCPU}
+		h := blindHunt{plant: p, without: sound.run, options: s.o.guest, budget: s.o.budget, cpuMeter: newCPUMeter(ownCPU)}
 		err = h.run(ctx, r, jobs)
 		r.close()
 		if err != nil {
@@ -88,17 +87,15 @@ func (s *blindSweep) run(ctx context.Context, kind engine.Kind, sound *runner, o
 // blindHunt is the blind search for one bug. A run finds the bug if it fails in any way, and the
 // same run passes without the bug.
 type blindHunt struct {
-	plant   plant.Plant
-	without func(context.Context, job) (*outcome, error) // runs the unmodified guest
-	options string                                       // guest options
-	budget  time.Duration
-	hostCPU func() time.Duration // the CPU time of this process, which runs the checkers
+	plant     plant.Plant
+	without   func(context.Context, job) (*outcome, error) // runs the guest without the bug
+	options   string                                       // guest options
+	budget    time.Duration
+	*cpuMeter // includes the runs that also fail without the bug
 
-	runs    int
-	spent   time.Duration // CPU time of the guests and the checkers, including the runs without the bug
-	counted time.Duration // the value of hostCPU that spent includes
-	found   *outcome
-	before  []string // runs that also fail without the bug
+	runs   int
+	found  *outcome
+	before []string // runs that also fail without the bug
 }
 
 // run runs jobs until one finds the bug or the budget is spent.
@@ -107,7 +104,6 @@ func (h *blindHunt) run(ctx context.Context, r *runner, jobs []job) error {
 	for i := range jobs {
 		jobs[i].options = h.plant.Options(h.options)
 	}
-	h.counted = h.hostCPU()
 	var failed error
 	err := r.each(ctx, jobs, func(x *outcome) bool {
 		failed = h.take(ctx, x)
@@ -138,12 +134,6 @@ func (h *blindHunt) take(ctx context.Context, x *outcome) error {
 		h.before = append(h.before, fmt.Sprintf("%s-%d", control.scenario, control.seed))
 	}
 	return nil
-}
-
-// charge adds the CPU time of a run and its checks.
-func (h *blindHunt) charge(x *outcome) {
-	now := h.hostCPU()
-	h.spent, h.counted = h.spent+x.result.CPU+now-h.counted, now
 }
 
 // text summarizes the search.

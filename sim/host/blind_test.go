@@ -34,7 +34,7 @@ func TestBlindSearchEvaluatesRuns(t *testing.T) {
 		{"other bug", outcome{job: job{seed: failsAnyway, scenario: "mixed"}, report: violation}, "NOT FOUND runs=1 cpu=3s; not ok without the plant either: [mixed-13]"},
 		{"over budget", outcome{job: job{seed: 1}, report: violation, result: engine.Result{CPU: time.Minute}}, "NOT FOUND runs=1 cpu=62s"},
 	} {
-		h := blindHunt{plant: plant.Plant{By: []string{"log-order"}}, without: sound, budget: time.Minute, hostCPU: func() time.Duration { return 2 * time.Second }}
+		h := blindHunt{plant: plant.Plant{By: []string{"log-order"}}, without: sound, budget: time.Minute, cpuMeter: &cpuMeter{hostCPU: func() time.Duration { return 2 * time.Second }}}
 		if err := h.take(t.Context(), &c.run); err != nil || !strings.HasPrefix(h.text(), c.want) {
 			t.Errorf("%s: got %q, %v, want %q", c.name, h.text(), err, c.want)
 		}

@@ -47,7 +47,8 @@ type options struct {
 	timeline  bool
 	names     bool          // plants: only print the names
 	blind     bool          // plants: ignore the bugs' scenarios and checkers
-	budget    time.Duration // plants: CPU time per bug in a blind search
+	budget    time.Duration // plants: CPU time per bug
+	budgeted  bool          // -budget was given
 	guards    bool          // explore: disable rules
 	states    int           // explore: maximum states per world
 	limit     time.Duration // time limit per explored world or shrunk failure
@@ -86,7 +87,7 @@ func parseOptions(args []string, errs io.Writer) (*options, error) {
 	f.BoolVar(&o.timeline, "timeline", false, "run: write timeline.html even if the run does not fail")
 	f.BoolVar(&o.names, "names", false, "plants: print the names of the bugs and exit")
 	f.BoolVar(&o.blind, "blind", false, "plants: search all scenarios, and accept any failure that the bug causes")
-	f.DurationVar(&o.budget, "budget", blindBudgetDefault, "plants: CPU time per bug in a blind search; mutants: CPU time of the simulator per mutant, one minute by default")
+	f.DurationVar(&o.budget, "budget", blindBudgetDefault, "plants: CPU time per bug, unlimited by default unless the search is blind; mutants: CPU time of the simulator per mutant, one minute by default")
 	f.BoolVar(&o.guards, "guards", false, "explore: disable each rule of the replication contract in turn")
 	f.IntVar(&o.states, "states", 60_000_000, "explore: maximum number of states per world")
 	f.DurationVar(&o.limit, "limit", 0, "explore: time limit per world, 0 for no limit; -shrink: time limit per failure, 0 for "+shrinkLimitDefault.String())
@@ -101,7 +102,9 @@ func parseOptions(args []string, errs io.Writer) (*options, error) {
 		}
 	}
 	o.timed = given(f, "duration")
-	if o.mutants.budget = time.Minute; given(f, "budget") {
+	o.budgeted = given(f, "budget")
+	o.mutants.budget = time.Minute
+	if o.budgeted {
 		o.mutants.budget = o.budget
 	}
 	if f.NArg() > 0 {
@@ -122,10 +125,11 @@ func (o *options) applyPlant(names *string) error {
 	if err != nil {
 		return err
 	}
+	if len(p.By) == 0 && *names != "" { // any failure in any scenario shows such a bug
+		p.Scenario = *names
+	}
 	if p.Scenario == "" {
-		if p.Scenario = *names; *names == "" {
-			return fmt.Errorf("plant %s has no scenario: choose one with -scenario", p.Name)
-		}
+		return fmt.Errorf("plant %s has no scenario: choose one with -scenario", p.Name)
 	}
 	if *names != "" && *names != p.Scenario {
 		return fmt.Errorf("-scenario %s: the scenario of plant %s is %s", *names, p.Name, p.Scenario)

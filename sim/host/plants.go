@@ -5,14 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/moldau/moldau/linearizability"
-	"github.com/moldau/moldau/sim/engine"
 	"github.com/moldau/moldau/sim/internal/replay"
 	"github.com/moldau/moldau/sim/plant"
 )
@@ -20,8 +17,20 @@ import (
 // plantSeeds is the number of seeds that are tried for each planted bug.
 const plantSeeds = 500
 
-// runPlants builds a guest for each planted bug and searches the bug's scenario for a seed that
-// finds it. A bug that no seed finds indicates a gap in the checkers, the faults or the workload.
+// plantDuration returns the default duration of a seed. The first seeds are short, because most
+// bugs appear in a short run, which costs much less.
+func plantDuration(seed uint64) time.Duration {
+	switch {
+	case seed <= 10:
+		return 10 * time.Second
+	case seed <= 40:
+		return 20 * time.Second
+	}
+	return durationDefault
+}
+
+// runPlants searches the scenario of each planted bug for a seed that finds the bug. A bug that no
+// seed finds indicates a gap in the checkers, the faults or the workload.
 func runPlants(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if err := o.rejectScenario(); err != nil && !o.blind {
 		return exitBroken, err
@@ -49,33 +58,29 @@ func runPlants(ctx context.Context, o *options, out io.Writer) (int, error) {
 			o.seeds = append(o.seeds, seed+1)
 		}
 	}
-	kind, note, err := engine.Choose(o.engine)
-	if err != nil {
-		return exitBroken, err
-	}
-	if note != "" {
-		fmt.Fprintln(out, note)
-	}
-	sound, err := newRunner(ctx, o, kind.String(), out)
+	sound, err := newRunner(ctx, o.withPlant(plant.None), o.engine, out)
 	if err != nil {
 		return exitBroken, err
 	}
 	defer sound.close()
-	missed, err := blind.run(ctx, kind, sound, out)
+	missed, err := blind.run(ctx, sound, out)
 	if err != nil {
 		return exitBroken, err
 	}
 	var all []shrunk
 	for _, p := range plants {
 		h := plantHunt{plant: p, without: sound.run, options: o.guest}
-		began := time.Now()
-		r, err := h.build(ctx, o, kind)
+		r, err := sound.runnerOf(ctx, o.withPlant(p.Name), out)
 		if err != nil {
 			return exitBroken, err
 		}
-		err = h.run(ctx, r)
+		cpu := newCPUMeter(ownCPU)
+		err = h.run(ctx, r, cpu)
 		if err == nil {
-			fmt.Fprintf(out, "plant=%s scenario=%s: %s, %s\n", p.Name, p.Scenario, h.text(), time.Since(began).Round(time.Second))
+			fmt.Fprintf(out, "plant=%s scenario=%s: %s, cpu=%.0fs\n", p.Name, p.Scenario, h.text(), cpu.spent.Seconds())
+		}
+		if err == nil && h.found != nil {
+			fmt.Fprintln(out, indent(r.replay(h.found)))
 		}
 		if err == nil && h.found != nil && o.shrink {
 			all, err = h.shrink(ctx, r, all, out)
@@ -91,6 +96,8 @@ func runPlants(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if len(all) > 0 {
 		fmt.Fprintln(out, shrinkSummary(all))
 	}
+	total := len(plants) + len(blind.plants)
+	fmt.Fprintf(out, "found %d of %d planted bugs\n", total-missed, total)
 	if missed > 0 {
 		return exitViolation, nil
 	}
@@ -99,9 +106,10 @@ func runPlants(ctx context.Context, o *options, out io.Writer) (int, error) {
 
 // plantHunt searches for a seed that finds a planted bug: a checker reports a violation with the
 // bug and none without it. A guest that merely crashes with the bug is reported but does not count.
+// If the bug has no expected checkers, any failure counts, as in a blind search.
 type plantHunt struct {
 	plant   plant.Plant
-	without func(context.Context, job) (*outcome, error) // runs the unmodified guest
+	without func(context.Context, job) (*outcome, error) // runs the guest without the bug
 	options string                                       // guest options
 
 	runs   int
@@ -111,37 +119,18 @@ type plantHunt struct {
 	others []uint64 // seeds for which only other checkers report violations
 }
 
-// build returns a runner whose guest has the bug.
-func (h *plantHunt) build(ctx context.Context, o *options, kind engine.Kind) (*runner, error) {
-	files, err := h.plant.Files(".")
-	if err != nil {
-		return nil, err
-	}
-	own := *o
-	own.out, own.plant = filepath.Join(o.out, "plants", h.plant.Name), h.plant.Name
-	r, err := withGuest(&own, nil)
-	if err != nil {
-		return nil, err
-	}
-	// The guests of all plants would fill a disk, so each one is removed with its runner.
-	r.guest, err = engine.Build(ctx, engine.Config{Engine: kind, Package: guestPackage, Dir: ".", Out: r.work, Replace: files, Tags: h.plant.Tags()})
-	if err != nil {
-		return nil, fmt.Errorf("plant %s: %w", h.plant.Name, errors.Join(err, os.RemoveAll(r.work)))
-	}
-	return r, nil
-}
-
-// run tries the seeds until one finds the bug.
-func (h *plantHunt) run(ctx context.Context, r *runner) error {
+// run tries the seeds until one finds the bug, or the CPU time exceeds the value of -budget.
+func (h *plantHunt) run(ctx context.Context, r *runner, cpu *cpuMeter) error {
 	o := r.o
 	jobs := make([]job, 0, len(o.seeds))
 	for _, seed := range o.seeds {
-		jobs = append(jobs, job{seed: seed, scenario: h.plant.Scenario, duration: o.duration, options: h.plant.Options(o.guest)})
+		jobs = append(jobs, job{seed: seed, scenario: h.plant.Scenario, duration: o.durationOr(plantDuration(seed)), options: h.plant.Options(o.guest)})
 	}
 	var failed error
 	err := r.each(ctx, jobs, func(x *outcome) bool {
 		failed = h.take(ctx, x)
-		return failed == nil && h.found == nil
+		cpu.charge(x)
+		return failed == nil && h.found == nil && (!o.budgeted || cpu.spent < o.budget)
 	})
 	if failed != nil {
 		return failed
@@ -182,7 +171,7 @@ func (h *plantHunt) take(ctx context.Context, x *outcome) error {
 	switch {
 	case x.status() == exitOK || x.broken != "" && h.ended != nil:
 		return nil
-	case x.broken == "" && !h.seen(x):
+	case x.broken == "" && len(h.plant.By) > 0 && !h.seen(x):
 		h.others = append(h.others, x.job.seed)
 		return nil
 	}
@@ -194,7 +183,7 @@ func (h *plantHunt) take(ctx context.Context, x *outcome) error {
 		return err
 	case without.status() != exitOK:
 		h.before = append(h.before, x.job.seed)
-	case x.broken != "":
+	case x.broken != "" && len(h.plant.By) > 0:
 		h.ended = x
 	default:
 		h.found = x

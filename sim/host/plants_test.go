@@ -2,6 +2,8 @@ package main
 
 import (
 	"bytes"
+	"context"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -19,10 +21,27 @@ func TestListPlants(t *testing.T) {
 	}
 }
 
+// A bug without expected checkers is found by any failure that needs the bug.
+func TestAnyFailureFindsPlantWithoutCheckers(t *testing.T) {
+	const failsAnyway = 13
+	h := plantHunt{plant: plant.Plant{Scenario: "mixed"}, without: func(_ context.Context, j job) (*outcome, error) {
+		if j.seed == failsAnyway {
+			return &outcome{job: j, broken: "it hung"}, nil
+		}
+		return &outcome{job: j}, nil
+	}}
+	for _, seed := range []uint64{failsAnyway, 14} {
+		err := h.take(t.Context(), &outcome{job: job{seed: seed}, broken: "it hung"})
+		if err != nil || (h.found == nil) != (seed == failsAnyway) {
+			t.Errorf("seed %d: %s, %v", seed, h.text(), err)
+		}
+	}
+}
+
 // A bug that affects both the broker's encoding and its decoding of batches is detected, because
 // the clients have an independent implementation of the format.
 func TestMistakeMadeBothWays(t *testing.T) {
-	peer.Heavy(t) // builds two guests
+	peer.Heavy(t) // builds a guest
 	if _, note, err := engine.Choose(""); err != nil {
 		t.Fatal(err)
 	} else if note != "" {
@@ -32,6 +51,18 @@ func TestMistakeMadeBothWays(t *testing.T) {
 	var out, errs bytes.Buffer
 	status := host(t.Context(), strings.Fields("plants -only format-of-its-own -seeds 1-10 -jobs 1 -out "+t.TempDir()), &out, &errs)
 	if status != exitOK || !strings.Contains(out.String(), "log-order corrupt") {
-		t.Errorf("status %d\n%s%s", status, out.String(), errs.String())
+		t.Fatalf("status %d\n%s%s", status, out.String(), errs.String())
+	}
+	// The printed command replays the failure, and the same run passes without the bug.
+	replay := regexp.MustCompile(`make sim SEED=(\d+) SCENARIO=configs ENGINE=native PLANT=format-of-its-own DURATION=10s`).FindStringSubmatch(out.String())
+	if replay == nil {
+		t.Fatalf("the replay command is missing:\n%s", &out)
+	}
+	for name, want := range map[string]int{"format-of-its-own": exitViolation, plant.None: exitOK} {
+		args := []string{"run", "-plant", name, "-seeds", replay[1], "-scenario", "configs", "-duration", "10s", "-out", t.TempDir()}
+		status = host(t.Context(), args, &out, &errs)
+		if status != want {
+			t.Errorf("%v: status %d, want %d\n%s%s", args, status, want, &out, &errs)
+		}
 	}
 }

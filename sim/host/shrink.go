@@ -92,7 +92,7 @@ func (s *shrinker) first(ctx context.Context, cases []shrink.Case) int {
 		outcomes, errs := make([]*outcome, len(batch)), make([]error, len(batch))
 		var wg sync.WaitGroup
 		for i, c := range batch {
-			if j := s.jobOf(c); len(j.options) <= engine.OptionsBytesMax { // a guest cannot receive a longer schedule
+			if j := s.jobOf(c); len(s.r.guestOptions(j)) <= engine.OptionsBytesMax { // a guest cannot receive a longer schedule
 				wg.Go(func() { outcomes[i], errs[i] = s.r.checked(ctx, j, i+1) })
 			}
 		}

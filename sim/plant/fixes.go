@@ -12,12 +12,12 @@ func fixes() []Plant {
 func transactionFixes() []Plant {
 	return []Plant{
 		{
-			Name:  "kafka-14884",
+			Name: "kafka-14884", Scenario: "transactions",
 			About: "a batch is appended although its transaction ended while the coordinator verified it",
 			Edits: []Edit{{"broker/shard/admission.go", "a.stale = true", "a.stale = false"}},
 		},
 		{
-			Name:  "kafka-5610",
+			Name: "kafka-5610", Scenario: "transactions",
 			About: "a broker without the replica rejects a marker with an error that the coordinator does not retry",
 			Edits: []Edit{
 				{"broker/api/27_write_txn_markers.go", "int16(kafka.ErrUnknownTopicOrPartition)", "int16(kafka.ErrUnsupportedForMessageFormat)"},
@@ -26,7 +26,7 @@ func transactionFixes() []Plant {
 			},
 		},
 		{
-			Name:  "kafka-16352",
+			Name: "kafka-16352", Scenario: "transactions",
 			About: "a late response to an earlier coordinator's marker cancels the current wait for markers, so the transaction never completes",
 			Edits: []Edit{
 				{"broker/shard/coordinator.go", "type sendResult struct {", "type sendResult struct {\n\tbody kmsg.Request"},
@@ -49,7 +49,7 @@ type sent struct {`},
 			},
 		},
 		{
-			Name:  "redpanda-49803112",
+			Name: "redpanda-49803112", Scenario: "transactions",
 			About: "a read_committed fetch includes the batch at the last stable offset",
 			Edits: []Edit{{"broker/replica/fetch.go", "upTo = a.LastStable", `upTo = a.LastStable
 		end := upTo
@@ -66,12 +66,12 @@ type sent struct {`},
 func compactionFixes() []Plant {
 	return []Plant{
 		{
-			Name:  "kafka-13727",
+			Name: "kafka-13727", Scenario: "storage-engine",
 			About: "a segment that is cleaned only in part loses the aborted transactions of its other part",
 			Edits: []Edit{{"broker/seglog/logdir/clean.go", "v.Aborted(from, j.Plan.To)", "v.Aborted(from, r.End)"}},
 		},
 		{
-			Name:  "kafka-13194",
+			Name: "kafka-13194", Scenario: "storage-engine",
 			About: "without an open transaction, records above the high watermark displace committed records",
 			Edits: []Edit{{"broker/seglog/logdir/cleanview.go", "\treturn v\n", `	if t.producers == nil || t.producers.FirstUnstable() < 0 {
 		v.Stable = t.end
@@ -80,7 +80,7 @@ func compactionFixes() []Plant {
 `}},
 		},
 		{
-			Name:  "kafka-8351",
+			Name: "kafka-8351", Scenario: "storage-engine",
 			About: "a marker is removed although an earlier segment has records of its transaction",
 			Edits: []Edit{{"broker/seglog/compact/filter.go", "f.out.begin(base)", `f.out.begin(base)
 	clear(f.txns.committed)
@@ -89,7 +89,7 @@ func compactionFixes() []Plant {
 	}`}},
 		},
 		{
-			Name:  "redpanda-4ce65523",
+			Name: "redpanda-4ce65523", Scenario: "storage-engine",
 			About: "abort markers share a key, so compaction keeps only the latest and a lagging replica misses an abort",
 			Edits: []Edit{
 				{"broker/seglog/compact/index.go", "x.txns.marker(&h, d.Marker)", `x.txns.marker(&h, d.Marker)
@@ -111,7 +111,7 @@ func compactionFixes() []Plant {
 func replicationFixes() []Plant {
 	return []Plant{
 		{
-			Name:  "kafka-13141",
+			Name: "kafka-13141", Scenario: "cluster",
 			About: "a leader counts the position of a follower whose log has diverged, until that follower's next fetch",
 			Edits: []Edit{
 				{"broker/replica/leader.go", "type follower struct {", "type follower struct {\n\tdiverged bool"},
@@ -125,12 +125,12 @@ func replicationFixes() []Plant {
 			},
 		},
 		{
-			Name:  "kafka-6975",
+			Name: "kafka-6975", Scenario: "records-deleted",
 			About: "an empty follower cannot start at a log start offset in the middle of a batch",
 			Edits: []Edit{{"broker/replica/follower.go", "!r.beginBelow(now, &a, ready)", "true"}},
 		},
 		{
-			Name:  "kafka-13091",
+			Name: "kafka-13091", Scenario: "cluster",
 			About: "after a leader has shrunk the ISR, the high watermark waits for the next append or follower fetch",
 			Edits: []Edit{
 				{"broker/replica/replica.go", "type Replica struct {", "type Replica struct {\n\tshrunk bool"},
@@ -141,7 +141,7 @@ func replicationFixes() []Plant {
 			},
 		},
 		{
-			Name:  "redpanda-2327254c",
+			Name: "redpanda-2327254c", Scenario: "cluster",
 			About: "a sync that overlaps a truncation leaves the durable end above the log end offset",
 			Edits: []Edit{
 				{"broker/replica/done.go", "!r.cfg.Out.Out(guard.F3Sync)", "r.cfg.Out.Out(guard.F3Sync)"},
@@ -155,17 +155,17 @@ func replicationFixes() []Plant {
 func coordinatorFixes() []Plant {
 	return []Plant{
 		{
-			Name:  "kafka-10284",
+			Name: "kafka-10284", Scenario: "group-lifecycles",
 			About: "the new member ID of a restarted static member is not stored, so the next coordinator fences the member",
 			Edits: []Edit{{"broker/group/internal/classic/static.go", "\tm.Record(rec)\n", ""}},
 		},
 		{
-			Name:  "kafka-13636",
+			Name: "kafka-13636", Scenario: "group-lifecycles",
 			About: "offsets expire during a rebalance, by the subscriptions of the previous generation",
 			Edits: []Edit{{"broker/group/internal/classic/lifecycle.go", "g.state == Stable && g.protocolType", "g.protocolType"}},
 		},
 		{
-			Name:  "redpanda-d4ad64aa",
+			Name: "redpanda-d4ad64aa", Scenario: "groups",
 			About: "a loading coordinator keeps the first committed offset of each partition instead of the last",
 			Edits: []Edit{{"broker/group/replay.go", "m.setOffset(g, topic, k.partition, c)", "if _, has := g.offset(topic, c.topicID, k.partition); !has {\n\t\tm.setOffset(g, topic, k.partition, c)\n\t}"}},
 		},

@@ -4,7 +4,7 @@
 //
 // A plant is a text substitution that is applied while the guest is built. The source files are not
 // modified. Each text must occur exactly once in its file, so a test detects a plant that no longer
-// applies.
+// applies. Combine puts all plants into one guest, which selects a bug when a run starts.
 package plant
 
 import (
@@ -21,11 +21,11 @@ type Plant struct {
 	Name string
 	// About describes the bug in one sentence.
 	About string
-	// Scenario is the scenario in which the bug is searched for. A bug without a scenario has no
-	// expected checkers either, and is searched for in all scenarios.
+	// Scenario is the scenario in which the bug is searched for. A bug without a scenario is
+	// searched for in all scenarios.
 	Scenario string
 	// By lists the checkers that can detect the bug. A violation from any other checker indicates a
-	// different bug, possibly in that checker.
+	// different bug, possibly in that checker. If the list is empty, any failure of a run counts.
 	By    []string
 	Edits []Edit
 	// Without lists the replication rules to disable. They are switched off by an option, in a
@@ -85,6 +85,9 @@ func (p *Plant) Files(root string) (map[string][]byte, error) {
 
 // Find returns the named plant. The error for an unknown name lists the valid names.
 func Find(name string) (Plant, error) {
+	if name == None {
+		return Plant{Name: None, About: "none of the planted bugs is selected"}, nil
+	}
 	names := make([]string, 0, len(All()))
 	for _, p := range All() {
 		if p.Name == name {

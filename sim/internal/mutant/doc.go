@@ -8,6 +8,8 @@
 // The switch also reports when a run infects a mutant, which means that the mutant would have
 // changed a value. Only runs that infect a mutant can catch it.
 //
+// Variants puts handwritten changes, the planted bugs, behind the same switch.
+//
 // This package does not modify the source files, and it does not know how a guest is built or
 // checked. The host provides that.
 package mutant
