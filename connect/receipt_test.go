@@ -16,13 +16,18 @@ import (
 
 // countingSink is a destination whose only history is its number of records, so later writes hide a restore.
 type countingSink struct {
+	task    atomic.Pointer[sdk.Task]
 	records atomic.Int64
 	fatal   bool
 	// restoreInPut makes the next Put fail, and removes a record.
 	restoreInPut atomic.Bool
 }
 
-func (s *countingSink) Put(_ context.Context, records []sdk.Record) error {
+func (s *countingSink) Put(ctx context.Context, records []sdk.Record) error {
+	err := s.task.Load().VerifyWrites(ctx, false)
+	if err != nil {
+		return err
+	}
 	if s.restoreInPut.Swap(false) {
 		s.records.Add(-1)
 		return sdk.Retriable(errors.New("the connection was lost"))
@@ -50,7 +55,10 @@ func (*countingSink) Close() error                                              
 
 // newCountingRig returns a rig whose sink has committed two records.
 func newCountingRig(t *testing.T, to *countingSink) *rig {
-	r := newRig(t, &sdk.Connector{Name: "counting", Kind: sdk.Sink, OpenSink: func(context.Context, *sdk.Task) (sdk.SinkTask, error) { return to, nil }})
+	r := newRig(t, &sdk.Connector{Name: "counting", Kind: sdk.Sink, OpenSink: func(_ context.Context, task *sdk.Task) (sdk.SinkTask, error) {
+		to.task.Store(task)
+		return to, nil
+	}})
 	r.produce("a", "b")
 	r.put("connector.class=counting", "topics=t")
 	eventually(t, "2", r.committed)

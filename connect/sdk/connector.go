@@ -157,7 +157,7 @@ type Task struct {
 	// Call it only from Put or Flush, and return or wrap its error. It may be nil.
 	ConfirmAssignment func(ctx context.Context) error
 	// Verify implements VerifyWrites. It may be nil.
-	Verify func(ctx context.Context) error
+	Verify func(ctx context.Context, all bool) error
 	// Observer receives the calls of SetGauge, Skip, Retrying and ReportProblem. It may be nil.
 	Observer Observer
 }

@@ -6,11 +6,11 @@ import "context"
 // confirmed writes, as it does in a restore or in a failover to a replica that lags.
 type Verifier interface {
 	// Verify compares the receipts of the task's partitions with the destination, and updates them. The
-	// worker calls it after each batch, before a batch that follows a pause or an error, and periodically.
+	// worker calls it after each batch, periodically, and from Task.VerifyWrites.
 	// It should need at most one cheap request unless a receipt is due.
 	//
 	// Verify must report only evidence that a restart, a clean failover, an expiry or a user's delete
-	// cannot cause. A retriable error delays the next write. After any other error, such as a missing
+	// cannot cause. Task.VerifyWrites returns a retriable error. After any other error, such as a missing
 	// privilege, the worker logs a warning and continues.
 	Verify(ctx context.Context, receipts []Receipt) error
 }
@@ -34,12 +34,12 @@ type Receipt struct {
 	Fatal bool
 }
 
-// VerifyWrites makes the worker call the task's Verifier with all receipts due. A sink calls it from Put
-// or Flush before it repeats a failed write, because that write could hide a restore. The sink must
-// return the error.
-func (t *Task) VerifyWrites(ctx context.Context) error {
+// VerifyWrites makes the worker call the task's Verifier, unless it has just done so. With all, the call
+// always takes place, and all receipts are due. A sink whose writes can hide a restore calls VerifyWrites
+// from Put or Flush before each attempt to write, and handles the error like an error of that write.
+func (t *Task) VerifyWrites(ctx context.Context, all bool) error {
 	if t.Verify == nil {
 		return nil
 	}
-	return t.Verify(ctx)
+	return t.Verify(ctx, all)
 }

@@ -50,10 +50,6 @@ func (s *sinkRun) putOnce(ctx context.Context, records []sdk.Record, raw []*kgo.
 	s.sinkMu.Lock()
 	defer s.sinkMu.Unlock()
 	defer s.calling("writing a batch")()
-	err = s.verifyBeforeWrite(ctx)
-	if err != nil {
-		return 0, err
-	}
 	err = s.to.Put(ctx, records)
 	if _, partly := errors.AsType[partialError](err); err != nil && !partly && !sdk.IsRetriable(err) && ctx.Err() == nil && s.holds.err() == nil {
 		s.putErr = err

@@ -86,7 +86,7 @@ func isRebalance(err error) bool {
 // sink runs a sink task until ctx is canceled.
 func (r *run) sink(ctx context.Context, t *task) (err error) {
 	s := newSinkRun(t)
-	t.given.ConfirmAssignment, t.given.Verify = s.confirmAssignment, s.verifyAll
+	t.given.ConfirmAssignment, t.given.Verify = s.confirmAssignment, s.verifyBeforeWrite
 	defer t.closeDeadLetters()
 	done := t.calling("starting")
 	s.to, err = t.plan.Connector.OpenSink(ctx, t.given)
@@ -255,6 +255,7 @@ func (s *sinkRun) revoked(_ context.Context, _ *kgo.Client, gone map[string][]in
 		s.lease.setBlocked(false)
 	}
 	s.closePartitions(gone)
+	s.closeReceipts(gone)
 }
 
 // lost handles partitions that another task may already own. The task restarts if that is the only way
@@ -269,6 +270,7 @@ func (s *sinkRun) lost(_ context.Context, _ *kgo.Client, gone map[string][]int32
 	}
 	s.mu.Unlock()
 	s.closePartitions(gone)
+	s.closeReceipts(gone)
 }
 
 // closePartitions discards the state of partitions.
@@ -283,8 +285,6 @@ func (s *sinkRun) closePartitions(gone map[string][]int32) {
 			delete(s.offered, tp)
 			delete(s.done, tp)
 			delete(s.resumed, tp)
-			delete(s.receipts, tp)
-			s.reportLoss(tp, storedReceipt{})
 		}
 	}
 	s.mu.Unlock()

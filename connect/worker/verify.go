@@ -50,6 +50,18 @@ func (s *sinkRun) resumeReceiptLocked(tp sdk.TopicPartition, metadata *string) {
 	s.reportLoss(tp, r.storedReceipt)
 }
 
+// closeReceipts discards the receipts of partitions. Their next owner reports their losses.
+func (s *sinkRun) closeReceipts(gone map[string][]int32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for tp := range s.receipts { //det:ok the entries are independent
+		if slices.Contains(gone[tp.Topic], tp.Partition) {
+			delete(s.receipts, tp)
+			s.reportLoss(tp, storedReceipt{})
+		}
+	}
+}
+
 func (s *sinkRun) reportLoss(tp sdk.TopicPartition, r storedReceipt) {
 	s.observer.SetProblem(fmt.Sprintf("lost %s-%d", tp.Topic, tp.Partition), r.problem(tp))
 }
@@ -92,18 +104,12 @@ func (s *sinkRun) currentReceipts(allDue bool) (receipts []sdk.Receipt, pending 
 
 func (s *sinkRun) verificationSuspended() bool { return s.Clock.Mono() < s.verified.resume }
 
-// verifyBeforeWrite verifies the destination unless the sink has just done so. The caller holds sinkMu.
-func (s *sinkRun) verifyBeforeWrite(ctx context.Context) error {
-	receipts, pending := s.currentReceipts(false)
-	if !pending && s.Clock.Mono() < s.verified.valid || s.verificationSuspended() {
+// verifyBeforeWrite implements sdk.Task.Verify. The worker's call of the sink holds sinkMu.
+func (s *sinkRun) verifyBeforeWrite(ctx context.Context, all bool) error {
+	receipts, pending := s.currentReceipts(all)
+	if !all && (!pending && s.Clock.Mono() < s.verified.valid || s.verificationSuspended()) {
 		return s.verified.loss
 	}
-	return s.verify(ctx, receipts)
-}
-
-// verifyAll implements sdk.Task.Verify. The worker's call of the sink holds sinkMu.
-func (s *sinkRun) verifyAll(ctx context.Context) error {
-	receipts, _ := s.currentReceipts(true)
 	return s.verify(ctx, receipts)
 }
 

@@ -57,7 +57,7 @@ func (r *result) isMalformed() bool {
 func (s *sink) send(ctx context.Context, batch []*action) error {
 	pause := s.Config.Millis("retry.backoff.ms")
 	for try := int64(0); ; try++ {
-		var err error
+		err := s.VerifyWrites(ctx, try > 0)
 		for todo := pendingOf(batch); len(todo) > 0 && err == nil; todo = pendingOf(batch) {
 			err = s.once(ctx, todo)
 		}

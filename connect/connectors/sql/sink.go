@@ -120,12 +120,11 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 
 // writeAll writes rows and retries after retriable errors.
 func (s *sink) writeAll(ctx context.Context, rows []*row) error {
+	if len(rows) == 0 {
+		return nil
+	}
 	for try := int64(0); ; try++ {
-		var written int
-		var err error
-		if try > 0 {
-			err = s.VerifyWrites(ctx)
-		}
+		written, err := 0, s.VerifyWrites(ctx, try > 0)
 		if err == nil {
 			written, err = s.write(ctx, rows)
 		}
@@ -150,9 +149,6 @@ func (s *sink) writeAll(ctx context.Context, rows []*row) error {
 // write writes rows in one transaction. If a row cannot be written, it writes each row in its own
 // transaction. It returns the number of rows before the row that failed.
 func (s *sink) write(ctx context.Context, rows []*row) (int, error) {
-	if len(rows) == 0 {
-		return 0, nil
-	}
 	err := s.transact(ctx, rows)
 	if err == nil || sdk.IsRetriable(err) || ctx.Err() != nil {
 		return 0, err

@@ -154,7 +154,7 @@ func (s *sink) commitIfDue(ctx context.Context) error {
 // commit commits the buffered rows of all tables.
 func (s *sink) commit(ctx context.Context) error {
 	if s.bytes > 0 { // a newer position would prevent a replay into a restored table
-		err := s.VerifyWrites(ctx)
+		err := s.VerifyWrites(ctx, true)
 		if err != nil {
 			return err
 		}

@@ -33,6 +33,10 @@ func openSink(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 }
 
 func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
+	err := s.VerifyWrites(ctx, false)
+	if err != nil {
+		return sdk.Partly(0, err)
+	}
 	for done := 0; done < len(records); {
 		n, err := s.write(ctx, records[done:])
 		if done += n; err != nil {

@@ -43,6 +43,10 @@ type step struct {
 }
 
 func (t *task) Put(ctx context.Context, records []sdk.Record) error {
+	err := t.VerifyWrites(ctx, false)
+	if err != nil {
+		return sdk.Partly(0, err)
+	}
 	steps, err := t.plan(records)
 	if err != nil {
 		return err
