@@ -136,7 +136,7 @@ func (f *envelopes) heartbeatRecord(bson.Doc) sdk.Record {
 }
 
 func (f *envelopes) offset(token bson.Doc, copying bool) map[string]any {
-	at := tokenTime(token)
+	at := client.TokenTime(token)
 	f.buffer = base64.StdEncoding.AppendEncode(f.buffer[:0], token)
 	offset := map[string]any{"sec": f.second.of(at >> 32), "ord": int64(uint32(at)), "resume_token": string(f.buffer)}
 	if copying {
@@ -153,7 +153,7 @@ func (f *envelopes) restore(stored map[string]any) (at position, err error) {
 		if at.token, err = decodeDoc(text); err != nil { // older Debezium versions store only the field _data
 			at.token = bson.D("_data", text)
 		}
-		if err != nil && tokenTime(at.token) == 0 {
+		if err != nil && client.TokenTime(at.token) == 0 {
 			return position{}, fmt.Errorf("resume_token: %w", err)
 		}
 	case seconds > 0:

@@ -45,12 +45,12 @@ func (t *task) verifyHistory(ctx context.Context) error {
 	if follows(t.at.latest, witness) {
 		witness = t.at.latest
 	}
-	at := tokenTime(witness)
+	at := client.TokenTime(witness)
 	if at == 0 {
 		return nil
 	}
 	stream, err := t.probe(ctx, at)
-	if isTruncated(err) {
+	if client.IsTruncated(err) {
 		return nil
 	} else if err != nil {
 		return err
@@ -62,14 +62,14 @@ func (t *task) verifyHistory(ctx context.Context) error {
 				return nil
 			}
 		}
-		if tokenTime(stream.Token) > at || stream.Done() {
+		if client.TokenTime(stream.Token) > at || stream.Done() {
 			return fmt.Errorf("%w (the change has the time %s)", errOtherHistory, time.Unix(at>>32, 0).UTC().Format(time.RFC3339))
 		}
 		if t.Now().Sub(began) > verifyTime {
 			return &client.Error{Code: client.Network, Message: "the server has not reached the connector's position"}
 		}
 	}
-	if isTruncated(err) {
+	if client.IsTruncated(err) {
 		return nil
 	}
 	return err
@@ -80,9 +80,9 @@ func (t *task) verifyHistory(ctx context.Context) error {
 func (t *task) findWitness(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
-	end := tokenTime(t.at.token)
+	end := client.TokenTime(t.at.token)
 	for seconds := int64(1); seconds <= 1<<16 && seconds < end>>32 && t.at.witness == nil; seconds *= 16 {
-		if err := t.searchWindow(limited, end-seconds<<32, end); isTruncated(err) || limited.Err() != nil {
+		if err := t.searchWindow(limited, end-seconds<<32, end); client.IsTruncated(err) || limited.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {
 			return err
@@ -106,7 +106,7 @@ func (t *task) searchWindow(ctx context.Context, begin, end int64) error {
 				t.at.witness = bson.D("_data", d.Get("_id", "_data"))
 			}
 		}
-		if len(stream.Batch) == 0 || tokenTime(stream.Token) >= end {
+		if len(stream.Batch) == 0 || client.TokenTime(stream.Token) >= end {
 			break
 		}
 	}
@@ -117,12 +117,6 @@ func changesDocument(operation string) bool {
 	return operation == "insert" || operation == "update" || operation == "replace" || operation == "delete"
 }
 
-// isTruncated reports whether the oplog begins after the start of a stream. MongoDB 4.2 has no code for it.
-func isTruncated(err error) bool {
-	code := client.Code(err)
-	return code == client.HistoryLost || code == client.StreamFatal && strings.Contains(err.Error(), "no longer be in the oplog")
-}
-
 // isTokenMissing reports whether a stream has passed the event of its token without seeing it. That also
 // happens if the pipeline now removes the event. A pipeline that changes the _id causes the same code.
 func isTokenMissing(err error) bool {
@@ -131,5 +125,5 @@ func isTokenMissing(err error) bool {
 
 // isLost reports whether the server cannot continue from the position.
 func isLost(err error) bool {
-	return isTruncated(err) || isTokenMissing(err) || errors.Is(err, errOtherHistory)
+	return client.IsTruncated(err) || isTokenMissing(err) || errors.Is(err, errOtherHistory)
 }

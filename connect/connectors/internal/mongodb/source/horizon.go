@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
 	"github.com/moldau/moldau/connect/internal/bson"
 	"github.com/moldau/moldau/connect/internal/horizon"
 )
@@ -37,19 +38,19 @@ func (t *task) coverStream(more bool) {
 func (t *task) cover(witness bson.Doc, more bool) {
 	if follows(witness, t.at.latest) {
 		t.at.latest = witness
-		t.horizon.Advance(map[string]any{witnessName: string(dataOf(t.at.latest)), scopeName: t.scope()}, time.Unix(tokenTime(t.at.latest)>>32, 0), more)
+		t.horizon.Advance(map[string]any{witnessName: string(dataOf(t.at.latest)), scopeName: t.scope()}, time.Unix(client.TokenTime(t.at.latest)>>32, 0), more)
 	}
 }
 
 // coverCopy moves the horizon past the changes that a copy has seen so far. They are ahead of the
 // stream, so a second stream reads their tokens.
 func (t *task) coverCopy(ctx context.Context) error {
-	if t.copiesOnly || tokenTime(t.at.token) == 0 {
+	if t.copiesOnly || client.TokenTime(t.at.token) == 0 {
 		return nil
 	}
 	end, err := clusterTime(ctx, t.conn)
 	if err == nil && t.ahead == nil {
-		t.ahead, err = t.probe(ctx, max(tokenTime(t.at.token), tokenTime(t.at.latest)))
+		t.ahead, err = t.probe(ctx, max(client.TokenTime(t.at.token), client.TokenTime(t.at.latest)))
 	}
 	for err == nil && !t.ahead.Done() {
 		err = t.ahead.Fetch(ctx, probeEvents, time.Millisecond)
@@ -62,7 +63,7 @@ func (t *task) coverCopy(ctx context.Context) error {
 				break
 			}
 		}
-		if len(t.ahead.Batch) == 0 || tokenTime(t.ahead.Token) >= end {
+		if len(t.ahead.Batch) == 0 || client.TokenTime(t.ahead.Token) >= end {
 			break
 		}
 	}

@@ -3,10 +3,9 @@ package source
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 
+	"github.com/moldau/moldau/connect/connectors/internal/mongodb/client"
 	"github.com/moldau/moldau/connect/internal/bson"
 )
 
@@ -109,35 +108,22 @@ func versionOf(token bson.Doc) string {
 // follows reports whether a is after b. Tokens of different versions with the same time have no order,
 // and each follows the other, so that no event is skipped.
 func follows(a, b bson.Doc) bool {
-	return bytes.Compare(dataOf(a), dataOf(b)) > 0 || tokenTime(a) == tokenTime(b) && versionOf(a) != versionOf(b)
+	return bytes.Compare(dataOf(a), dataOf(b)) > 0 || client.TokenTime(a) == client.TokenTime(b) && versionOf(a) != versionOf(b)
 }
 
 // sameEvent reports whether a stored token identifies the event of a fresh token. Only version 2 encodes
 // an event in the same way for every stream. The token of a fragment has a further field at its end.
 func sameEvent(stored, fresh bson.Doc) bool {
 	if versionOf(stored) != "2B04" || versionOf(fresh) != "2B04" {
-		return tokenTime(stored) == tokenTime(fresh)
+		return client.TokenTime(stored) == client.TokenTime(fresh)
 	}
 	return bytes.HasPrefix(dataOf(stored), bytes.TrimSuffix(dataOf(fresh), []byte("04")))
-}
-
-// tokenTime returns the cluster time in a resume token, or 0 if the token has an unknown form.
-func tokenTime(token bson.Doc) int64 {
-	var at [8]byte
-	data := dataOf(token)
-	if len(data) < timeEnd || string(data[:2]) != "82" {
-		return 0
-	}
-	if _, err := hex.Decode(at[:], data[2:timeEnd]); err != nil {
-		return 0
-	}
-	return int64(binary.BigEndian.Uint64(at[:]))
 }
 
 // lastWrite returns a cluster time that includes every write before a token. The token of an event
 // has the time of its write. Any other token may be one tick ahead of the cluster's clock.
 func lastWrite(token bson.Doc) int64 {
-	at := tokenTime(token)
+	at := client.TokenTime(token)
 	if at == 0 || isEvent(token) || uint32(at) == 0 {
 		return at
 	}

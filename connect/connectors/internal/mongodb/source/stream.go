@@ -131,7 +131,7 @@ func (t *task) convertBatch(ctx context.Context) (out []sdk.Record, err error) {
 	}
 	if t.idle {
 		t.SetGauge(sdk.SourceLag, 0)
-	} else if at := tokenTime(t.at.token); at != 0 {
+	} else if at := client.TokenTime(t.at.token); at != 0 {
 		t.SetGauge(sdk.SourceLag, float64(max(0, t.Now().Unix()-at>>32)))
 	}
 	return out, nil
@@ -180,7 +180,7 @@ func (t *task) openStream(ctx context.Context) (*client.Cursor, error) {
 		t.startedAt = nil
 		return t.watch(ctx, t.conn, t.at.token, bson.Value{})
 	}
-	return t.watch(ctx, t.conn, nil, bson.Of64(bson.Timestamp, tokenTime(t.startedAt)))
+	return t.watch(ctx, t.conn, nil, bson.Of64(bson.Timestamp, client.TokenTime(t.startedAt)))
 }
 
 // join collects the fragments of a split event. It returns the complete event with the token of its last

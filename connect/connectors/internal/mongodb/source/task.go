@@ -240,7 +240,7 @@ func (t *task) fail(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return nil
-	case isTruncated(err) && t.at.rewinds: // only the earlier start is lost
+	case client.IsTruncated(err) && t.at.rewinds: // only the earlier start is lost
 		t.at.rewinds, t.at.names = false, t.names
 		return nil
 	case isTokenMissing(err) && !t.byTime: // verifyHistory has found the event without the pipeline
@@ -310,7 +310,7 @@ func (t *task) AtEnd(ctx context.Context) (_ bool, err error) {
 			return false, nil
 		}
 	}
-	at := tokenTime(t.at.token)
+	at := client.TokenTime(t.at.token)
 	if t.conn.Router() { // a router can return a token with the time of a write before that write's event
 		at = lastWrite(t.at.token)
 	}
