@@ -85,22 +85,20 @@ func (c *retention) justified() {
 	next, sent, goneBytes, produced := 0, int64(0), int64(0), 0
 	for _, op := range ops {
 		start := logStart(op)
-		first := next
-		for next < len(locatedRecords) && locatedRecords[next].offset < start {
-			goneBytes += bytesOf(locatedRecords[next].a)
-			next++
-		}
 		for produced < len(c.p.produces) && c.p.produces[produced].Invoke <= op.Return {
 			if c.p.produces[produced].Outcome != history.OutcomeFailed {
 				sent += c.p.produces[produced].Produce.Bytes + c.p.topic.OverheadBytes
 			}
 			produced++
 		}
-		for _, s := range locatedRecords[first:next] {
-			if !c.mayBeGone(s, op, sent-goneBytes) {
+		reported := false
+		for ; next < len(locatedRecords) && locatedRecords[next].offset < start; next++ {
+			s := locatedRecords[next]
+			goneBytes += bytesOf(s.a)
+			if !reported && !c.mayBeGone(s, op, sent-goneBytes) {
 				c.violation("deleted-early", []*history.Op{op, s.a.first}, "%s offset %d: value %x was deleted (log start %d) without a request, before reaching the retention time of %d ms or the retention size of %d bytes",
 					c.p, s.offset, s.a.sent.Value, start, c.leastMs(op.Return), c.leastBytes(op.Return))
-				break
+				reported = true
 			}
 		}
 	}
@@ -111,7 +109,7 @@ func bytesOf(a *appended) int64 {
 }
 
 // mayBeGone reports whether a record may have been deleted by the time an operation returned. left
-// is an upper bound on the size in bytes of the remaining records.
+// is an upper bound on the size in bytes of the records after it.
 func (c *retention) mayBeGone(s locatedRecord, op *history.Op, left int64) bool {
 	return c.deleted(s.offset, op.Return) || c.untiered(s, op.Return) || c.expired(s, op.Return, left) || c.compacted(c.p, s.a, s.offset, op.Return) || c.excused(c.p, c.p.committed(), s.a.first.Invoke, op.Return) ||
 		s.a.ack != nil && c.excused(c.p, Expect(c.p.topic.Durability, s.a.acks), s.a.first.Invoke, op.Return)
