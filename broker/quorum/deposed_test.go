@@ -132,3 +132,28 @@ func TestStaleNotificationDoesNotActivate(t *testing.T) {
 		}
 	})
 }
+
+// TestRedirectToASnapshotCommitsNothing checks that a starting broker does not replace the snapshot
+// that it is about to read. With frequent snapshots, any new record would do that.
+func TestRedirectToASnapshotCommitsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, peer, id := startWithPeer(t, func(c *Config) { c.SnapshotBytes, c.TrailingBytes = 1, -1 })
+		defer n.q.Kill()
+		n.register()
+		end := make(chan struct{})
+		defer close(end)
+		go vote(peer, nil, end)
+		if err := n.q.inst.Load().raft.AddVoter(id, raft.ServerAddress(id), 0, 0).Error(); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		before := n.holder.Load().Offset()
+		req := fetchRequest(0, 0, time.Millisecond)
+		metarecord.SetAll(req)
+		p := n.call(req).(*kmsg.FetchResponse).Topics[0].Partitions[0]
+		synctest.Wait()
+		if after := n.holder.Load().Offset(); p.SnapshotID.EndOffset <= 0 || after != before {
+			t.Errorf("got snapshot %+v, and the log has grown from offset %d to %d; want a snapshot and no record", p.SnapshotID, before, after)
+		}
+	})
+}

@@ -72,9 +72,16 @@ func (l *loop) fetch(req *kmsg.FetchRequest, reply func(kmsg.Response)) {
 
 // needsConfirmation reports whether leadership must be confirmed before responding to a fetch. A
 // broker that requests all committed records truncates its logs based on the response. A single
-// voter needs no confirmation, because no other node can lead.
+// voter needs no confirmation, because no other node can lead. Neither does a redirect to a snapshot,
+// after which the broker fetches again. The confirming record could cause the next snapshot, which
+// deletes the one that the broker must read.
 func (l *loop) needsConfirmation(f parkedFetch) bool {
-	return l.leadership != nil && metarecord.All(f.req) && l.inst.Load().voters() > 1
+	if l.leadership == nil || !metarecord.All(f.req) || l.inst.Load().voters() <= 1 {
+		return false
+	}
+	p := fetchPartition(f.req)
+	pos, _, _ := l.feed.check(p.FetchOffset, p.LastFetchedEpoch)
+	return pos != positionTooOld
 }
 
 // completeFetch responds to a fetch with the current state.
