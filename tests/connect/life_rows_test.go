@@ -188,14 +188,20 @@ func (s *system) source(add func([]fakes.Row)) *feed {
 // the first row before the restore, so the topic must receive the old version of that row again.
 func (f *feed) restores(backup func() (restore func()), update func(fakes.Row)) {
 	f.Events[roundtrip.Restore] = func(ctx context.Context) error {
-		f.check(f.trip.Settle(ctx))
+		err := f.trip.Settle(ctx)
+		if err != nil {
+			return err
+		}
 		restore, old := backup(), f.want[0]
-		f.check(f.trip.Write(ctx))
+		err = f.trip.Write(ctx)
 		if update != nil {
 			f.want = append(f.want, f.newRow(old[f.columns[0]]))
 			update(maps.Clone(f.want[len(f.want)-1]))
 		}
-		f.check(f.trip.Settle(ctx))
+		err = errors.Join(err, f.trip.Settle(ctx))
+		if err != nil {
+			return err
+		}
 		if update != nil {
 			f.got = slices.DeleteFunc(f.got, func(row fakes.Row) bool { return row[f.columns[1]] == old[f.columns[1]] })
 		}
