@@ -12,6 +12,7 @@ import (
 
 // offsetsFetched records where the sink must resume its new partitions.
 func (s *sinkRun) offsetsFetched(_ context.Context, _ *kgo.Client, resp *kmsg.OffsetFetchResponse) error {
+	now := s.Clock.Mono()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range resp.Groups[0].Topics { // the client converts older versions to this form
@@ -19,7 +20,7 @@ func (s *sinkRun) offsetsFetched(_ context.Context, _ *kgo.Client, resp *kmsg.Of
 			if p.ErrorCode == 0 && p.Offset >= 0 {
 				tp := sdk.TopicPartition{Topic: t.Topic, Partition: p.Partition}
 				s.resumed[tp] = p.Offset
-				s.resumeReceiptLocked(tp, p.Metadata)
+				s.resumeReceiptLocked(tp, p.Metadata, now)
 			}
 		}
 	}

@@ -264,9 +264,10 @@ func (s *sinkRun) lost(_ context.Context, _ *kgo.Client, gone map[string][]int32
 	if s.uncommitted() && (s.partitionCloser() == nil || s.lease.addWriters(0) > 0) {
 		s.lease.interrupt(errEvicted)
 	}
+	now := s.Clock.Mono()
 	s.mu.Lock()
 	if s.member {
-		s.member, s.left = false, s.Clock.Mono()
+		s.member, s.left = false, now
 	}
 	s.mu.Unlock()
 	s.closePartitions(gone)

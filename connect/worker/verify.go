@@ -34,17 +34,16 @@ type verification struct {
 }
 
 // receiptLocked returns the receipt of a partition. A new receipt is due. The caller holds mu.
-func (s *sinkRun) receiptLocked(tp sdk.TopicPartition) *receipt {
+func (s *sinkRun) receiptLocked(tp sdk.TopicPartition, now clock.Mono) *receipt {
 	if s.receipts[tp] == nil {
-		now := s.Clock.Mono()
 		s.receipts[tp] = &receipt{renewed: now, due: now}
 	}
 	return s.receipts[tp]
 }
 
 // resumeReceiptLocked adopts the metadata of a committed offset. The caller holds mu.
-func (s *sinkRun) resumeReceiptLocked(tp sdk.TopicPartition, metadata *string) {
-	r := s.receiptLocked(tp)
+func (s *sinkRun) resumeReceiptLocked(tp sdk.TopicPartition, metadata *string, now clock.Mono) {
+	r := s.receiptLocked(tp, now)
 	r.committed = parseReceipt(metadata)
 	r.storedReceipt = r.committed
 	s.reportLoss(tp, r.storedReceipt)
@@ -68,11 +67,12 @@ func (s *sinkRun) reportLoss(tp sdk.TopicPartition, r storedReceipt) {
 
 // markWritten records that the sink has accepted records.
 func (s *sinkRun) markWritten(records []sdk.Record) {
+	now := s.Clock.Mono()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range records {
 		if i == 0 || records[i].From != records[i-1].From {
-			s.receiptLocked(records[i].From).written = true
+			s.receiptLocked(records[i].From, now).written = true
 		}
 	}
 }
