@@ -47,7 +47,7 @@ func Source() *sdk.Connector {
 				}
 				return pointed(v)
 			}, Doc: "A JSON pointer to the next page's cursor or URL in the response. The cursor is available as ${offset.next}. Set this to Link to use the Link header."},
-			{Name: verifyKey, Type: sdk.Bool, Default: "true", Doc: "Whether each poll verifies that the server still has the last record, in order to notice a restore. This may repeat the request that returned the record."},
+			{Name: verifyKey, Type: sdk.Bool, Doc: "Whether each poll verifies that the server still has the last record, in order to notice a restore. This may repeat the request that returned the record. The default is true for GET and false for POST."},
 			{Name: "kafka.topic", Need: true, Doc: "The topic to write to."},
 			{Name: "http.timer.interval.millis", Type: sdk.Long, Default: "60000", Min: 1, Max: 1 << 40, Doc: "The time to wait after the last page before polling again, in milliseconds."},
 			{Name: "http.timeout", Type: sdk.Number, Default: "30", Min: 1, Max: 3600, Doc: "The maximum time to wait for a response, in seconds."},
@@ -86,6 +86,7 @@ type source struct {
 	paged                    bool   // the cursor is in the response
 	link                     bool   // the cursor is in the Link header
 	address                  bool   // the cursor is the next page's URL
+	sendsCursor              bool   // the request depends on the cursor
 	cursorFields             []pair // the parts of a record that form the cursor
 	cursor                   map[string]any
 	seen                     int64
@@ -109,6 +110,7 @@ func newSource(t *sdk.Task) (*source, error) {
 		if strings.Contains(t.Config.Text(name), "${offset."+nextName+"}") {
 			s.address = false
 		}
+		s.sendsCursor = s.sendsCursor || s.paged || cursorReference.MatchString(t.Config.Text(name))
 	}
 	var err error
 	for _, one := range []struct {

@@ -3,11 +3,9 @@ package http
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"hash/fnv"
 	"maps"
 	"math/bits"
-	"net/http"
 	"slices"
 
 	"github.com/moldau/moldau/connect/internal/horizon"
@@ -43,6 +41,9 @@ type witnesses struct {
 	horizon *horizon.Horizon
 	list    []witness // the oldest first
 	serial  int64     // of the last witness
+	// rewoundTo is the serial number of the target of the last rewind, until a later witness is found.
+	rewoundTo int64
+	failed    bool // a request of the last verification has failed
 	// last counts the records of the last response by digest. After a rewind, known holds those that have
 	// not been read again, so that the change of one record does not repeat the others.
 	last, known map[uint64]int
@@ -93,7 +94,11 @@ func (w *witness) isIn(items []any) bool {
 }
 
 func (s *source) verifies() bool {
-	return s.Config.Bool(verifyKey) && (s.paged || len(s.cursorFields) > 0)
+	enabled := s.Config.Lower("http.request.method") == "get" // a POST may have side effects
+	if s.Config.Given(verifyKey) {
+		enabled = s.Config.Bool(verifyKey)
+	}
+	return enabled && (s.paged || len(s.cursorFields) > 0)
 }
 
 // remember adds the witness for the records of a response. They are the last items of that response.
@@ -121,43 +126,71 @@ func (s *source) verify(ctx context.Context, items []any) (rewound bool, err err
 	if len(s.list) == 0 || !s.verifies() {
 		return false, nil
 	}
+	at, err := s.newestWitness(ctx, items)
+	last := len(s.list) - 1
+	failedBefore := s.failed
+	s.failed = err != nil
+	switch {
+	case sdk.IsRetriable(err) && !failedBefore: // the server may be restarting
+		return false, err
+	case err != nil: // the server responds to the current cursor, so the source can continue
+		if !failedBefore {
+			s.Logger.Warn("cannot repeat an earlier request, so a restore of the server may go unnoticed", "error", err)
+		}
+		if !sdk.IsRetriable(err) { // the cursor has expired
+			s.store(nil)
+		}
+	case at < 0:
+		if slices.ContainsFunc(s.list, func(w witness) bool { return w.Stable }) {
+			s.ReportProblem("restored", "the server no longer returns the records that the connector has read: if it was restored or replaced, records may be missing, so reset the connector's offsets; if records expire or change, set "+verifyKey+"=false")
+		}
+		s.store(nil)
+	case at < last && s.rewoundTo > 0 && s.list[at+1].Serial > s.rewoundTo: // the records keep changing, so the source would never pass them
+		s.store(s.list[:at+1])
+	case at < last:
+		s.rewind(at)
+		return true, nil
+	}
+	return false, nil
+}
+
+// newestWitness returns the index of the newest witness that the server still has, or -1.
+func (s *source) newestWitness(ctx context.Context, items []any) (int, error) {
 	for i := len(s.list) - 1; i >= 0; i-- {
 		w := &s.list[i]
 		found, err := s.hasWitness(ctx, w, items)
 		if err != nil {
-			return false, err
+			return -1, err
 		}
 		if !found {
 			continue
 		}
 		w.Stable = true
-		if i == len(s.list)-1 {
-			return false, nil
+		if w.Serial > s.rewoundTo {
+			s.rewoundTo = 0
 		}
-		s.Logger.Info("the last records have changed, or the server was restored from an older copy: reading from an earlier cursor", "responses", s.serial-w.Serial)
-		if w.Serial == s.serial-1 { // otherwise a repeated record could follow a newer one with its key
-			s.known = s.last
-		}
-		s.cursor, s.seen, s.serial, s.last = maps.Clone(w.After.Cursor), w.After.Seen, w.Serial, nil
-		s.store(s.list[:i+1])
-		return true, nil
+		return i, nil
 	}
-	if slices.ContainsFunc(s.list, func(w witness) bool { return w.Stable }) {
-		s.ReportProblem("restored", "the server no longer returns the records that the connector has read: if it was restored or replaced, records may be missing, so reset the connector's offsets; if records expire or change, set "+verifyKey+"=false")
-	}
-	s.store(nil)
-	return false, nil
+	return -1, nil
 }
 
 func (s *source) hasWitness(ctx context.Context, w *witness, items []any) (bool, error) {
 	found := w.isIn(items)
-	if found || sdk.PartitionKey(w.Request) == sdk.PartitionKey(s.cursor) {
+	if found || !s.sendsCursor || sdk.PartitionKey(w.Request) == sdk.PartitionKey(s.cursor) { // the request would be the same
 		return found, nil
 	}
 	p, err := s.fetch(ctx, w.Request)
-	rejection, rejected := errors.AsType[statusError](err)
-	if rejected && !sdk.IsRetriable(err) && rejection.status != http.StatusUnauthorized && rejection.status != http.StatusForbidden {
-		return false, nil // the cursor has expired
-	}
 	return w.isIn(p.items), err
+}
+
+// rewind moves the cursor back to the witness with an index.
+func (s *source) rewind(at int) {
+	w := s.list[at]
+	s.Logger.Info("the last records have changed, or the server was restored from an older copy: reading from an earlier cursor", "responses", s.serial-w.Serial)
+	if w.Serial == s.serial-1 { // otherwise a repeated record could follow a newer one with its key
+		s.known = s.last
+	}
+	s.cursor, s.seen, s.serial, s.last = maps.Clone(w.After.Cursor), w.After.Seen, w.Serial, nil
+	s.rewoundTo = w.Serial
+	s.store(s.list[:at+1])
 }

@@ -54,6 +54,11 @@ func (p polled) testRestore(t *testing.T) {
 		p.advance(time.Hour)
 		return show(append(conntest.Drain(s), conntest.Drain(s)...), p.field) // the first poll may only set the clock
 	}
+	only := p.insert("only")
+	expect(t, read(), "only")
+	p.remove(only)
+	expect(t, read()+read(), "")
+	expect(t, len(p.Problems()), 0)
 	first := p.insert("old")
 	expect(t, read(), "old")
 	newest := p.insert("deleted")

@@ -85,7 +85,7 @@ func (w *Witnesses) verify(lookup Lookup) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if count == 0 {
+	if count == 0 && len(ids) == witnessesMax { // a shorter list has all changes, so only inserts are missing
 		return "the rows that were changed last no longer exist", nil
 	}
 	for _, row := range found {
