@@ -51,6 +51,23 @@ func TestUnseenChanges(t *testing.T) {
 				c.expectStatus(test.status)
 			})
 		}
+		t.Run("maintenance", func(t *testing.T) {
+			d := emptyDatabase(t, server)
+			if d.major() < 15 { // for allow_in_place_tablespaces
+				return
+			}
+			d.exec("SET allow_in_place_tablespaces = on")
+			d.exec("CREATE TABLESPACE elsewhere LOCATION ''")
+			d.exec("CREATE TABLE t AS SELECT 1 AS id; ALTER TABLE t ADD PRIMARY KEY (id)")
+			c := d.start()
+			c.drain()
+			for _, statement := range []string{"ALTER TABLE t SET TABLESPACE elsewhere", "VACUUM FULL t", "REINDEX TABLE CONCURRENTLY t", "TRUNCATE t; INSERT INTO t VALUES (1); REINDEX TABLE t; ANALYZE t"} {
+				d.exec(statement)
+				c.restart()
+				c.drain()
+				c.expectStatus("")
+			}
+		})
 		t.Run("new type without snapshots", func(t *testing.T) {
 			d := emptyDatabase(t, server)
 			d.exec(valued)

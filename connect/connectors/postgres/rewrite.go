@@ -20,17 +20,18 @@ func (s *source) refresh(t *table, e *entry, cause string) {
 // alteredQuery tells the rewrite of ALTER TABLE from the other causes of a new file. ALTER TABLE writes
 // the rows, and then updates pg_class in the same transaction. TRUNCATE updates pg_class before any new
 // rows, and VACUUM FULL and CLUSTER retain the transaction of each row. The rows of the indexes in
-// pg_class still have that transaction after a later statement has changed the table's row.
+// pg_class still have that transaction after a later statement has changed the table's row. An index
+// counts only if its file is newer than the table's, because SET TABLESPACE leaves the indexes unchanged.
 const alteredQuery = `SET LOCAL lock_timeout = '1s'; SELECT FROM (SELECT xmin AS created, xmax AS deleted, cmin AS command FROM ONLY %s LIMIT 100) r
 	WHERE deleted = 0 AND command::text::int8 <= (SELECT min(cmin::text::int8) FROM pg_class
-		WHERE xmin = created AND oid = ANY (%d::oid || ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = %[2]d))) LIMIT 1`
+		WHERE xmin = created AND relfilenode >= %[3]d::oid AND oid = ANY (%[2]d::oid || ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = %[2]d))) LIMIT 1`
 
 // altered reports whether ALTER TABLE may have written the present file of a table or a partition.
 func (s *source) altered(ctx context.Context, leaf *table) bool {
 	if !leaf.Readable || !leaf.Reachable || leaf.RowSecurity {
 		return false
 	}
-	rows, err := query(ctx, s.queries, fmt.Sprintf(alteredQuery, leaf.quoted(), leaf.OID))
+	rows, err := query(ctx, s.queries, fmt.Sprintf(alteredQuery, leaf.quoted(), leaf.OID, leaf.Storage))
 	if err != nil {
 		s.Logger.Warn("cannot find out why a table was rewritten", "table", leaf.full(), "error", classify(err))
 	}
