@@ -72,7 +72,8 @@ func testIndirectWrites(d *database) {
 		"CREATE FUNCTION f() RETURNS int DETERMINISTIC BEGIN UPDATE t SET n = n + 1; RETURN 1; END", "CREATE DATABASE tools", "CREATE TABLE tools.heartbeat (id int)")
 	for statement, object := range map[string]string{"UPDATE v SET n = n + 1": "shop.v", "INSERT INTO u VALUES (1)": "shop.u", "DO f()": "shop.f"} {
 		c := d.start("table.include.list=shop.t")
-		d.exec("SET binlog_format = STATEMENT", "INSERT INTO tools.heartbeat VALUES (1)")
+		d.exec("SET binlog_format = STATEMENT", "INSERT INTO tools.heartbeat VALUES (1)", "REPLACE INTO tools.heartbeat (id) SELECT COUNT(*) FROM t",
+			"DELETE FROM tools.heartbeat ORDER BY id, id LIMIT 1", "UPDATE tools.heartbeat h JOIN tools.heartbeat g USING (id) SET h.id = 2")
 		c.expect()
 		c.expectHealthy()
 		d.exec(statement, "SET binlog_format = ROW")

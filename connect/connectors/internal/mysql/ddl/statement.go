@@ -225,7 +225,7 @@ func (p *parser) rename() (steps []Step) {
 
 // write returns the tables that a DML statement may change.
 func (p *parser) write() (steps []Step) {
-	for p.token.kind != endToken && !p.is("SET", "VALUES", "VALUE", "SELECT", "WHERE") {
+	for p.token.kind != endToken && !p.is("SET", "VALUES", "VALUE", "SELECT", "WHERE", "ORDER") {
 		if !p.acceptAny("INSERT", "REPLACE", "UPDATE", "DELETE", "INTO", "FROM", "JOIN", ",") {
 			p.skip()
 			continue
