@@ -110,7 +110,7 @@ type gtidPosition struct {
 }
 
 // gtidQuery has one list of columns for MariaDB, and one for MySQL. Each server ignores the other list.
-const gtidQuery = `SELECT COALESCE(DATABASE(), '')
+const gtidQuery = `SELECT COALESCE(DATABASE(), ''), CONCAT(@@read_only) NOT IN ('0', 'OFF')
 	/*M! , 'MariaDB', @@log_bin, @@gtid_binlog_pos, CONCAT(@@gtid_binlog_state, ',', @@gtid_slave_pos) */
 	/*!50700 , 'MySQL', @@gtid_mode = 'ON', @@server_uuid, @@GLOBAL.gtid_executed */`
 
@@ -119,9 +119,9 @@ const gtidBytesMax = 1000
 
 func (s *sink) readGTIDs(ctx context.Context) (history, error) {
 	var p gtidPosition
-	var enabled bool
-	err := s.db.QueryRowContext(ctx, gtidQuery).Scan(&p.database, &p.flavor, &enabled, &p.last, &p.known)
-	if err != nil {
+	var readOnly, enabled bool
+	err := s.db.QueryRowContext(ctx, gtidQuery).Scan(&p.database, &readOnly, &p.flavor, &enabled, &p.last, &p.known)
+	if err != nil || readOnly { // a replica may still catch up
 		return nil, classify(err)
 	}
 	if !enabled {
