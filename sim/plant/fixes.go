@@ -12,7 +12,7 @@ func fixes() []Plant {
 func transactionFixes() []Plant {
 	return []Plant{
 		{
-			Name: "kafka-14884", Scenario: "transactions",
+			Name:  "kafka-14884",
 			About: "a batch is appended although its transaction ended while the coordinator verified it",
 			Edits: []Edit{{"broker/shard/admission.go", "a.stale = true", "a.stale = false"}},
 		},
@@ -66,7 +66,7 @@ type sent struct {`},
 func compactionFixes() []Plant {
 	return []Plant{
 		{
-			Name: "kafka-13727", Scenario: "storage-engine",
+			Name:  "kafka-13727",
 			About: "a segment that is cleaned only in part loses the aborted transactions of its other part",
 			Edits: []Edit{{"broker/seglog/logdir/clean.go", "v.Aborted(from, j.Plan.To)", "v.Aborted(from, r.End)"}},
 		},
@@ -80,7 +80,7 @@ func compactionFixes() []Plant {
 `}},
 		},
 		{
-			Name: "kafka-8351", Scenario: "storage-engine",
+			Name:  "kafka-8351",
 			About: "a marker is removed although an earlier segment has records of its transaction",
 			Edits: []Edit{{"broker/seglog/compact/filter.go", "f.out.begin(base)", `f.out.begin(base)
 	clear(f.txns.committed)
@@ -130,7 +130,7 @@ func replicationFixes() []Plant {
 			Edits: []Edit{{"broker/replica/follower.go", "!r.beginBelow(now, &a, ready)", "true"}},
 		},
 		{
-			Name: "kafka-13091", Scenario: "cluster",
+			Name:  "kafka-13091",
 			About: "after a leader has shrunk the ISR, the high watermark waits for the next append or follower fetch",
 			Edits: []Edit{
 				{"broker/replica/replica.go", "type Replica struct {", "type Replica struct {\n\tshrunk bool"},

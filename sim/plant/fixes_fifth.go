@@ -14,7 +14,7 @@ func fifthFixes() []Plant {
 		{
 			// The wall clock moves back between two transactions. The state change stays pending, so the
 			// transactional ID returns CONCURRENT_TRANSACTIONS until the coordinator reloads.
-			Name: "kafka-8803", Scenario: "id-expiry",
+			Name:  "kafka-8803",
 			About: "a transaction with an earlier start time than its predecessor blocks its transactional ID",
 			Edits: []Edit{
 				{"broker/txn/transaction.go", "\ttimeoutAt clock.Mono\n", "\ttimeoutAt clock.Mono\n\tpending bool\n"},
@@ -113,7 +113,7 @@ func fifthFixes() []Plant {
 		{
 			// The leader changes while a response with a diverging epoch is in flight. The replica truncates
 			// records that are valid under the new leader, or goes offline if it knows that they are committed.
-			Name: "kafka-13207", Scenario: "cluster",
+			Name:  "kafka-13207",
 			About: "a replica truncates its log for a fetch response from a leader that it no longer follows",
 			Edits: []Edit{{"broker/replica/follower.go", "\t\tmark.Hit(\"replica.stale-fetch-response\")\n", `		mark.Hit("replica.stale-fetch-response")
 		idle := !r.offline && !r.full && !r.truncating && r.log.Outstanding() == 0
@@ -125,7 +125,7 @@ func fifthFixes() []Plant {
 		{
 			// A follower has expired a producer, or never received the producer's earlier batches. It rejects
 			// the next batch on every fetch and stays out of the ISR.
-			Name: "kafka-6003", Scenario: "records-deleted",
+			Name: "kafka-6003", Scenario: "id-expiry",
 			About: "a follower rejects a batch from an unknown producer unless its sequence number is 0",
 			Edits: []Edit{
 				{"broker/seglog/follower.go", "\tnext, epoch := l.next, l.EpochBefore(l.next)\n", "\tnext, epoch := l.next, l.EpochBefore(l.next)\n\tseen := map[int64]bool{}\n"},
@@ -153,14 +153,14 @@ func fifthFixes() []Plant {
 		{
 			// A follower copies a compacted log in which few bytes span more than 2^31 offsets. It appends them
 			// to one segment and crashes when an offset does not fit into the index.
-			Name: "kafka-4451", Scenario: "storage-engine",
+			Name: "kafka-4451", Scenario: "compaction",
 			About: "a segment is not rolled when its relative offsets overflow",
 			Edits: []Edit{{"broker/seglog/segment.go", "if last-s.Base > math.MaxInt32 {", "if false && last-s.Base > math.MaxInt32 {"}},
 		},
 		{
 			// A commit has oversized metadata for some of its partitions. OffsetFetch with require_stable
 			// returns UNSTABLE_OFFSET_COMMIT for those partitions until they are committed again.
-			Name: "kafka-16371", Scenario: "group-lifecycles",
+			Name:  "kafka-16371",
 			About: "an offset that is rejected for the size of its metadata stays pending",
 			Edits: []Edit{
 				{"broker/group/directory.go", "\topenTxns []txnOffsets\n", "\topenTxns []txnOffsets\n\tpending []txnOffset\n"},
@@ -184,7 +184,7 @@ func fifthFixes() []Plant {
 		{
 			// A static member restarts with longer timeouts. The coordinator applies the old timeouts, so it
 			// removes the member or ends the join phase too early.
-			Name: "kafka-14009", Scenario: "group-lifecycles",
+			Name:  "kafka-14009",
 			About: "a member that rejoins keeps its previous session and rebalance timeouts",
 			Edits: []Edit{{"broker/group/internal/classic/join.go", "\tg.countSupport(mb, -1)\n\tmb.update(r)\n", "\tg.countSupport(mb, -1)\n\tmb.protocols = protocolsOf(r.Protocols)\n"}},
 		},

@@ -26,21 +26,21 @@ func secondFixes() []Plant {
 		{
 			// A tombstone is older than delete.retention.ms at its first cleaning, and the next cleaning
 			// removes it. A consumer that has just read the deleted value never sees the tombstone.
-			Name: "kafka-4529", Scenario: "storage-engine",
+			Name: "kafka-4529", Scenario: "compaction",
 			About: "a tombstone's retention starts at its timestamp instead of its first cleaning",
 			Edits: []Edit{{"broker/seglog/compact/filter.go", "horizon = f.rules.horizon()", "horizon = max(h.MaxTimestamp+f.rules.DeleteRetention, -1)"}},
 		},
 		{
 			// The high watermark stalls while the leader appends. Retention then moves the log start
 			// offset above it, so consumers are out of range at every offset.
-			Name: "kafka-5634", Scenario: "retention",
+			Name:  "kafka-5634",
 			About: "retention deletes segments above the high watermark",
 			Edits: []Edit{{"broker/replica/tick.go", "r.log.Expired(now.Wall, r.hw)", "r.log.Expired(now.Wall, r.leo)"}},
 		},
 		{
 			// A second process joins with the same instance ID during a rebalance. Both processes then
 			// have one member ID, neither is fenced, and both consume the same partitions.
-			Name: "kafka-8500", Scenario: "group-lifecycles",
+			Name:  "kafka-8500",
 			About: "a static member that is replaced during a rebalance keeps its member ID, so its predecessor is not fenced",
 			Edits: []Edit{{"broker/group/internal/classic/static.go", "\tif former.join != nil {", `	if g.state != Stable {
 		m.rejoin(g, former, req, r, "a static member rejoined")

@@ -39,7 +39,7 @@ func thirdFixes() []Plant {
 		{
 			// The key of a marker is the 32-bit integer 0 or 1. A later record with the same key displaces
 			// the marker, so a replica that copies the log never sees the end of the transaction.
-			Name: "kafka-14055", Scenario: "storage-engine",
+			Name:  "kafka-14055",
 			About: "the cleaner removes a marker if a later record has the same key",
 			Edits: []Edit{{"broker/seglog/compact/filter.go", "\tover, entry, listed := f.txns.marker(&h, d.Marker)\n", `	over, entry, listed := f.txns.marker(&h, d.Marker)
 	it := batch.Records(h, b[batch.HeaderSize:])
@@ -52,7 +52,7 @@ func thirdFixes() []Plant {
 		{
 			// The cleaner keeps a producer's last marker as an empty batch. The next cleaning, a recovery
 			// and a follower that copies the batch all fail on it.
-			Name: "kafka-7467", Scenario: "storage-engine",
+			Name: "kafka-7467", Scenario: "together",
 			About: "a control batch that the cleaner has emptied cannot be read",
 			Edits: []Edit{{
 				"broker/seglog/batch.go", "return d, nil // compaction removed this marker's transaction",
@@ -76,7 +76,7 @@ func thirdFixes() []Plant {
 		{
 			// A static member restarts between the join phase and the leader's SyncGroup. The leader
 			// assigns partitions to the old member ID, so no member consumes them.
-			Name: "kafka-9801", Scenario: "group-lifecycles",
+			Name:  "kafka-9801",
 			About: "a static member that is replaced during the sync phase causes no rebalance and gets an empty assignment",
 			Edits: []Edit{{"broker/group/internal/classic/static.go", "\tg.updateMember(mb, r)\n", `	g.updateMember(mb, r)
 	if g.state == CompletingRebalance {
