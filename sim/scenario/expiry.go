@@ -46,7 +46,7 @@ func idExpiry() Scenario {
 			}
 			endings := make(chan workload.Ending)
 			return Plan{
-				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Faults: faults, idExpiration: expiration,
+				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Faults: faults, idExpiration: expiration, restartsIdle: true,
 				Resettle: func(draw *rand.Rand) world.Settings {
 					set := resettle(draw)
 					set.Tuning.ProducerCheck = producerCheck
