@@ -27,6 +27,8 @@ func acls() Scenario {
 		About: "users, ACLs and delegation tokens are created and deleted while nodes are killed: an acknowledged change applies on every broker in service, and a denied write is never stored",
 		Plan: preset(func(g *generator) {
 			g.Topics, g.Faults = replicated(g.Rand, 1, 3, 2), g.swarm("kill", "kill-at", "stop", "power")
+			// Without delays, all brokers apply a change before the client can probe them.
+			g.Faults = g.Faults.With(often(2*time.Second, "net-delay", "net-spikes", "disk-slow")...)
 			g.addClients(writerAndReader)
 			g.authorize(50 * time.Millisecond)
 		}),

@@ -41,14 +41,27 @@ func fullLeader() Scenario {
 						return
 					}
 					s.World.Trace("inject", "full-leader: "+leader.Host)
-					leader.Disk.Fill(0)
-					s.World.Sleep(time.Second, s.Stop) // a partly written page still accepts some records
-					s.Available(s.Topics[0], 0, leader.Host+"'s disk, the leader's, was full", laggingMax)
-					s.World.Sleep(s.between(laggingMax, 2*laggingMax), s.Stop)
+					// Reserved space still accepts records for a while, so the guarantee is announced again later.
+					for _, wait := range []time.Duration{time.Second, laggingMax} {
+						s.keepFull(leader, wait)
+						s.Available(s.Topics[0], 0, leader.Host+"'s disk, the leader's, was full", laggingMax)
+					}
+					s.keepFull(leader, s.between(laggingMax, 2*laggingMax))
 					leader.Disk.Relieve()
 				})
 			})
 		},
+	}
+}
+
+// keepFull fills a node's disk, and for the given time also fills the space that the node frees.
+func (s *Stage) keepFull(n *world.Node, d time.Duration) {
+	const every = 100 * time.Millisecond
+	for range d/every + 1 {
+		n.Disk.Fill(0)
+		if !s.World.Sleep(every, s.Stop) {
+			return
+		}
 	}
 }
 
