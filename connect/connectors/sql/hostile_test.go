@@ -105,3 +105,23 @@ func testHostile(t *testing.T, db *database) {
 		})
 	}
 }
+
+// testSlow checks that the sink splits a batch that can never complete within its timeout.
+func testSlow(t *testing.T, db *database) {
+	if db.name != "postgresql" {
+		return
+	}
+	db.do(t, "CREATE TABLE slow (id INTEGER PRIMARY KEY)")
+	db.do(t, `CREATE FUNCTION block_large() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+		PERFORM pg_sleep(3600) FROM slow WHERE xmin = pg_current_xact_id()::xid HAVING count(*) > 4; RETURN NULL; END $$`)
+	db.do(t, "CREATE TRIGGER block_large AFTER INSERT ON slow EXECUTE FUNCTION block_large()")
+	var values []sdk.Data
+	for id := range 8 {
+		values = append(values, object("id", id))
+	}
+	b := sdktest.New(t, sqlconnect.Sink(), db.with("insert.mode", "upsert", "pk.mode", "record_value", "pk.fields", "id", "query.timeout.ms", "1000", "retry.backoff.ms", "0"))
+	err := b.TryPut(sdktest.Records("slow", values...))
+	if got := db.rows(t, "SELECT count(*) FROM slow"); err != nil || got != "8|" {
+		t.Errorf("the table has %s rows, and the error is %v; want 8 rows", got, err)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -44,7 +45,7 @@ func Sink() *sdk.Connector {
 			sdk.Key{Name: "schema.evolution", Default: "none", OneOf: []string{"none", "basic"}, Group: "Tables", Doc: "Debezium's equivalent of auto.create and auto.evolve. With basic, the connector creates tables and adds columns."},
 			sdk.Key{Name: flatKey, Type: sdk.Bool, Default: "false", Group: "Tables", Doc: "Whether to map a topic such as shop.public.orders to the table shop_public_orders, as the Debezium sink does. Names with one dot are treated as schema.table."},
 			sdk.Key{Name: "max.retries", Also: []string{"flush.max.retries"}, Type: sdk.Number, Default: "10", Group: "Retries", Doc: "The maximum number of times to retry a transaction after a retriable error."},
-			sdk.Key{Name: timeoutKey, Type: sdk.Number, Default: "300000", Min: 1, Max: 1<<31 - 1, Group: "Retries", Doc: "The maximum duration of a transaction, in milliseconds. A transaction that takes longer is retried."},
+			sdk.Key{Name: timeoutKey, Type: sdk.Number, Default: "300000", Min: 1, Max: 1<<31 - 1, Group: "Retries", Doc: "The maximum duration of a transaction, in milliseconds. A transaction that takes longer is retried in smaller parts."},
 			sdk.Key{Name: "retry.backoff.ms", Also: []string{"flush.retry.delay.ms"}, Type: sdk.Number, Default: "3000", Group: "Retries", Doc: "The time to wait before a retry, in milliseconds."},
 		),
 		NoEffect: append(slices.Clone(noEffect), "use.reduction.buffer", "dialect.postgres.postgis.schema", "dialect.sqlserver.identity.insert", "connection.restart.on.errors"),
@@ -78,6 +79,7 @@ type sink struct {
 	encoder     encoder
 	placeholder string
 	packet      int                        // the server's limit for a statement; 0 until it is known
+	rowsMax     int                        // the limit for a transaction
 	tables      map[string]*target         // cleared after an error
 	spellings   map[string]string          // SQLite: the table names, keyed by their lower case
 	deleted     map[sdk.TopicPartition]any // the key of the previous record, if it was a delete event
@@ -91,7 +93,7 @@ func openSink(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 	}
 	db.SetMaxOpenConns(2)
 	return &sink{
-		Task: t, db: db, dialect: d, encoder: encoder{d, t.Config.Bool(roundingKey)}, placeholder: t.Config.Text(unavailableKey),
+		Task: t, db: db, dialect: d, encoder: encoder{d, t.Config.Bool(roundingKey)}, placeholder: t.Config.Text(unavailableKey), rowsMax: math.MaxInt,
 		tables: map[string]*target{}, spellings: map[string]string{}, deleted: map[sdk.TopicPartition]any{}, warned: map[string]bool{},
 	}, nil
 }
@@ -120,16 +122,15 @@ func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
 
 // writeAll writes rows and retries after retriable errors.
 func (s *sink) writeAll(ctx context.Context, rows []*row) error {
-	if len(rows) == 0 {
-		return nil
-	}
-	for try := int64(0); ; try++ {
+	for try := int64(0); len(rows) > 0; {
+		part := rows[:min(len(rows), s.rowsMax)]
 		written, err := 0, s.VerifyWrites(ctx, try > 0)
 		if err == nil {
-			written, err = s.write(ctx, rows)
+			written, err = s.write(ctx, part)
 		}
 		if err == nil {
-			return nil
+			rows, try = rows[len(part):], 0
+			continue
 		}
 		s.forget()
 		clear(s.deleted) // the worker delivers the remaining records again
@@ -143,7 +144,9 @@ func (s *sink) writeAll(ctx context.Context, rows []*row) error {
 		if !s.Sleep(ctx, s.Config.Millis("retry.backoff.ms")) {
 			return sdk.Partly(rows[0].index, ctx.Err())
 		}
+		try++
 	}
+	return nil
 }
 
 // write writes rows in one transaction. If a row cannot be written, it writes each row in its own
@@ -176,13 +179,19 @@ func (s *sink) write(ctx context.Context, rows []*row) (int, error) {
 	return len(rows), nil
 }
 
-// transact writes rows in one transaction, within query.timeout.ms.
+// transact writes rows in one transaction, within query.timeout.ms. It adapts rowsMax to that time,
+// because a slow database would otherwise fail the same transaction indefinitely.
 func (s *sink) transact(ctx context.Context, rows []*row) error {
-	limited, cancel := context.WithTimeout(ctx, s.Config.Millis(timeoutKey))
+	began, timeout := s.Now(), s.Config.Millis(timeoutKey)
+	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	err := s.commit(limited, rows)
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		s.rowsMax = max(len(rows)/4, 1)
 		return sdk.Retriable(fmt.Errorf("the database did not complete the transaction within %s", timeoutKey))
+	}
+	if err == nil && s.Now().Sub(began) < timeout/4 {
+		s.rowsMax = max(s.rowsMax, 2*len(rows))
 	}
 	for _, r := range rows {
 		if err == nil && r.skipped != "" {
