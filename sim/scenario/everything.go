@@ -13,7 +13,7 @@ import (
 // everything lets the seed combine the features of the other scenarios (ADR 0111).
 func everything() Scenario {
 	return Scenario{
-		Name: "everything", Libraries: true, Weight: 14,
+		Name: "everything", Libraries: true,
 		About: "the seed combines features and extreme settings, switches them while nodes fail, and tries changes that must be rejected",
 		Plan:  combine,
 	}

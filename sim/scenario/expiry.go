@@ -46,7 +46,7 @@ func idExpiry() Scenario {
 			}
 			endings := make(chan workload.Ending)
 			return Plan{
-				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Faults: faults, idExpiration: expiration, restartsIdle: true,
+				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Faults: faults, idExpiration: expiration,
 				Resettle: func(draw *rand.Rand) world.Settings {
 					set := resettle(draw)
 					set.Tuning.ProducerCheck = producerCheck

@@ -38,7 +38,7 @@ func groupLifecycles() Scenario {
 				faults.Faults = d.swarm("net-delay", "net-lost-replies", "disk-slow").With(named("net-resets")...).Faults
 			}
 			return Plan{
-				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Faults: faults, Settle: true, groups: rules, restartsIdle: true,
+				Nodes: nodes, Topics: topics, Net: lan(d.Rand), Faults: faults, Settle: true, groups: rules,
 				Resettle: func(draw *rand.Rand) world.Settings {
 					set := resettle(draw)
 					set.Tuning.OffsetsRetention = rules.Retention

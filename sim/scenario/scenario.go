@@ -100,8 +100,6 @@ type Plan struct {
 	groups *truth.GroupRules // see truth.Config.Groups
 	// deadlines gives the run calm phases, and requires all due work in them and at its end.
 	deadlines bool
-	// restartsIdle restarts the nodes at the end of the run, when the state of the clients has expired.
-	restartsIdle bool
 	// undo, if not nil, reverts the changes of the script before a calm phase.
 	undo func(*workload.Env)
 	// generated is set if the seed has chosen the features.

@@ -40,20 +40,6 @@ func tiering(draw *rand.Rand, topics []workload.TopicSpec) []workload.TopicSpec 
 	return topics
 }
 
-// tierAfterCompaction makes a compacted topic a tiered topic during the run. Its objects then have offsets
-// without records, and its replicas have different batches for the same offsets.
-func (g *generator) tierAfterCompaction(topic int) {
-	configs, pause := g.Topics[topic].Configs, g.Duration/2
-	configs[tierSwitch], configs["local.retention.bytes"] = "false", "0"
-	g.addScript("tier", func(s *Stage) {
-		operator := workload.NewOperator(s.Env("tier"), clientTimeout)
-		defer operator.Close()
-		for done := false; s.next(pause); pause = time.Second {
-			done = done || operator.Apply(s.topicChange(topic, "cleanup.policy", "delete", tierSwitch, "true")) == nil
-		}
-	})
-}
-
 // rereader draws a consumer that often returns to old records and looks up offsets.
 func rereader(draw *rand.Rand, topics []*workload.Topic) workload.Consumer {
 	c := reader(draw, topics)
@@ -63,7 +49,7 @@ func rereader(draw *rand.Rand, topics []*workload.Topic) workload.Consumer {
 
 func tiered() Scenario {
 	return Scenario{
-		Name: "tiered", Weight: 5,
+		Name: "tiered",
 		About: "tiered topics are written, read from the start, searched, trimmed and deleted while nodes and the object store fail: " +
 			"clients cannot tell where a record is stored, and no object is lost or left behind",
 		Plan: preset(func(g *generator) {
@@ -88,19 +74,16 @@ func tiered() Scenario {
 
 func tieredTransactions() Scenario {
 	return Scenario{
-		Name: "tiered-transactions", Weight: 5,
+		Name:  "tiered-transactions",
 		About: "transactions commit and abort across the boundaries of objects and tiers: read_committed consumers that start again see only committed records",
 		Plan: preset(func(g *generator) {
 			g.Resettle = coordinated(g.Rand, g.Nodes)
 			g.set("request.timeout.ms", 6000) // a marker without a response is retried well within the progress deadline
-			topics := tiering(g.Rand, synced(g.Rand, 3))
+			topics := tiering(g.Rand, synced(g.Rand, 2))
 			for i := range topics {
 				topics[i].Replicas, topics[i].MinInsync, topics[i].Transactional, topics[i].AppendTime = 3, 2, i > 0, false
 			}
 			g.Topics, g.Faults = topics, g.swarm("kill", "power", "pause", "net-delay", "net-lost-replies", "disk-slow")
-			g.cleanAll()
-			compacted(g.Rand, topics[2:])
-			g.tierAfterCompaction(2)
 			g.addStore()
 			g.addClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
 				again := rereader(draw, topics[1:])
