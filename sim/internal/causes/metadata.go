@@ -214,7 +214,8 @@ func notReplica(f *failure) bool {
 	return absent(f) || f.seesPartition(f.part, func(_ *metaimage.Image, p *metaimage.Partition) bool { return f.unplaced(p) })
 }
 
-// deposed holds if another node knows a later leader epoch than this node.
+// deposed holds if another node has recently known a later leader epoch than this node. That node may
+// have stopped since.
 func deposed(f *failure) bool { return f.deposedIn(f.part, f.exchange) }
 
 func (c *checker) deposedIn(of part, x *exchange) bool {
@@ -223,7 +224,7 @@ func (c *checker) deposedIn(of part, x *exchange) bool {
 		epoch = s.LeaderEpoch
 		return true
 	})
-	return c.anySaw(x.at, x.at, func(m *metaimage.Image) bool {
+	return c.anySaw(x.at-recovery, x.at, func(m *metaimage.Image) bool {
 		p := of.in(m)
 		return p != nil && p.LeaderEpoch > epoch
 	})

@@ -184,6 +184,7 @@ func rules() []rule {
 		{codes{kafka.ErrInvalidRecord}, produce, allOf(by("Scratch"), compacted)},
 		{codes{kafka.ErrProducerFenced, kafka.ErrInvalidProducerEpoch, kafka.ErrInvalidProducerIDMapping, kafka.ErrInvalidTxnState}, txnAPIs, by("Fumbler")},
 		{codes{kafka.ErrUnknownTopicOrPartition}, apis{kmsg.DeleteShareGroupOffsets}, by("RandomAdmin", "Janitor")},
+		{codes{kafka.ErrInvalidProducerEpoch}, apis{kmsg.WriteTxnMarkers}, by("aborts")}, // the coordinator's marker came first
 		{codes{kafka.ErrInvalidTransactionTimeout}, txnAPIs, by("Fumbler")},
 		{codes{kafka.ErrInvalidRequest, kafka.ErrInvalidCommitOffsetSize, kafka.ErrOffsetMetadataTooLarge}, nil, by("RandomAdmin", "RandomMember")},
 		{codes{kafka.ErrInconsistentGroupProtocol, kafka.ErrUnknownServerError}, classicAPIs, by("RandomMember")},
