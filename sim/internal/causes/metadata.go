@@ -80,15 +80,22 @@ func (p part) in(m *metaimage.Image) *metaimage.Partition {
 }
 
 // seesPartition is like sees for a partition. It also holds if the partition is missing, or has changed
-// during the request, because some states are not sampled.
+// during the request, because some states are not sampled. A node may still serve a state that the
+// samples since the horizon have skipped.
 func (f *failure) seesPartition(of part, holds func(*metaimage.Image, *metaimage.Partition) bool) bool {
-	var later *metaimage.Partition
 	return f.sees(func(m *metaimage.Image) bool {
 		p := of.in(m)
 		return p == nil || holds(m, p)
-	}) || f.saw(f.node, f.sent, f.at, func(m *metaimage.Image) bool {
+	}) || f.advanced(of, f.sent, 1) || f.advanced(of, f.horizon(), 2)
+}
+
+// advanced reports whether the partition epoch differs by at least step between two consecutive samples
+// of the node since a time.
+func (f *failure) advanced(of part, from time.Duration, step int32) bool {
+	var later *metaimage.Partition
+	return f.saw(f.node, from, f.at, func(m *metaimage.Image) bool {
 		p := of.in(m)
-		changed := later != nil && later.PartitionEpoch != p.PartitionEpoch
+		changed := later != nil && p != nil && max(later.PartitionEpoch-p.PartitionEpoch, p.PartitionEpoch-later.PartitionEpoch) >= step
 		later = p
 		return changed
 	})

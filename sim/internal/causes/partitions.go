@@ -162,6 +162,12 @@ func changingDirectory(f *failure) bool {
 	})
 }
 
+// unopened holds if a stalled disk has recently kept the node from creating the replica.
+func unopened(f *failure) bool {
+	from := f.sent - recovery
+	return f.affected(f.node, from, stalled) && f.logged(from, "replica-not-opened", fmt.Sprintf("topic=%s partition=%d ", f.topic, f.index))
+}
+
 // sessionUse returns the latest response of the node in the request's fetch session, or nil.
 func (f *failure) sessionUse() *exchange {
 	id := f.asked.number("SessionID")

@@ -72,7 +72,7 @@ var (
 
 // rules returns the table of all errors that a client may receive.
 func rules() []rule {
-	storage := anyOf(nodeDiskFailed, replicaCorrupted, allOf(remote, anyOf(storeReadFailed, nodeStalled, rootReplaced)), nodeDown, keyUnavailable)
+	storage := anyOf(nodeDiskFailed, replicaCorrupted, unopened, allOf(remote, anyOf(storeReadFailed, nodeStalled, rootReplaced)), nodeDown, keyUnavailable)
 	queueFull := anyOf(shrunk("replica.acks-waiting"), shrunk("replica.outstanding"))
 	staleState := ofLog(deposed, mayHaveLost)
 	producerExpiry := expires("producer.id.expiration.ms")
