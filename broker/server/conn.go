@@ -71,6 +71,7 @@ type Conn struct {
 	first    [4]byte     // receives the bytes that end a rest
 	trusted  int         // largest frame completed, up to frameTrustBytesMax
 	overlaps atomic.Bool // see Request.Overlap
+	greeted  atomic.Bool // the handshake is over; see SendAway
 	draining atomic.Bool // no more frames are accepted; see SendAway
 	// overQuota is set if the connection is never served and closeOverQuota closes it.
 	overQuota bool
@@ -244,6 +245,9 @@ func (c *Conn) serveFrame(frame *buffer.Frame) error {
 		return err
 	}
 	c.used.Store(int64(req.times.arrived))
+	if !c.greeted.Load() && !isHandshake(req.Key) {
+		c.greeted.Store(true)
+	}
 	if req.Key == keyDurableReport { // it bypasses waiting requests and has no response
 		_, _, err := c.Listener.handler.Serve(&req)
 		return err

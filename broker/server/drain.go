@@ -21,10 +21,13 @@ var errDrained = errors.New("connection closed by the broker so that the client 
 // reconnect. Each connection closes once its accepted requests have responses, or after
 // drainTimeout. Closing earlier could leave a Produce appended but unacknowledged, and the client
 // would write it again elsewhere. Follower connections are not affected.
+//
+// A connection that is still in its handshake stays open. Clients take its end for wrong security
+// settings, and franz-go does not retry then.
 func (s *Server) SendAway() (clients int) {
 	s.drainDeadline.Store(int64(s.cfg.Clock.Mono().Add(drainTimeout)))
 	for _, c := range s.open() {
-		if c.overlaps.Load() {
+		if c.overlaps.Load() || !c.greeted.Load() {
 			continue
 		}
 		clients++
@@ -32,6 +35,11 @@ func (s *Server) SendAway() (clients int) {
 		_ = c.tc.SetReadTimeout(1) // wakes the reader; if the reader overwrites this timeout, drainTimeout ends its wait
 	}
 	return clients
+}
+
+// isHandshake reports whether clients send a request to set up a connection.
+func isHandshake(key int16) bool {
+	return key == keyAPIVersions || key == keySASLHandshake || key == keyAuthenticate
 }
 
 // closeDraining closes the draining connections that still wait for responses after drainTimeout.

@@ -65,6 +65,26 @@ func TestDrainTimesOut(t *testing.T) {
 	})
 }
 
+func TestHandshakeIsNotDrained(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 64<<20)
+		c := r.dial(t)
+		for i, key := range []int16{keyAPIVersions, keyAPIVersions, keyMetadata} {
+			synctest.Wait()
+			if n := r.srv.SendAway(); n != 0 {
+				t.Fatalf("%d clients are drained before request %d", n, i)
+			}
+			if _, err := c.Write(frame(key, 0, int32(i), "")); err != nil {
+				t.Fatal(err)
+			}
+			<-r.echo.seen
+			readResponse(t, c)
+		}
+		r.srv.SendAway()
+		awaitEOF(t, c)
+	})
+}
+
 // A follower's connection stays open when clients are drained.
 func TestFollowerIsNotDrained(t *testing.T) {
 	srv, f, c := followed(t)

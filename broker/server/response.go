@@ -65,7 +65,9 @@ const (
 	keyFetch         = 1
 	keyDurableReport = kafka.KeyDurableReport
 	keyMetadata      = 3
+	keySASLHandshake = 17
 	keyAPIVersions   = 18
+	keyAuthenticate  = 36
 )
 
 func (r *Request) response(body Body) response {
