@@ -136,6 +136,11 @@ func (c *company) crashed() error {
 		m := c.members[name]
 		if m.process != nil && m.process.Exited() {
 			out := m.process.Output()
+			if name == "worker" && m.version == released && strings.Contains(out, "the broker closed the connection") {
+				c.say("restarting the worker, because the release exits when a broker closes a new connection")
+				c.start(m)
+				continue
+			}
 			return fmt.Errorf("%s (%s binary) has exited with %v:\n%s", name, m.version, m.process.State, out[max(0, len(out)-2000):])
 		}
 	}
