@@ -52,7 +52,7 @@ func compaction() []Plant {
 			},
 		},
 		{
-			Name: "swap-is-not-synced", Scenario: "compaction", By: by,
+			Name: "swap-is-not-synced", Scenario: "compaction", By: append(by, "beliefs"),
 			About: "the old segments are removed before the cleaned segment's name is durable",
 			Edits: []Edit{{logdir + "exchange.go", "if err := d.disk.SyncDir(dir, durable.PromiseSwap); err != nil {", "if err := error(nil); err != nil {"}},
 		},

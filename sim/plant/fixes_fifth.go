@@ -113,7 +113,7 @@ func fifthFixes() []Plant {
 		{
 			// The leader changes while a response with a diverging epoch is in flight. The replica truncates
 			// records that are valid under the new leader, or goes offline if it knows that they are committed.
-			Name:  "kafka-13207",
+			Name: "kafka-13207", Scenario: "late-divergence",
 			About: "a replica truncates its log for a fetch response from a leader that it no longer follows",
 			Edits: []Edit{{"broker/replica/follower.go", "\t\tmark.Hit(\"replica.stale-fetch-response\")\n", `		mark.Hit("replica.stale-fetch-response")
 		idle := !r.offline && !r.full && !r.truncating && r.log.Outstanding() == 0

@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/net/simnet"
 	"github.com/moldau/moldau/sim/drill"
 	"github.com/moldau/moldau/sim/world"
 )
@@ -36,6 +37,7 @@ func backups() Scenario {
 			g.addClients(writerAndReader)
 			g.Script = func(s *Stage) {
 				defer s.startDrills(d)()
+				defer s.spawn("skew", (*Stage).skewHolds)()
 				s.disruptBackups(d.Store)
 			}
 		}),
@@ -80,6 +82,18 @@ func (s *Stage) startDrills(d *drill.Driller) (finish func()) {
 		s.World.Trace("run", fmt.Sprintf("%d restore points were restored correctly", d.Passed))
 		s.Leave(history.Leftover{What: "wrong restore points (see the lane drills)", Count: d.Failed})
 		s.Leave(history.Leftover{What: "objects that were written with different contents", Count: int64(len(d.Store.Bucket.Rewritten()))})
+	}
+}
+
+// skewHolds delays the messages from one node to another, so that the holds of a cut begin at different times.
+func (s *Stage) skewHolds() {
+	for s.next(s.between(instants, while)) {
+		nodes := s.World.Nodes()
+		order := s.Rand.Perm(len(nodes))
+		delay := s.between(moment, far)
+		undo := s.link(nodes[order[0]], nodes[order[1]], func(l *simnet.Link) { l.Delay += delay })
+		s.sleepAbout(2 * while)
+		undo()
 	}
 }
 

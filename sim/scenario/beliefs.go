@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"errors"
 	"path"
 	"slices"
 	"sync/atomic"
@@ -9,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/cleaner"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/internal/simhook/probe"
@@ -76,6 +78,10 @@ func (r *run) checkEvent(n *world.Node, e event.Event) {
 	switch e := e.(type) {
 	case replica.AnswerRefused:
 		r.ledger.Rejected(n.ID, e.Topic, e.Partition, e.Reason)
+	case shard.ReplicaNotOpened:
+		if errors.Is(e.Err, logdir.ErrOffline) { // directoryGone has found no copy of a new replica
+			r.partitionEvent(history.EventOffline, n.ID, partitionKey{e.Topic, e.ID.Partition})
+		}
 	case shard.StrayReplica:
 		r.surveyor.noteStray(n, e)
 	case cleaner.LogCleaned:

@@ -33,6 +33,7 @@ const (
 type incident struct {
 	brokers    int // in addition to one controller, which has no faults
 	minInsync  int
+	partitions int32 // of the topic; 0 means 1
 	durability history.Durability
 	unclean    bool
 	markers    bool              // the topic has transactions
@@ -50,7 +51,7 @@ func (p incident) scenario(name, about string, scene func(s *Stage, leader *worl
 		Name: name, About: about,
 		Plan: func(d *Draw) Plan {
 			topics := replicated(d.Rand, 1, int16(p.brokers), p.minInsync)
-			topics[0].Partitions, topics[0].Unclean, topics[0].Durability = 1, p.unclean, history.DurabilitySync
+			topics[0].Partitions, topics[0].Unclean, topics[0].Durability = max(p.partitions, 1), p.unclean, history.DurabilitySync
 			if p.markers {
 				topics[0].Transactional, topics[0].AppendTime = true, false
 			}

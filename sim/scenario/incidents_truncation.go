@@ -82,6 +82,37 @@ func missedElection() Scenario {
 		})
 }
 
+// lateDivergence reproduces KAFKA-13207. The second partition keeps the follower's connection open.
+func lateDivergence() Scenario {
+	return incident{brokers: 2, minInsync: 1, partitions: 2}.scenario("late-divergence",
+		"a response that asks a follower to truncate arrives after that follower has become the leader: it keeps its log (KAFKA-13207)",
+		func(s *Stage, leader *world.Node, others []*world.Node) {
+			short := others[0]
+			operator := workload.NewOperator(s.Env("elections"), operatorWait)
+			defer operator.Close()
+			elect := func(partition int32, first, second *world.Node) {
+				err := operator.Reassign(s.Topics[0], partition, []int32{first.ID, second.ID})
+				if err == nil {
+					err = operator.ElectPreferred(s.Topics[0])
+				}
+				if err != nil {
+					s.World.Trace("operator", err.Error())
+				}
+			}
+			elect(1, short, leader)
+			s.sleepAbout(instants)
+			s.blockOneWay(leader, short)
+			s.sleepAbout(instants)
+			elect(0, short, leader)
+			s.sleepAbout(moment)
+			s.reconnect(leader, short)
+			s.blockOneWay(short, leader)
+			s.sleepAbout(instants)
+			elect(0, leader, short)
+			s.sleepAbout(instants)
+		})
+}
+
 // uncleanTransactions makes unclean elections remove committed markers and batches.
 func uncleanTransactions() Scenario {
 	p := incident{brokers: 3, minInsync: 1, unclean: true, markers: true, own: []config.Property{

@@ -27,8 +27,29 @@ func committedOutside() Scenario {
 			}
 			if d.Rand.IntN(2) == 0 {
 				p.Nodes, p.Topics, readers = three.nodeConfigs(d.Rand), replicated(d.Rand, 1, 3, 2), 3
+				p.Script = (*Stage).strandReaders
 			}
 			return p
 		},
 	}
+}
+
+// writingClients is the number of clients of committedOutside that precede the readers of the nodes.
+const writingClients = 4
+
+// strandReaders repeatedly leaves a node alone with its reader. No commit reaches the replaced coordinator,
+// so no uncommitted record delays its responses.
+func (s *Stage) strandReaders() {
+	s.repeat(func() {
+		n := OneOf(s.Rand, s.World.Nodes()...)
+		hosts := slices.Concat(s.others(n), s.Clients[:writingClients])
+		s.World.Trace("inject", "committed-outside: only readers reach "+n.Host)
+		for _, host := range hosts {
+			s.World.Fabric.Partition(n.Host, host)
+		}
+		s.apart()
+		for _, host := range hosts {
+			s.World.Fabric.Heal(n.Host, host)
+		}
+	})
 }

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/registry"
@@ -49,8 +51,9 @@ func disruptRegistries(s *Stage) {
 	}
 	var hosts []*world.Host
 	var urls []string
+	commits := newRequestTrap(kmsg.EndTxn)
 	for _, name := range []string{"r1", "r2"} {
-		hosts = append(hosts, s.World.AddHost(name, func(ctx context.Context, on world.Seams) error { return runRegistry(ctx, on, seeds) }))
+		hosts = append(hosts, commits.addHost(s.World, name, func(ctx context.Context, on world.Seams) error { return runRegistry(ctx, on, seeds) }))
 		urls = append(urls, fmt.Sprintf("http://%s:%d", name, registryPort))
 	}
 	user := &registrar{urls: urls, seed: s.Rand.Uint64(), texts: map[int32]string{}}
@@ -62,7 +65,11 @@ func disruptRegistries(s *Stage) {
 		}
 	}
 	for s.next(s.between(4*time.Second, 12*time.Second)) {
-		disruptHost(s, OneOf(s.Rand, hosts...))
+		if s.Rand.IntN(3) == 0 {
+			commits.pauseNext(s, s.between(7*time.Second, 12*time.Second)) // until the other instance has fenced it
+		} else {
+			disruptHost(s, OneOf(s.Rand, hosts...))
+		}
 	}
 	for _, h := range append([]*world.Host{desk}, hosts...) {
 		if err := h.Stop(2 * time.Minute); err != nil {

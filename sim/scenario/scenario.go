@@ -178,7 +178,7 @@ func Clusters() []Scenario {
 	return []Scenario{
 		cluster(), seldom(), leaderIsolated(), controllerMinority(), splitBrain(), asymmetric(), slowFollower(), deafVoter(), syncStalls(), rollingKills(), powerLossAll(),
 		pauseLeader(), pauseController(), clockJumps(), topicDeletion(), uncleanAllowed(), uncleanForbidden(), diskLost(), bitRotOneReplica(),
-		restartBehind(), shorterLeads(), quickUnclean(), missedElection(), joinsBelow(), latestGoesBack(), emptiedBeforeJoin(), emptiedUnderItsName(), joinsUnconfirmed(), eligibleNoMore(), acknowledgesAlone(),
+		restartBehind(), shorterLeads(), quickUnclean(), missedElection(), lateDivergence(), joinsBelow(), latestGoesBack(), emptiedBeforeJoin(), emptiedUnderItsName(), joinsUnconfirmed(), eligibleNoMore(), acknowledgesAlone(),
 		consumerGroups(), groupMigration(), groupLifecycles(), groupProtocols(),
 		lastStanding(), pausedMajority(), rottenLeads(),
 		directoryFails(), growth(), worlds(), replicasMove(), recordsDeleted(),

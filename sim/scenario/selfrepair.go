@@ -195,6 +195,9 @@ func (r *run) repaired() error {
 	for until := r.recorder.Now() + int64(repairMax); len(rotten) > 0; r.world.Sleep(repairPoll, nil) {
 		var left int64
 		for _, c := range rotten {
+			if t := r.newestImage().TopicByName(c.topic); t != nil && !t.Partition(c.partition).HasReplica(c.node) {
+				continue // a stray copy is not repaired
+			}
 			_, corrupt := validBatches(r.world.Node(c.node), c.partitionKey)
 			left += corrupt
 		}

@@ -58,7 +58,8 @@ func limits() []limit {
 		{names: "*.id.expiration.ms offsets.retention.minutes transaction.max.timeout.ms delegation.token.*time.ms", least: 1 << 30, most: unlimited},
 
 		// Beyond these ranges, a run takes too much CPU time or memory.
-		{names: "*num.partitions moldau.shards log.cleaner.threads", least: 1, most: 3},
+		{names: "*num.partitions moldau.shards", least: 1, most: 3},
+		{names: "log.cleaner.threads", least: 1, most: 2}, // an update may only double it, also when it undoes a change
 		{names: "flush.ms", most: unlimited},
 		{names: "*.interval.ms log.cleaner.backoff.ms", least: 400, most: unlimited},
 	}

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/sim/internal/truth"
@@ -27,7 +28,12 @@ const (
 	suspectEvery = 500 * time.Millisecond
 	replicaEvery = 4 * time.Second  // for the other moments of package truth
 	syncEvery    = 12 * time.Second // for the syncs of one kind of file
+	removalEvery = 2 * time.Second
 )
+
+// removal is the moment after the removal of a segment. It can survive a crash that loses an earlier
+// change of the directory.
+const removal = "removal of a segment"
 
 // delayMax is the longest delay of a trial after a sync. It lets the trial hit the following writes.
 const delayMax = 2 * time.Millisecond
@@ -72,7 +78,7 @@ func New(cfg Config) *Trials {
 	return &Trials{cfg: cfg, moments: make(chan moment, 4), due: map[string]time.Time{}}
 }
 
-// Watch observes the syncs of a process that is starting.
+// Watch observes the syncs and the removals of a process that is starting.
 func (t *Trials) Watch(n *world.Node) {
 	if t == nil {
 		return
@@ -82,6 +88,12 @@ func (t *Trials) Watch(n *world.Node) {
 		if !strings.Contains(name, "__cluster_metadata") {
 			t.offer(n.ID, "sync of "+strings.Trim(path.Base(name), "0123456789-"), syncEvery, delayMax)
 		}
+	})
+	n.Disk.Peek().OnCall(func(c memfs.Call) error {
+		if c.Op == memfs.OpRemove && path.Ext(c.Name) == seglog.LogSuffix {
+			t.offer(n.ID, removal, removalEvery, 0)
+		}
+		return nil
 	})
 }
 
@@ -138,7 +150,7 @@ func (t *Trials) applies(n *world.Node) bool {
 // try executes one trial. Half of the crashes lose all unsynced data, and the others a random part.
 func (t *Trials) try(m moment) {
 	n, crash := t.cfg.World.Node(m.node), t.cfg.Lossy
-	if m.kind != truth.Suspect && m.seed%2 == 0 {
+	if m.kind == removal || m.kind != truth.Suspect && m.seed%2 == 0 {
 		crash = rand.NewPCG(m.seed, 0)
 	}
 	claims := t.cfg.Ledger.Claims(n.ID)
