@@ -19,3 +19,19 @@ func (h *Header) putWhole(b []byte) {
 	h.CRC = checksum(b)
 	h.put(b)
 }
+
+// FindRecordsEnd is like RecordsEnd for the complete batch b, which may be compressed or sealed.
+func FindRecordsEnd(h Header, b []byte) (int64, error) {
+	if h.Count-1 == h.LastOffsetDelta { // the cleaner has not changed the batch, which may be malformed
+		return h.NextOffset(), nil
+	}
+	if h.IsSealed() {
+		_, end, err := SealedPrefix(h, b)
+		return end, err
+	}
+	body, err := NewCodecs(Limits{}).Body(h, b)
+	if err != nil {
+		return 0, err
+	}
+	return RecordsEnd(h, body)
+}

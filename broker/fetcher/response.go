@@ -255,7 +255,7 @@ func parse(records []byte, sentFetch int64) (batches []seglog.Batch, used int, e
 		b, err := seglog.ReadBatch(&header, bytes)
 		if err == nil && b.BaseOffset < sentFetch {
 			mark.Hit("fetcher.batch-overlaps-log")
-			b.RecordsEnd, err = recordsEnd(&header, bytes)
+			b.RecordsEnd, err = batch.FindRecordsEnd(header, bytes)
 		}
 		if err != nil {
 			return nil, 0, err
@@ -265,21 +265,4 @@ func parse(records []byte, sentFetch int64) (batches []seglog.Batch, used int, e
 		rest = after
 	}
 	return batches, used, nil
-}
-
-// recordsEnd returns the offset after the last record of a batch, or the base offset if the batch
-// is empty.
-func recordsEnd(h *batch.Header, b []byte) (int64, error) {
-	if h.Count-1 == h.LastOffsetDelta { // the cleaner has not changed the batch, which may be malformed
-		return h.NextOffset(), nil
-	}
-	if h.IsSealed() {
-		_, end, err := batch.SealedPrefix(*h, b)
-		return end, err
-	}
-	body, err := batch.NewCodecs(batch.Limits{}).Body(*h, b)
-	if err != nil {
-		return 0, err
-	}
-	return batch.RecordsEnd(*h, body)
 }

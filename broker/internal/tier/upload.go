@@ -3,6 +3,7 @@ package tier
 import (
 	"fmt"
 
+	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/shard"
@@ -115,6 +116,12 @@ func (j *job) addChunk(b *format.Builder, from, upTo int64, limit int, atLeastOn
 	chunk := make([]byte, ext.Len)
 	n, err := ext.File.ReadAt(chunk, ext.Off)
 	if n == len(chunk) {
+		err = nil
+		if b.Bytes() == 0 && len(j.manifest.Refs) > 0 {
+			chunk, err = startAt(chunk, from)
+		}
+	}
+	if err == nil {
 		err = b.Add(chunk, j.state.LeaderEpoch)
 	}
 	switch {
@@ -124,6 +131,29 @@ func (j *job) addChunk(b *format.Builder, from, upTo int64, limit int, atLeastOn
 		j.p.h.Verify(plan) // starts a repair if the segment is corrupt
 		return nil, fmt.Errorf("cannot read the log at offset %d: %w", from, err)
 	}
+	return chunk, nil
+}
+
+// startAt makes a chunk continue the objects that end at from. The log may have been compacted
+// differently from the one that they came from, so that its first batch was extended beyond from.
+// An empty batch then covers the rest (ADR 0030).
+func startAt(chunk []byte, from int64) ([]byte, error) {
+	h, first, _, err := batch.Next(chunk)
+	if err != nil || h.BaseOffset >= from || h.LastOffset() < from {
+		return chunk, err
+	}
+	if err := batch.CheckCRC(first); err != nil {
+		return nil, err
+	}
+	end, err := batch.FindRecordsEnd(h, first)
+	if err != nil {
+		return nil, err
+	}
+	if end > from {
+		return nil, fmt.Errorf("the objects end within the records of %s", h.String())
+	}
+	chunk = chunk[len(first)-batch.HeaderSize:]
+	batch.PutEmpty(chunk, from, h.LastOffset(), h.LeaderEpoch)
 	return chunk, nil
 }
 
