@@ -57,7 +57,7 @@ type groupCheck struct {
 // newEras returns the times at which the group was legitimately reset.
 func (g *groupCheck) newEras() (eras []int64) {
 	for _, event := range g.events {
-		if event.Kind == history.EventGroupReset && event.Name == g.name {
+		if (event.Kind == history.EventGroupReset || event.Kind == history.EventGroupGone) && event.Name == g.name {
 			eras = append(eras, event.At)
 		}
 	}

@@ -87,6 +87,7 @@ const (
 	// before its first event. The skew changes linearly between events and is constant after the
 	// last event. A jump is two events with the same time.
 	EventClock      EventKind = "clock"
+	EventGroupGone  EventKind = "group-gone"  // the group Name was deleted, so its generations start again
 	EventGroupReset EventKind = "group-reset" // the group Name was legitimately reset
 	EventHealed     EventKind = "healed"      // all faults have ended; Clients must make progress within DeadlineNs
 	EventCleanStop  EventKind = "clean-stop"  // Left lists the resources that remained after the node shut down

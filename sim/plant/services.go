@@ -18,7 +18,7 @@ func services() []Plant {
 			},
 		},
 		{
-			Name: "schema-told-before-commit", Scenario: "registries", By: by,
+			Name: "schema-told-before-commit", Scenario: "registries", Conditions: "faults=none", Duration: 40 * time.Second, By: by,
 			About: "a schema is acknowledged although its transaction was not committed, and it is not read back",
 			Edits: []Edit{
 				{"registry/writer.go", "err = errors.Join(err, w.client.EndTransaction(ctx, kgo.TransactionEndTry(err == nil)))", "_ = w.client.EndTransaction(ctx, kgo.TransactionEndTry(err == nil))"},

@@ -1,5 +1,7 @@
 package plant
 
+import "time"
+
 // processors returns the bugs in the Streams runtime and in the fencing of its instances.
 func processors() []Plant {
 	by := []string{"liveness"} // this checker evaluates leftovers, which include wrong counts
@@ -25,7 +27,7 @@ func processors() []Plant {
 			Edits: []Edit{{"streams/changelog.go", "x.r.stores[l.spec.Name], messages, next)", "x.r.stores[l.spec.Name], messages[:max(0, len(messages)-5)], next)"}},
 		},
 		{
-			Name: "zombies-not-fenced", Scenario: "streams", By: by,
+			Name: "zombies-not-fenced", Scenario: "streams", Conditions: "faults=none", Duration: 45 * time.Second, By: by,
 			About: "an expired instance continues, and its group accepts offsets for work that other instances redo",
 			Edits: []Edit{
 				{"broker/group/internal/classic/lifecycle.go", "\tmb, code := g.check(c.MemberID, c.InstanceID)\n", "\tif c.Transactional {\n\t\treturn nil, kafka.ErrNone\n\t}\n\tmb, code := g.check(c.MemberID, c.InstanceID)\n"},

@@ -4,11 +4,13 @@ import (
 	"errors"
 	"path"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/moldau/moldau/broker/cleaner"
 	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/group"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
@@ -78,6 +80,10 @@ func (r *run) checkEvent(n *world.Node, e event.Event) {
 	switch e := e.(type) {
 	case replica.AnswerRefused:
 		r.ledger.Rejected(n.ID, e.Topic, e.Partition, e.Reason)
+	case group.GroupDeleted:
+		if strings.HasSuffix(e.Reason, "has no offsets") { // clients record their own deletions
+			r.recorder.Event(history.Event{Kind: history.EventGroupGone, Node: n.ID, Name: e.Group})
+		}
 	case shard.ReplicaNotOpened:
 		if errors.Is(e.Err, logdir.ErrOffline) { // directoryGone has found no copy of a new replica
 			r.partitionEvent(history.EventOffline, n.ID, partitionKey{e.Topic, e.ID.Partition})

@@ -65,7 +65,7 @@ func disruptRegistries(s *Stage) {
 		}
 	}
 	for s.next(s.between(4*time.Second, 12*time.Second)) {
-		if s.Rand.IntN(3) == 0 {
+		if s.Rand.IntN(2) == 0 {
 			commits.pauseNext(s, s.between(7*time.Second, 12*time.Second)) // until the other instance has fenced it
 		} else {
 			disruptHost(s, OneOf(s.Rand, hosts...))
