@@ -156,7 +156,7 @@ func (c *consumer) read() {
 		if c.Sessions {
 			results = c.fetcher.sessionFetch(l, groups[i], c.limits(), c.session(l.node))
 		} else {
-			results, _ = c.fetcher.fetch(l, groups[i], c.limits(), nil)
+			results, _ = c.fetcher.fetch(l, c.fetcher.rotated(groups[i]), c.limits(), nil)
 		}
 		c.fetcher.advance(results)
 	}

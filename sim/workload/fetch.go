@@ -144,6 +144,13 @@ func (f *fetcher) request(o fetchLimits) *kmsg.FetchRequest {
 	return req
 }
 
+// rotated starts a list of cursors at a random one. Without a session, the client must change their order, as
+// Kafka's consumer does, or else the first partition can fill every response.
+func (f *fetcher) rotated(cursors []*cursor) []*cursor {
+	first := f.env.Rand.IntN(len(cursors))
+	return slices.Concat(cursors[first:], cursors[:first])
+}
+
 func (f *fetcher) opOf(at *cursor, node int32, travel int64, epoch int32, o fetchLimits) *history.Op {
 	return &history.Op{
 		Request: travel, Client: f.env.Name, Node: node, Kind: history.KindFetch, Topic: at.topic.Text(), Partition: at.number,

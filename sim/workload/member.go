@@ -168,7 +168,7 @@ func (m *member) read() {
 		if l.isDead() || m.env.stopping() {
 			continue
 		}
-		results, _ := m.fetcher.fetch(l, groups[i], fetchLimits{
+		results, _ := m.fetcher.fetch(l, m.fetcher.rotated(groups[i]), fetchLimits{
 			minBytes: 1, maxBytes: memberFetchBytes, partBytes: memberFetchBytes, maxWait: min(memberFetchWait, m.Every), poll: true,
 		}, nil)
 		m.fetcher.advance(results)
