@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/internal/keyring"
 	"github.com/moldau/moldau/broker/internal/keystate"
 	"github.com/moldau/moldau/broker/internal/reseal"
@@ -77,8 +78,10 @@ func (b *Broker) startKeys(ctx context.Context) error {
 	running, cancel := context.WithCancel(context.Background())
 	s.running = running
 	s.wg.Go(func() {
-		<-b.stop
-		cancel()
+		defer cancel()
+		for b.cfg.Clock.Sleep(buffer.TrimEvery, b.stop) {
+			b.keys.Trim(b.cfg.Clock.Mono())
+		}
 	})
 	s.wg.Go(func() { s.keeper.Run(running) })
 	return nil

@@ -7,6 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/clock"
 )
 
 // Memory limits, in bytes.
@@ -55,6 +56,13 @@ func (p *buffers) put(b []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.kept.Put(b, keptMax)
+}
+
+// Trim frees the buffers that were not used since the last call, at most once in buffer.TrimEvery.
+func (k *Keys) Trim(now clock.Mono) {
+	k.buffers.mu.Lock()
+	defer k.buffers.mu.Unlock()
+	k.buffers.kept.Trim(now)
 }
 
 // Borrow returns n bytes for a response. The caller must pass them to Return.

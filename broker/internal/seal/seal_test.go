@@ -7,9 +7,12 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/clock/manual"
 )
 
@@ -210,4 +213,15 @@ func BenchmarkBatch(b *testing.B) {
 			k.Open(out, sealed, orders)
 		}
 	})
+}
+
+func TestIdleBuffersAreFreed(t *testing.T) {
+	k := NewKeys(nil)
+	k.Return(k.Borrow(1 << 20))
+	for i, want := range []int64{1 << 20, 0} {
+		k.Trim(clock.Mono(0).Add(time.Duration(i+1) * buffer.TrimEvery))
+		if got := k.buffers.kept.Size(); got < want || got > 2*want {
+			t.Errorf("%d bytes are kept after %d calls, want about %d", got, i+1, want)
+		}
+	}
 }

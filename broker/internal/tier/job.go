@@ -149,6 +149,9 @@ func (j *job) propose(next *metarecord.Root) error {
 		return err
 	}
 	j.p.proposed, j.p.committed, j.uploaded = nil, next.Sequence, len(j.ends) > 0
+	if next.Manifest != j.state.Root.Manifest {
+		j.s.catalog.Forget(j.state.Root)
+	}
 	return nil
 }
 

@@ -112,9 +112,23 @@ func (c *Catalog) finish(e *entry) {
 	e.bytes = e.bytes*decodedFactor + entryBytes
 	e.element, c.used = c.recent.PushBack(e), c.used+e.bytes
 	for c.used > c.capacity && c.recent.Len() > 1 {
-		oldest := c.recent.Remove(c.recent.Front()).(*entry)
-		delete(c.entries, oldest.name)
-		c.used -= oldest.bytes
+		c.evict(c.recent.Front().Value.(*entry))
+	}
+}
+
+// evict removes a loaded entry. The caller holds mu.
+func (c *Catalog) evict(e *entry) {
+	c.recent.Remove(e.element)
+	delete(c.entries, e.name)
+	c.used -= e.bytes
+}
+
+// Forget removes the manifest of a replaced root from the cache.
+func (c *Catalog) Forget(root *metarecord.Root) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e := c.entries[c.FullName(root, root.Manifest)]; e != nil && e.element != nil {
+		c.evict(e)
 	}
 }
 
