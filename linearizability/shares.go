@@ -137,8 +137,8 @@ func (r *run) shareLosses(group string, limit int16, lives map[shareKey]*shareLi
 			if a.ack == nil || a.acks != -1 || a.returned() > r.events[end].At-shareDrainNs {
 				continue
 			}
-			if p.final.start > max(a.offset, 0) || r.compacted(p, a, a.offset, r.h.End) && !slices.ContainsFunc(p.final.records, func(x history.Record) bool { return x.Value == a.sent.Value }) {
-				continue // the log no longer has the record
+			if p.final.start > max(a.offset, 0) || r.compacted(p, a, a.offset, r.h.End) && !p.keptEverywhere(a) {
+				continue // a leader may no longer have had the record
 			}
 			life := lives[shareKey{group, p, a.sent.Value}]
 			if life == nil {
@@ -158,6 +158,19 @@ func (r *run) shareLosses(group string, limit int16, lives map[shareKey]*shareLi
 			}
 		}
 	}
+}
+
+// keptEverywhere reports whether the final reads and the final scans of all replicas have a record. Replicas
+// compact independently.
+func (p *partition) keptEverywhere(a *appended) bool {
+	isRecord := func(x history.Record) bool { return x.Value == a.sent.Value }
+	kept := map[int32]bool{}
+	for _, op := range p.scans {
+		if op.Read.Final {
+			kept[op.Node] = kept[op.Node] || slices.ContainsFunc(op.Read.Records, isRecord)
+		}
+	}
+	return slices.ContainsFunc(p.final.records, isRecord) && !slices.ContainsFunc(p.scans, func(op *history.Op) bool { return op.Read.Final && !kept[op.Node] })
 }
 
 // shareUnseen returns the number of fetches with an unknown result that ran between two times.

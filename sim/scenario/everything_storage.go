@@ -195,9 +195,9 @@ func (c *combination) addRepair() {
 	c.addScript("rot", func(s *Stage) {
 		own := *s
 		own.Topics = s.Topics[:trimmedTopic]
-		own.rotted = func(n *world.Node, f partitionKey) {
+		own.rotted = func(b rottenBatch) {
 			rotted = true
-			s.rotted(n, f)
+			s.rotted(b)
 		}
 		rotAndCrash(&own, c.has("transactions") || c.has("mirroring")) // their clients accept gaps
 	})

@@ -117,6 +117,7 @@ type run struct {
 	recorder *workload.Recorder
 	world    *world.World
 	losses   *losses
+	rots     []rottenBatch
 	leads    *leadership
 	doubts   *doubts
 	ledger   *truth.Ledger

@@ -154,10 +154,10 @@ type Stage struct {
 
 	// expect requires that the metadata satisfies a condition when the clients have stopped.
 	expect      func(what string, holds func(*metaimage.Image) bool)
-	image       func() *metaimage.Image             // the most recent metadata that any node has
-	rotted      func(n *world.Node, f partitionKey) // see run.rotted
-	engine      func(seed uint64, episodes int)     // see run.exerciseEngine
-	forcedAbort func(producer int64, epoch int16)   // see truth.Ledger.ForcedAbort
+	image       func() *metaimage.Image           // the most recent metadata that any node has
+	rotted      func(rottenBatch)                 // see run.rotted
+	engine      func(seed uint64, episodes int)   // see run.exerciseEngine
+	forcedAbort func(producer int64, epoch int16) // see truth.Ledger.ForcedAbort
 	schedule    *replay.Schedule
 	track       *replay.Track // the source of Rand
 }

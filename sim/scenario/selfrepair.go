@@ -11,18 +11,11 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
-	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/world"
 )
 
-const (
-	// repairMax is the time after the clients have stopped by which all corruption must be repaired.
-	repairMax = 60 * time.Second
-	// repairPoll is the interval at which the run checks that.
-	repairPoll = time.Second
-	// baseOffsetBytes is the size of the first field of a batch.
-	baseOffsetBytes = 8
-)
+// baseOffsetBytes is the size of the first field of a batch.
+const baseOffsetBytes = 8
 
 // selfRepair corrupts the logs of all nodes, but at most one copy of any record. No operator acts.
 //
@@ -130,7 +123,9 @@ func (s *Stage) rot(n *world.Node, f partitionKey, sparse bool) {
 	}
 	defer file.Close()
 	s.World.Trace("inject", fmt.Sprintf("rot: %s %s, byte %d of the batch with offsets %d to %d", n.Host, b.file, at, b.BaseOffset, b.LastOffset()))
-	s.rotted(n, f)
+	b.raw = slices.Clone(b.raw)
+	copy(b.raw[at:], damage)
+	s.rotted(rottenBatch{replicaKey{n.ID, f}, b})
 	file.(memfs.Damager).Damage(damage, b.position+int64(at))
 }
 
@@ -178,33 +173,4 @@ func cover(batches []fileBatch, h *batch.Header) bool {
 		}
 	}
 	return next > h.LastOffset()
-}
-
-// rotted records corruption that the brokers must repair. It excuses no loss and no unclean election.
-func (r *run) rotted(n *world.Node, f partitionKey) {
-	r.losses.rot(replicaKey{n.ID, f})
-	r.ledger.Corrupted(f.name())
-	r.recordPartitionEvent(history.Event{Kind: history.EventDamage, Node: n.ID, Name: history.SparedCopies}, f)
-}
-
-// repaired waits until no rotten replica has a corrupt batch, and reports the remaining corruption to
-// the checkers. The final scan then requires these replicas to be complete and identical to the others,
-// which also covers their leader epochs.
-func (r *run) repaired() error {
-	rotten := r.losses.takeRotten()
-	for until := r.recorder.Now() + int64(repairMax); len(rotten) > 0; r.world.Sleep(repairPoll, nil) {
-		var left int64
-		for _, c := range rotten {
-			if t := r.newestImage().TopicByName(c.topic); t != nil && !t.Partition(c.partition).HasReplica(c.node) {
-				continue // a stray copy is not repaired
-			}
-			_, corrupt := validBatches(r.world.Node(c.node), c.partitionKey)
-			left += corrupt
-		}
-		if left == 0 || r.recorder.Now() >= until {
-			r.leftovers = append(r.leftovers, history.Leftover{What: "corrupt segments", Count: left})
-			break
-		}
-	}
-	return nil
 }

@@ -59,7 +59,8 @@ func limits() []limit {
 
 		// Beyond these ranges, a run takes too much CPU time or memory.
 		{names: "*num.partitions moldau.shards", least: 1, most: 3},
-		{names: "log.cleaner.threads", least: 1, most: 2}, // an update may only double it, also when it undoes a change
+		{names: "log.cleaner.threads", least: 1, most: 2},                        // an update may only double it, also when it undoes a change
+		{names: "segment.index.bytes", least: 100, most: unlimited, brief: true}, // else each batch of the internal topics has a segment
 		{names: "flush.ms", most: unlimited},
 		{names: "*.interval.ms log.cleaner.backoff.ms", least: 400, most: unlimited},
 	}
