@@ -387,7 +387,7 @@ func (w *worker) clean(x *candidate, now int64) {
 	case errors.Is(err, vfs.ErrNoSpace), errors.Is(err, seal.ErrKey):
 		mark.Hit("cleaner.no-space")
 		if x.state.retryLater(err, ended, took, w.backoff) {
-			c.cfg.Events.Emit(CleaningWaits{Topic: topic, Partition: partition, Err: err})
+			c.cfg.Events.Emit(CleaningWaits{Topic: topic, Partition: partition, Err: err, RetryIn: x.state.again.Sub(ended)})
 		}
 		return
 	case isCorrupt(err):

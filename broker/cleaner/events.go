@@ -1,6 +1,9 @@
 package cleaner
 
-import "log/slog"
+import (
+	"log/slog"
+	"time"
+)
 
 // LogCleaned reports that a log was compacted.
 type LogCleaned struct {
@@ -59,6 +62,8 @@ type CleaningWaits struct {
 	Topic     string
 	Partition int32
 	Err       error
+	// RetryIn is the time until the next attempt. It grows with the duration of the failed one.
+	RetryIn time.Duration
 }
 
 // Kind returns the name of the event.
@@ -69,5 +74,7 @@ func (CleaningWaits) Level() slog.Level { return slog.LevelWarn }
 
 // Attrs returns the event's attributes.
 func (e CleaningWaits) Attrs() []slog.Attr {
-	return []slog.Attr{slog.String("topic", e.Topic), slog.Int("partition", int(e.Partition)), slog.Any("error", e.Err)}
+	return []slog.Attr{
+		slog.String("topic", e.Topic), slog.Int("partition", int(e.Partition)), slog.Int64("retry-ms", e.RetryIn.Milliseconds()), slog.Any("error", e.Err),
+	}
 }

@@ -90,7 +90,10 @@ func (r *run) checkEvent(n *world.Node, e event.Event) {
 		}
 	case shard.StrayReplica:
 		r.surveyor.noteStray(n, e)
+	case cleaner.CleaningWaits:
+		r.surveyor.retries.Store(replicaKey{n.ID, partitionKey{e.Topic, e.Partition}}, e.RetryIn)
 	case cleaner.LogCleaned:
+		r.surveyor.retries.Delete(replicaKey{n.ID, partitionKey{e.Topic, e.Partition}})
 		r.ledger.Cleaned(n.ID, n.Disk.Peek(), truth.Pass{
 			TopicID: e.TopicID, Partition: e.Partition, Dir: e.Dir, End: e.End, Partial: e.Tail, NowMs: e.NowMs, DeleteRetentionMs: e.DeleteRetentionMs, Held: e.Away,
 		})

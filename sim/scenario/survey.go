@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
@@ -29,6 +30,7 @@ type surveyor struct {
 	keys     *secrets.Checker                   // nil without encryption
 	highest  atomic.Pointer[map[string]float64] // see watchTimers
 	strays   sync.Map                           // by stray
+	retries  sync.Map                           // the pause after a failed cleaning, by replicaKey
 
 	// The state of the current survey.
 	img    *metaimage.Image
@@ -119,6 +121,9 @@ func (s *surveyor) replica(n *world.Node, id probe.Partition, p *metaimage.Parti
 	log.Settings = s.settings(n, metaimage.Resource{Type: metaimage.ResourceTopic, Name: id.Topic})
 	log.InSync, log.Moved = p.InISR(n.ID), len(p.Adding)+len(p.Removing) > 0 && len(p.ISR) == len(p.Replicas)
 	log.Cleanable = s.img.Level() >= metaimage.LevelCompaction
+	if pause, waits := s.retries.Load(replicaKey{n.ID, partitionKey{id.Topic, id.Index}}); waits {
+		log.CleanerRetryMs = float64(pause.(time.Duration).Milliseconds())
+	}
 	if dir != "" {
 		log.Segments = s.files(n, path.Join(dir, name), id, log.Settings)
 	}

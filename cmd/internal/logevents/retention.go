@@ -59,8 +59,8 @@ func retentionEvents() []Event {
 		{
 			Name:    "log-cleaning-waits",
 			Level:   "WARN",
-			Meaning: "A log cannot be compacted because the disk is too full or an encryption key is missing. The log cleaner retries automatically.",
-			Attrs:   []Attr{{Key: "topic"}, {Key: "partition"}, {Key: "error"}},
+			Meaning: "A log cannot be compacted because the disk is too full or an encryption key is missing. The log cleaner retries after `retry-ms`, which is at least ten times the duration of the failed attempt.",
+			Attrs:   []Attr{{Key: "topic"}, {Key: "partition"}, {Key: "retry-ms"}, {Key: "error"}},
 			Action:  "Free space in the log directory, or run `moldau keys status`.",
 		},
 		{

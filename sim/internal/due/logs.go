@@ -42,7 +42,9 @@ type Log struct {
 	// Cleanable is set if the cluster level allows compaction. CleanedTo is the end of the latest pass.
 	Cleanable bool
 	CleanedTo int64
-	Producers []Producer
+	// CleanerRetryMs is the pause after a pass that has found no space.
+	CleanerRetryMs float64
+	Producers      []Producer
 	// Remote is nil unless the metadata has a root for the log.
 	Remote *Remote
 }
@@ -68,7 +70,7 @@ func (t *Tasks) Log(l *Log, c Clock) {
 	}
 	if l.Cleanable && set.Policy("compact") && set.enabled("log.cleaner.enable") && set.Number("log.cleaner.threads") > 0 {
 		from := l.firstDirty()
-		pause := set.Number("log.cleaner.backoff.ms") + set.paced(queuedBytes, "log.cleaner.io.max.bytes.per.second")
+		pause := max(set.Number("log.cleaner.backoff.ms"), l.CleanerRetryMs) + set.paced(queuedBytes, "log.cleaner.io.max.bytes.per.second")
 		t.add(Compaction, pause+l.compactionWait(from, c), "%s must compact offset %d, and its latest pass has ended at %d", l.Name, from, l.CleanedTo)
 	}
 	switch {
