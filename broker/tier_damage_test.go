@@ -32,6 +32,30 @@ func TestTierDoesNotUploadACorruptSegment(t *testing.T) {
 	}
 }
 
+func TestTierDoesNotUploadACorruptLeaderEpoch(t *testing.T) {
+	w := newTierWorld(t)
+	w.fill()
+	w.restart() // starts a new leader epoch
+	w.awaitOffset(replica.TimestampLatest, 65)
+	w.bucket.fail(simstore.ErrUnavailable)
+	w.write(65, 85)
+	w.eventually("the outage", func() bool { return w.nodes[1].events.has("store-unavailable") })
+	if err := change(w.disks[1], "data/t-0/00000000000000000070.log", func(f vfs.File, _ int64) error {
+		const leaderEpochAt = 12
+		_, err := f.WriteAt(make([]byte, 4), leaderEpochAt)
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	w.bucket.inject(nil)
+	w.eventually("an upload or the corruption", func() bool {
+		return len(w.bucket.objects("-70.data")) > 0 || w.nodes[1].events.has("corruption-found")
+	})
+	if got := w.bucket.objects("-70.data"); len(got) > 0 {
+		t.Errorf("the corrupt segment was uploaded as %s", got)
+	}
+}
+
 // The only replica loses records that were not uploaded. After its unclean election, the records on
 // both sides of the gap are readable.
 func TestTierBridgesLostRecords(t *testing.T) {

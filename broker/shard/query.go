@@ -43,8 +43,9 @@ type Query struct {
 	EpochEnd replica.EpochEnd
 	LogStart int64 // QueryDelete: the low watermark
 	Status   replica.Status
-	// Producers is the result of QueryProducers.
+	// Producers and Epochs are the result of QueryProducers.
 	Producers seglog.ProducerCopy
+	Epochs    []seglog.EpochStart
 
 	done  chan struct{}
 	token uint64 // QueryDelete: the token of its Ack; 0 once it is complete
@@ -87,7 +88,7 @@ func (q *Query) on(s *Shard) {
 	case QueryStatus:
 		q.Status = h.machine.Status()
 	case QueryProducers:
-		if q.Producers = h.machine.Producers(); !h.machine.Status().Leader {
+		if q.Producers, q.Epochs = h.machine.Producers(), h.machine.Epochs(); !h.machine.Status().Leader {
 			q.Code = kafka.ErrNotLeaderOrFollower
 		}
 	case QueryDelete:

@@ -20,19 +20,20 @@ import (
 func (v *survey) rebuild() error {
 	root := v.state.Root
 	var producers []seglog.ProducerEntry
+	var local seglog.EpochCache
 	if v.state.Leading {
 		q := shard.Query{Handle: v.p.h, Kind: shard.QueryProducers}
 		if !q.Do() {
 			return errOutdated
 		}
-		producers = q.Producers.Entries()
+		producers, local = q.Producers.Entries(), seglog.NewEpochCache(q.Epochs)
 	}
 	if err := v.setAside(); err != nil {
 		return err
 	}
 	v.start = root.Start
 	for _, p := range v.pieces {
-		if err := v.addPiece(p, producers); err != nil {
+		if err := v.addPiece(p, producers, local); err != nil {
 			return err
 		}
 	}
@@ -56,7 +57,7 @@ func (v *survey) rebuild() error {
 	return err
 }
 
-func (v *survey) addPiece(p policy.Piece, producers []seglog.ProducerEntry) error {
+func (v *survey) addPiece(p policy.Piece, producers []seglog.ProducerEntry, local seglog.EpochCache) error {
 	switch {
 	case v.lost(p) && len(v.manifest.Refs) == 0:
 		v.start = p.To
@@ -73,7 +74,7 @@ func (v *survey) addPiece(p policy.Piece, producers []seglog.ProducerEntry) erro
 		return errOutdated
 	}
 	for from := p.From; from < p.To; {
-		ref, err := v.uploadObject(from, p.To, producers)
+		ref, err := v.uploadObject(from, p.To, producers, local)
 		if err != nil {
 			return err
 		}

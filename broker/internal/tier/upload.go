@@ -5,6 +5,7 @@ import (
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/internal/tier/format"
+	"github.com/moldau/moldau/broker/internal/tier/policy"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/internal/simhook/bound"
@@ -49,7 +50,7 @@ func (j *job) upload() error {
 	}
 	producers := q.Producers.Entries()
 	for ends, objects, bytes := j.ends, 0, int64(0); len(ends) > 0 && objects < bound.Of("tier.commit-objects", commitObjectsMax, 1, 2) && bytes < j.s.tuning.ObjectBytes; objects++ {
-		ref, err := j.uploadObject(next, ends[0], producers)
+		ref, err := j.uploadObject(next, ends[0], producers, seglog.NewEpochCache(q.Epochs))
 		if err != nil {
 			return err
 		}
@@ -61,7 +62,7 @@ func (j *job) upload() error {
 }
 
 // uploadObject writes one object that starts with the batch at from and ends at or below upTo.
-func (j *job) uploadObject(from, upTo int64, producers []seglog.ProducerEntry) (*format.Ref, error) {
+func (j *job) uploadObject(from, upTo int64, producers []seglog.ProducerEntry, epochs seglog.EpochCache) (*format.Ref, error) {
 	var b format.Builder
 	large := false
 	for next := from; next < upTo; next = b.End() {
@@ -83,11 +84,33 @@ func (j *job) uploadObject(from, upTo int64, producers []seglog.ProducerEntry) (
 	if n := len(j.manifest.Refs); b.Bytes() == 0 || b.Start() > from || n > 0 && b.Start() != j.manifest.Refs[n-1].End {
 		return nil, fmt.Errorf("the log has no batch that starts at offset %d: %w", from, errOutdated)
 	}
+	if at, found := wrongEpoch(&b, from, epochs); found {
+		j.p.h.Partition().Suspect(at) // starts a repair
+		return nil, fmt.Errorf("cannot read the log at offset %d: the batch's leader epoch differs from the log's", at)
+	}
 	aborted, err := j.p.h.Partition().AbortedTransactions(from, b.End())
 	if err != nil {
 		return nil, err
 	}
 	return j.appendObject(&b, aborted, seglog.ProducersBelow(producers, b.End()))
+}
+
+// wrongEpoch returns an offset, from the given one on, at which an object has another leader epoch than the
+// log. No checksum covers that field, and an object is never repaired.
+func wrongEpoch(b *format.Builder, from int64, epochs seglog.EpochCache) (offset int64, found bool) {
+	runs := policy.EpochsIn(b.Epochs(), from, b.End())
+	for i, run := range runs {
+		end := b.End()
+		if i+1 < len(runs) {
+			end = runs[i+1].Offset
+		}
+		for _, at := range []int64{run.Offset, end - 1} {
+			if want := epochs.EpochOf(at); want >= 0 && want != run.Epoch {
+				return at, true
+			}
+		}
+	}
+	return 0, false
 }
 
 func (s *Service) takeLargeSlot() bool {
