@@ -95,7 +95,7 @@ func (r *run) shareRedelivery(key shareKey, life *shareLife) {
 func (r *run) shareHolders(key shareKey, life *shareLife) {
 	for _, a := range life.acks {
 		own := slices.IndexFunc(life.fetches, func(f shareStep) bool { return f.op.ID == a.Fetch })
-		if !a.op.OK() || own < 0 || life.mayBeComplete(a) {
+		if !a.op.OK() || own < 0 || life.mayBeComplete(a) || key.part.mayBeDeleted(a) {
 			continue
 		}
 		from := life.fetches[own].op
@@ -113,6 +113,15 @@ func (r *run) shareHolders(key shareKey, life *shareLife) {
 func (life *shareLife) mayBeComplete(a shareStep) bool {
 	return slices.ContainsFunc(life.acks, func(o shareStep) bool { return o.op != a.op && o.Ack.Completes() && o.op.Invoke <= a.op.Return }) ||
 		slices.ContainsFunc(life.fetches, func(f shareStep) bool { return f.Count >= a.op.Share.Limit-1 && f.op.Invoke <= a.op.Return })
+}
+
+// mayBeDeleted reports whether the log start offset may have passed a record before its acknowledgement
+// returned. That is ruled out only by a later operation that shows a lower start.
+func (p *partition) mayBeDeleted(a shareStep) bool {
+	return p.final.start > a.Offset && !slices.ContainsFunc(p.all(), func(op *history.Op) bool {
+		start := logStart(op)
+		return op.Invoke >= a.op.Return && start != history.Unknown && start <= a.Offset
+	})
 }
 
 // shareFetchedAgain reports whether the member of an acknowledgement sent a fetch with an unknown

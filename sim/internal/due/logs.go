@@ -42,6 +42,8 @@ type Log struct {
 	// Cleanable is set if the cluster level allows compaction. CleanedTo is the end of the latest pass.
 	Cleanable bool
 	CleanedTo int64
+	// CompactedTo is the highest end of any replica's pass.
+	CompactedTo int64
 	// CleanerRetryMs is the pause after a pass that has found no space.
 	CleanerRetryMs float64
 	Producers      []Producer

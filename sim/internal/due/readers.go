@@ -157,9 +157,10 @@ func (t *Tasks) Readers(r *Readers, key history.TopicPartition, l *Log, now int6
 	}
 }
 
-// stores reports whether compaction has left the record at an offset.
+// stores reports whether compaction has left the record at an offset. That is unknown if the log is no
+// longer compacted, because its records are not scanned then.
 func (l *Log) stores(offset int64) bool {
-	return !l.Settings.Policy("compact") || slices.ContainsFunc(l.Segments, func(s Segment) bool {
+	return !l.Settings.Policy("compact") && offset >= l.CompactedTo || slices.ContainsFunc(l.Segments, func(s Segment) bool {
 		return slices.ContainsFunc(s.Records, func(r Record) bool { return r.Offset == offset })
 	})
 }

@@ -109,6 +109,8 @@ type partition struct {
 	replicas []*replica // the latest incarnation on each node
 	reported map[string]bool
 
+	compactedTo int64 // the highest end of any replica's pass
+
 	synced, compacted, mirrored bool
 	transactional               bool
 	opaque                      bool // the records of some batch are unknown

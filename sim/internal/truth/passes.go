@@ -55,6 +55,7 @@ func (l *Ledger) Cleaned(node int32, disk vfs.FS, pass Pass) {
 	for _, p := range l.partitions {
 		if x := p.replicaOn(node); x != nil && !x.closed && p.TopicID == pass.TopicID && p.Index == pass.Partition {
 			r, x.cleanedTo = x, pass.End
+			p.compactedTo = max(p.compactedTo, pass.End)
 		}
 	}
 	l.mu.Unlock()
