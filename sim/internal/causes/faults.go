@@ -205,9 +205,10 @@ func nodeStalled(f *failure) bool { return f.affected(f.node, f.sent-settle, sta
 
 func nodeDiskFailed(f *failure) bool { return f.affected(f.node, f.sent-settle, diskFailed) }
 
-// exiting holds if a disk call of the process has failed, and the process ends soon. It closes its listeners first.
+// exiting holds if a disk call of the process has failed, and the process ends soon. It closes its listeners first,
+// and then waits for its jobs, which may be paused.
 func exiting(f *failure) bool {
-	return nodeDiskFailed(f) && f.next("end", f.node, f.sent) <= f.at+recovery
+	return nodeDiskFailed(f) && f.next("end", f.node, f.sent) <= f.at+2*recovery
 }
 
 // replicaCorrupted holds if a fault has changed a file of this node's replica.
