@@ -208,7 +208,8 @@ func nodeDiskFailed(f *failure) bool { return f.affected(f.node, f.sent-settle, 
 // exiting holds if a disk call of the process has failed, and the process ends soon. It closes its listeners first,
 // and then waits for its jobs, which may be paused.
 func exiting(f *failure) bool {
-	return nodeDiskFailed(f) && f.next("end", f.node, f.sent) <= f.at+2*recovery
+	end := f.next("end", f.node, f.sent)
+	return nodeDiskFailed(f) && (end <= f.at+recovery || end <= f.at+2*recovery && nodeStalled(f))
 }
 
 // replicaCorrupted holds if a fault has changed a file of this node's replica.
