@@ -244,6 +244,11 @@ func storeReadFailed(f *failure) bool {
 	return f.found(storeFailed, f.sent-recovery, func(e effect) bool { return e.node == f.node && strings.HasPrefix(e.target, "get") })
 }
 
+// ringPending holds if a fault has kept the node from opening a new key ring, which it does soon.
+func ringPending(f *failure) bool {
+	return peersFailed(f) && f.next("key-ring-in-use", f.node, f.sent) <= f.at+recovery
+}
+
 // keyUnavailable holds if the node's process has failed to get an encryption key.
 func keyUnavailable(f *failure) bool {
 	return slices.ContainsFunc(f.events["encryption-key-unavailable"], func(l line) bool {
