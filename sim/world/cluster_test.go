@@ -1,6 +1,7 @@
 package world_test
 
 import (
+	"io"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -140,9 +141,12 @@ func TestIsolatedNodeDisconnectsClients(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			if _, err := c.Write(kmsg.NewRequestFormatter().AppendRequest(nil, kmsg.NewPtrMetadataRequest(), 1)); err != nil { // ends the handshake
+				t.Fatal(err)
+			}
 			over := make(chan error, 1)
 			go func() {
-				_, err := c.Read(make([]byte, 1))
+				_, err := io.Copy(io.Discard, c)
 				over <- err
 			}()
 			ended = append(ended, over)
