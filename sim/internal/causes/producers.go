@@ -122,7 +122,19 @@ func epochEnded(f *failure) bool {
 	}
 	return f.since(grant.sent, f.byTxn[f.txn], func(x *exchange) bool {
 		return x != grant && (x.key == kmsg.InitProducerID || x.key == kmsg.EndTxn && x.version >= endTxnBumps && producerIn(x.asked) == own)
-	}) || f.timedOutSince(grant.sent) || f.elapsed(grant.sent, f.least(math.MaxInt32, "transactional.id.expiration.ms"))
+	}) || f.timedOutSince(grant.sent) || f.elapsed(f.firstAttempt(grant), f.least(math.MaxInt32, "transactional.id.expiration.ms"))
+}
+
+// firstAttempt returns when a request of a transactional producer was first sent. A retry that finds its work
+// done does not postpone the expiry of the ID.
+func (f *failure) firstAttempt(grant *exchange) time.Duration {
+	first := grant.sent
+	for _, x := range f.byTxn[f.txn] {
+		if x.key == grant.key && producerIn(x.asked) == producerIn(grant.asked) && producerIn(x.asked).id >= 0 {
+			first = min(first, x.sent)
+		}
+	}
+	return first
 }
 
 // uninitialized holds if no producer has initialized the transactional ID.
