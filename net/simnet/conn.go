@@ -28,6 +28,8 @@ const (
 	// trickleBytesMax is the maximum number of bytes that arrive together over a link with limited
 	// bandwidth.
 	trickleBytesMax = 8 << 10
+	// keepAliveTime is the interval between the keep-alive probes of a real socket.
+	keepAliveTime = 15 * time.Second
 )
 
 // pair is a connection.
@@ -117,7 +119,7 @@ func (c *conn) read(p []byte) (int, error) {
 		case c.in.finSent && c.in.arrived(c.in.fin, now):
 			return 0, io.EOF
 		}
-		f.wait(&c.in.reader, c.in.next())
+		f.wait(&c.in.reader, c.probe(now))
 	}
 }
 

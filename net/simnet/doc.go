@@ -16,12 +16,13 @@
 //   - Each connection is delayed independently, so connections can overtake each other.
 //   - Bytes that are in flight when a link is cut arrive some time after it heals.
 //   - After a reset, the peer can still read the bytes that arrived before it.
+//   - A reader that waits for a host that has restarted gets a reset after a keep-alive probe.
 //   - SendFile reads the file when the link accepts the bytes, so a concurrent truncation or
 //     overwrite is visible.
 //
 // A host is a name without a colon. 127.0.0.1 and localhost mean the host itself, and have no
 // faults. The package does not model packets, IP addresses, name resolution, or kernel timeouts
-// other than the connect timeout.
+// other than the connect timeout. In particular, unanswered probes do not end a connection.
 //
 // One mutex guards the whole Fabric.
 package simnet

@@ -100,3 +100,16 @@ func (c *conn) replyLate(now instant) {
 		c.replyWithReset(now)
 	}
 }
+
+// probe sends a keep-alive probe to a restarted peer if one is due. It returns the time at which
+// the reader must wake.
+func (c *conn) probe(now instant) instant {
+	if !c.pair.stale || c.in.rstSent {
+		return c.in.next()
+	}
+	if due := c.in.silentSince + instant(keepAliveTime); now < due {
+		return due
+	}
+	c.replyWithReset(now)
+	return c.in.next()
+}

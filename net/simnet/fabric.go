@@ -130,8 +130,8 @@ func (f *Fabric) Join(name string, fence *simcore.Fence) *View {
 	return v
 }
 
-// poweredOn makes writes to connections from before the host's restart cause a reset. The caller
-// must hold mu.
+// poweredOn makes writes and keep-alive probes on connections from before the host's restart cause
+// a reset. The caller must hold mu.
 func (f *Fabric) poweredOn(h *host) {
 	now := f.now()
 	for _, p := range f.pairs {
@@ -139,6 +139,7 @@ func (f *Fabric) poweredOn(h *host) {
 			if peer := c.peer(); c.lost && c.view.host == h && !peer.closed {
 				p.stale = true
 				peer.replyLate(now)
+				peer.in.reader.notify()
 			}
 		}
 	}

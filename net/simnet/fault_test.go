@@ -492,6 +492,25 @@ func TestKillClosesAndPowerLossIsSilent(t *testing.T) {
 	}
 }
 
+func TestKeepAliveEndsTheWaitForARestartedHost(t *testing.T) {
+	for _, down := range []time.Duration{time.Second, time.Minute} {
+		bubble(t, func(w *world) {
+			client, server := w.pair()
+			w.write(client, "request")
+			w.mustRead(server, "request")
+			began := time.Now()
+			w.fences["b"].Crash(simcore.PowerLoss)
+			time.AfterFunc(down, func() { w.boot("b") })
+			w.must(client.SetReadTimeout(time.Hour))
+			_, err := client.Read(make([]byte, 1))
+			w.mustBe("read", err, simnet.ErrReset)
+			if got, want := time.Since(began), max(down, 15*time.Second)+2*way; got != want {
+				w.Errorf("the read took %v of virtual time, want %v", got, want)
+			}
+		})
+	}
+}
+
 func TestPausedHostKeepsItsConnections(t *testing.T) {
 	bubble(t, func(w *world) {
 		client, server := w.pair()

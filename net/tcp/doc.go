@@ -2,7 +2,8 @@
 //
 // WriteVec uses writev. On Linux, SendFile uses sendfile with an explicit offset, so any number of
 // connections can send the same file concurrently. On other systems, and for files without a
-// descriptor, it copies the data. Sockets use TCP_NODELAY and the operating system's keep-alive.
+// descriptor, it copies the data. Sockets use TCP_NODELAY, and send a keep-alive probe after 15
+// seconds of silence.
 //
 // TLS is in net/tlsnet. Under wasip1 there are no sockets, and every call fails with
 // errors.ErrUnsupported.
