@@ -73,9 +73,8 @@ var (
 // rules returns the table of all errors that a client may receive.
 func rules() []rule {
 	storage := anyOf(nodeDiskFailed, replicaCorrupted, unopened, allOf(remote, anyOf(storeReadFailed, nodeStalled, rootReplaced)), nodeDown, keyUnavailable)
-	acksFull := shrunk("replica.acks-waiting")
-	queueFull := anyOf(acksFull, shrunk("replica.outstanding"))
-	coordinatorFailed := ofLog(peersFailed, underMinISR, replicaCorrupted, acksFull)
+	queueFull := anyOf(shrunk("replica.acks-waiting"), shrunk("replica.outstanding"))
+	coordinatorFailed := ofLog(peersFailed, underMinISR, replicaCorrupted, queueFull)
 	staleState := ofLog(deposed, mayHaveLost)
 	producerExpiry := expires("producer.id.expiration.ms")
 	return []rule{
@@ -134,7 +133,7 @@ func rules() []rule {
 		{codes{kafka.ErrNotCoordinator}, coordinatorAPIs, ofLog(notLeader, nodeDiskFailed, changingDirectory)},
 		{codes{kafka.ErrNotCoordinator}, txnAPIs, controllerSilent},                                                                            // it confirms the leader before a fatal error
 		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.EndTxn}, controllerSilent},                                                       // it allocates producer IDs
-		{codes{kafka.ErrCoordinatorLoadInProgress}, coordinatorAPIs, ofLog(loading, underMinISR, nodeDiskFailed, changingDirectory, acksFull)}, // a rejected append causes a reload
+		{codes{kafka.ErrCoordinatorLoadInProgress}, coordinatorAPIs, ofLog(loading, underMinISR, nodeDiskFailed, changingDirectory, queueFull)}, // a rejected append causes a reload
 		{codes{kafka.ErrCoordinatorNotAvailable}, coordinatorAPIs, coordinatorFailed},
 		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.OffsetFetch, kmsg.InitProducerID}, coordinatorFailed},
 		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.TxnOffsetCommit}, anyOf(txnUnavailable, completing)},
