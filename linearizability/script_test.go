@@ -181,6 +181,14 @@ func (s *script) body(op *history.Op, a args) {
 		for _, part := range a.list("parts") {
 			op.Group.Partitions = append(op.Group.Partitions, history.TopicPartition{Topic: "id-t", Partition: int32(atoi(s.t, part))})
 		}
+	case history.KindShareFetch, history.KindShareAck:
+		op.Share = &history.Share{Group: "g", Member: op.Client, Limit: 5}
+		for _, text := range a.list("got") {
+			r := s.got(text)
+			op.Share.Records = append(op.Share.Records, history.ShareRecord{
+				Offset: r.Offset, Value: r.Value, Count: int16(a.num("count", 1)), Fetch: a.num("fetch", 0), Ack: history.ShareAck(a.num("ack", 0)),
+			})
+		}
 	case history.KindAlterConfig, history.KindDescribeConfig:
 		op.Config = &history.Config{Resource: "topic/id-t", Name: a.str("n"), Value: a.str("val"), Unset: !a.has("val"), Final: a.has("final")}
 	case history.KindCreateTopic, history.KindAddPartitions, history.KindDescribeTopic:
