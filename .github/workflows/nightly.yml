@@ -22,7 +22,7 @@ jobs:
       - id: list
         run: |
           areas=$(awk '/^[a-z]/ && $1 != "sim" { printf "\"%s\",", $1 }' .ci/suites)
-          echo "parts=[\"sim/heavy,sim/race,sim/fuzz,sim/determinism\",$areas\"other\"]" >>"$GITHUB_OUTPUT"
+          echo "parts=[\"sim/heavy,sim/race,sim/fuzz,sim/seeds,sim/determinism\",$areas\"other\"]" >>"$GITHUB_OUTPUT"
 
   verify:
     needs: plan

@@ -3,6 +3,9 @@ package main
 import (
 	"fmt"
 	"io"
+	"os"
+	"regexp"
+	"slices"
 	"testing"
 	"time"
 )
@@ -30,5 +33,26 @@ func TestSweepsGiveEveryScenarioSeveralDurations(t *testing.T) {
 	}
 	if o.timed = true; o.durationOf(1, 1) != o.duration {
 		t.Error("the rotation overrides -duration")
+	}
+}
+
+func TestContinuousIntegrationRunsEveryScenario(t *testing.T) {
+	script, err := os.ReadFile("../../.ci/run")
+	if err != nil {
+		t.Fatal(err)
+	}
+	seeds := regexp.MustCompile(`make sim-ci SEEDS=(\S+)`).FindSubmatch(script)
+	if seeds == nil {
+		t.Fatal(".ci/run names no seeds")
+	}
+	o, err := parseOptions([]string{"-scenario", "all", "-spread", "-seeds", string(seeds[1])}, io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	jobs := o.jobsOf()
+	for _, s := range o.scenarios {
+		if !slices.ContainsFunc(jobs, func(j job) bool { return j.scenario == s.Name }) {
+			t.Errorf("seeds %s do not include %s", seeds[1], s.Name)
+		}
 	}
 }

@@ -88,6 +88,7 @@ func singleSteps() []step {
 			"MOLDAU_CHAOS_DURATION=2m " + heavyTest + "-run=^TestCopiedExactlyOnceByOthers$ ./tests/cluster")},
 		{name: "cluster/soak", commands: commands(goTest + "-run=^TestSoak$ ./tests/soak -seed=1 -duration=15m")},
 		{name: "install/cross", commands: commands("make cross")},
+		{name: "sim/seeds", commands: commands("make sim-ci")},
 		{name: "sim/determinism", commands: commands("go run ./sim/host determinism -scenario all")},
 		{name: "sim/plants", list: plants},
 	}
