@@ -192,6 +192,7 @@ func rules() []rule {
 		{codes{kafka.ErrInvalidRequest, kafka.ErrInvalidCommitOffsetSize, kafka.ErrOffsetMetadataTooLarge}, nil, by("RandomAdmin", "RandomMember")},
 		{codes{kafka.ErrInconsistentGroupProtocol, kafka.ErrUnknownServerError}, classicAPIs, by("RandomMember")},
 		{codes{kafka.ErrInvalidConfig, kafka.ErrInvalidRequest, kafka.ErrInvalidUpdateVersion}, forwarded, by("switches")},
+		{codes{kafka.ErrInvalidConfig}, forwarded, allOf(by("tier"), configured("remote.copy.lag.ms", "remote.copy.lag.bytes"))}, // the lag can exceed the local retention
 	}
 }
 
