@@ -117,6 +117,8 @@ func TestClusterVerifiesItsNewestBackup(t *testing.T) {
 func TestBackupsNeedTheirTieredObjects(t *testing.T) {
 	w := newTierWorld(t, backedUp("log.retention.ms=-1")...)
 	w.createTopic("t", 1, tieredTopic()...)
+	// A request just before the first backup would cause one more.
+	w.eventually("the first backup", func() bool { return len(w.restorePoints()) > 0 })
 	before := w.backUp(backupapi.Now{})
 	w.write(0, 2*segmentRecords+1)
 	w.awaitOffset(-4, 2*segmentRecords)
@@ -132,7 +134,7 @@ func TestBackupsNeedTheirTieredObjects(t *testing.T) {
 	w.eventually("a later backup", func() bool { return w.backupStatus().Newest.Sequence > point.Sequence })
 	s := w.backupStatus()
 	if !s.Newest.Damaged || s.NewestWhole.Sequence != before.Sequence || s.VerifyError == "" || !w.verificationFailed(1) {
-		t.Errorf("status %+v", s)
+		t.Errorf("points %+v, status %+v", w.restorePoints(), s)
 	}
 	err := w.bucket.Put(t.Context(), name, content)
 	if err != nil {
