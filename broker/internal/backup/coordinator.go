@@ -71,6 +71,7 @@ func (s *Service) coordinate() {
 		select {
 		case <-timer.C():
 		case <-s.wake:
+		case <-s.asked:
 		case <-s.ctx.Done():
 		}
 	}

@@ -90,8 +90,10 @@ type Service struct {
 	cachedRules   atomic.Pointer[rules]
 
 	wake chan struct{} // starts a cut before the interval has passed
-	mu   sync.Mutex
-	view view
+	// asked is like wake, for a client's request. It is emptied when an attempt begins, which serves the request.
+	asked chan struct{}
+	mu    sync.Mutex
+	view  view
 }
 
 // Start starts the service.
@@ -102,7 +104,8 @@ func Start(cfg Config) *Service {
 	ctx, cancel := context.WithCancel(context.Background())
 	forget := cfg.Life.OnEnd(cancel)
 	s := &Service{
-		cfg: cfg, ctx: ctx, stop: func() { cancel(); forget() }, wake: make(chan struct{}, 1), started: cfg.Clock.Mono(),
+		cfg: cfg, ctx: ctx, stop: func() { cancel(); forget() }, started: cfg.Clock.Mono(),
+		wake: make(chan struct{}, 1), asked: make(chan struct{}, 1),
 		archive: &archive.Archive{Store: cfg.Store, Clock: cfg.Clock, Cluster: cfg.Metadata.Load().ClusterID(), Attempts: storeAttempts},
 	}
 	s.plans.keep = concurrentPlans - 1

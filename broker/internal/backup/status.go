@@ -59,8 +59,26 @@ func (s *Service) begin(sequence int64) (full, requested bool) {
 	s.update(func(v *view) {
 		full, requested = v.full, v.requested
 		v.attempted, v.full, v.requested = sequence, false, false
+		select {
+		case <-s.asked:
+		default:
+		}
 	})
 	return full, requested
+}
+
+// request records a client's request for a cut after the given one, and returns the sequence number
+// that serves it.
+func (s *Service) request(full bool, newest int64) (wanted int64) {
+	s.update(func(v *view) {
+		wanted = max(v.attempted, newest) + 1
+		v.wanted, v.full, v.requested = wanted, v.full || full, true
+		select {
+		case s.asked <- struct{}{}:
+		default:
+		}
+	})
+	return wanted
 }
 
 // finished records and logs the outcome of a cut. It reports whether a client waits for another.
@@ -119,17 +137,13 @@ func (s *Service) status(now *backupapi.Now) (status backupapi.Status, err error
 		if !v.listed && state.Whole.Sequence > 0 {
 			status.Newest, status.NewestWhole = &state.Newest, &state.Whole
 		}
-		if now != nil {
-			v.wanted, v.full = max(v.attempted, state.Newest.Sequence)+1, v.full || now.Full
-			status.Wanted, v.requested = v.wanted, true
-		}
 	})
 	status.Restoring, _ = unfinishedRestores(r.img)
 	if wall, _ := s.wall(); status.NewestWhole != nil {
 		status.AgeMs = max(wall-status.NewestWhole.TimeMs, 0)
 	}
 	if now != nil {
-		s.wakeCoordinator()
+		status.Wanted = s.request(now.Full, state.Newest.Sequence)
 	}
 	return status, nil
 }
