@@ -50,7 +50,7 @@ func Only(resp *kmsg.MetadataResponse, err error) (*kmsg.MetadataResponseTopic, 
 		return nil, kerr.UnknownTopicOrPartition
 	}
 	topic := &resp.Topics[0]
-	sortPartitions(topic)
+	SortPartitions(topic)
 	return topic, kerr.ErrorForCode(topic.ErrorCode)
 }
 
@@ -65,12 +65,13 @@ func Topics(ctx context.Context, client *kgo.Client, withOperations bool) ([]kms
 	topics := slices.DeleteFunc(slices.Clone(resp.Topics), func(t kmsg.MetadataResponseTopic) bool { return t.Topic == nil })
 	slices.SortFunc(topics, func(a, b kmsg.MetadataResponseTopic) int { return cmp.Compare(*a.Topic, *b.Topic) })
 	for i := range topics {
-		sortPartitions(&topics[i])
+		SortPartitions(&topics[i])
 	}
 	return topics, nil
 }
 
-func sortPartitions(topic *kmsg.MetadataResponseTopic) {
+// SortPartitions sorts the partitions of a topic by their number.
+func SortPartitions(topic *kmsg.MetadataResponseTopic) {
 	byNumber := func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) }
 	if !slices.IsSortedFunc(topic.Partitions, byNumber) {
 		topic.Partitions = slices.SortedFunc(slices.Values(topic.Partitions), byNumber)

@@ -2,29 +2,24 @@ package producer
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/internal/kafkaclient/newtopic"
 	"github.com/moldau/moldau/rest/internal/metadata"
 	"github.com/moldau/moldau/rest/internal/wire"
 )
 
-const (
-	// RecordBytes estimates the memory of a Record and of its report, without its key and value.
-	RecordBytes = 320
-	// creationAttempts is how often a missing topic is looked up. A broker reports a topic as unknown while it creates it.
-	creationAttempts = 8
-)
+// RecordBytes estimates the memory of a Record and of its report, without its key and value.
+const RecordBytes = 320
 
 // Record is a record and the result of writing it.
 type Record struct {
@@ -110,13 +105,9 @@ func (p *Producer) find(ctx context.Context, client *kgo.Client, name string) (*
 	if err == nil || !metadata.ValidName(name) {
 		return topic, err
 	}
-	for attempt := range backoff().Attempts(p.config.Clock, ctx.Done()) {
-		req := metadata.Request(name)
-		req.AllowAutoTopicCreation = errors.Is(err, kerr.UnknownTopicOrPartition)
-		topic, err = metadata.Only(req.RequestWith(ctx, client))
-		if err == nil || !wire.Retriable(err) || errors.Is(err, kerr.UnknownTopicOrPartition) && attempt >= creationAttempts {
-			break
-		}
+	topic, err = newtopic.Await(ctx, p.config.Clock, client, name)
+	if err == nil {
+		metadata.SortPartitions(topic)
 	}
 	return topic, err
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/kafkaclient/newtopic"
 )
 
 const (
@@ -31,13 +32,11 @@ const (
 func messageBytes(ctx context.Context, a *clikit.App, client *kgo.Client, topic string) int {
 	ctx, cancel := context.WithTimeout(ctx, admin.BrokerTimeout(a.Timeout))
 	defer cancel()
-	adm := kadm.NewClient(client)
-	described, err := adm.DescribeTopicConfigs(ctx, topic)
+	described, err := kadm.NewClient(client).DescribeTopicConfigs(ctx, topic)
 	if limit, ok := configNumber(described, "max.message.bytes"); err == nil && ok {
 		return limit
 	}
-	described, err = adm.DescribeBrokerConfigs(ctx)
-	if limit, ok := configNumber(described, "message.max.bytes"); err == nil && ok {
+	if limit, err := strconv.Atoi(newtopic.BrokerSetting(ctx, client, "message.max.bytes")); err == nil {
 		return limit
 	}
 	return messageBytesDefault

@@ -102,7 +102,7 @@ func Command(a *clikit.App) *cobra.Command {
 
 func producerOpts(a *clikit.App, p *producer) ([]kgo.Opt, error) {
 	opts := []kgo.Opt{
-		kgo.RecordDeliveryTimeout(a.Timeout), kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(5),
+		kgo.RecordDeliveryTimeout(a.Timeout), kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(-1),
 		// Without this option, records whose response was lost would never time out. The resulting
 		// gap in the sequence numbers is harmless, because nothing is produced after a failure.
 		kgo.AllowIdempotentProduceCancellation(),

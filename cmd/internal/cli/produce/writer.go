@@ -10,8 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/kafkaclient/newtopic"
 )
 
 // consecutiveRejectionsMax is the number of consecutive rejected requests after which the writer
@@ -33,6 +35,7 @@ type writer struct {
 
 	mu sync.Mutex // guards the results of records, whose callbacks may run late after an interrupt
 
+	hasTopic    bool // the topic exists
 	hasMetadata bool // the client library has the topic's metadata
 	consecutive int  // rejected requests since the last written record
 	count       int  // the number of written records
@@ -58,6 +61,11 @@ func (w *writer) run(ctx context.Context, stop context.CancelCauseFunc, windows 
 func (w *writer) write(ctx context.Context, window []*outgoing) error {
 	var together []*outgoing
 	for _, o := range window {
+		if o.record != nil && !w.hasTopic {
+			if err := w.awaitTopic(ctx); err != nil {
+				return err
+			}
+		}
 		switch {
 		case o.record == nil:
 		case o.large:
@@ -85,6 +93,15 @@ func (w *writer) write(ctx context.Context, window []*outgoing) error {
 		}
 	}
 	return w.writeTogether(ctx, w.client, together)
+}
+
+// awaitTopic waits until the topic exists.
+func (w *writer) awaitTopic(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, w.app.Timeout)
+	defer cancel()
+	_, err := newtopic.Await(ctx, sysclock.New(), w.client, w.p.topic)
+	w.hasTopic = err == nil
+	return err
 }
 
 // writeTogether sends records together, and then retries the rejected records.
