@@ -3,6 +3,7 @@ package replica
 import (
 	"testing"
 
+	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/seglog"
 )
@@ -66,5 +67,30 @@ func TestMirrorFollowsTheSourceStart(t *testing.T) {
 		if got := r.Status().LocalStart; got != want || tiered && r.wantStart != 4 {
 			t.Errorf("tiered %t: local start %d, want %d; requested start %d", tiered, got, want, r.wantStart)
 		}
+	}
+}
+
+// A coordinator asks once before a change, which can have many batches.
+func TestQueueHasRoomForACoordinatorsWholeChange(t *testing.T) {
+	r, _ := leaderOfTen(func(*Role) {})
+	own := Produce{Acks: AcksAll, LeaderEpoch: NoEpoch, Coordinator: true, Batch: seglog.Batch{ProducerID: -1, Size: 100}}
+	appendOwn := func() {
+		next := r.Next()
+		own.Data = buffer.Own(make([]byte, own.Batch.Size))
+		r.Produce(Times{}, own, &Ready{})
+		if r.Next() == next {
+			t.Fatalf("the batch at offset %d was rejected", next)
+		}
+	}
+	for r.Takes(&own) {
+		appendOwn()
+	}
+	for range queueReserve {
+		appendOwn()
+	}
+	var ready Ready
+	r.Produce(Times{}, own, &ready)
+	if len(ready.Acks) != 1 || ready.Acks[0].Message != LateMessage {
+		t.Errorf("a full queue responded with %+v", ready.Acks)
 	}
 }

@@ -77,13 +77,36 @@ func (r *Replica) Produce(now Times, p Produce, ready *Ready) {
 }
 
 // Takes reports whether a batch like p would be appended now, provided that its sequence number is
-// valid.
+// valid. It does not count the reserve of the queues, so that all batches of a coordinator's next
+// change fit.
 func (r *Replica) Takes(p *Produce) bool {
-	code, _ := r.checkLeader(p)
+	first := *p
+	first.Coordinator = false
+	code, _ := r.checkLeader(&first)
 	if code == kafka.ErrNone {
-		code, _ = r.checkAppend(p)
+		code, _ = r.checkAppend(&first)
 	}
 	return code == kafka.ErrNone
+}
+
+// queueReserve is the part of each queue that only the broker's own batches can use. A coordinator
+// whose append is rejected must reload its state, which restarts its timers.
+const queueReserve = 1 << 12
+
+// acksWaitingMax returns the number of waiting appends at which p is rejected.
+func (p *Produce) acksWaitingMax() int {
+	if p.Coordinator {
+		return AcksWaitingMax
+	}
+	return bound.Of("replica.acks-waiting", AcksWaitingMax-queueReserve, 4, 16)
+}
+
+// outstandingMax returns the number of unwritten batches at which p is rejected.
+func (p *Produce) outstandingMax() int {
+	if p.Coordinator {
+		return seglog.OutstandingMax
+	}
+	return bound.Of("replica.outstanding", seglog.OutstandingMax-queueReserve, 4, 16)
 }
 
 // Refuses returns the error with which the producer state would reject a batch that a coordinator
@@ -111,7 +134,7 @@ func (r *Replica) checkLeader(p *Produce) (kafka.ErrorCode, string) {
 		return kafka.ErrNotLeaderOrFollower, fmt.Sprintf("broker %d is not the leader of the partition", r.cfg.NodeID)
 	case p.LeaderEpoch != NoEpoch && p.LeaderEpoch != r.role.LeaderEpoch:
 		return kafka.ErrNotLeaderOrFollower, fmt.Sprintf("the leader epoch is %d, but the writer has %d", r.role.LeaderEpoch, p.LeaderEpoch)
-	case r.waiting() >= bound.Of("replica.acks-waiting", AcksWaitingMax, 4, 16):
+	case r.waiting() >= p.acksWaitingMax():
 		mark.Hit("replica.acks-at-bound")
 		return kafka.ErrNotLeaderOrFollower, "too many appends are waiting for their acknowledgement"
 	}
@@ -131,7 +154,7 @@ func (r *Replica) checkAppend(p *Produce) (kafka.ErrorCode, string) {
 		return kafka.ErrKafkaStorageError, "the log directory is full"
 	case p.Batch.Transactional && r.lacksMarkers():
 		return kafka.ErrNotLeaderOrFollower, "the leader is reading the outcomes of transactions from the object store after an unclean election"
-	case p.Late || r.log.Outstanding() >= bound.Of("replica.outstanding", seglog.OutstandingMax, 4, 16):
+	case p.Late || r.log.Outstanding() >= p.outstandingMax():
 		// All clients retry this error. After a timeout, librdkafka before 2.3 assumes that the
 		// batch was written and then fails with OUT_OF_ORDER_SEQUENCE_NUMBER on the next batch.
 		// Older clients do not retry KAFKA_STORAGE_ERROR.

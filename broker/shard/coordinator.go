@@ -330,6 +330,9 @@ func (hc *hostedCoordinator) begin(s *Shard, h *Handle) {
 	if !st.Leader {
 		return
 	}
+	if err := hc.runtime.Err(); err != nil && hc.pause == 0 { // a failed load sets a pause, and has its own event
+		s.events.Emit(coordinatorReloading{Topic: h.Topic, Partition: h.ID.Partition, Err: err})
+	}
 	hc.upTo, hc.started = st.Next, h.Partition().StartRead()
 	hc.reply(hc.runtime.Begin(st.LogStart))
 	hc.loader.start(loadJob{h: h, load: hc.load.Add(1), from: st.LogStart, upTo: st.Next})

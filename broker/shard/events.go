@@ -26,6 +26,20 @@ func (e CoordinatorLoadFailed) Attrs() []slog.Attr {
 	return []slog.Attr{slog.String("topic", e.Topic), slog.Int("partition", int(e.Partition)), slog.Any("error", e.Err)}
 }
 
+// coordinatorReloading reports that a coordinator loads its partition again after a failed append.
+type coordinatorReloading CoordinatorLoadFailed
+
+// Kind returns the name of the event.
+func (coordinatorReloading) Kind() string { return "coordinator-reloading" }
+
+// Level returns slog.LevelWarn.
+func (coordinatorReloading) Level() slog.Level { return slog.LevelWarn }
+
+// Attrs returns the partition and the error.
+func (e coordinatorReloading) Attrs() []slog.Attr {
+	return []slog.Attr{slog.String("topic", e.Topic), slog.Int("partition", int(e.Partition)), slog.Any("error", e.Err)}
+}
+
 // DamageFound reports corruption that a running broker cannot repair. If a coordinator found it, the
 // replica goes out of service at the next start. If a truncation found it, the replica goes out of
 // service immediately.

@@ -76,6 +76,14 @@ func coordinatorEvents() []Event {
 			Action: "If `damage-found` is also logged, restart the node. Otherwise check the disk.",
 		},
 		{
+			Name:  "coordinator-reloading",
+			Level: "WARN",
+			Meaning: "A coordinator could not write to its partition, and loads its state again. Clients retry their requests, " +
+				"and the session timeouts of its groups restart.",
+			Attrs:  []Attr{{Key: "topic"}, {Key: "partition"}, {Key: "error"}},
+			Action: "If this repeats, check the disk and the in-sync replicas of the partition.",
+		},
+		{
 			Name:    "coordinator-record-unreadable",
 			Level:   "WARN",
 			Meaning: "A coordinator skipped a record that it could not decode while loading its partition.",

@@ -133,7 +133,7 @@ func rules() []rule {
 		{codes{kafka.ErrNotCoordinator}, coordinatorAPIs, ofLog(notLeader, nodeDiskFailed, changingDirectory)},
 		{codes{kafka.ErrNotCoordinator}, txnAPIs, controllerSilent},                                                                             // it confirms the leader before a fatal error
 		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.EndTxn}, controllerSilent},                                                        // it allocates producer IDs
-		{codes{kafka.ErrCoordinatorLoadInProgress}, coordinatorAPIs, ofLog(loading, underMinISR, nodeDiskFailed, changingDirectory, queueFull)}, // a rejected append causes a reload
+		{codes{kafka.ErrCoordinatorLoadInProgress}, coordinatorAPIs, ofLog(loading, underMinISR, nodeDiskFailed, changingDirectory)}, // a rejected append causes a reload
 		{codes{kafka.ErrCoordinatorNotAvailable}, coordinatorAPIs, coordinatorFailed},
 		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.OffsetFetch, kmsg.InitProducerID}, coordinatorFailed},
 		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.TxnOffsetCommit}, anyOf(txnUnavailable, completing)},
