@@ -146,7 +146,7 @@ func (r *run) shareLosses(group string, limit int16, lives map[shareKey]*shareLi
 			if a.ack == nil || a.acks != -1 || a.returned() > r.events[end].At-shareDrainNs {
 				continue
 			}
-			if p.final.start > max(a.offset, 0) || r.compacted(p, a, a.offset, r.h.End) && !p.keptEverywhere(a) {
+			if p.final.start > max(a.offset, 0) || r.compacted(p, a, a.offset, r.h.End) && (!p.keptEverywhere(a) || r.becameTiered(p)) {
 				continue // a leader may no longer have had the record
 			}
 			life := lives[shareKey{group, p, a.sent.Value}]
@@ -180,6 +180,14 @@ func (p *partition) keptEverywhere(a *appended) bool {
 		}
 	}
 	return slices.ContainsFunc(p.final.records, isRecord) && !slices.ContainsFunc(p.scans, func(op *history.Op) bool { return op.Read.Final && !kept[op.Node] })
+}
+
+// becameTiered reports whether a client may have turned on tiered storage. The final scans of all
+// replicas then include the objects, which hold the log of only one of them.
+func (r *run) becameTiered(p *partition) bool {
+	return slices.ContainsFunc(r.alters, func(op *history.Op) bool {
+		return op.Config.Resource == "topic/"+p.key.Topic && op.Config.Name == "remote.storage.enable" && op.Config.Value == "true"
+	})
 }
 
 // shareUnseen returns the number of fetches with an unknown result that ran between two times.
