@@ -17,6 +17,9 @@ const (
 	headerSize                                               = 61
 )
 
+// deleteHorizonFlag is a bit of a batch's attributes.
+const deleteHorizonFlag = 1 << 6
+
 // Batch describes a record batch.
 type Batch struct {
 	Base, Last   int64 // offsets
@@ -27,6 +30,8 @@ type Batch struct {
 	MaxTimestamp int64
 	// Producer holds the producer ID, the producer epoch and the base sequence.
 	Producer [countAt - producerAt]byte
+	// DeleteHorizon is set if a cleaner has stored the time after which it removes the tombstones or the marker.
+	DeleteHorizon bool
 }
 
 // Thinned reports whether some offsets of the batch have no record.
@@ -47,6 +52,7 @@ func ParseBatch(data []byte) (b Batch, err error) {
 	b = Batch{
 		Base: int64(be.Uint64(data)), Size: int(int32(be.Uint32(data[lengthAt:]))) + epochAt, Epoch: int32(be.Uint32(data[epochAt:])), CRC: be.Uint32(data[crcAt:]),
 		Count: int32(be.Uint32(data[countAt:])), MaxTimestamp: int64(be.Uint64(data[maxTimestampAt:])), Producer: [countAt - producerAt]byte(data[producerAt:]),
+		DeleteHorizon: be.Uint16(data[attributesAt:])&deleteHorizonFlag != 0,
 	}
 	switch b.Last = b.Base + int64(int32(be.Uint32(data[deltaAt:]))); {
 	case b.Size < headerSize || b.Last < b.Base || b.Base < 0:
@@ -85,9 +91,10 @@ func Decode(fetched *kmsg.FetchResponseTopicPartition, topic string, from int64,
 
 // Matches reports whether two logs with the batches b and other at the same offset can be copies of each
 // other. If they are compacted, either cleaner may have removed records or whole batches. Missing records
-// in other show that the topic was compacted under an earlier cleanup policy.
+// or a delete horizon show that the topic was compacted under an earlier cleanup policy.
 func (b Batch) Matches(other Batch, compacted bool) bool {
 	compacted = compacted || other.Thinned() || other.Base > b.Last || b.Count > 0 && b.Thinned()
+	compacted = compacted || b.DeleteHorizon || other.DeleteHorizon
 	switch {
 	case b.Count == 0 && compacted:
 		return true

@@ -120,3 +120,25 @@ func TestResumption(t *testing.T) {
 		}
 	}
 }
+
+// A cleaner changes the checksum of a batch with a tombstone, although it keeps all records.
+func TestResumptionAfterADeleteHorizon(t *testing.T) {
+	const attributesEnd, deleteHorizon = 22, 1 << 6
+	plain, cleaned, rewritten := encode(10, 14, 5, 1), encode(10, 14, 5, 1), encode(10, 14, 5, 9)
+	cleaned[attributesEnd] |= deleteHorizon
+	binary.BigEndian.PutUint32(cleaned[17:], crc32.Checksum(cleaned[21:], crc32.MakeTable(crc32.Castagnoli)))
+	for name, c := range map[string]struct {
+		target, source []byte
+		stops          bool
+	}{
+		"in the target": {target: cleaned, source: plain},
+		"in the source": {target: plain, source: cleaned},
+		"other records": {target: cleaned, source: rewritten, stops: true},
+	} {
+		cur := cursor{next: 15, last: parse(t, c.target)[0], hasLast: true, verify: true}
+		_, err := cur.take(&kmsg.FetchResponseTopicPartition{RecordBatches: c.source, HighWatermark: 30})
+		if (err != nil) != c.stops {
+			t.Errorf("%s: error %v", name, err)
+		}
+	}
+}
