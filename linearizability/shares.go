@@ -1,6 +1,7 @@
 package linearizability
 
 import (
+	"math"
 	"slices"
 
 	"github.com/moldau/moldau/linearizability/history"
@@ -142,8 +143,9 @@ func (r *run) shareLosses(group string, limit int16, lives map[shareKey]*shareLi
 		return
 	}
 	for _, p := range r.parts {
+		backlog := r.shareBacklog(group, p, r.events[end].At)
 		for _, a := range p.appends {
-			if a.ack == nil || a.acks != -1 || a.returned() > r.events[end].At-shareDrainNs {
+			if a.ack == nil || a.acks != -1 || a.returned() > r.events[end].At-shareDrainNs || a.offset >= backlog {
 				continue
 			}
 			if p.final.start > max(a.offset, 0) || r.compacted(p, a, a.offset, r.h.End) && (!p.keptEverywhere(a) || r.becameTiered(p)) {
@@ -167,6 +169,25 @@ func (r *run) shareLosses(group string, limit int16, lives map[shareKey]*shareLi
 			}
 		}
 	}
+}
+
+// shareBusyNs is the time before the end within which a group that is still busy has received a new record.
+const shareBusyNs = 1e9
+
+// shareBacklog returns the first offset that a busy group had no time to complete, or math.MaxInt64.
+// Members that fetch one record at a time can be slower than the producers.
+func (r *run) shareBacklog(group string, p *partition, end int64) int64 {
+	backlog := int64(math.MaxInt64)
+	for _, op := range r.ops {
+		if op.Kind != history.KindShareFetch || !op.OK() || op.Return < end-shareBusyNs || op.Share.Group != group ||
+			op.Topic != p.key.Topic || op.Partition != p.key.Partition {
+			continue
+		}
+		if len(op.Share.Records) == 1 && op.Share.Records[0].Count == 1 {
+			backlog = min(backlog, op.Share.Records[0].Offset)
+		}
+	}
+	return backlog
 }
 
 // keptEverywhere reports whether the final reads and the final scans of all replicas have a record. Replicas
