@@ -223,15 +223,33 @@ func TestProducersStay(t *testing.T) {
 	w.put(batch.BuilderOptions{}, "a=4", "b=3")
 	c := w.clean(0)
 	c.expect("cleaned", `
-0-1
+0-1 p1:1
 2-2 p1:2
-3-3
+3-3 p2:0
 4-4 p2:1
 5-6 5:a=4@100 6:b=3@101
 `)
 	for _, e := range c.producers.Entries() {
 		if was := w.producers.Entries()[e.ProducerID-1]; e.LastSequence != was.LastSequence || e.LastOffset != was.LastOffset {
 			t.Errorf("producer %d is at %d, offset %d; was at %d, %d", e.ProducerID, e.LastSequence, e.LastOffset, was.LastSequence, was.LastOffset)
+		}
+	}
+}
+
+// A replica that copies the cleaned log recognizes each batch that a producer can have in flight.
+func TestRetriesAreDuplicatesInTheCleanedLog(t *testing.T) {
+	const batches = 7
+	w := newWritten(t)
+	for sequence := range int32(batches) {
+		w.put(batch.BuilderOptions{Producer: &batch.Producer{ID: 1, BaseSequence: sequence}}, "a=1")
+		w.put(batch.BuilderOptions{}, "a=2")
+	}
+	c := w.clean(0)
+	for sequence := range int32(batches) {
+		checked := c.producers.Check(&seglog.Batch{ProducerID: 1, BaseSequence: sequence}, true)
+		inFlight := sequence >= batches-1-seglog.ProducerEarlierMax
+		if inFlight != (checked.Verdict == seglog.Duplicate && checked.BaseOffset == 2*int64(sequence)) {
+			t.Errorf("sequence %d: %+v", sequence, checked)
 		}
 	}
 }

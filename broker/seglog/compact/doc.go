@@ -12,7 +12,8 @@
 //   - a tombstone, until the delete horizon set by its first cleaning has passed;
 //   - a transaction marker, until no record of the transaction is left and a delete horizon has
 //     passed;
-//   - the last batch of each active producer, emptied if its records are removed.
+//   - the last batch of each active producer, or its last six outside transactions, emptied if their
+//     records are removed.
 //
 // Aborted records are removed immediately. If the caller does not pass the start of the log, all
 // tombstones and markers are retained (Rules.Tail).

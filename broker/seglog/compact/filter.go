@@ -1,6 +1,8 @@
 package compact
 
 import (
+	"slices"
+
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/internal/simhook/mark"
@@ -17,7 +19,7 @@ type Rules struct {
 	// Away is set if some replica may be missing tombstones or markers of this log. No delete
 	// horizon then counts as passed.
 	Away bool
-	// Producers lists the active producers. Each producer's last batch below Limit is retained.
+	// Producers lists the active producers. Their cached batches below Limit are retained.
 	Producers []seglog.ProducerEntry
 	Limit     int64
 	Aborted   []seglog.AbortedTxn
@@ -66,8 +68,9 @@ type Filter struct {
 
 // last identifies a producer's last batch by its last offset, or by the epoch of its last marker.
 type last struct {
-	offset int64 // -1 if the producer has written no record
-	epoch  int16
+	offset  int64 // -1 if the producer has written no record
+	epoch   int16
+	earlier []seglog.ProducerBatch // the batches before it that the producer may still retry
 }
 
 // NewFilter returns a Filter for one log.
@@ -83,11 +86,11 @@ func NewFilter(r Rules, codecs *batch.Codecs) *Filter {
 // lastBelow returns the last batch below limit. Later batches may still be truncated.
 func lastBelow(e *seglog.ProducerEntry, limit int64) last {
 	if e.LastOffset < limit {
-		return last{offset: e.LastOffset, epoch: e.Epoch}
+		return last{offset: e.LastOffset, epoch: e.Epoch, earlier: e.Earlier}
 	}
 	for i := len(e.Earlier) - 1; i >= 0; i-- {
 		if e.Earlier[i].LastOffset < limit {
-			return last{offset: e.Earlier[i].LastOffset, epoch: e.Epoch}
+			return last{offset: e.Earlier[i].LastOffset, epoch: e.Epoch, earlier: e.Earlier[:i]}
 		}
 	}
 	return last{offset: limit, epoch: e.Epoch} // none
@@ -259,7 +262,7 @@ func (f *Filter) rewrite(h *batch.Header, body []byte, horizon int64) (err error
 	return err
 }
 
-// drop handles a batch with no retained records. A producer's last batch is kept as an empty batch.
+// drop handles a batch with no retained records. A producer's last batches are kept as empty batches.
 func (f *Filter) drop(h *batch.Header) {
 	if f.isLast(h) {
 		mark.Hit("cleaner.last-batch-emptied")
@@ -275,7 +278,8 @@ func (f *Filter) drop(h *batch.Header) {
 // fixed reports whether the batch's last offset must not change.
 func (f *Filter) fixed(h *batch.Header) bool { return h.IsControl() || f.isLast(h) }
 
-// isLast reports whether the batch is the one that preserves its producer's state.
+// isLast reports whether the batch preserves its producer's state. A replica that copies the cleaned
+// log needs all cached batches to recognize their retries. Those of a completed transaction have none.
 func (f *Filter) isLast(h *batch.Header) bool {
 	if !h.HasProducer() {
 		return false
@@ -287,5 +291,6 @@ func (f *Filter) isLast(h *batch.Header) bool {
 	if l.offset < 0 {
 		return h.IsControl() && h.ProducerEpoch == l.epoch
 	}
-	return h.LastOffset() == l.offset
+	isBatch := func(b seglog.ProducerBatch) bool { return b.LastOffset == h.LastOffset() }
+	return h.LastOffset() == l.offset || !h.IsTransactional() && slices.ContainsFunc(l.earlier, isBatch)
 }
