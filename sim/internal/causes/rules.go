@@ -131,8 +131,8 @@ func rules() []rule {
 		// Coordinators.
 		{codes{kafka.ErrCoordinatorNotAvailable}, apis{kmsg.FindCoordinator}, ofLog(leaderless, justMoved, nodeDiskFailed, changingDirectory, allOf(notReplica, peersFailed))},
 		{codes{kafka.ErrNotCoordinator}, coordinatorAPIs, ofLog(notLeader, nodeDiskFailed, changingDirectory)},
-		{codes{kafka.ErrNotCoordinator}, txnAPIs, controllerSilent},                                                                             // it confirms the leader before a fatal error
-		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.EndTxn}, controllerSilent},                                                        // it allocates producer IDs
+		{codes{kafka.ErrNotCoordinator}, txnAPIs, controllerSilent},                                                                  // it confirms the leader before a fatal error
+		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.EndTxn}, controllerSilent},                                             // it allocates producer IDs
 		{codes{kafka.ErrCoordinatorLoadInProgress}, coordinatorAPIs, ofLog(loading, underMinISR, nodeDiskFailed, changingDirectory)}, // a rejected append causes a reload
 		{codes{kafka.ErrCoordinatorNotAvailable}, coordinatorAPIs, coordinatorFailed},
 		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.OffsetFetch, kmsg.InitProducerID}, coordinatorFailed},
