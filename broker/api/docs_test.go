@@ -64,8 +64,8 @@ const producerNotes = `## Idempotent and transactional producers
 **Duplicate batches.** The broker never writes a retried idempotent batch twice. If the batch is one of the producer's last six, the
 broker repeats the original response. For an older duplicate it returns ´DUPLICATE_SEQUENCE_NUMBER´, which clients treat as success.
 Kafka returns ´OUT_OF_ORDER_SEQUENCE_NUMBER´ for every retry of such a batch. Moldau returns that error only if it no longer knows the
-batch. After a restart, this affects batches older than the last six. After compaction and a move to another broker, it can also affect
-some of the last six.
+batch. After a restart, or after compaction and a move to another broker, this affects batches older than the last six. If they belong to a completed
+transaction, or if the log was compacted by an earlier release, it can also affect some of the last six.
 
 **A rejected first batch.** If the first batch of a new idempotent producer fails with a transient error, the batches that follow it
 get ´NOT_LEADER_OR_FOLLOWER´ until the producer has retried the first batch. Kafka may accept the later batches and then permanently
