@@ -4,7 +4,7 @@ import "slices"
 
 // A truncation needs journal space, and so does voiding the entries of a failed write. If there is
 // no space, they wait until the background lane has tried to free some. All later operations of
-// their partitions wait too.
+// their partitions wait too. So does a restart that has no space for its producer state.
 
 // awaitJournal makes truncations wait for journal space.
 func (l *lane) awaitJournal(cuts []cutOp) {

@@ -15,17 +15,36 @@ import (
 // log restarts at another offset.
 
 // writeRestartProducers writes the producer state with which a log restarts. If the disk is
-// completely full, including the reserve, the restart proceeds without the file because it frees
-// space. Only the marks will then list the producers.
+// completely full, including the reserve, it marks the restart as incomplete.
 func (d *Dir) writeRestartProducers(o *cutOp) error {
 	if !o.restart() || len(o.op.Producers) == 0 {
 		return nil
 	}
 	err := d.disk.ReplaceFile(o.p.path(), seglog.RestartProducersFile(o.op.Offset), seglog.EncodeProducers(o.op.Producers), durable.PromiseBegunContents, durable.PromiseBegunEntry)
-	if errors.Is(err, vfs.ErrNoSpace) {
+	if o.incomplete = errors.Is(err, vfs.ErrNoSpace); o.incomplete {
 		return nil
 	}
 	return err
+}
+
+// awaitProducerSpace makes the incomplete restarts wait that would free no space, and returns the other
+// truncations. An incomplete restart of a log with records proceeds and is then repeated. After a
+// crash in between, the log is empty, so the follower requests the producer state again.
+func (l *lane) awaitProducerSpace(cuts []cutOp) []cutOp {
+	var ready, waiting []cutOp
+	for _, o := range cuts {
+		t := &o.p.lane
+		empty := len(t.infos) == 1 && t.active().Size == 0 && len(t.detached) == 0
+		if o.incomplete && (empty || o.blocking) {
+			waiting = append(waiting, o)
+		} else {
+			ready = append(ready, o)
+		}
+	}
+	if len(waiting) > 0 {
+		l.awaitJournal(waiting)
+	}
+	return ready
 }
 
 // removeRestartProducers removes the files of a log's earlier restarts.

@@ -18,9 +18,10 @@ type cutOp struct {
 	op   seglog.Op      // its Offset is the new log end offset
 	last seglog.Segment // OpTruncate: the truncated segment in its final state
 
-	damage    error        // set if corruption hides the truncation point
-	producers *producerCut // OpTruncate
-	blocking  bool         // the append lane waits for a replay of the producer state
+	damage     error        // set if corruption hides the truncation point
+	producers  *producerCut // OpTruncate
+	blocking   bool         // the append lane waits for a replay of the producer state
+	incomplete bool         // OpRestartAt: there was no space for the producer state
 }
 
 func (o *cutOp) restart() bool { return o.op.Kind == seglog.OpRestartAt }
@@ -61,11 +62,12 @@ func (l *lane) cut() {
 	if err == nil {
 		cuts = l.awaitReplays(l.failDamaged(cuts))
 	}
-	if len(cuts) == 0 {
-		return
-	}
 	if err == nil {
 		err = durable.Parallel(len(cuts), l.d.cfg.SyncLanes, func(i int) error { return l.d.writeRestartProducers(&cuts[i]) })
+		cuts = l.awaitProducerSpace(cuts)
+	}
+	if len(cuts) == 0 {
+		return
 	}
 	if err == nil {
 		err = l.d.committer.call(func(c *committer) error { return c.commitCuts(cuts) })
@@ -102,6 +104,11 @@ func (l *lane) cut() {
 	}
 	for i := range cuts {
 		o := &cuts[i]
+		l.change(o.p)
+		if o.incomplete {
+			l.awaitJournal(cuts[i : i+1])
+			continue
+		}
 		d := seglog.Done{Kind: seglog.Truncated, UpTo: o.op.Offset}
 		if !o.restart() {
 			last := *o.p.lane.active()
@@ -109,7 +116,6 @@ func (l *lane) cut() {
 		}
 		l.addCompletion(o.p, d)
 		yield.Ended(yield.Truncation, o.p.id.Topic, o.p.id.Partition)
-		l.change(o.p)
 	}
 }
 

@@ -7,11 +7,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
@@ -253,5 +255,41 @@ func TestReplayDoesNotBlockOtherLogs(t *testing.T) {
 	other.Wait()
 	if first := l.log.Producers().FirstUnstable(); first != 1 {
 		t.Errorf("the first unstable offset is %d, want 1", first)
+	}
+}
+
+// TestRestartOnAFullDiskKeepsTheProducers restarts a log while there is no space for its producer
+// state. The restart must free the old log's space, and complete only when the state is durable.
+func TestRestartOnAFullDiskKeepsTheProducers(t *testing.T) {
+	w, fsys := onFullDisk(t, 1)
+	defer w.d.Close(false, 0)
+	l := w.logs[0]
+	var removed atomic.Bool
+	var failuresLeft atomic.Int32
+	failuresLeft.Store(6) // other writers take the freed space at first
+	fsys.SetCapacity(1 << 30)
+	fsys.OnCall(func(c memfs.Call) error {
+		switch {
+		case c.Op == memfs.OpRemove && strings.HasSuffix(c.Name, seglog.LogSuffix):
+			removed.Store(true)
+		case c.Op != memfs.OpCreate:
+		case strings.Contains(c.Name, journal.MarksFile):
+			return vfs.ErrNoSpace
+		case strings.Contains(c.Name, seglog.RestartProducersPrefix) && (!removed.Load() || failuresLeft.Add(-1) >= 0):
+			return vfs.ErrNoSpace
+		}
+		return nil
+	})
+	producers := seglog.NewProducerTable(0, nil)
+	producers.Append(&seglog.Batch{ProducerID: 7, BaseOffset: 99})
+	ticked := w.tick()
+	completed := l.cut(l.log.RestartAt(w.clk.Wall(), 100, producers.Entries()), 0)
+	ticked()
+	if !completed {
+		t.Fatal(l.failed.Err)
+	}
+	_, states := reopenOn(t, w, fsys.Clone())
+	if st := states[l.id]; st.End != 100 || len(st.Producers) != 1 || st.Producers[0].ProducerID != 7 {
+		t.Errorf("after a kill the log ends at %d with the producers %+v, want 100 and producer 7", st.End, st.Producers)
 	}
 }
