@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -53,6 +54,16 @@ type cluster struct {
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
 	return &cluster{t: t, net: memnet.New(sysclock.New()), disks: map[int32]*memfs.FS{}, nodes: map[int32]*node{}}
+}
+
+// onVirtualClock runs a test whose result depends on a short timeout. Time advances only while all
+// goroutines wait, so the load of the host does not matter.
+func onVirtualClock(t *testing.T, test func(t *testing.T)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.UnixMilli(1_800_000_000_000))) // after the timestamps of the test records
+		test(t)
+	})
 }
 
 const threeVoters = "1@n1:9093,2@n2:9093,3@n3:9093"
@@ -567,68 +578,72 @@ func TestHungDiskLosesLeadership(t *testing.T) {
 // continues at the address where the others expect it. The copy remains rejected.
 func TestDuplicateNodes(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t)
-	c.voters()
-	var quorum *kmsg.DescribeQuorumResponse
-	c.await("the addresses of all voters", func() bool {
-		quorum = c.nodes[2].describeQuorum()
-		return len(quorum.Nodes) == 3
+	onVirtualClock(t, func(t *testing.T) {
+		c := newCluster(t)
+		c.voters()
+		var quorum *kmsg.DescribeQuorumResponse
+		c.await("the addresses of all voters", func() bool {
+			quorum = c.nodes[2].describeQuorum()
+			return len(quorum.Nodes) == 3
+		})
+		c.disks[32] = c.disks[2].Clone()
+		for id, properties := range map[int32][]config.Property{
+			32: {{Name: "controller.quorum.voters", Value: "1@n1:9093,2@n32:9093,3@n3:9093"}},
+			12: {
+				{Name: "process.roles", Value: "broker"}, {Name: "listeners", Value: "PLAINTEXT://twin:9092"},
+				{Name: "controller.quorum.bootstrap.servers", Value: controllerAddress(1)},
+			},
+			22: {{Name: "controller.quorum.voters", Value: "1@n1:9093,2@n22:9093,3@n3:9093"}},
+			42: {
+				{Name: "process.roles", Value: "controller"}, {Name: "listeners", Value: "CONTROLLER://n42:9093"},
+				{Name: "controller.quorum.voters", Value: "1@n1:9093,2@n42:9093,3@n3:9093"},
+			},
+		} {
+			twin := c.begin(id, append(properties, config.Property{Name: "node.id", Value: "2"},
+				config.Property{Name: "initial.broker.registration.timeout.ms", Value: "700"})...)
+			why := "another node with this id is running or has just stopped"
+			if id == 32 {
+				why = "node 2 is already running at n2:9093"
+			}
+			if err := <-twin.ended; err == nil || !strings.Contains(err.Error(), why) {
+				t.Errorf("twin %d ended: %v", id, err)
+			}
+			delete(c.nodes, id)
+		}
+		// Restarting the copy repeatedly does not let it in while the first node restarts.
+		c.stop(2)
+		copied := c.begin(32, config.Property{Name: "node.id", Value: "2"}, config.Property{Name: "controller.quorum.voters", Value: "1@n1:9093,2@n32:9093,3@n3:9093"})
+		if err := <-copied.ended; err == nil || !strings.Contains(err.Error(), "remove data/moldau.given-up") {
+			t.Errorf("the copy, while the first node is offline: %v", err)
+		}
+		delete(c.nodes, 32)
+		c.begin(2, config.Property{Name: "controller.quorum.voters", Value: threeVoters}).awaitReady()
+		c.nodes[2].client().createTopicRF("a", 1)
+		now := c.nodes[2].describeQuorum()
+		if q := now.Topics[0].Partitions[0]; len(q.CurrentVoters) != 3 || !reflect.DeepEqual(now.Nodes, quorum.Nodes) {
+			t.Errorf("voters %+v at %+v, they were at %+v", q.CurrentVoters, now.Nodes, quorum.Nodes)
+		}
+		c.stopAll()
 	})
-	c.disks[32] = c.disks[2].Clone()
-	for id, properties := range map[int32][]config.Property{
-		32: {{Name: "controller.quorum.voters", Value: "1@n1:9093,2@n32:9093,3@n3:9093"}},
-		12: {
-			{Name: "process.roles", Value: "broker"}, {Name: "listeners", Value: "PLAINTEXT://twin:9092"},
-			{Name: "controller.quorum.bootstrap.servers", Value: controllerAddress(1)},
-		},
-		22: {{Name: "controller.quorum.voters", Value: "1@n1:9093,2@n22:9093,3@n3:9093"}},
-		42: {
-			{Name: "process.roles", Value: "controller"}, {Name: "listeners", Value: "CONTROLLER://n42:9093"},
-			{Name: "controller.quorum.voters", Value: "1@n1:9093,2@n42:9093,3@n3:9093"},
-		},
-	} {
-		twin := c.begin(id, append(properties, config.Property{Name: "node.id", Value: "2"},
-			config.Property{Name: "initial.broker.registration.timeout.ms", Value: "700"})...)
-		why := "another node with this id is running or has just stopped"
-		if id == 32 {
-			why = "node 2 is already running at n2:9093"
-		}
-		if err := <-twin.ended; err == nil || !strings.Contains(err.Error(), why) {
-			t.Errorf("twin %d ended: %v", id, err)
-		}
-		delete(c.nodes, id)
-	}
-	// Restarting the copy repeatedly does not let it in while the first node restarts.
-	c.stop(2)
-	copied := c.begin(32, config.Property{Name: "node.id", Value: "2"}, config.Property{Name: "controller.quorum.voters", Value: "1@n1:9093,2@n32:9093,3@n3:9093"})
-	if err := <-copied.ended; err == nil || !strings.Contains(err.Error(), "remove data/moldau.given-up") {
-		t.Errorf("the copy, while the first node is offline: %v", err)
-	}
-	delete(c.nodes, 32)
-	c.begin(2, config.Property{Name: "controller.quorum.voters", Value: threeVoters}).awaitReady()
-	c.nodes[2].client().createTopicRF("a", 1)
-	now := c.nodes[2].describeQuorum()
-	if q := now.Topics[0].Partitions[0]; len(q.CurrentVoters) != 3 || !reflect.DeepEqual(now.Nodes, quorum.Nodes) {
-		t.Errorf("voters %+v at %+v, they were at %+v", q.CurrentVoters, now.Nodes, quorum.Nodes)
-	}
-	c.stopAll()
 }
 
 // A second node with the ID of the active controller learns from the other nodes that its own ID is
 // the leader. It exits with an explanation.
 func TestDuplicateActiveController(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t)
-	c.voters()
-	active := c.nodes[1].activeController()
-	voters := strings.Replace(threeVoters, controllerAddress(active), controllerAddress(9), 1)
-	twin := c.begin(9, config.Property{Name: "node.id", Value: fmt.Sprint(active)}, config.Property{Name: "controller.quorum.voters", Value: voters},
-		config.Property{Name: "initial.broker.registration.timeout.ms", Value: "700"})
-	if err := <-twin.ended; err == nil || !strings.Contains(err.Error(), "another node with this id is running or has just stopped") {
-		t.Errorf("it ended: %v", err)
-	}
-	delete(c.nodes, 9)
-	c.stopAll()
+	onVirtualClock(t, func(t *testing.T) {
+		c := newCluster(t)
+		c.voters()
+		active := c.nodes[1].activeController()
+		voters := strings.Replace(threeVoters, controllerAddress(active), controllerAddress(9), 1)
+		twin := c.begin(9, config.Property{Name: "node.id", Value: fmt.Sprint(active)}, config.Property{Name: "controller.quorum.voters", Value: voters},
+			config.Property{Name: "initial.broker.registration.timeout.ms", Value: "700"})
+		if err := <-twin.ended; err == nil || !strings.Contains(err.Error(), "another node with this id is running or has just stopped") {
+			t.Errorf("it ended: %v", err)
+		}
+		delete(c.nodes, 9)
+		c.stopAll()
+	})
 }
 
 // A voter's directory is started with the voters of another cluster while its own cluster runs. The
@@ -741,41 +756,43 @@ func TestUnregisteredBrokerReportsCurrentLogEnds(t *testing.T) {
 // controllers.
 func TestNoMajority(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t)
-	start := func(id int32) *node {
-		return c.begin(id, config.Property{Name: "controller.quorum.voters", Value: threeVoters}, unannounced,
-			config.Property{Name: "request.timeout.ms", Value: "1000"}) // the timeout for a controller request
-	}
-	for id := int32(1); id <= 3; id++ {
-		start(id)
-	}
-	for id := int32(1); id <= 3; id++ {
-		c.nodes[id].awaitReady()
-	}
-	c.createLedBy("t", []int32{1})
-	c.stop(2)
-	c.stop(3)
-	c.append("t", "a")
-	if code := c.nodes[1].client().tryCreate("u"); !code.Retriable() {
-		t.Errorf("a topic without a majority: %s", code)
-	}
-	c.append("t", "b")
-	c.stop(1)
-	n := start(1)
-	c.await("its vote for itself", func() bool { return n.events.has("raft text=") })
-	select {
-	case <-n.broker.Ready():
-		t.Error("a node is ready without any controller")
-	case err := <-n.ended:
-		t.Fatalf("the node does not wait: %v", err)
-	default:
-	}
-	start(2).awaitReady()
-	n.awaitReady()
-	if got := n.readAll("t"); !slices.Equal(got, []string{"0=a", "1=b"}) {
-		t.Errorf("read %q", got)
-	}
-	c.stopAll()
+	onVirtualClock(t, func(t *testing.T) {
+		c := newCluster(t)
+		start := func(id int32) *node {
+			return c.begin(id, config.Property{Name: "controller.quorum.voters", Value: threeVoters}, unannounced,
+				config.Property{Name: "request.timeout.ms", Value: "1000"}) // the timeout for a controller request
+		}
+		for id := int32(1); id <= 3; id++ {
+			start(id)
+		}
+		for id := int32(1); id <= 3; id++ {
+			c.nodes[id].awaitReady()
+		}
+		c.createLedBy("t", []int32{1})
+		c.stop(2)
+		c.stop(3)
+		c.append("t", "a")
+		if code := c.nodes[1].client().tryCreate("u"); !code.Retriable() {
+			t.Errorf("a topic without a majority: %s", code)
+		}
+		c.append("t", "b")
+		c.stop(1)
+		n := start(1)
+		c.await("its vote for itself", func() bool { return n.events.has("raft text=") })
+		select {
+		case <-n.broker.Ready():
+			t.Error("a node is ready without any controller")
+		case err := <-n.ended:
+			t.Fatalf("the node does not wait: %v", err)
+		default:
+		}
+		start(2).awaitReady()
+		n.awaitReady()
+		if got := n.readAll("t"); !slices.Equal(got, []string{"0=a", "1=b"}) {
+			t.Errorf("read %q", got)
+		}
+		c.stopAll()
+	})
 }
 
 // A node started on the directory of another node or cluster reports the mismatch.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/seglog"
@@ -79,21 +80,24 @@ func TestStopBeforeReady(t *testing.T) {
 // A broker whose registration times out also keeps its clean state, even if the registration is
 // committed later.
 func TestRegistrationTimeout(t *testing.T) {
-	c, start := stoppedBroker(t, "moldau.durability=os")
-	goesOn := make(chan struct{})
-	c.disks[1].OnCall(func(call memfs.Call) error {
-		if call.Op == memfs.OpSync && strings.Contains(call.Name, "moldau.raft.") {
-			<-goesOn
+	onVirtualClock(t, func(t *testing.T) {
+		c, start := stoppedBroker(t, "moldau.durability=os")
+		synctest.Wait() // until the controller has seen the connection end, it rejects the registration
+		goesOn := make(chan struct{})
+		c.disks[1].OnCall(func(call memfs.Call) error {
+			if call.Op == memfs.OpSync && strings.Contains(call.Name, "moldau.raft.") {
+				<-goesOn
+			}
+			return nil
+		})
+		if err := <-start(2, registrationTimeout("300")).ended; err == nil || !strings.Contains(err.Error(), "no response within") {
+			t.Errorf("it ended with %v", err)
 		}
-		return nil
+		close(goesOn)
+		c.disks[1].OnCall(nil)
+		start(2).awaitReady()
+		c.wholeAgain()
 	})
-	if err := <-start(2, registrationTimeout("300")).ended; err == nil || !strings.Contains(err.Error(), "no response within") {
-		t.Errorf("it ended with %v", err)
-	}
-	close(goesOn)
-	c.disks[1].OnCall(nil)
-	start(2).awaitReady()
-	c.wholeAgain()
 }
 
 // A node started from a copy of an earlier clean shutdown exits if its broker is running. The copy
@@ -101,33 +105,35 @@ func TestRegistrationTimeout(t *testing.T) {
 // leads nothing.
 func TestStaleCopyIsRejected(t *testing.T) {
 	t.Parallel()
-	for _, timeout := range []string{"300", "60000"} {
-		c, start := stoppedBroker(t)
-		c.disks[32] = c.disks[2].Clone()
-		start(2).awaitReady()
-		c.append("t", "b")
-		want, sure := "another node with this id", timeout != "300"
-		if sure {
-			want = "node 2 is already running at n2:9092"
-		}
-		if err := <-start(32, registrationTimeout(timeout)).ended; err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("the copy ended with %v", err)
-		}
-		c.stop(2)
-		if sure {
-			if err := <-start(32).ended; err == nil || !strings.Contains(err.Error(), "remove data/moldau.given-up") {
-				t.Errorf("the copy, while its broker is offline: %v", err)
+	onVirtualClock(t, func(t *testing.T) {
+		for _, timeout := range []string{"300", "60000"} {
+			c, start := stoppedBroker(t)
+			c.disks[32] = c.disks[2].Clone()
+			start(2).awaitReady()
+			c.append("t", "b")
+			want, sure := "another node with this id", timeout != "300"
+			if sure {
+				want = "node 2 is already running at n2:9092"
 			}
-			if err := c.disks[32].Remove("data/moldau.given-up"); err != nil {
-				t.Fatal(err)
+			if err := <-start(32, registrationTimeout(timeout)).ended; err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("the copy ended with %v", err)
 			}
+			c.stop(2)
+			if sure {
+				if err := <-start(32).ended; err == nil || !strings.Contains(err.Error(), "remove data/moldau.given-up") {
+					t.Errorf("the copy, while its broker is offline: %v", err)
+				}
+				if err := c.disks[32].Remove("data/moldau.given-up"); err != nil {
+					t.Fatal(err)
+				}
+			}
+			n := start(32)
+			n.awaitReady()
+			if n.client().fetch("t", 0, 0).ErrorCode == 0 {
+				t.Errorf("the copy leads; it was sure that both ran: %t", sure)
+			}
+			c.stop(32)
+			c.stopAll()
 		}
-		n := start(32)
-		n.awaitReady()
-		if n.client().fetch("t", 0, 0).ErrorCode == 0 {
-			t.Errorf("the copy leads; it was sure that both ran: %t", sure)
-		}
-		c.stop(32)
-		c.stopAll()
-	}
+	})
 }
