@@ -221,6 +221,7 @@ func (s *script) body(op *history.Op, a args) {
 		op.Topic = ""
 		op.Session = &history.Session{ID: int32(a.num("id", 0)), Made: int32(a.num("made", 7)), Epoch: int32(a.num("epoch", 0)), Since: op.Invoke, Until: op.Return,
 			Requested: s.parts(a.list("req")), Answered: s.parts(a.list("ans")), Before: s.parts(a.list("before")), After: s.parts(a.list("after"))}
+		op.Session.Limited = a.num("limited", 0) != 0
 		for _, part := range s.parts(a.list("forget")) {
 			op.Session.Forgotten = append(op.Session.Forgotten, part.TopicPartition)
 		}
