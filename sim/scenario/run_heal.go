@@ -1,10 +1,12 @@
 package scenario
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/world"
@@ -84,10 +86,14 @@ func (r *run) progress() error {
 	return nil // the checkers report the clients without progress
 }
 
-// tend performs an operator's ongoing repairs in scenarios where corruption may be detected at any
-// time. It deletes a replica that clients or followers report as corrupt if other replicas exist,
+// tend performs an operator's ongoing repairs. It restarts a node that was still shutting down after
+// an injected disk error when the faults ended. In some scenarios corruption may be detected at any
+// time. There it deletes a replica that clients or followers report as corrupt if other replicas exist,
 // restarts a node that detects corruption, and requests unclean elections for damaged partitions.
 func (r *run) tend() {
+	if slices.ContainsFunc(r.living(), func(n *world.Node) bool { return errors.Is(n.Failure(), simfs.ErrIO) }) {
+		r.restore()
+	}
 	if r.plan.CopiesLostMax == 0 {
 		return
 	}

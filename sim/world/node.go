@@ -412,6 +412,16 @@ func (n *Node) Stop(limit time.Duration) error {
 	return nil
 }
 
+// Failure returns the error with which the latest process has exited, or nil.
+func (n *Node) Failure() error {
+	p := n.process()
+	if p == nil {
+		return nil
+	}
+	_, err := p.outcome()
+	return err
+}
+
 // Await waits until ch is closed. It returns false if limit passes first.
 func (w *World) Await(ch <-chan struct{}, limit time.Duration) bool {
 	late := make(chan struct{})
