@@ -46,7 +46,7 @@ var layers = [...]struct {
 	}},
 	{"Broker data", []string{
 		"broker/seglog", "broker/batch", "broker/metaimage", "broker/metarecord", "broker/config",
-		"broker/internal/groupconfig", "broker/internal/tier/format", "broker/internal/seal", "broker/sasl",
+		"broker/internal/groupconfig", "broker/internal/tier/format", "broker/internal/seal", "broker/internal/responsemem", "broker/sasl",
 		"broker/event", "broker/buffer", "broker/kafka",
 	}},
 	{"I/O and protocols", []string{

@@ -50,7 +50,7 @@ type Recorder struct {
 	groups            []string            // sorted
 	altered           map[string][]string // settings by topic id, sorted
 	counts            Counts
-	damaged           map[history.TopicPartition]int64 // time of the last damage
+	damaged           map[history.TopicPartition]bool
 	flipped           map[history.TopicPartition]int64 // time of the last flipped read
 	reported          []Copy                           // replicas that served corrupt data, until TakeReported
 	coordinatorEpochs map[coordinatorKey]int32         // the latest epoch of each coordinator
@@ -74,7 +74,7 @@ func NewRecorder(out io.Writer, base simcore.Timebase, header history.Header) (*
 	r := &Recorder{
 		base: base, begin: base.Now(), buffer: bufio.NewWriterSize(out, recorderBufferBytes),
 		open: map[int64]*history.Op{}, progress: map[string]*history.Progress{}, altered: map[string][]string{},
-		damaged: map[history.TopicPartition]int64{}, flipped: map[history.TopicPartition]int64{},
+		damaged: map[history.TopicPartition]bool{}, flipped: map[history.TopicPartition]int64{},
 		coordinatorEpochs: map[coordinatorKey]int32{},
 	}
 	w, err := history.NewWriter(r.buffer, header) // reuses a buffer of this size instead of adding its own
@@ -172,7 +172,7 @@ func (r *Recorder) noteDamage(e *history.Event) {
 	switch {
 	case e.Topic == "":
 	case e.Kind == history.EventDamage:
-		r.damaged[at] = e.At
+		r.damaged[at] = true
 	case e.Kind == history.EventFlip:
 		r.flipped[at] = e.At
 	}
@@ -199,16 +199,7 @@ func (r *Recorder) doubted(op *history.Op) bool {
 func (r *Recorder) damagedAt(at history.TopicPartition) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	_, damaged := r.damaged[at]
-	return damaged
-}
-
-// damagedDuring reports whether the log of the operation's partition was damaged since the operation started.
-func (r *Recorder) damagedDuring(op *history.Op) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	at, damaged := r.damaged[history.TopicPartition{Topic: op.Topic, Partition: op.Partition}]
-	return damaged && at >= op.Invoke
+	return r.damaged[at]
 }
 
 // Copy identifies a node's replica of a partition.
@@ -221,7 +212,7 @@ type Copy struct {
 func (r *Recorder) Report(c Copy) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if _, damaged := r.damaged[c.At]; damaged && !slices.Contains(r.reported, c) {
+	if r.damaged[c.At] && !slices.Contains(r.reported, c) {
 		r.reported = append(r.reported, c)
 	}
 }

@@ -164,9 +164,6 @@ func (m *sharer) take(s *shareSession, x *shareExchange, p part, got *kmsg.Share
 				s.gaps[p] = append(s.gaps[p], offset)
 				continue
 			}
-			if i < 0 && err != nil && m.env.Recorder.damagedDuring(op) {
-				break // the broker may have verified the batch before the damage
-			}
 			if i < 0 {
 				m.env.Recorder.Fail(m.env.Name, fmt.Sprintf("a ShareFetch response omits the acquired offset %d: %v", offset, err))
 				break

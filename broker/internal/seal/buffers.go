@@ -2,10 +2,10 @@ package seal
 
 import (
 	"sync"
-	"sync/atomic"
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/buffer"
+	"github.com/moldau/moldau/broker/internal/responsemem"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
 )
@@ -16,16 +16,11 @@ const (
 	pooledMin = 2 << 10
 	// keptMax is the total size of the idle buffers.
 	keptMax = 32 << 20
-	// responsesMax is the memory for decrypted records that have not been sent yet. A response
-	// contains at most responseMax bytes of them, and responseMin while that memory is used up.
-	responsesMax = 64 << 20
-	responseMax  = 8 << 20
-	responseMin  = 64 << 10
 )
 
 // buffers holds the memory of sealed and opened batches.
 type buffers struct {
-	lent atomic.Int64 // bytes in the results of Borrow
+	lent responsemem.Budget // the results of Borrow
 
 	mu   sync.Mutex
 	kept buffer.Kept
@@ -68,13 +63,13 @@ func (k *Keys) Trim(now clock.Mono) {
 // Borrow returns n bytes for a response. The caller must pass them to Return.
 func (k *Keys) Borrow(n int) []byte {
 	b := k.buffers.take(n)
-	k.buffers.lent.Add(int64(cap(b)))
+	k.buffers.lent.Hold(b)
 	return b[:n]
 }
 
 // Return takes back a result of Borrow.
 func (k *Keys) Return(b []byte) {
-	k.buffers.lent.Add(-int64(cap(b)))
+	k.buffers.lent.Free(b)
 	k.buffers.put(b)
 }
 
@@ -84,7 +79,7 @@ func (k *Keys) ResponseBytes(limit int) int {
 	if !k.InUse() {
 		return limit
 	}
-	return min(limit, responseMax, max(responsesMax-int(k.buffers.lent.Load()), responseMin))
+	return k.buffers.lent.Limit(limit)
 }
 
 // SealSlice returns the sealed form of one complete batch. On success it takes ownership of plain

@@ -35,7 +35,7 @@ func (e *Extent) Valid() bool { return e.memory != nil || e.s.p.cuts.Load() == e
 
 // Release releases the file. The Extent must not be used afterwards.
 func (e *Extent) Release() {
-	e.releaseUnsealed()
+	e.releaseCopy()
 	if e.memory != nil {
 		e.memory.release()
 	} else {

@@ -1,7 +1,6 @@
 package logdir
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/internal/seal"
-	"github.com/moldau/moldau/disk/vfs"
 )
 
 // Keys returns the node's encryption keys, which may be nil.
@@ -41,57 +39,29 @@ func (p *Partition) Unseal(e *Extent) error {
 	} else {
 		err = nil
 	}
-	plain := &plainFile{File: e.File, keys: keys, bytes: keys.Borrow(len(stored))[:0]}
+	plain := keys.Borrow(len(stored))[:0]
 	for len(stored) > 0 && err == nil {
-		stored, err = plain.add(stored, p)
+		plain, stored, err = p.appendPlain(plain, stored, e.File.Name())
 	}
-	e.File, e.Off, e.Len = plain, 0, int64(len(plain.bytes))
+	e.Replace(plain, keys.Return)
 	if !e.Valid() {
 		e.Len, err = 0, ErrOutOfRange
 	}
 	return p.wrapRead(err)
 }
 
-// plainFile is the File of an unsealed extent. Only its ReadAt and Name may be called.
-type plainFile struct {
-	vfs.File
-	keys  *seal.Keys
-	bytes []byte
-}
-
-// add appends the plain form of the first batch in stored, and returns the remaining batches.
-func (f *plainFile) add(stored []byte, p *Partition) ([]byte, error) {
+// appendPlain appends the plain form of the first batch in stored, which is from the named file. It
+// also returns the remaining batches.
+func (p *Partition) appendPlain(plain, stored []byte, file string) (longer, rest []byte, err error) {
 	_, b, rest, err := batch.Next(stored)
 	if err == nil {
-		b, err = f.keys.Open(f.bytes, b, p.id)
+		b, err = p.Keys().Open(plain, b, p.id)
 	}
 	switch {
 	case err == nil:
-		f.bytes = b
+		plain = b
 	case !errors.Is(err, seal.ErrKey):
-		err = fmt.Errorf("%w: %s: %w", ErrCorrupt, f.Name(), err)
+		err = fmt.Errorf("%w: %s: %w", ErrCorrupt, file, err)
 	}
-	return rest, err
-}
-
-// ReadAt implements io.ReaderAt.
-func (f *plainFile) ReadAt(p []byte, off int64) (int, error) {
-	return bytes.NewReader(f.bytes).ReadAt(p, off)
-}
-
-// Unsealed returns the bytes of the extent if Unseal has put them into memory, and otherwise nil.
-// They are valid until Release.
-func (e *Extent) Unsealed() []byte {
-	if f, ok := e.File.(*plainFile); ok {
-		return f.bytes[e.Off : e.Off+e.Len]
-	}
-	return nil
-}
-
-// releaseUnsealed frees the memory of Unseal.
-func (e *Extent) releaseUnsealed() {
-	if f, ok := e.File.(*plainFile); ok {
-		f.keys.Return(f.bytes)
-		e.File = f.File
-	}
+	return plain, rest, err
 }

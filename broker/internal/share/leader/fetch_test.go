@@ -134,6 +134,27 @@ func TestCorruptBatchIsNotAcquired(t *testing.T) {
 	})
 }
 
+// TestResponseHasTheVerifiedBytes corrupts a batch after it was acquired and before it is sent.
+func TestResponseHasTheVerifiedBytes(t *testing.T) {
+	run(t, nil, func(w *world) {
+		w.produce("0", "1")
+		w.pass(time.Minute)
+		results := w.s.Fetch(w.open("a"), &Fetch{
+			MaxWait: time.Second, MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: 100, BatchSize: 100, Allowed: func(string) bool { return true },
+		})
+		ext := results[0].Extent
+		defer ext.Release()
+		file, err := w.fsys.Open("d/jobs-0/00000000000000000000.log")
+		w.check(err)
+		defer file.Close()
+		file.(memfs.Damager).Damage([]byte{0xff}, batch.HeaderSize+1)
+		sent := make([]byte, ext.Len)
+		_, err = ext.File.ReadAt(sent, ext.Off)
+		w.check(err)
+		w.check(batch.CheckCRC(sent))
+	})
+}
+
 // TestCorruptBaseOffsetSkipsNoRecord raises the base offset of a batch, which no checksum covers.
 func TestCorruptBaseOffsetSkipsNoRecord(t *testing.T) {
 	const batches, lowestByte = 4, 7

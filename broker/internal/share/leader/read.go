@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// scanBytes is the size of a read that looks for the headers of small batches.
+	// scanBytes is the size of the first read.
 	scanBytes = 16 << 10
 	// unwantedBytesMax is the maximum size of the batches without available records that a response
 	// may contain between other batches.
@@ -35,7 +35,7 @@ func (f *fetch) acquire() (again bool) {
 			continue
 		}
 		plan := pt.answer.Plan
-		plan.MaxBytes, plan.AtLeastOne = bytes, !f.got
+		plan.MaxBytes, plan.AtLeastOne = f.s.unsent.Limit(bytes), !f.got
 		moved, err := f.acquireFrom(pt, plan, records)
 		if err != nil {
 			pt.Code = f.s.cfg.Host.ReadError(err)
@@ -72,6 +72,8 @@ func (f *fetch) acquireFrom(pt *part, plan seglog.ReadPlan, records int64) (move
 		err = sc.voidAborted(pt.answer.Remote != nil)
 	}
 	if err == nil {
+		f.s.unsent.Hold(sc.reader.buf)
+		ext.Replace(sc.reader.buf[:sc.positions[len(sc.positions)-1]], f.s.unsent.Free) // the file may become corrupt before the send
 		err = sc.unseal()
 	}
 	if err == nil && !ext.Valid() {
@@ -104,32 +106,37 @@ func (f *fetch) acquireFrom(pt *part, plan seglog.ReadPlan, records int64) (move
 	return moved, nil
 }
 
-// reader reads the batches of an extent in order.
+// reader copies the batches of an extent into memory as they are needed. It reads each byte once.
 type reader struct {
-	ext  *logdir.Extent
-	log  *logdir.Partition
-	buf  []byte
-	at   int64 // position of buf in the extent
-	last int   // size of the previous batch
+	ext *logdir.Extent
+	log *logdir.Partition
+	buf []byte // the start of the extent
+	// expected is an estimate of the bytes that will be needed in total, or 0.
+	expected int64
 }
 
-// bytes returns n bytes from a position of the extent. They are valid until the next call.
+// bytes returns n bytes from a position of the extent.
 func (r *reader) bytes(position int64, n int) ([]byte, error) {
-	if position+int64(n) > r.ext.Len {
+	have, need := int64(len(r.buf)), position+int64(n)
+	if need > r.ext.Len {
 		return nil, r.corrupt(batch.ErrPartial)
 	}
-	if position < r.at || position+int64(n) > r.at+int64(len(r.buf)) {
-		size := n
-		if r.last > 0 && r.last < scanBytes/4 {
-			size = int(min(int64(max(n, bound.Of("share.scan-bytes", scanBytes, 64, 1024))), r.ext.Len-position))
-		}
-		r.buf, r.at = slices.Grow(r.buf[:0], size)[:size], position
-		if got, err := r.ext.File.ReadAt(r.buf, r.ext.Off+position); got < size {
-			r.ext.Unread(r.ext.Off+position+int64(got), err)
+	if need > have {
+		size := min(max(need, r.expected, 2*have, int64(bound.Of("share.scan-bytes", scanBytes, 64, 1024))), r.ext.Len)
+		r.buf = slices.Grow(r.buf, int(size-have))
+		got, err := r.ext.File.ReadAt(r.buf[have:size], r.ext.Off+have)
+		if r.buf = r.buf[:have+int64(got)]; int64(len(r.buf)) < need {
+			r.ext.Unread(r.ext.Off+int64(len(r.buf)), err)
 			return nil, fmt.Errorf("read a batch: %w", err)
 		}
 	}
-	return r.buf[position-r.at:][:n], nil
+	return r.buf[position:need], nil
+}
+
+// expect estimates the bytes up to an offset from the extent's first batch.
+func (r *reader) expect(first batch.Header, last int64) {
+	batches := (last-first.BaseOffset)/(int64(first.LastOffsetDelta)+1) + 2
+	r.expected = min(batches, r.ext.Len/int64(first.Size())) * int64(first.Size())
 }
 
 // header returns the header of the batch at a position.
@@ -142,7 +149,6 @@ func (r *reader) header(position int64) (batch.Header, error) {
 	if err != nil || h.LastOffsetDelta < 0 || position+int64(h.Size()) > r.ext.Len {
 		return h, r.corrupt(errors.Join(err, batch.ErrPartial))
 	}
-	r.last = h.Size()
 	return h, nil
 }
 
@@ -164,9 +170,6 @@ func (r *reader) verified(position int64, h batch.Header) ([]byte, error) {
 	raw, err := r.bytes(position, h.Size())
 	if err != nil {
 		return nil, err
-	}
-	if again, err := batch.ParseHeader(raw); err != nil || again != h { // the two reads returned different bytes
-		return nil, r.corrupt(errors.Join(err, batch.ErrPartial))
 	}
 	if err := batch.CheckCRC(raw); err != nil {
 		return nil, r.corrupt(err)
@@ -208,10 +211,13 @@ func (sc *scan) run(wanted []window.Range) error {
 	sc.positions = append(sc.positions, 0)
 	for position, unwanted := int64(0), 0; position < sc.reader.ext.Len && len(wanted) > 0; {
 		h, err := sc.reader.header(position)
-		if err == nil {
-			_, err = sc.reader.verified(position, h)
-		}
 		if err != nil {
+			return err
+		}
+		if position == 0 {
+			sc.reader.expect(h, wanted[len(wanted)-1].Last)
+		}
+		if _, err := sc.reader.verified(position, h); err != nil {
 			return err
 		}
 		offsets := window.Range{First: h.BaseOffset, Last: h.LastOffset()}
@@ -244,18 +250,13 @@ func (sc *scan) unseal() error {
 	if !log.Keys().InUse() {
 		return nil
 	}
-	ext.Len = sc.positions[len(sc.positions)-1]
 	if err := log.Unseal(ext); err != nil {
 		return err
 	}
 	plain := ext.Unsealed()
 	for i := 1; i < len(sc.positions); i++ {
-		if at := sc.positions[i-1]; at < int64(len(plain)) {
-			sc.positions[i] = at + batch.ClaimedSize(plain[at:])
-		}
-	}
-	if sc.positions[len(sc.positions)-1] != ext.Len { // the two reads returned different bytes
-		return sc.reader.corrupt(batch.ErrPartial)
+		at := sc.positions[i-1]
+		sc.positions[i] = at + batch.ClaimedSize(plain[at:])
 	}
 	return nil
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/internal/groupconfig"
+	"github.com/moldau/moldau/broker/internal/responsemem"
 	"github.com/moldau/moldau/broker/internal/share/state"
 	"github.com/moldau/moldau/broker/internal/share/window"
 	"github.com/moldau/moldau/broker/internal/tier"
@@ -76,8 +77,9 @@ type Config struct {
 
 // Service holds the share sessions and share partitions of a broker. It is safe for concurrent use.
 type Service struct {
-	cfg Config
-	wg  sync.WaitGroup
+	cfg    Config
+	wg     sync.WaitGroup
+	unsent responsemem.Budget // the verified batches of responses
 
 	mu         sync.Mutex
 	closed     bool
