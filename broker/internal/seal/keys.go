@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/moldau/moldau/broker/internal/responsemem"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/simhook/bound"
@@ -36,7 +37,7 @@ type View struct {
 type Keys struct {
 	entropy  clock.Entropy
 	view     atomic.Pointer[view]
-	buffers  buffers
+	buffers  responsemem.Pool // of sealed and opened batches
 	failures atomic.Uint64
 }
 

@@ -220,7 +220,7 @@ func TestIdleBuffersAreFreed(t *testing.T) {
 	k.Return(k.Borrow(1 << 20))
 	for i, want := range []int64{1 << 20, 0} {
 		k.Trim(clock.Mono(0).Add(time.Duration(i+1) * buffer.TrimEvery))
-		if got := k.buffers.kept.Size(); got < want || got > 2*want {
+		if _, got := k.buffers.Size(); got < want || got > 2*want {
 			t.Errorf("%d bytes are kept after %d calls, want about %d", got, i+1, want)
 		}
 	}

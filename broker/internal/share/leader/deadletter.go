@@ -181,7 +181,8 @@ func (b *letterBatch) fill() error {
 		return cmp.Or(err, fmt.Errorf("offset %d cannot be read yet", from))
 	}
 	defer ext.Release()
-	r := reader{ext: ext, log: b.p.replica.Partition()}
+	r := b.p.newReader(ext)
+	defer r.close()
 	for position := int64(0); position < ext.Len && !b.full && b.last < b.letters[len(b.letters)-1].Last || position == 0; {
 		h, err := r.header(position)
 		if err != nil {

@@ -109,7 +109,9 @@ func (f *fetch) begin() {
 // gather runs rounds until records are acquired, a partition fails or the time is over.
 func (f *fetch) gather() {
 	clk := f.s.cfg.Clock
-	deadline := clk.Mono().Add(f.MaxWait)
+	start := clk.Mono()
+	deadline := start.Add(f.MaxWait)
+	f.s.unsent.Trim(start)
 	for {
 		left := deadline.Sub(clk.Mono())
 		loading := f.plan()

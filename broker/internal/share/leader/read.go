@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/internal/responsemem"
 	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/internal/share/window"
 	"github.com/moldau/moldau/broker/kafka"
@@ -67,13 +68,13 @@ func (f *fetch) acquireFrom(pt *part, plan seglog.ReadPlan, records int64) (move
 	if ext == nil {
 		return false, err
 	}
-	sc := scan{p: pt.p, reader: reader{ext: ext, log: pt.p.replica.Partition()}, header: f.set.DelayHeader, found: window.Found{From: plan.From}}
+	sc := scan{p: pt.p, reader: pt.p.newReader(ext), header: f.set.DelayHeader, found: window.Found{From: plan.From}}
+	defer sc.reader.close()
 	if err = sc.run(pt.wanted); err == nil && pt.answer.Aborted && len(sc.transactional) > 0 {
 		err = sc.voidAborted(pt.answer.Remote != nil)
 	}
 	if err == nil {
-		f.s.unsent.Hold(sc.reader.buf)
-		ext.Replace(sc.reader.buf[:sc.positions[len(sc.positions)-1]], f.s.unsent.Free) // the file may become corrupt before the send
+		sc.reader.replaceExtent(sc.positions[len(sc.positions)-1])
 		err = sc.unseal()
 	}
 	if err == nil && !ext.Valid() {
@@ -108,14 +109,28 @@ func (f *fetch) acquireFrom(pt *part, plan seglog.ReadPlan, records int64) (move
 
 // reader copies the batches of an extent into memory as they are needed. It reads each byte once.
 type reader struct {
-	ext *logdir.Extent
-	log *logdir.Partition
-	buf []byte // the start of the extent
+	ext  *logdir.Extent
+	log  *logdir.Partition
+	pool *responsemem.Pool
+	buf  []byte // the start of the extent
 	// expected is an estimate of the bytes that will be needed in total, or 0.
 	expected int64
 }
 
-// bytes returns n bytes from a position of the extent.
+func (p *partition) newReader(ext *logdir.Extent) reader {
+	return reader{ext: ext, log: p.replica.Partition(), pool: &p.s.unsent}
+}
+
+func (r *reader) close() { r.pool.Return(r.buf) }
+
+// replaceExtent passes the first n bytes to the extent, because its file may become corrupt before
+// they are sent.
+func (r *reader) replaceExtent(n int64) {
+	r.ext.Replace(r.buf[:n], r.pool.Return)
+	r.buf = nil
+}
+
+// bytes returns n bytes from a position of the extent. They are valid until the next call.
 func (r *reader) bytes(position int64, n int) ([]byte, error) {
 	have, need := int64(len(r.buf)), position+int64(n)
 	if need > r.ext.Len {
@@ -123,7 +138,10 @@ func (r *reader) bytes(position int64, n int) ([]byte, error) {
 	}
 	if need > have {
 		size := min(max(need, r.expected, 2*have, int64(bound.Of("share.scan-bytes", scanBytes, 64, 1024))), r.ext.Len)
-		r.buf = slices.Grow(r.buf, int(size-have))
+		if old := r.buf; size > int64(cap(old)) {
+			r.buf = append(r.pool.Borrow(int(size)), old...)
+			r.pool.Return(old)
+		}
 		got, err := r.ext.File.ReadAt(r.buf[have:size], r.ext.Off+have)
 		if r.buf = r.buf[:have+int64(got)]; int64(len(r.buf)) < need {
 			r.ext.Unread(r.ext.Off+int64(len(r.buf)), err)

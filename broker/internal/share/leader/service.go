@@ -79,7 +79,7 @@ type Config struct {
 type Service struct {
 	cfg    Config
 	wg     sync.WaitGroup
-	unsent responsemem.Budget // the verified batches of responses
+	unsent responsemem.Pool // the verified batches of responses
 
 	mu         sync.Mutex
 	closed     bool

@@ -137,6 +137,9 @@ func (s *Service) end(ss *Session, set *settings, now window.Now) {
 	}
 	s.unbind(ss)
 	delete(s.sessions, ss.member)
+	if len(s.sessions) == 0 {
+		s.unsent.Clear()
+	}
 	s.entries -= len(ss.entries)
 	used := make([]*partition, 0, len(ss.used))
 	for _, p := range ss.used { //det:ok sorted below

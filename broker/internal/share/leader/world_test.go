@@ -75,6 +75,9 @@ func run(t *testing.T, properties config.Map, test func(*world)) {
 			w.s.Close()
 			w.manager.Close()
 			w.check(dir.Close(true, 1))
+			if lent, _ := w.s.unsent.Size(); lent != 0 {
+				t.Errorf("%d bytes of response memory were not returned", lent)
+			}
 		}()
 		w.apply(&metarecord.FeatureLevel{Name: metaimage.FeatureShareVersion, FeatureLevel: 2})
 		w.createTopic("jobs", 1)

@@ -2,22 +2,21 @@ package responsemem
 
 import "testing"
 
-func TestReadsShrinkWhileMemoryIsHeld(t *testing.T) {
-	var b Budget
+func TestReadsShrinkWhileMemoryIsLent(t *testing.T) {
+	var p Pool
 	want := func(asked, limit int) {
 		t.Helper()
-		if got := b.Limit(asked); got != limit {
+		if got := p.Limit(asked); got != limit {
 			t.Errorf("a read of %d bytes is limited to %d, want %d", asked, got, limit)
 		}
 	}
 	want(100, 100)
 	want(1<<30, readMax)
-	buf := make([]byte, 0, totalMax-1<<20)
-	b.Hold(buf)
+	large := p.Borrow(lentMax - 1<<20)
 	want(1<<30, 1<<20)
-	b.Hold(buf)
+	small := p.Borrow(1 << 20)
 	want(1<<30, readMin)
-	b.Free(buf)
-	b.Free(buf)
+	p.Return(large)
+	p.Return(small)
 	want(1<<30, readMax)
 }
