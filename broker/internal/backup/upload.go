@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
@@ -146,16 +147,27 @@ func (p *pauses) set(logs []kafka.TopicPartition, until clock.Mono) {
 	p.logs, p.running, p.until = logs, false, until
 }
 
+// ledBy returns the paused logs that a broker leads. It will not be asked to upload the others.
+func (p *pauses) ledBy(broker int32, img *metaimage.Image, now clock.Mono) []kafka.TopicPartition {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.running && now >= p.until {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(p.logs), func(id kafka.TopicPartition) bool {
+		partition := img.Partition(id)
+		return partition == nil || partition.Leader != broker
+	})
+}
+
 // Paused returns the logs that the cleaner must not start to clean. s may be nil.
 func (s *Service) Paused() []kafka.TopicPartition {
 	if s == nil {
 		return nil
 	}
-	now := s.cfg.Clock.Mono()
-	s.pauses.mu.Lock()
-	defer s.pauses.mu.Unlock()
-	if !s.pauses.running && now >= s.pauses.until {
+	r := s.rules()
+	if !r.protected {
 		return nil
 	}
-	return s.pauses.logs
+	return s.pauses.ledBy(s.cfg.NodeID, r.img, s.cfg.Clock.Mono())
 }
