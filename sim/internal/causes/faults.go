@@ -244,6 +244,11 @@ func storeReadFailed(f *failure) bool {
 	return f.found(storeFailed, f.sent-recovery, func(e effect) bool { return e.node == f.node && strings.HasPrefix(e.target, "get") })
 }
 
+// searchExpired holds if the request has waited as long as a search in the object store may take.
+func searchExpired(f *failure) bool {
+	return f.elapsed(f.sent, f.least(30_000, "remote.list.offsets.request.timeout.ms"))
+}
+
 // ringPending holds if a fault has kept the node from opening a new key ring, which it does soon.
 func ringPending(f *failure) bool {
 	return peersFailed(f) && f.next("key-ring-in-use", f.node, f.sent) <= f.at+recovery

@@ -99,7 +99,7 @@ func rules() []rule {
 		{codes{kafka.ErrOffsetOutOfRange}, apis{kmsg.DeleteRecords}, aboveHighWatermark},
 		{codes{kafka.ErrOffsetNotAvailable}, fetch, anyOf(truncating, allOf(notLeader, anyOf(aboveHighWatermark, remote)))},
 		{codes{kafka.ErrOffsetNotAvailable, kafka.ErrLeaderNotAvailable}, apis{kmsg.ListOffsets, kmsg.ShareFetch}, epochUnsettled},
-		{codes{kafka.ErrRequestTimedOut}, apis{kmsg.ListOffsets}, allOf(tiered, anyOf(storeReadFailed, nodeStalled))},
+		{codes{kafka.ErrRequestTimedOut}, apis{kmsg.ListOffsets}, allOf(tiered, anyOf(storeReadFailed, nodeStalled, searchExpired))},
 		{codes{kafka.ErrRequestTimedOut}, apis{kmsg.Produce, kmsg.DeleteRecords}, anyOf(unavailable, partitionIs(catchingUp), partitionCorrupted, txnUnavailable)},
 		{codes{kafka.ErrRequestTimedOut}, apis{kmsg.DeleteRecords}, shrunk("replica.deletes-waiting")},
 		{codes{kafka.ErrCorruptMessage}, append(apis{kmsg.ShareFetch}, reads...), anyOf(nodeDiskFailed, replicaCorrupted)},
