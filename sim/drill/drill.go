@@ -45,6 +45,8 @@ type Driller struct {
 	Lapses bool
 	// Keys is the key server of an encrypted cluster, or nil.
 	Keys *secrets.Server
+	// ProducerEpochLast is the cluster's broker.Tuning.ProducerEpochLast. Its transaction log depends on it.
+	ProducerEpochLast int16
 	// Passed and Failed count the drills.
 	Passed, Failed int64
 }
@@ -112,7 +114,7 @@ func (d *Driller) restore(on world.Seams, key broker.MasterKey, r *broker.Restor
 	network := memnet.New(on.Clock)
 	node, err := broker.New(broker.Config{
 		Settings: settings, FS: memfs.New(), Network: network, Clock: on.Clock, Entropy: on.Entropy, Events: discard{}, Shards: 1, Restore: r,
-		Store: store, MasterKey: key,
+		Store: store, MasterKey: key, Tuning: broker.Tuning{ProducerEpochLast: d.ProducerEpochLast},
 	})
 	if err != nil {
 		return nil, err

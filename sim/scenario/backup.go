@@ -67,6 +67,8 @@ func (s *Stage) startDrills(d *drill.Driller) (finish func()) {
 	for _, n := range s.World.Nodes() {
 		d.Ledger.Seeds = append(d.Ledger.Seeds, n.Address())
 	}
+	_, tuning := s.World.Nodes()[0].InForce()
+	d.ProducerEpochLast = tuning.ProducerEpochLast
 	hosts := []*world.Host{s.World.AddHost("ledger", d.Ledger.Run), s.World.AddHost("drills", d.Run)}
 	for _, h := range hosts {
 		if err := h.Start(); err != nil {
