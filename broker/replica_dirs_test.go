@@ -146,3 +146,27 @@ func TestFailedMoveKeepsTheReplica(t *testing.T) {
 		_ = n.quit() // an offline directory makes the shutdown unclean
 	}
 }
+
+// A replica can be removed from a broker that is offline after a move. Its marker is then obsolete.
+func TestMarkerOfAnUnassignedReplicaIsRemoved(t *testing.T) {
+	t.Parallel()
+	fsys := memfs.New()
+	n := startNode(t, fsys, twoDirs)
+	c := n.client()
+	c.createTopic("t", 1)
+	c.appendValues("t", "one")
+	dir := c.movingDirs()
+	n.stop()
+	id := strings.Repeat("ab", len(kafka.UUID{}))
+	marker, err := fsys.Create("a/moldau.move-out." + id + ".0." + id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := marker.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	n = startIncarnation(t, fsys, 2, twoDirs)
+	defer n.stop()
+	n.client().awaitOnly(fsys, dir)
+}

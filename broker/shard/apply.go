@@ -30,6 +30,7 @@ func (m *Manager) Apply(img *metaimage.Image) {
 	}
 	if old.Empty() {
 		m.reportStrays(img)
+		m.forgetUnassignedMoves(img)
 	}
 	yield.Point()
 	m.image.Store(img)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/internal/base/life"
@@ -66,6 +67,17 @@ func (m *Manager) initMoves() {
 		for _, id := range dir.Arrivals() {
 			m.moves.arrivals = append(m.moves.arrivals, arrival{dir, id})
 		}
+	}
+}
+
+// forgetUnassignedMoves removes the departure markers of the replicas that were removed from this
+// broker while it was offline.
+func (m *Manager) forgetUnassignedMoves(img *metaimage.Image) {
+	for _, dir := range m.cfg.Dirs {
+		dir.ForgetLost(slices.DeleteFunc(dir.Departures(), func(id kafka.TopicPartition) bool {
+			p := img.Partition(id)
+			return p != nil && p.HasReplica(m.cfg.NodeID)
+		}))
 	}
 }
 

@@ -139,6 +139,13 @@ func (d *Dir) Arrivals() []kafka.TopicPartition {
 	return slices.SortedFunc(maps.Keys(d.moves.arrivals), journal.CompareIDs)
 }
 
+// Departures lists the partitions that have a departure marker, in sorted order.
+func (d *Dir) Departures() []kafka.TopicPartition {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(d.moves.departures), journal.CompareIDs)
+}
+
 // MovedTo reports whether a move of a partition from this log directory was committed. If so, it
 // returns the ID of the log directory that holds the log.
 func (d *Dir) MovedTo(id kafka.TopicPartition) (to kafka.UUID, moved bool) {
