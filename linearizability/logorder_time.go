@@ -32,12 +32,12 @@ func (c *logOrder) highWatermarks() {
 
 // term returns the leader epoch of a read. Old protocol versions do not report the epoch. For such
 // reads, term returns a number below Unknown that counts the events that may have started a new
-// epoch.
+// epoch. The term is unknown if the node has stepped down, because it then responds as a follower.
 func (c *logOrder) term(op *history.Op) (term int32, known bool) {
 	if op.Read.LeaderEpoch >= 0 {
 		return op.Read.LeaderEpoch, true
 	}
-	term = history.Unknown - 1
+	term, known = history.Unknown-1, true
 	for _, event := range c.events {
 		switch event.Kind {
 		case history.EventLeader, history.EventUnclean, history.EventDamage:
@@ -58,8 +58,11 @@ func (c *logOrder) term(op *history.Op) (term int32, known bool) {
 			return 0, false
 		}
 		term--
+		if event.Kind == history.EventLeader && event.Node == op.Node {
+			known = event.Name != history.StaleLeader
+		}
 	}
-	return term, true
+	return term, known
 }
 
 // shown returns the end offset of the records that an operation exposed as committed, or 0 if it
