@@ -6,28 +6,28 @@ import (
 	"github.com/moldau/moldau/disk/vfs"
 )
 
-// copyFile is the File of an extent whose bytes were replaced. Only its ReadAt and Name may be called.
-type copyFile struct {
+// replacedFile is the File of an extent whose bytes were replaced. Only its ReadAt and Name may be called.
+type replacedFile struct {
 	vfs.File
 	bytes []byte
 	free  func([]byte)
 }
 
 // ReadAt implements io.ReaderAt.
-func (f *copyFile) ReadAt(p []byte, off int64) (int, error) {
+func (f *replacedFile) ReadAt(p []byte, off int64) (int, error) {
 	return bytes.NewReader(f.bytes).ReadAt(p, off)
 }
 
 // Replace makes b the bytes of the extent. It passes b to free when the extent no longer needs them.
 func (e *Extent) Replace(b []byte, free func([]byte)) {
 	e.releaseCopy()
-	e.File, e.Off, e.Len = &copyFile{File: e.File, bytes: b, free: free}, 0, int64(len(b))
+	e.File, e.Off, e.Len = &replacedFile{File: e.File, bytes: b, free: free}, 0, int64(len(b))
 }
 
 // Unsealed returns the bytes of the extent if Unseal or Replace has put them into memory, and
 // otherwise nil. They are valid until Release.
 func (e *Extent) Unsealed() []byte {
-	if f, ok := e.File.(*copyFile); ok {
+	if f, ok := e.File.(*replacedFile); ok {
 		return f.bytes[e.Off : e.Off+e.Len]
 	}
 	return nil
@@ -35,7 +35,7 @@ func (e *Extent) Unsealed() []byte {
 
 // releaseCopy frees the memory of Replace.
 func (e *Extent) releaseCopy() {
-	if f, ok := e.File.(*copyFile); ok {
+	if f, ok := e.File.(*replacedFile); ok {
 		f.free(f.bytes)
 		e.File = f.File
 	}
