@@ -61,7 +61,8 @@ func newCluster(t *testing.T) *cluster {
 func onVirtualClock(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(time.UnixMilli(1_800_000_000_000))) // after the timestamps of the test records
+		// The virtual clock starts in 2000, and brokers reject records from the future. This takes no real time.
+		time.Sleep(time.Until(time.UnixMilli(1_800_000_000_000)))
 		test(t)
 	})
 }

@@ -146,7 +146,8 @@ func TestRedirectToASnapshotCommitsNothing(t *testing.T) {
 		if err := n.q.inst.Load().raft.AddVoter(id, raft.ServerAddress(id), 0, 0).Error(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * snapshotRetry) // raft postpones a snapshot while the voters change
+		// Raft postpones a snapshot while the voters change. This advances the virtual clock past the retry.
+		time.Sleep(2 * snapshotRetry)
 		synctest.Wait()
 		before := n.holder.Load().Offset()
 		req := fetchRequest(0, 0, time.Millisecond)

@@ -21,7 +21,8 @@ func (d *Dir) writeRestartProducers(o *cutOp) error {
 		return nil
 	}
 	err := d.disk.ReplaceFile(o.p.path(), seglog.RestartProducersFile(o.op.Offset), seglog.EncodeProducers(o.op.Producers), durable.PromiseBegunContents, durable.PromiseBegunEntry)
-	if o.incomplete = errors.Is(err, vfs.ErrNoSpace); o.incomplete {
+	o.incomplete = errors.Is(err, vfs.ErrNoSpace)
+	if o.incomplete {
 		return nil
 	}
 	return err
@@ -29,7 +30,7 @@ func (d *Dir) writeRestartProducers(o *cutOp) error {
 
 // awaitProducerSpace makes the incomplete restarts wait that would free no space, and returns the other
 // truncations. An incomplete restart of a log with records proceeds and is then repeated. After a
-// crash in between, the log is empty, so the follower requests the producer state again.
+// crash in between, the log is empty, so a follower outside the ISR and ELR requests the state again.
 func (l *lane) awaitProducerSpace(cuts []cutOp) []cutOp {
 	var ready, waiting []cutOp
 	for _, o := range cuts {

@@ -143,7 +143,8 @@ func (r *reader) bytes(position int64, n int) ([]byte, error) {
 			r.pool.Return(old)
 		}
 		got, err := r.ext.File.ReadAt(r.buf[have:size], r.ext.Off+have)
-		if r.buf = r.buf[:have+int64(got)]; int64(len(r.buf)) < need {
+		r.buf = r.buf[:have+int64(got)]
+		if int64(len(r.buf)) < need {
 			r.ext.Unread(r.ext.Off+int64(len(r.buf)), err)
 			return nil, fmt.Errorf("read a batch: %w", err)
 		}
