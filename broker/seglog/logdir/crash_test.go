@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
+	"github.com/moldau/moldau/broker/seglog/logdir/recovery"
 	"github.com/moldau/moldau/clock/manual"
 	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
@@ -228,9 +229,9 @@ func (c *crasher) check(pt *point) (problems []string) {
 		return problems
 	}
 	if inside.most > 0 {
-		inside.clones = append(inside.clones, pt.fs.CrashClone(pt.rng))
+		c.checkInside(inside.clones, first.Recovered(), truncatedTopics(first), add)
+		c.checkInside([]*memfs.FS{pt.fs.CrashClone(pt.rng)}, first.Recovered(), nil, add)
 	}
-	c.checkInside(inside.clones, first.Recovered(), add)
 	ends := map[kafka.TopicPartition]seglog.State{}
 	for _, r := range first.Recovered() {
 		if r.Err != nil {
@@ -286,9 +287,26 @@ func (x *insideCrashes) take(fsys *memfs.FS) {
 	}
 }
 
-// checkInside recovers clones taken during and after a recovery. The log and the standing must
+// truncatedTopics returns the topics whose logs the recovery of a clone truncated.
+func truncatedTopics(d *Dir) map[string]bool {
+	events := d.cfg.Events.(*recorder)
+	events.mu.Lock()
+	defer events.mu.Unlock()
+	topics := map[string]bool{}
+	for _, e := range events.list {
+		if cut, ok := e.(recovery.LogCut); ok {
+			topics[cut.Topic] = true
+		}
+	}
+	return topics
+}
+
+// checkInside recovers clones taken during or after a recovery. The log and the standing must
 // equal those of the uninterrupted recovery.
-func (c *crasher) checkInside(clones []*memfs.FS, want []Recovered, add func(string, ...any)) {
+//
+// The exception is the removal of an unfinished batch from a topic in truncating. A power loss can
+// keep the old length with zeros in place of the batch, which makes the replica doubtful (ADR 0098).
+func (c *crasher) checkInside(clones []*memfs.FS, want []Recovered, truncating map[string]bool, add func(string, ...any)) {
 	for _, fsys := range clones {
 		d, err := Open(c.checkConfig(fsys))
 		if err != nil {
@@ -300,11 +318,13 @@ func (c *crasher) checkInside(clones []*memfs.FS, want []Recovered, add func(str
 			got[r.Topic] = r
 		}
 		for _, w := range want {
-			g := got[w.Topic]
+			g, torn := got[w.Topic], w.State.Evidence
+			torn.Cut = true
 			switch {
 			case w.Err != nil:
 			case g.Err != nil || g.State.End != w.State.End || g.State.LogStart != w.State.LogStart:
 				add("%s: a crash in recovery leaves an end of %d (start %d), else %d (start %d)", w.Topic, g.State.End, g.State.LogStart, w.State.End, w.State.LogStart)
+			case truncating[w.Topic] && g.State.Evidence == torn:
 			case standing(g.State) != standing(w.State):
 				add("%s: a crash in recovery makes it %s: %+v, else %s: %+v", w.Topic, standing(g.State), g.State.Evidence, standing(w.State), w.State.Evidence)
 			}
