@@ -3,6 +3,7 @@ package logdir
 import (
 	"errors"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -85,5 +86,43 @@ func TestTruncationDuringABackgroundSync(t *testing.T) {
 	var durable int64
 	if err := w.d.committer.call(func(*committer) error { durable = l.p.commit.durable; return nil }); err != nil || durable != 1 {
 		t.Errorf("the log is durable up to %d, not 1: %v", durable, err)
+	}
+}
+
+// TestKillInATruncationOfSeveralSegments kills the process before every call of the truncation.
+// No gap between the segments may be left, because it would make the replica doubtful.
+func TestKillInATruncationOfSeveralSegments(t *testing.T) {
+	fsys := memfs.New()
+	w := newWorld(t, fsys, nil)
+	w.segmentBytes = 4 << 10
+	w.open()
+	w.create(1, syncOptions())
+	l := w.logs[0]
+	for len(l.p.segments()) < 4 {
+		l.append(1, 1000)
+		l.awaitDurable()
+	}
+	var mu sync.Mutex
+	var killed []*memfs.FS
+	fsys.OnCall(func(memfs.Call) error {
+		mu.Lock()
+		defer mu.Unlock()
+		killed = append(killed, fsys.Clone())
+		return nil
+	})
+	l.truncate(1)
+	if err := w.d.Close(false, 0); err != nil {
+		t.Fatal(err)
+	}
+	ends := map[int64]bool{}
+	for i, clone := range killed {
+		state, _ := recovered(t, clone, l)
+		ends[state.End] = true
+		if standing(state) != seglog.Intact {
+			t.Errorf("a kill before call %d makes the replica %s: %+v", i, standing(state), state.Evidence)
+		}
+	}
+	if !ends[1] || len(ends) < 2 {
+		t.Errorf("the kills do not span the truncation: the log ends at %v", ends)
 	}
 }

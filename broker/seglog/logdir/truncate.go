@@ -238,6 +238,12 @@ func (d *Dir) cutFiles(o *cutOp) error {
 	if info.Created = t.infos[n].Created; info.Size == t.infos[n].Size {
 		info = t.infos[n]
 	}
+	// The later segments are removed first, so that a kill leaves no gap before them.
+	t.infos = append(slices.Clone(t.infos[:n]), info)
+	p.publish(slices.Clone(segs[:n+1]))
+	if err := d.removeAbove(p, above, o.op.Offset); err != nil {
+		return err
+	}
 	f, err := s.acquireNew(d.cfg.FS)
 	if err != nil {
 		return err
@@ -260,11 +266,6 @@ func (d *Dir) cutFiles(o *cutOp) error {
 		return err
 	}
 	if err := d.cutAborts(s, o.op.Offset); err != nil {
-		return err
-	}
-	t.infos = append(slices.Clone(t.infos[:n]), info)
-	p.publish(slices.Clone(segs[:n+1]))
-	if err := d.removeAbove(p, above, o.op.Offset); err != nil {
 		return err
 	}
 	t.end, t.start = o.op.Offset, min(t.start, o.op.Offset)
