@@ -91,6 +91,7 @@ func (u *Uplink) register(l **link) error {
 	next, resp, err := u.call(*l, req, requestTimeout)
 	*l = next
 	if err != nil {
+		u.state.noteSilence()
 		if !errors.Is(err, errNotSent) { // NOT_CONTROLLER is inconclusive too: a deposed controller returns it
 			u.state.update(func() { u.state.registrationSent = true })
 		}

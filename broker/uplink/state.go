@@ -2,6 +2,7 @@ package uplink
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"sync"
 	"time"
@@ -176,6 +177,19 @@ func (u *Uplink) Refused() error {
 	u.state.mu.Lock()
 	defer u.state.mu.Unlock()
 	return u.state.rejected
+}
+
+// errSilent marks a rejection after which a registration got no response.
+var errSilent = errors.New("then no response")
+
+// noteSilence records that a registration got no response, so that an earlier rejection does not
+// appear to be current.
+func (s *state) noteSilence() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.rejected != nil && !errors.Is(s.rejected, errSilent) {
+		s.rejected = fmt.Errorf("%w; %w", s.rejected, errSilent)
+	}
 }
 
 var errStopped = errors.New("stopped waiting")
