@@ -145,6 +145,23 @@ func (s *script) exit(failed string, wait time.Duration) {
 	s.Trace("n1", "end of process 1: exit")
 }
 
+// search times out after a wait in the object store, whose searches may take two seconds.
+func (s *script) search(t *testing.T, wait time.Duration) {
+	image, _, err := s.image.Apply([]metarecord.Record{
+		&metarecord.NoOp{Roots: []metarecord.Root{{TopicID: topicID, Tiered: true, End: 10}}},
+		&metarecord.Config{ResourceType: int8(metaimage.ResourceBroker), Name: "remote.list.offsets.request.timeout.ms", Value: new("2000")},
+	}, s.image.Offset()+1, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.image = image
+	s.sample()
+	s.conn.Request(0, &kmsg.ListOffsetsRequest{Version: 7, Topics: []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{}}}}})
+	s.wait(wait)
+	partitions := []kmsg.ListOffsetsResponseTopicPartition{{ErrorCode: int16(kafka.ErrRequestTimedOut)}}
+	s.conn.Response(0, &kmsg.ListOffsetsResponse{Version: 7, Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: partitions}}})
+}
+
 // choose returns a if the error has a cause, and otherwise b.
 func choose[T any](caused bool, a, b T) T {
 	if caused {
@@ -192,6 +209,7 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 		"no-cause: replica that was unopened long ago": func(s *script, caused bool) {
 			s.failOpen("n1", 0, choose(caused, recovery-settle, recovery+settle))
 		},
+		"no-cause: search within its timeout": func(s *script, caused bool) { s.search(t, choose(caused, 2*time.Second, time.Second)) },
 		"no-cause: marker of another client": func(s *script, caused bool) {
 			s.writeMarker(choose(caused, "aborts", "c1"), kafka.ErrInvalidProducerEpoch)
 		},
