@@ -143,6 +143,7 @@ services:
 }
 
 func TestChartLetsEveryServiceReportItsHealth(t *testing.T) {
+	peer.Heavy(t) // Helm is installed with Kubernetes
 	helm := exec.CommandContext(t.Context(), Program(t, "helm"), "template", "moldau", chartDir, "--values=-", "--kube-version=1.34.0",
 		"--set=auth.enabled=true,image.repository=example.com/moldau,image.tag=v1")
 	helm.Stdin = strings.NewReader(chartServices)
