@@ -101,7 +101,8 @@ type disk struct {
 	injected injection  // the latest
 	until    clock.Mono // the end of a shortage of space or descriptors, or 0
 	image    *memfs.FS  // the contents after a crash
-	tails    []string   // the segments that have a tail, or had one at an I/O error or the crash
+	closing  bool       // a clean shutdown has begun
+	tails    []string   // the segments that have a tail, or had one when their directory went offline or at the crash
 	misuse   string     // the first call that has broken a rule of direct writes or reservations
 }
 
@@ -118,6 +119,20 @@ func (d *disk) state() (injection, *memfs.FS) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.injected, d.image
+}
+
+func (d *disk) beginClosing() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.closing = true
+}
+
+// mayBeOffline reports whether the latest fault may have taken a log directory offline. A shutdown
+// cannot wait for descriptors.
+func (d *disk) mayBeOffline() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.injected.fault == ioError || d.injected.fault == noFiles && d.closing
 }
 
 // crash ends the process, unless it has crashed already. All later calls fail.

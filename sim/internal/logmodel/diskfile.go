@@ -181,10 +181,10 @@ func (f *directFile) WriteAt(b []byte, at int64) (_ int, err error) {
 	return int(n), w.Sync()
 }
 
-// Close ends a tail. Its segment must be complete and have no reserved space, unless an I/O error may
-// have taken the log directory offline.
+// Close ends a tail. Its segment must be complete and have no reserved space, unless the log
+// directory may be offline.
 func (f *directFile) Close() error {
-	if injected, _ := f.d.state(); injected.fault != ioError {
+	if !f.d.mayBeOffline() {
 		f.d.noteTail(f.name, false)
 		if hasReserved(f.stager.File()) {
 			f.d.reportMisuse(f.name + " keeps reserved space after its tail is closed")

@@ -272,6 +272,7 @@ func (e *episode) abandon() {
 // shutDown stops the process cleanly and returns its disk.
 func (e *episode) shutDown() (*memfs.FS, crash) {
 	e.note("clean shutdown")
+	e.disk.beginClosing()
 	for _, dir := range e.dirs {
 		e.must(dir.Close(true, brokerEpoch))
 	}
