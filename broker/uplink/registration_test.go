@@ -75,7 +75,7 @@ func (s scripted) Dispatch(req kmsg.Request, reply func(kmsg.Response)) bool {
 	return true
 }
 
-// TestSilenceAfterARejection checks that the reason for a missing registration tells an earlier
+// TestSilenceAfterARejection checks that the reason for a missing registration distinguishes an earlier
 // rejection from a current one.
 func TestSilenceAfterARejection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

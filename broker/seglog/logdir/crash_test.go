@@ -305,7 +305,7 @@ func truncatedTopics(d *Dir) map[string]bool {
 // equal those of the uninterrupted recovery.
 //
 // The exception is the removal of an unfinished batch from a topic in truncating. A power loss can
-// keep the old length with zeros in place of the batch, which makes the replica doubtful (ADR 0098).
+// keep the old length with zeros instead of the batch, which makes the replica doubtful (ADR 0098).
 func (c *crasher) checkInside(clones []*memfs.FS, want []Recovered, truncating map[string]bool, add func(string, ...any)) {
 	for _, fsys := range clones {
 		d, err := Open(c.checkConfig(fsys))
