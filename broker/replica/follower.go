@@ -299,7 +299,9 @@ func (r *Replica) restart(now Times, offset int64, producers []seglog.ProducerEn
 
 // beginAt makes the disk worker replace the log with an empty log that begins at offset.
 func (r *Replica) beginAt(now Times, offset int64, producers []seglog.ProducerEntry, ready *Ready) {
-	ready.Ops = append(ready.Ops, r.log.RestartAt(now.Wall, offset, producers))
+	op := r.log.RestartAt(now.Wall, offset, producers)
+	op.Electable = r.inISROrELR()
+	ready.Ops = append(ready.Ops, op)
 	r.deleted = nil
 	r.setTruncating(offset, offset, min(r.hw, offset), ready)
 }

@@ -194,3 +194,24 @@ func followerOfFive(st seglog.State) *Replica {
 func outOfSync() Role {
 	return Role{Leader: 1, LeaderEpoch: 2, PartitionEpoch: 2, ISR: []int32{1, 3}, Replicas: []int32{1, 2, 3}, BrokerEpochs: []int64{10, 20, 30}, MinISR: 1}
 }
+
+func TestRestartSaysWhetherTheReplicaIsElectable(t *testing.T) {
+	for _, c := range []struct {
+		isr, elr []int32
+		want     bool
+	}{
+		{[]int32{1}, nil, false},
+		{[]int32{1, 2}, nil, true},
+		{[]int32{1}, []int32{2}, true},
+	} {
+		f, role := followerOfFive(seglog.State{}), outOfSync()
+		role.ISR, role.ELR = c.isr, c.elr
+		var ready Ready
+		f.Apply(Times{}, role, &ready)
+		ask, _ := f.NextAsk()
+		f.Fetched(Times{}, Answer{Ask: ask, Code: kafka.ErrOffsetOutOfRange, LogStart: 5}, &ready)
+		if len(ready.Ops) != 1 || ready.Ops[0].Kind != seglog.OpRestartAt || ready.Ops[0].Electable != c.want {
+			t.Errorf("with the ISR %v and the ELR %v, the operations are %+v", c.isr, c.elr, ready.Ops)
+		}
+	}
+}

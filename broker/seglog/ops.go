@@ -49,6 +49,9 @@ type Op struct {
 	Bases  []int64 // OpDeleteSegments
 
 	Producers []ProducerEntry // OpRestartAt
+	// Electable is set for the OpRestartAt of a replica in the ISR or ELR. It can become the leader right after
+	// a crash, so its old log must remain until Producers is durable, even on a full disk.
+	Electable bool
 }
 
 // Append is one or more whole record batches for one segment.

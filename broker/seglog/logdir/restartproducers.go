@@ -28,15 +28,15 @@ func (d *Dir) writeRestartProducers(o *cutOp) error {
 	return err
 }
 
-// awaitProducerSpace makes the incomplete restarts wait that would free no space, and returns the other
-// truncations. An incomplete restart of a log with records proceeds and is then repeated. After a
-// crash in between, the log is empty, so a follower outside the ISR and ELR requests the state again.
+// awaitProducerSpace makes an incomplete restart wait if it would free no space or its replica is
+// electable, and returns the other truncations. Any other incomplete restart proceeds and is then repeated.
+// After a crash in between, the log is empty, so the follower requests the state again.
 func (l *lane) awaitProducerSpace(cuts []cutOp) []cutOp {
 	var ready, waiting []cutOp
 	for _, o := range cuts {
 		t := &o.p.lane
 		empty := len(t.infos) == 1 && t.active().Size == 0 && len(t.detached) == 0
-		if o.incomplete && (empty || o.blocking) {
+		if o.incomplete && (empty || o.blocking || o.op.Electable) {
 			waiting = append(waiting, o)
 		} else {
 			ready = append(ready, o)

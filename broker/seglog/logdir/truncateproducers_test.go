@@ -293,3 +293,31 @@ func TestRestartOnAFullDiskKeepsTheProducers(t *testing.T) {
 		t.Errorf("after a kill the log ends at %d with the producers %+v, want 100 and producer 7", st.End, st.Producers)
 	}
 }
+
+// TestElectableRestartWaitsForSpace checks that an electable replica keeps its old log while there is
+// no space for its producer state.
+func TestElectableRestartWaitsForSpace(t *testing.T) {
+	const failures = 6
+	w, fsys := onFullDisk(t, 1)
+	defer w.d.Close(false, 0)
+	l := w.logs[0]
+	var attempts atomic.Int32
+	fsys.SetCapacity(1 << 30)
+	fsys.OnCall(func(c memfs.Call) error {
+		switch {
+		case c.Op == memfs.OpCreate && strings.Contains(c.Name, seglog.RestartProducersPrefix) && attempts.Add(1) <= failures:
+			return vfs.ErrNoSpace
+		case c.Op == memfs.OpRemove && strings.HasSuffix(c.Name, seglog.LogSuffix) && attempts.Load() <= failures:
+			t.Errorf("%s is removed before the producer state is written", c.Name)
+		}
+		return nil
+	})
+	producers := seglog.NewProducerTable(0, nil)
+	producers.Append(&seglog.Batch{ProducerID: 7, BaseOffset: 99})
+	op := l.log.RestartAt(w.clk.Wall(), 100, producers.Entries())
+	op.Electable = true
+	defer w.tick()()
+	if !l.cut(op, 0) {
+		t.Fatal(l.failed.Err)
+	}
+}
