@@ -60,10 +60,16 @@ type Courier struct {
 	mu     sync.Mutex
 	closed bool
 	queues map[route]*queue
-	conns  map[transport.Conn]int32 // the broker of each connection
-	image  *metaimage.Image         // of the last call to Apply
+	conns  []brokerConn
+	image  *metaimage.Image // of the last call to Apply
 
 	removeOnEnd func()
+}
+
+// brokerConn is an open connection to a broker.
+type brokerConn struct {
+	transport.Conn
+	broker int32
 }
 
 // route identifies a broker and an API key. Each route has its own queue, so that transaction
@@ -90,7 +96,7 @@ type call struct {
 
 // New returns a Courier.
 func New(cfg Config) *Courier {
-	c := &Courier{cfg: cfg, stop: make(chan struct{}), queues: make(map[route]*queue), conns: make(map[transport.Conn]int32)}
+	c := &Courier{cfg: cfg, stop: make(chan struct{}), queues: make(map[route]*queue)}
 	c.removeOnEnd = cfg.Life.OnEnd(func() { c.end() })
 	return c
 }
@@ -141,7 +147,7 @@ func (c *Courier) work(to int32, l *queue) {
 		if err == nil {
 			l.idle = append(l.idle, idleConn{client, now})
 		} else if client != nil {
-			delete(c.conns, client.Conn())
+			c.forget(client.Conn())
 		}
 		c.mu.Unlock()
 		if err != nil && client != nil {
@@ -236,14 +242,19 @@ func (c *Courier) track(conn transport.Conn, to int32) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.closed {
-		c.conns[conn] = to
+		c.conns = append(c.conns, brokerConn{conn, to})
 	}
 	return !c.closed
 }
 
+// forget stops tracking a connection. The caller holds mu.
+func (c *Courier) forget(conn transport.Conn) {
+	c.conns = slices.DeleteFunc(c.conns, func(b brokerConn) bool { return b.Conn == conn })
+}
+
 func (c *Courier) drop(conn transport.Conn) {
 	c.mu.Lock()
-	delete(c.conns, conn)
+	c.forget(conn)
 	c.mu.Unlock()
 	_ = conn.Close() // the connection has no pending requests
 }
@@ -258,8 +269,8 @@ func (c *Courier) Apply(img *metaimage.Image) {
 	if before == nil || c.closed {
 		return
 	}
-	for conn, to := range c.conns { //det:ok the connections are independent
-		if inService(before, to) && !inService(img, to) {
+	for _, conn := range c.conns {
+		if inService(before, conn.broker) && !inService(img, conn.broker) {
 			c.wg.Go(func() { _ = conn.Close() }) // unblocks its reader
 		}
 	}
@@ -280,7 +291,7 @@ func (c *Courier) Close() {
 }
 
 // end stops accepting requests and returns the open connections.
-func (c *Courier) end() []transport.Conn {
+func (c *Courier) end() []brokerConn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
@@ -288,9 +299,5 @@ func (c *Courier) end() []transport.Conn {
 	}
 	c.closed = true
 	close(c.stop)
-	open := make([]transport.Conn, 0, len(c.conns))
-	for conn := range c.conns { //det:ok all are closed
-		open = append(open, conn)
-	}
-	return open
+	return slices.Clone(c.conns)
 }

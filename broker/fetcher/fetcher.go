@@ -21,7 +21,7 @@ type Fetcher struct {
 
 	mu     sync.Mutex
 	peers  map[int32]*peer
-	conns  map[transport.Conn]struct{}
+	conns  []transport.Conn
 	closed bool
 
 	bytesIn     atomic.Uint64
@@ -51,10 +51,7 @@ func New(cfg Config) (*Fetcher, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	f := &Fetcher{
-		cfg: cfg, stop: make(chan struct{}), peers: make(map[int32]*peer),
-		conns: make(map[transport.Conn]struct{}),
-	}
+	f := &Fetcher{cfg: cfg, stop: make(chan struct{}), peers: make(map[int32]*peer)}
 	f.removeOnEnd = cfg.Life.OnEnd(func() { f.end() })
 	return f, nil
 }
@@ -134,11 +131,7 @@ func (f *Fetcher) end() []transport.Conn {
 	for _, p := range f.peers { //det:ok all are stopped
 		p.in.Close()
 	}
-	open := make([]transport.Conn, 0, len(f.conns))
-	for c := range f.conns { //det:ok all are closed
-		open = append(open, c)
-	}
-	return open
+	return slices.Clone(f.conns)
 }
 
 // track registers an open connection. It returns false if the fetcher is closed.
@@ -146,7 +139,7 @@ func (f *Fetcher) track(c transport.Conn) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.closed {
-		f.conns[c] = struct{}{}
+		f.conns = append(f.conns, c)
 	}
 	return !f.closed
 }
@@ -154,7 +147,7 @@ func (f *Fetcher) track(c transport.Conn) bool {
 // drop closes a connection.
 func (f *Fetcher) drop(c transport.Conn) {
 	f.mu.Lock()
-	delete(f.conns, c)
+	f.conns = slices.DeleteFunc(f.conns, func(other transport.Conn) bool { return other == c })
 	f.mu.Unlock()
 	_ = c.Close() // the error is irrelevant
 }

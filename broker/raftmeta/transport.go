@@ -221,7 +221,7 @@ func NewTransport(cfg TransportConfig) (*Transport, error) {
 	}
 	stream := &streamLayer{
 		cfg: cfg, accepted: make(chan *raftConn, acceptedLenMax),
-		stop: make(chan struct{}), conns: map[*raftConn]struct{}{}, misses: map[int32]int{}, dials: map[raft.ServerAddress]int{}, advertised: map[Peer]string{}, unreachable: map[raft.ServerID]struct{}{},
+		stop: make(chan struct{}), misses: map[int32]int{}, dials: map[raft.ServerAddress]int{}, advertised: map[Peer]string{}, unreachable: map[raft.ServerID]struct{}{},
 		claims: newClaimState(cfg.Silence == 0 || cfg.TakesPart, now),
 	}
 	t := &Transport{stream: stream, onProgress: cfg.OnProgress}
@@ -292,7 +292,7 @@ type streamLayer struct {
 
 	mu          sync.Mutex
 	suspended   bool
-	conns       map[*raftConn]struct{}
+	conns       []*raftConn
 	misses      map[int32]int // failed dials per node
 	dials       map[raft.ServerAddress]int
 	advertised  map[Peer]string            // the address in each peer's latest preamble
@@ -509,7 +509,7 @@ func (s *streamLayer) track(conn transport.Conn, first []byte, dialed bool) *raf
 	c := &raftConn{Conn: conn, first: first, dialed: dialed, timeout: s.cfg.Timeout, done: make(chan struct{}), closed: s.forget}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.conns[c] = struct{}{}
+	s.conns = append(s.conns, c)
 	return c
 }
 
@@ -536,10 +536,10 @@ func (s *streamLayer) introduced(c *raftConn, p *preamble) bool {
 
 func (s *streamLayer) forget(c *raftConn) {
 	s.mu.Lock()
-	delete(s.conns, c)
+	s.conns = slices.DeleteFunc(s.conns, func(other *raftConn) bool { return other == c })
 	from := c.from
 	left := from != Peer{}
-	for other := range s.conns { //det:ok only checks for existence
+	for _, other := range s.conns {
 		left = left && other.from != from
 	}
 	s.mu.Unlock()
@@ -553,7 +553,7 @@ func (s *streamLayer) forget(c *raftConn) {
 func (s *streamLayer) await(from string, reads bool) {
 	var accepted []*raftConn
 	s.mu.Lock()
-	for c := range s.conns { //det:ok all are treated alike
+	for _, c := range s.conns {
 		if !c.dialed && c.from.String() == from {
 			accepted = append(accepted, c)
 		}
@@ -572,9 +572,7 @@ func (s *streamLayer) suspend(suspended bool) {
 	s.suspended = suspended
 	var open []*raftConn
 	if suspended {
-		for c := range s.conns { //det:ok all are closed
-			open = append(open, c)
-		}
+		open = slices.Clone(s.conns)
 	}
 	s.mu.Unlock()
 	for _, c := range open {

@@ -36,7 +36,7 @@ func TestRedirectMeetsADial(t *testing.T) {
 	server := quorumtest.Serve(old, "c", untouched{t})
 	defer server.Close()
 	before, now := endpoint{1, "old:1"}, endpoint{2, "new:1"}
-	u := &Uplink{stop: make(chan struct{}), conns: map[transport.Conn]*link{}}
+	u := &Uplink{stop: make(chan struct{})}
 	u.target = newTarget(at("old:1", "new:1"))
 	u.cfg.ClusterID = "c"
 	u.cfg.Network = slowDial{net, func() {
@@ -96,7 +96,7 @@ func TestRedirectEndsADial(t *testing.T) {
 		transport.ErrClosed: (*Uplink).end,
 	} {
 		network := deafDial{dialing: make(chan struct{}, 1)}
-		u := &Uplink{stop: make(chan struct{}), conns: map[transport.Conn]*link{}}
+		u := &Uplink{stop: make(chan struct{})}
 		u.target, u.cfg.Network = newTarget(at("old:1", "new:1")), network
 		ended := make(chan error, 1)
 		go func() {

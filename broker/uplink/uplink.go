@@ -3,7 +3,6 @@ package uplink
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -41,7 +40,7 @@ type Uplink struct {
 	removeOnEnd func()
 
 	mu    sync.Mutex
-	conns map[transport.Conn]*link
+	conns []*link
 	idle  []*link       // for forwarded requests
 	slots chan struct{} // forwarded requests in flight
 
@@ -56,7 +55,7 @@ func New(cfg Config) (*Uplink, error) {
 	}
 	u := &Uplink{
 		cfg: cfg, target: newTarget(cfg.Controllers), stop: make(chan struct{}), caughtUp: make(chan struct{}),
-		conns: map[transport.Conn]*link{}, slots: make(chan struct{}, bound.Of("uplink.connections", forwardConnsMax, 2, 3)),
+		slots:       make(chan struct{}, bound.Of("uplink.connections", forwardConnsMax, 2, 3)),
 		alterations: inbox.New[Alteration](alterationsLen), wall: middle.NewWatch(cfg.ClockDifferenceMax),
 	}
 	u.state.init()
@@ -80,10 +79,10 @@ func (u *Uplink) start(run func()) {
 func (u *Uplink) Close() {
 	u.end()
 	u.mu.Lock()
-	open := slices.Collect(maps.Keys(u.conns)) //det:ok all are closed
+	open := slices.Clone(u.conns)
 	u.mu.Unlock()
-	for _, conn := range open {
-		_ = conn.Close() // interrupts pending reads and writes
+	for _, l := range open {
+		_ = l.conn.Close() // interrupts pending reads and writes
 	}
 	u.wg.Wait()
 	u.removeOnEnd()
@@ -175,7 +174,7 @@ func (u *Uplink) track(l *link, changes <-chan struct{}) error {
 		return errMoved
 	default:
 	}
-	u.conns[l.conn] = l
+	u.conns = append(u.conns, l)
 	return nil
 }
 
@@ -184,9 +183,9 @@ func (u *Uplink) track(l *link, changes <-chan struct{}) error {
 func (u *Uplink) redirect(active endpoint) {
 	u.mu.Lock()
 	var wrong []transport.Conn
-	for conn, l := range u.conns { //det:ok all are closed
+	for _, l := range u.conns {
 		if !l.bound && l.endpoint != active {
-			wrong = append(wrong, conn)
+			wrong = append(wrong, l.conn)
 		}
 	}
 	u.mu.Unlock()
@@ -201,7 +200,7 @@ func (u *Uplink) hangUp(l *link) {
 		return
 	}
 	u.mu.Lock()
-	delete(u.conns, l.conn)
+	u.conns = slices.DeleteFunc(u.conns, func(other *link) bool { return other == l })
 	u.mu.Unlock()
 	_ = l.conn.Close() // nothing on it is needed any longer
 }
