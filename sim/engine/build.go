@@ -74,6 +74,9 @@ func (b *builder) guest(c Config) (*Guest, error) {
 	if len(c.Cover) > 0 {
 		flags = append(flags, "-cover", "-covermode=atomic", "-coverpkg="+strings.Join(c.Cover, ","))
 	}
+	if c.Layout != 0 {
+		flags = append(flags, fmt.Sprintf("-ldflags=-randlayout=%d", c.Layout))
+	}
 	g := &Guest{Engine: c.Engine, OverlayHash: patches.Hash, GoVersion: b.toolchain.Version}
 	if g.Path, g.Hash, err = b.build(c.Engine.String(), env, flags, c.Package); err != nil {
 		return nil, err

@@ -8,6 +8,8 @@ type Config struct {
 	Out     string   // output directory; "" means out/sim-build in Dir
 	Cover   []string // package patterns to instrument for coverage; empty for none
 	Tags    []string // additional build tags
+	// Layout seeds a random order of the binary's functions. 0 keeps the linker's order.
+	Layout int
 	// Replace overrides the contents of files in the module. Keys are slash-separated paths
 	// relative to Dir.
 	Replace map[string][]byte

@@ -24,13 +24,7 @@ func TestHistories(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds a guest")
 	}
-	kind, note, err := engine.Choose("")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if note != "" {
-		peer.Skip(t, "native engine", "the seeds are its own; "+note)
-	}
+	kind := nativeEngine(t)
 	sound := historyRunner(t, kind, nil)
 	chosen := chosenHistories(t)
 	for _, p := range plant.Histories() {
@@ -82,7 +76,25 @@ const root = "../.."
 
 // historyRunner returns a runner for a guest in which some files are replaced.
 func historyRunner(t *testing.T, kind engine.Kind, files map[string][]byte) *runner {
-	guest, err := engine.Build(t.Context(), engine.Config{Engine: kind, Package: guestPackage, Dir: root, Replace: files, Tags: []string{"explore"}})
+	return testRunner(t, engine.Config{Engine: kind, Replace: files, Tags: []string{"explore"}})
+}
+
+// nativeEngine returns the native engine, or skips the test if the toolchain has none.
+func nativeEngine(t *testing.T) engine.Kind {
+	kind, note, err := engine.Choose("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if note != "" {
+		peer.Skip(t, "native engine", "the seeds are its own; "+note)
+	}
+	return kind
+}
+
+// testRunner builds the simulator's guest with c, and returns its runner.
+func testRunner(t *testing.T, c engine.Config) *runner {
+	c.Package, c.Dir = guestPackage, root
+	guest, err := engine.Build(t.Context(), c)
 	if err != nil {
 		t.Fatal(err)
 	}
