@@ -21,6 +21,13 @@ func shareEvents() []Event {
 			Action:  "Raise the topic's retention or add consumers. If the start offset is beyond the end of the log, use `moldau group reset`.",
 		},
 		{
+			Name:    "share-state-rewound",
+			Level:   "WARN",
+			Meaning: "The partition has lost records that a share group had received, as in an unclean election. The group receives the new records at their offsets.",
+			Attrs:   in(Attr{"from", "the offset that the group had reached"}, Attr{"to", "the first offset that was lost"}),
+			Action:  "None for the group. Its consumers may have processed records that other groups will never see.",
+		},
+		{
 			Name:    "share-delay-invalid",
 			Level:   "WARN",
 			Meaning: "A record's delay header has an invalid value. Such records are delivered without a delay. Only the first is reported.",

@@ -58,6 +58,23 @@ func (e RecordsSkipped) Attrs() []slog.Attr {
 	return e.attrs(slog.Int64("records", e.To-e.From), slog.Int64("next", e.To), slog.String("reason", e.Reason))
 }
 
+// StateRewound is the event for a share partition whose state described records that the log has lost.
+type StateRewound struct {
+	place
+	From, To int64
+}
+
+// Kind returns the name of the event.
+func (StateRewound) Kind() string { return "share-state-rewound" }
+
+// Level returns slog.LevelWarn.
+func (StateRewound) Level() slog.Level { return slog.LevelWarn }
+
+// Attrs returns the share partition, and the old and the new end of its state.
+func (e StateRewound) Attrs() []slog.Attr {
+	return e.attrs(slog.Int64("from", e.From), slog.Int64("to", e.To))
+}
+
 // InvalidDelay is the event for the first record of a share partition whose delay header cannot be
 // parsed. Such records are delivered without a delay.
 type InvalidDelay struct {

@@ -239,7 +239,11 @@ func (p *partition) load() bool {
 		p.fail(r)
 		return false
 	}
-	w := window.New(r.Snapshot, &set.rules, p.s.now())
+	snapshot, ok := p.rewind(r.Snapshot)
+	if !ok {
+		return false
+	}
+	w := window.New(snapshot, &set.rules, p.s.now())
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.dropped {

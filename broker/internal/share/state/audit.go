@@ -47,7 +47,7 @@ func expectedCode(op *Op, old *stored, topics coord.Topics) kafka.ErrorCode {
 func (m *Machine) auditHandle(op *Op, old *stored, topics coord.Topics, out *coord.Outcome) {
 	result, is := out.Replies[0].Response.(*Reply).Result, m.states[op.Key]
 	code := expectedCode(op, old, topics)
-	tooLarge := result.Code == kafka.ErrMessageTooLarge && old != nil && 100+len(op.Key.Group)+2*batchBytesMin*(len(old.Batches)+2*len(op.Batches)) > m.maxBytes
+	tooLarge := result.Code == kafka.ErrMessageTooLarge && old != nil && 110+len(op.Key.Group)+2*batchBytesMin*(len(old.Batches)+2*len(op.Batches)) > m.maxBytes
 	invariant.Check(result.Code == code || tooLarge, "share state: %+v on %+v has the result %d instead of %d", op, old, result.Code, code)
 	reads := op.Verb == kmsg.ReadShareGroupStateSummary || op.Verb == kmsg.ReadShareGroupState
 	if reads && result.Code == kafka.ErrNone {
@@ -65,6 +65,9 @@ func (m *Machine) auditHandle(op *Op, old *stored, topics coord.Topics, out *coo
 		return
 	}
 	invariant.Expect(old == nil || is.snapshotEpoch == old.snapshotEpoch+1, "share state: the snapshot epoch has not advanced")
+	if op.Replaces {
+		old = &stored{Snapshot: old.baseOf(op)}
+	}
 	want := expectedState(op, old)
 	if op.Verb == kmsg.WriteShareGroupState {
 		auditMerge(slices.Concat(old.Batches, op.Batches), &is.Snapshot)

@@ -12,7 +12,8 @@
 // Invariants:
 //   - A read with a leader epoch fences all earlier leaders of the topic partition.
 //   - An initialization fences all writes that are based on the earlier state.
-//   - A write only advances the state. A repeated or delayed write therefore changes nothing.
+//   - A write only advances the state, except that a new leader's first write may remove the state of
+//     records that its log has lost. A repeated or delayed write changes nothing.
 //   - Every successful write appends a record. A leader relies on this to learn that neither it nor
 //     the coordinator has been replaced.
 package state

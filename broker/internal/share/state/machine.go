@@ -155,7 +155,22 @@ func write(old *stored, op *Op) (*stored, Result) {
 	case op.StateEpoch != None && op.StateEpoch != old.StateEpoch:
 		return nil, Result{Code: kafka.ErrFencedStateEpoch}
 	}
-	return &stored{Snapshot: old.advanced(op.Snapshot)}, Result{}
+	base := old.baseOf(op)
+	next := &stored{Snapshot: base.advanced(op.Snapshot)}
+	// A write without progress may only repeat the offset of a reset, which can be beyond the end of the log.
+	if next.Start > base.Start || len(op.Batches) > 0 {
+		next.EpochsBelow = op.LeaderEpoch + 1
+	}
+	return next, Result{}
+}
+
+// baseOf returns the state that a write advances. A leader can replace the state only until it has
+// changed it, so that a delayed repetition does not undo its later writes.
+func (s Snapshot) baseOf(write *Op) Snapshot {
+	if write.Replaces && 0 < s.EpochsBelow && s.EpochsBelow <= write.LeaderEpoch {
+		s.Start, s.Batches = None, nil
+	}
+	return s
 }
 
 // advanced returns s with the changes of a write.

@@ -75,13 +75,13 @@ func TestReplayOfUpdate(t *testing.T) {
 		1, 0, 4, 0, 0, 0, 2, // DeliveryCompleteCount
 	}}
 	update.Key[1] = typeUpdate
-	snapshot := stored{Snapshot: Snapshot{2, 3, 5, 1, []Batch{{First: 7, Last: 7, State: Archived, Count: 5}}}}
+	snapshot := stored{Snapshot: Snapshot{StateEpoch: 2, LeaderEpoch: 3, Start: 5, Complete: 1, Batches: []Batch{{First: 7, Last: 7, State: Archived, Count: 5}}}}
 	for _, rec := range []coord.Record{update, snapshot.record(key, 0), update} { // an update without a snapshot is skipped
 		if err := m.Replay(rec, 0); err != nil {
 			t.Fatal(err)
 		}
 	}
-	want := Snapshot{2, 4, 6, 2, []Batch{snapshot.Batches[0], {First: 9, Last: 9, State: Acknowledged, Count: 1}}}
+	want := Snapshot{StateEpoch: 2, LeaderEpoch: 4, Start: 6, Complete: 2, Batches: []Batch{snapshot.Batches[0], {First: 9, Last: 9, State: Acknowledged, Count: 1}}}
 	if got := m.states[key].Snapshot; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
@@ -106,5 +106,33 @@ func TestSweepIsBatched(t *testing.T) {
 	}
 	if left != 0 || len(m.states) > 0 {
 		t.Errorf("%d tombstones are missing, and %d share partitions remain", left, len(m.states))
+	}
+}
+
+// TestRepeatedRewindChangesNothing loads the coordinator from its last record before each write.
+func TestRepeatedRewindChangesNothing(t *testing.T) {
+	key := Key{Group: "g"}
+	first := New()
+	first.SetMaxMessageBytes(1000)
+	_, records := perform(first, Op{kmsg.InitializeShareGroupState, key, Snapshot{}})
+	rewind := Snapshot{LeaderEpoch: 2, Start: 5, Replaces: true}
+	for i, step := range []struct {
+		write Snapshot
+		start int64
+	}{
+		{Snapshot{LeaderEpoch: 1, Start: 9}, 9},
+		{rewind, 5},
+		{Snapshot{LeaderEpoch: 2, Start: 7}, 7},
+		{rewind, 7},
+	} {
+		m := New()
+		m.SetMaxMessageBytes(1000)
+		if err := m.Replay(records[0], 0); err != nil {
+			t.Fatal(err)
+		}
+		_, records = perform(m, Op{kmsg.WriteShareGroupState, key, step.write})
+		if got := m.states[key].Start; got != step.start {
+			t.Fatalf("after write %d the start offset is %d, want %d", i, got, step.start)
+		}
 	}
 }

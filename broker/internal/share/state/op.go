@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"math"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -41,6 +42,32 @@ type Snapshot struct {
 	Complete int32
 	// Batches is sorted. An offset that is not listed is available and has not been delivered.
 	Batches []Batch
+	// EpochsBelow exceeds the leader epoch of every record that the state describes. The coordinator derives it
+	// from the writes. It is 0 if it is unknown, as after an offset reset.
+	EpochsBelow int32
+	// Replaces is set in a write that replaces the state of an earlier leader instead of advancing it.
+	Replaces bool
+}
+
+// End returns the offset after the last one that the state describes.
+func (s Snapshot) End() int64 {
+	if n := len(s.Batches); n > 0 {
+		return max(s.Start, s.Batches[n-1].Last+1)
+	}
+	return s.Start
+}
+
+// Rewound returns the write that removes the state of the offsets from end on.
+func (s Snapshot) Rewound(end int64) Snapshot {
+	kept := Snapshot{Start: min(s.Start, end), Replaces: true}
+	for _, b := range s.Batches {
+		b.Last = min(b.Last, end-1)
+		if b.First <= b.Last {
+			kept.Batches = append(kept.Batches, b)
+		}
+	}
+	kept.Complete = int32(min(kept.CompleteFrom(kept.Start), math.MaxInt32))
+	return kept
 }
 
 // CompleteFrom returns the number of offsets, from an offset on, whose delivery is complete.

@@ -40,7 +40,7 @@ func encodeKey(k Key) []byte {
 
 // record returns the ShareSnapshot record of s.
 func (s *stored) record(k Key, wallMs int64) coord.Record {
-	b := make([]byte, 2, 56+batchBytesMin*len(s.Batches)) // version 0
+	b := make([]byte, 2, 64+batchBytesMin*len(s.Batches)) // version 0
 	for _, epoch := range [...]int32{s.snapshotEpoch, s.StateEpoch, s.LeaderEpoch} {
 		b = be.AppendUint32(b, uint32(epoch))
 	}
@@ -57,10 +57,17 @@ func (s *stored) record(k Key, wallMs int64) coord.Record {
 		}
 		b = be.AppendUint64(append(binary.AppendUvarint(append(b, 1), tagDue), 8), uint64(x.DueMs))
 	}
-	if s.Complete == None {
-		return coord.Record{Key: encodeKey(k), Value: append(b, 0)}
+	tags := len(b)
+	b = append(b, 0)
+	if s.Complete != None {
+		b[tags]++
+		b = be.AppendUint32(append(b, tagComplete, 4), uint32(s.Complete))
 	}
-	return coord.Record{Key: encodeKey(k), Value: be.AppendUint32(append(b, 1, tagComplete, 4), uint32(s.Complete))}
+	if s.EpochsBelow != 0 {
+		b[tags]++
+		b = be.AppendUint32(append(binary.AppendUvarint(b, tagEpochsBelow), 4), uint32(s.EpochsBelow))
+	}
+	return coord.Record{Key: encodeKey(k), Value: b}
 }
 
 // Entry is a decoded record of __share_group_state.
@@ -111,6 +118,9 @@ func Decode(rec coord.Record) (e Entry, err error) {
 			b.DueMs = int64(be.Uint64(due))
 		}
 		e.Batches = append(e.Batches, b)
+	}
+	if epochs := readTag(new(r), tagEpochsBelow); len(epochs) == 4 { // with a copy of the reader
+		e.EpochsBelow = int32(be.Uint32(epochs))
 	}
 	if count := readTag(&r, tagComplete); len(count) == 4 {
 		e.Complete = int32(be.Uint32(count))

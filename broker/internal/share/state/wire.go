@@ -10,9 +10,22 @@ import (
 
 // This file converts operations and results to and from the requests with the keys 83 to 87.
 
-// tagDue is a Moldau-specific tagged field of a state batch, which Kafka skips. It holds
-// Batch.DueMs.
-const tagDue = 10_000
+// Moldau-specific tagged fields, which Kafka and earlier releases skip.
+const (
+	tagDue         = 10_000 // Batch.DueMs, in a state batch
+	tagEpochsBelow = 10_001 // Snapshot.EpochsBelow, in a record and in the partition of a read's response
+	tagReplaces    = 10_002 // Snapshot.Replaces, in the partition of a write
+)
+
+// tagValue returns the value of a tagged field, or nil.
+func tagValue(tags kmsg.Tags, want uint32) (found []byte) {
+	tags.Each(func(tag uint32, value []byte) {
+		if tag == want {
+			found = value
+		}
+	})
+	return found
+}
 
 // wireBatch has the fields of a state batch in requests and responses.
 type wireBatch = kmsg.WriteShareGroupStateRequestTopicPartitionStateBatch
@@ -27,11 +40,9 @@ func (b Batch) wire() wireBatch {
 
 func batchOf(w wireBatch) Batch {
 	b := Batch{First: w.FirstOffset, Last: w.LastOffset, State: Delivery(w.DeliveryState), Count: w.DeliveryCount}
-	w.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == tagDue && len(value) == 8 {
-			b.DueMs = int64(binary.BigEndian.Uint64(value))
-		}
-	})
+	if due := tagValue(w.UnknownTags, tagDue); len(due) == 8 {
+		b.DueMs = int64(be.Uint64(due))
+	}
 	return b
 }
 
@@ -65,6 +76,9 @@ func NewRequest(ops []Op) kmsg.Request {
 				Partition: op.Key.Partition, StateEpoch: op.StateEpoch, LeaderEpoch: op.LeaderEpoch, StartOffset: op.Start,
 				DeliveryCompleteCount: op.Complete, StateBatches: mapped(op.Batches, Batch.wire),
 			}}
+			if op.Replaces {
+				t.Partitions[0].UnknownTags.Set(tagReplaces, []byte{1})
+			}
 			return t
 		})}
 	case kmsg.DeleteShareGroupState:
@@ -103,7 +117,10 @@ func Ops(req kmsg.Request) (ops []Op) {
 	case *kmsg.WriteShareGroupStateRequest:
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {
-				add(r.GroupID, t.TopicID, p.Partition, Snapshot{p.StateEpoch, p.LeaderEpoch, p.StartOffset, p.DeliveryCompleteCount, mapped(p.StateBatches, batchOf)})
+				add(r.GroupID, t.TopicID, p.Partition, Snapshot{
+					StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, Start: p.StartOffset, Complete: p.DeliveryCompleteCount,
+					Batches: mapped(p.StateBatches, batchOf), Replaces: len(tagValue(p.UnknownTags, tagReplaces)) > 0,
+				})
 			}
 		}
 	case *kmsg.DeleteShareGroupStateRequest:
@@ -156,10 +173,14 @@ func NewResponse(req kmsg.Request, ops []Op, results []Result) kmsg.Response {
 		type P = kmsg.ReadShareGroupStateResponseTopicPartition
 		type B = kmsg.ReadShareGroupStateResponseTopicPartitionStateBatch
 		r.Topics = byTopic(ops, results, func(id kafka.UUID, ps []P) T { return T{TopicID: id, Partitions: ps} }, func(p int32, r *Result) P {
-			return P{
+			out := P{
 				Partition: p, ErrorCode: int16(r.Code), ErrorMessage: r.message(), StateEpoch: r.StateEpoch, StartOffset: r.Start,
 				StateBatches: mapped(r.Batches, func(b Batch) B { return B(b.wire()) }),
 			}
+			if r.EpochsBelow != 0 {
+				out.UnknownTags.Set(tagEpochsBelow, be.AppendUint32(nil, uint32(r.EpochsBelow)))
+			}
+			return out
 		})
 	case *kmsg.WriteShareGroupStateResponse:
 		type T = kmsg.WriteShareGroupStateResponseTopic
@@ -207,7 +228,11 @@ func Results(resp kmsg.Response) map[kafka.TopicPartition]Result {
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {
 				batches := mapped(p.StateBatches, func(b kmsg.ReadShareGroupStateResponseTopicPartitionStateBatch) Batch { return batchOf(wireBatch(b)) })
-				add(t.TopicID, p.Partition, p.ErrorCode, p.ErrorMessage, Snapshot{StateEpoch: p.StateEpoch, Start: p.StartOffset, Batches: batches})
+				s := Snapshot{StateEpoch: p.StateEpoch, Start: p.StartOffset, Batches: batches}
+				if epochs := tagValue(p.UnknownTags, tagEpochsBelow); len(epochs) == 4 {
+					s.EpochsBelow = int32(be.Uint32(epochs))
+				}
+				add(t.TopicID, p.Partition, p.ErrorCode, p.ErrorMessage, s)
 			}
 		}
 	case *kmsg.WriteShareGroupStateResponse:
@@ -225,7 +250,9 @@ func Results(resp kmsg.Response) map[kafka.TopicPartition]Result {
 	case *kmsg.ReadShareGroupStateSummaryResponse:
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {
-				add(t.TopicID, p.Partition, p.ErrorCode, p.ErrorMessage, Snapshot{p.StateEpoch, p.LeaderEpoch, p.StartOffset, p.DeliveryCompleteCount, nil})
+				add(t.TopicID, p.Partition, p.ErrorCode, p.ErrorMessage, Snapshot{
+					StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, Start: p.StartOffset, Complete: p.DeliveryCompleteCount,
+				})
 			}
 		}
 	}

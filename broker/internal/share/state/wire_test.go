@@ -10,13 +10,13 @@ import (
 )
 
 // TestWireRoundTrip checks that operations and results survive the encoding of each request type.
-// That includes the end of a backoff, which is a tagged field.
+// That includes the tagged fields.
 func TestWireRoundTrip(t *testing.T) {
 	list := []Batch{{First: 7, Last: 8, State: Acknowledged, Count: 1}, {First: 9, Last: 9, Count: 2, DueMs: 1e12}}
 	for verb, c := range map[kmsg.Key]struct{ op, result Snapshot }{
 		kmsg.InitializeShareGroupState:  {op: Snapshot{StateEpoch: 3, Start: 5}},
-		kmsg.ReadShareGroupState:        {op: Snapshot{LeaderEpoch: 4}, result: Snapshot{StateEpoch: 3, Start: 5, Batches: list}},
-		kmsg.WriteShareGroupState:       {op: Snapshot{StateEpoch: 3, LeaderEpoch: 4, Start: 5, Complete: 2, Batches: list}},
+		kmsg.ReadShareGroupState:        {op: Snapshot{LeaderEpoch: 4}, result: Snapshot{StateEpoch: 3, Start: 5, Batches: list, EpochsBelow: 4}},
+		kmsg.WriteShareGroupState:       {op: Snapshot{StateEpoch: 3, LeaderEpoch: 4, Start: 5, Complete: 2, Batches: list, Replaces: true}},
 		kmsg.DeleteShareGroupState:      {},
 		kmsg.ReadShareGroupStateSummary: {result: Snapshot{StateEpoch: 3, LeaderEpoch: 4, Start: 5, Complete: 2}},
 	} {
