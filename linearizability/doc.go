@@ -131,8 +131,8 @@
 // # lookups
 //
 // This checker detects lookups by timestamp or leader epoch that contradict a scan of the consumed
-// records. It detects offsets that are reported in tiered storage, which no broker has. It also
-// detects fetch sessions that differ from their shadow fetches.
+// records. It detects bounds of the local and the uploaded records that leave a gap or lie beyond
+// the log. It also detects fetch sessions that differ from their shadow fetches.
 //
 // An epoch's end offset may be too high by the number of records that a lost log tail could have
 // held. The scan omits records that may have been below the log start offset. After a fault that

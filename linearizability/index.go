@@ -252,7 +252,8 @@ func (x *index) effectiveUntil(p *partition, n int) int64 {
 		}
 	}
 	for _, event := range x.events[n:] {
-		if event.Kind == history.EventLeader && event.Node == replaced && affects(event, p) {
+		first := replaced == history.Unknown && event.Name == history.StaleLeader // the history omits a topic's first election
+		if event.Kind == history.EventLeader && (event.Node == replaced || first) && affects(event, p) {
 			return event.At // it learned of the election or became the leader again
 		}
 	}

@@ -29,6 +29,7 @@ type lookups struct {
 	*run
 	p        *partition
 	records  []history.Record // records that any client read, sorted by offset
+	start    int64            // the highest log start offset
 	low      int              // index of the first record that was never below a log start offset
 	greatest []int64          // greatest[i] is the highest timestamp of the permanent records in records[low:low+i+1]
 
@@ -38,9 +39,9 @@ type lookups struct {
 func newLookups(r *run, p *partition) *lookups {
 	l := &lookups{run: r, p: p}
 	l.transactional = p.topic.Sparse && (!p.topic.Compacted || slices.ContainsFunc(p.produces, func(op *history.Op) bool { return op.Produce.Txn != "" }))
-	start, seen := int64(0), make(map[int64]struct{}, len(p.appends))
+	seen := make(map[int64]struct{}, len(p.appends))
 	for _, op := range p.all() {
-		start = max(start, logStart(op))
+		l.start = max(l.start, logStart(op))
 		if op.Read == nil || !op.OK() {
 			continue
 		}
@@ -52,7 +53,7 @@ func newLookups(r *run, p *partition) *lookups {
 		}
 	}
 	slices.SortFunc(l.records, func(a, b history.Record) int { return cmp.Compare(a.Offset, b.Offset) })
-	l.low = l.from(start)
+	l.low = l.from(l.start)
 	greatest := int64(-1 << 62)
 	for _, record := range l.records[l.low:] {
 		if l.permanent(&record) {
@@ -129,10 +130,33 @@ func (l *lookups) check() {
 			l.byTime(op, committed)
 		case op.ListOffsets.Target == history.MaxTimestamp:
 			l.newest(op, committed)
+		case op.ListOffsets.Tiered && (op.ListOffsets.Target == history.LatestTiered || op.ListOffsets.Target == history.EarliestLocal):
+			l.tierBound(op)
 		case op.ListOffsets.Target == history.LatestTiered && op.ListOffsets.Offset >= 0:
 			l.violation("tiered", []*history.Op{op}, "%s: offset %d was reported in tiered storage, which does not exist", l.p, op.ListOffsets.Offset)
 		}
 	})
+}
+
+// tierBound checks that the end of the uploaded records and the start of the local records are within the log.
+// The uploaded records must reach every earlier local start, unless the records below it were deleted.
+func (l *lookups) tierBound(op *history.Op) {
+	bound, uploaded := op.ListOffsets.Offset, op.ListOffsets.Target == history.LatestTiered
+	if uploaded {
+		bound++
+	}
+	if l.p.final.complete && bound > l.p.final.end {
+		l.violation("tier-beyond", []*history.Op{op}, "%s: offset %d was returned, but the log ends at %d", l.p, op.ListOffsets.Offset, l.p.final.end)
+	}
+	if !uploaded {
+		return
+	}
+	for _, local := range l.p.lists {
+		if local.OK() && local.ListOffsets.Target == history.EarliestLocal && local.Return < op.Invoke && local.ListOffsets.Offset > max(bound, l.start) {
+			l.violation("tier-gap", []*history.Op{local, op}, "%s: offset %d is neither local nor uploaded", l.p, local.ListOffsets.Offset-1)
+			return
+		}
+	}
 }
 
 // byTime checks that the result is the first record with the target timestamp or a later timestamp.

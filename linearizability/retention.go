@@ -34,7 +34,7 @@ func logStart(op *history.Op) int64 {
 		return op.Produce.LogStart
 	case op.Read != nil && !op.Read.Follower:
 		return op.Read.LogStart
-	case op.ListOffsets != nil && (op.ListOffsets.Target == history.Earliest || op.ListOffsets.Target == history.EarliestLocal):
+	case op.ListOffsets != nil && (op.ListOffsets.Target == history.Earliest || op.ListOffsets.Target == history.EarliestLocal && !op.ListOffsets.Tiered):
 		return op.ListOffsets.Offset
 	case op.Delete != nil:
 		return op.Delete.LowWatermark

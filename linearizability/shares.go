@@ -151,6 +151,9 @@ func (r *run) shareLosses(group string, limit int16, lives map[shareKey]*shareLi
 			if p.final.start > max(a.offset, 0) || r.compacted(p, a, a.offset, r.h.End) && (!p.keptEverywhere(a) || r.becameTiered(p)) {
 				continue // a leader may no longer have had the record
 			}
+			if r.excused(p, p.committed(), a.first.Invoke, r.h.End) && !p.keptEverywhere(a) {
+				continue // an unclean election has removed the record
+			}
 			life := lives[shareKey{group, p, a.sent.Value}]
 			if life == nil {
 				life = &shareLife{}

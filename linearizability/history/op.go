@@ -127,8 +127,8 @@ const (
 	Latest        int64 = -1
 	Earliest      int64 = -2
 	MaxTimestamp  int64 = -3
-	EarliestLocal int64 = -4 // on the broker's own disk, which holds all records
-	LatestTiered  int64 = -5 // in tiered storage, which is always empty
+	EarliestLocal int64 = -4 // on the broker's own disk
+	LatestTiered  int64 = -5 // in tiered storage
 )
 
 // ListOffsets is an offset lookup by timestamp. Offset is Unknown if the broker found no offset.
@@ -137,6 +137,7 @@ type ListOffsets struct {
 	Committed   bool  `json:"committed,omitzero"`
 	Offset      int64 `json:"offset"`
 	TimestampMs int64 `json:"timestamp"`
+	Tiered      bool  `json:"tiered,omitzero"` // the topic may have records in the object store
 }
 
 // EpochEnd is a lookup of the end offset of a leader epoch.

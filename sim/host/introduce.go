@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -57,7 +58,10 @@ func (r *runner) introduce(w io.Writer, o *outcome) {
 	}
 	row("clients", setup.Clients...)
 	row("faults", setup.Faults...)
-	row("checks", linearizability.Checkers()...)
+	row("checks", slices.DeleteFunc(linearizability.Checkers(), func(name string) bool { return slices.Contains(setup.ChecksOff, name) })...)
+	for _, name := range setup.ChecksOff {
+		row("skipped", fmt.Sprintf("%s: off in this run; add OPTIONS=%s=all", name, name))
+	}
 	for _, note := range o.report.Notes {
 		row("skipped", note)
 	}

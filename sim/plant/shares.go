@@ -37,6 +37,11 @@ func shares() []Plant {
 			Edits: []Edit{{window + "acquire.go", "a.now.Mono.Add(a.rules.LockDuration)", "a.now.Mono.Add(1000*a.rules.LockDuration)"}},
 		},
 		{
+			Name: "share-state-not-rewound", Scenario: "everything", Conditions: "features=none,share-groups,unclean-elections faults=none", Duration: 20 * time.Second, By: by,
+			About: "a share group skips the records that reuse offsets after an unclean election",
+			Edits: []Edit{{leader + "rewind.go", "end >= s.End()", "end >= 0"}},
+		},
+		{
 			Name: "share-state-not-replayed", Scenario: "shares", By: by,
 			About: "a new share coordinator keeps the first state of each share partition",
 			Edits: []Edit{{state + "machine.go", "\tcase !e.Update:\n", "\tcase !e.Update && old == nil:\n"}},

@@ -108,7 +108,7 @@ func around(by []string) []Plant {
 			Edits: []Edit{{seglog + "compact/index.go", "} else if !x.txns.data(&h) {", "} else if !x.txns.data(&h) || len(b) > 0 {"}},
 		},
 		{
-			Name: "markers-are-compacted", Scenario: "transactions", By: by,
+			Name: "markers-are-compacted", Scenario: "transactions", By: append(by, "beliefs"),
 			About: "compaction removes a marker before the records that it committed",
 			Edits: []Edit{{seglog + "compact/transactions.go", "empty = !t.committed[h.ProducerID]", "empty = true"}},
 		},

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
@@ -44,6 +46,7 @@ func allFeatures() []feature {
 		{"repair", 15, (*combination).addRepair},
 		{"moves", 30, (*combination).addMoves},
 		{"dir-moves", 15, (*combination).addDirMoves},
+		{"unclean-elections", 20, (*combination).addUncleanElections},
 		{"quotas", 25, (*combination).addQuotas},
 		{"acls", 15, (*combination).addACLs},
 		{"cluster-level", 25, (*combination).addClusterLevel},
@@ -62,7 +65,7 @@ func featureNames() (names []string) {
 const (
 	inputTopic   = iota // keeps all records, and has no transactions
 	outputTopic         // may be transactional and compacted
-	trimmedTopic        // exists with the feature retention, and may be transactional and compacted too
+	trimmedTopic        // exists with retention or unclean elections, and may be transactional and compacted too
 )
 
 // combination is a plan whose features the seed has chosen.
@@ -71,6 +74,9 @@ type combination struct {
 	chosen []string
 	// evidence reports whether a feature took effect, if a run can end before it does.
 	evidence map[string]func(*run) bool
+	proofs   []*proof
+	// throttled holds the clients for which a quota was requested.
+	throttled sync.Map
 	// switches turn a feature or a setting on or off. invalid draws changes that must be rejected.
 	switches []func(*switcher)
 	invalid  []func(*Stage) workload.Change
@@ -103,7 +109,7 @@ func combine(d *Draw) Plan {
 		c.failDisk()
 	}
 	for i := range c.Topics {
-		c.Topics[i].Limited = c.has("tiering") || c.has("quotas") || hasProperty(c.Nodes[0].Own, "fetch.max.bytes")
+		c.Topics[i].Limited = hasProperty(c.Nodes[0].Own, "fetch.max.bytes")
 	}
 	c.addSwitches()
 	c.generated = c
@@ -141,6 +147,28 @@ func checkFeatures(option string) error {
 
 func (c *combination) has(feature string) bool { return slices.Contains(c.chosen, feature) }
 
+// proof is the start of a trace line that shows the effect of a feature.
+type proof struct {
+	prefix string
+	seen   atomic.Bool
+}
+
+// provenBy makes a feature count only if a trace line starts with prefix.
+func (c *combination) provenBy(feature, prefix string) {
+	p := &proof{prefix: prefix}
+	c.proofs = append(c.proofs, p)
+	c.evidence[feature] = func(*run) bool { return p.seen.Load() }
+}
+
+// observe looks for proofs in a trace line.
+func (c *combination) observe(line string) {
+	for _, p := range c.proofs {
+		if strings.HasPrefix(line, p.prefix) {
+			p.seen.Store(true)
+		}
+	}
+}
+
 // effective returns the features that took effect in a run.
 func (c *combination) effective(r *run) []string {
 	return slices.DeleteFunc(slices.Clone(c.chosen), func(name string) bool { return c.evidence[name] != nil && !c.evidence[name](r) })
@@ -156,7 +184,7 @@ func (c *combination) addBasics() {
 			t.Durability = history.DurabilitySync
 		}
 	}
-	if !c.has("retention") {
+	if !c.has("retention") && !c.has("unclean-elections") {
 		c.Topics = c.Topics[:trimmedTopic]
 	}
 	c.set("leader.imbalance.check.interval.seconds", OneOf(c.Rand, 1, 300))

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/internal/protocol/ownership"
@@ -16,13 +17,22 @@ import (
 
 func (c *combination) addTransactions() {
 	c.Resettle = probed(c.Rand, c.Nodes)
-	for i := range c.Topics {
+	used := len(c.Topics)
+	if c.has("unclean-elections") { // a lost marker needs the operator and the clients of unclean-transactions
+		used = trimmedTopic
+	}
+	for i := range used {
 		c.Topics[i].Transactional = i != inputTopic
+	}
+	c.evidence["transactions"] = func(r *run) bool {
+		checks := map[string]int64{}
+		r.ledger.Checks(checks)
+		return checks["checked.completions"] > 0 || r.o.Checks.NoBeliefs
 	}
 	c.switchVersion(metaimage.FeatureTransactionVersion, 2)
 	endings := make(chan workload.Ending)
 	c.addClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
-		all := transactionClients(draw, topics, endings)
+		all := transactionClients(draw, topics[:used], endings)
 		return []workload.Actor{all[1], all[2], all[len(all)-1]} // the consumer, a member and a job
 	})
 	if !c.has("repair") && c.Rand.IntN(2) == 0 {
@@ -31,22 +41,26 @@ func (c *combination) addTransactions() {
 }
 
 func (c *combination) addClassicGroups() {
+	c.provenBy("classic-groups", "group-stable group=classic ")
 	c.addClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
 		return []workload.Actor{member(draw, "classic", topics), member(draw, "classic", topics)}
 	})
 }
 
 func (c *combination) addConsumerGroups() {
+	c.provenBy("consumer-groups", "group-stable group=rebalancing ")
 	c.rebalance(OneOf(c.Rand, 0, 0.5), 3)
 	c.switchVersion(metaimage.FeatureGroupVersion, 1)
 }
 
 func (c *combination) addShareGroups() {
+	c.provenBy("share-groups", "group-stable group=q ")
 	c.share(2)
 	c.switchVersion(metaimage.FeatureShareVersion, 2)
 }
 
 func (c *combination) addStreamsGroups() {
+	c.provenBy("streams-groups", "group-stable group=app ")
 	c.runTasks(2 + c.Rand.IntN(2))
 	c.switchVersion(metaimage.FeatureStreamsVersion, 1)
 }
@@ -69,6 +83,7 @@ func (c *combination) addQuotas() {
 	throttle := func(s *switcher) {
 		limit := OneOf(s.Rand, "1", "500", "5000", "9e18")
 		on := workload.Change{Client: OneOf(s.Rand, s.Clients...), Values: values("producer_byte_rate", limit, "consumer_byte_rate", limit, "request_percentage", limit)}
+		c.throttled.Store(on.Client, true)
 		applied = s.briefly(on, removal(on)) || applied
 	}
 	c.switches = append(c.switches, throttle, throttle)
@@ -76,7 +91,20 @@ func (c *combination) addQuotas() {
 	c.evidence["quotas"] = func(*run) bool { return applied }
 }
 
-func (c *combination) addACLs() { c.authorize(2 * time.Second) }
+// fetchLimited implements workload.Env.Limited.
+func (r *run) fetchLimited(client string, topic *workload.Topic, partition int32, offset int64) bool {
+	if c := r.plan.generated; c != nil {
+		if _, throttled := c.throttled.Load(client); throttled {
+			return true
+		}
+	}
+	return r.tiers != nil && offset < r.tiers.uploaded(kafka.TopicPartition{Topic: topic.ID, Partition: partition})
+}
+
+func (c *combination) addACLs() {
+	c.authorize(2 * time.Second)
+	c.provenBy("acls", "login-failed ") // of a user who has been deleted
+}
 
 // addClusterLevel starts the cluster as an upgrade that is not finalized.
 func (c *combination) addClusterLevel() {
@@ -84,13 +112,15 @@ func (c *combination) addClusterLevel() {
 	level := func(to metaimage.Level) workload.Change {
 		return workload.Change{Features: true, Values: values(clusterlevel.Feature, fmt.Sprint(to)), Downgrade: to < metaimage.LevelNewest}
 	}
-	requested := false
+	requested, finalized := false, false
+	c.evidence["cluster-level"] = func(*run) bool { return finalized }
 	c.switches = append(c.switches, func(s *switcher) {
 		if !requested {
 			s.mustReject(s.topicChange(inputTopic, ownership.ReplicasProperty, "3"))
 		}
 		requested = true
 		if s.operator.Apply(level(metaimage.LevelNewest)) == nil {
+			finalized = true
 			s.expect("the upgrade is finalized", func(img *metaimage.Image) bool { return img.Level() == metaimage.LevelNewest })
 			s.mustReject(level(clusterlevel.AutomaticMax))
 		}

@@ -27,6 +27,7 @@ func (c *combination) edgeOf(name string, short ...int64) int64 {
 
 func (c *combination) addRetention() {
 	t := &c.Topics[trimmedTopic]
+	c.provenBy("retention", "log-start-moved topic="+t.Name+" ")
 	t.RetentionMs, t.RetentionBytes = c.edgeOf("retention.ms", 3000, 10_000), c.edgeOf("retention.bytes", -1, 10_000)
 	c.tune(func(s *world.Settings) { s.Tuning.SegmentBytesMax = 4 << 10 })
 	c.addClients(func(draw *rand.Rand, topics []*workload.Topic) []workload.Actor {
@@ -47,6 +48,7 @@ func (c *combination) addRetention() {
 func (c *combination) addCompaction() {
 	c.cleanAll()
 	t := &compacted(c.Rand, c.Topics[outputTopic:trimmedTopic])[0]
+	c.provenBy("compaction", "log-cleaned topic="+t.Name+" ")
 	t.Keys, t.TombstonesMs = OneOf(c.Rand, 0, 0, 200), tombstonesLast
 	if !c.has("mirroring") { // a mirror must not lag by more than delete.retention.ms
 		t.TombstonesMs = c.edgeOf("delete.retention.ms", 0, 2000)
@@ -213,7 +215,9 @@ func (c *combination) addMoves() {
 	if c.has("share-groups") {
 		internal = append(internal, "__share_group_state")
 	}
-	c.addScript("move", func(s *Stage) { s.replaceReplicas(s.Topics, internal...) })
+	accepted := 0
+	c.addScript("move", func(s *Stage) { accepted = s.replaceReplicas(s.Topics, internal...) })
+	c.evidence["moves"] = func(*run) bool { return accepted > 0 }
 }
 
 func (c *combination) addDirMoves() {

@@ -100,10 +100,10 @@ func (l *losses) rot(c replicaKey) {
 	}
 }
 
-func (l *losses) anyRotten() bool {
+func (l *losses) rottenReplicas() []replicaKey {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.rotten) > 0
+	return slices.Clone(l.rotten)
 }
 
 func (l *losses) takeRotten() (list []replicaKey) {

@@ -59,7 +59,7 @@ func (r *run) quorumSuffices() bool {
 			return false
 		}
 	}
-	return r.losses.none(r.anyOS()) && !r.losses.anyRotten()
+	return r.losses.none(r.anyOS()) && len(r.losses.rottenReplicas()) == 0
 }
 
 // anyOS reports whether a power loss may destroy records of any topic.

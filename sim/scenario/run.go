@@ -261,6 +261,9 @@ func (r *run) trace(lane, what string) {
 	r.meter.Event()
 	r.recorder.Trace(lane, what)
 	r.causes.Trace(lane, what)
+	if c := r.plan.generated; c != nil {
+		c.observe(what)
+	}
 }
 
 // env returns the environment for an actor that runs on its own host until stop is closed.
@@ -274,7 +277,7 @@ func (r *run) env(name string, stop <-chan struct{}) *workload.Env {
 	return &workload.Env{
 		Network: r.world.Fabric.Join(name, nil), Clock: simclock.New(r.meter, nil).Boot(nil),
 		Rand: r.streams.Stream("client/" + name), Recorder: r.recorder, Bootstrap: bootstrap, Name: name,
-		Calm: r.calm, Stop: stop, Clings: r.clings(name), Causes: r.causes,
+		Calm: r.calm, Stop: stop, Clings: r.clings(name), Causes: r.causes, Limited: r.fetchLimited,
 	}
 }
 

@@ -117,6 +117,7 @@ func (r *run) served() error {
 
 // requireStep waits for the tasks that are due now. If kinds are given, it ignores the other tasks.
 func (r *run) requireStep(kinds ...due.Kind) {
+	r.awaitRepairs()
 	for waited := time.Duration(0); waited < gradualFor && !allInSync(r.newestImage()); waited += progressEvery {
 		r.world.Sleep(progressEvery, nil)
 	}

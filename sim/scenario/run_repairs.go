@@ -57,6 +57,22 @@ func (r *run) repaired() error {
 	return nil
 }
 
+// corruptNow reports whether a replica has corrupt data that the brokers have not repaired yet, or cannot repair.
+func (r *run) corruptNow(c replicaKey) bool {
+	if !slices.Contains(r.losses.rottenReplicas(), c) {
+		return r.losses.isDamaged(c.node, c.partitionKey)
+	}
+	corrupt, _ := r.corruption(c)
+	return corrupt > 0
+}
+
+// awaitRepairs gives the brokers time to repair all replicas, because corrupt partitions have no deadlines.
+func (r *run) awaitRepairs() {
+	for waited := time.Duration(0); waited < 2*gradualFor && slices.ContainsFunc(r.losses.rottenReplicas(), r.corruptNow); waited += repairPoll {
+		r.world.Sleep(repairPoll, nil)
+	}
+}
+
 // corruption counts the corrupt places of a replica. They are not in use, and are not repaired, if the copy
 // is a stray or if they are below its local start.
 func (r *run) corruption(c replicaKey) (corrupt int64, inUse bool) {

@@ -19,10 +19,27 @@ func (r *run) summary() setup.Summary {
 	if r.plan.Script != nil {
 		s.Faults = append(s.Faults, "the scenario's script")
 	}
+	if r.losses.anyPowerLoss() && !slices.Contains(s.Faults, "power") {
+		s.Faults = append(s.Faults, "power (as a part of another fault)")
+	}
+	s.ChecksOff = r.checksOff()
 	if c := r.plan.generated; c != nil {
 		s.Offered, s.Features, s.Settings = featureNames(), c.effective(r), c.settings
 	}
 	return s
+}
+
+func (r *run) checksOff() (names []string) {
+	if r.o.Checks.NoBeliefs {
+		names = append(names, "beliefs")
+	}
+	if r.causes == nil {
+		names = append(names, "causes")
+	}
+	if !r.plan.deadlines {
+		names = append(names, "deadlines")
+	}
+	return names
 }
 
 func describeNodes(nodes []world.NodeConfig) string {

@@ -111,7 +111,7 @@ func (s *surveyor) storage() (complete bool) {
 
 // damaged reports whether a partition may need a repair before any other work.
 func (s *surveyor) damaged(key partitionKey, p *metaimage.Partition) bool {
-	return p.Leader < 0 && !s.r.disksSound() || slices.ContainsFunc(p.Replicas, func(node int32) bool { return s.r.losses.isDamaged(node, key) })
+	return p.Leader < 0 && !s.r.disksSound() || slices.ContainsFunc(p.Replicas, func(node int32) bool { return s.r.corruptNow(replicaKey{node, key}) })
 }
 
 func (s *surveyor) replica(n *world.Node, id probe.Partition, p *metaimage.Partition) {

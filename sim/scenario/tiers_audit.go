@@ -100,6 +100,17 @@ func (a *tierAudit) observe(img *metaimage.Image) {
 	}
 }
 
+// uploaded returns the end of a partition's latest root, even if its tiering has ended since.
+func (a *tierAudit) uploaded(id kafka.TopicPartition) int64 {
+	a.observe(a.r.newestImage())
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if root := a.roots[id]; root != nil {
+		return root.End
+	}
+	return 0
+}
+
 func (a *tierAudit) checkRoot(topic string, root *metarecord.Root) {
 	before := a.roots[root.ID()]
 	if before != nil && !untiered(a.newest, topic) && (root.Start < before.Start || root.End < before.End) {

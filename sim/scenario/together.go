@@ -54,8 +54,8 @@ func (g *generator) cleanAll() {
 var spare = shape{nodes: 4, voters: 3}
 
 // replaceReplicas reassigns one partition after another, including those of the coordinators. Each new
-// replica derives its state from a log that the cleaner has changed.
-func (s *Stage) replaceReplicas(topics []*workload.Topic, internal ...string) {
+// replica derives its state from a log that the cleaner has changed. It counts the accepted requests.
+func (s *Stage) replaceReplicas(topics []*workload.Topic, internal ...string) (accepted int) {
 	operator := workload.NewOperator(s.Env("move"), clientTimeout)
 	defer operator.Close()
 	for _, name := range internal {
@@ -67,8 +67,11 @@ func (s *Stage) replaceReplicas(topics []*workload.Topic, internal ...string) {
 		s.World.Trace("inject", fmt.Sprintf("%s/%d moves to %v", topic.Spec.Name, partition, replicas))
 		if err := operator.Reassign(topic, partition, replicas); err != nil {
 			s.World.Trace("operator", err.Error())
+			continue
 		}
+		accepted++
 	}
+	return accepted
 }
 
 // togetherTopics draws an input and a compacted output. Half of the runs have a second output, whose

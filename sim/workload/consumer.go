@@ -94,11 +94,7 @@ func (c *consumer) assign() {
 func (c *consumer) lookUp(at *cursor) {
 	switch special := [...]int64{history.Latest, history.Earliest, history.MaxTimestamp, history.EarliestLocal, history.LatestTiered}; c.env.Rand.IntN(6) {
 	case 0, 1, 2:
-		targets := special[:]
-		if at.topic.Spec.Tiered() { // the checkers do not know where a record is stored
-			targets = special[:3]
-		}
-		c.fetcher.listOffset(at, targets[c.env.Rand.IntN(len(targets))])
+		c.fetcher.listOffset(at, special[c.env.Rand.IntN(len(special))])
 	case 3:
 		if known := c.fetcher.leaders[part{at.topic.ID, at.number}]; known.epoch >= 0 {
 			c.fetcher.epochEnd(at, c.env.Rand.Int32N(known.epoch+1))

@@ -18,6 +18,9 @@ type Env struct {
 	Recorder  *Recorder
 	Bootstrap []string // addresses, host:port
 	Name      string   // the client's name in operations; unique within a run
+	// Limited, if not nil, reports whether a quota or the object store may keep the record at an offset
+	// out of a client's fetch.
+	Limited func(client string, topic *Topic, partition int32, offset int64) bool
 	// Calm is closed to end an actor's disruptive behavior. Members then stay in their groups,
 	// admin clients delete no topics, and producers keep producing. It is closed from the time when
 	// all faults are healed. A nil channel is never closed.

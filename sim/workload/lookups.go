@@ -47,6 +47,7 @@ func (f *fetcher) listOffset(at *cursor, target int64) (offset int64, ok bool) {
 	}
 	if response.ErrorCode == 0 {
 		op.ListOffsets = &history.ListOffsets{Target: target, Committed: req.IsolationLevel == 1, Offset: response.Offset, TimestampMs: response.Timestamp}
+		op.ListOffsets.Tiered = at.topic.Spec.Tiered()
 	}
 	f.env.Recorder.Answered(op, response.ErrorCode, call.at)
 	return response.Offset, response.ErrorCode == 0

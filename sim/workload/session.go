@@ -43,7 +43,6 @@ func (s *session) begin() {
 
 // includes reports whether the next request must list a cursor, and records its state.
 func (s *session) includes(at *cursor, epoch int32) bool {
-	s.op.Session.Limited = s.op.Session.Limited || at.topic.Spec.Limited
 	i := slices.IndexFunc(s.parts, func(p sessionPart) bool { return p.cursor == at })
 	switch {
 	case i < 0:
@@ -154,8 +153,15 @@ func (f *fetcher) sessionFetch(l *link, cursors []*cursor, o fetchLimits, s *ses
 		after, _ = f.fetch(l, cursors, shadowing, nil)
 	}
 	s.op.Session.Since, s.op.Session.Until = since, f.env.Recorder.Now()
+	s.op.Session.Limited = slices.ContainsFunc(s.parts, s.limited)
 	s.close(results, before, after)
 	return results
+}
+
+// limited reports whether a response may omit available records of a partition.
+func (s *session) limited(p sessionPart) bool {
+	at := p.cursor
+	return at.topic.Spec.Limited || s.env.Limited != nil && s.env.Limited(s.env.Name, at.topic, at.number, p.position)
 }
 
 // close ends the operation of a fetch.

@@ -186,6 +186,25 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.Trace("fault", "disk.readerror "+choose(caused, "n1", "n2")+":data/t-0/0.log")
 			s.fetch(11, 10, kafka.ErrKafkaStorageError)
 		},
+		"no-cause: old disk error of an online directory": func(s *script, caused bool) {
+			s.Trace("fault", "disk.readerror n1:data/t-0/0.log")
+			s.Trace(choose(caused, "n1", "n2"), "log-directory-offline dir=data")
+			s.wait(time.Minute)
+			s.fetch(11, 10, kafka.ErrKafkaStorageError)
+		},
+		"no-cause: key that has returned": func(s *script, caused bool) {
+			s.Trace("n1", "encryption-key-unavailable")
+			s.Trace(choose(caused, "n2", "n1"), "key-ring-in-use")
+			s.wait(time.Minute)
+			s.fetch(11, 10, kafka.ErrKafkaStorageError)
+		},
+		"no-cause: fetch beyond its wait for the store": func(s *script, caused bool) {
+			s.Log.Properties = []config.Property{{Name: "remote.fetch.max.wait.ms", Value: choose(caused, "30000", "2000")}}
+			s.conn.Request(0, &kmsg.FetchRequest{Version: 11})
+			s.Trace("fault", "store.hang n1 get object")
+			s.wait(3 * time.Second)
+			s.conn.End(TimedOut)
+		},
 		"no-cause: reset of another client": func(s *script, caused bool) {
 			s.Span("net.reset", choose(caused, "c1", "c2"), "n1", s.now, s.now)
 			s.conn.End(Closed)

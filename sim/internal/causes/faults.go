@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -30,7 +31,7 @@ type effectKind uint8
 const (
 	down       effectKind = iota // from the end of a process, or the request to stop, until the next is ready
 	stalled                      // the process, a goroutine or a disk call waits
-	diskFailed                   // from a failed call until the end of the process
+	diskFailed                   // from a failed call until the node has recovered, or its process has ended
 	corrupted                    // a file, from then on
 	storeFailed
 	linkDelayed // between the node and a client
@@ -126,6 +127,8 @@ func (c *checker) addHit(l line) {
 			e.to = l.At + recovery
 		} else if slices.Contains([]string{"disk.rot", "disk.lostwrite", "disk.misdirect", "disk.replaced"}, mark) {
 			c.addEffect(corrupted, effect{e.node, file, l.At, forever})
+		} else if c.next("log-directory-offline", e.node, l.At) > l.At+2*recovery { // the node continues or exits
+			e.to = min(e.to, l.At+2*recovery)
 		}
 		c.addEffect(diskFailed, e)
 	case area == "store":
@@ -249,15 +252,23 @@ func searchExpired(f *failure) bool {
 	return f.elapsed(f.sent, f.least(30_000, "remote.list.offsets.request.timeout.ms"))
 }
 
+// waitsForStore holds if a client gives up a fetch that may still wait for the object store.
+func waitsForStore(f *failure) bool {
+	return f.is(kmsg.Fetch) && slices.ContainsFunc(f.values("remote.fetch.max.wait.ms"), func(value string) bool {
+		ms, err := strconv.ParseInt(value, 10, 64)
+		return err == nil && (f.at-f.sent-settle).Milliseconds() < ms
+	})
+}
+
 // ringPending holds if a fault has kept the node from opening a new key ring, which it does soon.
 func ringPending(f *failure) bool {
 	return peersFailed(f) && f.next("key-ring-in-use", f.node, f.sent) <= f.at+recovery
 }
 
-// keyUnavailable holds if the node's process has failed to get an encryption key.
+// keyUnavailable holds if the node's process has failed to get an encryption key, and has not opened a key ring since.
 func keyUnavailable(f *failure) bool {
 	return slices.ContainsFunc(f.events["encryption-key-unavailable"], func(l line) bool {
-		return nodeOf(l.Lane) == f.node && l.At <= f.at && f.next("end", f.node, l.At) >= f.sent
+		return nodeOf(l.Lane) == f.node && l.At <= f.at && min(f.next("end", f.node, l.At), f.next("key-ring-in-use", f.node, l.At)+settle) >= f.sent
 	})
 }
 

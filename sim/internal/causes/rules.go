@@ -82,7 +82,7 @@ func rules() []rule {
 		{codes{unreachable}, nil, anyOf(nodeDown, exiting, clientCutOff, clientDelayed, sentAway)},
 		{codes{closed}, nil, anyOf(nodeEnded, clientCutOff, sentAway, idle, afterUnacknowledged, nodeDiskFailed)},
 		{codes{closed}, apis{kmsg.Fetch, kmsg.ShareFetch}, ofAnyPartition(shortened, notReplica, changingDirectory, replicaCorrupted)},
-		{codes{timedOut}, nil, anyOf(nodeEnded, nodeStalled, clientCutOff, clientDelayed, impatient, throttled, allOf(waitsForPeers, anyUnavailable))},
+		{codes{timedOut}, nil, anyOf(nodeEnded, nodeStalled, clientCutOff, clientDelayed, impatient, throttled, allOf(waitsForStore, storeReadFailed), allOf(waitsForPeers, anyUnavailable))},
 		{codes{timedOut}, apis{kmsg.JoinGroup, kmsg.SyncGroup}, occupied(byAnyone)},
 		{codes{timedOut}, apis{kmsg.ListOffsets, kmsg.ShareFetch}, storeReadFailed},
 

@@ -7,6 +7,8 @@ type Summary struct {
 	Features []string `json:"features"`
 	Clients  []string `json:"clients"`
 	Faults   []string `json:"faults"`
+	// ChecksOff lists the checkers that the scenario or an option has turned off.
+	ChecksOff []string `json:"checksOff,omitempty"`
 	// Offered lists all features of a generated run, and Settings the settings that it drew from their definitions.
 	Offered  []string `json:"offered,omitempty"`
 	Settings []string `json:"settings,omitempty"`
