@@ -81,8 +81,9 @@ type Cleaner struct {
 // logState is the cleaner's state for one log.
 type logState struct {
 	failed error // why the log cannot be cleaned
-	// failedStart is the log start offset at the last failure that waits for no timer.
-	failedStart int64
+	// failedStart and failedCuts are the log start offset and the count of truncations at the last failure
+	// that waits for no timer.
+	failedStart, failedCuts int64
 	// repairs is the log's count of repairs. A repair may remove the cause of a failure.
 	repairs int64
 	// again is when to retry after a failure, or 0 if the log is corrupt.
@@ -314,8 +315,8 @@ func (c *Cleaner) candidate(l Log, v *logdir.CleanView, now int64) *candidate {
 	if n := l.Partition.Repairs(); n != k.repairs {
 		k.repairs, k.failed = n, nil
 	}
-	if k.again == 0 && v.Start > k.failedStart {
-		k.failed = nil // the unreadable records may have been deleted
+	if k.again == 0 && (v.Start > k.failedStart || v.Cuts != k.failedCuts) {
+		k.failed = nil // the unreadable records may have been deleted or truncated
 	}
 	x := &candidate{log: l, state: k, view: v, deadMin: cmp.Or(c.cfg.DeadBytesMin, deadBytesMin)}
 	x.plan = compact.Make(l.Config, &compact.Log{Segments: v.Segments, Start: v.Start, Stable: v.Stable, Cleaned: v.Cleaned}, now)
@@ -391,7 +392,8 @@ func (w *worker) clean(x *candidate, now int64) {
 		}
 		return
 	case isCorrupt(err):
-		x.state.failed, x.state.again, x.state.failedStart = err, 0, x.view.Start
+		x.state.failed, x.state.again = err, 0
+		x.state.failedStart, x.state.failedCuts = x.view.Start, x.view.Cuts
 		c.cfg.Events.Emit(CleaningFailed{Topic: topic, Partition: partition, Err: err})
 		return
 	case err != nil:

@@ -209,6 +209,22 @@ func TestCleaningResumesAfterDeleteRecords(t *testing.T) {
 	}
 }
 
+// A follower replaces a corrupt log with its leader's, which has the same start offset.
+func TestCleaningResumesAfterARestartOfTheLog(t *testing.T) {
+	s := newHarness(t, 1)
+	j, l := s.journal(), s.logs[0]
+	l.segment("aaab")
+	s.damage("t0", l.bytes()-2)
+	s.round()
+	j.want("log-cleaning-failed t0")
+	l.put("a", 100) // completes the roll
+	l.written.Store(0)
+	l.submit(l.log.RestartAt(s.clk.Wall(), 0, nil))
+	l.segment("aaab")
+	s.rounds()
+	j.want("log-cleaned t0")
+}
+
 // damage overwrites one byte in the first segment of a topic.
 func (s *harness) damage(topic string, at int64) {
 	f, err := s.fsys.Open("/data/" + topic + "-0/00000000000000000000.log")
