@@ -117,6 +117,9 @@ func bytesOf(a *appended) int64 {
 // mayBeGone reports whether a record may have been deleted by the time an operation returned. left
 // is an upper bound on the size in bytes of the records after it.
 func (c *retention) mayBeGone(s locatedRecord, op *history.Op, left int64) bool {
+	if s.a.returned() > op.Invoke && c.excused(c.p, c.p.committed(), op.Invoke, s.a.returned()) {
+		return true // an unclean election has lowered the log start offset before the record was appended
+	}
 	return c.deleted(s.offset, op.Return) || c.untiered(s, op.Return) || c.expired(s, op.Return, left) || c.compacted(c.p, s.a, s.offset, op.Return) || c.excused(c.p, c.p.committed(), s.a.first.Invoke, op.Return) ||
 		s.a.ack != nil && c.excused(c.p, Expect(c.p.topic.Durability, s.a.acks), s.a.first.Invoke, op.Return)
 }

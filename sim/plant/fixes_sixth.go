@@ -77,7 +77,7 @@ func sixthFixes() []Plant {
 		},
 		{
 			// The record with the largest timestamp is not the last record of its uncompressed batch.
-			Name: "kafka-16341", Scenario: "mixed",
+			Name: "kafka-16341", Scenario: "storage-engine",
 			About: "ListOffsets for the largest timestamp returns the last offset of an uncompressed batch",
 			Edits: []Edit{{"broker/seglog/logdir/segfile/timestamps.go", "\treturn h.firstRecord(position, &top,", `	if top.Codec() == 0 {
 		return TimestampOffset{Offset: top.LastOffset(), Timestamp: floor, LeaderEpoch: top.LeaderEpoch}, nil

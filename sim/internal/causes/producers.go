@@ -62,14 +62,21 @@ func (x *exchange) okFor(p part) bool {
 // sequenceGap holds unless the batch is the first of its epoch, or follows a batch that was acknowledged
 // with acks=all.
 func sequenceGap(f *failure) bool {
-	if own, _ := f.batchFor(f.part); own.FirstSequence == 0 {
-		return false
+	precedes := func(_ *exchange, other, own *kmsg.RecordBatch) bool {
+		return other.ProducerEpoch == own.ProducerEpoch && (other.FirstSequence+other.NumRecords)&math.MaxInt32 == own.FirstSequence
+	}
+	if own, _ := f.batchFor(f.part); own.FirstSequence == 0 && !f.since(0, f.byKey[kmsg.Produce], f.ownBatch(precedes)) {
+		return false // otherwise the sequence number has wrapped
 	}
 	before := f.last(f.byKey[kmsg.Produce], f.ownBatch(func(x *exchange, other, own *kmsg.RecordBatch) bool {
-		return other.ProducerEpoch == own.ProducerEpoch && (other.FirstSequence+other.NumRecords)&math.MaxInt32 == own.FirstSequence &&
-			x.okFor(f.part) && x.asked.number("Acks") == -1
+		return precedes(x, other, own) && x.okFor(f.part) && x.asked.number("Acks") == -1
 	}))
 	return before == nil
+}
+
+// producerLost holds if a partition that may have lost records says that it does not know the producer.
+func producerLost(f *failure) bool {
+	return mayHaveLost(f) && strings.Contains(f.message, "is unknown: retry")
 }
 
 // retried holds if the producer has sent the batch before.

@@ -111,7 +111,7 @@ func rules() []rule {
 		{codes{kafka.ErrNotEnoughReplicas, kafka.ErrNotEnoughReplicasAfterAppend}, apis{kmsg.Produce, kmsg.WriteTxnMarkers}, underMinISR},
 		{codes{kafka.ErrKafkaStorageError}, produce, ringPending},
 		{codes{kafka.ErrNotEnoughReplicas}, produce, anyOf(txnUnavailable, completing)},
-		{codes{kafka.ErrNotLeaderOrFollower}, produce, anyOf(queueFull, nodeStalled, sequenceGap, producerExpiry)},
+		{codes{kafka.ErrNotLeaderOrFollower}, produce, anyOf(queueFull, nodeStalled, sequenceGap, producerExpiry, producerLost)},
 		{codes{kafka.ErrOutOfOrderSequenceNumber}, produce, anyOf(sequenceGap, mayHaveLost, producerExpiry)},
 		{codes{kafka.ErrDuplicateSequenceNumber}, produce, retried},
 		{codes{kafka.ErrInvalidProducerEpoch}, produce, epochSuperseded},
