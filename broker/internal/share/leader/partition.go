@@ -159,14 +159,22 @@ func (p *partition) drop(code kafka.ErrorCode, message string) {
 	p.s.drop(p, code, message)
 }
 
-// needed reports whether the partition must stay loaded, and drops it otherwise.
-func (p *partition) needed() bool {
+// leads reports whether this broker still leads in the partition's leader epoch, and drops the partition otherwise.
+func (p *partition) leads() bool {
 	meta, code := p.s.led(p.s.cfg.Manager.Image(), p.key.TopicPartition)
 	if p.s.stopped() {
 		code = kafka.ErrNotLeaderOrFollower
 	}
 	if code != kafka.ErrNone || meta.LeaderEpoch != p.leaderEpoch {
 		p.drop(code, "")
+		return false
+	}
+	return true
+}
+
+// needed reports whether the partition must stay loaded, and drops it otherwise.
+func (p *partition) needed() bool {
+	if !p.leads() {
 		return false
 	}
 	p.s.mu.Lock()
@@ -230,6 +238,9 @@ func (p *partition) load() bool {
 		start, code := p.initialOffset()
 		if code != kafka.ErrNone {
 			p.drop(code, "")
+			return false
+		}
+		if !p.leads() { // the offset may be from a later leader epoch
 			return false
 		}
 		r = p.perform(kmsg.WriteShareGroupState, state.Snapshot{Start: start, Complete: state.None})

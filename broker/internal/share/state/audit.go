@@ -140,7 +140,7 @@ func auditReplay(k Key, old, is *stored, rec coord.Record) {
 		}
 		err := m.Replay(rec, 0)
 		got := m.states[k]
-		if err != nil || is == nil && len(m.states) > 0 || is != nil && (got == nil || !got.equal(&is.Snapshot) || got.snapshotEpoch != is.snapshotEpoch) {
+		if err != nil || is == nil && len(m.states) > 0 || is != nil && (got == nil || !got.equal(&is.Snapshot) || got.snapshotEpoch != is.snapshotEpoch || got.EpochsBelow != is.EpochsBelow) {
 			invariant.Unreachable("share state: %+v is loaded as %+v: %v", is, got, err)
 		}
 	}

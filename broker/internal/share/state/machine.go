@@ -193,6 +193,7 @@ func (m *Machine) Replay(rec coord.Record, _ int64) error {
 	case e.Update && old != nil:
 		old.Snapshot = old.advanced(e.Snapshot)
 		old.LeaderEpoch = max(old.LeaderEpoch, e.LeaderEpoch)
+		old.EpochsBelow = 0 // Kafka has advanced the state, possibly in a later epoch
 	case !e.Update:
 		e.Batches = normalize(e.Batches)
 		m.states[e.Key] = &stored{e.Snapshot, e.SnapshotEpoch}

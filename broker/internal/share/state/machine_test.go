@@ -75,7 +75,7 @@ func TestReplayOfUpdate(t *testing.T) {
 		1, 0, 4, 0, 0, 0, 2, // DeliveryCompleteCount
 	}}
 	update.Key[1] = typeUpdate
-	snapshot := stored{Snapshot: Snapshot{StateEpoch: 2, LeaderEpoch: 3, Start: 5, Complete: 1, Batches: []Batch{{First: 7, Last: 7, State: Archived, Count: 5}}}}
+	snapshot := stored{Snapshot: Snapshot{StateEpoch: 2, LeaderEpoch: 3, Start: 5, Complete: 1, EpochsBelow: 4, Batches: []Batch{{First: 7, Last: 7, State: Archived, Count: 5}}}}
 	for _, rec := range []coord.Record{update, snapshot.record(key, 0), update} { // an update without a snapshot is skipped
 		if err := m.Replay(rec, 0); err != nil {
 			t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 // Moldau-specific tagged fields, which Kafka and earlier releases skip.
 const (
 	tagDue         = 10_000 // Batch.DueMs, in a state batch
-	tagEpochsBelow = 10_001 // Snapshot.EpochsBelow, in a record and in the partition of a read's response
+	tagEpochsBelow = 10_001 // Snapshot.EpochsBelow, in a record, and in a read's response if the request has this tag
 	tagReplaces    = 10_002 // Snapshot.Replaces, in the partition of a write
 )
 
@@ -64,11 +64,13 @@ func NewRequest(ops []Op) kmsg.Request {
 			return t
 		})}
 	case kmsg.ReadShareGroupState:
-		return &kmsg.ReadShareGroupStateRequest{GroupID: group, Topics: mapped(ops, func(op Op) (t kmsg.ReadShareGroupStateRequestTopic) {
+		req := &kmsg.ReadShareGroupStateRequest{GroupID: group, Topics: mapped(ops, func(op Op) (t kmsg.ReadShareGroupStateRequestTopic) {
 			t.TopicID = op.Key.Topic
 			t.Partitions = []kmsg.ReadShareGroupStateRequestTopicPartition{{Partition: op.Key.Partition, LeaderEpoch: op.LeaderEpoch}}
 			return t
 		})}
+		req.UnknownTags.Set(tagEpochsBelow, []byte{1})
+		return req
 	case kmsg.WriteShareGroupState:
 		return &kmsg.WriteShareGroupStateRequest{Version: 1, GroupID: group, Topics: mapped(ops, func(op Op) (t kmsg.WriteShareGroupStateRequestTopic) {
 			t.TopicID = op.Key.Topic
@@ -172,12 +174,13 @@ func NewResponse(req kmsg.Request, ops []Op, results []Result) kmsg.Response {
 		type T = kmsg.ReadShareGroupStateResponseTopic
 		type P = kmsg.ReadShareGroupStateResponseTopicPartition
 		type B = kmsg.ReadShareGroupStateResponseTopicPartitionStateBatch
+		asked := len(tagValue(req.(*kmsg.ReadShareGroupStateRequest).UnknownTags, tagEpochsBelow)) > 0
 		r.Topics = byTopic(ops, results, func(id kafka.UUID, ps []P) T { return T{TopicID: id, Partitions: ps} }, func(p int32, r *Result) P {
 			out := P{
 				Partition: p, ErrorCode: int16(r.Code), ErrorMessage: r.message(), StateEpoch: r.StateEpoch, StartOffset: r.Start,
 				StateBatches: mapped(r.Batches, func(b Batch) B { return B(b.wire()) }),
 			}
-			if r.EpochsBelow != 0 {
+			if asked {
 				out.UnknownTags.Set(tagEpochsBelow, be.AppendUint32(nil, uint32(r.EpochsBelow)))
 			}
 			return out
