@@ -67,7 +67,7 @@ func retentionEvents() []Event {
 			Name:  "log-cleaning-failed",
 			Level: "ERROR",
 			Meaning: "A log cannot be compacted. The log cleaner retries after an I/O error. It skips a corrupt log until it is " +
-				"repaired, its start offset advances or the node restarts.",
+				"repaired or truncated, its start offset advances or the node restarts.",
 			Attrs:  []Attr{{Key: "topic"}, {Key: "partition"}, {Key: "error"}},
 			Action: "Run `moldau topic verify`, which repairs corruption, or fix the cause in `error`. As a last resort, delete the records up to the unreadable batch, which also deletes all earlier keys. The log keeps growing until then.",
 		},
