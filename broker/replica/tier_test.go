@@ -107,13 +107,17 @@ func TestFreeSpace(t *testing.T) {
 	}
 }
 
-// TestElectedReplicaRestartsAtRoot checks that a replica does not lead if its log ends below the
+// TestElectedReplicaRestartsAtRoot checks that a replica neither leads nor serves if its log ends below the
 // root's end or has another epoch there (rule T3). It restarts its log only for the current root.
 func TestElectedReplicaRestartsAtRoot(t *testing.T) {
 	for root, restarts := range map[*metarecord.Root]bool{rootTo(30, 3): false, rootTo(31, 3): true, rootTo(20, 4): true} {
 		r, ready := tieredReplica(1, root)
 		if s := r.TierState(Times{}); s.Leading == restarts || s.AwaitsRestart != restarts {
 			t.Errorf("root %+v: leading %t, awaits a restart %t", root, s.Leading, s.AwaitsRestart)
+		}
+		fetch := Fetch{Offset: root.End, CurrentLeaderEpoch: r.role.LeaderEpoch, LastFetchedEpoch: NoEpoch}
+		if code := r.Fetch(fetch).Code; (code == kafka.ErrNotLeaderOrFollower) != restarts {
+			t.Errorf("root %+v: a fetch at its end returns %s", root, code.Name())
 		}
 		for _, offered := range []*metarecord.Root{rootTo(25, 3), root} {
 			ready.Reset()
