@@ -367,6 +367,36 @@ func TestRestoredSegmentDoesNotHideLaterProducers(t *testing.T) {
 	}
 }
 
+// TestTruncatedProducerAfterAGapInDeletedSegments truncates all batches of a producer that the marks list.
+// Only the last deleted segment has its earlier batch, and the segment before that one is missing.
+func TestTruncatedProducerAfterAGapInDeletedSegments(t *testing.T) {
+	fsys := memfs.New()
+	w, l := fewSegments(t, fsys, false)
+	defer func() { _ = w.d.Close(false, 0) }()
+	for producerAt(l.log.Next()-2) == producerAt(l.log.Next()-1) {
+		l.append(1, 100)
+	}
+	missing := l.p.segments()[1].Name(seglog.LogSuffix)
+	base := l.roll()
+	for producerAt(l.log.Next()) == producerAt(base) {
+		l.append(1, 100)
+	}
+	w.settle()
+	w.checkpoint(true)
+	w.drain()
+	l.truncate(base)
+	l.deleteClosed()
+	clone := fsys.Clone()
+	if err := clone.Remove(missing); err != nil {
+		t.Fatal(err)
+	}
+	_, states := reopenOn(t, w, clone)
+	got := states[l.id].Producers
+	if e := entryOf(got, producerAt(base)); e == nil || e.LastOffset != base-1 || entryOf(got, producerAt(0)) == nil {
+		t.Errorf("recovery finds the producers %+v below offset %d", got, base)
+	}
+}
+
 // TestCoordinatorEpochOfADeletedMarker loses power after a truncation has voided the resume point. The
 // first segment has no snapshot, so only the marks know the coordinator that wrote the deleted marker.
 func TestCoordinatorEpochOfADeletedMarker(t *testing.T) {

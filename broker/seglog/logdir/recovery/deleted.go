@@ -51,18 +51,35 @@ func (p *partition) dropBelowStart() error {
 		return nil
 	}
 	to := p.files[0].Base
-	err := p.followBelow(p.below, p.orphans, to)
+	next, err := p.followBelow(p.below, p.orphans, to)
 	if err == nil && x == nil && p.producersTo < to {
 		// The oldest segments may be incomplete, because the marks had their producers.
 		if files, orphans := p.belowFrom(p.producersTo); len(files)+len(orphans) < n+len(p.orphans) {
-			err = p.followBelow(files, orphans, to)
+			_, err = p.followBelow(files, orphans, to)
 		}
+	} else if err == nil && x == nil {
+		err = p.followAfterGaps(next, to)
 	}
 	for _, f := range p.below {
 		p.skipSync(seglog.FileName(f.Base, seglog.LogSuffix))
 	}
 	if x != nil { // the resume point is in a segment that has since been deleted
 		p.resume = nil
+	}
+	return err
+}
+
+// followAfterGaps continues a scan that has ended at next with the later deleted segments. The marks reach
+// the offset to, but they omit a producer if a truncation has removed all of its cached batches.
+func (p *partition) followAfterGaps(next, to int64) (err error) {
+	files, orphans := slices.Clone(p.below), slices.Clone(p.orphans)
+	for err == nil && next < to {
+		files = slices.DeleteFunc(files, func(f File) bool { return f.Base <= next })
+		orphans = slices.DeleteFunc(orphans, func(it journal.Item) bool { return it.Segment <= next })
+		if len(files)+len(orphans) == 0 {
+			break
+		}
+		next, err = p.followBelow(files, orphans, to)
 	}
 	return err
 }
@@ -85,25 +102,25 @@ func (p *partition) skipSync(file string) {
 }
 
 // followBelow finds the producers that wrote to the log below the offset to, where its first
-// segment starts. Like verifiedScan, it rereads data that appears corrupt.
-func (p *partition) followBelow(files []File, orphans []journal.Item, to int64) error {
+// segment starts. Like verifiedScan, it rereads data that appears corrupt. It returns the end of the scan.
+func (p *partition) followBelow(files []File, orphans []journal.Item, to int64) (next int64, err error) {
 	var before *seglog.CutError
 	for n := range scansMax {
 		s, err := p.scanBelow(files, orphans, to)
 		if err != nil {
-			return err
+			return 0, err
 		}
-		next := s.scanner.Next()
+		next = s.scanner.Next()
 		if s.cut == nil || n == scansMax-1 || n > 0 && sameCut(s.cut, before) {
 			// A power loss may restore only some of the removed files. The marks then know more.
 			if p.epochBelow = max(p.epochBelow, s.scanner.LastEpoch()); next >= min(to, p.producersTo) {
 				p.producers, p.producersTo = s.producers.Entries(), next
 			}
-			return nil
+			break
 		}
 		before = s.cut
 	}
-	return nil
+	return next, nil
 }
 
 // scanBelow scans the segments below the log start offset, starting at the resume point or at the
