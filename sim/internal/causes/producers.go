@@ -75,8 +75,9 @@ func sequenceGap(f *failure) bool {
 }
 
 // producerLost holds if a partition that may have lost records says that it does not know the producer.
+// A response below version 8 has no message.
 func producerLost(f *failure) bool {
-	return mayHaveLost(f) && strings.Contains(f.message, "is unknown: retry")
+	return mayHaveLost(f) && (f.version < 8 || strings.Contains(f.message, "is unknown: retry"))
 }
 
 // retried holds if the producer has sent the batch before.

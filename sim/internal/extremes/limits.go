@@ -26,7 +26,7 @@ const unlimited = math.MaxFloat64
 // limits returns the rules. The first match applies.
 func limits() []limit {
 	return []limit{
-		// The history declares these guarantees of a topic, so the generator draws them with the topic.
+		// The history declares these guarantees of a topic, so only the features of the generator set them.
 		{names: "cleanup.policy retention.* delete.retention.ms min.compaction.lag.ms message.timestamp.type min.insync.replicas unclean.* *.durability"},
 		// A feature of the generator, or another scenario, switches these together with what they require.
 		{names: "remote.storage.enable remote.log.copy.disable remote.log.delete.on.disable remote.log.storage.system.enable local.retention.* moldau.store.*"},
