@@ -155,7 +155,11 @@ func scriptShareState(_ int16, s *session) {
 	s.fill()
 	key := state.Key{Group: fmt.Sprintf("state-%d-v%d", s.key, s.version), TopicPartition: kafka.TopicPartition{Topic: s.ids["t"]}}
 	request := func(verb kmsg.Key, key state.Key, snapshot state.Snapshot) kmsg.Request {
-		return state.NewRequest([]state.Op{{Verb: verb, Key: key, Snapshot: snapshot}})
+		req := state.NewRequest([]state.Op{{Verb: verb, Key: key, Snapshot: snapshot}})
+		if read, ok := req.(*kmsg.ReadShareGroupStateRequest); ok {
+			read.UnknownTags = kmsg.Tags{} // Kafka's request asks for no additional field
+		}
+		return req
 	}
 	prepare := func(verb kmsg.Key, snapshot state.Snapshot) {
 		s.broker.eventually("the share coordinator", func() bool {
