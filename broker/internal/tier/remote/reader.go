@@ -106,7 +106,8 @@ func (r *Reader) Prepare(root *metarecord.Root, offset int64, wake chan<- struct
 		return false, err
 	}
 	if r.locating[at] == nil {
-		if len(r.locating)+len(r.blocks.queue) >= pendingMax {
+		// After the stop, a load would fail at once and wake the caller in a tight loop.
+		if len(r.locating)+len(r.blocks.queue) >= pendingMax || r.cfg.Catalog.client.Context.Err() != nil {
 			return false, nil
 		}
 		r.locating[at] = &waiters{}
