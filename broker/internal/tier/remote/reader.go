@@ -178,6 +178,7 @@ func (r *Reader) ReadWithin(root *metarecord.Root, plan seglog.ReadPlan, timeout
 		timer.Reset(min(left, PollInterval))
 		select {
 		case <-wake:
+			wake = nil // if the root is outdated, each load fails without an error
 		case <-timer.C():
 		case <-r.stop:
 			return nil, nil
