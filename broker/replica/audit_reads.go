@@ -31,7 +31,7 @@ func (r *Replica) visibleEnd(readCommitted bool) int64 {
 }
 
 func (r *Replica) auditFetch(f Fetch, a *FetchAnswer) {
-	want, diverges := r.roleError(f.CurrentLeaderEpoch, f.LeaderOnly || r.role.Leader == -1 || r.awaitsTier()), false
+	want, diverges := r.roleError(f.CurrentLeaderEpoch, f.LeaderOnly || r.role.Leader == -1 || r.role.Leader == r.cfg.NodeID), false
 	if want == kafka.ErrNone && f.LastFetchedEpoch != NoEpoch {
 		epoch, end := r.allEpochs().EndOffset(f.LastFetchedEpoch, r.leo)
 		if diverges = epoch >= 0 && (epoch < f.LastFetchedEpoch || end < f.Offset); epoch < 0 {

@@ -9,7 +9,7 @@ import (
 // leader returns no records and a follower (KIP-392) returns OFFSET_NOT_AVAILABLE. For an offset
 // beyond LEO, both return OFFSET_OUT_OF_RANGE (rule L6). A consumer that sends no leader epoch may
 // take a follower for the leader and reset its position, so it gets NOT_LEADER_OR_FOLLOWER instead.
-// So does any consumer of an elected replica whose log does not continue the tier yet (rule T3).
+// So does any consumer of an elected replica that does not lead yet: its log may not continue the tier (rule T3).
 func (r *Replica) Fetch(f Fetch) (answer FetchAnswer) {
 	if r.restoring() {
 		return fetchError(kafka.ErrOffsetNotAvailable)
@@ -17,7 +17,7 @@ func (r *Replica) Fetch(f Fetch) (answer FetchAnswer) {
 	if invariant.Enabled {
 		defer r.auditFetch(f, &answer)
 	}
-	if code := r.checkRole(f.CurrentLeaderEpoch, f.LeaderOnly || r.role.Leader < 0 || r.awaitsTier()); code != kafka.ErrNone {
+	if code := r.checkRole(f.CurrentLeaderEpoch, f.LeaderOnly || r.role.Leader < 0 || r.role.Leader == r.cfg.NodeID); code != kafka.ErrNone {
 		return fetchError(code)
 	}
 	a := FetchAnswer{

@@ -126,6 +126,9 @@ func TestElectedReplicaRestartsAtRoot(t *testing.T) {
 				t.Errorf("root %+v, offered %+v: restarted %t", root, offered, got)
 			}
 		}
+		if code := r.Fetch(fetch).Code; (code == kafka.ErrNotLeaderOrFollower) != restarts {
+			t.Errorf("root %+v: a fetch before the disk has finished returns %s", root, code.Name())
+		}
 	}
 }
 
