@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
@@ -394,6 +396,53 @@ func TestTruncatedProducerAfterAGapInDeletedSegments(t *testing.T) {
 	got := states[l.id].Producers
 	if e := entryOf(got, producerAt(base)); e == nil || e.LastOffset != base-1 || entryOf(got, producerAt(0)) == nil {
 		t.Errorf("recovery finds the producers %+v below offset %d", got, base)
+	}
+}
+
+// The scan after a gap starts from a snapshot, if there is one, which has only a producer's last batch.
+func TestProducerWithinAGapInDeletedSegments(t *testing.T) {
+	const id = 7
+	for _, truncated := range []bool{false, true} {
+		fsys := memfs.New()
+		w, l := fewSegments(t, fsys, false)
+		write := func(from, to int32) {
+			for sequence := from; sequence < to; sequence++ {
+				var b batch.Builder
+				b.Reset(batch.BuilderOptions{Producer: &batch.Producer{ID: id, BaseSequence: sequence}})
+				_ = b.Append(batch.NewRecord{Timestamp: w.clk.Wall()})
+				data, _ := b.Build(batch.NewCodecs(batch.Limits{}))
+				h, _ := batch.ParseHeader(data)
+				w.d.Submit([]Order{{P: l.p, Op: l.log.Append(w.clk.Wall(), seglog.BatchOf(&h), l.epoch, buffer.Own(data))}})
+				l.awaitWritten()
+			}
+		}
+		missing := []string{seglog.FileName(l.roll(), seglog.LogSuffix)}
+		write(0, 3)
+		afterGap := l.roll()
+		l.append(1, 100)
+		end := l.roll()
+		l.append(1, 100)
+		if truncated { // the marks lose all of the producer's batches
+			end++
+			write(3, 10)
+			missing = append(missing, seglog.FileName(afterGap, seglog.SnapshotSuffix))
+		}
+		w.settle()
+		w.checkpoint(true)
+		w.drain()
+		l.truncate(end)
+		l.deleteClosed()
+		clone := fsys.Clone()
+		for _, name := range missing {
+			if err := clone.Remove(l.p.path() + "/" + name); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, states := reopenOn(t, w, clone)
+		if e := entryOf(states[l.id].Producers, id); e == nil || e.LastOffset != afterGap-1 || !truncated && len(e.Earlier) != 2 {
+			t.Errorf("truncated %t: recovery finds the producer %+v", truncated, e)
+		}
+		_ = w.d.Close(false, 0)
 	}
 }
 

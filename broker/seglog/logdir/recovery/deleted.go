@@ -79,7 +79,12 @@ func (p *partition) followAfterGaps(next, to int64) (err error) {
 		if len(files)+len(orphans) == 0 {
 			break
 		}
-		next, err = p.followBelow(files, orphans, to)
+		// The scan only adds producers, because it lacks the batches in the gap.
+		known := seglog.NewProducerTable(0, p.producersAt(to))
+		if next, err = p.followBelow(files, orphans, to); err == nil && next == to {
+			known.Add(p.producers)
+			p.producers = known.Entries()
+		}
 	}
 	return err
 }
