@@ -52,6 +52,7 @@ func TestUsageErrors(t *testing.T) {
 		{"run -seeds 1 -options faults=nothing", "net-partition"},
 		{"run -seeds 1 -options faults=kill:soon", "2s"},
 		{"run -seeds 1 -options schedule=fair", "priorities:10000"},
+		{"run -seeds 1 -scenario mixed -options features=acls", "only by the scenario everything"},
 		{"plants -only weed", "ack-before-sync"},
 		{"plants -scenario mixed", "its own scenarios"},
 		{"ci -scenario mixed", "its own scenarios"},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -147,6 +148,8 @@ func (o *options) supportedBy(command string) error {
 		return errors.New("-blind is supported only by plants, without -shrink")
 	case o.names && command != "plants":
 		return errors.New("-names is supported only by plants")
+	case command == "run" && o.plant == "" && o.ignoresFeatures():
+		return errors.New("the option features is supported only by the scenario everything")
 	case command == "run":
 	case o.plant != "" || o.file != "" || o.timeline:
 		return errors.New("-plant, -file and -timeline are supported only by run")
@@ -154,6 +157,11 @@ func (o *options) supportedBy(command string) error {
 		return errors.New("-shrink is supported only by run and plants")
 	}
 	return nil
+}
+
+// ignoresFeatures reports whether the option features is set, and no selected scenario uses it.
+func (o *options) ignoresFeatures() bool {
+	return strings.Contains(o.guest, "features=") && !slices.ContainsFunc(o.scenarios, func(s scenario.Scenario) bool { return s.Name == "everything" })
 }
 
 // durationOf returns the duration for the seed with the given index. With -spread, the duration

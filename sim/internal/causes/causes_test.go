@@ -2,6 +2,7 @@ package causes
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -85,6 +86,15 @@ func (s *script) produce(code kafka.ErrorCode) {
 	s.exchange(
 		&kmsg.ProduceRequest{Version: 9, Acks: -1, Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{}}}}},
 		&kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Topic: "t", Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: int16(code)}}}}})
+}
+
+// produceSequence sends one record of an idempotent producer.
+func (s *script) produceSequence(sequence int32, code kafka.ErrorCode, message string) {
+	const headerBytes = 49 // after the length
+	b := kmsg.RecordBatch{Length: headerBytes, Magic: 2, ProducerID: 7, FirstSequence: sequence, NumRecords: 1}
+	s.exchange(
+		&kmsg.ProduceRequest{Version: 9, Acks: -1, Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b.AppendTo(nil)}}}}},
+		&kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Topic: "t", Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: int16(code), ErrorMessage: &message}}}}})
 }
 
 func (s *script) writeMarker(client string, code kafka.ErrorCode) {
@@ -241,6 +251,16 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.Trace("inject", "rot: n1 data/"+choose(caused, kafka.OffsetsTopicName, "t")+"-0/0.log")
 			s.wait(time.Minute)
 			s.heartbeat("m", 0, kafka.ErrCoordinatorNotAvailable)
+		},
+		"no-cause: first sequence number without a wrap": func(s *script, caused bool) {
+			s.produceSequence(choose[int32](caused, math.MaxInt32, 5), kafka.ErrOutOfOrderSequenceNumber, "")
+			s.produceSequence(0, kafka.ErrOutOfOrderSequenceNumber, "")
+		},
+		"no-cause: unknown producer in an intact partition": func(s *script, caused bool) {
+			s.produceSequence(0, kafka.ErrNone, "")
+			s.Trace("n1", "unclean-leader topic=t partition="+choose(caused, "0", "1")+" epoch=1")
+			s.wait(time.Minute)
+			s.produceSequence(1, kafka.ErrNotLeaderOrFollower, "producer 7 is unknown: retry")
 		},
 		"no-cause: live session": func(s *script, caused bool) {
 			s.heartbeat("m", 0, kafka.ErrNone)
