@@ -22,7 +22,11 @@ jobs:
   run:
     runs-on: ubuntu-24.04
     container:
-      image: golang:1.26-bookworm
+      # The tests of the native simulator fail unless TriedVersions in sim/overlay lists this Go version.
+      image: golang:1.26.8-bookworm
+      # The tests of direct I/O and Kubernetes cannot run on the container's overlay file system, so /tmp is a volume.
+      volumes:
+        - /tmp
       # Tests mount file systems and create namespaces. --init reaps the orphans of the processes that they kill.
       options: --privileged --init
     defaults:

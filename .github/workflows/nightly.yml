@@ -36,7 +36,7 @@ jobs:
       artifact: logs-${{ strategy.job-index }}
       files: out/verify/*.log
 
-  # The step sim/plants builds the simulator once for each of several hundred bugs, so four jobs share it.
+  # The step sim/plants searches for each of several hundred bugs, so four jobs share it.
   plants:
     strategy:
       fail-fast: false
