@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -150,13 +151,17 @@ func (m *meter) create(ts topics, replicas int) {
 }
 
 // oneMoreTopic records the cost of a change whose size does not depend on the size of the cluster.
+// One garbage collection or checkpoint of a large node would dominate a mean.
 func (m *meter) oneMoreTopic(replicas int) {
 	const count = 50
-	m.cpu("one more topic, in total", count, func() {
-		for _, name := range newTopics("more", count, 1).names {
-			m.create(topics{[]string{name}, 1}, replicas)
-		}
-	})
+	var costs []time.Duration
+	for _, name := range newTopics("more", count, 1).names {
+		before := m.cpuTime()
+		m.create(topics{[]string{name}, 1}, replicas)
+		costs = append(costs, m.cpuTime()-before)
+	}
+	slices.Sort(costs)
+	m.addTime("one more topic, median", costs[count/2], 1)
 }
 
 // delete deletes the topics, and waits until the nodes have applied a later change.
