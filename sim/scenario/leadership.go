@@ -1,9 +1,12 @@
 package scenario
 
 import (
+	"slices"
 	"sync"
 
+	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -116,10 +119,27 @@ func (r *run) led(n *world.Node, topic string, partition, epoch int32, leads boo
 	}
 	switch {
 	case leads && r.leads.begin(n.ID, f, epoch):
+		if r.electedBySetting(f, epoch) {
+			r.maybeElected(f)
+		}
 		r.partitionEvent(history.EventLeader, n.ID, f)
 	case !leads && r.leads.end(n.ID, f):
 		r.staleLeader(n.ID, f)
 	}
+}
+
+// electedBySetting reports whether a leader epoch began with an unclean election that the topic permits.
+// No controller reports an election that is committed after its author has resigned.
+func (r *run) electedBySetting(f partitionKey, epoch int32) bool {
+	if !slices.ContainsFunc(r.plan.Topics, func(t workload.TopicSpec) bool { return t.Name == f.topic && t.Unclean }) {
+		return false
+	}
+	topic := r.newestImage().TopicByName(f.topic)
+	if topic == nil {
+		return false
+	}
+	p := topic.Partition(f.partition)
+	return p != nil && p.LeaderEpoch == epoch && p.Recovery == metaimage.Recovering
 }
 
 // processEnded reports to the checkers the leaders that died without learning of their successors.
