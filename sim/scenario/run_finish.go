@@ -3,6 +3,7 @@ package scenario
 import (
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/linearizability/history"
@@ -30,6 +31,9 @@ func (r *run) quiet() error {
 	r.ledger.Rest()
 	r.world.Sleep(quietFor, nil)
 	r.ledger.CheckRested()
+	if c := r.plan.generated; c != nil && c.has("quotas") {
+		r.world.Sleep(unmutedAfter-quietFor, nil)
+	}
 	for _, e := range r.expected {
 		if !e.holds(r.newestImage()) {
 			r.falseBelief("change-lost", "the controller has confirmed that "+e.what+", but the metadata differs")
@@ -37,6 +41,10 @@ func (r *run) quiet() error {
 	}
 	return nil
 }
+
+// unmutedAfter is the time in which a broker notices the end of a quota. It then handles the requests that
+// a client has abandoned on a muted connection, which must precede the final reads.
+const unmutedAfter = 11 * time.Second
 
 // expectation is a condition on the final metadata.
 type expectation struct {
