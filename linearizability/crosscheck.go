@@ -38,6 +38,9 @@ func (r *run) crossCheck(p *partition) {
 		if op.Produce != nil && op.Produce.Acks != -1 || op.Read != nil && op.Read.Follower {
 			return
 		}
+		if op.Produce != nil && op.Outcome == history.OutcomeFailed && r.appends[op.Produce.Records[0].Value].attempts > 0 {
+			continue // only another attempt can have appended the record
+		}
 		step, relevant := newLogStep(op, at, exact)
 		if op.Produce != nil && relevant && r.appends[op.Produce.Records[0].Value].attempts > 1 {
 			return // it is unknown which attempt appended the record
