@@ -70,11 +70,17 @@ func checkShares(r *run) {
 func (r *run) shareOrigin(key shareKey, life *shareLife) {
 	a := r.appends[key.value]
 	for _, f := range life.fetches {
-		if a == nil || a.part != key.part || a.offset != history.Unknown && a.offset != f.Offset && !a.repeats {
+		if a == nil || a.part != key.part || a.offset != history.Unknown && a.offset != f.Offset && !r.appendedElsewhere(a) {
 			r.violation("share-invented", []*history.Op{f.op}, "group %s received a record at offset %d of %s that was not appended there", key.group, f.Offset, key.part)
 			return
 		}
 	}
+}
+
+// appendedElsewhere reports whether a record may be at another offset than the acknowledged one. Its
+// attempts may have reached logs that have diverged.
+func (r *run) appendedElsewhere(a *appended) bool {
+	return a.repeats || a.attempts > 1 && r.excused(a.part, a.part.committed(), a.first.Invoke, r.h.End)
 }
 
 // shareRedelivery checks that a confirmed acknowledgement is final. A broker also confirms a late
