@@ -219,6 +219,11 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.Span("net.reset", choose(caused, "c1", "c2"), "n1", s.now, s.now)
 			s.conn.End(Closed)
 		},
+		"no-cause: later kill": func(s *script, caused bool) {
+			s.conn.End(Closed)
+			s.wait(choose(caused, time.Microsecond, 10*time.Millisecond))
+			s.Trace("n1", "end of process 1: kill")
+		},
 		"no-cause: pause that has ended": func(s *script, caused bool) {
 			s.Trace("n1", "paused")
 			s.Trace(choose(caused, "n2", "n1"), "resumed")

@@ -201,8 +201,11 @@ func (f *failure) onLink(e effect) bool { return e.node == f.node && e.target ==
 // nodeDown holds if the node was not ready at some time during the request.
 func nodeDown(f *failure) bool { return f.affected(f.node, f.sent, down) }
 
-// nodeEnded holds if the process that accepted the connection has ended or is stopping.
-func nodeEnded(f *failure) bool { return f.affected(f.node, f.conn.Dialed, down) }
+// nodeEnded holds if the process that accepted the connection has ended or is stopping. A kill closes
+// connections just before the trace has the end.
+func nodeEnded(f *failure) bool {
+	return f.affected(f.node, f.conn.Dialed, down) || f.next("end", f.node, f.at) <= f.at+time.Millisecond
+}
 
 func nodeStalled(f *failure) bool { return f.affected(f.node, f.sent-settle, stalled) }
 
