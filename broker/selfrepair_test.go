@@ -150,6 +150,25 @@ func TestCompactedLogIsCopiedWhole(t *testing.T) {
 	}
 }
 
+// The controller keeps electing the preferred replica, whose throttled repair does not end.
+func TestHandOverDuringALongRepair(t *testing.T) {
+	c := newRepairCluster(t, config.Property{Name: "log.cleaner.backoff.ms", Value: "10"}, config.Property{Name: "leader.imbalance.check.interval.seconds", Value: "1"})
+	c.begin(1, append(slices.Clone(c.properties), config.Property{Name: "log.cleaner.enable", Value: "false"}, config.Property{Name: "log.cleaner.io.max.bytes.per.second", Value: "1"})...)
+	c.start(2, 3)
+	c.nodes[1].awaitReady()
+	c.createLedBy("t", []int32{1, 2, 3}, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0", "internal.segment.bytes=1000")
+	const records = 20
+	for range records {
+		raw := encoded(t, batch.BuilderOptions{}, batch.NewRecord{Timestamp: 1, Key: []byte("k"), Value: make([]byte, 200)})
+		c.await("an append", func() bool { return c.leaderOf("t").produce("t", 0, -1, raw).ErrorCode == 0 })
+	}
+	c.await("the compaction", func() bool { return max(len(c.stored(2)), len(c.stored(3))) < records/2 })
+	epoch := c.seen("t").LeaderEpoch
+	c.corrupt(1, atChecksum, 1)
+	c.verify(1)
+	c.await("a second handover", func() bool { return c.seen("t").LeaderEpoch >= epoch+3 })
+}
+
 // Node 1 has encrypted its old records, and the others still store them in plaintext. The replicas
 // agree nevertheless, and a repair writes no plaintext.
 func TestRepairOfEncryptedLog(t *testing.T) {

@@ -4,9 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/shard"
@@ -95,26 +92,6 @@ func (a *attempt) intact(candidates []int32) []int32 {
 		status, ok := a.request(b, repairapi.Request{Op: repairapi.OpStatus})
 		return !ok || len(status.Corrupt) > 0
 	})
-}
-
-// handOver asks the controller to elect an intact member of the ISR if this broker leads the
-// partition. Without such a member the broker keeps leading, and serves everything but the holes.
-func (a *attempt) handOver() {
-	p := a.partition()
-	if p.Leader != a.s.cfg.NodeID || !slices.ContainsFunc(a.c.known, func(h logdir.Hole) bool { return h.To > a.v.Start }) {
-		return
-	}
-	successors := a.intact(slices.DeleteFunc(a.peers(), func(b int32) bool { return !p.InISR(b) }))
-	if len(successors) == 0 {
-		return
-	}
-	req := kafka.HandOverRequest(a.s.cfg.NodeID, a.s.cfg.Controller.BrokerEpoch(), a.h.ID, p.LeaderEpoch, successors)
-	resp, _ := a.s.cfg.Controller.Forward(req, requestTimeout) // the next attempt repeats a failed request
-	if r, ok := resp.(*kmsg.AlterPartitionResponse); ok && len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
-		if result := r.Topics[0].Partitions[0]; result.ErrorCode == 0 {
-			a.s.cfg.Events.Emit(HandedOver{Replica: a.replica(), Leader: result.LeaderID})
-		}
-	}
 }
 
 // run fills the holes that it can fill, and records the offsets without a copy in a.missing.

@@ -26,6 +26,9 @@ var (
 // exclusively calls rewrite while the cleaner pauses, with a new view in which all offsets below upTo
 // are in closed segments.
 func (a *attempt) exclusively(upTo int64, rewrite func(*logdir.CleanJob) error) (err error) {
+	done := make(chan struct{})
+	defer close(done)
+	a.s.wg.Go(func() { a.s.handOverUntil(done) })
 	a.s.cfg.Exclusively(func(pace func(int) error) {
 		if err = a.roll(upTo); err == nil {
 			err = rewrite(&logdir.CleanJob{Config: &a.h.Settings().Compaction, Codecs: batch.NewCodecs(batch.Limits{}), Pace: pace})

@@ -138,15 +138,20 @@ func (s *Service) repairLoop() {
 	}
 }
 
+// corrupt returns the replicas in online directories that may have holes.
+func (s *Service) corrupt() (list []*logdir.Partition) {
+	for _, d := range s.cfg.Dirs {
+		if d.Err() == nil {
+			list = append(list, d.Corrupt()...)
+		}
+	}
+	return list
+}
+
 // round attends to all replicas with holes. If any remain, it returns the time of the next round. The
 // handovers come first, because a repair can take long.
 func (s *Service) round() (due clock.Mono, any bool) {
-	var corrupt []*logdir.Partition
-	for _, d := range s.cfg.Dirs {
-		if d.Err() == nil {
-			corrupt = append(corrupt, d.Corrupt()...)
-		}
-	}
+	corrupt := s.corrupt()
 	var attempts []*attempt
 	for _, p := range corrupt {
 		if a := s.prepare(p); a != nil {

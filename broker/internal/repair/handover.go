@@ -1,0 +1,53 @@
+package repair
+
+import (
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/seglog/logdir"
+)
+
+// handOverEvery is the interval between the handovers during a rewrite.
+const handOverEvery = time.Second
+
+// handOver asks the controller to elect an intact member of the ISR if this broker leads the
+// partition. Without such a member the broker keeps leading, and serves everything but the holes.
+func (a *attempt) handOver() {
+	p := a.partition()
+	if p.Leader != a.s.cfg.NodeID || !slices.ContainsFunc(a.c.known, func(h logdir.Hole) bool { return h.To > a.v.Start }) {
+		return
+	}
+	successors := a.intact(slices.DeleteFunc(a.peers(), func(b int32) bool { return !p.InISR(b) }))
+	if len(successors) == 0 {
+		return
+	}
+	req := kafka.HandOverRequest(a.s.cfg.NodeID, a.s.cfg.Controller.BrokerEpoch(), a.h.ID, p.LeaderEpoch, successors)
+	resp, _ := a.s.cfg.Controller.Forward(req, requestTimeout) // the next attempt repeats a failed request
+	if r, ok := resp.(*kmsg.AlterPartitionResponse); ok && len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
+		if result := r.Topics[0].Partitions[0]; result.ErrorCode == 0 {
+			a.s.cfg.Events.Emit(HandedOver{Replica: a.replica(), Leader: result.LeaderID})
+		}
+	}
+}
+
+// handOverUntil repeats the handovers of all replicas with holes until done is closed. A rewrite can take
+// hours, during which the controller elects the preferred replicas again.
+func (s *Service) handOverUntil(done <-chan struct{}) {
+	for s.cfg.Clock.Sleep(handOverEvery, done) && !s.stopped() {
+		for _, p := range s.corrupt() {
+			h := s.cfg.Manager.Find(p.ID())
+			v, err := p.View()
+			if err != nil || h == nil || h.Partition() != p {
+				continue // the replica is opening or closing
+			}
+			a := &attempt{s: s, h: h, p: p, v: v, c: &repairCase{}}
+			for _, l := range holesOf(v) {
+				a.c.known = append(a.c.known, l.Hole)
+			}
+			a.handOver()
+		}
+	}
+}
