@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/workload"
@@ -119,7 +120,7 @@ func (r *run) led(n *world.Node, topic string, partition, epoch int32, leads boo
 	}
 	switch {
 	case leads && r.leads.begin(n.ID, f, epoch):
-		if r.electedBySetting(f, epoch) {
+		if r.electedBySetting(n, f, epoch) {
 			r.maybeElected(f)
 		}
 		r.partitionEvent(history.EventLeader, n.ID, f)
@@ -130,16 +131,15 @@ func (r *run) led(n *world.Node, topic string, partition, epoch int32, leads boo
 
 // electedBySetting reports whether a leader epoch began with an unclean election that the topic permits.
 // No controller reports an election that is committed after its author has resigned.
-func (r *run) electedBySetting(f partitionKey, epoch int32) bool {
-	if !slices.ContainsFunc(r.plan.Topics, func(t workload.TopicSpec) bool { return t.Name == f.topic && t.Unclean }) {
+func (r *run) electedBySetting(n *world.Node, f partitionKey, epoch int32) bool {
+	if !slices.ContainsFunc(r.plan.Topics, func(t workload.TopicSpec) bool { return t.Unclean }) {
 		return false
 	}
-	topic := r.newestImage().TopicByName(f.topic)
-	if topic == nil {
-		return false
-	}
-	p := topic.Partition(f.partition)
-	return p != nil && p.LeaderEpoch == epoch && p.Recovery == metaimage.Recovering
+	img := n.Metadata()
+	return img != nil && slices.ContainsFunc(r.topicsOf(f.topic), func(t *workload.Topic) bool {
+		p := img.Partition(kafka.TopicPartition{Topic: t.ID, Partition: f.partition})
+		return t.Spec.Unclean && p != nil && p.LeaderEpoch == epoch && p.Recovery == metaimage.Recovering
+	})
 }
 
 // processEnded reports to the checkers the leaders that died without learning of their successors.

@@ -337,6 +337,14 @@ func (n *Node) Image() *metaimage.Image {
 	return p.metadata()
 }
 
+// Metadata is like Image, but also returns the image of a process that is not ready yet.
+func (n *Node) Metadata() *metaimage.Image {
+	if p := n.process(); p != nil {
+		return p.metadata()
+	}
+	return nil
+}
+
 // Ended returns a channel that is closed when the latest process has ended for any reason.
 func (n *Node) Ended() <-chan struct{} {
 	if p := n.process(); p != nil {
