@@ -151,7 +151,7 @@ func TestUndecryptableBatchIsNotDamage(t *testing.T) {
 	}
 	foreign, _ := vfs.ReadFile(w.disks[1], "data/t-0"+name, 1<<20)
 	overwrite(foreign)
-	if code := kafka.ErrorCode(c.fetch("t", 1, 0).ErrorCode); code != kafka.ErrKafkaStorageError || !n.events.has("encryption key is not available") || n.events.has("corruption-found") {
+	if code := kafka.ErrorCode(c.fetch("t", 1, 0).ErrorCode); code != kafka.ErrKafkaStorageError || !n.events.has("encryption key is not available") || n.events.has("corruption-found") || !n.events.has("keep the disk") {
 		t.Errorf("fetch with a wrong key: %s", code)
 	}
 	if code := kafka.ErrorCode(c.listOffset("t", 1, 1).ErrorCode); code != kafka.ErrKafkaStorageError {

@@ -104,7 +104,8 @@ func (r *run) sessionPart(op *history.Op, previous history.SessionPart, current,
 	if r.maybeCorrupt(previous.TopicPartition, op.Session.Since, op.Session.Until) {
 		return
 	}
-	if op.Session.Limited && hasCode(storageError, before, after) && (current == nil || current.Code == 0 && current.First < 0) {
+	empty := func(p *history.SessionPart) bool { return p == nil || p.Code == 0 && p.First < 0 }
+	if op.Session.Limited && (hasCode(storageError, before, after) && empty(current) || hasCode(storageError, current) && empty(before) && empty(after)) {
 		return // only a fetch that reads the records sees that the object store fails
 	}
 	between := func(v, low, high int64) bool { return v >= min(low, high) && v <= max(low, high) }

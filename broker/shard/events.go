@@ -1,9 +1,11 @@
 package shard
 
 import (
+	"errors"
 	"log/slog"
 	"strconv"
 
+	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/kafka"
 )
 
@@ -79,9 +81,13 @@ func (ReadFailed) Level() slog.Level { return slog.LevelError }
 
 // Attrs returns the replica, the error and a repair hint.
 func (e ReadFailed) Attrs() []slog.Attr {
+	repair := "replace the disk; an empty disk is filled from the other replicas"
+	if errors.Is(e.Err, seal.ErrKey) {
+		repair = "keep the disk; check the master key and the connection to the controller"
+	}
 	return []slog.Attr{
 		slog.String("topic", e.Topic), slog.Int("partition", int(e.Partition)), slog.Any("error", e.Err),
-		slog.String("repair", "replace the disk; an empty disk is filled from the other replicas"),
+		slog.String("repair", repair),
 	}
 }
 

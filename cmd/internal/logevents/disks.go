@@ -58,9 +58,10 @@ func diskEvents() []Event {
 		{
 			Name:    "log-read-failed",
 			Level:   "ERROR",
-			Meaning: "The disk failed to read some records.",
+			Meaning: "The disk failed to read some records, or their encryption key is not available.",
 			Attrs:   []Attr{{Key: "topic"}, {Key: "partition"}, {Key: "error"}, {Key: "repair"}},
-			Action:  "Stop the node, replace the disk and start the node. It copies its partitions from the other replicas.",
+			Action: "If the error names a key, keep the disk, and check the node's master key and its connection to the controller. " +
+				"Otherwise stop the node, replace the disk and start the node. It copies its partitions from the other replicas.",
 		},
 		{
 			Name:    "replica-offline",

@@ -268,6 +268,11 @@ func ringPending(f *failure) bool {
 	return peersFailed(f) && f.next("key-ring-in-use", f.node, f.sent) <= f.at+recovery
 }
 
+// keyNotInRing holds if the request has read a batch with an unknown key. A follower can receive a batch before its key.
+func keyNotInRing(f *failure) bool {
+	return f.logged(f.sent, "log-read-failed", fmt.Sprintf("topic=%s partition=%d ", f.topic, f.index), "is not in the key ring")
+}
+
 // keyUnavailable holds if the node's process has failed to get an encryption key, and has not opened a key ring since.
 func keyUnavailable(f *failure) bool {
 	return slices.ContainsFunc(f.events["encryption-key-unavailable"], func(l line) bool {

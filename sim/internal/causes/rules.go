@@ -110,6 +110,7 @@ func rules() []rule {
 		// Producers and transactions.
 		{codes{kafka.ErrNotEnoughReplicas, kafka.ErrNotEnoughReplicasAfterAppend}, apis{kmsg.Produce, kmsg.WriteTxnMarkers}, underMinISR},
 		{codes{kafka.ErrKafkaStorageError}, produce, ringPending},
+		{codes{kafka.ErrKafkaStorageError}, apis{kmsg.Fetch}, allOf(ringPending, keyNotInRing)},
 		{codes{kafka.ErrNotEnoughReplicas}, produce, anyOf(txnUnavailable, completing)},
 		{codes{kafka.ErrNotLeaderOrFollower}, produce, anyOf(queueFull, nodeStalled, sequenceGap, producerExpiry, producerLost)},
 		{codes{kafka.ErrOutOfOrderSequenceNumber}, produce, anyOf(sequenceGap, mayHaveLost, producerExpiry)},
