@@ -189,11 +189,12 @@ func (c *Conn) wakeWriter() {
 }
 
 // serve runs the reader goroutine.
-func (c *Conn) serve() {
+func (c *Conn) serve(h *hold) {
 	switch err := c.readLoop(); {
 	case errors.Is(err, errTaken):
-		c.handOver()
+		c.handOver(h)
 	case errors.Is(err, errRest):
+		c.srv.wg.Add(1)
 		go c.rest()
 	default:
 		c.finish(err)
@@ -202,7 +203,6 @@ func (c *Conn) serve() {
 
 // finish closes the connection after its reader has failed with err.
 func (c *Conn) finish(err error) {
-	defer c.srv.wg.Done()
 	if c.draining.Load() {
 		c.drain()
 	}

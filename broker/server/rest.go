@@ -86,16 +86,19 @@ func (c *Conn) release() bool {
 
 // rest runs the reader goroutine of a resting connection. Its frame must stay small.
 func (c *Conn) rest() {
-	c.resume(c.tc.Read(c.first[:]))
+	h := hold{&c.srv.wg}
+	defer h.release()
+	n, err := c.tc.Read(c.first[:])
+	c.resume(&h, n, err)
 }
 
 // resume continues with the result of the read that ended a rest.
-func (c *Conn) resume(n int, err error) {
+func (c *Conn) resume(h *hold, n int, err error) {
 	if n == 0 && err != nil {
 		c.finish(err)
 		return
 	}
 	c.readBuf = make([]byte, readBufferBytes)
 	c.in = append(c.readBuf[:0], c.first[:n]...)
-	c.serve()
+	c.serve(h)
 }

@@ -194,20 +194,33 @@ func (s *Server) acceptLoop(l *Listener) {
 	}
 }
 
+// hold is a reader goroutine's count in Server.wg. Its release is deferred, because the goroutines of an
+// abandoned node exit in any call.
+type hold struct{ wg *sync.WaitGroup }
+
+// release lets Close continue. Later calls do nothing.
+func (h *hold) release() {
+	if h.wg != nil {
+		h.wg.Done()
+		h.wg = nil
+	}
+}
+
 // start performs the connection's handshake, if it has one, and then serves it.
 func (s *Server) start(c *Conn) {
+	h := hold{&s.wg}
+	defer h.release()
 	if e, ok := c.tc.(Entering); ok {
 		who, plain, err := e.Enter()
 		if err != nil {
 			c.end()
 			s.forget(c, handshakeError{err})
-			s.wg.Done()
 			return
 		}
 		c.Principal, c.Plain = who, plain
 		c.Unproven = c.Unproven && !plain
 	}
-	c.serve()
+	c.serve(&h)
 }
 
 // handshakeError wraps an error from Entering.Enter.
@@ -236,9 +249,9 @@ func (c *Conn) sniff() error {
 }
 
 // handOver passes the connection to the Sniffer.
-func (c *Conn) handOver() {
+func (c *Conn) handOver(h *hold) {
 	c.srv.drop(c)
-	c.srv.wg.Done()
+	h.release()
 	_ = c.tc.SetReadTimeout(0) // the next read reports a closed connection
 	c.Listener.sniffer.Take(c.tc, c.Caller(), c.in[c.inFrom:])
 }
