@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/disk/object/simstore"
+	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/protocol/repairapi"
 )
 
@@ -213,6 +215,33 @@ func TestRepairFromObjectStore(t *testing.T) {
 	w.bucket.inject(nil)
 	c.awaitEvent(1, "corruption-repaired")
 	w.wantRecords(0, 25)
+}
+
+// A record below the local start of a tiered log is not deleted. Another replica can copy it in a repair.
+func TestRepairBelowTheLocalStart(t *testing.T) {
+	w := newTierWorld(t, oftenScrubbed)
+	w.createTopic("t", 1, "remote.storage.enable=true", "internal.segment.bytes=1750")
+	w.write(0, 25)
+	c := &repairCluster{cluster: w.cluster}
+	c.await("the upload", func() bool {
+		root := w.nodes[1].broker.Image().TopicByName("t").Partition(0).Root
+		return root != nil && root.End >= 20
+	})
+	w.stop(1)
+	// A follower adopts its leader's local start, which can be within one of its own segments.
+	if err := change(w.disks[1], path.Join(c.stored(1)[0].file, "../../log-start-offset-checkpoint"), func(f vfs.File, _ int64) error {
+		_, err := f.WriteAt([]byte("0\n1\nt 0 15\n"), 0)
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	w.restart()
+	c.corrupt(1, 100, 13)
+	c.awaitEvent(1, "corruption-repaired")
+	resp := c.request(1, repairapi.Request{Op: repairapi.OpCopy, From: 13, MaxBytes: 1000})
+	if h, err := batch.ParseHeader(resp.Data); resp.Start != 15 || err != nil || h.BaseOffset != 13 || h.Count != 1 {
+		t.Errorf("a log that starts at %d returns the copy %+v, %v", resp.Start, h, err)
+	}
 }
 
 // Corrupt bytes that hold only deleted records need no copy.

@@ -142,10 +142,16 @@ func (a *attempt) logOf(donor int32) logdir.Source {
 			piece.Aborted, err = seglog.ParseTxnIndex(resp.Aborted)
 			return piece, err
 		}
-		if from >= a.v.Start {
-			return piece, fmt.Errorf("broker %d has no good copy of offset %d", donor, from)
+		if start := a.logStart(); from < start {
+			return logdir.Piece{EmptyTo: start}, nil
 		}
-		return logdir.Piece{EmptyTo: a.v.Start}, nil
+		if from < a.v.Start {
+			if c := a.accept(a.readRemote(from, pieceBytes), from, min(upTo, a.v.Start)); len(c.batches) > 0 {
+				aborted, err := a.v.Aborted(from, c.next)
+				return logdir.Piece{Batches: c.batches, Aborted: aborted}, err
+			}
+		}
+		return piece, fmt.Errorf("broker %d has no good copy of offset %d", donor, from)
 	}
 }
 

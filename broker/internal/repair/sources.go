@@ -71,8 +71,8 @@ func (a *attempt) copyOf(from, upTo int64, maxBytes int) copied {
 			resume = min(resume, resp.Next)
 		}
 	}
-	if from < a.v.Start {
-		return copied{next: min(upTo, a.v.Start)}
+	if start := a.logStart(); from < start {
+		return copied{next: min(upTo, start)}
 	}
 	if c := a.accept(a.readRemote(from, maxBytes), from, upTo); len(c.batches) > 0 {
 		return c
@@ -86,6 +86,16 @@ func (a *attempt) copyOf(from, upTo int64, maxBytes int) copied {
 		resume = min(resume, next)
 	}
 	return copied{next: resume, missing: true}
+}
+
+// logStart returns the offset below which records are deleted. A tiered log's local start does not delete
+// them, and other replicas would take an empty batch in their place for a good copy.
+func (a *attempt) logStart() int64 {
+	root := a.partition().Root
+	if root == nil || !root.Tiered || root.Next() < a.v.Start && a.v.Start <= root.Since { // deleted before tiering began
+		return a.v.Start
+	}
+	return min(a.v.Start, root.Start)
 }
 
 // compactedAt reports whether a copy of the offsets from this one on may have other records than this log.
