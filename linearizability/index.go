@@ -257,7 +257,13 @@ func (x *index) effectiveUntil(p *partition, n int) int64 {
 			return event.At // it learned of the election or became the leader again
 		}
 	}
-	return x.events[n].At
+	until := x.events[n].At
+	for _, op := range p.produces { // a replica that is removed reports no end of its leadership
+		if op.OK() && op.Return > until && op.Produce.Acks != 0 && op.Node == replaced && replaced != history.Unknown && x.staleLeader(p, replaced, op.Return) {
+			until = op.Return
+		}
+	}
+	return until
 }
 
 // staleLeader reports whether a node that responded as a partition's leader at the given time had
