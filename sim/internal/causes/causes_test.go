@@ -25,6 +25,7 @@ type script struct {
 	image *metaimage.Image
 	other peer // n2
 	conn  *Conn
+	steps []func(leaderEpoch int32) // report the state of each replica
 }
 
 // peer is a node with its own metadata. It has stopped if the image is nil.
@@ -52,7 +53,10 @@ func newScript(t *testing.T) *script {
 		id := kafka.UUID{byte(i + 1)}
 		records = append(records, &metarecord.Topic{Name: name, TopicID: id}, &metarecord.Partition{TopicID: id, Leader: 1, Replicas: []int32{1}, ISR: []int32{1}, Directories: []kafka.UUID{{7}}})
 		o := s.Observe(1, func() bool { return true }, nil)(probe.Partition{Topic: name, TopicID: id}, nil)
-		o.Step(probe.State{ISR: []int32{1}, Marks: probe.Marks{Leading: true, Start: 10, HighWatermark: 20, Written: 20}}, nil, nil)
+		s.steps = append(s.steps, func(epoch int32) {
+			o.Step(probe.State{ISR: []int32{1}, Marks: probe.Marks{Leading: true, LeaderEpoch: epoch, Start: 10, HighWatermark: 20, Written: 20}}, nil, nil)
+		})
+		s.steps[i](0)
 		o.Serving(true)
 	}
 	var err error
@@ -282,6 +286,21 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.exchange(&kmsg.InitProducerIDRequest{TransactionalID: new("x")}, &kmsg.InitProducerIDResponse{})
 			s.exchange(&kmsg.InitProducerIDRequest{TransactionalID: new(choose(caused, "x", "y"))}, &kmsg.InitProducerIDResponse{ProducerEpoch: 1})
 			s.exchange(&kmsg.EndTxnRequest{Version: 2, TransactionalID: "x"}, &kmsg.EndTxnResponse{ErrorCode: int16(kafka.ErrProducerFenced)})
+		},
+		"no-cause: acknowledgement in the same leader epoch": func(s *script, caused bool) {
+			req := &kmsg.ShareFetchRequest{Version: 1, GroupID: new("g"), MemberID: new("m")}
+			s.exchange(req, &kmsg.ShareFetchResponse{})
+			s.image = s.changed(t, choose[int32](caused, 1, sameLeader))
+			s.other.image = s.image
+			s.sample()
+			s.steps[0](choose[int32](caused, 1, 0))
+			s.wait(2 * recovery)
+			req.ShareSessionEpoch = 1
+			req.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{
+				AcknowledgementBatches: []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{{FirstOffset: 11, LastOffset: 12}},
+			}}}}
+			partitions := []kmsg.ShareFetchResponseTopicPartition{{AcknowledgeErrorCode: int16(kafka.ErrNotLeaderOrFollower)}}
+			s.exchange(req, &kmsg.ShareFetchResponse{Topics: []kmsg.ShareFetchResponseTopic{{TopicID: topicID, Partitions: partitions}}})
 		},
 		"no-cause: live lock": func(s *script, caused bool) {
 			req := &kmsg.ShareFetchRequest{Version: 1, GroupID: new("g"), MemberID: new("m")}

@@ -169,7 +169,7 @@ func rules() []rule {
 		{codes{kafka.ErrInvalidRecordState}, shareAPIs, anyOf(notHeld, nodeDown, configured("share.renew.acknowledge.enable"))},
 		{codes{kafka.ErrInvalidRequest}, shareAPIs, notHeld},
 		{codes{kafka.ErrOffsetNotAvailable}, apis{kmsg.ShareFetch}, peersFailed}, // the first offset needs the controller's latest settings
-		{codes{kafka.ErrNotLeaderOrFollower, kafka.ErrFencedLeaderEpoch}, shareAPIs, anyOf(notLeader, deposed)},
+		{codes{kafka.ErrNotLeaderOrFollower, kafka.ErrFencedLeaderEpoch}, shareAPIs, anyOf(notLeader, deposed, acknowledgesOldEpoch)},
 		{codes{kafka.ErrCoordinatorNotAvailable}, slices.Concat(shareAPIs, shareOffsets, apis{kmsg.DeleteGroups}), shareStateUnavailable},
 
 		// Administration.

@@ -47,6 +47,13 @@ func notHeld(f *failure) bool {
 	return false
 }
 
+// acknowledgesOldEpoch holds if the request acknowledges records, and the leader epoch has changed since the
+// session's previous request.
+func acknowledgesOldEpoch(f *failure) bool {
+	before := f.last(f.byGroup[f.group], f.inShareSession)
+	return before != nil && notHeld(f) && f.movedSince(f.part, before.sent)
+}
+
 // holds reports whether the member certainly has the lock of a record.
 func (f *failure) holds(offset int64) bool {
 	acquired := f.last(f.byGroup[f.group], func(x *exchange) bool {
