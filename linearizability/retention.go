@@ -100,7 +100,9 @@ func (c *retention) justified() {
 		reported := false
 		for ; next < len(locatedRecords) && locatedRecords[next].offset < start; next++ {
 			s := locatedRecords[next]
-			goneBytes += bytesOf(s.a)
+			if s.a.first.Invoke <= op.Return { // otherwise it reuses the offset after an unclean election
+				goneBytes += bytesOf(s.a)
+			}
 			if !reported && !c.mayBeGone(s, op, sent-goneBytes) {
 				c.violation("deleted-early", []*history.Op{op, s.a.first}, "%s offset %d: value %x was deleted (log start %d) without a request, before reaching the retention time of %d ms or the retention size of %d bytes",
 					c.p, s.offset, s.a.sent.Value, start, c.leastMs(op.Return), c.leastBytes(op.Return))
