@@ -169,8 +169,8 @@ func (a *anomalies) step(prefix string, from, to int64, before, op *history.Op) 
 	if skipped >= 0 {
 		until = max(until, by.op.Return) // the offset may have been rewritten since
 	}
-	if skipped >= 0 && a.transactional {
-		since = min(since, by.op.Invoke) // a marker may have taken the offset of a lost record
+	if skipped >= 0 && (a.transactional || a.p.topic.Compacted) {
+		since = min(since, by.op.Invoke) // a marker or a compacted record may have taken the offset of a lost record
 	}
 	if a.excused(a.p, a.p.committed(), since, until) {
 		return
