@@ -152,9 +152,9 @@ func TestCompactedLogIsCopiedWhole(t *testing.T) {
 	}
 }
 
-// The controller keeps electing the preferred replica, whose throttled repair does not end.
+// An operator keeps electing the preferred replica, whose throttled repair does not end.
 func TestHandOverDuringALongRepair(t *testing.T) {
-	c := newRepairCluster(t, config.Property{Name: "log.cleaner.backoff.ms", Value: "10"}, config.Property{Name: "leader.imbalance.check.interval.seconds", Value: "1"})
+	c := newRepairCluster(t, config.Property{Name: "log.cleaner.backoff.ms", Value: "10"})
 	c.begin(1, append(slices.Clone(c.properties), config.Property{Name: "log.cleaner.enable", Value: "false"}, config.Property{Name: "log.cleaner.io.max.bytes.per.second", Value: "1"})...)
 	c.start(2, 3)
 	c.nodes[1].awaitReady()
@@ -168,7 +168,12 @@ func TestHandOverDuringALongRepair(t *testing.T) {
 	epoch := c.seen("t").LeaderEpoch
 	c.corrupt(1, atChecksum, 1)
 	c.verify(1)
-	c.await("a second handover", func() bool { return c.seen("t").LeaderEpoch >= epoch+3 })
+	preferred := kmsg.NewPtrElectLeadersRequest()
+	preferred.Version = 2
+	c.await("a second handover", func() bool {
+		c.leaderOf("t").roundTrip(preferred)
+		return c.seen("t").LeaderEpoch >= epoch+3
+	})
 }
 
 // Node 1 has encrypted its old records, and the others still store them in plaintext. The replicas

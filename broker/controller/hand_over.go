@@ -2,12 +2,17 @@ package controller
 
 import (
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 )
+
+// handOverPause is how long automatic preferred leader elections skip a broker after a handover, counted
+// from its last heartbeat. Frequent elections would otherwise alternate with handovers during a repair.
+const handOverPause = time.Minute
 
 // handOver elects one of the successors that a leader with a corrupt log has named. The election is
 // clean, and the former leader stays in the ISR.
@@ -23,6 +28,10 @@ func (x *decisionBuilder) handOver(from int32, topic *metaimage.Topic, ap *kmsg.
 	next, ok := c.candidate(slices.DeleteFunc(successors, func(b int32) bool { return b == from || !p.InISR(b) || x.m.stalledReplica(p, b) }))
 	if !ok {
 		return partitionError(ap.Partition, kafka.ErrEligibleLeadersNotAvailable)
+	}
+	if i, ok := x.m.sessions.find(from); ok {
+		s := &x.m.sessions.list[i]
+		s.rebalanceAt = s.renewedAt.Add(handOverPause)
 	}
 	c.lead(next)
 	x.records = append(x.records, c.record(false))

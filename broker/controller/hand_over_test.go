@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -45,5 +46,21 @@ func TestHandOver(t *testing.T) {
 				t.Errorf("the response %+v differs from the partition %+v", res, p)
 			}
 		})
+	}
+}
+
+// TestHandOverPausesRebalance checks that frequent preferred leader elections do not undo a handover at once.
+func TestHandOverPausesRebalance(t *testing.T) {
+	f := newFixture(t, ordersTopic(healthyPartition())...)
+	f.cfg.RebalanceInterval, f.nextRebalance = time.Second, 0
+	f.Handle(f.now, kafka.HandOverRequest(1, fixtureBrokerEpoch, kafka.TopicPartition{Topic: ordersID}, fixtureLeaderEpoch, []int32{3}))
+	for _, c := range []struct {
+		after  time.Duration
+		leader int32
+	}{{time.Second, 3}, {59 * time.Second, 3}, {time.Minute, 1}} {
+		f.commit(f.rebalance(Times{Mono: f.now.Mono.Add(c.after)}))
+		if got := f.orders(0).Leader; got != c.leader {
+			t.Errorf("broker %d leads after %v, want %d", got, c.after, c.leader)
+		}
 	}
 }

@@ -27,6 +27,9 @@ func (m *Machine) rebalance(t Times) []metarecord.Record {
 			if p.Leader == p.Replicas[0] || m.stalledReplica(p, p.Replicas[0]) {
 				continue
 			}
+			if i, ok := m.sessions.find(p.Replicas[0]); ok && t.Mono < m.sessions.list[i].rebalanceAt {
+				continue
+			}
 			c := x.newChange(topic, p)
 			if c.electPreferred() {
 				x.records = append(x.records, c.record(false))

@@ -169,6 +169,8 @@ func (w *world) handOver() {
 	found := when(key.Partition != p.id, kafka.ErrUnknownTopicOrPartition).
 		or(id != p.leader || leaderEpoch != p.was.LeaderEpoch, kafka.ErrFencedLeaderEpoch).or(next == none, kafka.ErrEligibleLeadersNotAvailable)
 	if found.accepts(p, codes(reply, []string{fmt.Sprint(key.Partition)})[0]) {
+		s := w.session(id)
+		s.rebalanceDue = s.started.Add(handOverPause)
 		w.lead(p, next)
 		w.checkState(p, reply, 0)
 	}

@@ -15,6 +15,7 @@ import (
 const (
 	activation       = "activation"
 	completeInterval = 30 * time.Second // between checks of pending reassignments
+	handOverPause    = time.Minute      // without automatic elections of a broker that has handed over
 )
 
 // node is a controller, and the model of what it has observed.
@@ -39,6 +40,7 @@ type session struct {
 	stopRequested      *clock.Mono
 	stalled            set
 	handOffDue         clock.Mono
+	rebalanceDue       clock.Mono
 	emptied            bool // the broker has no directory, and its replicas have no role
 	rival              kafka.UUID
 	beats              int // since the rival appeared
@@ -225,7 +227,7 @@ type nextDecision func(what string) []metarecord.Record
 // rebalance checks the automatic election of preferred leaders. One decision may move only some.
 func (w *world) rebalance(take nextDecision) {
 	due := slices.DeleteFunc(slices.Clone(w.partitions), func(p *partition) bool {
-		return !w.preferredIsReady(p) || w.active.stalled(p).has(p.replicas[0])
+		return !w.preferredIsReady(p) || w.active.stalled(p).has(p.replicas[0]) || w.now.Mono < w.session(p.replicas[0]).rebalanceDue
 	})
 	if len(due) == 0 {
 		return
