@@ -90,7 +90,7 @@ func (c *logOrder) revived() {
 		if !s.a.sent.Deletes || s.a.repeats || c.maybeAborted(s.a) || left == nil || left.Offset >= s.offset {
 			continue
 		}
-		if c.readAcrossCleaners(left, s.offset) {
+		if c.tombstoneExpired(c.p, s.a, c.h.End) && c.readAcrossCleaners(left, s.offset) {
 			continue
 		}
 		by := c.appends[left.Value].first

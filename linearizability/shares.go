@@ -184,17 +184,15 @@ func (r *run) shareLosses(group string, limit int16, lives map[shareKey]*shareLi
 const shareBusyNs = 1e9
 
 // shareBacklog returns the first offset that a busy group had no time to complete, or math.MaxInt64.
-// Members that fetch one record at a time can be slower than the producers. So can any member while
-// the leadership alternates during a repair.
+// Members that fetch one record at a time can be slower than the producers.
 func (r *run) shareBacklog(group string, p *partition, end int64) int64 {
 	backlog := int64(math.MaxInt64)
-	unstable := r.during(history.EventLeader, p.key, end-shareBusyNs, end)
 	for _, op := range r.ops {
 		if op.Kind != history.KindShareFetch || !op.OK() || op.Return < end-shareBusyNs || op.Share.Group != group ||
 			op.Topic != p.key.Topic || op.Partition != p.key.Partition {
 			continue
 		}
-		if n := len(op.Share.Records); (n == 1 || n > 1 && unstable) && op.Share.Records[0].Count == 1 {
+		if len(op.Share.Records) == 1 && op.Share.Records[0].Count == 1 {
 			backlog = min(backlog, op.Share.Records[0].Offset)
 		}
 	}
