@@ -93,6 +93,7 @@ func (l *loop) maybeActivate() {
 	t := l.times()
 	records := l.machine.Activate(img, img.Offset()+1, int32(term), t)
 	l.cfg.Events.Emit(OfficeWon{Node: l.cfg.Machine.NodeID, Epoch: int32(term), Offset: l.leadership.next})
+	l.reportUncleanLeaders(img)
 	l.propose(records, metaimage.New(l.cfg.Machine.ClusterID), t.Wall)
 	l.handle(request{req: l.Registration(), reply: func(kmsg.Response) {}})
 	l.noteElected()

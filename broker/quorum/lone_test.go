@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metaimage/published"
+	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/quorum/quorumtest"
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/clock/manual"
@@ -101,7 +102,7 @@ func (n *node) call(req kmsg.Request) kmsg.Response {
 }
 
 // register registers broker 1, retrying until the controller is active.
-func (n *node) register() int64 {
+func (n *node) register(damaged ...metarecord.PartitionEnd) int64 {
 	for {
 		req := kmsg.NewPtrBrokerRegistrationRequest()
 		req.SetVersion(4)
@@ -112,6 +113,7 @@ func (n *node) register() int64 {
 		}
 		req.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: "127.0.0.1", Port: 9092}}
 		req.PreviousBrokerEpoch = -1
+		(&metarecord.Proof{Damaged: damaged}).SetOn(req)
 		r := n.call(req).(*kmsg.BrokerRegistrationResponse)
 		switch kafka.ErrorCode(r.ErrorCode) {
 		case kafka.ErrNone:

@@ -64,7 +64,7 @@ func (q *Quorum) KnowsLeader() bool {
 }
 
 // UncleanElections returns the number of committed unclean elections that this node has decided
-// since it started.
+// since it started, or has found unrecovered when it became active.
 func (q *Quorum) UncleanElections() uint64 { return q.unclean.Load() }
 
 // NoteActive records the active controller as seen by this node's broker. Raft reports the leader

@@ -130,7 +130,7 @@ func (r *run) led(n *world.Node, topic string, partition, epoch int32, leads boo
 }
 
 // electedBySetting reports whether a leader epoch began with an unclean election that the topic permits.
-// No controller reports an election that is committed after its author has resigned.
+// After a controller change, the leader can learn of the election before any controller reports it.
 func (r *run) electedBySetting(n *world.Node, f partitionKey, epoch int32) bool {
 	if !slices.ContainsFunc(r.plan.Topics, func(t workload.TopicSpec) bool { return t.Unclean }) {
 		return false

@@ -52,6 +52,14 @@ func electionEvents() []Event {
 				"`unclean.leader.election.enable` disabled.",
 		},
 		{
+			Name:  "unclean-leader-found",
+			Level: "WARN",
+			Meaning: "A partition was still recovering from an unclean election when this controller became active. Committed " +
+				"records may be lost. An earlier controller may have logged and counted the same election.",
+			Attrs:  []Attr{{Key: "topic"}, {Key: "partition"}, {"leader", "the current leader, or -1"}},
+			Action: "Check whether producers must resend data.",
+		},
+		{
 			Name:  "unclean-leader",
 			Level: "WARN",
 			Meaning: "This broker became the leader of a partition in an election that may have lost records. With `os` " +
