@@ -63,7 +63,7 @@ func (a *attempt) copyOf(from, upTo int64, maxBytes int) copied {
 		if !ok {
 			continue
 		}
-		if c := a.accept(resp.Data, from, upTo); len(c.batches) > 0 {
+		if c := a.acceptFromPeer(&resp, from, upTo); len(c.batches) > 0 {
 			c.compacted = (resp.Compacted || a.compactedAt(from)) && upTo > a.v.Start
 			return c
 		}
@@ -124,6 +124,23 @@ func (a *attempt) accept(batches []byte, from, upTo int64) (c copied) {
 		size, c.next = size+h.Size(), h.NextOffset()
 	}
 	c.batches = batches[:size]
+	return c
+}
+
+// acceptFromPeer is like accept, for the response of another replica. That replica may have replaced corrupt
+// batches below its local start with empty ones, which are no copy of the records of a tiered log.
+func (a *attempt) acceptFromPeer(resp *repairapi.Response, from, upTo int64) copied {
+	c := a.accept(resp.Data, from, upTo)
+	if root := a.partition().Root; root == nil || !root.Tiered {
+		return c
+	}
+	for rest := c.batches; len(rest) > 0; {
+		var h batch.Header
+		h, _, rest, _ = batch.Next(rest) // accept has verified it
+		if h.Count == 0 && h.BaseOffset < resp.Start && h.NextOffset() > a.logStart() {
+			return a.accept(c.batches, from, h.BaseOffset)
+		}
+	}
 	return c
 }
 
