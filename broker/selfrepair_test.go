@@ -1,6 +1,10 @@
 package broker_test
 
 import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
 	"path"
 	"slices"
 	"strings"
@@ -233,19 +237,63 @@ func TestRepairBelowTheLocalStart(t *testing.T) {
 		return root != nil && root.End >= 20
 	})
 	w.stop(1)
-	// A follower adopts its leader's local start, which can be within one of its own segments.
-	if err := change(w.disks[1], path.Join(c.stored(1)[0].file, "../../log-start-offset-checkpoint"), func(f vfs.File, _ int64) error {
-		_, err := f.WriteAt([]byte("0\n1\nt 0 15\n"), 0)
-		return err
-	}); err != nil {
-		t.Fatal(err)
-	}
+	c.setLocalStart(1, 15)
 	w.restart()
 	c.corrupt(1, 100, 13)
 	c.awaitEvent(1, "corruption-repaired")
 	resp := c.request(1, repairapi.Request{Op: repairapi.OpCopy, From: 13, MaxBytes: 1000})
 	if h, err := batch.ParseHeader(resp.Data); resp.Start != 15 || err != nil || h.BaseOffset != 13 || h.Count != 1 {
 		t.Errorf("a log that starts at %d returns the copy %+v, %v", resp.Start, h, err)
+	}
+}
+
+// setLocalStart changes the checkpoint of a stopped node. A follower adopts its leader's local start, which
+// can be within one of its own segments.
+func (c *repairCluster) setLocalStart(id int32, offset int64) {
+	c.t.Helper()
+	if err := change(c.disks[id], path.Join(c.stored(id)[0].file, "../../log-start-offset-checkpoint"), func(f vfs.File, _ int64) error {
+		_, err := f.WriteAt(fmt.Appendf(nil, "0\n1\nt 0 %d\n", offset), 0)
+		return err
+	}); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// An earlier repair has left an empty batch below the local start of node 2. Node 1 must not copy it.
+func TestEmptyBatchBelowAPeersLocalStartIsNoCopy(t *testing.T) {
+	w := newTierCluster(t, config.Property{Name: "controller.quorum.voters", Value: threeVoters})
+	c := &repairCluster{w.cluster, w.properties}
+	c.start(1, 2, 3)
+	c.createLedBy("t", []int32{1, 2}, "remote.storage.enable=true", "internal.segment.bytes=1750", "min.insync.replicas=1")
+	w.client = c.leaderOf("t")
+	w.write(0, 25)
+	c.await("the upload", func() bool {
+		root := w.nodes[1].broker.Image().TopicByName("t").Partition(0).Root
+		return root != nil && root.End >= 20
+	})
+	w.stop(2)
+	c.setLocalStart(2, 15)
+	b := c.stored(2)[13]
+	clear(b.raw[batch.HeaderSize-4 : batch.HeaderSize]) // the record count; the segment keeps its size
+	binary.BigEndian.PutUint32(b.raw[atMagic+1:], crc32.Checksum(b.raw[atMagic+5:], crc32.MakeTable(crc32.Castagnoli)))
+	if err := change(c.disks[2], b.file, func(f vfs.File, _ int64) error {
+		_, err := f.WriteAt(b.raw, b.position)
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	c.start(2)
+	copyRequest := repairapi.Request{Op: repairapi.OpCopy, From: 13, MaxBytes: 1000}
+	c.await("node 2's offer of the empty batch", func() bool {
+		resp, err := c.tryRequest(2, copyRequest)
+		return err == nil && bytes.HasPrefix(resp.Data, b.raw) && slices.Contains(c.seen("t").ISR, 2)
+	})
+
+	c.corrupt(1, 100, 13)
+	c.verify(1)
+	c.awaitEvent(1, "corruption-repaired")
+	if h, err := batch.ParseHeader(c.request(1, copyRequest).Data); err != nil || h.BaseOffset != 13 || h.Count != 1 {
+		t.Errorf("the repaired batch is %+v, %v", h, err)
 	}
 }
 
