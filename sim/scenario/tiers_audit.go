@@ -41,6 +41,16 @@ type tierAudit struct {
 	newest    *metaimage.Image
 	roots     map[kafka.TopicPartition]*auditedRoot
 	reported  map[string]bool // by anomaly
+
+	plainStarts []plainStart // only for checkDisks
+}
+
+// plainStart is the first offset that a replica had on its disk before tiering began. Retention on a
+// replaced leader can have moved it above the start of the first root.
+type plainStart struct {
+	node   int32
+	id     kafka.TopicPartition
+	offset int64
 }
 
 // auditedRoot is the newest root of a partition, with the full names of its objects.
@@ -203,12 +213,21 @@ func (a *tierAudit) checkDisks() {
 		for _, t := range a.r.topics {
 			for number := range t.Partitions() {
 				bases, id := segmentBases(n, t.Spec.Name, number), kafka.TopicPartition{Topic: t.ID, Partition: number}
-				own := partitionOn(n, id)
-				if len(bases) == 0 || own == nil || own.Root == nil || !own.InISR(n.ID) {
+				img := n.Image()
+				if len(bases) == 0 || img == nil {
+					continue
+				}
+				own, start := img.Partition(id), plainStart{n.ID, id, bases[0]}
+				enabled, _ := img.Config(metaimage.Resource{Type: metaimage.ResourceTopic, Name: t.Spec.Name}, "remote.storage.enable")
+				plain := slices.Contains(a.plainStarts, start)
+				if !plain && own != nil && own.Root == nil && enabled.Value != "true" {
+					a.plainStarts = append(a.plainStarts, start)
+				}
+				if own == nil || own.Root == nil || !own.InISR(n.ID) {
 					continue
 				}
 				led := partitionOn(a.r.world.Node(own.Leader), id)
-				if led != nil && led.Root != nil && led.LeaderEpoch == own.LeaderEpoch && bases[0] > max(own.Root.Next(), led.Root.Next()) && !untiered(a.r.newestImage(), t.Spec.Name) {
+				if led != nil && led.Root != nil && led.LeaderEpoch == own.LeaderEpoch && bases[0] > max(own.Root.Next(), led.Root.Next()) && !untiered(a.r.newestImage(), t.Spec.Name) && !plain {
 					a.mu.Lock()
 					a.breach("neither-tier", "%s/%d: the log on %s starts at offset %d, but the store ends at %d", t.Spec.Name, number, n.Host, bases[0], led.Root.Next())
 					a.mu.Unlock()

@@ -61,7 +61,13 @@ func (x *exchange) okFor(p part) bool {
 
 // sequenceGap holds unless the batch is the first of its epoch, or follows a batch that was acknowledged
 // with acks=all.
-func sequenceGap(f *failure) bool {
+func sequenceGap(f *failure) bool { return f.gapUnlessAckedBy(noNode) }
+
+// gapOnDeposed holds if a replaced leader may lack the preceding batch, because it has not acknowledged it.
+func gapOnDeposed(f *failure) bool { return deposed(f) && f.gapUnlessAckedBy(f.node) }
+
+// gapUnlessAckedBy is like sequenceGap, for the acknowledgements of one node. For noNode, any node counts.
+func (f *failure) gapUnlessAckedBy(node int32) bool {
 	precedes := func(_ *exchange, other, own *kmsg.RecordBatch) bool {
 		return other.ProducerEpoch == own.ProducerEpoch && (other.FirstSequence+other.NumRecords)&math.MaxInt32 == own.FirstSequence
 	}
@@ -69,7 +75,7 @@ func sequenceGap(f *failure) bool {
 		return false // otherwise the sequence number has wrapped
 	}
 	before := f.last(f.byKey[kmsg.Produce], f.ownBatch(func(x *exchange, other, own *kmsg.RecordBatch) bool {
-		return precedes(x, other, own) && x.okFor(f.part) && x.asked.number("Acks") == -1
+		return precedes(x, other, own) && x.okFor(f.part) && x.asked.number("Acks") == -1 && (node == noNode || x.node == node)
 	}))
 	return before == nil
 }

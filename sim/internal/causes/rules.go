@@ -112,7 +112,7 @@ func rules() []rule {
 		{codes{kafka.ErrKafkaStorageError}, produce, ringPending},
 		{codes{kafka.ErrKafkaStorageError}, apis{kmsg.Fetch}, allOf(ringPending, keyNotInRing)},
 		{codes{kafka.ErrNotEnoughReplicas}, produce, anyOf(txnUnavailable, completing)},
-		{codes{kafka.ErrNotLeaderOrFollower}, produce, anyOf(queueFull, nodeStalled, sequenceGap, producerExpiry, producerLost)},
+		{codes{kafka.ErrNotLeaderOrFollower}, produce, anyOf(queueFull, nodeStalled, sequenceGap, gapOnDeposed, producerExpiry, producerLost)},
 		{codes{kafka.ErrOutOfOrderSequenceNumber}, produce, anyOf(sequenceGap, mayHaveLost, producerExpiry)},
 		{codes{kafka.ErrDuplicateSequenceNumber}, produce, retried},
 		{codes{kafka.ErrInvalidProducerEpoch}, produce, epochSuperseded},
