@@ -49,7 +49,7 @@ func TestHandOver(t *testing.T) {
 	}
 }
 
-// TestHandOverPausesRebalance checks that frequent preferred leader elections do not undo a handover at once.
+// TestHandOverPausesRebalance checks that frequent preferred leader elections do not immediately undo a handover.
 func TestHandOverPausesRebalance(t *testing.T) {
 	f := newFixture(t, ordersTopic(healthyPartition())...)
 	f.cfg.RebalanceInterval, f.nextRebalance = time.Second, 0

@@ -138,7 +138,8 @@ func (a *attempt) logOf(donor int32) logdir.Source {
 			return piece, fmt.Errorf("the log of broker %d changed while it was being copied", donor)
 		}
 		version = resp.Version
-		if piece.Batches = a.acceptFromPeer(&resp, from, upTo).batches; len(piece.Batches) > 0 {
+		piece.Batches = a.acceptFromPeer(&resp, from, upTo).batches
+		if len(piece.Batches) > 0 {
 			piece.Aborted, err = seglog.ParseTxnIndex(resp.Aborted)
 			return piece, err
 		}

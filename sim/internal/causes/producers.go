@@ -63,7 +63,7 @@ func (x *exchange) okFor(p part) bool {
 // with acks=all.
 func sequenceGap(f *failure) bool { return f.gapUnlessAckedBy(noNode) }
 
-// gapOnDeposed holds if a replaced leader may lack the preceding batch, because it has not acknowledged it.
+// gapOnDeposed holds if a replaced leader may be missing the preceding batch, because it has not acknowledged it.
 func gapOnDeposed(f *failure) bool { return deposed(f) && f.gapUnlessAckedBy(f.node) }
 
 // gapUnlessAckedBy is like sequenceGap, for the acknowledgements of one node. For noNode, any node counts.
