@@ -74,8 +74,14 @@ func commonSettings() []Setting {
 }
 
 // Table returns a service's own settings followed by the common settings. The security settings of
-// Kafka clients are also accepted, but are not listed.
-func Table(def *Definition) []Setting { return slices.Concat(def.Settings, commonSettings()) }
+// Kafka clients are also accepted, but are not listed. A service's own setting replaces a common setting
+// with the same name.
+func Table(def *Definition) []Setting {
+	replaced := func(common Setting) bool {
+		return slices.ContainsFunc(def.Settings, func(own Setting) bool { return own.Name == common.Name })
+	}
+	return slices.Concat(def.Settings, slices.DeleteFunc(commonSettings(), replaced))
+}
 
 // Settings holds the validated settings of a service.
 type Settings struct {
@@ -90,7 +96,7 @@ type Settings struct {
 // invalid values produce one error that lists all of them.
 func Load(def *Definition, given []properties.Property) (s *Settings, warnings []string, err error) {
 	s = &Settings{prefix: def.Prefix, remotes: def.Remotes, table: map[string]Setting{}, given: map[string]string{}}
-	for _, row := range slices.Backward(Table(def)) { // the service's definition overrides the common one
+	for _, row := range Table(def) {
 		s.table[row.Name] = row
 	}
 	for _, p := range given {

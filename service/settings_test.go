@@ -35,3 +35,12 @@ func TestLoad(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestOwnSettingReplacesACommonSetting(t *testing.T) {
+	own := Setting{Name: "host.name", Default: "own"}
+	def := &Definition{Name: "x", Settings: []Setting{own}}
+	rows := slices.DeleteFunc(Table(def), func(row Setting) bool { return row.Name != own.Name })
+	if len(rows) != 1 || rows[0].Default != own.Default {
+		t.Errorf("the table has the rows %+v, want only the service's own", rows)
+	}
+}
