@@ -21,7 +21,7 @@ func moldauEntries() []Entry {
 		{Name: "moldau.clock.difference.max.ms", Type: Long, Scope: ScopeBroker, Default: value("600000"), Valid: atLeast{1000}, Importance: Low,
 			Doc: "The maximum difference between a node's wall clock and the cluster's median time. A node that exceeds it reports the skew and suspends time-based expiration."},
 		{Name: "moldau.disk.stall.ms", Type: Int, Scope: ScopeBroker, Default: value("1000"), Valid: between{10, 600_000}, Importance: Medium,
-			Doc: "How long a disk operation may block before the node takes the log directory offline or, on the active controller, resigns leadership."},
+			Doc: "How long a disk operation may block before the node reports the log directory as stalled and places no new replicas in it. An active controller with a stalled metadata log resigns."},
 		{Name: "moldau.disk.direct", Type: Boolean, Scope: ScopeBroker, Default: value("true"), Importance: Low,
 			Doc: "Whether the journal and busy partitions bypass the page cache on ext4 and XFS. With false, and on other file systems, all writes use the page cache, which needs more CPU time. The guarantees are the same."},
 		{Name: "moldau.disk.tail.bytes", Type: Long, Scope: ScopeBroker, Default: value("134217728"), Valid: atLeast{0}, Importance: Medium,
@@ -59,7 +59,7 @@ func moldauEntries() []Entry {
 		{Name: "moldau.service.memory.bytes", Type: Long, Scope: ScopeBroker, Default: value("536870912"), Valid: atLeast{64 << 20}, Importance: Low,
 			Doc: "The memory limit of each service that runs alongside the node. Above the limit, the service collects garbage. At twice the limit, it exits and is restarted."},
 		{Name: "moldau.services", Type: List, Scope: ScopeBroker, Default: value(""), Importance: Medium,
-			Doc: "The services to run alongside the node, each in its own process. Each element is a service name, or name=file to specify a properties file. The value all runs every service."},
+			Doc: "The services to run alongside the node, each in its own process. Each element is a service name, or name=file to specify a properties file. The value all runs every service except rest, balancer and mirror."},
 		{Name: "moldau.shards", Type: Int, Scope: ScopeBroker, Default: value("0"), Valid: between{0, 1024}, Importance: Low,
 			Doc: "The number of shards, which are the event loops that own partitions. 0 means one per CPU."},
 	}

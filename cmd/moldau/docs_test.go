@@ -194,7 +194,7 @@ func writeFlags(b *strings.Builder, flags, global *pflag.FlagSet) {
 // markdown converts plain help text. Flags, URLs and quoted commands become code
 // spans, and other characters that are special in Markdown are escaped.
 func markdown(text string) string {
-	token := regexp.MustCompile(`'moldau [^']*'|\B--[a-z][a-z-]*(=[A-Z]+| json)?|https?://[^\s,]*[^\s,.)]|[\\*|<\[#]`)
+	token := regexp.MustCompile(`'moldau [^']*'|\B--[a-z][a-z_-]*(=[A-Z]+| json)?|https?://[^\s,]*[^\s,.)]|[\\*|<\[#]`)
 	return token.ReplaceAllStringFunc(text, func(s string) string {
 		if len(s) == 1 {
 			return `\` + s

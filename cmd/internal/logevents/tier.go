@@ -36,8 +36,8 @@ func tierEvents() []Event {
 		{
 			Name:  "tier-records-lost",
 			Level: "ERROR",
-			Meaning: "After the unclean election of a damaged replica, some offsets are neither in the object store nor on the " +
-				"leader. Consumers skip these offsets. Older and newer records remain readable.",
+			Meaning: "After the unclean election of a damaged replica, or after `moldau store rebuild`, some offsets are neither in " +
+				"the object store nor on the leader. Consumers skip these offsets. Older and newer records remain readable.",
 			Attrs:  []Attr{topic, partition, {"from", "the first lost offset"}, {"to", "the offset after the last lost offset"}},
 			Action: "Write the lost records again if their source still has them.",
 		},
