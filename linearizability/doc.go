@@ -125,8 +125,8 @@
 //
 // It uses the smallest retention setting that was ever requested, or the header's default if the
 // setting was removed. It uses batch sizes as sent, plus 50% if the log cleaner may have rewritten
-// the batches. It does not detect records that are retained for too long, and it does not track
-// changes to broker-level settings.
+// the batches, and ten times as much if the topic has had its own codec. It does not detect records
+// that are retained for too long, and it does not track changes to broker-level settings.
 //
 // # lookups
 //

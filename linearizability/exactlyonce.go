@@ -215,11 +215,11 @@ func (f *finalLog) any(from, to int64) bool {
 }
 
 // skipped checks that a read_committed read returns every committed record before its next
-// position.
+// position, unless the replica may have compacted that record.
 func (x *exactlyOnce) skipped() {
 	for _, p := range x.parts {
 		visible := x.visible[p]
-		if visible == nil || p.topic.Compacted {
+		if visible == nil {
 			continue
 		}
 		for _, op := range p.reads {
@@ -233,7 +233,8 @@ func (x *exactlyOnce) skipped() {
 			}
 			i, _ := p.final.index(max(low, 0))
 			for ; i < len(p.final.records) && p.final.records[i].Offset < high; i++ {
-				if offset := p.final.records[i].Offset; visible[offset] && !got[offset] {
+				offset, a := p.final.records[i].Offset, x.appends[p.final.records[i].Value]
+				if visible[offset] && !got[offset] && !x.compacted(p, a, offset, op.Return) {
 					x.violation("skipped-read", []*history.Op{op}, "%s: offset %d is committed, but a read from %d to %d omitted it", p, offset, low, high)
 					break
 				}

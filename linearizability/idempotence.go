@@ -144,7 +144,7 @@ func (r *run) finalSequences(p *partition) {
 		last[record.ProducerID] = i
 		if there {
 			r.follows(p, before, i)
-		} else if f.start == 0 && !p.mayBeFirst(&record) && !p.topic.Sparse && !r.excused(p, p.committed(), 0, r.h.End) {
+		} else if f.start == 0 && !p.mayBeFirst(&record) && !p.topic.Compacted && !r.excused(p, p.committed(), 0, r.h.End) {
 			r.violation("sequence-gap", []*history.Op{f.from[i]}, "%s offset %d: producer %d/%d starts at sequence %d", p, record.Offset, record.ProducerID, record.ProducerEpoch, record.Sequence)
 		}
 	}
@@ -201,7 +201,7 @@ func (r *run) follows(p *partition, before, i int) {
 	case b.ProducerEpoch < a.ProducerEpoch:
 		r.violation("epoch-order", ops, "%s: producer %d has epoch %d at offset %d and %d at offset %d", p, a.ProducerID, a.ProducerEpoch, a.Offset, b.ProducerEpoch, b.Offset)
 	case b.Sequence == want || b.Sequence == a.Sequence && a.Value == b.Value: // reported as a duplicate
-	case p.topic.Sparse || r.excused(p, p.committed(), 0, r.h.End):
+	case p.topic.Compacted || r.excused(p, p.committed(), 0, r.h.End):
 	case a.Offset < f.start && b.Offset-a.Offset > int64(i-before): // the records in between were deleted while the log was being read
 	default:
 		r.violation("sequence-gap", ops, "%s: producer %d/%d has sequence %d at offset %d and %d at offset %d, expected %d",

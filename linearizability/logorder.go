@@ -74,7 +74,7 @@ func (c *logOrder) scan(op *history.Op) {
 	for i := range op.Read.Records {
 		record := &op.Read.Records[i]
 		a := c.appends[record.Value]
-		if (a == nil || a.part != c.p) && !c.p.topic.Sparse && !c.maybeCorrupt(c.p.key, 0, op.Return) {
+		if (a == nil || a.part != c.p) && !c.maybeCorrupt(c.p.key, 0, op.Return) {
 			c.violation("phantom", []*history.Op{op}, "%s offset %d: the log of node %d has value %x, which was never sent to it", c.p, record.Offset, op.Node, record.Value)
 			return
 		}

@@ -175,7 +175,7 @@ func (c *logOrder) torn() {
 				}
 			}
 			whole := i == 0 || offset == prev+1 || (offset < 0 && prev < 0) || (prev < 0 && (offset == f.start || offset == first))
-			if !whole && !c.p.topic.Sparse && !c.appends[records[i].Value].repeats && !c.excused(c.p, c.p.committed(), op.Invoke, c.h.End) {
+			if !whole && !c.p.topic.Compacted && !c.appends[records[i].Value].repeats && !c.excused(c.p, c.p.committed(), op.Invoke, c.h.End) {
 				c.violation("torn", []*history.Op{op}, "%s: value %x is at offset %d, but the next value of its batch, %x, is at offset %d", c.p, records[i-1].Value, prev, records[i].Value, offset)
 				break
 			}

@@ -60,7 +60,7 @@ func (c *logOrder) differs(op *history.Op) bool {
 func (c *logOrder) checkComplete(node int32, scans []*history.Op) {
 	f := &c.p.final
 	switch {
-	case c.p.topic.Sparse || len(f.records) == 0:
+	case c.p.topic.Compacted || len(f.records) == 0:
 		return
 	case !c.scanned():
 		c.broken("%s: no replica was scanned", c.p)

@@ -164,8 +164,14 @@ func (c *retention) expired(s locatedRecord, by, left int64) bool {
 		left += left / 2
 	}
 	keep := c.leastBytes(by)
-	return keep >= 0 && (left >= keep || s.a.first.Produce.Bytes == 0 || c.recompressed(by))
+	if left < keep && c.recompressed(by) {
+		left *= compressionRatioMax
+	}
+	return keep >= 0 && (left >= keep || s.a.first.Produce.Bytes == 0)
 }
+
+// compressionRatioMax limits the growth of a batch that a broker stores with another codec.
+const compressionRatioMax = 10
 
 // recompressed reports whether the topic may have had its own compression codec by the given time.
 // Its log may then be larger than the bytes that were sent.
