@@ -12,7 +12,7 @@ import (
 // diskAlarms lists the events that ask an operator to repair a disk or a log.
 var diskAlarms = [...]string{
 	"journal-damaged", "damage-found", "no-good-copy", "log-directory-offline", "log-read-failed", "log-cleaning-failed",
-	"replica-offline", "coordinator-load-failed", "metadata-snapshot-failed",
+	"replica-offline", "coordinator-load-failed", "metadata-snapshot-failed", "tier-records-lost",
 }
 
 // missingKey is the text of an error that blames a key and not the disk. A broker can receive a batch

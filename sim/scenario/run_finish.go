@@ -3,10 +3,10 @@ package scenario
 import (
 	"errors"
 	"sync"
-	"time"
 
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/causes"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
 )
@@ -32,7 +32,7 @@ func (r *run) quiet() error {
 	r.world.Sleep(quietFor, nil)
 	r.ledger.CheckRested()
 	if c := r.plan.generated; c != nil && c.has("quotas") {
-		r.world.Sleep(unmutedAfter-quietFor, nil)
+		r.world.Sleep(causes.UnmutedAfter-quietFor, nil) // abandoned requests must precede the final reads
 	}
 	for _, e := range r.expected {
 		if !e.holds(r.newestImage()) {
@@ -41,10 +41,6 @@ func (r *run) quiet() error {
 	}
 	return nil
 }
-
-// unmutedAfter is the time in which a broker notices the end of a quota. It then handles the requests that
-// a client has abandoned on a muted connection, which must precede the final reads.
-const unmutedAfter = 11 * time.Second
 
 // expectation is a condition on the final metadata.
 type expectation struct {

@@ -123,7 +123,7 @@ func (a *tierAudit) uploaded(id kafka.TopicPartition) int64 {
 
 func (a *tierAudit) checkRoot(topic string, root *metarecord.Root) {
 	before := a.roots[root.ID()]
-	if before != nil && !untiered(a.newest, topic) && (root.Start < before.Start || root.End < before.End) {
+	if before != nil && (root.Start < before.Start || root.End < before.End) && !untiered(a.newest, topic, root, before.End) {
 		a.breach("root-fell", "%s/%d: the root went from the offsets %d to %d back to %d to %d", topic, root.PartitionID, before.Start, before.End, root.Start, root.End)
 	}
 	if before != nil && before.Sequence == root.Sequence {
@@ -227,7 +227,7 @@ func (a *tierAudit) checkDisks() {
 					continue
 				}
 				led := partitionOn(a.r.world.Node(own.Leader), id)
-				if led != nil && led.Root != nil && led.LeaderEpoch == own.LeaderEpoch && bases[0] > max(own.Root.Next(), led.Root.Next()) && !untiered(a.r.newestImage(), t.Spec.Name) && !plain {
+				if led != nil && led.Root != nil && led.LeaderEpoch == own.LeaderEpoch && bases[0] > max(own.Root.Next(), led.Root.Next()) && !untiered(a.r.newestImage(), t.Spec.Name, led.Root, bases[0]) && !plain {
 					a.mu.Lock()
 					a.breach("neither-tier", "%s/%d: the log on %s starts at offset %d, but the store ends at %d", t.Spec.Name, number, n.Host, bases[0], led.Root.Next())
 					a.mu.Unlock()
@@ -237,11 +237,11 @@ func (a *tierAudit) checkDisks() {
 	}
 }
 
-// untiered reports whether tiering was turned off for a topic. That empties its roots, and each replica keeps
-// only the records on its own disk.
-func untiered(img *metaimage.Image, topic string) bool {
+// untiered reports whether turning off tiering may have deleted the records below an offset. That empties the
+// root, and each replica keeps only the records on its own disk. Later records are not affected.
+func untiered(img *metaimage.Image, topic string, root *metarecord.Root, offset int64) bool {
 	_, set := img.Config(metaimage.Resource{Type: metaimage.ResourceTopic, Name: topic}, "remote.log.delete.on.disable")
-	return set
+	return set && (!root.Tiered || offset <= root.Since)
 }
 
 // partitionOn returns a partition according to a node, or nil.

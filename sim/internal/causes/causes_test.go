@@ -176,6 +176,36 @@ func (s *script) search(t *testing.T, wait time.Duration) {
 	s.conn.Response(0, &kmsg.ListOffsetsResponse{Version: 7, Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: partitions}}})
 }
 
+// rot corrupts the replica of t-0 on n1, which then logs the events. A minute later, n1 reports a storage error.
+func (s *script) rot(events ...string) {
+	s.Trace("inject", "rot: n1 data/t-0/0.log")
+	for _, e := range events {
+		s.Trace("n1", e)
+	}
+	s.wait(time.Minute)
+	s.produce(kafka.ErrKafkaStorageError)
+}
+
+// throttle gives a client a quota, and removes it. After a wait, c1 sends a fetch that times out.
+func (s *script) throttle(t *testing.T, client string, wait time.Duration) {
+	for _, remove := range []bool{false, true} {
+		quota := &metarecord.ClientQuota{
+			Entity: []metarecord.QuotaEntity{{EntityType: "client-id", EntityName: &client}},
+			Key:    "consumer_byte_rate", Value: 1, Remove: remove,
+		}
+		image, _, err := s.image.Apply([]metarecord.Record{quota}, s.image.Offset()+1, 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.image = image
+		s.sample()
+	}
+	s.wait(wait)
+	s.conn.Request(0, &kmsg.FetchRequest{Version: 11})
+	s.wait(3 * time.Second)
+	s.conn.End(TimedOut)
+}
+
 // choose returns a if the error has a cause, and otherwise b.
 func choose[T any](caused bool, a, b T) T {
 	if caused {
@@ -260,6 +290,29 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.Trace("inject", "rot: n1 data/"+choose(caused, kafka.OffsetsTopicName, "t")+"-0/0.log")
 			s.wait(time.Minute)
 			s.heartbeat("m", 0, kafka.ErrCoordinatorNotAvailable)
+		},
+		"no-cause: repaired replica": func(s *script, caused bool) {
+			s.rot("corruption-repaired topic=t partition=" + choose(caused, "1", "0"))
+		},
+		"no-cause: replica that is repaired twice": func(s *script, caused bool) {
+			s.rot("corruption-repaired topic=t partition=0", choose(caused, "corruption-found", "corruption-repaired")+" topic=t partition=0")
+		},
+		"no-cause: repair after the last corruption": func(s *script, caused bool) {
+			s.Trace("inject", "rot: n1 data/t-0/0.log")
+			s.Trace("n1", "corruption-repaired topic=t partition=0")
+			s.rot("corruption-repaired topic=t partition=" + choose(caused, "1", "0"))
+		},
+		"no-cause: quota of another client": func(s *script, caused bool) { s.throttle(t, choose(caused, "c1", "c2"), time.Second) },
+		"no-cause: quota that has ended": func(s *script, caused bool) {
+			s.throttle(t, "c1", choose(caused, UnmutedAfter-time.Second, UnmutedAfter+time.Second))
+		},
+		"no-cause: replaced leader that has acknowledged the preceding batch": func(s *script, caused bool) {
+			s.conn = s.Dial("c1", choose(caused, "n2:9092", "n1:9092"))
+			s.produceSequence(0, kafka.ErrNone, "")
+			s.other.image = s.changed(t, 2)
+			s.sample()
+			s.conn = s.Dial("c1", "n1:9092")
+			s.produceSequence(1, kafka.ErrNotLeaderOrFollower, "")
 		},
 		"no-cause: first sequence number without a wrap": func(s *script, caused bool) {
 			s.produceSequence(choose[int32](caused, math.MaxInt32, 5), kafka.ErrOutOfOrderSequenceNumber, "")

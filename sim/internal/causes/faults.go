@@ -3,6 +3,7 @@ package causes
 import (
 	"fmt"
 	"math"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,7 +33,7 @@ const (
 	down       effectKind = iota // from the end of a process, or the request to stop, until the next is ready
 	stalled                      // the process, a goroutine or a disk call waits
 	diskFailed                   // from a failed call until the node has recovered, or its process has ended
-	corrupted                    // a file, from then on
+	corrupted                    // a file, until its repair
 	storeFailed
 	linkDelayed // between the node and a client
 	linkBroken
@@ -75,8 +76,9 @@ func (c *checker) indexFaults() {
 		case l.Lane == "fault":
 			c.addHit(l)
 		case strings.HasPrefix(l.Text, "rot: "):
-			words := strings.Fields(l.Text)
-			c.addEffect(corrupted, effect{nodeOf(words[1]), words[2], l.At, forever})
+			e := rotOf(l)
+			e.to = c.repairedBy(e)
+			c.addEffect(corrupted, e)
 		case node == noNode:
 		case l.Text == "paused":
 			c.addEffect(stalled, effect{node, "", l.At, min(c.next("resumed", node, l.At), c.next("end", node, l.At))})
@@ -86,6 +88,39 @@ func (c *checker) indexFaults() {
 			c.addEffect(down, effect{node, "", l.At, c.readyAfter(node, c.next("start", node, l.At))})
 		}
 	}
+}
+
+// rotOf returns the effect of a line such as "rot: n1 data/t-0/0.log, byte 5".
+func rotOf(l line) effect {
+	words := strings.Fields(l.Text)
+	return effect{nodeOf(words[1]), words[2], l.At, forever}
+}
+
+// repairedBy returns the time at which corruption stops being a cause. That is after the replica's last
+// repair, or at its next corruption, whose effect then lasts for both.
+func (c *checker) repairedBy(rot effect) time.Duration {
+	replicaOf := func(e effect) string { return path.Base(path.Dir(e.target)) }
+	next := forever
+	for _, l := range c.events["rot:"] {
+		if e := rotOf(l); l.At > rot.from && e.node == rot.node && replicaOf(e) == replicaOf(rot) {
+			next = min(next, l.At)
+		}
+	}
+	name := replicaOf(rot)
+	dash := strings.LastIndexByte(name, '-')
+	attrs := fmt.Sprintf("topic=%s partition=%s ", name[:dash], name[dash+1:])
+	last := func(kind string) (at time.Duration) {
+		for _, l := range c.events[kind] {
+			if rot.from < l.At && l.At < next && nodeOf(l.Lane) == rot.node && strings.Contains(l.Text+" ", attrs) {
+				at = l.At
+			}
+		}
+		return at
+	}
+	if repaired := last("corruption-repaired"); repaired > last("corruption-found") {
+		return repaired + recovery
+	}
+	return min(next+recovery, forever)
 }
 
 func (c *checker) addSpan(s span) {
@@ -218,13 +253,13 @@ func exiting(f *failure) bool {
 	return nodeDiskFailed(f) && (end <= f.at+recovery || end <= f.at+2*recovery && nodeStalled(f))
 }
 
-// replicaCorrupted holds if a fault has changed a file of this node's replica.
+// replicaCorrupted holds if a fault has changed a file of this node's replica, and no repair had completed.
 func replicaCorrupted(f *failure) bool {
-	return f.found(corrupted, 0, func(e effect) bool { return e.node == f.node && f.hasFile(e) })
+	return f.found(corrupted, f.sent, func(e effect) bool { return e.node == f.node && f.hasFile(e) })
 }
 
 // partitionCorrupted is like replicaCorrupted for any replica. Followers cannot copy a corrupt batch.
-func partitionCorrupted(f *failure) bool { return f.found(corrupted, 0, f.hasFile) }
+func partitionCorrupted(f *failure) bool { return f.found(corrupted, f.sent, f.hasFile) }
 
 func (p part) hasFile(e effect) bool {
 	return strings.Contains(e.target, fmt.Sprintf("/%s-%d/", p.topic, p.index))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metarecord"
 )
 
 // This file has the causes that are in the metadata.
@@ -262,11 +263,20 @@ func underMinISR(f *failure) bool {
 	})(f)
 }
 
-// throttled holds if a quota has existed since the connection was opened.
+// UnmutedAfter is the time in which a broker notices the end of a quota. It then handles the requests that
+// have waited on a muted connection.
+const UnmutedAfter = 11 * time.Second
+
+// throttled holds if a quota for this client may still mute the connection.
 func throttled(f *failure) bool {
-	return f.saw(f.node, f.conn.Dialed-settle, f.at, func(m *metaimage.Image) bool {
-		for range m.Quotas() {
-			return true
+	otherClient := func(e metarecord.QuotaEntity) bool {
+		return e.EntityType == "client-id" && e.EntityName != nil && *e.EntityName != f.conn.Client
+	}
+	return f.saw(f.node, max(f.conn.Dialed, f.sent-UnmutedAfter)-settle, f.at, func(m *metaimage.Image) bool {
+		for quota := range m.Quotas() {
+			if !slices.ContainsFunc(quota.Entity, otherClient) {
+				return true
+			}
 		}
 		return false
 	})
