@@ -171,7 +171,7 @@ sim: bin/sim ## simulate a cluster, its clients and faults from a seed (SHRINK=1
 sim-ci: bin/sim ## 580 seeds spread over all scenarios, and the seeds of past bugs
 	@bin/sim ci $(SIM)
 
-sim-race: ## one seed of each scenario with the race detector (needs a C compiler)
+sim-race: ## one seed of each scenario without third-party libraries, with the race detector (needs a C compiler)
 	CGO_ENABLED=1 go test -race -timeout 40m -run '^TestSeeds$$' ./sim/scenario -args -seeds 1 -duration 5s
 
 sim-determinism: bin/sim ## check that seeds repeat exactly, on both engines
