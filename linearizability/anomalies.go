@@ -12,6 +12,7 @@ func checkAnomalies(r *run) {
 		a.collect()
 		a.sends()
 		a.polls()
+		a.fetches()
 		a.missing()
 	}
 	transactions(r)
@@ -156,10 +157,32 @@ func (a *anomalies) polls() {
 	}
 }
 
+// fetches checks that a fetch from a log with gaps omits no record below its next position. The checker
+// log-order finds the gaps in other logs.
+func (a *anomalies) fetches() {
+	for _, op := range a.p.reads {
+		if !a.p.topic.Sparse || op.Kind == history.KindPoll || op.Read.Position < 0 {
+			continue
+		}
+		at := op.Read.Position - 1
+		for _, record := range op.Read.Records {
+			a.step("int-", at, record.Offset, op, op)
+			at = record.Offset
+		}
+		if op.Read.Next > at+1 {
+			a.step("int-", at, op.Read.Next, op, op)
+		}
+	}
+}
+
 // step checks a consumer's step from one offset to the next offset that it received.
 func (a *anomalies) step(prefix string, from, to int64, before, op *history.Op) {
-	skipped := a.known(max(from+1, op.Read.LogStart), to)
-	for skipped >= 0 && (op.Read.Committed && a.ofTransaction(skipped) || a.compacted(a.p, a.appends[a.at[skipped].value], skipped, op.Return)) {
+	first := max(from+1, op.Read.LogStart)
+	if op.Kind == history.KindPoll || a.maybeCorrupt(a.p.key, 0, op.Return) {
+		first = max(first, a.p.final.start) // a consumer resets its position, and a repair drops deleted records
+	}
+	skipped := a.known(first, to)
+	for skipped >= 0 && (op.Read.Committed && a.maybeHidden(skipped) || a.compacted(a.p, a.appends[a.at[skipped].value], skipped, op.Return)) {
 		skipped = a.known(skipped+1, to)
 	}
 	if to > from && skipped < 0 {
@@ -182,17 +205,15 @@ func (a *anomalies) step(prefix string, from, to int64, before, op *history.Op) 
 	a.violation(prefix+"poll-skip", []*history.Op{before, op, by.op}, "%s: %s got offset %d after %d and skipped offset %d, which holds %x", a.p, op.Client, to, from, skipped, by.value)
 }
 
-// ofTransaction reports whether a transaction wrote the record at an offset. A read_committed
-// consumer may correctly skip such a record, which the transactions checker verifies.
-func (a *anomalies) ofTransaction(offset int64) bool {
+// maybeHidden reports whether a transaction wrote the record at an offset, and no read_committed read
+// has returned that record. The transactions checker verifies that it was aborted.
+func (a *anomalies) maybeHidden(offset int64) bool {
 	sent := a.appends[a.at[offset].value]
-	return sent != nil && sent.first.Produce.Txn != ""
+	return sent != nil && sent.first.Produce.Txn != "" && (!sent.visible || sent.repeats)
 }
 
-// known returns an offset in [from, to) that some client read and that is not deleted at the end,
-// or -1 if there is none.
+// known returns an offset in [from, to) that some client read, or -1 if there is none.
 func (a *anomalies) known(from, to int64) int64 {
-	from = max(from, a.p.final.start)
 	if i := searchInts(a.log, from); i < len(a.log) && a.log[i] < to {
 		return a.log[i]
 	}

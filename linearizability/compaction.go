@@ -10,7 +10,7 @@ import (
 // This requires that the record was old enough and that a newer record with its key may have
 // existed.
 func (r *run) compacted(p *partition, a *appended, offset, by int64) bool {
-	if !p.topic.Compacted || a == nil || a.sent.Key == "" {
+	if !p.topic.Compacted || a == nil || a.sent.Key == "" || a.first.Invoke > p.uncompactedAt {
 		return false
 	}
 	if r.maybeAborted(a) {
@@ -29,6 +29,21 @@ func (r *run) compacted(p *partition, a *appended, offset, by int64) bool {
 		}
 		return b.sent.Key == a.sent.Key && b.attempts > 0 && !r.aborted(b) && b.first.Invoke <= by && (b.offset < 0 || b.offset > offset)
 	})
+}
+
+// uncompactedAt returns the time from which no broker compacts a partition, or never. It considers
+// only a topic whose cleanup policy changes to delete and stays so.
+func (x *index) uncompactedAt(p *partition) int64 {
+	at := never
+	for _, op := range x.settings(p, "cleanup.policy") {
+		if op.Config.Value != "delete" {
+			return never
+		}
+		if op.OK() {
+			at = min(at, op.Return+lateMax)
+		}
+	}
+	return at
 }
 
 // tombstoneExpired reports whether a record is a tombstone whose delete horizon may have passed by
@@ -63,7 +78,7 @@ func (x *index) aborted(a *appended) bool {
 // maybeAborted reports whether a record belongs to a transaction that may have been aborted.
 // Compaction may remove such a record immediately.
 func (x *index) maybeAborted(a *appended) bool {
-	return a.first.Produce.Txn != "" && !x.mayCommit[a.first.Produce.Txn]
+	return a.first.Produce.Txn != "" && !x.mayCommit[a.first.Produce.Txn] && !a.visible
 }
 
 // revived checks that no older record of a key remains after the key's newest record, a tombstone,
@@ -72,16 +87,10 @@ func (c *logOrder) revived() {
 	if !c.p.topic.Compacted {
 		return
 	}
-	visible := map[uint64]bool{} // proves a commit whose response was lost
-	for _, op := range c.p.reads {
-		for i := 0; op.Read.Committed && i < len(op.Read.Records); i++ {
-			visible[op.Read.Records[i].Value] = true
-		}
-	}
 	newest := map[string]*history.Record{} // per key, in the final log
 	for i := range c.p.final.records {
 		r := &c.p.final.records[i]
-		if b := c.appends[r.Value]; b != nil && (visible[r.Value] || !c.maybeAborted(b)) {
+		if b := c.appends[r.Value]; b != nil && !c.maybeAborted(b) {
 			newest[r.Key] = r
 		}
 	}

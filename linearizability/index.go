@@ -4,12 +4,17 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/moldau/moldau/linearizability/history"
 )
 
 // never is a time later than all other times.
 const never = int64(1)<<62 - 1
+
+// lateMax is the time after which a request without a response has no effect, and after which an
+// acknowledged setting applies on all brokers.
+const lateMax = int64(20 * time.Second)
 
 // index organizes a history for the checkers. It is immutable after construction.
 type index struct {
@@ -39,8 +44,10 @@ type partition struct {
 	deletes   []*history.Op // with any outcome
 	appends   []*appended   // sorted by first invocation
 	deletedAt int64         // earliest time at which the topic may have been deleted, or never
-	final     finalLog
-	ends      logEnds
+	// uncompactedAt is the time after which new records are safe from compaction, or never.
+	uncompactedAt int64
+	final         finalLog
+	ends          logEnds
 }
 
 // appended is a record that clients tried to append, in one or more attempts.
@@ -54,6 +61,7 @@ type appended struct {
 	attempts int         // number of attempts that may have appended it
 	repeats  bool        // it may appear in the log more than once
 	position int         // index in its batch
+	visible  bool        // a read_committed read returned it, which proves a commit whose response was lost
 }
 
 // returned returns the time of the first acknowledgement, or never.
@@ -118,8 +126,32 @@ func newIndex(h *history.History) (*index, error) {
 	for _, p := range x.parts {
 		p.final = newFinalLog(p)
 		p.ends = x.logEnds(p)
+		p.uncompactedAt = x.uncompactedAt(p)
+		x.markVisible(p)
 	}
 	return x, nil
+}
+
+// markVisible marks the records of a partition that read_committed reads have returned.
+func (x *index) markVisible(p *partition) {
+	for _, op := range p.reads {
+		for _, record := range op.Read.Records {
+			if a := x.appends[record.Value]; a != nil && op.Read.Committed {
+				a.visible = true
+			}
+		}
+	}
+}
+
+// settings returns the changes to a topic config that may have taken effect.
+func (x *index) settings(p *partition, name string) (ops []*history.Op) {
+	resource := "topic/" + p.key.Topic
+	for _, op := range x.alters {
+		if op.Config.Name == name && op.Config.Resource == resource {
+			ops = append(ops, op)
+		}
+	}
+	return ops
 }
 
 func (x *index) countNodes() int {

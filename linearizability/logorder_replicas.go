@@ -79,7 +79,8 @@ func (c *logOrder) checkComplete(node int32, scans []*history.Op) {
 	for i := range f.records {
 		a := c.appends[f.records[i].Value]
 		begun = begun || has[i]
-		if has[i] || a == nil || !begun && (retention.deleted(f.records[i].Offset, c.h.End) || retention.expired(locatedRecord{f.records[i].Offset, a}, c.h.End, math.MaxInt64)) {
+		s := locatedRecord{f.records[i].Offset, a}
+		if has[i] || a == nil || !begun && (retention.deleted(s, c.h.End) || retention.expired(s, c.h.End, math.MaxInt64)) {
 			continue
 		}
 		if missing++; missing == 1 {

@@ -75,9 +75,6 @@ func (x *index) locatedRecords(p *partition) []locatedRecord {
 	return all
 }
 
-// markerBytes is the size of a transaction marker.
-const markerBytes = 78
-
 // justified checks each record at the time when a log start offset was first seen above it. By
 // then, a client must have requested its deletion, or the time or size limit must have been
 // reached.
@@ -85,25 +82,19 @@ func (c *retention) justified() {
 	ops := c.p.all()
 	slices.SortStableFunc(ops, func(a, b *history.Op) int { return cmp.Compare(a.Return, b.Return) })
 	locatedRecords := c.locatedRecords(c.p)
-	next, sent, goneBytes, produced := 0, int64(0), int64(0), 0
+	next, produced, size := 0, 0, newLogSize(c.p.topic)
 	for _, op := range ops {
 		start := logStart(op)
-		for produced < len(c.p.produces) && c.p.produces[produced].Invoke <= op.Return {
-			if c.p.produces[produced].Outcome != history.OutcomeFailed {
-				sent += c.p.produces[produced].Produce.Bytes + c.p.topic.OverheadBytes
-			}
-			if c.p.produces[produced].Produce.Txn != "" { // even a rejected batch can be followed by a marker
-				sent += markerBytes
-			}
-			produced++
+		for ; produced < len(c.p.produces) && c.p.produces[produced].Invoke <= op.Return; produced++ {
+			size.send(c.p.produces[produced], c.appends)
 		}
 		reported := false
 		for ; next < len(locatedRecords) && locatedRecords[next].offset < start; next++ {
 			s := locatedRecords[next]
 			if s.a.first.Invoke <= op.Return { // otherwise it reuses the offset after an unclean election
-				goneBytes += bytesOf(s.a)
+				size.remove(s.a)
 			}
-			if !reported && !c.mayBeGone(s, op, sent-goneBytes) {
+			if !reported && !c.mayBeGone(s, op, size.bytes) {
 				c.violation("deleted-early", []*history.Op{op, s.a.first}, "%s offset %d: value %x was deleted (log start %d) without a request, before reaching the retention time of %d ms or the retention size of %d bytes",
 					c.p, s.offset, s.a.sent.Value, start, c.leastMs(op.Return), c.leastBytes(op.Return))
 				reported = true
@@ -112,40 +103,46 @@ func (c *retention) justified() {
 	}
 }
 
-func bytesOf(a *appended) int64 {
-	return a.first.Produce.Bytes / int64(len(a.first.Produce.Records))
-}
-
 // mayBeGone reports whether a record may have been deleted by the time an operation returned. left
 // is an upper bound on the size in bytes of the records after it.
 func (c *retention) mayBeGone(s locatedRecord, op *history.Op, left int64) bool {
 	if s.a.returned() > op.Invoke && c.excused(c.p, c.p.committed(), op.Invoke, s.a.returned()) {
 		return true // an unclean election has lowered the log start offset before the record was appended
 	}
-	return c.deleted(s.offset, op.Return) || c.untiered(s, op.Return) || c.expired(s, op.Return, left) || c.compacted(c.p, s.a, s.offset, op.Return) || c.excused(c.p, c.p.committed(), s.a.first.Invoke, op.Return) ||
+	return c.deleted(s, op.Return) || c.untiered(s, op.Return) || c.expired(s, op.Return, left) || c.compacted(c.p, s.a, s.offset, op.Return) || c.excused(c.p, c.p.committed(), s.a.first.Invoke, op.Return) ||
 		s.a.ack != nil && c.excused(c.p, Expect(c.p.topic.Durability, s.a.acks), s.a.first.Invoke, op.Return)
 }
 
-// deleted reports whether a client had requested the deletion of the record at an offset by the
-// given time, and the request was not rejected.
-func (c *retention) deleted(offset, by int64) bool {
+// deleted reports whether a client had requested the deletion of a record by the given time, and
+// the request was not rejected.
+func (c *retention) deleted(s locatedRecord, by int64) bool {
 	return slices.ContainsFunc(c.p.deletes, func(d *history.Op) bool {
 		switch {
 		case d.Outcome == history.OutcomeFailed || d.Invoke > by:
 			return false
 		case d.Delete.Before != history.Latest:
-			return d.Delete.Before > offset
+			return d.Delete.Before > s.offset
+		case d.OK():
+			return d.Delete.LowWatermark > s.offset
 		}
-		return !d.OK() || d.Delete.LowWatermark > offset
+		return mayPrecede(s.a, d)
 	})
 }
 
 // untiered reports whether a client had turned off tiered storage by the given time, which deletes the
 // records that are only in the object store. The record must have been sent before that change.
 func (c *retention) untiered(s locatedRecord, by int64) bool {
-	return slices.ContainsFunc(c.settings("remote.storage.enable"), func(op *history.Op) bool {
-		return op.Config.Value == "false" && op.Invoke <= by && (!op.OK() || s.a.first.Invoke <= op.Return)
+	return slices.ContainsFunc(c.settings(c.p, "remote.storage.enable"), func(op *history.Op) bool {
+		return op.Config.Value == "false" && op.Invoke <= by && mayPrecede(s.a, op)
 	})
+}
+
+// mayPrecede reports whether a record may have been appended before a request took effect.
+func mayPrecede(a *appended, op *history.Op) bool {
+	if op.OK() {
+		return a.first.Invoke <= op.Return
+	}
+	return a.first.Invoke-lateMax <= op.Return
 }
 
 // expired reports whether the record may have reached the retention time, or the log the retention
@@ -176,7 +173,7 @@ const compressionRatioMax = 10
 // recompressed reports whether the topic may have had its own compression codec by the given time.
 // Its log may then be larger than the bytes that were sent.
 func (c *retention) recompressed(by int64) bool {
-	return slices.ContainsFunc(c.settings("compression.type"), func(op *history.Op) bool { return op.Invoke <= by && !op.Config.Unset && op.Config.Value != "producer" })
+	return slices.ContainsFunc(c.settings(c.p, "compression.type"), func(op *history.Op) bool { return op.Invoke <= by && !op.Config.Unset && op.Config.Value != "producer" })
 }
 
 func (c *retention) leastMs(by int64) int64 {
@@ -192,7 +189,7 @@ func (c *retention) leastBytes(by int64) int64 {
 // removed.
 func (c *retention) least(name string, first, unset, by int64) int64 {
 	least := first
-	for _, op := range c.settings(name) {
+	for _, op := range c.settings(c.p, name) {
 		value := unset
 		if !op.Config.Unset {
 			var err error
@@ -205,17 +202,6 @@ func (c *retention) least(name string, first, unset, by int64) int64 {
 		}
 	}
 	return least
-}
-
-// settings returns the changes to a topic config that may have taken effect.
-func (c *retention) settings(name string) (ops []*history.Op) {
-	resource := "topic/" + c.p.key.Topic
-	for _, op := range c.alters {
-		if op.Config.Name == name && op.Config.Resource == resource {
-			ops = append(ops, op)
-		}
-	}
-	return ops
 }
 
 // regress checks that an acknowledged DeleteRecords deleted the requested records. Afterward no

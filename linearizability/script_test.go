@@ -103,7 +103,7 @@ func (s *script) topic(fields []string) {
 	s.h.Topics = append(s.h.Topics, history.Topic{
 		ID: "id-" + fields[1], Name: cmp.Or(a.str("name"), fields[1]), Durability: history.Durability(fields[2]), Partitions: int32(a.num("parts", 2)),
 		RetentionMs: a.num("retms", -1), RetentionBytes: a.num("retbytes", -1), AppendTime: a.has("appendtime"), Sparse: a.has("sparse") || a.has("compacted"),
-		Compacted: a.has("compacted"), LagMs: a.num("lag", 0), TombstonesMs: a.num("tombs", 0),
+		Compacted: a.has("compacted"), LagMs: a.num("lag", 0), TombstonesMs: a.num("tombs", 0), OverheadBytes: a.num("overhead", 0),
 	})
 }
 

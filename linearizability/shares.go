@@ -88,12 +88,25 @@ func (r *run) appendedElsewhere(a *appended) bool {
 func (r *run) shareRedelivery(key shareKey, life *shareLife) {
 	for _, a := range life.acks {
 		for _, f := range life.fetches {
-			if a.op.OK() && a.Ack.Completes() && f.Offset == a.Offset && f.op.Invoke > a.op.Return {
+			if a.op.OK() && a.Ack.Completes() && f.Offset == a.Offset && f.op.Invoke > a.op.Return && !r.broughtBack(key, a, f) {
 				r.violation("share-redelivered", []*history.Op{a.op, f.op}, "group %s received offset %d of %s after its acknowledgement was confirmed", key.group, f.Offset, key.part)
 				return
 			}
 		}
 	}
+}
+
+// broughtBack reports whether an unclean election may have removed an acknowledged record, and another
+// one has restored it before a fetch. The first leader has removed the record's state with the record.
+func (r *run) broughtBack(key shareKey, ack, fetch shareStep) bool {
+	p, record := key.part, r.appends[key.value]
+	if record == nil || !r.excused(p, p.committed(), ack.op.Invoke, fetch.op.Return) {
+		return false
+	}
+	return slices.ContainsFunc(r.events, func(e *history.Event) bool {
+		leads := e.Kind == history.EventLeads && e.Lead.Topic == p.topic.Name && e.Partition == p.key.Partition
+		return leads && record.first.Invoke < e.At && e.At < fetch.op.Return && e.Lead.End <= ack.Offset
+	}) || slices.ContainsFunc(p.appends, func(other *appended) bool { return other != record && other.offset == ack.Offset })
 }
 
 // shareHolders checks that locks are exclusive. A successful acknowledgement proves that the member
