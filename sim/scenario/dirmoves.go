@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -83,6 +84,8 @@ type dirMover struct {
 	pauseMax time.Duration // between two moves
 	// failingDisk is Plan.failingDisk. That node keeps the old copies of replicas that it has created again (ADR 0018).
 	failingDisk *int32
+	// unassigned is surveyor.unassigned. A node keeps both copies of an interrupted move if it has lost the replica while it was down.
+	unassigned *sync.Map
 }
 
 // newDirMover gives the nodes three log directories, and sometimes a throttle.
@@ -97,7 +100,7 @@ func newDirMover(d *Draw, nodes []world.NodeConfig) *dirMover {
 
 // run moves one replica after another. A request may replace or cancel an earlier move.
 func (m *dirMover) run(s *Stage) {
-	m.nodes = s.World.Nodes()
+	m.nodes, m.unassigned = s.World.Nodes(), s.unassigned
 	operator := workload.NewOperator(s.Env("dirs"), operatorWait)
 	defer operator.Close()
 	for s.next(s.between(0, m.pauseMax)) {
@@ -203,7 +206,7 @@ func (m *dirMover) violations() []history.Leftover {
 		seen := map[partitionKey]bool{}
 		for _, dir := range n.LogDirs() {
 			for _, f := range partitionsIn(n, dir) {
-				if seen[f] {
+				if _, stray := m.unassigned.Load(replicaKey{n.ID, f}); seen[f] && !stray {
 					twice++
 				}
 				seen[f] = true

@@ -63,6 +63,7 @@ func disruptProxies(s *Stage) {
 	s.World.Trace("u1", fmt.Sprintf("%d records acknowledged, %d read at the end", len(user.acknowledged), user.read))
 	s.Leave(history.Leftover{What: "records that a proxy acknowledged and that are not at their offsets", Count: user.lost})
 	s.Leave(history.Leftover{What: "records that a proxy wrote twice", Count: user.twice})
+	s.Leave(history.Leftover{What: "final reads through a proxy that did not finish", Count: user.unfinished})
 }
 
 // runProxy runs a proxy. Its delivery timeout is short, so that it abandons batches whose outcome is unknown.
@@ -90,7 +91,7 @@ type proxyUser struct {
 	mu           sync.Mutex
 	acknowledged map[int64]int64 // offset by value
 
-	read, lost, twice int64
+	read, lost, twice, unfinished int64
 }
 
 func (u *proxyUser) run(ctx context.Context, on world.Seams) error {
@@ -112,7 +113,11 @@ func (u *proxyUser) run(ctx context.Context, on world.Seams) error {
 	writers.Wait()
 	ctx, cancel := timeout.Context(on.Life, on.Clock, time.Minute)
 	defer cancel()
-	for attempt := 0; !u.verify(ctx, attempt) && on.Clock.Sleep(time.Second, ctx.Done()); attempt++ {
+	for attempt := 0; !u.verify(ctx, attempt); attempt++ {
+		if !on.Clock.Sleep(time.Second, ctx.Done()) {
+			u.unfinished++
+			break
+		}
 		on.Trace("cannot read the topic yet")
 	}
 	return nil

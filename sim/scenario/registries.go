@@ -80,6 +80,7 @@ func disruptRegistries(s *Stage) {
 	s.Leave(history.Leftover{What: "ids that named two schemas", Count: user.twice})
 	s.Leave(history.Leftover{What: "schemas that were acknowledged and are lost", Count: user.lost})
 	s.Leave(history.Leftover{What: "subjects that do not reflect their last acknowledged change", Count: user.deleter.wrong})
+	s.Leave(history.Leftover{What: "final reads of a registry that did not finish", Count: user.unfinished})
 }
 
 // runRegistry runs the registry as the binary does, with simulated I/O.
@@ -110,6 +111,7 @@ type registrar struct {
 	mu                 sync.Mutex
 	texts              map[int32]string // schema by ID
 	twice, lost, found int64
+	unfinished         int64 // final reads without a response
 }
 
 // Client timeouts. A client with the short timeout never sees the response that a registry sends
@@ -194,6 +196,7 @@ func (r *registrar) last(on world.Seams) {
 			on.Trace(fmt.Sprintf("id %d is lost", id))
 			r.lost++
 		default: // no registry responds
+			r.unfinished++
 			return
 		}
 	}

@@ -83,6 +83,7 @@ func (d *deleter) last(on world.Seams) {
 				got, responded = d.shown(on, url, v.subject)
 			}
 			if !responded {
+				d.unfinished++
 				break
 			}
 			if got != v.want {

@@ -129,7 +129,7 @@ func (r *run) work() error {
 func (r *run) stage(injector *fault.Injector, stop <-chan struct{}) *Stage {
 	s := &Stage{
 		World: r.world, Topics: r.topics, Clients: r.hosts, Stop: stop, Injector: injector, crashesOne: r.plan.crashesOne,
-		failingDisk: r.plan.failingDisk,
+		failingDisk: r.plan.failingDisk, unassigned: &r.surveyor.unassigned,
 		DurableEnds: r.recordDurableEnds, image: r.newestImage, rotted: r.rotted, schedule: r.schedule,
 		engine: func(seed uint64, episodes int) { r.exerciseEngine(seed, episodes, stop) },
 		Leave:  func(l history.Leftover) { r.leftovers = append(r.leftovers, l) },

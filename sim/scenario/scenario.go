@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/moldau/moldau/broker/metaimage"
@@ -160,6 +161,7 @@ type Stage struct {
 	forcedAbort func(producer int64, epoch int16) // see truth.Ledger.ForcedAbort
 	schedule    *replay.Schedule
 	track       *replay.Track // the source of Rand
+	unassigned  *sync.Map     // see surveyor.unassigned
 }
 
 // All returns all scenarios in a fixed order.

@@ -22,15 +22,16 @@ import (
 
 // surveyor describes the cluster to the model of due work. One survey runs at a time.
 type surveyor struct {
-	r        *run
-	overdue  bool             // a task has missed its deadline
-	required map[string]int64 // the number of tasks, by the name of their mark
-	segments map[string]scannedSegment
-	reader   records.Reader
-	keys     *secrets.Checker                   // nil without encryption
-	highest  atomic.Pointer[map[string]float64] // see watchTimers
-	strays   sync.Map                           // by stray
-	retries  sync.Map                           // the pause after a failed cleaning, by replicaKey
+	r          *run
+	overdue    bool             // a task has missed its deadline
+	required   map[string]int64 // the number of tasks, by the name of their mark
+	segments   map[string]scannedSegment
+	reader     records.Reader
+	keys       *secrets.Checker                   // nil without encryption
+	highest    atomic.Pointer[map[string]float64] // see watchTimers
+	strays     sync.Map                           // by stray
+	unassigned sync.Map                           // by replicaKey: the strays of nodes with several log directories that were no longer replicas
+	retries    sync.Map                           // the pause after a failed cleaning, by replicaKey
 
 	// The state of the current survey.
 	img    *metaimage.Image

@@ -32,7 +32,14 @@ type stray struct {
 }
 
 func (s *surveyor) noteStray(n *world.Node, e shard.StrayReplica) {
-	s.strays.Store(stray{n.ID, kafka.TopicPartition{Topic: e.TopicID, Partition: e.Partition}}, true)
+	id := kafka.TopicPartition{Topic: e.TopicID, Partition: e.Partition}
+	s.strays.Store(stray{n.ID, id}, true)
+	if len(n.LogDirs()) == 1 {
+		return
+	}
+	if img := s.r.newestImage(); img.Offset() > 0 && (img.Partition(id) == nil || !img.Partition(id).HasReplica(n.ID)) {
+		s.unassigned.Store(replicaKey{n.ID, partitionKey{e.Topic, e.Partition}}, true)
+	}
 }
 
 // directories adds the deletions of a node's partition directories.

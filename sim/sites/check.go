@@ -106,7 +106,9 @@ func (s *site) records(ctx context.Context, ref mirroring.Ref, from, to int64, c
 }
 
 func equal(a, b *kgo.Record) bool {
-	return a != nil && b != nil && bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) && a.Timestamp.UnixMilli() == b.Timestamp.UnixMilli()
+	sameHeader := func(a, b kgo.RecordHeader) bool { return a.Key == b.Key && bytes.Equal(a.Value, b.Value) }
+	return a != nil && b != nil && bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) &&
+		a.Timestamp.UnixMilli() == b.Timestamp.UnixMilli() && slices.EqualFunc(a.Headers, b.Headers, sameHeader)
 }
 
 func sorted[K int64 | string, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
@@ -164,6 +166,16 @@ func (c *contents) checkPrefix(source *contents, ends map[string]int64, whole bo
 			case shown && !wanted && offset < from.stable, whole && wanted && !shown:
 				return fmt.Errorf("the record at offset %d of %s is visible in only one site (in the target: %t)", offset, name, shown)
 			}
+		}
+	}
+	return nil
+}
+
+// checkStarts returns an error if a target that is not compacted has deleted records that its source still has.
+func (c *contents) checkStarts(source *contents) error {
+	for _, name := range sorted(c.logs) {
+		if to, from := c.logs[name], source.logs[name]; !to.compacted && to.start > from.start {
+			return fmt.Errorf("%s starts at offset %d, but its source starts at %d", name, to.start, from.start)
 		}
 	}
 	return nil
