@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -128,20 +129,24 @@ func (r *run) afterPowerLoss(n *world.Node) (ends map[kafka.TopicPartition]int64
 	disk := n.Disk.Peek().CrashClone(rand.New(nothingSurvives{}))
 	disk.SetCapacity(math.MaxInt64) // the disk may be full
 	ends = map[kafka.TopicPartition]int64{}
+	settled := map[kafka.TopicPartition]int64{}
 	for _, path := range n.LogDirs() {
 		dir, err := logdir.Open(r.recoveryOf(disk, path))
 		if err != nil {
 			return nil, fmt.Errorf("recover what %s would have after a power loss: %w", n.Host, err)
 		}
 		for _, log := range dir.Recovered() {
-			if _, known := ends[log.ID]; !known || !slices.Contains(dir.Arrivals(), log.ID) { // the copy of a move counts only if it is committed
+			if slices.Contains(dir.Arrivals(), log.ID) {
 				ends[log.ID] = log.State.End
+			} else {
+				settled[log.ID] = max(settled[log.ID], log.State.End) // a stray copy is outdated
 			}
 		}
 		if err := dir.Close(false, 0); err != nil {
 			return nil, err
 		}
 	}
+	maps.Copy(ends, settled) // the copy of a move counts only if it is committed
 	return ends, nil
 }
 

@@ -34,7 +34,7 @@ type stray struct {
 func (s *surveyor) noteStray(n *world.Node, e shard.StrayReplica) {
 	id := kafka.TopicPartition{Topic: e.TopicID, Partition: e.Partition}
 	s.strays.Store(stray{n.ID, id}, true)
-	if len(n.LogDirs()) == 1 {
+	if len(n.LogDirs()) < 2 {
 		return
 	}
 	if img := s.r.newestImage(); img.Offset() > 0 && (img.Partition(id) == nil || !img.Partition(id).HasReplica(n.ID)) {
