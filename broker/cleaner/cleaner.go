@@ -87,8 +87,10 @@ type logState struct {
 	// repairs is the log's count of repairs. A repair may remove the cause of a failure.
 	repairs int64
 	// again is when to retry after a failure, or 0 if the log is corrupt.
-	again  clock.Mono
-	active activeScan // see earlyroll.go
+	again clock.Mono
+	// reportedPause is the pause in the latest CleaningWaits event. Only a longer pause is reported again.
+	reportedPause time.Duration
+	active        activeScan // see earlyroll.go
 	// tail is the base offset of a segment that was rolled because most of it was dead, or -1.
 	tail int64
 	// whole is set if that segment cannot be cleaned on its own.
@@ -387,8 +389,10 @@ func (w *worker) clean(x *candidate, now int64) {
 		return // the next round considers the log again
 	case errors.Is(err, vfs.ErrNoSpace), errors.Is(err, seal.ErrKey):
 		mark.Hit("cleaner.no-space")
-		if x.state.retryLater(err, ended, took, w.backoff) {
-			c.cfg.Events.Emit(CleaningWaits{Topic: topic, Partition: partition, Err: err, RetryIn: x.state.again.Sub(ended)})
+		first := x.state.retryLater(err, ended, took, w.backoff)
+		if pause := x.state.again.Sub(ended); first || pause > x.state.reportedPause {
+			x.state.reportedPause = pause
+			c.cfg.Events.Emit(CleaningWaits{Topic: topic, Partition: partition, Err: err, RetryIn: pause})
 		}
 		return
 	case isCorrupt(err):

@@ -150,6 +150,19 @@ func TestFullDiskIsRetried(t *testing.T) {
 	}
 }
 
+// The reported pause must cover every later one, because an operator waits for it.
+func TestLongerPauseIsReported(t *testing.T) {
+	s := newHarness(t, 1)
+	j := s.journal()
+	s.logs[0].segment("aaab")
+	for _, took := range []time.Duration{2 * time.Second, 4 * time.Second, 3 * time.Second} {
+		s.failWrites(vfs.ErrNoSpace, took)
+		s.round()
+		s.clk.Advance(time.Minute)
+	}
+	j.want("log-cleaning-waits t0", "log-cleaning-waits t0")
+}
+
 // A log is not corrupt because one call of its disk has failed.
 func TestDiskErrorIsRetried(t *testing.T) {
 	s := newHarness(t, 1)

@@ -59,7 +59,7 @@ func retentionEvents() []Event {
 		{
 			Name:    "log-cleaning-waits",
 			Level:   "WARN",
-			Meaning: "A log cannot be compacted because the disk is too full or an encryption key is missing. The log cleaner retries after `retry-ms`, which is at least ten times the duration of the failed attempt.",
+			Meaning: "A log cannot be compacted because the disk is too full or an encryption key is missing. The log cleaner retries after `retry-ms`, which is at least ten times the duration of the failed attempt. The event repeats only if that pause grows.",
 			Attrs:   []Attr{{Key: "topic"}, {Key: "partition"}, {Key: "retry-ms"}, {Key: "error"}},
 			Action:  "Free space in the log directory, or run `moldau keys status`.",
 		},
