@@ -113,6 +113,7 @@ type restorer struct{ changes []workload.Change }
 // Run implements workload.Actor.
 func (r *restorer) Run(env *workload.Env) {
 	<-env.Calm
+	env.Stop = make(chan struct{}) // the other clients can stop first, which would cancel each connection attempt
 	r.undo(env)
 }
 
