@@ -197,19 +197,30 @@ func (r *run) shareLosses(group string, limit int16, lives map[shareKey]*shareLi
 const shareBusyNs = 1e9
 
 // shareBacklog returns the first offset that a busy group had no time to complete, or math.MaxInt64.
-// Members that fetch one record at a time can be slower than the producers.
+// Members can be slower than the producers if they fetch one record at a time, or receive new records in
+// each second.
 func (r *run) shareBacklog(group string, p *partition, end int64) int64 {
-	backlog := int64(math.MaxInt64)
+	single, last := int64(math.MaxInt64), int64(math.MaxInt64)
+	var busy [shareDrainNs / shareBusyNs]bool // by second before the end
 	for _, op := range r.ops {
-		if op.Kind != history.KindShareFetch || !op.OK() || op.Return < end-shareBusyNs || op.Share.Group != group ||
-			op.Topic != p.key.Topic || op.Partition != p.key.Partition {
+		if op.Kind != history.KindShareFetch || !op.OK() || op.Return <= end-shareDrainNs || op.Share.Group != group ||
+			op.Topic != p.key.Topic || op.Partition != p.key.Partition || len(op.Share.Records) == 0 || op.Share.Records[0].Count > 1 {
 			continue
 		}
-		if len(op.Share.Records) == 1 && op.Share.Records[0].Count == 1 {
-			backlog = min(backlog, op.Share.Records[0].Offset)
+		second, first := max(end-op.Return, 0)/shareBusyNs, op.Share.Records[0].Offset
+		busy[second] = true
+		if second > 0 {
+			continue
+		}
+		last = min(last, first)
+		if len(op.Share.Records) == 1 {
+			single = min(single, first)
 		}
 	}
-	return backlog
+	if slices.Contains(busy[:], false) {
+		return single
+	}
+	return last
 }
 
 // keptEverywhere reports whether the final reads and the final scans of all replicas have a record. Replicas
