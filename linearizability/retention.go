@@ -88,6 +88,9 @@ func (c *retention) justified() {
 		for ; produced < len(c.p.produces) && c.p.produces[produced].Invoke <= op.Return; produced++ {
 			size.send(c.p.produces[produced], c.appends)
 		}
+		if c.becameTiered(c.p) && c.staleLeader(c.p, op.Node, op.Return) {
+			continue // a follower reports its local start until it has received the first root
+		}
 		reported := false
 		for ; next < len(locatedRecords) && locatedRecords[next].offset < start; next++ {
 			s := locatedRecords[next]

@@ -57,6 +57,24 @@ func TestFetchBelowLocalStart(t *testing.T) {
 	}
 }
 
+// A follower can adopt its leader's local start before it learns that the topic is tiered. A consumer that may
+// take it for the leader must not reset its position.
+func TestFollowerSendsAConsumerBelowItsStartToTheLeader(t *testing.T) {
+	for _, c := range []struct {
+		leader, epoch int32
+		want          kafka.ErrorCode
+	}{
+		{2, NoEpoch, kafka.ErrNotLeaderOrFollower},
+		{2, 5, kafka.ErrOffsetOutOfRange},
+		{1, NoEpoch, kafka.ErrOffsetOutOfRange},
+	} {
+		r, _ := tieredReplica(c.leader, nil)
+		if a := r.Fetch(Fetch{Offset: 5, CurrentLeaderEpoch: c.epoch, LastFetchedEpoch: NoEpoch}); a.Code != c.want {
+			t.Errorf("%+v: got %s", c, a.Code.Name())
+		}
+	}
+}
+
 // TestConsumersWaitForRebuild has roots from before a recovery of the quorum, which end below the local start.
 func TestConsumersWaitForRebuild(t *testing.T) {
 	partial := rootTo(7, 3)
