@@ -153,7 +153,13 @@ func (f *fetcher) sessionFetch(l *link, cursors []*cursor, o fetchLimits, s *ses
 		after, _ = f.fetch(l, cursors, shadowing, nil)
 	}
 	s.op.Session.Since, s.op.Session.Until = since, f.env.Recorder.Now()
-	s.op.Session.Limited = slices.ContainsFunc(s.parts, s.limited)
+	parts := s.parts
+	if len(parts) == 0 { // the broker has created no session
+		for _, at := range cursors {
+			parts = append(parts, sessionPart{cursor: at, position: at.position})
+		}
+	}
+	s.op.Session.Limited = slices.ContainsFunc(parts, s.limited)
 	s.close(results, before, after)
 	return results
 }
