@@ -28,7 +28,7 @@ func TestComesBackBelowTheLogStart(t *testing.T) {
 	tr.awaitISR()
 	tr.append(c, 0, "c")
 	for _, offset := range []int64{0, 3} {
-		if a := tr.client(2).fetch(trioTopic, 0, offset); kafka.ErrorCode(a.ErrorCode) != kafka.ErrOffsetOutOfRange || a.LogStartOffset != 4 {
+		if a := tr.client(2).fetchNow(offset, tr.partition(0).LeaderEpoch); kafka.ErrorCode(a.ErrorCode) != kafka.ErrOffsetOutOfRange || a.LogStartOffset != 4 {
 			t.Errorf("offset %d: %s, the log starts at %d", offset, kafka.ErrorCode(a.ErrorCode), a.LogStartOffset)
 		}
 	}
