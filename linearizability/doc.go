@@ -42,9 +42,10 @@
 // even though another node may have kept the record.
 //
 // The check is stricter if the history records elections (Header.Elections). A power loss alone
-// then excuses only acks 1 on the leader. Other records need an unclean election. Corruption of a partition
-// excuses all later losses, because it may be detected late. Records with the same leader epoch and
-// offset must be equal, regardless of faults.
+// then excuses only acks 1 on the leader. Other records need an unclean election. They must still be
+// in the final log if every later leader had them. Corruption of a partition excuses all later losses,
+// because it may be detected late. Records with the same leader epoch and offset must be equal,
+// regardless of faults.
 //
 // # log-order
 //

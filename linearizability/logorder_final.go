@@ -92,7 +92,7 @@ func (c *logOrder) lost() {
 		if c.compacted(c.p, a, a.offset, c.h.End) && c.newer(a, a.offset) {
 			continue
 		}
-		if !c.ackedByStaleLeader(c.p, a.ack) && !c.excused(c.p, Expect(c.p.topic.Durability, a.acks), a.first.Invoke, c.h.End) {
+		if !c.ackedByStaleLeader(c.p, a.ack) && !c.mayBeLost(Expect(c.p.topic.Durability, a.acks), a.first.Invoke, a.ack, a.offset) {
 			c.violation("lost", []*history.Op{a.ack}, "%s offset %d: value %x was acknowledged with acks %d but is missing; the log is %d..%d", c.p, a.offset, a.sent.Value, a.acks, f.start, f.end)
 		}
 	}
@@ -102,7 +102,7 @@ func (c *logOrder) lost() {
 			continue
 		}
 		a := c.appends[s.value]
-		if a == nil || c.excused(c.p, c.p.committed(), a.first.Invoke, c.h.End) || c.compacted(c.p, a, s.offset, c.h.End) && c.newer(a, s.offset) {
+		if a == nil || c.mayBeLost(c.p.committed(), a.first.Invoke, s.op, s.offset) || c.compacted(c.p, a, s.offset, c.h.End) && c.newer(a, s.offset) {
 			continue
 		}
 		c.violation("read-then-lost", []*history.Op{s.op, by, a.first}, "%s offset %d: value %x was read but is missing; the log is %d..%d", c.p, s.offset, s.value, f.start, f.end)
