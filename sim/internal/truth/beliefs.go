@@ -147,17 +147,17 @@ func (p *partition) hasReached(node int32, leader *probe.State, log prefix, proc
 	})
 }
 
-// checkElection checks that a new leader has the records that earlier leaders committed.
+// checkElection checks that a new leader has the records that were committed since the latest unclean election.
 func (r *replica) checkElection() {
 	p, s := r.p, &r.state
 	p.ledger.checks["elections"]++
 	worst := int32(-1)
 	for epoch, c := range p.commits { //det:ok finds a maximum
-		if epoch < s.LeaderEpoch && !(prefix{r.tip, s.Next}).covers(c) {
+		if epoch >= p.unclean && epoch < s.LeaderEpoch && !(prefix{r.tip, s.Next}).covers(c) {
 			worst = max(worst, epoch)
 		}
 	}
-	if worst >= 0 && !p.mayHaveLost() {
+	if worst >= 0 && !p.mayHaveLostSinceElection() {
 		p.violation("elected-without-log", "n%d leads epoch %d with a log that ends at offset %d of epoch %d, but epoch %d committed other records up to %d",
 			r.Node, s.LeaderEpoch, s.Next, s.LastEpoch, worst, p.commits[worst].end)
 	}

@@ -174,7 +174,12 @@ func independentOfFiles(anomaly string) bool {
 
 // mayHaveLost reports whether records that were committed may be missing.
 func (p *partition) mayHaveLost() bool {
-	return p.unclean >= 0 || p.mirrored || p.ledger.corrupt[p.name] || p.ledger.cfg.MayHaveLost(p.Partition, p.synced)
+	return p.unclean >= 0 || p.mayHaveLostSinceElection()
+}
+
+// mayHaveLostSinceElection is mayHaveLost for the records committed since the latest unclean election.
+func (p *partition) mayHaveLostSinceElection() bool {
+	return p.mirrored || p.ledger.corrupt[p.name] || p.ledger.cfg.MayHaveLost(p.Partition, p.synced)
 }
 
 // isCommitted reports whether a batch is below the high watermark of some leader.

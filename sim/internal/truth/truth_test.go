@@ -87,6 +87,18 @@ func TestAnomalies(t *testing.T) {
 			leader.commit()
 			follower.enter(1, true)
 		}},
+		{"", func(_ *testing.T, leader, follower *node) {
+			leader.state.ISR = []int32{1}
+			leader.commit()
+			follower.state.Recovering = true
+			follower.enter(1, true)
+		}},
+		{"elected-without-log", func(_ *testing.T, leader, follower *node) {
+			leader.state.ISR, leader.state.Recovering = []int32{1}, true
+			leader.enter(1, true)
+			leader.commit()
+			follower.enter(2, true)
+		}},
 		{"producer-state", func(_ *testing.T, leader, _ *node) {
 			leader.producers = nil
 			leader.enter(1, false)
