@@ -27,6 +27,8 @@ type index struct {
 	events  []*history.Event     // sorted by time
 	alters  []*history.Op        // config changes that may have taken effect, by invocation time
 
+	restarts []*history.Event // sorted by time
+
 	transactional bool            // the history contains transactions
 	mayCommit     map[string]bool // transactions that may have committed; true if the commit was acknowledged
 	nodes         int             // number of nodes to which clients are known to have sent requests
@@ -95,6 +97,7 @@ func newIndex(h *history.History) (*index, error) {
 		x.events = append(x.events, &h.Events[i])
 	}
 	slices.SortStableFunc(x.events, func(a, b *history.Event) int { return cmp.Compare(a.At, b.At) })
+	x.restarts = slices.DeleteFunc(slices.Clone(x.events), func(e *history.Event) bool { return e.Kind != history.EventRestart })
 	for _, op := range x.ops {
 		if err := x.add(op); err != nil {
 			return nil, err

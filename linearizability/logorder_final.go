@@ -32,7 +32,7 @@ func (c *logOrder) checkFinal() {
 	c.torn()
 	c.beyond()
 	for _, op := range c.p.showing() {
-		if end := shown(op); end > f.end && !c.excused(c.p, c.p.committed(), c.writtenSince(op), c.h.End) {
+		if end := shown(op); end > f.end && !c.excused(c.p, c.p.committed(), c.writtenSince(exposure{op, end}), c.h.End) {
 			c.violation("committed-lost", append([]*history.Op{op}, f.reads...)[:2], "%s: offsets up to %d were committed, but the log ends at %d", c.p, end, f.end)
 			return
 		}

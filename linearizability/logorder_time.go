@@ -104,34 +104,31 @@ func (c *logOrder) latest() {
 	if len(c.p.lists) == 0 {
 		return
 	}
-	var best *history.Op
-	sweep(c.p.showing(), func(op *history.Op) {
-		if best == nil || shown(op) > shown(best) {
-			best = op
+	seen := newExposed(c.index, c.p)
+	sweep(c.p.showing(), seen.add, func(op *history.Op) {
+		if op.ListOffsets == nil || op.ListOffsets.Target != history.Latest {
+			return
 		}
-	}, func(op *history.Op) {
-		if op.ListOffsets == nil || op.ListOffsets.Target != history.Latest || op.ListOffsets.Committed && c.transactional || best == nil || op.ListOffsets.Offset >= shown(best) {
+		best := seen.to(op.ListOffsets)
+		if best.op == nil || op.ListOffsets.Offset >= best.end {
 			return
 		}
 		if c.staleLeader(c.p, op.Node, op.Return) {
 			return // KIP-207 applies to a new leader, not to an isolated former leader
 		}
 		if !c.excused(c.p, c.p.committed(), c.writtenSince(best), op.Return) {
-			c.violation("latest-back", []*history.Op{best, op}, "%s: the latest offset was %d after offset %d had been exposed", c.p, op.ListOffsets.Offset, shown(best))
+			c.violation("latest-back", []*history.Op{best.op, op}, "%s: the latest offset was %d after offset %d had been exposed", c.p, op.ListOffsets.Offset, best.end)
 		}
 	})
 }
 
-// writtenSince returns the earliest time at which the records that an operation exposes may have
-// been written. Earlier faults cannot have destroyed them.
-func (c *logOrder) writtenSince(op *history.Op) int64 {
-	from := op.Invoke
-	if end := shown(op); end > 0 {
-		if s, there := c.model[end-1]; there {
-			if a := c.appends[s.value]; a != nil {
-				from = min(from, a.first.Invoke)
-			}
+// writtenSince returns the earliest time at which the exposed records may have been written. Earlier
+// faults cannot have destroyed them.
+func (c *logOrder) writtenSince(e exposure) int64 {
+	if s, there := c.model[e.end-1]; there {
+		if a := c.appends[s.value]; a != nil {
+			return min(e.op.Invoke, a.first.Invoke)
 		}
 	}
-	return from
+	return e.op.Invoke
 }

@@ -32,13 +32,10 @@ type lookups struct {
 	start    int64            // the highest log start offset
 	low      int              // index of the first record that was never below a log start offset
 	greatest []int64          // greatest[i] is the highest timestamp of the permanent records in records[low:low+i+1]
-
-	transactional bool // the partition may have had transactions
 }
 
 func newLookups(r *run, p *partition) *lookups {
 	l := &lookups{run: r, p: p}
-	l.transactional = p.topic.Sparse && (!p.topic.Compacted || slices.ContainsFunc(p.produces, func(op *history.Op) bool { return op.Produce.Txn != "" }))
 	seen := make(map[int64]struct{}, len(p.appends))
 	for _, op := range p.all() {
 		l.start = max(l.start, logStart(op))
@@ -68,11 +65,6 @@ func newLookups(r *run, p *partition) *lookups {
 func (l *lookups) permanent(record *history.Record) bool {
 	a := l.appends[record.Value]
 	return !l.p.topic.Sparse || a != nil && !l.compacted(l.p, a, record.Offset, l.h.End)
-}
-
-// hidden reports whether an open transaction may have hidden committed offsets from a lookup.
-func (l *lookups) hidden(result *history.ListOffsets) bool {
-	return l.transactional && result.Committed
 }
 
 // from returns the index of the first record at or after an offset.
@@ -119,17 +111,17 @@ func (l *lookups) firstSince(timestampMs int64) *history.Record {
 func (l *lookups) check() {
 	ops := append(l.p.showing(), l.p.epochEnds...)
 	sortOps(ops)
-	committed := int64(0) // end offset exposed before the operation started
-	sweep(ops, func(op *history.Op) { committed = max(committed, shown(op)) }, func(op *history.Op) {
+	seen := newExposed(l.index, l.p)
+	sweep(ops, seen.add, func(op *history.Op) {
 		switch {
 		case l.staleLeader(l.p, op.Node, op.Return): // it responds from its outdated log
 		case op.EpochEnd != nil:
-			l.epochEnd(op, committed)
+			l.epochEnd(op, seen.committed.end)
 		case op.ListOffsets == nil, l.misled(op):
 		case op.ListOffsets.Target >= 0:
-			l.byTime(op, committed)
+			l.byTime(op, seen.to(op.ListOffsets).end)
 		case op.ListOffsets.Target == history.MaxTimestamp:
-			l.newest(op, committed)
+			l.newest(op, seen.to(op.ListOffsets).end)
 		case op.ListOffsets.Tiered && (op.ListOffsets.Target == history.LatestTiered || op.ListOffsets.Target == history.EarliestLocal):
 			l.tierBound(op)
 		case op.ListOffsets.Target == history.LatestTiered && op.ListOffsets.Offset >= 0:
@@ -164,7 +156,7 @@ func (l *lookups) byTime(op *history.Op, committed int64) {
 	result := op.ListOffsets
 	first := l.firstSince(result.Target)
 	if result.Offset < 0 {
-		if first != nil && first.Offset < committed && !l.hidden(result) {
+		if first != nil && first.Offset < committed {
 			l.violation("time-missed", []*history.Op{op}, "%s: the lookup of timestamp %d found nothing, but offset %d already existed with timestamp %d", l.p, result.Target, first.Offset, first.TimestampMs)
 		}
 		return
@@ -197,7 +189,7 @@ func (l *lookups) newest(op *history.Op, committed int64) {
 	if result.Offset >= 0 {
 		l.found(op)
 	}
-	if i <= 0 || l.hidden(result) || l.greatest[i-1] < 0 {
+	if i <= 0 || l.greatest[i-1] < 0 {
 		return
 	}
 	if greatest := l.greatest[i-1]; result.Offset < 0 || result.TimestampMs < greatest {

@@ -168,7 +168,7 @@ func (s *script) body(op *history.Op, a args) {
 			op.Read.Records = append(op.Read.Records, s.got(text))
 		}
 	case history.KindListOffsets:
-		op.ListOffsets = &history.ListOffsets{Target: a.num("target", -1), Offset: a.num("off", -1), TimestampMs: a.num("ts", -1), Tiered: a.has("tiered")}
+		op.ListOffsets = &history.ListOffsets{Target: a.num("target", -1), Offset: a.num("off", -1), TimestampMs: a.num("ts", -1), Tiered: a.has("tiered"), Committed: a.has("committed")}
 	case history.KindEpochEnd:
 		op.EpochEnd = &history.EpochEnd{Asked: int32(a.num("asked", 0)), Epoch: int32(a.num("ep", -1)), EndOffset: a.num("to", -1)}
 	case history.KindCommitOffset, history.KindFetchOffset:
