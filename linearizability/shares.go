@@ -162,7 +162,7 @@ func (r *run) shareLosses(group string, limit int16, lives map[shareKey]*shareLi
 		return
 	}
 	for _, p := range r.parts {
-		backlog := r.shareBacklog(group, p, r.events[end].At)
+		backlog := r.shareBacklog(group, p, lives, r.events[end].At)
 		for _, a := range p.appends {
 			if a.ack == nil || a.acks != -1 || a.returned() > r.events[end].At-shareDrainNs || a.offset >= backlog {
 				continue
@@ -199,13 +199,16 @@ const shareBusyNs = 1e9
 // shareBacklog returns the first offset that a busy group had no time to complete, or math.MaxInt64.
 // Members can be slower than the producers if they fetch one record at a time, or receive new records in
 // each second.
-func (r *run) shareBacklog(group string, p *partition, end int64) int64 {
+func (r *run) shareBacklog(group string, p *partition, lives map[shareKey]*shareLife, end int64) int64 {
 	single, last := int64(math.MaxInt64), int64(math.MaxInt64)
 	var busy [shareDrainNs / shareBusyNs]bool // by second before the end
 	for _, op := range r.ops {
 		if op.Kind != history.KindShareFetch || !op.OK() || op.Return <= end-shareDrainNs || op.Share.Group != group ||
 			op.Topic != p.key.Topic || op.Partition != p.key.Partition || len(op.Share.Records) == 0 || op.Share.Records[0].Count > 1 {
 			continue
+		}
+		if lives[shareKey{group, p, op.Share.Records[0].Value}].fetches[0].op != op {
+			continue // the broker has lost the record's delivery count
 		}
 		second, first := max(end-op.Return, 0)/shareBusyNs, op.Share.Records[0].Offset
 		busy[second] = true

@@ -32,3 +32,17 @@ func TestOnlyABusyShareGroupMayKeepABacklog(t *testing.T) {
 		}
 	}
 }
+
+// A broker that loses the group's state again and again delivers the same records as if they were new.
+func TestRepeatedFirstDeliveriesAreNoProgress(t *testing.T) {
+	var b strings.Builder
+	b.WriteString("produce p 1-2 v=a,b,c base=0\n")
+	for at := 10_500; at < 30_000; at += 1000 {
+		fmt.Fprintf(&b, "share-fetch c1 %d-%d got=0:a,1:b\n", at, at+1)
+	}
+	b.WriteString("event healed at=100\nevent clients-end at=30000\n")
+	report := linearizability.Check(parseScript(t, b.String()), linearizability.Options{Only: []string{"shares"}})
+	if !slices.Contains(anomalies(report), "share-lost") {
+		t.Error(report.String())
+	}
+}
