@@ -104,7 +104,8 @@ func (c *combination) tier(i int) {
 	const localMs, localBytes, readOnly = "local.retention.ms", "local.retention.bytes", "remote.log.copy.disable"
 	ms, bytes := local(localMs, t.RetentionMs, 200, 3000, -2), local(localBytes, t.RetentionBytes, 0, 6000, -2)
 	t.Configs[tierSwitch], t.Configs["file.delete.delay.ms"] = OneOf(c.Rand, "true", "true", "false"), OneOf(c.Rand, "0", "1000")
-	if t.Configs[tierSwitch] == "true" && i != trimmedTopic {
+	alwaysTiered := t.Configs[tierSwitch] == "true" && i != trimmedTopic
+	if alwaysTiered {
 		c.rejects(i, tierSwitch, "false")
 		c.rejects(i, "cleanup.policy", "compact,delete")
 		c.invalid = append(c.invalid, func(*Stage) workload.Change { return workload.Change{Values: values("log.cleanup.policy", "compact")} })
@@ -114,7 +115,11 @@ func (c *combination) tier(i int) {
 		if i == trimmedTopic && s.Rand.IntN(2) == 0 {
 			off = s.topicChange(i, tierSwitch, "false", "remote.log.delete.on.disable", "true")
 		}
-		s.briefly(off, s.topicChange(i, tierSwitch, "true", readOnly, "false", localMs, ms, localBytes, bytes))
+		on := s.topicChange(i, readOnly, "false", localMs, ms, localBytes, bytes)
+		if !alwaysTiered {
+			on.Values[tierSwitch] = "true"
+		}
+		s.briefly(off, on)
 	})
 }
 
