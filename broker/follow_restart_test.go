@@ -32,6 +32,15 @@ func TestComesBackBelowTheLogStart(t *testing.T) {
 			t.Errorf("offset %d: %s, the log starts at %d", offset, kafka.ErrorCode(a.ErrorCode), a.LogStartOffset)
 		}
 	}
+	// Without a leader epoch, only a consumer with a rack can know that this node is a follower.
+	for rack, want := range map[string]kafka.ErrorCode{"": kafka.ErrNotLeaderOrFollower, "r": kafka.ErrOffsetOutOfRange} {
+		spec := fetchSpec{topic: trioTopic, offsets: map[int32]int64{0: 0}}
+		req := fetchOf(11, spec.topics())
+		req.Rack, req.Topics[0].Partitions[0].CurrentLeaderEpoch = rack, -1
+		if got := kafka.ErrorCode(tr.client(2).fetchAll(req).Topics[0].Partitions[0].ErrorCode); got != want {
+			t.Errorf("with the rack %q: got %s, want %s", rack, got, want)
+		}
+	}
 	at2 := tr.client(2)
 	var got []string
 	for len(got) < 3 {

@@ -223,7 +223,7 @@ func (c *fetchCall) assign(i int, p *fetchPartition) (shardIndex int) {
 		Ask: replica.Fetch{
 			Offset: p.offset, CurrentLeaderEpoch: p.epoch, LastFetchedEpoch: p.lastEpoch,
 			MaxBytes: int(p.maxBytes), ReadCommitted: c.req.committed, LeaderOnly: c.req.Version < 11,
-			Elsewhere: p.redirected, Nearest: p.preferred,
+			RackAware: c.h.isRackAware(&c.req), Elsewhere: p.redirected, Nearest: p.preferred,
 		},
 	})
 	return s

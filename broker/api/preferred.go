@@ -11,7 +11,7 @@ import (
 // that broker has the consumer's offset. If the rack has several replicas, partitions are spread
 // across them.
 func (h *Handler) preferredReplica(img *metaimage.Image, p *fetchPartition, r *fetchRequest, listener string) (int32, bool) {
-	if h.cfg.Settings.ReplicaSelector != config.RackAwareSelector || len(r.rack) == 0 || p.topic == nil {
+	if !h.isRackAware(r) || p.topic == nil {
 		return -1, false
 	}
 	part := img.Partition(kafka.TopicPartition{Topic: p.topic.ID, Partition: p.index})
@@ -36,4 +36,9 @@ func (h *Handler) preferredReplica(img *metaimage.Image, p *fetchPartition, r *f
 		return -1, false
 	}
 	return near[int(uint32(p.index))%len(near)], true
+}
+
+// isRackAware reports whether leaders may send the consumer to a follower.
+func (h *Handler) isRackAware(r *fetchRequest) bool {
+	return h.cfg.Settings.ReplicaSelector == config.RackAwareSelector && len(r.rack) > 0
 }

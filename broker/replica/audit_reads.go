@@ -40,7 +40,7 @@ func (r *Replica) auditFetch(f Fetch, a *FetchAnswer) {
 	}
 	switch {
 	case want != kafka.ErrNone, diverges:
-	case !r.leading && (f.Offset < r.logStart() || f.Offset > r.leo) && f.CurrentLeaderEpoch == NoEpoch:
+	case !r.leading && (f.Offset < r.logStart() && !f.RackAware || f.Offset > r.leo) && f.CurrentLeaderEpoch == NoEpoch:
 		want = kafka.ErrNotLeaderOrFollower
 	case f.Offset < r.logStart(), f.Offset > r.leo:
 		want = kafka.ErrOffsetOutOfRange

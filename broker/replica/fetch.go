@@ -10,7 +10,8 @@ import (
 // beyond LEO, both return OFFSET_OUT_OF_RANGE (rule L6). A consumer that sends no leader epoch may
 // take a follower for the leader and reset its position, so it gets NOT_LEADER_OR_FOLLOWER instead.
 // That also applies below the follower's start, which is only a local start if its metadata misses the first root.
-// The same error goes to any consumer of an elected replica that does not lead yet: its log may not continue the tier (rule T3).
+// A rack-aware consumer gets OFFSET_OUT_OF_RANGE there, because librdkafka stays with its follower after the other error.
+// NOT_LEADER_OR_FOLLOWER also goes to any consumer of an elected replica that does not lead yet: its log may not continue the tier (rule T3).
 func (r *Replica) Fetch(f Fetch) (answer FetchAnswer) {
 	if r.restoring() {
 		return fetchError(kafka.ErrOffsetNotAvailable)
@@ -36,7 +37,7 @@ func (r *Replica) Fetch(f Fetch) (answer FetchAnswer) {
 		}
 	}
 	switch {
-	case (f.Offset < a.LogStart || f.Offset > r.leo) && !r.leading && f.CurrentLeaderEpoch == NoEpoch:
+	case (f.Offset < a.LogStart && !f.RackAware || f.Offset > r.leo) && !r.leading && f.CurrentLeaderEpoch == NoEpoch:
 		return fetchError(kafka.ErrNotLeaderOrFollower)
 	case f.Offset < a.LogStart || f.Offset > r.leo:
 		rejected := fetchError(kafka.ErrOffsetOutOfRange)

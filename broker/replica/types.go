@@ -205,6 +205,8 @@ type Fetch struct {
 	// LeaderOnly reports that the client does not support fetching from followers (Fetch before
 	// version 11).
 	LeaderOnly bool
+	// RackAware reports that a leader may have sent the client to a follower (KIP-392).
+	RackAware bool
 	// Elsewhere reports that the client prefers the replica on broker Nearest (KIP-392).
 	Elsewhere bool
 	Nearest   int32
