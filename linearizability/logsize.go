@@ -46,3 +46,33 @@ func (l *logSize) remove(a *appended) {
 		l.bytes -= int64(earlier) * markerBytes
 	}
 }
+
+// logSizes holds a logSize for each time at which a size limit ends. It counts only the batches
+// that were sent by that time.
+type logSizes map[int64]*logSize
+
+func newLogSizes(topic *history.Topic, limits []limit) logSizes {
+	sizes := logSizes{}
+	for _, l := range limits {
+		if l.until != never {
+			sizes[l.until] = newLogSize(topic)
+		}
+	}
+	return sizes
+}
+
+func (s logSizes) send(op *history.Op, appends map[uint64]*appended) {
+	for until, size := range s { //det:ok entries are independent
+		if op.Invoke <= until {
+			size.send(op, appends)
+		}
+	}
+}
+
+func (s logSizes) remove(a *appended) {
+	for until, size := range s { //det:ok entries are independent
+		if a.first.Invoke <= until {
+			size.remove(a)
+		}
+	}
+}

@@ -23,6 +23,11 @@ func checkRetention(r *run) {
 type retention struct {
 	*run
 	p *partition
+	// times and sizes are sorted by value. They are valid if loaded is set.
+	times, sizes []limit
+	loaded       bool
+	// earlier holds the size of the log when each replaced size limit ended. It may be nil.
+	earlier logSizes
 }
 
 // logStart returns the log start offset that an operation returned, or Unknown. A follower's log
@@ -83,10 +88,13 @@ func (c *retention) justified() {
 	slices.SortStableFunc(ops, func(a, b *history.Op) int { return cmp.Compare(a.Return, b.Return) })
 	locatedRecords := c.locatedRecords(c.p)
 	next, produced, size := 0, 0, newLogSize(c.p.topic)
+	c.loadLimits()
+	c.earlier = newLogSizes(c.p.topic, c.sizes)
 	for _, op := range ops {
 		start := logStart(op)
 		for ; produced < len(c.p.produces) && c.p.produces[produced].Invoke <= op.Return; produced++ {
 			size.send(c.p.produces[produced], c.appends)
+			c.earlier.send(c.p.produces[produced], c.appends)
 		}
 		if c.becameTiered(c.p) && c.staleLeader(c.p, op.Node, op.Return) {
 			continue // a follower reports its local start until it has received the first root
@@ -96,10 +104,11 @@ func (c *retention) justified() {
 			s := locatedRecords[next]
 			if s.a.first.Invoke <= op.Return { // otherwise it reuses the offset after an unclean election
 				size.remove(s.a)
+				c.earlier.remove(s.a)
 			}
 			if !reported && !c.mayBeGone(s, op, size.bytes) {
 				c.violation("deleted-early", []*history.Op{op, s.a.first}, "%s offset %d: value %x was deleted (log start %d) without a request, before reaching the retention time of %d ms or the retention size of %d bytes",
-					c.p, s.offset, s.a.sent.Value, start, c.leastMs(op.Return), c.leastBytes(op.Return))
+					c.p, s.offset, s.a.sent.Value, start, leastLimit(c.times, op.Return), leastLimit(c.sizes, op.Return))
 				reported = true
 			}
 		}
@@ -148,26 +157,47 @@ func mayPrecede(a *appended, op *history.Op) bool {
 	return a.first.Invoke-lateMax <= op.Return
 }
 
-// expired reports whether the record may have reached the retention time, or the log the retention
-// size, by the given time.
+// expired reports whether the record may have reached a retention time, or the log a retention
+// size, by the given time and while that limit may have applied.
 func (c *retention) expired(s locatedRecord, by, left int64) bool {
-	if keep := c.leastMs(by); keep >= 0 {
-		stamped := s.a.sent.TimestampMs
-		if c.p.topic.AppendTime || stamped <= 0 {
-			stamped, _ = c.wallRange(s.a.first.Invoke, min(s.a.returned(), by))
-		}
-		if _, now := c.wallRange(s.a.first.Invoke, by); now-stamped >= keep {
+	c.loadLimits()
+	for _, l := range c.times {
+		if at, ok := l.lastChance(s.a, by); ok && c.ageMs(s.a, at) >= l.value {
 			return true
 		}
 	}
+	for _, l := range c.sizes {
+		bytes := left
+		if size := c.earlier[l.until]; size != nil {
+			bytes = size.bytes
+		}
+		if at, ok := l.lastChance(s.a, by); ok && c.exceeds(s.a, at, bytes, l.value) {
+			return true
+		}
+	}
+	return false
+}
+
+// ageMs returns the greatest age that a record may have had on any clock up to the given time.
+func (c *retention) ageMs(a *appended, by int64) int64 {
+	stamped := a.sent.TimestampMs
+	if c.p.topic.AppendTime || stamped <= 0 {
+		stamped, _ = c.wallRange(a.first.Invoke, min(a.returned(), by))
+	}
+	_, now := c.wallRange(a.first.Invoke, by)
+	return now - stamped
+}
+
+// exceeds reports whether the records after a record, which were sent as left bytes, may have taken
+// keep bytes in the log by the given time.
+func (c *retention) exceeds(a *appended, by, left, keep int64) bool {
 	if c.p.topic.Compacted { // the log cleaner recompresses and adds delete horizons, which can make a batch larger
 		left += left / 2
 	}
-	keep := c.leastBytes(by)
 	if left < keep && c.recompressed(by) {
 		left *= compressionRatioMax
 	}
-	return keep >= 0 && (left >= keep || s.a.first.Produce.Bytes == 0)
+	return left >= keep || a.first.Produce.Bytes == 0
 }
 
 // compressionRatioMax limits the growth of a batch that a broker stores with another codec.
@@ -179,20 +209,43 @@ func (c *retention) recompressed(by int64) bool {
 	return slices.ContainsFunc(c.settings(c.p, "compression.type"), func(op *history.Op) bool { return op.Invoke <= by && !op.Config.Unset && op.Config.Value != "producer" })
 }
 
-func (c *retention) leastMs(by int64) int64 {
-	return c.least("retention.ms", c.p.topic.RetentionMs, c.h.Header.RetentionMs, by)
+// limit is a value of retention.ms or retention.bytes, with the period in which a broker may apply it.
+type limit struct {
+	value       int64 // not negative
+	from, until int64 // until is never if no change is known to have replaced the value
 }
 
-func (c *retention) leastBytes(by int64) int64 {
-	return c.least("retention.bytes", c.p.topic.RetentionBytes, c.h.Header.RetentionBytes, by)
+// lastChance returns the latest time, up to by, at which the limit may have deleted a record.
+func (l limit) lastChance(a *appended, by int64) (at int64, ok bool) {
+	return min(by, l.until), l.from <= by && a.first.Invoke <= l.until
 }
 
-// least returns the smallest value that a topic config may have had up to the given time, or -1 for
-// no limit. first is the initial value, and unset is the value that applies if the config is
-// removed.
-func (c *retention) least(name string, first, unset, by int64) int64 {
-	least := first
-	for _, op := range c.settings(c.p, name) {
+// leastLimit returns the smallest limit that may apply at the given time, or -1 for no limit.
+func leastLimit(sorted []limit, at int64) int64 {
+	for _, l := range sorted {
+		if l.from <= at && at <= l.until {
+			return l.value
+		}
+	}
+	return -1
+}
+
+// loadLimits sets times and sizes, unless they are set.
+func (c *retention) loadLimits() {
+	if c.loaded {
+		return
+	}
+	c.times = c.limits("retention.ms", c.p.topic.RetentionMs, c.h.Header.RetentionMs)
+	c.sizes = c.limits("retention.bytes", c.p.topic.RetentionBytes, c.h.Header.RetentionBytes)
+	c.loaded = true
+}
+
+// limits returns the limits that a topic config may have set, sorted by value. first is the initial
+// value, and unset is the value that applies if the config is removed.
+func (c *retention) limits(name string, first, unset int64) []limit {
+	changes := c.settings(c.p, name)
+	all := []limit{{value: first, until: replacedAt(changes, -1)}}
+	for _, op := range changes {
 		value := unset
 		if !op.Config.Unset {
 			var err error
@@ -200,11 +253,38 @@ func (c *retention) least(name string, first, unset, by int64) int64 {
 				continue // brokers reject this value
 			}
 		}
-		if op.Invoke <= by && value >= 0 && (least < 0 || value < least) {
-			least = value
+		all = append(all, limit{value: value, from: op.Invoke, until: replacedAt(changes, c.committedBy(op))})
+	}
+	all = slices.DeleteFunc(all, func(l limit) bool { return l.value < 0 })
+	slices.SortStableFunc(all, func(a, b limit) int { return cmp.Compare(a.value, b.value) })
+	return all
+}
+
+// committedBy returns the time after which the controller no longer commits a change, or never. If
+// the active controller changed, the first attempt of an acknowledged change may still arrive.
+func (c *retention) committedBy(op *history.Op) int64 {
+	if op.Return == history.Never {
+		return never
+	}
+	repeated := slices.ContainsFunc(c.events, func(e *history.Event) bool {
+		return e.Kind == history.EventOffice && op.Invoke <= e.At && e.At <= op.Return
+	})
+	if op.OK() && !repeated {
+		return op.Return
+	}
+	return op.Return + lateMax
+}
+
+// replacedAt returns the time after which no broker applies a value that was committed by the given
+// time, or never.
+func replacedAt(changes []*history.Op, committed int64) int64 {
+	at := never
+	for _, op := range changes {
+		if op.OK() && op.Invoke > committed {
+			at = min(at, op.Return+lateMax)
 		}
 	}
-	return least
+	return at
 }
 
 // regress checks that an acknowledged DeleteRecords deleted the requested records. Afterward no
