@@ -54,28 +54,33 @@ type Driller struct {
 // Run is a world.Program.
 func (d *Driller) Run(ctx context.Context, on world.Seams) error {
 	for on.Clock.Sleep(time.Duration(d.Rand.Int64N(int64(drillPauseMax))), ctx.Done()) && d.Failed == 0 {
-		var key broker.MasterKey
-		if d.Keys != nil {
-			key = d.Keys.Clone()
-		}
-		bucket := cmp.Or(d.Store.watched, &d.Store.Bucket).Clone()
-		cluster, point, ok := d.choose(ctx, bucket, on.Clock.Wall())
-		if !ok {
-			continue
-		}
-		c, err := d.restore(on, key, &broker.Restore{Store: d.Store.client(bucket, drillHost, on.Clock), AtMs: point.TimeMs})
-		if err == nil {
-			err = d.Ledger.check(c, point.TimeMs, d.Store.storedAt(point.Name(cluster)))
-		}
-		if err != nil {
-			d.Failed++
-			on.Trace(fmt.Sprintf("restore point %d at %s is wrong: %v", point.Sequence, point.Time(), err))
-			continue
-		}
-		d.Passed++
-		on.Trace(fmt.Sprintf("restore point %d has %d records and %d transactions", point.Sequence, len(c.chain), len(c.pairs)))
+		d.Drill(ctx, on)
 	}
 	return nil
+}
+
+// Drill restores and checks one whole restore point, if there is one.
+func (d *Driller) Drill(ctx context.Context, on world.Seams) {
+	var key broker.MasterKey
+	if d.Keys != nil {
+		key = d.Keys.Clone()
+	}
+	bucket := cmp.Or(d.Store.watched, &d.Store.Bucket).Clone()
+	cluster, point, ok := d.choose(ctx, bucket, on.Clock.Wall())
+	if !ok {
+		return
+	}
+	c, err := d.restore(on, key, &broker.Restore{Store: d.Store.client(bucket, drillHost, on.Clock), AtMs: point.TimeMs})
+	if err == nil {
+		err = d.Ledger.check(c, point.TimeMs, d.Store.storedAt(point.Name(cluster)))
+	}
+	if err != nil {
+		d.Failed++
+		on.Trace(fmt.Sprintf("restore point %d at %s is wrong: %v", point.Sequence, point.Time(), err))
+		return
+	}
+	d.Passed++
+	on.Trace(fmt.Sprintf("restore point %d has %d records and %d transactions", point.Sequence, len(c.chain), len(c.pairs)))
 }
 
 // choose draws one of the whole restore points that the cluster must keep.

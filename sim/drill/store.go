@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/moldau/moldau/clock"
@@ -24,6 +25,9 @@ type Store struct {
 	down   map[string]bool // by host
 	// stored holds the time in ms at which each restore point was first written.
 	stored map[string]int64
+	// streak counts the whole restore points that were written since the last partial one, and since
+	// the last call of ResetStreak. Reading it is not a scheduling point.
+	streak atomic.Int64
 }
 
 // NewStore returns an empty store without faults.
@@ -90,8 +94,19 @@ func (s *Store) writing(name string, nowMs int64) {
 	defer s.mu.Unlock()
 	if strings.Contains(name, "/points/") && s.stored[name] == 0 {
 		s.stored[name] = nowMs
+		if strings.HasSuffix(name, ".whole") {
+			s.streak.Add(1)
+		} else if strings.HasSuffix(name, ".partial") {
+			s.streak.Store(0)
+		}
 	}
 }
+
+// ResetStreak makes EndsWhole ignore the restore points that were written so far.
+func (s *Store) ResetStreak() { s.streak.Store(0) }
+
+// EndsWhole reports whether a restore point was written since ResetStreak, and the latest one is whole.
+func (s *Store) EndsWhole() bool { return s.streak.Load() > 0 }
 
 // Watch makes the drills restore from another store, which the cluster uses instead of Client.
 func (s *Store) Watch(other *world.Store) { s.watched, other.Writing = &other.Bucket, s.writing }

@@ -16,6 +16,11 @@ func backups() []Plant {
 			Edits: []Edit{{backup + "publish.go", "head.Point.Partial = missing > 0", "head.Point.Partial = missing < 0"}},
 		},
 		{
+			Name: "backup-always-partial", Scenario: "backup", By: []string{"deadlines"},
+			About: "every cut counts as partial, so that no restore point can be drilled",
+			Edits: []Edit{{backup + "publish.go", "head.Point.Partial = missing > 0", "head.Point.Partial = missing >= 0"}},
+		},
+		{
 			Name: "backup-continues-cleaned-log", Scenario: "backup", By: by,
 			About: "the copy of a compacted log is continued after the cleaner has removed newer tombstones",
 			Edits: []Edit{{backup + "copy.go", "c.thinned = c.thinned || h.Count != h.LastOffsetDelta+1", "c.thinned = false"}},

@@ -1,7 +1,9 @@
 package scenario
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/moldau/moldau/clock"
@@ -11,6 +13,13 @@ import (
 	"github.com/moldau/moldau/net/simnet"
 	"github.com/moldau/moldau/sim/drill"
 	"github.com/moldau/moldau/sim/world"
+)
+
+const (
+	// wholeMax is the time in which an idle cluster without faults must write a whole restore point.
+	wholeMax = stepMax + lostRequestMax
+	// drillEndMax is the time in which a drill ends.
+	drillEndMax = 2 * time.Minute
 )
 
 // backups takes backups under faults, and restores them. It has no clock faults, because the
@@ -59,6 +68,7 @@ func (g *generator) backUp() *drill.Driller {
 	g.set("moldau.backup.interval.ms", OneOf(g.Rand, 200, 500, 2000))
 	g.set("moldau.backup.retention.ms", d.RetentionMs)
 	g.set("transaction.state.log.num.partitions", 1)
+	g.driller = d
 	return d
 }
 
@@ -77,13 +87,68 @@ func (s *Stage) startDrills(d *drill.Driller) (finish func()) {
 	}
 	return func() {
 		for _, h := range hosts {
-			if err := h.Stop(2 * time.Minute); err != nil {
+			if err := h.Stop(drillEndMax); err != nil {
 				s.World.Trace(h.Name, err.Error())
 			}
 		}
 		s.World.Trace("run", fmt.Sprintf("%d restore points were restored correctly", d.Passed))
 		s.Leave(history.Leftover{What: "wrong restore points (see the lane drills)", Count: d.Failed})
 		s.Leave(history.Leftover{What: "objects that were written with different contents", Count: int64(len(d.Store.Bucket.Rewritten()))})
+	}
+}
+
+// requireBackup requires that the newest restore point is whole and was written after the heal, and
+// that the run has had a drill. If both hold already, it does not affect the schedule.
+func (r *run) requireBackup(d *drill.Driller) {
+	for waited := time.Duration(0); !d.Store.EndsWhole(); waited += surveyEvery {
+		if !r.backsUp() || !r.disksSound() { // after a disk fault, a partition with one replica may stay offline
+			r.trace("run", "no whole restore point is required after the heal")
+			break
+		}
+		if waited >= wholeMax {
+			text := fmt.Sprintf("backup: after %v without faults, the newest restore point is partial or older than the heal", waited)
+			r.recorder.Event(history.Event{Kind: history.EventOverdue, Node: history.Unknown, Name: text})
+			return
+		}
+		r.world.Sleep(surveyEvery, nil)
+		r.tend()
+	}
+	if d.Passed+d.Failed == 0 {
+		r.drillOnce(d)
+	}
+}
+
+// backsUp reports whether a running broker has backups enabled.
+func (r *run) backsUp() bool {
+	return slices.ContainsFunc(r.world.Nodes(), func(n *world.Node) bool {
+		static, _ := n.InForce()
+		return n.Broker() && static["moldau.backup.enable"] == "true"
+	})
+}
+
+// drillOnce runs one drill. It waits for a whole restore point only if one is being written.
+func (r *run) drillOnce(d *drill.Driller) {
+	required, ended := d.Store.EndsWhole() && r.backsUp(), make(chan struct{})
+	host := r.world.AddHost("last-drill", func(ctx context.Context, on world.Seams) error {
+		defer close(ended)
+		d.Drill(ctx, on)
+		for required && d.Passed+d.Failed == 0 && on.Clock.Sleep(surveyEvery, ctx.Done()) {
+			d.Drill(ctx, on)
+		}
+		return nil
+	})
+	err := host.Start()
+	if err != nil {
+		panic(err)
+	}
+	r.world.Await(ended, wholeMax)
+	err = host.Stop(drillEndMax)
+	if err != nil {
+		r.trace(host.Name, err.Error())
+	}
+	r.leftovers = append(r.leftovers, history.Leftover{What: "wrong restore points (see the lane last-drill)", Count: d.Failed})
+	if required && d.Passed+d.Failed == 0 {
+		r.recorder.Event(history.Event{Kind: history.EventOverdue, Node: history.Unknown, Name: "backup: no drill has found a whole restore point in the store"})
 	}
 }
 

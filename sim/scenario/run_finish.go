@@ -52,6 +52,9 @@ type expectation struct {
 func (r *run) finish() error {
 	workload.FinalReads(r.env(adminName, nil), nil, finalMax, r.replaceReported)
 	r.drain()
+	if r.plan.driller != nil {
+		r.requireBackup(r.plan.driller)
+	}
 	if r.plan.restartsIdle && r.plan.deadlines {
 		err := r.restartIdle()
 		if err != nil {

@@ -28,6 +28,9 @@ func (r *run) heal() error {
 			return err
 		}
 	}
+	if d := r.plan.driller; d != nil {
+		d.Store.ResetStreak()
+	}
 	r.endCalm()
 	r.trace("run", "healed")
 	return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/drill"
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/replay"
 	"github.com/moldau/moldau/sim/internal/truth"
@@ -107,6 +108,8 @@ type Plan struct {
 	restartsIdle bool
 	// undo, if not nil, reverts the changes of the script before a calm phase.
 	undo func(*workload.Env)
+	// driller is set if the nodes take backups.
+	driller *drill.Driller
 	// generated is set if the seed has chosen the features.
 	generated *combination
 	// crashesOne is set if only the script that corrupts replicas may crash a node.
