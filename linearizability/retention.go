@@ -96,7 +96,7 @@ func (c *retention) justified() {
 			size.send(c.p.produces[produced], c.appends)
 			c.earlier.send(c.p.produces[produced], c.appends)
 		}
-		if c.becameTiered(c.p) && c.staleLeader(c.p, op.Node, op.Return) {
+		if op.Read != nil && c.becameTiered(c.p, op.Return) && c.staleLeader(c.p, op.Node, op.Return) {
 			continue // a follower reports its local start until it has received the first root
 		}
 		reported := false

@@ -167,7 +167,7 @@ func (r *run) shareLosses(group string, limit int16, lives map[shareKey]*shareLi
 			if a.ack == nil || a.acks != -1 || a.returned() > r.events[end].At-shareDrainNs || a.offset >= backlog {
 				continue
 			}
-			if p.final.start > max(a.offset, 0) || r.compacted(p, a, a.offset, r.h.End) && (!p.keptEverywhere(a) || r.becameTiered(p)) {
+			if p.final.start > max(a.offset, 0) || r.compacted(p, a, a.offset, r.h.End) && (!p.keptEverywhere(a) || r.becameTiered(p, r.h.End)) {
 				continue // a leader may no longer have had the record
 			}
 			if r.excused(p, p.committed(), a.first.Invoke, r.h.End) && !p.keptEverywhere(a) {
@@ -239,11 +239,11 @@ func (p *partition) keptEverywhere(a *appended) bool {
 	return slices.ContainsFunc(p.final.records, isRecord) && !slices.ContainsFunc(p.scans, func(op *history.Op) bool { return op.Read.Final && !kept[op.Node] })
 }
 
-// becameTiered reports whether a client may have turned on tiered storage. The final scans of all
-// replicas then include the objects, which hold the log of only one of them.
-func (r *run) becameTiered(p *partition) bool {
+// becameTiered reports whether a client may have turned on tiered storage by the given time. The final
+// scans of all replicas then include the objects, which hold the log of only one of them.
+func (r *run) becameTiered(p *partition, by int64) bool {
 	return slices.ContainsFunc(r.alters, func(op *history.Op) bool {
-		return op.Config.Resource == "topic/"+p.key.Topic && op.Config.Name == "remote.storage.enable" && op.Config.Value == "true"
+		return op.Config.Resource == "topic/"+p.key.Topic && op.Config.Name == "remote.storage.enable" && op.Config.Value == "true" && op.Invoke <= by
 	})
 }
 
