@@ -131,6 +131,11 @@ func replicated() []Plant {
 			Edits: []Edit{{"broker/internal/access/access.go", "newest != nil {\n\t\t\trules = newest", "newest == nil {\n\t\t\trules = newest"}},
 		},
 		{
+			Name: "raised-retention-ignored", Scenario: "everything", Conditions: "features=none,retention faults=none", Duration: 40 * time.Second, By: []string{"retention"},
+			About: "an open replica keeps its retention limits when the topic's limits are removed",
+			Edits: []Edit{{"broker/replica/replica.go", "\tr.cfg = cfg\n", "\tif cfg.Log.RetentionMs < 0 {\n\t\tcfg.Log.RetentionMs, cfg.Log.RetentionBytes = r.cfg.Log.RetentionMs, r.cfg.Log.RetentionBytes\n\t}\n\tr.cfg = cfg\n"}},
+		},
+		{
 			Name: "metadata-log-unsynced", Scenario: "voter-loses-power", By: []string{"quorum", "log-order"},
 			About: "a controller counts a metadata record toward the majority before it is durable",
 			Edits: []Edit{{"broker/raftmeta/logstore.go", "if err := seg.file.Sync(); err != nil {\n\t\treturn s.fail(fmt.Errorf(\"sync raft log", "if err := error(nil); err != nil {\n\t\treturn s.fail(fmt.Errorf(\"sync raft log"}},

@@ -39,9 +39,14 @@ func (c *combination) addRetention() {
 		brief.Name, brief.Partitions, brief.Transactional = "brief", 1, false
 		return []workload.Actor{admin, workload.Admin{Every: paceLeast / 2, Timeout: clientTimeout, Churn: brief, Steps: 60}}
 	})
+	lasts := c.Rand.IntN(5) == 0 // the checker accepts the old limits for longer than a brief change lasts
 	c.switches = append(c.switches, func(s *switcher) {
-		s.briefly(s.topicChange(trimmedTopic, "retention.ms", "-1", "retention.bytes", "-1"),
-			s.topicChange(trimmedTopic, "retention.ms", fmt.Sprint(t.RetentionMs), "retention.bytes", fmt.Sprint(t.RetentionBytes)))
+		unlimited := s.topicChange(trimmedTopic, "retention.ms", "-1", "retention.bytes", "-1")
+		if lasts {
+			_ = s.operator.Apply(unlimited) // the history has the outcome
+			return
+		}
+		s.briefly(unlimited, s.topicChange(trimmedTopic, "retention.ms", fmt.Sprint(t.RetentionMs), "retention.bytes", fmt.Sprint(t.RetentionBytes)))
 	})
 }
 
