@@ -27,7 +27,7 @@ type rottenBatch struct {
 func (r *run) rotted(b rottenBatch) {
 	r.rots = append(r.rots, b)
 	r.losses.rot(b.replicaKey)
-	r.ledger.Corrupted(b.name())
+	r.ledger.Rotted(b.node, b.name(), b.batch.LeaderEpoch, b.batch.raw)
 	r.recordPartitionEvent(history.Event{Kind: history.EventDamage, Node: b.node, Name: history.SparedCopies}, b.partitionKey)
 }
 

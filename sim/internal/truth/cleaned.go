@@ -51,7 +51,7 @@ func (r *replica) readLog(segments [][]byte, end int64) (*stored, bool) {
 func (r *replica) readBatch(log *stored, h *records.Batch, raw []byte) bool {
 	b := r.tip.at(h.BaseOffset)
 	switch {
-	case b == nil:
+	case b == nil, r.isRotten(h, raw):
 		return false
 	case b.branch.epoch != h.LeaderEpoch || h.ProducerID >= 0 && (b.base != h.BaseOffset || b.producer != h.ProducerID || b.producerEpoch != h.ProducerEpoch):
 		r.p.violation("stored-batch", "n%d stores offset %d with epoch %d and producer %d/%d, but it has epoch %d and producer %d/%d",

@@ -115,6 +115,9 @@ func (l *Ledger) CheckRecovered(claims []Claim, logs map[probe.Partition]Recover
 	l.checks["recoveries"]++
 	for _, c := range claims {
 		r, p := c.r, c.r.p
+		if p.rotsOn(r.Node) > 0 {
+			continue // recovery may truncate the log at the corrupt batch
+		}
 		log, found := logs[p.Partition]
 		headless := c.durable.end == 0 && log.Start > 0 // a new log, of which only a later segment survives
 		if log.Damaged && r.state.Synced && !r.closed && !headless {
@@ -156,5 +159,5 @@ func (r *replica) checkRecoveredState(log *Recovered, tip *batch) {
 func (l *Ledger) Intact() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.corrupt) == 0
+	return len(l.corrupt) == 0 && len(l.rots) == 0
 }

@@ -55,6 +55,7 @@ type Ledger struct {
 	reader     records.Reader
 	processes  map[registration]int // the process that had each broker epoch
 	corrupt    map[string]bool      // by the name of the partition; "" means all
+	rots       []rot                // in the order of the faults
 	jumps      map[int32]int        // of each node's clock
 	decisions  map[decision][]located
 	forced     map[decision]bool // the aborts that an operator has requested
@@ -115,6 +116,7 @@ type partition struct {
 	transactional               bool
 	opaque                      bool // the records of some batch are unknown
 	imported                    bool // some batch was not appended in this cluster
+	misled                      bool // a replica has accepted a corrupt base offset or leader epoch
 
 	newest    probe.State       // of the replica with the latest metadata
 	leaders   map[int32]*prefix // the leader's log in each epoch
@@ -156,7 +158,7 @@ func (l *Ledger) partition(id probe.Partition) *partition {
 
 // violation reports a violation unless corruption explains it.
 func (p *partition) violation(anomaly, format string, args ...any) {
-	corrupt := p.ledger.corrupt[p.name] || p.ledger.corrupt[""]
+	corrupt := p.misled || p.ledger.corrupt[p.name] || p.ledger.corrupt[""]
 	if !p.reported[anomaly] && (!corrupt || independentOfFiles(anomaly)) {
 		p.reported[anomaly] = true
 		p.ledger.cfg.Report(anomaly, p.name+": "+fmt.Sprintf(format, args...))
@@ -174,7 +176,7 @@ func independentOfFiles(anomaly string) bool {
 
 // mayHaveLost reports whether records that were committed may be missing.
 func (p *partition) mayHaveLost() bool {
-	return p.unclean >= 0 || p.mirrored || p.ledger.corrupt[p.name] || p.ledger.cfg.MayHaveLost(p.Partition, p.synced)
+	return p.unclean >= 0 || p.mirrored || p.misled || p.ledger.corrupt[p.name] || p.ledger.cfg.MayHaveLost(p.Partition, p.synced)
 }
 
 // isCommitted reports whether a batch is below the high watermark of some leader.

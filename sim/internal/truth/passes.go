@@ -25,9 +25,9 @@ type Pass struct {
 // cleaning is what a pass has left in a replica's log.
 type cleaning struct {
 	Pass
-	cuts, jumps int
-	// steady reports that the clock has not jumped since the previous pass. NowMs may otherwise be a
-	// time before the jump.
+	cuts, jumps, rots int
+	// steady reports that the clock has not jumped and that the log has been intact since the previous
+	// pass. NowMs may otherwise be a time before the jump, or a repair may copy another replica's log.
 	steady   bool
 	expiring map[int64]expiring
 	remains  map[*batch]*batch // as in stored
@@ -71,8 +71,9 @@ func (l *Ledger) Cleaned(node int32, disk vfs.FS, pass Pass) {
 		if before.cuts == r.cuts {
 			r.checkPassEnd(pass.End)
 		}
-		steady := jumps == before.jumps
-		r.cleaned = cleaning{Pass: pass, cuts: r.cuts, jumps: jumps, steady: steady, expiring: log.expiring, remains: log.remains}
+		rots := r.p.rotsOn(node)
+		steady := jumps == before.jumps && rots == before.rots && !r.awaitsRepair(f.segments)
+		r.cleaned = cleaning{Pass: pass, cuts: r.cuts, jumps: jumps, rots: rots, steady: steady, expiring: log.expiring, remains: log.remains}
 		if steady && before.steady && before.cuts == r.cuts && before.DeleteRetentionMs == pass.DeleteRetentionMs {
 			l.checks["passes"]++
 			r.checkHorizons(log, &before, &pass)

@@ -34,7 +34,7 @@ func (r *replica) Uncommitted(minISR int, followers []probe.Follower) {
 }
 
 // Rejected records that a follower has rejected a fetch response. The second rejection in a leader
-// epoch is a violation, unless a fault has destroyed records.
+// epoch is a violation, unless a fault has destroyed or corrupted records.
 func (l *Ledger) Rejected(node int32, topic string, index int32, reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -42,6 +42,9 @@ func (l *Ledger) Rejected(node int32, topic string, index int32, reason string) 
 		r := p.replicaOn(node)
 		if p.Topic != topic || p.Index != index || r == nil {
 			continue
+		}
+		if p.rotsOn(r.state.Leader) > 0 {
+			return // a leader does not verify the batches that it serves
 		}
 		if r.rejected == nil {
 			r.rejected = map[int32]int{}

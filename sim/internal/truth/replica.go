@@ -89,6 +89,7 @@ func (r *observer) Step(s probe.State, ops []probe.Op, joining []int32) {
 	r.state = s
 	r.p.learn(r.replica)
 	if first {
+		r.p.misled = r.p.misled || r.recoveredRottenEpoch()
 		r.open()
 		r.recovered = r.tip
 		before.Marks = probe.Marks{LeaderEpoch: -1, Start: s.Start, HighWatermark: s.HighWatermark, Next: s.Next}
@@ -230,6 +231,7 @@ func (r *replica) takeRecords(b *batch, h *records.Batch, raw []byte) bool {
 // leader appended it.
 func (r *replica) copy(h *records.Batch) (original bool) {
 	p := r.p
+	p.misled = p.misled || p.isDisguised(h)
 	b := p.batches[position{h.LeaderEpoch, h.LastOffset() + 1}]
 	switch {
 	case b == nil && !p.imported:
@@ -247,15 +249,20 @@ func (r *replica) checkEpochs(cache []probe.Epoch, tip *batch, start int64) {
 	r.p.ledger.checks["epochs"]++
 	for b := tip; b != nil && b.end > start; b = b.branch.parent {
 		for _, offset := range [...]int64{max(b.branch.batches[0].base, start), b.end - 1} {
-			got := int32(-1)
-			for _, e := range cache {
-				if e.Start <= offset {
-					got = e.Epoch
-				}
-			}
-			if got != b.branch.epoch {
+			if epochAt(cache, offset) != b.branch.epoch {
 				r.p.violation("epoch-cache", "offset %d on n%d is of epoch %d, but the epoch cache is %v", offset, r.Node, b.branch.epoch, cache)
 			}
 		}
 	}
+}
+
+// epochAt returns the epoch that a leader epoch cache has at an offset, or -1.
+func epochAt(cache []probe.Epoch, offset int64) int32 {
+	epoch := int32(-1)
+	for _, e := range cache {
+		if e.Start <= offset {
+			epoch = e.Epoch
+		}
+	}
+	return epoch
 }

@@ -134,23 +134,27 @@ func TestAnomalies(t *testing.T) {
 			leader.enter(1, false)
 		}},
 	} {
-		t.Run(c.want, func(t *testing.T) {
-			var got []string
-			l := New(Config{Report: func(anomaly, _ string) { got = append(got, anomaly) }, MayHaveLost: func(probe.Partition, bool) bool { return false }})
-			open := func(id int32) *node {
-				n := &node{producers: []probe.Producer{{ID: 7, OpenSince: -1}}, epochs: []probe.Epoch{{}}}
-				n.state = probe.State{Marks: probe.Marks{Leader: 1, Leading: id == 1, LastEpoch: -1}, ISR: []int32{1, 2}, ProducersMax: 10}
-				n.observer = l.Observe(Process{Node: id, Number: 1, Alive: func() bool { return true }})(probe.Partition{Topic: "t"}, n)
-				n.step()
-				return n
-			}
-			leader, follower := open(1), open(2)
-			leader.append(t, 0)
-			leader.sync()
-			c.play(t, leader, follower)
-			if want := slices.DeleteFunc([]string{c.want}, func(s string) bool { return s == "" }); !slices.Equal(got, want) {
-				t.Errorf("got %q, want %q", got, want)
-			}
-		})
+		t.Run(c.want, func(t *testing.T) { expectAnomaly(t, c.want, c.play) })
+	}
+}
+
+// expectAnomaly calls play after the leader has one durable record. It requires only the given anomaly, or none if that is empty.
+func expectAnomaly(t *testing.T, anomaly string, play func(t *testing.T, leader, follower *node)) {
+	t.Helper()
+	var got []string
+	l := New(Config{Report: func(name, _ string) { got = append(got, name) }, MayHaveLost: func(probe.Partition, bool) bool { return false }})
+	open := func(id int32) *node {
+		n := &node{producers: []probe.Producer{{ID: 7, OpenSince: -1}}, epochs: []probe.Epoch{{}}}
+		n.state = probe.State{Marks: probe.Marks{Leader: 1, Leading: id == 1, LastEpoch: -1}, ISR: []int32{1, 2}, ProducersMax: 10}
+		n.observer = l.Observe(Process{Node: id, Number: 1, Alive: func() bool { return true }})(probe.Partition{Topic: "t"}, n)
+		n.step()
+		return n
+	}
+	leader, follower := open(1), open(2)
+	leader.append(t, 0)
+	leader.sync()
+	play(t, leader, follower)
+	if want := slices.DeleteFunc([]string{anomaly}, func(s string) bool { return s == "" }); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
