@@ -28,9 +28,11 @@ func (p *partition) allowForgetting(producer int64) {
 
 // allowTruncation allows for a replica that restores the producers of its truncated batches from a
 // snapshot and from the remaining batches. As in Kafka, a snapshot has only one batch per producer,
-// and nothing restores a batch that retention or the cleaner has removed.
+// and nothing restores a batch that retention or the cleaner has removed. If corruption prevents
+// the replay, only the cached batches remain (ADR 0075).
 func (r *replica) allowTruncation(to, hw int64) {
 	p := r.p
+	rotted := p.rotsOn(r.Node) > 0
 	below := new(derivation).at(r.tip.at(to - 1))
 	for _, b := range r.tip.since(to) {
 		if b.producer < 0 {
@@ -38,7 +40,7 @@ func (r *replica) allowTruncation(to, hw int64) {
 		}
 		p.shortened[b.producer] = true
 		x := below[b.producer]
-		if p.compacted || r.state.Start > 0 && (x == nil || x.defining().base < r.state.Start) {
+		if rotted || p.compacted || r.state.Start > 0 && (x == nil || x.defining().base < r.state.Start) {
 			p.allowForgetting(b.producer)
 		}
 		if b.marker != undecided && b.first != nil && b.base < hw && (p.compacted || b.first.base < r.state.Start) {
