@@ -31,6 +31,8 @@ func (r *Replica) auditFollowerFetch(p Position, f Fetch, a *FetchAnswer) {
 		ok = a.Code == code
 	case !slices.Contains(r.role.Replicas, p.Broker):
 		ok = a.Code != kafka.ErrNone
+	case slices.Contains(r.recopying, p.Broker):
+		ok = a.Diverging == EpochEnd{Epoch: f.LastFetchedEpoch}
 	case f.Offset < r.log.LogStart():
 		ok = a.Code == kafka.ErrOffsetOutOfRange
 	case a.Code != kafka.ErrNone, a.Diverging.Epoch >= 0:

@@ -31,6 +31,9 @@ func (r *Replica) Done(now Times, d seglog.Done, ready *Ready) {
 		r.truncated(now, d, ready)
 	case seglog.Exchanged:
 		r.log.Exchanged(*d.Last, d.UpTo)
+		if d.Copied {
+			r.logCopied(d.UpTo)
+		}
 	case seglog.Failed:
 		r.failed(now, d, ready)
 		return

@@ -25,6 +25,8 @@ type follower struct {
 	target   int64
 	targetAt clock.Mono
 	member   bool // in the committed ISR
+	// wasMember is set if it has been in the committed ISR.
+	wasMember bool
 }
 
 // renewFollowers updates the followers to match the image. A new incarnation starts with no known
@@ -51,7 +53,7 @@ func (r *Replica) renewFollowers(now Times) {
 		if member && !f.member {
 			f.caughtUp, f.target = now.Mono, math.MaxInt64
 		}
-		f.member = member
+		f.member, f.wasMember = member, f.wasMember || member
 		r.followers = append(r.followers, f)
 	}
 }
@@ -89,6 +91,9 @@ func (r *Replica) FollowerFetch(now Times, p Position, f Fetch, ready *Ready) (a
 	}
 	if r.follower(p.Broker) == nil {
 		return fetchError(kafka.ErrNotLeaderOrFollower)
+	}
+	if r.mustDiscardLog(p.Broker, f.LastFetchedEpoch) {
+		return r.discardLog(f.LastFetchedEpoch)
 	}
 	p.LEO, p.LastEpoch = f.Offset, f.LastFetchedEpoch
 	anywhere := r.cfg.Out.Out(guard.L4Position)
@@ -146,6 +151,9 @@ func (r *Replica) DurableReport(now Times, p Position, ready *Ready) {
 	}
 	if !r.onLog(p.Durable, p.DurableEpoch) && !r.cfg.Out.Out(guard.L4Report) {
 		return
+	}
+	if slices.Contains(r.recopying, p.Broker) {
+		return // it must not join the ISR with this log
 	}
 	p.LEO = -1 // not needed here, and not validated
 	r.recordPosition(now, &p, ready)

@@ -32,6 +32,7 @@ type Replica struct {
 	leading    bool
 	epochStart int64      // offset at which this leader epoch began
 	followers  []follower // on the leader: the other Replicas, in order
+	recopying  []int32    // on the leader: the followers that must discard their logs; see logCopied
 	isr        isrChange
 	// uncleanEpoch is the latest leader epoch in which the partition was recovering from an unclean
 	// election, or 0. A restart forgets it.

@@ -146,6 +146,8 @@ type Done struct {
 	Last *Segment
 	// Producers is the argument for ProducerTable.Restore after an OpTruncate.
 	Producers *RestoredProducers
+	// Copied is set if the new segment of an Exchanged is part of a copy of another replica's whole log.
+	Copied bool
 }
 
 // ReadPlan is the range that a state machine allows a fetch to read. The I/O side looks up the

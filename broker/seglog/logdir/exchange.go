@@ -179,7 +179,7 @@ func (l *lane) publishExchanged(x *exchange, info *seglog.Segment, next int64) {
 	}
 	l.change(p)
 	last := *info
-	l.addCompletion(p, seglog.Done{Kind: seglog.Exchanged, UpTo: next, Last: &last})
+	l.addCompletion(p, seglog.Done{Kind: seglog.Exchanged, UpTo: next, Last: &last, Copied: x.copied})
 }
 
 // ReadStart identifies the time at which a reader starts to read a log.
@@ -211,6 +211,7 @@ type exchange struct {
 	base     int64
 	replaced []*segment
 	expires  bool // see Cleaned
+	copied   bool // see seglog.Done
 }
 
 // errNotBegun means that the files are unchanged.

@@ -286,6 +286,12 @@ func TestCrashesWhileCopyingALog(t *testing.T) {
 		if got := records(t, l.p, end); !slices.Equal(got, want) || viewOf(t, l.p).Cleaned != 0 {
 			t.Fatalf("seed %d: the copy has %v, want %v", seed, got, want)
 		}
+		l.w.await(func() bool { // the view has waited for the completions
+			if n := len(l.exchanges); n == 0 || !l.exchanges[n-1].Copied {
+				t.Errorf("seed %d: no completion reports the copy: %+v", seed, l.exchanges)
+			}
+			return true
+		})
 		for k, clone := range clones {
 			got, holes := recoveredRecords(t, clone, l)
 			if !slices.Equal(got, want) && (!slices.Equal(holes, hole) || k == len(clones)-1) {

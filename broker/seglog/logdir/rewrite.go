@@ -233,7 +233,7 @@ func (g *groupExchange) run() error {
 	}
 	ended := d.lane.call(func(l *lane) {
 		for i := 0; i < n && err == nil; i++ {
-			l.publishExchanged(&exchange{p: p, base: v.segs[i].base, replaced: v.segs[i : i+1]}, &g.infos[i], v.SegmentEnd(i))
+			l.publishExchanged(&exchange{p: p, base: v.segs[i].base, replaced: v.segs[i : i+1], copied: true}, &g.infos[i], v.SegmentEnd(i))
 		}
 		l.resumeAfterExchange(p)
 	})
