@@ -16,7 +16,9 @@ import (
 func (r *Replica) follow(now Times, ready *Ready) {
 	r.followers, r.leaderHW = nil, -1 // the new leader's log may diverge from this log below the old leader's high watermark
 	r.fetchFrom = 0                   // it referred to a batch of the previous leader
-	r.recopying = nil                 // the followers notice the change of leader
+	if r.role.Leader != r.cfg.NodeID {
+		r.recopying = nil // the followers notice the change of leader
+	}
 	if r.leo > 0 && r.leo == r.log.LogStart() && !r.inISROrELR() {
 		r.startUnverified = true
 	}

@@ -25,8 +25,7 @@ type follower struct {
 	target   int64
 	targetAt clock.Mono
 	member   bool // in the committed ISR
-	// wasMember is set if it has been in the committed ISR.
-	wasMember bool
+	complete bool // it has been in the committed ISR or in the ELR
 }
 
 // renewFollowers updates the followers to match the image. A new incarnation starts with no known
@@ -53,7 +52,11 @@ func (r *Replica) renewFollowers(now Times) {
 		if member && !f.member {
 			f.caughtUp, f.target = now.Mono, math.MaxInt64
 		}
-		f.member, f.wasMember = member, f.wasMember || member
+		f.member = member
+		if member || slices.Contains(r.role.ELR, b) {
+			f.complete = true
+			r.endRecopy(b) // it may have joined under another leader, in images that this broker has skipped
+		}
 		r.followers = append(r.followers, f)
 	}
 }

@@ -12,8 +12,8 @@ import (
 func (r *Replica) logCopied(upTo int64) {
 	for i := range r.followers {
 		f := &r.followers[i]
-		complete := f.wasMember || r.inMaximalISR(f.broker) || slices.Contains(r.role.ELR, f.broker)
-		if !complete && f.leo < min(upTo, r.hw) && !slices.Contains(r.recopying, f.broker) {
+		current := r.inMaximalISR(f.broker) || max(f.leo, f.durable) >= min(upTo, r.hw)
+		if !f.complete && !current && !slices.Contains(r.recopying, f.broker) {
 			r.recopying = append(slices.Clip(r.recopying), f.broker) // clones of the replica share the slice
 		}
 	}
@@ -26,11 +26,18 @@ func (r *Replica) mustDiscardLog(broker, lastEpoch int32) bool {
 		return false
 	}
 	if lastEpoch == NoEpoch {
-		r.recopying = slices.DeleteFunc(slices.Clone(r.recopying), func(b int32) bool { return b == broker })
+		r.endRecopy(broker)
 		return false
 	}
 	mark.Hit("replica.follower-recopies")
 	return true
+}
+
+// endRecopy lets a follower keep its log.
+func (r *Replica) endRecopy(broker int32) {
+	if i := slices.Index(r.recopying, broker); i >= 0 {
+		r.recopying = slices.Concat(r.recopying[:i], r.recopying[i+1:])
+	}
 }
 
 // discardLog returns the response that makes a follower outside the ISR and ELR restart its log.

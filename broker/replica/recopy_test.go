@@ -8,18 +8,21 @@ import (
 
 // A follower has fetched 3 of 5 records when its leader replaces a segment.
 func TestFollowerRestartsAfterItsLeaderHasCopiedALog(t *testing.T) {
+	unchanged := func(*Role) {}
+	joined := func(r *Role) { r.ISR = []int32{1, 2, 3} }
 	for _, c := range []struct {
-		name     string
-		isr, elr []int32 // in the leader's first role
-		fetched  int64
-		copied   bool
-		restarts bool
+		name              string
+		before, after     func(*Role) // change the leader's first and last role
+		fetched, reported int64
+		copied, restarts  bool
 	}{
-		{"a new replica", []int32{1, 3}, nil, 3, true, true},
-		{"a cleaned segment", []int32{1, 3}, nil, 3, false, false},
-		{"a replica with all replaced records", []int32{1, 3}, nil, 5, true, false},
-		{"a former member of the ISR", []int32{1, 2, 3}, nil, 3, true, false},
-		{"a replica in the ELR", []int32{1, 3}, []int32{2}, 3, true, false},
+		{"a new replica", unchanged, unchanged, 3, 3, true, true},
+		{"a cleaned segment", unchanged, unchanged, 3, 3, false, false},
+		{"a replica that has fetched all records", unchanged, unchanged, 5, 3, true, false},
+		{"a replica that has reported all records", unchanged, unchanged, 3, 5, true, false},
+		{"a former member of the ISR", joined, unchanged, 3, 3, true, false},
+		{"a former member of the ELR", func(r *Role) { r.ELR = []int32{2} }, unchanged, 3, 3, true, false},
+		{"a replica that has joined under another leader", unchanged, joined, 3, 3, true, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var ready Ready
@@ -28,17 +31,20 @@ func TestFollowerRestartsAfterItsLeaderHasCopiedALog(t *testing.T) {
 				End: 5, HighWatermark: 5, Segments: []seglog.Segment{closed, seglog.EmptySegment(5, 0)},
 				Epochs: []seglog.EpochStart{{Epoch: 1}}, Evidence: seglog.Evidence{Clean: true, LastEpoch: 1, End: 5},
 			})
-			role.ISR, role.ELR = c.isr, c.elr
+			role.Addable = []bool{true, false, true} // no proposal adds the follower
+			c.before(&role)
 			leader.Apply(Times{}, role, &ready)
-			role.ISR, role.PartitionEpoch = []int32{1, 3}, 3
+			role.ISR, role.ELR, role.PartitionEpoch = []int32{1, 3}, nil, 3
 			leader.Apply(Times{}, role, &ready)
 			fetch := func(offset int64, epoch int32) FetchAnswer {
 				at := Position{Broker: 2, BrokerEpoch: 20, LeaderEpoch: role.LeaderEpoch}
 				return leader.FollowerFetch(Times{}, at, Fetch{Offset: offset, LastFetchedEpoch: epoch}, &ready)
 			}
 			fetch(c.fetched, 1)
+			leader.DurableReport(Times{}, Position{Broker: 2, BrokerEpoch: 20, LeaderEpoch: 2, Durable: c.reported, DurableEpoch: 1}, &ready)
 			leader.Done(Times{}, seglog.Done{Kind: seglog.Exchanged, UpTo: 5, Last: &closed, Copied: c.copied}, &ready)
 			role.LeaderEpoch, role.PartitionEpoch = 3, 4 // a reassignment starts an epoch with the same leader
+			c.after(&role)
 			leader.Apply(Times{}, role, &ready)
 
 			a := fetch(c.fetched, 1)
