@@ -114,6 +114,9 @@ func (a *attempt) copyWholeLog() error {
 	}
 	return a.exclusively(a.v.End, func(job *logdir.CleanJob) error {
 		holes := holesOf(a.v)
+		if len(holes) == 0 {
+			return nil // the cleaner has replaced the segment, which it had read before the corruption
+		}
 		if err := a.v.RewriteAll(job, a.logOf(donors[0])); err != nil {
 			return err
 		}
