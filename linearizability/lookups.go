@@ -39,7 +39,7 @@ func newLookups(r *run, p *partition) *lookups {
 	seen := make(map[int64]struct{}, len(p.appends))
 	for _, op := range p.all() {
 		l.start = max(l.start, logStart(op))
-		if op.Read == nil || !op.OK() {
+		if op.Read == nil || !op.OK() || !op.Read.Final && l.misled(op) {
 			continue
 		}
 		for i := range op.Read.Records {
@@ -80,9 +80,9 @@ func (l *lookups) at(offset int64) *history.Record {
 	return nil
 }
 
-// misled reports whether a timestamp lookup may have used corrupt bytes. The lookup reads batch
-// headers without verifying checksums. This applies from the corruption of the responding replica
-// until that replica is discarded.
+// misled reports whether a timestamp lookup or a read may have used corrupt bytes. The lookup reads batch
+// headers without verifying checksums, and none covers a batch's offset or leader epoch. This applies from
+// the corruption of the responding replica until that replica is discarded.
 func (l *lookups) misled(op *history.Op) (misled bool) {
 	for _, event := range l.events {
 		switch {
