@@ -66,7 +66,7 @@ func loginListener(id int32) []config.Property {
 
 // changeACLs runs a client that changes users and ACLs until the run is over.
 func changeACLs(s *Stage, pause time.Duration) {
-	r := &aclChanger{pause: pause, world: s.World, image: s.image, nodes: map[string]int32{}, fenced: map[string]bool{}}
+	r := &aclChanger{pause: pause, world: s.World, image: s.image, nodes: map[string]int32{}, fenced: map[string]fencing{}}
 	for _, n := range s.World.Nodes() {
 		r.open = append(r.open, n.Address())
 		at := fmt.Sprintf("%s:%d", n.Host, loginPort)
@@ -92,11 +92,11 @@ type aclChanger struct {
 	seen, late   int64
 	pause        time.Duration // between two users
 
-	// A change does not wait for a broker that is out of service. fenced holds the addresses of such
-	// brokers at the latest acknowledgement.
+	// A change does not wait for a broker that is out of service. fenced describes each broker,
+	// by address.
 	image  func() *metaimage.Image
 	nodes  map[string]int32 // by address with authentication
-	fenced map[string]bool
+	fenced map[string]fencing
 	// stale is set if one of them was running, so that a write may reach it.
 	stale bool
 	world *world.World
@@ -104,6 +104,13 @@ type aclChanger struct {
 	denied       map[string]bool // by record value
 	read, landed int64
 }
+
+// fencing records whether a broker was out of service at the acknowledgements before and after the latest change.
+type fencing struct{ before, after bool }
+
+// skipped reports whether the change may not have waited for the broker, which can return to service
+// while the acknowledgement is on its way.
+func (f fencing) skipped() bool { return f.before || f.after }
 
 const (
 	ruled     = "ruled"         // the topic that the ACLs refer to; it does not exist
@@ -256,8 +263,8 @@ func (r *aclChanger) until(ctx context.Context, change func(context.Context) err
 			img := r.image()
 			r.stale = false
 			for _, at := range r.closed {
-				r.fenced[at] = !img.Broker(r.nodes[at]).Available()
-				r.stale = r.stale || r.fenced[at] && r.world.Node(r.nodes[at]).Image() != nil
+				r.fenced[at] = fencing{before: r.fenced[at].after, after: !img.Broker(r.nodes[at]).Available()}
+				r.stale = r.stale || r.fenced[at].skipped() && r.world.Node(r.nodes[at]).Image() != nil
 			}
 			return once
 		}
@@ -286,7 +293,7 @@ func (r *aclChanger) holdsFor(ctx context.Context, user string, as sasl.Mechanis
 
 // compare records a user's access on one node, unless the node did not respond or was out of service.
 func (r *aclChanger) compare(user, at, got, want string) {
-	if got == "" || r.fenced[at] {
+	if got == "" || r.fenced[at].skipped() {
 		return
 	}
 	if r.seen++; got != want {
