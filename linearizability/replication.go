@@ -277,11 +277,11 @@ func (c *replication) under(key epochOf) (states []*history.Op) {
 // renamed reports whether more than one topic had this name, or may have had it by the given time.
 // Any client request can recreate a deleted topic.
 func (c *replication) renamed(name namedPartition, at int64) bool {
+	if slices.ContainsFunc(c.index.parts, func(p *partition) bool { return p.topic.Name == name.topic && p.deletedAt <= at }) {
+		return true
+	}
 	ids := map[string]bool{}
 	for _, op := range c.byName[name] {
-		if p := c.byKey[history.TopicPartition{Topic: op.Topic, Partition: op.Partition}]; p != nil && p.deletedAt <= at {
-			return true
-		}
 		ids[op.Topic] = true
 	}
 	for _, t := range c.h.Topics {
