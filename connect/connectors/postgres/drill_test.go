@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/moldau/moldau/connect/connectors/postgres"
@@ -24,6 +25,8 @@ func TestDrills(t *testing.T) {
 	exec(fmt.Sprintf(`DO $$ BEGIN FOR i IN 1..%d LOOP EXECUTE format('CREATE TABLE t%%s (id int PRIMARY KEY, v text)', i); EXECUTE format('INSERT INTO t%%s VALUES (1)', i); END LOOP; END $$`, tables))
 	b := sdktest.New(t, postgres.Source(), config(server, "skipped.operations", "none"))
 	s := b.Open()
+	closeSource := sync.OnceFunc(s.Close)
+	defer closeSource() // the server does not stop while a stream is open
 	topics := map[string]int{}
 	count := func(records []sdk.Record) {
 		for _, r := range records {
@@ -68,8 +71,8 @@ func TestDrills(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, r := range records {
-			if r.Topic == "" {
-				continue
+			if r.Topic != "shop.public.t4" {
+				continue // an offset, or the snapshot that follows the change of t3's key
 			}
 			id := r.Value.Value.(*sdk.Struct).Get("after").(*sdk.Struct).Get("id").(int32)
 			if id != last+1 {
@@ -87,7 +90,7 @@ func TestDrills(t *testing.T) {
 	if t.Logf("at most %d MB were in use", most>>20); most > 80<<20 {
 		t.Errorf("a transaction of %d rows took %d MB", *transactionRows, most>>20)
 	}
-	s.Close()
+	closeSource()
 
 	exec(`DO $$ BEGIN WHILE EXISTS (SELECT 1 FROM pg_replication_slots WHERE active) LOOP PERFORM pg_sleep(0.01); END LOOP; PERFORM pg_drop_replication_slot('debezium'); END $$`)
 	if _, err := b.TryOpen(); err == nil || !strings.Contains(err.Error(), "the replication slot debezium is gone") {
