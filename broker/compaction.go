@@ -7,13 +7,14 @@ import (
 
 	"github.com/moldau/moldau/broker/cleaner"
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // startCleaner starts log compaction.
 func (b *Broker) startCleaner() {
-	b.cleaner.Store(cleaner.Start(cleaner.Config{
+	cfg := cleaner.Config{
 		Clock: b.cfg.Clock, Events: b.cfg.Events, Life: b.life, Logs: b.compacted, DeadBytesMin: b.cfg.Tuning.DeadBytesMin,
 		Settings: b.cleanerSettings(),
 		Appended: func() (n uint64) {
@@ -23,7 +24,11 @@ func (b *Broker) startCleaner() {
 			return n
 		},
 		Wall: func() (int64, bool) { return b.uplink.Time(b.cfg.Clock.Wall(), b.cfg.Clock.Mono()) },
-	}))
+	}
+	if !b.cfg.Tuning.CleansAlone {
+		cfg.CleanedByPeers = func(ids []kafka.TopicPartition) []int64 { return b.repair.Load().CleanedByPeers(ids) }
+	}
+	b.cleaner.Store(cleaner.Start(cfg))
 }
 
 // cleanerSettings returns a function that provides the cleaner's current settings. The cleaner calls

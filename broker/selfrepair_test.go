@@ -7,7 +7,6 @@ import (
 	"hash/crc32"
 	"path"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -113,32 +112,21 @@ func TestNoGoodCopy(t *testing.T) {
 	})
 }
 
-// Node 1 has not compacted its log, and the others have removed a key with its tombstone. If node 1
-// copied only the range of its corrupt tombstone, it would revive the key.
+// Node 1 has not compacted its log, and the others have removed a key with its tombstone, as older
+// releases do. If node 1 copied only the range of its corrupt tombstone, it would revive the key.
 func TestCompactedLogIsCopiedWhole(t *testing.T) {
 	c := newRepairCluster(t, config.Property{Name: "log.cleaner.backoff.ms", Value: "10"})
-	c.begin(1, append(slices.Clone(c.properties), config.Property{Name: "log.cleaner.enable", Value: "false"})...)
-	c.start(2, 3)
-	c.nodes[1].awaitReady()
-	c.createLedBy("t", []int32{2, 1, 3}, "cleanup.policy=compact", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0", "internal.segment.bytes=1000")
-	leader, end := c.leaderOf("t"), int64(0)
-	put := func(key string, value []byte) {
-		raw := encoded(t, batch.BuilderOptions{}, batch.NewRecord{Timestamp: 1, Key: []byte(key), Value: value})
-		c.await("an append", func() bool { return leader.produce("t", 0, -1, raw).ErrorCode == 0 })
-		end++
-	}
-	has := func(id int32, text string) bool {
-		return slices.ContainsFunc(c.stored(id), func(b storedBatch) bool { return strings.Contains(string(b.raw), text) })
-	}
+	c.tuning.CleansAlone = true
+	put, has := c.behindNodeOne(), c.has
 	put("revenant", []byte("old"))
 	put("survivor", []byte("kept"))
 	for range 10 {
 		put("filler", make([]byte, 200))
 	}
-	tombstone := end
-	put("revenant", nil)
+	tombstone := put("revenant", nil)
+	end := tombstone + 1
 	c.await("the removal of the key", func() bool {
-		put("filler", make([]byte, 200))
+		end = put("filler", make([]byte, 200)) + 1
 		return !has(2, "revenant") && !has(3, "revenant")
 	})
 	c.awaitCommitted(end)

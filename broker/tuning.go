@@ -19,6 +19,8 @@ type Tuning struct {
 	SegmentBytesMax int64
 	// DeadBytesMin sets cleaner.Config.DeadBytesMin.
 	DeadBytesMin int64
+	// CleansAlone makes the cleaner ignore the progress of other replicas, as older releases do.
+	CleansAlone bool
 	// See logdir.Config.
 	JournalBytes, JournalBlockBytes       int64
 	InlineBytesMax                        int

@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/internal/seal"
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog/compact"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/clock"
@@ -43,13 +44,16 @@ type Settings struct {
 	BytesPerSecond float64 // limit for reads and writes together
 }
 
-// Config configures a Cleaner. All fields except Life and DeadBytesMin are required.
+// Config configures a Cleaner. All fields except Life, CleanedByPeers and DeadBytesMin are required.
 type Config struct {
 	Clock  clock.Clock
 	Events event.Sink
 	// Logs returns the logs to compact. It returns none while compaction is not allowed.
 	Logs     func() []Log
 	Settings func() Settings
+	// CleanedByPeers returns for each partition the offset up to which all other replicas are
+	// compacted. Tombstones and markers expire only below it. It may block.
+	CleanedByPeers func([]kafka.TopicPartition) []int64
 	// Appended returns the number of bytes that the broker has appended so far. The cleaner yields
 	// to appends.
 	Appended func() uint64
@@ -98,6 +102,8 @@ type logState struct {
 	// sweepAt is the wall time (ms) at which the log is cleaned again for its tombstones, or 0 for
 	// never.
 	sweepAt int64
+	// heldAt is compact.Stats.HeldAt of the latest pass over the whole log.
+	heldAt int64
 	// overdue holds the base offset and roll time (wall ms) of the last segment that was rolled for
 	// max.compaction.lag.ms.
 	overdue struct{ base, at int64 }
@@ -203,7 +209,8 @@ type candidate struct {
 	tail  bool // the plan covers only a segment that was rolled early
 	done  bool // the log was cleaned in this round
 
-	deadMin int64 // Config.DeadBytesMin
+	keepFrom int64 // as in compact.Rules
+	deadMin  int64 // Config.DeadBytesMin
 }
 
 // round cleans the logs that are due, and reports whether it cleaned any. Otherwise the loop pauses,
@@ -215,6 +222,10 @@ func (c *Cleaner) round(set *Settings) bool {
 	all := c.candidates(now)
 	if skewed { // a skewed clock could make all lags and horizons appear expired
 		all = nil
+	}
+	c.askPeers(all, now)
+	for _, x := range all {
+		x.planEarly(now)
 	}
 	c.updateBacklog(all)
 	due, mono := slices.Clone(all), c.cfg.Clock.Mono()
@@ -322,8 +333,26 @@ func (c *Cleaner) candidate(l Log, v *logdir.CleanView, now int64) *candidate {
 	}
 	x := &candidate{log: l, state: k, view: v, deadMin: cmp.Or(c.cfg.DeadBytesMin, deadBytesMin)}
 	x.plan = compact.Make(l.Config, &compact.Log{Segments: v.Segments, Start: v.Start, Stable: v.Stable, Cleaned: v.Cleaned}, now)
-	x.planEarly(now)
 	return x
+}
+
+// askPeers sets keepFrom of the logs that may be cleaned in this round.
+func (c *Cleaner) askPeers(all []*candidate, now int64) {
+	var asked []*candidate
+	var ids []kafka.TopicPartition
+	for _, x := range all {
+		if !x.log.Away && (x.plan.Due(x.log.Config) || x.state.tail >= 0 || x.sweepDue(now)) {
+			asked, ids = append(asked, x), append(ids, x.log.Partition.ID())
+		}
+	}
+	if len(asked) == 0 || c.cfg.CleanedByPeers == nil {
+		return
+	}
+	for i, offset := range c.cfg.CleanedByPeers(ids) {
+		// This log counts too, because it may have copied a tombstone with a delete horizon. No
+		// record precedes offset 0, so a limit of 1 is as safe as 0, which would mean none.
+		asked[i].keepFrom = max(min(offset, asked[i].plan.From), 1)
+	}
 }
 
 func (x *candidate) due(now clock.Mono) bool {
@@ -376,7 +405,8 @@ func (w *worker) clean(x *candidate, now int64) {
 	began := c.cfg.Clock.Mono()
 	w.yielder.begin(began, c.cfg.Appended())
 	r, err := x.view.Clean(&logdir.CleanJob{
-		Config: x.log.Config, Plan: x.plan, Tail: x.tail, Away: x.log.Away, Now: now, Keys: w.keys, Codecs: w.codecs, Buffer: w.buffer, Pace: w.take,
+		Config: x.log.Config, Plan: x.plan, Tail: x.tail, Away: x.log.Away, KeepFrom: x.keepFrom, Now: now,
+		Keys: w.keys, Codecs: w.codecs, Buffer: w.buffer, Pace: w.take,
 	})
 	ended := c.cfg.Clock.Mono()
 	took := ended.Sub(began)
@@ -413,7 +443,7 @@ func (w *worker) clean(x *candidate, now int64) {
 	x.cleaned(&r, now)
 	c.cfg.Events.Emit(LogCleaned{
 		Topic: topic, Partition: partition, End: r.End, BytesRead: r.BytesRead, BytesKept: r.BytesKept,
-		RecordsRead: r.RecordsRead, RecordsKept: r.RecordsKept, TookMs: took.Milliseconds(), Dir: x.log.Partition.Dir().Path(),
+		RecordsRead: r.RecordsRead, RecordsKept: r.RecordsKept, TookMs: took.Milliseconds(), HeldAt: r.HeldAt, Dir: x.log.Partition.Dir().Path(),
 		TopicID: x.log.Partition.ID().Topic, Tail: x.tail, Away: x.log.Away, NowMs: now, DeleteRetentionMs: x.log.Config.DeleteRetention,
 	})
 	c.mu.Lock()

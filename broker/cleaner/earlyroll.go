@@ -167,9 +167,12 @@ func (x *candidate) planEarly(now int64) {
 	}
 }
 
-// sweeps reports whether the pending tombstones may be removed now.
+// sweepDue reports whether the delete horizon of the pending tombstones has passed.
+func (x *candidate) sweepDue(now int64) bool { return x.state.sweepAt > 0 && x.state.sweepAt <= now }
+
+// sweeps reports whether some of the pending tombstones may be removed now.
 func (x *candidate) sweeps(now int64) bool {
-	return !x.log.Away && x.state.sweepAt > 0 && x.state.sweepAt <= now
+	return !x.log.Away && x.sweepDue(now) && (x.keepFrom == 0 || x.keepFrom > x.state.heldAt)
 }
 
 // cleaned records the work that remains after a successful cleaning.
@@ -181,10 +184,13 @@ func (x *candidate) cleaned(r *logdir.CleanResult, now int64) {
 		}
 		return
 	}
-	if x.sweeps(now) {
+	if !x.log.Away && x.sweepDue(now) {
 		k.sweepAt = 0
 	}
 	if k.whole && r.Tombstones > 0 || r.Tombstones >= x.deadMin && r.Tombstones > r.BytesKept/2 {
 		k.sweepAt = r.Horizon
+	}
+	if k.heldAt = r.HeldAt; k.heldAt > 0 && k.sweepAt == 0 {
+		k.sweepAt = now // when the other replicas have advanced
 	}
 }

@@ -432,3 +432,65 @@ func TestOverdueRollAfterTheClockMovesBack(t *testing.T) {
 		}
 	}
 }
+
+// An idle log keeps the tombstones that another replica has not compacted. It is cleaned again only when
+// that replica has advanced.
+func TestSweepFollowsTheOtherReplicas(t *testing.T) {
+	const tombstones = 1500
+	s := newHarness(t, 1)
+	l, cleaned := s.logs[0], int64(0)
+	s.cleaner.cfg.CleanedByPeers = func([]kafka.TopicPartition) []int64 { return []int64{cleaned} }
+	for i := range tombstones {
+		l.put(fmt.Sprint(strings.Repeat("k", 1000), i), 0)
+	}
+	full := l.bytes()
+	for range 2 {
+		s.clk.JumpWall(1001e6)
+		s.rounds()
+	}
+	j := s.journal()
+	for _, offset := range []int64{tombstones / 3, tombstones - 10, tombstones} {
+		s.rounds()
+		j.want()
+		if got, want := l.bytes(), full*(tombstones-cleaned)/tombstones; got < want-full/1000 || got > want+full/50 {
+			t.Fatalf("the others are cleaned up to offset %d, and %d bytes are left, want about %d", cleaned, got, want)
+		}
+		cleaned = offset
+		s.round()
+		j.want("log-cleaned t0")
+	}
+	if n := l.bytes(); n > 1000 {
+		t.Errorf("%d of %d bytes are left", n, full)
+	}
+}
+
+// A pass that gets no response from another broker must not leave its tombstones to the next dirty segment.
+func TestHeldTombstoneGoesFromAnIdleLog(t *testing.T) {
+	s := newHarness(t, 1)
+	l, cleaned := s.logs[0], int64(0)
+	s.cleaner.cfg.CleanedByPeers = func([]kafka.TopicPartition) []int64 { return []int64{cleaned} }
+	l.put("a", 1)
+	l.put(strings.Repeat("k", 1000), 0)
+	l.segment("b")
+	s.round()
+	s.clk.JumpWall(1001e6)
+	l.segment(strings.Repeat("c", 20))
+	s.rounds()
+	held := l.bytes()
+	cleaned = math.MaxInt64
+	if s.round(); held < 1000 || l.bytes() > held-1000 {
+		t.Errorf("the log has %d bytes before the response, and %d after it", held, l.bytes())
+	}
+}
+
+// A follower can copy a record before the leader's cleaning, and its tombstone with the delete horizon after it.
+// If one pass removed both, an upload or a new replica could get only the record.
+func TestTombstoneOutlivesThePassThatRemovesItsRecord(t *testing.T) {
+	s := newHarness(t, 1)
+	s.cleaner.cfg.CleanedByPeers = func([]kafka.TopicPartition) []int64 { return []int64{math.MaxInt64} }
+	s.logs[0].segment("ab")
+	all := s.cleaner.candidates(s.clk.Wall())
+	if s.cleaner.askPeers(all, s.clk.Wall()); all[0].keepFrom != 1 {
+		t.Errorf("the first pass may remove tombstones below offset %d", all[0].keepFrom)
+	}
+}

@@ -13,6 +13,9 @@ type LogCleaned struct {
 	BytesRead, BytesKept     int64
 	RecordsRead, RecordsKept int64
 	TookMs                   int64
+	// HeldAt is the offset of the first expired tombstone or marker that waits for another replica's
+	// cleaner, or 0.
+	HeldAt int64
 
 	// The following inputs of the cleaning are not logged. Tail is set if it covered only a segment that
 	// was rolled early, which may leave older records of a key below End. Away is the field of Log.
@@ -30,11 +33,15 @@ func (LogCleaned) Level() slog.Level { return slog.LevelInfo }
 
 // Attrs returns the event's attributes.
 func (e LogCleaned) Attrs() []slog.Attr {
-	return []slog.Attr{
+	attrs := []slog.Attr{
 		slog.String("topic", e.Topic), slog.Int("partition", int(e.Partition)), slog.Int64("end", e.End),
 		slog.Int64("bytes-read", e.BytesRead), slog.Int64("bytes-kept", e.BytesKept),
 		slog.Int64("records-read", e.RecordsRead), slog.Int64("records-kept", e.RecordsKept), slog.Int64("ms", e.TookMs),
 	}
+	if e.HeldAt > 0 {
+		attrs = append(attrs, slog.Int64("tombstones-held-from", e.HeldAt))
+	}
+	return attrs
 }
 
 // CleaningFailed reports that a log cannot be compacted. A corrupt log is skipped until it is repaired,

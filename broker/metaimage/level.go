@@ -61,6 +61,9 @@ const (
 	// LevelBackupPolicy is supported by the brokers that declare their backup policy in the metadata.
 	// Older brokers ignore those entries, so the cluster need not have this level.
 	LevelBackupPolicy = fourth
+	// LevelCleanedOffsets is supported by the brokers that report how far they have compacted their
+	// logs. Older brokers are not asked, so the cluster need not have this level.
+	LevelCleanedOffsets = fourth
 	// LevelUserGroups allows ACLs for user groups. An older controller would ignore the groups of a
 	// forwarded request.
 	LevelUserGroups = fourth

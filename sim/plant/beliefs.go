@@ -34,7 +34,7 @@ func beliefs() []Plant {
 		{
 			Name: "tombstones-stay", Scenario: "compaction", By: by,
 			About: "the cleaner never removes an expired tombstone",
-			Edits: []Edit{{"broker/seglog/compact/filter.go", "!f.rules.Tail && cleaned && f.rules.past(horizon)", "f.rules.Tail && f.rules.End < 0 && cleaned && f.rules.past(horizon)"}},
+			Edits: []Edit{{"broker/seglog/compact/filter.go", "!f.rules.Tail && cleaned && f.expires(", "f.rules.Tail && f.rules.End < 0 && cleaned && f.expires("}},
 		},
 		{
 			Name: "open-id-expires", Scenario: "id-expiry", By: append(by, "liveness", "transactions"),

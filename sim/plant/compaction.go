@@ -18,7 +18,7 @@ func compaction() []Plant {
 		{
 			Name: "tombstone-before-its-horizon", Scenario: "compaction", By: by,
 			About: "a tombstone is removed by its second compaction, before its delete horizon",
-			Edits: []Edit{{compact + "filter.go", "cleaned && f.rules.past(horizon) {", "cleaned && horizon > 0 {"}},
+			Edits: []Edit{{compact + "filter.go", "cleaned && f.expires(horizon, r.Offset) {", "cleaned && f.expires(min(horizon, 0), r.Offset) {"}},
 		},
 		{
 			Name: "cleaned-as-the-topic-before", Scenario: "storage-engine", By: []string{"beliefs"},

@@ -61,11 +61,11 @@ func fifthFixes() []Plant {
 			// compacted again until the broker restarts.
 			Name: "kafka-9133", Scenario: "compaction",
 			About: "the cleaner abandons a log whose start offset is above the base offset of the active segment",
-			Edits: []Edit{{"broker/cleaner/cleaner.go", "\tx.planEarly(now)\n", `	if k.failed == nil && x.plan.From > x.active().Base {
+			Edits: []Edit{{"broker/cleaner/cleaner.go", "Cleaned: v.Cleaned}, now)\n", `Cleaned: v.Cleaned}, now)
+	if k.failed == nil && x.plan.From > x.active().Base {
 		k.failed, k.again, k.failedStart = errors.New("the first dirty offset is in the active segment"), 0, 1<<62
 		c.cfg.Events.Emit(CleaningFailed{Topic: l.Partition.Topic(), Partition: l.Partition.ID().Partition, Err: k.failed})
 	}
-	x.planEarly(now)
 `}},
 		},
 		{

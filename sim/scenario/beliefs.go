@@ -96,6 +96,7 @@ func (r *run) checkEvent(n *world.Node, e event.Event) {
 		r.surveyor.retries.Delete(replicaKey{n.ID, partitionKey{e.Topic, e.Partition}})
 		r.ledger.Cleaned(n.ID, n.Disk.Peek(), truth.Pass{
 			TopicID: e.TopicID, Partition: e.Partition, Dir: e.Dir, End: e.End, Partial: e.Tail, NowMs: e.NowMs, DeleteRetentionMs: e.DeleteRetentionMs, Held: e.Away,
+			HeldAt: e.HeldAt,
 		})
 	}
 }

@@ -100,6 +100,7 @@ func compactedReplicas() Scenario {
 }
 
 // compactedDiskLost makes a broker copy a log from two leaders, of which only the second has compacted it.
+// The leaders remove tombstones independently, as older releases do.
 func compactedDiskLost() Scenario {
 	return Scenario{
 		Name:  "compacted-disk-lost",
@@ -108,6 +109,7 @@ func compactedDiskLost() Scenario {
 			nodes := shape{nodes: 4, voters: 1, dedicated: true}.nodeConfigs(d.Rand)
 			cleaning(d.Rand, nodes)
 			for i := range nodes {
+				nodes[i].Settings.Tuning.CleansAlone = true
 				nodes[i].Own = append(nodes[i].Own,
 					config.Property{Name: "log.cleaner.enable", Value: fmt.Sprint(i != 1)},
 					config.Property{Name: "replica.fetch.max.bytes", Value: "1000"},

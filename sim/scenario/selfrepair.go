@@ -31,6 +31,8 @@ func selfRepair() Scenario {
 			if g.Rand.IntN(2) == 0 {
 				cleaning(g.Rand, g.Nodes)
 				compacted(g.Rand, g.Topics[1:])
+				alone := g.Rand.IntN(2) == 0 // the replicas differ as much as older releases let them
+				g.tune(func(set *world.Settings) { set.Tuning.CleansAlone = alone })
 			}
 			g.scrub()
 			g.addClients(clusterClients)

@@ -12,6 +12,8 @@
 // A repair never removes a valid batch that another replica may need, and the replica stays in the
 // ISR. Replicas that are corrupt in different places therefore repair each other.
 //
+// The same requests tell the log cleaner how far the other replicas are compacted (ADR 0076).
+//
 // One goroutine runs the repairs, and another runs the scrubber. The goroutines of connections serve
 // the requests of other brokers and of tools.
 package repair

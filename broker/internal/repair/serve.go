@@ -23,6 +23,9 @@ const (
 
 // Serve handles an authorized request. It blocks on disk I/O.
 func (s *Service) Serve(req repairapi.Request) (*repairapi.Response, error) {
+	if req.Op == repairapi.OpCleaned {
+		return &repairapi.Response{Cleaned: s.cleanedOffsets(req.Logs)}, nil
+	}
 	h := s.cfg.Manager.Find(kafka.TopicPartition{Topic: req.TopicID, Partition: req.Partition})
 	if h == nil {
 		return nil, fmt.Errorf("broker %d has no open replica of this partition", s.cfg.NodeID)

@@ -26,23 +26,41 @@ func (a *attempt) request(broker int32, req repairapi.Request) (resp repairapi.R
 		return resp, false
 	}
 	req.TopicID, req.Partition = a.h.ID.Topic, a.h.ID.Partition
-	responses := make(chan kmsg.Response, 1)
-	a.s.cfg.Send(broker, req.Encode(), func(r kmsg.Response) { responses <- r })
-	timeout := a.s.cfg.Clock.NewTimer(requestTimeout)
-	defer timeout.Stop()
-	select {
-	case r := <-responses:
-		if described, is := r.(*kmsg.DescribeClusterResponse); is {
-			var err error
-			if resp, err = repairapi.ParseResponse(described); err == nil {
-				return resp, true
-			}
-		}
-	case <-timeout.C():
-	case <-a.s.cfg.Stop:
+	if r := a.s.requestAll([]int32{broker}, []repairapi.Request{req}, requestTimeout)[0]; r != nil {
+		return *r, true
 	}
 	a.unreachable = append(a.unreachable, broker)
 	return resp, false
+}
+
+// requestAll sends one request to each broker concurrently. The response to a failed request is nil.
+func (s *Service) requestAll(brokers []int32, requests []repairapi.Request, timeout time.Duration) []*repairapi.Response {
+	type reply struct {
+		index int
+		resp  kmsg.Response
+	}
+	replies := make(chan reply, len(brokers))
+	for i, broker := range brokers {
+		s.cfg.Send(broker, requests[i].Encode(), func(r kmsg.Response) { replies <- reply{i, r} })
+	}
+	timer := s.cfg.Clock.NewTimer(timeout)
+	defer timer.Stop()
+	responses := make([]*repairapi.Response, len(brokers))
+	for range brokers {
+		select {
+		case r := <-replies:
+			if described, is := r.resp.(*kmsg.DescribeClusterResponse); is {
+				if resp, err := repairapi.ParseResponse(described); err == nil {
+					responses[r.index] = &resp
+				}
+			}
+		case <-timer.C():
+			return responses
+		case <-s.cfg.Stop:
+			return responses
+		}
+	}
+	return responses
 }
 
 // copied is the copy of a range of offsets.

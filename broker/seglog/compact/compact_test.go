@@ -23,6 +23,7 @@ type written struct {
 	codecs    *batch.Codecs
 	tail      bool // the filter does not see the start of the log
 	away      bool // a replica is offline
+	keepFrom  int64
 	retention int64
 }
 
@@ -94,6 +95,7 @@ func (w *written) clean(now int64) *written {
 	}
 	f := NewFilter(Rules{
 		Keys: keys, End: x.End(), Now: now, DeleteRetention: w.retention, Producers: w.producers.Entries(), Limit: w.next, Aborted: w.aborted, Tail: w.tail, Away: w.away,
+		KeepFrom: w.keepFrom,
 	}, w.codecs)
 	f.Begin(0)
 	var out []byte
@@ -335,6 +337,26 @@ func TestNothingExpiresWhileReplicaIsOffline(t *testing.T) {
 0-1
 2-2 p7:0 2:l=1@100
 `)
+}
+
+// A replica that has not compacted an offset may still have the records that it deletes or aborts.
+func TestNothingExpiresAboveAnotherReplicasCleaning(t *testing.T) {
+	w := newWritten(t)
+	w.put(batch.BuilderOptions{}, "a=1")
+	w.put(batch.BuilderOptions{}, "k=")
+	w.marker(7, 0)
+	w.put(batch.BuilderOptions{Producer: &batch.Producer{ID: 7}}, "l=1") // the marker is not the producer's last batch
+	w = w.clean(100)
+	for keepFrom, want := range map[int64]int32{1: 4, 2: 3, 3: 2} {
+		w.keepFrom = keepFrom
+		after, records := w.clean(1000), int32(0)
+		for _, b := range after.batches {
+			records += header(t, b).Count
+		}
+		if records != want {
+			t.Errorf("the others are cleaned up to offset %d, and the log is\n%s", keepFrom, after)
+		}
+	}
 }
 
 // TestAnyLog repeatedly cleans a growing random log. The newest record of every key must keep its

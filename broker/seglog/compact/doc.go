@@ -16,5 +16,6 @@
 //     records are removed.
 //
 // Aborted records are removed immediately. If the caller does not pass the start of the log, all
-// tombstones and markers are retained (Rules.Tail).
+// tombstones and markers are retained (Rules.Tail). So are those that another replica has not
+// compacted (Rules.KeepFrom).
 package compact

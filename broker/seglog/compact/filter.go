@@ -1,6 +1,7 @@
 package compact
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/moldau/moldau/broker/batch"
@@ -19,6 +20,10 @@ type Rules struct {
 	// Away is set if some replica may be missing tombstones or markers of this log. No delete
 	// horizon then counts as passed.
 	Away bool
+	// KeepFrom, if positive, is the offset from which another replica may not be compacted. No
+	// tombstone or marker expires from there, because that replica may still have the records that
+	// they delete or abort.
+	KeepFrom int64
 	// Producers lists the active producers. Their cached batches below Limit are retained.
 	Producers []seglog.ProducerEntry
 	Limit     int64
@@ -38,6 +43,8 @@ type Stats struct {
 	Tombstones, Horizon int64
 	// Expired is the number of tombstones and markers that were removed after their delete horizon.
 	Expired int64
+	// HeldAt is the offset of the first tombstone or marker that only Rules.KeepFrom has retained, or 0.
+	HeldAt int64
 }
 
 // horizon returns the delete horizon for batches that are cleaned for the first time. It returns -1
@@ -208,13 +215,26 @@ func (f *Filter) keeps(r *batch.Record) bool {
 	if r.Value != nil {
 		return true
 	}
-	if horizon, cleaned := f.now.DeleteHorizon(); !f.rules.Tail && cleaned && f.rules.past(horizon) {
+	if horizon, cleaned := f.now.DeleteHorizon(); !f.rules.Tail && cleaned && f.expires(horizon, r.Offset) {
 		mark.Hit("cleaner.tombstone-expired")
 		f.stats.Expired++
 		return false
 	}
 	f.deletes += r.Size
 	return true
+}
+
+// expires reports whether the tombstone or marker at an offset is removed.
+func (f *Filter) expires(horizon, offset int64) bool {
+	if !f.rules.past(horizon) {
+		return false
+	}
+	if f.rules.KeepFrom <= 0 || offset < f.rules.KeepFrom {
+		return true
+	}
+	mark.Hit("cleaner.expiry-waits-for-a-replica")
+	f.stats.HeldAt = cmp.Or(f.stats.HeldAt, offset)
+	return false
 }
 
 // control processes a control batch. A marker is retained until its transaction's records are
@@ -233,7 +253,7 @@ func (f *Filter) control(h batch.Header, b []byte) error {
 	switch {
 	case f.rules.Tail && h.Count > 0, d.ResetsProducers():
 		f.copy(&h, b)
-	case over && (h.Count == 0 || cleaned && f.rules.past(horizon)):
+	case over && (h.Count == 0 || cleaned && f.expires(horizon, h.BaseOffset)):
 		mark.Hit("cleaner.marker-expired")
 		f.stats.Expired += int64(h.Count)
 		f.drop(&h)

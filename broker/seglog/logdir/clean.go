@@ -21,11 +21,12 @@ type CleanJob struct {
 	Config *compact.Config
 	Plan   compact.Plan
 	// Tail skips everything below the plan, including older records with the same keys.
-	Tail   bool
-	Away   bool  // as in compact.Rules
-	Now    int64 // wall time, ms
-	Keys   *compact.Keys
-	Codecs *batch.Codecs
+	Tail     bool
+	Away     bool  // as in compact.Rules
+	KeepFrom int64 // as in compact.Rules
+	Now      int64 // wall time, ms
+	Keys     *compact.Keys
+	Codecs   *batch.Codecs
 	// Buffer is the size of a read in bytes.
 	Buffer int
 	// Pace is called with the number of bytes read or written, and may block to throttle the job.
@@ -57,7 +58,9 @@ func (v *CleanView) Clean(j *CleanJob) (r CleanResult, err error) {
 		return r, err
 	}
 	r.Indexed = c.read
-	rules := compact.Rules{Keys: j.Keys, End: r.End, Now: j.Now, DeleteRetention: j.Config.DeleteRetention, Limit: j.Plan.To, Tail: j.Tail, Away: j.Away}
+	rules := compact.Rules{
+		Keys: j.Keys, End: r.End, Now: j.Now, DeleteRetention: j.Config.DeleteRetention, Limit: j.Plan.To, Tail: j.Tail, Away: j.Away, KeepFrom: j.KeepFrom,
+	}
 	if rules.Producers, err = v.Producers(); err != nil {
 		return r, err
 	}

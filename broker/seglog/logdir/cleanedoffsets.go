@@ -10,6 +10,9 @@ import (
 // the cleaner would drop the tombstones below it without having removed the records that they
 // delete.
 
+// CleanedOffset returns the offset up to which the log is compacted.
+func (p *Partition) CleanedOffset() int64 { return p.cleaned.Load() }
+
 // setCleaned records that the log is compacted up to end, unless the log has been truncated in the
 // meantime.
 func (p *Partition) setCleaned(end, cuts int64) {

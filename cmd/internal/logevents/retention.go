@@ -53,8 +53,9 @@ func retentionEvents() []Event {
 				{Key: "records-read"},
 				{Key: "records-kept"},
 				{"ms", "duration"},
+				{"tombstones-held-from", "if present, the offset from which expired tombstones and markers remain because another replica has not reported their compaction"},
 			},
-			Action: "None.",
+			Action: "None, unless `tombstones-held-from` stays the same for a long time. Then check the log cleaners of the other replicas.",
 		},
 		{
 			Name:    "log-cleaning-waits",

@@ -35,6 +35,8 @@ const (
 	OpAcceptLoss Op = "accept-loss"
 	// OpCopy returns verified batches as they are stored. It requires ClusterAction.
 	OpCopy Op = "copy"
+	// OpCleaned returns the offsets up to which the broker has compacted Logs. It requires ClusterAction.
+	OpCleaned Op = "cleaned"
 )
 
 // Request is a request about one replica of the receiving broker.
@@ -51,6 +53,14 @@ type Request struct {
 	Whole bool `json:"whole,omitempty"`
 	// Lost lists the offsets for OpAcceptLoss.
 	Lost Ranges `json:"lost,omitempty"`
+	// Logs lists the replicas for OpCleaned, which ignores TopicID and Partition.
+	Logs []Log `json:"logs,omitempty"`
+}
+
+// Log identifies a replica of the receiving broker.
+type Log struct {
+	TopicID   [16]byte `json:"topicId"`
+	Partition int32    `json:"partition"`
 }
 
 // Response describes a replica.
@@ -80,6 +90,8 @@ type Response struct {
 	Version string `json:"version,omitempty"`
 	// Aborted holds the transaction index entries for the result of OpCopy.
 	Aborted []byte `json:"aborted,omitempty"`
+	// Cleaned is the result of OpCleaned, in the order of the request.
+	Cleaned []int64 `json:"cleaned,omitempty"`
 	// Data holds the batches of OpCopy or the encoded Digests of OpDigest.
 	Data []byte `json:"-"`
 }

@@ -20,7 +20,13 @@ type Pass struct {
 	NowMs, DeleteRetentionMs int64
 	// Held reports that nothing could expire, because a replica was out of sync.
 	Held bool
+	// HeldAt, if positive, is the offset from which nothing could expire, because another replica had
+	// not reported its cleaning.
+	HeldAt int64
 }
+
+// holds reports whether the pass had to keep an expired tombstone or marker.
+func (p *Pass) holds(offset int64) bool { return p.Held || p.HeldAt > 0 && offset >= p.HeldAt }
 
 // cleaning is what a pass has left in a replica's log.
 type cleaning struct {
@@ -143,7 +149,7 @@ func (r *replica) checkMarkersExpire(log *stored, before *cleaning, pass *Pass) 
 		switch {
 		case b.marker == undecided || !seen || !kept || b.end > pass.End:
 		case b.first != nil && (b.first.base < log.start || before.remains[b.first] != nil):
-		case x.horizon < 0 && pass.NowMs+pass.DeleteRetentionMs >= pass.NowMs, was.horizon >= 0 && was.horizon <= pass.NowMs && !pass.Held:
+		case x.horizon < 0 && pass.NowMs+pass.DeleteRetentionMs >= pass.NowMs, was.horizon >= 0 && was.horizon <= pass.NowMs && !pass.holds(b.base):
 			r.p.violation("not-cleaned", "n%d has cleaned below offset %d, but the marker at offset %d does not expire", r.Node, pass.End, b.base)
 		}
 	}
@@ -173,7 +179,7 @@ func (r *replica) checkComplete(log *stored, before *cleaning, pass *Pass) {
 				p.violation("not-cleaned", "n%d has cleaned below offset %d, but keeps the key %q at offsets %d and %d", r.Node, pass.End, one.key, older, one.offset)
 			case tombstone && x.horizon < 0 && x.last < pass.End && pass.NowMs+pass.DeleteRetentionMs >= pass.NowMs:
 				p.violation("not-cleaned", "n%d has cleaned below offset %d, but the tombstone at offset %d has no delete horizon", r.Node, pass.End, one.offset)
-			case seen && was.horizon >= 0 && was.horizon <= pass.NowMs && !pass.Held:
+			case seen && was.horizon >= 0 && was.horizon <= pass.NowMs && !pass.holds(one.offset):
 				p.violation("not-cleaned", "n%d has cleaned below offset %d, but keeps the expired tombstone at offset %d", r.Node, pass.End, one.offset)
 			}
 		}

@@ -1,0 +1,74 @@
+package repair
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/internal/protocol/repairapi"
+)
+
+// cleanedTimeout limits how long the cleaner waits for the other brokers' cleaned offsets.
+const cleanedTimeout = time.Second
+
+// cleanedOffsets serves OpCleaned. A log that is no longer compacted counts as not cleaned, because
+// its leader may have uploaded records that its last cleaning has removed since.
+func (s *Service) cleanedOffsets(logs []repairapi.Log) []int64 {
+	offsets := make([]int64, len(logs))
+	for i, l := range logs {
+		h := s.cfg.Manager.Find(kafka.TopicPartition{Topic: l.TopicID, Partition: l.Partition})
+		if h == nil {
+			continue
+		}
+		if end := h.Partition().CleanedOffset(); h.Settings().Compacted {
+			offsets[i] = end
+		}
+	}
+	return offsets
+}
+
+// CleanedByPeers returns for each partition the lowest cleaned offset of its other replicas. It sends
+// one request to each broker. A broker that does not respond has cleaned nothing, and one of an
+// older release does not count.
+func (s *Service) CleanedByPeers(ids []kafka.TopicPartition) []int64 {
+	lowest := make([]int64, len(ids))
+	if s == nil {
+		return lowest
+	}
+	image := s.cfg.Manager.Image()
+	hosted := map[int32][]int{} // indexes of ids, by broker
+	for i, id := range ids {
+		p := image.Partition(id)
+		if p == nil {
+			continue
+		}
+		lowest[i] = math.MaxInt64
+		for _, peer := range p.Replicas {
+			if b := image.Broker(peer); peer != s.cfg.NodeID && (b == nil || b.Level() >= metaimage.LevelCleanedOffsets) {
+				hosted[peer] = append(hosted[peer], i)
+			}
+		}
+	}
+	peers := slices.Sorted(maps.Keys(hosted))
+	requests := make([]repairapi.Request, len(peers))
+	for n, peer := range peers {
+		requests[n].Op = repairapi.OpCleaned
+		for _, i := range hosted[peer] {
+			requests[n].Logs = append(requests[n].Logs, repairapi.Log{TopicID: ids[i].Topic, Partition: ids[i].Partition})
+		}
+	}
+	for n, resp := range s.requestAll(peers, requests, cleanedTimeout) {
+		indexes := hosted[peers[n]]
+		cleaned := make([]int64, len(indexes))
+		if resp != nil {
+			copy(cleaned, resp.Cleaned)
+		}
+		for j, i := range indexes {
+			lowest[i] = min(lowest[i], cleaned[j])
+		}
+	}
+	return lowest
+}
