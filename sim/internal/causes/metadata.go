@@ -140,6 +140,16 @@ func configured(names ...string) cause {
 	return func(f *failure) bool { return len(f.values(names...)) > 0 }
 }
 
+// disabled returns the cause that a setting is false.
+func disabled(name string) cause {
+	return func(f *failure) bool { return slices.Contains(f.values(name), "false") }
+}
+
+// limited returns the cause that one of the settings has a finite value.
+func limited(names ...string) cause {
+	return func(f *failure) bool { return f.least(math.MaxInt64, names...) < math.MaxInt64 }
+}
+
 // expires returns the cause that the run has lasted as long as an expiration time.
 func expires(name string) cause {
 	return func(f *failure) bool { return f.elapsed(0, f.least(math.MaxInt32, name)) }
@@ -267,10 +277,11 @@ func underMinISR(f *failure) bool {
 // have waited on a muted connection.
 const UnmutedAfter = 11 * time.Second
 
-// throttled holds if a quota for this client may still mute the connection.
+// throttled holds if a quota for this client ID may still mute the connection. No scenario limits the
+// user or the address of a checked client.
 func throttled(f *failure) bool {
 	otherClient := func(e metarecord.QuotaEntity) bool {
-		return e.EntityType == "client-id" && e.EntityName != nil && *e.EntityName != f.conn.Client
+		return e.EntityType != "client-id" || e.EntityName != nil && *e.EntityName != f.conn.Client
 	}
 	return f.saw(f.node, max(f.conn.Dialed, f.sent-UnmutedAfter)-settle, f.at, func(m *metaimage.Image) bool {
 		for quota := range m.Quotas() {

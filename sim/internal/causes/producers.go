@@ -59,8 +59,8 @@ func (x *exchange) okFor(p part) bool {
 	return x.resp != nil && !slices.ContainsFunc(x.errors, func(e *failure) bool { return e.index == noIndex || e.same(p) })
 }
 
-// sequenceGap holds unless the batch is the first of its epoch, or follows a batch that was acknowledged
-// with acks=all.
+// sequenceGap holds for an idempotent batch, unless it is the first of its epoch or follows a batch that
+// was acknowledged with acks=all.
 func sequenceGap(f *failure) bool { return f.gapUnlessAckedBy(noNode) }
 
 // gapOnDeposed holds if a replaced leader may be missing the preceding batch, because it has not acknowledged it.
@@ -68,6 +68,9 @@ func gapOnDeposed(f *failure) bool { return deposed(f) && f.gapUnlessAckedBy(f.n
 
 // gapUnlessAckedBy is like sequenceGap, for the acknowledgements of one node. For noNode, any node counts.
 func (f *failure) gapUnlessAckedBy(node int32) bool {
+	if f.producer().id < 0 {
+		return false
+	}
 	precedes := func(_ *exchange, other, own *kmsg.RecordBatch) bool {
 		return other.ProducerEpoch == own.ProducerEpoch && (other.FirstSequence+other.NumRecords)&math.MaxInt32 == own.FirstSequence
 	}
@@ -86,9 +89,9 @@ func producerLost(f *failure) bool {
 	return mayHaveLost(f) && (f.version < 8 || strings.Contains(f.message, "is unknown: retry"))
 }
 
-// retried holds if the producer has sent the batch before.
+// retried holds if an idempotent producer has sent the batch before.
 func retried(f *failure) bool {
-	return f.since(0, f.byKey[kmsg.Produce], f.ownBatch(func(_ *exchange, other, own *kmsg.RecordBatch) bool {
+	return f.producer().id >= 0 && f.since(0, f.byKey[kmsg.Produce], f.ownBatch(func(_ *exchange, other, own *kmsg.RecordBatch) bool {
 		return other.ProducerEpoch == own.ProducerEpoch && other.FirstSequence == own.FirstSequence
 	}))
 }

@@ -119,7 +119,7 @@ func rules() []rule {
 		{codes{kafka.ErrMessageTooLarge}, produce, larger(1<<20, "max.message.bytes", "message.max.bytes")},
 		{codes{kafka.ErrRecordListTooLarge}, produce, larger(1<<30, "segment.bytes", "internal.segment.bytes", "log.segment.bytes")},
 		{codes{kafka.ErrInvalidRecord}, produce, configured("max.decompressed.message.bytes")},
-		{codes{kafka.ErrInvalidTimestamp}, produce, configured("message.timestamp.before.max.ms", "message.timestamp.after.max.ms", "log.message.timestamp.before.max.ms", "log.message.timestamp.after.max.ms")},
+		{codes{kafka.ErrInvalidTimestamp}, produce, limited("message.timestamp.before.max.ms", "message.timestamp.after.max.ms", "log.message.timestamp.before.max.ms", "log.message.timestamp.after.max.ms")},
 		{codes{kafka.ErrProducerFenced}, txnAPIs, anyOf(epochEnded, staleState)},
 		{codes{kafka.ErrInvalidProducerEpoch, kafka.ErrInvalidProducerIDMapping}, slices.Concat(txnAPIs, txnWrites), epochEnded},
 		{codes{kafka.ErrInvalidTxnState, kafka.ErrTransactionAbortable}, append(apis{kmsg.EndTxn}, txnWrites...), anyOf(epochEnded, notInTransaction)},
@@ -166,7 +166,7 @@ func rules() []rule {
 
 		// Share groups.
 		{codes{kafka.ErrShareSessionNotFound, kafka.ErrInvalidShareSessionEpoch}, shareAPIs, anyOf(shareSessionBroken, nodeDown)},
-		{codes{kafka.ErrInvalidRecordState}, shareAPIs, anyOf(notHeld, nodeDown, configured("share.renew.acknowledge.enable"))},
+		{codes{kafka.ErrInvalidRecordState}, shareAPIs, anyOf(notHeld, nodeDown, disabled("share.renew.acknowledge.enable"))},
 		{codes{kafka.ErrInvalidRequest}, shareAPIs, notHeld},
 		{codes{kafka.ErrOffsetNotAvailable}, apis{kmsg.ShareFetch}, peersFailed}, // the first offset needs the controller's latest settings
 		{codes{kafka.ErrNotLeaderOrFollower, kafka.ErrFencedLeaderEpoch}, shareAPIs, anyOf(notLeader, deposed, acknowledgesOldEpoch)},
