@@ -94,8 +94,12 @@ func (s *script) produce(code kafka.ErrorCode) {
 
 // produceSequence sends one record of an idempotent producer.
 func (s *script) produceSequence(sequence int32, code kafka.ErrorCode, message string) {
+	s.produceAs(7, sequence, code, message)
+}
+
+func (s *script) produceAs(producer int64, sequence int32, code kafka.ErrorCode, message string) {
 	const headerBytes = 49 // after the length
-	b := kmsg.RecordBatch{Length: headerBytes, Magic: 2, ProducerID: 7, FirstSequence: sequence, NumRecords: 1}
+	b := kmsg.RecordBatch{Length: headerBytes, Magic: 2, ProducerID: producer, FirstSequence: sequence, NumRecords: 1}
 	s.exchange(
 		&kmsg.ProduceRequest{Version: 9, Acks: -1, Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b.AppendTo(nil)}}}}},
 		&kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Topic: "t", Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: int16(code), ErrorMessage: &message}}}}})
@@ -187,10 +191,10 @@ func (s *script) rot(events ...string) {
 }
 
 // throttle gives a client a quota, and removes it. After a wait, c1 sends a fetch that times out.
-func (s *script) throttle(t *testing.T, client string, wait time.Duration) {
+func (s *script) throttle(t *testing.T, kind, client string, wait time.Duration) {
 	for _, remove := range []bool{false, true} {
 		quota := &metarecord.ClientQuota{
-			Entity: []metarecord.QuotaEntity{{EntityType: "client-id", EntityName: &client}},
+			Entity: []metarecord.QuotaEntity{{EntityType: kind, EntityName: &client}},
 			Key:    "consumer_byte_rate", Value: 1, Remove: remove,
 		}
 		image, _, err := s.image.Apply([]metarecord.Record{quota}, s.image.Offset()+1, 1)
@@ -253,6 +257,19 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.Span("net.reset", choose(caused, "c1", "c2"), "n1", s.now, s.now)
 			s.conn.End(Closed)
 		},
+		"no-cause: sequence of a producer without idempotence": func(s *script, caused bool) {
+			s.produceAs(choose[int64](caused, 7, -1), choose[int32](caused, 3, -1), kafka.ErrOutOfOrderSequenceNumber, "")
+		},
+		"no-cause: duplicate of a producer without idempotence": func(s *script, caused bool) {
+			for _, code := range []kafka.ErrorCode{kafka.ErrNone, kafka.ErrDuplicateSequenceNumber} {
+				s.produceAs(choose[int64](caused, 7, -1), choose[int32](caused, 0, -1), code, "")
+			}
+		},
+		"no-cause: quota of a user": func(s *script, caused bool) { s.throttle(t, choose(caused, "client-id", "user"), "c1", 0) },
+		"no-cause: unlimited timestamps": func(s *script, caused bool) {
+			s.Log.Properties = []config.Property{{Name: "log.message.timestamp.after.max.ms", Value: fmt.Sprint(choose[int64](caused, 1, math.MaxInt64))}}
+			s.produce(kafka.ErrInvalidTimestamp)
+		},
 		"no-cause: later kill": func(s *script, caused bool) {
 			s.conn.End(Closed)
 			s.wait(choose(caused, time.Microsecond, 10*time.Millisecond))
@@ -302,9 +319,9 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.Trace("n1", "corruption-repaired topic=t partition=0")
 			s.rot("corruption-repaired topic=t partition=" + choose(caused, "1", "0"))
 		},
-		"no-cause: quota of another client": func(s *script, caused bool) { s.throttle(t, choose(caused, "c1", "c2"), time.Second) },
+		"no-cause: quota of another client": func(s *script, caused bool) { s.throttle(t, "client-id", choose(caused, "c1", "c2"), time.Second) },
 		"no-cause: quota that has ended": func(s *script, caused bool) {
-			s.throttle(t, "c1", choose(caused, UnmutedAfter-time.Second, UnmutedAfter+time.Second))
+			s.throttle(t, "client-id", "c1", choose(caused, UnmutedAfter-time.Second, UnmutedAfter+time.Second))
 		},
 		"no-cause: replaced leader that has acknowledged the preceding batch": func(s *script, caused bool) {
 			s.conn = s.Dial("c1", choose(caused, "n2:9092", "n1:9092"))
