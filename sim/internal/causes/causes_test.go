@@ -270,6 +270,12 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.Log.Properties = []config.Property{{Name: "log.message.timestamp.after.max.ms", Value: fmt.Sprint(choose[int64](caused, 1, math.MaxInt64))}}
 			s.produce(kafka.ErrInvalidTimestamp)
 		},
+		"no-cause: lock of a node that exits later": func(s *script, caused bool) {
+			s.Trace("fault", "disk.syncerror n1:data/moldau.journal-0002")
+			s.exchange(&kmsg.ShareAcknowledgeRequest{Version: 1}, &kmsg.ShareAcknowledgeResponse{ErrorCode: int16(kafka.ErrInvalidRecordState)})
+			s.wait(choose(caused, time.Second, time.Minute))
+			s.Trace("n1", "end of process 1: exit")
+		},
 		"no-cause: later kill": func(s *script, caused bool) {
 			s.conn.End(Closed)
 			s.wait(choose(caused, time.Microsecond, 10*time.Millisecond))

@@ -166,7 +166,7 @@ func rules() []rule {
 
 		// Share groups.
 		{codes{kafka.ErrShareSessionNotFound, kafka.ErrInvalidShareSessionEpoch}, shareAPIs, anyOf(shareSessionBroken, nodeDown)},
-		{codes{kafka.ErrInvalidRecordState}, shareAPIs, anyOf(notHeld, nodeDown, disabled("share.renew.acknowledge.enable"))},
+		{codes{kafka.ErrInvalidRecordState}, shareAPIs, anyOf(notHeld, nodeDown, exiting, disabled("share.renew.acknowledge.enable"))},
 		{codes{kafka.ErrInvalidRequest}, shareAPIs, notHeld},
 		{codes{kafka.ErrOffsetNotAvailable}, apis{kmsg.ShareFetch}, peersFailed}, // the first offset needs the controller's latest settings
 		{codes{kafka.ErrNotLeaderOrFollower, kafka.ErrFencedLeaderEpoch}, shareAPIs, anyOf(notLeader, deposed, acknowledgesOldEpoch)},

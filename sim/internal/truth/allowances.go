@@ -49,6 +49,21 @@ func (r *replica) allowTruncation(to, hw int64) {
 	}
 }
 
+// allowCut allows for a recovery that has cut a corrupt log, which ended at before. It cannot reopen a
+// transaction whose marker it has cut if the cleaner has removed that transaction's batches.
+func (r *replica) allowCut(before *batch) {
+	p, end := r.p, r.state.Next
+	if p.rotsOn(r.Node) == 0 {
+		return
+	}
+	for _, b := range before.since(end) {
+		if b.marker != undecided && b.first != nil && b.first.base < min(end, p.compactedTo) {
+			p.allowForgetting(b.producer)
+			p.restarted = max(p.restarted, end)
+		}
+	}
+}
+
 // allowRestart allows for a log that restarts with the producer state below an offset. The leader or
 // the replica itself derives that state from its cached batches.
 func (r *replica) allowRestart(at int64) {

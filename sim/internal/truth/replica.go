@@ -141,6 +141,7 @@ func (r *replica) open() {
 	if last := p.replicas[i].tip.at(s.Next - 1); r.tip == nil && last != nil && last.end == s.Next {
 		r.tip = last // the log is empty, so it has no epoch
 	}
+	r.allowCut(p.replicas[i].tip)
 	p.replicas[i] = r
 	if !s.Synced {
 		r.allowUnsynced()

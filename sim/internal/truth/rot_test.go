@@ -104,3 +104,27 @@ func TestRotExcusesOnlyItsEffects(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) { expectAnomaly(t, c.want, c.play) })
 	}
 }
+
+// A recovery cuts the marker of a transaction, and does not reopen the transaction.
+func TestCutMarkerNeedsCorruptionAndCleaning(t *testing.T) {
+	for _, c := range []struct {
+		rotted    bool
+		cleanedTo int64
+		want      bool
+	}{{true, 1, true}, {true, 0, false}, {false, 1, false}} {
+		expectAnomaly(t, "", func(t *testing.T, leader, _ *node) {
+			r := leader.observer.(*observer).replica
+			first := r.tip
+			marker := &batch{base: 1, end: 2, producer: 7, control: true, marker: aborted}
+			marker.link(first, 0, true)
+			marker.first, r.p.compactedTo = first, c.cleanedTo
+			if c.rotted {
+				leader.rot(storedBatch(t, 1))
+			}
+			r.allowCut(marker)
+			if got := r.p.mayBeginAt(first, first, &probe.Producer{ID: 7, OpenSince: -1}); got != c.want {
+				t.Errorf("%+v: the transaction may be missing: %t", c, got)
+			}
+		})
+	}
+}
