@@ -300,6 +300,13 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 		"no-cause: replica that was unopened long ago": func(s *script, caused bool) {
 			s.failOpen("n1", 0, choose(caused, recovery-settle, recovery+settle))
 		},
+		"no-cause: replica that was unopened long before a stall": func(s *script, caused bool) {
+			s.Trace("n1", "replica-not-opened topic=t partition=0 error=timeout")
+			s.wait(choose(caused, recovery-settle, recovery+settle))
+			s.Span("disk.slow", "n1", "data", s.now, s.now.Add(recovery))
+			s.wait(recovery)
+			s.fetch(11, 10, kafka.ErrKafkaStorageError)
+		},
 		"no-cause: search within its timeout": func(s *script, caused bool) { s.search(t, choose(caused, 2*time.Second, time.Second)) },
 		"no-cause: marker of another client": func(s *script, caused bool) {
 			s.writeMarker(choose(caused, "aborts", "c1"), kafka.ErrInvalidProducerEpoch)

@@ -162,10 +162,13 @@ func changingDirectory(f *failure) bool {
 	})
 }
 
-// unopened holds if a stalled disk has recently kept the node from creating the replica.
+// unopened holds if a stalled disk has recently kept the node from creating the replica. The node logs only
+// its first attempt, which a later stall keeps it from repeating.
 func unopened(f *failure) bool {
-	from := f.sent - recovery
-	return f.affected(f.node, from, stalled) && f.logged(from, "replica-not-opened", fmt.Sprintf("topic=%s partition=%d ", f.topic, f.index))
+	return f.found(stalled, f.sent-recovery, func(e effect) bool {
+		return (e.node == noNode || e.node == f.node) &&
+			f.logged(min(e.from, f.sent)-recovery, "replica-not-opened", fmt.Sprintf("topic=%s partition=%d ", f.topic, f.index))
+	})
 }
 
 // sessionUse returns the latest response of the node in the request's fetch session, or nil.
