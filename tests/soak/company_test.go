@@ -136,8 +136,9 @@ func (c *company) crashed() error {
 		m := c.members[name]
 		if m.process != nil && m.process.Exited() {
 			out := m.process.Output()
-			if name == "worker" && m.version == released && strings.Contains(out, "the broker closed the connection") {
-				c.say("restarting the worker, because the release exits when a broker closes a new connection")
+			disconnected := strings.Contains(out, "the broker closed the connection") || strings.Contains(out, "/schemas/ids/")
+			if name == "worker" && m.version == released && disconnected {
+				c.say("restarting the worker, because the release exits when a broker closes a new connection or the registry is down")
 				c.start(m)
 				continue
 			}

@@ -1,15 +1,19 @@
 package schema
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/clock/sysclock"
+	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/httpclient/registryclient"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"
@@ -114,19 +118,45 @@ func NewDecoder(a *clikit.App, registry string) (Decoder, error) {
 		return text, err
 	}
 	keys := keyDecoder{records: records, unknown: map[serde.ID]bool{}}
+	clk := sysclock.New()
 	return func(r *kgo.Record) error {
-		var keyErr, valueErr error
-		if header := headerOf(r, serde.KeyHeader); header != nil {
-			r.Key, keyErr = decode(r.Key, header)
-		} else {
-			r.Key, keyErr = keys.decode(r.Key)
-		}
-		r.Value, valueErr = decode(r.Value, headerOf(r, serde.ValueHeader))
-		if err := cmp.Or(keyErr, valueErr); err != nil {
+		var key, value []byte
+		err := awaitRegistry(clk, a.Timeout, func() (err error) {
+			if header := headerOf(r, serde.KeyHeader); header != nil {
+				key, err = decode(r.Key, header)
+			} else {
+				key, err = keys.decode(r.Key)
+			}
+			if err == nil {
+				value, err = decode(r.Value, headerOf(r, serde.ValueHeader))
+			}
+			return err
+		})
+		if err != nil {
 			return fmt.Errorf("record %s-%d at %d: %w", r.Topic, r.Partition, r.Offset, err)
 		}
+		r.Key, r.Value = key, value
 		return nil
 	}, nil
+}
+
+// awaitRegistry repeats a lookup for up to timeout while the registry is unavailable, as during a restart.
+func awaitRegistry(clk clock.Clock, timeout time.Duration, lookUp func() error) error {
+	err := lookUp()
+	if !unavailable(err) {
+		return err
+	}
+	backoff, deadline := retry.Between(50*time.Millisecond, time.Second), clk.Mono().Add(timeout)
+	for n := 0; unavailable(err) && clk.Mono() < deadline; n++ {
+		clk.Sleep(backoff.Delay(n), nil)
+		err = lookUp()
+	}
+	return err
+}
+
+func unavailable(err error) bool {
+	failure, responded := errors.AsType[*serde.Error](err)
+	return errors.Is(err, serde.ErrNoAnswer) || responded && httpclient.TemporaryStatus(failure.Status)
 }
 
 // unknownIDsMax is the maximum number of unknown schema IDs that a keyDecoder caches.
