@@ -190,7 +190,8 @@ func (x *candidate) cleaned(r *logdir.CleanResult, now int64) {
 	if k.whole && r.Tombstones > 0 || r.Tombstones >= x.deadMin && r.Tombstones > r.BytesKept/2 {
 		k.sweepAt = r.Horizon
 	}
-	if k.heldAt = r.HeldAt; k.heldAt > 0 && k.sweepAt == 0 {
+	k.heldAt = r.HeldAt
+	if k.heldAt > 0 && k.sweepAt == 0 {
 		k.sweepAt = now // when the other replicas have advanced
 	}
 }

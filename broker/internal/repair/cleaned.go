@@ -23,7 +23,8 @@ func (s *Service) cleanedOffsets(logs []repairapi.Log) []int64 {
 		if h == nil {
 			continue
 		}
-		if end := h.Partition().CleanedOffset(); h.Settings().Compacted {
+		end := h.Partition().CleanedOffset() // before the settings, which may change in between
+		if h.Settings().Compacted {
 			offsets[i] = end
 		}
 	}
