@@ -16,7 +16,7 @@ type step struct {
 	list func(context.Context) ([]command, error)
 	// programs must be installed for the step to run.
 	programs []string
-	// variable is the environment variable that names the directory of an outside suite.
+	// variable is the environment variable that names the directory or file of an outside suite.
 	variable string
 	// optional means that the run is complete even if the variable is not set.
 	optional bool

@@ -95,12 +95,12 @@ func (r runner) step(ctx context.Context, s step, res *result) (err error) {
 // canRun checks the step's prerequisites, and adds the missing ones to the result.
 func (s step) canRun(res *result) bool {
 	if s.variable != "" {
-		dir := os.Getenv(s.variable)
-		switch _, err := os.ReadDir(dir); {
-		case dir == "" && s.optional:
+		path := os.Getenv(s.variable)
+		switch _, err := os.Stat(path); {
+		case path == "" && s.optional:
 			res.omitted = append(res.omitted, s.variable+" is not set")
 			return false
-		case dir == "":
+		case path == "":
 			res.missing = append(res.missing, s.variable+" is not set")
 		case err != nil:
 			res.failures = append(res.failures, fmt.Sprintf("%s: %v", s.variable, err))

@@ -75,6 +75,7 @@ func TestResults(t *testing.T) {
 	enterRepository(t)
 	t.Setenv("ONLY", "a")
 	t.Setenv("SUITE", "nowhere")
+	t.Setenv("SUITE_FILE", "source")
 	for _, c := range []struct {
 		step    step
 		status  int
@@ -89,7 +90,8 @@ func TestResults(t *testing.T) {
 		{step{name: "a", programs: []string{"no-such-peer"}}, exitIncomplete, `no-such-peer is not installed`},
 		{step{name: "a", variable: "NO_SUITE", optional: true}, exitPassed, `a +not run`},
 		{step{name: "a", variable: "NO_SUITE"}, exitIncomplete, `NO_SUITE is not set`},
-		{step{name: "a", variable: "SUITE", optional: true}, exitFailed, `SUITE: open nowhere`},
+		{step{name: "a", variable: "SUITE", optional: true}, exitFailed, `SUITE: stat nowhere`},
+		{step{name: "a", variable: "SUITE_FILE", commands: commands("true")}, exitPassed, `a +passed`},
 	} {
 		expectRun(t.Context(), t, []step{c.step, fake("last", "true")}, c.status, c.pattern)
 	}
