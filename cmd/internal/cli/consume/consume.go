@@ -87,8 +87,10 @@ func Command(a *clikit.App) *cobra.Command {
 		if a.JSON() && (withRegistry || decodeProtobuf != nil) {
 			print = func(w io.Writer, r *kgo.Record) error { return clikit.WriteJSONLine(w, newDecodedJSON(r)) }
 		}
+		ctx, stop := clikit.Interruptible()
+		defer stop()
 		if withRegistry {
-			decode, err := schema.NewDecoder(a, c.registry)
+			decode, err := schema.NewDecoder(a, c.registry, ctx.Done())
 			if err != nil {
 				return err
 			}
@@ -113,7 +115,7 @@ func Command(a *clikit.App) *cobra.Command {
 		case c.protocol == "consumer" && c.group == "":
 			return clikit.Usagef("--group-protocol requires --group")
 		}
-		return hintGroupType(consume(a, &c, from, print))
+		return hintGroupType(consume(ctx, a, &c, from, print))
 	}
 	return cmd
 }
@@ -157,12 +159,10 @@ func newPrinter(a *clikit.App, output string) (printer, error) {
 	}, nil
 }
 
-func consume(a *clikit.App, c *options, from startPoint, print printer) error {
+func consume(ctx context.Context, a *clikit.App, c *options, from startPoint, print printer) error {
 	// The reader of the output may exit early, as head -1 does. The consumer must then leave its
 	// group instead of being killed by the next write.
 	signal.Ignore(syscall.SIGPIPE)
-	ctx, stop := clikit.Interruptible()
-	defer stop()
 	lookup, err := a.Dial(ctx)
 	if err != nil {
 		return err

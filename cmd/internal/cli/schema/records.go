@@ -101,8 +101,9 @@ func (e *Encoding) encoder(ctx context.Context, a *clikit.App, records *serde.Re
 // place, because a copy of a share group's record has no delivery count.
 type Decoder func(*kgo.Record) error
 
-// NewDecoder returns a Decoder that uses the registry at the given address.
-func NewDecoder(a *clikit.App, registry string) (Decoder, error) {
+// NewDecoder returns a Decoder that uses the registry at the given address. After stop is closed, it
+// does not wait for an unavailable registry.
+func NewDecoder(a *clikit.App, registry string, stop <-chan struct{}) (Decoder, error) {
 	records, err := newSerde(a, registry)
 	if err != nil {
 		return nil, err
@@ -121,7 +122,7 @@ func NewDecoder(a *clikit.App, registry string) (Decoder, error) {
 	clk := sysclock.New()
 	return func(r *kgo.Record) error {
 		var key, value []byte
-		err := awaitRegistry(clk, a.Timeout, func() (err error) {
+		err := awaitRegistry(clk, a.Timeout, stop, func() (err error) {
 			if header := headerOf(r, serde.KeyHeader); header != nil {
 				key, err = decode(r.Key, header)
 			} else {
@@ -141,14 +142,16 @@ func NewDecoder(a *clikit.App, registry string) (Decoder, error) {
 }
 
 // awaitRegistry repeats a lookup for up to timeout while the registry is unavailable, as during a restart.
-func awaitRegistry(clk clock.Clock, timeout time.Duration, lookUp func() error) error {
+func awaitRegistry(clk clock.Clock, timeout time.Duration, stop <-chan struct{}, lookUp func() error) error {
 	err := lookUp()
 	if !unavailable(err) {
 		return err
 	}
 	backoff, deadline := retry.Between(50*time.Millisecond, time.Second), clk.Mono().Add(timeout)
 	for n := 0; unavailable(err) && clk.Mono() < deadline; n++ {
-		clk.Sleep(backoff.Delay(n), nil)
+		if !clk.Sleep(backoff.Delay(n), stop) {
+			break
+		}
 		err = lookUp()
 	}
 	return err

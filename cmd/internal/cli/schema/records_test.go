@@ -34,7 +34,8 @@ func TestDecoderWaitsForARestartingRegistry(t *testing.T) {
 	defer registry.Close()
 	app := clikit.New(nil, io.Discard, io.Discard, func(string) string { return "" })
 	app.Timeout = time.Minute
-	decode, err := NewDecoder(app, registry.URL)
+	stop := make(chan struct{})
+	decode, err := NewDecoder(app, registry.URL, stop)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,5 +50,12 @@ func TestDecoderWaitsForARestartingRegistry(t *testing.T) {
 	app.Timeout = time.Millisecond
 	if failure, ok := errors.AsType[*serde.Error](decode(withSchema(3))); !ok || failure.Status != http.StatusServiceUnavailable {
 		t.Errorf("a lasting outage: %v", failure)
+	}
+	app.Timeout = 10 * time.Second
+	close(stop)
+	requests.Store(100)
+	err = decode(withSchema(3))
+	if err == nil || requests.Load() != 101 {
+		t.Errorf("an outage after an interrupt: %v after %d requests", err, requests.Load()-100)
 	}
 }
