@@ -22,7 +22,8 @@ const stopTimeout = 10 * time.Second
 func changesSteps(assignment string) bool {
 	name, _, _ := strings.Cut(assignment, "=")
 	return slices.Contains([]string{
-		"MAKEFLAGS", "MAKEOVERRIDES", "MFLAGS", "ONLY", "SEEDS", "REWRITE", "KSQL_FILES", "KSQL_CASES",
+		"MAKEFLAGS", "MAKEOVERRIDES", "MFLAGS", "ONLY", "REWRITE", "KSQL_FILES", "KSQL_CASES",
+		"SEED", "SEEDS", "SCENARIO", "DURATION", "ENGINE", "OPTIONS", "PLANT", "FILE",
 		"HEAVY_TESTS", "REQUIRE_PEERS", "PEER_SKIPS", "MOLDAU_CHAOS_DURATION", "MOLDAU_OPERATOR_BINARY",
 	}, name)
 }

@@ -74,6 +74,7 @@ func expectRun(ctx context.Context, t *testing.T, steps []step, want int, patter
 func TestResults(t *testing.T) {
 	enterRepository(t)
 	t.Setenv("ONLY", "a")
+	t.Setenv("SEED", "7")
 	t.Setenv("SUITE", "nowhere")
 	t.Setenv("SUITE_FILE", "source")
 	for _, c := range []struct {
@@ -81,7 +82,7 @@ func TestResults(t *testing.T) {
 		status  int
 		pattern string
 	}{
-		{fake("a", `[[ -z $ONLY && $MOLDAU_BINARY = /* ]]`), exitPassed, `a +passed +\w+s +1 of 1`},
+		{fake("a", `[[ -z $ONLY$SEED && $MOLDAU_BINARY = /* ]]`), exitPassed, `a +passed +\w+s +1 of 1`},
 		{fake("a/b", "echo out; echo err >&2; false", "echo next"), exitFailed, `a/b +FAILED .* 1 of 2.*\nlast +passed`},
 		{fake("a", "exit 77"), exitIncomplete, `a +not run`},
 		{fake("a"), exitFailed, `no commands`},
