@@ -2,7 +2,6 @@ package soak
 
 import (
 	"encoding/json"
-	"fmt"
 	"os"
 	"slices"
 	"time"
@@ -86,25 +85,21 @@ func (c *company) restore() *site {
 	return s
 }
 
-// checkFeatures runs the product's own verifications, and makes sure that the run has used each feature.
+// checkFeatures runs the product's own verifications.
 func (c *company) checkFeatures() {
 	for _, line := range []string{"moldau topic verify", "moldau backup verify", "moldau mirror verify --config mirror.properties"} {
 		_, err := c.try(c.primary, line)
 		c.report(line, err)
 	}
 	c.expect(c.primary, "moldau keys status", "encryption: on")
-	var storage struct {
-		Partitions []struct{ LocalStartOffset, LogStartOffset int64 }
-	}
-	must(c, json.Unmarshal([]byte(c.run(c.primary, "moldau topic storage --format json")), &storage))
-	var remote int64
-	for _, p := range storage.Partitions {
-		remote += p.LocalStartOffset - p.LogStartOffset
-	}
-	c.report(fmt.Sprint(remote, " offsets are only in the store"), wait.Expect(remote > 0, "the run has not used tiered storage"))
 }
 
-// checkHealth accepts only the warnings and risks of `moldau doctor`, because faults leave recent warnings.
+// isFailure reports whether a finding fails the run. Faults leave recent warnings, but those of the copies must end.
+func isFailure(f health.Finding) bool {
+	return f.Severity == health.Unknown || slices.Contains([]string{"uploads-late", "backup-failing", "mirror-problem"}, f.Check)
+}
+
+// checkHealth runs `moldau doctor`, which itself fails if something is broken.
 func (c *company) checkHealth() {
 	for _, s := range []*site{c.primary, c.standby} {
 		var r health.Report
@@ -117,7 +112,7 @@ func (c *company) checkHealth() {
 			if err != nil {
 				return err
 			}
-			return wait.Expect(!slices.ContainsFunc(r.Findings, func(f health.Finding) bool { return f.Severity == health.Unknown }), "%s", out)
+			return wait.Expect(!slices.ContainsFunc(r.Findings, isFailure), "%s", out)
 		}))
 		for _, f := range r.Findings {
 			c.say("%s %s: %s %s", f.Severity, f.Check, f.Cause, f.Detail)

@@ -44,9 +44,13 @@ func (c *company) startMonitor() *monitor {
 			for ticks := time.Tick(sampleInterval); ; {
 				select {
 				case <-stopped:
+					err := scrape(client, member.url, series)
+					if err != nil {
+						c.Errorf("FAILED: the last scrape of %s: %v", name, err)
+					}
 					return
 				case <-ticks:
-					scrape(client, member.url, series)
+					_ = scrape(client, member.url, series) // a fault may be in progress
 				}
 			}
 		})
@@ -61,24 +65,26 @@ func (c *company) startMonitor() *monitor {
 }
 
 // scrape adds a sample to each series. A failed scrape gives none, and checkFlat rejects too few.
-func scrape(client *http.Client, url string, series map[string][]float64) {
+func scrape(client *http.Client, url string, series map[string][]float64) error {
 	resp, err := client.Get(url + "/metrics")
 	if err != nil {
-		return
+		return err
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
 	if err != nil {
-		return
+		return err
 	}
 	for _, g := range gauges {
 		_, rest, _ := strings.Cut(string(text), "\n"+g.metric+" ")
 		var value float64
 		_, err = fmt.Sscan(rest, &value)
-		if err == nil {
-			series[g.metric] = append(series[g.metric], value)
+		if err != nil {
+			return fmt.Errorf("read %s: %w", g.metric, err)
 		}
+		series[g.metric] = append(series[g.metric], value)
 	}
+	return nil
 }
 
 // checkFlat prints the trends, and keeps all samples in a log.

@@ -1,12 +1,15 @@
 package soak
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
@@ -44,6 +47,32 @@ func (c *company) awaitRecovery() {
 		return wait.Expect(err == nil && strings.Contains(out, marker), "the standby does not have the customer %q: %v", marker, err)
 	})
 	c.say("recovered after %s, with %d payments", time.Since(began).Round(time.Second), id)
+}
+
+// awaitTiering waits until the current payments of a site are only in the store. The application must still
+// run, so that the segments roll.
+func (c *company) awaitTiering(s *site) {
+	c.Helper()
+	last := map[int32]int64{}
+	for line := range strings.Lines(c.run(s, `env MOLDAU_REGISTRY= moldau consume -e --output '%p %o\n' `+payments.topic)) {
+		var partition int32
+		var offset int64
+		_, err := fmt.Sscan(line, &partition, &offset)
+		if err == nil { // the other lines are notices
+			last[partition] = offset
+		}
+	}
+	c.await("the tiering of the "+s.name, func() error {
+		out, err := c.try(s, "moldau topic storage --format json "+payments.topic)
+		if err != nil {
+			return err
+		}
+		var storage admin.Storage
+		must(c, json.Unmarshal([]byte(out), &storage))
+		local := slices.ContainsFunc(storage.Partitions, func(p admin.TieredPartition) bool { return p.LocalStart <= last[p.Partition] })
+		return wait.Expect(!local && len(last) > 0 && len(storage.Partitions) == len(last), "the last offsets were %v:\n%s", last, out)
+	})
+	c.say("ok: the %s has moved its payments to the store, up to the offsets %v", s.name, last)
 }
 
 // awaitRow waits until a query of the sink's database has a result.

@@ -23,6 +23,11 @@ func TestSoak(t *testing.T) {
 	if *duration == 0 {
 		t.Skip("run make soak")
 	}
+	t.Cleanup(func() {
+		if t.Skipped() {
+			t.Error("the soak test was requested, but cannot run")
+		}
+	})
 	s := plan(*seed, *duration)
 	c := newCompany(t, s)
 	c.startDatabases()
@@ -46,6 +51,8 @@ func TestSoak(t *testing.T) {
 	}
 	c.idleUntil(c.began.Add(*duration))
 	m.stop()
+	c.awaitTiering(c.primary)
+	c.awaitTiering(c.standby)
 	stopApplication()
 	c.awaitRecovery()
 
