@@ -32,7 +32,7 @@ func serviceChecks() []check {
 		{
 			id: "service-absent", severity: Unknown, manual: "diagnose-a-cluster.md#services",
 			when:   "The state topic of Schema Registry, Connect, SQL or the balancer exists, but no instance is known.",
-			remedy: "Start the service with its configuration; the command uses the defaults. If it is running, allow its user to describe the cluster. If you no longer use it, delete the topic.",
+			remedy: "Start the service with its configuration; the command uses the defaults, or lists the properties. If it is running, allow its user to describe the cluster. If you no longer use it, delete the topic.",
 			run:    servicesAbsent,
 		},
 		{
@@ -116,9 +116,18 @@ func servicesAbsent(e *evaluation) {
 			return strings.HasPrefix(t.Name, p.topicPrefix) && strings.HasSuffix(t.Name, p.topicSuffix) && !e.mirrored(t.Name)
 		})
 		if i >= 0 && !e.runs(p) {
-			e.add(p.kind, e.command(p.command), "Topic %s holds the state of service %s, but no instance reports to the cluster.", e.Topics[i].Name, p.kind)
+			e.add(p.kind, e.serviceCommand(p.command), "Topic %s holds the state of service %s, but no instance reports to the cluster.", e.Topics[i].Name, p.kind)
 		}
 	}
+}
+
+// serviceCommand returns the command that starts a service. A service takes its credentials only from its
+// properties, so the command lists those if the cluster needs more than an address.
+func (e *evaluation) serviceCommand(words string) string {
+	if len(e.Flags) == 0 || len(e.Flags) == 2 && e.Flags[0] == "--brokers" {
+		return e.command(words)
+	}
+	return "moldau " + words + " --help"
 }
 
 // mirrored reports whether a topic follows another cluster. A standby does not run the services.

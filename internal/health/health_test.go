@@ -66,6 +66,23 @@ func TestUnknownIsNeverHealthy(t *testing.T) {
 	}
 }
 
+// A service rejects contexts and the security flags of other commands.
+func TestServiceCommandsHaveOnlyFlagsOfServices(t *testing.T) {
+	for flags, want := range map[string]string{
+		"":                           "moldau registry",
+		"--brokers a:1":              "moldau registry --brokers a:1",
+		"--brokers a:1 --user admin": "moldau registry --help",
+		"--context prod":             "moldau registry --help",
+	} {
+		f := withReport(healthapi.Node{})
+		f.Topics[0].Name, f.Flags = "_schemas", strings.Fields(flags)
+		findings := Evaluate(f, false).Findings
+		if len(findings) != 1 || findings[0].Command != want {
+			t.Errorf("%q: got %+v, want %q", flags, findings, want)
+		}
+	}
+}
+
 func TestCountersExpireAndFindingsAreLimited(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	letters := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "moldau_connect_dead_letters_total"}, []string{"connector"})
