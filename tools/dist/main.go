@@ -50,7 +50,7 @@ func main() {
 }
 
 func run(out, version string, targets []string) error {
-	r := release{out: out, version: version}
+	r := release{out: out, version: strings.TrimPrefix(version, "v")}
 	date, err := git("log", "-1", "--format=%cI")
 	if err != nil {
 		return err
@@ -84,7 +84,8 @@ func run(out, version string, targets []string) error {
 // write builds all release files for one target.
 func (r *release) write(t target) error {
 	binary := filepath.Join(r.out, "bin", t.os+"_"+t.arch, "moldau")
-	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", binary, "./cmd/moldau")
+	ldflags := "-ldflags=-s -w -X github.com/moldau/moldau/cmd/internal/node/buildinfo.release=v" + r.version
+	build := exec.Command("go", "build", "-trimpath", ldflags, "-o", binary, "./cmd/moldau")
 	build.Env = append(os.Environ(), "GOOS="+t.os, "GOARCH="+t.arch, "CGO_ENABLED=0", "GOWORK=off")
 	build.Stderr = os.Stderr
 	if err := build.Run(); err != nil {

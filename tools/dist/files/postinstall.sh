@@ -1,12 +1,12 @@
 #!/bin/sh
-# Creates the user that the node runs as, and its data directory.
+# Creates the user that the node runs as, and its directories for data and for the audit log.
 set -e
 getent group moldau >/dev/null || groupadd --system moldau
 getent passwd moldau >/dev/null ||
 	useradd --system --gid moldau --home-dir /var/lib/moldau --no-create-home --shell /usr/sbin/nologin moldau
-if [ ! -d /var/lib/moldau ]; then
-	install -d -o moldau -g moldau -m 0750 /var/lib/moldau
-fi
+for dir in /var/lib/moldau /var/log/moldau; do
+	[ -d "$dir" ] || install -d -o moldau -g moldau -m 0750 "$dir"
+done
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
 	systemctl try-restart moldau.service # after an upgrade

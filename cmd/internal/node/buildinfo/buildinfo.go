@@ -1,6 +1,7 @@
 package buildinfo
 
 import (
+	"cmp"
 	"runtime"
 	"runtime/debug"
 )
@@ -14,6 +15,9 @@ type Info struct {
 	Kafka    string `json:"kafka"`
 }
 
+// release is the version of a package. `make dist` sets it with the linker's -X flag.
+var release = ""
+
 // Read returns the version of the running binary.
 func Read() Info {
 	v := Info{Version: "devel", Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH, Kafka: "4.4"}
@@ -24,6 +28,7 @@ func Read() Info {
 	if info.Main.Version != "" && info.Main.Version != "(devel)" {
 		v.Version = info.Main.Version
 	}
+	v.Version = cmp.Or(release, v.Version)
 	for _, s := range info.Settings {
 		if s.Key == "vcs.revision" {
 			v.Revision = s.Value
