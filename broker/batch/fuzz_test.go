@@ -39,9 +39,12 @@ func FuzzDecodeBatch(f *testing.F) {
 			}
 			_ = CheckCRC(whole)
 			body, err := c.Body(h, whole)
-			if err == nil {
+			switch {
+			case err == nil:
 				decodeRecords(t, h, body)
-			} else if !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrTooLarge) {
+			case errors.Is(err, ErrCorrupt), errors.Is(err, ErrTooLarge):
+			case errors.Is(err, ErrSealed) && h.IsSealed():
+			default:
 				t.Fatalf("error without a class: %v", err)
 			}
 			b = rest
