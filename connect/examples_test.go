@@ -8,11 +8,16 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"go.mongodb.org/mongo-driver/v2/bson"
+	"go.mongodb.org/mongo-driver/v2/mongo"
+	"go.mongodb.org/mongo-driver/v2/mongo/options"
 
 	"github.com/moldau/moldau/connect"
 	"github.com/moldau/moldau/connect/sdk"
@@ -24,9 +29,12 @@ import (
 // examplesEnv names a checkout of the repository debezium/debezium-examples.
 const examplesEnv = "DEBEZIUM_EXAMPLES"
 
+// missingPlugin matches the rejections of the examples that need a Java plugin.
+var missingPlugin = regexp.MustCompile(`unknown converter io\.apicurio\.|unknown transform [\w.]+\.(ExpandJsonSmt|MnistToCsv|MongoEventRouter)|signal channel http is not supported`)
+
 // TestDebeziumExamples starts each example configuration whose connector is compiled in. It changes
-// only the addresses of servers, and it creates the users and the empty databases that the
-// configuration names. At least 90 % of the tasks must run.
+// only the addresses of servers and the directory of secrets, and it creates the users and the empty
+// databases that the configuration names. Each task must run, unless it needs a Java plugin.
 func TestDebeziumExamples(t *testing.T) {
 	dir := os.Getenv(examplesEnv)
 	if dir == "" {
@@ -34,7 +42,9 @@ func TestDebeziumExamples(t *testing.T) {
 	}
 	examples := readExamples(t, dir)
 	h := &hosts{t: t, brokers: fakeCluster(t), postgres: sdktest.Postgres(t), mysql: sdktest.MariaDBWithBinlog(t), search: sdktest.OpenSearch(t)}
-	o, started := start(t, h.brokers), 0
+	h.startMongoDB()
+	h.writeSecrets()
+	o, started := start(t, h.brokers, "config.providers.allowed.paths="+h.secrets), 0
 	for i, path := range sdk.SortedKeys(examples) {
 		config, name := examples[path], fmt.Sprint("example", i)
 		h.replace(config)
@@ -46,14 +56,18 @@ func TestDebeziumExamples(t *testing.T) {
 			})
 			o.must("DELETE", "/connectors/"+name, nil)
 		}
-		if strings.Contains(reply, "RUNNING") {
+		switch {
+		case strings.Contains(reply, "RUNNING"):
 			started++
-		} else {
-			t.Logf("%s: %s", path, reply)
+		case status == http.StatusBadRequest && missingPlugin.MatchString(reply):
+			t.Logf("%s: %s", path, missingPlugin.FindString(reply))
+		default:
+			t.Errorf("%s: %s", path, reply)
 		}
 	}
-	if t.Logf("%d of %d configurations start", started, len(examples)); started == 0 || started*10 < len(examples)*9 {
-		t.Error("fewer than 90 % of the configurations start")
+	t.Logf("%d of %d configurations start", started, len(examples))
+	if started == 0 {
+		t.Errorf("%s has no usable example", dir)
 	}
 }
 
@@ -88,8 +102,38 @@ func readExamples(t *testing.T, dir string) map[string]map[string]any {
 // hosts holds the servers that replace those of the examples.
 type hosts struct {
 	t                       *testing.T
-	brokers                 string
+	brokers, mongo, secrets string
 	postgres, mysql, search *sdktest.Server
+}
+
+// mongoHosts matches the hosts of a MongoDB connection string.
+var mongoHosts = regexp.MustCompile(`^(mongodb://(?:[^@/]*@)?)[^/?]+`)
+
+// startMongoDB starts the replica set of the examples, with their users.
+func (h *hosts) startMongoDB() {
+	h.mongo = fmt.Sprint("127.0.0.1:", sdktest.MongoDB(h.t, "--replSet", "rs0").Port)
+	client, err := mongo.Connect(options.Client().SetHosts([]string{h.mongo}).SetDirect(true))
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	h.t.Cleanup(func() { _ = client.Disconnect(h.t.Context()) }) // the server stops next
+	for _, command := range []bson.D{
+		{{Key: "replSetInitiate", Value: bson.M{"_id": "rs0", "members": bson.A{bson.M{"_id": 0, "host": h.mongo}}}}},
+		{{Key: "createUser", Value: "debezium"}, {Key: "pwd", Value: "dbz"}, {Key: "roles", Value: bson.A{"root"}}},
+		{{Key: "createUser", Value: "admin"}, {Key: "pwd", Value: "admin"}, {Key: "roles", Value: bson.A{"root"}}},
+	} {
+		eventually(h.t, "<nil>", func() string { return fmt.Sprint(client.Database("admin").RunCommand(h.t.Context(), command).Err()) })
+	}
+}
+
+// writeSecrets creates the directory that replaces /secrets.
+func (h *hosts) writeSecrets() {
+	h.secrets = h.t.TempDir()
+	h.createMySQL("hidden", "secret", "inventory")
+	err := os.WriteFile(filepath.Join(h.secrets, "mysql.properties"), []byte("user=hidden\npassword=secret\n"), 0o600)
+	if err != nil {
+		h.t.Fatal(err)
+	}
 }
 
 func (h *hosts) replace(config map[string]any) {
@@ -100,11 +144,20 @@ func (h *hosts) replace(config map[string]any) {
 			config[key] = h.brokers
 		case strings.HasSuffix(key, "schema.registry.url"): // no record is converted
 			config[key] = fmt.Sprint("http://127.0.0.1:", h.search.Port)
+		case strings.HasPrefix(text(key), "${file:/secrets/"):
+			config[key] = strings.Replace(text(key), "/secrets", h.secrets, 1)
+		case mongoHosts.MatchString(text(key)):
+			config[key] = mongoHosts.ReplaceAllString(text(key), "${1}"+h.mongo)
 		}
+	}
+	if strings.Contains(text("connector.class"), ".mongodb.") {
+		return
 	}
 	if class := text("connector.class"); strings.Contains(class, ".mysql.") || strings.Contains(class, ".mariadb.") {
 		config["database.hostname"], config["database.port"] = "127.0.0.1", strconv.Itoa(h.mysql.Port)
-		h.createMySQL(text("database.user"), text("database.password"), "inventory")
+		if !strings.HasPrefix(text("database.user"), "${") {
+			h.createMySQL(text("database.user"), text("database.password"), "inventory")
+		}
 		return
 	}
 	if text("database.hostname") != "" {
