@@ -33,6 +33,7 @@ type cluster struct {
 	connector *admin.Connector
 	client    *adminclient.Client
 	nodes     *node.Cluster // nil unless there are three nodes
+	isKafka   bool
 }
 
 func must[T any](value T, err error) T {
@@ -139,6 +140,16 @@ func (c *cluster) settle(t *testing.T) {
 			return err
 		})
 	}
+}
+
+// awaitNextMetadata waits until Kafka's broker has begun another metadata update, which it does twice a
+// second. The broker reports the offset of an update before it has applied the ACLs and the tokens.
+func (c *cluster) awaitNextMetadata(t *testing.T) {
+	offset := func() int64 {
+		return must(adminclient.Do[*kmsg.ApiVersionsResponse](c.client, adminclient.To(1), adminclient.VersionsRequest())).FinalizedFeaturesEpoch
+	}
+	before := offset()
+	wait.True(t, timeout, "the next metadata update", func() bool { return offset() > before })
 }
 
 // wipe deletes all groups and topics.

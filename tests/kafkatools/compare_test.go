@@ -27,7 +27,9 @@ func TestMatchesKafkasTools(t *testing.T) {
 					continue
 				}
 				t.Run(sc.name, func(t *testing.T) {
-					want, got := play(t, sc, clusterFor(sc), theirs), play(t, sc, clusterFor(sc), ours)
+					c := clusterFor(sc)
+					c.isKafka = server == "kafka"
+					want, got := play(t, sc, c, theirs), play(t, sc, c, ours)
 					for _, s := range sc.steps {
 						if s.isCall() && !compare(t, s, want[s], got[s]) {
 							accepted++

@@ -59,6 +59,9 @@ type pass struct {
 	members   []member
 }
 
+// changesSecurity matches the calls that change ACLs or delegation tokens.
+var changesSecurity = regexp.MustCompile(`^kafka-(acls|delegation-tokens).* --(add|remove|create|renew|expire)\b`)
+
 // play runs a scenario and returns the masked result of each call.
 func play(t *testing.T, sc *scenario, c *cluster, run runner) map[*step]kafkajvm.Result {
 	p := &pass{t: t, cluster: c, variables: maps.Clone(c.variables)}
@@ -77,6 +80,9 @@ func play(t *testing.T, sc *scenario, c *cluster, run runner) map[*step]kafkajvm
 			t.Fatalf("%s: %v", s.place, err)
 		}
 		c.settle(t)
+		if c.isKafka && s.isCall() && changesSecurity.MatchString(s.rest) {
+			c.awaitNextMetadata(t)
+		}
 	}
 	return results
 }
