@@ -15,6 +15,9 @@ import (
 // statusMissingPeer is the exit status with which a script reports that it cannot run.
 const statusMissingPeer = 77
 
+// fuzzRaceRetries is how often a command is repeated after the race in Go's fuzzer.
+const fuzzRaceRetries = 2
+
 type runner struct {
 	journal *journal
 	rules   []skipRule
@@ -85,7 +88,7 @@ func (r runner) step(ctx context.Context, s step, res *result) (err error) {
 			res.passed++
 			res.resumed++
 			res.duration += r.journal.passed[c.String()]
-		} else if err := r.command(ctx, c, log, res); err != nil {
+		} else if err := r.command(ctx, c, log, res, fuzzRaceRetries); err != nil {
 			return err
 		}
 	}
@@ -115,9 +118,9 @@ func (s step) canRun(res *result) bool {
 }
 
 // command runs one command and adds its outcome to the result.
-func (r runner) command(ctx context.Context, c command, log io.Writer, res *result) error {
+func (r runner) command(ctx context.Context, c command, log io.Writer, res *result, retries int) error {
 	fmt.Fprintf(log, "== %s\n", c)
-	before := res.findings()
+	before, failures := res.findings(), len(res.failures)
 	events := &testEvents{log: log, rules: r.rules, result: res, messages: map[string]string{}}
 	out, isTest := log, slices.Contains(c, "-json")
 	if isTest {
@@ -131,6 +134,9 @@ func (r runner) command(ctx context.Context, c command, log io.Writer, res *resu
 	case ctx.Err() != nil:
 		fmt.Fprintf(log, "== interrupted: %v\n", err)
 		return ctx.Err()
+	case events.fuzzRace && retries > 0:
+		res.failures = res.failures[:failures]
+		return r.command(ctx, c, log, res, retries-1)
 	case exited && exit.ExitCode() == statusMissingPeer:
 		res.missing = append(res.missing, c.String()+": a peer is missing")
 	case err != nil:
