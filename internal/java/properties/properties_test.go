@@ -75,6 +75,7 @@ func FuzzParse(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(syntax)
+	f.Add([]byte(`a\u0000`))
 	f.Add([]byte("a=\\u0041\\\n"))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		properties, err := Parse("f", strings.NewReader(string(text)))
@@ -109,6 +110,8 @@ func escape(s string) string {
 	var b strings.Builder
 	for _, r := range s {
 		switch {
+		case r == 0:
+			b.WriteString(`\u0000`)
 		case r == '\n':
 			b.WriteString(`\n`)
 		case r == '\r':
