@@ -101,6 +101,7 @@ func TestEdgeSite(t *testing.T) {
 		cmd := exec.Command(binary, "mirror", "maker", file)
 		cmd.Env = append(os.Environ(), limits...)
 		p := start(t, cmd)
+		wait.Contains(t, waitTimeout, "ready mirrormaker=", p.output) // the limit applies after the startup's pages are unmapped
 		makerPID.Store(int64(cmd.Process.Pid))
 		return p
 	}
