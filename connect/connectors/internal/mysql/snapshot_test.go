@@ -32,7 +32,8 @@ func testKilled(d *database) {
 		d.signal("log", fmt.Sprintf(`{"message": "round %d"}`, round))
 		all = append(all, c.KillSource(10, uint64(round), func(all []sdk.Record) bool {
 			return slices.ContainsFunc(all, func(r sdk.Record) bool {
-				return r.Topic == "db.shop.signals" && strings.Contains(after(r).Get("data").(string), fmt.Sprint("round ", round))
+				isLog := r.Topic == "db.shop.signals" && after(r).Get("type") == "log" // a watermark has no data
+				return isLog && strings.Contains(after(r).Get("data").(string), fmt.Sprint("round ", round))
 			})
 		})...)
 	}
