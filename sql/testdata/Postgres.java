@@ -30,7 +30,7 @@ public class Postgres {
                 s.setString(2, "z");
                 check(s.executeQuery(), "2 5", "n");
             }
-            check(c.createStatement().executeQuery("SELECT * FROM kinds"), "7 12.30 2024-02-29 10:30:05.25 {\"X\":1}", "id", "d", "seen", "place");
+            check(c.createStatement().executeQuery("SELECT * FROM kinds"), "7 12.30 2024-02-29 10:30:05.25 {\"x\":1}", "id", "d", "seen", "place");
             c.commit();
         }
     }

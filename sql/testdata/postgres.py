@@ -9,7 +9,7 @@ import psycopg2
 import sqlalchemy
 
 SEEN = datetime.datetime(2024, 2, 29, 10, 30, 5, 250000)
-ROW = (7, True, 1.5, decimal.Decimal("12.30"), SEEN.date(), datetime.time(10, 30, 5), SEEN, ["a b", None], {"X": 1})
+ROW = (7, True, 1.5, decimal.Decimal("12.30"), SEEN.date(), datetime.time(10, 30, 5), SEEN, ["a b", None], {"x": 1})
 
 
 def check(cursor, query, args, want):
