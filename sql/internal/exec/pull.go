@@ -127,7 +127,7 @@ func (p *Puller) addSteps(n, bottom plan.Node, onError func(error)) {
 }
 
 // asScanned returns the step that converts the input of a sink into the row that a Scan of its
-// table would produce.
+// table would produce. Like the sink, it drops a row without a key.
 func (p *Puller) asScanned(sink *plan.Sink) func(row.Row) row.Row {
 	prefix := slices.Clone(sink.Key)
 	if sink.Source.Windowed() {
@@ -135,8 +135,12 @@ func (p *Puller) asScanned(sink *plan.Sink) func(row.Row) row.Row {
 	}
 	out := make(row.Row, len(prefix)+plan.PseudoColumns+len(sink.Value))
 	spec, columns := sink.Source.Value, sink.Source.Schema.With(types.RoleValue)
+	dropsNull := sink.Source.KeyTarget(nil).HasBareNull()
 	return func(r row.Row) row.Row {
 		gather(out, r, prefix)
+		if dropsNull && out[0].IsNull() {
+			return nil
+		}
 		out[len(prefix)] = row.Int(p.time)
 		values := gather(out[len(prefix)+plan.PseudoColumns:], r, sink.Value)
 		if spec.LosesNulls() {

@@ -99,6 +99,11 @@ func (t Target) ignored() bool { return len(t.Columns) == 0 && (t.Key || !t.Spec
 
 func (t Target) unwrapped() bool { return t.Spec.Wrapping == Unwrapped && len(t.Columns) == 1 }
 
+// HasBareNull reports whether a NULL in the only column is encoded as a null key or value.
+func (t Target) HasBareNull() bool {
+	return t.unwrapped() || t.Spec.Name == Kafka && len(t.Columns) == 1
+}
+
 // generatedSchema returns the parsed schema of a format that uses no registry.
 func (t Target) generatedSchema() (schema.Schema, error) {
 	s, err := t.Schema()
