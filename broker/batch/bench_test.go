@@ -2,6 +2,8 @@ package batch
 
 import (
 	"fmt"
+	"runtime/debug"
+	"slices"
 	"testing"
 )
 
@@ -83,7 +85,12 @@ func BenchmarkBuild(b *testing.B) {
 // TestValidateAllocatesNothing checks that validating a batch that needs no rewrite does not
 // allocate.
 func TestValidateAllocatesNothing(t *testing.T) {
+	build, _ := debug.ReadBuildInfo()
+	race := slices.Contains(build.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 	for _, codec := range allCodecs {
+		if race && codec == CodecZstd {
+			continue // its decoder uses sync.Pool, which drops items at random under the race detector
+		}
 		raw := benchBatch(t, 100, codec)
 		c := NewCodecs(Limits{})
 		got := testing.AllocsPerRun(100, func() {
