@@ -225,6 +225,7 @@ func (c *crasher) check(pt *point) (problems []string) {
 	})
 	first := c.open(pt, add)
 	pt.fs.OnCall(nil)
+	inside.stop()
 	if first == nil {
 		return problems
 	}
@@ -274,11 +275,22 @@ type insideCrashes struct {
 	most   int
 	calls  int
 	clones []*memfs.FS
+	ended  bool
+}
+
+// stop ends the sampling. A call of a background goroutine may still be in progress.
+func (x *insideCrashes) stop() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.ended = true
 }
 
 func (x *insideCrashes) take(fsys *memfs.FS) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	if x.ended {
+		return
+	}
 	x.calls++
 	if len(x.clones) < x.most {
 		x.clones = append(x.clones, fsys.CrashClone(x.rng))
