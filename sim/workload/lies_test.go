@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -148,18 +149,18 @@ var untruths = []struct {
 	{name: "changes bytes", lies: onFetch(10, func(p *kmsg.FetchResponseTopicPartition) { p.RecordBatches[len(p.RecordBatches)-1] ^= 1 }),
 		actors: produceAndFetch, found: []string{"log-order corrupt"}},
 	{name: "responds to another request", lies: func() lies {
-		n := 0
+		var n atomic.Int64
 		return lies{frame: func(_ kmsg.Request, body []byte) []byte {
-			if n++; n%50 == 0 {
+			if n.Add(1)%50 == 0 {
 				binary.BigEndian.PutUint32(body, 77_777)
 			}
 			return body
 		}}
 	}, actors: produceAndFetch, found: []string{"failure"}},
 	{name: "truncates a response", lies: func() lies {
-		n := 0
+		var n atomic.Int64
 		return lies{frame: func(_ kmsg.Request, body []byte) []byte {
-			if n++; n%50 == 0 {
+			if n.Add(1)%50 == 0 {
 				return body[:len(body)/2]
 			}
 			return body
