@@ -80,7 +80,7 @@ func (a *App) refreshIndex() error {
 	var names []string
 	var stores []engine.KV
 	for name := range sortedKeys(a.replicas) {
-		if r := a.replicas[name]; len(r.specs) > 0 && r.stores != nil && (a.tasks[name] != nil || r.follower != nil) {
+		if r := a.replicas[name]; r.stores != nil && len(r.specs) > 0 && (a.tasks[name] != nil || r.follower != nil) {
 			names = append(names, name)
 			for _, spec := range r.specs {
 				stores = append(stores, r.stores[spec.Name])
