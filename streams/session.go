@@ -140,10 +140,10 @@ func (a *App) session(ctx context.Context) error {
 	)
 	var err error
 	if a.cfg.AtLeastOnce {
-		s.cl, err = kgo.NewClient(options...)
+		s.cl, err = createClient(kgo.NewClient, options)
 	} else {
 		id := fmt.Sprintf("%s-%x", a.plan().App, time.Now().UnixNano())
-		s.txn, err = kgo.NewGroupTransactSession(append(options, kgo.TransactionalID(id), kgo.TransactionTimeout(transactionTimeout(a.cfg.CommitEvery)))...)
+		s.txn, err = createClient(kgo.NewGroupTransactSession, append(options, kgo.TransactionalID(id), kgo.TransactionTimeout(transactionTimeout(a.cfg.CommitEvery))))
 		if err == nil {
 			s.cl = s.txn.Client()
 		}
