@@ -33,6 +33,9 @@ type App struct {
 	pacer         atomic.Pointer[pacer] // of the current session
 	threads       threads
 	misplacements misplacements
+	// creating is held while a client is created. The clients share the options in Config.Client, and
+	// franz-go writes to the list in a kgo.ProducerBatchCompression option.
+	creating sync.Mutex
 	// Only the goroutine of Run uses sizes and ownSize.
 	sizes   sizes
 	ownSize int32 // max.message.bytes for internal topics; 0 means the cluster default
@@ -138,7 +141,7 @@ func (a *App) Run(ctx context.Context) error {
 }
 
 func (a *App) run(ctx context.Context) error {
-	cl, err := a.cfg.client()
+	cl, err := a.newClient()
 	if err != nil {
 		return err
 	}

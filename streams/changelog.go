@@ -74,7 +74,7 @@ func (r *replica) changelogs() (*changelogs, error) {
 		}
 		return x, nil
 	}
-	cl, err := r.a.cfg.client()
+	cl, err := r.a.newClient()
 	if err != nil {
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package streams
 import (
 	"log/slog"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -125,18 +124,10 @@ func (c *Config) defaults(app string) {
 
 func defaultDeadLetters(app string) string { return app + "-dead-letters" }
 
-func (c *Config) client(options ...kgo.Opt) (*kgo.Client, error) {
-	return createClient(kgo.NewClient, c.options(options...))
-}
-
-// clientCreation serializes the creation of clients. They share the options in Config.Client, and
-// franz-go writes to the list in a kgo.ProducerBatchCompression option when it creates a client.
-var clientCreation sync.Mutex
-
-func createClient[T any](constructor func(...kgo.Opt) (T, error), options []kgo.Opt) (T, error) {
-	clientCreation.Lock()
-	defer clientCreation.Unlock()
-	return constructor(options...)
+func (a *App) newClient() (*kgo.Client, error) {
+	a.creating.Lock()
+	defer a.creating.Unlock()
+	return kgo.NewClient(a.cfg.options()...)
 }
 
 func (c *Config) options(more ...kgo.Opt) []kgo.Opt {

@@ -139,15 +139,17 @@ func (a *App) session(ctx context.Context) error {
 		}),
 	)
 	var err error
+	a.creating.Lock()
 	if a.cfg.AtLeastOnce {
-		s.cl, err = createClient(kgo.NewClient, options)
+		s.cl, err = kgo.NewClient(options...)
 	} else {
 		id := fmt.Sprintf("%s-%x", a.plan().App, time.Now().UnixNano())
-		s.txn, err = createClient(kgo.NewGroupTransactSession, append(options, kgo.TransactionalID(id), kgo.TransactionTimeout(transactionTimeout(a.cfg.CommitEvery))))
+		s.txn, err = kgo.NewGroupTransactSession(append(options, kgo.TransactionalID(id), kgo.TransactionTimeout(transactionTimeout(a.cfg.CommitEvery)))...)
 		if err == nil {
 			s.cl = s.txn.Client()
 		}
 	}
+	a.creating.Unlock()
 	if err != nil {
 		stop()
 		return permanent{fmt.Errorf("the options in Config.Client conflict with the application's options: %w", err)}

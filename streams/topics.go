@@ -130,7 +130,7 @@ func (a *App) given(ctx context.Context, adm *kadm.Client) (map[string]int32, er
 // sinks checks that the output topics exist, unless the client is allowed to create topics
 // automatically.
 func (a *App) sinks(plan *engine.Plan, given, counts map[string]int32) error {
-	options, err := a.cfg.client()
+	options, err := a.newClient()
 	if err != nil {
 		return err
 	}

@@ -69,9 +69,10 @@ func RunTransient(ctx context.Context, t *Topology, cfg Transient) error {
 	if t == nil || len(t.plan.Globals) > 0 || t.plan.Patterns() {
 		return errors.New("a transient run needs a topology without global tables and topic patterns")
 	}
-	cl, err := (&Config{Brokers: cfg.Brokers, Client: cfg.Client}).client(
+	options := (&Config{Brokers: cfg.Brokers, Client: cfg.Client}).options(
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchMaxBytes(transientFetchBytes), kgo.MetadataMinAge(metadataAge), wake.Fetches())
+	cl, err := kgo.NewClient(options...)
 	if err != nil {
 		return err
 	}
