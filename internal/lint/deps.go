@@ -9,7 +9,7 @@ import (
 // built for Linux.
 func Modules(dir string, patterns ...string) ([]string, error) {
 	args := append([]string{"list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}"}, patterns...)
-	out, err := goCommand(dir, []string{"GOOS=linux", "GOARCH=amd64"}, args...)
+	out, err := goCommand(dir, []string{"GOOS=linux", "GOARCH=amd64", "CGO_ENABLED=0"}, args...)
 	if err != nil {
 		return nil, err
 	}
