@@ -197,16 +197,20 @@ func TestTransactionsOnApacheKafka(t *testing.T) {
 // checkTransactions checks a console, and the lag metrics of the brokers at the given addresses.
 func checkTransactions(t *testing.T, brokers string, metrics ...string) {
 	shared := newLedger(t, brokers, node.Service(t, "console", brokers, quickConsole()...))
-	for name, check := range map[string]func(*ledger){
-		"records": checkMarkedRecords, "live": checkLiveTail, "counts": checkCounts, "overview": checkOpenTransaction, "newest": checkNewest,
-		"lag": func(l *ledger) { checkLag(l, append(metrics, l.console)) },
-	} {
+	run := func(name string, check func(*ledger)) {
 		t.Run(name, func(t *testing.T) {
 			l := *shared
 			l.T = t
 			check(&l)
 		})
 	}
+	run("records", checkMarkedRecords)
+	run("live", checkLiveTail)
+	run("counts", checkCounts)
+	run("overview", checkOpenTransaction)
+	run("newest", checkNewest)
+	// This check comes last because it kills a second console, which the overview then reports.
+	run("lag", func(l *ledger) { checkLag(l, append(metrics, l.console)) })
 }
 
 func checkMarkedRecords(l *ledger) {
