@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,15 +20,16 @@ func runExplore(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if o.guards {
 		return runGuards(ctx, o, out)
 	}
+	worlds, err := pick(o.only, allWorlds(), func(w searchableWorld) string { return w.name })
+	if err != nil {
+		return exitBroken, err
+	}
 	var mu sync.Mutex // guards out and status
 	status := exitOK
 	fmt.Fprintln(out, "| world | states | depth | | brokers | controllers | healed | seconds |\n|---|---|---|---|---|---|---|---|")
 	var searches sync.WaitGroup
 	free := make(chan struct{}, o.jobs)
-	for _, w := range allWorlds() {
-		if !o.picks(w.name) {
-			continue
-		}
+	for _, w := range worlds {
 		free <- struct{}{}
 		searches.Go(func() {
 			defer func() { <-free }()
@@ -75,17 +77,22 @@ func printWorld(out io.Writer, r *explore.Result, took time.Duration) {
 	}
 }
 
-// picks reports whether -only, a semicolon-separated list, selects name.
-func (o *options) picks(name string) bool {
-	if o.only == "" {
-		return true
+// pick returns the items that the semicolon-separated list only names, or all items if it is empty.
+func pick[T any](only string, all []T, nameOf func(T) string) ([]T, error) {
+	if only == "" {
+		return all, nil
 	}
-	for _, n := range strings.Split(o.only, ";") { // world names contain commas
-		if n == name {
-			return true
+	var names []string
+	for _, item := range all {
+		names = append(names, nameOf(item))
+	}
+	wanted := strings.Split(only, ";") // world names contain commas
+	for _, name := range wanted {
+		if !slices.Contains(names, name) {
+			return nil, fmt.Errorf("unknown name %q: expected one of %s", name, strings.Join(names, "; "))
 		}
 	}
-	return false
+	return slices.DeleteFunc(slices.Clone(all), func(item T) bool { return !slices.Contains(wanted, nameOf(item)) }), nil
 }
 
 // search returns the options for one search. mu serializes the writes of concurrent searches to
@@ -107,13 +114,17 @@ func (o *options) search(ctx context.Context, mu *sync.Mutex, out io.Writer, beg
 // runGuards disables each rule in turn. If that causes no violation and the rule has no stated
 // reason for it, the worlds or the rules have a gap.
 func runGuards(ctx context.Context, o *options, out io.Writer) (int, error) {
+	guards, err := pick(o.only, explore.Guards(), func(g explore.Guarded) string { return g.Rule.String() })
+	if err != nil {
+		return exitBroken, err
+	}
 	if !guard.Switches {
 		return exitBroken, fmt.Errorf("cannot disable rules: this binary was built without the explore tag")
 	}
 	status := exitOK
-	for _, g := range explore.Guards() {
-		if !o.picks(g.Rule.String()) || ctx.Err() != nil {
-			continue
+	for _, g := range guards {
+		if ctx.Err() != nil {
+			break
 		}
 		began := time.Now()
 		bounds := o.search(ctx, new(sync.Mutex), out, began)

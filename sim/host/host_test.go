@@ -54,6 +54,8 @@ func TestUsageErrors(t *testing.T) {
 		{"run -seeds 1 -options schedule=fair", "priorities:10000"},
 		{"run -seeds 1 -scenario mixed -options features=acls", "only by the scenario everything"},
 		{"plants -only weed", "ack-before-sync"},
+		{"explore -only rot", "small: rot"},
+		{"explore -guards -only durable", "F3-durable"},
 		{"plants -scenario mixed", "its own scenarios"},
 		{"ci -scenario mixed", "its own scenarios"},
 		{"determinism -engine steam", "native"},
