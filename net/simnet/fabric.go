@@ -151,11 +151,6 @@ func (v *View) crashed(how simcore.Ending) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	v.over = true
-	for _, port := range sorted(v.host.listeners) {
-		if l := v.host.listeners[port]; l.view == v {
-			l.close()
-		}
-	}
 	if how == simcore.PowerLoss && v.host.view == v {
 		v.host.off = true
 	}
@@ -169,6 +164,12 @@ func (v *View) crashed(how simcore.Ending) {
 			default:
 				c.shut(now)
 			}
+		}
+	}
+	// The listeners close last, because they would notify the peers that await Accept, even after a power loss.
+	for _, port := range sorted(v.host.listeners) {
+		if l := v.host.listeners[port]; l.view == v {
+			l.close()
 		}
 	}
 	f.forget() // do not retain the ended incarnation

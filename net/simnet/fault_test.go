@@ -492,6 +492,20 @@ func TestKillClosesAndPowerLossIsSilent(t *testing.T) {
 	}
 }
 
+func TestCrashEndsConnectionsThatAwaitAccept(t *testing.T) {
+	for how, want := range map[simcore.Ending]error{simcore.Kill: io.EOF, simcore.PowerLoss: transport.ErrTimeout} {
+		bubble(t, func(w *world) {
+			w.listen("b")
+			client, err := w.views["a"].Dial("b:1", time.Minute, nil)
+			w.must(err)
+			w.fences["b"].Crash(how)
+			w.must(client.SetReadTimeout(time.Minute))
+			_, err = client.Read(make([]byte, 1))
+			w.mustBe("read after a "+how.String(), err, want)
+		})
+	}
+}
+
 func TestKeepAliveEndsTheWaitForARestartedHost(t *testing.T) {
 	for _, down := range []time.Duration{time.Second, time.Minute} {
 		bubble(t, func(w *world) {
