@@ -217,7 +217,8 @@ func shellText(text string) string {
 // run executes the shell blocks of a section as one script and checks their output.
 func (s *session) run(t *testing.T, section string) {
 	for _, program := range []string{"kcat", "curl", "psql", "python3"} {
-		if strings.Contains(shellText(section), program+" ") {
+		inManifest := strings.Contains(section, `"command": ["`+program+`"`)
+		if inManifest || strings.Contains(shellText(section), program+" ") {
 			peer.Program(t, program)
 		}
 	}
