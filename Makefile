@@ -25,7 +25,9 @@ GOVULNCHECK ?= go run golang.org/x/vuln/cmd/govulncheck@v1.10.0
 
 export CGO_ENABLED ?= 0
 # Go recompiles everything when the flags differ, so all targets use the flags of the binary.
-export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+# The binary has no debugger data, and the compiler is an eighth faster if it generates none.
+BUILD_FLAGS := -trimpath -gcflags=all=-dwarf=false
+export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell go env GOFLAGS)) $(BUILD_FLAGS)
 
 .PHONY: $(shell awk -F: '/^[a-z-]+:/ { print $$1 }' Makefile) $(AREAS:%=test-%) bin/sim bin/tools/verify
 

@@ -156,7 +156,7 @@ func (b *builder) build(what string, env, flags []string, pkg string) (path, sum
 	if err := os.MkdirAll(b.out, 0o755); err != nil {
 		return "", "", err
 	}
-	args := append([]string{"build", "-trimpath", "-buildvcs=false", "-o", stage}, flags...)
+	args := append([]string{"build", "-trimpath", "-buildvcs=false", "-gcflags=all=-dwarf=false", "-o", stage}, flags...)
 	if _, err := goCommand(b.ctx, b.dir, append(slices.Clone(plainEnv), env...), append(args, pkg)...); err != nil {
 		return "", "", err
 	}
