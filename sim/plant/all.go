@@ -10,113 +10,120 @@ func All() []Plant {
 	)
 }
 
+// fixes returns bugs that Apache Kafka and Redpanda have fixed. They were chosen without regard to
+// the scenarios and checkers, so they measure how well the simulator finds unknown bugs. A name has
+// the number of Kafka's issue or the hash of Redpanda's fix.
+func fixes() []Plant {
+	return slices.Concat(transactionFixes(), groupFixes(), compactionFixes(), storageFixes(), replicationFixes(), tierFixes(), controllerFixes())
+}
+
 // single returns the bugs that can be found with one node.
 func single() []Plant {
 	return []Plant{
 		{
 			Name: "ack-before-write", Scenario: "recovery", By: []string{"log-order"},
 			About: "a Produce request is acknowledged as soon as its offsets are assigned",
-			Edits: []Edit{{"broker/replica/wait.go", "\tif queue == allQueue {\n\t\treturn r.hw\n\t}\n\treturn r.committable()\n", "\treturn r.log.Next()\n"}},
+			Edits: []Edit{{"broker/replica/wait.go", "Replica.reached", "if queue == allQueue {\nreturn r.hw\n}\nreturn r.committable()", "return r.log.Next()"}},
 		},
 		{
 			Name: "ack-before-sync", Scenario: "recovery", By: []string{"log-order"},
 			About: "durability sync acknowledges data that is written but not yet durable",
-			Edits: []Edit{{"broker/replica/replica.go", "case r.cfg.Durability != kafka.DurabilityOS:", "case r.cfg.Durability != kafka.DurabilityOS && r.leo < 0:"}},
+			Edits: []Edit{{"broker/replica/replica.go", "Replica.committable", "case r.cfg.Durability != kafka.DurabilityOS:", "case r.cfg.Durability != kafka.DurabilityOS && r.leo < 0:"}},
 		},
 		{
 			Name: "recovery-without-crc", Scenario: "recovery", By: []string{"log-order"},
 			About: "recovery keeps batches with a wrong checksum",
-			Edits: []Edit{{"broker/seglog/scan.go", "if err := batch.CheckCRC(b); err != nil {", "if err := batch.CheckCRC(b); err != nil && len(b) == 0 {"}},
+			Edits: []Edit{{"broker/seglog/scan.go", "Scanner.Step", "if err := batch.CheckCRC(b); err != nil {", "if err := batch.CheckCRC(b); err != nil && len(b) == 0 {"}},
 		},
 		{
 			Name: "duplicates-forgotten", Scenario: "idempotent", By: []string{"idempotence", "log-order"},
 			About: "the producers' latest batches are forgotten across a restart",
-			Edits: []Edit{{"broker/seglog/log.go", "NewProducerTable(cfg.ProducersMax, st.Producers)", "NewProducerTable(cfg.ProducersMax, nil)"}},
+			Edits: []Edit{{"broker/seglog/log.go", "NewLog", "NewProducerTable(cfg.ProducersMax, st.Producers)", "NewProducerTable(cfg.ProducersMax, nil)"}},
 		},
 		{
 			Name: "fetch-above-high-watermark", Scenario: "journal-power", By: []string{"log-order"},
 			About: "consumers receive uncommitted records",
-			Edits: []Edit{{"broker/replica/fetch.go", "upTo := a.HighWatermark\n", "upTo := r.leo\n"}},
+			Edits: []Edit{{"broker/replica/fetch.go", "Replica.Fetch", "upTo := a.HighWatermark", "upTo := r.leo"}},
 		},
 		{
 			Name: "index-search-off-by-one", Scenario: "mixed", By: []string{"log-order"},
 			About: "the offset index search may end one entry too far",
-			Edits: []Edit{{"broker/seglog/index.go", "return at(i).Offset > offset })", "return at(i).Offset > offset+1 })"}},
+			Edits: []Edit{{"broker/seglog/index.go", "SearchIndex", "return at(i).Offset > offset })", "return at(i).Offset > offset+1 })"}},
 		},
 		{
 			Name: "truncation-too-far", Scenario: "recovery", By: []string{"log-order", "beliefs", "liveness"},
 			About: "recovery truncates the last valid batch together with a torn one",
 			Edits: []Edit{
-				{"broker/seglog/scan.go", "\tsegment Segment\n", "\tsegment Segment\n\tbefore  *Scanner\n"},
-				{"broker/seglog/scan.go", "\tr := Scanned{Batch: *b}\n", "\tbefore := *s\n\ts.before = &before\n\tr := Scanned{Batch: *b}\n"},
-				{"broker/seglog/scan.go", ") *CutError {\n\treturn &CutError{\n", ") *CutError {\n\tif s.before != nil {\n\t\t*s = *s.before\n\t}\n\treturn &CutError{\n"},
+				{"broker/seglog/scan.go", "Scanner", "segment Segment", "segment Segment\nbefore *Scanner"},
+				{"broker/seglog/scan.go", "Scanner.Batch", "r := Scanned{Batch: *b}", "before := *s\ns.before = &before\nr := Scanned{Batch: *b}"},
+				{"broker/seglog/scan.go", "Scanner.cut", ") *CutError {", ") *CutError {\nif s.before != nil {\n*s = *s.before\n}\n"},
 			},
 		},
 		{
 			Name: "wall-clock-timeout", Scenario: "clocks", By: []string{"liveness"},
 			About: "a fetch measures its wait with the wall clock, which may jump",
 			Edits: []Edit{
-				{"broker/api/01_fetch.go", "deadline := c.h.cfg.Clock.Mono().Add(min(millis(c.req.maxWaitMs), waitMax))", "deadline := c.h.cfg.Clock.Wall() + min(millis(c.req.maxWaitMs), waitMax).Milliseconds()"},
-				{"broker/api/01_fetch.go", "left := deadline.Sub(now)", "left := millis(int32(min(deadline-c.h.cfg.Clock.Wall(), 1<<30)))"},
+				{"broker/api/01_fetch.go", "fetchCall.gather", "deadline := c.h.cfg.Clock.Mono().Add(min(millis(c.req.maxWaitMs), waitMax))", "deadline := c.h.cfg.Clock.Wall() + min(millis(c.req.maxWaitMs), waitMax).Milliseconds()"},
+				{"broker/api/01_fetch.go", "fetchCall.gather", "left := deadline.Sub(now)", "left := millis(int32(min(deadline-c.h.cfg.Clock.Wall(), 1<<30)))"},
 			},
 		},
 		{
 			Name: "producer-ids-reused", Scenario: "idempotent", By: []string{"idempotence"},
 			About: "a block of producer IDs overlaps the previous block",
-			Edits: []Edit{{"broker/controller/producer_ids.go", "NextProducerID: first + int64(n)}", "NextProducerID: first + 1}"}},
+			Edits: []Edit{{"broker/controller/producer_ids.go", "Machine.allocateProducerIDs", "NextProducerID: first + int64(n)}", "NextProducerID: first + 1}"}},
 		},
 		{
 			Name: "old-epoch-accepted", Scenario: "idempotent", By: []string{"idempotence"},
 			About: "a batch from an old producer epoch is appended",
-			Edits: []Edit{{"broker/seglog/producers.go", "c.Verdict = InvalidEpoch", "c.Verdict = Accept"}},
+			Edits: []Edit{{"broker/seglog/producers.go", "ProducerTable.Check", "c.Verdict = InvalidEpoch", "c.Verdict = Accept"}},
 		},
 		{
 			Name: "format-of-its-own", Scenario: "configs", By: []string{"log-order", "liveness"},
 			About: "snappy block lengths are both written and read in the wrong byte order",
 			Edits: []Edit{
-				{"broker/batch/snappy.go", "n := binary.BigEndian.Uint32(src)", "n := binary.LittleEndian.Uint32(src)"},
-				{"broker/batch/snappy.go", "binary.BigEndian.PutUint32(dst[at:], uint32(n))", "binary.LittleEndian.PutUint32(dst[at:], uint32(n))"},
+				{"broker/batch/snappy.go", "Codecs.decompressSnappy", "n := binary.BigEndian.Uint32(src)", "n := binary.LittleEndian.Uint32(src)"},
+				{"broker/batch/snappy.go", "appendXerial", "binary.BigEndian.PutUint32(dst[at:], uint32(n))", "binary.LittleEndian.PutUint32(dst[at:], uint32(n))"},
 			},
 		},
 		{
 			Name: "checkpoint-before-data", Scenario: "journal-hang", By: []string{"log-order", "anomalies", "beliefs"},
 			About: "the marks record an end offset that is not durable yet",
-			Edits: []Edit{{"broker/seglog/logdir/marks.go", "if err := d.committer.call(func(*committer) error { return nil }); err != nil {", "if err := error(nil); err != nil {"}},
+			Edits: []Edit{{"broker/seglog/logdir/marks.go", "background.checkpoint", "if err := d.committer.call(func(*committer) error { return nil }); err != nil {", "if err := error(nil); err != nil {"}},
 		},
 		{
 			Name: "journal-recycled-too-soon", Scenario: "journal-power", By: []string{"log-order"},
 			About: "journal blocks are reused before their segments are synced",
-			Edits: []Edit{{"broker/seglog/logdir/marks.go", "if err := d.syncRecycled(blocks); err != nil {", "if err := d.syncRecycled(nil); err != nil {"}},
+			Edits: []Edit{{"broker/seglog/logdir/marks.go", "background.checkpoint", "if err := d.syncRecycled(blocks); err != nil {", "if err := d.syncRecycled(nil); err != nil {"}},
 		},
 		{
 			Name: "dead-member-stays", Scenario: "groups", By: []string{"groups"},
 			About: "a silent group member is removed after a thousand session timeouts",
-			Edits: []Edit{{"broker/group/internal/classic/rebalance.go", "m.After(&mb.session, d)", "m.After(&mb.session, 1000*d)"}},
+			Edits: []Edit{{"broker/group/internal/classic/rebalance.go", "Type.touchFor", "m.After(&mb.session, d)", "m.After(&mb.session, 1000*d)"}},
 		},
 		{
 			Name: "committed-epoch", Scenario: "groups", By: []string{"groups", "registers"},
 			About: "the leader epoch of a committed offset is stored one too high",
-			Edits: []Edit{{"broker/group/commit.go", "c.leaderEpoch = p.LeaderEpoch", "c.leaderEpoch = p.LeaderEpoch + 1"}},
+			Edits: []Edit{{"broker/group/commit.go", "Machine.committedOf", "c.leaderEpoch = p.LeaderEpoch", "c.leaderEpoch = p.LeaderEpoch + 1"}},
 		},
 		{
 			Name: "append-time", Scenario: "mixed", By: []string{"log-order"},
 			About: "LogAppendTime timestamps are an hour late",
-			Edits: []Edit{{"broker/batch/rewrite.go", "stored, info.MaxTimestampDelta = v.now, 0", "stored, info.MaxTimestampDelta = v.now+3_600_000, 0"}},
+			Edits: []Edit{{"broker/batch/rewrite.go", "validation.finish", "stored, info.MaxTimestampDelta = v.now, 0", "stored, info.MaxTimestampDelta = v.now+3_600_000, 0"}},
 		},
 		{
 			Name: "commit-before-write", Scenario: "groups", By: []string{"groups", "registers", "beliefs"},
 			About: "an offset commit is acknowledged before its record is written",
-			Edits: []Edit{{"broker/coord/runtime.go", "if !writes && (!out.Barrier || r.end <= r.highWatermark) {", "if len(out.Replies) > 0 {"}},
+			Edits: []Edit{{"broker/coord/runtime.go", "Runtime.apply", "if !writes && (!out.Barrier || r.end <= r.highWatermark) {", "if len(out.Replies) > 0 {"}},
 		},
 		{
 			Name: "retention-too-early", Scenario: "retention", By: []string{"retention"},
 			About: "segments are deleted at half of the retention time",
-			Edits: []Edit{{"broker/seglog/retention.go", "nowWall-timestamp(n) > retentionMs", "nowWall-timestamp(n) > retentionMs/2"}},
+			Edits: []Edit{{"broker/seglog/retention.go", "Log.expired", "nowWall-timestamp(n) > retentionMs", "nowWall-timestamp(n) > retentionMs/2"}},
 		},
 		{
 			Name: "retention-below-size", Scenario: "retention", By: []string{"retention"},
 			About: "a segment is deleted although the log then falls below the retention size",
-			Edits: []Edit{{"broker/seglog/retention.go", "surplus >= s.Size", "surplus > 0"}},
+			Edits: []Edit{{"broker/seglog/retention.go", "Log.expired", "surplus >= s.Size", "surplus > 0"}},
 		},
 	}
 }

@@ -9,42 +9,42 @@ func beliefs() []Plant {
 		{
 			Name: "follower-commits-ahead", Scenario: "together", By: by,
 			About: "a follower's high watermark runs one offset ahead of its leader's",
-			Edits: []Edit{{"broker/replica/replica.go", "min(r.leaderHW, r.leo)", "min(r.leaderHW+1, r.leo)"}},
+			Edits: []Edit{{"broker/replica/replica.go", "Replica.advance", "min(r.leaderHW, r.leo)", "min(r.leaderHW+1, r.leo)"}},
 		},
 		{
 			Name: "coordinator-epoch-forgotten", Scenario: "transactions", By: by,
 			About: "a restarted replica forgets which coordinator wrote each producer's last marker",
-			Edits: []Edit{{"broker/seglog/producer.go", "= e.CoordinatorEpoch, e.Timestamp,", "= -1, e.Timestamp,"}},
+			Edits: []Edit{{"broker/seglog/producer.go", "producerOf", "= e.CoordinatorEpoch, e.Timestamp,", "= -1, e.Timestamp,"}},
 		},
 		{
 			Name: "truncated-marker-stays", Scenario: "unclean-transactions", By: append(by, "anomalies"),
 			About: "a truncation does not reopen a transaction whose marker was below the high watermark",
-			Edits: []Edit{{"broker/seglog/logdir/truncateproducers.go", "e.Reopens.FirstTxnOffset >= end {\n\t\t\treturn false", "e.Reopens.FirstTxnOffset >= end {\n\t\t\treturn e.Reopens == nil"}},
+			Edits: []Edit{{"broker/seglog/logdir/truncateproducers.go", "cachesState", "e.Reopens.FirstTxnOffset >= end {\nreturn false", "e.Reopens.FirstTxnOffset >= end {\nreturn e.Reopens == nil"}},
 		},
 		{
 			Name: "sleeping-producer-cleaned", Scenario: "compacted-replicas", By: append(by, "idempotence"),
 			About: "the cleaner removes the last batch of an idle producer, so a replica that copies the log does not know the producer",
-			Edits: []Edit{{"broker/seglog/compact/filter.go", "\tif f.isLast(h) {\n", "\tif f.isLast(h) && h.IsTransactional() {\n"}},
+			Edits: []Edit{{"broker/seglog/compact/filter.go", "Filter.drop", "if f.isLast(h) {", "if f.isLast(h) && h.IsTransactional() {"}},
 		},
 		{
 			Name: "refilled-log-continues", Scenario: "compacted-disk-lost", Duration: 30 * time.Second, By: append(by, "log-order"),
 			About: "a replica on a replaced disk continues its copy from a leader that has removed more tombstones",
-			Edits: []Edit{{"broker/replica/role.go", "role.CopiesCompacted || r.copying ||", "role.CopiesCompacted ||"}},
+			Edits: []Edit{{"broker/replica/role.go", "Replica.mayMissRemovals", "role.CopiesCompacted || r.copying ||", "role.CopiesCompacted ||"}},
 		},
 		{
 			Name: "tombstones-stay", Scenario: "compaction", By: by,
 			About: "the cleaner never removes an expired tombstone",
-			Edits: []Edit{{"broker/seglog/compact/filter.go", "!f.rules.Tail && cleaned && f.expires(", "f.rules.Tail && f.rules.End < 0 && cleaned && f.expires("}},
+			Edits: []Edit{{"broker/seglog/compact/filter.go", "Filter.keeps", "!f.rules.Tail && cleaned && f.expires(", "f.rules.Tail && f.rules.End < 0 && cleaned && f.expires("}},
 		},
 		{
 			Name: "open-id-expires", Scenario: "id-expiry", By: append(by, "liveness", "transactions"),
 			About: "a transactional ID expires although its transaction is open",
-			Edits: []Edit{{"broker/txn/machine.go", "x == nil || x.state == Ongoing || x.state.ending() || x.updateMs", "x == nil || x.state.ending() || x.updateMs"}},
+			Edits: []Edit{{"broker/txn/machine.go", "Machine.sweep", "x == nil || x.state == Ongoing || x.state.ending() || x.updateMs", "x == nil || x.state.ending() || x.updateMs"}},
 		},
 		{
 			Name: "open-producer-expires", Scenario: "id-expiry", By: append(by, "liveness", "anomalies", "transactions"),
 			About: "a partition forgets an idle producer although its transaction is open",
-			Edits: []Edit{{"broker/seglog/producers.go", "p.settled() && p.timestamp <= wall", "p.timestamp <= wall"}},
+			Edits: []Edit{{"broker/seglog/producers.go", "ProducerTable.Expire", "p.settled() && p.timestamp <= wall", "p.timestamp <= wall"}},
 		},
 	}
 }

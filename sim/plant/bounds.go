@@ -6,12 +6,12 @@ func bounds() []Plant {
 		{
 			Name: "load-ends-with-its-buffer", Scenario: "groups", By: []string{"groups", "registers"},
 			About: "a coordinator loads only as much of its log as fits into one read",
-			Edits: []Edit{{"broker/shard/loader.go", "\t\t\tmark.Hit(\"coord.load-resumed\")\n", "\t\t\tat = j.upTo\n"}},
+			Edits: []Edit{{"broker/shard/loader.go", "loader.load", `mark.Hit("coord.load-resumed")`, "at = j.upTo"}},
 		},
 		{
 			Name: "sequence-does-not-wrap", Scenario: "idempotent", By: []string{"idempotence", "liveness"},
 			About: "a batch with sequence 0 is rejected after a batch that ends with the largest sequence",
-			Edits: []Edit{{"broker/seglog/producers.go", "b.BaseSequence == 0 && last == math.MaxInt32", "b.BaseSequence == 0 && last == math.MinInt32"}},
+			Edits: []Edit{{"broker/seglog/producers.go", "producer.inSequence", "b.BaseSequence == 0 && last == math.MaxInt32", "b.BaseSequence == 0 && last == math.MinInt32"}},
 		},
 	}
 }

@@ -7,14 +7,14 @@ func causes() []Plant {
 		{
 			Name: "store-error-is-out-of-range", Scenario: "tiered", By: by,
 			About: "a failed read of the object store returns OFFSET_OUT_OF_RANGE, on which consumers reset their offsets",
-			Edits: []Edit{{"broker/api/tiered_fetch.go", "p.code, ready = kafka.ErrKafkaStorageError, true", "p.code, ready = kafka.ErrOffsetOutOfRange, true"}},
+			Edits: []Edit{{"broker/api/tiered_fetch.go", "fetchCall.prepareRemote", "p.code, ready = kafka.ErrKafkaStorageError, true", "p.code, ready = kafka.ErrOffsetOutOfRange, true"}},
 		},
 		{
 			Name: "share-session-not-renewed", Scenario: "shares", By: by,
 			About: "the heartbeats of a share group's member do not renew its session",
 			Edits: []Edit{{
 				"broker/group/internal/share/heartbeat.go",
-				"\tt.After(&m.session, cfg.SessionTimeout)\n", "\tif !m.session.Armed() {\n\t\tt.After(&m.session, cfg.SessionTimeout)\n\t}\n",
+				"Type.heartbeat", "t.After(&m.session, cfg.SessionTimeout)", "if !m.session.Armed() {\nt.After(&m.session, cfg.SessionTimeout)\n}",
 			}},
 		},
 	}

@@ -7,32 +7,32 @@ func deadlines() []Plant {
 		{
 			Name: "retention-ignores-size", Scenario: "retention", By: by,
 			About: "retention.bytes has no effect",
-			Edits: []Edit{{"broker/topics.go", "log.RetentionBytes = t.RetentionMs, t.RetentionBytes", "log.RetentionBytes = t.RetentionMs, -1"}},
+			Edits: []Edit{{"broker/topics.go", "Broker.topicConfig", "log.RetentionBytes = t.RetentionMs, t.RetentionBytes", "log.RetentionBytes = t.RetentionMs, -1"}},
 		},
 		{
 			Name: "tier-ignores-local-time", Scenario: "tiered-transactions", By: by,
 			About: "local.retention.ms removes no segment",
-			Edits: []Edit{{"broker/replica/tier.go", "min(r.hw, upTo), r.cfg.Tier.LocalRetentionMs,", "min(r.hw, upTo), -1,"}},
+			Edits: []Edit{{"broker/replica/tier.go", "Replica.expiredLocally", "min(r.hw, upTo), r.cfg.Tier.LocalRetentionMs,", "min(r.hw, upTo), -1,"}},
 		},
 		{
 			Name: "tier-idle-log-keeps-objects", Scenario: "tiered", By: by,
 			About: "expired objects are dropped only together with an upload",
-			Edits: []Edit{{tierDir + "job.go", "(oldest == nil || policy.NewRetention(j.log, j.set).Drop(oldest))", "oldest == nil"}},
+			Edits: []Edit{{tierDir + "job.go", "job.changesRoot", "(oldest == nil || policy.NewRetention(j.log, j.set).Drop(oldest))", "oldest == nil"}},
 		},
 		{
 			Name: "moved-replica-stays", Scenario: "cluster", By: by,
 			About: "a broker closes a replica that has moved away, but keeps its directory",
-			Edits: []Edit{{"broker/shard/apply.go", "\tm.remove(toRemove)\n", "\tm.closeHandles(toRemove)\n"}},
+			Edits: []Edit{{"broker/shard/apply.go", "Manager.applyPartitions", "m.remove(toRemove)", "m.closeHandles(toRemove)"}},
 		},
 		{
 			Name: "producers-never-expire", Scenario: "id-expiry", By: by,
 			About: "a replica expires only the producers that it had when it opened",
-			Edits: []Edit{{"broker/replica/tick.go", "\tr.producersNext = r.log.Next()\n", ""}},
+			Edits: []Edit{{"broker/replica/tick.go", "Replica.expireProducers", "r.producersNext = r.log.Next()", ""}},
 		},
 		{
 			Name: "share-member-survives-load", Scenario: "shares", By: by,
 			About: "a new coordinator never removes a member of a share group that is already dead",
-			Edits: []Edit{{"broker/group/internal/share/group.go", "g.t.After(&g.members[id].session, timeout)", "g.t.After(&g.members[id].session, 1000*timeout)"}},
+			Edits: []Edit{{"broker/group/internal/share/group.go", "group.Loaded", "g.t.After(&g.members[id].session, timeout)", "g.t.After(&g.members[id].session, 1000*timeout)"}},
 		},
 	}
 }

@@ -62,14 +62,14 @@ func Histories() []Plant {
 		{
 			Name: "history-kafka-14704", Scenario: "reads-from-a-former-leader", By: order,
 			About: "a former leader adopts the new high watermark before it truncates its tail",
-			Edits: []Edit{{"broker/replica/follower.go", "\t\tr.diverged(now, a.Diverging, ready)\n", "\t\tif r.leaderHW < 0 {\n\t\t\tr.leaderHW, ready.Backoff = a.HighWatermark, true\n\t\t\tbreak\n\t\t}\n\t\tr.diverged(now, a.Diverging, ready)\n"}},
+			Edits: []Edit{{"broker/replica/follower.go", "Replica.Fetched", "r.diverged(now, a.Diverging, ready)", "if r.leaderHW < 0 {\nr.leaderHW, ready.Backoff = a.HighWatermark, true\nbreak\n}\nr.diverged(now, a.Diverging, ready)"}},
 		},
 		{
 			Name: "history-kafka-10706", Scenario: "elections-without-appends", By: []string{"liveness"},
 			About: "a follower fetches with an epoch that has no records, and truncates its log indefinitely",
 			Edits: []Edit{
-				{"broker/replica/follower.go", "\tr.log.DropEmptyEpochs()\n\tif _, may", "\tif _, may"},
-				{"broker/replica/follower.go", "Offset: max(r.leo, r.fetchFrom), LastEpoch: r.log.EpochBefore(r.leo),", "Offset: max(r.leo, r.fetchFrom), LastEpoch: r.log.LatestEpoch().Epoch,"},
+				{"broker/replica/follower.go", "Replica.follow", "r.log.DropEmptyEpochs()", ""},
+				{"broker/replica/follower.go", "Replica.ask", "Offset: max(r.leo, r.fetchFrom), LastEpoch: r.log.EpochBefore(r.leo),", "Offset: max(r.leo, r.fetchFrom), LastEpoch: r.log.LatestEpoch().Epoch,"},
 			},
 		},
 		{
@@ -79,46 +79,45 @@ func Histories() []Plant {
 		{
 			Name: "history-kafka-10527", Scenario: "voter-loses-power", By: []string{"quorum"},
 			About: "a controller loses its term and vote in a power loss, and the term gets a second leader",
-			Edits: []Edit{{"broker/raftmeta/stablestore.go", "\tif err := s.file.Sync(); err != nil {\n\t\treturn fmt.Errorf(\"sync raft term and vote", "\tif seq > s.seq && seq > 2 {\n\t\treturn nil\n\t}\n\tif err := s.file.Sync(); err != nil {\n\t\treturn fmt.Errorf(\"sync raft term and vote"}},
+			Edits: []Edit{{"broker/raftmeta/stablestore.go", "StableStore.write", "if err := s.file.Sync(); err != nil {", "if seq > s.seq && seq > 2 {\nreturn nil\n}\nif err := s.file.Sync(); err != nil {"}},
 		},
 		{
 			Name: "history-kafka-15489", Scenario: "controller-minority", By: []string{"liveness"},
 			About: "an active controller does not notice that it is isolated",
-			Edits: []Edit{{"broker/raftmeta/transport.go", "\terr := t.report(id, t.stream.retryStale(target, func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) }))\n", "\tif len(args.Entries) == 0 {\n\t\tgo func() { _ = t.NetworkTransport.AppendEntries(id, target, args, new(raft.AppendEntriesResponse)) }()\n\t\tresp.Term, resp.Success = args.Term, true\n\t\treturn nil\n\t}\n\terr := t.report(id, t.stream.retryStale(target, func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) }))\n"}},
+			Edits: []Edit{{"broker/raftmeta/transport.go", "Transport.AppendEntries", "err := t.report(id, t.stream.retryStale(target, func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) }))", "if len(args.Entries) == 0 {\ngo func() { _ = t.NetworkTransport.AppendEntries(id, target, args, new(raft.AppendEntriesResponse)) }()\nresp.Term, resp.Success = args.Term, true\nreturn nil\n}\nerr := t.report(id, t.stream.retryStale(target, func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) }))"}},
 		},
 		{
 			Name: "history-raft-figure-8", Scenario: "older-entry-is-replaced",
 			About: "an entry of an older term counts as committed as soon as a majority has it",
 			Edits: []Edit{
-				{"broker/raftmeta/incoming.go", "r.LeaderCommitIndex = min(r.LeaderCommitIndex, r.PrevLogEntry+uint64(len(r.Entries)))", "r.LeaderCommitIndex = r.PrevLogEntry + uint64(len(r.Entries))"},
-				{"broker/quorum/rafthost.go", "c.MaxAppendEntries = raftBatchMax", "c.MaxAppendEntries = 1"},
+				{"broker/raftmeta/incoming.go", "Store.trimEntries", "r.LeaderCommitIndex = min(r.LeaderCommitIndex, r.PrevLogEntry+uint64(len(r.Entries)))", "r.LeaderCommitIndex = r.PrevLogEntry + uint64(len(r.Entries))"},
+				{"broker/quorum/rafthost.go", "raftConfig", "c.MaxAppendEntries = raftBatchMax", "c.MaxAppendEntries = 1"},
 			},
 		},
 		{
 			Name: "history-kip-360", Scenario: "late-repeat", By: []string{"log-order", "idempotence"},
 			About: "a producer's state is deleted with its last records",
-			Edits: []Edit{{"broker/seglog/log.go", "\tl.below = l.epochs.EpochOf(offset - 1)\n", "\tl.below = l.epochs.EpochOf(offset - 1)\n" +
-				"\tfor id, p := range l.producers.producers {\n\t\tif p.lastOffset() < offset {\n\t\t\tdelete(l.producers.producers, id)\n\t\t}\n\t}\n"}},
+			Edits: []Edit{{"broker/seglog/log.go", "Log.SetLogStart", "l.below = l.epochs.EpochOf(offset - 1)", "l.below = l.epochs.EpochOf(offset - 1)\nfor id, p := range l.producers.producers {\nif p.lastOffset() < offset {\ndelete(l.producers.producers, id)\n}\n}"}},
 		},
 		{
 			Name: "history-kip-360-elsewhere", Scenario: "late-repeat-elsewhere", By: []string{"log-order", "idempotence"},
 			About: "a follower deletes a producer's state with its last records, and accepts a duplicate batch as the leader",
-			Edits: []Edit{{"broker/replica/follower.go", "\t\tr.raiseLogStart(min(a.LogStart, r.leo), 0, ready)\n", "\t\tr.raiseLogStart(min(a.LogStart, r.leo), 0, ready)\n\t\tr.log.Producers().Expire(math.MaxInt64, r.log.LogStart())\n"}},
+			Edits: []Edit{{"broker/replica/follower.go", "Replica.applyResponse", "r.raiseLogStart(min(a.LogStart, r.leo), 0, ready)", "r.raiseLogStart(min(a.LogStart, r.leo), 0, ready)\nr.log.Producers().Expire(math.MaxInt64, r.log.LogStart())"}},
 		},
 		{
 			Name: "history-kafka-12890", Scenario: "silent-member", By: []string{"liveness", "groups"},
 			About: "a group waits indefinitely for a member that joined and does not sync",
-			Edits: []Edit{{"broker/group/internal/classic/rebalance.go", "\tm.startPhase(g, timerSync, g.rebalanceTimeout())\n", ""}},
+			Edits: []Edit{{"broker/group/internal/classic/rebalance.go", "Type.completeJoin", "m.startPhase(g, timerSync, g.rebalanceTimeout())", ""}},
 		},
 		{
 			Name: "history-kafka-3968", Scenario: "roll-power", By: []string{"log-order", "liveness"},
 			About: "a new segment's data is synced, but its directory entry is not",
-			Edits: []Edit{{"broker/seglog/logdir/committer.go", "if err = d.disk.SyncDir(s.p.path(), entry); err == nil {", "if err == nil {"}},
+			Edits: []Edit{{"broker/seglog/logdir/committer.go", "Dir.syncSegment", "if err = d.disk.SyncDir(s.p.path(), entry); err == nil {", "if err == nil {"}},
 		},
 		{
 			Name: "history-fsyncgate", Scenario: "sync-error-once", By: order,
 			About: "a failed sync is retried, and the success of the retry is trusted",
-			Edits: []Edit{{"broker/seglog/logdir/durable/files.go", "if err := f.Sync(); err != nil {", "if err := f.Sync(); err != nil && f.Sync() != nil {"}},
+			Edits: []Edit{{"broker/seglog/logdir/durable/files.go", "Files.Sync", "if err := f.Sync(); err != nil {", "if err := f.Sync(); err != nil && f.Sync() != nil {"}},
 		},
 	}
 }

@@ -2,9 +2,10 @@
 // the simulator finds each of them within a few hundred seeds, a sweep that finds nothing is
 // meaningful.
 //
-// A plant is a text substitution that is applied while the guest is built. The source files are not
-// modified. Each text must occur exactly once in its file, so a test detects a plant that no longer
-// applies. Combine puts all plants into one guest, which selects a bug when a run starts.
+// A plant consists of edits that are applied while the guest is built. The source files are not
+// modified. An edit names a declaration and matches tokens, so it survives reformatting. It must match
+// exactly once, so a test detects a plant that no longer applies. Combine puts all plants into one
+// guest, which selects a bug when a run starts.
 package plant
 
 import (
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/simhook/guard"
+	"github.com/moldau/moldau/sim/internal/tokenedit"
 )
 
 // Plant is one planted bug.
@@ -64,10 +66,27 @@ func (p *Plant) Options(others string) string {
 	return strings.TrimSpace(others + " without=" + strings.Join(names, ","))
 }
 
-// Edit is a text substitution in a file of the module.
+// Edit is a substitution in a file of the module.
 type Edit struct {
-	File     string // slash-separated, relative to the module root
+	File string // slash-separated, relative to the module root
+	// Declaration names the function, type, variable or constant to change. A method is
+	// "Type.Method", and the imports are "import". The tokens of Old must occur exactly once in the
+	// declaration. If Declaration is empty, the bytes of Old must occur exactly once in the file.
+	Declaration string
+	// Old is replaced by New. If New ends with a statement or field and Old does not, New must end
+	// with a line break.
 	Old, New string
+}
+
+func (e *Edit) apply(text []byte) ([]byte, error) {
+	if e.Declaration != "" {
+		return tokenedit.Replace(text, e.Declaration, e.Old, e.New)
+	}
+	n := strings.Count(string(text), e.Old)
+	if n != 1 {
+		return nil, fmt.Errorf("the old text occurs %d times, want 1:\n%s", n, e.Old)
+	}
+	return []byte(strings.Replace(string(text), e.Old, e.New, 1)), nil
 }
 
 // Files returns the modified file contents, keyed by path relative to root.
@@ -81,10 +100,11 @@ func (p *Plant) Files(root string) (map[string][]byte, error) {
 				return nil, fmt.Errorf("plant %s: %w", p.Name, err)
 			}
 		}
-		if n := strings.Count(string(text), e.Old); n != 1 {
-			return nil, fmt.Errorf("plant %s: its text occurs %d times in %s, want 1:\n%s", p.Name, n, e.File, e.Old)
+		changed, err := e.apply(text)
+		if err != nil {
+			return nil, fmt.Errorf("plant %s: %s: %w", p.Name, e.File, err)
 		}
-		files[e.File] = []byte(strings.Replace(string(text), e.Old, e.New, 1))
+		files[e.File] = changed
 	}
 	return files, nil
 }

@@ -6,7 +6,10 @@ import (
 	"testing"
 )
 
-// Every plant's text occurs exactly once, and the modified source parses.
+// root is the relative path of the module root.
+const root = "../.."
+
+// Every edit matches exactly once in the declaration that it names, and the modified source parses.
 func TestPlantsFitTheSource(t *testing.T) {
 	seen := map[string]bool{}
 	for _, p := range All() {
@@ -14,7 +17,7 @@ func TestPlantsFitTheSource(t *testing.T) {
 			t.Errorf("plant %q is named twice, or does not say what it is", p.Name)
 		}
 		seen[p.Name] = true
-		files, err := p.Files("../..")
+		files, err := p.Files(root)
 		if err != nil {
 			t.Error(err)
 			continue
@@ -22,6 +25,16 @@ func TestPlantsFitTheSource(t *testing.T) {
 		for file, text := range files {
 			if _, err := parser.ParseFile(token.NewFileSet(), file, text, 0); err != nil {
 				t.Errorf("plant %s: %v", p.Name, err)
+			}
+		}
+	}
+}
+
+func TestEditsNameTheirDeclaration(t *testing.T) {
+	for _, p := range append(All(), Directed()...) {
+		for _, e := range p.Edits {
+			if e.Declaration == "" {
+				t.Errorf("plant %s: an edit of %s names no declaration", p.Name, e.File)
 			}
 		}
 	}

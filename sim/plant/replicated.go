@@ -8,97 +8,97 @@ func replicated() []Plant {
 		{
 			Name: "ack-by-leader-alone", Scenario: "leader-isolated", By: []string{"log-order"},
 			About: "the high watermark does not wait for followers",
-			Edits: []Edit{{"broker/replica/leader.go", "if !r.inMaximalISR(f.broker) {", "if f.broker >= 0 {"}},
+			Edits: []Edit{{"broker/replica/leader.go", "Replica.isrEnd", "if !r.inMaximalISR(f.broker) {", "if f.broker >= 0 {"}},
 		},
 		{
 			Name: "fetched-is-durable", Scenario: "power-loss-all", By: []string{"log-order"},
 			About: "the leader counts data that a follower has written but not synced",
-			Edits: []Edit{{"broker/replica/leader.go", "if r.cfg.Out.Out(guard.L4Durable) {", "if r.leo >= 0 {"}},
+			Edits: []Edit{{"broker/replica/leader.go", "Replica.recordPosition", "if r.cfg.Out.Out(guard.L4Durable) {", "if r.leo >= 0 {"}},
 		},
 		{
 			Name: "report-before-sync", Scenario: "power-loss-all", By: []string{"log-order"},
 			About: "a follower reports written data as durable",
-			Edits: []Edit{{"broker/replica/follower.go", "return r.committable(), r.startDurable", "return r.leo, r.startDurable"}},
+			Edits: []Edit{{"broker/replica/follower.go", "Replica.reportable", "return r.committable(), r.startDurable", "return r.leo, r.startDurable"}},
 		},
 		{
 			Name: "min-insync-ignored", Scenario: "cluster", By: []string{"log-order", "anomalies"},
 			About: "the high watermark advances while the ISR is below min.insync.replicas",
-			Edits: []Edit{{"broker/replica/leader.go", "if !r.leading || r.offline || len(r.role.ISR) < r.role.MinISR && !r.cfg.Out.Out(guard.L3MinISR) {", "if !r.leading || r.offline {"}},
+			Edits: []Edit{{"broker/replica/leader.go", "Replica.isrEnd", "if !r.leading || r.offline || len(r.role.ISR) < r.role.MinISR && !r.cfg.Out.Out(guard.L3MinISR) {", "if !r.leading || r.offline {"}},
 		},
 		{
 			Name: "stops-following", Scenario: "cluster", By: []string{"log-order"},
 			About: "a follower stops fetching when its log reaches a certain length",
-			Edits: []Edit{{"broker/replica/follower.go", "if !r.following() || r.full ||", "if !r.following() || r.cfg.NodeID == 3 && r.leo >= 20 || r.full ||"}},
+			Edits: []Edit{{"broker/replica/follower.go", "Replica.NextAsk", "if !r.following() || r.full ||", "if !r.following() || r.cfg.NodeID == 3 && r.leo >= 20 || r.full ||"}},
 		},
 		{
 			Name: "begins-anew-without-producers", Scenario: "late-repeat-begun-anew", By: []string{"log-order", "idempotence"},
 			About: "a follower whose log restarts above deleted records loses their producer state",
-			Edits: []Edit{{"broker/replica/follower.go", "r.restart(now, a.LogStart, a.Producers, ready)", "r.restart(now, a.LogStart, nil, ready)"}},
+			Edits: []Edit{{"broker/replica/follower.go", "Replica.Fetched", "r.restart(now, a.LogStart, a.Producers, ready)", "r.restart(now, a.LogStart, nil, ready)"}},
 		},
 		{
 			Name: "removal-at-once", Scenario: "leader-isolated", By: []string{"log-order"},
 			About: "the leader stops waiting for an ISR member before the controller has confirmed its removal",
-			Edits: []Edit{{"broker/replica/leader.go", "return !r.cfg.Out.Out(guard.L3Removal) || !slices.Contains(r.isr.removing, broker)", "return !slices.Contains(r.isr.removing, broker)"}},
+			Edits: []Edit{{"broker/replica/leader.go", "Replica.inMaximalISR", "return !r.cfg.Out.Out(guard.L3Removal) || !slices.Contains(r.isr.removing, broker)", "return !slices.Contains(r.isr.removing, broker)"}},
 		},
 		{
 			Name: "truncates-to-high-watermark", Scenario: "cluster", By: []string{"log-order", "beliefs"},
 			About: "a follower truncates to its own high watermark when the leader changes, as Kafka did before KIP-101",
-			Edits: []Edit{{"broker/replica/follower.go", "may && r.hw < r.leo && r.cfg.Out.Out(guard.F1Diverge) {", "may && r.hw < r.leo {"}},
+			Edits: []Edit{{"broker/replica/follower.go", "Replica.follow", "may && r.hw < r.leo && r.cfg.Out.Out(guard.F1Diverge) {", "may && r.hw < r.leo {"}},
 		},
 		{
 			Name: "never-diverges", Scenario: "pause-leader", By: []string{"log-order"},
 			About: "a leader does not report that a follower's log has diverged",
-			Edits: []Edit{{"broker/replica/leader.go", "if (epoch < f.LastFetchedEpoch || end < f.Offset) && !r.cfg.Out.Out(guard.L2Diverging) {", "if epoch < -1 {"}},
+			Edits: []Edit{{"broker/replica/leader.go", "Replica.toFollower", "if (epoch < f.LastFetchedEpoch || end < f.Offset) && !r.cfg.Out.Out(guard.L2Diverging) {", "if epoch < -1 {"}},
 		},
 		{
 			Name: "joins-without-catching-up", Scenario: "joins-below-epoch-start", By: []string{"log-order"},
 			About: "a replica joins the ISR before it has all committed records",
-			Edits: []Edit{{"broker/replica/isr.go", "(f.durable >= r.hw || out.Out(guard.L5HighWatermark)) &&\n\t\t(f.durable >= r.epochStart || out.Out(guard.L5EpochStart)) &&\n", "true &&\n"}},
+			Edits: []Edit{{"broker/replica/isr.go", "Replica.mayJoin", "(f.durable >= r.hw || out.Out(guard.L5HighWatermark)) &&\n(f.durable >= r.epochStart || out.Out(guard.L5EpochStart)) &&", "true &&"}},
 		},
 		{
 			Name: "positions-outlive-restarts", Scenario: "emptied-under-its-name", By: []string{"log-order"},
 			About: "a follower's progress still counts after it registers again",
-			Edits: []Edit{{"broker/replica/leader.go", "case r.cfg.Out.Out(guard.L4Forget):", "case had[i].epoch != f.epoch:"}},
+			Edits: []Edit{{"broker/replica/leader.go", "Replica.renewFollowers", "case r.cfg.Out.Out(guard.L4Forget):", "case had[i].epoch != f.epoch:"}},
 		},
 		{
 			Name: "last-known-leads-whatever-it-has", Scenario: "last-back-is-empty", By: []string{"log-order"},
 			About: "without a clean candidate, the last known leader is elected even if its log is empty",
-			Edits: []Edit{{"broker/controller/elect.go", "if !found || order > 0 || order == 0 && c.prefer(b, best) {", "if !found || slices.Contains(c.lastKnown, b) || order > 3 {"}},
+			Edits: []Edit{{"broker/controller/elect.go", "change.uncleanCandidate", "if !found || order > 0 || order == 0 && c.prefer(b, best) {", "if !found || slices.Contains(c.lastKnown, b) || order > 3 {"}},
 		},
 		{
 			Name: "latest-before-settled", Scenario: "latest-offset-goes-back", By: []string{"log-order", "lookups"},
 			About: "a new leader returns the latest offset before it knows the high watermark (KIP-207)",
-			Edits: []Edit{{"broker/replica/listoffset.go", "if !q.Debug && r.epochStart > r.hw && !r.cfg.Out.Out(guard.L6Latest) {", "if !q.Debug && r.epochStart > upTo && r.cfg.Out.Out(guard.L6Latest) {"}},
+			Edits: []Edit{{"broker/replica/listoffset.go", "Replica.ListOffset", "if !q.Debug && r.epochStart > r.hw && !r.cfg.Out.Out(guard.L6Latest) {", "if !q.Debug && r.epochStart > upTo && r.cfg.Out.Out(guard.L6Latest) {"}},
 		},
 		{
 			Name: "full-leader-stays", Scenario: "full-leader", By: []string{"liveness"},
 			About: "a full disk is not reported to the controller, so its leaders keep rejecting appends",
-			Edits: []Edit{{"broker/directories.go", ", d.Stats().FullMs > 0:", ":"}},
+			Edits: []Edit{{"broker/directories.go", "Broker.directoryStatus", ", d.Stats().FullMs > 0:", ":"}},
 		},
 		{
 			Name: "lag-without-end", Scenario: "slow-follower", By: []string{"liveness"},
 			About: "a lagging follower stays in the ISR",
-			Edits: []Edit{{"broker/replica/leader.go", "now.Mono.Sub(f.caughtUp) > r.cfg.LagMax", "now.Mono.Sub(f.caughtUp) > 100*r.cfg.LagMax"}},
+			Edits: []Edit{{"broker/replica/leader.go", "Replica.lags", "now.Mono.Sub(f.caughtUp) > r.cfg.LagMax", "now.Mono.Sub(f.caughtUp) > 100*r.cfg.LagMax"}},
 		},
 		{
 			Name: "deaf-voter-deposes", Scenario: "deaf-voter", By: []string{"liveness"},
 			About: "a voter agrees that the active controller is lost although it receives its heartbeats",
-			Edits: []Edit{{"broker/raftmeta/vigil/watch.go", "if w.Silence(now) < w.limit() || now < w.asking && by > w.cfg.Self {", "if now < w.asking && by > w.cfg.Self {"}},
+			Edits: []Edit{{"broker/raftmeta/vigil/watch.go", "Watch.Asked", "if w.Silence(now) < w.limit() || now < w.asking && by > w.cfg.Self {", "if now < w.asking && by > w.cfg.Self {"}},
 		},
 		{
 			Name: "slow-commit-fences", Scenario: "sync-stalls", By: []string{"liveness"},
 			About: "a broker whose heartbeat waits for a slow commit counts as silent",
-			Edits: []Edit{{"broker/quorum/loop.go", "\t\tl.renewWaitingSessions()\n", ""}},
+			Edits: []Edit{{"broker/quorum/loop.go", "loop.run", "l.renewWaitingSessions()", ""}},
 		},
 		{
 			Name: "elects-anyone", Scenario: "unclean-forbidden", By: []string{"log-order"},
 			About: "a live replica outside the ISR and ELR is elected although the topic forbids it",
-			Edits: []Edit{{"broker/controller/elect.go", "if b, ok := c.candidate(c.replicas); ok && c.out.Out(guard.C1Clean) {", "if b, ok := c.candidate(c.replicas); ok {"}},
+			Edits: []Edit{{"broker/controller/elect.go", "change.electAny", "if b, ok := c.candidate(c.replicas); ok && c.out.Out(guard.C1Clean) {", "if b, ok := c.candidate(c.replicas); ok {"}},
 		},
 		{
 			Name: "registration-keeps-lead", Scenario: "power-loss-all", By: []string{"replication", "log-order"},
 			About: "a restarted broker remains the leader in its old leader epoch",
-			Edits: []Edit{{"broker/controller/broker_register.go", "if p.Leader == broker && x.m.cfg.Out.Out(guard.L1Controller) {", "if p.Leader == broker && !x.m.cfg.Out.Out(guard.L1Controller) {"}},
+			Edits: []Edit{{"broker/controller/broker_register.go", "decisionBuilder.withdrawIncarnation", "if p.Leader == broker && x.m.cfg.Out.Out(guard.L1Controller) {", "if p.Leader == broker && !x.m.cfg.Out.Out(guard.L1Controller) {"}},
 		},
 		{
 			Name: "epoch-outlives-leader", Scenario: "leader-isolated", By: []string{"log-order"},
@@ -108,41 +108,41 @@ func replicated() []Plant {
 		{
 			Name: "elr-never-emptied", Scenario: "eligible-no-more", By: []string{"log-order"},
 			About: "a replica stays in the ELR while the high watermark advances without it",
-			Edits: []Edit{{"broker/controller/change.go", "if !c.out.Out(guard.C3Empty) {", "if c.out.Out(guard.C3Empty) {"}},
+			Edits: []Edit{{"broker/controller/change.go", "change.updateELR", "if !c.out.Out(guard.C3Empty) {", "if c.out.Out(guard.C3Empty) {"}},
 		},
 		{
 			Name: "expires-by-any-clock", Scenario: "clock-jumps", By: []string{"retention"},
 			About: "a leader applies retention by its own clock, however far that is from the other clocks",
-			Edits: []Edit{{"clock/middle/watch.go", "apart(ahead, 0) > w.differenceMaxMs", "apart(ahead, 0) < 0"}},
+			Edits: []Edit{{"clock/middle/watch.go", "Watch.Ahead", "apart(ahead, 0) > w.differenceMaxMs", "apart(ahead, 0) < 0"}},
 		},
 		{
 			Name: "rules-reach-some", Scenario: "rights", By: []string{"liveness"},
 			About: "a change of ACLs or passwords is acknowledged before all brokers have it",
-			Edits: []Edit{{"broker/quorum/propagation.go", "if w.after < least {", "if least >= 0 {"}},
+			Edits: []Edit{{"broker/quorum/propagation.go", "loop.releasePropagated", "if w.after < least {", "if least >= 0 {"}},
 		},
 		{
 			Name: "token-revoked-on-some", Scenario: "rights", By: []string{"liveness"},
 			About: "the revocation of a delegation token is acknowledged before all brokers have it",
-			Edits: []Edit{{"broker/quorum/propagation.go", ", *kmsg.ExpireDelegationTokenRequest:", ":"}},
+			Edits: []Edit{{"broker/quorum/propagation.go", "waitsForBrokers", ", *kmsg.ExpireDelegationTokenRequest:", ":"}},
 		},
 		{
 			Name: "rules-of-the-served-image", Scenario: "everything", Conditions: "features=none,acls,retention faults=none,disk-slow:500ms", Duration: 20 * time.Second, By: []string{"liveness"},
 			About: "a broker authorizes with the ACLs of an older image while it opens its replicas",
-			Edits: []Edit{{"broker/internal/access/access.go", "newest != nil {\n\t\t\trules = newest", "newest == nil {\n\t\t\trules = newest"}},
+			Edits: []Edit{{"broker/internal/access/access.go", "OfCaller", "newest != nil {", "newest == nil {"}},
 		},
 		{
 			Name: "raised-retention-ignored", Scenario: "everything", Conditions: "features=none,retention faults=none", Duration: 40 * time.Second, By: []string{"retention"},
 			About: "an open replica keeps its retention limits when the topic's limits are removed",
-			Edits: []Edit{{"broker/replica/replica.go", "\tr.cfg = cfg\n", "\tif cfg.Log.RetentionMs < 0 {\n\t\tcfg.Log.RetentionMs, cfg.Log.RetentionBytes = r.cfg.Log.RetentionMs, r.cfg.Log.RetentionBytes\n\t}\n\tr.cfg = cfg\n"}},
+			Edits: []Edit{{"broker/replica/replica.go", "Replica.SetConfig", "r.cfg = cfg", "if cfg.Log.RetentionMs < 0 {\ncfg.Log.RetentionMs, cfg.Log.RetentionBytes = r.cfg.Log.RetentionMs, r.cfg.Log.RetentionBytes\n}\nr.cfg = cfg"}},
 		},
 		{
 			Name: "metadata-log-unsynced", Scenario: "voter-loses-power", By: []string{"quorum", "log-order"},
 			About: "a controller counts a metadata record toward the majority before it is durable",
-			Edits: []Edit{{"broker/raftmeta/logstore.go", "if err := seg.file.Sync(); err != nil {\n\t\treturn s.fail(fmt.Errorf(\"sync raft log", "if err := error(nil); err != nil {\n\t\treturn s.fail(fmt.Errorf(\"sync raft log"}},
+			Edits: []Edit{{"broker/raftmeta/logstore.go", "LogStore.writeDurably", "if err := seg.file.Sync(); err != nil {", "if err := error(nil); err != nil {"}},
 		},
 	}
 }
 
 func epochOutlivesLeader() []Edit {
-	return []Edit{{"broker/metaimage/partition.go", "q.LeaderEpoch++", "if p.Leader == NoLeader || r.Leader == NoLeader {\n\t\t\tq.LeaderEpoch++\n\t\t}"}}
+	return []Edit{{"broker/metaimage/partition.go", "Partition.change", "q.LeaderEpoch++", "if p.Leader == NoLeader || r.Leader == NoLeader {\nq.LeaderEpoch++\n}"}}
 }

@@ -23,7 +23,7 @@ func replication() []Plant {
 		{
 			Name: "rule-asked-for", Scenario: "joins-unheard", By: by,
 			About: "a leader waits for a joining replica only after the controller has responded",
-			Edits: []Edit{{"broker/replica/leader.go", "return slices.Contains(r.isr.adding, broker) &&", "return !r.isr.inFlight && slices.Contains(r.isr.adding, broker) &&"}},
+			Edits: []Edit{{"broker/replica/leader.go", "Replica.inMaximalISR", "return slices.Contains(r.isr.adding, broker) &&", "return !r.isr.inFlight && slices.Contains(r.isr.adding, broker) &&"}},
 		},
 		{
 			Name: "rule-committed-stays", Scenario: "unclean-forbidden", By: by, Without: []guard.Rule{guard.C1Clean, guard.F1Committed},
@@ -49,14 +49,14 @@ func replication() []Plant {
 			Name: "rule-members", Scenario: "unclean-forbidden", By: by,
 			About: "a replica that is elected from the ELR stays in the ELR",
 			Edits: []Edit{
-				{"broker/controller/elect.go", "c.isr, c.elr = with(c.isr, b), without(c.elr, b)", "c.isr = with(c.isr, b)"},
-				{"broker/controller/change.go", "\tc.left = nil\n\tfor _, b := range c.isr {\n\t\tc.elr = without(c.elr, b)\n\t}\n", "\tc.left = nil\n"},
+				{"broker/controller/elect.go", "change.lead", "c.isr, c.elr = with(c.isr, b), without(c.elr, b)", "c.isr = with(c.isr, b)"},
+				{"broker/controller/change.go", "change.updateELR", "for _, b := range c.isr {\nc.elr = without(c.elr, b)\n}", ""},
 			},
 		},
 		{
 			Name: "old-fetch-from-follower", Scenario: "cluster", By: []string{"beliefs"},
 			About: "a follower serves consumers whose Fetch version predates follower reads",
-			Edits: []Edit{{"broker/api/01_fetch.go", "LeaderOnly: c.req.Version < 11", "LeaderOnly: false"}},
+			Edits: []Edit{{"broker/api/01_fetch.go", "fetchCall.assign", "LeaderOnly: c.req.Version < 11", "LeaderOnly: false"}},
 		},
 	}
 }

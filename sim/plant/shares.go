@@ -14,37 +14,37 @@ func shares() []Plant {
 		{
 			Name: "share-ack-not-stored", Scenario: "shares", By: by,
 			About: "a new leader does not know the acknowledgements above the start offset",
-			Edits: []Edit{{window + "window.go", "if b.State != state.Available || b.Count > 0 {", "if b.State == state.Available && b.Count > 0 {"}},
+			Edits: []Edit{{window + "window.go", "Window.Snapshot", "if b.State != state.Available || b.Count > 0 {", "if b.State == state.Available && b.Count > 0 {"}},
 		},
 		{
 			Name: "share-ack-confirmed-too-soon", Scenario: "shares", Conditions: "faults=none,kill:2s", Duration: 30 * time.Second, By: by,
 			About: "an acknowledgement is confirmed before it is stored",
-			Edits: []Edit{{leader + "acknowledge.go", "\t\t\ta.Code = w.wait(a.write)\n", "\t\t\ta.Code = kafka.ErrNone\n"}},
+			Edits: []Edit{{leader + "acknowledge.go", "waiter.confirm", "a.Code = w.wait(a.write)", "a.Code = kafka.ErrNone"}},
 		},
 		{
 			Name: "share-locks-stored-as-accepted", Scenario: "shares", By: by,
 			About: "the records that consumers hold are lost when the leader changes",
-			Edits: []Edit{{window + "window.go", "b.State, b.Count = state.Available, r.count-1", "b.State = state.Acknowledged"}},
+			Edits: []Edit{{window + "window.go", "Window.Snapshot", "b.State, b.Count = state.Available, r.count-1", "b.State = state.Acknowledged"}},
 		},
 		{
 			Name: "share-owner-not-checked", Scenario: "queues",
 			About: "a member whose lock has expired acknowledges a record that another member holds",
-			Edits: []Edit{{window + "acknowledge.go", "case r.member != member:", "case r.member == \"\":"}},
+			Edits: []Edit{{window + "acknowledge.go", "Window.check", "case r.member != member:", `case r.member == "":`}},
 		},
 		{
 			Name: "share-locks-never-expire", Scenario: "shares", By: by,
 			About: "a record that a consumer has forgotten stays locked",
-			Edits: []Edit{{window + "acquire.go", "a.now.Mono.Add(a.rules.LockDuration)", "a.now.Mono.Add(1000*a.rules.LockDuration)"}},
+			Edits: []Edit{{window + "acquire.go", "acquisition.take", "a.now.Mono.Add(a.rules.LockDuration)", "a.now.Mono.Add(1000*a.rules.LockDuration)"}},
 		},
 		{
 			Name: "share-state-not-rewound", Scenario: "everything", Conditions: "features=none,share-groups,unclean-elections faults=none", Duration: 20 * time.Second, By: by,
 			About: "a share group skips the records that reuse offsets after an unclean election",
-			Edits: []Edit{{leader + "rewind.go", "end >= s.End()", "end >= 0"}},
+			Edits: []Edit{{leader + "rewind.go", "partition.rewind", "end >= s.End()", "end >= 0"}},
 		},
 		{
 			Name: "share-state-not-replayed", Scenario: "shares", By: by,
 			About: "a new share coordinator keeps the first state of each share partition",
-			Edits: []Edit{{state + "machine.go", "\tcase !e.Update:\n", "\tcase !e.Update && old == nil:\n"}},
+			Edits: []Edit{{state + "machine.go", "Machine.Replay", "case !e.Update:", "case !e.Update && old == nil:"}},
 		},
 	}
 }

@@ -10,57 +10,56 @@ func tiers() []Plant {
 		{
 			Name: "tier-ends-without-consent", Scenario: "everything", Conditions: "features=none,tiering faults=none", Duration: 20 * time.Second, By: []string{"beliefs", "retention", "tiers"},
 			About: "the controller turns tiering off, and deletes the objects, without remote.log.delete.on.disable",
-			Edits: []Edit{{"broker/validator.go", "DeleteOnDisable: t.Tier.DeleteOnDisable,", "DeleteOnDisable: true,"}},
+			Edits: []Edit{{"broker/validator.go", "validator.TopicPolicy", "DeleteOnDisable: t.Tier.DeleteOnDisable,", "DeleteOnDisable: true,"}},
 		},
 		{
 			Name: "tier-counts-bytes-twice", Scenario: "tiered", By: []string{"retention"},
 			About: "segments that are in both tiers count twice toward retention.bytes (KAFKA-20732)",
 			Edits: []Edit{
-				{"broker/replica/tier.go", "segments[first+1].Base <= s.Root.Next() {", "segments[first+1].Base < 0 {"},
-				{tierDir + "policy/retention.go", "r.surplus += l.unique(i)", "r.surplus += l.Segments[i].Size"},
+				{"broker/replica/tier.go", "Replica.TierState", "segments[first+1].Base <= s.Root.Next() {", "segments[first+1].Base < 0 {"},
+				{tierDir + "policy/retention.go", "NewRetention", "r.surplus += l.unique(i)", "r.surplus += l.Segments[i].Size"},
 			},
 		},
 		{
 			Name: "tier-counts-failed-uploads", Scenario: "tiered", Conditions: "faults=none", Duration: time.Minute, By: []string{"retention"},
 			About: "failed uploads count toward retention.bytes (KAFKA-17062)",
 			Edits: []Edit{{
-				tierDir + "job.go", "\trefs, retention := current.Refs,",
-				"\tcounted := *root\n\tfor _, g := range j.p.garbage {\n\t\tif g.name.Kind == format.KindData && g.name.Offset >= root.End {\n" +
-					"\t\t\tcounted.Bytes += current.Refs[len(current.Refs)-1].Bytes\n\t\t}\n\t}\n\tj.log.Root = &counted\n\trefs, retention := current.Refs,",
+				tierDir + "job.go", "job.trim", "refs, retention := current.Refs,",
+				"counted := *root\nfor _, g := range j.p.garbage {\nif g.name.Kind == format.KindData && g.name.Offset >= root.End {\ncounted.Bytes += current.Refs[len(current.Refs)-1].Bytes\n}\n}\nj.log.Root = &counted\nrefs, retention := current.Refs,",
 			}},
 		},
 		{
 			Name: "tier-replacement-keeps-name", Scenario: "tiered", By: []string{"tiers"},
 			About: "a manifest has the name of the manifest that it replaces (Redpanda #9404)",
-			Edits: []Edit{{tierDir + "job.go", "\tj.written = append(j.written, n)\n", "\tif kind == format.KindManifest {\n\t\tn.Sequence, n.Random = 1, 0\n\t}\n\tj.written = append(j.written, n)\n"}},
+			Edits: []Edit{{tierDir + "job.go", "job.newName", "j.written = append(j.written, n)", "if kind == format.KindManifest {\nn.Sequence, n.Random = 1, 0\n}\nj.written = append(j.written, n)"}},
 		},
 		{
 			Name: "tier-deletes-before-commit", Scenario: "tiered", By: []string{"tiers"},
 			About: "an expired object is deleted before a committed manifest has dropped it (Redpanda #10086)",
-			Edits: []Edit{{tierDir + "job.go", "\t\tj.replace(refs[0].Name)\n\t\trefs = refs[1:]\n", "\t\tj.replace(refs[0].Name)\n\t\t_ = j.s.client.Delete(j.s.catalog.FullName(root, refs[0].Name))\n\t\trefs = refs[1:]\n"}},
+			Edits: []Edit{{tierDir + "job.go", "job.trim", "refs = refs[1:]", "_ = j.s.client.Delete(j.s.catalog.FullName(root, refs[0].Name))\nrefs = refs[1:]"}},
 		},
 		{
 			Name: "tier-forgets-later-aborts", Scenario: "tiered-transactions", By: []string{"transactions", "anomalies", "log-order"},
 			About: "an object omits the aborted transactions whose markers are after its end (Redpanda #7043)",
 			Edits: []Edit{{
-				tierDir + "upload.go", "\treturn j.appendObject(&b, aborted,",
-				"\tfor len(aborted) > 0 && aborted[len(aborted)-1].LastOffset >= b.End() {\n\t\taborted = aborted[:len(aborted)-1]\n\t}\n\treturn j.appendObject(&b, aborted,",
+				tierDir + "upload.go", "job.uploadObject", "return j.appendObject(&b, aborted,",
+				"for len(aborted) > 0 && aborted[len(aborted)-1].LastOffset >= b.End() {\naborted = aborted[:len(aborted)-1]\n}\nreturn j.appendObject(&b, aborted,",
 			}},
 		},
 		{
 			Name: "tier-undoes-delete-records", Scenario: "tiered", Conditions: "aim=overlap faults=none", Duration: 20 * time.Second, By: []string{"tiers", "retention"},
 			About: "an upload that overlaps a DeleteRecords request restores the old log start offset (Redpanda #27952)",
-			Edits: []Edit{{"broker/controller/proposals.go", "next.Start = max(next.Start, now.Start)", "next.Start = proposed.Start"}},
+			Edits: []Edit{{"broker/controller/proposals.go", "Machine.nextRoot", "next.Start = max(next.Start, now.Start)", "next.Start = proposed.Start"}},
 		},
 		{
 			Name: "tier-starts-at-local-start", Scenario: "tiered", By: []string{"retention"},
 			About: "a new leader moves the log start offset to the first offset on its disk (KAFKA-15351)",
-			Edits: []Edit{{"broker/replica/role.go", "r.wantStart = r.log.Next(), -1, 0, 0", "r.wantStart = r.log.Next(), -1, 0, r.log.LogStart()"}},
+			Edits: []Edit{{"broker/replica/role.go", "Replica.lead", "r.wantStart = r.log.Next(), -1, 0, 0", "r.wantStart = r.log.Next(), -1, 0, r.log.LogStart()"}},
 		},
 		{
 			Name: "tier-max-timestamp-is-local", Scenario: "tiered", By: []string{"lookups"},
 			About: "the search for the largest timestamp ignores the object store (KAFKA-17552)",
-			Edits: []Edit{{"broker/api/tiered_search.go", "if s.Remote == nil || t.missed", "if s.Remote == nil || s.Max || t.missed"}},
+			Edits: []Edit{{"broker/api/tiered_search.go", "Handler.startSearch", "if s.Remote == nil || t.missed", "if s.Remote == nil || s.Max || t.missed"}},
 		},
 	}
 }
@@ -72,27 +71,27 @@ func Directed() []Plant {
 		{
 			Name: "tier-limit-per-partition", By: []string{"TestTierFetchLimit"},
 			About: "each tiered partition of a fetch is loaded regardless of the fetch's byte limit (KAFKA-19795)",
-			Edits: []Edit{{"broker/api/tiered_fetch.go", "remote.BlockBytes)); left <= 0 {", "remote.BlockBytes)); left == 1<<31-1 {"}},
+			Edits: []Edit{{"broker/api/tiered_fetch.go", "fetchCall.prepareRemote", "remote.BlockBytes)); left <= 0 {", "remote.BlockBytes)); left == 1<<31-1 {"}},
 		},
 		{
 			Name: "tier-scans-later-indexes", By: []string{"TestTierListsAbortedTransactions"},
 			About: "a read loads the indexes of all later objects to find aborted transactions (KAFKA-16780)",
 			Edits: []Edit{{
-				tierDir + "remote/loads.go", "\tfirst := index.Find(offset)",
-				"\tfor later := ref; later != nil && later.End < root.End; {\n\t\tlater, _, _ = r.cfg.Catalog.Locate(root, later.End)\n\t}\n\tfirst := index.Find(offset)",
+				tierDir + "remote/loads.go", "Reader.newBlock", "first := index.Find(offset)",
+				"for later := ref; later != nil && later.End < root.End; {\nlater, _, _ = r.cfg.Catalog.Locate(root, later.End)\n}\nfirst := index.Find(offset)",
 			}},
 		},
 		{
 			Name: "tier-outage-keeps-segments", By: []string{"TestTierOutage"},
 			About: "expired segments stay on disk while the object store is down (KAFKA-19952)",
-			Edits: []Edit{{tierDir + "policy/retention.go", "if l.Segments[i].Size == 0 ||", "if l.Segments[i].Size >= 0 ||"}},
+			Edits: []Edit{{tierDir + "policy/retention.go", "StartWithoutStore", "if l.Segments[i].Size == 0 ||", "if l.Segments[i].Size >= 0 ||"}},
 		},
 		{
 			Name: "tier-load-ends-with-fetch", By: []string{"TestTierLoadOutlivesItsFetch"},
 			About: "a download is abandoned with its fetch, and the next fetch starts it again (Aiven's plugin #404)",
 			Edits: []Edit{{
-				tierDir + "remote/reader.go", "\tcase b != nil:\n\t\tb.demanded = true\n",
-				"\tcase b != nil && len(b.waiters) > 0 && !slices.Contains(b.waiters, wake):\n\t\tb.chunks = []format.Chunk{{}}\n\tcase b != nil:\n\t\tb.demanded = true\n",
+				tierDir + "remote/reader.go", "Reader.Prepare", "case b != nil:",
+				"case b != nil && len(b.waiters) > 0 && !slices.Contains(b.waiters, wake):\nb.chunks = []format.Chunk{{}}\ncase b != nil:",
 			}},
 		},
 	}

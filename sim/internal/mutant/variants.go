@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/moldau/moldau/sim/internal/tokenedit"
 )
 
 // Variants puts handwritten changes behind the switch, so that one binary contains all of them.
@@ -156,7 +158,7 @@ func (d *difference) find() error {
 		if head == "import" {
 			continue
 		}
-		i := slices.IndexFunc(rest, func(after ast.Decl) bool { return d.changed.head(after) == head })
+		i := slices.IndexFunc(rest, func(after ast.Decl) bool { return tokenedit.Equal(d.changed.head(after), head) })
 		if i < 0 {
 			line, _, _ := strings.Cut(head, "\n")
 			return fmt.Errorf("the declaration %q is changed", strings.TrimSpace(line))
@@ -166,7 +168,7 @@ func (d *difference) find() error {
 	}
 	for _, decl := range rest {
 		if d.changed.head(decl) != "import" {
-			errs = append(errs, d.add(d.names(decl), d.original.syntax.FileEnd, "\n"+d.changed.of(decl)+"\n"))
+			errs = append(errs, d.add(tokenedit.Names(decl), d.original.syntax.FileEnd, "\n"+d.changed.of(decl)+"\n"))
 		}
 	}
 	return errors.Join(errs...)
@@ -185,7 +187,7 @@ func (d *difference) compare(before, after ast.Decl) error {
 	fields := structFields(before.(*ast.GenDecl))
 	missing := fields.List
 	for _, field := range structFields(after.(*ast.GenDecl)).List {
-		if len(missing) > 0 && d.original.of(missing[0]) == d.changed.of(field) {
+		if len(missing) > 0 && tokenedit.Equal(d.original.of(missing[0]), d.changed.of(field)) {
 			missing = missing[1:]
 			continue
 		}
@@ -251,27 +253,6 @@ func (d *difference) parameters(list *ast.FieldList) (declarations, arguments st
 		}
 	}
 	return strings.Join(declared, ", "), strings.Join(passed, ", ")
-}
-
-// names returns the names that an added declaration defines.
-func (d *difference) names(decl ast.Decl) (names []string) {
-	switch decl := decl.(type) {
-	case *ast.FuncDecl:
-		if decl.Recv == nil {
-			return []string{decl.Name.Name}
-		}
-		return []string{strings.TrimPrefix(d.changed.of(decl.Recv.List[0].Type), "*") + "." + decl.Name.Name}
-	case *ast.GenDecl:
-		for _, spec := range decl.Specs {
-			switch spec := spec.(type) {
-			case *ast.TypeSpec:
-				names = append(names, spec.Name.Name)
-			case *ast.ValueSpec:
-				names = append(names, qualified("", spec.Names)...)
-			}
-		}
-	}
-	return names
 }
 
 // qualified returns the identifiers that are not blank, each with a prefix.
