@@ -101,9 +101,7 @@ func (m *Machine) nodesBelow(level metaimage.Level) (names []string) {
 // atLevel returns the record that finalizes a cluster level and the metadata.version that goes with
 // it.
 func atLevel(l metaimage.Level, metadataVersion int16) *metarecord.FeatureLevel {
-	return &metarecord.FeatureLevel{
-		Name: metaimage.FeatureMetadataVersion, FeatureLevel: max(metadataVersion, l.MetadataVersion()), Level: int16(l),
-	}
+	return l.Record(max(metadataVersion, l.MetadataVersion()))
 }
 
 // levelOf returns the highest cluster level in a registration's features.

@@ -22,74 +22,84 @@ type Level int16
 // levels.
 const LevelNone Level = 0
 
-// The levels of the second release, which introduced levels, and of the later ones. A new feature
-// uses the level of the release that will first contain it.
+// The levels of the releases. A new feature uses the level of the release that will first contain it.
 const (
-	second Level = 1
-	third  Level = 2
-	fourth Level = clusterlevel.FourthRelease
+	version02 Level = 1
+	version03 Level = 2
+	version04 Level = clusterlevel.Version04
+	version05 Level = clusterlevel.Version05
 )
 
 // The features that a level enables, each with its own name.
 const (
 	// LevelGroupHash allows assigning groups to __consumer_offsets partitions as Kafka does.
-	LevelGroupHash = second
+	LevelGroupHash = version02
 	// LevelCompaction allows batches whose last records have been removed. A follower's log may end
 	// in the middle of such a batch.
-	LevelCompaction = second
+	LevelCompaction = version02
 	// LevelSecurity allows ACLs, credentials and quotas, which every node must enforce.
-	LevelSecurity = second
+	LevelSecurity = version02
 	// LevelTransactions allows transaction markers in logs and the topic __transaction_state.
-	LevelTransactions = second
+	LevelTransactions = version02
 
 	// LevelGroupProtocols allows consumer, share and streams groups, their records in the internal
 	// topics, and group and client metrics configurations.
-	LevelGroupProtocols = third
+	LevelGroupProtocols = version03
 	// LevelDelegationTokens allows delegation tokens, which every broker must accept.
-	LevelDelegationTokens = third
+	LevelDelegationTokens = version03
 	// LevelTenants allows tenants and topic policies, which every node must enforce.
-	LevelTenants = third
+	LevelTenants = version03
 	// LevelEncryption allows a key ring and sealed batches, which every broker must decrypt.
-	LevelEncryption = third
+	LevelEncryption = version03
 	// LevelStore allows entries and roots, and therefore logs whose oldest records are only in the
 	// object store.
-	LevelStore = third
+	LevelStore = version03
 	// LevelMirrors allows mirror topics, which every leader must keep read-only, and the marker that
 	// resets producer state.
-	LevelMirrors = third
+	LevelMirrors = version03
 
 	// LevelBackupPolicy is supported by the brokers that declare their backup policy in the metadata.
 	// Older brokers ignore those entries, so the cluster need not have this level.
-	LevelBackupPolicy = fourth
+	LevelBackupPolicy = version04
 	// LevelCleanedOffsets is supported by the brokers that report how far they have compacted their
 	// logs. Older brokers are not asked, so the cluster need not have this level.
-	LevelCleanedOffsets = fourth
+	LevelCleanedOffsets = version04
 	// LevelUserGroups allows ACLs for user groups. An older controller would ignore the groups of a
 	// forwarded request.
-	LevelUserGroups = fourth
+	LevelUserGroups = version04
 	// LevelReplicaTargets allows the topic property with which the controller raises a replication factor.
-	LevelReplicaTargets = fourth
+	LevelReplicaTargets = version04
 	// LevelStateTopics allows the entries that name the state topics of services. They would prevent an
 	// export by an older release.
-	LevelStateTopics = fourth
+	LevelStateTopics = version04
 	// LevelSchemaValidation allows the topic properties of schema validation, which every leader must enforce.
-	LevelSchemaValidation = fourth
+	LevelSchemaValidation = version04
 )
 
 // LevelNewest is the highest level that this binary supports.
-const LevelNewest = fourth
+const LevelNewest = version05
 
 // FeatureLevels is the feature name under which brokers and controllers register their supported
 // levels. A registration without it comes from a release that has no levels.
 const FeatureLevels = clusterlevel.Feature
 
-// MetadataVersion returns the metadata.version that goes with a level. It is higher than the first
-// release's, so that a node without levels also detects that it cannot join.
+// MetadataVersion returns the metadata.version that goes with a level. It is higher than that of
+// version 0.1.0, so that a node without levels also detects that it cannot join.
 func (l Level) MetadataVersion() int16 {
 	if l == LevelNone {
 		return 30 // 4.3-IV0
 	}
 	return 33 // 4.4-IV2
+}
+
+// Record returns the record that sets the cluster level and metadata.version.
+func (l Level) Record(metadataVersion int16) *metarecord.FeatureLevel {
+	return &metarecord.FeatureLevel{
+		Name:            FeatureMetadataVersion,
+		FeatureLevel:    metadataVersion,
+		Level:           int16(l),
+		RequiredVersion: clusterlevel.RequiredVersion(int16(l)),
+	}
 }
 
 // Level returns the cluster level.
@@ -109,8 +119,12 @@ func (b *Broker) Level() Level {
 func (e *editor) applyLevel(r *metarecord.FeatureLevel) error {
 	level := Level(r.Level)
 	if level > LevelNewest {
-		return fmt.Errorf("the cluster's level is %d, but this binary supports levels up to %d: start a newer moldau: %w",
-			level, LevelNewest, metarecord.ErrTooNew)
+		required := "a newer moldau"
+		if r.RequiredVersion != "" {
+			required = "moldau " + r.RequiredVersion + " or later"
+		}
+		return fmt.Errorf("the cluster's level is %d, but this binary supports levels up to %d: start %s: %w",
+			level, LevelNewest, required, metarecord.ErrTooNew)
 	}
 	e.c.level = max(e.c.level, level)
 	return nil

@@ -2,6 +2,7 @@ package metaimage
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/broker/metarecord"
@@ -27,5 +28,18 @@ func TestLevel(t *testing.T) {
 	}
 	if _, err := apply(m, LevelNewest+1); !errors.Is(err, metarecord.ErrTooNew) {
 		t.Errorf("a level that this binary does not support: %v", err)
+	}
+}
+
+// A binary names the version that a later release has stored with its level.
+func TestNewerLevelNamesItsVersion(t *testing.T) {
+	if LevelNewest.Record(33).RequiredVersion == "" {
+		t.Error("the newest level has no required version")
+	}
+	future := (LevelNewest + 1).Record(33)
+	future.RequiredVersion = "7.1.0"
+	_, _, err := New("c").Apply([]metarecord.Record{future}, 1, 1)
+	if err == nil || !strings.Contains(err.Error(), "start moldau 7.1.0 or later") {
+		t.Errorf("got the error %v", err)
 	}
 }

@@ -26,7 +26,7 @@ func (m *Image) transactionName() string {
 
 func (m *Image) yieldCluster(yield func(metarecord.Record) bool) bool {
 	// metadata.version comes first, because it determines how the rest is encoded.
-	if v := m.MetadataVersion(); v != 0 && !yield(&metarecord.FeatureLevel{Name: FeatureMetadataVersion, FeatureLevel: v, Level: int16(m.level)}) {
+	if v := m.MetadataVersion(); v != 0 && !yield(m.level.Record(v)) {
 		return false
 	}
 	for name, level := range m.features.All() {

@@ -959,9 +959,10 @@ func (*UserScramCredential) Type() Type { return TypeUserScramCredential }
 
 // FeatureLevel is FeatureLevelRecord (type 12), versions 0.
 type FeatureLevel struct {
-	Name         string
-	FeatureLevel int16
-	Level        int16 // tag 10000
+	Name            string
+	FeatureLevel    int16
+	Level           int16  // tag 10000
+	RequiredVersion string // tag 10001
 	// Unknown holds unrecognized tagged fields, unchanged and in order.
 	Unknown []Tag
 }
@@ -975,6 +976,11 @@ func (m *FeatureLevel) appendTo(dst []byte, version int16) []byte {
 		dst = appendUint16(dst, uint16(m.Level))
 		dst = w.end(dst)
 	}
+	if len(m.RequiredVersion) > 0 {
+		dst = w.begin(dst, 10001)
+		dst = appendString(dst, m.RequiredVersion)
+		dst = w.end(dst)
+	}
 	return w.finish(dst)
 }
 
@@ -986,6 +992,8 @@ func (m *FeatureLevel) readFrom(r *reader, version int16) {
 		switch s.tag {
 		case 10000:
 			m.Level = r.Int16()
+		case 10001:
+			m.RequiredVersion = r.string()
 		default:
 			m.Unknown = append(m.Unknown, s.unknown(r))
 		}

@@ -111,7 +111,7 @@ func (a *ACLCopier) compareGroups(ctx context.Context, scope *ACLScope, source [
 	if err != nil {
 		return err
 	}
-	scope.rejectsGroups = !target.Allows(clusterlevel.FourthRelease)
+	scope.rejectsGroups = !target.Allows(clusterlevel.Version04)
 	scope.losesDenials, err = admin.LosesGroupDenials(ctx, a.Source.administrator(), a.Target.administrator(), source)
 	return err
 }

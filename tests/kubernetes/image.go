@@ -17,7 +17,7 @@ import (
 )
 
 // release is the commit of the latest release.
-const release = "bcc8939c"
+const release = "80d7faff"
 
 // Image loads an image that contains only a static binary, as /usr/bin/NAME, and returns the image's
 // reference. Like the image of the latest release, it has no shell and no entry point, and it runs as

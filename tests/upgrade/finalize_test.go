@@ -21,7 +21,7 @@ import (
 func (s *system) allowsNewFormats() bool {
 	state, err := clusterlevel.Read(s.ctx, s.client())
 	must(s.t, err)
-	return state.Allows(clusterlevel.FourthRelease)
+	return state.Allows(clusterlevel.Version04)
 }
 
 // TestManualFinalizes runs the commands of docs/upgrading.md on a node of the latest release.
@@ -30,10 +30,10 @@ func TestManualFinalizes(t *testing.T) {
 	must(t, err)
 	binary, dir := node.Binary(t), unpack(t, third)
 	s := startNode(t, binary, dir, nil, storage(dir)...)
-	s.expect("cluster status --format json", `"pendingLevel": 3`)
+	s.expect("cluster status --format json", `"pendingLevel": 4`)
 	s.expect("cluster finalize --level 2", "already at level 2")
 	s.expectFailure("cluster finalize --level 0", "must be positive")
-	s.expectFailure("cluster finalize --level 99", "only supports versions 0-3")
+	s.expectFailure("cluster finalize --level 99", "only supports versions 0-4")
 	if s.allowsNewFormats() {
 		t.Error("new formats are allowed before the finalization")
 	}
@@ -57,17 +57,17 @@ func TestFinalizeIsAuthorizedAndAudited(t *testing.T) {
 	s.stop()
 
 	s = startNode(t, binary, dir, nil, properties...)
-	s.expect("cluster finalize --dry-run", "level 3 can be finalized")
+	s.expect("cluster finalize --dry-run", "level 4 can be finalized")
 	s.run("", "tools install bin")
 	s.binary = filepath.Join(dir, "bin", "kafka-features.sh")
-	s.expect("--bootstrap-server "+s.node.Kafka+" upgrade --feature moldau.level=3", "moldau.level was upgraded to 3")
+	s.expect("--bootstrap-server "+s.node.Kafka+" upgrade --feature moldau.level=4", "moldau.level was upgraded to 4")
 	s.expectFailure("--bootstrap-server "+s.node.Kafka+" downgrade --unsafe --feature moldau.level=2", "cannot be downgraded")
 	s.stop()
 
 	text, err := os.ReadFile(log)
 	must(t, err)
 	entries := regexp.MustCompile(`.*UpdateFeatures.*`).FindAllString(string(text), -1)
-	want := []string{`"allowed":false`, "moldau.level=3", "INVALID_UPDATE_VERSION"}
+	want := []string{`"allowed":false`, "moldau.level=4", "INVALID_UPDATE_VERSION"}
 	for i := range want {
 		if len(entries) != len(want) || !strings.Contains(entries[i], want[i]) {
 			t.Fatalf("want entries with %q in the audit log:\n%s", want, text)

@@ -53,8 +53,8 @@ func TestUpgradeRollbackAndFinalize(t *testing.T) {
 	}
 	s.expectFailure("cluster finalize", "does not support this feature")
 	roll(current, 1, 2, 3)
-	s.expect("cluster status", "level 2 finalization of level 3 is pending")
-	s.expect("cluster finalize --dry-run", "level 3 can be finalized")
+	s.expect("cluster status", "level 2 finalization of level 4 is pending")
+	s.expect("cluster finalize --dry-run", "level 4 can be finalized")
 	roll(released, 3, 2, 1)
 	roll(current, 1, 2)
 	s.expectFailure("cluster finalize", "controller 3")
@@ -62,7 +62,7 @@ func TestUpgradeRollbackAndFinalize(t *testing.T) {
 	s.expectFailure("cluster finalize", "broker 3, controller 3")
 	start(current, 3)
 	stop(2) // an upgraded node may miss the finalization
-	s.expect("cluster finalize", "finalized level 3")
+	s.expect("cluster finalize", "finalized level 4")
 	start(current, 2)
 
 	stop(3)
@@ -75,7 +75,7 @@ func TestUpgradeRollbackAndFinalize(t *testing.T) {
 
 func expectTooOld(t *testing.T, err error) {
 	t.Helper()
-	const want = "the cluster's level is 3, but this binary supports levels up to 2: start a newer moldau"
+	const want = "the cluster's level is 4, but this binary supports levels up to 2: start a newer moldau"
 	if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "exit status 1") {
 		t.Fatalf("the release must exit with %q: %v", want, err)
 	}
@@ -102,7 +102,7 @@ func TestFinalizeChecksNodesWithOneRole(t *testing.T) {
 	s.run("", "cluster quorum remove 3")
 	s.expectFailure("cluster finalize", ": controller 3")
 	s.expect("cluster quorum unregister 3", "unregistered controller 3")
-	s.expect("cluster finalize", "finalized level 3")
+	s.expect("cluster finalize", "finalized level 4")
 	t.Setenv("MOLDAU_BINARY", released)
 	expectTooOld(t, cluster.Restart(6))
 }

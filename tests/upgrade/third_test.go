@@ -147,8 +147,8 @@ func TestReleasedBackupIsRestored(t *testing.T) {
 	s.expect("consume payments -e --read-committed", "first second")
 	s.expect("group describe billing", "prices 0 2 3 1")
 	s.expect("acl list", "User:alice")
-	s.expect("cluster status", "level 2 finalization of level 3 is pending")
-	s.expect("cluster finalize", "finalized level 3")
+	s.expect("cluster status", "level 2 finalization of level 4 is pending")
+	s.expect("cluster finalize", "finalized level 4")
 }
 
 // TestTopicsOfReleasedBackupAreRestored reads only restore points that the release has written, in a

@@ -141,7 +141,7 @@ func importedImage(m *kafkaMetadata, set *config.Broker) (*metaimage.Image, erro
 	for _, f := range controller.BootstrapFeatures() {
 		r := &metarecord.FeatureLevel{Name: f.Name, FeatureLevel: f.Level}
 		if f.Name == metaimage.FeatureMetadataVersion {
-			r.Level = int16(metaimage.LevelNewest)
+			r = metaimage.LevelNewest.Record(f.Level)
 		}
 		records = append(records, r)
 	}

@@ -22,7 +22,7 @@ func (r *raiser) delegate(ctx context.Context, partitions []balance.Partition) (
 		return nil, nil
 	}
 	state, err := clusterlevel.Read(ctx, r.Client)
-	if err != nil || state.Level == nil || *state.Level < clusterlevel.FourthRelease {
+	if err != nil || state.Level == nil || *state.Level < clusterlevel.Version04 {
 		return partitions, err
 	}
 	var names []string

@@ -26,7 +26,7 @@ var errNotFinalized = errors.New("the cluster is not finalized")
 // remembers reports whether the cluster remembers state topics. It fails if the cluster may do so later.
 func (r *Reader) remembers(ctx context.Context) (bool, error) {
 	cluster, err := clusterlevel.Read(ctx, r.client)
-	if err == nil && !cluster.Allows(clusterlevel.FourthRelease) {
+	if err == nil && !cluster.Allows(clusterlevel.Version04) {
 		return false, errNotFinalized
 	}
 	return cluster.Level != nil, err

@@ -11,11 +11,23 @@ import (
 const (
 	// AutomaticMax is the highest level that a cluster reaches without a finalization.
 	AutomaticMax = 2
-	// FourthRelease allows everything that the third release, commit bcc8939c, cannot read or enforce.
-	FourthRelease = 3
+	// Version04 is the level of version 0.4.0. It allows everything that 0.3.0 cannot read or enforce.
+	Version04 = 3
+	// Version05 is the level of version 0.5.0. It allows everything that 0.4.0 cannot read or enforce.
+	Version05 = 4
 	// Newest is the highest level that this binary supports.
-	Newest = FourthRelease
+	Newest = Version05
 )
+
+// RequiredVersion returns the first version that supports a level. The metadata stores it with the
+// level, so that an older binary can name the version that it must be replaced with. The result is
+// empty for the levels of the releases that did not store it.
+func RequiredVersion(level int16) string {
+	if level == Version05 {
+		return "0.5.0"
+	}
+	return ""
+}
 
 // Feature is the name of the level in registrations and in UpdateFeatures requests.
 const Feature = "moldau.level"

@@ -39,7 +39,7 @@ func (e *Engine) newRules(ctx context.Context, q *plan.Query, settings setting.V
 		return 0, "", errorf(Unavailable, "%w", err)
 	}
 	switch {
-	case level.Allows(clusterlevel.FourthRelease):
+	case level.Allows(clusterlevel.Version04):
 		return command.OrderedRules, replayWarning(q, rulesOf(command.OrderedRules, settings)), nil
 	case settings.Truth(setting.Repartition):
 		return 0, "", sqlerr.New(sqlerr.Property, nil, "%s needs a finalized upgrade", setting.Repartition).Suggest("run moldau cluster finalize")

@@ -53,7 +53,7 @@ func (s *Session) chooseRules(ctx context.Context, st *state, stmt ast.Statement
 	switch {
 	case err != nil:
 		return errorf(Unavailable, "%w", err)
-	case level.Allows(clusterlevel.FourthRelease):
+	case level.Allows(clusterlevel.Version04):
 		return nil
 	case requested:
 		return sqlerr.New(sqlerr.Property, nil, "a persistent query with the standard rules needs a finalized upgrade").Suggest("run moldau cluster finalize")
