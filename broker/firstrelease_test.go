@@ -20,12 +20,12 @@ import (
 	"github.com/moldau/moldau/internal/testkit/firstrelease"
 )
 
-// fiveForGroups is the setting with which the first release's directory was created. my-group maps
+// fiveForGroups is the setting with which the directory of version 0.1.0 was created. my-group maps
 // to partition 1 by that release's rule, and to partition 2 by Kafka's.
 var fiveForGroups = config.Property{Name: "offsets.topic.num.partitions", Value: "5"}
 
-// A directory written by the first release opens with its topics, records, settings and offsets.
-// The cluster's level rises to 2 immediately. Groups stay in the partitions that the first release
+// A directory written by version 0.1.0 opens with its topics, records, settings and offsets.
+// The cluster's level rises to 2 immediately. Groups stay in the partitions that version 0.1.0
 // chose, even if they commit again.
 func TestDirectoryOfTheFirstRelease(t *testing.T) {
 	properties := firstDirectory(t)
@@ -63,7 +63,7 @@ func TestDirectoryOfTheFirstRelease(t *testing.T) {
 	}
 }
 
-// firstDirectory unpacks the first release's directory and returns the properties for opening it.
+// firstDirectory unpacks the directory of version 0.1.0 and returns the properties for opening it.
 func firstDirectory(t *testing.T) []config.Property {
 	t.Helper()
 	files, err := firstrelease.Files()
@@ -82,11 +82,11 @@ func firstDirectory(t *testing.T) []config.Property {
 	}
 }
 
-// Offsets committed under the first release survive compaction, whether or not the group commits
+// Offsets committed under version 0.1.0 survive compaction, whether or not the group commits
 // again.
 func TestOffsetsOfTheFirstReleaseAreCompacted(t *testing.T) {
 	properties := append(firstDirectory(t), config.Property{Name: "log.cleaner.backoff.ms", Value: "0"})
-	// Each commit fills a segment, so the next commit closes the first release's segments.
+	// Each commit fills a segment, so the next commit closes the segments of version 0.1.0.
 	n := startTuned(t, osfs.New(), 20, broker.Tuning{SegmentBytesMax: 100}, properties...)
 	c := n.client()
 	c.setTopic("__consumer_offsets", "min.cleanable.dirty.ratio", "0")

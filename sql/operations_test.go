@@ -49,7 +49,7 @@ func TestSlowPartitionIsNotLate(t *testing.T) {
 	s.awaitRows("SELECT MAX(ARRAY_LENGTH(h)) FROM results;", "[0]")
 }
 
-// Until the upgrade is finalized, the previous release must be able to continue a new query.
+// Until the upgrade is finalized, version 0.3.0 must be able to continue a new query.
 func TestRulesBeforeFinalization(t *testing.T) {
 	c := newCluster(t)
 	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(t.Context(), c)

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// UseMisread makes the node keep using directories whose names the first release decoded
+// UseMisread makes the node keep using directories whose names version 0.1.0 decoded
 // incorrectly. That release replaced the non-ASCII letters of a Latin-1 file with U+FFFD, so
 // log.dirs=größe created the directory gr�e. The file may have been converted to UTF-8 since. holds
 // reports whether a directory is non-empty. The caller logs the warnings.
@@ -35,7 +35,7 @@ func (b *Broker) UseMisread(holds func(dir string) bool) (warnings []string) {
 	return warnings
 }
 
-// misread returns a Latin-1 name as the first release decoded it.
+// misread returns a Latin-1 name as version 0.1.0 decoded it.
 func misread(name string) string {
 	var inLatin1 strings.Builder
 	for _, r := range name {

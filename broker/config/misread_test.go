@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The first release stored data under an incorrectly decoded name if the file was in Latin-1. A
+// Version 0.1.0 stored data under an incorrectly decoded name if the file was in Latin-1. A
 // later release finds that data instead of starting with an empty directory.
 func TestMisreadDirectories(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -13,7 +13,7 @@ import (
 )
 
 // TestLevelRises checks that the cluster level rises only when every registered broker and every
-// voter supports it. Nodes of the first release register metadata.version 30 and no level.
+// voter supports it. Nodes of version 0.1.0 register metadata.version 30 and no level.
 func TestLevelRises(t *testing.T) {
 	first := []metarecord.BrokerFeature{{Name: metaimage.FeatureMetadataVersion, MinSupportedVersion: 30, MaxSupportedVersion: 30}}
 	var now []metarecord.BrokerFeature
@@ -28,10 +28,10 @@ func TestLevelRises(t *testing.T) {
 	}{
 		{"one node after its upgrade", [][]metarecord.BrokerFeature{now}, [][]metarecord.BrokerFeature{now}, []int32{0}, true},
 		{"one node whose broker has not registered again", [][]metarecord.BrokerFeature{first}, [][]metarecord.BrokerFeature{now}, []int32{0}, false},
-		{"a broker of the first release", [][]metarecord.BrokerFeature{now, now, first}, [][]metarecord.BrokerFeature{now, now}, []int32{0, 1}, false},
-		{"a voter of the first release", [][]metarecord.BrokerFeature{now, now}, [][]metarecord.BrokerFeature{now, first}, []int32{0, 1}, false},
+		{"a broker of version 0.1.0", [][]metarecord.BrokerFeature{now, now, first}, [][]metarecord.BrokerFeature{now, now}, []int32{0, 1}, false},
+		{"a voter of version 0.1.0", [][]metarecord.BrokerFeature{now, now}, [][]metarecord.BrokerFeature{now, first}, []int32{0, 1}, false},
 		{"a voter that never registered", [][]metarecord.BrokerFeature{now, now}, [][]metarecord.BrokerFeature{now}, []int32{0, 1}, false},
-		{"a controller of the first release without a vote", [][]metarecord.BrokerFeature{now, now}, [][]metarecord.BrokerFeature{now, first}, []int32{0}, true},
+		{"a controller of version 0.1.0 without a vote", [][]metarecord.BrokerFeature{now, now}, [][]metarecord.BrokerFeature{now, first}, []int32{0}, true},
 	} {
 		records := []metarecord.Record{&metarecord.FeatureLevel{Name: metaimage.FeatureMetadataVersion, FeatureLevel: 30}}
 		for id, features := range c.brokers {
@@ -67,7 +67,7 @@ func TestLevelRises(t *testing.T) {
 	}
 }
 
-// TestFirstReleaseStopsAtLevel checks that the first release, which reads only frame version 1,
+// TestFirstReleaseStopsAtLevel checks that version 0.1.0, which reads only frame version 1,
 // recognizes the record that raises the level as written by a newer version.
 func TestFirstReleaseStopsAtLevel(t *testing.T) {
 	frame := func(level metaimage.Level) byte {

@@ -29,6 +29,6 @@ func partitionFor(key string, n int32) int32 {
 	return max(h, -h) % n
 }
 
-// firstPartitionFor implements the first release's mapping: the hash code without its sign bit,
+// firstPartitionFor implements the mapping of version 0.1.0: the hash code without its sign bit,
 // modulo n. It differs from Kafka's mapping for half of all keys.
 func firstPartitionFor(key string, n int32) int32 { return (lang.Hash(key) & math.MaxInt32) % n }

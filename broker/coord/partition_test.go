@@ -9,7 +9,7 @@ import (
 )
 
 // TestPartitionOf checks that keys map to partitions by Kafka's Utils.abs of String.hashCode,
-// except in an offsets topic that the first release created.
+// except in an offsets topic that version 0.1.0 created.
 func TestPartitionOf(t *testing.T) {
 	topic := func(name string, kafkaHash bool) *metaimage.Topic {
 		records := []metarecord.Record{&metarecord.Topic{Name: name, TopicID: kafka.UUID{1}, KafkaHash: kafkaHash}}
@@ -37,7 +37,7 @@ func TestPartitionOf(t *testing.T) {
 			topic *metaimage.Topic
 			want  int32
 		}{
-			{"the first release's groups", topic(kafka.OffsetsTopicName, false), c.first},
+			{"the groups of version 0.1.0", topic(kafka.OffsetsTopicName, false), c.first},
 			{"groups", topic(kafka.OffsetsTopicName, true), c.kafka},
 			{"transactional ids", topic("__transaction_state", false), c.kafka},
 		} {

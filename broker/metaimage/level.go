@@ -18,7 +18,7 @@ import (
 //	if img.Level() >= metaimage.LevelCompaction { ... }
 type Level int16
 
-// LevelNone is the level of a cluster that may contain nodes of the first release, which has no
+// LevelNone is the level of a cluster that may contain nodes of version 0.1.0, which has no
 // levels.
 const LevelNone Level = 0
 

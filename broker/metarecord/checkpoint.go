@@ -29,7 +29,7 @@ const (
 )
 
 // snapshotHeaderLevel is the snapshot header version of a cluster that has a cluster level.
-// Otherwise the version is 0. Kafka ignores the field. Moldau's first release rejects any version
+// Otherwise the version is 0. Kafka ignores the field. Moldau 0.1.0 rejects any version
 // other than 0 as written by a newer version, which is the intent.
 const snapshotHeaderLevel = 1
 

@@ -8,7 +8,7 @@ import (
 	"github.com/moldau/moldau/internal/clikit"
 )
 
-// Scripts for the first release still work: all of its commands, flags and Moldau-specific
+// Scripts for version 0.1.0 still work: all of its commands, flags and Moldau-specific
 // properties are accepted.
 func TestFirstReleaseScripts(t *testing.T) {
 	for _, line := range []string{

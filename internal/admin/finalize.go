@@ -43,7 +43,7 @@ func (c *Client) Finalize(ctx context.Context, opts FinalizeOptions) (Finalizati
 		return Finalization{}, err
 	}
 	if state.Level == nil {
-		return Finalization{}, errors.New("the broker reports no cluster level: it runs Apache Kafka or Moldau's first release")
+		return Finalization{}, errors.New("the broker reports no cluster level: it runs Apache Kafka or Moldau 0.1.0")
 	}
 	target := cmp.Or(opts.Level, max(state.Supported, clusterlevel.Newest))
 	done := Finalization{Previous: *state.Level, Level: max(target, *state.Level), DryRun: opts.DryRun}

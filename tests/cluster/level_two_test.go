@@ -16,8 +16,8 @@ import (
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
-// Group configurations and the protocol features become available when the last node of the second
-// release is upgraded. That release then reports the level and exits.
+// Group configurations and the protocol features become available when the last node of version 0.2.0
+// is upgraded. That release then reports the level and exits.
 func TestUpgradeToLevelTwo(t *testing.T) {
 	peer.Heavy(t)
 	second := node.Released(t, "dc31c2af")
@@ -75,7 +75,7 @@ func TestUpgradeToLevelTwo(t *testing.T) {
 	out, err := exec.CommandContext(ctx, second, "start", "--node-id", "1", "--data", n.Data, "--listen", n.Kafka, "--controller-listen", n.Controller, "--http", n.HTTP).CombinedOutput()
 	t.Logf("%s", out)
 	if exit, ok := err.(*exec.ExitError); !ok || exit.ExitCode() != 1 || !strings.Contains(string(out), "level is 2") || strings.Contains(string(out), "panic") {
-		t.Errorf("the second release ends with %v", err)
+		t.Errorf("version 0.2.0 ends with %v", err)
 	}
 	if err := cluster.Restart(1); err != nil {
 		t.Errorf("the node does not start after the attempt to downgrade it: %v", err)

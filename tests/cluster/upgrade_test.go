@@ -16,7 +16,7 @@ import (
 // firstFormat is the first commit whose data directories every later version opens.
 const firstFormat = "1b15d4d"
 
-// TestRollingUpgrade upgrades three nodes of the first release one by one while a compacted topic is written to.
+// TestRollingUpgrade upgrades three nodes of version 0.1.0 one by one while a compacted topic is written to.
 // No node compacts it before the last one is upgraded; then all do, and every key keeps its newest value.
 func TestRollingUpgrade(t *testing.T) {
 	peer.Heavy(t) // builds another release

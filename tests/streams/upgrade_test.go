@@ -15,7 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
-// TestRollingUpgrade replaces two instances of the previous release one after the other, while rows
+// TestRollingUpgrade replaces two instances of version 0.2.0 one after the other, while rows
 // change within their groups, windows are open and a join holds unmatched records.
 func TestRollingUpgrade(t *testing.T) {
 	peer.Heavy(t)
@@ -98,7 +98,7 @@ func TestRollingUpgrade(t *testing.T) {
 			t.Fatalf("the window %q has %d of %d records, and the headers %s", r.Key, countOf(r), buffered, r.Headers)
 		}
 	}
-	for range rows * buffered { // the previous release stored no headers
+	for range rows * buffered { // version 0.2.0 stored no headers
 		if r := unmatched(); len(r.Headers) > 0 && string(r.Headers[0].Value) != string(r.Value) {
 			t.Fatalf("the unmatched record of round %s has the headers %s", r.Value, r.Headers)
 		}

@@ -57,7 +57,7 @@ func tar(t *testing.T, args ...string) {
 }
 
 // TestWriteSample creates the sample of the latest release. It runs only with -write-sample. The
-// sample of the second release has the same contents, except for those of writeThirdRelease.
+// sample of version 0.2.0 has the same contents, except for those of writeThirdRelease.
 func TestWriteSample(t *testing.T) {
 	if !*writeSample {
 		t.Skip("run with -write-sample")

@@ -68,7 +68,7 @@ func (s *system) query(statements string) string {
 	return s.run(statements, "sql --format json --sql "+s.sql.URL)
 }
 
-// writeThirdRelease adds the formats of the third release to a sample. The existing logs stay plaintext.
+// writeThirdRelease adds the formats of version 0.3.0 to a sample. The existing logs stay plaintext.
 func writeThirdRelease(t *testing.T, binary, dir string) {
 	writeMasterKey(t, dir)
 	s := startThird(t, binary, dir)

@@ -19,7 +19,7 @@ import (
 )
 
 // releases lists the commits that the working tree must remain compatible with, the latest first. The
-// first release, 1b15d4d, guarantees only its data format, which the broker's tests check.
+// release 0.1.0, 1b15d4d, guarantees only its data format, which the broker's tests check.
 const releases = "bcc8939c,dc31c2af"
 
 //go:embed exceptions.txt

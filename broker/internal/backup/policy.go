@@ -38,7 +38,7 @@ func (s *Service) rules() *rules {
 	if !policy.Enabled {
 		policy.IntervalMs, policy.RetentionMs = s.cfg.Settings.Interval.Milliseconds(), s.cfg.Settings.RetentionMs
 	}
-	// A coordinator of the third release declares no policy, but each of its cuts begins with a hold.
+	// A coordinator of version 0.3.0 declares no policy, but each of its cuts begins with a hold.
 	state, _ := catalog.StateOf(img) // an unreadable state is not released
 	r = &rules{img: img, policy: policy, protected: policy.Enabled || img.Entry(catalog.EntryHold) != nil && !state.Released}
 	s.cachedRules.Store(r)

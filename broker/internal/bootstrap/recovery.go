@@ -62,7 +62,7 @@ type RecoveryPlan struct {
 	Tiered []string `json:"tiered,omitempty"`
 	// KeyRing is the version of a newer key ring that is taken from the object store, or 0.
 	KeyRing int64 `json:"keyRing,omitempty"`
-	// EndsRollback reports that the upgrade is not finalized. Controllers of the third release cannot vote in
+	// EndsRollback reports that the upgrade is not finalized. Controllers of version 0.3.0 cannot vote in
 	// a recovered quorum.
 	EndsRollback bool `json:"endsRollback,omitempty"`
 	// Unknown lists this node's partition directories that the metadata does not assign to it.

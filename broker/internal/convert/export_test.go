@@ -132,7 +132,7 @@ func TestExportRejects(t *testing.T) {
 		"the entry unknown/x":                    {entry("unknown/x")},
 		"tenant red":                             {&metarecord.Config{ResourceType: int8(metaimage.ResourceTenant), ResourceName: "red", Name: "a", Value: new("b")}},
 		"partition torn-0 has no replica":        {lost},
-		"as Moldau's first release did":          {&metarecord.RemoveTopic{TopicID: offsets}, &metarecord.Topic{Name: kafka.OffsetsTopicName, TopicID: offsets}},
+		"as Moldau 0.1.0 did":                    {&metarecord.RemoveTopic{TopicID: offsets}, &metarecord.Topic{Name: kafka.OffsetsTopicName, TopicID: offsets}},
 	} {
 		fsys := base.Clone()
 		if records == nil {

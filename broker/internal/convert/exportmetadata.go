@@ -76,7 +76,7 @@ func (ex *exporter) checkpoint(img *metaimage.Image, voters []raftmeta.Peer) (fi
 // checkFeatures reports the features in use that Kafka does not have.
 func (ex *exporter) checkFeatures(img *metaimage.Image) {
 	if t := img.TopicByName(kafka.OffsetsTopicName); t != nil && !t.KafkaHash {
-		ex.report.reject("topic %s assigns groups to partitions as Moldau's first release did, so Kafka would not find their offsets: copy the topics and groups with a mirror", t.Name)
+		ex.report.reject("topic %s assigns groups to partitions as Moldau 0.1.0 did, so Kafka would not find their offsets: copy the topics and groups with a mirror", t.Name)
 	}
 	for _, r := range img.Rules() {
 		if r.DeniesGroup() {

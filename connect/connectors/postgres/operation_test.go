@@ -19,7 +19,7 @@ func TestOperation(t *testing.T) {
 			t.Run(name, func(t *testing.T) { test(t, emptyDatabase(t, server)) })
 		}
 		run("restart within a transaction", testRestartInTransaction)
-		run("offsets of the first release", testFirstRelease)
+		run("offsets of version 0.2.0", testFirstRelease)
 		run("rewrite during the snapshot", testRewrite)
 		run("table included during the snapshot", testIncludedDuringSnapshot)
 		run("locked table", testLockedTable)
@@ -80,7 +80,7 @@ func testRestartInTransaction(t *testing.T, d *database) {
 	}
 }
 
-// testFirstRelease resumes from the offsets, the slot and the publication that the first release
+// testFirstRelease resumes from the offsets, the slot and the publication that version 0.2.0
 // leaves within a snapshot and within a transaction.
 func testFirstRelease(t *testing.T, d *database) {
 	d.exec(plain + fill + `CREATE PUBLICATION dbz_publication FOR ALL TABLES WITH (publish_via_partition_root)`)

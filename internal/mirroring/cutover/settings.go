@@ -106,7 +106,7 @@ func (c *carrier) loadSeen(ctx context.Context) error {
 	promoted := c.source.Topic(c.topics[0].Name)
 	earlier := mirrorinfo.SeenIn(values, promoted.Source().ClusterID)
 	created, err := mirroring.CreatedACLs(values, promoted.Generation().Mirror)
-	for _, r := range created { // the third release recorded only these
+	for _, r := range created { // version 0.3.0 recorded only these
 		earlier.ACLs[r] = true
 	}
 	c.ancestor = earlier

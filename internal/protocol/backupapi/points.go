@@ -58,7 +58,7 @@ func (p Point) Name(cluster string) string {
 }
 
 // Range is a mark for the damaged restore points with the sequence numbers From to To. Its object
-// is stored next to the points, where the third release ignores it.
+// is stored next to the points, where version 0.3.0 ignores it.
 type Range struct{ From, To int64 }
 
 // Contains reports whether a sequence number is in the range.

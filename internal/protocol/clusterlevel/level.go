@@ -38,9 +38,9 @@ const tag = 10000
 
 // State is one broker's view of the cluster. It can be outdated for a moment after a finalization.
 type State struct {
-	// Level is the cluster level. Apache Kafka and Moldau's first release report none.
+	// Level is the cluster level. Apache Kafka and Moldau 0.1.0 report none.
 	Level *int16
-	// Supported is the highest level that the broker supports. It is 0 before the fourth release.
+	// Supported is the highest level that the broker supports. It is 0 before version 0.4.0.
 	Supported int16
 	// MetadataVersion is Kafka's finalized metadata.version, or nil.
 	MetadataVersion *int16

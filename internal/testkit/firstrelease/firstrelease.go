@@ -1,4 +1,4 @@
-// Package firstrelease holds a data directory that the first release (commit 1b15d4d) wrote. Tests
+// Package firstrelease holds a data directory that version 0.1.0 (commit 1b15d4d) wrote. Tests
 // use it to check that later releases open such directories without loss. Never regenerate it with
 // a later release.
 //
@@ -40,7 +40,7 @@ type File struct {
 func Files() (files []File, err error) {
 	zipped, err := gzip.NewReader(bytes.NewReader(directory))
 	if err != nil {
-		return nil, fmt.Errorf("the first release's directory: %w", err)
+		return nil, fmt.Errorf("the directory of version 0.1.0: %w", err)
 	}
 	for all := tar.NewReader(zipped); ; {
 		h, err := all.Next()
@@ -48,14 +48,14 @@ func Files() (files []File, err error) {
 			return files, nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("the first release's directory: %w", err)
+			return nil, fmt.Errorf("the directory of version 0.1.0: %w", err)
 		}
 		if h.Typeflag != tar.TypeReg {
 			continue
 		}
 		content, err := io.ReadAll(all)
 		if err != nil {
-			return nil, fmt.Errorf("the first release's directory: %s: %w", h.Name, err)
+			return nil, fmt.Errorf("the directory of version 0.1.0: %s: %w", h.Name, err)
 		}
 		files = append(files, File{path.Clean(h.Name), content})
 	}

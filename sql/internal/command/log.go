@@ -48,7 +48,7 @@ type Command struct {
 	Rules int `json:"rules,omitempty"`
 }
 
-// FourthRules is the value of Command.Rules that allows watermarks and the state of the fourth release.
+// FourthRules is the value of Command.Rules that allows watermarks and the state of version 0.4.0.
 // Earlier releases ignore the field, so it stays 0 until the upgrade is finalized.
 const FourthRules = 1
 

@@ -32,7 +32,7 @@ func rulesOf(version int, settings setting.Values) exec.Rules {
 }
 
 // newRules returns the version of the rules for a new persistent query. Until the upgrade of the cluster
-// is finalized, the previous release must be able to continue the query.
+// is finalized, version 0.3.0 must be able to continue the query.
 func (e *Engine) newRules(ctx context.Context, q *plan.Query, settings setting.Values) (version int, warning string, err error) {
 	level, err := clusterlevel.Read(ctx, e.client)
 	if err != nil {

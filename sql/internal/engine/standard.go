@@ -24,8 +24,8 @@ func (s *Session) Standard() bool {
 }
 
 // chooseRules sets the rules in the settings that a statement stores. A query that is replaced keeps its
-// rules. Until the upgrade is finalized, a new query cannot have the standard rules, because the previous
-// release would continue it by ksqlDB's.
+// rules. Until the upgrade is finalized, a new query cannot have the standard rules, because version 0.3.0
+// would continue it by ksqlDB's.
 func (s *Session) chooseRules(ctx context.Context, st *state, stmt ast.Statement, settings setting.Values) error {
 	requested := s.e.settings.With(s.overrides)[setting.Rules] != ""
 	switch stmt := stmt.(type) {

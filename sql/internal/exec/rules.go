@@ -6,7 +6,7 @@ import (
 )
 
 // Rules holds the choices that the state of a query depends on, apart from its plan. A persistent query
-// keeps them for life. The zero value is the rules of the third release.
+// keeps them for life. The zero value is the rules of version 0.3.0.
 type Rules struct {
 	// Watermarks makes operators take their time from all partitions. A partition is idle after IdleMs.
 	Watermarks bool

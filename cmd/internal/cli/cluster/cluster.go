@@ -92,7 +92,7 @@ func printControllers(a *clikit.App, cluster *admin.Cluster) {
 // printLevel prints the cluster's feature levels, and explains a level that is
 // lower than the broker or this binary supports.
 func printLevel(a *clikit.App, cluster *admin.Cluster) {
-	if cluster.MetadataVersion == nil || cluster.Level == nil { // Kafka and Moldau's first release report no level
+	if cluster.MetadataVersion == nil || cluster.Level == nil { // Kafka and Moldau 0.1.0 report no level
 		return
 	}
 	a.Printlnf("metadata.version %d, level %d", *cluster.MetadataVersion, *cluster.Level)

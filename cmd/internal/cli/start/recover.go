@@ -79,7 +79,7 @@ func printRecovery(a *clikit.App, plan *broker.RecoveryPlan) {
 		a.Printlnf("a backup may have those records; after the recovery, run: moldau backup restore --topic TOPIC --at TIME --as NAME")
 	}
 	if plan.EndsRollback {
-		a.Printlnf("lost: the rollback to the third release, whose controllers cannot vote in a recovered quorum")
+		a.Printlnf("lost: the rollback to version 0.3.0, whose controllers cannot vote in a recovered quorum")
 	}
 	if len(plan.Tiered) > 0 {
 		a.Printlnf("the object store may have uploads that this metadata misses, and consumers wait at their offsets; after the recovery, run: moldau store rebuild %s", strings.Join(plan.Tiered, " "))

@@ -95,7 +95,7 @@ func testReset(d *database) {
 		c.stop()
 	}
 
-	// An offset of the previous release has only the time of its last transaction.
+	// An offset of version 0.3.0 has only the time of its last transaction.
 	history(1, 2)
 	c := d.start()
 	d.exec("INSERT INTO t VALUES (3, '')")
