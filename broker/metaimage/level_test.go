@@ -38,7 +38,7 @@ func TestNewerLevelNamesItsVersion(t *testing.T) {
 	}
 	future := (LevelNewest + 1).Record(33)
 	future.RequiredVersion = "7.1.0"
-	_, _, err := New("c").Apply([]metarecord.Record{future}, 1, 1)
+	_, _, err := New("c").Apply([]metarecord.Record{future}, 0, 1)
 	if err == nil || !strings.Contains(err.Error(), "start moldau 7.1.0 or later") {
 		t.Errorf("got the error %v", err)
 	}
