@@ -18,9 +18,9 @@ import (
 	"strings"
 )
 
-// releases lists the commits that the working tree must remain compatible with, the latest first. The
-// release 0.1.0, 1b15d4d, guarantees only its data format, which the broker's tests check.
-const releases = "bcc8939c,dc31c2af"
+// releases lists the commits that the working tree must remain compatible with, the latest first: 0.4.0,
+// 0.3.0 and 0.2.0. Version 0.1.0 guarantees only its data format, which the broker's tests check.
+const releases = "80d7faff,bcc8939c,dc31c2af"
 
 //go:embed exceptions.txt
 var exceptions string
