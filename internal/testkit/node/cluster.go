@@ -39,11 +39,14 @@ type Cluster struct {
 	pids    [nodesMax + 1]atomic.Int64 // 0 while the node is down
 	wires   *Wires                     // nil if the nodes connect directly
 	wrap    func(id int32) []string    // returns a command prefix for a node; may be nil
+
+	members  []Member             // nil if all nodes run on the test's own host
+	programs [nodesMax + 1]string // binaries that replace program, by node
 }
 
 // location holds a node's data directory, listen addresses and advertised addresses, which persist
 // across restarts. An address is empty if the node's roles do not need it.
-type location struct{ data, kafka, controller, kafkaReached, controllerReached string }
+type location struct{ data, kafka, controller, http, kafkaReached, controllerReached string }
 
 // StartCluster starts three nodes and waits until all are ready. It passes flags to `moldau start`.
 // The nodes are killed at the end of the test.
@@ -81,15 +84,32 @@ func (c *Cluster) ids() []int32 {
 	if c.apart {
 		return all
 	}
+	if c.members != nil {
+		return all[:len(c.members)]
+	}
 	return all[:Nodes]
 }
 
 func startCluster(t testing.TB, c *Cluster) *Cluster {
 	t.Helper()
-	err := c.allocate()
-	if err == nil {
-		err = c.Restart(c.ids()...)
+	c.prepare()
+	return c.startAll()
+}
+
+func (c *Cluster) startAll() *Cluster {
+	c.t.Helper()
+	err := c.Restart(c.ids()...)
+	if err != nil {
+		c.t.Fatal(err)
 	}
+	return c
+}
+
+// prepare allocates the cluster's addresses and directories, and kills its nodes at the end of the test.
+func (c *Cluster) prepare() {
+	t := c.t
+	t.Helper()
+	err := c.allocate()
 	t.Cleanup(func() {
 		c.KillAll()
 		if t.Failed() {
@@ -103,7 +123,6 @@ func startCluster(t testing.TB, c *Cluster) *Cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return c
 }
 
 // allocate chooses addresses and directories.
@@ -112,7 +131,10 @@ func (c *Cluster) allocate() error {
 	for _, id := range c.ids() {
 		at := location{data: filepath.Join(dir, fmt.Sprint("node-", id))}
 		addresses := []*string{&at.kafka, &at.controller}
-		if c.apart && id <= Nodes {
+		if c.members != nil {
+			c.members[id-1].place(&at)
+			addresses = nil
+		} else if c.apart && id <= Nodes {
 			addresses = addresses[1:]
 		} else if c.apart {
 			addresses = addresses[:1]
@@ -144,7 +166,7 @@ func (c *Cluster) wired(id int32, at *location) (err error) {
 // voters returns the value of controller.quorum.voters.
 func (c *Cluster) voters() string {
 	var all []string
-	for id := 1; id <= Nodes; id++ {
+	for id := 1; id <= min(Nodes, len(c.ids())); id++ {
 		all = append(all, fmt.Sprintf("%d@%s", id, c.at[id].controllerReached))
 	}
 	return strings.Join(all, ",")
@@ -152,21 +174,47 @@ func (c *Cluster) voters() string {
 
 // Restart starts stopped nodes concurrently and waits until they are ready.
 func (c *Cluster) Restart(ids ...int32) error {
-	var wg sync.WaitGroup
-	errs, program := make([]error, len(ids)), c.binary()
-	for i, id := range ids {
+	err := c.Launch(ids...)
+	if err != nil {
+		return err
+	}
+	return c.AwaitReady(ids...)
+}
+
+// Launch starts stopped nodes, and does not wait until they are ready.
+func (c *Cluster) Launch(ids ...int32) error {
+	for _, id := range ids {
 		own, err := c.identityFlags(id)
 		if err != nil {
 			return err
 		}
-		o := Options{Data: c.at[id].data, Flags: slices.Concat(own, c.flags, c.more[id]), Listens: true, log: c.log(id), pid: &c.pids[id]}
+		at := c.at[id]
+		o := Options{Data: at.data, Flags: slices.Concat(own, c.flags, c.more[id]), Listens: true, http: at.http, log: c.log(id), pid: &c.pids[id]}
 		if c.wrap != nil {
 			o.Wrap = c.wrap(id)
 		}
+		program := c.programs[id]
+		if program == "" {
+			program = c.binary()
+		}
+		n, err := spawn(program, o)
+		if err != nil {
+			return err
+		}
+		c.nodes[id] = n
+	}
+	return nil
+}
+
+// AwaitReady waits until launched nodes are ready. A node that does not become ready is down afterwards.
+func (c *Cluster) AwaitReady(ids ...int32) error {
+	var wg sync.WaitGroup
+	errs := make([]error, len(ids))
+	for i, id := range ids {
 		wg.Go(func() {
-			var n *Node
-			if n, errs[i] = start(program, o); errs[i] == nil {
-				c.nodes[id] = n
+			errs[i] = c.nodes[id].awaitReady(readyTimeout)
+			if errs[i] != nil {
+				c.nodes[id] = nil
 			}
 		})
 	}

@@ -106,6 +106,9 @@ type Node struct {
 	log  *logBuffer
 	done chan struct{}
 	err  error
+
+	spawned time.Time
+	ready   chan string // receives the ready line
 }
 
 // Options configures Start.
@@ -120,8 +123,9 @@ type Options struct {
 
 	Listens bool // Flags sets the listeners; otherwise free ports are used
 
-	log *logBuffer    // shared with earlier processes; a new buffer by default
-	pid *atomic.Int64 // receives the PID as soon as the process starts
+	http string        // address of the HTTP listener; a free port by default
+	log  *logBuffer    // shared with earlier processes; a new buffer by default
+	pid  *atomic.Int64 // receives the PID as soon as the process starts
 }
 
 // SetFlags returns a --set flag for each property of the form name=value.
@@ -167,7 +171,7 @@ func Refused(t testing.TB, o Options) error {
 // status.
 func StopWhileStarting(t testing.TB, o Options) error {
 	t.Helper()
-	n, _, err := spawn(Binary(t), o)
+	n, err := spawn(Binary(t), o)
 	if err != nil {
 		return err
 	}
@@ -183,35 +187,42 @@ func StopWhileStarting(t testing.TB, o Options) error {
 }
 
 func start(binary string, o Options) (*Node, error) {
-	began := time.Now()
-	n, ready, err := spawn(binary, o)
+	n, err := spawn(binary, o)
 	if err != nil {
 		return nil, err
 	}
-	timeout := cmp.Or(o.ReadyTimeout, readyTimeout)
+	err = n.awaitReady(cmp.Or(o.ReadyTimeout, readyTimeout))
+	if err != nil {
+		return nil, err
+	}
+	return n, nil
+}
+
+// awaitReady waits for the ready line. After an error, the process has exited.
+func (n *Node) awaitReady(timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	select {
-	case line := <-ready:
-		n.Started = time.Since(began)
+	case line := <-n.ready:
+		n.Started = time.Since(n.spawned)
 		n.parse(line)
-		return n, nil
+		return nil
 	case <-n.done:
-		return nil, fmt.Errorf("the node exited before it was ready: %v\n%s", n.err, n.log.String())
+		return fmt.Errorf("the node exited before it was ready: %v\n%s", n.err, n.log.String())
 	case <-ctx.Done():
 		n.Kill()
-		return nil, fmt.Errorf("the node is not ready after %s\n%s", timeout, n.log.String())
+		return fmt.Errorf("the node is not ready after %s\n%s", timeout, n.log.String())
 	}
 }
 
-// spawn starts a node. The channel receives its ready line.
-func spawn(binary string, o Options) (*Node, <-chan string, error) {
-	args := append(append([]string{}, o.Wrap...), binary, "start", "--data", o.Data, "--http", "127.0.0.1:0")
+// spawn starts a node, and does not wait for its ready line.
+func spawn(binary string, o Options) (*Node, error) {
+	args := append(append([]string{}, o.Wrap...), binary, "start", "--data", o.Data, "--http", cmp.Or(o.http, "127.0.0.1:0"))
 	if !o.Listens {
 		args = append(args, "--listen", "127.0.0.1:0", "--controller-listen", "127.0.0.1:0")
 	}
 	args = append(args, o.Flags...)
-	n := &Node{Data: o.Data, log: o.log, done: make(chan struct{})}
+	n := &Node{Data: o.Data, log: o.log, done: make(chan struct{}), spawned: time.Now(), ready: make(chan string, 1)}
 	if n.log == nil {
 		n.log = &logBuffer{began: make(chan struct{})}
 	}
@@ -220,27 +231,26 @@ func spawn(binary string, o Options) (*Node, <-chan string, error) {
 	n.cmd.Stderr = n.log
 	out, err := n.cmd.StdoutPipe()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if err := n.cmd.Start(); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	n.PID = n.cmd.Process.Pid
 	if o.pid != nil {
 		o.pid.Store(int64(n.PID))
 	}
-	ready := make(chan string, 1)
 	go func() {
 		lines := bufio.NewScanner(out)
 		for lines.Scan() {
 			if strings.HasPrefix(lines.Text(), "ready node=") { // services print ready lines too
-				ready <- lines.Text()
+				n.ready <- lines.Text()
 			}
 		}
 		n.err = n.cmd.Wait()
 		close(n.done)
 	}()
-	return n, ready, nil
+	return n, nil
 }
 
 func (n *Node) parse(line string) {

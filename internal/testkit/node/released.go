@@ -70,6 +70,7 @@ func (c *Cluster) Upgrade(id int32) error {
 		return err
 	}
 	c.program = ""
+	c.programs[id] = ""
 	return errors.Join(c.Restart(id), c.Fallen())
 }
 

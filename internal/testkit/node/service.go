@@ -35,9 +35,15 @@ func Service(t testing.TB, name, brokers string, set ...string) (url string) {
 // name=value.
 func StartService(t testing.TB, name, brokers string, set ...string) *ServiceProcess {
 	t.Helper()
-	args := []string{name, "-b", brokers, "--listen", "127.0.0.1:0"}
+	return StartServiceOn(t, localhost{}, name, brokers, set...)
+}
+
+// StartServiceOn is like StartService, but runs the service on a host.
+func StartServiceOn(t testing.TB, host Host, name, brokers string, set ...string) *ServiceProcess {
+	t.Helper()
+	args := []string{name, "-b", brokers, "--listen", addressOn(host, 0)}
 	if name == "sql" {
-		args = append(slices.Insert(args, 1, "server"), "--set", "moldau.sql.postgres.listener="+postgresListener(set))
+		args = append(slices.Insert(args, 1, "server"), "--set", "moldau.sql.postgres.listener="+postgresListener(host, set))
 	}
 	if name == "mirror" {
 		args = slices.Insert(args, 1, "run")
@@ -45,7 +51,8 @@ func StartService(t testing.TB, name, brokers string, set ...string) *ServicePro
 	for _, s := range set {
 		args = append(args, "--set", s)
 	}
-	cmd := exec.Command(Binary(t), args...)
+	args = slices.Concat(host.Wrap(), []string{Binary(t)}, args)
+	cmd := exec.Command(args[0], args[1:]...)
 	log := &logBuffer{began: make(chan struct{})}
 	cmd.Stderr = log
 	out, err := cmd.StdoutPipe()
@@ -81,11 +88,11 @@ func StartService(t testing.TB, name, brokers string, set ...string) *ServicePro
 }
 
 // postgresListener returns a free port for a SQL server, unless strict mode disables that listener.
-func postgresListener(set []string) string {
+func postgresListener(host Host, set []string) string {
 	if slices.Contains(set, "moldau.sql.strict=true") {
 		return "none"
 	}
-	return "127.0.0.1:0"
+	return addressOn(host, 0)
 }
 
 // PostgresAddress returns the host and port at which the SQL server at url serves PostgreSQL clients.
