@@ -25,6 +25,7 @@ const docsHead = `# Kafka protocol support
 
 Moldau implements the wire protocol of Apache Kafka 4.4. This page lists the supported requests and the ACLs that they require, and
 describes where responses differ from Kafka's. For an overview, see [Differences from Apache Kafka](../differences-from-kafka.md).
+[Protocol extensions](protocol-extensions.md) lists the requests, tagged fields and records that Moldau adds.
 
 - [Version negotiation](#version-negotiation)
 - [Requests on broker listeners](#requests-on-broker-listeners)

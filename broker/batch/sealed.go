@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // A sealed batch is a batch whose records are encrypted (ADR 0042). It exists only in logs and
@@ -15,7 +17,7 @@ import (
 // The records end delta is RecordsEnd minus the base offset. Followers need it, and have no keys.
 const (
 	// CodecSealed marks a sealed batch. It is not Valid, because clients may not use it.
-	CodecSealed Codec = 7
+	CodecSealed Codec = extension.CodecSealed
 	// SealedPrefixSize is the size of the codec and the records end delta.
 	SealedPrefixSize = 1 + 4
 	// SealedOverhead is the number of bytes by which sealing enlarges a batch.

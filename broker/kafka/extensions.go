@@ -2,29 +2,31 @@ package kafka
 
 import (
 	"encoding/binary"
+
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // Moldau's extensions to Kafka's protocol, for use between brokers.
 const (
 	// KeyDurableReport is the API key of DurableReport, version 0. It has no response, and does not
 	// wait for earlier requests on its connection.
-	KeyDurableReport int16 = 10_000
+	KeyDurableReport int16 = extension.KeyDurableReport
 	// TagDurable is a tagged field of a partition in a follower's Fetch. It holds the durable end
 	// offset (int64) and the epoch of the batch below it (int32).
-	TagDurable = 10_000
+	TagDurable = extension.TagDurable
 	// TagProducers is a tagged field of a partition in the response to a follower's Fetch. With
 	// OFFSET_OUT_OF_RANGE, it holds the producer state below the leader's log start offset
 	// (seglog.EncodeProducers).
-	TagProducers = 10_001
+	TagProducers = extension.TagProducers
 	// TagRecords is a tagged field of a partition in ListOffsets with timestamp -1. The request
 	// holds offsets, and the response describes the first record at or after each of them.
-	TagRecords = 10_002
+	TagRecords = extension.TagFirstRecords
 	// TagTier is a tagged field of DescribeLogDirs. If the request has it, each replica of a tiered
 	// partition has it in the response: the bytes in the object store, the log start offset, the first
 	// offset on disk, the first offset that is not uploaded, and the log end offset (five int64).
 	// The response itself has it if the broker has a store: 1 if the store is available, the cache
 	// hits and the cache misses (three int64).
-	TagTier = 10_003
+	TagTier = extension.TagTier
 	// TagDurableBytes is the size of the value of TagDurable.
 	TagDurableBytes = 12
 )

@@ -4,12 +4,14 @@ import (
 	"encoding/binary"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // TagSuccessors is a tagged field of a partition in AlterPartition. It holds broker IDs (int32), and
 // asks the controller to elect one of these brokers instead of changing the ISR. The request has an
 // empty ISR, which a controller that does not know the field rejects.
-const TagSuccessors = 10_047
+const TagSuccessors = extension.TagSuccessors
 
 // HandOverRequest returns the request with which a leader gives up its leadership.
 func HandOverRequest(leader int32, brokerEpoch int64, id TopicPartition, leaderEpoch int32, successors []int32) *kmsg.AlterPartitionRequest {

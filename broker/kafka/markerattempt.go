@@ -4,11 +4,13 @@ import (
 	"encoding/binary"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // TagMarkerAttempt is a tagged field of a topic in WriteTxnMarkers. It holds the number of the attempt
 // (int64), and then the leader epoch (int32) of each partition.
-const TagMarkerAttempt = 10_004
+const TagMarkerAttempt = extension.TagMarkerAttempt
 
 // MarkerAttempt identifies one attempt to write a transaction marker to a partition.
 //

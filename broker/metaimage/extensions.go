@@ -8,15 +8,16 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // The keys of the entries that belong to the object store.
 const (
 	// EntryStoreID holds the random id that marks the cluster's object store.
-	EntryStoreID = "store/id"
+	EntryStoreID = extension.EntryStoreID
 	// entryTombstones is the prefix of the entries of deleted topics that may still have objects.
 	// The topic id follows it.
-	entryTombstones = "store/deleted/"
+	entryTombstones = extension.EntryTombstonePrefix
 )
 
 // Entry returns the entry with the key, or nil.

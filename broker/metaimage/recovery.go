@@ -4,11 +4,12 @@ import (
 	"encoding/binary"
 
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // entryRecovery is the prefix of the entry that holds a Recovery. The cluster id follows it, so the
 // entry does not apply to a cluster that is restored from a backup.
-const entryRecovery = "quorum/recovery/"
+const entryRecovery = extension.EntryRecoveryPrefix
 
 // Recovery is the point at which the quorum was last recovered from a minority of its voters (ADR
 // 0084). Metadata from before it may have changes that this image does not have.

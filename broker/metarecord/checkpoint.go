@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/protocol/extension"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
@@ -31,7 +32,7 @@ const (
 // snapshotHeaderLevel is the snapshot header version of a cluster that has a cluster level.
 // Otherwise the version is 0. Kafka ignores the field. Moldau 0.1.0 rejects any version
 // other than 0 as written by a newer version, which is the intent.
-const snapshotHeaderLevel = 1
+const snapshotHeaderLevel = extension.SnapshotHeaderLevel
 
 // checkpointBatchBytes is the size at which a checkpoint's data batch is closed.
 const checkpointBatchBytes = 256 << 10

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // Moldau stores two kinds of metadata that Kafka does not have. Both are tagged fields of NoOp, in
@@ -49,18 +50,17 @@ func (r *Root) LastEpoch() int32 {
 // SetProposal turns an AlterPartition request without topics into a request to commit the entries
 // and roots of p. A root with Sequence 0 only raises the Start of the current root.
 func SetProposal(req *kmsg.AlterPartitionRequest, p *NoOp) {
-	req.UnknownTags.Set(tagProposal, Encode(nil, p, 0))
+	req.UnknownTags.Set(extension.TagProposal, Encode(nil, p, 0))
 }
 
 // HasProposal reports whether SetProposal was called.
 func HasProposal(req *kmsg.AlterPartitionRequest) bool {
-	_, ok := tagOf(&req.UnknownTags, tagProposal)
-	return ok
+	return extension.Has(&req.UnknownTags, extension.TagProposal)
 }
 
 // ProposalOf reads what SetProposal wrote.
 func ProposalOf(req *kmsg.AlterPartitionRequest) (*NoOp, error) {
-	b, _ := tagOf(&req.UnknownTags, tagProposal)
+	b := extension.Value(&req.UnknownTags, extension.TagProposal)
 	r, err := Decode(b)
 	if err != nil {
 		return nil, err
@@ -78,12 +78,12 @@ func SetRootResults(resp *kmsg.AlterPartitionResponse, codes []kafka.ErrorCode) 
 	for _, c := range codes {
 		b = binary.BigEndian.AppendUint16(b, uint16(c))
 	}
-	resp.UnknownTags.Set(tagProposal, b)
+	resp.UnknownTags.Set(extension.TagProposal, b)
 }
 
 // RootResults reads what SetRootResults wrote. ok is false if the controller ignored the proposal.
 func RootResults(resp *kmsg.AlterPartitionResponse) (codes []kafka.ErrorCode, ok bool) {
-	b, ok := tagOf(&resp.UnknownTags, tagProposal)
+	b, ok := extension.Lookup(&resp.UnknownTags, extension.TagProposal)
 	for ; len(b) >= 2; b = b[2:] {
 		codes = append(codes, kafka.ErrorCode(binary.BigEndian.Uint16(b)))
 	}

@@ -7,23 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
-)
-
-// Moldau's tagged fields in Kafka's requests and responses.
-const (
-	tagProof        = 10000 // BrokerRegistration request: a Proof
-	tagUndoubt      = 10000 // AlterPartition request, on a member of NewEpochISR: removes its mark
-	tagDirStall     = 10000 // BrokerHeartbeat request: stalled directories, whose leaderships should move
-	tagWall         = 10001 // BrokerHeartbeat request: the broker's wall clock
-	tagMedianClocks = 10000 // BrokerHeartbeat response: the median of the cluster's wall clocks
-	tagResponder    = 10001 // BrokerHeartbeat response: the responding controller
-	tagSession      = 10002 // BrokerHeartbeat response: that controller's session timeout
-	tagTenantUsage  = 10003 // BrokerHeartbeat request: what tenants use on the broker; response: on the other brokers
-	tagProposal     = 10000 // AlterPartition request: entries and roots to commit; response: the results
-	tagDuplicate    = 10000 // BrokerRegistration response: another process runs on the same log directories
-	tagMetadata     = 10000 // ControllerRegistration request: the id of its metadata directory
-	tagLevel        = 10000 // ApiVersions request and response: the cluster level; see metaimage.Level
-	tagAll          = 10000 // Fetch request of the metadata log, DescribeQuorum request: the high watermark must cover all committed records
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // Proof holds the results of a broker's log recovery. The broker sends it with its registration,
@@ -46,12 +30,12 @@ func (p *Proof) SetOn(req *kmsg.BrokerRegistrationRequest) {
 			dst = list[i].appendTo(dst, 0)
 		}
 	}
-	req.UnknownTags.Set(tagProof, dst)
+	req.UnknownTags.Set(extension.TagRecoveryResults, dst)
 }
 
 // ProofOf returns the proof in a registration request, or an empty proof if it has none.
 func ProofOf(req *kmsg.BrokerRegistrationRequest) (p Proof, err error) {
-	b, ok := tagOf(&req.UnknownTags, tagProof)
+	b, ok := extension.Lookup(&req.UnknownTags, extension.TagRecoveryResults)
 	if !ok {
 		return p, nil
 	}
@@ -86,23 +70,23 @@ func End(tp kafka.TopicPartition, lastEpoch int32, end int64) PartitionEnd {
 // SetUndoubt marks a member of an AlterPartition request as verified under its new broker epoch, so
 // that the controller removes its doubtful mark.
 func SetUndoubt(member *kmsg.AlterPartitionRequestTopicPartitionNewEpochISR) {
-	member.UnknownTags.Set(tagUndoubt, []byte{1})
+	member.UnknownTags.Set(extension.TagReplicaVerified, []byte{1})
 }
 
 // Undoubt reads what SetUndoubt wrote.
 func Undoubt(member *kmsg.AlterPartitionRequestTopicPartitionNewEpochISR) bool {
-	b, ok := tagOf(&member.UnknownTags, tagUndoubt)
+	b, ok := extension.Lookup(&member.UnknownTags, extension.TagReplicaVerified)
 	return ok && len(b) == 1 && b[0] == 1
 }
 
 // SetMetadataDirectory adds the id of the metadata directory to a controller's registration.
 func SetMetadataDirectory(req *kmsg.ControllerRegistrationRequest, directory kafka.UUID) {
-	req.UnknownTags.Set(tagMetadata, directory[:])
+	req.UnknownTags.Set(extension.TagMetadataDirectory, directory[:])
 }
 
 // MetadataDirectory reads what SetMetadataDirectory wrote.
 func MetadataDirectory(req *kmsg.ControllerRegistrationRequest) (directory kafka.UUID, ok bool) {
-	b, ok := tagOf(&req.UnknownTags, tagMetadata)
+	b, ok := extension.Lookup(&req.UnknownTags, extension.TagMetadataDirectory)
 	return directory, ok && copy(directory[:], b) == len(directory)
 }
 
@@ -116,12 +100,12 @@ func SetStalledDirs(req *kmsg.BrokerHeartbeatRequest, dirs []kafka.UUID) {
 	for _, d := range dirs {
 		dst = append(dst, d[:]...)
 	}
-	req.UnknownTags.Set(tagDirStall, dst)
+	req.UnknownTags.Set(extension.TagStalledDirs, dst)
 }
 
 // StalledDirs reads what SetStalledDirs wrote.
 func StalledDirs(req *kmsg.BrokerHeartbeatRequest) ([]kafka.UUID, error) {
-	b, ok := tagOf(&req.UnknownTags, tagDirStall)
+	b, ok := extension.Lookup(&req.UnknownTags, extension.TagStalledDirs)
 	if !ok {
 		return nil, nil
 	}
@@ -139,61 +123,53 @@ func StalledDirs(req *kmsg.BrokerHeartbeatRequest) ([]kafka.UUID, error) {
 
 // SetAll marks a metadata Fetch whose sender relies on the high watermark. The response must cover
 // everything that was committed when the request arrived.
-func SetAll(req *kmsg.FetchRequest) { req.UnknownTags.Set(tagAll, nil) }
+func SetAll(req *kmsg.FetchRequest) { req.UnknownTags.Set(extension.TagConfirmedFetch, nil) }
 
 // All reports whether SetAll was called. The tag has no value, because a value would alias the
 // frame's buffer, which may already hold another request.
 func All(req *kmsg.FetchRequest) bool {
-	_, ok := tagOf(&req.UnknownTags, tagAll)
-	return ok
+	return extension.Has(&req.UnknownTags, extension.TagConfirmedFetch)
 }
 
 // SetConfirmed is like SetAll for a DescribeQuorum request. Older controllers ignore it.
-func SetConfirmed(req *kmsg.DescribeQuorumRequest) { req.UnknownTags.Set(tagAll, nil) }
+func SetConfirmed(req *kmsg.DescribeQuorumRequest) {
+	req.UnknownTags.Set(extension.TagConfirmedQuorum, nil)
+}
 
 // Confirmed reports whether SetConfirmed was called.
 func Confirmed(req *kmsg.DescribeQuorumRequest) bool {
-	_, ok := tagOf(&req.UnknownTags, tagAll)
-	return ok
+	return extension.Has(&req.UnknownTags, extension.TagConfirmedQuorum)
 }
 
 // AskLevel makes an ApiVersions request ask for the cluster level.
-func AskLevel(req *kmsg.ApiVersionsRequest) { req.UnknownTags.Set(tagLevel, nil) }
+func AskLevel(req *kmsg.ApiVersionsRequest) { req.UnknownTags.Set(extension.TagLevel, nil) }
 
 // SetLevel adds the cluster level to an ApiVersions response, but only if the request asked for it.
 // Some clients may reject unknown fields.
 func SetLevel(req *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse, level int16) {
-	if _, asked := tagOf(&req.UnknownTags, tagLevel); !asked {
+	if !extension.Has(&req.UnknownTags, extension.TagLevel) {
 		return
 	}
-	resp.UnknownTags.Set(tagLevel, binary.BigEndian.AppendUint16(nil, uint16(level)))
+	resp.UnknownTags.Set(extension.TagLevel, binary.BigEndian.AppendUint16(nil, uint16(level)))
 }
 
 // Level reads what SetLevel wrote. ok is false if the response has no level, as from a server other
 // than Moldau.
 func Level(resp *kmsg.ApiVersionsResponse) (level int16, ok bool) {
-	b, ok := tagOf(&resp.UnknownTags, tagLevel)
+	b, ok := extension.Lookup(&resp.UnknownTags, extension.TagLevel)
 	if !ok || len(b) != 2 {
 		return 0, false
 	}
 	return int16(binary.BigEndian.Uint16(b)), true
 }
 
-func tagOf(tags *kmsg.Tags, key uint32) (value []byte, ok bool) {
-	tags.Each(func(k uint32, v []byte) {
-		if k == key {
-			value, ok = v, true
-		}
-	})
-	return value, ok
-}
-
 // SetRunsTwice marks a rejected registration to show that another process runs on a copy of the log
 // directories.
-func SetRunsTwice(resp *kmsg.BrokerRegistrationResponse) { resp.UnknownTags.Set(tagDuplicate, nil) }
+func SetRunsTwice(resp *kmsg.BrokerRegistrationResponse) {
+	resp.UnknownTags.Set(extension.TagDuplicateProcess, nil)
+}
 
 // RunsTwice reads what SetRunsTwice wrote.
 func RunsTwice(resp *kmsg.BrokerRegistrationResponse) bool {
-	_, ok := tagOf(&resp.UnknownTags, tagDuplicate)
-	return ok
+	return extension.Has(&resp.UnknownTags, extension.TagDuplicateProcess)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/internal/base/invariant"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // Type is a record's number in Kafka's MetadataRecordType.
@@ -38,7 +39,7 @@ type typeRow struct {
 // Kafka's frame version.
 const (
 	frameVersion      = 1
-	frameVersionLevel = 100
+	frameVersionLevel = extension.FrameVersionLevel
 )
 
 // Known reports whether t is a record type of Kafka 4.4.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/protocol/extension"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
@@ -135,11 +136,11 @@ func TestProof(t *testing.T) {
 		}
 	})
 	req := kmsg.NewPtrBrokerRegistrationRequest()
-	req.UnknownTags.Set(tagProof, []byte{0, 1, 1})
+	req.UnknownTags.Set(extension.TagRecoveryResults, []byte{0, 1, 1})
 	if _, err := ProofOf(req); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("short proof: %v", err)
 	}
-	req.UnknownTags.Set(tagProof, []byte{7})
+	req.UnknownTags.Set(extension.TagRecoveryResults, []byte{7})
 	if _, err := ProofOf(req); !errors.Is(err, ErrTooNew) {
 		t.Errorf("new proof: %v", err)
 	}

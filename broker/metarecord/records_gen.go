@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // The record types, numbered as in Kafka.
@@ -198,7 +199,7 @@ func (m *RegisterBroker) appendTo(dst []byte, version int16) []byte {
 		dst = w.end(dst)
 	}
 	if len(m.ReplicaEnds) > 0 {
-		dst = w.begin(dst, 10000)
+		dst = w.begin(dst, extension.TagReplicaEnds)
 		dst = appendCount(dst, len(m.ReplicaEnds), false)
 		for i := range m.ReplicaEnds {
 			dst = m.ReplicaEnds[i].appendTo(dst, version)
@@ -257,7 +258,7 @@ func (m *RegisterBroker) readFrom(r *reader, version int16) {
 					m.CordonedLogDirs[i] = r.UUID()
 				}
 			}
-		case 10000:
+		case extension.TagReplicaEnds:
 			if n, ok := r.count(33, false); ok {
 				m.ReplicaEnds = make([]PartitionEnd, n)
 				for i := range m.ReplicaEnds {
@@ -322,7 +323,7 @@ func (m *Topic) appendTo(dst []byte, version int16) []byte {
 	dst = append(dst, m.TopicID[:]...)
 	w := startTags(dst, m.Unknown)
 	if m.KafkaHash {
-		dst = w.begin(dst, 10000)
+		dst = w.begin(dst, extension.TagKafkaHash)
 		dst = appendBool(dst, m.KafkaHash)
 		dst = w.end(dst)
 	}
@@ -335,7 +336,7 @@ func (m *Topic) readFrom(r *reader, version int16) {
 	s := r.startTags()
 	for s.next(r) {
 		switch s.tag {
-		case 10000:
+		case extension.TagKafkaHash:
 			m.KafkaHash = r.bool()
 		default:
 			m.Unknown = append(m.Unknown, s.unknown(r))
@@ -431,7 +432,7 @@ func (m *Partition) appendTo(dst []byte, version int16) []byte {
 		dst = w.end(dst)
 	}
 	if m.Doubtful != nil {
-		dst = w.begin(dst, 10000)
+		dst = w.begin(dst, extension.TagDoubtful)
 		dst = appendCount(dst, len(m.Doubtful), m.Doubtful == nil)
 		for i := range m.Doubtful {
 			dst = m.Doubtful[i].appendTo(dst, version)
@@ -506,7 +507,7 @@ func (m *Partition) readFrom(r *reader, version int16) {
 					m.LastKnownELR[i] = r.Int32()
 				}
 			}
-		case 10000:
+		case extension.TagDoubtful:
 			if n, ok := r.count(17, true); ok {
 				m.Doubtful = make([]DoubtfulReplica, n)
 				for i := range m.Doubtful {
@@ -550,7 +551,7 @@ func (m *Config) appendTo(dst []byte, version int16) []byte {
 	dst = appendNullableString(dst, m.Value)
 	w := startTags(dst, m.Unknown)
 	if m.Derived {
-		dst = w.begin(dst, 10000)
+		dst = w.begin(dst, extension.TagDerivedConfig)
 		dst = appendBool(dst, m.Derived)
 		dst = w.end(dst)
 	}
@@ -565,7 +566,7 @@ func (m *Config) readFrom(r *reader, version int16) {
 	s := r.startTags()
 	for s.next(r) {
 		switch s.tag {
-		case 10000:
+		case extension.TagDerivedConfig:
 			m.Derived = r.bool()
 		default:
 			m.Unknown = append(m.Unknown, s.unknown(r))
@@ -679,7 +680,7 @@ func (m *PartitionChange) appendTo(dst []byte, version int16) []byte {
 		dst = w.end(dst)
 	}
 	if m.Doubtful != nil {
-		dst = w.begin(dst, 10000)
+		dst = w.begin(dst, extension.TagDoubtful)
 		dst = appendCount(dst, len(m.Doubtful), m.Doubtful == nil)
 		for i := range m.Doubtful {
 			dst = m.Doubtful[i].appendTo(dst, version)
@@ -760,7 +761,7 @@ func (m *PartitionChange) readFrom(r *reader, version int16) {
 					m.LastKnownELR[i] = r.Int32()
 				}
 			}
-		case 10000:
+		case extension.TagDoubtful:
 			if n, ok := r.count(17, true); ok {
 				m.Doubtful = make([]DoubtfulReplica, n)
 				for i := range m.Doubtful {
@@ -972,12 +973,12 @@ func (m *FeatureLevel) appendTo(dst []byte, version int16) []byte {
 	dst = appendUint16(dst, uint16(m.FeatureLevel))
 	w := startTags(dst, m.Unknown)
 	if m.Level != 0 {
-		dst = w.begin(dst, 10000)
+		dst = w.begin(dst, extension.TagFinalizedLevel)
 		dst = appendUint16(dst, uint16(m.Level))
 		dst = w.end(dst)
 	}
 	if len(m.RequiredVersion) > 0 {
-		dst = w.begin(dst, 10001)
+		dst = w.begin(dst, extension.TagRequiredVersion)
 		dst = appendString(dst, m.RequiredVersion)
 		dst = w.end(dst)
 	}
@@ -990,9 +991,9 @@ func (m *FeatureLevel) readFrom(r *reader, version int16) {
 	s := r.startTags()
 	for s.next(r) {
 		switch s.tag {
-		case 10000:
+		case extension.TagFinalizedLevel:
 			m.Level = r.Int16()
-		case 10001:
+		case extension.TagRequiredVersion:
 			m.RequiredVersion = r.string()
 		default:
 			m.Unknown = append(m.Unknown, s.unknown(r))
@@ -1269,7 +1270,7 @@ type NoOp struct {
 func (m *NoOp) appendTo(dst []byte, version int16) []byte {
 	w := startTags(dst, m.Unknown)
 	if len(m.Entries) > 0 {
-		dst = w.begin(dst, 10000)
+		dst = w.begin(dst, extension.TagEntries)
 		dst = appendCount(dst, len(m.Entries), false)
 		for i := range m.Entries {
 			dst = m.Entries[i].appendTo(dst, version)
@@ -1277,7 +1278,7 @@ func (m *NoOp) appendTo(dst []byte, version int16) []byte {
 		dst = w.end(dst)
 	}
 	if len(m.Roots) > 0 {
-		dst = w.begin(dst, 10001)
+		dst = w.begin(dst, extension.TagRoots)
 		dst = appendCount(dst, len(m.Roots), false)
 		for i := range m.Roots {
 			dst = m.Roots[i].appendTo(dst, version)
@@ -1291,14 +1292,14 @@ func (m *NoOp) readFrom(r *reader, version int16) {
 	s := r.startTags()
 	for s.next(r) {
 		switch s.tag {
-		case 10000:
+		case extension.TagEntries:
 			if n, ok := r.count(12, false); ok {
 				m.Entries = make([]Entry, n)
 				for i := range m.Entries {
 					m.Entries[i].readFrom(r, version)
 				}
 			}
-		case 10001:
+		case extension.TagRoots:
 			if n, ok := r.count(84, false); ok {
 				m.Roots = make([]Root, n)
 				for i := range m.Roots {

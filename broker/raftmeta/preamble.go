@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // A Raft connection to the controller listener starts with a big-endian preamble. Its first int32
@@ -17,7 +18,7 @@ import (
 // The receiver responds with one byte: preambleAccepted, or a rejection after which it closes the
 // connection. The preamble verifies the receiver's identity, which Raft's own calls do not.
 const (
-	preambleMagic       = 0xCD4C5246
+	preambleMagic       = extension.RaftMagic
 	preambleVersion     = 3
 	preambleHeaderLen   = 12
 	preambleFixedLen    = 4 + 16 + 4 + 16 + 16 + 2

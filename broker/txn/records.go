@@ -9,16 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/coord"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // valueVersion is the value version that the coordinator writes. It has tagged fields, as in Kafka
 // from transaction.version 1.
 const valueVersion = 1
-
-// tagLastEpoch is a Moldau-specific tagged field, which Kafka skips. It stores the epoch that a
-// producer sent when it requested its current epoch, so that the next coordinator can respond to a
-// retry with the same result.
-const tagLastEpoch = 10_000
 
 func appendKey(b []byte, id string) []byte {
 	k := kmsg.TxnMetadataKey{TransactionalID: id}
@@ -35,7 +31,7 @@ func recordOf(x *transaction) coord.Record {
 	if x.state != Empty {
 		v.Topics = []kmsg.TxnMetadataValueTopic{}
 	} else if x.lastEpoch != none {
-		v.UnknownTags.Set(tagLastEpoch, binary.BigEndian.AppendUint16(nil, uint16(x.lastEpoch)))
+		v.UnknownTags.Set(extension.TagLastEpoch, binary.BigEndian.AppendUint16(nil, uint16(x.lastEpoch)))
 	}
 	for _, p := range x.partitions {
 		if n := len(v.Topics); n == 0 || v.Topics[n-1].Topic != p.topic {
@@ -101,7 +97,7 @@ func (m *Machine) lastEpoch(v *kmsg.TxnMetadataValue) int16 {
 		last = m.cfg.EpochLast
 	case State(v.State) == Empty:
 		v.UnknownTags.Each(func(tag uint32, b []byte) {
-			if tag == tagLastEpoch && len(b) == 2 {
+			if tag == extension.TagLastEpoch && len(b) == 2 {
 				last = int16(binary.BigEndian.Uint16(b))
 			}
 		})

@@ -78,6 +78,9 @@ func TestDirectIO(t *testing.T) { report(t, lint.DirectIO(load(t))) }
 func TestGlobals(t *testing.T)  { report(t, lint.Globals(load(t))) }
 func TestLocks(t *testing.T)    { report(t, lint.Locks(load(t))) }
 
+// TestExtensions checks that the table of protocol extensions has every tagged field.
+func TestExtensions(t *testing.T) { report(t, lint.Extensions(load(t))) }
+
 // TestSyncComments checks that each sync documents its guarantee.
 func TestSyncComments(t *testing.T) { report(t, lint.SyncComments(load(t))) }
 

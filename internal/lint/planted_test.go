@@ -18,7 +18,7 @@ import (
 func TestPlanted(t *testing.T) {
 	checks := map[string]func(*lint.Source) []lint.Finding{
 		"imports": lint.Imports, "purity": lint.Purity, "directio": lint.DirectIO, "globals": lint.Globals,
-		"syncs": lint.SyncComments, "locks": lint.Locks,
+		"syncs": lint.SyncComments, "locks": lint.Locks, "extensions": lint.Extensions,
 		"leftout": func(s *lint.Source) []lint.Finding {
 			return lint.LeftOut(s, map[string]bool{"leftout.(*log).tested Sync": true, "leftout.half ReplaceFile.Sync": true})
 		},

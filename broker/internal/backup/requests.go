@@ -9,16 +9,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // The requests between brokers.
 const (
-	opPing    = backupapi.OpInternal + iota // no body
-	opHold                                  // takes a holdRequest
-	opRelease                               // takes a holdRequest; returns released
-	opUpload                                // takes an uploadRequest; returns uploaded
-	opStatus                                // backupapi.OpStatus, forwarded to the coordinator
-	opNow                                   // backupapi.OpNow, forwarded to the coordinator
+	opPing    backupapi.Op = extension.OpBackupPing            // no body
+	opHold    backupapi.Op = extension.OpBackupHold            // takes a holdRequest
+	opRelease backupapi.Op = extension.OpBackupRelease         // takes a holdRequest; returns released
+	opUpload  backupapi.Op = extension.OpBackupUpload          // takes an uploadRequest; returns uploaded
+	opStatus  backupapi.Op = extension.OpBackupForwardedStatus // backupapi.OpStatus, forwarded to the coordinator
+	opNow     backupapi.Op = extension.OpBackupForwardedNow    // backupapi.OpNow, forwarded to the coordinator
 )
 
 // ErrDisabled means that the cluster takes no backups.

@@ -12,13 +12,14 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 const (
 	// metadataVersionMin is 3.3-IV3, the oldest metadata.version whose records Moldau reads.
 	metadataVersionMin = 7
 	// originKey is the key of the metadata entry that holds the origin.
-	originKey = "import/origin"
+	originKey = extension.EntryImportOrigin
 
 	minInsync   = "min.insync.replicas"
 	durability  = "moldau.durability"

@@ -12,16 +12,17 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/internal/protocol/extension"
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
 // The keys of the entries, and their prefixes.
 const (
-	versionsKey   = "keys/versions"
-	mixedKey      = "keys/mixed"
-	ringPrefix    = "keys/ring/"
-	nodePrefix    = "keys/node/"
-	deletedPrefix = "keys/deleted/"
+	versionsKey   = extension.EntryKeyVersions
+	mixedKey      = extension.EntryKeysMixed
+	ringPrefix    = extension.EntryKeyRingPrefix
+	nodePrefix    = extension.EntryKeyReportPrefix
+	deletedPrefix = extension.EntryKeyDeletedPrefix
 )
 
 const (

@@ -11,10 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
 
-// tag is the broker's kafka.TagTier.
-const tag = 10_003
+	"github.com/moldau/moldau/internal/protocol/extension"
+)
 
 // Key identifies a replica.
 type Key struct {
@@ -50,7 +49,7 @@ type State struct {
 func Read(ctx context.Context, client *kgo.Client) (s State, err error) {
 	s.Replicas = map[Key]Replica{}
 	req := kmsg.NewPtrDescribeLogDirsRequest()
-	req.UnknownTags.Set(tag, nil)
+	req.UnknownTags.Set(extension.TagTier, nil)
 	for _, shard := range client.RequestSharded(ctx, req) {
 		if shard.Err != nil {
 			err = cmp.Or(err, shard.Err)
@@ -83,7 +82,7 @@ func (s *State) add(broker int32, resp *kmsg.DescribeLogDirsResponse) {
 
 func values(tags *kmsg.Tags) (all []int64) {
 	tags.Each(func(key uint32, b []byte) {
-		for ; key == tag && len(b) >= 8; b = b[8:] {
+		for ; key == extension.TagTier && len(b) >= 8; b = b[8:] {
 			all = append(all, int64(binary.BigEndian.Uint64(b)))
 		}
 	})

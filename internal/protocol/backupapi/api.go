@@ -11,10 +11,9 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
 
-// tag is the number of the tagged field in requests and responses.
-const tag = 10100
+	"github.com/moldau/moldau/internal/protocol/extension"
+)
 
 // DrillProperty is the cluster-wide broker property that marks a restored cluster as a drill.
 const DrillProperty = "moldau.drill"
@@ -25,14 +24,14 @@ type Op byte
 // The requests of clients. OpStatus and OpList require Describe on the cluster, and the others
 // require Alter. OpPlan and OpRead also require Read on the topic.
 const (
-	OpStatus Op = 1 // no body; returns a Status
-	OpList   Op = 2 // no body; returns []Point
-	OpNow    Op = 3 // takes a Now; returns a Status
-	OpVerify Op = 4 // takes a Verify; returns a Verification
-	OpPlan   Op = 5 // takes a PlanRequest; returns a Plan
-	OpRead   Op = 6 // takes a Read; returns Batches
+	OpStatus Op = extension.OpBackupStatus // no body; returns a Status
+	OpList   Op = extension.OpBackupList   // no body; returns []Point
+	OpNow    Op = extension.OpBackupNow    // takes a Now; returns a Status
+	OpVerify Op = extension.OpBackupVerify // takes a Verify; returns a Verification
+	OpPlan   Op = extension.OpRestorePlan  // takes a PlanRequest; returns a Plan
+	OpRead   Op = extension.OpRestoreRead  // takes a Read; returns Batches
 	// OpInternal is the first of the requests between brokers, which require ClusterAction.
-	OpInternal Op = 64
+	OpInternal Op = extension.OpBackupPing
 )
 
 // Status describes the backups of a cluster.
@@ -102,13 +101,13 @@ var ErrUnsupported = errors.New("the broker does not support backups")
 // NewRequest returns a request. body must be encodable as JSON.
 func NewRequest(op Op, body any) *kmsg.DescribeClusterRequest {
 	req := kmsg.NewPtrDescribeClusterRequest()
-	req.UnknownTags.Set(tag, append([]byte{byte(op)}, encode(body)...))
+	req.UnknownTags.Set(extension.TagBackup, append([]byte{byte(op)}, encode(body)...))
 	return req
 }
 
 // ParseRequest returns the Op and the body of a request. ok is false if it is no backup request.
 func ParseRequest(req *kmsg.DescribeClusterRequest) (op Op, body []byte, ok bool) {
-	value := tagged(&req.UnknownTags)
+	value := extension.Value(&req.UnknownTags, extension.TagBackup)
 	if len(value) == 0 {
 		return 0, nil, false
 	}
@@ -118,13 +117,13 @@ func ParseRequest(req *kmsg.DescribeClusterRequest) (op Op, body []byte, ok bool
 // NewResponse returns a successful response. result must be encodable as JSON.
 func NewResponse(result any) *kmsg.DescribeClusterResponse {
 	resp := kmsg.NewPtrDescribeClusterResponse()
-	resp.UnknownTags.Set(tag, encode(result))
+	resp.UnknownTags.Set(extension.TagBackup, encode(result))
 	return resp
 }
 
 // ParseResponse decodes a response into result, or returns its error message.
 func ParseResponse(resp *kmsg.DescribeClusterResponse, result any) error {
-	switch value := tagged(&resp.UnknownTags); {
+	switch value := extension.Value(&resp.UnknownTags, extension.TagBackup); {
 	case resp.ErrorCode != 0 && resp.ErrorMessage != nil:
 		return errors.New(*resp.ErrorMessage)
 	case resp.ErrorCode != 0:
@@ -142,13 +141,4 @@ func encode(v any) []byte {
 		panic("backupapi: " + err.Error())
 	}
 	return b
-}
-
-func tagged(tags *kmsg.Tags) (value []byte) {
-	tags.Each(func(key uint32, v []byte) {
-		if key == tag {
-			value = v
-		}
-	})
-	return value
 }

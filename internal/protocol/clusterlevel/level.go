@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 const (
@@ -30,11 +32,7 @@ func RequiredVersion(level int16) string {
 }
 
 // Feature is the name of the level in registrations and in UpdateFeatures requests.
-const Feature = "moldau.level"
-
-// tag is Moldau's tagged field of ApiVersions. If a request has it, the response has the level as an
-// int16, and lists Feature as supported. Package broker/metarecord implements the broker's side.
-const tag = 10000
+const Feature = extension.FeatureLevel
 
 // State is one broker's view of the cluster. It can be outdated for a moment after a finalization.
 type State struct {
@@ -54,7 +52,7 @@ func (s State) Allows(level int16) bool { return s.Level == nil || *s.Level >= l
 func Read(ctx context.Context, broker kmsg.Requestor) (State, error) {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "moldau", "1"
-	req.UnknownTags.Set(tag, nil)
+	req.UnknownTags.Set(extension.TagLevel, nil)
 	resp, err := req.RequestWith(ctx, broker)
 	if err == nil && resp.ErrorCode != 0 { // the broker imports this package, and does not link package kerr
 		err = fmt.Errorf("ApiVersions returned error code %d", resp.ErrorCode)
@@ -74,7 +72,7 @@ func Read(ctx context.Context, broker kmsg.Requestor) (State, error) {
 		}
 	}
 	resp.UnknownTags.Each(func(key uint32, value []byte) {
-		if key == tag && len(value) == 2 {
+		if key == extension.TagLevel && len(value) == 2 {
 			s.Level = new(int16(binary.BigEndian.Uint16(value)))
 		}
 	})

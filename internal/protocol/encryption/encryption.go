@@ -3,9 +3,11 @@
 // their usual permission on the cluster. The broker that receives a request handles it.
 package encryption
 
+import "github.com/moldau/moldau/internal/protocol/extension"
+
 // ResourceType is the config resource type. Kafka has no such type. The resource name is empty,
 // except for RotateTopic and Shred, where it is a topic's name.
-const ResourceType = 101
+const ResourceType = extension.ResourceEncryption
 
 // The names that DescribeConfigs accepts. Each value is JSON.
 const (

@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 const (
-	tag = 10400
 	// RequestBytesMax limits a request, and therefore the report of a service.
 	RequestBytesMax = 128 << 10
 	// Interval is the time between two reports of a service.
@@ -30,10 +30,10 @@ type Op string
 
 // The requests.
 const (
-	OpReport   Op = "report"   // returns a Node
-	OpAnnounce Op = "announce" // stores Request.Service
-	OpForget   Op = "forget"   // removes the services whose URL is Request.Name; returns whether there were any
-	OpFile     Op = "file"     // returns the contents of Request.Name, which is one of Files
+	OpReport   Op = extension.OpHealthReport   // returns a Node
+	OpAnnounce Op = extension.OpHealthAnnounce // stores Request.Service
+	OpForget   Op = extension.OpHealthForget   // removes the services whose URL is Request.Name; returns whether there were any
+	OpFile     Op = extension.OpHealthFile     // returns the contents of Request.Name, which is one of Files
 )
 
 // Permission returns the operation on the cluster that a request requires.
@@ -116,13 +116,13 @@ var ErrUnsupported = errors.New("the broker does not report its health: it is Ap
 func NewRequest(r Request) (*kmsg.DescribeClusterRequest, error) {
 	body, err := json.Marshal(r)
 	req := kmsg.NewPtrDescribeClusterRequest()
-	req.UnknownTags.Set(tag, body)
+	req.UnknownTags.Set(extension.TagHealth, body)
 	return req, err
 }
 
 // ParseResponse decodes a response without an error code into result.
 func ParseResponse(resp *kmsg.DescribeClusterResponse, result any) error {
-	body := tagged(&resp.UnknownTags)
+	body := extension.Value(&resp.UnknownTags, extension.TagHealth)
 	if body == nil {
 		return ErrUnsupported
 	}
@@ -131,7 +131,7 @@ func ParseResponse(resp *kmsg.DescribeClusterResponse, result any) error {
 
 // ParseRequest decodes a request. ok is false if it is no health request.
 func ParseRequest(req *kmsg.DescribeClusterRequest) (r Request, ok bool, err error) {
-	body := tagged(&req.UnknownTags)
+	body := extension.Value(&req.UnknownTags, extension.TagHealth)
 	switch {
 	case body == nil:
 		return r, false, nil
@@ -145,15 +145,6 @@ func ParseRequest(req *kmsg.DescribeClusterRequest) (r Request, ok bool, err err
 // NewResponse returns a successful response with a JSON body.
 func NewResponse(body []byte) *kmsg.DescribeClusterResponse {
 	resp := kmsg.NewPtrDescribeClusterResponse()
-	resp.UnknownTags.Set(tag, body)
+	resp.UnknownTags.Set(extension.TagHealth, body)
 	return resp
-}
-
-func tagged(tags *kmsg.Tags) (value []byte) {
-	tags.Each(func(key uint32, v []byte) {
-		if key == tag {
-			value = v
-		}
-	})
-	return value
 }

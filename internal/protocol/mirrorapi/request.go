@@ -4,14 +4,16 @@ import (
 	"encoding/binary"
 	"math"
 	"strings"
+
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // Tag is the number of the tagged field in a partition of a Produce request.
-const Tag = 10200
+const Tag = extension.TagMirror
 
 // ResetProducerID is the producer ID of the abort marker after which a log has no producer state.
 // No cluster assigns this ID.
-const ResetProducerID = math.MaxInt64
+const ResetProducerID = extension.ResetProducerID
 
 // SpanMax is the maximum number of offsets that one append, and therefore one batch, may cover.
 const SpanMax = math.MaxInt32
@@ -27,16 +29,16 @@ type Op byte
 const (
 	// OpAppend appends consecutive batches, the first of which must start at the log end offset. It
 	// also raises the log start offset towards Offset.
-	OpAppend Op = iota + 1
+	OpAppend Op = extension.OpMirrorAppend
 	// OpEnd changes nothing.
-	OpEnd
+	OpEnd Op = extension.OpMirrorEnd
 	// OpSkip deletes all records and continues the log at Offset. The caller repeats it until the
 	// response has that log start offset.
-	OpSkip
+	OpSkip Op = extension.OpMirrorSkip
 	// OpAbort aborts the open transactions.
-	OpAbort
+	OpAbort Op = extension.OpMirrorAbort
 	// OpReset appends the marker of ResetProducerID. It must follow OpAbort.
-	OpReset
+	OpReset Op = extension.OpMirrorReset
 )
 
 // AllowedIn reports whether the operation is valid for a topic in a state.

@@ -13,12 +13,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
 
-// The numbers of the tagged fields. The second holds Response.Data.
-const (
-	tag     = 10147
-	dataTag = 10148
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // Op is the kind of a request.
@@ -26,17 +22,17 @@ type Op string
 
 const (
 	// OpStatus returns the known corruption of a replica. It requires Describe on the cluster.
-	OpStatus Op = "status"
+	OpStatus Op = extension.OpRepairStatus
 	// OpDigest verifies the committed batches from an offset on, and returns their Digests. It requires
 	// Alter on the cluster.
-	OpDigest Op = "digest"
+	OpDigest Op = extension.OpRepairDigest
 	// OpAcceptLoss lets a replica drop corrupt offsets of which no replica has a good copy. It requires
 	// Alter on the cluster.
-	OpAcceptLoss Op = "accept-loss"
+	OpAcceptLoss Op = extension.OpRepairAcceptLoss
 	// OpCopy returns verified batches as they are stored. It requires ClusterAction.
-	OpCopy Op = "copy"
+	OpCopy Op = extension.OpRepairCopy
 	// OpCleaned returns the offsets up to which the broker has compacted Logs. It requires ClusterAction.
-	OpCleaned Op = "cleaned"
+	OpCleaned Op = extension.OpRepairCleaned
 )
 
 // Request is a request about one replica of the receiving broker.
@@ -150,13 +146,13 @@ var ErrUnsupported = errors.New("the broker does not support the verification an
 func (r Request) Encode() *kmsg.DescribeClusterRequest {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	text, _ := json.Marshal(r) // a plain struct
-	req.UnknownTags.Set(tag, text)
+	req.UnknownTags.Set(extension.TagRepair, text)
 	return req
 }
 
 // ParseRequest returns the repair request that req carries. ok is false if it carries none.
 func ParseRequest(req *kmsg.DescribeClusterRequest) (r Request, ok bool, err error) {
-	text := tagged(&req.UnknownTags, tag)
+	text := extension.Value(&req.UnknownTags, extension.TagRepair)
 	if text == nil {
 		return r, false, nil
 	}
@@ -167,16 +163,16 @@ func ParseRequest(req *kmsg.DescribeClusterRequest) (r Request, ok bool, err err
 func (r *Response) Encode() *kmsg.DescribeClusterResponse {
 	resp := kmsg.NewPtrDescribeClusterResponse()
 	text, _ := json.Marshal(r) // a plain struct
-	resp.UnknownTags.Set(tag, text)
+	resp.UnknownTags.Set(extension.TagRepair, text)
 	if len(r.Data) > 0 {
-		resp.UnknownTags.Set(dataTag, r.Data)
+		resp.UnknownTags.Set(extension.TagRepairData, r.Data)
 	}
 	return resp
 }
 
 // ParseResponse returns the repair response that resp carries, or its error message.
 func ParseResponse(resp *kmsg.DescribeClusterResponse) (r Response, err error) {
-	switch text := tagged(&resp.UnknownTags, tag); {
+	switch text := extension.Value(&resp.UnknownTags, extension.TagRepair); {
 	case resp.ErrorCode != 0 && resp.ErrorMessage != nil:
 		return r, errors.New(*resp.ErrorMessage)
 	case resp.ErrorCode != 0:
@@ -184,17 +180,8 @@ func ParseResponse(resp *kmsg.DescribeClusterResponse) (r Response, err error) {
 	case text == nil:
 		return r, ErrUnsupported
 	default:
-		r.Data = tagged(&resp.UnknownTags, dataTag)
+		r.Data = extension.Value(&resp.UnknownTags, extension.TagRepairData)
 		err = json.Unmarshal(text, &r)
 		return r, err
 	}
-}
-
-func tagged(tags *kmsg.Tags, want uint32) (value []byte) {
-	tags.Each(func(key uint32, v []byte) {
-		if key == want {
-			value = v
-		}
-	})
-	return value
 }

@@ -5,11 +5,9 @@ import (
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
 
-// tag is the tagged field of DescribeCluster that holds a Request or its result as JSON. Apache Kafka
-// and older releases ignore it.
-const tag = 10900
+	"github.com/moldau/moldau/internal/protocol/extension"
+)
 
 // Request returns a Page if Read is set, and otherwise the broker's Report for the topic. A Page
 // requires ClusterAction. A Report can quote records, so it requires Read on the topic.
@@ -86,7 +84,7 @@ var ErrUnsupported = errors.New("the broker does not report schema violations: i
 func (r Request) Encode() *kmsg.DescribeClusterRequest {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	text, _ := json.Marshal(r) // a plain struct
-	req.UnknownTags.Set(tag, text)
+	req.UnknownTags.Set(extension.TagSchemas, text)
 	return req
 }
 
@@ -100,7 +98,7 @@ func ParseRequest(req *kmsg.DescribeClusterRequest) (r Request, err error) {
 func NewResponse[T Page | Report](result *T) *kmsg.DescribeClusterResponse {
 	resp := kmsg.NewPtrDescribeClusterResponse()
 	text, _ := json.Marshal(result) // plain structs
-	resp.UnknownTags.Set(tag, text)
+	resp.UnknownTags.Set(extension.TagSchemas, text)
 	return resp
 }
 
@@ -113,7 +111,7 @@ func ParseResponse[T Page | Report](resp *kmsg.DescribeClusterResponse) (*T, err
 func decode(tags *kmsg.Tags, into any) error {
 	err := ErrUnsupported
 	tags.Each(func(key uint32, value []byte) {
-		if key == tag {
+		if key == extension.TagSchemas {
 			err = json.Unmarshal(value, into)
 		}
 	})

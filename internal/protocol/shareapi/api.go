@@ -7,9 +7,9 @@ import (
 	"encoding/binary"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
 
-const tag = 10400
+	"github.com/moldau/moldau/internal/protocol/extension"
+)
 
 // InFlight counts the records of a share partition that are neither available nor complete.
 type InFlight struct {
@@ -19,12 +19,13 @@ type InFlight struct {
 }
 
 // Request adds the field to a request.
-func Request(r *kmsg.DescribeShareGroupOffsetsRequest) { r.UnknownTags.Set(tag, nil) }
+func Request(r *kmsg.DescribeShareGroupOffsetsRequest) {
+	r.UnknownTags.Set(extension.TagShareInFlight, nil)
+}
 
 // Requested reports whether a request has the field.
-func Requested(r *kmsg.DescribeShareGroupOffsetsRequest) (found bool) {
-	r.UnknownTags.Each(func(key uint32, _ []byte) { found = found || key == tag })
-	return found
+func Requested(r *kmsg.DescribeShareGroupOffsetsRequest) bool {
+	return extension.Has(&r.UnknownTags, extension.TagShareInFlight)
 }
 
 // AddTo stores the counts in the tags of a response's partition.
@@ -33,13 +34,13 @@ func (f InFlight) AddTo(tags *kmsg.Tags) {
 	for _, n := range []int64{f.Acquired, f.Delayed, f.Archiving} {
 		value = binary.BigEndian.AppendUint64(value, uint64(n))
 	}
-	tags.Set(tag, value)
+	tags.Set(extension.TagShareInFlight, value)
 }
 
 // Parse returns the counts in the tags of a response's partition, or nil if there are none.
 func Parse(tags *kmsg.Tags) (f *InFlight) {
 	tags.Each(func(key uint32, value []byte) {
-		if key == tag && len(value) >= 3*8 {
+		if key == extension.TagShareInFlight && len(value) >= 3*8 {
 			at := func(i int) int64 { return int64(binary.BigEndian.Uint64(value[8*i:])) }
 			f = &InFlight{Acquired: at(0), Delayed: at(1), Archiving: at(2)}
 		}

@@ -8,18 +8,19 @@
 // In DescribeCluster, the field requests the list of these topics.
 package stateapi
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-const tag = 10300
+	"github.com/moldau/moldau/internal/protocol/extension"
+)
 
 // EntryPrefix and the name of a state topic form the key of the metadata entry that outlives the topic.
-const EntryPrefix = "state-topic/"
+const EntryPrefix = extension.EntryStateTopicPrefix
 
 // Declare adds the field to a topic of a request.
-func Declare(t *kmsg.CreateTopicsRequestTopic) { t.UnknownTags.Set(tag, nil) }
+func Declare(t *kmsg.CreateTopicsRequestTopic) { t.UnknownTags.Set(extension.TagStateTopic, nil) }
 
 // Declared reports whether a topic of a request has the field.
-func Declared(t *kmsg.CreateTopicsRequestTopic) (found bool) {
-	t.UnknownTags.Each(func(key uint32, _ []byte) { found = found || key == tag })
-	return found
+func Declared(t *kmsg.CreateTopicsRequestTopic) bool {
+	return extension.Has(&t.UnknownTags, extension.TagStateTopic)
 }

@@ -2,12 +2,15 @@
 // encoded like the requests of package backupapi, and require Alter on the cluster.
 package storeapi
 
-import "github.com/moldau/moldau/internal/protocol/backupapi"
+import (
+	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/extension"
+)
 
 // The requests. Each concerns the broker that receives it.
 const (
-	OpReplace backupapi.Op = 48 // takes a Replace; returns a Replacement
-	OpRebuild backupapi.Op = 49 // takes a Rebuild; returns a Rebuilt
+	OpReplace backupapi.Op = extension.OpStoreReplace // takes a Replace; returns a Replacement
+	OpRebuild backupapi.Op = extension.OpStoreRebuild // takes a Rebuild; returns a Rebuilt
 )
 
 // Replace makes the broker's store the cluster's store.

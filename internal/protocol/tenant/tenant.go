@@ -10,10 +10,11 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // ResourceType is the config resource type of tenants. Kafka's types are the smaller powers of two.
-const ResourceType = 64
+const ResourceType = extension.ResourceTenant
 
 // The properties of a tenant, in addition to those of its policy.
 const (

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // The properties of brokers and services.
@@ -13,18 +15,16 @@ const (
 	DelimiterProperty = "moldau.sasl.oauthbearer.groups.claim.delimiter"
 )
 
-// Tag is the tagged field of ApiVersions that Mark adds. In the principal of an Envelope, the field holds
-// the principal's groups.
-const Tag = 10105
+// Tag is the tagged field that holds the groups of the principal in an Envelope.
+const Tag = extension.TagUserGroups
 
 // Mark adds an empty field to the tags of ApiVersions. In a request, it asks whether the broker assigns
 // groups. In the response, it confirms that.
-func Mark(tags *kmsg.Tags) { tags.Set(Tag, nil) }
+func Mark(tags *kmsg.Tags) { tags.Set(extension.TagAssignsGroups, nil) }
 
 // Marked reports whether the tags have the field of Mark.
-func Marked(tags *kmsg.Tags) (found bool) {
-	tags.Each(func(key uint32, _ []byte) { found = found || key == Tag })
-	return found
+func Marked(tags *kmsg.Tags) bool {
+	return extension.Has(tags, extension.TagAssignsGroups)
 }
 
 // Assigned reports whether a broker reads groups from the tokens of a listener. It needs no permission.

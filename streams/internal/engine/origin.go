@@ -3,12 +3,14 @@ package engine
 import (
 	"fmt"
 	"slices"
+
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // originHeader carries the input record from which a repartitioned or buffered record derives. It is
 // the last header, and the task removes it. Its value is two encoded headers: the topic with the key,
 // and the position with the value.
-const originHeader = "__streams.origin"
+const originHeader = extension.HeaderStreamsOrigin
 
 // begin makes a queued record the current record.
 func (t *Task) begin(in *input, m *Message) {

@@ -8,6 +8,7 @@ import (
 	"github.com/moldau/moldau/broker/group/internal/modern"
 	"github.com/moldau/moldau/broker/group/internal/streams/task"
 	"github.com/moldau/moldau/broker/group/internal/streams/topology"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // The types of Kafka's records for streams groups. Every value has version 0.
@@ -27,9 +28,6 @@ const (
 	tagStoredDescriptionEpoch = 2
 	tagFailedDescriptionEpoch = 3
 	tagAssignmentEpochs       = 0
-	// tagDescription is Moldau's field in the topology record. Kafka ignores it. Its value is a
-	// StreamsGroupTopologyDescriptionUpdate request of version 0, with empty IDs.
-	tagDescription = 10000
 )
 
 func roles() [3]task.Role { return [...]task.Role{task.Active, task.Standby, task.Warmup} }
@@ -233,7 +231,7 @@ func topologyRecord(group string, t *topology.Topology, description []byte) coor
 		}
 		w.End()
 	}
-	w.End(codec.Tag{Number: tagDescription, Value: description})
+	w.End(codec.Tag{Number: extension.TagTopologyDescription, Value: description})
 	return coord.Record{Key: codec.Key(typeTopology, group), Value: w.B}
 }
 
@@ -276,7 +274,7 @@ func readTopology(r *codec.Reader) (t *topology.Topology, description []byte) {
 		}
 	})
 	r.End(func(number uint64, r *codec.Reader) {
-		if number == tagDescription {
+		if number == extension.TagTopologyDescription {
 			description = append([]byte{}, r.Take(r.Len())...)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/protocol/backupapi"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // Head describes a cut. The object of its restore point holds the Head's Ref.
@@ -38,7 +39,7 @@ func Named(at Ref, h *Head, logs []Log) map[Object]bool {
 
 // The keys of the metadata entries that belong to backups.
 const (
-	EntryPrefix = "backup/"
+	EntryPrefix = extension.EntryBackupPrefix
 	// EntryState holds the State.
 	EntryState = EntryPrefix + "state"
 	// EntryHold is written during each hold. The image that contains it is the cut's metadata.

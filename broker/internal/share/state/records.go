@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/coord"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // Record types of __share_group_state.
@@ -55,7 +56,7 @@ func (s *stored) record(k Key, wallMs int64) coord.Record {
 			b = append(b, 0)
 			continue
 		}
-		b = be.AppendUint64(append(binary.AppendUvarint(append(b, 1), tagDue), 8), uint64(x.DueMs))
+		b = be.AppendUint64(append(binary.AppendUvarint(append(b, 1), extension.TagShareDue), 8), uint64(x.DueMs))
 	}
 	tags := len(b)
 	b = append(b, 0)
@@ -65,7 +66,7 @@ func (s *stored) record(k Key, wallMs int64) coord.Record {
 	}
 	if s.EpochsBelow != 0 {
 		b[tags]++
-		b = be.AppendUint32(append(binary.AppendUvarint(b, tagEpochsBelow), 4), uint32(s.EpochsBelow))
+		b = be.AppendUint32(append(binary.AppendUvarint(b, extension.TagShareEpochsBelow), 4), uint32(s.EpochsBelow))
 	}
 	return coord.Record{Key: encodeKey(k), Value: b}
 }
@@ -114,12 +115,12 @@ func Decode(rec coord.Record) (e Entry, err error) {
 	}
 	for range n {
 		b := Batch{First: r.Int64(), Last: r.Int64(), State: Delivery(r.Int8()), Count: r.Int16()}
-		if due := readTag(&r, tagDue); len(due) == 8 {
+		if due := readTag(&r, extension.TagShareDue); len(due) == 8 {
 			b.DueMs = int64(be.Uint64(due))
 		}
 		e.Batches = append(e.Batches, b)
 	}
-	if epochs := readTag(new(r), tagEpochsBelow); len(epochs) == 4 { // with a copy of the reader
+	if epochs := readTag(new(r), extension.TagShareEpochsBelow); len(epochs) == 4 { // with a copy of the reader
 		e.EpochsBelow = int32(be.Uint32(epochs))
 	}
 	if count := readTag(&r, tagComplete); len(count) == 4 {

@@ -6,26 +6,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // This file converts operations and results to and from the requests with the keys 83 to 87.
-
-// Moldau-specific tagged fields, which Kafka and earlier releases skip.
-const (
-	tagDue         = 10_000 // Batch.DueMs, in a state batch
-	tagEpochsBelow = 10_001 // Snapshot.EpochsBelow, in a record, and in a read's response if the request has this tag
-	tagReplaces    = 10_002 // Snapshot.Replaces, in the partition of a write
-)
-
-// tagValue returns the value of a tagged field, or nil.
-func tagValue(tags kmsg.Tags, want uint32) (found []byte) {
-	tags.Each(func(tag uint32, value []byte) {
-		if tag == want {
-			found = value
-		}
-	})
-	return found
-}
 
 // wireBatch has the fields of a state batch in requests and responses.
 type wireBatch = kmsg.WriteShareGroupStateRequestTopicPartitionStateBatch
@@ -33,14 +17,14 @@ type wireBatch = kmsg.WriteShareGroupStateRequestTopicPartitionStateBatch
 func (b Batch) wire() wireBatch {
 	w := wireBatch{FirstOffset: b.First, LastOffset: b.Last, DeliveryState: int8(b.State), DeliveryCount: b.Count}
 	if b.DueMs != 0 {
-		w.UnknownTags.Set(tagDue, binary.BigEndian.AppendUint64(nil, uint64(b.DueMs)))
+		w.UnknownTags.Set(extension.TagShareDue, binary.BigEndian.AppendUint64(nil, uint64(b.DueMs)))
 	}
 	return w
 }
 
 func batchOf(w wireBatch) Batch {
 	b := Batch{First: w.FirstOffset, Last: w.LastOffset, State: Delivery(w.DeliveryState), Count: w.DeliveryCount}
-	if due := tagValue(w.UnknownTags, tagDue); len(due) == 8 {
+	if due := extension.Value(&w.UnknownTags, extension.TagShareDue); len(due) == 8 {
 		b.DueMs = int64(be.Uint64(due))
 	}
 	return b
@@ -69,7 +53,7 @@ func NewRequest(ops []Op) kmsg.Request {
 			t.Partitions = []kmsg.ReadShareGroupStateRequestTopicPartition{{Partition: op.Key.Partition, LeaderEpoch: op.LeaderEpoch}}
 			return t
 		})}
-		req.UnknownTags.Set(tagEpochsBelow, []byte{1})
+		req.UnknownTags.Set(extension.TagShareEpochsBelow, []byte{1})
 		return req
 	case kmsg.WriteShareGroupState:
 		return &kmsg.WriteShareGroupStateRequest{Version: 1, GroupID: group, Topics: mapped(ops, func(op Op) (t kmsg.WriteShareGroupStateRequestTopic) {
@@ -79,7 +63,7 @@ func NewRequest(ops []Op) kmsg.Request {
 				DeliveryCompleteCount: op.Complete, StateBatches: mapped(op.Batches, Batch.wire),
 			}}
 			if op.Replaces {
-				t.Partitions[0].UnknownTags.Set(tagReplaces, []byte{1})
+				t.Partitions[0].UnknownTags.Set(extension.TagShareReplaces, []byte{1})
 			}
 			return t
 		})}
@@ -121,7 +105,7 @@ func Ops(req kmsg.Request) (ops []Op) {
 			for _, p := range t.Partitions {
 				add(r.GroupID, t.TopicID, p.Partition, Snapshot{
 					StateEpoch: p.StateEpoch, LeaderEpoch: p.LeaderEpoch, Start: p.StartOffset, Complete: p.DeliveryCompleteCount,
-					Batches: mapped(p.StateBatches, batchOf), Replaces: len(tagValue(p.UnknownTags, tagReplaces)) > 0,
+					Batches: mapped(p.StateBatches, batchOf), Replaces: len(extension.Value(&p.UnknownTags, extension.TagShareReplaces)) > 0,
 				})
 			}
 		}
@@ -174,14 +158,14 @@ func NewResponse(req kmsg.Request, ops []Op, results []Result) kmsg.Response {
 		type T = kmsg.ReadShareGroupStateResponseTopic
 		type P = kmsg.ReadShareGroupStateResponseTopicPartition
 		type B = kmsg.ReadShareGroupStateResponseTopicPartitionStateBatch
-		asked := len(tagValue(req.(*kmsg.ReadShareGroupStateRequest).UnknownTags, tagEpochsBelow)) > 0
+		asked := len(extension.Value(&req.(*kmsg.ReadShareGroupStateRequest).UnknownTags, extension.TagShareEpochsBelow)) > 0
 		r.Topics = byTopic(ops, results, func(id kafka.UUID, ps []P) T { return T{TopicID: id, Partitions: ps} }, func(p int32, r *Result) P {
 			out := P{
 				Partition: p, ErrorCode: int16(r.Code), ErrorMessage: r.message(), StateEpoch: r.StateEpoch, StartOffset: r.Start,
 				StateBatches: mapped(r.Batches, func(b Batch) B { return B(b.wire()) }),
 			}
 			if asked {
-				out.UnknownTags.Set(tagEpochsBelow, be.AppendUint32(nil, uint32(r.EpochsBelow)))
+				out.UnknownTags.Set(extension.TagShareEpochsBelow, be.AppendUint32(nil, uint32(r.EpochsBelow)))
 			}
 			return out
 		})
@@ -232,7 +216,7 @@ func Results(resp kmsg.Response) map[kafka.TopicPartition]Result {
 			for _, p := range t.Partitions {
 				batches := mapped(p.StateBatches, func(b kmsg.ReadShareGroupStateResponseTopicPartitionStateBatch) Batch { return batchOf(wireBatch(b)) })
 				s := Snapshot{StateEpoch: p.StateEpoch, Start: p.StartOffset, Batches: batches}
-				if epochs := tagValue(p.UnknownTags, tagEpochsBelow); len(epochs) == 4 {
+				if epochs := extension.Value(&p.UnknownTags, extension.TagShareEpochsBelow); len(epochs) == 4 {
 					s.EpochsBelow = int32(be.Uint32(epochs))
 				}
 				add(t.TopicID, p.Partition, p.ErrorCode, p.ErrorMessage, s)

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // TestWireRoundTrip checks that operations and results survive the encoding of each request type.
@@ -40,11 +41,11 @@ func TestWireRoundTrip(t *testing.T) {
 	}
 }
 
-// TestOtherBatchTagsAreIgnored checks that only a well-formed tagDue field delays a batch.
+// TestOtherBatchTagsAreIgnored checks that only a well-formed extension.TagShareDue field delays a batch.
 func TestOtherBatchTagsAreIgnored(t *testing.T) {
 	var w wireBatch
-	w.UnknownTags.Set(tagDue, []byte{1})
-	w.UnknownTags.Set(tagDue+1, []byte{0, 0, 0, 0, 0, 0, 0, 1})
+	w.UnknownTags.Set(extension.TagShareDue, []byte{1})
+	w.UnknownTags.Set(extension.TagShareDue+1, []byte{0, 0, 0, 0, 0, 0, 0, 1})
 	if due := batchOf(w).DueMs; due != 0 {
 		t.Errorf("the batch is due at %d", due)
 	}
