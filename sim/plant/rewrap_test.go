@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/moldau/moldau/sim/internal/tokenedit"
@@ -94,16 +95,24 @@ func writeFile(t *testing.T, name string, data []byte) {
 
 func TestPlantsSurviveRewrapping(t *testing.T) {
 	plants := slices.Concat(All(), Directed())
-	omitted := Combine(root).Omitted
+	want := map[string]map[string][]byte{}
+	for _, p := range plants {
+		files, err := p.Files(root)
+		if err != nil {
+			t.Fatal(err)
+		}
+		want[p.Name] = files
+	}
+	omitted := sync.OnceValue(func() map[string]error { return Combine(root).Omitted })
 	for name, rewrap := range map[string]func([]byte) []byte{"split": splitLines, "joined": joinLines} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := rewrapped(t, plants, rewrap)
 			for _, p := range plants {
-				checkSameResult(t, &p, dir)
+				checkSameResult(t, &p, dir, want[p.Name])
 			}
 			for name, err := range Combine(dir).Omitted {
-				if omitted[name] == nil {
+				if omitted()[name] == nil {
 					t.Errorf("plant %s is no longer in the combined guest: %v", name, err)
 				}
 			}
@@ -111,12 +120,7 @@ func TestPlantsSurviveRewrapping(t *testing.T) {
 	}
 }
 
-func checkSameResult(t *testing.T, p *Plant, dir string) {
-	want, err := p.Files(root)
-	if err != nil {
-		t.Error(err)
-		return
-	}
+func checkSameResult(t *testing.T, p *Plant, dir string, want map[string][]byte) {
 	got, err := p.Files(dir)
 	if err != nil {
 		t.Error(err)
