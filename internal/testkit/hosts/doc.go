@@ -6,7 +6,7 @@
 // process exits, the kernel kills all processes of the test and releases their interfaces, rules and mounts.
 //
 // A Host is a pair of network and mount namespaces with one address. The hosts share the machine's files. Package node
-// starts nodes and services on them.
+// starts nodes and services on them. A host can also have a Disk, which can be slow or full, and can lose power.
 //
-// The tests need Linux, util-linux, iproute2 and nftables, and either root or user namespaces.
+// The tests need Linux, util-linux, iproute2 and nftables, and either root or user namespaces. Disks need root.
 package hosts

@@ -55,14 +55,17 @@ func exitWithParent() {
 	os.Exit(1)
 }
 
-// isolated returns a command that runs in new namespaces. Its shell is the first process of the PID namespace, and
-// reaps the orphans.
+// isolated returns a command that runs in new namespaces, with its own temporary directory.
 func isolated(command ...string) *exec.Cmd {
-	args := []string{"--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", `"$@"; exit $?`, "init"}
+	// This shell outlives a killed test, and removes the directory after the last process has exited.
+	const janitor = `trap : INT TERM HUP; dir=$(mktemp -d) || exit; TMPDIR=$dir "$@"; status=$?; rm -rf "$dir"; exit $status`
+	// This shell is the first process of the PID namespace, and reaps the orphans.
+	const reaper = `"$@"; exit $?`
+	args := []string{"-c", janitor, "janitor", "unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"}
 	if os.Geteuid() != 0 {
-		args = slices.Insert(args, 0, "--user", "--map-root-user")
+		args = append(args, "--user", "--map-root-user")
 	}
-	cmd := exec.Command("unshare", append(args, command...)...)
+	cmd := exec.Command("sh", slices.Concat(args, []string{"sh", "-c", reaper, "reaper"}, command)...)
 	cmd.Env = append(os.Environ(), "PATH="+os.Getenv("PATH")+":"+adminPrograms)
 	return cmd
 }
@@ -100,10 +103,6 @@ func runAgain(t *testing.T, env ...string) {
 	t.Helper()
 	self, err := os.Executable()
 	check(t, err)
-	// The path of t.TempDir is too long for a Unix socket below a second t.TempDir.
-	temporary, err := os.MkdirTemp("", "hosts")
-	check(t, err)
-	defer os.RemoveAll(temporary)
 	lifeline, held, err := os.Pipe()
 	check(t, err)
 	defer lifeline.Close()
@@ -111,7 +110,7 @@ func runAgain(t *testing.T, env ...string) {
 
 	overrides := []string{"-test.run=" + exactPattern(t.Name()), "-test.count=1", "-test.v=true", "-test.testlogfile=", "-test.coverprofile="}
 	cmd := isolated(slices.Concat([]string{self}, os.Args[1:], overrides)...)
-	cmd.Env = slices.Concat(cmd.Env, env, []string{"TMPDIR=" + temporary})
+	cmd.Env = append(cmd.Env, env...)
 	cmd.ExtraFiles = []*os.File{lifeline}
 	var output bytes.Buffer
 	cmd.Stdout = io.MultiWriter(&output, t.Output())

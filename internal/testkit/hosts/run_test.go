@@ -45,6 +45,7 @@ func TestCommands(t *testing.T) {
 		case "skip":
 			t.Skip("skipping as requested")
 		case "hang":
+			host.Run("touch", filepath.Join(t.TempDir(), "file"))
 			sleeper := host.Command("setsid", "sleep", "infinity")
 			check(t, sleeper.Start())
 			fmt.Println("hanging in", namespace(t, "pid"))
@@ -56,7 +57,7 @@ func TestCommands(t *testing.T) {
 func commandsTest(t *testing.T, outcome string) *exec.Cmd {
 	requireNamespaces(t)
 	cmd := exec.Command(os.Args[0], "-test.run=^TestCommands$", "-test.v")
-	cmd.Env = append(os.Environ(), outcomeEnv+"="+outcome, "MOLDAU_BINARY="+node.Binary(t), "TMPDIR="+t.TempDir())
+	cmd.Env = append(os.Environ(), outcomeEnv+"="+outcome, "MOLDAU_BINARY="+node.Binary(t))
 	return cmd
 }
 
@@ -70,9 +71,11 @@ func TestRunAdoptsTheResult(t *testing.T) {
 	}
 }
 
-func TestKilledTestLeavesNoProcess(t *testing.T) {
+func TestKilledTestLeavesNothing(t *testing.T) {
 	t.Parallel()
 	cmd := commandsTest(t, "hang")
+	temporary := t.TempDir()
+	cmd.Env = append(cmd.Env, "TMPDIR="+temporary)
 	out, err := cmd.StdoutPipe()
 	check(t, err)
 	check(t, cmd.Start())
@@ -93,6 +96,7 @@ func TestKilledTestLeavesNoProcess(t *testing.T) {
 		t.Fatalf("want the shell, the test, the host and its command in %q: %v", pidNamespace, processes)
 	}
 	wait.Equal(t, time.Minute, 0, func() int { return len(processesIn(pidNamespace)) })
+	wait.For(t, time.Minute, func() error { return os.Remove(temporary) }) // it must be empty
 }
 
 // processesIn returns the links of all processes to a PID namespace.

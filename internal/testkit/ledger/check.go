@@ -51,7 +51,10 @@ func (l *Ledger) compare() error {
 	}
 	for _, step := range []func() error{l.compareTopics, l.compareRecords, l.compareCommits} {
 		err = step()
-		if err != nil {
+		// After a loss, the next step could wait for a transaction that no coordinator knows.
+		lost := false
+		l.locked(func() { lost = l.book.violations.DataLost() })
+		if err != nil || lost {
 			return err
 		}
 	}
