@@ -103,6 +103,9 @@ soak: ## run all components together under faults and an upgrade, and compare al
 	@cd tests/soak && go test -vet=off -run '^TestSoak$$' -count=1 -v -timeout 0 -seed $(or $(SEED),1) -duration $(or $(DURATION),15m) \
 		$(if $(filter-out 0,$(PLANT)),-plant) $(if $(RELEASE_BINARY),-release-binary $(abspath $(RELEASE_BINARY)))
 
+power-loss: ## cut the power of real ext4 and XFS under load; needs root (ROUNDS=10 for each case, SEED=1, ONLY=xfs/three-nodes)
+	@cd tests/cluster && go test -vet=off -run '^TestPowerLoss$$/$(ONLY)' -count=1 -v -timeout 0 -loss-rounds $(or $(ROUNDS),10) -loss-seed $(or $(SEED),1)
+
 round-trip: ## copy generated tables through Connect and compare the databases (SEEDS=1-500, ONLY=postgres|mysql|binlog, BINARY=path)
 	@cd tests && $(if $(BINARY),MOLDAU_BINARY=$(abspath $(BINARY))) nice go test ./connect -run '^TestRoundTrip$$/$(ONLY)' -count=1 -timeout 0 -seeds $(or $(SEEDS),$(SEED),1-500)
 

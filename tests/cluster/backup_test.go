@@ -27,15 +27,15 @@ const (
 	loadTime = 29 * time.Second
 )
 
-// ledger records the transactions of a test.
-type ledger struct {
+// transactionLog records the transactions of a test.
+type transactionLog struct {
 	mu        sync.Mutex
 	committed map[string]time.Time
 	aborted   map[string]bool
 }
 
 // write runs transactions until one fails. It aborts every fifth.
-func (l *ledger) write(ctx context.Context, seeds []string, id string) {
+func (l *transactionLog) write(ctx context.Context, seeds []string, id string) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
@@ -93,7 +93,7 @@ func TestRestoreAfterLosingAllDisks(t *testing.T) {
 	}
 	before := describe(registry)
 
-	l := &ledger{committed: map[string]time.Time{}, aborted: map[string]bool{}}
+	l := &transactionLog{committed: map[string]time.Time{}, aborted: map[string]bool{}}
 	ctx, cancel := context.WithCancel(t.Context())
 	var load sync.WaitGroup
 	moldau("", "backup", "now")
@@ -166,7 +166,7 @@ func readLedger(t *testing.T, seeds []string) map[string]int {
 	return counts
 }
 
-func (l *ledger) check(t *testing.T, counts map[string]int, killed time.Time) {
+func (l *transactionLog) check(t *testing.T, counts map[string]int, killed time.Time) {
 	for value, n := range counts {
 		if n != ledgerPartitions || l.aborted[value] {
 			t.Errorf("transaction %s has %d of %d records; aborted: %t", value, n, ledgerPartitions, l.aborted[value])

@@ -42,5 +42,5 @@ func verify(ctx context.Context, only, fuzzTime string, out io.Writer) (status i
 	if err != nil {
 		return exitError, err
 	}
-	return runSteps(ctx, append(preparations(), steps...), out)
+	return runSteps(ctx, append(preparations(steps), steps...), out)
 }

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 )
@@ -16,6 +18,8 @@ type step struct {
 	list func(context.Context) ([]command, error)
 	// programs must be installed for the step to run.
 	programs []string
+	// noPeers means that the step needs only its programs, and nothing else that .ci/peers installs.
+	noPeers bool
 	// variable is the environment variable that names the directory or file of an outside suite.
 	variable string
 	// optional means that the run is complete even if the variable is not set.
@@ -46,11 +50,21 @@ const (
 	binary = outDir + "/moldau"
 )
 
-func preparations() []step {
-	return []step{
-		{name: "peers", always: true, commands: commands("HEAVY_TESTS=1 .ci/peers")},
-		{name: "build", always: true, essential: true, commands: commands("make build", "install bin/moldau "+binary)},
+// preparations returns the steps that must run before the selected steps.
+func preparations(selected []step) []step {
+	peers := step{name: "peers", always: true, commands: commands("HEAVY_TESTS=1 .ci/peers")}
+	build := step{name: "build", always: true, essential: true, commands: commands("make build", "install bin/moldau "+binary)}
+	if slices.ContainsFunc(selected, step.needsPeers) {
+		return []step{peers, build}
 	}
+	return []step{build}
+}
+
+func (s step) needsPeers() bool {
+	return !s.noPeers || slices.ContainsFunc(s.programs, func(program string) bool {
+		_, err := exec.LookPath(program)
+		return err != nil
+	})
 }
 
 // plan returns all steps in the order in which they run.
@@ -86,11 +100,23 @@ func singleSteps() []step {
 			goTest+"-tags=purego ./broker/batch/...")},
 		{name: "cluster/chaos", commands: commands(
 			"MOLDAU_CHAOS_DURATION=2m " + heavyTest + "-run=^TestCopiedExactlyOnceByOthers$ ./tests/cluster")},
+		powerLoss(),
 		{name: "cluster/soak", commands: commands(goTest + "-run=^TestSoak$ ./tests/soak -seed=1 -duration=15m")},
 		{name: "install/cross", commands: commands("make cross")},
 		{name: "sim/seeds", commands: commands("make sim-ci")},
 		{name: "sim/determinism", commands: commands("go run ./sim/host determinism -scenario all")},
 		{name: "sim/plants", list: plants},
+	}
+}
+
+// powerLoss has the rounds and the seed in its command, so a short run does not count for a later full one.
+func powerLoss() step {
+	flags := fmt.Sprintf("-loss-rounds=%s -loss-seed=%s", cmp.Or(os.Getenv("ROUNDS"), "10"), cmp.Or(os.Getenv("SEED"), "1"))
+	return step{
+		name:     "cluster/power-loss",
+		noPeers:  true,
+		programs: []string{"ip", "nft", "mkfs.ext4", "mkfs.xfs"},
+		commands: commands(goTest + "-run=^TestPowerLoss$ ./tests/cluster " + flags),
 	}
 }
 

@@ -236,6 +236,24 @@ func TestOptional(t *testing.T) { t.Skip("no account") }`)
 	}
 }
 
+func TestPeersAreInstalledOnlyIfAStepNeedsThem(t *testing.T) {
+	installed := step{noPeers: true, programs: []string{"git"}}
+	missing := step{noPeers: true, programs: []string{"no-such-program"}}
+	for name, c := range map[string]struct {
+		steps []step
+		first string
+	}{
+		"installed programs": {[]step{installed}, "build"},
+		"missing program":    {[]step{missing}, "peers"},
+		"ordinary step":      {[]step{installed, {}}, "peers"},
+	} {
+		first := preparations(c.steps)[0].name
+		if first != c.first {
+			t.Errorf("%s: the first step is %s, want %s", name, first, c.first)
+		}
+	}
+}
+
 func TestThisRepository(t *testing.T) {
 	t.Chdir("../..")
 	t.Setenv("GOWORK", "")
