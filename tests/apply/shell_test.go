@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/coverage"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/tests/framework/kafkajvm"
 )
@@ -59,7 +60,7 @@ func (s *shell) command(args ...string) *exec.Cmd {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	s.t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, node.Binary(s.t), append(args, "--timeout", "1m")...)
-	cmd.Env = s.env
+	cmd.Env = append(coverage.Env(), s.env...)
 	return cmd
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/coverage"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/internal/testkit/wait"
@@ -47,6 +48,7 @@ func (in installation) check(status int, text, line string, env ...string) error
 	cmd := exec.Command(filepath.Join(in.dir, args[0]), args[1:]...)
 	cmd.Dir, cmd.Env = in.dir, env[:len(env):len(env)]
 	cmd.Env = append(cmd.Env, "LOG_DIR=logs")
+	cmd.Env = append(cmd.Env, coverage.Env()...)
 	if r := kafkajvm.Capture(in.t, cmd, ""); r.Status != status || !strings.Contains(r.Stdout+r.Stderr, text) {
 		log, _ := os.ReadFile(filepath.Join(in.dir, "logs", "kafkaServer.out"))
 		return fmt.Errorf("%s: got %+v, want status %d and %q\n%s", line, r, status, text, log)

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/testkit/coverage"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
@@ -195,7 +196,9 @@ func start(t *testing.T, cmd *exec.Cmd) *process {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if p.kill(); t.Failed() {
+		coverage.Save(cmd.Process, cmd.Wait)
+		p.kill()
+		if t.Failed() {
 			text := p.output()
 			t.Logf("output of process %d:\n%s", cmd.Process.Pid, text[max(len(text)-6000, 0):])
 		}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/coverage"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
@@ -40,7 +41,7 @@ func TestDemo(t *testing.T) {
 	} {
 		wait.For(t, time.Minute, func() error {
 			cmd := exec.Command("sh", "-c", c.line)
-			cmd.Env = env
+			cmd.Env = append(coverage.Env(), env...)
 			out, err := cmd.CombinedOutput()
 			return wait.Expect(err == nil && regexp.MustCompile(c.want).Match(out), "%s: %v\n%s", c.line, err, out)
 		})

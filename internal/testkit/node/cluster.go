@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/testkit/coverage"
 	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
@@ -111,6 +112,7 @@ func (c *Cluster) prepare() {
 	t.Helper()
 	err := c.allocate()
 	t.Cleanup(func() {
+		c.saveCoverage()
 		c.KillAll()
 		if t.Failed() {
 			for _, id := range c.ids() {
@@ -311,6 +313,16 @@ func (c *Cluster) Kill(ids ...int32) {
 
 // KillAll kills all running nodes.
 func (c *Cluster) KillAll() { c.Kill(c.Up()...) }
+
+// saveCoverage stops the nodes concurrently, because each controlled shutdown may take seconds.
+func (c *Cluster) saveCoverage() {
+	var wg sync.WaitGroup
+	for _, id := range c.Up() {
+		n := c.nodes[id]
+		wg.Go(func() { coverage.Save(n.cmd.Process, n.Wait) })
+	}
+	wg.Wait()
+}
 
 // Stop stops a node with SIGTERM.
 func (c *Cluster) Stop(id int32) error {

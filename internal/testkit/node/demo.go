@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/coverage"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
@@ -30,6 +31,7 @@ func StartDemo(t testing.TB, env ...string) *Demo {
 	out := &logBuffer{began: make(chan struct{})}
 	cmd := exec.Command(Binary(t), "demo", "--free-ports")
 	cmd.Env, cmd.Stdout, cmd.Stderr = append([]string{"TMPDIR=" + t.TempDir()}, env...), out, out
+	cmd.Env = append(cmd.Env, coverage.Env()...)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

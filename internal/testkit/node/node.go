@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/coverage"
 	"github.com/moldau/moldau/internal/testkit/install"
 )
 
@@ -148,6 +149,7 @@ func Start(t testing.TB, o Options) *Node {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
+		coverage.Save(n.cmd.Process, n.Wait)
 		n.Kill()
 		if t.Failed() {
 			t.Logf("end of the node's log:\n%s", n.log.tail())

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/moldau/moldau/internal/testkit/coverage"
 )
 
 // serviceTimeout is how long a service may take to become ready on a busy host.
@@ -63,6 +65,7 @@ func StartServiceOn(t testing.TB, host Host, name, brokers string, set ...string
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
+		coverage.Save(cmd.Process, cmd.Wait)
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 		if t.Failed() {

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/moldau/moldau/internal/testkit/coverage"
 )
 
 // PrivateMounts is the prefix of a command that may mount file systems which no other process sees.
@@ -35,7 +37,10 @@ func Start(t testing.TB, dir string, env []string, out *os.File, line string) *P
 	t.Helper()
 	defer out.Close()
 	cmd := exec.Command("bash", "-c", "exec "+line)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, env, out, out
+	cmd.Dir = dir
+	cmd.Stdout = out
+	cmd.Stderr = out
+	cmd.Env = append(coverage.Env(), env...)
 	err := cmd.Start()
 	if err != nil {
 		t.Fatal(err)
@@ -46,7 +51,13 @@ func Start(t testing.TB, dir string, env []string, out *os.File, line string) *P
 		p.State = cmd.ProcessState
 		close(p.done)
 	}()
-	t.Cleanup(p.Kill)
+	t.Cleanup(func() {
+		coverage.Save(p.Process, func() error {
+			<-p.done
+			return p.err
+		})
+		p.Kill()
+	})
 	return p
 }
 
