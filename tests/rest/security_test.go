@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/node"
-	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/ports"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
@@ -19,9 +18,8 @@ func grant(user, operation, kind, name string) string {
 	return fmt.Sprintf(`{"principal":"User:%s","operation":%q,"resource_type":%q,"resource_name":%q,"pattern_type":"LITERAL","host":"*","permission":"ALLOW"}`, user, operation, kind, name)
 }
 
-// checkCallers checks a proxy whose users are the super user root, ann and bob.
-func checkCallers(c client) {
-	root, ann, bob := c.as("root"), c.as("ann"), c.as("bob")
+// prepareCallers creates the topics and the ACLs that checkCallers expects.
+func prepareCallers(root client) {
 	cluster := root.cluster()
 	root.createTopic("orders", 1)
 	root.createTopic("payroll", 1)
@@ -33,7 +31,15 @@ func checkCallers(c client) {
 		grant("bob", "DESCRIBE", "TOPIC", "orders"), grant("bob", "READ", "GROUP", "audit"),
 		grant("ann", "READ", "GROUP", "shop"), grant("ann", "READ", "TOPIC", "orders"), grant("ann", "WRITE", "TOPIC", "orders"),
 	}, ",")+`]}`, 201)
+	root.eventually("GET "+cluster+"/acls?principal=User:ann", "", 200, "WRITE")
+}
 
+// checkCallers checks a proxy whose users are the super user root, ann and bob.
+func checkCallers(c client) {
+	root := c.as("root")
+	ann := c.as("ann")
+	bob := c.as("bob")
+	cluster := root.cluster()
 	c.expect("GET /topics", "", 401)
 	ann.eventually("GET /topics", "", 200, `["orders"]`)
 	ann.expect("POST /topics/orders", records("1"), 200, `"offset":0`)
@@ -57,12 +63,12 @@ func checkCallers(c client) {
 
 func TestCallersOfAPasswordFile(t *testing.T) {
 	t.Parallel()
-	peer.Heavy(t) // the proxy caches the ACLs for seconds
 	var users string
 	for _, user := range []string{"root", "ann", "bob"} {
 		users += user + ": " + passwordOf(user) + "\n"
 	}
 	n := startNode(t, authorizer, "super.users=User:ANONYMOUS")
+	prepareCallers(startProxy(t, n.Kafka)) // the proxy under test starts later, because it caches the ACLs for seconds
 	checkCallers(startProxy(t, n.Kafka, "authentication.method=BASIC", "super.users=User:root", "moldau.http.password.acls=true", "moldau.http.password.file="+writeFile(t, users)))
 }
 
@@ -85,6 +91,7 @@ func TestCallersOfTheCluster(t *testing.T) {
 	}
 	c := client{t: t, url: "http://" + address, format: "json"}
 	c.eventually("GET /readyz", "", 200)
+	prepareCallers(c.as("root"))
 	checkCallers(c)
 	c.as("root").expect("POST "+c.as("root").cluster()+"/acls", grant("ann", "ALL", "TOPIC", "_schemas"), 201)
 	c.as("ann").eventually("GET /topics", "", 200, "_schemas")
@@ -95,33 +102,39 @@ func TestCallersOfTheCluster(t *testing.T) {
 
 func TestCallersWithoutACLsAreNotAdministrators(t *testing.T) {
 	t.Parallel()
-	peer.Heavy(t)
-	for _, settings := range []string{"authentication.method=NONE", "moldau.http.password.file=" + writeFile(t, "ann: "+passwordOf("ann"))} {
-		address, password := ports.Address(t), writeFile(t, passwordOf("root"))
-		options := node.Options{Data: t.TempDir(), Flags: append(
-			node.SetFlags(authorizer, "super.users=User:root", "sasl.enabled.mechanisms=SCRAM-SHA-512", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
-			"--first-user", "root", "--first-user-password-file", password, "--with", "rest="+writeFile(t, settings+"\nlisteners=http://"+address),
-		)}
-		n := node.Start(t, options)
-		changeACLs := func(verb string) {
-			run(t, "acl", verb, "--allow", "moldau-rest-1", "--operation", "all", "--cluster", "--topic", "*", "--group", "*", "-b", n.Kafka, "--user", "root", "--password-file", password)
-		}
-		c := client{t: t, url: "http://" + address, format: "json", user: "ann"}
-		c.eventually("GET /brokers", "", 200)
-		c.expect("POST "+c.cluster()+"/acls", grant("ann", "ALL", "TOPIC", "*"), 403)
-		c.expect("POST /topics/orders", records("1"), 403)
-		changeACLs("add") // as a node does for CERTIFICATE
-		must(t, n.Stop())
-		if t.Failed() {
-			return
-		}
+	t.Run("anonymous", func(t *testing.T) { checkSharedUser(t, "authentication.method=NONE") })
+	t.Run("password file", func(t *testing.T) {
+		checkSharedUser(t, "moldau.http.password.file="+writeFile(t, "ann: "+passwordOf("ann")))
+	})
+}
 
-		n = node.Start(t, options)
-		wait.For(t, waitTimeout, func() error {
-			return wait.Expect(strings.Contains(n.Log(), "every caller would be an administrator"), "the proxy has not rejected its ACLs")
-		})
-		changeACLs("remove")
-		c.eventually("POST /topics/orders", records("1"), 403)
-		must(t, n.Stop())
+// checkSharedUser checks a proxy whose callers all get the permissions of its own user.
+func checkSharedUser(t *testing.T, settings string) {
+	t.Parallel()
+	address, password := ports.Address(t), writeFile(t, passwordOf("root"))
+	options := node.Options{Data: t.TempDir(), Flags: append(
+		node.SetFlags(authorizer, "super.users=User:root", "sasl.enabled.mechanisms=SCRAM-SHA-512", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
+		"--first-user", "root", "--first-user-password-file", password, "--with", "rest="+writeFile(t, settings+"\nlisteners=http://"+address),
+	)}
+	n := node.Start(t, options)
+	changeACLs := func(verb string) {
+		run(t, "acl", verb, "--allow", "moldau-rest-1", "--operation", "all", "--cluster", "--topic", "*", "--group", "*", "-b", n.Kafka, "--user", "root", "--password-file", password)
 	}
+	c := client{t: t, url: "http://" + address, format: "json", user: "ann"}
+	c.eventually("GET /brokers", "", 200)
+	c.expect("POST "+c.cluster()+"/acls", grant("ann", "ALL", "TOPIC", "*"), 403)
+	c.expect("POST /topics/orders", records("1"), 403)
+	changeACLs("add") // as a node does for CERTIFICATE
+	must(t, n.Stop())
+	if t.Failed() {
+		return
+	}
+
+	n = node.Start(t, options)
+	wait.For(t, waitTimeout, func() error {
+		return wait.Expect(strings.Contains(n.Log(), "every caller would be an administrator"), "the proxy has not rejected its ACLs")
+	})
+	changeACLs("remove")
+	c.eventually("POST /topics/orders", records("1"), 403)
+	must(t, n.Stop())
 }

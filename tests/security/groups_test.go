@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/testkit/node"
-	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
@@ -132,7 +131,6 @@ func (p *idp) signIn(t *testing.T, w http.ResponseWriter, r *http.Request) {
 }
 
 func TestUserGroupsInServices(t *testing.T) {
-	peer.Heavy(t)
 	t.Parallel()
 	provider := newIDP(t)
 	for _, set := range [][]string{nil, append(provider.properties(), groupsClaim)} {
@@ -158,7 +156,6 @@ func TestUserGroupsInServices(t *testing.T) {
 
 // A mirror copies a grant only to a cluster that enforces the denials of groups.
 func TestUserGroupsInMirrors(t *testing.T) {
-	peer.Heavy(t)
 	t.Parallel()
 	provider := newIDP(t)
 	source := startWithGroupACLs(t, provider)

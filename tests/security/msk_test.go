@@ -118,9 +118,13 @@ func (s *stack) background(name, command string, set ...string) (url string, log
 	return url, log
 }
 
-// The mirrors and the services start during an outage of STS, and survive another in which their keys expire.
+// The mirrors and the services start during an outage of STS. As a heavy test, they also survive a second
+// outage, in which their keys expire.
 func TestMSKServices(t *testing.T) {
-	peer.Heavy(t)
+	outages := 1
+	if peer.HeavyEnabled() {
+		outages = 2
+	}
 	const lifetime = 8 * time.Second
 	m, target := startMSK(t), node.Start(t, node.Options{})
 	m.expect("created", "topic create orders")
@@ -148,7 +152,7 @@ func TestMSKServices(t *testing.T) {
 		body, _ := io.ReadAll(resp.Body) // the callers retry
 		return resp.Status + " " + string(body)
 	}
-	for round := 1; round <= 2; round++ {
+	for round := 1; round <= outages; round++ {
 		m.account.SetSTS(lifetime, true)
 		for _, name := range []string{"mirror", "registry"} {
 			wait.Contains(t, waitTimeout, `moldau_credential_failing{owner="Amazon MSK"} 1`, func() string { return get(urls[name] + "/metrics") })

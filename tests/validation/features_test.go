@@ -19,7 +19,7 @@ import (
 
 // A tenant uses an encrypted cluster with ACLs, in which only node 1 runs the registry.
 func TestSecuredCluster(t *testing.T) {
-	peer.Heavy(t)
+	t.Parallel()
 	s := &site{T: t}
 	password, address := s.file("secret"), ports.Address(t)
 	c := node.StartCluster(t, node.SetFlags("moldau.encryption.key=file://"+s.file(strings.Repeat("5a", 32)))...)
