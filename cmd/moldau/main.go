@@ -108,6 +108,7 @@ func rootCommand(a *clikit.App) *cobra.Command {
 	add("migration", "Migration from and to Apache Kafka", convert.ImportCommand(a), convert.ExportCommand(a))
 	add("security", "Security", acl.Command(a), user.Command(a), token.Command(a), keys.Command(a), cert.Command(a), audit.Command(a))
 	add("other", "Other commands", contexts.Command(a), kafkatools.Command(a), sim.Command(a), version.Command(a))
+	version.AddFlag(a, root)
 	root.SetHelpCommandGroupID("other")
 	root.SetCompletionCommandGroupID("other")
 	a.Setup(root)

@@ -38,6 +38,7 @@ func TestUsageErrors(t *testing.T) {
 		"topic list -b localhost:kafka":       `invalid value "localhost:kafka" for --brokers: must be host:port`,
 		"cluster more":                        `unknown command "more" for "moldau cluster"`,
 		"cluster status more":                 "moldau cluster status takes no arguments",
+		"--version more":                      `unknown command "more" for "moldau"`,
 		"version more":                        "moldau version takes no arguments",
 		"dump":                                "wrong number of arguments: expected moldau dump FILE...",
 		"topic describe ''":                   "an argument is empty: expected moldau topic describe TOPIC...",

@@ -30,10 +30,14 @@ const files = "tools/dist/files"
 // target is a platform for which the binary is built.
 type target struct{ os, arch string }
 
+// buildinfoDir is the package that reports the version. Its file VERSION is the version of the source tree.
+const buildinfoDir = "cmd/internal/node/buildinfo"
+
 // release is the version that is being built.
 type release struct {
 	out     string
 	version string
+	commit  string
 	date    time.Time // the commit's date, so that builds are reproducible
 	tools   []string  // the names of the links to Kafka's tools
 }
@@ -58,8 +62,12 @@ func run(out, version string, targets []string) error {
 	if r.date, err = time.Parse(time.RFC3339, date); err != nil {
 		return err
 	}
+	r.commit, err = git("rev-parse", "HEAD")
+	if err != nil {
+		return err
+	}
 	if r.version == "" {
-		if r.version, err = commitVersion(r.date); err != nil {
+		if r.version, err = r.commitVersion(); err != nil {
 			return err
 		}
 	}
@@ -84,7 +92,7 @@ func run(out, version string, targets []string) error {
 // write builds all release files for one target.
 func (r *release) write(t target) error {
 	binary := filepath.Join(r.out, "bin", t.os+"_"+t.arch, "moldau")
-	ldflags := "-ldflags=-s -w -X github.com/moldau/moldau/cmd/internal/node/buildinfo.release=v" + r.version
+	ldflags := fmt.Sprintf("-ldflags=-s -w -X %[1]s.release=v%[2]s -X %[1]s.commit=%[3]s", "github.com/moldau/moldau/"+buildinfoDir, r.version, r.commit)
 	build := exec.Command("go", "build", "-trimpath", ldflags, "-o", binary, "./cmd/moldau")
 	build.Env = append(os.Environ(), "GOOS="+t.os, "GOARCH="+t.arch, "CGO_ENABLED=0", "GOWORK=off")
 	build.Stderr = os.Stderr
@@ -131,12 +139,20 @@ func git(args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-// commitVersion returns the commit's tag. Without a tag, it returns a version that sorts below all
-// releases and increases with the commit date.
-func commitVersion(date time.Time) (string, error) {
-	if tag, err := git("describe", "--tags", "--exact-match", "--match", "v*"); err == nil {
-		return strings.TrimPrefix(tag, "v"), nil
+// commitVersion returns the commit's tag, which must match the source tree. Without a tag, it returns
+// a version that sorts below the coming release and increases with the commit date.
+func (r *release) commitVersion() (string, error) {
+	text, err := os.ReadFile(buildinfoDir + "/VERSION")
+	if err != nil {
+		return "", err
 	}
-	commit, err := git("rev-parse", "--short=9", "HEAD")
-	return "0.0.0." + date.UTC().Format("20060102150405") + "." + commit, err
+	version := strings.TrimSpace(string(text))
+	tag, err := git("describe", "--tags", "--exact-match", "--match", "v*")
+	if err != nil {
+		return fmt.Sprintf("%s-dev.%s.g%.9s", strings.TrimSuffix(version, "-dev"), r.date.UTC().Format("20060102150405"), r.commit), nil
+	}
+	if tag != "v"+version {
+		return "", fmt.Errorf("the commit has the tag %s, but %s/VERSION has %s", tag, buildinfoDir, version)
+	}
+	return version, nil
 }

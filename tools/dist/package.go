@@ -5,6 +5,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 
 	"github.com/goreleaser/nfpm/v2"
 	_ "github.com/goreleaser/nfpm/v2/deb"
@@ -16,7 +17,9 @@ import (
 
 // pack writes a .deb or .rpm as defined by files/nfpm.yaml.
 func (r *release) pack(t target, format, binary string, documents layout.Documents) error {
-	values := map[string]string{"GOARCH": t.arch, "VERSION": r.version, "BINARY": binary}
+	// dpkg and rpm sort 1.0.0~dev before 1.0.0, and rpm allows no hyphen.
+	version := strings.ReplaceAll(r.version, "-", "~")
+	values := map[string]string{"GOARCH": t.arch, "VERSION": version, "BINARY": binary}
 	config, err := nfpm.ParseFileWithEnvMapping(files+"/nfpm.yaml", func(name string) string { return values[name] })
 	if err != nil {
 		return err

@@ -87,7 +87,7 @@ func TestSnapshotOfTheProcess(t *testing.T) {
 	q.Close()
 	var s observe.Snapshot
 	snapshots{node, q, new(sync.Mutex)}.Snapshot(&s)
-	if s.Version != buildinfo.Read().Version || s.Version == "" || s.LogLinesDropped != 1 {
+	if s.Version != buildinfo.Read().Build() || s.Version == "" || s.LogLinesDropped != 1 {
 		t.Errorf("got %+v", s)
 	}
 }

@@ -20,7 +20,7 @@ type snapshots struct {
 func (s snapshots) Snapshot(out *observe.Snapshot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	out.Version = buildinfo.Read().Version
+	out.Version = buildinfo.Read().Build()
 	out.LogLinesDropped = s.logs.Dropped()
 	s.node.Snapshot(out)
 }

@@ -52,7 +52,11 @@ func run(source, binary, archive string) error {
 		names = append(names, tool.Name, tool.Name+".sh")
 	}
 	now := time.Now().Truncate(time.Second)
-	documents, err := inventory.Documents(source, binary, "devel", now)
+	version, err := os.ReadFile(source + "/cmd/internal/node/buildinfo/VERSION")
+	if err != nil {
+		return err
+	}
+	documents, err := inventory.Documents(source, binary, strings.TrimSpace(string(version)), now)
 	if err != nil {
 		return err
 	}

@@ -89,7 +89,7 @@ func (h *Handler) report() healthapi.Node {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	report := healthapi.Node{
-		ID: h.ID, Version: buildinfo.Read().Version, FilesMax: h.FilesMax, Problems: h.Node.Troubles(), LagUnknown: lagUnknown,
+		ID: h.ID, Version: buildinfo.Read().Build(), FilesMax: h.FilesMax, Problems: h.Node.Troubles(), LagUnknown: lagUnknown,
 		Metrics:  h.sampler.Sample(metrics, h.Clock.Mono(), samplesBytesMax),
 		Services: append(h.Children(h.ID), h.roster.list(h.Clock.Mono())...),
 	}
