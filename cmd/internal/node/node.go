@@ -85,6 +85,7 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 		case <-node.Ready():
 			go settle(sysclock.New(), ended)
 			go doctor.MaintainKey(background)
+			recordVersion(cfg.MetadataDir, logger)
 			resident.Trim()
 			login := &services.Login{Config: cfg, Bound: node.Addrs(), CreateUser: node.ServiceUser, Audit: notice}
 			ready(boundAddresses(node, cfg, httpAddress), login)
@@ -104,7 +105,8 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 	case errors.Is(err, syscall.EADDRNOTAVAIL): // such as the address of a router or of a container's host
 		return fmt.Errorf("%w; the address does not belong to this host: listen on all interfaces (listeners=NAME://:PORT) and put the address in advertised.listeners", err)
 	}
-	if hint := ownerHint(err, append(slices.Clone(cfg.LogDirs), cfg.MetadataDir), os.Getuid()); hint != "" {
+	hint := ownerHint(err, append(slices.Clone(cfg.LogDirs), cfg.MetadataDir), os.Getuid()) + versionHint(err, cfg.MetadataDir)
+	if hint != "" {
 		return fmt.Errorf("%w%s", err, hint)
 	}
 	return err

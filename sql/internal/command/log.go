@@ -46,6 +46,8 @@ type Command struct {
 	User     string            `json:"user,omitempty"`
 	// Rules is the version of the rules by which a new query keeps its state and its time.
 	Rules int `json:"rules,omitempty"`
+	// RequiredVersion is the first version of Moldau that can apply a command of a later format.
+	RequiredVersion string `json:"requiredVersion,omitempty"`
 }
 
 // FourthRules is the value of Command.Rules that allows watermarks and the state of version 0.4.0.
@@ -73,6 +75,8 @@ func (s *sequence) step(value []byte, apply func(Command) error) bool {
 	err := fmt.Errorf("its format %d requires a newer release", c.Version)
 	if c.Version == version {
 		err = apply(c)
+	} else if c.RequiredVersion != "" {
+		err = fmt.Errorf("%w: start moldau %s or later", err, c.RequiredVersion)
 	}
 	if err != nil {
 		s.broken = fmt.Errorf("this server cannot apply command %d, and applies no later command: %w", c.Number, err)

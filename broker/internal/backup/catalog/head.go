@@ -110,7 +110,12 @@ func Decode(b []byte, v any) error {
 	case len(b) < 5 || binary.BigEndian.Uint32(b) != checksum(b[4:]):
 		return fmt.Errorf("%w: wrong checksum", ErrCorrupt)
 	case b[4] != format:
-		return fmt.Errorf("the backup has format %d, but this binary supports format %d: start a newer moldau", b[4], format)
+		var newer struct{ RequiredVersion string } // a later format must keep this field readable
+		required := "a newer moldau"
+		if json.Unmarshal(b[5:], &newer) == nil && newer.RequiredVersion != "" {
+			required = "moldau " + newer.RequiredVersion + " or later"
+		}
+		return fmt.Errorf("the backup has format %d, but this binary supports format %d: start %s", b[4], format, required)
 	}
 	return json.Unmarshal(b[5:], v)
 }
