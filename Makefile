@@ -149,8 +149,8 @@ test-ksql: ## run ksqlDB's functional tests in the directory KSQL_TESTS (filters
 	@go build -o bin/tools/ksqltest ./sql/internal/ksqltest/cmd
 	@bin/tools/ksqltest -files "$${KSQL_FILES:-}" -cases "$${KSQL_CASES:-}" "$${KSQL_TESTS:?set it to the directory with the tests}"
 
-compat: ## compare the Go API, commands, flags, properties, metrics and routes with the releases
-	cd tools && export GOWORK=off && go test ./compat && go run ./compat -root ..
+compat: ## compare the Go API, commands, flags, properties, metrics and routes with the releases (RELEASES=commit,...)
+	cd tools && export GOWORK=off && go test ./compat && go run ./compat -root .. $(if $(RELEASES),-release $(RELEASES))
 
 docs: ## regenerate the reference pages and all other generated files
 	go generate $(PACKAGES)

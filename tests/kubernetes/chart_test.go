@@ -186,13 +186,14 @@ func TestChartLifecycle(t *testing.T) {
 	load := StartLoad(t, client...)
 
 	t.Log("upgrade from the latest release")
+	installed := r.Get("pod/moldau-console-0", "{.spec.serviceAccountName}")
 	r.chart, r.image = chartDir, r.CurrentImage(t)
 	if err := r.apply("finalizeLevel=4"); err == nil || !strings.Contains(err.Error(), "in a separate upgrade") {
 		t.Fatalf("a finalization together with a new image: %v", err)
 	}
 	// With this flag, Helm ignores the defaults of the new chart.
 	r.deployWith(append(r.flags(), "--reuse-values"))
-	if account := r.Get("pod/moldau-console-0", "{.spec.serviceAccountName}"); account != "default" {
+	if account := r.Get("pod/moldau-console-0", "{.spec.serviceAccountName}"); account != installed {
 		t.Errorf("the upgrade moved a service to the account %s", account)
 	}
 	load.Progress()

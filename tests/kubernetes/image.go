@@ -16,11 +16,11 @@ import (
 	"github.com/moldau/moldau/internal/testkit/node"
 )
 
-// release is the commit of the latest release.
-const release = "80d7faff"
+// release is the commit from which the tests upgrade.
+const release = node.LatestRelease
 
 // Image loads an image that contains only a static binary, as /usr/bin/NAME, and returns the image's
-// reference. Like the image of the latest release, it has no shell and no entry point, and it runs as
+// reference. It has no shell and no entry point, and it runs as
 // user 1000. Its default command is the binary.
 func (c *Cluster) Image(t testing.TB, name, binary string) string {
 	t.Helper()

@@ -136,12 +136,6 @@ func (c *company) crashed() error {
 		m := c.members[name]
 		if m.process != nil && m.process.Exited() {
 			out := m.process.Output()
-			disconnected := strings.Contains(out, "the broker closed the connection") || strings.Contains(out, "/schemas/ids/")
-			if name == "worker" && m.version == released && disconnected {
-				c.say("restarting the worker, because the release exits when a broker closes a new connection or the registry is down")
-				c.start(m)
-				continue
-			}
 			return fmt.Errorf("%s (%s binary) has exited with %v:\n%s", name, m.version, m.process.State, out[max(0, len(out)-2000):])
 		}
 	}

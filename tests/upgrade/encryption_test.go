@@ -14,6 +14,7 @@ import (
 
 // TestReleasedDataIsEncryptedAfterwards upgrades the sample and enables encryption in one start.
 func TestReleasedDataIsEncryptedAfterwards(t *testing.T) {
+	skipShort(t)
 	dir := unpack(t, second)
 	data, key := filepath.Join(dir, "data"), filepath.Join(t.TempDir(), "master.key")
 	var n *node.Node

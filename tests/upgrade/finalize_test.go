@@ -21,17 +21,17 @@ import (
 func (s *system) allowsNewFormats() bool {
 	state, err := clusterlevel.Read(s.ctx, s.client())
 	must(s.t, err)
-	return state.Allows(clusterlevel.Version04)
+	return state.Allows(clusterlevel.Version05)
 }
 
-// TestManualFinalizes runs the commands of docs/upgrading.md on a node of the latest release.
+// TestManualFinalizes runs the commands of docs/upgrading.md on a node of version 0.4.0.
 func TestManualFinalizes(t *testing.T) {
 	page, err := os.ReadFile("../../docs/upgrading.md")
 	must(t, err)
-	binary, dir := node.Binary(t), unpack(t, third)
+	binary, dir := node.Binary(t), unpack(t, fourth)
 	s := startNode(t, binary, dir, nil, storage(dir)...)
 	s.expect("cluster status --format json", `"pendingLevel": 4`)
-	s.expect("cluster finalize --level 2", "already at level 2")
+	s.expect("cluster finalize --level 3", "already at level 3")
 	s.expectFailure("cluster finalize --level 0", "must be positive")
 	s.expectFailure("cluster finalize --level 99", "only supports versions 0-4")
 	if s.allowsNewFormats() {
@@ -49,7 +49,7 @@ func TestManualFinalizes(t *testing.T) {
 }
 
 func TestFinalizeIsAuthorizedAndAudited(t *testing.T) {
-	binary, dir := node.Binary(t), unpack(t, third)
+	binary, dir := node.Binary(t), unpack(t, fourth)
 	log := filepath.Join(dir, "audit.log")
 	properties := append(storage(dir), "moldau.audit.file="+log)
 	s := startNode(t, binary, dir, nil, append(properties, "super.users=User:admin")...)
@@ -61,7 +61,7 @@ func TestFinalizeIsAuthorizedAndAudited(t *testing.T) {
 	s.run("", "tools install bin")
 	s.binary = filepath.Join(dir, "bin", "kafka-features.sh")
 	s.expect("--bootstrap-server "+s.node.Kafka+" upgrade --feature moldau.level=4", "moldau.level was upgraded to 4")
-	s.expectFailure("--bootstrap-server "+s.node.Kafka+" downgrade --unsafe --feature moldau.level=2", "cannot be downgraded")
+	s.expectFailure("--bootstrap-server "+s.node.Kafka+" downgrade --unsafe --feature moldau.level=3", "cannot be downgraded")
 	s.stop()
 
 	text, err := os.ReadFile(log)
@@ -76,8 +76,8 @@ func TestFinalizeIsAuthorizedAndAudited(t *testing.T) {
 }
 
 func TestRecoveryPlanWarnsOfTheRollback(t *testing.T) {
-	peer.Heavy(t) // builds the release
-	cluster := node.StartReleased(t, latestRelease(t))
+	peer.Heavy(t) // builds version 0.3.0
+	cluster := node.StartReleased(t, node.Released(t, third))
 	s := &system{t: t, ctx: t.Context(), binary: node.Binary(t), node: cluster.Node(1)}
 	must(t, wait.Every(timeout, time.Second/10, func() error {
 		if status := s.run("", "cluster status --format json"); !strings.Contains(status, `"level": 2`) {

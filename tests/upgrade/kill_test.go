@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -15,7 +16,6 @@ import (
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/disk/osfs"
 	"github.com/moldau/moldau/internal/testkit/node"
-	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 const (
@@ -24,39 +24,111 @@ const (
 	killedRounds     = 150     // enough for tails, and too few for the reuse of a journal block
 )
 
-// TestUpgradeAndRollbackAfterKills passes a log directory from a killed node of the latest release to this
-// version, and back. The release cannot read the new journal, so the way back needs a clean stop.
+// The topic of the killed sample whose records are only in the journal.
+const (
+	journaledTopic  = "journaled"
+	journaledRounds = 1
+)
+
+// TestUpgradeAndRollbackAfterKills passes a log directory from a killed node of version 0.4.0 to this version, and back.
 func TestUpgradeAndRollbackAfterKills(t *testing.T) {
-	peer.Heavy(t) // builds the release
-	current, released, dir := node.Binary(t), latestRelease(t), t.TempDir()
+	released := latestRelease(t)
+	dir := t.TempDir()
 	acked := map[string]int{}
+	for i, binary := range []string{released, node.Binary(t)} {
+		s := startNode(t, binary, dir, nil)
+		s.expectRecords(acked)
+		topic := fmt.Sprint("topic", i)
+		acked[topic] = s.killUnderLoad(topic)
+		s.eraseJournaled(topic)
+	}
+	startNode(t, released, dir, nil).expectRecords(acked)
+}
 
-	s := startNode(t, released, dir, nil)
-	acked["old"] = s.killUnderLoad("old")
-	s.eraseJournaled("old")
+// TestNewerJournalNamesItsVersion imitates the directory of a killed node of a later version.
+func TestNewerJournalNamesItsVersion(t *testing.T) {
+	dir := t.TempDir()
+	s := startNode(t, node.Binary(t), dir, nil)
+	s.killWithJournal()
+	versionFile := filepath.Join(s.node.Data, "moldau.version")
+	recorded, err := os.ReadFile(versionFile)
+	must(t, err)
+	version, _, _ := strings.Cut(strings.TrimSpace(string(recorded)), "+")
+	s.expect("version", "moldau "+version+" ")
 
-	s = startNode(t, current, dir, nil)
-	s.expectRecords(acked)
-	acked["new"] = s.killUnderLoad("new")
+	must(t, os.WriteFile(versionFile, []byte("v7.1.0\n"), 0o644))
+	for _, path := range s.glob("data/" + journal.FilePrefix + "*[0-9]") {
+		const versionAt = 4
+		const checksumAt = 44
+		block, err := os.ReadFile(path)
+		must(t, err)
+		binary.BigEndian.PutUint16(block[versionAt:], 99)
+		binary.BigEndian.PutUint32(block[checksumAt:], journal.Castagnoli(block[:checksumAt]))
+		must(t, os.WriteFile(path, block, 0o644))
+	}
+	s.expectRefusal(node.Binary(t), "last opened by moldau v7.1.0")
+}
 
+// TestReleaseRefusesFinalizedData checks that version 0.4.0 exits, and that no record is lost in its attempt.
+func TestReleaseRefusesFinalizedData(t *testing.T) {
+	released := latestRelease(t)
+	eachEnding(t, func(t *testing.T, end func(*system)) {
+		dir := t.TempDir()
+		s := startNode(t, node.Binary(t), dir, nil)
+		s.expect("cluster status", ", level 4")
+		s.produceJournaled()
+		end(s)
+		t.Setenv("MOLDAU_BINARY", released)
+		expectTooOld(t, node.Refused(t, node.Options{Data: s.node.Data}))
+		startNode(t, s.binary, dir, nil).expectRecords(map[string]int{journaledTopic: journaledRounds})
+	})
+}
+
+// expectRefusal checks that a binary does not start on the node's directory, and leaves its logs unchanged.
+func (s *system) expectRefusal(binary, want string) {
+	s.t.Helper()
 	before := s.logFiles()
-	t.Setenv("MOLDAU_BINARY", released)
-	err := node.Refused(t, node.Options{Data: s.node.Data})
-	if err == nil || !strings.Contains(err.Error(), "unsupported journal version") {
-		t.Fatalf("the release must refuse the new journal: %v", err)
+	s.t.Setenv("MOLDAU_BINARY", binary)
+	err := node.Refused(s.t, node.Options{Data: s.node.Data})
+	if err == nil || !strings.Contains(err.Error(), want) {
+		s.t.Fatalf("the node must exit with %q: %v", want, err)
 	}
 	after := s.logFiles()
 	for name, content := range before {
-		if got, found := after[name]; !found || !bytes.Equal(got, content) {
-			t.Errorf("the release has changed %s", name)
+		if !bytes.Equal(after[name], content) {
+			s.t.Errorf("the node has changed %s", name)
 		}
 	}
+}
 
-	for _, binary := range []string{current, released} {
-		s = startNode(t, binary, dir, nil)
-		s.expectRecords(acked)
-		must(t, s.node.Stop())
+// killWithJournal kills the system, and leaves the records of journaledTopic only in the journal.
+func (s *system) killWithJournal() {
+	s.produceJournaled()
+	s.kill()
+	s.eraseJournaled(journaledTopic)
+}
+
+func (s *system) produceJournaled() {
+	client := s.createKilledTopic(journaledTopic)
+	for round := range journaledRounds {
+		must(s.t, s.produceRound(client, round))
 	}
+}
+
+// createKilledTopic creates a topic, and returns a producer for it.
+func (s *system) createKilledTopic(topic string) *kgo.Client {
+	s.run("", fmt.Sprint("topic create ", topic, " -p ", killedPartitions))
+	return s.client(kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
+}
+
+// produceRound writes one record to each partition.
+func (s *system) produceRound(client *kgo.Client, round int) error {
+	var records []*kgo.Record
+	for p := range int32(killedPartitions) {
+		records = append(records, &kgo.Record{Partition: p, Value: killedValue(p, round)})
+	}
+	return client.ProduceSync(s.ctx, records...).FirstErr()
 }
 
 func killedValue(partition int32, round int) []byte {
@@ -68,9 +140,7 @@ func killedValue(partition int32, round int) []byte {
 // per round. It returns the number of acknowledged rounds.
 func (s *system) killUnderLoad(topic string) (rounds int) {
 	s.t.Helper()
-	s.run("", fmt.Sprint("topic create ", topic, " -p ", killedPartitions))
-	client := s.client(kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerBatchCompression(kgo.NoCompression()))
+	client := s.createKilledTopic(topic)
 	killed := make(chan struct{})
 	for ; ; rounds++ {
 		if rounds == killedRounds {
@@ -80,11 +150,7 @@ func (s *system) killUnderLoad(topic string) (rounds int) {
 				client.Close() // fails the records that wait for a response
 			}()
 		}
-		var records []*kgo.Record
-		for p := range int32(killedPartitions) {
-			records = append(records, &kgo.Record{Partition: p, Value: killedValue(p, rounds)})
-		}
-		err := client.ProduceSync(s.ctx, records...).FirstErr()
+		err := s.produceRound(client, rounds)
 		if err != nil && rounds >= killedRounds {
 			<-killed
 			return rounds
@@ -93,7 +159,7 @@ func (s *system) killUnderLoad(topic string) (rounds int) {
 	}
 }
 
-// eraseJournaled overwrites the bytes of the only topic that the journal holds, as a power loss could.
+// eraseJournaled overwrites the bytes of a topic that the journal holds, as a power loss could.
 func (s *system) eraseJournaled(topic string) {
 	s.t.Helper()
 	var names []string
@@ -102,10 +168,14 @@ func (s *system) eraseJournaled(topic string) {
 	}
 	replay, err := journal.Read(osfs.New(), s.node.Data, names, journal.MarksHead{}, 1)
 	must(s.t, err)
-	if replay.Entries < killedPartitions {
-		s.t.Fatalf("the journal has only %d appends", replay.Entries)
-	}
+	metadata, err := os.ReadFile(filepath.Join(s.node.Data, seglog.FolderName(topic, 0), "partition.metadata"))
+	must(s.t, err)
+	erased := 0
 	for id, items := range replay.Items {
+		if !strings.Contains(string(metadata), id.Topic.String()) {
+			continue
+		}
+		erased += len(items)
 		path := filepath.Join(s.node.Data, seglog.FolderName(topic, id.Partition), seglog.FileName(0, seglog.LogSuffix))
 		file, err := os.OpenFile(path, os.O_WRONLY, 0)
 		must(s.t, err)
@@ -115,14 +185,17 @@ func (s *system) eraseJournaled(topic string) {
 		}
 		must(s.t, errors.Join(err, file.Close()))
 	}
-	s.t.Logf("only the journal has %d appends", replay.Entries)
+	if erased == 0 {
+		s.t.Fatalf("none of the %d appends in the journal belongs to %s", replay.Entries, topic)
+	}
+	s.t.Logf("only the journal has %d appends", erased)
 }
 
 // logFiles returns the contents of the journal, the marks and the files of the partitions.
 func (s *system) logFiles() map[string][]byte {
 	s.t.Helper()
 	files := map[string][]byte{}
-	for _, pattern := range []string{journal.FilePrefix + "*[0-9]", journal.MarksFile, "old-*/*", "new-*/*"} {
+	for _, pattern := range []string{journal.FilePrefix + "*[0-9]", journal.MarksFile, journaledTopic + "-*/*"} {
 		for _, path := range s.glob("data/" + pattern) {
 			content, err := os.ReadFile(path)
 			must(s.t, err)

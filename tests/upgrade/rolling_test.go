@@ -7,75 +7,113 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/hosts"
+	"github.com/moldau/moldau/internal/testkit/ledger"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // rollingTimeout ends TestUpgradeRollbackAndFinalize if it hangs.
-const rollingTimeout = 8 * time.Minute
+const rollingTimeout = 15 * time.Minute
 
-// TestUpgradeRollbackAndFinalize rolls three nodes to this version, back to the latest release and
-// forward again, under load and with encryption, tiered storage and backups. It then finalizes.
+// TestUpgradeRollbackAndFinalize rolls three hosts from version 0.4.0 to this version, back, and forward again. It then
+// finalizes the upgrade. The cluster is under load, and uses encryption, tiered storage and backups.
 func TestUpgradeRollbackAndFinalize(t *testing.T) {
 	peer.Heavy(t)
-	current, released, dir := node.Binary(t), latestRelease(t), t.TempDir()
+	hosts.RunPrepared(t, func() string { return latestRelease(t) }, func(network *hosts.Network, released string) {
+		current := node.Binary(t)
+		r := startRolling(t, network, released)
+		r.expectFailure("cluster finalize", "only supports versions 0-3")
+
+		r.roll(current, 1, 2, 3)
+		r.expect("cluster status", "level 3 finalization of level 4 is pending")
+		r.expect("cluster finalize --dry-run", "level 4 can be finalized")
+		r.check("the upgrade")
+
+		r.roll(released, 3, 2, 1)
+		r.check("the rollback")
+
+		// The second upgrade finds the journal of a killed node.
+		r.awaitSafeToStop(1)
+		r.cluster.Kill(1)
+		r.start(current, 1)
+		r.roll(current, 2)
+		r.expectFailure("cluster finalize", "INVALID_UPDATE_VERSION")
+		r.stop(3)
+		r.expectFailure("cluster finalize", "broker 3, controller 3")
+		r.start(current, 3)
+		r.check("the second upgrade")
+
+		r.stop(2) // an upgraded node may miss the finalization
+		r.expect("cluster finalize", "finalized level 4")
+		r.start(current, 2)
+		r.stop(3)
+		expectTooOld(t, r.cluster.Switch(3, released))
+		r.start(current, 3)
+		r.check("the finalization")
+		r.expect("backup verify", "intact")
+	})
+}
+
+// rolling is a cluster under load whose nodes change their binaries.
+type rolling struct {
+	*system
+	cluster *node.Cluster
+	load    *ledger.Ledger
+}
+
+func startRolling(t *testing.T, network *hosts.Network, released string) *rolling {
 	ctx, cancel := context.WithTimeout(t.Context(), rollingTimeout)
-	defer cancel()
+	t.Cleanup(cancel)
+	dir := t.TempDir()
 	writeMasterKey(t, dir)
-	var flags []string
-	for _, property := range append(storage(dir), "moldau.backup.interval.ms=2000", "offsets.topic.num.partitions=3",
-		"transaction.state.log.num.partitions=3", "metadata.log.max.record.bytes.between.snapshots=4096") {
-		flags = append(flags, "--set", property)
+	properties := append(storage(dir), "moldau.backup.interval.ms=5000", "offsets.topic.num.partitions=3",
+		"transaction.state.log.num.partitions=3", "metadata.log.max.record.bytes.between.snapshots=16384")
+	var members []node.Member
+	for range node.Nodes {
+		members = append(members, node.Member{Host: network.AddHost(), Binary: released})
 	}
-	t.Setenv("MOLDAU_BINARY", released)
-	cluster := node.StartCluster(t, flags...)
-	s := &system{t: t, ctx: ctx, binary: current, node: cluster.Node(1)} // the node keeps its address
-	s.run("", "topic create tiered committed -p 3 -r 3 -c min.insync.replicas=2")
-	s.enableTiering("tiered")
-	load := startLoad(ctx, t, cluster.Kafka())
+	r := &rolling{cluster: node.StartOnHosts(t, members, node.SetFlags(properties...)...)}
+	r.system = &system{t: t, ctx: ctx, binary: node.Binary(t), node: r.cluster.Node(1)} // the node keeps its address
+	r.load = ledger.Start(t, ledger.Options{Brokers: r.cluster.Kafka(), Slowdown: 20, Follow: true})
+	r.enableTiering("ledger-small-records")
+	r.load.Run(ledger.All()...)
+	must(t, r.load.AwaitProgress())
+	return r
+}
 
-	stop := func(id int32) {
-		s.run("", fmt.Sprint("cluster safe-to-stop --wait 2m ", id))
-		must(t, cluster.Stop(id))
-		load.awaitProgress()
+func (r *rolling) roll(binary string, ids ...int32) {
+	for _, id := range ids {
+		r.stop(id)
+		r.start(binary, id)
 	}
-	start := func(binary string, id int32) {
-		t.Setenv("MOLDAU_BINARY", binary)
-		must(t, cluster.Restart(id))
-		load.awaitProgress()
-		must(t, cluster.Fallen())
-	}
-	roll := func(binary string, ids ...int32) {
-		for _, id := range ids {
-			stop(id)
-			start(binary, id)
-		}
-	}
-	s.expectFailure("cluster finalize", "does not support this feature")
-	roll(current, 1, 2, 3)
-	s.expect("cluster status", "level 2 finalization of level 4 is pending")
-	s.expect("cluster finalize --dry-run", "level 4 can be finalized")
-	roll(released, 3, 2, 1)
-	roll(current, 1, 2)
-	s.expectFailure("cluster finalize", "controller 3")
-	stop(3)
-	s.expectFailure("cluster finalize", "broker 3, controller 3")
-	start(current, 3)
-	stop(2) // an upgraded node may miss the finalization
-	s.expect("cluster finalize", "finalized level 4")
-	start(current, 2)
+}
 
-	stop(3)
-	t.Setenv("MOLDAU_BINARY", released)
-	expectTooOld(t, cluster.Restart(3))
-	start(current, 3)
-	load.check()
-	s.expect("backup verify", "intact")
+func (r *rolling) awaitSafeToStop(id int32) {
+	r.run("", fmt.Sprint("cluster safe-to-stop --wait 2m ", id))
+}
+
+func (r *rolling) stop(id int32) {
+	r.awaitSafeToStop(id)
+	must(r.t, r.cluster.Stop(id))
+	must(r.t, r.load.AwaitProgress())
+}
+
+func (r *rolling) start(binary string, id int32) {
+	must(r.t, r.cluster.Switch(id, binary))
+	must(r.t, r.load.AwaitProgress())
+}
+
+// check compares the cluster with everything that it has acknowledged.
+func (r *rolling) check(step string) {
+	r.t.Helper()
+	must(r.t, r.load.Check())
+	r.t.Logf("nothing is lost after %s: %+v", step, r.load.Totals())
 }
 
 func expectTooOld(t *testing.T, err error) {
 	t.Helper()
-	const want = "the cluster's level is 4, but this binary supports levels up to 2: start a newer moldau"
+	const want = "the cluster's level is 4, but this binary supports levels up to 3: start a newer moldau"
 	if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "exit status 1") {
 		t.Fatalf("the release must exit with %q: %v", want, err)
 	}

@@ -14,20 +14,29 @@ import (
 	"github.com/moldau/moldau/internal/testkit/node"
 )
 
-// The commits of the releases that have a sample.
-const second, third = "dc31c2af", "bcc8939c"
-
-var (
-	writeSample   = flag.Bool("write-sample", false, "create testdata/"+third+".tar.gz with the programs of that commit")
-	releaseBinary = flag.String("release-binary", "", "path of the binary of "+third+"; by default, the tests build it")
+// The names of the samples, which are the commits of their releases.
+const (
+	second       = "dc31c2af"
+	third        = "bcc8939c"
+	fourth       = "80d7faff"
+	fourthKilled = fourth + "-killed"
 )
 
-// latestRelease returns the binary of the latest release.
-func latestRelease(t *testing.T) string {
-	if *releaseBinary != "" {
-		return *releaseBinary
+var writeSample = flag.Bool("write-sample", false, "create the samples of "+fourth+" with the programs of that commit")
+
+// skipShort leaves a slow test to `make test-long`.
+func skipShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("is slow, or builds a release")
 	}
-	return node.Released(t, third)
+}
+
+// latestRelease returns the binary of node.LatestRelease.
+func latestRelease(t *testing.T) string {
+	t.Helper()
+	skipShort(t)
+	return node.Released(t, node.LatestRelease)
 }
 
 // unpack returns a new directory with the sample of a release.
@@ -56,15 +65,19 @@ func tar(t *testing.T, args ...string) {
 	}
 }
 
-// TestWriteSample creates the sample of the latest release. It runs only with -write-sample. The
-// sample of version 0.2.0 has the same contents, except for those of writeThirdRelease.
+// TestWriteSample creates the samples of version 0.4.0. It runs only with -write-sample. The earlier
+// samples have the same contents, except for those of writeVersion04 and, in 0.2.0, writeThirdRelease.
 func TestWriteSample(t *testing.T) {
 	if !*writeSample {
 		t.Skip("run with -write-sample")
 	}
-	source, dir, archive := node.ReleasedSource(t, third), t.TempDir(), testdata(t, third+".tar.gz")
-	counter := node.Build(t, source, testdata(t, "counter/main.go"))
-	s := start(t, latestRelease(t), dir)
+	dir := t.TempDir()
+	samples := testdata(t, "")
+	archive := func(name string) {
+		tar(t, "-czf", filepath.Join(samples, name+".tar.gz"), "--owner=0", "--group=0", "--numeric-owner", "-C", dir, ".")
+	}
+	counter := node.Build(t, node.ReleasedSource(t, fourth), testdata(t, "counter/main.go"))
+	s := start(t, node.Released(t, fourth), dir)
 
 	s.run("", "topic create payments orders lines clicks totals hourly")
 	s.run("", "topic create prices -c cleanup.policy=compact -c max.message.bytes=500000")
@@ -102,7 +115,15 @@ func TestWriteSample(t *testing.T) {
 
 	s.stop()
 	writeThirdRelease(t, s.binary, dir)
-	tar(t, "-czf", archive, "--owner=0", "--group=0", "--numeric-owner", "-C", dir, ".")
+	s = startThird(t, s.binary, dir)
+	s.writeVersion04()
+	s.stop()
+	archive(fourth)
+
+	s = startThird(t, s.binary, dir)
+	s.continueRound(1)
+	s.killWithJournal()
+	archive(fourthKilled)
 }
 
 // TestReleasedDataOpens starts the current programs on the sample. They must return everything that
@@ -110,16 +131,31 @@ func TestWriteSample(t *testing.T) {
 func TestReleasedDataOpens(t *testing.T) {
 	counter := node.Build(t, ".", testdata(t, "counter/main.go"))
 	t.Run(second, func(t *testing.T) {
+		skipShort(t)
 		checkSecondRelease(t, start(t, node.Binary(t), unpack(t, second)), counter)
 	})
 	t.Run(third, func(t *testing.T) {
+		skipShort(t)
 		s := startThird(t, node.Binary(t), unpack(t, third))
 		checkSecondRelease(t, s, counter)
 		s.continueThirdRelease(1)
+		s.expect("cluster status", "level 2")
+	})
+	t.Run(fourth, func(t *testing.T) {
+		s := startThird(t, node.Binary(t), unpack(t, fourth))
+		checkSecondRelease(t, s, counter)
+		s.continueRound(1)
+	})
+	t.Run(fourthKilled, func(t *testing.T) {
+		skipShort(t)
+		s := startThird(t, node.Binary(t), unpack(t, fourthKilled))
+		s.expectRecords(map[string]int{journaledTopic: journaledRounds})
+		checkSecondRelease(t, s, counter)
+		s.continueRound(2)
 	})
 }
 
-// checkSecondRelease checks the data that both samples have.
+// checkSecondRelease checks the data that all samples have.
 func checkSecondRelease(t *testing.T, s *system, counter string) {
 	// The broker's logs and metadata.
 	s.expect("consume prices -e -f %k=%v,", "tea=3,rice=2,tea=4,")

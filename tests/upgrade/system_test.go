@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/testkit/node"
+	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
 // timeout limits each test. It only ends a test that hangs.
@@ -29,14 +30,21 @@ type system struct {
 	node              *node.Node
 	registry, connect *node.ServiceProcess
 	sql               *node.ServiceProcess // nil unless startThird has started the system
+	mirror            *node.ServiceProcess // usually nil
 }
 
 // start runs binary on the sample in dir, as a node, a Schema Registry and a Connect worker.
 func start(t *testing.T, binary, dir string, properties ...string) *system {
 	s := startNode(t, binary, dir, nil, properties...)
-	s.registry = node.StartService(t, "registry", s.node.Kafka)
-	s.connect = node.StartService(t, "connect", s.node.Kafka, "offset.storage.partitions=2", "status.storage.partitions=2", "offset.flush.interval.ms=100")
+	s.startServices()
 	return s
+}
+
+func (s *system) startServices() {
+	s.registry = node.StartService(s.t, "registry", s.node.Kafka)
+	s.connect = node.StartService(s.t, "connect", s.node.Kafka, "offset.storage.partitions=2", "status.storage.partitions=2", "offset.flush.interval.ms=100",
+		"value.converter=io.confluent.connect.avro.AvroConverter", "value.converter.schema.registry.url="+s.registry.URL,
+		"consumer.session.timeout.ms=10000")
 }
 
 // startNode starts only the node. Nothing expires, so that the sample's age does not matter.
@@ -47,7 +55,8 @@ func startNode(t *testing.T, binary, dir string, flags []string, properties ...s
 	t.Cleanup(cancel)
 	for _, property := range append([]string{
 		"log.retention.ms=-1", "log.cleaner.delete.retention.ms=3000000000000", "offsets.retention.minutes=2147483647",
-		"group.initial.rebalance.delay.ms=0",
+		"group.initial.rebalance.delay.ms=0", "log.message.timestamp.after.max.ms=9223372036854775807",
+		"share.coordinator.state.topic.num.partitions=1",
 		"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=2",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
 	}, properties...) {
@@ -60,14 +69,31 @@ func startNode(t *testing.T, binary, dir string, flags []string, properties ...s
 
 // stop stops the services and the node cleanly.
 func (s *system) stop() {
-	for _, service := range []*node.ServiceProcess{s.sql, s.connect, s.registry} {
+	s.signalServices(syscall.SIGTERM)
+	must(s.t, s.node.Stop())
+}
+
+// kill kills the services and the node.
+func (s *system) kill() {
+	s.signalServices(syscall.SIGKILL)
+	s.node.Kill()
+}
+
+// signalServices sends a signal to each service, and waits until it has exited.
+func (s *system) signalServices(signal syscall.Signal) {
+	for _, service := range []*node.ServiceProcess{s.mirror, s.sql, s.connect, s.registry} {
 		if service != nil {
-			must(s.t, service.Process.Signal(syscall.SIGTERM))
+			must(s.t, service.Process.Signal(signal))
 			_, err := service.Process.Wait()
 			must(s.t, err)
 		}
 	}
-	must(s.t, s.node.Stop())
+}
+
+// eachEnding runs a test once with a clean stop, and once with a kill.
+func eachEnding(t *testing.T, test func(t *testing.T, end func(*system))) {
+	t.Run("stop", func(t *testing.T) { test(t, (*system).stop) })
+	t.Run("kill", func(t *testing.T) { test(t, (*system).kill) })
 }
 
 // appendLine adds a line to the file that the source connector reads.
@@ -110,6 +136,18 @@ func (s *system) expect(line, want string) {
 	if got := s.run("", line); !strings.Contains(got, want) {
 		s.t.Errorf("moldau %s:\n got %s\nwant %s", line, got, want)
 	}
+}
+
+// await is like expect, but repeats the command until it succeeds with that output.
+func (s *system) await(line, want string) {
+	s.t.Helper()
+	must(s.t, wait.Every(timeout/2, time.Second/5, func() error {
+		got, err := s.try("", line)
+		if err != nil {
+			return err
+		}
+		return wait.Expect(strings.Contains(got, want), "moldau %s:\n got %s\nwant %s", line, got, want)
+	}))
 }
 
 // expectFailure checks that a command line fails with a message that contains want.

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/internal/testkit/node"
-	"github.com/moldau/moldau/internal/testkit/peer"
 	"github.com/moldau/moldau/internal/testkit/ports"
 )
 
@@ -129,31 +128,42 @@ func (s *system) continueThirdRelease(round int) {
 		s.t.Errorf("the SQL server did not use its state on disk: %q", stores)
 	}
 	s.expect("backup now", "stored a whole backup")
-	s.expect("cluster status", "level 2")
 }
 
 // restore starts a new cluster from the newest backup of a sample.
-func restore(t *testing.T, binary, sample string) *system {
+func restore(t *testing.T, binary, sample string, flags ...string) *system {
 	dir := t.TempDir()
 	writeMasterKey(t, dir)
-	return startNode(t, binary, dir, []string{"--restore", "file://" + filepath.Join(sample, "store")}, storage(dir)...)
+	return startNode(t, binary, dir, append(flags, "--restore", "file://"+filepath.Join(sample, "store")), storage(dir)...)
 }
 
 // TestReleasedBackupIsRestored also checks that the new cluster has the level of the backup.
 func TestReleasedBackupIsRestored(t *testing.T) {
-	s := restore(t, node.Binary(t), unpack(t, third))
+	t.Run(third, func(t *testing.T) {
+		skipShort(t)
+		checkRestored(restore(t, node.Binary(t), unpack(t, third)), 2)
+	})
+	t.Run(fourth, func(t *testing.T) {
+		s := restore(t, node.Binary(t), unpack(t, fourth))
+		s.expectSettings()
+		checkRestored(s, 3)
+	})
+}
+
+func checkRestored(s *system, level int) {
 	s.expect("consume secrets -e", "classified-old-key classified-0")
 	s.expect("consume archive -e", "classified-0")
 	s.expect("consume payments -e --read-committed", "first second")
 	s.expect("group describe billing", "prices 0 2 3 1")
 	s.expect("acl list", "User:alice")
-	s.expect("cluster status", "level 2 finalization of level 4 is pending")
+	s.expect("cluster status", fmt.Sprint("level ", level, " finalization of level 4 is pending"))
 	s.expect("cluster finalize", "finalized level 4")
 }
 
 // TestTopicsOfReleasedBackupAreRestored reads only restore points that the release has written, in a
 // cluster that is not finalized.
 func TestTopicsOfReleasedBackupAreRestored(t *testing.T) {
+	skipShort(t)
 	dir := unpack(t, third)
 	s := startNode(t, node.Binary(t), dir, nil, append(storage(dir), "moldau.backup.retention.ms=3000000000000")...)
 	const at = " --at 1798532972583"
@@ -168,29 +178,4 @@ func TestTopicsOfReleasedBackupAreRestored(t *testing.T) {
 	}
 	s.expect("group describe billing", "prices 0 2 ")
 	s.expect("cluster status", "level 2")
-}
-
-// TestServicesRollBack alternates between this version and the release. Each must continue from what
-// the other has stored. Extend it with each feature that stores something below the newest level.
-func TestServicesRollBack(t *testing.T) {
-	peer.Heavy(t)
-	current, released, dir := node.Binary(t), latestRelease(t), unpack(t, third)
-	lines := []string{"=one", "=two"}
-	for i, binary := range []string{current, released, current} {
-		s, name := startThird(t, binary, dir), fmt.Sprint("round", i)
-		s.continueThirdRelease(i + 1)
-		s.run("", "connector resume lines")
-		s.appendLine(name)
-		lines = append(lines, "="+name)
-		if got := s.readUntil("lines", prefix("="+name)); !slices.Equal(got, lines) {
-			t.Errorf("the source wrote %q, want %q", got, lines)
-		}
-		if i == 0 { // the release must also run a query and use a schema that this version has created
-			s.query("SET 'auto.offset.reset' = 'earliest'; CREATE TABLE counts AS SELECT item, COUNT(*) AS n FROM sales GROUP BY item;" +
-				"CREATE TABLE copied WITH (KAFKA_TOPIC = 'copied', VALUE_FORMAT = 'DELIMITED') AS SELECT * FROM counts;")
-		}
-		s.readUntil("copied", prefix(fmt.Sprint("tea=", i+2)))
-		s.stop()
-	}
-	restore(t, released, dir).expect("consume archive -e", "classified-0 classified-1 classified-2 classified-3")
 }

@@ -12,6 +12,7 @@ import (
 // TestReleasedDataCanBeTiered moves a log of the release to an object store, and reads it from there
 // after a restart.
 func TestReleasedDataCanBeTiered(t *testing.T) {
+	skipShort(t)
 	dir, binary := unpack(t, second), node.Binary(t)
 	properties := []string{"moldau.store.url=file://" + t.TempDir(), "log.retention.check.interval.ms=100"}
 	s := start(t, binary, dir, properties...)

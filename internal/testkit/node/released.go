@@ -3,22 +3,42 @@ package node
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
 
+	"github.com/moldau/moldau/internal/testkit/install"
 	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
-// LatestRelease is the commit of the latest release.
-const LatestRelease = "bcc8939c"
+// LatestRelease is the commit of version 0.4.0.
+const LatestRelease = "80d7faff"
 
-// Released builds the binary of a commit and returns its path. It skips the test if the
-// repository's history does not contain the commit.
+// Released returns the path of a commit's binary, bin/releases/COMMIT/moldau. It builds that file
+// if it is missing, which takes minutes. It skips the test if the repository's history does not
+// contain the commit.
 func Released(t testing.TB, commit string) string {
 	t.Helper()
-	return Build(t, ReleasedSource(t, commit), "./cmd/moldau")
+	root, err := Root()
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(root, "bin", "releases", commit, "moldau")
+	err = install.Locked(path, func() error {
+		_, err := os.Stat(path)
+		if !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		// An interrupted build must not leave a partial binary under the final name.
+		compile(t, ReleasedSource(t, commit), "./cmd/moldau", path+".tmp")
+		return os.Rename(path+".tmp", path)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
 }
 
 // ReleasedSource writes the files of a commit to a temporary directory and returns its path. It
@@ -50,12 +70,17 @@ func ReleasedSource(t testing.TB, commit string) string {
 func Build(t testing.TB, dir, target string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "program")
+	compile(t, dir, target, path)
+	return path
+}
+
+func compile(t testing.TB, dir, target, path string) {
+	t.Helper()
 	build := exec.Command("go", "build", "-ldflags=-w", "-o", path, target)
 	build.Dir, build.Env = dir, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v: %s", build.Args, err, out)
 	}
-	return path
 }
 
 // StartReleased is like StartCluster, but runs the given binary.
