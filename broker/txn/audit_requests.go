@@ -145,9 +145,9 @@ var endResults = [2][states][2]kafka.ErrorCode{{
 	Empty:          {kafka.ErrProducerFenced, kafka.ErrProducerFenced},
 	Ongoing:        {kafka.ErrProducerFenced, kafka.ErrProducerFenced},
 	PrepareCommit:  {kafka.ErrInvalidTxnState, kafka.ErrConcurrentTransactions},
-	PrepareAbort:   {kafka.ErrConcurrentTransactions, kafka.ErrInvalidTxnState},
+	PrepareAbort:   {kafka.ErrConcurrentTransactions, kafka.ErrProducerFenced},
 	CompleteCommit: {kafka.ErrInvalidTxnState, kafka.ErrNone},
-	CompleteAbort:  {kafka.ErrNone, kafka.ErrInvalidTxnState},
+	CompleteAbort:  {kafka.ErrNone, kafka.ErrProducerFenced},
 }}
 
 // endResult returns the result that an EndTxn request must have, and whether it decides a transaction.

@@ -117,6 +117,10 @@ func (m *Machine) checkEnd(x *transaction, r *kmsg.EndTxnRequest) (code kafka.Er
 		return kafka.ErrConcurrentTransactions, true
 	case again && (x.state == CompleteCommit && r.Commit || x.state == CompleteAbort && !r.Commit):
 		return kafka.ErrNone, true
+	case again && r.Commit && (x.state == PrepareAbort || x.state == CompleteAbort):
+		// The coordinator's abort has overtaken the commit. Applications recover from this error, but
+		// INVALID_TXN_STATE is fatal (KAFKA-20785).
+		return kafka.ErrProducerFenced, false
 	case !again && !r.Commit && !x.state.ending():
 		return kafka.ErrNone, false // aborting an empty transaction starts a new epoch
 	}

@@ -91,6 +91,25 @@ func TestTimeoutInLastEpoch(t *testing.T) {
 	}
 }
 
+// TestCommitAfterTimeoutIsFenced covers a commit that the abort after a timeout has overtaken (KAFKA-20785).
+func TestCommitAfterTimeoutIsFenced(t *testing.T) {
+	a := newDriver(t, 10)
+	by := a.begin()
+	a.write(by)
+	wantFenced := func(when string, state State) {
+		a.wantState(when, state)
+		got := codeOf(a.request(endRequest(by, true)))
+		if got != kafka.ErrProducerFenced {
+			t.Errorf("%s: got %s, want PRODUCER_FENCED", when, got.Name())
+		}
+	}
+	a.world.t.Mono = a.world.t.Mono.Add(millis(int64(initRequest().TransactionTimeoutMillis)))
+	markers := a.m.Tick(a.world.t, a.world).Sends[0]
+	wantFenced("before the markers", PrepareAbort)
+	a.confirm(markers)
+	wantFenced("after the markers", CompleteAbort)
+}
+
 // TestFencedProducerCannotEndTheTransactionOfAnOlderClient covers a successor that keeps its epoch. The fenced
 // producer's request has the previous epoch, but is no retry.
 func TestFencedProducerCannotEndTheTransactionOfAnOlderClient(t *testing.T) {
