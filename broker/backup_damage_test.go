@@ -262,10 +262,11 @@ func TestRestoreOmitsDamagedRecordsOnRequest(t *testing.T) {
 	c = restored.single(backedUp()...)
 	c.requireValues("intact", "in the same object")
 	c.appendValues("t", "new")
-	gap, _, _, err := batch.Next(c.fetch("t", 0, 2).RecordBatches)
+	gap, _, _, err := batch.Next(c.fetchExact("t", 2))
 	if err != nil || gap.Count != 0 || gap.NextOffset() != 4 {
 		t.Errorf("the lost offsets have the batch %+v: %v", gap, err)
 	}
+	c.wantConsumerShapes("t")
 	fetched := c.fetch("t", 0, 4)
 	if !bytes.Contains(fetched.RecordBatches, []byte("later")) || fetched.LastStableOffset != 6 {
 		t.Errorf("fetched %q up to %d", fetched.RecordBatches, fetched.LastStableOffset)

@@ -203,4 +203,7 @@ func TestDeletedAndAbortedStaySo(t *testing.T) {
 	if last("committed") < 0 || last("next") < 0 || last("last") < 0 {
 		t.Errorf("what was committed cannot be read: %.20q", all)
 	}
+	for id := range int32(3) { // two are followers
+		c.nodes[id+1].client().wantShapesFrom("t", 0)
+	}
 }

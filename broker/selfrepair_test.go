@@ -106,6 +106,7 @@ func TestNoGoodCopy(t *testing.T) {
 	if got := repairapi.ParseDigests(c.verify(3).Data); len(got) != 11 || got[4].Offset != 4 || got[5].Offset != 6 {
 		t.Errorf("the batches are %v", got)
 	}
+	c.nodes[c.seen("t").Leader].client().wantConsumerShapes("t")
 	c.await("the metrics", func() bool {
 		m := c.repairMetrics(1)
 		return m.Replicas == 0 && m.MissingOffsets == 0 && m.Repaired == 1
@@ -137,6 +138,7 @@ func TestCompactedLogIsCopiedWhole(t *testing.T) {
 		t.Errorf("node 1 has the deleted key: %t, the live key: %t", has(1, "revenant"), has(1, "survivor"))
 	}
 	put("later", []byte("v"))
+	c.nodes[c.seen("t").Leader].client().wantConsumerShapes("t")
 	c.stop(1)
 	c.start(1)
 	if c.nodes[1].events.has("log-cut") {

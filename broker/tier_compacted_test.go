@@ -36,8 +36,9 @@ func TestTierContinuesWithinACompactedBatch(t *testing.T) {
 	w.client = w.nodes[2].client()
 	w.alterTopic("remote.copy.lag.ms=0", "remote.copy.lag.bytes=0", "local.retention.bytes=0")
 	w.awaitOffset(replica.TimestampEarliestLocal, 60)
-	if h, _, _, err := batch.Next(w.fetch("t", 0, 30).RecordBatches); err != nil || h.BaseOffset != 30 || h.Count != 0 {
+	if h, _, _, err := batch.Next(w.fetchExact("t", 30)); err != nil || h.BaseOffset != 30 || h.Count != 0 {
 		t.Errorf("got %s and %v at offset 30, want an empty batch that starts there", h.String(), err)
 	}
 	w.wantRecords(59, 65)
+	w.wantConsumerShapes("t")
 }

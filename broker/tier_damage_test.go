@@ -73,6 +73,7 @@ func TestTierBridgesLostRecords(t *testing.T) {
 	w.wantOffset(replica.TimestampEarliest, 0)
 	w.wantRecords(0, 60)
 	w.wantRecords(70, 95)
+	w.wantConsumerShapes("t")
 	if !w.nodes[1].events.has("tier-records-lost") {
 		t.Error("the loss was not reported")
 	}
@@ -99,6 +100,7 @@ func TestTierReplacesTheMarkersOfLostRecords(t *testing.T) {
 				t.Errorf("got the markers %s, want %v at offset 30", got, want)
 			}
 			w.wantRecords(40, 65)
+			w.wantConsumerShapes("t")
 		})
 	}
 }

@@ -156,8 +156,13 @@ func (w *tierWorld) write(from, to int64) {
 
 func (c *client) lookUp(partition int32, timestamp int64) kmsg.ListOffsetsResponseTopicPartition {
 	c.t.Helper()
+	return c.lookUpIn("t", partition, timestamp)
+}
+
+func (c *client) lookUpIn(topic string, partition int32, timestamp int64) kmsg.ListOffsetsResponseTopicPartition {
+	c.t.Helper()
 	req := &kmsg.ListOffsetsRequest{Version: 11, ReplicaID: -1, TimeoutMillis: 30_000, Topics: []kmsg.ListOffsetsRequestTopic{{
-		Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: partition, Timestamp: timestamp, CurrentLeaderEpoch: -1}},
+		Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: partition, Timestamp: timestamp, CurrentLeaderEpoch: -1}},
 	}}}
 	return c.roundTrip(req).(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]
 }

@@ -136,10 +136,10 @@ func TestRebuildSkipsLostObjects(t *testing.T) {
 	w.wantOffset(replica.TimestampEarliest, 10)
 	w.wantRecords(10, 30)
 	w.wantRecords(40, 65)
-	w.eventually("empty batches", func() bool {
-		b := w.fetch("t", 0, 30).RecordBatches
-		return len(b) > 0 && len(values(t, b)) == 0
-	})
+	if got := values(t, w.fetchExact("t", 30)); len(got) > 0 {
+		t.Errorf("the lost offsets have the records %q", got)
+	}
+	w.wantConsumerShapes("t")
 	if v := w.verifyBackup(w.backUp(backupapi.Now{})); len(v.Problems) > 0 {
 		t.Errorf("the next backup has the problems %q", v.Problems)
 	}
@@ -181,6 +181,7 @@ func TestRebuildReplacesLostMarkers(t *testing.T) {
 			if got := w.markersFrom(30); got != c.want {
 				t.Errorf("got the markers %s, want %s", got, c.want)
 			}
+			w.wantConsumerShapes("t")
 		})
 	}
 }

@@ -35,8 +35,9 @@ const (
 //     preferred replicas (KIP-392), v12 diverging epochs (KIP-595), v13 topic IDs (KIP-516) and v16
 //     leader addresses (KIP-951).
 //   - A fetch waits until min_bytes are available, max_wait_ms has elapsed, or a partition has an
-//     error. Records from the object store end the wait regardless of min_bytes.
+//     error. Records from the object store or from a closed segment end the wait regardless of min_bytes.
 //   - The first batch is returned even if it exceeds the limits, so that consumers make progress.
+//   - Package consumerread selects the batches, unless the request has mirrorapi.ExactTag.
 type fetchCall struct {
 	h        *Handler
 	listener string
@@ -47,6 +48,7 @@ type fetchCall struct {
 	parts    []fetchPartition
 	sends    []*shard.Fetch // by shard index; messages without parts are not sent
 	shards   int            // number of shards queried
+	log      consumerLog
 	encoder  fetchEncoder
 	turn     access.FetchTurn
 	early    bool // the fetch arrived while throttled and gets no records
@@ -245,7 +247,9 @@ func (c *fetchCall) gather(req *server.Request) bool {
 	if failed || c.req.maxWaitMs <= 0 {
 		minBytes = 0
 	}
-	deadline := c.h.cfg.Clock.Mono().Add(min(millis(c.req.maxWaitMs), waitMax))
+	start := c.h.cfg.Clock.Mono()
+	c.h.fetchMemory.Trim(start)
+	deadline := start.Add(min(millis(c.req.maxWaitMs), waitMax))
 	for c.shards > 0 {
 		c.query(minBytes)
 		sum, stop := c.collect(minBytes)
@@ -307,7 +311,8 @@ func (c *fetchCall) collect(minBytes int64) (sum int64, stop bool) {
 		if f == nil || len(f.Parts) == 0 {
 			continue
 		}
-		available, failed := int64(0), false
+		available := int64(0)
+		urgent := false
 		for i := range f.Parts {
 			from := &f.Parts[i]
 			p := &c.parts[from.Index]
@@ -318,13 +323,13 @@ func (c *fetchCall) collect(minBytes int64) (sum int64, stop bool) {
 			}
 			available += from.Answer.Available
 			sum += min(from.Answer.Available, int64(max(p.maxBytes, 1)))
-			failed = failed || p.code != kafka.ErrNone || from.Answer.Diverging.Epoch >= 0
+			urgent = urgent || from.Answer.EndsWait()
 			if p.code == kafka.ErrNotLeaderOrFollower || p.code == kafka.ErrFencedLeaderEpoch {
 				p.leader = c.h.newestImage().Partition(p.handle.ID)
 			}
 		}
-		stop = stop || failed
-		if f.Watch && !failed && available < minBytes {
+		stop = stop || urgent
+		if f.Watch && !urgent && available < minBytes {
 			switch c.watched {
 			case watchedNone, s:
 				c.watched = s

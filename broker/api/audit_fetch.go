@@ -13,6 +13,7 @@ func (c *fetchCall) auditWait() {
 	for i := range c.parts {
 		if p := &c.parts[i]; p.handle != nil {
 			invariant.Expect(p.code == kafka.ErrNone && p.result.Diverging.Epoch < 0 && !p.redirected, "fetch: an error, a diverging epoch or a preferred replica is delayed")
+			invariant.Expect(!p.result.Backlog, "fetch: a read of a closed segment is delayed")
 			available += min(p.result.Available, int64(p.maxBytes))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/fetchsession"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/server"
+	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 )
 
 // fetchRequest is a decoded Fetch request. Its names point into the request's frame. Each
@@ -15,6 +16,7 @@ type fetchRequest struct {
 	maxWaitMs          int32
 	minBytes, maxBytes int32
 	committed          bool
+	exact              bool   // the client copies the log: see mirrorapi.ExactTag
 	replica            int32  // ID of the follower; negative for consumers
 	replicaEpoch       int64  // broker epoch of replica
 	rack               []byte // of a consumer (KIP-392)
@@ -82,6 +84,7 @@ func (w *fetchReader) read() {
 	f, r := w.f, &w.r
 	f.Version, f.SessionID, f.SessionEpoch = w.version, 0, fetchsession.Sessionless
 	f.replica, f.replicaEpoch, f.rack = -1, -1, nil
+	f.exact = false
 	if w.version < 15 {
 		f.replica = r.Int32()
 	}
@@ -114,6 +117,9 @@ func (w *fetchReader) read() {
 	w.tags(func(tag int, value *kafka.Reader) {
 		if tag == fetchTagReplica && w.version >= 15 {
 			f.replica, f.replicaEpoch = value.Int32(), value.Int64()
+		}
+		if tag == mirrorapi.ExactTag {
+			f.exact = true
 		}
 	})
 }

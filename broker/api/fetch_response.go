@@ -32,27 +32,8 @@ func (h *Handler) responseBudget(requested int32) responseBudget {
 
 func (r *responseBudget) full() bool { return r.left <= 0 && !r.empty }
 
-// read opens the byte ranges, within the limits of the request.
-func (c *fetchCall) read() {
-	budget := c.h.responseBudget(c.req.maxBytes)
-	budget.left = c.h.cfg.Keys.ResponseBytes(budget.left)
-	remoteBytes := 0
-	for i := range c.parts {
-		p := &c.parts[i]
-		if p.isRemote() && !budget.full() {
-			remoteBytes = c.readRemote(p, &budget, remoteBytes)
-		}
-		if p.code != kafka.ErrNone || p.handle == nil || p.result.Available == 0 || budget.full() {
-			continue
-		}
-		if p.read(&budget) && p.unseal() && p.result.Aborted {
-			c.aborted(p, p.result.Plan.From)
-		}
-	}
-}
-
-// read opens a partition's byte range within the response budget. It reports whether there is a
-// range.
+// read opens a partition's byte range for a follower, within the response budget. It reports whether
+// there is a range.
 func (p *fetchPartition) read(budget *responseBudget) bool {
 	ext, err := p.handle.Read(p.plan(budget))
 	if err != nil {
@@ -68,37 +49,12 @@ func (p *fetchPartition) read(budget *responseBudget) bool {
 	return true
 }
 
-// unseal decrypts the partition's byte range for a consumer. It reports whether there still is a
-// range.
-func (p *fetchPartition) unseal() bool {
-	if err := p.handle.Unseal(p.extent, p.result.Plan); err != nil {
-		p.extent.Release()
-		p.extent, p.code = nil, readError(err)
-	}
-	return p.extent != nil
-}
-
 // plan returns the read plan, limited to the response budget.
 func (p *fetchPartition) plan(budget *responseBudget) seglog.ReadPlan {
 	plan := p.result.Plan
 	plan.MaxBytes = max(0, min(int(p.maxBytes), budget.left))
 	plan.AtLeastOne = budget.empty
 	return plan
-}
-
-func (c *fetchCall) aborted(p *fetchPartition, from int64) {
-	upTo := p.result.LastStable
-	if p.extent.Next >= 0 {
-		upTo = min(upTo, p.extent.Next)
-	}
-	list, err := p.handle.Partition().AbortedTransactions(from, upTo)
-	if err != nil {
-		p.code = readError(err)
-		return
-	}
-	for _, t := range list {
-		p.abort = append(p.abort, abortedTransaction{t.ProducerID, t.FirstOffset})
-	}
 }
 
 // readError returns the error code for a failed read. Only the replica's state machine can decide

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/internal/errorresponse"
 	"github.com/moldau/moldau/broker/internal/fetchsession"
+	"github.com/moldau/moldau/broker/internal/responsemem"
 	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/internal/share/leader"
 	"github.com/moldau/moldau/broker/internal/tier"
@@ -145,6 +146,8 @@ type Handler struct {
 	freeParts sync.Pool
 
 	shares *leader.Service
+	// fetchMemory holds the batches that are examined or copied for consumers.
+	fetchMemory responsemem.Pool
 
 	wanted        wantedTopics
 	confirmations confirmations
@@ -238,8 +241,13 @@ func (h *Handler) decoded(req *server.Request, waits bool, serve func(kmsg.Reque
 func (h *Handler) Gone(c *server.Conn) {
 	h.tenants.ReleaseMember(c)
 	h.shares.Disconnected(c)
-	if call, ok := c.State.(*fetchCall); ok && call.follower != nil {
+	call, ok := c.State.(*fetchCall)
+	switch {
+	case !ok:
+	case call.follower != nil:
 		call.follower.onClose()
+	default:
+		h.fetchMemory.Clear() // only fetches trim it, and this may have been the last consumer
 	}
 }
 

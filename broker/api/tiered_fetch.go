@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"time"
 
 	"github.com/moldau/moldau/broker/internal/tier/remote"
@@ -8,6 +9,9 @@ import (
 )
 
 // This file serves the partitions of a fetch whose offsets are only in the object store.
+
+// errTierRead means that a load from the object store has failed. The tier reports the cause.
+var errTierRead = errors.New("cannot read from the object store")
 
 // prepareRemote starts the loads that the fetch needs, all concurrently but only as many as its byte
 // limit can use. It reports whether a partition has records or an error, and whether any is loading.
@@ -45,23 +49,4 @@ func (p *fetchPartition) isRemote() bool {
 // Kafka, it waits for remote.fetch.max.wait.ms even if the client permits less.
 func (c *fetchCall) remoteWait(left time.Duration) time.Duration {
 	return min(left+max(0, c.h.cfg.Tier.Settings().FetchWait-millis(c.req.maxWaitMs)), remote.PollInterval)
-}
-
-// readRemote takes a partition's records from the cache. taken is the size of the tiered records in
-// the response so far, and the result is the new size.
-func (c *fetchCall) readRemote(p *fetchPartition, budget *responseBudget, taken int) int {
-	reader, plan := c.h.cfg.Tier.Reader(), p.plan(budget)
-	plan.MaxBytes = min(plan.MaxBytes, reader.ResponseBytesMax()-taken)
-	ext := reader.Read(p.result.Remote, plan)
-	if ext == nil {
-		return taken
-	}
-	p.extent, budget.left, budget.empty = ext, budget.left-int(ext.Len), false
-	taken += int(ext.Len)
-	if aborted := ext.Aborted(); p.unseal() && p.result.Aborted {
-		for _, t := range aborted {
-			p.abort = append(p.abort, abortedTransaction{t.ProducerID, t.FirstOffset})
-		}
-	}
-	return taken
 }

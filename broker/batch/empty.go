@@ -22,7 +22,7 @@ func (h *Header) putWhole(b []byte) {
 
 // FindRecordsEnd is like RecordsEnd for the complete batch b, which may be compressed or sealed.
 func FindRecordsEnd(h Header, b []byte) (int64, error) {
-	if h.Count-1 == h.LastOffsetDelta { // the cleaner has not changed the batch, which may be malformed
+	if h.IsDense() { // the cleaner has not changed the batch, which may be malformed
 		return h.NextOffset(), nil
 	}
 	if h.IsSealed() {

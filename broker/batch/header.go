@@ -66,6 +66,10 @@ func (h *Header) LastOffset() int64 { return h.BaseOffset + int64(h.LastOffsetDe
 // NextOffset returns LastOffset plus one.
 func (h *Header) NextOffset() int64 { return h.LastOffset() + 1 }
 
+// IsDense reports whether the batch has a record at each of its offsets. Only compaction and the loss
+// of records leave other batches.
+func (h *Header) IsDense() bool { return int64(h.Count) == int64(h.LastOffsetDelta)+1 }
+
 // Codec returns the compression codec of the records.
 func (h *Header) Codec() Codec { return h.Attributes.Codec() }
 

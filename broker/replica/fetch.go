@@ -59,9 +59,16 @@ func (r *Replica) Fetch(f Fetch) (answer FetchAnswer) {
 		return a
 	}
 	r.plan(&a, &f, upTo)
+	segments := r.log.Segments()
+	a.Backlog = a.Available > 0 && f.Offset < segments[len(segments)-1].Base
 	a.Aborted = f.ReadCommitted && a.Available > 0
 	a.Elsewhere = f.Elsewhere && r.has(f.Nearest, f.Offset)
 	return a
+}
+
+// EndsWait reports whether the fetch must complete now, regardless of its minimum size.
+func (a *FetchAnswer) EndsWait() bool {
+	return a.Code != kafka.ErrNone || a.Diverging.Epoch >= 0 || a.Backlog
 }
 
 func fetchError(code kafka.ErrorCode) FetchAnswer {

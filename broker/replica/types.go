@@ -226,6 +226,9 @@ type FetchAnswer struct {
 	// appends and an estimate otherwise. It is 0 only if there is nothing to read.
 	Available int64
 	Plan      seglog.ReadPlan
+	// Backlog reports that a consumer reads below the active segment. A response never spans segments,
+	// so waiting cannot enlarge it.
+	Backlog bool
 	// Aborted reports that the log may contain aborted transactions. A read_committed fetch
 	// collects them from the transaction indexes.
 	Aborted bool

@@ -117,19 +117,20 @@ func (f *Fetch) Send() {
 }
 
 func (f *Fetch) on(s *Shard) {
-	available, failed := int64(0), false
+	available := int64(0)
+	urgent := false
 	for i := range f.Parts {
 		p := &f.Parts[i]
 		if p.Handle.closed {
 			p.Answer = replica.FetchAnswer{Code: kafka.ErrNotLeaderOrFollower}
-			failed = true
+			urgent = true
 			continue
 		}
 		p.Answer = p.Handle.machine.Fetch(p.Ask)
 		available += p.Answer.Available
-		failed = failed || p.Answer.Code != kafka.ErrNone || p.Answer.Diverging.Epoch >= 0
+		urgent = urgent || p.Answer.EndsWait()
 	}
-	f.Watching = f.Watch && !failed && f.Wait.sum.Load()+available < f.Wait.minBytes.Load()
+	f.Watching = f.Watch && !urgent && f.Wait.sum.Load()+available < f.Wait.minBytes.Load()
 	if f.Watching {
 		for i := range f.Parts {
 			p := &f.Parts[i]
@@ -150,7 +151,7 @@ func (h *Handle) grown() {
 		a := h.machine.Fetch(w.ask)
 		delta := a.Available - w.seen
 		w.seen = a.Available
-		if w.wait.grow(delta, a.Code != kafka.ErrNone || h.closed) {
+		if w.wait.grow(delta, a.EndsWait() || h.closed) {
 			h.watchers.drop(w.wait)
 			continue
 		}

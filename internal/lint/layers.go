@@ -31,7 +31,7 @@ var layers = [...]struct {
 		"broker/internal/backup", "broker/courier", "broker/quorum/quorumtest",
 	}},
 	{"Requests", []string{
-		"broker/api", "broker/internal/access", "broker/internal/fetchsession", "broker/server", "broker/quorum",
+		"broker/api", "broker/internal/access", "broker/internal/fetchsession", "broker/internal/consumerread", "broker/server", "broker/quorum",
 		"broker/uplink", "broker/fetcher", "broker/internal/share/leader", "broker/internal/repair",
 		"broker/internal/tier", "broker/internal/validation", "broker/internal/errorresponse", "broker/observe", "broker/dump",
 	}},

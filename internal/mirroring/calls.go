@@ -197,11 +197,18 @@ const (
 	FetchWaitMs = 500
 )
 
+// NewFetchRequest returns a request for batches as they are stored.
+func NewFetchRequest() *kmsg.FetchRequest {
+	req := kmsg.NewPtrFetchRequest()
+	req.UnknownTags.Set(mirrorapi.ExactTag, nil)
+	return req
+}
+
 // Fetch sets the Fetched of each call to the batches from its Offset on. A partition gets no batch if
 // the response is full.
 func (c *Cluster) Fetch(ctx context.Context, calls []*Call, committed bool) {
 	c.send(calls, func(leader kmsg.Requestor, g group) error {
-		req := kmsg.NewPtrFetchRequest()
+		req := NewFetchRequest()
 		req.MaxWaitMillis, req.MinBytes, req.MaxBytes = FetchWaitMs, 1, fetchBytes
 		if committed {
 			req.IsolationLevel = 1

@@ -329,6 +329,7 @@ func (l *lane) written(p *Partition, s *segment, ops []seglog.Op, bytes int64) {
 func (p *Partition) account(s *segment, ops []seglog.Op) (flush bool, err error) {
 	for i := range ops {
 		ap := &ops[i].Append
+		s.dense.noteAppend(p.lane.active().Size, ap.Data.Bytes)
 		aborted, takeErr := p.lane.take(ap)
 		if p.lane.producers != nil {
 			p.lane.producers.HighWatermark(p.hw.Load()) // transactions that ended below it can no longer be undone

@@ -13,6 +13,7 @@ type memory struct {
 	size    int64
 	aborted []seglog.AbortedTxn
 	release func()
+	dense   bool
 }
 
 // MemoryExtent returns an extent of whole batches that are not in a segment, such as batches from

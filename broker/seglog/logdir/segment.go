@@ -36,6 +36,8 @@ type segment struct {
 	holes atomic.Pointer[[]Hole]
 	// suspect is set if a reader has requested a check of the segment.
 	suspect atomic.Bool
+	// dense records which bytes consumers can receive unexamined.
+	dense denseBytes
 
 	// tail holds the newest bytes in memory. It is nil unless the partition was busy: see tails.go.
 	tail atomic.Pointer[tail.Tail]

@@ -13,6 +13,7 @@ const (
 	TagMirror            = 10200
 	TagDurable           = 10000
 	TagProducers         = 10001
+	TagExactFetch        = 10201
 	TagConfirmedFetch    = 10000
 	TagFirstRecords      = 10002
 	TagLevel             = 10000

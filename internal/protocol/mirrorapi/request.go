@@ -11,6 +11,10 @@ import (
 // Tag is the number of the tagged field in a partition of a Produce request.
 const Tag = extension.TagMirror
 
+// ExactTag is the number of an empty tagged field of a Fetch request. It requests the batches as they
+// are stored, including the empty batches that other consumers do not receive. Other brokers ignore it.
+const ExactTag = extension.TagExactFetch
+
 // ResetProducerID is the producer ID of the abort marker after which a log has no producer state.
 // No cluster assigns this ID.
 const ResetProducerID = extension.ResetProducerID

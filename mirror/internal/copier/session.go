@@ -30,7 +30,7 @@ func (s *session) request(partitions []*partition, bytesMax int32) *kmsg.FetchRe
 	if !slices.ContainsFunc(partitions, func(p *partition) bool { return p.ready }) {
 		return nil
 	}
-	req := kmsg.NewPtrFetchRequest()
+	req := mirroring.NewFetchRequest()
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.SessionID, req.SessionEpoch = mirroring.FetchWaitMs, 1, bytesMax, s.id, s.epoch
 	if s.epoch == 0 {
 		s.turn++

@@ -205,7 +205,8 @@ func (f *fetch) query() (available int64) {
 }
 
 // available returns the bytes that a partition can deliver now. For an offset in the object store,
-// it starts the load. Once that is complete, the records count as enough for any fetch.
+// it starts the load. Once that is complete, the records count as enough for any fetch, as those
+// of a closed segment do.
 func (f *fetch) available(pt *part) int64 {
 	if a := &pt.answer; a.Remote != nil {
 		switch cached, err := f.s.cfg.Tier.Reader().Prepare(a.Remote, a.Plan.From, f.ss.wake); {
@@ -216,6 +217,9 @@ func (f *fetch) available(pt *part) int64 {
 		default:
 			f.remote = true
 		}
+	}
+	if pt.answer.Backlog {
+		return max(pt.answer.Available, int64(f.MinBytes))
 	}
 	return pt.answer.Available
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/internal/consumerread"
 	"github.com/moldau/moldau/broker/internal/responsemem"
 	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/internal/share/window"
@@ -103,6 +104,8 @@ func (f *fetch) acquireFrom(pt *part, plan seglog.ReadPlan, records int64) (move
 	first := slices.IndexFunc(sc.found.Batches, func(b window.Range) bool { return b.Last >= pt.Acquired[0].First })
 	last := slices.IndexFunc(sc.found.Batches, func(b window.Range) bool { return b.Last >= pt.Acquired[len(pt.Acquired)-1].Last })
 	ext.Off, ext.Len = ext.Off+sc.positions[first], sc.positions[last+1]-sc.positions[first]
+	kept, _ := consumerread.DropEmpty(ext.Unsealed())
+	ext.Len = int64(len(kept))
 	pt.Extent = ext
 	return moved, nil
 }

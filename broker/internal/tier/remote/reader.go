@@ -126,11 +126,13 @@ func (r *Reader) Read(root *metarecord.Root, plan seglog.ReadPlan) *logdir.Exten
 	var parts [][]byte
 	var aborted []seglog.AbortedTxn
 	next, left := plan.From, plan.MaxBytes
+	dense := true
 	for _, b := range pinned {
-		part, end := batches(b.from(next), next, plan.UpTo, left, plan.AtLeastOne && len(parts) == 0)
+		part, end, partDense := batches(b.from(next), next, plan.UpTo, left, plan.AtLeastOne && len(parts) == 0)
 		if len(part) == 0 {
 			break
 		}
+		dense = dense && partDense
 		for _, t := range format.Overlapping(b.aborted, next, end) {
 			if !slices.Contains(aborted, t) {
 				aborted = append(aborted, t)
@@ -147,7 +149,11 @@ func (r *Reader) Read(root *metarecord.Root, plan seglog.ReadPlan) *logdir.Exten
 	}
 	r.wasRead(root, used, next)
 	slices.SortFunc(aborted, func(a, b seglog.AbortedTxn) int { return int(min(1, max(-1, a.LastOffset-b.LastOffset))) })
-	return logdir.MemoryExtent(parts, next, aborted, func() { r.unpin(used) })
+	ext := logdir.MemoryExtent(parts, next, aborted, func() { r.unpin(used) })
+	if dense {
+		ext.NoteDense()
+	}
+	return ext
 }
 
 // Peek returns the cached batches from the chunk that contains an offset to the end of its block, and
@@ -236,9 +242,10 @@ func (r *Reader) wasRead(root *metarecord.Root, used []*block, next int64) {
 }
 
 // batches returns the batches of verified data that contain the offsets in [from, upTo) and fit
-// into limit, and the offset after them.
-func batches(data []byte, from, upTo int64, limit int, atLeastOne bool) (part []byte, next int64) {
+// into limit, the offset after them, and whether they are all dense.
+func batches(data []byte, from, upTo int64, limit int, atLeastOne bool) (part []byte, next int64, dense bool) {
 	size := 0
+	dense = true
 	for {
 		h, b, _, err := batch.Next(data[size:])
 		switch {
@@ -246,8 +253,9 @@ func batches(data []byte, from, upTo int64, limit int, atLeastOne bool) (part []
 			data = data[len(b):]
 			continue
 		case err != nil, h.NextOffset() > upTo, size+len(b) > limit && (size > 0 || !atLeastOne):
-			return data[:size], next
+			return data[:size], next, dense
 		}
+		dense = dense && h.IsDense()
 		size, next = size+len(b), h.NextOffset()
 	}
 }

@@ -56,6 +56,13 @@ func Rows() []Row {
 			Permission: interBroker,
 		},
 		{
+			Name: "TagExactFetch", Kind: MessageTag, Number: 10201, Since: "0.5.0",
+			Messages:   []string{"FetchRequest"},
+			Purpose:    "requests the batches as they are stored, including the empty batches that other consumers do not receive. Mirrors use it.",
+			Encoding:   "Empty.",
+			Permission: "READ on TOPIC",
+		},
+		{
 			Name: "TagConfirmedFetch", Kind: MessageTag, Number: 10000, Since: "0.1.0",
 			Messages:   []string{"FetchRequest"},
 			Purpose:    "requires a controller's high watermark to cover every metadata record that was committed before the request.",

@@ -1,0 +1,160 @@
+package api
+
+import (
+	"errors"
+	"time"
+
+	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/internal/consumerread"
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/clock"
+)
+
+// This file reads the records for a consumer's fetch.
+
+// read opens the byte ranges, within the limits of the request.
+func (c *fetchCall) read() {
+	budget := c.h.responseBudget(c.req.maxBytes)
+	budget.left = c.h.cfg.Keys.ResponseBytes(budget.left)
+	c.log = consumerLog{c: c}
+	for i := range c.parts {
+		p := &c.parts[i]
+		if (p.isLocal() || p.isRemote()) && !budget.full() {
+			c.readPartition(p, &budget)
+		}
+	}
+	c.log = consumerLog{}
+}
+
+func (p *fetchPartition) isLocal() bool {
+	return p.code == kafka.ErrNone && p.handle != nil && p.result.Available > 0
+}
+
+// readPartition sets the extent and the aborted transactions of a partition, or its error.
+func (c *fetchCall) readPartition(p *fetchPartition, budget *responseBudget) {
+	c.log.p = p
+	plan := p.plan(budget)
+	var resp consumerread.Response
+	var err error
+	if p.isRemote() { // the next record may be on disk
+		plan.UpTo = p.result.HighWatermark
+		if c.req.committed {
+			plan.UpTo = p.result.LastStable
+		}
+		plan.Start = seglog.Unknown()
+		plan.End = seglog.Unknown()
+	}
+	if c.req.exact {
+		resp, err = consumerread.ReadExact(&c.log, plan)
+	} else {
+		resp, err = consumerread.Read(&c.log, plan, p.result.LogStart, &c.h.fetchMemory)
+	}
+	if err != nil {
+		p.code = readError(err)
+	}
+	if resp.Extent == nil {
+		return
+	}
+	p.extent = resp.Extent
+	budget.left -= int(p.extent.Len)
+	budget.empty = false
+	if p.inTier(resp.From) {
+		c.log.tierBytes += int(p.extent.Len)
+	}
+	if p.result.Aborted && resp.From < resp.To {
+		p.listAborted(resp.From, resp.To)
+	}
+}
+
+// listAborted lists the aborted transactions that overlap the offsets in [from, to).
+func (p *fetchPartition) listAborted(from, to int64) {
+	list := p.extent.Aborted()
+	if !p.inTier(from) {
+		var err error
+		list, err = p.handle.Partition().AbortedTransactions(from, to)
+		if err != nil {
+			p.code = readError(err)
+			return
+		}
+	}
+	for _, t := range list {
+		if t.FirstOffset < to {
+			p.abort = append(p.abort, abortedTransaction{t.ProducerID, t.FirstOffset})
+		}
+	}
+}
+
+// inTier reports whether the fetch reads an offset from the object store.
+func (p *fetchPartition) inTier(offset int64) bool {
+	return p.result.Remote != nil && offset < p.result.Remote.End
+}
+
+// consumerLog implements consumerread.Log for the partitions of one fetch, one after the other.
+type consumerLog struct {
+	c         *fetchCall
+	p         *fetchPartition
+	tierBytes int        // size of the tiered records in the response so far
+	deadline  clock.Mono // for loads from the object store; 0 until the first is needed
+}
+
+// Read implements consumerread.Log.
+func (l *consumerLog) Read(plan seglog.ReadPlan) (*extent, error) {
+	p := l.p
+	if p.inTier(plan.From) {
+		return l.readTier(p.result.Remote, plan)
+	}
+	ext, err := p.handle.Read(plan)
+	if plan.From >= p.offset || !errors.Is(err, logdir.ErrOutOfRange) {
+		return ext, err
+	}
+	// The fetch offset is on disk, but the last records before it are not.
+	state := l.c.h.newestImage().Partition(p.handle.ID)
+	if state == nil || state.Root == nil || plan.From < state.Root.Start || plan.From >= state.Root.End {
+		return nil, err
+	}
+	return l.readTier(state.Root, plan)
+}
+
+func (l *consumerLog) readTier(root *metarecord.Root, plan seglog.ReadPlan) (*extent, error) {
+	reader := l.c.h.cfg.Tier.Reader()
+	plan.UpTo = min(plan.UpTo, root.End)
+	plan.MaxBytes = min(plan.MaxBytes, reader.ResponseBytesMax()-l.tierBytes)
+	if plan.From == l.p.offset { // gather has waited for this offset
+		return reader.Read(root, plan), nil
+	}
+	ext, err := reader.ReadWithin(root, plan, l.loadWait())
+	if err != nil {
+		return nil, errTierRead
+	}
+	return ext, nil
+}
+
+// loadWait returns how long a read may wait for the object store. A slow store must not delay other
+// partitions' records. The load then continues in the background, and a later fetch uses it.
+func (l *consumerLog) loadWait() time.Duration {
+	for i := range l.c.parts {
+		p := &l.c.parts[i]
+		if p.extent != nil || p.isLocal() {
+			return 0
+		}
+	}
+	cfg := &l.c.h.cfg
+	now := cfg.Clock.Mono()
+	if l.deadline == 0 {
+		l.deadline = now.Add(cfg.Tier.Settings().FetchWait)
+	}
+	return l.deadline.Sub(now)
+}
+
+// Unseal implements consumerread.Log.
+func (l *consumerLog) Unseal(ext *extent, plan seglog.ReadPlan) error {
+	return l.p.handle.Unseal(ext, plan)
+}
+
+// WithBody implements consumerread.Log.
+func (l *consumerLog) WithBody(h batch.Header, raw []byte, use func(body []byte) error) error {
+	return l.c.h.unpack.withBody(h, raw, use)
+}
