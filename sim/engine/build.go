@@ -71,6 +71,9 @@ func (b *builder) guest(c Config) (*Guest, error) {
 		return nil, err
 	}
 	flags := []string{"-tags", strings.Join(tags, ","), "-overlay", file}
+	if c.Engine == Native {
+		flags = append(flags, nativeCompilerFlags()...)
+	}
 	if len(c.Cover) > 0 {
 		flags = append(flags, "-cover", "-covermode=atomic", "-coverpkg="+strings.Join(c.Cover, ","))
 	}
@@ -118,7 +121,8 @@ func (b *builder) worker() (path, cache string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	path, _, err = b.build("worker", nil, []string{"-overlay", file}, workerPackage)
+	// Without debugger data, the worker shares the packages that make has compiled.
+	path, _, err = b.build("worker", nil, []string{"-overlay", file, "-gcflags=all=" + noDebugData}, workerPackage)
 	return path, filepath.Join(b.out, "wazero-"+patches.Hash[:hashDigits]), err
 }
 
@@ -156,7 +160,7 @@ func (b *builder) build(what string, env, flags []string, pkg string) (path, sum
 	if err := os.MkdirAll(b.out, 0o755); err != nil {
 		return "", "", err
 	}
-	args := append([]string{"build", "-trimpath", "-buildvcs=false", "-gcflags=all=-dwarf=false", "-o", stage}, flags...)
+	args := append([]string{"build", "-trimpath", "-buildvcs=false", "-o", stage}, flags...)
 	if _, err := goCommand(b.ctx, b.dir, append(slices.Clone(plainEnv), env...), append(args, pkg)...); err != nil {
 		return "", "", err
 	}

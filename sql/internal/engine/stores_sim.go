@@ -1,6 +1,8 @@
+//go:build wasip1 || moldau_sim
+
 package engine
 
 import "github.com/moldau/moldau/streams"
 
-// storesIn keeps all stores in memory. Only the simulator runs on wasip1, which Pebble does not support.
+// storesIn keeps all stores in memory. Pebble uses the real disk, and does not support wasip1.
 func storesIn(string) func(app, store string, partition int32) (streams.KV, error) { return nil }
