@@ -60,10 +60,11 @@ clean: ## remove build outputs, but not data
 ##@ Test
 
 test: ## unit tests, one end-to-end test per feature, and one simulator seed per scenario
-	@.ci/test -short $(PACKAGES)
+	@packages=$$(.ci/select short); .ci/test -short $$packages
 
-test-long: ## the tests that make test shortens or skips: exhaustive crash tests, the policy tests, and the simulator's engines
-	go test -vet=off -timeout 30m $$(git grep -l 'testing\.Short()' -- '*.go' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
+test-long: ## the tests that make test shortens or omits: crash, upgrade, browser and policy tests, and the simulator's tools
+	@packages=$$(.ci/select long); .ci/test $$packages
+	@tests=$$(.ci/select shortened); .ci/test $$tests
 
 test-purego: ## the tests of the decompressors without assembly, as on arm64
 	go test -vet=off -tags purego ./broker/batch/...
@@ -149,8 +150,8 @@ test-ksql: ## run ksqlDB's functional tests in the directory KSQL_TESTS (filters
 	@go build -o bin/tools/ksqltest ./sql/internal/ksqltest/cmd
 	@bin/tools/ksqltest -files "$${KSQL_FILES:-}" -cases "$${KSQL_CASES:-}" "$${KSQL_TESTS:?set it to the directory with the tests}"
 
-compat: ## compare the Go API, commands, flags, properties, metrics and routes with the releases (RELEASES=commit,...)
-	cd tools && export GOWORK=off && go test ./compat && go run ./compat -root .. $(if $(RELEASES),-release $(RELEASES))
+compat: ## compare the Go API, commands, flags, properties, metrics and routes with the releases (LATEST=1: only the latest)
+	cd tools && export GOWORK=off && go test ./compat && go run ./compat -root .. $(if $(filter-out 0,$(LATEST)),-latest)
 
 docs: ## regenerate the reference pages and all other generated files
 	go generate $(PACKAGES)
@@ -168,12 +169,12 @@ SIM = $(if $(SEED),$(if $(SEEDS),$(error set SEED or SEEDS, not both)))$(if $(SE
 
 bin/sim:
 	@echo "building the simulator" >&2
-	@go build -o bin/sim ./sim/host
+	@GOGC=400 go build -ldflags=-w -o bin/sim ./sim/host
 
 sim: bin/sim ## simulate a cluster, its clients and faults from a seed (SHRINK=1, TIMELINE=1, PLANT=name, FILE=scenario.json)
 	@bin/sim run $(SIM)
 
-sim-ci: bin/sim ## 580 seeds spread over all scenarios, and the seeds of past bugs
+sim-ci: bin/sim ## 580 seeds spread over all scenarios, and the seeds of past bugs; without ENGINE, also a few on wasm
 	@bin/sim ci $(SIM)
 
 sim-race: ## one seed of each scenario without third-party libraries, with the race detector (needs a C compiler)

@@ -18,3 +18,8 @@ jobs:
     uses: ./.github/workflows/debian.yml
     with:
       command: .ci/run
+
+  variants:
+    uses: ./.github/workflows/debian.yml
+    with:
+      command: .ci/variants

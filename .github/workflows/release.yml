@@ -12,7 +12,7 @@ jobs:
   ci:
     uses: ./.github/workflows/debian.yml
     with:
-      command: .ci/run
+      command: .ci/run && .ci/variants
 
   packages:
     uses: ./.github/workflows/debian.yml

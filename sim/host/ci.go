@@ -11,8 +11,9 @@ import (
 )
 
 // Continuous integration spreads its seeds over all scenarios on the default engine and repeats
-// some on the wasm engine. It runs the first seed of each scenario twice, because nondeterminism
-// shows in any seed that reaches its source. "sim determinism" is the more thorough check.
+// some on the wasm engine, unless -engine names one. It runs the first seed of each scenario twice,
+// because nondeterminism shows in any seed that reaches its source. "sim determinism" is the more
+// thorough check.
 const (
 	ciSeeds     = 580
 	ciWasmSeeds = 8
@@ -56,7 +57,7 @@ func runCI(ctx context.Context, o *options, out io.Writer) (int, error) {
 	o.durations = ciDurations()
 	jobs := firstAgain(o.jobsOf())
 	status, err := runOn(ctx, o, first.String(), append(corpus, jobs...), out)
-	if err != nil || status != exitOK || first == engine.Wasm {
+	if err != nil || status != exitOK || first == engine.Wasm || o.engine != "" {
 		return status, err
 	}
 	for _, j := range jobs[:min(ciWasmSeeds, len(jobs))] {

@@ -21,8 +21,8 @@ const (
 // be disabled by options. Each other incident needs its own guest, which takes a minute to build.
 // HISTORIES=all runs all of those too, and HISTORIES=N runs one of them, in rotation.
 func TestHistories(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a guest")
+	if os.Getenv("HISTORIES") == "" {
+		peer.Heavy(t) // builds a guest in which rules can be disabled
 	}
 	kind := nativeEngine(t)
 	sound := historyRunner(t, kind, nil)

@@ -45,7 +45,11 @@ func main() {
 	root := flag.String("root", ".", "root directory of the repository")
 	commits := flag.String("release", releases, "commits to compare with, separated by commas, the latest first")
 	only := flag.String("only", "", "run only this check: api, additions, commands, reference or names")
+	latest := flag.Bool("latest", false, "compare only with the first of the commits")
 	flag.Parse()
+	if *latest {
+		*commits, _, _ = strings.Cut(*commits, ",")
+	}
 	selected := slices.DeleteFunc(checks(), func(c check) bool { return *only != "" && c.name != *only })
 	if len(selected) == 0 {
 		fmt.Fprintf(os.Stderr, "compat: unknown check %q\n", *only)

@@ -103,6 +103,8 @@ func singleSteps() []step {
 		powerLoss(),
 		{name: "cluster/soak", commands: commands(goTest + "-run=^TestSoak$ ./tests/soak -seed=1 -duration=15m")},
 		{name: "install/cross", commands: commands("make cross")},
+		{name: "install/compat", noPeers: true, commands: commands("make compat")},
+		{name: "kubernetes/operator", noPeers: true, commands: commands("make operator-ci")},
 		{name: "sim/seeds", commands: commands("make sim-ci")},
 		{name: "sim/determinism", commands: commands("go run ./sim/host determinism -scenario all")},
 		{name: "sim/plants", list: plants},
