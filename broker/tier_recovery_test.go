@@ -143,19 +143,77 @@ func TestRebuildSetsOnlyCopyAside(t *testing.T) {
 	w.write(65, 85)
 	w.wantRebuild(false, "kept 0 copied 60 uploaded 0 lost [{65 90}]")
 	w.eventually("the deletion of the lost objects", func() bool { return len(w.bucket.objects("-80.data")) == 0 })
+	w.wantSetAside(65, 90)
+}
+
+// wantSetAside checks that exactly the records in [from, to) are set aside, and that the node has reported that.
+func (w *tierWorld) wantSetAside(from, to int64) {
+	w.t.Helper()
 	var got, want []string
 	for _, name := range w.bucket.objects(".log") {
 		b, err := w.bucket.Get(context.Background(), name, 0, object.ToEnd)
 		if err != nil {
-			t.Fatal(err)
+			w.t.Fatal(err)
 		}
-		got = append(got, values(t, b)...)
+		got = append(got, values(w.t, b)...)
 	}
-	for offset := int64(65); offset < 90; offset++ {
+	for offset := from; offset < to; offset++ {
 		want = append(want, fmt.Sprint(offset, "=", tieredValue(offset)))
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("the store keeps %q", got)
+		w.t.Errorf("the store keeps %q, want the offsets from %d to %d", got, from, to)
+	}
+	if w.nodes[1].events.has("tier-records-set-aside") != (from < to) {
+		w.t.Errorf("the report does not match the offsets from %d to %d", from, to)
+	}
+}
+
+// The objects of one lost commit have the sequence number of a failed upload.
+func TestOneLostUploadIsSetAside(t *testing.T) {
+	for name, test := range map[string]struct {
+		copied  int64 // the end of the log in the copy
+		rewrite bool  // producers use the offsets again before the node reaches the store
+		rebuild bool  // the lost commit has deleted the copy's manifest
+	}{
+		"log ends early":     {copied: 65},
+		"offsets are reused": {copied: 65, rewrite: true},
+		"manifest is gone":   {copied: 65, rebuild: true},
+		"log has everything": {copied: 70},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTierWorld(t)
+			w.fill()
+			w.write(65, test.copied)
+			w.putOlderCopyBack(func() {
+				if !test.rebuild {
+					w.bucket.inject(func(op simstore.Op, name string) (f simstore.Fault) {
+						if op == simstore.Delete && strings.HasSuffix(name, ".manifest") {
+							f.Err = simstore.ErrUnavailable
+						}
+						return f
+					})
+				}
+				w.write(test.copied, 75)
+				w.awaitOffset(replica.TimestampEarliestLocal, 70)
+				if test.rebuild {
+					w.eventually("the deletion of the old manifest", func() bool { return len(w.bucket.objects(".manifest")) == 1 })
+				}
+				w.bucket.fail(simstore.ErrUnavailable)
+			})
+			lost := w.bucket.objects("-60.data")[0]
+			if test.rewrite { // only the checksums differ
+				for offset := test.copied; offset < 70; offset++ {
+					w.produce("t", 0, -1, tieredBatch(t, offset+1000, w.base+offset))
+				}
+			}
+			w.bucket.inject(nil)
+			if test.rebuild {
+				w.rebuild(storeapi.Rebuild{Execute: true})
+			}
+			w.eventually("the deletion of the lost object", func() bool { return !slices.Contains(w.bucket.objects(".data"), lost) })
+			w.wantSetAside(test.copied, 70)
+			w.wantRecords(0, 60)
+		})
 	}
 }
 

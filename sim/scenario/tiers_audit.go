@@ -308,12 +308,28 @@ func (a *tierAudit) unnamed() (list []string) {
 	named := a.named()
 	for _, name := range a.r.plan.Store.Bucket.Names() {
 		topic, err := kafka.ParseUUID(strings.Split(name, "/")[1])
+		if strings.Contains(name, "/set-aside/") && a.logsMayDiffer() {
+			continue
+		}
 		// A failed upload to a deleted topic may take effect after its tombstone has ended.
 		if err == nil && !named[name] && (a.newest.Topic(topic) != nil || a.committed[name]) {
 			list = append(list, name)
 		}
 	}
 	return list
+}
+
+// logsMayDiffer reports whether a leader may be missing records that an earlier leader has uploaded
+// without a commit. Only then may it set records aside.
+func (a *tierAudit) logsMayDiffer() bool {
+	unsynced := false
+	for _, t := range a.r.plan.Topics {
+		if t.Unclean || t.Compacted {
+			return true
+		}
+		unsynced = unsynced || t.Durability == history.DurabilityOS
+	}
+	return !a.r.losses.none(unsynced)
 }
 
 // objects describes the data objects of a partition by their contents.

@@ -18,4 +18,6 @@
 // only from the current leader and with the next sequence number. Each object's name contains the
 // sequence number of the commit for which it was written. If a committed root has at least that
 // number and does not name the object, no later root can name it, and any broker may delete it.
+// Before a leader commits past an object that it did not write, it sets aside the records that only
+// this object has.
 package tier

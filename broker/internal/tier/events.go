@@ -100,6 +100,29 @@ func (e RecordsLost) Attrs() []slog.Attr {
 	return []slog.Attr{slog.String("topic", e.Topic), slog.Int("partition", int(e.Partition)), slog.Int64("from", e.From), slog.Int64("to", e.To)}
 }
 
+// RecordsSetAside reports that the store had other records than the log for the offsets in [From, To).
+// Object is the name of their copy.
+type RecordsSetAside struct {
+	Topic     string
+	Partition int32
+	From, To  int64
+	Object    string
+}
+
+// Kind implements event.Event.
+func (RecordsSetAside) Kind() string { return "tier-records-set-aside" }
+
+// Level implements event.Event.
+func (RecordsSetAside) Level() slog.Level { return slog.LevelError }
+
+// Attrs implements event.Event.
+func (e RecordsSetAside) Attrs() []slog.Attr {
+	return []slog.Attr{
+		slog.String("topic", e.Topic), slog.Int("partition", int(e.Partition)),
+		slog.Int64("from", e.From), slog.Int64("to", e.To), slog.String("object", e.Object),
+	}
+}
+
 // UnknownObjects reports objects of a topic that the metadata does not know.
 type UnknownObjects struct{ Store, Prefix string }
 

@@ -53,11 +53,12 @@ var errOlderMetadata = errors.New("the store has newer objects than the cluster'
 	"put the newer metadata back or stop the other cluster, or else run moldau store rebuild with the topic's name")
 
 // list finds the objects that the root does not name. It fails if the store is ahead of the
-// metadata, because deletions would then destroy records.
+// metadata, because deletions would then destroy records. A leader lists before its first commit, so
+// this is the last moment at which the objects of a single lost commit are newer than the root.
 func (j *job) list(now clock.Mono) error {
 	defer yield.Begin(yield.RemoteDeletion, j.state.Root.TopicID, j.state.Root.PartitionID).End()
 	root := j.state.Root
-	var unnamed []format.Name
+	var unnamed, later []format.Name
 	var ahead format.Name
 	seen := make(map[format.Name]bool, len(j.p.garbage))
 	for _, g := range j.p.garbage {
@@ -74,6 +75,9 @@ func (j *job) list(now clock.Mono) error {
 		if !named && len(unnamed) < garbageMax {
 			unnamed = append(unnamed, n)
 		}
+		if !named && n.Sequence == root.Sequence+1 {
+			later = append(later, n)
+		}
 		if ours && j.ofLostCommit(root, n) && n.Sequence > ahead.Sequence {
 			ahead = n
 		}
@@ -82,6 +86,9 @@ func (j *job) list(now clock.Mono) error {
 	if err == nil && ahead.Sequence > 0 {
 		mark.Hit("tier.store-ahead-of-root")
 		err = j.storeAhead(ahead)
+	}
+	if err == nil && root.Tiered {
+		err = j.setAsideStranded(later)
 	}
 	if err != nil {
 		return err

@@ -8,62 +8,113 @@ import (
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/internal/tier/format"
+	"github.com/moldau/moldau/broker/shard"
 	"github.com/moldau/moldau/internal/protocol/storeapi"
 )
 
-// The objects of lost commits can have records for which the partition has no place, because the
-// surviving log ended below them and may have reused their offsets. A rebuild makes those objects
-// garbage, so it first copies such records to names that only the topic's deletion removes (ADR 0083).
+// An object that was written after the root belongs to a failed upload or to a lost commit, and its name
+// does not show which. It can have the only copy of acknowledged records, for which the partition has no
+// place, because the surviving log may have reused their offsets. A commit makes such an object garbage.
+// The leader therefore first copies those records to names that only the topic's deletion removes (ADR 0083).
 
-// findStranded finds those records. end is the end of the next root.
+// setAsideStranded copies and reports the records of objects that the root and the log do not have.
+func (j *job) setAsideStranded(names []format.Name) error {
+	v := &survey{job: j, names: names, scanned: map[format.Name]*format.Contents{}}
+	err := v.findStranded(j.state.Root.End)
+	if err != nil {
+		return err
+	}
+	return v.setAside()
+}
+
+// findStranded finds the records that were written after the root, and that neither the log nor the
+// next root has. end is the end of the next root.
 func (v *survey) findStranded(end int64) error {
 	root := v.state.Root
-	for _, s := range v.later {
-		if root.Sequence == root.Generation && s.start < root.Start { // the start of an earlier tiering was lost
-			v.stranded = append(v.stranded, source{start: s.start, end: min(s.end, root.Start), name: s.name})
+	for _, n := range v.names {
+		if n.Kind != format.KindData || n.Sequence <= root.Sequence {
+			continue
 		}
-		from, err := v.firstMissing(s, max(s.start, end, root.Start))
+		c, err := v.scan(n)
 		if err != nil {
 			return err
 		}
-		if from < s.end {
-			v.stranded = append(v.stranded, source{start: from, end: s.end, name: s.name})
+		if c == nil {
+			continue
 		}
+		// No upload for a first root starts below its end. The start of an earlier tiering was lost.
+		if root.Sequence == root.Generation && c.Start < root.End {
+			v.stranded = append(v.stranded, source{start: c.Start, end: min(c.End, root.End), name: n})
+		}
+		from, err := v.firstMissing(n, max(c.Start, end, root.Start), c.End)
+		if err != nil {
+			return err
+		}
+		if from < c.End {
+			v.stranded = append(v.stranded, source{start: from, end: c.End, name: n})
+		}
+	}
+	if len(v.stranded) > 0 && !v.isCurrent() {
+		return errOutdated
 	}
 	return nil
 }
 
-// firstMissing returns the offset at which an object and the leader's log begin to differ, searching
-// from the given offset. It compares the batches, because an older copy of the metadata reuses leader epochs.
-func (v *survey) firstMissing(s source, from int64) (int64, error) {
-	st := v.state
-	if !st.Leading || from < st.LocalStart || from >= min(s.end, st.LEO) {
-		return from, nil
+// isCurrent reports whether the job's root and leader epoch are still the newest. Otherwise, an object
+// may belong to the upload of a later leader.
+func (j *job) isCurrent() bool {
+	if !j.s.cfg.CatchUp() {
+		return false
 	}
-	var local []byte
-	err := v.withBatches(s.name, from, s.end, func(stored []byte) error {
-		for len(stored) > 0 && from < st.LEO {
+	p := j.s.cfg.Image().Partition(j.p.h.ID)
+	return p != nil && p.Root != nil && p.Root.Sequence == j.state.Root.Sequence && p.LeaderEpoch == j.state.LeaderEpoch
+}
+
+// firstMissing returns the first offset in [from, to) at which an object has records that the leader's
+// log does not have, or to. It compares the batches, because an older copy of the metadata reuses leader epochs.
+func (v *survey) firstMissing(n format.Name, from, to int64) (int64, error) {
+	if from >= to {
+		return to, nil
+	}
+	// The state is read again, because an upload that began after the job's state has later records.
+	st := v.s.cfg.Manager().TierStates([]*shard.Handle{v.p.h})[0]
+	if st.LeaderEpoch != v.state.LeaderEpoch || st.Leading != v.state.Leading {
+		return from, errOutdated
+	}
+	var local []byte // the log's next batches
+	err := v.withBatches(n, from, to, func(stored []byte) error {
+		for len(stored) > 0 {
 			want, _, rest, err := batch.Next(stored)
-			if err == nil && len(local) == 0 {
+			if err == nil && len(local) == 0 && st.Leading && from >= st.LocalStart && from < st.LEO {
 				local, err = v.addChunk(new(format.Builder), from, st.LEO, int(v.s.tuning.ChunkBytes), true)
 			}
-			if err != nil || len(local) == 0 {
+			if err != nil {
 				return err
 			}
 			got, _, after, err := batch.Next(local)
-			if err != nil || !sameBatch(want, got) {
-				return err
+			switch {
+			case err == nil && sameBatch(want, got):
+				local = after
+			case want.Count == 0 || want.IsControl():
+				local = nil
+			default:
+				return nil
 			}
-			from, stored, local = want.NextOffset(), rest, after
+			from = want.NextOffset()
+			stored = rest
 		}
 		return nil
 	})
 	return from, err
 }
 
-// sameBatch compares the fields that a change of the encryption keeps.
+// sameBatch compares two headers. If a batch is encrypted, it ignores the fields that a change of the key alters.
 func sameBatch(a, b batch.Header) bool {
-	a.Length, a.CRC, a.Attributes = b.Length, b.CRC, b.Attributes
+	if a.IsSealed() || b.IsSealed() {
+		a.Length = b.Length
+		a.CRC = b.CRC
+		a.Attributes = b.Attributes
+	}
 	return a == b
 }
 
@@ -88,7 +139,7 @@ func (v *survey) withBatches(n format.Name, from, to int64, use func([]byte) err
 // asidePrefix returns the prefix of the copies.
 func (v *survey) asidePrefix() string { return v.s.catalog.FullName(v.state.Root, "set-aside/") }
 
-// setAside copies the stranded records as segments. A repetition writes the same names.
+// setAside copies the stranded records as segments, and reports them. A repetition writes the same names.
 func (v *survey) setAside() error {
 	for _, s := range v.stranded {
 		name := fmt.Sprintf("%s%s/%020d.log", v.asidePrefix(), strings.TrimSuffix(s.name.String(), "."+string(format.KindData)), s.start)
@@ -96,6 +147,7 @@ func (v *survey) setAside() error {
 		if err != nil {
 			return err
 		}
+		v.s.cfg.Events.Emit(RecordsSetAside{Topic: v.p.h.Topic, Partition: v.p.h.ID.Partition, From: s.start, To: s.end, Object: name})
 	}
 	return nil
 }

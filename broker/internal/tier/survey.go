@@ -34,9 +34,8 @@ type survey struct {
 	sources []source            // the best first
 	pieces  []policy.Piece
 	newest  int64 // the highest sequence number in the store
-	// later has the objects of the partition's log that were written after the root, and stranded has
-	// the parts of them that the next root and the log do not have.
-	later, stranded []source
+	// stranded has the parts of the objects after the root that the next root and the log do not have.
+	stranded []source
 }
 
 // take reads the store and divides the offsets among the sources.
@@ -61,10 +60,10 @@ func (v *survey) take() error {
 		err = v.addUnnamed()
 		v.cover(end)
 	}
-	if err == nil && v.ahead() {
-		err = v.findStranded(end)
+	if err != nil {
+		return err
 	}
-	return err
+	return v.findStranded(end)
 }
 
 // ahead reports whether the store has objects of commits that the metadata does not have.
@@ -179,11 +178,7 @@ func (v *survey) addUnnamed() error {
 		if !slices.Equal(policy.EpochsIn(c.Epochs, from, to), policy.EpochsIn(v.epochs, from, to)) || !proven && n.Epoch < latest {
 			continue
 		}
-		s := source{start: c.Start, end: c.End, name: n}
-		if n.Sequence > root.Sequence {
-			v.later = append(v.later, s)
-		}
-		found = append(found, s)
+		found = append(found, source{start: c.Start, end: c.End, name: n})
 	}
 	slices.SortStableFunc(found, func(a, b source) int {
 		return cmp.Or(cmp.Compare(b.name.Sequence, a.name.Sequence), cmp.Compare(b.name.Epoch, a.name.Epoch))

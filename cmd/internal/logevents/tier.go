@@ -42,6 +42,14 @@ func tierEvents() []Event {
 			Action: "Write the lost records again if their source still has them.",
 		},
 		{
+			Name:  "tier-records-set-aside",
+			Level: "ERROR",
+			Meaning: "The object store has records that no manifest names and that the leader's log does not have, usually after a restore or an " +
+				"unclean election. They may be the only copy of acknowledged records, so the leader has copied them to a segment that it never deletes.",
+			Attrs:  []Attr{topic, partition, {"from", "the first offset"}, {"to", "the offset after the last offset"}, {"object", "the name of the segment in the store"}},
+			Action: "[Read the segment](../how-to/tiered-storage.md#records-that-are-set-aside), produce the records that you need again, and then delete it.",
+		},
+		{
 			Name:    "store-has-unknown-objects",
 			Level:   "WARN",
 			Meaning: "The object store has objects of a topic that the cluster's metadata does not contain. They are never deleted automatically.",
