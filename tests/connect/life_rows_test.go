@@ -187,6 +187,7 @@ func (s *system) source(add func([]fakes.Row)) *feed {
 // restores the copy. The topic retains the rows that the restore removes. If update is not nil, it replaces
 // the first row before the restore, so the topic must receive the old version of that row again.
 func (f *feed) restores(backup func() (restore func()), update func(fakes.Row)) {
+	f.set("reread.on.suspected.restore=true") // these servers cannot prove every restore
 	f.Events[roundtrip.Restore] = func(ctx context.Context) error {
 		err := f.trip.Settle(ctx)
 		if err != nil {

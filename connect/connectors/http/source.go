@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/connect/connectors/internal/reread"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/httpclient"
 )
@@ -48,6 +49,7 @@ func Source() *sdk.Connector {
 				return pointed(v)
 			}, Doc: "A JSON pointer to the next page's cursor or URL in the response. The cursor is available as ${offset.next}. Set this to Link to use the Link header."},
 			{Name: verifyKey, Type: sdk.Bool, Doc: "Whether each poll verifies that the server still has the last record, in order to notice a restore. This may repeat the request that returned the record. The default is true for GET and false for POST."},
+			reread.Key(""),
 			{Name: "kafka.topic", Need: true, Doc: "The topic to write to."},
 			{Name: "http.timer.interval.millis", Type: sdk.Long, Default: "60000", Min: 1, Max: 1 << 40, Doc: "The time to wait after the last page before polling again, in milliseconds."},
 			{Name: "http.timeout", Type: sdk.Number, Default: "30", Min: 1, Max: 3600, Doc: "The maximum time to wait for a response, in seconds."},
@@ -81,7 +83,7 @@ const (
 
 type source struct {
 	*caller
-	witnesses
+	evidence
 	items, record, key, next pointer
 	paged                    bool   // the cursor is in the response
 	link                     bool   // the cursor is in the Link header
@@ -100,7 +102,7 @@ type source struct {
 func partition() map[string]any { return map[string]any{"http": "cursor"} }
 
 func newSource(t *sdk.Task) (*source, error) {
-	s := &source{caller: newCaller(t, "http.request.url", httpclient.FollowReads), cursor: map[string]any{}}
+	s := &source{caller: newCaller(t, "http.request.url", httpclient.FollowReads)}
 	next := t.Config.Text("http.response.next.pointer")
 	s.paged, s.link, s.address = next != "", next == linkHeader, true
 	if s.link {
@@ -127,23 +129,25 @@ func newSource(t *sdk.Task) (*source, error) {
 	if s.cursorFields, err = pairs(t.Config.Text("http.response.record.offset.pointer"), ",", "="); err != nil {
 		return nil, err
 	}
-	first, err := pairs(t.Config.Text("http.offset.initial"), ",", "=")
-	if err != nil {
-		return nil, err
+	s.load(t)
+	return s, s.seek(t.Offset(partition()))
+}
+
+// seek moves to the cursor of an offset, or to the initial cursor if offset is nil.
+func (s *source) seek(offset map[string]any) error {
+	s.seen, _ = offset[seenName].(int64)
+	if offset != nil {
+		s.cursor = maps.Clone(offset)
+		delete(s.cursor, seenName)
+		delete(s.cursor, serialName)
+		return nil
 	}
+	s.cursor = map[string]any{}
+	first, err := pairs(s.Config.Text("http.offset.initial"), ",", "=")
 	for _, p := range first {
 		s.cursor[p.name] = p.value
 	}
-	s.load(t, t.Offset(partition()))
-	if stored := t.Offset(partition()); stored != nil {
-		s.cursor = maps.Clone(stored)
-		if n, ok := stored[seenName].(int64); ok {
-			s.seen = n
-		}
-		delete(s.cursor, seenName)
-		delete(s.cursor, serialName)
-	}
-	return s, nil
+	return err
 }
 
 // Poll reads one page.
@@ -151,31 +155,31 @@ func (s *source) Poll(ctx context.Context) ([]sdk.Record, error) {
 	if s.wait && !s.Sleep(ctx, s.Config.Millis("http.timer.interval.millis")) {
 		return nil, nil
 	}
-	paging, rewound := s.paging, false
+	paging := s.paging
+	var again bool
 	s.wait, s.paging = false, false // the worker applies its own backoff after an error
 	request := maps.Clone(s.cursor)
 	p, err := s.fetch(ctx, request)
 	if err == nil && !paging {
-		rewound, err = s.verify(ctx, p.items)
+		again, err = s.verify(ctx, p.items)
 	}
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return nil, nil
 	case err != nil:
 		return nil, err
-	case rewound:
-		return []sdk.Record{{SourcePartition: partition(), SourceOffset: s.offset()}}, nil
+	case again:
+		return []sdk.Record{{SourcePartition: partition()}}, s.seek(nil)
 	}
 	records, err := s.records(p.items)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", p.requested.Redacted(), err)
 	}
-	s.remember(request, p.items, records)
+	if len(records) > 0 {
+		s.remember(request, p.items)
+	}
 	s.paging, err = s.nextPage(p.requested, p.response, p.whole, records)
 	s.wait, s.gotRecords = !s.paging, len(records) > 0
-	if s.wait {
-		s.known = nil
-	}
 	return records, err
 }
 
@@ -303,9 +307,6 @@ func (s *source) newRecord(item any) (sdk.Record, error) {
 func (s *source) offset() map[string]any {
 	out := maps.Clone(s.cursor)
 	out[seenName] = s.seen
-	if s.serial > 0 {
-		out[serialName] = s.serial
-	}
 	return out
 }
 

@@ -42,7 +42,7 @@ func TestSourceWithoutRestore(t *testing.T) {
 	}{
 		"queue with POST":       {map[string]string{"http.request.method": "POST"}, dequeue, letters},
 		"queue without cursors": {map[string]string{"http.request.params": "limit=1"}, dequeue, letters},
-		"changing records":      {nil, func(e *exchange) { e.views = max(e.after-1, 0) * e.number }, "abccdef"},
+		"changing records":      {nil, func(e *exchange) { e.views = e.number }, letters},
 		"expired cursors":       {nil, reject(http.StatusGone, 1), letters},
 		"expired signatures":    {nil, reject(http.StatusForbidden, 0), letters},
 		"failing cursors":       {nil, reject(http.StatusServiceUnavailable, 0), letters},

@@ -4,83 +4,68 @@ import (
 	"context"
 	"encoding/json"
 	"hash/fnv"
-	"maps"
-	"math/bits"
 	"slices"
 
+	"github.com/moldau/moldau/connect/connectors/internal/reread"
 	"github.com/moldau/moldau/connect/internal/horizon"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
 const (
-	verifyKey     = "http.cursor.verify"
-	witnessesName = "responses" // the field of the horizon
-	// serialName is the offset field with the serial number of the last witness before the offset.
-	serialName = "#response"
+	verifyKey = "http.cursor.verify"
+	// witnessName and problemName are the fields of the horizon.
+	witnessName = "response"
+	problemName = "problem"
+	// Version 0.4 stored a list of witnesses in the horizon, and a serial number in the offset.
+	witnessListName = "responses"
+	serialName      = "#response"
 )
-
-// position is a cursor, and the number of records that were read for it.
-type position struct {
-	Cursor map[string]any `json:"cursor"`
-	Seen   int64          `json:"seen"`
-}
 
 // witness is the last record of a response. A restored server may issue the same cursors for other
 // records, so the source repeats the request and looks for the record.
 type witness struct {
-	Serial  int64          `json:"serial"`
 	Request map[string]any `json:"request"`
-	After   position       `json:"after"`
 	Digest  uint64         `json:"digest"`
-	// Stable is set when the server has returned the record again. Some servers never do.
+	// Stable is set when the server has returned this witness or an earlier one again. Some servers
+	// never return the same record twice, so a missing witness means nothing before that.
 	Stable bool `json:"stable,omitempty"`
 }
 
-// witnesses is the horizon of a source.
-type witnesses struct {
+// evidence is the horizon of a source.
+type evidence struct {
 	horizon *horizon.Horizon
-	list    []witness // the oldest first
-	serial  int64     // of the last witness
-	// rewoundTo is the serial number of the target of the last rewind, until a later witness is found.
-	rewoundTo int64
-	failed    bool // a request of the last verification has failed
-	// last counts the records of the last response by digest. After a rewind, known holds those that have
-	// not been read again, so that the change of one record does not repeat the others.
-	last, known map[uint64]int
+	witness *witness // nil if there is none
+	problem string
+	failed  bool // the request of the last verification has failed
 }
 
 // Horizon implements horizon.Source.
-func (w *witnesses) Horizon() *horizon.Horizon { return w.horizon }
+func (e *evidence) Horizon() *horizon.Horizon { return e.horizon }
 
-// load reads the witnesses that precede an offset. A rewind to a later witness would skip records.
-func (w *witnesses) load(t *sdk.Task, offset map[string]any) {
-	w.horizon = horizon.New(t, "http", 0)
-	text, _ := w.horizon.Stored()[witnessesName].(string)
-	if json.Unmarshal([]byte(text), &w.list) != nil {
-		w.list = nil
-	}
-	w.serial, _ = offset[serialName].(int64)
-	w.list = slices.DeleteFunc(w.list, func(one witness) bool { return one.Serial > w.serial })
-}
-
-func (w *witnesses) store(list []witness) {
-	w.list = list
-	text, _ := json.Marshal(list) // strings and numbers
-	w.horizon.Set(map[string]any{witnessesName: string(text)})
-}
-
-// add appends a witness. The distance between the witnesses that remain doubles with their age, so the
-// list has at most 64 entries. The first witness always remains.
-func (w *witnesses) add(next witness) {
-	w.serial++
-	next.Serial = w.serial
+func (e *evidence) load(t *sdk.Task) {
+	e.horizon = horizon.New(t, "http", 0)
+	stored := e.horizon.Stored()
 	var list []witness
-	for i, old := range w.list {
-		if i == 0 || bits.TrailingZeros64(uint64(old.Serial)) != bits.TrailingZeros64(uint64(next.Serial)) {
-			list = append(list, old)
-		}
+	text, _ := stored[witnessListName].(string)
+	if json.Unmarshal([]byte(text), &list) == nil && len(list) > 0 {
+		e.witness = &list[len(list)-1]
+		e.witness.Stable = slices.ContainsFunc(list, func(w witness) bool { return w.Stable })
 	}
-	w.store(append(list, next))
+	text, ok := stored[witnessName].(string)
+	if ok && json.Unmarshal([]byte(text), &e.witness) != nil {
+		e.witness = nil
+	}
+	e.problem, _ = stored[problemName].(string)
+	if e.problem != "" {
+		t.ReportProblem("restored", e.problem)
+	}
+}
+
+// store replaces the witness. The worker stores the horizon before the next records.
+func (e *evidence) store(w *witness) {
+	e.witness = w
+	text, _ := json.Marshal(w) // strings and numbers
+	e.horizon.Set(map[string]any{witnessName: string(text), problemName: e.problem})
 }
 
 func digest(item any) uint64 {
@@ -101,33 +86,20 @@ func (s *source) verifies() bool {
 	return enabled && (s.paged || len(s.cursorFields) > 0)
 }
 
-// remember adds the witness for the records of a response. They are the last items of that response.
-func (s *source) remember(request map[string]any, items []any, records []sdk.Record) {
-	if len(records) == 0 || !s.verifies() {
-		return
+// remember makes the last item of a response with new records the witness.
+func (s *source) remember(request map[string]any, items []any) {
+	if s.verifies() {
+		s.store(&witness{Request: request, Digest: digest(items[len(items)-1]), Stable: s.witness != nil && s.witness.Stable})
 	}
-	s.last = map[uint64]int{}
-	var sum uint64
-	for i, item := range items[len(items)-len(records):] {
-		sum = digest(item)
-		s.last[sum]++
-		if s.known[sum] > 0 {
-			s.known[sum]--
-			records[i].Topic = "" // stores only the offset
-		}
-	}
-	s.add(witness{Request: request, After: position{maps.Clone(s.cursor), s.seen}, Digest: sum})
-	records[len(records)-1].SourceOffset = s.offset()
 }
 
-// verify looks for the newest witness that the server still has. items is the response for the current
-// cursor. If that is not the last witness, verify moves the cursor back to it and returns true.
-func (s *source) verify(ctx context.Context, items []any) (rewound bool, err error) {
-	if len(s.list) == 0 || !s.verifies() {
+// verify looks for the witness. items is the response for the current cursor. verify reports whether
+// the source must read the endpoint again from its start.
+func (s *source) verify(ctx context.Context, items []any) (again bool, err error) {
+	if s.witness == nil || !s.verifies() {
 		return false, nil
 	}
-	at, err := s.newestWitness(ctx, items)
-	last := len(s.list) - 1
+	found, err := s.hasWitness(ctx, items)
 	failedBefore := s.failed
 	s.failed = err != nil
 	switch {
@@ -140,57 +112,25 @@ func (s *source) verify(ctx context.Context, items []any) (rewound bool, err err
 		if !sdk.IsRetriable(err) { // the cursor has expired
 			s.store(nil)
 		}
-	case at < 0:
-		if slices.ContainsFunc(s.list, func(w witness) bool { return w.Stable }) {
-			s.ReportProblem("restored", "the server no longer returns the records that the connector has read: if it was restored or replaced, records may be missing, so reset the connector's offsets; if records expire or change, set "+verifyKey+"=false")
-		}
+	case found:
+		s.witness.Stable = true
+	case s.witness.Stable:
+		finding := reread.Finding{Subject: "the server", Evidence: "the last record is missing or has changed (if records expire or change, set " + verifyKey + "=false)"}
+		again, s.problem = finding.Decide(s.Config)
+		s.ReportProblem("restored", s.problem)
 		s.store(nil)
-	case at < last && s.rewoundTo > 0 && s.list[at+1].Serial > s.rewoundTo: // the records keep changing, so the source would never pass them
-		s.store(s.list[:at+1])
-	case at < last:
-		s.rewind(at)
-		return true, nil
+	default:
+		s.store(nil)
 	}
-	return false, nil
+	return again, nil
 }
 
-// newestWitness returns the index of the newest witness that the server still has, or -1.
-func (s *source) newestWitness(ctx context.Context, items []any) (int, error) {
-	for i := len(s.list) - 1; i >= 0; i-- {
-		w := &s.list[i]
-		found, err := s.hasWitness(ctx, w, items)
-		if err != nil {
-			return -1, err
-		}
-		if !found {
-			continue
-		}
-		w.Stable = true
-		if w.Serial > s.rewoundTo {
-			s.rewoundTo = 0
-		}
-		return i, nil
-	}
-	return -1, nil
-}
-
-func (s *source) hasWitness(ctx context.Context, w *witness, items []any) (bool, error) {
+func (s *source) hasWitness(ctx context.Context, items []any) (bool, error) {
+	w := s.witness
 	found := w.isIn(items)
 	if found || !s.sendsCursor || sdk.PartitionKey(w.Request) == sdk.PartitionKey(s.cursor) { // the request would be the same
 		return found, nil
 	}
 	p, err := s.fetch(ctx, w.Request)
 	return w.isIn(p.items), err
-}
-
-// rewind moves the cursor back to the witness with an index.
-func (s *source) rewind(at int) {
-	w := s.list[at]
-	s.Logger.Info("the last records have changed, or the server was restored from an older copy: reading from an earlier cursor", "responses", s.serial-w.Serial)
-	if w.Serial == s.serial-1 { // otherwise a repeated record could follow a newer one with its key
-		s.known = s.last
-	}
-	s.cursor, s.seen, s.serial, s.last = maps.Clone(w.After.Cursor), w.After.Seen, w.Serial, nil
-	s.rewoundTo = w.Serial
-	s.store(s.list[:at+1])
 }

@@ -3,7 +3,6 @@ package http_test
 import (
 	"fmt"
 	"net/http"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -11,6 +10,7 @@ import (
 
 	httpconnect "github.com/moldau/moldau/connect/connectors/http"
 	"github.com/moldau/moldau/connect/connectors/internal/conntest"
+	"github.com/moldau/moldau/connect/connectors/internal/reread"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/fakes"
 )
@@ -50,29 +50,58 @@ func TestSourceRestore(t *testing.T) {
 				got += r.Value.Value.(string)
 			}
 			problem := b.Problems()["restored"]
-			if !regexp.MustCompile("^"+want+"$").MatchString(got) || !strings.Contains(problem, status) || status == "" && problem != "" {
+			if got != want || !strings.Contains(problem, status) || (status == "" && problem != "") {
 				t.Errorf("%v: the list %s gives %q and the status %q, want %q and %q", cursor, all, got, problem, want, status)
 			}
 		}
+		const suspected = "continues from its offset"
 		expect("abcdef", "abcdef", "")
-		expect("abcde", "", "") // a deletion repeats nothing
-		expect("abcdeFghijkl", "Fghijkl", "")
-		restart()
-		expect("abcdeFghiJKLM", "[Fghi]*JKLM", "") // the server has used the cursors again
+		expect("abcdefg", "g", "")
 		const key = `{"http":"cursor"}`
 		before := b.Offsets[key]
-		expect("abcdeFghiJKLMn", "n", "")
-		expect("abcdeFghiJKLMno", "o", "")
-		b.Offsets[key] = before // a kill has lost both records
+		expect("abcdefgh", "h", "")
+		b.Offsets[key] = before // a kill has lost the record
 		restart()
-		expect("abcdeFghiJKLMn", "n", "")
-		expect("ABC", "", "reset the connector's offsets")
+		expect("abcdefgh", "h", "")
+		expect("abcdefgHi", "i", suspected)
+		restart()
+		expect("abcdefgHij", "j", suspected)
 
-		clear(b.Offsets)
+		cursor[reread.Property] = "true"
+		b = sdktest.New(t, httpconnect.Source(), cursor)
+		restart()
+		expect("abcdef", "abcdef", "")
+		expect("abcdefg", "g", "")
+		expect("abcdEFGH", "abcdEFGH", "reads the affected records again")
+
+		b = sdktest.New(t, httpconnect.Source(), cursor)
 		restart()
 		volatile.Store(1)
 		expect("abcd", "abcd", "")
 		expect("abcde", "e", "")
 		s.Close()
+	}
+}
+
+// TestSourceReadsOffsetsOfVersion04 resumes with an offset and a list of witnesses that version 0.4 has stored.
+func TestSourceReadsOffsetsOfVersion04(t *testing.T) {
+	url := fakes.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		page := []fakes.Object{}
+		if r.FormValue("after") == "2" {
+			page = append(page, fakes.Object{"n": 3})
+		}
+		fakes.Respond(w, http.StatusOK, page)
+	}))
+	b := sdktest.New(t, httpconnect.Source(), map[string]string{
+		"kafka.topic": "t", "http.request.url": url, "http.request.params": "after=${offset.n}", "http.response.record.offset.pointer": "n=/n",
+	})
+	b.Offsets[`{"http":"cursor"}`] = map[string]any{"n": "2", "#seen": int64(1), "#response": int64(2)}
+	b.Offsets[`{"write_horizon":"http"}`] = map[string]any{"responses": `[{"serial":1,"request":{},"after":{"cursor":{"n":"1"},"seen":1},"digest":7,"stable":true},` +
+		`{"serial":2,"request":{"n":"1"},"after":{"cursor":{"n":"2"},"seen":1},"digest":8}]`}
+	s := b.Open()
+	defer s.Close()
+	records := conntest.Drain(s)
+	if len(records) != 1 || fmt.Sprint(records[0].SourceOffset) != "map[#seen:1 n:3]" || b.Problems()["restored"] == "" {
+		t.Errorf("got %v and the problems %v", records, b.Problems())
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/conntest"
+	"github.com/moldau/moldau/connect/connectors/internal/reread"
 	"github.com/moldau/moldau/connect/connectors/saas"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
 	"github.com/moldau/moldau/internal/testkit/fakes"
@@ -24,16 +25,22 @@ type polled struct {
 	insert  func(value string) (id string)
 	update  func(id, value string)
 	remove  func(id string)
+	// afterRevert and afterLoss are the values that the source reads again after a restore that reverts one of the
+	// newest rows, and after one that removes all of them.
+	afterRevert, afterLoss string
 }
 
 func TestServiceNowRestore(t *testing.T) {
 	t.Parallel()
-	f := fakeservicenow.Start(t)
-	polled{
-		Bench: incidents(t, f), field: "number", advance: f.Advance, backup: f.Backup, remove: f.Delete,
-		insert: func(value string) string { return f.Save(fakes.Row{"number": value}, 0) },
-		update: func(id, value string) { f.Save(fakes.Row{"sys_id": id, "number": value}, 0) },
-	}.testRestore(t)
+	for consent, again := range map[string]string{"false": "", "true": "old"} {
+		f := fakeservicenow.Start(t)
+		polled{
+			Bench: incidents(t, f, reread.Property+"="+consent), field: "number", advance: f.Advance, backup: f.Backup, remove: f.Delete,
+			insert:      func(value string) string { return f.Save(fakes.Row{"number": value}, 0) },
+			update:      func(id, value string) { f.Save(fakes.Row{"sys_id": id, "number": value}, 0) },
+			afterRevert: again, afterLoss: again,
+		}.testRestore(t)
+	}
 }
 
 func TestSalesforceRestore(t *testing.T) {
@@ -41,9 +48,10 @@ func TestSalesforceRestore(t *testing.T) {
 	f := fakesalesforce.Start(t)
 	polled{
 		Bench: sdktest.New(t, saas.SalesforceBulkSource(), bulkConfig(f)), field: "LastName", advance: f.Advance, backup: f.Backup,
-		insert: func(value string) string { return f.Create(fakes.Row{"LastName": value}, 0) },
-		update: func(id, value string) { f.Change("UPDATE", fakes.Row{"LastName": value}, id) },
-		remove: func(id string) { f.Change("DELETE", fakes.Row{"LastName": ""}, id) },
+		insert:      func(value string) string { return f.Create(fakes.Row{"LastName": value}, 0) },
+		update:      func(id, value string) { f.Change("UPDATE", fakes.Row{"LastName": value}, id) },
+		remove:      func(id string) { f.Change("DELETE", fakes.Row{"LastName": ""}, id) },
+		afterRevert: "old", // the server sets the time, so an older one is proof
 	}.testRestore(t)
 }
 
@@ -77,8 +85,8 @@ func (p polled) testRestore(t *testing.T) {
 	maps.Copy(p.Offsets, before)
 	restore()
 	s = p.Open()
-	expect(t, read(), "old")
-	expectText(t, fmt.Sprint(p.Problems()), "restored from an older copy (row "+first)
+	expect(t, read(), p.afterRevert)
+	expectText(t, fmt.Sprint(p.Problems()), ": row "+first)
 
 	// The update is not among the witnesses.
 	restore = p.backup()
@@ -89,7 +97,11 @@ func (p polled) testRestore(t *testing.T) {
 	}
 	read()
 	restore()
-	expect(t, read(), "old")
-	expectText(t, fmt.Sprint(p.Problems()), "changed last no longer exist")
+	expect(t, read(), p.afterLoss)
+	p.insert("later")
+	expect(t, read(), "later")
+	s.Close()
+	s = p.Open()
 	expect(t, read(), "")
+	expectText(t, fmt.Sprint(p.Problems()), "changed last no longer exist")
 }

@@ -12,5 +12,5 @@
 // The source guarantees at-least-once delivery in the modes that use an incrementing or timestamp
 // column. It sees rows, not changes. It does not report deletes, or the intermediate state of a row
 // that changes twice between polls. It finds rows that commit out of order only within a window of
-// recent positions. After a restore of the database, it reads the affected rows again.
+// recent positions. It reads rows again after a restore that the server proves, and reports one that it suspects.
 package sql

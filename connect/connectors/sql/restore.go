@@ -7,25 +7,21 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/moldau/moldau/connect/connectors/internal/reread"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
-// rereadInterval is the minimum time between two reads of a whole table that only a suspicion causes.
-const rereadInterval = time.Hour
-
-// errRestored means that checkRestore has moved the position back.
+// errRestored means that checkRestore has a finding, which must be stored before the next rows.
 var errRestored = errors.New("the table may have been restored")
 
-// checkRestore moves the position back if the table may have been restored from an older copy. Ordinary
-// updates and deletes also change the witnesses. They therefore count only if the server or the table
-// is another instance, or if all IDs of a table are below the position.
+// checkRestore looks for signs that the table was restored from an older copy. Ordinary updates and
+// deletes also change the witnesses. They therefore count only if the server or the table is another
+// instance, or if all IDs of a table are below the position.
 func (t *table) checkRestore(ctx context.Context) error {
 	if t.mode == "bulk" {
 		return nil
@@ -36,45 +32,48 @@ func (t *table) checkRestore(ctx context.Context) error {
 	}
 	e := &t.evidence
 	replaced := instance != e.Instance
-	var restored bool
+	var found bool
 	switch {
-	case t.at == nil:
-	case e.Instance == "" && t.Offset(t.partition) != nil:
-		err = t.adoptWitnesses(ctx)
-	case len(e.Witnesses) > 0 && (replaced || t.suspect):
-		restored, err = t.compareWitnesses(ctx, instance)
+	case t.at == nil || e.Instance == "":
+	case replaced || t.suspect:
+		found, err = t.compareEvidence(ctx)
 	case t.refreshDue && !t.byTime():
-		err = t.refreshWitnesses(ctx, e.Witnesses)
+		err = t.refreshWitnesses(ctx)
 	}
 	if err != nil {
 		return err
 	}
+	t.unstored = t.unstored || (e.Instance == "" && t.Offset(t.partition) != nil) // the offset came without evidence
 	e.Instance, t.suspect, t.refreshDue = instance, false, false
 	if replaced {
 		t.renewReceipt(ctx)
 	}
-	if restored {
+	if found {
 		return errRestored
 	}
 	return nil
 }
 
-// compareWitnesses moves the position before the rows that a restore may have changed. It reports
-// whether the offset and the evidence must be stored.
-func (t *table) compareWitnesses(ctx context.Context, instance string) (bool, error) {
+// compareEvidence compares the server's history and the witnesses with the stored ones, and acts on a
+// difference. It reports whether the offset and the evidence must be stored.
+func (t *table) compareEvidence(ctx context.Context) (bool, error) {
 	now, err := t.history(ctx)
 	if err != nil {
 		return false, err
 	}
-	proven := now != nil && now.lacks(t.evidence.Receipt) != ""
+	finding := reread.Finding{Subject: t.label, Evidence: "the rows that were read last are missing or have changed"}
+	if now != nil && now.lacks(t.evidence.Receipt) != "" {
+		finding.Evidence = "the server no longer has transactions that it had at the last read, as after a restore or a failover to a replica that lags"
+		finding.Proven = true
+	}
 	var kept []witness
 	switch {
 	case !t.byTime():
-		kept, err = t.survivorsByID(ctx, proven)
-	case !proven:
-		kept, err = t.survivorsByTime(ctx, sameTable(instance, t.evidence.Instance))
+		kept, err = t.survivorsByID(ctx, finding.Proven)
+	case !finding.Proven:
+		kept, err = t.survivorsByTime(ctx)
 	}
-	if err != nil || !proven && len(kept) == len(t.evidence.Witnesses) {
+	if err != nil || (!finding.Proven && len(kept) == len(t.evidence.Witnesses)) {
 		return false, err
 	}
 	var to *position
@@ -86,32 +85,22 @@ func (t *table) compareWitnesses(ctx context.Context, instance string) (bool, er
 	if err != nil {
 		return false, err
 	}
-	switch {
-	case proven:
-		t.reportRestore("the server no longer has transactions that it had when the connector read " + t.label + ", as after a restore or a failover to a replica that lags. " +
-			"The connector reads the affected rows again, but consumers may retain rows that no longer exist. To clear this message, stop the connector and set the same offsets")
-	case !repeats:
-	case to == nil && !t.behind && t.Now().Before(t.rereadDue):
-		t.reportRestore(t.label + " may have been restored again within an hour, so its topic may lack rows. Stop the connector, and reset its offsets or set the same offsets")
+	t.evidence.Witnesses = kept
+	again := true // if the server has no row in between, nothing is repeated, and the source finds IDs that are used again
+	if finding.Proven || repeats {
+		again, t.evidence.Problem = finding.Decide(t.Config)
+		t.ReportProblem("restored "+t.label, t.evidence.Problem)
+	}
+	if !again {
 		return true, nil
-	default:
-		t.Logger.Warn("reading rows again, because the rows that were read last have changed and the table may have been restored", "table", t.label, "all", to == nil)
-		if to == nil {
-			t.rereadDue = t.Now().Add(rereadInterval)
-		}
 	}
 	t.behind = false
 	t.rewind(to) // the window still finds the late rows before that position
-	if to == nil || t.window.floor != nil && t.window.floor.compare(*to) > 0 {
+	if to == nil || (t.window.floor != nil && t.window.floor.compare(*to) > 0) {
 		t.window.floor = to
 	}
-	t.evidence.Witnesses, t.evidence.Rewound = kept, true
+	t.evidence.Rewound = true
 	return true, nil
-}
-
-func (t *table) reportRestore(text string) {
-	t.evidence.Problem = text
-	t.ReportProblem("restored "+t.label, text)
 }
 
 // survivorsByID returns the witnesses up to the last one that is unchanged. A restored server that has
@@ -130,22 +119,15 @@ func (t *table) survivorsByID(ctx context.Context, proven bool) ([]witness, erro
 
 // survivorsByTime returns all witnesses or none, because a reverted row can have any time. A restored
 // server that has a witness also has the earlier changes. A later witness may have been deleted or
-// updated, but must not have an earlier time. Only an ID can show that. Without IDs, a missing witness counts
-// as an ordinary change unless the table was created again.
-func (t *table) survivorsByTime(ctx context.Context, same bool) ([]witness, error) {
-	for i, w := range slices.Backward(t.evidence.Witnesses) {
+// updated, but must not have an earlier time. Only an ID can show that, so without IDs the newest witness decides.
+func (t *table) survivorsByTime(ctx context.Context) ([]witness, error) {
+	for _, w := range slices.Backward(t.evidence.Witnesses) {
 		unchanged, err := t.hasRow(ctx, w, "=")
-		if unchanged && !t.byID() && i < len(t.evidence.Witnesses)-1 {
-			t.Logger.Warn("the rows that were read last have changed during a restart; if the database was restored, reset the connector's offsets", "table", t.label)
-		}
 		if unchanged {
 			return t.evidence.Witnesses, nil
 		}
-		if err != nil || !t.byID() && !same {
+		if err != nil || !t.byID() {
 			return nil, err
-		}
-		if !t.byID() {
-			continue
 		}
 		reverted, err := t.hasRow(ctx, w, "<")
 		if err != nil || reverted {
@@ -185,13 +167,6 @@ func (t *table) instance(ctx context.Context) (text string, err error) {
 		return unknown, nil
 	}
 	return text, err
-}
-
-// sameTable reports whether two results of instance differ only in the run of the server or, for SQLite, of the task.
-func sameTable(a, b string) bool {
-	_, a, _ = strings.Cut(a, "/")
-	_, b, _ = strings.Cut(b, "/")
-	return a == b
 }
 
 // sqliteInstance differs for each run of the task, because a copy may have overwritten the file in

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/connect/connectors/internal/conntest"
+	"github.com/moldau/moldau/connect/connectors/internal/reread"
 	sqlconnect "github.com/moldau/moldau/connect/connectors/sql"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/connect/sdk/sdktest"
@@ -29,11 +30,12 @@ type polled struct {
 }
 
 // pollAll creates a table with 30 rows for each mode, with and without a custom query, and reads it.
-func pollAll(t *testing.T, db *database, prefix string) (all []*polled) {
+// more has further properties.
+func pollAll(t *testing.T, db *database, prefix string, more ...string) (all []*polled) {
 	for i := range 6 {
 		p := &polled{db: db, table: fmt.Sprint(prefix, i), mode: []string{"incrementing", "timestamp", "timestamp+incrementing"}[i%3], topic: map[string]string{}}
 		db.do(t, "CREATE TABLE "+p.table+" (id INTEGER, at TIMESTAMP NULL, v INTEGER)")
-		config := db.polling(p.table, p.mode, "batch.max.rows", "7", "table.poll.interval.ms", "1")
+		config := db.polling(p.table, p.mode, append(more, "batch.max.rows", "7", "table.poll.interval.ms", "1")...)
 		if i >= 3 {
 			config["query"], config["topic.prefix"], config["table.whitelist"] = "SELECT * FROM "+p.table, p.table, ""
 		}
@@ -117,6 +119,18 @@ func (p *polled) expectRows(step string, want int) {
 	}
 }
 
+// expectSuspicion checks the number of rows that the source delivers, and that its status reports a
+// suspicion, also after a restart.
+func (p *polled) expectSuspicion(step string, want int) {
+	p.T.Helper()
+	got := p.drain()
+	p.restart()
+	got += p.drain()
+	if got != want || !strings.Contains(fmt.Sprint(p.Problems()), "continues from its offset") {
+		p.T.Errorf("%s, %s, %s: got %d rows, want %d; the status has %v", p.table, p.mode, step, got, want, p.Problems())
+	}
+}
+
 // backup copies the database, which restarts a server. The function that it returns restores the copy.
 func (d *database) backup(t *testing.T, sources []*polled) (restore func()) {
 	d.SetMaxIdleConns(0)
@@ -152,7 +166,12 @@ func TestRestoredSource(t *testing.T) {
 }
 
 func testRestoredServer(t *testing.T, db *database) {
-	all, adopted := pollAll(t, db, "restored"), pollAll(t, db, "adopted")
+	byDefault := pollAll(t, db, "restored")
+	all := slices.Concat(byDefault, pollAll(t, db, "consenting", reread.Property, "true"))
+	var adopted []*polled
+	if db.name == "postgresql" {
+		adopted = pollAll(t, db, "adopted")
+	}
 	all = append(all, adopted...)
 	restore := db.backup(t, all)
 	for _, p := range all {
@@ -173,13 +192,18 @@ func testRestoredServer(t *testing.T, db *database) {
 		if i%2 == 0 {
 			p.restart()
 		}
+		proven := db.name == "postgresql" // the MariaDB server has no binlog
+		if !proven && slices.Contains(byDefault, p) {
+			p.expectSuspicion("restore", map[bool]int{true: 5, false: 30}[p.mode == "incrementing"])
+			continue
+		}
 		rows := p.drain()
 		p.expectCopy()
-		if p.mode == "incrementing" && rows > 40 {
+		if p.mode == "incrementing" && rows > 40 && !slices.Contains(adopted, p) {
 			t.Errorf("%s: the source has read %d rows to find 30", p.table, rows)
 		}
 		p.restart()
-		if p.drain() > 0 || strings.Contains(fmt.Sprint(p.Problems()), "may retain") != (db.name == "postgresql") {
+		if p.drain() > 0 || strings.Contains(fmt.Sprint(p.Problems()), "has returned to an older state") != proven {
 			t.Errorf("%s: the source has read rows again, or its status is wrong: %v", p.table, p.Problems())
 		}
 	}
@@ -187,7 +211,7 @@ func testRestoredServer(t *testing.T, db *database) {
 
 // testReloadedTable loads a dump into the running server.
 func testReloadedTable(t *testing.T, db *database) {
-	all := pollAll(t, db, "reloaded")[:3]
+	all := pollAll(t, db, "reloaded", reread.Property, "true")[:3]
 	for _, p := range all {
 		db.do(t, fmt.Sprintf("CREATE TABLE dump_%s AS SELECT * FROM %[1]s", p.table))
 		p.insert(31, 35)
@@ -273,7 +297,7 @@ func TestRowsLeaveQuery(t *testing.T) {
 
 // TestCheckpointIsNotTheEnd checks that a run does not end after a poll that has only moved the position back.
 func TestCheckpointIsNotTheEnd(t *testing.T) {
-	p := sqlitePolled(t, 1, 9)
+	p := sqlitePolled(t, 1, 9, reread.Property, "true")
 	p.Close()
 	p.update("id > 0")
 	p.Source = p.Open()
@@ -285,12 +309,34 @@ func TestCheckpointIsNotTheEnd(t *testing.T) {
 
 // TestSequenceRestartsTwice checks that the search for a restarted sequence continues after a finding.
 func TestSequenceRestartsTwice(t *testing.T) {
-	p := sqlitePolled(t, 1, 3)
+	p := sqlitePolled(t, 1, 3, reread.Property, "true")
 	for range 2 {
 		p.insert(4, 9)
-		p.expectRows("insert", 6)
+		inserted := p.drain()
 		p.db.do(t, "DELETE FROM a; INSERT INTO a (id, v) VALUES (1, RANDOM()), (2, RANDOM()), (3, RANDOM())")
-		p.expectRows("restarted sequence", 3)
+		again := p.drain()
+		if inserted != 6 || again != 3 {
+			t.Errorf("got %d rows before the sequence restarted and %d after, want 6 and 3", inserted, again)
+		}
+	}
+}
+
+// TestSuspicionRepeatsNothing changes the newest rows while the source is stopped.
+func TestSuspicionRepeatsNothing(t *testing.T) {
+	for _, test := range []struct {
+		mode, statement string
+		want            int
+	}{
+		{"timestamp", "UPDATE a SET at = '2024-02-01 00:00:00' WHERE id > 90", 10},
+		{"timestamp+incrementing", "UPDATE a SET at = '2024-02-01 00:00:00' WHERE id > 90", 10},
+		{"incrementing", "UPDATE a SET v = 0 WHERE id > 90", 0},
+		{"incrementing", "DELETE FROM a WHERE id > 60", 0},
+	} {
+		p := sqlitePolled(t, 1, 100, "mode", test.mode)
+		p.Close()
+		p.db.do(t, test.statement)
+		p.Source = p.Open()
+		p.expectSuspicion(test.statement, test.want)
 	}
 }
 
@@ -301,7 +347,11 @@ func testBusyRestart(t *testing.T, db *database) {
 		db.backup(t, all)
 		for _, p := range all {
 			p.update("id = 30")
-			p.expectRows("update after a restart", 1)
+			if p.mode == "timestamp" { // without an ID, the update looks like a lost row
+				p.expectSuspicion("update after a restart", 1)
+			} else {
+				p.expectRows("update after a restart", 1)
+			}
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/moldau/moldau/connect/connectors/internal/reread"
 	"github.com/moldau/moldau/connect/internal/horizon"
 	"github.com/moldau/moldau/connect/sdk"
 )
@@ -37,6 +38,7 @@ func Source() *sdk.Connector {
 			sdk.Key{Name: "timestamp.initial", Type: sdk.Long, Group: "Mode", Doc: "The timestamp to start from, in epoch milliseconds. -1 means the current time. By default all rows are read."},
 			sdk.Key{Name: "timestamp.delay.interval.ms", Type: sdk.Long, Default: "0", Min: 0, Max: 1 << 40, Group: "Mode", Doc: "The minimum age of a row before it is read, in milliseconds. This allows transactions in progress to complete."},
 			sdk.Key{Name: "validate.non.null", Type: sdk.Bool, Default: "true", Group: "Mode", Doc: "Whether the task fails if a row has NULL in the incrementing or timestamp column. Polling cannot find such rows. With false, the task logs a warning instead."},
+			reread.Key("Mode"),
 			sdk.Key{Name: "query", Group: "Mode", Doc: "A query to poll instead of tables. Its records are written to the topic named by topic.prefix."},
 			sdk.Key{Name: "table.whitelist", Also: []string{"table.include.list"}, Type: sdk.List, Group: "Tables", Doc: "The tables to read, in the form name or schema.name. By default all tables are read."},
 			sdk.Key{Name: "table.blacklist", Also: []string{"table.exclude.list"}, Type: sdk.List, Group: "Tables", Doc: "The tables to exclude."},

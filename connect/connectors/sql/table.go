@@ -27,7 +27,7 @@ type table struct {
 	evidence            evidence
 	candidates          []candidate
 	unstored            bool // the witnesses have changed since storeEvidence
-	storedAt, rereadDue time.Time
+	storedAt            time.Time
 	suspect, refreshDue bool // inspect requests a comparison or a refresh of the witnesses
 
 	clocks   []func(delay time.Duration) string // one for each column of timestamp.column.name

@@ -127,26 +127,10 @@ func thin(all []witness) []witness {
 	return all
 }
 
-// adoptWitnesses finds witnesses for an offset of another program or release.
-func (t *table) adoptWitnesses(ctx context.Context) error {
-	if t.byTime() {
-		w := t.witnessOf(candidate{at: *t.at})
-		found, err := t.hasRow(ctx, w, "=")
-		if found {
-			t.evidence.Witnesses, t.unstored = []witness{w}, true
-		}
-		return err
-	}
-	var guesses []witness
-	for distance := int64(0); distance >= 0 && distance <= t.at.id; distance = 2*distance + 1 {
-		guesses = slices.Insert(guesses, 0, witness{ID: t.at.id - distance})
-	}
-	return t.refreshWitnesses(ctx, guesses)
-}
-
-// refreshWitnesses replaces the witnesses with the present state of some rows. Otherwise, ordinary
+// refreshWitnesses replaces the witnesses with the present state of their rows. Otherwise, ordinary
 // updates would accumulate, and look like reused IDs after a restart of the server.
-func (t *table) refreshWitnesses(ctx context.Context, rows []witness) error {
+func (t *table) refreshWitnesses(ctx context.Context) error {
+	rows := t.evidence.Witnesses
 	found, err := t.lookUp(ctx, rows)
 	if err != nil {
 		return err
@@ -156,7 +140,7 @@ func (t *table) refreshWitnesses(ctx context.Context, rows []witness) error {
 		w, ok := found[old.ID]
 		if ok {
 			fresh = append(fresh, w)
-		} else if i == len(rows)-1 && old.Columns != 0 { // the ID may be used again
+		} else if i == len(rows)-1 { // the ID may be used again
 			fresh = append(fresh, old)
 		}
 	}

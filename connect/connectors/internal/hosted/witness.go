@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/connect/connectors/internal/reread"
 	"github.com/moldau/moldau/connect/internal/horizon"
 	"github.com/moldau/moldau/connect/sdk"
 )
@@ -16,7 +17,9 @@ const (
 	witnessesMax = 10
 	// witnessInterval is how often an idle source verifies its witnesses. A check costs an API request.
 	witnessInterval = 5 * time.Minute
-	witnessesName   = "rows" // the field of the horizon
+	// witnessesName and problemName are the fields of the horizon.
+	witnessesName = "rows"
+	problemName   = "problem"
 )
 
 // Witness is a row that a source has read. Modified is its modification time in a form that sorts as text.
@@ -33,6 +36,9 @@ type Witnesses struct {
 	horizon  *horizon.Horizon
 	rows     []Witness // the newest first
 	verified time.Time
+	problem  string
+	// ServerTime is true if only the server can set a modification time. An older time then proves a restore.
+	ServerTime bool
 }
 
 // NewWitnesses returns the stored witnesses of a table.
@@ -41,6 +47,10 @@ func NewWitnesses(t *sdk.Task, table string) *Witnesses {
 	text, _ := w.horizon.Stored()[witnessesName].(string)
 	if json.Unmarshal([]byte(text), &w.rows) != nil {
 		w.rows = nil
+	}
+	w.problem, _ = w.horizon.Stored()[problemName].(string)
+	if w.problem != "" {
+		t.ReportProblem("restored", w.problem)
 	}
 	return w
 }
@@ -51,31 +61,33 @@ func (w *Witnesses) Horizon() *horizon.Horizon { return w.horizon }
 // Lookup returns the rows that have the IDs. count also includes the rows that the user may not read.
 type Lookup func(ids []string) (found []Witness, count int, err error)
 
-// Admit verifies the witnesses, and then adds the rows that the source has just read. If the server
-// appears to be restored, the source must discard those rows and store an offset at the start of the table.
-func (w *Witnesses) Admit(read []Witness, now time.Time, lookup Lookup) (restored bool, err error) {
+// Admit verifies the witnesses, and then adds the rows that the source has just read. If again is
+// true, the source must discard those rows and store an offset at the start of the table.
+func (w *Witnesses) Admit(read []Witness, now time.Time, lookup Lookup) (again bool, err error) {
 	if len(read) == 0 && now.Sub(w.verified).Abs() < witnessInterval {
 		return false, nil
 	}
-	evidence, err := w.verify(lookup)
+	finding, err := w.verify(lookup)
 	if err != nil {
 		return false, err
 	}
 	w.verified = now
-	if evidence != "" {
-		w.task.ReportProblem("restored", fmt.Sprintf("%s may have been restored from an older copy (%s), so the connector has started to read it again, and consumers may retain rows that no longer exist: restart the task to clear this message", w.table, evidence))
+	if finding != nil {
+		again, w.problem = finding.Decide(w.task.Config)
+		w.task.ReportProblem("restored", w.problem)
 		w.rows = nil
-		w.horizon.Set(nil)
-		return true, nil
+		w.store()
 	}
-	w.add(read)
-	return false, nil
+	if !again {
+		w.add(read)
+	}
+	return again, nil
 }
 
-// verify returns the evidence of a restore, or "".
-func (w *Witnesses) verify(lookup Lookup) (string, error) {
+// verify returns the sign of a restore, or nil.
+func (w *Witnesses) verify(lookup Lookup) (*reread.Finding, error) {
 	if len(w.rows) == 0 {
-		return "", nil
+		return nil, nil
 	}
 	var ids []string
 	for _, row := range w.rows {
@@ -83,18 +95,19 @@ func (w *Witnesses) verify(lookup Lookup) (string, error) {
 	}
 	found, count, err := lookup(ids)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	if count == 0 && len(ids) == witnessesMax { // a shorter list has all changes, so only inserts are missing
-		return "the rows that were changed last no longer exist", nil
+		return &reread.Finding{Subject: w.table, Evidence: "the rows that were changed last no longer exist"}, nil
 	}
 	for _, row := range found {
 		i := slices.Index(ids, row.ID)
 		if i >= 0 && row.Modified != "" && row.Modified < w.rows[i].Modified {
-			return fmt.Sprintf("row %s has the time %s instead of %s", row.ID, row.Modified, w.rows[i].Modified), nil
+			evidence := fmt.Sprintf("row %s has the time %s instead of %s", row.ID, row.Modified, w.rows[i].Modified)
+			return &reread.Finding{Subject: w.table, Evidence: evidence, Proven: w.ServerTime}, nil
 		}
 	}
-	return "", nil
+	return nil, nil
 }
 
 func (w *Witnesses) add(read []Witness) {
@@ -109,6 +122,11 @@ func (w *Witnesses) add(read []Witness) {
 			w.rows = append(w.rows, row)
 		}
 	}
+	w.store()
+}
+
+// store makes the worker store the horizon before the next records.
+func (w *Witnesses) store() {
 	text, _ := json.Marshal(w.rows) // strings
-	w.horizon.Set(map[string]any{witnessesName: string(text)})
+	w.horizon.Set(map[string]any{witnessesName: string(text), problemName: w.problem})
 }

@@ -51,6 +51,7 @@ func modificationField(o *object) (string, error) {
 func openBulk(_ context.Context, t *sdk.Task) (sdk.SourceTask, error) {
 	s := &bulkSource{Task: t, api: newSession(t.Config, t.Now), partition: map[string]any{"object": t.Config.Text(objectKey)}}
 	s.Witnesses = hosted.NewWitnesses(t, t.Config.Text(objectKey))
+	s.ServerTime = true
 	offset := t.Offset(s.partition)
 	var err error
 	if s.from, err = hosted.ParseSince(textOf(offset["from"])); err == nil {
@@ -98,13 +99,13 @@ func (s *bulkSource) read(ctx context.Context) ([]sdk.Record, error) {
 	if len(s.page) == 0 && !s.done {
 		return nil, err
 	}
-	restored, err := s.Admit(s.witnessesOf(s.page), s.api.clock.Now(), func(ids []string) ([]hosted.Witness, int, error) { return s.lookup(ctx, ids) })
+	again, err := s.Admit(s.witnessesOf(s.page), s.api.clock.Now(), func(ids []string) ([]hosted.Witness, int, error) { return s.lookup(ctx, ids) })
 	if err != nil {
 		return nil, err
 	}
 	records, done := s.page, s.done
 	s.page, s.done = nil, false
-	if restored {
+	if again {
 		s.from, s.to, s.scan = time.Time{}, time.Time{}, nil
 		return conclude(nil, s.partition, nil), nil
 	}

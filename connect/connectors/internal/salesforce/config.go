@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
+	"github.com/moldau/moldau/connect/connectors/internal/reread"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -65,7 +66,8 @@ func BulkSource() *sdk.Connector {
 		Classes: []string{"io.confluent.connect.salesforce.SalesforceBulkApiSourceConnector"}, Check: checkBulk, OpenSource: openBulk,
 		Config: append(topicKeys("false"), objectDefinition(), pageRowsDefinition(), hosted.SinceKey(sinceKey),
 			sdk.Key{Name: intervalKey, Type: sdk.Long, Default: "30000", Min: 8700, Max: math.MaxInt32, Group: "Source", Doc: "The time between two queries, in milliseconds."},
-			sdk.Key{Name: delayKey, Type: sdk.Long, Default: "120000", Max: math.MaxInt32, Group: "Source", Doc: "The minimum age of a change, in milliseconds. It must exceed the duration of the longest transaction."}),
+			sdk.Key{Name: delayKey, Type: sdk.Long, Default: "120000", Max: math.MaxInt32, Group: "Source", Doc: "The minimum age of a change, in milliseconds. It must exceed the duration of the longest transaction."},
+			reread.Key("Source")),
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/connect/connectors/internal/hosted"
+	"github.com/moldau/moldau/connect/connectors/internal/reread"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -54,6 +55,7 @@ func Source() *sdk.Connector {
 			{Name: pageRowsKey, Type: sdk.Number, Default: "1000", Min: 1, Max: 100000, Group: group, Doc: "The maximum number of rows in a response. ServiceNow cancels a request after 60 seconds."},
 			{Name: intervalKey, Type: sdk.Number, Default: "30", Min: 1, Max: math.MaxInt32, Group: group, Doc: "The time between two polls, in seconds."},
 			{Name: delayKey, Type: sdk.Long, Default: "30000", Max: math.MaxInt32, Group: group, Doc: "The minimum age of a change, in milliseconds. It must exceed the time that a change takes to become visible."},
+			reread.Key(group),
 		},
 	})
 }

@@ -99,11 +99,11 @@ func (s *source) read(ctx context.Context) ([]sdk.Record, error) {
 	if err := s.verify(ctx, rows); err != nil {
 		return nil, err
 	}
-	restored, err := s.Admit(s.witnessesOf(rows), s.table.clock.Now(), func(ids []string) ([]hosted.Witness, int, error) { return s.lookup(ctx, ids) })
+	again, err := s.Admit(s.witnessesOf(rows), s.table.clock.Now(), func(ids []string) ([]hosted.Witness, int, error) { return s.lookup(ctx, ids) })
 	if err != nil {
 		return nil, err
 	}
-	if restored {
+	if again {
 		return []sdk.Record{{SourcePartition: s.partition}}, s.seek(nil)
 	}
 	records := make([]sdk.Record, len(rows))
