@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/rest/internal/metadata"
 	"github.com/moldau/moldau/service"
 )
@@ -20,7 +21,7 @@ const (
 	failuresMax = 3
 )
 
-// clusterWatch keeps the cluster ID and the readiness up to date. The ID changes if the brokers' address
+// clusterWatch keeps the cluster ID, the cluster level and the readiness up to date. The ID changes if the brokers' address
 // moves to a restored cluster or a mirror.
 type clusterWatch struct {
 	host *service.Host
@@ -28,6 +29,8 @@ type clusterWatch struct {
 	client *kgo.Client
 	known  chan struct{} // closed when the first check has succeeded
 	latest atomic.Pointer[string]
+	// atLevel4 is also true for a cluster that has no levels.
+	atLevel4 atomic.Bool
 }
 
 func newClusterWatch(h *service.Host) (*clusterWatch, error) {
@@ -65,7 +68,17 @@ func (c *clusterWatch) check(ctx context.Context) error {
 	if resp.ClusterID == nil {
 		return errors.New("the broker reports no cluster ID")
 	}
-	if c.latest.Swap(resp.ClusterID) == nil {
+	previous := c.latest.Load()
+	// A level never falls, but a broker can still report the old one. Keys would then move back and forth.
+	if !c.atLevel4.Load() || *previous != *resp.ClusterID {
+		state, err := clusterlevel.Read(ctx, c.client)
+		if err != nil {
+			return err
+		}
+		c.atLevel4.Store(state.Allows(clusterlevel.Version05))
+	}
+	c.latest.Store(resp.ClusterID)
+	if previous == nil {
 		c.host.Ready()
 		close(c.known)
 	}

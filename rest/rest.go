@@ -12,6 +12,7 @@ import (
 	"github.com/moldau/moldau/rest/internal/apiv2"
 	"github.com/moldau/moldau/rest/internal/apiv3"
 	"github.com/moldau/moldau/rest/internal/consumer"
+	"github.com/moldau/moldau/rest/internal/formats"
 	"github.com/moldau/moldau/rest/internal/peers"
 	"github.com/moldau/moldau/rest/internal/producer"
 	"github.com/moldau/moldau/rest/internal/wire"
@@ -78,15 +79,20 @@ func newRoutes(h *service.Host, cluster *clusterWatch, consumers *consumer.Manag
 		Clock: h.Clock, Compressor: compressor, Written: counters.produced, Failed: counters.failed,
 		RecordBytesMax: int(s.Number("producer.max.request.size")), DeliveryTimeout: s.Millis("producer.delivery.timeout.ms"),
 	})
+	normalize := s.Truth("moldau.rest.json.keys.normalize")
+	encoder := &formats.Encoder{
+		NormalizeKeys: func() bool { return normalize && cluster.atLevel4.Load() },
+		CheckDecimals: s.Truth("moldau.rest.decimal.check"),
+	}
 	v2 := &apiv2.API{
-		Producer: writer, Registry: registry, Consumers: consumers, Peers: others, Entropy: h.Entropy, PollBytesMax: s.Number("consumer.request.max.bytes"),
+		Producer: writer, Registry: registry, Encoder: encoder, Consumers: consumers, Peers: others, Entropy: h.Entropy, PollBytesMax: s.Number("consumer.request.max.bytes"),
 		Defaults: consumer.Options{
 			Reset: s.Text("consumer.auto.offset.reset"), AutoCommit: s.Truth("consumer.enable.auto.commit"),
 			MinBytes: s.Number("fetch.min.bytes"), Timeout: s.Millis("consumer.request.timeout.ms"),
 		},
 	}
 	v3 := &apiv3.API{
-		Producer: writer, Registry: registry, ClusterID: cluster.id,
+		Producer: writer, Registry: registry, Encoder: encoder, ClusterID: cluster.id,
 		Authority: s.Text("confluent.resource.name.authority"), BatchEntriesMax: int(s.Number("api.v3.produce.batch.maximum.entries")),
 	}
 	if s.Truth("api.v2.enable") {
@@ -104,7 +110,7 @@ func consumerConfig(ctx context.Context, h *service.Host, counters counters) con
 		Host: h, Stopping: ctx, Expired: counters.expired, Returned: counters.consumed,
 		InstancesMax: int(s.Number("moldau.rest.consumers.max")), InstancesPerUserMax: int(s.Number("moldau.rest.consumers.per.user.max")),
 		IdleTimeout: s.Millis("consumer.instance.timeout.ms"), SessionTimeout: s.Millis("consumer.session.timeout.ms"),
-		CommitInterval: s.Millis("consumer.auto.commit.interval.ms"),
+		CommitInterval: s.Millis("consumer.auto.commit.interval.ms"), PollInterval: s.Millis("consumer.max.poll.interval.ms"),
 	}
 	if strings.EqualFold(s.Text("consumer.isolation.level"), "read_committed") {
 		config.Isolation = 1

@@ -45,6 +45,8 @@ func settings() []service.Setting {
 		{Name: "key.subject.name.strategy", Default: strategies[0], OneOf: strategies, Doc: "Default subject name strategy for keys."},
 		{Name: "value.subject.name.strategy", Default: strategies[0], OneOf: strategies, Doc: "Default subject name strategy for values."},
 		{Name: "moldau.rest.subject.check", Kind: service.Truth, Default: "true", Doc: "Whether a schema ID in a produce request must be registered under the record's subject."},
+		{Name: "moldau.rest.decimal.check", Kind: service.Truth, Default: "true", Doc: "Whether to reject an Avro decimal that has more digits than its precision."},
+		{Name: "moldau.rest.json.keys.normalize", Kind: service.Truth, Default: "true", Doc: "Whether equal JSON keys get equal bytes, as in Confluent's proxy. On a Moldau cluster, this starts with cluster level 4. With false, keys keep their escapes and digits, as in version 0.4."},
 
 		{Name: "producer.compression.type", Default: "none", OneOf: []string{"none", "gzip", "snappy", "lz4", "zstd"}, Doc: "Compression of the batches."},
 		{Name: "producer.max.request.size", Kind: service.Number, Default: "1048576", Doc: "Maximum size of a record in bytes."},
@@ -55,6 +57,7 @@ func settings() []service.Setting {
 		{Name: "fetch.min.bytes", Kind: service.Number, Default: "-1", Doc: "Size of the keys and values in bytes for which a poll waits. With -1, a poll returns the first records."},
 		{Name: "consumer.instance.timeout.ms", Kind: service.Millis, Default: "300000", Doc: "Idle time after which a consumer instance is deleted."},
 		{Name: "consumer.session.timeout.ms", Kind: service.Millis, Default: "45000", Doc: "Time after which a group reassigns the partitions of a proxy that has crashed."},
+		{Name: "consumer.max.poll.interval.ms", Kind: service.Millis, Default: "300000", Doc: "How long a rebalance waits for an instance with manual commits to commit or to poll again."},
 		{Name: "consumer.auto.offset.reset", Default: "latest", OneOf: []string{"earliest", "latest", "none"}, Doc: "Default auto.offset.reset of an instance."},
 		{Name: "consumer.enable.auto.commit", Kind: service.Truth, Default: "true", Doc: "Default auto.commit.enable of an instance."},
 		{Name: "consumer.auto.commit.interval.ms", Kind: service.Millis, Default: "5000", Doc: "Minimum time between the automatic commits at the start of polls."},

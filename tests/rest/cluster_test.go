@@ -18,10 +18,17 @@ func run(t *testing.T, args ...string) {
 	}
 }
 
+// nodeAt returns the options of a node at an address.
+func nodeAt(address string, set ...string) node.Options {
+	flags := node.SetFlags(append(set, "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1")...)
+	return node.Options{Listens: true, Flags: append(flags, "--listen", address, "--controller-listen", "127.0.0.1:0", "--http", "127.0.0.1:0")}
+}
+
 // startNodeAt starts a new cluster at an address.
 func startNodeAt(t *testing.T, address string, flags ...string) *node.Node {
-	flags = append(flags, node.SetFlags("group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1")...)
-	return node.Start(t, node.Options{Listens: true, Flags: append(flags, "--listen", address, "--controller-listen", "127.0.0.1:0", "--http", "127.0.0.1:0")})
+	options := nodeAt(address)
+	options.Flags = append(options.Flags, flags...)
+	return node.Start(t, options)
 }
 
 // Both clusters assign the same first producer ID.

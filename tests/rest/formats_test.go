@@ -15,6 +15,18 @@ func withSchema(text string, values ...string) string {
 	return fmt.Sprintf(`{"value_schema":%q,%s`, text, records(values...)[1:])
 }
 
+// jsonKeys returns keys, and the bytes that Jackson writes for them. TestBesideJavaConsumer checks the latter.
+func jsonKeys() [][2]string {
+	return [][2]string{
+		{`"M\u00fcller\/7"`, `"Müller/7"`},
+		{`"😀 \ud83d\ude00 <&>"`, `"\uD83D\uDE00 \uD83D\uDE00 <&>"`},
+		{`"\u0000\u001f\u0008\u0009\u000a\u000c\u000d\u0022\u005c"`, `"\u0000\u001F\b\t\n\f\r\"\\"`},
+		{`{ "\u0062" : 1, "a": [true, false, null] }`, `{"b":1,"a":[true,false,null]}`},
+		{`[-0,12345678901234567890123,1e3,1E+3,1.50,-0.0,0e0]`, `[0,12345678901234567890123,1000.0,1000.0,1.5,-0.0,0.0]`},
+		{`[0.001,0.0001,9999999.0,1e7,12345678.9,-1.5e-7,0.10000000000000001]`, `[0.001,1.0E-4,9999999.0,1.0E7,1.23456789E7,-1.5E-7,0.1]`},
+	}
+}
+
 func TestFormats(t *testing.T) {
 	t.Parallel()
 	n := startNode(t)
@@ -47,6 +59,29 @@ func TestFormats(t *testing.T) {
 		}
 		c.expect("POST /topics/keyed/partitions/7", records("1"), 404, "40402")
 		c.expect("POST /topics/keyed", `{"records":[{"key":1,"valeu":1}]}`, 422, "/records/0/valeu")
+	})
+	c.run("equal JSON keys have equal bytes", func(_ *testing.T, c client) {
+		c.createTopic("keys", 1)
+		poll := "GET " + c.subscribe("keys", "keys", false) + "/records?timeout=30000"
+		for _, key := range jsonKeys() {
+			c.expect("POST /topics/keys", `{"records":[{"key":`+key[0]+`,"value":1.50}]}`, 200)
+			c.expect(poll, "", 200, `"key":`+key[1]+`,"value":1.50,`)
+			c.expect("POST "+c.cluster()+"/topics/keys/records", `{"key":{"type":"JSON","data":`+key[0]+`}}`, 200, `"error_code":200`)
+			c.expect(poll, "", 200, `"key":`+key[1]+",")
+		}
+		c.createTopic("typed-keys", 1)
+		c = c.in("jsonschema")
+		c.expect("POST /topics/typed-keys", `{"key_schema":"{}","records":[{"key":"\u0061"}]}`, 200)
+		c.expect("GET "+c.subscribe("typed-keys", "typed-keys", false)+"/records?timeout=30000", "", 200, `"key":"a",`)
+	})
+	c.in("avro").run("a decimal must fit its precision", func(t *testing.T, c client) {
+		c.createTopic("prices", 1)
+		price := func(value string) string { return withSchema(avro, `{"n":null,"at":0,"price":`+value+"}") }
+		c.expect("POST /topics/prices", price(`"12.34"`), 422, "42203", "decimal(9,2)")
+		c.expect("POST /topics/prices", price("12.34"), 200, `"offset":0`)
+		c.expect("POST /topics/prices", price(`"\u0004\u00d2"`), 200, `"offset":1`)
+		lenient := startProxy(t, n.Kafka, "schema.registry.url="+registry.URL, "moldau.rest.decimal.check=false").in("avro")
+		lenient.expect("POST /topics/prices", price(`"12.34"`), 200, `"offset":2`)
 	})
 	c.in("avro").run("schemas", func(_ *testing.T, c client) {
 		c.createTopic("typed", 1)

@@ -16,6 +16,7 @@ import (
 type API struct {
 	Producer  *producer.Producer
 	Registry  *formats.Registry
+	Encoder   *formats.Encoder
 	Consumers *consumer.Manager
 	Peers     *peers.Set
 	Entropy   clock.Entropy

@@ -32,6 +32,7 @@ type produceRequest struct {
 // encoder converts the keys or the values of a request.
 type encoder struct {
 	formats.Selector
+	*formats.Encoder
 	part     string // key or value
 	missing  int    // the error code for a missing schema
 	resolved *formats.Schema
@@ -52,12 +53,12 @@ func (e *encoder) encode(r *wire.Request, index int, value jsontext.Value) (data
 	switch {
 	case formats.IsNull(value):
 	case e.resolved != nil:
-		data, err = e.resolved.Encode(value)
+		data, err = e.Encode(e.Format, e.resolved, value, e.IsKey)
 	case e.Format.HasSchema():
 		return nil, wire.Errorf(e.missing, "Record %d has a %s, but the request has neither %[2]s_schema nor %[2]s_schema_id.", index, e.part)
 	default:
 		code = http.StatusBadRequest
-		data, err = e.Format.Encode(value)
+		data, err = e.Encode(e.Format, nil, value, e.IsKey)
 	}
 	if err != nil {
 		return nil, wire.Errorf(code, "Cannot convert the %s of record %d to %s: %v", e.part, index, e.Format.Lower(), err)
@@ -99,8 +100,8 @@ func (a *API) produce(r *wire.Request) error {
 		return err
 	}
 	ctx, topic := r.Context(), r.PathValue("topic")
-	keys := &encoder{part: "key", missing: wire.NoKeySchema, Selector: formats.Selector{Topic: topic, IsKey: true, Format: format, ID: body.KeySchemaID, Text: body.KeySchema}}
-	values := &encoder{part: "value", missing: wire.NoValueSchema, Selector: formats.Selector{Topic: topic, Format: format, ID: body.ValueSchemaID, Text: body.ValueSchema}}
+	keys := &encoder{Encoder: a.Encoder, part: "key", missing: wire.NoKeySchema, Selector: formats.Selector{Topic: topic, IsKey: true, Format: format, ID: body.KeySchemaID, Text: body.KeySchema}}
+	values := &encoder{Encoder: a.Encoder, part: "value", missing: wire.NoValueSchema, Selector: formats.Selector{Topic: topic, Format: format, ID: body.ValueSchemaID, Text: body.ValueSchema}}
 	records, err := a.Producer.Produce(ctx, r.Client, topic, func() ([]producer.Record, error) {
 		if err := cmp.Or(keys.resolve(ctx, a.Registry), values.resolve(ctx, a.Registry)); err != nil {
 			return nil, err

@@ -10,6 +10,7 @@ import (
 type API struct {
 	Producer *producer.Producer
 	Registry *formats.Registry
+	Encoder  *formats.Encoder
 	// ClusterID returns the last known ID of the cluster.
 	ClusterID func() string
 	// Authority is the authority in resource names.

@@ -113,17 +113,18 @@ func (c *converter) data(d *dataRequest, part string) (data []byte, report *data
 	case !known && !selects && formats.IsNull(d.Data):
 		return nil, nil, nil
 	}
-	encode := format.Encode
+	var found *formats.Schema
 	report = &dataReport{Type: format}
 	if !known || format.HasSchema() {
 		selector.Topic, selector.IsKey, selector.Format = c.name, part == "key", format
-		found, err := c.resolve(selector)
+		found, err = c.resolve(selector)
 		if err != nil {
 			return nil, nil, err
 		}
-		encode, report = found.Encode, &dataReport{Type: found.Format, Subject: found.Subject, ID: found.ID.Number, Version: found.Version}
+		report = &dataReport{Type: found.Format, Subject: found.Subject, ID: found.ID.Number, Version: found.Version}
 	}
-	if data, err = encode(d.Data); err != nil {
+	data, err = c.api.Encoder.Encode(report.Type, found, d.Data, part == "key")
+	if err != nil {
 		return nil, nil, badRequest("Cannot convert the %s to %s: %v", part, report.Type, err)
 	}
 	if growth := len(data) - len(d.Data); growth > 0 { // from the defaults of a schema

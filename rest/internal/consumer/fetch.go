@@ -3,18 +3,18 @@ package consumer
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/rest/internal/metadata"
 	"github.com/moldau/moldau/rest/internal/wire"
 )
@@ -41,23 +41,25 @@ func graver(a, b error) error {
 	return a
 }
 
+// fetch is a Fetch request to one leader.
+type fetch struct {
+	*call[*kmsg.FetchResponse]
+	expected clock.Mono // a later response marks the leader as slow
+	// cursors holds copies of the cursors. A result applies only to a cursor that has not moved since.
+	cursors map[metadata.Key]cursor
+}
+
 // round fetches once from each leader, and adds the records to the response. The failure of one
-// partition does not affect the others.
+// partition does not affect the others. fetched reports whether a leader has responded.
 func (p *poll) round(ctx context.Context, maxWait time.Duration) (fetched bool, err error) {
-	clk := p.config.Host.Clock
-	lookup, cancel := timeout.Context(ctx, clk, roundTimeout)
-	defer cancel()
-	cursors, err := p.locate(lookup, p.current())
-	err = graver(err, p.resolve(lookup, cursors))
-	byLeader := map[int32][]*cursor{}
-	for _, c := range cursors {
-		if c.offset >= 0 {
-			byLeader[c.leader] = append(byLeader[c.leader], c)
-		}
+	cursors := p.current()
+	if len(cursors) == 0 {
+		return false, nil
 	}
-	ctx, cancel = timeout.Context(ctx, clk, roundTimeout)
-	defer cancel()
-	results, fetchErr := p.fetchAll(ctx, byLeader, maxWait)
+	cursors, err = p.locate(ctx, cursors)
+	err = graver(err, p.resolve(ctx, cursors))
+	p.startFetches(cursors, maxWait)
+	results, fetchErr := p.awaitFetches(ctx, cursors)
 	err = graver(err, fetchErr)
 	var size int64
 	for _, result := range results { //det:ok a sum
@@ -68,78 +70,84 @@ func (p *poll) round(ctx context.Context, maxWait time.Duration) (fetched bool, 
 	}
 	defer p.request.Release(size)
 	for _, c := range cursors {
-		if result := results[c.key]; result != nil && !p.full {
+		if result := results[c.key]; result != nil && !p.full && p.claim(c) {
 			err = graver(err, p.read(c, result))
 		}
 	}
-	p.stale = err != nil
-	return len(byLeader) > 0, err
+	p.stale = p.stale || err != nil
+	return len(results) > 0, err
 }
 
-// locate returns the cursors whose partitions have a leader.
-func (p *poll) locate(ctx context.Context, cursors []*cursor) (located []*cursor, err error) {
-	age := metadata.Recent
-	if p.stale {
-		age = retryPause
-	}
-	var topic *kmsg.MetadataResponseTopic
-	var topicErr error
-	for i, c := range cursors {
-		if i == 0 || c.key.Topic != cursors[i-1].key.Topic {
-			topic, topicErr = metadata.Topic(ctx, p.client.Load(), c.key.Topic, age)
+// startFetches sends a request to each leader that has none in flight.
+func (p *poll) startFetches(cursors []*cursor, maxWait time.Duration) {
+	byLeader := map[int32][]*cursor{}
+	for _, c := range cursors {
+		if c.offset >= 0 {
+			byLeader[c.leader] = append(byLeader[c.leader], c)
 		}
-		if topicErr != nil {
-			err = graver(err, fmt.Errorf("topic %s: %w", c.key.Topic, topicErr))
+	}
+	if p.calls.fetches == nil {
+		p.calls.fetches = map[int32]*fetch{}
+	}
+	maxWait = min(maxWait+time.Millisecond-1, fetchWaitMax)
+	for _, leader := range slices.Sorted(maps.Keys(byLeader)) {
+		if p.calls.fetches[leader].serves(byLeader[leader]) {
 			continue
 		}
-		switch partition := metadata.Partition(topic, c.key.Partition); {
-		case partition == nil:
-			err = graver(err, kerr.UnknownTopicOrPartition)
-		case partition.Leader < 0:
-			err = graver(err, fmt.Errorf("partition %s: %w", c.key, kerr.LeaderNotAvailable))
-		default:
-			c.leader, c.leaderEpoch = partition.Leader, partition.LeaderEpoch
-			p.identify(c, topic.TopicID)
-			located = append(located, c)
+		req := fetchRequest(byLeader[leader], int32(max(min(p.maxBytes-p.size, fetchBytesMax)/int64(len(byLeader)), 1)))
+		req.IsolationLevel = p.config.Isolation
+		req.MaxWaitMillis = int32(maxWait.Milliseconds())
+		wait := maxWait + responseWait
+		f := &fetch{expected: p.config.Host.Clock.Mono().Add(wait), cursors: map[metadata.Key]cursor{}}
+		for _, c := range byLeader[leader] {
+			f.cursors[c.key] = *c
 		}
+		if p.slow[leader] {
+			wait = 0
+		}
+		broker := p.client.Load().Broker(int(leader))
+		f.call = startCall(p.Instance, wait, func(ctx context.Context) (*kmsg.FetchResponse, error) { return req.RequestWith(ctx, broker) })
+		p.calls.fetches[leader] = f
 	}
-	return located, err
 }
 
-// identify records the topic ID of a partition. It discards the position in a topic that was created again.
-func (p *poll) identify(c *cursor, topicID [16]byte) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if known := c.position.topicID; known != topicID && known != [16]byte{} {
-		c.offset, c.position.offset = unresolved, unresolved
-	}
-	c.topicID, c.position.topicID = topicID, topicID
+// serves reports whether a fetch is still in flight, or has a result for one of the cursors.
+func (f *fetch) serves(cursors []*cursor) bool {
+	return f != nil && (!f.isDone() || slices.ContainsFunc(cursors, func(c *cursor) bool { return f.cursors[c.key] == *c }))
 }
 
-func (p *poll) fetchAll(ctx context.Context, byLeader map[int32][]*cursor, maxWait time.Duration) (results map[metadata.Key]*kmsg.FetchResponseTopicPartition, err error) {
-	leaders := slices.Sorted(maps.Keys(byLeader))
-	responses, errs := make([]*kmsg.FetchResponse, len(leaders)), make([]error, len(leaders))
+// awaitFetches returns the results for the cursors from the leaders that respond in time.
+func (p *poll) awaitFetches(ctx context.Context, cursors []*cursor) (results map[metadata.Key]*kmsg.FetchResponseTopicPartition, err error) {
+	current := map[metadata.Key]cursor{}
 	names := map[[16]byte]string{}
-	var running sync.WaitGroup
-	for i, leader := range leaders {
-		req := fetchRequest(byLeader[leader], int32(max(min(p.maxBytes-p.size, fetchBytesMax)/int64(len(leaders)), 1)))
-		req.IsolationLevel, req.MaxWaitMillis = p.config.Isolation, int32(min(maxWait+time.Millisecond-1, fetchWaitMax).Milliseconds())
-		for _, t := range req.Topics {
-			names[t.TopicID] = t.Topic
-		}
-		running.Go(func() { responses[i], errs[i] = req.RequestWith(ctx, p.client.Load().Broker(int(leader))) })
+	for _, c := range cursors {
+		current[c.key] = *c
+		names[c.topicID] = c.key.Topic
 	}
-	running.Wait()
 	results = map[metadata.Key]*kmsg.FetchResponseTopicPartition{}
-	for i, resp := range responses {
-		if errs[i] != nil {
-			err = graver(err, fmt.Errorf("fetch from broker %d: %w", leaders[i], errs[i]))
+	for _, leader := range slices.Sorted(maps.Keys(p.calls.fetches)) {
+		f := p.calls.fetches[leader]
+		if !f.await(ctx) {
 			continue
 		}
-		err = graver(err, kerr.ErrorForCode(resp.ErrorCode))
-		for _, t := range resp.Topics {
-			for j := range t.Partitions {
-				results[metadata.Key{Topic: cmp.Or(t.Topic, names[t.TopicID]), Partition: t.Partitions[j].Partition}] = &t.Partitions[j]
+		delete(p.calls.fetches, leader)
+		p.slow[leader] = f.ended > f.expected
+		if errors.Is(f.err, context.DeadlineExceeded) { // Kafka's consumer also keeps waiting
+			p.config.Host.Logger.Warn("a broker has not responded to the fetch of a consumer instance", "group", p.id.Group, "broker", leader)
+			p.stale = true
+			continue
+		}
+		if f.err != nil {
+			err = graver(err, fmt.Errorf("fetch from broker %d: %w", leader, f.err))
+			continue
+		}
+		err = graver(err, kerr.ErrorForCode(f.value.ErrorCode))
+		for _, t := range f.value.Topics {
+			for i := range t.Partitions {
+				key := metadata.Key{Topic: cmp.Or(t.Topic, names[t.TopicID]), Partition: t.Partitions[i].Partition}
+				if f.cursors[key] == current[key] {
+					results[key] = &t.Partitions[i]
+				}
 			}
 		}
 	}
@@ -158,9 +166,7 @@ func fetchRequest(cursors []*cursor, maxBytes int32) *kmsg.FetchRequest {
 		partition := kmsg.NewFetchRequestTopicPartition()
 		partition.Partition, partition.CurrentLeaderEpoch = c.key.Partition, c.leaderEpoch
 		partition.FetchOffset, partition.PartitionMaxBytes = c.offset, maxBytes
-		if c.needsCheck() {
-			partition.LastFetchedEpoch = c.checked.epoch
-		}
+		partition.LastFetchedEpoch = c.epoch
 		topic := &req.Topics[index[c.key.Topic]]
 		topic.Partitions = append(topic.Partitions, partition)
 	}
@@ -170,20 +176,26 @@ func fetchRequest(cursors []*cursor, maxBytes int32) *kmsg.FetchRequest {
 // read adds the fetched records of one partition to the response.
 func (p *poll) read(c *cursor, result *kmsg.FetchResponseTopicPartition) error {
 	if result.ErrorCode == kerr.OffsetOutOfRange.Code {
-		if !c.needsCheck() { // otherwise the broker may only lack the epoch, so the next fetch omits it
+		if c.epoch == noEpoch { // otherwise the broker may only lack the epoch, so the next fetch omits it
 			c.offset = outOfRange
 		}
-		c.checked = checkedEpoch{}
+		c.epoch = noEpoch
 		return errReset
 	}
 	if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
 		return fmt.Errorf("fetch %s: %w", c.key, err)
 	}
-	if end := result.DivergingEpoch.EndOffset; c.needsCheck() && end >= 0 && end < c.offset {
-		p.config.Host.Logger.Warn("the log was truncated; a consumer instance moves back", "group", p.id.Group, "partition", c.key.String(), "from", c.offset, "to", end)
-		c.offset = end
+	if diverging := result.DivergingEpoch; diverging.EndOffset >= 0 {
+		if diverging.EndOffset < c.offset {
+			p.config.Host.Logger.Warn("the log was truncated; a consumer instance moves back", "group", p.id.Group, "partition", c.key.String(), "from", c.offset, "to", diverging.EndOffset)
+		}
+		c.place = place{min(c.offset, diverging.EndOffset), diverging.Epoch}
+		return nil
 	}
-	c.checked = checkedEpoch{c.leaderEpoch, c.leaderEpoch >= 0}
+	if c.epoch == noEpoch {
+		c.epoch = c.leaderEpoch
+	}
+	defer func() { c.epoch = epochBefore(c.offset, result.RecordBatches, c.epoch) }()
 	options := kgo.ProcessFetchPartitionOpts{Offset: c.offset, Topic: c.key.Topic, Partition: c.key.Partition}
 	if p.config.Isolation != 0 {
 		options.IsolationLevel = kgo.ReadCommitted()
@@ -203,6 +215,22 @@ func (p *poll) read(c *cursor, result *kmsg.FetchResponseTopicPartition) error {
 	}
 	c.offset = max(c.offset, next) // skips transaction markers and aborted records
 	return nil
+}
+
+// epochBefore returns the leader epoch of the last batch that starts below an offset, or fallback. That
+// batch may have no visible record, and the epoch of an earlier record would make the offset look truncated.
+func epochBefore(offset int64, batches []byte, fallback int32) int32 {
+	const lengthAt, epochAt, magicAt = 8, 12, 16
+	epoch := fallback
+	for len(batches) > magicAt && int64(binary.BigEndian.Uint64(batches)) < offset {
+		epoch = noEpoch
+		if batches[magicAt] >= 2 {
+			epoch = int32(binary.BigEndian.Uint32(batches[epochAt:]))
+		}
+		size := epochAt + int64(binary.BigEndian.Uint32(batches[lengthAt:]))
+		batches = batches[min(size, int64(len(batches))):]
+	}
+	return epoch
 }
 
 // decompressor charges decompressed batches to a request, and stops when they fill a response.

@@ -41,6 +41,9 @@ type Instance struct {
 
 	busy            chan struct{} // a semaphore that guards the following fields
 	used, committed clock.Mono
+	calls           calls
+	topics          topicsByName   // the result of the last lookup
+	slow            map[int32]bool // the leaders whose last fetch was late
 	caller          *service.Caller
 	subscription    *subscription // nil unless the instance has subscribed
 	turn            int           // selects the partition that a poll serves first
@@ -48,29 +51,31 @@ type Instance struct {
 
 	client atomic.Pointer[kgo.Client]
 
-	mu        sync.Mutex // guards the positions, which rebalances change
-	positions map[metadata.Key]*position
+	// committing is a semaphore that orders the commits, so that an older one never replaces a newer one.
+	committing chan struct{}
+
+	mu         sync.Mutex // guards the following fields, which rebalances use
+	positions  map[metadata.Key]*position
+	state      assignmentState
+	responding bool // a poll has records by which the positions have not advanced yet
 }
 
 // position is the next offset of an assigned partition. A new assignment creates a new position, so a
 // poll that overlaps a rebalance cannot advance it.
 type position struct {
-	offset  int64    // or unresolved, or outOfRange
+	place
 	dirty   bool     // changed since the last commit
 	topicID [16]byte // zero until the first poll
-	checked checkedEpoch
 }
 
-// checkedEpoch is the last leader epoch in which an offset was valid. A later leader reports whether its log
-// has lost records before that offset, as it can after a restore or an unclean leader election.
-type checkedEpoch struct {
-	epoch int32
-	known bool
+// place is an offset in one history of a partition. With its leader epoch, a leader reports whether its
+// log has lost records before the offset, as it can after a restore or an unclean leader election.
+type place struct {
+	offset int64 // or unresolved, or outOfRange
+	epoch  int32 // of the last batch before offset, or of a leader that has accepted offset, or noEpoch
 }
 
-func (p *position) move(offset int64) {
-	p.offset, p.dirty = offset, p.dirty || p.offset != offset
-}
+const noEpoch = -1
 
 // The offsets of positions that need a lookup.
 const (
@@ -88,6 +93,7 @@ func (in *Instance) actAs(caller *service.Caller) error {
 		return err
 	}
 	in.caller = caller
+	in.calls = calls{} // they fail with the old client
 	in.config.Host.CloseClient(in.client.Swap(client))
 	return nil
 }
@@ -121,7 +127,7 @@ func (in *Instance) assign(keys []metadata.Key) {
 	defer in.mu.Unlock()
 	next := make(map[metadata.Key]*position, len(keys))
 	for _, key := range keys {
-		next[key] = cmp.Or(in.positions[key], &position{offset: unresolved})
+		next[key] = cmp.Or(in.positions[key], &position{place: place{unresolved, noEpoch}})
 	}
 	in.positions = next
 }
@@ -140,7 +146,7 @@ func (in *Instance) SeekTo(ctx context.Context, offsets map[metadata.Key]int64) 
 		}
 	}
 	for _, key := range keys {
-		*in.positions[key] = position{offset: offsets[key], dirty: true}
+		*in.positions[key] = position{place: place{offsets[key], noEpoch}, dirty: true}
 	}
 	return nil
 }

@@ -23,7 +23,9 @@ type Config struct {
 	Stopping                                    context.Context
 	InstancesMax, InstancesPerUserMax           int
 	IdleTimeout, SessionTimeout, CommitInterval time.Duration
-	Isolation                                   int8 // as in a Fetch request
+	// PollInterval is how long a rebalance waits for the next poll of an instance.
+	PollInterval time.Duration
+	Isolation    int8 // as in a Fetch request
 	// Expired counts the instances that were deleted after IdleTimeout, and Returned counts records.
 	Expired, Returned prometheus.Counter
 }
@@ -80,7 +82,10 @@ func (m *Manager) Create(id ID, options Options) error {
 	case id.Owner != "" && m.byOwner[id.Owner] >= m.config.InstancesPerUserMax:
 		return wire.Errorf(http.StatusTooManyRequests, "You have %d consumer instances (moldau.rest.consumers.per.user.max). Delete unused instances.", m.byOwner[id.Owner])
 	}
-	m.instances[id] = &Instance{Options: options, id: id, config: &m.config, busy: make(chan struct{}, 1), used: now}
+	m.instances[id] = &Instance{
+		Options: options, id: id, config: &m.config, used: now,
+		busy: make(chan struct{}, 1), committing: make(chan struct{}, 1), slow: map[int32]bool{},
+	}
 	m.byOwner[id.Owner]++
 	return nil
 }
@@ -146,6 +151,9 @@ func (m *Manager) expire(idle time.Duration) (expired int) {
 		case in.busy <- struct{}{}:
 		default:
 			continue
+		}
+		if h.Clock.Mono().Sub(in.used) > callTimeout { // releases the responses that no poll has taken
+			in.calls = calls{}
 		}
 		if h.Clock.Mono().Sub(in.used) < idle || m.find(in.id) != in {
 			<-in.busy

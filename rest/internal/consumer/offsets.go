@@ -14,7 +14,6 @@ import (
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/rest/internal/metadata"
-	"github.com/moldau/moldau/rest/internal/wire"
 )
 
 // autoCommitTimeout limits a commit that the caller has not requested.
@@ -24,6 +23,7 @@ const autoCommitTimeout = 5 * time.Second
 type Offset struct {
 	Offset   int64
 	Metadata string
+	epoch    int32 // set by the instance
 }
 
 func (in *Instance) member() *kgo.Client {
@@ -38,35 +38,68 @@ func (in *Instance) Commit(ctx context.Context, offsets map[metadata.Key]Offset)
 	if err := in.awaitAssignment(ctx); err != nil {
 		return err
 	}
-	if offsets == nil {
-		return in.commitPositions(ctx, in.member(), true)
+	return in.commit(ctx, in.member(), func() map[metadata.Key]Offset {
+		if offsets == nil {
+			return in.positionsToCommit(true)
+		}
+		return in.withEpochs(offsets)
+	})
+}
+
+// withEpochs adds the leader epoch of a partition's position to an offset that does not exceed the
+// position. A later epoch also reveals a truncation below the offset. The caller holds mu.
+func (in *Instance) withEpochs(offsets map[metadata.Key]Offset) map[metadata.Key]Offset {
+	for key, o := range offsets { //det:ok each entry is independent
+		o.epoch = noEpoch
+		if p := in.positions[key]; p != nil && o.Offset <= p.offset {
+			o.epoch = p.epoch
+		}
+		offsets[key] = o
 	}
-	return in.commit(ctx, in.commitRequest(in.member()), offsets)
+	return offsets
+}
+
+// positionsToCommit returns all positions, or those that have changed. The caller holds mu.
+func (in *Instance) positionsToCommit(all bool) map[metadata.Key]Offset {
+	offsets := map[metadata.Key]Offset{}
+	for key, p := range in.positions { //det:ok copies a map
+		if p.offset >= 0 && (p.dirty || all) {
+			offsets[key] = Offset{Offset: p.offset, epoch: p.epoch}
+		}
+	}
+	return offsets
 }
 
 func (in *Instance) autoCommit(ctx context.Context) error { return in.autoCommitAs(ctx, in.member()) }
 
-// autoCommitAs is also called by rebalances, concurrently with a request.
+// autoCommitAs is also called by rebalances and by calls, concurrently with a request.
 func (in *Instance) autoCommitAs(ctx context.Context, member *kgo.Client) error {
 	if !in.AutoCommit {
 		return nil
 	}
 	ctx, cancel := timeout.Context(ctx, in.config.Host.Clock, autoCommitTimeout)
 	defer cancel()
-	return in.commitPositions(ctx, member, false)
+	return in.commit(ctx, member, func() map[metadata.Key]Offset { return in.positionsToCommit(false) })
 }
 
-func (in *Instance) commitPositions(ctx context.Context, member *kgo.Client, all bool) error {
-	req := in.commitRequest(member) // before the positions are read, so that a rebalance fences them
-	offsets := map[metadata.Key]Offset{}
-	in.mu.Lock()
-	for key, p := range in.positions { //det:ok copies a map
-		if p.offset >= 0 && (p.dirty || all) {
-			offsets[key] = Offset{Offset: p.offset}
-		}
+// commit stores the offsets that choose returns, or fails. It calls choose while it holds mu.
+func (in *Instance) commit(ctx context.Context, member *kgo.Client, choose func() map[metadata.Key]Offset) error {
+	select {
+	case in.committing <- struct{}{}:
+		defer func() { <-in.committing }()
+	case <-ctx.Done():
+		return fmt.Errorf("wait for the previous commit of group %s: %w", in.id.Group, ctx.Err())
 	}
+	req := in.commitRequest(member) // before the positions are read, so that a rebalance fences them
+	in.mu.Lock()
+	offsets := choose()
+	state := in.state
 	in.mu.Unlock()
-	if err := in.commit(ctx, req, offsets); err != nil {
+	if state == lost {
+		return errPositionsLost()
+	}
+	err := in.sendCommit(ctx, req, offsets)
+	if err != nil {
 		return err
 	}
 	in.mu.Lock()
@@ -88,7 +121,7 @@ func (in *Instance) commitRequest(member *kgo.Client) *kmsg.OffsetCommitRequest 
 	return req
 }
 
-func (in *Instance) commit(ctx context.Context, req *kmsg.OffsetCommitRequest, offsets map[metadata.Key]Offset) error {
+func (in *Instance) sendCommit(ctx context.Context, req *kmsg.OffsetCommitRequest, offsets map[metadata.Key]Offset) error {
 	if len(offsets) == 0 {
 		return nil
 	}
@@ -102,6 +135,7 @@ func (in *Instance) commit(ctx context.Context, req *kmsg.OffsetCommitRequest, o
 		}
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
 		p.Partition, p.Offset, p.Metadata = key.Partition, offsets[key].Offset, new(offsets[key].Metadata)
+		p.LeaderEpoch = offsets[key].epoch
 		topic := &req.Topics[len(req.Topics)-1]
 		topic.Partitions = append(topic.Partitions, p)
 	}
@@ -140,51 +174,8 @@ func (in *Instance) Committed(ctx context.Context, keys []metadata.Key) (map[met
 		case o.Err != nil:
 			return nil, fmt.Errorf("fetch the offset of %s: %w", key, o.Err)
 		case ok && o.At >= 0:
-			offsets[key] = Offset{o.At, o.Metadata}
+			offsets[key] = Offset{o.At, o.Metadata, o.LeaderEpoch}
 		}
 	}
 	return offsets, nil
-}
-
-// resolve sets the missing positions from the committed offsets or from auto.offset.reset.
-func (in *Instance) resolve(ctx context.Context, cursors []*cursor) error {
-	var missing []metadata.Key
-	for _, c := range cursors {
-		if c.offset == unresolved {
-			missing = append(missing, c.key)
-		}
-	}
-	committed, err := in.Committed(ctx, missing)
-	if err != nil {
-		return err
-	}
-	resets := map[metadata.Key]int64{}
-	for _, c := range cursors {
-		switch found, ok := committed[c.key]; {
-		case c.offset >= 0:
-		case ok:
-			in.place(c, found.Offset)
-		case in.Reset == "earliest":
-			resets[c.key] = metadata.Start
-		case in.Reset == "latest":
-			resets[c.key] = metadata.End
-		default:
-			return wire.Errorf(wire.IllegalState, "The partition %s has no valid offset, and auto.offset.reset is none.", c.key)
-		}
-	}
-	offsets, err := metadata.Offsets(ctx, in.client.Load(), in.config.Isolation, resets)
-	for _, c := range cursors {
-		if offset, ok := offsets[c.key]; ok {
-			in.place(c, offset)
-		}
-	}
-	return err
-}
-
-func (in *Instance) place(c *cursor, offset int64) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	c.offset = offset
-	c.checked, c.position.checked = checkedEpoch{}, checkedEpoch{}
-	c.position.move(offset)
 }

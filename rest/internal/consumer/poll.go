@@ -21,23 +21,17 @@ import (
 const (
 	// responseBytesMax limits a response, unless its first record is larger.
 	responseBytesMax = 8 << 20
-	// roundTimeout limits the requests for one round of fetches.
-	roundTimeout = 5 * time.Second
-	retryPause   = 100 * time.Millisecond
+	retryPause       = 100 * time.Millisecond
 )
 
 // cursor is the offset that a poll has reached in a partition.
 type cursor struct {
+	place
 	key                 metadata.Key
 	position            *position
-	offset              int64
 	topicID             [16]byte
 	leader, leaderEpoch int32
-	checked             checkedEpoch
 }
-
-// needsCheck reports whether the leader has changed since the last fetch.
-func (c *cursor) needsCheck() bool { return c.checked.known && c.checked.epoch < c.leaderEpoch }
 
 // poll builds one response.
 type poll struct {
@@ -61,15 +55,15 @@ func (in *Instance) Poll(r *wire.Request, registry *formats.Registry, limit time
 		return wire.Errorf(wire.IllegalState, "The instance has no subscription and no assigned partitions.")
 	}
 	started := h.Clock.Mono()
-	if in.AutoCommit && started.Sub(in.committed) >= in.config.CommitInterval {
-		in.committed = started
-		if err := in.autoCommit(ctx); err != nil {
-			if wire.ErrorOf(err).Code == wire.Unauthorized {
-				return err
-			}
-			h.Logger.Warn("cannot commit the offsets of a consumer instance; a later poll retries", "group", in.id.Group, "error", err)
-		}
+	err := in.commitPeriodically(ctx)
+	if err != nil {
+		return err
 	}
+	defer func() {
+		in.mu.Lock()
+		defer in.mu.Unlock()
+		in.responding = false
+	}()
 	p := &poll{
 		Instance: in, request: r, decoder: formats.Decoder{Format: in.Format, Registry: registry},
 		maxBytes: maxBytes, cursors: map[*position]*cursor{}, body: []byte{'['},
@@ -87,10 +81,34 @@ func (in *Instance) Poll(r *wire.Request, registry *formats.Registry, limit time
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	for at, c := range p.cursors { //det:ok each entry is independent
-		at.move(c.offset)
-		at.checked = c.checked
+		at.dirty = at.dirty || at.offset != c.offset
+		at.place = c.place
 	}
 	return nil
+}
+
+// commitPeriodically starts the automatic commit if it is due. It returns only an authorization error,
+// because a later poll retries.
+func (in *Instance) commitPeriodically(ctx context.Context) error {
+	h := in.config.Host
+	if in.AutoCommit && in.calls.commit == nil && h.Clock.Mono().Sub(in.committed) >= in.config.CommitInterval {
+		in.committed = h.Clock.Mono()
+		member := in.member()
+		in.calls.commit = startCall(in, responseWait, func(ctx context.Context) (struct{}, error) {
+			err := in.autoCommitAs(ctx, member)
+			if err != nil && wire.ErrorOf(err).Code != wire.Unauthorized {
+				h.Logger.Warn("cannot commit the offsets of a consumer instance; a later poll retries", "group", in.id.Group, "error", err)
+				err = nil
+			}
+			return struct{}{}, err
+		})
+	}
+	commit := in.calls.commit
+	if commit == nil || !commit.await(ctx) {
+		return nil
+	}
+	in.calls.commit = nil
+	return commit.err
 }
 
 // collect fetches until it has enough records or the deadline has passed. It returns the error of the last round.
@@ -120,6 +138,13 @@ func (p *poll) collect(ctx context.Context, deadline clock.Mono) error {
 func (p *poll) current() (cursors []*cursor) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.records == 0 {
+		p.responding = false
+		p.acceptRebalance()
+	} else if p.state != owned { // the response ends, so that the rebalance can proceed
+		p.full = true
+		return nil
+	}
 	keys := metadata.Sorted(p.positions)
 	for i := range keys {
 		key := keys[(p.turn+i)%len(keys)]
@@ -129,7 +154,7 @@ func (p *poll) current() (cursors []*cursor) {
 				p.full = true
 				return nil
 			}
-			p.cursors[at] = &cursor{key: key, position: at, offset: at.offset, checked: at.checked}
+			p.cursors[at] = &cursor{key: key, position: at, place: at.place}
 		}
 		cursors = append(cursors, p.cursors[at])
 	}

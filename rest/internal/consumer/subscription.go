@@ -122,7 +122,7 @@ func (in *Instance) join(s *subscription) (err error) {
 	options := []kgo.Opt{
 		kgo.ConsumerGroup(in.id.Group), kgo.ConsumeTopics(s.selection()...), kgo.Balancers(kgo.RangeBalancer(), kgo.RoundRobinBalancer()),
 		kgo.SessionTimeout(in.config.SessionTimeout), kgo.HeartbeatInterval(time.Second), kgo.MetadataMaxAge(metadata.Recent),
-		kgo.WithHooks(s), kgo.DisableAutoCommit(), kgo.DisableClientMetrics(),
+		kgo.RebalanceTimeout(in.config.PollInterval + autoCommitTimeout), kgo.WithHooks(s), kgo.DisableAutoCommit(), kgo.DisableClientMetrics(),
 		kgo.AdjustFetchOffsetsFn(func(context.Context, offsets) (offsets, error) { return offsets{}, nil }), // this client fetches nothing
 		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, assigned map[string][]int32) {
 			var keys []metadata.Key
@@ -135,13 +135,8 @@ func (in *Instance) join(s *subscription) (err error) {
 			s.joined.Store(true)
 			s.rejection.Store(nil)
 		}),
-		kgo.OnPartitionsRevoked(func(ctx context.Context, member *kgo.Client, _ map[string][]int32) {
-			if err := in.autoCommitAs(ctx, member); err != nil {
-				h.Logger.Warn("cannot commit the offsets of a consumer instance before a rebalance", "group", in.id.Group, "error", err)
-			}
-			in.assign(nil)
-		}),
-		kgo.OnPartitionsLost(func(context.Context, *kgo.Client, map[string][]int32) { in.assign(nil) }),
+		kgo.OnPartitionsRevoked(func(ctx context.Context, member *kgo.Client, _ map[string][]int32) { in.revoke(ctx, member) }),
+		kgo.OnPartitionsLost(func(context.Context, *kgo.Client, map[string][]int32) { in.dropPositions() }),
 	}
 	if s.pattern != nil {
 		options = append(options, kgo.ConsumeRegex())
@@ -159,6 +154,9 @@ func (in *Instance) join(s *subscription) (err error) {
 func (in *Instance) Unsubscribe(ctx context.Context) error {
 	err := in.autoCommit(ctx)
 	in.leave()
+	in.mu.Lock()
+	in.state = owned
+	in.mu.Unlock()
 	if err != nil {
 		return fmt.Errorf("the instance has released its partitions, but its offsets were not committed: %w", err)
 	}
@@ -182,6 +180,7 @@ func (in *Instance) awaitAssignment(ctx context.Context) error {
 		err := s.failure()
 		switch {
 		case err != nil && !in.caller.SameCredentials(s.caller):
+			in.dropPositions()
 			in.leave()
 			if err := in.join(&subscription{topics: s.topics, pattern: s.pattern}); err != nil {
 				return err

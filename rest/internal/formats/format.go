@@ -74,7 +74,7 @@ func (f Format) Encode(value jsontext.Value) ([]byte, error) {
 	return base64.RawStdEncoding.AppendDecode([]byte{}, bytes.TrimRight(text, "=\r\n"))
 }
 
-// compact removes the whitespace between the tokens of valid JSON, in place. Equal keys then have equal bytes.
+// compact removes the whitespace between the tokens of valid JSON, in place.
 func compact(text []byte) []byte {
 	n, inString, escaped := 0, false, false
 	for _, c := range text {

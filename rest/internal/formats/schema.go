@@ -23,7 +23,9 @@ type Schema struct {
 	codec *serde.Codec
 	// base is the codec of an Avro schema without its logical types. Confluent's clients exchange the
 	// values of the base types. It is nil if the schema has no logical types.
-	base     *serde.Codec
+	base *serde.Codec
+	// decimals is like base, but keeps the decimals. It is nil if the schema has none.
+	decimals *serde.Codec
 	size     int // of the texts
 	validate func(payload []byte, work *int) error
 }
@@ -48,26 +50,38 @@ func newSchema(id serde.ID, parsed schema.Schema, clk clock.Clock) (s *Schema, e
 	if err != nil || s.Format != Avro || !strings.Contains(text, `"logicalType"`) {
 		return s, err
 	}
-	if parsed, err = schema.ParseStored(schema.Avro, text); err != nil {
-		return nil, err
+	s.base, err = codecKeeping("", text)
+	if err == nil && strings.Contains(text, `"decimal"`) {
+		s.decimals, err = codecKeeping("decimal", text)
 	}
-	removeLogicalTypes(parsed.(*schema.AvroSchema).Root, map[*schema.AvroType]bool{})
-	s.base, err = serde.NewCodec(parsed)
 	return s, err
 }
 
-func removeLogicalTypes(t *schema.AvroType, seen map[*schema.AvroType]bool) {
+// codecKeeping returns the codec of an Avro schema without the logical types that have another name.
+func codecKeeping(logicalType, text string) (*serde.Codec, error) {
+	parsed, err := schema.ParseStored(schema.Avro, text)
+	if err != nil {
+		return nil, err
+	}
+	removeLogicalTypes(parsed.(*schema.AvroSchema).Root, logicalType, map[*schema.AvroType]bool{})
+	return serde.NewCodec(parsed)
+}
+
+func removeLogicalTypes(t *schema.AvroType, except string, seen map[*schema.AvroType]bool) {
 	if t == nil || seen[t] {
 		return
 	}
 	seen[t] = true
-	t.Props = nil
-	removeLogicalTypes(t.Items, seen)
+	name, _, _ := t.Logical()
+	if name == "" || name != except {
+		t.Props = nil
+	}
+	removeLogicalTypes(t.Items, except, seen)
 	for _, branch := range t.Branches {
-		removeLogicalTypes(branch, seen)
+		removeLogicalTypes(branch, except, seen)
 	}
 	for _, field := range t.Fields {
-		removeLogicalTypes(field.Type, seen)
+		removeLogicalTypes(field.Type, except, seen)
 	}
 }
 

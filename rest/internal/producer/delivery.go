@@ -26,6 +26,7 @@ type delivery struct {
 	config   *Config
 	client   *kgo.Client
 	topic    *kmsg.MetadataResponseTopic
+	age      time.Duration // the limit on the age of topic at its lookup
 	sessions *sessions
 	session  *session
 	queues   []*queue // that have records
@@ -53,7 +54,9 @@ func (d *delivery) run(ctx context.Context) {
 
 // refresh looks up the leaders again. It returns an error if the delivery cannot continue.
 func (d *delivery) refresh(ctx context.Context, pause time.Duration) error {
-	topic, err := metadata.Topic(ctx, d.client, *d.topic.Topic, pause)
+	age := d.sessions.metadataAge(pause)
+	d.age = pause // until the lookup has succeeded
+	topic, err := metadata.Topic(ctx, d.client, *d.topic.Topic, age)
 	switch {
 	case err == nil:
 		if topic.TopicID != d.topic.TopicID { // the topic was created again, or belongs to another cluster
@@ -67,6 +70,7 @@ func (d *delivery) refresh(ctx context.Context, pause time.Duration) error {
 			}
 		}
 		d.topic = topic
+		d.age = age
 	case !wire.Retriable(err), errors.Is(err, kerr.UnknownTopicOrPartition) && pause == backoff().Next(pause):
 		return err
 	}
@@ -109,7 +113,11 @@ func (d *delivery) send(ctx context.Context, leader int32, queues []*queue) (del
 	}
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks, req.TimeoutMillis, req.Topics = -1, replicationTimeoutMs, []kmsg.ProduceRequestTopic{topic}
-	resp, err := req.RequestWith(ctx, d.client.Broker(int(leader)))
+	response, err := d.client.Broker(int(leader)).Request(ctx, guardedRequest{req, d.age == metadata.Fresh})
+	resp, _ := response.(*kmsg.ProduceResponse)
+	if err == nil && resp.Version < topicIDVersion {
+		d.sessions.byName.Store(true)
+	}
 	results := map[int32]*kmsg.ProduceResponseTopicPartition{}
 	if err == nil && len(resp.Topics) == 1 {
 		for i, p := range resp.Topics[0].Partitions {
@@ -127,3 +135,22 @@ func (d *delivery) send(ctx context.Context, leader int32, queues []*queue) (del
 }
 
 var errOmitted = errors.New("the broker's response omits the partition")
+
+// topicIDVersion is the first version of Produce that has topic IDs.
+const topicIDVersion = 13
+
+// guardedRequest withholds its batches if the broker needs a version without topic IDs, unless the topic
+// was just looked up. The broker might belong to another cluster, where the producer ID is another producer's.
+type guardedRequest struct {
+	*kmsg.ProduceRequest
+	fresh bool
+}
+
+// AppendTo implements kmsg.Request. The client calls it after it has chosen the version.
+func (g guardedRequest) AppendTo(dst []byte) []byte {
+	req := *g.ProduceRequest
+	if req.Version < topicIDVersion && !g.fresh {
+		req.Topics = nil
+	}
+	return req.AppendTo(dst)
+}

@@ -68,7 +68,8 @@ func backoff() retry.Backoff { return retry.Between(20*time.Millisecond, 500*tim
 func (p *Producer) Produce(ctx context.Context, client *kgo.Client, name string, build func() ([]Record, error)) ([]Record, error) {
 	ctx, cancel := timeout.Context(ctx, p.config.Clock, p.config.DeliveryTimeout)
 	defer cancel()
-	topic, err := p.find(ctx, client, name)
+	age := p.sessions.metadataAge(metadata.Recent)
+	topic, err := p.find(ctx, client, name, age)
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +86,7 @@ func (p *Producer) Produce(ctx context.Context, client *kgo.Client, name string,
 	if err != nil {
 		return nil, err
 	}
-	d := delivery{config: &p.config, client: client, topic: topic, sessions: &p.sessions, session: s, queues: p.distribute(topic, records, s)}
+	d := delivery{config: &p.config, client: client, topic: topic, age: age, sessions: &p.sessions, session: s, queues: p.distribute(topic, records, s)}
 	d.run(ctx)
 	p.sessions.put(d.session)
 	failed := 0
@@ -100,8 +101,8 @@ func (p *Producer) Produce(ctx context.Context, client *kgo.Client, name string,
 }
 
 // find returns a topic. It lets the cluster create a missing topic, as Kafka's producer does.
-func (p *Producer) find(ctx context.Context, client *kgo.Client, name string) (*kmsg.MetadataResponseTopic, error) {
-	topic, err := metadata.Topic(ctx, client, name, metadata.Recent)
+func (p *Producer) find(ctx context.Context, client *kgo.Client, name string, age time.Duration) (*kmsg.MetadataResponseTopic, error) {
+	topic, err := metadata.Topic(ctx, client, name, age)
 	if err == nil || !metadata.ValidName(name) {
 		return topic, err
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -61,6 +62,10 @@ func (s *session) sequence(topic *kmsg.MetadataResponseTopic, partition int32) *
 // producer, and a broker would acknowledge a batch as a duplicate without writing it. A session therefore writes
 // only to the topic IDs that were known before it was created.
 type sessions struct {
+	// byName is set when a broker has received a Produce request without topic IDs. Such a broker cannot
+	// reject a topic of another cluster, so each request then looks its topic up again.
+	byName atomic.Bool
+
 	mu         sync.Mutex
 	idle       []*session
 	topics     map[string]knownTopic
@@ -107,6 +112,14 @@ func (all *sessions) take(ctx context.Context, client *kgo.Client, clk clock.Clo
 		}
 	}
 	return nil, fmt.Errorf("cannot obtain a producer ID: %w", err)
+}
+
+// metadataAge returns the maximum age of the metadata for a write, which is at most the given age.
+func (all *sessions) metadataAge(age time.Duration) time.Duration {
+	if all.byName.Load() {
+		return metadata.Fresh
+	}
+	return age
 }
 
 func (all *sessions) pop() *session {
