@@ -148,8 +148,14 @@ func hasStatus(err error, statuses ...int) bool {
 // errNoTable reports that the catalog does not have a table.
 var errNoTable = errors.New("the table does not exist: create it, or set iceberg.tables.auto-create-enabled=true")
 
+// load returns a table with the snapshots that a branch or a tag names.
 func (c *catalog) load(ctx context.Context, name tableName) (*loaded, error) {
-	t, err := c.call(ctx, http.MethodGet, c.tableURL(name)+"?snapshots=refs", nil)
+	return c.loadSnapshots(ctx, name, "refs")
+}
+
+// loadSnapshots returns a table. snapshots is refs or all.
+func (c *catalog) loadSnapshots(ctx context.Context, name tableName, snapshots string) (*loaded, error) {
+	t, err := c.call(ctx, http.MethodGet, c.tableURL(name)+"?snapshots="+snapshots, nil)
 	if hasStatus(err, http.StatusNotFound) && hosted.AsError(err).Code != "" { // the error of a proxy has no type
 		return nil, errNoTable
 	}

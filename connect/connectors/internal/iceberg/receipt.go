@@ -41,7 +41,7 @@ func (s *sink) Verify(ctx context.Context, receipts []sdk.Receipt) error {
 		current, known := tables[t.name]
 		if !known {
 			var err error
-			current, err = s.catalog.load(ctx, t.name)
+			current, err = s.catalog.loadSnapshots(ctx, t.name, "all") // only the ancestors show a rollback that another commit has followed
 			if errors.Is(err, errNoTable) {
 				current = nil
 			} else if err != nil {
