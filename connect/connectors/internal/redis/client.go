@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -186,10 +187,18 @@ func classify(err error) error {
 	return err
 }
 
+// scriptFailure matches the text that Redis 6 and older put before the error of a command in a script.
+var scriptFailure = regexp.MustCompile(`^Error running script \(call to f_\w+\): (@user_script: ?\d+: )+-?`)
+
 // hasCode reports whether err is an error reply with one of the codes.
 func hasCode(err error, codes ...string) bool {
 	e, ok := errors.AsType[*rueidis.RedisError](err)
-	return ok && slices.ContainsFunc(codes, func(code string) bool {
-		return strings.HasPrefix(e.Error(), strings.TrimPrefix(code, "ERR ")) // rueidis removes that prefix
+	return ok && startsWithCode(e.Error(), codes)
+}
+
+func startsWithCode(reply string, codes []string) bool {
+	reply = scriptFailure.ReplaceAllString(reply, "")
+	return slices.ContainsFunc(codes, func(code string) bool {
+		return strings.HasPrefix(reply, strings.TrimPrefix(code, "ERR ")) // rueidis removes that prefix
 	})
 }

@@ -56,3 +56,17 @@ func TestCommands(t *testing.T) {
 		}
 	}
 }
+
+// The replies are those of Redis 6.2.
+func TestScriptErrors(t *testing.T) {
+	const prefix = "Error running script (call to f_5d7e3a1b9c): @user_script:2: "
+	for reply, code := range map[string]string{
+		prefix + "WRONGTYPE Operation against a key holding the wrong kind of value":         "WRONGTYPE",
+		prefix + "@user_script: 2: -OOM command not allowed when used memory > 'maxmemory'.": "OOM",
+		prefix + "@user_script: 2: -READONLY You can't write against a read only replica.":   "READONLY",
+	} {
+		if !startsWithCode(reply, []string{code}) || startsWithCode(reply, []string{"BUSY"}) {
+			t.Errorf("%s: want only %s", reply, code)
+		}
+	}
+}
