@@ -176,10 +176,11 @@ func (s *sink) entry(r *sdk.Record, ttl string) (keyed, error) {
 	return keyed{s.keyspace(r), append(head, pairs...)}, err
 }
 
-// positionOf returns the hash and the field that hold the position of a partition in a stream.
-func (s *sink) positionOf(stream string, from sdk.TopicPartition) (key, field string) {
+// positionOf returns the hash and the field that hold the position of a partition in a stream. With
+// sameSlot, the hash has the slot of the stream.
+func (s *sink) positionOf(stream string, from sdk.TopicPartition, sameSlot bool) (key, field string) {
 	key = stream + ":moldau-offsets"
-	if s.client.server.cluster && hashTag(stream) == stream { // both keys must have the same slot
+	if sameSlot && hashTag(stream) == stream {
 		key = "{" + stream + "}:moldau-offsets"
 	}
 	return key, fmt.Sprintf("%s/%s/%d", s.Connector, from.Topic, from.Partition)
@@ -188,7 +189,7 @@ func (s *sink) positionOf(stream string, from sdk.TopicPartition) (key, field st
 // appendEntries returns the command that appends entries from one partition to one stream.
 func (s *sink) appendEntries(from sdk.TopicPartition, entries []keyed) keyed {
 	stream := entries[0].key
-	positions, field := s.positionOf(stream, from)
+	positions, field := s.positionOf(stream, from, s.client.server.cluster || s.crossSlot[stream])
 	c := command{"EVAL", streamScript, "2", stream, positions, field, fmt.Sprint(s.Config.Number("redis.stream.maxlen"))}
 	for _, e := range entries {
 		c = append(c, e.command...)

@@ -47,16 +47,22 @@ func (s *sink) verifyStreams(ctx context.Context, receipts []sdk.Receipt) error 
 			q.stream, q.old = s.streams[q.From], tabular.Position{}
 		}
 		if q.stream != "" {
-			key, field := s.positionOf(q.stream, q.From)
-			queries, commands = append(queries, q), append(commands, keyed{key, command{"HGET", key, field}})
+			queries = append(queries, q)
+			for _, sameSlot := range []bool{true, s.client.server.cluster} { // only a write shows which name a server needs
+				key, field := s.positionOf(q.stream, q.From, sameSlot)
+				commands = append(commands, keyed{key, command{"HGET", key, field}})
+			}
 		}
 	}
 	if commands == nil {
 		return nil
 	}
 	replies, err := s.client.run(ctx, commands)
-	for i, reply := range replies {
-		q := queries[i]
+	for i, q := range queries[:len(replies)/2] {
+		reply := replies[2*i]
+		if reply.Error() != nil { // the position is missing, or the user may not read that name
+			reply = replies[2*i+1]
+		}
 		text, _ := reply.ToString() // empty for a missing position and for an error
 		var now tabular.Position
 		_, invalid := fmt.Sscan(text, &now.Next, &now.Time)

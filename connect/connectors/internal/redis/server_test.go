@@ -186,6 +186,24 @@ func TestCluster(t *testing.T) {
 	roundTrip(cluster, 2)
 }
 
+// A clustered database behind a proxy looks like one server, but the keys of a script must share a slot.
+func TestClusterBehindProxy(t *testing.T) {
+	t.Parallel()
+	n := start(t, "--cluster-enabled", "yes", "--cluster-port", "{free}")
+	n.do("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+	wait.True(t, waitTimeout, "the expected state of the server", func() bool { return strings.Contains(n.do("CLUSTER", "INFO").(string), "cluster_state:ok") })
+	n.do("ACL", "SETUSER", "default", "-cluster", "-info")
+	records := conntest.Numbered("t", 3)
+	must(t, n.bench("").TryPut(records[:2]))
+	must(t, n.bench("").TryPut(records))
+	n.expectIDs("t", 0, 1, 2)
+	receipts := []sdk.Receipt{{From: records[0].From, Text: fmt.Sprintf(streamFormat, "t", 9, records[2].Time.UnixMilli()), Due: true}}
+	must(t, conntest.OpenSink(t, Sink(), n.Config).(*sink).Verify(t.Context(), receipts))
+	if receipts[0].Loss == "" {
+		t.Error("a new task does not find the stored position")
+	}
+}
+
 // Competing tasks append each record once, and a recreated topic is not mistaken for a repetition.
 func TestStreamPositions(t *testing.T) {
 	t.Parallel()

@@ -18,10 +18,13 @@ const (
 // sink is a task of the Redis sink.
 type sink struct {
 	*sdk.Task
-	kind     string
-	client   *client
-	streams  map[sdk.TopicPartition]string // the stream of each partition's last record
-	reported bool                          // the task has logged that it skips records
+	kind    string
+	client  *client
+	streams map[sdk.TopicPartition]string // the stream of each partition's last record
+	// crossSlot holds the streams whose hash of positions the server has rejected, because it is a cluster
+	// behind a proxy. Other streams keep the name under which their positions are stored.
+	crossSlot map[string]bool
+	reported  bool // the task has logged that it skips records
 }
 
 func openSink(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
@@ -29,7 +32,7 @@ func openSink(_ context.Context, t *sdk.Task) (sdk.SinkTask, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
 	}
-	return &sink{Task: t, kind: kindOf(t.Config), client: &client{server: server}, streams: map[sdk.TopicPartition]string{}}, nil
+	return &sink{Task: t, kind: kindOf(t.Config), client: &client{server: server}, streams: map[sdk.TopicPartition]string{}, crossSlot: map[string]bool{}}, nil
 }
 
 func (s *sink) Put(ctx context.Context, records []sdk.Record) error {
@@ -113,6 +116,10 @@ func (s *sink) writeStream(ctx context.Context, from sdk.TopicPartition, entries
 	replies, err := s.client.run(ctx, []keyed{s.appendEntries(from, entries)})
 	if err == nil {
 		err = errorOf(replies[0])
+	}
+	if hasCode(err, "CROSSSLOT") && !s.crossSlot[entries[0].key] {
+		s.crossSlot[entries[0].key] = true
+		return s.writeStream(ctx, from, entries)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("cannot append to the stream %s: %w", entries[0].key, err)
