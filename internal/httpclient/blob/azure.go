@@ -142,7 +142,30 @@ type azureUpload struct {
 // the contents, so that a task that has lost its partition cannot alter the new owner's blocks.
 func (u *azureUpload) stage(ctx context.Context, data []byte) (id string, err error) {
 	id = base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(Digest(sha256.New(), data), uint32(len(u.blocks))))
-	return id, u.to.put(ctx, u.key, parameters("comp", "block", "blockid", id), map[string]string{}, data)
+	query := parameters("comp", "block", "blockid", id)
+	err = u.to.put(ctx, u.key, query, map[string]string{}, data)
+	if !errors.Is(err, errBlockIDs) || len(u.blocks) > 0 {
+		return id, err
+	}
+	discardErr := u.discardBlocks(ctx)
+	if discardErr != nil {
+		return id, fmt.Errorf("%s: move or delete the blob: %w", errBlockIDs, discardErr)
+	}
+	return id, u.to.put(ctx, u.key, query, map[string]string{}, data)
+}
+
+// discardBlocks removes the uncommitted blocks that another program has left for a blob that does not
+// exist. Only a commit does that, so it creates an empty blob and deletes it again. The conditions
+// protect an existing blob, and one that another task commits in between.
+func (u *azureUpload) discardBlocks(ctx context.Context) error {
+	path := u.to.path(u.key)
+	header := map[string]string{"X-Ms-Blob-Type": "BlockBlob", azureOriginHeader: u.origin, "If-None-Match": "*"}
+	resp, _, err := u.to.fetch(ctx, request{method: http.MethodPut, path: path, header: header})
+	if err == nil && resp.Header.Get("ETag") != "" {
+		// A sink need not have the permission to delete, and the upload replaces the empty blob anyway.
+		_, _, _ = u.to.fetch(ctx, request{method: http.MethodDelete, path: path, header: map[string]string{"If-Match": resp.Header.Get("ETag")}})
+	}
+	return err
 }
 
 func (u *azureUpload) Add(ctx context.Context, data []byte) (int, error) {

@@ -18,6 +18,7 @@ const (
 
 var (
 	errHierarchical = fmt.Errorf("%w: tiered storage and backups cannot use a storage account with a hierarchical namespace (Data Lake Storage); use an account without one", object.ErrDenied)
+	errBlockIDs     = errors.New("the blob has blocks of another program, whose IDs have another length")
 	errAzureVersion = errors.New("the server does not support a header or a parameter of the request")
 )
 
@@ -45,6 +46,8 @@ func (a *azure) failure(resp *http.Response) error {
 		return fmt.Errorf("%w: the blob has snapshots; delete them", object.ErrDenied)
 	case "BlobImmutableDueToPolicy", "BlobImmutableDueToLegalHold":
 		return ErrRetained
+	case "InvalidBlobOrBlock":
+		return fmt.Errorf("%w: %w", ErrRejected, errBlockIDs)
 	case "InvalidHeaderValue", "UnsupportedQueryParameter":
 		return fmt.Errorf("%w: %w", ErrRejected, errAzureVersion)
 	}

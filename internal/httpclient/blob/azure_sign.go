@@ -34,7 +34,8 @@ func stringToSign(account string, req *http.Request) string {
 		length = strconv.FormatInt(req.ContentLength, 10)
 	}
 	// The empty lines stand for standard headers that this client never sends.
-	lines := []string{req.Method, "", "", length, req.Header.Get("Content-MD5"), req.Header.Get("Content-Type"), "", "", "", "", "", ""}
+	lines := []string{req.Method, "", "", length, req.Header.Get("Content-MD5"), req.Header.Get("Content-Type"), "", ""}
+	lines = append(lines, req.Header.Get("If-Match"), req.Header.Get("If-None-Match"), "", "")
 	for _, name := range slices.Sorted(maps.Keys(req.Header)) {
 		if strings.HasPrefix(name, "X-Ms-") {
 			lines = append(lines, strings.ToLower(name)+":"+req.Header.Get(name))

@@ -146,6 +146,42 @@ func TestAzureKeys(t *testing.T) {
 	}
 }
 
+func TestForeignBlocksAreDiscarded(t *testing.T) {
+	for exists, want := range map[bool]string{false: "PUT block;PUT *;DELETE 1;PUT block;", true: "PUT block;PUT *;"} {
+		var requests string
+		foreign := true
+		upload, err := serve(t, "sig=1", func(w http.ResponseWriter, r *http.Request) {
+			requests += r.Method + " " + r.URL.Query().Get("comp") + r.Header.Get("If-None-Match") + r.Header.Get("If-Match") + ";"
+			w.Header().Set("X-Ms-Request-Id", "1")
+			w.Header().Set("ETag", "1")
+			switch block := r.URL.Query().Has("blockid"); {
+			case block && foreign:
+				w.Header().Set("X-Ms-Error-Code", "InvalidBlobOrBlock")
+				w.WriteHeader(http.StatusBadRequest)
+			case exists:
+				w.Header().Set("X-Ms-Error-Code", "BlobAlreadyExists")
+				w.WriteHeader(http.StatusConflict)
+			default:
+				foreign = false
+			}
+		})["azure"].Begin(t.Context(), "a", "")
+		must(t, err)
+		_, err = upload.Add(t.Context(), []byte("x"))
+		if requests != want || (err != nil) != exists {
+			t.Errorf("the blob exists: %t; got the requests %s and %v", exists, requests, err)
+		}
+	}
+}
+
+func TestAzureSignsConditions(t *testing.T) {
+	req := httptest.NewRequest(http.MethodPut, "/c/a", nil)
+	req.Header = http.Header{"If-Match": {"1"}, "If-None-Match": {"*"}}
+	got := stringToSign("account", req)
+	if got != "PUT\n\n\n\n\n\n\n\n1\n*\n\n\n/account/c/a" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestHierarchicalNamespaceIsRejected(t *testing.T) {
 	s := NewStore(serve(t, "sig=1", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("X-Ms-Request-Id", "1")
