@@ -17,7 +17,7 @@ func AzureSink() *sdk.Connector {
 	}
 	v := vendor{
 		group: group, partSizeKey: "azblob.block.size", timeoutKey: "azblob.request.timeout.ms", compressionKey: "az.compression.type",
-		open: d.open, check: d.check, classify: classifyCloud,
+		open: d.open, check: d.check, classify: classifyCloud, dropsDots: true,
 	}
 	return v.complete(&sdk.Connector{
 		Name: "azure-blob-sink", Classes: []string{"io.confluent.connect.azure.blob.AzureBlobStorageSinkConnector", "io.aiven.kafka.connect.azure.sink.AzureBlobSinkConnector"},

@@ -125,3 +125,26 @@ func TestEncryptionHeaders(t *testing.T) {
 	conntest.Check(t, b.TryPut(numbered(1, 1)))
 	conntest.Check(t, b.TryPut(numbered(1, 5<<20)))
 }
+
+func TestAzureNameKeepsFinalDot(t *testing.T) {
+	var written atomic.Value
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Ms-Request-Id", "1")
+		switch {
+		case r.Method == http.MethodPut:
+			written.Store(r.URL.Path)
+		case r.FormValue("comp") == "list":
+			fmt.Fprint(w, "<EnumerationResults/>")
+		default:
+			w.Header().Set("X-Ms-Error-Code", "BlobNotFound")
+			w.WriteHeader(http.StatusNotFound)
+		}
+	}))
+	defer server.Close()
+	config := conntest.Config{"flush.size": "1"}.With("azblob.container.name=c azblob.sas.token=sig=1 partition.field.name=customer " +
+		"partitioner.class=io.confluent.connect.storage.partitioner.FieldPartitioner azblob.endpoint=" + server.URL)
+	conntest.Check(t, sdktest.New(t, s3.AzureSink(), config).TryPut(conntest.Schemaless("t", map[string]any{"customer": "Acme Inc."})))
+	if !strings.Contains(fmt.Sprint(written.Load()), "/customer=Acme Inc%2E/") {
+		t.Errorf("the sink has written %v", written.Load())
+	}
+}

@@ -53,6 +53,8 @@ type vendor struct {
 	partSizeKey, timeoutKey, compressionKey string
 	// aivenCompresses is true if Aiven's connector for the store uses gzip by default.
 	aivenCompresses bool
+	// dropsDots is true if the store removes a dot at the end of a path segment.
+	dropsDots bool
 	// open returns a task's destination, and a function that releases it.
 	open func(context.Context, *sdk.Task) (blob.Writer, func(), error)
 	// check verifies that the bucket is accessible.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -136,6 +137,19 @@ func (s *sink) directory(r *sdk.Record) (string, error) {
 	return s.partitioner.of(r)
 }
 
+// escapeFinalDots percent-encodes the last dot of each path segment that ends with one, as Hive's readers
+// expect it. The segments "." and ".." stay, so that the store's check rejects them.
+func escapeFinalDots(name string) string {
+	segments := strings.Split(name, "/")
+	for i, segment := range segments {
+		rest, found := strings.CutSuffix(segment, ".")
+		if found && rest != "" && rest != "." {
+			segments[i] = rest + "%2E"
+		}
+	}
+	return strings.Join(segments, "/")
+}
+
 // add writes a record to the in-memory buffer of its object.
 func (s *sink) add(p *partitionState, directory string, r *sdk.Record) (*object, error) {
 	o := p.objects[directory]
@@ -144,6 +158,9 @@ func (s *sink) add(p *partitionState, directory string, r *sdk.Record) (*object,
 		name := fmt.Sprintf("%s/%s/%s/%s%s%d%s%0*d%s", s.Config.Text("topics.dir"), r.Topic, directory, r.Topic, d, r.From.Partition, d, int(s.Config.Number("filename.offset.zero.pad.width")), r.Offset, s.format.extension)
 		if s.names != nil {
 			name = s.names.name(r, r.Offset, s.Now().In(s.partitioner.zone))
+		}
+		if s.vendor.dropsDots {
+			name = escapeFinalDots(name)
 		}
 		if len(name) > nameBytesMax || !utf8.ValidString(name) {
 			return nil, fmt.Errorf("the object name %.100q… must be valid UTF-8 of at most %d bytes", name, nameBytesMax)
