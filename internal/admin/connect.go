@@ -130,13 +130,15 @@ func (c *Connector) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, err
 	}
 	ping, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	if err := raw.Ping(ping); err != nil {
+	if err := awaitLogin(ping, raw.Ping); err != nil {
 		defer raw.Close()
 		var dialErr *dialError
 		switch {
 		case errors.As(err, &dialErr) && dialErr.advertised:
 		case dialErr != nil: // the message below already names the address
 			err = dialErr.cause
+		case mskiam.Throttled(err):
+			err = fmt.Errorf("%w; the broker limits the rate of logins, so try again later", err)
 		case c.usesIAM && errors.Is(err, kerr.SaslAuthenticationFailed):
 			err = fmt.Errorf("%w; %s", err, mskiam.Remedy)
 		default:
@@ -147,6 +149,24 @@ func (c *Connector) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, err
 		return nil, fmt.Errorf("cannot reach %s: %w", strings.Join(seeds, ","), Cause(err))
 	}
 	return raw, nil
+}
+
+// awaitLogin repeats ping while the broker limits the rate of logins.
+func awaitLogin(ctx context.Context, ping func(context.Context) error) error {
+	err := ping(ctx)
+	for mskiam.Throttled(err) {
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(retryBackoff):
+		}
+		next := ping(ctx)
+		if next != nil && ctx.Err() != nil { // the limit is the cause of the timeout
+			return err
+		}
+		err = next
+	}
+	return err
 }
 
 // Open returns a franz-go client for the given addresses without connecting. The

@@ -1,10 +1,15 @@
 package admin
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net"
 	"slices"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // A broker that accepts connections but never responds, like a stopped process, is tried after a
@@ -36,4 +41,18 @@ func TestResponsiveFirst(t *testing.T) {
 		t.Errorf("%v, want %v first", got, a)
 	}
 	<-served
+}
+
+func TestThrottledLoginIsRepeated(t *testing.T) {
+	for message, want := range map[string]error{"Too many connects": nil, "Access denied": kerr.SaslAuthenticationFailed} {
+		next := fmt.Errorf("%s: %w", message, kerr.SaslAuthenticationFailed)
+		err := awaitLogin(t.Context(), func(context.Context) error {
+			err := next
+			next = nil
+			return err
+		})
+		if !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", message, err, want)
+		}
+	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
@@ -21,6 +22,12 @@ import (
 
 // Remedy is the advice for a client that MSK has rejected.
 const Remedy = "check the AWS credentials and the region, and that an IAM policy allows kafka-cluster:Connect on the cluster"
+
+// Throttled reports whether MSK has rejected a login because of its limit on the rate of logins. MSK
+// uses the error code of wrong credentials for that, but a later attempt succeeds.
+func Throttled(err error) bool {
+	return errors.Is(err, kerr.SaslAuthenticationFailed) && strings.Contains(err.Error(), "Too many connects")
+}
 
 // Login is a SASL mechanism for Amazon MSK. It is safe for concurrent use.
 type Login struct {

@@ -28,6 +28,7 @@ import (
 	"github.com/moldau/moldau/internal/admin/adminclient"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/base/sleep"
+	"github.com/moldau/moldau/internal/security/mskiam"
 )
 
 const (
@@ -143,14 +144,15 @@ func open(c *tool.Call, s *settings, w *warner, opts ...kgo.Opt) (*kgo.Client, e
 	return connector.Open(seeds, opts...)
 }
 
-// reach waits until a broker responds. As in Kafka, a failure of TLS or authentication is final.
+// reach waits until a broker responds. As in Kafka, a failure of TLS or authentication is final,
+// except for the limit of Amazon MSK on the rate of logins.
 func reach(ctx context.Context, client *kgo.Client, w *warner) error {
 	for {
 		err := client.Ping(ctx)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if err == nil || !adminclient.IsNetworkError(err) {
+		if err == nil || (!adminclient.IsNetworkError(err) && !mskiam.Throttled(err)) {
 			return Explain(err)
 		}
 		if errors.Is(err, io.EOF) || errors.As(err, new(*kgo.ErrFirstReadEOF)) {
