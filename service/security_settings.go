@@ -4,14 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/protocol/usergroups"
-	"github.com/moldau/moldau/internal/security/mskiam"
 	"github.com/moldau/moldau/internal/security/providers"
+	"github.com/moldau/moldau/internal/security/secprops"
 )
 
 // A security setting is enforced, or the service does not start. This file classifies the names
@@ -40,27 +39,7 @@ func unsupportedSettings() (rows []Setting) {
 	return rows
 }
 
-// tlsSetting reports whether name configures a TLS client or server. If only some values are
-// supported, it returns them.
-func tlsSetting(name string) (values []string, known bool) {
-	switch name {
-	case "ssl.keystore.location", "ssl.keystore.password", "ssl.key.password", "ssl.keystore.key", "ssl.keystore.certificate.chain",
-		"ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.certificates",
-		"ssl.enabled.protocols", "ssl.cipher.suites", "ssl.endpoint.identification.algorithm", "ssl.secure.random.implementation":
-		return nil, true
-	case "ssl.keystore.type", "ssl.truststore.type":
-		return []string{"PEM", "PKCS12", "JKS", "JCEKS"}, true
-	case "ssl.protocol": // selects a Java implementation; ssl.enabled.protocols selects the versions
-		return []string{"TLS", "TLSv1.2", "TLSv1.3"}, true
-	case "ssl.keymanager.algorithm", "ssl.trustmanager.algorithm":
-		return []string{"PKIX", "SunX509", "NewSunX509", "X509"}, true
-	case "ssl.provider":
-		return []string{"SunJSSE"}, true
-	}
-	return nil, false
-}
-
-// listenerSetting is like tlsSetting, and includes the settings that only a server has.
+// listenerSetting is like secprops.TLS, and includes the settings that only a server has.
 func listenerSetting(name string) (values []string, known bool) {
 	switch name {
 	case "ssl.client.auth":
@@ -70,27 +49,7 @@ func listenerSetting(name string) (values []string, known bool) {
 	case "ssl.keystore.reload", "ssl.keystore.watch.location": // keystores are always reloaded
 		return nil, true
 	}
-	return tlsSetting(name)
-}
-
-// clientSetting is like tlsSetting, for all security settings of a Kafka client.
-func clientSetting(name string) (values []string, known bool) {
-	switch name {
-	case "security.protocol", "sasl.mechanism", "sasl.jaas.config", "java.security.krb5.conf",
-		"sasl.oauthbearer.token.endpoint.url", "sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.credentials.client.secret", "sasl.oauthbearer.scope":
-		return nil, true
-	case "sasl.login.callback.handler.class":
-		const pkg = "org.apache.kafka.common.security.oauthbearer."
-		return []string{pkg + "OAuthBearerLoginCallbackHandler", pkg + "secured.OAuthBearerLoginCallbackHandler", mskiam.BearerHandler}, true
-	case "sasl.client.callback.handler.class":
-		return []string{mskiam.ClientHandler, mskiam.BearerHandler}, true
-	}
-	for _, prefix := range []string{"sasl.kerberos.", "moldau.sasl.kerberos.", "sasl.login.refresh.", "sasl.login.retry.", "sasl.login.connect.", "sasl.login.read."} {
-		if strings.HasPrefix(name, prefix) {
-			return nil, true
-		}
-	}
-	return tlsSetting(name)
+	return secprops.TLS(name)
 }
 
 // tokenSettings returns the settings with which a service validates its callers' tokens.
@@ -116,10 +75,10 @@ func (s *Settings) securitySetting(name string) (values []string, known bool) {
 	}
 	for _, prefix := range s.remotes {
 		if rest, ok := strings.CutPrefix(name, prefix); ok {
-			return clientSetting(rest)
+			return secprops.Client(rest)
 		}
 	}
-	if values, known = clientSetting(strings.TrimPrefix(name, s.prefix)); known {
+	if values, known = secprops.Client(strings.TrimPrefix(name, s.prefix)); known {
 		return values, true
 	}
 	if name == "ssl.principal.mapping.rules" || slices.Contains(tokenSettings(), name) {
@@ -142,14 +101,14 @@ func (s *Settings) checkUnlisted(name, near string) (known bool, err error) {
 		return true, nil
 	}
 	if kind, rest, _ := strings.Cut(name, "."); kind == "producer" || kind == "consumer" || kind == "admin" {
-		if values, known := clientSetting(rest); known { // Kafka Connect's files repeat the worker's settings for each kind of client
+		if values, known := secprops.Client(rest); known { // Kafka Connect's files repeat the worker's settings for each kind of client
 			if value != s.client(rest) && (values == nil || !containsFold(values, value)) {
 				return true, fmt.Errorf("setting %s differs from %s: all clients of a service share one set of security settings", name, rest)
 			}
 			return true, nil
 		}
 	}
-	if value == "" || !resemblesSecurity(name) && !resemblesSecurity(near) && near != "listeners" {
+	if value == "" || !secprops.Resembles(name) && !secprops.Resembles(near) && near != "listeners" {
 		return false, nil
 	}
 	text := fmt.Sprintf("unknown setting %q resembles a security setting and cannot be ignored", name)
@@ -170,22 +129,28 @@ func (s *Settings) configuresProvider(name string) bool {
 	})
 }
 
-// securityWords matches the words of a name that indicate a protection.
-var securityWords = regexp.MustCompile(`\.ssl|ssl\.|\.(m?tls|https|sasl|jaas|acls?|rbac|ldap|oidc|jwt|jwks|csrf|cors|hsts|sni|spire|fips|super|login|roles?|realm|masks?|mds|tokens?)\.|` +
-	`\.o?auth(\.|n|z|ent|ori|bearer)|secur|kerberos|krb5|keytab|passw|secret|credential|keystore|truststore|\.certs?\.|certificate|cipher|principal|encrypt|extension|anonymous|` +
-	`(allow|white|deny|black)list|allowed|access\.control|public\.key|read\.?only|protocol\.map|confluent\.metadata\.|admin\.listeners`)
-
-// resemblesSecurity reports whether ignoring a setting could leave the service less protected than
-// its operator expects.
-func resemblesSecurity(name string) bool {
-	return securityWords.MatchString("." + strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(name)) + ".")
+// checkSyntax rejects a security setting whose value is invalid, quoted or followed by a comment.
+// Such a value could match nothing, and so disable a mask or the groups of users.
+func (s *Settings) checkSyntax(name string) error {
+	if !secprops.Resembles(name) {
+		return nil
+	}
+	bare := name
+	for _, prefix := range append([]string{s.prefix}, s.remotes...) {
+		bare = strings.TrimPrefix(bare, prefix)
+	}
+	return secprops.CheckValue(bare, s.given[name])
 }
 
 // suggestion returns the known name that is most similar to name, or "".
 func (s *Settings) suggestion(name string) string {
-	return properties.Near(name, append(slices.Sorted(maps.Keys(s.table)),
-		"security.protocol", "sasl.mechanism", "sasl.jaas.config", "ssl.client.auth", "ssl.client.authentication", "ssl.keystore.location", "ssl.truststore.location",
-		s.prefix+"security.protocol", httpsPrefix+"ssl.client.auth"))
+	names := append(slices.Sorted(maps.Keys(s.table)), "ssl.client.auth", "ssl.client.authentication", httpsPrefix+"ssl.client.auth")
+	for _, prefix := range append([]string{"", s.prefix}, s.remotes...) {
+		for _, protection := range secprops.Protections() {
+			names = append(names, prefix+protection)
+		}
+	}
+	return properties.Near(name, names)
 }
 
 func containsFold(values []string, value string) bool {

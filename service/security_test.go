@@ -117,7 +117,7 @@ func TestUnenforceableSettingsPreventStartup(t *testing.T) {
 		"HTTPS KEY ssl.keystore.type=PKCS11":                                                      "must be PEM",
 		"HTTPS KEY ssl.provider=BCJSSE":                                                           "ssl.provider",
 		"ssl.truststore.location=DIR/missing":                                                     "no such file",
-		"ssl.engine.factory.class=x":                                                              "resembles",
+		"ssl.engine.factory.class=x":                                                              "unsupported value",
 		"listener=https://127.0.0.1:0":                                                            `did you mean "listeners"`,
 		"autentication.method=X":                                                                  "resembles",
 		"SCHEMA_REGISTRY_AUTHENTICATION_METHOD=X":                                                 "resembles",

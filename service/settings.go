@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -117,10 +118,11 @@ func Load(def *Definition, given []properties.Property) (s *Settings, warnings [
 		case known && row.Kind == Unsupported:
 			err = row.check(s.given[name])
 		case known:
-			err = row.check(strings.TrimSpace(p.Value))
+			err = cmp.Or(row.check(strings.TrimSpace(p.Value)), s.checkSyntax(name))
 		default:
 			near := s.suggestion(name)
 			if known, err = s.checkUnlisted(name, near); known {
+				err = cmp.Or(err, s.checkSyntax(name))
 				break
 			}
 			text := fmt.Sprintf("unknown setting %q%s", name, where)

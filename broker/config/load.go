@@ -156,7 +156,7 @@ func (l *loader) classify(properties []Property) {
 		}
 		switch {
 		case e != nil:
-			if !l.checkNotEmpty(name, text) || l.rejectQuoted(e, text) || l.rejectInvisible(e, text) || l.rejectUnexpanded(e, text) || lines[name] > 0 && l.rejectComment(e, text) {
+			if !l.checkNotEmpty(name, text) || l.rejectMistyped(e, text, lines[name] > 0) {
 				continue
 			}
 			text = l.withoutDuplicates(e, text)
@@ -171,8 +171,16 @@ func (l *loader) classify(properties []Property) {
 				l.static[name] = text
 			}
 		case strings.HasPrefix(name, "listener.name."):
+			e, _ := prefixedEntry(name)
+			if e != nil && e.Protects {
+				named := *e // messages need the full name, to find its line
+				named.Name = name
+				if l.rejectMistyped(&named, text, lines[name] > 0) {
+					continue
+				}
+			}
 			l.prefixed = append(l.prefixed, Property{Name: name, Value: text})
-			if e, _ := prefixedEntry(name); e != nil && !e.Sensitive { // secrets must not be exposed
+			if e != nil && !e.Sensitive { // secrets must not be exposed
 				l.static[name] = text
 			}
 		case isPluginProperty(name):

@@ -163,7 +163,7 @@ func isSASLProperty(name string) bool {
 func (l *loader) security(b *Broker) {
 	b.OfListeners = map[string]string{}
 	for _, p := range l.prefixed {
-		b.OfListeners[p.Name] = p.Value
+		b.OfListeners[p.Name] = trim(p.Value)
 	}
 	for _, o := range b.Listeners {
 		if o.SASL() {

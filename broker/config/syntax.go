@@ -54,6 +54,11 @@ func runeName(r rune) string {
 	return fmt.Sprintf("%U", r)
 }
 
+// rejectMistyped rejects a value that contains text which was not meant to be part of it.
+func (l *loader) rejectMistyped(e *Entry, text string, inFile bool) bool {
+	return l.rejectQuoted(e, text) || l.rejectInvisible(e, text) || l.rejectUnexpanded(e, text) || (inFile && l.rejectComment(e, text))
+}
+
 // rejectQuoted rejects a quoted value. Properties files and the environment files of container
 // engines treat quotes as part of the value, so a directory would get a different name.
 func (l *loader) rejectQuoted(e *Entry, text string) bool {

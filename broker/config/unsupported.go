@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/moldau/moldau/internal/java/properties"
 )
 
 // A node must never be insecure while its configuration looks secure. The following prevent
@@ -95,6 +97,25 @@ func resemblesSecurity(name string) bool {
 	if strings.Contains(name, "protocol.map") || strings.Contains(name, "security.protocol") {
 		return true // these determine which listeners are secured
 	}
+	if hasMisspelledListenerPrefix(name) {
+		return true
+	}
 	near := suggest(ScopeBroker, name)
 	return near != "" && (table.byBroker[near].Support == Refused || table.byBroker[near].Protects)
+}
+
+// hasMisspelledListenerPrefix reports whether name is a listener's security property whose prefix
+// resembles "listener.name.".
+func hasMisspelledListenerPrefix(name string) bool {
+	name = strings.ToLower(name)
+	for i, r := range name {
+		if r != '.' {
+			continue
+		}
+		e := table.byBroker[name[i+1:]]
+		if e != nil && e.Protects {
+			return properties.Near(name[:min(i, len("listener"))], []string{"listener"}) != ""
+		}
+	}
+	return false
 }

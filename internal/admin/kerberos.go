@@ -19,11 +19,8 @@ type Kerberos struct {
 // Apply enables GSSAPI in a set of Kafka client properties. Call Security.Apply afterward to add
 // TLS.
 func (k Kerberos) Apply(properties map[string]string) {
-	protocol := "SASL_PLAINTEXT"
-	if strings.HasSuffix(strings.ToUpper(properties["security.protocol"]), "SSL") {
-		protocol = "SASL_SSL"
-	}
-	properties["security.protocol"], properties["sasl.mechanism"] = protocol, "GSSAPI"
+	addProtection(properties, false, true)
+	properties["sasl.mechanism"] = "GSSAPI"
 	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 	properties["sasl.jaas.config"] = fmt.Sprintf(`moldau required useTicketCache=%t keyTab="%s" principal="%s";`, k.Keytab == "", quote.Replace(k.Keytab), quote.Replace(k.Principal))
 	properties["sasl.kerberos.service.name"] = cmp.Or(k.Service, properties["sasl.kerberos.service.name"], "kafka")

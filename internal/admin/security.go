@@ -28,16 +28,7 @@ type Security struct {
 
 // Apply writes the options into a set of Kafka client properties.
 func (s Security) Apply(properties map[string]string) {
-	protocol := strings.ToUpper(properties["security.protocol"])
-	useTLS := strings.HasSuffix(protocol, "SSL") || s.TLS || s.CAFile != ""
-	useSASL := strings.HasPrefix(protocol, "SASL_") || s.User != ""
-	if protocol = "PLAINTEXT"; useTLS {
-		protocol = "SSL"
-	}
-	if useSASL {
-		protocol = "SASL_" + protocol
-	}
-	properties["security.protocol"] = protocol
+	addProtection(properties, s.TLS || s.CAFile != "", s.User != "")
 	if s.CAFile != "" {
 		properties["ssl.truststore.location"] = s.CAFile
 		delete(properties, "ssl.truststore.certificates")
@@ -46,6 +37,23 @@ func (s Security) Apply(properties map[string]string) {
 		properties["sasl.jaas.config"] = JAASConfig(s.User, s.Password)
 		properties["sasl.mechanism"] = cmp.Or(s.Mechanism, "SCRAM-SHA-512")
 	}
+}
+
+// addProtection adds TLS or SASL to security.protocol. It leaves an invalid value unchanged, so that
+// NewConnector rejects it.
+func addProtection(properties map[string]string, useTLS, useSASL bool) {
+	protocol := cmp.Or(strings.ToUpper(strings.TrimSpace(properties["security.protocol"])), "PLAINTEXT")
+	transport, hasSASL := strings.CutPrefix(protocol, "SASL_")
+	if transport != "PLAINTEXT" && transport != "SSL" {
+		return
+	}
+	if useTLS {
+		transport = "SSL"
+	}
+	if useSASL || hasSASL {
+		transport = "SASL_" + transport
+	}
+	properties["security.protocol"] = transport
 }
 
 // JAASConfig returns the value of sasl.jaas.config for a user name and a password.

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/internal/admin"
-	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/mskiam"
 	"github.com/moldau/moldau/internal/security/providers"
+	"github.com/moldau/moldau/internal/security/secprops"
 )
 
 // securityFlags are the global flags for TLS and SASL.
@@ -38,34 +38,26 @@ func (s *securityFlags) register(f *pflag.FlagSet, getenv func(string) string) {
 
 // properties returns the Kafka client properties. Flags override --command-config.
 func (s *securityFlags) properties() (map[string]string, error) {
-	set := map[string]string{}
-	if s.config != "" {
-		file, err := os.Open(s.config)
-		if err != nil {
-			return nil, fmt.Errorf("read --command-config: %w", err)
-		}
-		defer file.Close()
-		list, err := properties.Parse(s.config, file)
-		if err != nil {
-			return nil, err
-		}
-		if list, err = providers.Resolve(list, providers.System{ReadFile: os.ReadFile, LookupEnv: os.LookupEnv}); err != nil {
-			return nil, fmt.Errorf("%s: %w", s.config, err)
-		}
-		for _, p := range list {
-			set[p.Name] = p.Value
-		}
+	set, err := readClientFile(s.config)
+	if err != nil {
+		return nil, err
+	}
+	s.Mechanism = strings.TrimSpace(s.Mechanism)
+	err = secprops.CheckValue("sasl.mechanism", s.Mechanism)
+	if err != nil {
+		return nil, Usagef("--sasl-mechanism: %v", err)
 	}
 	if s.kerberos.Keytab != "" || strings.EqualFold(s.Mechanism, "GSSAPI") {
 		return set, s.applyKerberos(set)
 	}
-	var err error
 	switch {
 	case strings.EqualFold(s.Mechanism, mskiam.Mechanism):
 		if s.User != "" {
 			return nil, Usagef("the mechanism AWS_MSK_IAM uses AWS credentials: remove --user")
 		}
 		set["security.protocol"], set["sasl.mechanism"] = "SASL_SSL", mskiam.Mechanism
+	case s.User == "" && s.Mechanism != "" && set["sasl.jaas.config"] != "" && !strings.EqualFold(s.Mechanism, set["sasl.mechanism"]):
+		return nil, Usagef("--sasl-mechanism applies only to --user: set sasl.mechanism=%s in %s", s.Mechanism, s.config)
 	case s.User == "":
 	case s.passwordFile != "":
 		if s.Password, err = ReadPassword(s.passwordFile); err != nil {
@@ -76,6 +68,27 @@ func (s *securityFlags) properties() (map[string]string, error) {
 	}
 	s.Apply(set)
 	return set, nil
+}
+
+// readClientFile returns the properties in the file of --command-config, whose name may be empty.
+func readClientFile(name string) (map[string]string, error) {
+	if name == "" {
+		return map[string]string{}, nil
+	}
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, fmt.Errorf("read --command-config: %w", err)
+	}
+	defer file.Close()
+	list, err := secprops.Parse(name, file)
+	if err != nil {
+		return nil, err
+	}
+	list, err = providers.Resolve(list, providers.System{ReadFile: os.ReadFile, LookupEnv: os.LookupEnv})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return secprops.Read(list)
 }
 
 // applyKerberos writes the flags into the client properties if they select GSSAPI.
@@ -147,6 +160,9 @@ func (a *App) newConnector() (*admin.Connector, error) {
 	set, err := a.security.properties()
 	if err != nil {
 		return nil, a.inContext(err)
+	}
+	for _, name := range secprops.Unknown(set) {
+		fmt.Fprintf(a.Err, "warning: %s in %s is not a Kafka client property and has no effect\n", Printable(name), a.security.config)
 	}
 	return admin.NewConnector(admin.Config{Seeds: seeds, Timeout: a.Timeout, Properties: set})
 }

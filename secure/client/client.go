@@ -58,6 +58,9 @@ func New(s secure.Source) (out Security, err error) {
 	if text("sasl.mechanism") == "" && strings.HasSuffix(login.Module, "Krb5LoginModule") {
 		out.Mechanism = "GSSAPI" // Kafka's default, which Kerberos configurations often omit
 	}
+	if text("sasl.mechanism") == "" && strings.HasSuffix(login.Module, "ScramLoginModule") { // PLAIN would send the password
+		return out, errors.New("ScramLoginModule requires sasl.mechanism: set it to SCRAM-SHA-256 or SCRAM-SHA-512")
+	}
 	mskHandler := func(name string) bool { return strings.EqualFold(text(name), mskiam.BearerHandler) }
 	mskBearer := mskHandler("sasl.login.callback.handler.class") || mskHandler("sasl.client.callback.handler.class")
 	if out.Mechanism == mskiam.Mechanism || out.Mechanism == "OAUTHBEARER" && mskBearer {

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/security/secprops"
 )
 
 // connectorFile is a file that contains either a connector configuration or worker properties.
@@ -46,7 +47,7 @@ func readConnectorFile(name string) (f connectorFile, err error) {
 }
 
 func connectorProperties(name string, raw []byte) (connectorFile, error) {
-	given, err := properties.Parse(name, bytes.NewReader(raw))
+	given, err := secprops.Parse(name, bytes.NewReader(raw))
 	if err != nil {
 		return connectorFile{}, err
 	}

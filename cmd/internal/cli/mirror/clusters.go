@@ -124,7 +124,20 @@ func (f *clusterFlags) dialTarget(ctx context.Context) (*mirroring.Cluster, erro
 	}
 	own := flags.Changed("user") || flags.Changed("command-config") || f.app.ContextFlagGiven()
 	if !own && (f.target["security.protocol"] != "" || brokers != f.app.Brokers) {
+		useTLS, _ := flags.GetBool("tls") // both flags are global
+		authority, _ := flags.GetString("tls-ca")
+		if !flags.Changed("tls-ca") { // the variable may be meant for another cluster
+			authority = ""
+		}
+		admin.Security{TLS: useTLS, CAFile: authority}.Apply(f.target)
 		return f.dial(ctx, brokers, f.target)
+	}
+	fileHasTLS := strings.HasSuffix(strings.ToUpper(f.target["security.protocol"]), "SSL")
+	if fileHasTLS && brokers == f.target["bootstrap.servers"] && !f.app.ContextFlagGiven() { // other credentials must not disable TLS
+		err := flags.Set("tls", "true")
+		if err != nil {
+			return nil, err
+		}
 	}
 	if brokers != f.app.Brokers && !f.app.ContextFlagGiven() {
 		if err := flags.Set("brokers", brokers); err != nil {

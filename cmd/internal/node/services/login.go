@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/providers"
+	"github.com/moldau/moldau/internal/security/secprops"
 	"github.com/moldau/moldau/service"
 )
 
@@ -179,7 +180,11 @@ func ReadProperties(name string) ([]properties.Property, error) {
 		return nil, fmt.Errorf("read the configuration: %w", err)
 	}
 	defer file.Close()
-	return properties.Parse(name, file)
+	list, err := secprops.Parse(name, file)
+	for i := range list {
+		list[i].Name = strings.TrimSpace(list[i].Name) // as service.Load does, so that all readers of the file agree
+	}
+	return list, err
 }
 
 // Resolve replaces the references to the configuration providers that the properties declare.

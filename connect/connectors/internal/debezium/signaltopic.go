@@ -16,6 +16,7 @@ import (
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/security/mskiam"
+	"github.com/moldau/moldau/internal/security/secprops"
 	"github.com/moldau/moldau/secure"
 	"github.com/moldau/moldau/secure/client"
 )
@@ -71,6 +72,25 @@ func signalTopicName(c *sdk.Config) string {
 	return cmp.Or(c.Text("signal.kafka.topic"), c.Text("topic.prefix")+"-signal")
 }
 
+// signalSecurity returns the TLS and SASL settings of the signal topic's client.
+func signalSecurity(c *sdk.Config) (client.Security, error) {
+	given := map[string]string{}
+	for key, value := range c.Map() {
+		name, isClient := strings.CutPrefix(key, SignalClientPrefix)
+		if isClient {
+			given[name] = value
+		}
+	}
+	set, err := secprops.ReadMap(given)
+	if err != nil {
+		return client.Security{}, err
+	}
+	return client.New(secure.Source{Read: os.ReadFile, Get: func(name string) (string, bool) {
+		text, ok := set[name]
+		return text, ok
+	}})
+}
+
 // signalClientOptions returns the options for the client of the signal topic, or nil if the kafka
 // channel is not enabled.
 func signalClientOptions(c *sdk.Config) ([]kgo.Opt, *sdk.Problem) {
@@ -81,10 +101,7 @@ func signalClientOptions(c *sdk.Config) ([]kgo.Opt, *sdk.Problem) {
 	if brokers == nil {
 		return nil, &sdk.Problem{Key: "signal.kafka.bootstrap.servers", Text: "the signal channel kafka requires this property"}
 	}
-	security, err := client.New(secure.Source{Read: os.ReadFile, Get: func(name string) (string, bool) {
-		text, ok := c.Map()[SignalClientPrefix+name]
-		return text, ok
-	}})
+	security, err := signalSecurity(c)
 	if err != nil {
 		return nil, &sdk.Problem{Key: SignalClientPrefix + "security.protocol", Text: err.Error()}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/internal/admin/adminclient"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/providers"
+	"github.com/moldau/moldau/internal/security/secprops"
 )
 
 // The defaults of default.api.timeout.ms and request.timeout.ms.
@@ -43,9 +44,8 @@ type Properties map[string]string
 // LoadProperties reads a client properties file and resolves its config providers. It returns empty
 // Properties if path is empty.
 func LoadProperties(path string) (Properties, error) {
-	set := Properties{}
 	if path == "" {
-		return set, nil
+		return Properties{}, nil
 	}
 	list, err := ReadProperties(path)
 	if err != nil {
@@ -58,12 +58,8 @@ func LoadProperties(path string) (Properties, error) {
 		if err := checkClientProperty(p); err != nil {
 			return nil, fmt.Errorf("%s: %w", p.Place(), err)
 		}
-		set[p.Name] = p.Value
-		if !strings.HasSuffix(p.Name, ".password") { // Kafka trims other values when it parses them
-			set[p.Name] = strings.TrimSpace(p.Value)
-		}
 	}
-	return set, nil
+	return secprops.Read(list)
 }
 
 // checkClientProperty checks the properties that every tool uses, while their lines are known.
@@ -73,7 +69,7 @@ func checkClientProperty(p properties.Property) error {
 		_, err := Properties{p.Name: p.Value}.Millis(p.Name, 0)
 		return err
 	}
-	return checkSecuritySyntax(p)
+	return nil
 }
 
 // Millis returns a property that is a number of milliseconds, or fallback if it is not set.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/security/secprops"
 )
 
 // fileBytesMax limits the size of a properties, JSON or CSV file.
@@ -48,5 +49,5 @@ func ReadProperties(path string) ([]properties.Property, error) {
 	if err != nil {
 		return nil, err
 	}
-	return properties.Parse(path, strings.NewReader(string(b)))
+	return secprops.Parse(path, strings.NewReader(string(b)))
 }

@@ -94,13 +94,14 @@ func TestSecurityProperties(t *testing.T) {
 		{"security.protocol=SSL", "-Djavax.net.ssl.trustStore=/absent.jks", "absent.jks"},
 		{"security.protocal=SSL", "", "did you mean security.protocol"},
 	} {
-		p, err := LoadProperties(write(t, "f", c.text))
-		if err != nil {
-			t.Fatal(err)
-		}
 		var stderr strings.Builder
 		call := Call{Err: &stderr, Getenv: func(string) string { return c.opts }}
-		_, err = call.Connector([]string{"127.0.0.1:1"}, p, requestTimeout)
+		p, err := LoadProperties(write(t, "f", c.text))
+		if err != nil {
+			call.Warnf("%v", err)
+		} else {
+			_, err = call.Connector([]string{"127.0.0.1:1"}, p, requestTimeout)
+		}
 		if got := stderr.String(); (c.want == "") != (err == nil) || (c.want == "") != (got == "") || !strings.Contains(got, c.want) || strings.Contains(got, "secret") {
 			t.Errorf("%q: got %v and %q, want %q", c.text, err, got, c.want)
 		}

@@ -1,0 +1,237 @@
+package main
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
+	nodeservices "github.com/moldau/moldau/cmd/internal/node/services"
+	"github.com/moldau/moldau/internal/security/secprops"
+	"github.com/moldau/moldau/mirror"
+	"github.com/moldau/moldau/service"
+)
+
+// securityLine is a property that adds protection.
+type securityLine struct {
+	name, value string
+	// isSecret is true if any text is valid, so that quotes and comments only make a wrong secret.
+	isSecret bool
+}
+
+// harmless returns ways to write a property that must give the same result as the clean line.
+func (l securityLine) harmless() []string {
+	clean := l.name + "=" + l.value
+	return []string{clean + " \n", clean + "\t\r\n", "  " + l.name + " = " + l.value + " \r\n", l.name + ": " + l.value}
+}
+
+// mistyped returns ways to write a property that must be rejected.
+func (l securityLine) mistyped() (lines []string) {
+	last := len(l.name) - 1
+	for _, name := range []string{
+		l.name[1:], l.name[:last], l.name + "s", l.name[:2] + l.name[3:], l.name[:last-1] + l.name[last:] + l.name[last-1:last],
+		`"` + l.name + `"`, "\ufeff" + l.name,
+	} {
+		lines = append(lines, name+"="+l.value)
+	}
+	if !l.isSecret {
+		for _, format := range []string{`"%s"`, "'%s'", "\u201c%s\u201d", "%s # production", "%s // production", "%s\u200b"} {
+			lines = append(lines, l.name+"="+fmt.Sprintf(format, l.value))
+		}
+	}
+	return lines
+}
+
+func clientLines(prefix string) (lines []securityLine) {
+	values := map[string]string{
+		"security.protocol": "SASL_SSL", "sasl.mechanism": "SCRAM-SHA-512", "ssl.enabled.protocols": "TLSv1.3",
+		"ssl.cipher.suites": "TLS_AES_256_GCM_SHA384", "ssl.endpoint.identification.algorithm": "https",
+		"ssl.keystore.location": "key.pem", "ssl.truststore.location": "ca.pem",
+	}
+	for _, name := range secprops.Protections() {
+		value, isPublic := values[name]
+		if !isPublic {
+			value = "secret"
+		}
+		lines = append(lines, securityLine{prefix + name, value, !isPublic})
+	}
+	return lines
+}
+
+// checkReader gives a reader each line in all its forms, after the lines of head.
+func checkReader(t *testing.T, head string, lines []securityLine, read func(path string) (any, error)) {
+	path := filepath.Join(t.TempDir(), "f.properties")
+	try := func(text string) (any, error) {
+		err := os.WriteFile(path, []byte(text), 0o600)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return read(path)
+	}
+	head += "\n"
+	place := fmt.Sprintf("f.properties:%d", strings.Count(head, "\n")+1)
+	for _, l := range lines {
+		clean := l.name + "=" + l.value
+		want, err := try(head + clean)
+		if err != nil {
+			t.Errorf("%s: %v", clean, err)
+			continue
+		}
+		for _, line := range l.harmless() {
+			got, err := try("\ufeff" + head + line)
+			if err != nil || !reflect.DeepEqual(got, want) {
+				t.Errorf("%q differs from the clean line: %v", line, err)
+			}
+		}
+		for _, line := range l.mistyped() {
+			_, err := try(head + line)
+			if err == nil || !strings.Contains(err.Error(), place) {
+				t.Errorf("%+q: got %v, want an error at %s", line, err, place)
+			}
+		}
+		got, err := try(head + "\u00a0" + clean)
+		if err == nil && !reflect.DeepEqual(got, want) {
+			t.Errorf("%s is ignored after a no-break space", clean)
+		}
+		_, err = try(head + "client.id=a\\\n" + clean)
+		if err == nil || !strings.Contains(err.Error(), "backslash") {
+			t.Errorf("%s after a backslash: %v", clean, err)
+		}
+	}
+}
+
+func TestSecurityPropertiesOfClients(t *testing.T) {
+	checkReader(t, "security.protocol=SASL_PLAINTEXT", clientLines(""), func(path string) (any, error) { return tool.LoadProperties(path) })
+}
+
+func TestSecurityPropertiesOfServices(t *testing.T) {
+	for _, def := range services() {
+		t.Run(def.Name, func(t *testing.T) {
+			lines := append(clientLines(def.Prefix),
+				securityLine{name: "authentication.method", value: "BASIC"}, securityLine{name: "ssl.client.auth", value: "required"},
+				securityLine{name: "moldau.http.password.file", value: "users"}, securityLine{name: "moldau.sasl.oauthbearer.groups.claim.name", value: "groups"})
+			for _, prefix := range def.Remotes {
+				lines = append(lines, clientLines(prefix)...)
+			}
+			if def.Name == "console" {
+				lines = append(lines, securityLine{name: "moldau.console.masks", value: "orders:value.card"})
+			}
+			checkReader(t, "#", lines, func(path string) (any, error) {
+				given, err := nodeservices.ReadProperties(path)
+				if err != nil {
+					return nil, err
+				}
+				settings, _, err := service.Load(&def, given)
+				return settings, err
+			})
+		})
+	}
+}
+
+func TestSecurityPropertiesOfMirrorMaker(t *testing.T) {
+	const head = "clusters=east,west\nbootstrap.servers=127.0.0.1:1\neast->west.enabled=true"
+	checkReader(t, head, append(clientLines(""), clientLines("east.")...), func(path string) (any, error) {
+		given, err := nodeservices.ReadProperties(path)
+		if err != nil {
+			return nil, err
+		}
+		_, settings, _, err := mirror.LoadMaker(given, nil)
+		return settings, err
+	})
+}
+
+func TestSecurityPropertiesOfBrokers(t *testing.T) {
+	const head = "listeners=CLIENTS://127.0.0.1:1\nlistener.security.protocol.map=CLIENTS:SASL_SSL,CONTROLLER:PLAINTEXT\n" +
+		"inter.broker.listener.name=CLIENTS\nsasl.enabled.mechanisms=PLAIN,OAUTHBEARER\nauthorizer.class.name=" + config.StandardAuthorizer
+	for _, prefix := range []string{"", "listener.name.clients."} {
+		for name, value := range map[string]string{
+			"ssl.client.auth": "required", "ssl.enabled.protocols": "TLSv1.3", "ssl.cipher.suites": "TLS_AES_256_GCM_SHA384", "ssl.truststore.location": "ca.pem",
+			"ssl.principal.mapping.rules": "RULE:^CN=(.*)$/$1/", "connections.max.reauth.ms": "1000", "sasl.oauthbearer.expected.audience": "kafka",
+			"sasl.oauthbearer.expected.issuer": "https://issuer.test", "moldau.sasl.oauthbearer.required.scopes": "kafka", "moldau.sasl.oauthbearer.groups.claim.name": "groups",
+		} {
+			checkReader(t, head, []securityLine{{name: prefix + name, value: value}}, func(path string) (any, error) {
+				text, err := os.ReadFile(path)
+				if err != nil {
+					return nil, err
+				}
+				given, _, err := config.ParseProperties(path, strings.NewReader(string(text)))
+				if err != nil {
+					return nil, err
+				}
+				b, _, err := config.Load(given)
+				if err != nil {
+					return nil, err
+				}
+				return b.ListenerValue("CLIENTS", name), nil
+			})
+		}
+	}
+}
+
+// Each kind of command rejects a mistyped file before it connects, and uses TLS for a padded value.
+func TestCommandsNeverFallBackToPlaintext(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var encrypted, plain atomic.Int32
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		const tlsHandshake = 22
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			first := make([]byte, 1)
+			n, _ := conn.Read(first)
+			if first[0] == tlsHandshake {
+				encrypted.Add(1)
+			} else if n > 0 {
+				plain.Add(1)
+			}
+			conn.Close()
+		}
+	}()
+	address := listener.Addr().String()
+	path := filepath.Join(t.TempDir(), "f.properties")
+	runWith := func(line, command string) string {
+		err := os.WriteFile(path, []byte("#\n"+line), 0o600)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var out strings.Builder
+		env := map[string]string{"MOLDAU_BROKERS": address, "MOLDAU_CONTEXTS_FILE": path + ".json"}
+		args := strings.Fields(strings.NewReplacer("FILE", path, "ADDRESS", address).Replace(command))
+		run(args, strings.NewReader("secret\n"), &out, &out, func(name string) string { return env[name] })
+		return out.String()
+	}
+	protocol := securityLine{name: "security.protocol", value: "SSL"}
+	for _, line := range append(protocol.mistyped(), "security.protocol=TLS", "security.protocol=", "export security.protocol=SSL", "SECURITY_PROTOCOL=SSL") {
+		for _, command := range []string{
+			"topic list --command-config FILE", "produce t --command-config FILE", "consume t --command-config FILE", "doctor --command-config FILE",
+			"schema list --registry http://ADDRESS --command-config FILE", "context add c -b ADDRESS --command-config FILE", "mirror status --config FILE",
+			"kafka-topics --list --bootstrap-server ADDRESS --command-config FILE", "kafka-console-producer --topic t --bootstrap-server ADDRESS --command-config FILE",
+		} {
+			out := runWith(line, command)
+			if !strings.Contains(out, "f.properties:2") {
+				t.Errorf("%s with %+q: %s", command, line, out)
+			}
+		}
+	}
+	runWith("security.protocol=SSL ", "topic list --timeout 2s --command-config FILE")
+	runWith("security.protocol=PLAINTEXT", "mirror status --timeout 2s --tls --config FILE")
+	runWith("\u00a0security.protocol=SSL", "mirror status --timeout 2s --config FILE")
+	listener.Close()
+	<-done
+	if plain.Load() > 0 || encrypted.Load() == 0 {
+		t.Errorf("got %d plaintext connections and %d with TLS", plain.Load(), encrypted.Load())
+	}
+}
