@@ -191,11 +191,15 @@ func TestBigQueryValidation(t *testing.T) {
 	s, fake := bigQuery(t)
 	file := filepath.Join(t.TempDir(), "key.json")
 	check(t, os.WriteFile(file, []byte("\ufeff"+s.config["keyfile"]+"\r\n"), 0o600))
-	s.bench(t, "keySource=FILE keyfile="+file)
 	t.Setenv("GOOGLE_APPLICATION_CREDENTIALS", "")
 	t.Setenv("CLOUDSDK_CONFIG", t.TempDir())
 	t.Setenv("GCE_METADATA_HOST", strings.TrimPrefix(fake.URL, "http://"))
-	s.bench(t, "keySource=APPLICATION_DEFAULT")
+	for _, ofWorker := range []string{"keySource=FILE keyfile=" + file, "keySource=APPLICATION_DEFAULT"} {
+		s.config[hostIdentity] = "false"
+		s.wantProblem(t, ofWorker, "keyfile", "connector.host.identity.enable=true")
+		s.config[hostIdentity] = "true"
+		s.wantProblem(t, ofWorker+" defaultDataset=other", "defaultDataset", "has no dataset other")
+	}
 	s.wantProblem(t, "keySource=FILE", "keyfile", "set keySource=JSON")
 	s.wantProblem(t, "keySource=FILE keyfile="+file+"x", "keyfile", "no such file")
 	s.wantProblem(t, "defaultDataset=other", "defaultDataset", "has no dataset other")
@@ -207,6 +211,7 @@ func TestBigQueryValidation(t *testing.T) {
 
 func TestBigQueryTokenService(t *testing.T) {
 	s, _ := bigQuery(t)
+	s.config[hostIdentity] = "true"
 	tokens := fakeidentity.Start(t)
 	fakeidentity.Setenv(t, tokens.Env()...)
 	s.wantProblem(t, `keyfile={"type":"external_account"}`, "keyfile", "in the worker's environment")

@@ -29,9 +29,13 @@ type service struct {
 	drop      func(table string)
 }
 
+// hostIdentity is the worker's property, which the tests keep with those of the connector.
+const hostIdentity = "connector.host.identity.enable"
+
 // with returns the configuration with more properties, which are separated by spaces.
 func (s service) with(properties string) map[string]string {
 	config := maps.Clone(s.config)
+	delete(config, hostIdentity)
 	for _, p := range strings.Fields(properties) {
 		name, value, _ := strings.Cut(p, "=")
 		config[name] = value
@@ -53,6 +57,7 @@ func (s service) open(t *testing.T, properties string) sdk.SinkTask {
 func (s service) openWith(t *testing.T, properties string, now func() time.Time, sleep func(context.Context, time.Duration) bool) sdk.SinkTask {
 	t.Helper()
 	config, _ := sdk.NewConfig(s.connector.Config, s.with(properties))
+	config.Host.Identity = s.config[hostIdentity] == "true"
 	task, err := s.connector.OpenSink(t.Context(), &sdk.Task{
 		Connector: "test", Config: config, Logger: slog.New(slog.DiscardHandler), Now: now, Sleep: sleep,
 		Reject: func(_ context.Context, _ sdk.Record, reason error) error { return reason },
@@ -153,6 +158,7 @@ func (s service) wantProblem(t *testing.T, properties, key, text string) {
 	t.Helper()
 	config, wrong := sdk.NewConfig(s.connector.Config, s.with(properties))
 	if len(wrong) == 0 {
+		config.Host.Identity = s.config[hostIdentity] == "true"
 		wrong = s.connector.Check(t.Context(), config)
 	}
 	if len(wrong) != 1 || wrong[0].Key != key || !strings.Contains(wrong[0].Text, text) {

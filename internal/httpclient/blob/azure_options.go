@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/disk/object"
@@ -49,7 +48,7 @@ func (o AzureOptions) WithConnectionString(text Secret) (AzureOptions, error) {
 	if endpoint == "" {
 		endpoint = cmp.Or(fields["defaultendpointsprotocol"], "https") + "://" + account + ".blob." + cmp.Or(fields["endpointsuffix"], "core.windows.net")
 	}
-	if u, err := url.Parse(endpoint); err == nil && account == "" && isAzureHost(u.Hostname()) {
+	if u, err := url.Parse(endpoint); err == nil && account == "" && azureid.IsBlobHost(u.Hostname()) {
 		account, _, _ = strings.Cut(u.Host, ".")
 	}
 	o.Account = cmp.Or(o.Account, account)
@@ -59,13 +58,6 @@ func (o AzureOptions) WithConnectionString(text Secret) (AzureOptions, error) {
 		o.Key = Secret{"AccountKey in " + text.Setting, fields["accountkey"]}
 	}
 	return o, nil
-}
-
-// isAzureHost reports whether a host belongs to the Blob service. The owner of an account does not
-// see the tokens that its host receives.
-func isAzureHost(host string) bool {
-	domains := []string{"core.windows.net", "storage.azure.net", "core.usgovcloudapi.net", "core.chinacloudapi.cn", "fabric.microsoft.com"}
-	return consistsOf(host, "-.") && slices.ContainsFunc(domains, func(domain string) bool { return strings.HasSuffix(host, ".blob."+domain) })
 }
 
 func (o AzureOptions) endpoint() (*url.URL, error) {
@@ -107,9 +99,8 @@ func (c *Client) Azure(ctx context.Context, o AzureOptions) (Service, error) {
 	default:
 		a.setting = "the tenant of the identity"
 		a.alternative = o.Key.Setting + " or " + o.SAS.Setting
-		err = c.checkRecipient(endpoint, isAzureHost(endpoint.Hostname()), a.alternative)
 		c.azureOnce.Do(func() { c.azure = azureid.Default(ctx, azureid.ScopeStorage) })
-		a.tokens = c.azure
+		err = c.useHostTokens(&a.sender, c.azure, a.alternative)
 	}
 	if err != nil {
 		return nil, err

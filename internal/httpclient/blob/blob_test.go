@@ -126,18 +126,6 @@ func TestRejectedTokenIsRenewed(t *testing.T) {
 	must(t, services["google"].Delete(t.Context(), "a"))
 }
 
-// TestVendorsHosts only compares names. It sends no request.
-func TestVendorsHosts(t *testing.T) {
-	for host, want := range map[string]bool{
-		"a.blob.core.windows.net": true, "a.z1.blob.storage.azure.net": true, "storage.googleapis.com": true, "storage.us-east1.rep.googleapis.com": true,
-		"a.blob.core.windows.net.test": false, "ablob.core.windows.net": false, "::1%.blob.core.windows.net": false, "storage.googleapis.com.test": false,
-	} {
-		if got := isAzureHost(host) || isGoogleHost(host); got != want {
-			t.Errorf("%s: want %t", host, want)
-		}
-	}
-}
-
 func TestAzureKeys(t *testing.T) {
 	for key, valid := range map[string]bool{"a/ž +..b": true, "a/../../b": false, `a\b`: false, "a\n": false, strings.Repeat("a/", 70): false} {
 		if err := new(azure).CheckKey(key); (err == nil) != valid {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -28,7 +27,7 @@ type Client struct {
 	http                  *http.Client
 	anyEndpoint           bool
 	azureOnce, googleOnce sync.Once
-	azure, google         tokens
+	azure, google         *identity.Tokens
 }
 
 // NewClient returns a client. It sends the tokens of the process only to the vendors' own hosts,
@@ -43,16 +42,15 @@ func NewClient(anyEndpoint bool) *Client {
 // Close closes the idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// checkRecipient returns an error unless an endpoint may receive the tokens of the process. Any
-// recipient can use a bearer token, unlike a signature.
-func (c *Client) checkRecipient(endpoint *url.URL, isVendor bool, alternative string) error {
-	secure, host := endpoint.Scheme == "https", endpoint.Hostname()
-	switch {
-	case !c.anyEndpoint && !(secure && isVendor):
-		return fmt.Errorf("%w: the worker sends its own credentials to %s://%s only with connector.host.identity.enable=true; otherwise, set %s",
-			ErrEndpoint, endpoint.Scheme, endpoint.Host, alternative)
-	case !secure && host != "localhost" && !net.ParseIP(host).IsLoopback():
-		return fmt.Errorf("%w: an access token requires https://; for an emulator, set %s", ErrEndpoint, alternative)
+// useHostTokens makes a sender use tokens that belong to the process. alternative names the settings
+// that avoid them.
+func (c *Client) useHostTokens(s *sender, source *identity.Tokens, alternative string) error {
+	recipients := source.Recipients(c.anyEndpoint)
+	s.tokens = source
+	s.transport = recipients.Guard(s.transport)
+	err := recipients.Check(s.endpoint)
+	if err != nil {
+		return fmt.Errorf("%w; otherwise, set %s", err, alternative)
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ var (
 	// ErrRejected means that the service will never accept the request.
 	ErrRejected = errors.New("the request was rejected")
 	// ErrEndpoint means that an endpoint must not receive the credentials.
-	ErrEndpoint = errors.New("the endpoint is not allowed")
+	ErrEndpoint = httpclient.ErrRecipient
 	// ErrRetained means that the bucket does not permit the removal of an object yet.
 	ErrRetained = fmt.Errorf("%w: a retention policy or a hold protects the object; use a bucket without one, and protect it with versioning or soft delete", object.ErrDenied)
 )

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/disk/object"
+	"github.com/moldau/moldau/internal/security/identity"
 	"github.com/moldau/moldau/internal/security/identity/googleid"
 )
 
@@ -24,11 +25,6 @@ type GoogleOptions struct {
 	AnonymousSetting string
 }
 
-// isGoogleHost reports whether a host is the global or a regional endpoint of Cloud Storage.
-func isGoogleHost(host string) bool {
-	return host == "storage.googleapis.com" || consistsOf(host, "-.") && strings.HasPrefix(host, "storage.") && strings.HasSuffix(host, ".rep.googleapis.com")
-}
-
 // Google returns a bucket in Google Cloud Storage. It sends no request.
 func (c *Client) Google(ctx context.Context, o GoogleOptions) (Service, error) {
 	if !consistsOf(o.Bucket, "-_.") {
@@ -38,14 +34,9 @@ func (c *Client) Google(ctx context.Context, o GoogleOptions) (Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	// A key file belongs to the host too: it can be the file of the default credentials.
-	if o.Token.Value+o.Key.Value == "" && (o.KeyFile.Value != "" || !o.Anonymous) {
-		if err := c.checkRecipient(endpoint, isGoogleHost(endpoint.Hostname()), o.AnonymousSetting); err != nil {
-			return nil, err
-		}
-	}
 	g := &google{bucket: o.Bucket, objects: "/storage/v1/b/" + o.Bucket + "/o"}
 	g.sender = sender{transport: c.http.Transport, endpoint: endpoint, explain: g.failure}
+	var ofHost *identity.Tokens
 	switch {
 	case o.Token.Value != "":
 		g.remedy = "check " + o.Token.Setting
@@ -55,7 +46,7 @@ func (c *Client) Google(ctx context.Context, o GoogleOptions) (Service, error) {
 		g.tokens, err = googleid.Key(ctx, googleid.ScopeStorage, o.Key.Value)
 	case o.KeyFile.Value != "":
 		g.remedy = "check " + o.KeyFile.Setting
-		g.tokens, err = googleid.KeyFile(ctx, googleid.ScopeStorage, o.KeyFile.Value)
+		ofHost, err = googleid.KeyFile(ctx, googleid.ScopeStorage, o.KeyFile.Value) // it can be the file of the default credentials
 	case o.Anonymous:
 		g.remedy = "remove " + o.AnonymousSetting
 		g.tokens = fixedToken("")
@@ -65,10 +56,16 @@ func (c *Client) Google(ctx context.Context, o GoogleOptions) (Service, error) {
 			g.alternative = "GOOGLE_APPLICATION_CREDENTIALS to another file"
 		}
 		c.googleOnce.Do(func() { c.google = googleid.Default(ctx, googleid.ScopeStorage) })
-		g.tokens = c.google
+		ofHost = c.google
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", object.ErrCredentials, err)
+	}
+	if ofHost != nil {
+		err = c.useHostTokens(&g.sender, ofHost, o.AnonymousSetting)
+	}
+	if err != nil {
+		return nil, err
 	}
 	return g, nil
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/moldau/moldau/internal/httpclient"
 )
 
 const (
@@ -26,6 +28,7 @@ type Source[T any] struct {
 	life     context.Context // is never canceled
 	provider Provider
 	fetch    Fetch[T]
+	isVendor func(host string) bool
 
 	mu         sync.Mutex
 	credential T
@@ -49,6 +52,19 @@ type attempt[T any] struct {
 // the cancellation of ctx.
 func NewSource[T any](ctx context.Context, provider Provider, fetch Fetch[T]) *Source[T] {
 	return &Source[T]{life: context.WithoutCancel(ctx), provider: provider, fetch: fetch}
+}
+
+// For names the hosts of the service that accepts the credential, and returns s. Call it before s is shared.
+func (s *Source[T]) For(isVendor func(host string) bool) *Source[T] {
+	s.isVendor = isVendor
+	return s
+}
+
+// Recipients returns the servers that may receive the credential. A caller whose endpoint does not
+// come from the operator of the process must send its requests through their guard. anyHost is the
+// operator's permission to use other hosts than those of For.
+func (s *Source[T]) Recipients(anyHost bool) httpclient.Recipients {
+	return httpclient.Recipients{IsVendor: s.isVendor, Any: anyHost}
 }
 
 // Get returns a valid credential. Its error is an *Error or the error of ctx.

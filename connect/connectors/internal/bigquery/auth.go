@@ -3,12 +3,34 @@ package bigquery
 import (
 	"context"
 	"errors"
+	"net/url"
 	"strings"
 
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/security/identity"
 	"github.com/moldau/moldau/internal/security/identity/googleid"
 )
+
+// authenticate gives the client its tokens. Only a key in the configuration belongs to the connector's
+// author. The tokens of a key file or of the default credentials belong to the worker.
+func (a *api) authenticate(ctx context.Context, c *sdk.Config) error {
+	tokens, err := credentials(ctx, c)
+	if err != nil {
+		return err
+	}
+	recipients := tokens.Recipients(c.Host.Identity || c.Lower("keySource") == "json")
+	a.UseCloudTokens(tokens, recipients)
+	for _, address := range []string{a.rest, a.storage} {
+		endpoint, err := url.Parse(address)
+		if err == nil {
+			err = recipients.Check(endpoint)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // credentials returns the source of access tokens.
 func credentials(ctx context.Context, c *sdk.Config) (*identity.Tokens, error) {

@@ -32,9 +32,8 @@ func newAPI(ctx context.Context, c *sdk.Config) (*api, error) {
 		rest:    strings.TrimRight(c.Text("bigQueryEndpoint"), "/") + "/bigquery/v2/",
 		storage: strings.TrimRight(c.Text("storageWriteEndpoint"), "/") + "/google.cloud.bigquery.storage.v1.BigQueryWrite/",
 	}
-	tokens, err := credentials(ctx, c)
-	a.Token, a.Explain = hosted.CloudTokens{Tokens: tokens}, explain
-	return a, err
+	a.Explain = explain
+	return a, a.authenticate(ctx, c)
 }
 
 func explain(body []byte) (reason, message string) {

@@ -196,6 +196,9 @@ func (c *Client) unreachable(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+	if errors.Is(err, httpclient.ErrRecipient) {
+		return err
+	}
 	return sdk.Retriable(fmt.Errorf("no response from %s: %w", c.Service, err))
 }
 

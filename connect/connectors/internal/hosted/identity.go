@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/httpclient"
 	"github.com/moldau/moldau/internal/security/identity"
 )
 
@@ -14,11 +15,19 @@ type Tokens interface {
 	Expire()
 }
 
-// CloudTokens adapts the tokens of a cloud, so that the worker retries during an outage of its token service.
-type CloudTokens struct{ *identity.Tokens }
+// UseCloudTokens makes the client authenticate with the tokens of a cloud, and send requests only to
+// their recipients. Call it before the first request.
+func (c *Client) UseCloudTokens(tokens *identity.Tokens, recipients httpclient.Recipients) {
+	c.Token = cloudTokens{tokens}
+	c.http.Transport = recipients.Guard(c.http.Transport)
+	c.grpc.Transport = recipients.Guard(c.grpc.Transport)
+}
+
+// cloudTokens adapts the tokens of a cloud, so that the worker retries during an outage of its token service.
+type cloudTokens struct{ *identity.Tokens }
 
 // Get implements Tokens.
-func (t CloudTokens) Get(ctx context.Context) (string, error) {
+func (t cloudTokens) Get(ctx context.Context) (string, error) {
 	token, err := t.Tokens.Get(ctx)
 	if identity.Temporary(err) {
 		err = sdk.Retriable(err)

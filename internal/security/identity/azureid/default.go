@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
@@ -37,7 +39,18 @@ func Default(ctx context.Context, scope string) *identity.Tokens {
 	default:
 		fetch = newManaged(scope).fetch
 	}
-	return identity.NewSource(ctx, provider, fetch)
+	tokens := identity.NewSource(ctx, provider, fetch)
+	if scope == ScopeStorage {
+		return tokens.For(IsBlobHost)
+	}
+	return tokens
+}
+
+// IsBlobHost reports whether a host belongs to the Blob service. The owner of an account does not
+// see the tokens that its host receives.
+func IsBlobHost(host string) bool {
+	domains := []string{"core.windows.net", "storage.azure.net", "core.usgovcloudapi.net", "core.chinacloudapi.cn", "fabric.microsoft.com"}
+	return slices.ContainsFunc(domains, func(domain string) bool { return strings.HasSuffix(host, ".blob."+domain) })
 }
 
 // constructor creates a credential of Entra ID. Instance discovery stays off, because it asks the public

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,7 +37,7 @@ const (
 func Default(ctx context.Context, scope string) *identity.Tokens {
 	path := cmp.Or(os.Getenv(fileVariable), gcloudFile())
 	if path == "" {
-		return identity.NewSource(ctx, provider, findMetadataServer().fetch)
+		return identity.NewSource(ctx, provider, findMetadataServer().fetch).For(hostsOf(scope))
 	}
 	return identity.NewSource(ctx, provider, func(ctx context.Context) (string, time.Time, error) {
 		text, err := identity.ReadFile(path)
@@ -48,7 +49,16 @@ func Default(ctx context.Context, scope string) *identity.Tokens {
 			return "", time.Time{}, err
 		}
 		return d.fetch(ctx, scope)
-	})
+	}).For(hostsOf(scope))
+}
+
+// hostsOf returns a function that matches the global and the regional endpoints of a scope's services.
+func hostsOf(scope string) func(host string) bool {
+	services := map[string][]string{ScopeStorage: {"storage"}, ScopeBigQuery: {"bigquery", "bigquerystorage"}, ScopeKMS: {"cloudkms"}}[scope]
+	return func(host string) bool {
+		service, domain, _ := strings.Cut(host, ".")
+		return slices.Contains(services, service) && (domain == "googleapis.com" || strings.HasSuffix(domain, ".rep.googleapis.com"))
+	}
 }
 
 // gcloudFile returns the file that "gcloud auth application-default login" has written, or "".

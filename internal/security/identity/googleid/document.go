@@ -89,7 +89,7 @@ func fromProperty(ctx context.Context, scope string, read func() (string, error)
 			return "", time.Time{}, err
 		}
 		return d.fetch(ctx, scope)
-	}), nil
+	}).For(hostsOf(scope)), nil
 }
 
 func parse(text string) (document, error) {
