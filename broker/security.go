@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/audit"
 	"github.com/moldau/moldau/broker/api"
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/sasl"
@@ -75,6 +76,7 @@ func checkSecurity(set *config.Broker, s *Security) error {
 // newLogins creates the authentication state for all listeners.
 func (b *Broker) newLogins() (*api.Logins, error) {
 	cfg := api.LoginsConfig{Of: map[string]config.Login{}, Clock: b.cfg.Clock, Entropy: b.cfg.Entropy, Events: b.cfg.Events, Image: b.imageIfAny, Notice: b.cfg.Notice, MayJoin: b.mayJoin}
+	cfg.CheckAccount = b.checkAccount
 	cfg.TokenSecret = b.cfg.Settings.Tokens().Secret
 	if b.cfg.Security != nil {
 		cfg.Token, cfg.Kerberos = b.cfg.Security.Token, b.cfg.Security.KerberosServer
@@ -104,6 +106,11 @@ func (b *Broker) imageIfAny() *metaimage.Image {
 	return nil
 }
 
+// checkAccount returns an error if a user must not authenticate with a mechanism.
+func (b *Broker) checkAccount(listener, mechanism, user string) error {
+	return access.CheckAccount(b.cfg.Settings, b.imageIfAny(), listener, mechanism, user)
+}
+
 // mayJoin reports whether a caller may act as another node of the cluster.
 func (b *Broker) mayJoin(who acl.Caller) bool { return b.access.MayAct(who, b.imageIfAny()) }
 
@@ -115,6 +122,7 @@ func (b *Broker) listenSecured(l config.Listener, ln transport.Listener) transpo
 	secured := &securedListener{Listener: ln, name: l.Name, layer: b.tls, security: b.cfg.Security, plainToo: l.Controller && b.cfg.Settings.ControllerPlain}
 	if !l.SASL() {
 		secured.notice = b.cfg.Notice
+		secured.checkAccount = b.checkAccount
 	}
 	return secured
 }
@@ -129,6 +137,8 @@ type securedListener struct {
 	// notice receives an audit entry for each client that authenticates with a certificate. It is
 	// nil if clients must also authenticate with SASL.
 	notice func(audit.Entry)
+	// checkAccount is nil if SASL decides who the client is.
+	checkAccount func(listener, mechanism, user string) error
 }
 
 // Accept does not wait for the client. The connection's own goroutine performs the handshake.
@@ -164,8 +174,14 @@ func (c *securedConn) Enter() (who acl.Principal, plain bool, err error) {
 		return acl.Anonymous, false, nil
 	}
 	user, err := c.listener.security.UserOf(c.listener.name, &state)
-	if err == nil && c.listener.notice != nil {
-		c.listener.notice(audit.Entry{Principal: acl.User(user).String(), Host: server.HostOf(c.RemoteAddr()), Request: "TLSHandshake", Allowed: true})
+	if err != nil {
+		return acl.Anonymous, false, err
+	}
+	if c.listener.checkAccount != nil {
+		err = c.listener.checkAccount(c.listener.name, access.Certificate, user)
+	}
+	if c.listener.notice != nil {
+		c.listener.notice(audit.Entry{Principal: acl.User(user).String(), Host: server.HostOf(c.RemoteAddr()), Request: "TLSHandshake", Allowed: err == nil})
 	}
 	return acl.User(user), false, err
 }

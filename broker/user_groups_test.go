@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -156,5 +157,27 @@ func TestUserGroupsClaimWithoutEffect(t *testing.T) {
 		if _, _, err := config.Load(append(groupProperties(), config.Property{Name: "super.users"}, p)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", p.Name, err, want)
 		}
+	}
+}
+
+// An identity provider cannot issue the name of an account that has a password of the cluster.
+func TestOwnAccountsRejectTokens(t *testing.T) {
+	for _, exclusive := range []bool{true, false} {
+		c := newCluster(t)
+		c.security = groupTokens()
+		c.voters(append(groupProperties(), config.Property{Name: "moldau.password.accounts.exclusive", Value: strconv.FormatBool(exclusive)})...)
+		for _, user := range []string{"moldau-registry-1", "alice"} {
+			_, err := c.nodes[1].broker.ServiceUser(user, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		for user, isOwn := range map[string]bool{"node": true, "moldau-registry-1": true, "moldau-fan": false, "alice": false} {
+			rejection := c.nodes[1].client().presentToken(user)
+			if strings.Contains(rejection, "account of the cluster") != (isOwn && exclusive) {
+				t.Errorf("%s with exclusive=%t: %q", user, exclusive, rejection)
+			}
+		}
+		c.stopAll()
 	}
 }

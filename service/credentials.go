@@ -81,6 +81,9 @@ func (c *callers) credentialsOf(r *http.Request, session bool) (credentials, err
 		host, _, _ := net.SplitHostPort(r.RemoteAddr)
 		return credentials{key: sha256.Sum256([]byte(host + " " + header)), header: header, host: host, rules: c.tokenRules, verify: func() (string, acl.Groups, time.Duration, error) {
 			user, groups, ends, err := c.tokens.CheckWithGroups(token)
+			if err == nil {
+				err = c.checkAccount(user)
+			}
 			return user, groups, ends.Sub(c.host.now()), err
 		}}, nil
 	case c.byCertificate() && r.TLS != nil && len(r.TLS.VerifiedChains) > 0:
@@ -115,9 +118,21 @@ func (c *callers) certificateCredentials(r *http.Request) (creds credentials, er
 		if left <= 0 { // the certificate was valid when the connection was opened
 			return "", "", 0, errors.New("the certificate has expired")
 		}
-		return user, groups, left, nil
+		return user, groups, left, c.checkAccount(user)
 	}
 	return creds, nil
+}
+
+// checkAccount rejects a token or a certificate that has the name of a password account, whose
+// permissions it would get. A service cannot list the cluster's accounts. If its own account has the
+// prefix of those that nodes and the operator create, all names with that prefix are taken as theirs.
+func (c *callers) checkAccount(user string) error {
+	const managedPrefix = "moldau-"
+	own := c.host.clients.security.user
+	if own != "" && (user == own || (strings.HasPrefix(own, managedPrefix) && strings.HasPrefix(user, managedPrefix))) {
+		return fmt.Errorf("the user %s is an account of the cluster, which authenticates only with a password", user)
+	}
+	return nil
 }
 
 // authenticateLocally authenticates a caller whose credentials the cluster cannot check. The

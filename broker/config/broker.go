@@ -66,6 +66,8 @@ type Broker struct {
 	EncryptionKeys []string
 
 	AuditFile string // empty if disabled
+	// ExclusiveAccounts is true if the cluster's own password accounts accept no other credential.
+	ExclusiveAccounts bool
 	// ControllerPlain is true if the controller accepts connections without TLS and authentication.
 	// ToControllersPlain is true if this node opens such connections. Both are used while a cluster
 	// migrates to TLS.
@@ -226,6 +228,7 @@ func (b *Broker) fill(l Layers) {
 	b.EncryptionKeys = v("moldau.encryption.key").List
 	b.AuditFile, b.AuditTopic = v("moldau.audit.file").Text, v("moldau.audit.topic").Text
 	plain := v("moldau.controller.plaintext").Text
+	b.ExclusiveAccounts = v("moldau.password.accounts.exclusive").Bool
 	b.ControllerPlain, b.ToControllersPlain = plain != "never", plain == "connect"
 	b.StoreURL = v("moldau.store.url").Text
 	b.SchemasTopic = v("moldau.schema.registry.topic").Text

@@ -59,6 +59,8 @@ type LoginsConfig struct {
 	Notice func(audit.Entry)
 	// MayJoin reports whether a caller may act as a node of the cluster.
 	MayJoin func(acl.Caller) bool
+	// CheckAccount returns an error if a user must not authenticate with a mechanism. It may be nil.
+	CheckAccount func(listener, mechanism, user string) error
 }
 
 // Decoder decodes SaslHandshake and SaslAuthenticate requests. Its errors close the connection.
@@ -246,6 +248,12 @@ func (l *Logins) complete(c *server.Conn, in *login) (err error) {
 			return err
 		}
 		entry.Resource, entry.Name = acl.DelegationToken.String(), in.token
+	}
+	if l.cfg.CheckAccount != nil {
+		err = l.cfg.CheckAccount(c.Listener.Name, in.mechanism, who.Name)
+		if err != nil {
+			return err
+		}
 	}
 	if !c.Unproven && who != c.Principal {
 		return errors.New("the principal cannot change during reauthentication")

@@ -1,0 +1,51 @@
+package access
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/sasl"
+)
+
+// Certificate stands for a TLS client certificate where a SASL mechanism is expected.
+const Certificate = "a certificate"
+
+// managedPrefix starts the names of the users that nodes, the operator and the Helm chart create.
+const managedPrefix = "moldau-"
+
+// CheckAccount rejects a client to which an outside issuer has given the name of one of the cluster's
+// own password accounts. All mechanisms share the namespace User, so that client would get the
+// account's permissions. img may be nil.
+func CheckAccount(set *config.Broker, img *metaimage.Image, listener, mechanism, user string) error {
+	byPassword := slices.Contains([]string{sasl.Plain, sasl.ScramSHA256, sasl.ScramSHA512}, mechanism)
+	if byPassword || !set.ExclusiveAccounts || !isOwnAccount(set, img, user) {
+		return nil
+	}
+	for _, to := range []config.Between{set.ToBrokers(), set.ToControllers()} {
+		configured := to.Mechanism
+		if !to.SASL {
+			configured = Certificate
+		}
+		if to.Listener == listener && configured == mechanism { // nodes can have one name for two mechanisms
+			return nil
+		}
+	}
+	return fmt.Errorf("the user %s is an account of the cluster, which authenticates with a password and not with %s: "+
+		"use another name, or set moldau.password.accounts.exclusive=false", user, mechanism)
+}
+
+func isOwnAccount(set *config.Broker, img *metaimage.Image, user string) bool {
+	switch {
+	case user == "":
+		return false
+	case user == set.ToBrokers().Login.User, user == set.ToControllers().Login.User:
+		return true
+	case set.FirstUser != nil && user == set.FirstUser.User:
+		return true
+	}
+	const sha256, sha512 = 1, 2
+	return strings.HasPrefix(user, managedPrefix) && img != nil && (img.Scram(user, sha256) != nil || img.Scram(user, sha512) != nil)
+}
