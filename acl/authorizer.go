@@ -68,7 +68,14 @@ func (a *Authorizer) AllowedSome(c Caller, op Operation, t ResourceType) bool {
 		return false
 	}
 	var allows, denies []*Rule
-	for _, who := range c.principals() {
+	own := c.principals()
+	all := own
+	if c.Groups == UnknownGroups {
+		for name := range a.Rules.groups { //det:ok the result depends only on the set of denials
+			all = append(all, Principal{GroupType, name})
+		}
+	}
+	for i, who := range all {
 		g := a.Rules.of[who]
 		if g == nil {
 			continue
@@ -78,10 +85,10 @@ func (a *Authorizer) AllowedSome(c Caller, op Operation, t ResourceType) bool {
 			if !h.matches(c.Host) || r.Operation != op && r.Operation != All {
 				continue
 			}
-			if r.Permission == Allow {
-				allows = append(allows, r)
-			} else {
+			if r.Permission != Allow {
 				denies = append(denies, r)
+			} else if i < len(own) {
+				allows = append(allows, r)
 			}
 		}
 	}
@@ -156,7 +163,7 @@ func (a *Authorizer) Explain(c Caller, op Operation, t ResourceType, name string
 			r := &a.Rules.list[i]
 			h := newHostMatcher(r.Host)
 			about := r.matches(t, name) && r.covers()&(1<<op) != 0 && h.matches(c.Host)
-			if of, valid := ParsePrincipal(r.Principal); !about || !valid || !slices.Contains(principals, of) {
+			if of, valid := ParsePrincipal(r.Principal); !about || !valid || !(slices.Contains(principals, of) || c.mayBeDeniedBy(r)) {
 				continue
 			}
 			if r.Permission == Deny {

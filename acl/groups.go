@@ -24,6 +24,11 @@ const (
 // line, so equal sets compare as equal. The zero value is the empty set.
 type Groups string
 
+// UnknownGroups stands for the groups of a caller whose credential does not list them, although its
+// user may have some. The denials of every group apply to such a caller, and the grants of none.
+// NewGroups never returns this value.
+const UnknownGroups Groups = "\x00"
+
 // NewGroups returns the set of the names that are not empty. It fails rather than omit a group,
 // because that group could have a Deny ACL.
 func NewGroups(names ...string) (Groups, error) {
@@ -43,6 +48,9 @@ func NewGroups(names ...string) (Groups, error) {
 
 // String returns the names for a log, separated by semicolons. It abbreviates a very long list.
 func (g Groups) String() string {
+	if g == UnknownGroups {
+		return ""
+	}
 	text := string(g)
 	if len(text) > shownBytesMax {
 		end := strings.LastIndexByte(text[:shownBytesMax], '\n') + 1
@@ -53,6 +61,9 @@ func (g Groups) String() string {
 
 func (g Groups) names() iter.Seq[string] {
 	return func(yield func(string) bool) {
+		if g == UnknownGroups {
+			return
+		}
 		for rest := string(g); rest != ""; {
 			var name string
 			name, rest, _ = strings.Cut(rest, "\n")
@@ -78,7 +89,7 @@ func (c Caller) principals() []Principal {
 	for name := range c.Groups.names() {
 		all = append(all, Principal{GroupType, name})
 	}
-	if c.Groups != "" {
+	if c.Groups != "" && c.Groups != UnknownGroups {
 		all = append(all, Principal{GroupType, Everything})
 	}
 	return all
@@ -90,8 +101,18 @@ func (r Rule) ForGroup() bool { return strings.HasPrefix(r.Principal, GroupType+
 // DeniesGroup reports whether the ACL denies an operation to a user group.
 func (r Rule) DeniesGroup() bool { return r.Permission == Deny && r.ForGroup() }
 
+// mayBeDeniedBy reports whether an ACL is the denial of a group to which the caller may belong without proof.
+func (c Caller) mayBeDeniedBy(r *Rule) bool { return c.Groups == UnknownGroups && r.DeniesGroup() }
+
 // groupMasks returns the operations on a resource that the ACLs of a member's groups allow and deny.
 func (c *Rules) groupMasks(member *Caller, t ResourceType, name string) (allow, deny uint32) {
+	if member.Groups == UnknownGroups {
+		for _, g := range c.groups { //det:ok a union
+			_, denied := g.masks(member.Host, t, name)
+			deny |= denied
+		}
+		return 0, deny
+	}
 	if g := c.groups[Everything]; g != nil {
 		allow, deny = g.masks(member.Host, t, name)
 	}

@@ -10,6 +10,7 @@ import (
 )
 
 // A member gets the decisions that it would get if the ACLs of its groups named it instead.
+// With unknown groups, that holds for the denials of all groups.
 func TestGroupsActAsTheirMembers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		pick := func(of ...string) string { return rapid.SampledFrom(of).Draw(t, "text") }
@@ -17,6 +18,11 @@ func TestGroupsActAsTheirMembers(t *testing.T) {
 		groups, err := NewGroups(names...)
 		if err != nil {
 			t.Fatal(err)
+		}
+		unknown := rapid.Bool().Draw(t, "unknown")
+		if unknown {
+			groups = UnknownGroups
+			names = nil
 		}
 		var rules, expanded []Rule
 		for range rapid.IntRange(0, 12).Draw(t, "count") {
@@ -29,6 +35,9 @@ func TestGroupsActAsTheirMembers(t *testing.T) {
 			}
 			rules = append(rules, r)
 			if name, ok := strings.CutPrefix(r.Principal, "Group:"); ok && (slices.Contains(names, name) || name == "*" && len(names) > 0) {
+				r.Principal = "User:u"
+			}
+			if unknown && r.DeniesGroup() {
 				r.Principal = "User:u"
 			}
 			expanded = append(expanded, r)

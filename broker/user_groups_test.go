@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"encoding/base64"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/audit"
@@ -32,7 +34,7 @@ func groupTokens() *broker.Security {
 func groupProperties() []config.Property {
 	return []config.Property{
 		{Name: "listener.security.protocol.map", Value: "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"},
-		{Name: "sasl.enabled.mechanisms", Value: "PLAIN,OAUTHBEARER"}, {Name: "sasl.mechanism.inter.broker.protocol", Value: "PLAIN"},
+		{Name: "sasl.enabled.mechanisms", Value: "PLAIN,OAUTHBEARER,SCRAM-SHA-256"}, {Name: "sasl.mechanism.inter.broker.protocol", Value: "PLAIN"},
 		{Name: "sasl.jaas.config", Value: `x required username="node" password="s" user_node="s";`},
 		{Name: "authorizer.class.name", Value: config.StandardAuthorizer}, {Name: "super.users", Value: "User:node;User:ANONYMOUS;Group:admins"},
 		{Name: "delegation.token.secret.key", Value: "s"}, {Name: usergroups.ClaimProperty, Value: "groups"},
@@ -179,5 +181,59 @@ func TestOwnAccountsRejectTokens(t *testing.T) {
 			}
 		}
 		c.stopAll()
+	}
+}
+
+// logInWithDelegationToken authenticates with SCRAM-SHA-256 and the extension tokenauth.
+func (c *client) logInWithDelegationToken(token *kmsg.CreateDelegationTokenResponse) {
+	c.t.Helper()
+	c.roundTrip(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: sasl.ScramSHA256})
+	auth := scram.Auth{User: token.TokenID, Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true}
+	session, out, err := auth.AsSha256Mechanism().Authenticate(c.t.Context(), "")
+	for done := false; err == nil && !done; {
+		r := c.roundTrip(&kmsg.SASLAuthenticateRequest{Version: 1, SASLAuthBytes: out}).(*kmsg.SASLAuthenticateResponse)
+		done, out, err = session.Challenge(r.SASLAuthBytes)
+	}
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// The denial of a group applies to a delegation token, on brokers and on the controller. A grant does not.
+func TestGroupDenialsApplyToDelegationTokens(t *testing.T) {
+	c := newCluster(t)
+	c.security = groupTokens()
+	c.voters(groupProperties()...)
+	defer c.stopAll()
+	admin := c.nodes[1].client().withToken("root/admins")
+	token := c.nodes[1].client().withToken("alice").roundTrip(&kmsg.CreateDelegationTokenRequest{Version: 2, MaxLifetimeMillis: -1}).(*kmsg.CreateDelegationTokenResponse)
+	var sessions []*client
+	for _, n := range c.nodes {
+		session := n.client()
+		session.logInWithDelegationToken(token)
+		sessions = append(sessions, session)
+	}
+	create := &kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 10_000, ValidateOnly: true, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "t", NumPartitions: 1, ReplicationFactor: 1}}}
+	describe := &kmsg.MetadataRequest{Version: 12, Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}}
+	for _, step := range []struct {
+		principal  string
+		permission kmsg.ACLPermissionType
+		denied     bool
+	}{
+		{"Group:*", kmsg.ACLPermissionTypeAllow, true},
+		{"User:alice", kmsg.ACLPermissionTypeAllow, false},
+		{"Group:temps", kmsg.ACLPermissionTypeDeny, true},
+	} {
+		admin.createACLOnAllTopics(step.principal, step.permission)
+		for _, session := range sessions {
+			for _, code := range []int16{
+				session.roundTrip(create).(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode,
+				session.roundTrip(describe).(*kmsg.MetadataResponse).Topics[0].ErrorCode,
+			} {
+				if (kafka.ErrorCode(code) == kafka.ErrTopicAuthorizationFailed) != step.denied {
+					t.Errorf("after the ACL for %s: got %s", step.principal, kafka.ErrorCode(code))
+				}
+			}
+		}
 	}
 }

@@ -40,8 +40,14 @@ func appendPrincipal(dst []byte, who acl.Caller) []byte {
 	w.int16(0)
 	w.string(who.Principal.Type)
 	w.string(who.Principal.Name)
-	w.raw([]byte{0}) // not authenticated with a delegation token
-	if who.Groups == "" {
+	// Kafka's flag for a delegation token stands for unknown groups. In the tagged field, an older
+	// controller would take them for a group, and apply the grants of Group:*.
+	var byToken byte
+	if who.Groups == acl.UnknownGroups {
+		byToken = 1
+	}
+	w.raw([]byte{byToken})
+	if who.Groups == "" || who.Groups == acl.UnknownGroups {
 		w.noTags()
 		return w.dst
 	}
@@ -56,7 +62,10 @@ func readPrincipal(b []byte) (who acl.Caller, ok bool) {
 	r := newReader(b, true)
 	r.Take(2)
 	kind, name := r.string(), r.string()
-	r.Take(1)
+	byToken := r.Take(1)
+	if len(byToken) == 1 && byToken[0] != 0 {
+		who.Groups = acl.UnknownGroups
+	}
 	r.taggedFields(func(tag int, value *kafka.Reader) {
 		if tag == usergroups.Tag {
 			who.Groups = acl.Groups(value.Take(value.Len()))

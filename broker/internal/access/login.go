@@ -260,6 +260,9 @@ func (l *Logins) complete(c *server.Conn, in *login) (err error) {
 	}
 	c.Principal, c.Unproven, in.exchange, in.byToken = who, false, nil, in.token != ""
 	c.Groups = in.groups
+	if in.byToken && AssignsGroups(l, l.cfg.Image()) { // the owner may have joined a group since the token was issued
+		c.Groups = acl.UnknownGroups
+	}
 	entry.Principal, entry.Groups = who.String(), c.Groups.String()
 	l.notice(entry)
 	l.counters[loginKind{c.Listener.Name, in.mechanism}].succeeded.Add(1)

@@ -31,7 +31,8 @@ func mayManageTokens(c *server.Conn) bool {
 }
 
 // boundByGroups reports whether a Deny ACL of a group can apply to the caller, now or later. A delegation
-// token has no groups, so such a caller must not obtain or extend one.
+// token would outlive the caller's removal by the identity provider, and a broker without a groups claim
+// applies no denial to it, so such a caller must not obtain or extend one.
 func (r *Permissions) boundByGroups() bool {
 	if r.by == nil || r.who.Groups == "" {
 		return false
