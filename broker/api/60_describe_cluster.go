@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -55,6 +56,11 @@ func (h *Handler) describeCluster(req *server.Request, r *kmsg.DescribeClusterRe
 		may := h.accessFor(req)
 		for e := range img.Entries(stateapi.EntryPrefix) {
 			if name := strings.TrimPrefix(e.Key, stateapi.EntryPrefix); may.May(acl.Describe, acl.Topic, name) {
+				topics = append(topics, name)
+			}
+		}
+		for _, name := range []string{h.cfg.Settings.AuditTopic, h.cfg.Settings.SchemasTopic} { // brokers trust these topics
+			if img.TopicByName(name) != nil && !slices.Contains(topics, name) && may.May(acl.Describe, acl.Topic, name) {
 				topics = append(topics, name)
 			}
 		}

@@ -97,11 +97,18 @@ func (a *API) redrive(r *request, out *lines) (err error) {
 	if params.To != "" && (!known.Has(params.To) || params.To == reader.Topic) {
 		return httpError{http.StatusNotFound, fmt.Sprintf("target topic %q does not exist or is the dead letter queue itself", params.To)}
 	}
+	internal, err := r.internalTopics()
+	if err != nil {
+		return err
+	}
+	if params.To != "" && internal.has(params.To) && !deadletter.IsRepartitionTopic(params.To) { // such a topic holds records, not state
+		return errInternalTopic(params.To)
+	}
 	defer func() {
 		r.about = fmt.Sprintf("%s (%s to %s)", reader.Topic, plural(state.Sent, "message"), strings.Join(slices.Sorted(maps.Keys(state.To)), ", "))
 	}()
 	report := func(p records.Progress) error { state.Progress = p; return out.object(state) }
-	router := &letterRouter{request: r, params: params, known: known, origins: map[string]*records.Reader{}, seen: map[deadletter.ID]bool{}}
+	router := &letterRouter{request: r, params: params, known: known, internal: internal, origins: map[string]*records.Reader{}, seen: map[deadletter.ID]bool{}}
 	p, err := reader.Search(r.Context(), a.Clock, q, func(list []*records.Record, p records.Progress) error {
 		count := func(sent []*kgo.Record) error {
 			if !dry {

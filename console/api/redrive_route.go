@@ -17,6 +17,7 @@ import (
 // The reasons to skip a dead letter that depend on the cluster or on the request.
 const (
 	skipMissing     deadletter.Reason = "the original topic does not exist, or you are not authorized to describe it"
+	skipInternal    deadletter.Reason = "the original topic is, or is named like, the internal topic of a service"
 	skipLoop        deadletter.Reason = "the original topic is this topic"
 	skipUnconfirmed deadletter.Reason = "the destination was not in the preview"
 	skipDeleted     deadletter.Reason = "the original message was not copied, and is deleted or not committed"
@@ -36,10 +37,11 @@ const (
 // letterRouter turns the dead letters of one redrive into the records to produce.
 type letterRouter struct {
 	*request
-	params  redriveParams
-	known   kadm.TopicDetails
-	origins map[string]*records.Reader
-	seen    map[deadletter.ID]bool
+	params   redriveParams
+	known    kadm.TopicDetails
+	internal internalTopics
+	origins  map[string]*records.Reader
+	seen     map[deadletter.ID]bool
 }
 
 func kafkaRecord(rec *records.Record) *kgo.Record {
@@ -55,6 +57,8 @@ func (r *letterRouter) route(rec *records.Record) (*kgo.Record, deadletter.Reaso
 		return nil, why, nil
 	case !r.known.Has(to):
 		return nil, skipMissing, nil
+	case r.params.To == "" && r.internal.mayHave(to): // any producer can write the header that names the topic
+		return nil, skipInternal, nil
 	case to == r.PathValue("topic"):
 		return nil, skipLoop, nil
 	case l.Incomplete && to != l.Topic && len(r.masksOf(l.Topic)) > 0:

@@ -208,7 +208,11 @@ func createTopic(r *request) (any, error) {
 }
 
 func deleteTopic(r *request) (any, error) {
-	_, err := r.admin().DeleteTopics(r.Context(), false, r.PathValue("topic"))
+	err := r.rejectInternal(r.PathValue("topic"))
+	if err != nil {
+		return nil, err
+	}
+	_, err = r.admin().DeleteTopics(r.Context(), false, r.PathValue("topic"))
 	return nil, admin.FirstFailure(err)
 }
 
@@ -225,6 +229,10 @@ func addPartitions(r *request) (any, error) {
 // emptyTopic deletes all records up to the current end offsets.
 func emptyTopic(r *request) (any, error) {
 	name := r.PathValue("topic")
+	err := r.rejectInternal(name)
+	if err != nil {
+		return nil, err
+	}
 	ends, err := r.reader.ListEndOffsets(r.Context(), name)
 	if err != nil {
 		return nil, err

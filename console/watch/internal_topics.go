@@ -18,8 +18,11 @@ func (w *Watcher) MarkInternal(patterns []string) error {
 	return nil
 }
 
-func (w *Watcher) markedInternal(topic string) bool {
-	return w.own.Has(topic) || slices.ContainsFunc(w.internal, func(pattern string) bool {
+func (w *Watcher) markedInternal(topic string) bool { return w.own.Has(topic) || w.Marked(topic) }
+
+// Marked reports whether a topic matches a pattern of MarkInternal.
+func (w *Watcher) Marked(topic string) bool {
+	return slices.ContainsFunc(w.internal, func(pattern string) bool {
 		matches, _ := path.Match(pattern, topic) // MarkInternal has validated the pattern
 		return matches
 	})

@@ -6,11 +6,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/internal/protocol/stateapi"
 )
 
 // connectTopics holds the default names of Kafka Connect's state topics.
 var connectTopics = [...]string{"connect-configs", "connect-offsets", "connect-status"}
+
+// brokerTopics holds the names of the brokers' own topics.
+var brokerTopics = [...]string{"__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata"}
 
 // IsReservedTopic reports whether the brokers or a service use a topic name by default.
 func IsReservedTopic(name string) bool {
@@ -28,10 +32,24 @@ func IsInternalTopic(name string) bool {
 }
 
 // InternalTopics decides which topics of a cluster are internal. The zero value decides by name.
-type InternalTopics struct{ declared map[string]bool }
+type InternalTopics struct {
+	declared map[string]bool
+	// complete is true if the cluster remembers the topics of services, so that a similar name proves nothing.
+	complete bool
+}
 
 // Has reports whether a topic is internal.
-func (t InternalTopics) Has(name string) bool { return t.declared[name] || IsInternalTopic(name) }
+func (t InternalTopics) Has(name string) bool {
+	switch {
+	case t.declared[name]:
+		return true
+	case !t.complete:
+		return IsInternalTopic(name)
+	case strings.HasPrefix(name, "__"):
+		return slices.Contains(brokerTopics[:], name)
+	}
+	return IsReservedTopic(name)
+}
 
 // InternalTopics reads the topics that services have declared as their state, which can have any name.
 func (c *Client) InternalTopics(ctx context.Context) (InternalTopics, error) {
@@ -49,5 +67,10 @@ func (c *Client) InternalTopics(ctx context.Context) (InternalTopics, error) {
 	for _, name := range stateapi.List(resp) {
 		t.declared[name] = true
 	}
+	cluster, err := clusterlevel.Read(ctx, c.raw)
+	if err != nil {
+		return t, fmt.Errorf("list the topics of services: %w", RequestError(err, ""))
+	}
+	t.complete = cluster.Level != nil && cluster.Allows(clusterlevel.Version04)
 	return t, nil
 }

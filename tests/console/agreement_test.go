@@ -180,8 +180,8 @@ func TestCommandLineAndConsoleAgree(t *testing.T) {
 	l.awaitAPI("/topics/mirrored/features", `{"mirror":"following"}`)
 
 	node.Service(t, "registry", l.brokers, "kafkastore.topic=our-types")
-	l.create("_moldau-sql-x", "docker-connect-status", "reconnect-status")
-	const want = "app-changelog app-repartition clicks jobs mirrored purged reconnect-status shop.tiered transactional wide"
+	l.create("_moldau-sql-x", "docker-connect-status", "__mine")
+	const want = "__mine app-changelog app-repartition clicks docker-connect-status jobs mirrored purged shop.tiered transactional wide"
 	wait.For(t, waitTimeout, func() error {
 		type row struct {
 			Name               string

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -92,5 +93,52 @@ func TestRedriveDeletesWhatItSent(t *testing.T) {
 	}
 	if got := redrive("from=oldest", `{"remove":true}`, whole); got.Sent != 20 || !got.Removed || start() != 20 {
 		t.Errorf("%+v; the partitions begin at %d together, want 20: those that were sent", got, start())
+	}
+}
+
+// Neither a header nor a request can make the console change the topic of a service.
+func TestInternalTopicsAreProtected(t *testing.T) {
+	t.Parallel()
+	n := node.Start(t, node.Options{})
+	node.Service(t, "registry", n.Kafka, "kafkastore.topic=types")
+	url := node.Service(t, "console", n.Kafka, "schema.registry.url=", "connect.url=", "moldau.console.sql.url=", "moldau.console.balancer.url=") + "/api/clusters/-/topics/"
+	client, err := kgo.NewClient(kgo.SeedBrokers(n.Kafka))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	_, err = kadm.NewClient(client).CreateTopics(t.Context(), 1, 1, nil, "letters", "jobs", "docker-connect-configs", "__mine")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, origin := range []string{"types", "docker-connect-configs", "jobs"} {
+		letter := &kgo.Record{Topic: "letters", Key: []byte("{}"), Value: []byte("{}"), Headers: []kgo.RecordHeader{{Key: "__connect.errors.topic", Value: []byte(origin)}}}
+		err := client.ProduceSync(t.Context(), letter).FirstErr()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	const rejected = "types is an internal topic"
+	for _, c := range []struct{ method, path, body, want string }{
+		{"POST", "letters/redrive?from=oldest", `{}`, `"to":{"jobs":1}`},
+		{"POST", "letters/redrive?from=oldest", `{"to":"types"}`, rejected},
+		{"POST", "types/empty", `{}`, rejected},
+		{"DELETE", "types", "", rejected},
+		{"DELETE", "__mine", "", "200 OK"},
+	} {
+		req, err := http.NewRequestWithContext(t.Context(), c.method, url+c.path, strings.NewReader(c.body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		req.Header.Set("Content-Type", "application/json")
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if err != nil || !strings.Contains(resp.Status+string(body), c.want) {
+			t.Errorf("%s %s: got %s %s, want %s (%v)", c.method, c.path, resp.Status, body, c.want, err)
+		}
 	}
 }

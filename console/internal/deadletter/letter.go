@@ -120,7 +120,7 @@ func (l *Letter) Destination(target string) (string, Reason) {
 	switch {
 	case l.noInput:
 		return "", NoInput
-	case l.writer == streams && isInternal(l.Topic) && target != l.Topic:
+	case l.writer == streams && IsRepartitionTopic(l.Topic) && target != l.Topic:
 		return "", Repartitioned
 	case l.Incomplete && !l.located():
 		return "", NoPosition
@@ -132,8 +132,8 @@ func (l *Letter) Destination(target string) (string, Reason) {
 
 func (l *Letter) located() bool { return l.Topic != "" && l.Partition >= 0 && l.Offset >= 0 }
 
-// isInternal reports whether Streams gives such a name to the topics between its sub-topologies.
-func isInternal(topic string) bool {
+// IsRepartitionTopic reports whether Streams gives such a name to the topics between its sub-topologies.
+func IsRepartitionTopic(topic string) bool {
 	suffixes := []string{"-repartition", "-subscription-registration-topic", "-subscription-response-topic"}
 	return slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(topic, suffix) })
 }
