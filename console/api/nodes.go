@@ -14,7 +14,14 @@ import (
 )
 
 func nodes(r *request) (any, error) {
-	p := r.withoutPaths(r.cluster.Watch.Glance(r.Context()))
+	p := r.cluster.Watch.Glance(r.Context())
+	if !r.seesCluster() {
+		var err error
+		p, err = visible(r, p)
+		if err != nil {
+			return nil, err
+		}
+	}
 	result := map[string]any{"at": p.At, "nodes": p.Nodes, "controller": p.Controller, "clusterId": p.ClusterID, "stale": p.Stale}
 	if keys, err := r.admin().EncryptionStatus(r.Context()); err == nil { // otherwise it is Kafka, or the user may not see it
 		result["encryption"] = keys

@@ -107,7 +107,7 @@ func overview(r *request) (any, error) {
 		}
 	}
 	var left *float64
-	for _, n := range p.Nodes {
+	for _, n := range seen.Nodes {
 		if days, ok := daysLeft(&n); ok && (left == nil || days < *left) {
 			left = &days
 		}
@@ -121,6 +121,9 @@ func overview(r *request) (any, error) {
 		backup = facts.Backup
 	}
 	written := r.cluster.Watch.Written("", p.At-hourMs)
+	if !r.seesCluster() {
+		written = r.cluster.Watch.WrittenTo(seen.Topics, p.At-hourMs)
+	}
 	return map[string]any{
 		"at": p.At, "clusterId": p.ClusterID, "controller": p.Controller, "verdict": verdict(seen, facts), "backup": backup, "nodes": seen.Nodes,
 		"topics": len(seen.Topics) - internal, "internal": internal, "groups": len(seen.Groups), "records": records, "bytes": bytes,
@@ -138,12 +141,15 @@ func visible(r *request, p *watch.Picture) (*watch.Picture, error) {
 	if err != nil {
 		return nil, err
 	}
-	seen := *r.withoutPaths(p)
+	seen := *p
 	seen.Topics, seen.Groups = map[string]*watch.Topic{}, map[string]*watch.Group{}
 	for name, t := range p.Topics { //det:ok copies a map into a map
 		if _, ok := listed[name]; ok {
 			seen.Topics[name] = t
 		}
+	}
+	if !r.seesCluster() {
+		hideClusterFigures(&seen)
 	}
 	seen.Transactions = nil
 	for _, t := range p.Transactions { // without IDs, which the caller may not be allowed to describe
@@ -160,25 +166,39 @@ func visible(r *request, p *watch.Picture) (*watch.Picture, error) {
 	return &seen, err
 }
 
-// withoutPaths returns a snapshot without the log directories and the errors that can name them,
-// unless the caller may describe the cluster.
-func (r *request) withoutPaths(p *watch.Picture) *watch.Picture {
-	if may, _ := service.CallerOf(r.Context()).MayDescribeCluster(r.Context()); may {
-		return p
-	}
+// seesCluster reports whether the caller may describe the cluster.
+func (r *request) seesCluster() bool {
+	may, _ := service.CallerOf(r.Context()).MayDescribeCluster(r.Context())
+	return may
+}
+
+// hideClusterFigures removes the figures that include other users' topics, the log directories, and
+// the errors that can name them. It counts the replicas of the snapshot's topics instead.
+func hideClusterFigures(p *watch.Picture) {
 	const hidden = "the details require the Describe permission on the cluster"
-	seen := *p
-	seen.Nodes = slices.Clone(p.Nodes)
-	for i := range seen.Nodes {
-		n := &seen.Nodes[i]
-		if n.Dirs = []watch.Dir{}; n.Trouble != "" {
-			n.Trouble = hidden
+	leads := map[int32]int{}
+	replicas := map[int32]int{}
+	for _, t := range p.Topics { //det:ok counts
+		for _, partition := range t.Partitions {
+			leads[partition.Leader]++
+			for _, id := range partition.Replicas {
+				replicas[id]++
+			}
 		}
 	}
-	if seen.Trouble != "" {
-		seen.Trouble = "some brokers did not respond; " + hidden
+	p.Nodes = slices.Clone(p.Nodes)
+	for i, n := range p.Nodes {
+		p.Nodes[i] = watch.Node{
+			ID: n.ID, Host: n.Host, Port: n.Port, Rack: n.Rack, Leads: leads[n.ID], Replicas: replicas[n.ID],
+			Bytes: -1, Total: -1, Free: -1, Dirs: []watch.Dir{},
+		}
+		if n.Trouble != "" {
+			p.Nodes[i].Trouble = hidden
+		}
 	}
-	return &seen
+	if p.Trouble != "" {
+		p.Trouble = "some brokers did not respond; " + hidden
+	}
 }
 
 // find returns the topics and groups whose names contain the query text.

@@ -63,6 +63,22 @@ func (s *Series) Since(at int64) []Point {
 	return slices.Clone(s.points[i:])
 }
 
+// addTo adds to each point the series' latest value at that time. The points must be in order of time.
+func (s *Series) addTo(sum []Point) {
+	if s == nil {
+		return
+	}
+	next := 0
+	for i := range sum {
+		for next < len(s.points) && s.points[next].At <= sum[i].At {
+			next++
+		}
+		if next > 0 {
+			sum[i].Value += s.points[next-1].Value
+		}
+	}
+}
+
 // Reached returns the time at which an increasing series reached a value, interpolated between the
 // adjacent points. If the series started above the value, known is false and the true time is
 // earlier than the result.

@@ -1,6 +1,9 @@
 package watch
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // TestSeriesIsBounded checks that a series with a point per second for a day keeps its first and
 // last points and stays within its limit.
@@ -54,5 +57,14 @@ func TestSeriesKeepsTheDay(t *testing.T) {
 	}
 	if cap(s.points) > pointsMax {
 		t.Errorf("it has memory for %d points, want %d", cap(s.points), pointsMax)
+	}
+}
+
+func TestSeriesAddsItsLatestValues(t *testing.T) {
+	s := Series{points: []Point{{2, 10}, {4, 20}}}
+	sum := []Point{{1, 1}, {2, 1}, {3, 1}, {5, 1}}
+	s.addTo(sum)
+	if !slices.Equal(sum, []Point{{1, 1}, {2, 11}, {3, 11}, {5, 21}}) {
+		t.Errorf("got %v", sum)
 	}
 }

@@ -372,6 +372,22 @@ func (w *Watcher) Written(topic string, since int64) []Point {
 	return w.written[topic].Since(since)
 }
 
+// WrittenTo returns the history of the total produce rate of some topics, without the internal ones.
+func (w *Watcher) WrittenTo(topics map[string]*Topic, since int64) []Point {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	sum := w.total.Since(since)
+	for i := range sum {
+		sum[i].Value = 0
+	}
+	for name, t := range topics { //det:ok a sum
+		if !t.Internal {
+			w.written[name].addTo(sum)
+		}
+	}
+	return sum
+}
+
 // Lag returns the history of a group's lag, in records and in milliseconds.
 func (w *Watcher) Lag(group string, since int64) (records, ms []Point) {
 	w.mu.Lock()

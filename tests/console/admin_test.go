@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -126,5 +127,25 @@ func TestAdminOperations(t *testing.T) {
 		{`root DELETE /topics/orders`, "404", ""},
 	} {
 		c.expect(step[0], step[1], step[2])
+	}
+}
+
+// A user without Describe on the cluster sees no figure that includes other users' topics.
+func TestFiguresOfOtherUsersAreHidden(t *testing.T) {
+	t.Parallel()
+	c := startSecured(t, node.Start(t, node.Options{Flags: authorizerFlags()}).Kafka)
+	c.expect(`root POST /topics {"name":"orders"}`, "200", "orders")
+	c.await("root GET /overview", `"topics":1`)
+	traffic := regexp.MustCompile(`"v":(0\.0*)?[1-9]`)
+	wait.True(t, settleTimeout, "the overview shows a write rate", func() bool {
+		c.expect(`root POST /topics/orders/records {"value":"v"}`, "200", "")
+		return traffic.MatchString(c.send("viewer GET /overview"))
+	})
+	for _, path := range []string{"/overview", "/nodes"} {
+		c.expect("guest GET "+path, "200", `"leads":0,"replicas":0,"bytes":-1,"total":-1,"free":-1`)
+	}
+	overview := c.send("guest GET /overview")
+	if traffic.MatchString(overview) {
+		t.Errorf("a user without topics sees a write rate: %s", overview)
 	}
 }
