@@ -71,7 +71,12 @@ func (a *ACLCopier) copy(ctx context.Context, scope *ACLScope, source []rule) (A
 	if err == nil {
 		err = a.compareGroups(ctx, scope, toACLs(source))
 	}
+	scope.mayBeOpen = true
 	plan := scope.merge(source, target, a.created, a.Seen)
+	if err == nil && slices.ContainsFunc(plan.wanted, isClosing) { // most plans do not depend on the property
+		scope.mayBeOpen, err = a.Target.administrator().MayAllowWithoutACL(ctx)
+		plan = scope.merge(source, target, a.created, a.Seen)
+	}
 	if err == nil && (!a.loaded || len(plan.Create)+len(plan.Delete) > 0) { // another process may have created or held ACLs
 		err = a.load(ctx)
 		plan = scope.merge(source, target, a.created, a.Seen)

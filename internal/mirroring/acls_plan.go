@@ -50,6 +50,7 @@ type ACLScope struct {
 	Ancestor map[mirrorinfo.ACL]bool
 
 	losesDenials  bool // the target would ignore the denials for user groups that the source enforces
+	mayBeOpen     bool // the target may allow all access to resources without ACLs
 	rejectsGroups bool // the target's level does not allow ACLs for user groups
 
 	err error // the first error of Selected, after which no ACL may change
@@ -126,7 +127,12 @@ type ACLPlan struct {
 // plan compares sorted lists of ACLs. created lists those that the mirror has created.
 func (s *ACLScope) plan(source, target, created []rule, seen map[rule]bool) (p ACLPlan) {
 	guard := newLockoutGuard(target)
-	source, unguarded := s.compensate(source, target, guard)
+	wanted, unguarded := s.compensate(source, target, guard)
+	if s.mayBeOpen {
+		own := slices.DeleteFunc(without(target, created), isClosing)
+		wanted = s.addClosing(wanted, source, target, own, guard)
+	}
+	source = wanted
 	p.wanted = source
 	for _, r := range source {
 		switch {

@@ -142,3 +142,32 @@ func TestCopiedACLsAllowNoMore(t *testing.T) {
 		}
 	}
 }
+
+// A resource whose ACLs are all withheld must not be open in a target that allows access without ACLs.
+func TestWithheldACLsCloseTheirResource(t *testing.T) {
+	on := func(principal string, permission acl.Permission) rule {
+		return rule{Resource: acl.Topic, Name: "orders", Pattern: acl.Literal, Principal: principal, Host: "*", Operation: acl.Read, Permission: permission}
+	}
+	administrator := rule{Resource: acl.Cluster, Name: acl.ClusterName, Pattern: acl.Literal, Principal: "User:ops", Host: "*", Operation: acl.Alter, Permission: acl.Allow}
+	for name, source := range map[string][]rule{
+		"a grant that the target rejects":     {on("Group:sales", acl.Allow)},
+		"a fence for everyone":                {on(everyone, acl.Deny)},
+		"a grant with a withheld restriction": {on("User:ops", acl.Deny), on(everyone, acl.Allow)},
+	} {
+		scope := ACLScope{Selected: regex.All, Topics: []string{"orders"}, rejectsGroups: true, mayBeOpen: true}
+		created := scope.plan(source, []rule{administrator}, nil, nil).Create
+		target := slices.SortedFunc(slices.Values(append(created, administrator)), compareRules)
+		open := acl.Authorizer{Rules: acl.Compile(toACLs(target)), AllowUnspoken: true}
+		if open.Allowed(acl.Caller{Principal: acl.User("ops"), Host: "::1"}, acl.Read, acl.Topic, "orders") {
+			t.Errorf("%s: the topic is open with %v", name, target)
+		}
+		again := scope.plan(source, target, created, nil)
+		if len(again.Create)+len(again.Delete) > 0 {
+			t.Errorf("%s: the second plan is %+v", name, again)
+		}
+		deleted := scope.plan(nil, target, created, nil).Delete
+		if !slices.Equal(deleted, created) {
+			t.Errorf("%s: without the source's ACLs, got the deletions %v", name, deleted)
+		}
+	}
+}
