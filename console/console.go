@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/console/web"
 	"github.com/moldau/moldau/internal/admin/groupinfo"
+	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/service"
 )
 
@@ -39,6 +40,7 @@ func Service() service.Definition {
 			{Name: "moldau.console.name", Default: "this cluster", Doc: "Display name of the cluster in bootstrap.servers."},
 			{Name: "moldau.console.clusters", Kind: service.List, Doc: "Additional clusters, each as name=host:port. Separate multiple brokers of one cluster with +."},
 			{Name: "moldau.console.internal.topics", Kind: service.List, Doc: "Topics that count as internal, in addition to those of the brokers and the services. * matches any text."},
+			{Name: serde.IgnoreRulesProperty, Kind: service.Truth, Default: "false", Doc: "Whether to write with schemas whose data contract rules Moldau cannot run. Conditions are then not checked, and fields that a rule encrypts are written in plaintext."},
 			{Name: "moldau.console.read-only", Kind: service.Truth, Default: "false", Doc: "Reject all changes made through this console."},
 			{Name: "moldau.console.masks", Kind: service.List, Doc: "Parts of records to mask, each as topic:value.path, topic:key or topic:header.name. A topic name that ends in * is a prefix."},
 			{Name: "moldau.console.masks.except", Kind: service.List, Doc: "Users who see unmasked records after signing in."},

@@ -92,6 +92,9 @@ func (s *schemas) codec(reader *service.Caller, id serde.ID) (*serde.Codec, erro
 // encoder returns a function that serializes JSON with the current latest schema of a subject.
 func (s *schemas) encoder(ctx context.Context, subject string) (api.Encode, error) {
 	latest, err := s.registry.Version(ctx, subject, -1)
+	if err == nil {
+		err = latest.Codec.CheckWritable()
+	}
 	if err != nil {
 		return nil, err
 	}

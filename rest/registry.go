@@ -19,6 +19,7 @@ import (
 	"github.com/moldau/moldau/internal/security/tlshost"
 	"github.com/moldau/moldau/rest/internal/formats"
 	"github.com/moldau/moldau/secure"
+	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/service"
 )
 
@@ -63,6 +64,7 @@ func newRegistry(h *service.Host, client *kgo.Client) (*formats.Registry, error)
 	}
 	return formats.NewRegistry(formats.Config{
 		Clock: h.Clock, HTTP: httpclient.Over(failover, registryTimeout), CheckSubject: s.Truth("moldau.rest.subject.check"),
+		IgnoreRules: s.Truth(serde.IgnoreRulesProperty),
 		SharedLogin: config.Authorization != "" || s.Given("schema.registry.ssl.keystore.location") || strings.Contains(strings.Join(addresses, ""), "@"),
 		KeyStrategy: strategyOf(s.Text("key.subject.name.strategy")), ValueStrategy: strategyOf(s.Text("value.subject.name.strategy")),
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/internal/security/redact"
 	"github.com/moldau/moldau/rest/internal/formats"
 	"github.com/moldau/moldau/rest/internal/wire"
+	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/service"
 )
 
@@ -44,6 +45,7 @@ func settings() []service.Setting {
 		{Name: "basic.auth.credentials.source", Default: "URL", OneOf: sources, Doc: "Alias of schema.registry.basic.auth.credentials.source."},
 		{Name: "key.subject.name.strategy", Default: strategies[0], OneOf: strategies, Doc: "Default subject name strategy for keys."},
 		{Name: "value.subject.name.strategy", Default: strategies[0], OneOf: strategies, Doc: "Default subject name strategy for values."},
+		{Name: serde.IgnoreRulesProperty, Kind: service.Truth, Default: "false", Doc: "Whether to write with schemas whose data contract rules Moldau cannot run. Conditions are then not checked, and fields that a rule encrypts are written in plaintext."},
 		{Name: "moldau.rest.subject.check", Kind: service.Truth, Default: "true", Doc: "Whether a schema ID in a produce request must be registered under the record's subject."},
 		{Name: "moldau.rest.decimal.check", Kind: service.Truth, Default: "true", Doc: "Whether to reject an Avro decimal that has more digits than its precision."},
 		{Name: "moldau.rest.json.keys.normalize", Kind: service.Truth, Default: "true", Doc: "Whether equal JSON keys get equal bytes, as in Confluent's proxy. On a Moldau cluster, this starts with cluster level 4. With false, keys keep their escapes and digits, as in version 0.4."},

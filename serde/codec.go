@@ -10,8 +10,9 @@ import (
 
 // Codec encodes and decodes the payloads of one schema. It is safe for concurrent use.
 type Codec struct {
-	schema schema.Schema
-	format format
+	schema     schema.Schema
+	format     format
+	unwritable error // see CheckWritable
 }
 
 // format is the interface that each schema type implements.
@@ -57,7 +58,7 @@ func (c *Codec) ForMessage(fullName string) (*Codec, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Codec{schema: s, format: f}, nil
+	return &Codec{schema: s, format: f, unwritable: c.unwritable}, nil
 }
 
 // ToJSON converts a payload to single-line JSON.
@@ -65,7 +66,12 @@ func (c *Codec) ToJSON(payload []byte) ([]byte, error) { return c.format.toJSON(
 
 // FromJSON converts a JSON value to a payload. An error names the location that does not match the
 // schema.
-func (c *Codec) FromJSON(text []byte) ([]byte, error) { return c.format.fromJSON(text) }
+func (c *Codec) FromJSON(text []byte) ([]byte, error) {
+	if c.unwritable != nil {
+		return nil, c.unwritable
+	}
+	return c.format.fromJSON(text)
+}
 
 // ErrMissingField is wrapped by the error of Marshal if a struct is missing a field of an Avro
 // record. This happens when the struct was written for an earlier version of the schema.
@@ -82,7 +88,12 @@ func (e marked) Unwrap() []error { return []error{e.error, e.kind} }
 // Marshal returns the payload for a Go value. For Avro, the value is a map, or a struct with tags
 // such as `avro:"name"`. For Protobuf, it is a generated or dynamic proto.Message of this schema.
 // For JSON Schema, it is any value that encoding/json can encode.
-func (c *Codec) Marshal(value any) ([]byte, error) { return c.format.marshal(value) }
+func (c *Codec) Marshal(value any) ([]byte, error) {
+	if c.unwritable != nil {
+		return nil, c.unwritable
+	}
+	return c.format.marshal(value)
+}
 
 // MarshalWithDefaults is like Marshal, but writes the default of each Avro field that is missing
 // from a struct. The error wraps ErrMissingField if such a field has no default, or if a struct has

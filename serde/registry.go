@@ -35,6 +35,9 @@ type Config struct {
 
 	// CodecsMax is the maximum number of cached schemas. The default is 1000.
 	CodecsMax int
+
+	// IgnoreRules permits writing with schemas whose rules this package cannot run. See ErrRules.
+	IgnoreRules bool
 }
 
 // requestTimeout is the request timeout if the HTTP client has none.
@@ -148,6 +151,7 @@ type schemaResponse struct {
 	Type       schema.Type        `json:"schemaType"`
 	Schema     string             `json:"schema"`
 	References []schema.Reference `json:"references"`
+	Rules      *schema.RuleSet    `json:"ruleSet"`
 }
 
 func (r *Registry) fetch(ctx context.Context, id ID) (*Codec, error) {
@@ -192,7 +196,12 @@ func (r *Registry) codec(ctx context.Context, a *schemaResponse) (*Codec, error)
 	if err != nil {
 		return nil, err
 	}
-	return NewCodec(s)
+	codec, err := NewCodec(s)
+	if err != nil {
+		return nil, err
+	}
+	codec.unwritable = r.CheckRules(a.Rules)
+	return codec, nil
 }
 
 // Registered is a registered version of a subject.

@@ -18,6 +18,7 @@ type Stored struct {
 	Text       string
 	References []schema.Reference // the direct references
 	Sources    []schema.Source    // the texts of the direct and transitive references, deepest first
+	Unwritable error              // the result of Registry.CheckRules
 }
 
 // StoredByID fetches the schema with a numeric id. The result is not cached.
@@ -48,5 +49,5 @@ func (r *Registry) stored(ctx context.Context, path string) (*Stored, error) {
 		a.Type = schema.Avro
 	}
 	sources, err := r.sources(ctx, a.References)
-	return &Stored{ID: ID{Number: a.ID}, Type: a.Type, Text: a.Schema, References: a.References, Sources: sources}, err
+	return &Stored{ID: ID{Number: a.ID}, Type: a.Type, Text: a.Schema, References: a.References, Sources: sources, Unwritable: r.CheckRules(a.Rules)}, err
 }

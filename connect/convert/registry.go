@@ -30,6 +30,7 @@ func registryKeys() []sdk.Key {
 		{Name: "bearer.auth.credentials.source", Default: "STATIC_TOKEN", OneOf: []string{"STATIC_TOKEN"}, Doc: "The source of the bearer token."},
 		{Name: "auto.register.schemas", Type: sdk.Bool, Default: "true", Doc: "Whether to register schemas automatically. If false, values are written with the subject's latest schema."},
 		{Name: "use.latest.version", Type: sdk.Bool, Default: "false", Doc: "Whether to always write with the subject's latest schema. Requires auto.register.schemas=false."},
+		{Name: serde.IgnoreRulesProperty, Type: sdk.Bool, Default: "false", Doc: "Whether to write with schemas whose data contract rules Moldau cannot run. Conditions are then not checked, and fields that a rule encrypts are written in plaintext."},
 		{Name: "key.subject.name.strategy", Default: "TopicNameStrategy", Check: strategy, Doc: "The subject name strategy for key schemas."},
 		{Name: "value.subject.name.strategy", Default: "TopicNameStrategy", Check: strategy, Doc: "The subject name strategy for value schemas."},
 	}
@@ -87,6 +88,7 @@ type target struct {
 func openRegistry(newFormat func() format) func(*sdk.Config, Options) (Converter, error) {
 	return func(c *sdk.Config, o Options) (Converter, error) {
 		config := serde.Config{URL: strings.TrimSpace(strings.Split(c.Text("schema.registry.url"), ",")[0]), Token: c.Text("bearer.auth.token"), HTTP: o.HTTP}
+		config.IgnoreRules = c.Bool(serde.IgnoreRulesProperty)
 		if c.Lower("basic.auth.credentials.source") == "user_info" || c.Given("basic.auth.user.info") {
 			config.User, config.Password, _ = strings.Cut(c.Text("basic.auth.user.info"), ":")
 		}
@@ -130,6 +132,10 @@ func (r *registryConverter) Write(ctx context.Context, topic string, d sdk.Data)
 	to, err := r.target(ctx, topic, d.Schema)
 	if err != nil {
 		return nil, retriable(err)
+	}
+	err = to.codec.CheckWritable()
+	if err != nil {
+		return nil, fmt.Errorf("schema %s: %w", to.id, err)
 	}
 	payload, err := r.write(to.codec, d)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/serde"
 )
 
 // reasonBytesMax is the maximum size of the error message in the headers of a dead letter.
@@ -19,7 +20,7 @@ const reasonBytesMax = 4096
 // tolerate handles a failed record. It returns nil if the configuration allows skipping the record,
 // and an error otherwise. raw is nil for source records.
 func (t *task) tolerate(ctx context.Context, stage string, raw *kgo.Record, reason error) error {
-	if sdk.IsRetriable(reason) || ctx.Err() != nil { // the record is not at fault
+	if sdk.IsRetriable(reason) || errors.Is(reason, serde.ErrRules) || ctx.Err() != nil { // the record is not at fault
 		return reason
 	}
 	where := ""

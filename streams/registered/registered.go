@@ -133,6 +133,9 @@ func dropsField(to *serde.Registered, field string) string {
 
 // framed prefixes a payload with the schema id, or an error with the version.
 func (c *codec[T]) framed(to *serde.Registered, payload []byte, err error) ([]byte, error) {
+	if errors.Is(err, serde.ErrRules) { // every record would fail
+		return nil, streams.Fatal(fmt.Errorf("subject %s, version %d: %w (IgnoreRules in serde.Config)", c.subject, to.Version, err))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("subject %s, version %d: %w", c.subject, to.Version, err)
 	}

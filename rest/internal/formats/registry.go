@@ -37,6 +37,8 @@ type Config struct {
 	KeyStrategy, ValueStrategy string
 	// CheckSubject requires that a schema ID is registered under the record's subject.
 	CheckSubject bool
+	// IgnoreRules is the value of serde.Config.IgnoreRules.
+	IgnoreRules bool
 }
 
 // Registry finds the schemas for the caller in a context. It is safe for concurrent use.
@@ -50,7 +52,7 @@ type Registry struct {
 // NewRegistry returns a Registry. It sends no request.
 func NewRegistry(config Config) (*Registry, error) {
 	const placeholder = "http://registry"
-	texts, err := serde.NewRegistry(serde.Config{URL: placeholder, HTTP: config.HTTP, CodecsMax: 16})
+	texts, err := serde.NewRegistry(serde.Config{URL: placeholder, HTTP: config.HTTP, CodecsMax: 16, IgnoreRules: config.IgnoreRules})
 	return &Registry{
 		config: config, texts: texts, cache: cache{clock: config.Clock, entries: map[cacheKey]cacheEntry{}},
 		api: registryclient.Client{Endpoint: jsonapi.Endpoint{Name: "the schema registry", URL: placeholder, HTTP: config.HTTP}},
@@ -79,6 +81,9 @@ func (r *Registry) Resolve(ctx context.Context, s Selector) (*Schema, error) {
 		ttl = latestTTL
 	}
 	found, err := r.cache.get(cacheKey{caller: service.CallerOf(ctx).Identity(), selector: s}, ttl, func() (*Schema, error) { return load(ctx, s) })
+	if err == nil && found.unwritable != nil {
+		return nil, wire.Errorf(wire.InvalidSchema, "Cannot write with schema %s: %v", found.ID, found.unwritable)
+	}
 	if err != nil && s.Text != "" {
 		return nil, explain("Error when registering schema", err)
 	}
@@ -111,7 +116,12 @@ func (r *Registry) fetch(ctx context.Context, id int32) (*Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newSchema(stored.ID, parsed, r.config.Clock)
+	found, err := newSchema(stored.ID, parsed, r.config.Clock)
+	if err != nil {
+		return nil, err
+	}
+	found.unwritable = stored.Unwritable
+	return found, nil
 }
 
 func (r *Registry) withID(ctx context.Context, s Selector) (*Schema, error) {
@@ -161,6 +171,7 @@ func (r *Registry) withVersion(ctx context.Context, s Selector) (*Schema, error)
 		return nil, err
 	}
 	found.Subject, found.Version = subject, version.Version
+	found.unwritable = version.Codec.CheckWritable()
 	return found, nil
 }
 
@@ -186,6 +197,11 @@ func (r *Registry) withText(ctx context.Context, s Selector) (*Schema, error) {
 		return nil, err
 	}
 	found.ID.Number, found.Subject, found.Version = int32(version.ID), subject, version.Version
+	stored, err := r.texts.StoredByID(ctx, found.ID.Number) // a text inherits the rules of its subject
+	if err != nil {
+		return nil, err
+	}
+	found.unwritable = stored.Unwritable
 	return found, nil
 }
 

@@ -20,6 +20,8 @@ type Schema struct {
 	Subject string
 	Version int // zero if it is unknown
 
+	unwritable error // see serde.ErrRules
+
 	codec *serde.Codec
 	// base is the codec of an Avro schema without its logical types. Confluent's clients exchange the
 	// values of the base types. It is nil if the schema has no logical types.

@@ -117,7 +117,8 @@ func topicPattern(values setting.Values, name string) (*regexp.Regexp, error) {
 }
 
 func (e *Engine) newSchemaClient() *serde.Registry {
-	r, _ := serde.NewRegistry(serde.Config{URL: upstream.Placeholder, HTTP: e.registry.Client()}) // the configuration is constant and valid
+	config := serde.Config{URL: upstream.Placeholder, HTTP: e.registry.Client(), IgnoreRules: e.settings.Truth(serde.IgnoreRulesProperty)}
+	r, _ := serde.NewRegistry(config) // the configuration is constant and valid
 	return r
 }
 

@@ -68,7 +68,7 @@ func ClassOf(err error) Class {
 		return NoRegistry
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, format.ErrUnavailable), kafka != nil && kafka.Retriable:
 		return Unavailable
-	case rejected, kafka != nil, errors.Is(err, streams.ErrStateTooLarge), status >= http.StatusBadRequest && status < http.StatusInternalServerError:
+	case rejected, kafka != nil, errors.Is(err, serde.ErrRules), errors.Is(err, streams.ErrStateTooLarge), status >= http.StatusBadRequest && status < http.StatusInternalServerError:
 		return Invalid
 	}
 	return Internal

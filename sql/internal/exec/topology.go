@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/plan"
@@ -228,7 +229,7 @@ func recordError(err error) error {
 	switch {
 	case errors.Is(err, format.ErrUnavailable):
 		return streams.Temporary(err)
-	case errors.Is(err, format.ErrNoRegistry):
+	case errors.Is(err, format.ErrNoRegistry), errors.Is(err, serde.ErrRules):
 		return stopError{err}
 	}
 	return err

@@ -20,6 +20,8 @@ type Schema struct {
 	Type       string // AVRO, JSON or PROTOBUF
 	Text       string
 	References []Reference `json:",omitempty"` // direct and transitive, deepest first
+	// Unwritable is the error for a schema whose rules a writer would have to run.
+	Unwritable error `json:"-"`
 }
 
 // Reference is a schema that another schema refers to. Subject is empty for a transitive reference.
@@ -111,7 +113,7 @@ func fromStored(stored *serde.Stored, err error) (Schema, error) {
 	if err != nil {
 		return Schema{}, classify(err)
 	}
-	s := Schema{ID: int(stored.ID.Number), Type: string(stored.Type), Text: stored.Text}
+	s := Schema{ID: int(stored.ID.Number), Type: string(stored.Type), Text: stored.Text, Unwritable: stored.Unwritable}
 	for _, source := range stored.Sources {
 		ref := Reference{Name: source.Name, Text: source.Text}
 		if i := slices.IndexFunc(stored.References, func(r schema.Reference) bool { return r.Name == ref.Name }); i >= 0 {

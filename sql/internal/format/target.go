@@ -1,6 +1,7 @@
 package format
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -315,6 +316,9 @@ func (e *encoder) resolve() error {
 	t := e.target
 	if t.PreferLatest && t.Spec.SchemaID == 0 {
 		latest, err := t.Registry.Latest(t.subject())
+		if err == nil && latest.Unwritable != nil { // a new version would inherit the rules
+			return latest.Unwritable
+		}
 		if err == nil && e.compile(latest) == nil {
 			return nil
 		}
@@ -324,12 +328,25 @@ func (e *encoder) resolve() error {
 	}
 	s, err := t.ownSchema()
 	if err == nil && s.ID == 0 {
-		s.ID, err = t.Registry.Register(t.subject(), s)
+		s, err = t.registered(s)
 	}
+	err = cmp.Or(err, s.Unwritable)
 	if err != nil {
 		return err
 	}
 	return e.compile(s)
+}
+
+// registered registers a schema, and returns it with its id and with the rules that it has inherited.
+func (t Target) registered(s Schema) (Schema, error) {
+	id, err := t.Registry.Register(t.subject(), s)
+	if err != nil {
+		return s, err
+	}
+	stored, err := t.Registry.ByID(id)
+	s.ID = id
+	s.Unwritable = stored.Unwritable
+	return s, err
 }
 
 func (e *encoder) compile(s Schema) error {

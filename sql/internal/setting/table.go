@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/service"
 )
 
@@ -149,6 +150,7 @@ var serverSettings = sync.OnceValue(func() []service.Setting {
 		{Name: LogStreamName, Default: "KSQL_PROCESSING_LOG", Doc: "Name of that stream."},
 		{Name: LogRows, Kind: service.Truth, Default: "false", Doc: "Whether the processing log includes the records that failed."},
 		{Name: RegistryURL, Doc: "URL of the schema registry. The default is the registry of the same node or host."},
+		{Name: serde.IgnoreRulesProperty, Kind: service.Truth, Default: "false", Doc: "Whether to write with schemas whose data contract rules Moldau cannot run. Conditions are then not checked, and fields that a rule encrypts are written in plaintext."},
 		{Name: RegistryUserInfo, Doc: "Credentials for that registry, as user:password."},
 		{Name: RegistryToken, Doc: "Bearer token for that registry."},
 		{Name: "ksql.schema.registry.basic.auth.credentials.source", Default: "URL", OneOf: []string{"URL", "USER_INFO"}, Doc: "Source of the registry's credentials: URL or USER_INFO."},

@@ -26,12 +26,12 @@ func RegistryFlag(a *clikit.App, c *cobra.Command, to *string) {
 }
 
 // newSerde returns a serde.Registry that encodes and decodes records with a registry's schemas.
-func newSerde(a *clikit.App, address string) (*serde.Registry, error) {
+func newSerde(a *clikit.App, address string, ignoreRules bool) (*serde.Registry, error) {
 	r, err := a.RegistryClient(address)
 	if err != nil {
 		return nil, err
 	}
-	return serde.NewRegistry(serde.Config{URL: r.URL, HTTP: r.HTTP})
+	return serde.NewRegistry(serde.Config{URL: r.URL, HTTP: r.HTTP, IgnoreRules: ignoreRules})
 }
 
 // schemaFile holds the flags that control how a schema file is read.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,9 +25,10 @@ const latestSchema = "latest"
 
 // Encoding holds the flags that control how the produce command encodes JSON input.
 type Encoding struct {
-	value, key string // a file name, latestSchema, or "" to write the bytes unchanged
-	message    string
-	registry   string
+	value, key  string // a file name, latestSchema, or "" to write the bytes unchanged
+	message     string
+	registry    string
+	ignoreRules bool
 }
 
 // Register adds the flags to a command.
@@ -35,6 +37,7 @@ func (e *Encoding) Register(a *clikit.App, c *cobra.Command) {
 	c.Flags().StringVar(&e.key, "key-schema", "", "encode JSON keys with the latest schema of TOPIC-key; with --key-schema=FILE, register that schema and use it")
 	c.Flags().Lookup("schema").NoOptDefVal, c.Flags().Lookup("key-schema").NoOptDefVal = latestSchema, latestSchema
 	c.Flags().StringVar(&e.message, "message", "", "full name of the Protobuf message type of the values; by default the first message in the schema")
+	c.Flags().BoolVar(&e.ignoreRules, "ignore-rules", false, "write although the schema has data contract rules, which are not run; fields that a rule encrypts stay in plaintext")
 	RegistryFlag(a, c, &e.registry)
 }
 
@@ -47,7 +50,7 @@ func (e *Encoding) Encoders(ctx context.Context, a *clikit.App, topic string) (v
 	if e.value == "" && e.key == "" {
 		return nil, nil, nil
 	}
-	records, err := newSerde(a, e.registry)
+	records, err := newSerde(a, e.registry, e.ignoreRules)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -82,8 +85,11 @@ func (e *Encoding) encoder(ctx context.Context, a *clikit.App, records *serde.Re
 			return nil, err
 		}
 	}
+	err := codec.CheckWritable()
+	if err != nil {
+		return nil, fmt.Errorf("subject %s: %s", subject, strings.Replace(err.Error(), serde.IgnoreRulesProperty, "--ignore-rules", 1))
+	}
 	if message != "" {
-		var err error
 		if codec, err = codec.ForMessage(message); err != nil {
 			return nil, err
 		}
@@ -104,7 +110,7 @@ type Decoder func(*kgo.Record) error
 // NewDecoder returns a Decoder that uses the registry at the given address. After stop is closed, it
 // does not wait for an unavailable registry.
 func NewDecoder(a *clikit.App, registry string, stop <-chan struct{}) (Decoder, error) {
-	records, err := newSerde(a, registry)
+	records, err := newSerde(a, registry, false)
 	if err != nil {
 		return nil, err
 	}

@@ -48,7 +48,7 @@ func openRegistry(p tool.Properties) (*registry, error) {
 	}
 	r := &registry{properties: p, url: u.String(), plain: map[*serde.Codec]*serde.Codec{}}
 	r.http = httpclient.Over(authorizing{security.Authorization, security.Transport()}, time.Minute)
-	r.Registry, err = serde.NewRegistry(serde.Config{URL: r.url, HTTP: r.http})
+	r.Registry, err = serde.NewRegistry(serde.Config{URL: r.url, HTTP: r.http, IgnoreRules: isTrue(p, serde.IgnoreRulesProperty)})
 	return r, err
 }
 
@@ -123,6 +123,13 @@ func (r *registry) decode(data, header []byte) ([]byte, error) {
 // encoder returns the encoder of a field, which is "key" or "value".
 func (r *registry) encoder(ctx context.Context, kind schema.Type, topic, field string) (encoder, error) {
 	id, err := r.schemaID(ctx, kind, topic, field)
+	if err != nil {
+		return nil, err
+	}
+	registered, err := r.Codec(ctx, id)
+	if err == nil {
+		err = registered.CheckWritable()
+	}
 	if err != nil {
 		return nil, err
 	}
