@@ -2,6 +2,7 @@ package serde
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"unicode/utf8"
 
@@ -39,8 +40,13 @@ func (v *avroValidator) value(t *schema.AvroType, depth int) error {
 			return fmt.Errorf("%d is not a boolean", b[0])
 		}
 	case "int":
-		if n := v.in.Long(); n != int64(int32(n)) {
+		before := v.in.Len()
+		n := v.in.Long()
+		if n != int64(int32(n)) {
 			return fmt.Errorf("%d is too large for an int", n)
+		}
+		if v.in.Err() == nil && before-v.in.Len() > binary.MaxVarintLen32 { // Java's decoder rejects it
+			return fmt.Errorf("an int has more than %d bytes", binary.MaxVarintLen32)
 		}
 	case "long":
 		v.in.Long()
@@ -79,7 +85,7 @@ func (v *avroValidator) text() {
 }
 
 func (v *avroValidator) items(t *schema.AvroType, depth int) (err error) {
-	v.in.Items(func() {
+	v.in.ExactItems(func() {
 		if t.Kind == "map" {
 			v.text()
 		}

@@ -33,7 +33,7 @@ func (j *jsonValidator) validate(payload []byte, work *int) error {
 	if !utf8.Valid(payload) {
 		return errNotUTF8
 	}
-	parsed, err := tree.Parse(string(payload))
+	parsed, err := tree.ParseUnique(string(payload)) // readers disagree on which of two members counts
 	if err != nil {
 		return fmt.Errorf("it is not JSON: %w", err)
 	}

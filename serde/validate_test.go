@@ -83,6 +83,34 @@ func TestValidator(t *testing.T) {
 	}
 }
 
+// A payload must not pass if some readers would fail or would see another value.
+func TestValidatorRejectsAmbiguousEncodings(t *testing.T) {
+	const list = `{"type":"array","items":"int"}`
+	for _, c := range []struct {
+		kind                schema.Type
+		text, payload, want string
+	}{
+		{schema.Avro, `"int"`, "\x80\x80\x80\x80\x00", "<nil>"},
+		{schema.Avro, `"int"`, "\x80\x80\x80\x80\x80\x00", "more than 5 bytes"},
+		{schema.Avro, list, "\x01\x02\x0e\x00", "<nil>"},
+		{schema.Avro, list, "\x01\x04\x0e\x00", "declares 2 bytes"},
+		{schema.JSON, `{"properties":{"a":{"type":"integer"}}}`, `{"a":"text","a":1}`, "the same name"},
+	} {
+		parsed, err := schema.Parse(c.kind, c.text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		validate, err := NewValidator(parsed, sysclock.New())
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = validate([]byte(c.payload), new(1<<19))
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s with %q: got %v, want %s", c.text, c.payload, err, c.want)
+		}
+	}
+}
+
 func FuzzValidator(f *testing.F) {
 	var validators []func([]byte, *int) error
 	for i, c := range validatorCases() {

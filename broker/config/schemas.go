@@ -19,9 +19,10 @@ func schemaEntries() []Entry {
 		topic(schemaapi.ValueProperty, Boolean, "false", nil, "Whether each value must have the ID of a schema that is registered under its subject. Null values pass."),
 		topic(schemaapi.KeyStrategyProperty, String, schemaapi.TopicName, strategies, "How schema validation derives the subject of a key."),
 		topic(schemaapi.ValueStrategyProperty, String, schemaapi.TopicName, strategies, "How schema validation derives the subject of a value."),
+		topic(schemaapi.ContextProperty, String, "default", oneOf{"default"}, "The schema context in which validation looks up subjects. Only the default context is supported."),
 		topic(schemaapi.PayloadProperty, Boolean, "false", nil, "Whether validated keys and values must also be valid Avro, Protobuf or JSON for their schemas."),
 		topic(schemaapi.ModeProperty, String, schemaapi.Reject, oneOf{schemaapi.Reject, schemaapi.Count, schemaapi.CountPayload},
-			"What schema validation does with invalid records. With reject, their batch fails. With count, they are accepted and counted. With count-payload, only invalid IDs are rejected."),
+			"What schema validation does with invalid records. With reject, their batch fails. With count, they are accepted and counted. With count-payload, invalid IDs are rejected, and payloads are checked and counted."),
 		{Name: "moldau.schema.registry.topic", Type: String, Scope: ScopeBroker, Default: value("_schemas"), Importance: Low,
 			Doc: "The kafkastore.topic of this cluster's Schema Registry. Schema validation reads it unless confluent.schema.registry.url is set."},
 		broker("confluent.schema.registry.url", String, "The comma-separated URLs of the registry for schema validation. Only a registry that stores its schemas outside this cluster needs it."),
@@ -52,7 +53,9 @@ func ResolveSchemaPolicy(l Layers) *schemaapi.Policy {
 	if key == "" && value == "" {
 		return nil
 	}
-	return &schemaapi.Policy{Key: key, Value: value, Payload: r.value(schemaapi.PayloadProperty).Bool, Mode: r.value(schemaapi.ModeProperty).Text}
+	mode := r.value(schemaapi.ModeProperty).Text
+	payload := r.value(schemaapi.PayloadProperty).Bool || mode == schemaapi.CountPayload
+	return &schemaapi.Policy{Key: key, Value: value, Payload: payload, Mode: mode}
 }
 
 // schemaProblem explains why a topic's schema validation would not work, or returns "".

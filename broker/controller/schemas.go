@@ -13,5 +13,9 @@ func (x *decisionBuilder) checkSchemaValidation(s Settings) *apiError {
 			return apiErrorf(kafka.ErrInvalidConfig, "%s requires cluster level %d. Run moldau cluster finalize.", name, metaimage.LevelSchemaValidation)
 		}
 	}
+	_, hasContext := s.Get(schemaapi.ContextProperty)
+	if hasContext && x.img.Level() < metaimage.LevelSchemaContext {
+		return apiErrorf(kafka.ErrInvalidConfig, "%s requires cluster level %d. Run moldau cluster finalize.", schemaapi.ContextProperty, metaimage.LevelSchemaContext)
+	}
 	return nil
 }

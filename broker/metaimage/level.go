@@ -74,6 +74,10 @@ const (
 	LevelStateTopics = version04
 	// LevelSchemaValidation allows the topic properties of schema validation, which every leader must enforce.
 	LevelSchemaValidation = version04
+
+	// LevelSchemaContext allows the topic property for the context of schema validation, which an older
+	// controller does not know.
+	LevelSchemaContext = version05
 )
 
 // LevelNewest is the highest level that this binary supports.

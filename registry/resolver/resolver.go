@@ -1,6 +1,7 @@
 package resolver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -26,17 +27,22 @@ type catalog interface {
 	text(ctx context.Context, id int32) (*serde.Stored, error)
 }
 
+// unknownName stands for a record name that a rejection cannot or must not show.
+const unknownName = "<record name>"
+
 // resolve evaluates a query. A rejection reveals nothing about the schemas of other subjects, which may
 // belong to another tenant.
 func resolve(ctx context.Context, from catalog, cache *compiledCache, q schemaapi.Query) (*schemaapi.Schema, error) {
 	id := serde.ID{Number: q.ID.Number, GUID: q.ID.GUID}
-	unregistered := fmt.Errorf("schema ID %s is not registered under subject %s", id, subject(q, "<record name>"))
+	unregistered := func(recordName string) error {
+		return fmt.Errorf("schema ID %s is not registered under subject %s", id, subject(q, recordName))
+	}
 	number, subjects, err := subjectsOf(ctx, from, id)
 	if err != nil {
 		return nil, err
 	}
 	if len(subjects) == 0 {
-		return &schemaapi.Schema{Rejection: unregistered}, nil
+		return &schemaapi.Schema{Rejection: unregistered(unknownName)}, nil
 	}
 	stored, err := from.text(ctx, number)
 	if err != nil {
@@ -56,13 +62,19 @@ func resolve(ctx context.Context, from catalog, cache *compiledCache, q schemaap
 		return nil, err
 	}
 	if len(registered) == 0 {
-		return &schemaapi.Schema{Rejection: unregistered}, nil
+		name := unknownName
+		ofTopic := slices.Contains(subjects, q.Topic+"-key") || slices.Contains(subjects, q.Topic+"-value")
+		if ofTopic && len(names) == 1 {
+			name = names[0]
+		}
+		return &schemaapi.Schema{Rejection: unregistered(name)}, nil
 	}
 	result := &schemaapi.Schema{Payload: c.payloadCheck(id)}
 	if len(registered) < len(names) {
 		result.Subject = func(payload []byte) error {
-			if !registered[serde.RecordName(parsed, payload)] {
-				return unregistered
+			name := serde.RecordName(parsed, payload)
+			if !registered[name] {
+				return unregistered(cmp.Or(name, unknownName))
 			}
 			return nil
 		}

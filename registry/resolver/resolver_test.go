@@ -26,3 +26,18 @@ func TestAvroTypesOtherThanRecordsHaveRecordNames(t *testing.T) {
 		}
 	}
 }
+
+// The record name of another topic's schema may belong to another tenant.
+func TestRejectionNamesTheSubjectOfTheTopicsOwnSchema(t *testing.T) {
+	l := &leader{generation: "a", log: []schemaapi.Record{{
+		Key:   []byte(`{"keytype":"SCHEMA","subject":"events-value","version":1,"magic":1}`),
+		Value: fmt.Appendf(nil, `{"id":1,"schema":%q}`, `{"type":"record","name":"Opened","namespace":"door","fields":[]}`),
+	}}}
+	for topic, want := range map[string]string{"events": "door.Opened", "other": unknownName} {
+		q := schemaapi.Query{Topic: topic, Strategy: schemaapi.RecordName, ID: schemaapi.ID{Number: 1}}
+		s, err := Topic(schemaapi.Broker{Read: l.read}).Resolve(t.Context(), q)
+		if err != nil || fmt.Sprint(s.Rejection) != "schema ID 1 is not registered under subject "+want {
+			t.Errorf("topic %s: %+v, %v", topic, s, err)
+		}
+	}
+}

@@ -164,12 +164,24 @@ func (r *Reader) Branch(count int) (index int, ok bool) {
 //
 // Items are stored in blocks. Each block starts with its item count, and a count of
 // zero ends the list. A negative count is followed by the block's size in bytes.
-func (r *Reader) Items(read func()) {
+func (r *Reader) Items(read func()) { r.items(read, false) }
+
+// ExactItems is like Items, but fails if a block does not have its declared size. A reader that skips
+// the block by that size would continue at another position.
+func (r *Reader) ExactItems(read func()) { r.items(read, true) }
+
+// Len returns the number of unread bytes.
+func (r *Reader) Len() int { return len(r.in) }
+
+func (r *Reader) items(read func(), exact bool) {
 	for n := r.Long(); n != 0; n = r.Long() {
-		if n < 0 {
-			r.Long()
+		isSized := n < 0
+		var size int64
+		if isSized {
+			size = r.Long()
 			n = -n
 		}
+		start := len(r.in)
 		for ; n > 0 && r.err == nil; n-- {
 			before := len(r.in)
 			read()
@@ -178,6 +190,9 @@ func (r *Reader) Items(read func()) {
 					r.Fail(fmt.Errorf("the value has more than %d array items without content", emptyItemsMax))
 				}
 			}
+		}
+		if exact && isSized && size != int64(start-len(r.in)) {
+			r.Fail(fmt.Errorf("a block declares %d bytes, but its items have %d", size, start-len(r.in)))
 		}
 	}
 }

@@ -17,8 +17,14 @@ func Properties() []string {
 	return []string{KeyProperty, ValueProperty, KeyStrategyProperty, ValueStrategyProperty, PayloadProperty, ModeProperty}
 }
 
-// IsProperty reports whether name is one of Properties.
-func IsProperty(name string) bool { return slices.Contains(Properties(), name) }
+// ContextProperty is Confluent Cloud's name of the schema context. Only its default is accepted, which
+// has no effect, so mirrors need not copy it.
+const ContextProperty = "confluent.schema.validation.context.name"
+
+// IsProperty reports whether name is ContextProperty or one of Properties.
+func IsProperty(name string) bool {
+	return name == ContextProperty || slices.Contains(Properties(), name)
+}
 
 // The subject name strategies.
 const (

@@ -96,8 +96,13 @@ func (v *Value) Set(name string, value Value) {
 }
 
 // Parse parses one JSON value. Only whitespace may follow the value.
-func Parse(text string) (*Value, error) {
-	p := parser{text: text}
+func Parse(text string) (*Value, error) { return parse(parser{text: text}) }
+
+// ParseUnique is like Parse, but rejects an object with two members of the same name.
+func ParseUnique(text string) (*Value, error) { return parse(parser{text: text, unique: true}) }
+
+func parse(p parser) (*Value, error) {
+	text := p.text
 	if at := invalidUTF8(text); at >= 0 {
 		return nil, p.fail(at, "invalid UTF-8")
 	}
@@ -131,6 +136,7 @@ type parser struct {
 	text   string
 	at     int
 	values int
+	unique bool
 }
 
 func (p *parser) fail(at int, format string, args ...any) error {
@@ -263,7 +269,11 @@ func (p *parser) object(v *Value, depth int) error {
 		if err := p.value(&value, depth+1); err != nil {
 			return err
 		}
+		members := len(v.Members)
 		index = v.put(index, name, value)
+		if p.unique && len(v.Members) == members {
+			return p.fail(p.at, "an object has two members with the same name")
+		}
 		p.space()
 		switch p.next() {
 		case ',':
