@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/base/sleep"
+	"github.com/moldau/moldau/internal/kafkaclient/gap"
 	"github.com/moldau/moldau/streams/internal/engine"
 )
 
@@ -253,7 +254,7 @@ func (x *changelogs) fetch(ctx context.Context, leader int32, logs []*changelog,
 		for i := range t.Partitions {
 			for _, l := range logs {
 				if l.partition == t.Partitions[i].Partition && (t.Topic == l.spec.Topic || t.Topic == "" && t.TopicID == l.id) {
-					if err := x.handlePartition(ctx, l, &t.Partitions[i], len(logs) == 1); err != nil {
+					if err := x.handlePartition(ctx, l, resp.(*kmsg.FetchResponse), &t.Partitions[i], len(logs) == 1); err != nil {
 						return err
 					}
 				}
@@ -275,10 +276,10 @@ func (x *changelogs) retryLeaders(ctx context.Context, err error, logs ...*chang
 	return sleep.For(ctx, leaderPause)
 }
 
-// handlePartition applies the fetch response for one changelog. An empty response proves that there
+// handlePartition applies the fetch response for one changelog. An empty response can prove that there
 // are no records only if the request was for this changelog alone. A response for several
 // changelogs may have been full.
-func (x *changelogs) handlePartition(ctx context.Context, l *changelog, resp *kmsg.FetchResponseTopicPartition, alone bool) error {
+func (x *changelogs) handlePartition(ctx context.Context, l *changelog, whole *kmsg.FetchResponse, resp *kmsg.FetchResponseTopicPartition, alone bool) error {
 	found, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
 		Offset: l.next, IsolationLevel: kgo.ReadCommitted(), Topic: l.spec.Topic, Partition: l.partition,
 	}, resp, kgo.DefaultDecompressor(), nil)
@@ -299,6 +300,10 @@ func (x *changelogs) handlePartition(ctx context.Context, l *changelog, resp *km
 	if next == l.next && len(resp.RecordBatches) == 0 && resp.LastStableOffset > next {
 		if !alone {
 			return x.fetch(ctx, l.leader, []*changelog{l}, 0)
+		}
+		proven, err := gap.Proven(ctx, x.cl, whole, l.spec.Topic, l.partition, next)
+		if !proven {
+			return x.retryLeaders(ctx, err, l)
 		}
 		next = resp.LastStableOffset
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/kafkaclient/gap"
 )
 
 // AtEnd reports whether all tasks are caught up. A source is caught up if its last poll reached the
@@ -177,8 +178,9 @@ func readable(ctx context.Context, client *kgo.Client, t kadm.TopicDetail, parti
 		if len(read.Records) > 0 {
 			return true, nil
 		}
-		if next <= from { // a gap up to the end
-			return false, nil
+		if next <= from { // a gap up to the end, unless the broker has withheld the records
+			proven, err := gap.Proven(ctx, client, resp, t.Topic, partition, from)
+			return !proven, err
 		}
 		from = next
 	}

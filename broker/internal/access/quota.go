@@ -137,7 +137,11 @@ func (q *Quotas) PayFetch(p Payer, turn *FetchTurn, early bool, bytes int64) (th
 	if !early {
 		turn.at = now.Add(q.charge(p.limits, quota.Fetch, p.who(), float64(bytes), now))
 	}
-	return q.pause(p, quota.Fetch, min(turn.at.Sub(now), fetchPauseMax))
+	wait := min(turn.at.Sub(now), fetchPauseMax)
+	if early { // the turn may have come since AdmitFetch, but the client must learn why it has no records
+		wait = max(wait, time.Millisecond)
+	}
+	return q.pause(p, quota.Fetch, wait)
 }
 
 // Payer identifies the client that a request is charged to. It must be built before the request's

@@ -4,6 +4,7 @@
 package gap
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,8 +90,33 @@ func fetch(ctx context.Context, cl *kgo.Client, leader int32, id [16]byte, at kg
 		return at.Offset, false, read.Err
 	case len(read.Records) > 0:
 		return read.Records[0].Offset, true, nil
-	case next == at.Offset && len(answer.RecordBatches) == 0:
-		return max(next, answer.LastStableOffset), false, nil
+	case len(answer.RecordBatches) == 0 && next < answer.LastStableOffset:
+		proven, err := Proven(ctx, cl, resp, at.Topic, at.Partition, at.Offset)
+		if proven {
+			next = answer.LastStableOffset
+		}
+		return next, false, err
 	}
 	return next, false, nil
+}
+
+// Proven reports whether a response without batches, to a fetch of only one partition, proves that no
+// record follows the fetch offset. Older versions of Kafka respond in that way at the end of a compacted
+// log. However, any broker also does so if the client is throttled or the object store is slow, and
+// skipping would then lose records.
+func Proven(ctx context.Context, cl *kgo.Client, resp *kmsg.FetchResponse, topic string, partition int32, offset int64) (bool, error) {
+	if resp.ThrottleMillis > 0 {
+		return false, nil
+	}
+	starts, err := kadm.NewClient(cl).ListLocalLogStartOffsets(ctx, topic)
+	start, found := starts.Lookup(topic, partition)
+	switch {
+	case !found:
+		return false, cmp.Or(err, fmt.Errorf("%s-%d has no local log start offset", topic, partition))
+	case errors.Is(start.Err, kerr.UnsupportedVersion): // the broker has no tiered storage
+		return true, nil
+	case start.Err != nil:
+		return false, start.Err
+	}
+	return offset >= start.Offset, nil
 }
