@@ -2,6 +2,7 @@ package broker_test
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -188,14 +189,22 @@ func (l *storedLog) checkEnding(from, end int64, got []decodedBatch, p *kmsg.Fet
 		return errors.New("the response has no record, so kafka-go would rewind")
 	case b.Count > 0 && !resumes && end-from > 256:
 		return fmt.Errorf("the response would make Sarama send %d more fetches", end-from)
-	case b.Count > 0 && (b.BaseOffset != last.BaseOffset || !bytes.Equal(b.raw[batch.HeaderSize:], last.raw[batch.HeaderSize:])):
-		return fmt.Errorf("%s does not have the last records", b.String())
+	case b.Codec() != batch.CodecNone:
+		return errors.New("the batch is compressed, so kafka-go would ignore its last offset")
+	case b.Count > 0 && (b.recordsEnd != last.recordsEnd || b.IsControl() != last.IsControl()):
+		return fmt.Errorf("%s does not have the last record", b.String())
 	}
 	return nil
 }
 
 // checkAborted filters the batches as Kafka's clients do, and compares the result with the log's markers.
 func (l *storedLog) checkAborted(got []decodedBatch, listed []kmsg.FetchResponseTopicPartitionAbortedTransaction) error {
+	byFirstOffset := func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
+		return cmp.Compare(a.FirstOffset, b.FirstOffset)
+	}
+	if !slices.IsSortedFunc(listed, byFirstOffset) {
+		return fmt.Errorf("the aborted transactions %v are not in the order that KafkaJS needs", listed)
+	}
 	discarding := map[int64]bool{}
 	for _, b := range got {
 		listed = slices.DeleteFunc(listed, func(t kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {

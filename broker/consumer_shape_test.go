@@ -147,7 +147,14 @@ func randomLog(t *testing.T, seed uint64) *logBuilder {
 			}
 		}
 	}
-	l.data(batch.BuilderOptions{}, 1, 1)
+	if seed%4 == 1 { // nested aborted transactions
+		for producer := range int64(2) {
+			l.data(batch.BuilderOptions{Producer: &batch.Producer{ID: producer}, Transactional: true}, 1, 0)
+		}
+		l.marker(1, batch.ControlAbort)
+		l.marker(0, batch.ControlAbort)
+	}
+	l.data(batch.BuilderOptions{Compression: batch.Compression{Codec: batch.CodecSnappy}}, 3, 1)
 	for range draw.IntN(3) * 4 {
 		l.empty(span())
 	}
@@ -312,15 +319,7 @@ func TestSkippingStopsAtCorruption(t *testing.T) {
 	l.data(batch.BuilderOptions{}, 1, 0)
 	l.data(batch.BuilderOptions{}, 1, 0)
 	c.appendCopies("t", 0, l.batches...)
-	f, err := fsys.Open("data/t-0/00000000000000000000.log")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	_, err = f.WriteAt([]byte{0}, 2*batch.HeaderSize-1) // the record count of the second batch
-	if err != nil {
-		t.Fatal(err)
-	}
+	overwriteFirstSegment(t, fsys, 2*batch.HeaderSize-1, []byte{0}) // the record count of the second batch
 	c.eventually("the hole", func() bool {
 		p := c.fetch("t", 0, 0)
 		h, _, _, err := batch.Next(p.RecordBatches)
@@ -329,6 +328,47 @@ func TestSkippingStopsAtCorruption(t *testing.T) {
 		}
 		return kafka.ErrorCode(p.ErrorCode) == kafka.ErrCorruptMessage
 	})
+}
+
+func overwriteFirstSegment(t *testing.T, fsys *memfs.FS, position int, b []byte) {
+	f, err := fsys.Open("data/t-0/00000000000000000000.log")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	_, err = f.WriteAt(b, int64(position))
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// The transaction index lists an abort whose marker has been emptied. A client that received this entry
+// with the producer's next transaction would discard the committed records.
+func TestAbortWithoutItsMarkerIsNotListed(t *testing.T) {
+	t.Parallel()
+	fsys := memfs.New()
+	n := startNode(t, fsys)
+	defer n.stop()
+	c := n.client()
+	c.createMirrorTopic("t")
+	l := logBuilder{t: t}
+	for _, end := range []batch.ControlType{batch.ControlAbort, batch.ControlCommit} {
+		l.data(batch.BuilderOptions{Producer: &batch.Producer{ID: 1}, Transactional: true}, 1, 1)
+		l.marker(1, end)
+	}
+	c.appendCopies("t", 0, l.batches...)
+	f := consumerFetch{topic: "t", offset: 2, maxBytes: 1 << 20, committed: true}
+	if listed := c.fetchLoaded(f).AbortedTransactions; len(listed) != 1 {
+		t.Fatalf("the marker comes with the aborted transactions %v", listed)
+	}
+	marker := l.batches[1]
+	marker[batch.HeaderSize-1] = 0 // the record count
+	batch.Reframe(marker, batch.CodecNone)
+	overwriteFirstSegment(t, fsys, len(l.batches[0]), marker)
+	p := c.fetchLoaded(f)
+	if got := values(t, p.RecordBatches); got[0] != "3=v" || len(p.AbortedTransactions) > 0 {
+		t.Errorf("got %q with the aborted transactions %v", got, p.AbortedTransactions)
+	}
 }
 
 // As in Kafka, fetch.min.bytes does not apply below the active segment.

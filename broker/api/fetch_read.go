@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/moldau/moldau/broker/batch"
@@ -85,6 +87,8 @@ func (p *fetchPartition) listAborted(from, to int64) {
 			p.abort = append(p.abort, abortedTransaction{t.ProducerID, t.FirstOffset})
 		}
 	}
+	// The indexes are in the order of the markers, but KafkaJS examines only the first remaining entry.
+	slices.SortStableFunc(p.abort, func(a, b abortedTransaction) int { return cmp.Compare(a.firstOffset, b.firstOffset) })
 }
 
 // inTier reports whether the fetch reads an offset from the object store.

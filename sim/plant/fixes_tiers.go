@@ -11,13 +11,13 @@ func tierFixes() []Plant {
 			Edits: []Edit{
 				{"broker/internal/tier/remote/blocks.go", "block", "chunks []format.Chunk", "chunks []format.Chunk\nlast bool"},
 				{"broker/internal/tier/remote/loads.go", "Reader.newBlock", "b.aborted = format.Overlapping(", "b.last = b.end() == ref.End\nb.aborted = format.Overlapping("},
-				{"broker/internal/tier/remote/reader.go", "Reader.Read", "part, end := batches(b.from(next), next, plan.UpTo,", `upTo := b.start()
+				{"broker/internal/tier/remote/reader.go", "Reader.Read", "part, end, partDense := batches(b.from(next), next, plan.UpTo,", `upTo := b.start()
 		for h, _, rest, err := batch.Next(b.data); err == nil; h, _, rest, err = batch.Next(rest) {
 			if !b.last || h.Count > 0 || h.HasProducer() {
 				upTo = h.NextOffset()
 			}
 		}
-		part, end := batches(b.from(next), next, min(upTo, plan.UpTo),`},
+		part, end, partDense := batches(b.from(next), next, min(upTo, plan.UpTo),`},
 			},
 		},
 		{

@@ -64,7 +64,7 @@ type sent struct {`},
 				{"broker/api/01_fetch.go", "fetchCall", "type fetchCall struct {", "type fetchCall struct {\nwaited bool\n"},
 				{"broker/api/01_fetch.go", "fetchCall.gather", "failed := c.shards == 0", "c.waited = false\nfailed := c.shards == 0"},
 				{"broker/api/01_fetch.go", "fetchCall.gather", "req.Waited(now)", "req.Waited(now)\nc.waited = true"},
-				{"broker/api/fetch_response.go", "fetchCall.read", "p.unseal() && p.result.Aborted", "p.unseal() && p.result.Aborted && !c.waited"},
+				{"broker/api/fetch_read.go", "fetchCall.readPartition", "p.result.Aborted &&", "p.result.Aborted && !c.waited &&"},
 			},
 		},
 		{

@@ -64,10 +64,10 @@ func tiers() []Plant {
 	}
 }
 
-// Directed returns the bugs that waste resources without changing any result, so that no checker
-// can see them. By names the test in package broker that finds each.
+// Directed returns the bugs that no checker can see, such as those that only waste resources.
+// By names the test in package broker that finds each.
 func Directed() []Plant {
-	return []Plant{
+	return append([]Plant{
 		{
 			Name: "tier-limit-per-partition", By: []string{"TestTierFetchLimit"},
 			About: "each tiered partition of a fetch is loaded regardless of the fetch's byte limit (KAFKA-19795)",
@@ -94,5 +94,5 @@ func Directed() []Plant {
 				"case b != nil && len(b.waiters) > 0 && !slices.Contains(b.waiters, wake):\nb.chunks = []format.Chunk{{}}\ncase b != nil:",
 			}},
 		},
-	}
+	}, consumerReads()...)
 }

@@ -75,6 +75,9 @@ func (p *readProbe) run() {
 		offset := max(0, listed.Offset+pick[int64](draw, 0, 0, 0, -1, 1, -draw.Int64N(30), draw.Int64N(30)))
 		first := p.fetch(offset)
 		found := committed && listed.Timestamp >= 0 && offset == listed.Offset && p.spec.Durability == history.DurabilitySync
+		if found && first != nil && p.spec.Compacted {
+			found = first.BaseOffset <= offset // otherwise the cleaner has removed the record since the lookup
+		}
 		if found && first != nil && first.LeaderEpoch != listed.LeaderEpoch {
 			p.report("lists offset %d with leader epoch %d, but its batch has epoch %d", offset, listed.LeaderEpoch, first.LeaderEpoch)
 		}

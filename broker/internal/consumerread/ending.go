@@ -3,6 +3,7 @@ package consumerread
 import (
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/seglog"
@@ -10,8 +11,12 @@ import (
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
-// stepsBackMax is the maximum number of batches that are examined to find the last records.
-const stepsBackMax = 64
+const (
+	// stepsBackMax is the maximum number of batches that are examined to find the last records.
+	stepsBackMax = 64
+	// repeatedRecordMax is the size of the largest record that is decompressed for a response.
+	repeatedRecordMax = 1 << 20
+)
 
 // ending returns the response if no record lies between the fetch offset and the upper bound. Its
 // batch has the leader epoch of the last offset, with which consumers validate their position (KIP-320).
@@ -39,16 +44,11 @@ func (r *read) ending() (Response, error) {
 		}
 		plan.From = last.header.BaseOffset - 1
 	}
-	if !r.fits(batch.HeaderSize) {
-		return Response{}, nil
-	}
 	mark.Hit("fetch.ending-is-empty")
 	empty := make([]byte, batch.HeaderSize)
 	batch.PutEmpty(empty, max(r.from, r.plan.UpTo-math.MaxInt32), r.plan.UpTo-1, r.epoch)
-	return r.endWith(empty, func() {}), nil
+	return r.endWith(empty), nil
 }
-
-func (r *read) fits(size int64) bool { return r.plan.AtLeastOne || size <= int64(r.plan.MaxBytes) }
 
 // describe reads the first batch of an extent.
 func (r *read) describe(ext *logdir.Extent) (lastBatch, error) {
@@ -62,33 +62,58 @@ func (r *read) describe(ext *logdir.Extent) (lastBatch, error) {
 	return lastBatch{header: w.header, recordsEnd: end}, err
 }
 
-// repeat responds with the only batch of an extent, extended to the upper bound. It releases the extent.
+// repeat responds with the last record of an extent's only batch, in a batch that is extended to the
+// upper bound. It releases the extent.
 func (r *read) repeat(ext *logdir.Extent, plan seglog.ReadPlan, last *lastBatch) (Response, error) {
 	defer ext.Release()
-	if !r.fits(ext.Len) {
-		return Response{}, nil
-	}
 	err := r.log.Unseal(ext, plan)
 	if err != nil {
 		return Response{}, err
 	}
 	buf := r.memory.Borrow(int(ext.Len))[:ext.Len]
+	defer r.memory.Return(buf)
 	n, _ := ext.File.ReadAt(buf, ext.Off) // a short read fails the check below
 	h, whole, _, err := batch.Next(buf[:n])
-	// Extend computes a new checksum, which must not hide corruption.
+	// The result gets a new checksum, which must not hide corruption.
 	if errors.Join(err, batch.CheckCRC(whole)) != nil || h.BaseOffset != last.header.BaseOffset || !ext.Valid() {
-		r.memory.Return(buf)
 		return Response{}, logdir.ErrOutOfRange
 	}
 	mark.Hit("fetch.ending-repeats-last-batch")
-	batch.Extend(whole, r.plan.UpTo-1)
-	batch.SetLeaderEpoch(whole, r.epoch)
-	memory := r.memory // the closure must not make r escape, which would cost every read an allocation
-	return r.endWith(whole, func() { memory.Return(buf) }), nil
+	repeated := r.onlyRecord(h, whole, last.recordsEnd-1)
+	if repeated == nil {
+		repeated = slices.Clone(whole)
+	}
+	batch.Extend(repeated, r.plan.UpTo-1)
+	batch.SetLeaderEpoch(repeated, r.epoch)
+	return r.endWith(repeated), nil
+}
+
+// onlyRecord returns a copy of a batch with only the record at an offset, or nil if that is malformed
+// or too large. The copy is uncompressed, because kafka-go ignores the last offset of a compressed batch.
+func (r *read) onlyRecord(h batch.Header, whole []byte, offset int64) (out []byte) {
+	plain := h
+	plain.Attributes &^= batch.Attributes(h.Codec())
+	err := r.log.WithBody(h, whole, func(body []byte) error {
+		var chosen batch.Selection
+		err := chosen.Choose(h, body, func(record *batch.Record) bool {
+			return record.Offset == offset && record.Size <= repeatedRecordMax
+		})
+		if err == nil && !chosen.Empty() {
+			out, err = batch.NewCodecs(batch.Limits{}).AppendSelected(nil, plain, body, &chosen, -1)
+		}
+		return err
+	})
+	if err != nil {
+		return nil
+	}
+	return out
 }
 
 // endWith responds with a batch that has no record for the consumer, and therefore no aborted transaction.
-func (r *read) endWith(b []byte, release func()) Response {
+func (r *read) endWith(b []byte) Response {
+	if len(b) > r.plan.MaxBytes && !r.plan.AtLeastOne {
+		return Response{}
+	}
 	end := r.plan.UpTo
-	return Response{Extent: logdir.MemoryExtent([][]byte{b}, end, nil, release), From: end, To: end}
+	return Response{Extent: logdir.MemoryExtent([][]byte{b}, end, nil, func() {}), From: end, To: end}
 }

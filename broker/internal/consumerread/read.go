@@ -50,7 +50,7 @@ func ReadExact(log Log, plan seglog.ReadPlan) (Response, error) {
 	if ext == nil {
 		return Response{}, err
 	}
-	r := read{log: log, plan: plan}
+	r := read{log: log, plan: plan, from: plan.From}
 	return r.respond(ext)
 }
 

@@ -23,7 +23,8 @@ type lastBatch struct {
 }
 
 // repeats decides how a consumer at from reaches end if no record lies in between. It reports whether
-// the response repeats the last batch, extended to end. The alternative is one empty batch.
+// the response repeats the last record, in a batch that is extended to end.
+// The alternative is one empty batch.
 //
 // Neither suits every client. After a response without any record, kafka-go rewinds to offset 1, and
 // KafkaJS repeats its fetch. After a response whose records are all below the fetch offset, Sarama

@@ -1,0 +1,25 @@
+package plant
+
+// consumerReads returns the directed bugs in the selection of the batches that consumers receive. The
+// simulated clients tolerate most of them, but several real clients do not.
+func consumerReads() []Plant {
+	const dir = "broker/internal/consumerread/"
+	shapes := []string{"TestConsumerResponsesHaveKafkasShape"}
+	return []Plant{
+		{
+			Name: "fetch-starts-at-extended-batch", By: shapes,
+			About: "a response starts with a batch whose records are all below the fetch offset",
+			Edits: []Edit{{dir + "rule.go", "surelyNeeded", "from < h.BaseOffset+int64(h.Count)", "from <= h.LastOffset()"}},
+		},
+		{
+			Name: "fetch-keeps-empty-batches", By: shapes,
+			About: "a response has runs of empty batches between its records",
+			Edits: []Edit{{dir + "read.go", "read.removeEmpty", "w.header.Count == 0", "w.header.Count < 0"}},
+		},
+		{
+			Name: "fetch-lists-skipped-aborts", By: []string{"TestAbortWithoutItsMarkerIsNotListed"},
+			About: "a response lists the aborted transactions of the offsets that it has skipped",
+			Edits: []Edit{{dir + "read.go", "read.respond", "From: r.plan.From", "From: r.from"}},
+		},
+	}
+}
