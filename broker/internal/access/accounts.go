@@ -16,6 +16,9 @@ const Certificate = "a certificate"
 // managedPrefix starts the names of the users that nodes, the operator and the Helm chart create.
 const managedPrefix = "moldau-"
 
+// chartUser is the first user of the Helm chart.
+const chartUser = "admin"
+
 // CheckAccount rejects a client to which an outside issuer has given the name of one of the cluster's
 // own password accounts. All mechanisms share the namespace User, so that client would get the
 // account's permissions. img may be nil.
@@ -43,8 +46,8 @@ func isOwnAccount(set *config.Broker, img *metaimage.Image, user string) bool {
 		return false
 	case user == set.ToBrokers().Login.User, user == set.ToControllers().Login.User:
 		return true
-	case set.FirstUser != nil && user == set.FirstUser.User:
-		return true
+	case set.FirstUser != nil && user == set.FirstUser.User && (user == chartUser || strings.HasPrefix(user, managedPrefix)):
+		return true // any other first user is a person, who may also have a token
 	}
 	const sha256, sha512 = 1, 2
 	return strings.HasPrefix(user, managedPrefix) && img != nil && (img.Scram(user, sha256) != nil || img.Scram(user, sha512) != nil)
