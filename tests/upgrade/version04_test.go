@@ -200,7 +200,7 @@ func TestReleasedReceiptsRevealRestores(t *testing.T) {
 
 	s := start(t, node.Binary(t), dir, storage(dir)...)
 	s.await("connector status to-file", "may lack records of jobs-0 before offset 1")
-	s.readUntil("db.stock", prefix(`={"id":1,"item":"rye"}`))
+	s.await("connector status from-db", "the rows that were read last are missing or have changed")
 }
 
 // TestServicesRollBack alternates between this version and the release. Each must continue from what the other has
