@@ -15,11 +15,11 @@ func Python(t testing.TB, name string, packages ...string) string {
 	return installed(t, name, func(root string) (string, error) { return install.Python(root, name, packages...) })
 }
 
-// NPM returns a directory whose node_modules has the package, or skips the test.
-func NPM(t testing.TB, name, pkg string) string {
+// NPM returns a directory whose node_modules has the packages, or skips the test.
+func NPM(t testing.TB, name string, packages ...string) string {
 	t.Helper()
 	peer.Program(t, "npm")
-	return installed(t, name, func(root string) (string, error) { return install.NPM(root, name, pkg) })
+	return installed(t, name, func(root string) (string, error) { return install.NPM(root, name, packages...) })
 }
 
 func installed(t testing.TB, name string, get func(root string) (string, error)) string {

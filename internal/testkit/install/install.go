@@ -36,10 +36,11 @@ func Python(root, name string, packages ...string) (string, error) {
 	return filepath.Join(dir, python), err
 }
 
-// NPM returns a directory whose node_modules has the package.
-func NPM(root, name, pkg string) (string, error) {
-	return once(root, name, pkg, func(dir string) error {
-		return run("npm", "install", "--prefix", dir, "--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline", pkg)
+// NPM returns a directory whose node_modules has the packages.
+func NPM(root, name string, packages ...string) (string, error) {
+	return once(root, name, strings.Join(packages, " "), func(dir string) error {
+		args := []string{"install", "--prefix", dir, "--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline"}
+		return run("npm", append(args, packages...)...)
 	})
 }
 

@@ -67,9 +67,21 @@ func Protobuf(t testing.TB) Jars {
 	return get(t, fetchProto)
 }
 
+// Clients fetches the jars of Kafka's Java client (4.4.0), or skips the test. They are small, so unlike
+// the other jars they do not make the test heavy.
+func Clients(t testing.TB) Jars {
+	t.Helper()
+	return getLight(t, func() (string, error) { return fetch("clients", "kafka-clients-4.4.0") })
+}
+
 func get(t testing.TB, fetch func() (string, error)) Jars {
 	t.Helper()
 	peer.Heavy(t)
+	return getLight(t, fetch)
+}
+
+func getLight(t testing.TB, fetch func() (string, error)) Jars {
+	t.Helper()
 	peer.Program(t, "java")
 	peer.Program(t, "mvn")
 	dir, err := fetch()
