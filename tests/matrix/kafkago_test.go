@@ -1,0 +1,96 @@
+package matrix
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/segmentio/kafka-go"
+)
+
+// kafkaGoMaxWait is longer than fetchWait, because kafka-go also uses it as the timeout of the response.
+const kafkaGoMaxWait = 2 * time.Second
+
+// kafkaGo is the driver of kafka-go.
+type kafkaGo struct{ producer *kafka.Writer }
+
+func (k *kafkaGo) read(ctx context.Context, c command) error {
+	config := kafka.ReaderConfig{
+		Brokers:  c.brokers,
+		Topic:    c.topic,
+		Dialer:   &kafka.Dialer{ClientID: c.clientID},
+		MinBytes: 1,
+		MaxBytes: c.fetchBytes,
+		MaxWait:  kafkaGoMaxWait,
+	}
+	if c.isolation == readCommitted {
+		config.IsolationLevel = kafka.ReadCommitted
+	}
+	reader := kafka.NewReader(config)
+	// Close waits for the pending fetch, which must not delay the next read.
+	context.AfterFunc(ctx, func() { reader.Close() })
+	var err error
+	switch c.from {
+	case fromOffset:
+		err = reader.SetOffset(c.position)
+	case fromTime:
+		err = reader.SetOffsetAt(ctx, time.UnixMilli(c.position))
+	}
+	for err == nil {
+		_, err = k.next(ctx, reader)
+	}
+	return err
+}
+
+func (k *kafkaGo) join(ctx context.Context, c command) error {
+	reader := kafka.NewReader(kafka.ReaderConfig{
+		Brokers:           c.brokers,
+		Topic:             c.topic,
+		GroupID:           c.topic,
+		MaxWait:           kafkaGoMaxWait,
+		CommitInterval:    commitInterval,
+		HeartbeatInterval: heartbeatInterval,
+		SessionTimeout:    sessionTimeout,
+		JoinGroupBackoff:  retryBackoff,
+	})
+	defer reader.Close()
+	// The reader returns some errors that it recovers from.
+	for ctx.Err() == nil {
+		m, err := k.next(ctx, reader)
+		if err == nil {
+			err = reader.CommitMessages(ctx, m)
+		}
+		if err != nil {
+			fmt.Fprintln(os.Stderr, err)
+		}
+	}
+	return nil
+}
+
+// next prints the next record.
+func (*kafkaGo) next(ctx context.Context, reader *kafka.Reader) (kafka.Message, error) {
+	m, err := reader.FetchMessage(ctx)
+	if err != nil {
+		return m, err
+	}
+	var headers string
+	for _, h := range m.Headers {
+		headers += fmt.Sprintf("%s=%s;", h.Key, h.Value)
+	}
+	printRecord(m.Offset, m.Time, m.Key, m.Value, headers)
+	return m, nil
+}
+
+func (k *kafkaGo) produce(c command) error {
+	if k.producer == nil {
+		k.producer = &kafka.Writer{
+			Addr:         kafka.TCP(c.brokers...),
+			Transport:    &kafka.Transport{MetadataTTL: retryBackoff},
+			Balancer:     kafka.BalancerFunc(func(m kafka.Message, _ ...int) int { return m.Partition }),
+			RequiredAcks: kafka.RequireAll,
+			BatchSize:    1,
+		}
+	}
+	return k.producer.WriteMessages(context.Background(), kafka.Message{Topic: c.topic, Partition: int(c.partition), Key: c.key, Value: c.key})
+}
