@@ -20,7 +20,6 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/moldau/moldau/internal/testkit/node"
-	"github.com/moldau/moldau/internal/testkit/peer"
 )
 
 // provider is a fake OpenID Connect provider that authenticates every user as alice. It issues a
@@ -84,7 +83,6 @@ func (p *provider) token(audience string) string {
 // TestSignIn tests sign-in with a password and with OpenID Connect, and checks that ACLs limit what
 // each user sees.
 func TestSignIn(t *testing.T) {
-	peer.Heavy(t)
 	t.Run("public URL", func(t *testing.T) { signIn(t, proxyStyle{}) })
 	t.Run("forwarded headers", func(t *testing.T) { signIn(t, proxyStyle{strips: true, forwarded: true, noURL: true}) })
 }

@@ -53,7 +53,6 @@ func TestFailbackKeepsGroupConfigs(t *testing.T) {
 
 // No step of a failback grants again what the primary has revoked after the mirror's last copy.
 func TestFailbackKeepsRevocations(t *testing.T) {
-	peer.Heavy(t)
 	t.Parallel()
 	primary, standby := startSecured(t), startSecured(t)
 	primary.create("orders", 1)
@@ -83,7 +82,6 @@ func TestFailbackKeepsRevocations(t *testing.T) {
 
 // The standby's wildcard and group grants reach the primary only when all topics fail back.
 func TestPartialFailbackWithholdsSharedGrants(t *testing.T) {
-	peer.Heavy(t)
 	t.Parallel()
 	primary, standby := startSecured(t), startSecured(t)
 	primary.create("orders", 1)
