@@ -91,6 +91,9 @@ test-all: sim-ci sim-race explore-ci compat ## all tests of all areas
 check: ## a quick check of what changed since main: gofmt, go vet, tests, a few seeds
 	@.ci/check
 
+cover: ## the statement coverage of each component by the tests of CI, including real processes (ONLY=rest,balancer)
+	@tools/cover "$(ONLY)"
+
 race: ## the Go tests of make test with the race detector (needs a C compiler)
 	@CGO_ENABLED=1 .ci/test -race $(PACKAGES)
 
