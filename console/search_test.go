@@ -3,6 +3,7 @@ package console_test
 import (
 	"bufio"
 	"context"
+	"math"
 	"net/http"
 	"strings"
 	"sync"
@@ -137,5 +138,37 @@ func TestMasksHaveExceptions(t *testing.T) {
 		if resp.Body.Close(); resp.StatusCode != want {
 			t.Errorf("except %s: got %d %s, want %d", except, resp.StatusCode, line, want)
 		}
+	}
+}
+
+// TestSearchWaitsForWithheldRecords checks that a response without batches does not end a search. Brokers
+// send such responses to throttled clients, and while the object store is slow.
+func TestSearchWaitsForWithheldRecords(t *testing.T) {
+	for name, withheld := range map[string]int{"twice": 2, "permanently": math.MaxInt} {
+		t.Run(name, func(t *testing.T) {
+			cluster, reader := wideTopic(t)
+			reader.Pause = func(int) {}
+			err := reader.Client.ProduceSync(t.Context(), &kgo.Record{Topic: "wide"}).FirstErr()
+			if err != nil {
+				t.Fatal(err)
+			}
+			ranges, err := reader.Bounds(t.Context(), -1, 0, 0, -1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			left := withheld
+			cluster.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
+				cluster.KeepControl()
+				left--
+				return req.ResponseKind(), nil, left >= 0
+			})
+			p, err := reader.Search(t.Context(), sysclock.New(), records.Query{Ranges: ranges}, func([]*records.Record, records.Progress) error { return nil })
+			if withheld == math.MaxInt && (err == nil || !strings.Contains(err.Error(), "returns no records")) {
+				t.Errorf("the search ended with %v", err)
+			}
+			if withheld < math.MaxInt && (err != nil || p.Found != 1) {
+				t.Errorf("found %d records, want 1: %v", p.Found, err)
+			}
+		})
 	}
 }

@@ -1,7 +1,9 @@
 package records
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,15 +12,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/kafkaclient/gap"
 )
 
 const (
 	fetchBytes = 1 << 20 // per response; roughly the memory used per partition
 	fetchTries = 5       // attempts while leadership changes
+	// withheldTries is the number of attempts while a broker withholds the records. They take over a minute.
+	withheldTries = 120
 	// firstFetchesMax and firstBytes limit the reads of one call of First.
 	firstFetchesMax = 4
 	firstBytes      = 64 << 10
 )
+
+// errWithheld means that a response has no batch, although records may follow the fetch offset. Taking
+// that for the end of the partition would omit records in silence.
+var errWithheld = errors.New("the broker returns no records, because it throttles the console or its object store is slow")
 
 // Reader reads one topic.
 type Reader struct {
@@ -96,7 +106,7 @@ func (r *Reader) fetchUpTo(ctx context.Context, partition int32, offset int64, f
 			if r.RateMax > 0 {
 				bytes = min(bytes, r.RateMax) // otherwise a rate-limited search would show nothing for a long time
 			}
-			out, err = r.fetchFrom(ctx, source{leader, id, partition, filter}, offset, int32(bytes))
+			out, err = r.awaitRecords(ctx, source{leader, id, partition, filter}, offset, int32(bytes))
 		} else {
 			err = kerr.LeaderNotAvailable
 		}
@@ -107,6 +117,17 @@ func (r *Reader) fetchUpTo(ctx context.Context, partition int32, offset int64, f
 		if err := r.open(ctx); err != nil {
 			return out, err
 		}
+	}
+}
+
+// awaitRecords repeats fetchFrom while the broker withholds the records.
+func (r *Reader) awaitRecords(ctx context.Context, at source, offset int64, bytesMax int32) (fetched, error) {
+	for try := 0; ; try++ {
+		out, err := r.fetchFrom(ctx, at, offset, bytesMax)
+		if !errors.Is(err, errWithheld) || ctx.Err() != nil || try == withheldTries {
+			return out, err
+		}
+		r.Pause(min(try, fetchTries))
 	}
 }
 
@@ -126,6 +147,9 @@ func (r *Reader) First(ctx context.Context, leader int32, id kadm.TopicID, parti
 	bytes := int32(1) // a response always has a whole batch, which usually suffices
 	for range firstFetchesMax {
 		got, err := r.fetchFrom(ctx, source{leader, id, partition, nil}, offset, bytes)
+		if errors.Is(err, errWithheld) {
+			return nil, offset, nil
+		}
 		if err != nil || got.next == offset {
 			return nil, offset, err
 		}
@@ -201,11 +225,22 @@ func (r *Reader) request(ctx context.Context, at source, offset int64, bytesMax 
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return out, err
 	}
-	out.next = offset
-	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
-		return out, nil
+	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 { // Kafka throttles in this way
+		return out, errWithheld
 	}
-	return r.parse(at, &resp.Topics[0].Partitions[0], offset, readCommitted)
+	raw := &resp.Topics[0].Partitions[0]
+	end := raw.HighWatermark
+	if readCommitted {
+		end = raw.LastStableOffset
+	}
+	// A throttled response need not have the partition's offsets.
+	if raw.ErrorCode == 0 && len(raw.RecordBatches) == 0 && (offset < end || resp.ThrottleMillis > 0) {
+		proven, err := gap.Proven(ctx, r.Client, resp, r.Topic, at.partition, offset)
+		if !proven {
+			return out, cmp.Or(err, errWithheld)
+		}
+	}
+	return r.parse(at, raw, offset, readCommitted)
 }
 
 // parse parses the response to a request for an offset. It may modify raw.
