@@ -175,15 +175,20 @@ func consume(ctx context.Context, a *clikit.App, c *options, from startPoint, pr
 	if c.share.enabled {
 		return (&queueConsumer{consumer: r, lookup: lookup}).consume(ctx, from)
 	}
-	r.client, err = a.Dial(ctx, r.opts(from.option())...)
+	err = r.open(lookup, r.opts(from.option()))
 	if err != nil {
-		if ctx.Err() != nil { // the client fetches while it connects, and an interrupt is the normal end
-			return nil
-		}
 		return err
 	}
 	defer r.leave()
 	return r.run(ctx)
+}
+
+// open creates the client that consumes. It does not check the connection, because lookup has reached
+// the cluster, and a consumer waits for a broker that fails after that.
+func (r *consumer) open(lookup *kgo.Client, opts []kgo.Opt) (err error) {
+	seeds, _ := lookup.OptValue(kgo.SeedBrokers).([]string)
+	r.client, err = r.app.Connector().Open(seeds, opts...)
+	return err
 }
 
 // leave leaves the group and closes the client. It waits at most --timeout for the coordinator.

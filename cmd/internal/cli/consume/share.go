@@ -91,7 +91,8 @@ func (q *queueConsumer) consume(ctx context.Context, from startPoint) (err error
 	if q.count > 0 { // a record that is acquired but not printed uses up one of its deliveries
 		opts = append(opts, kgo.ShareMaxRecords(int32(min(q.count, shareRecordsMax))), kgo.ShareMaxRecordsStrict())
 	}
-	if q.client, err = q.app.Dial(ctx, opts...); err != nil {
+	err = q.open(q.lookup, opts)
+	if err != nil {
 		return err
 	}
 	defer q.leave()
