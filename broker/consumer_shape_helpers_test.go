@@ -55,11 +55,15 @@ type consumerFetch struct {
 	maxBytes  int32
 	committed bool
 	exact     bool
+	kafkaGo   bool // it has the highest version of kafka-go's Reader
 }
 
 func (f consumerFetch) request() *kmsg.FetchRequest {
 	req := fetchOf(12, fetchSpec{topic: f.topic, offsets: map[int32]int64{0: f.offset}}.topics())
 	req.Topics[0].Partitions[0].PartitionMaxBytes = f.maxBytes
+	if f.kafkaGo {
+		req.Version = 10
+	}
 	if f.committed {
 		req.IsolationLevel = 1
 	}
@@ -149,7 +153,7 @@ func (l *storedLog) check(f consumerFetch, p *kmsg.FetchResponseTopicPartition) 
 	case len(got) > 1 && len(p.RecordBatches) > int(f.maxBytes):
 		return fmt.Errorf("%d batches have %d bytes", len(got), len(p.RecordBatches))
 	case len(needed) == 0:
-		return l.checkEnding(f.offset, end, got, p)
+		return l.checkEnding(f, end, got, p)
 	}
 	for i, b := range got {
 		if i == len(needed) || !bytes.Equal(b.raw, needed[i].raw) {
@@ -162,8 +166,9 @@ func (l *storedLog) check(f consumerFetch, p *kmsg.FetchResponseTopicPartition) 
 	return nil
 }
 
-// checkEnding checks a response if no record lies between from and end.
-func (l *storedLog) checkEnding(from, end int64, got []decodedBatch, p *kmsg.FetchResponseTopicPartition) error {
+// checkEnding checks a response if no record lies between the fetch offset and end.
+func (l *storedLog) checkEnding(f consumerFetch, end int64, got []decodedBatch, p *kmsg.FetchResponseTopicPartition) error {
+	from := f.offset
 	if len(got) != 1 || got[0].LastOffset() != end-1 || len(p.AbortedTransactions) > 0 {
 		return fmt.Errorf("got %d batches and %d aborted transactions, want one batch that ends below %d", len(got), len(p.AbortedTransactions), end)
 	}
@@ -179,7 +184,7 @@ func (l *storedLog) checkEnding(from, end int64, got []decodedBatch, p *kmsg.Fet
 		}
 	}
 	b := got[0]
-	resumes := last.Count > 0 && (from == last.recordsEnd || from == last.NextOffset())
+	resumes := last.Count > 0 && (f.kafkaGo || from == last.recordsEnd || from == last.NextOffset())
 	switch {
 	case b.LeaderEpoch != epoch:
 		return fmt.Errorf("%s would make the consumer detect a truncation of epoch %d", b.String(), epoch)
@@ -241,9 +246,12 @@ func (c *client) wantShapesFrom(topic string, start int64) {
 	if !slices.ContainsFunc(log.batches, func(b decodedBatch) bool { return !b.IsDense() }) {
 		c.t.Fatalf("topic %s has a record at every offset", topic)
 	}
+	// A follower does not serve kafka-go's version.
+	probe := c.fetchAll(consumerFetch{topic: topic, offset: start, maxBytes: 1, kafkaGo: true}.request())
+	leads := kafka.ErrorCode(probe.Topics[0].Partitions[0].ErrorCode) != kafka.ErrNotLeaderOrFollower
 	for i, offset := range log.fetchOffsets() {
 		for j, maxBytes := range []int32{1, 300, 1 << 20} {
-			f := consumerFetch{topic: topic, offset: offset, maxBytes: maxBytes, committed: (i+j)%3 > 0}
+			f := consumerFetch{topic: topic, offset: offset, maxBytes: maxBytes, committed: (i+j)%3 > 0, kafkaGo: leads && j == 1}
 			for {
 				p := c.fetchLoaded(f)
 				err := log.check(f, &p)

@@ -52,7 +52,8 @@ func (c *fetchCall) readPartition(p *fetchPartition, budget *responseBudget) {
 	if c.req.exact {
 		resp, err = consumerread.ReadExact(&c.log, plan)
 	} else {
-		resp, err = consumerread.Read(&c.log, plan, p.result.LogStart, &c.h.fetchMemory)
+		fetch := consumerread.Fetch{Version: c.req.Version, LogStart: p.result.LogStart}
+		resp, err = consumerread.Read(&c.log, plan, fetch, &c.h.fetchMemory)
 	}
 	if err != nil {
 		p.code = readError(err)
@@ -141,7 +142,7 @@ func (l *consumerLog) readTier(root *metarecord.Root, plan seglog.ReadPlan) (*ex
 func (l *consumerLog) loadWait() time.Duration {
 	for i := range l.c.parts {
 		p := &l.c.parts[i]
-		if p.extent != nil || p.isLocal() {
+		if p != l.p && (p.extent != nil || p.isLocal()) {
 			return 0
 		}
 	}

@@ -203,10 +203,17 @@ func TestSmallLogsShrinkAfterAFullDisk(t *testing.T) {
 }
 
 // TestTombstonesGoUnaided checks that an idle log of only tombstones is rolled when they are old,
-// cleaned, and cleaned again once their delete horizon has passed.
+// cleaned, and cleaned again once their delete horizon has passed. The last tombstone stays, as in
+// Kafka's active segment, unless max.compaction.lag.ms is set.
 func TestTombstonesGoUnaided(t *testing.T) {
+	t.Run("by default", func(t *testing.T) { tombstonesGo(t, math.MaxInt64, 1) })
+	t.Run("with a maximum lag", func(t *testing.T) { tombstonesGo(t, math.MaxInt32, 0) })
+}
+
+func tombstonesGo(t *testing.T, lagMax, wantLeft int64) {
 	s := newHarness(t, 1)
 	l := s.logs[0]
+	l.config.LagMax = lagMax
 	name := strings.Repeat("k", 1000)
 	for i := range 1500 {
 		l.put(fmt.Sprint(name, i), 0)
@@ -227,9 +234,13 @@ func TestTombstonesGoUnaided(t *testing.T) {
 	}
 	s.clk.JumpWall(1001e6)
 	s.round()
-	if n := l.bytes(); n > 1000 {
-		t.Errorf("after their horizon: %d of %d bytes are left", n, full)
+	if n := l.bytes(); n/int64(len(name)) != wantLeft {
+		t.Errorf("after their horizon: %d of %d bytes are left, want %d tombstones", n, full, wantLeft)
 	}
+	j := s.journal()
+	s.clk.JumpWall(1001e6)
+	s.rounds()
+	j.want() // the last tombstone causes no further cleaning
 }
 
 // rounds runs enough rounds to scan, roll and clean a segment.
@@ -305,7 +316,7 @@ func TestOldTombstonesGoFromALargerLog(t *testing.T) {
 	for i := range 150 {
 		l.put(fmt.Sprint(name, i), 0)
 	}
-	for _, want := range []int64{650, 500, 350, 350} {
+	for _, want := range []int64{650, 500, 351, 351} { // the last tombstone stays
 		s.rounds()
 		if n := (l.bytes() + each/2) / each; n != want {
 			t.Fatalf("%d records are left, not %d", n, want)
@@ -459,7 +470,7 @@ func TestSweepFollowsTheOtherReplicas(t *testing.T) {
 		s.round()
 		j.want("log-cleaned t0")
 	}
-	if n := l.bytes(); n > 1000 {
+	if n := l.bytes(); n > 2000 { // the last tombstone stays
 		t.Errorf("%d of %d bytes are left", n, full)
 	}
 }

@@ -17,6 +17,11 @@ func consumerReads() []Plant {
 			Edits: []Edit{{dir + "read.go", "read.removeEmpty", "w.header.Count == 0", "w.header.Count < 0"}},
 		},
 		{
+			Name: "fetch-makes-kafka-go-rewind", By: shapes,
+			About: "a consumer with an old Fetch version gets only an empty batch inside the removed offsets at the end of a log",
+			Edits: []Edit{{dir + "rule.go", "lastBatch.repeats", "f.Version <= rewindingVersionMax", "f.Version < 0"}},
+		},
+		{
 			Name: "fetch-lists-skipped-aborts", By: []string{"TestAbortWithoutItsMarkerIsNotListed"},
 			About: "a response lists the aborted transactions of the offsets that it has skipped",
 			Edits: []Edit{{dir + "read.go", "read.respond", "From: r.plan.From", "From: r.from"}},

@@ -26,7 +26,7 @@ func (r *read) ending() (Response, error) {
 	plan.Start = seglog.Unknown()
 	plan.MaxBytes = 0
 	plan.AtLeastOne = true
-	for steps := 0; steps < stepsBackMax && plan.From >= r.logStart; steps++ {
+	for steps := 0; steps < stepsBackMax && plan.From >= r.fetch.LogStart; steps++ {
 		ext, err := r.log.Read(plan)
 		if err != nil { // the earlier offsets are corrupt or deleted, and the consumer has not requested them
 			break
@@ -35,7 +35,7 @@ func (r *read) ending() (Response, error) {
 			return Response{}, nil
 		}
 		last, err := r.describe(ext)
-		if err == nil && last.header.Count > 0 && last.repeats(r.from, r.plan.UpTo, r.logStart) {
+		if err == nil && last.header.Count > 0 && last.repeats(r.from, r.plan.UpTo, r.fetch) {
 			return r.repeat(ext, plan, &last)
 		}
 		ext.Release()

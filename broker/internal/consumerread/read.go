@@ -37,10 +37,16 @@ type Response struct {
 	From, To int64
 }
 
+// Fetch holds the inputs of a read other than its range.
+type Fetch struct {
+	Version  int16 // of the request
+	LogStart int64
+}
+
 // Read returns the response to a consumer's fetch. It reads no batch if the log knows that the range
 // is dense. memory provides the buffers for other ranges.
-func Read(log Log, plan seglog.ReadPlan, logStart int64, memory *responsemem.Pool) (Response, error) {
-	r := read{log: log, plan: plan, logStart: logStart, memory: memory, from: plan.From}
+func Read(log Log, plan seglog.ReadPlan, f Fetch, memory *responsemem.Pool) (Response, error) {
+	r := read{log: log, plan: plan, fetch: f, memory: memory, from: plan.From}
 	return r.run()
 }
 
@@ -56,12 +62,12 @@ func ReadExact(log Log, plan seglog.ReadPlan) (Response, error) {
 
 // read is the state of one call of Read.
 type read struct {
-	log      Log
-	plan     seglog.ReadPlan // starts after the skipped batches
-	logStart int64
-	memory   *responsemem.Pool
-	from     int64 // the fetch offset
-	epoch    int32 // leader epoch of the last skipped batch
+	log    Log
+	plan   seglog.ReadPlan // starts after the skipped batches
+	fetch  Fetch
+	memory *responsemem.Pool
+	from   int64 // the fetch offset
+	epoch  int32 // leader epoch of the last skipped batch
 }
 
 func (r *read) run() (Response, error) {

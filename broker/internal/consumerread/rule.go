@@ -11,6 +11,10 @@ import (
 // fetch each.
 const creepMax = 256
 
+// rewindingVersionMax is the highest Fetch version of kafka-go's Reader. The default versions of Sarama
+// and KafkaJS are higher.
+const rewindingVersionMax = 10
+
 // surelyNeeded reports whether a header proves that its batch has a record at or after from.
 func surelyNeeded(h *batch.Header, from int64) bool {
 	return h.Count > 0 && from < h.BaseOffset+int64(h.Count)
@@ -30,10 +34,14 @@ type lastBatch struct {
 // KafkaJS repeats its fetch. After a response whose records are all below the fetch offset, Sarama
 // and KafkaJS advance by only one offset. The batch is therefore repeated at the two offsets that a
 // consumer reaches by reading it, and where little is left. Sarama then gets the empty batch with its
-// second fetch. Deleted records are never repeated.
-func (l *lastBatch) repeats(from, end, logStart int64) bool {
-	if l.recordsEnd <= logStart || end-l.header.BaseOffset > math.MaxInt32 {
+// second fetch. A request that may come from kafka-go always gets the repeated record, because a rewind
+// delivers old records again, whereas additional fetches only cost time. Deleted records are never repeated.
+func (l *lastBatch) repeats(from, end int64, f Fetch) bool {
+	if l.recordsEnd <= f.LogStart || end-l.header.BaseOffset > math.MaxInt32 {
 		return false
+	}
+	if f.Version <= rewindingVersionMax {
+		return true
 	}
 	return from == l.recordsEnd || from == l.header.NextOffset() || end-from <= creepMax
 }

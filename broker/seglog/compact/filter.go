@@ -24,6 +24,10 @@ type Rules struct {
 	// tombstone or marker expires from there, because that replica may still have the records that
 	// they delete or abort.
 	KeepFrom int64
+	// LogEnd, if positive, is the log end offset. The tombstone or marker before it does not expire.
+	// Kafka's logs end with a record, because it never cleans the active segment. Some clients cannot
+	// reach the end of any other log.
+	LogEnd int64
 	// Producers lists the active producers. Their cached batches below Limit are retained.
 	Producers []seglog.ProducerEntry
 	Limit     int64
@@ -53,6 +57,9 @@ func (r *Rules) horizon() int64 { return max(r.Now+r.DeleteRetention, -1) }
 
 // past reports whether a delete horizon has passed.
 func (r *Rules) past(horizon int64) bool { return !r.Away && horizon <= r.Now }
+
+// endsLog reports whether an offset is the last one of the log.
+func (r *Rules) endsLog(offset int64) bool { return offset == r.LogEnd-1 }
 
 // Filter writes the batches of cleaned segments. The caller passes it the batches of the whole log
 // in order.
@@ -212,7 +219,8 @@ func (f *Filter) keeps(r *batch.Record) bool {
 	if r.Key == nil || r.Offset < newest {
 		return false
 	}
-	if r.Value != nil {
+	// The last tombstone is not counted, because the cleaner would repeat its attempts to remove it.
+	if r.Value != nil || f.rules.endsLog(r.Offset) {
 		return true
 	}
 	if horizon, cleaned := f.now.DeleteHorizon(); !f.rules.Tail && cleaned && f.expires(horizon, r.Offset) {
@@ -226,7 +234,7 @@ func (f *Filter) keeps(r *batch.Record) bool {
 
 // expires reports whether the tombstone or marker at an offset is removed.
 func (f *Filter) expires(horizon, offset int64) bool {
-	if !f.rules.past(horizon) {
+	if !f.rules.past(horizon) || f.rules.endsLog(offset) {
 		return false
 	}
 	if f.rules.KeepFrom <= 0 || offset < f.rules.KeepFrom {

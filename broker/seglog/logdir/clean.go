@@ -61,6 +61,9 @@ func (v *CleanView) Clean(j *CleanJob) (r CleanResult, err error) {
 	rules := compact.Rules{
 		Keys: j.Keys, End: r.End, Now: j.Now, DeleteRetention: j.Config.DeleteRetention, Limit: j.Plan.To, Tail: j.Tail, Away: j.Away, KeepFrom: j.KeepFrom,
 	}
+	if j.Config.LagMax == math.MaxInt64 { // max.compaction.lag.ms guarantees the removal of every deleted key
+		rules.LogEnd = v.End
+	}
 	if rules.Producers, err = v.Producers(); err != nil {
 		return r, err
 	}

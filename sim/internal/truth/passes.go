@@ -25,8 +25,11 @@ type Pass struct {
 	HeldAt int64
 }
 
-// holds reports whether the pass had to keep an expired tombstone or marker.
-func (p *Pass) holds(offset int64) bool { return p.Held || p.HeldAt > 0 && offset >= p.HeldAt }
+// holds reports whether the pass may keep an expired tombstone or marker. Its last offset may have been
+// the last one of the log.
+func (p *Pass) holds(offset int64) bool {
+	return p.Held || (p.HeldAt > 0 && offset >= p.HeldAt) || offset == p.End-1
+}
 
 // cleaning is what a pass has left in a replica's log.
 type cleaning struct {
