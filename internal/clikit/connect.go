@@ -56,7 +56,7 @@ func (s *securityFlags) properties() (map[string]string, error) {
 			return nil, Usagef("the mechanism AWS_MSK_IAM uses AWS credentials: remove --user")
 		}
 		set["security.protocol"], set["sasl.mechanism"] = "SASL_SSL", mskiam.Mechanism
-	case s.User == "" && s.Mechanism != "" && set["sasl.jaas.config"] != "" && !strings.EqualFold(s.Mechanism, set["sasl.mechanism"]):
+	case s.User == "" && s.wouldRevealPassword(set):
 		return nil, Usagef("--sasl-mechanism applies only to --user: set sasl.mechanism=%s in %s", s.Mechanism, s.config)
 	case s.User == "":
 	case s.passwordFile != "":
@@ -68,6 +68,15 @@ func (s *securityFlags) properties() (map[string]string, error) {
 	}
 	s.Apply(set)
 	return set, nil
+}
+
+// wouldRevealPassword reports whether the properties send their password with PLAIN, although the flag
+// names another mechanism. Other differences are harmless, and common if the flag comes from a variable.
+func (s *securityFlags) wouldRevealPassword(set map[string]string) bool {
+	if set["sasl.jaas.config"] == "" || s.Mechanism == "" || strings.EqualFold(s.Mechanism, "PLAIN") {
+		return false
+	}
+	return set["sasl.mechanism"] == "" || strings.EqualFold(set["sasl.mechanism"], "PLAIN")
 }
 
 // readClientFile returns the properties in the file of --command-config, whose name may be empty.
