@@ -278,16 +278,16 @@ func password(user string) sasl.Mechanism { return login.Auth{User: user, Pass: 
 
 // holds checks a user's access on each node. It skips a node that does not respond.
 func (r *aclChanger) holds(ctx context.Context, user, want string) {
-	r.holdsFor(ctx, user, password(user), want)
+	r.holdsFor(ctx, user, password(user), ruled, want)
 }
 
-// holdsFor is like holds, for any credential.
-func (r *aclChanger) holdsFor(ctx context.Context, user string, as sasl.Mechanism, want string) {
+// holdsFor is like holds, for any credential and topic.
+func (r *aclChanger) holdsFor(ctx context.Context, user string, as sasl.Mechanism, topic, want string) {
 	for _, at := range r.closed {
 		if ctx.Err() != nil {
 			return
 		}
-		r.compare(user, at, r.access(ctx, as, at), want)
+		r.compare(user, at, r.access(ctx, as, topic, at), want)
 	}
 }
 
@@ -303,7 +303,7 @@ func (r *aclChanger) compare(user, at, got, want string) {
 }
 
 // access returns a user's access on one node, or "" if the node does not respond.
-func (r *aclChanger) access(ctx context.Context, as sasl.Mechanism, at string) string {
+func (r *aclChanger) access(ctx context.Context, as sasl.Mechanism, name, at string) string {
 	client, err := r.client([]string{at}, kgo.SASL(as))
 	if err != nil {
 		return ""
@@ -311,7 +311,7 @@ func (r *aclChanger) access(ctx context.Context, as sasl.Mechanism, at string) s
 	defer client.Close()
 	req := kmsg.NewPtrMetadataRequest()
 	topic := kmsg.NewMetadataRequestTopic()
-	topic.Topic = kmsg.StringPtr(ruled)
+	topic.Topic = kmsg.StringPtr(name)
 	req.Topics = append(req.Topics, topic)
 	resp, err := client.SeedBrokers()[0].Request(ctx, req)
 	switch {

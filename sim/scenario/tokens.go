@@ -31,13 +31,13 @@ func (r *aclChanger) tokenRound(ctx context.Context, user string) {
 		return err
 	})
 	as := scram.Auth{User: token.TokenID, Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true, Nonce: fmt.Append(nil, "nonce of ", user)}.AsSha256Mechanism()
-	r.holdsFor(ctx, "the token of "+user, as, "allowed")
+	r.holdsFor(ctx, "the token of "+user, as, ruled, "allowed")
 	// A new connection takes longer than the metadata does, so the connections wait before they
 	// present the token.
 	gate, results := make(chan struct{}), make([]string, len(r.closed))
 	var probes sync.WaitGroup
 	for i, at := range r.closed {
-		probes.Go(func() { results[i] = r.access(ctx, gatedMechanism{as, gate}, at) })
+		probes.Go(func() { results[i] = r.access(ctx, gatedMechanism{as, gate}, ruled, at) })
 	}
 	r.on.Clock.Sleep(50*time.Millisecond, ctx.Done())
 	revoked := r.until(ctx, func(ctx context.Context) error {
