@@ -89,7 +89,7 @@ func compaction() []Plant {
 		{
 			Name: "empty-value-is-tombstone", Scenario: "compaction", By: []string{"beliefs"},
 			About: "the cleaner removes a record with an empty value like a tombstone",
-			Edits: []Edit{{"broker/seglog/compact/filter.go", "Filter.keeps", "if r.Value != nil {", "if len(r.Value) > 0 {"}},
+			Edits: []Edit{{"broker/seglog/compact/filter.go", "Filter.keeps", "if r.Value != nil ||", "if len(r.Value) > 0 ||"}},
 		},
 		{
 			Name: "cleaner-drops-codec", Scenario: "compaction", By: []string{"beliefs"},
