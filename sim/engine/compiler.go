@@ -23,10 +23,9 @@ func nativeCompilerFlags() (flags []string) {
 	set(noDebugData+" "+noInlining, "all")
 	set(noDebugData, "std", "github.com/klauspost/compress/...", "github.com/pierrec/lz4/...")
 	set(noDebugData+" "+noInlining, "net/...", "vendor/...", "crypto/tls", "crypto/x509", "text/...", "html/...", "encoding/xml")
-	set(noInlining, modulePath+"...", "github.com/twmb/franz-go/...", "github.com/hashicorp/raft")
-	set("", "runtime", "sync", "github.com/twmb/franz-go/pkg/kbin")
-	for _, dir := range []string{"clock", "disk", "net", "internal/base", "internal/simhook", "broker/batch", "sim/world"} {
-		set("", modulePath+dir+"/...")
+	set("", "runtime", "sync", modulePath+"...", "github.com/twmb/franz-go/...", "github.com/hashicorp/raft")
+	for _, dir := range []string{"balancer", "connect", "mirror", "registry", "rest", "serde", "service", "sql", "streams"} {
+		set(noInlining, modulePath+dir+"/...")
 	}
 	return flags
 }
