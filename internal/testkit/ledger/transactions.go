@@ -95,7 +95,15 @@ func (l *Ledger) produceInTransaction(client *kgo.Client, t *transaction) error 
 		t.records = append(t.records, id)
 		records = append(records, topic.record(rand.N(topic.partitions), id))
 	}
-	results := client.ProduceSync(l.ctx, records...)
+	// After its context ends, a client can hold the records until it is closed, which the caller does.
+	done := make(chan kgo.ProduceResults, 1)
+	go func() { done <- client.ProduceSync(l.ctx, records...) }()
+	var results kgo.ProduceResults
+	select {
+	case results = <-done:
+	case <-l.ctx.Done():
+		return l.ctx.Err()
+	}
 	for _, result := range results {
 		l.produced(result.Record, result.Err)
 	}
