@@ -1,6 +1,7 @@
 package causes
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -143,9 +144,16 @@ func epochEnded(f *failure) bool {
 }
 
 // firstAttempt returns when a request of a transactional producer was first sent. A retry that finds its work
-// done does not postpone the expiry of the ID.
+// done does not postpone the expiry of the ID. Neither does an abort that follows the abort after a timeout.
 func (f *failure) firstAttempt(grant *exchange) time.Duration {
 	first := grant.sent
+	ended := producerIn(grant.asked)
+	timedOut := fmt.Sprintf("transactional_id=%s producer_id=%d epoch=%d ", f.txn, ended.id, ended.epoch)
+	for _, l := range f.events["transaction-timed-out"] {
+		if grant.key == kmsg.EndTxn && strings.Contains(l.Text, timedOut) {
+			first = min(first, l.At)
+		}
+	}
 	for _, x := range f.byTxn[f.txn] {
 		if x.key == grant.key && producerIn(x.asked) == producerIn(grant.asked) && producerIn(x.asked).id >= 0 {
 			first = min(first, x.sent)
