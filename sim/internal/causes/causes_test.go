@@ -373,7 +373,7 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 		"no-cause: an abort has postponed the expiry of the ID": func(s *script, caused bool) {
 			s.exchange(&kmsg.InitProducerIDRequest{TransactionalID: new("x")}, &kmsg.InitProducerIDResponse{})
 			s.Trace("n1", "transaction-timed-out transactional_id="+choose(caused, "x", "y")+" producer_id=0 epoch=0 timeout_ms=1")
-			s.wait(8 * 24 * time.Hour)
+			s.wait(30 * 24 * time.Hour)
 			s.exchange(&kmsg.EndTxnRequest{Version: 5, TransactionalID: "x"}, &kmsg.EndTxnResponse{ProducerEpoch: 1})
 			expired := &kmsg.AddOffsetsToTxnResponse{ErrorCode: int16(kafka.ErrInvalidProducerIDMapping)}
 			s.exchange(&kmsg.AddOffsetsToTxnRequest{TransactionalID: "x", ProducerEpoch: 1}, expired)
