@@ -59,6 +59,8 @@ type episode struct {
 	lettersAt int32
 	stopAt    clock.Mono
 	over      bool // the model is no longer valid
+	// rolls is set if the topic has the nodes' small segments. A client cannot see when they roll.
+	rolls bool
 }
 
 // Run implements Actor.
@@ -148,7 +150,13 @@ func (e *episode) create(name string, first int, configs ...kmsg.CreateTopicsReq
 // earliest offset. begin reports whether it succeeded.
 func (e *episode) begin() bool {
 	draw := e.env.Rand
-	id, ok := e.create(e.name, draw.IntN(len(e.Nodes)))
+	first := draw.IntN(len(e.Nodes))
+	e.rolls = first%2 == 0
+	var configs []kmsg.CreateTopicsRequestTopicConfig
+	if !e.rolls { // the simulator limits segment.bytes
+		configs = append(configs, kmsg.CreateTopicsRequestTopicConfig{Name: "internal.segment.bytes", Value: new("1073741824")})
+	}
+	id, ok := e.create(e.name, first, configs...)
 	reset := pick(draw, "earliest", "latest", "by_duration:PT1H", "by_duration:PT100H", "altered")
 	if !ok || !e.configure(reset) {
 		return false

@@ -125,7 +125,9 @@ func (e *episode) checkFetch(m *queueMember, f *queueFetch, resp *kmsg.ShareFetc
 	}
 	elapsed, enough := took.to-took.from, min(f.minBytes, f.maxBytes) <= 1
 	e.expect(elapsed <= f.wait+queuePrompt, "the fetch %+v took %v", *f, elapsed)
-	e.expect(elapsed >= f.wait || f.minBytes == 0 || got && f.minBytes == 1 || got && f.maxBytes < f.minBytes, "the fetch %+v returned after %v", *f, elapsed)
+	// As in Kafka, records below the active segment end the wait regardless of minBytes.
+	satisfied := got && (f.minBytes == 1 || f.maxBytes < f.minBytes || e.rolls)
+	e.expect(elapsed >= f.wait || f.minBytes == 0 || satisfied, "the fetch %+v returned after %v", *f, elapsed)
 	e.expect(due == nil || !enough, "the fetch %+v waited for %v, although %+v was available", *f, elapsed, due)
 	for p := range e.logs {
 		log := &e.logs[p]
