@@ -26,7 +26,7 @@ type stepView struct {
 func (r *Replica) view(ready *Ready) stepView {
 	_, asks := r.NextAsk()
 	return stepView{
-		Marks: r.Marks(), durable: r.durable, startDurable: r.startDurable, waiting: r.waiting(), asks: asks, offline: r.offline, truncating: r.truncating,
+		Marks: r.Marks(), durable: r.durable, startDurable: r.startDurable, waiting: r.waiting(), asks: asks, offline: r.offline(), truncating: r.truncating(),
 		ops: len(ready.Ops), acks: len(ready.Acks), events: len(ready.Events), proposals: len(ready.Proposals),
 	}
 }
@@ -44,23 +44,23 @@ func (p *Produce) results() int {
 func (r *Replica) auditStep(was stepView, requests int, ready *Ready) {
 	is := r.Marks()
 	_, asks := r.NextAsk()
-	moved := is.HighWatermark != was.HighWatermark || is.LogStart > was.LogStart && !r.truncating || is.LeaderEpoch != was.LeaderEpoch || is.Leading != was.Leading ||
-		is.LEO != was.LEO && r.leading && len(r.role.Replicas) > 1
+	moved := is.HighWatermark != was.HighWatermark || is.LogStart > was.LogStart && !r.truncating() || is.LeaderEpoch != was.LeaderEpoch || is.Leading != was.Leading ||
+		is.LEO != was.LEO && r.leading() && len(r.role.Replicas) > 1
 	invariant.Expect(!moved || ready.Advanced, "replica: waiting fetches are not notified of a change")
 	invariant.Expect(!asks || was.asks && is.LeaderEpoch == was.LeaderEpoch || ready.Follow, "replica: the fetcher is not notified of a new request")
-	invariant.Expect(!r.following() || r.truncating || r.durable <= was.durable && r.startDurable <= was.startDurable || ready.Reports || ready.Follow,
+	invariant.Expect(!r.following() || r.truncating() || r.durable <= was.durable && r.startDurable <= was.startDurable || ready.Reports || ready.Follow,
 		"replica: the leader is not notified of a durable position")
 	invariant.Expect(was.waiting+requests == r.waiting()+len(ready.Acks)-was.acks || requests < 0, "replica: a request has no result, or two")
 	r.auditEvents(was, ready)
 	r.auditQueues()
-	if r.offline {
+	if r.offline() {
 		return
 	}
-	invariant.Expect(r.hw <= r.leo && r.durable <= r.leo && (r.truncating || r.leo <= r.log.Next() && r.startDurable <= r.log.LogStart()), "replica: the offsets are out of order")
-	invariant.Expect(r.hw >= was.HighWatermark || r.truncating || was.truncating, "replica: the high watermark falls without a truncation")
-	invariant.Expect(r.leading == (r.role.Leader == r.cfg.NodeID) || !r.leading && (r.truncating || r.role.Root != nil || r.role.Mirror != nil), "replica: the role is not taken")
+	invariant.Expect(r.hw <= r.leo && r.durable <= r.leo && (r.truncating() || r.leo <= r.log.Next() && r.startDurable <= r.log.LogStart()), "replica: the offsets are out of order")
+	invariant.Expect(r.hw >= was.HighWatermark || r.truncating() || was.truncating, "replica: the high watermark falls without a truncation")
+	invariant.Expect(r.leading() == (r.role.Leader == r.cfg.NodeID) || !r.leading() && (r.truncating() || r.role.Root != nil || r.role.Mirror != nil), "replica: the role is not taken")
 	invariant.Expect(!r.outdated || !r.inISROrELR(), "replica: a member of the ISR or ELR may discard its log")
-	if r.leading {
+	if r.leading() {
 		r.auditFollowers()
 	} else {
 		invariant.Expect(r.hw >= min(r.leaderHW, r.leo) && len(ready.Proposals) == was.proposals, "replica: a follower ignores the high watermark, or proposes an ISR")
@@ -84,7 +84,7 @@ func (r *Replica) auditEvents(was stepView, ready *Ready) {
 			proposals++
 		}
 	}
-	raised := r.truncating || r.log.LogStart() <= was.LogStart
+	raised := r.truncating() || r.log.LogStart() <= was.LogStart
 	for i := range ready.Ops[was.ops:] {
 		switch op := &ready.Ops[was.ops+i]; {
 		case op.Append.Roll != nil:
@@ -96,13 +96,13 @@ func (r *Replica) auditEvents(was stepView, ready *Ready) {
 		}
 	}
 	invariant.Expect(raised || r.startDurable == r.log.LogStart(), "replica: the log start offset is not written")
-	invariant.Expect((rolls == 0 || r.role.Mirror != nil) && cuts == 0 && proposals == len(ready.Proposals)-was.proposals && (stops == 1) == (r.offline && !was.offline) &&
-		(starts > 0) == (r.leading && (!was.Leading || r.role.LeaderEpoch != was.LeaderEpoch)), "replica: the events do not match the step")
+	invariant.Expect((rolls == 0 || r.role.Mirror != nil) && cuts == 0 && proposals == len(ready.Proposals)-was.proposals && (stops == 1) == (r.offline() && !was.offline) &&
+		(starts > 0) == (r.leading() && (!was.Leading || r.role.LeaderEpoch != was.LeaderEpoch)), "replica: the events do not match the step")
 }
 
 // auditQueues checks that only a leader has waiting requests, and that none of them is complete.
 func (r *Replica) auditQueues() {
-	invariant.Expect(r.leading || r.waiting() == 0, "replica: a request waits on a replica that does not lead")
+	invariant.Expect(r.leading() || r.waiting() == 0, "replica: a request waits on a replica that does not lead")
 	for queue, reached := range [...]int64{leaderQueue: r.committable(), allQueue: r.hw} {
 		q := &r.waits[queue].ring
 		for i := range q.Len() {
@@ -113,12 +113,12 @@ func (r *Replica) auditQueues() {
 	for i := range r.deletes.Len() {
 		invariant.Expect(r.tiered() || len(r.role.ISR) < r.role.MinISR || r.deletes.At(i).offset > r.storedStart(), "replica: a complete deletion is waiting")
 	}
-	for i := range r.flushes.Len() {
-		f := r.flushes.At(i)
-		invariant.Expect(r.truncating || r.offline || f.from < f.upTo && r.durable < f.upTo && f.upTo <= r.log.Next(), "replica: a flush point is complete or not in the log")
+	for i := range r.flushes.points.Len() {
+		f := r.flushes.points.At(i)
+		invariant.Expect(r.truncating() || r.offline() || f.from < f.upTo && r.durable < f.upTo && f.upTo <= r.log.Next(), "replica: a flush point is complete or not in the log")
 	}
 	for _, d := range r.deleted {
-		invariant.Expect(r.truncating || r.offline || d.before >= r.leo, "replica: an executed deletion is kept")
+		invariant.Expect(r.truncating() || r.offline() || d.before >= r.leo, "replica: an executed deletion is kept")
 	}
 	for i, x := range r.rejections {
 		invariant.Expect(!slices.ContainsFunc(r.rejections[:i], func(o rejection) bool { return o.id == x.id && o.epoch == x.epoch }), "replica: a producer has two rejections")
@@ -138,7 +138,7 @@ func (r *Replica) storedStart() int64 {
 
 // auditFollowers checks a leader's state against its role.
 func (r *Replica) auditFollowers() {
-	invariant.Expect(r.log.LatestEpoch().Epoch == r.role.LeaderEpoch && r.epochStart <= r.log.Next() && r.ticking && r.leaderHW == -1, "replica: the leader epoch has not started")
+	invariant.Expect(r.log.LatestEpoch().Epoch == r.role.LeaderEpoch && r.epochStart <= r.log.Next() && r.timers.started && r.leaderHW == -1, "replica: the leader epoch has not started")
 	left := r.followers
 	for i, b := range r.role.Replicas {
 		if b == r.cfg.NodeID {
@@ -177,7 +177,7 @@ func (r *Replica) dueISR(now Times) (isr, whole []int32) {
 // auditProposals checks that a leader proposes exactly the changes that are due. was is the earlier state of
 // its proposals.
 func (r *Replica) auditProposals(was isrChange, now Times, ready *Ready) {
-	if !r.leading || len(r.role.BrokerEpochs) == 0 || was.inFlight || was.begins > r.role.PartitionEpoch || now.Mono < was.retryAt {
+	if !r.leading() || len(r.role.BrokerEpochs) == 0 || was.inFlight || was.begins > r.role.PartitionEpoch || now.Mono < was.retryAt {
 		invariant.Expect(r.isr.attempt == was.attempt, "replica: a proposal is sent too early")
 		return
 	}
@@ -204,7 +204,7 @@ func (r *Replica) auditProposals(was isrChange, now Times, ready *Ready) {
 func (r *Replica) auditProposalDone(was isrChange, now Times, d ProposalResult) {
 	s := &r.isr
 	switch kept := len(s.adding) >= len(was.adding); {
-	case !r.leading || !was.inFlight || d.Attempt != was.attempt:
+	case !r.leading() || !was.inFlight || d.Attempt != was.attempt:
 		invariant.Expect(s.inFlight == was.inFlight && s.retryAt == was.retryAt && s.begins == was.begins && kept, "replica: an outdated response has an effect")
 	case d.Unanswered:
 		invariant.Expect(!s.inFlight && s.unsure && s.retryAt > now.Mono && kept, "replica: a proposal without a response is forgotten")
@@ -217,13 +217,13 @@ func (r *Replica) auditProposalDone(was isrChange, now Times, d ProposalResult) 
 
 // auditTick checks that no timed work is left.
 func (r *Replica) auditTick(now Times) {
-	if r.offline {
+	if r.offline() {
 		return
 	}
-	invariant.Expect(r.ticking && min(r.nextRetention, r.nextProducers, r.nextIdleCheck) > now.Mono && (!r.full || r.resumeAt > now.Mono), "replica: a timer has not fired")
-	invariant.Expect(r.producersNext <= r.log.Next() || r.truncating, "replica: the next check for idle producers is beyond the log")
-	if r.cfg.Durability == kafka.DurabilityOS && r.cfg.FlushMs > 0 && !r.truncating && !r.full && r.log.Next() > max(r.flushed, r.durable) {
-		invariant.Expect(now.Mono.Sub(r.flushedAt).Milliseconds() < r.cfg.FlushMs, "replica: flush.ms is exceeded")
+	invariant.Expect(r.timers.started && min(r.timers.nextRetention, r.timers.nextProducers, r.timers.nextIdleCheck) > now.Mono && (r.logState != logFull || r.space.resumeAt > now.Mono), "replica: a timer has not fired")
+	invariant.Expect(r.timers.producersNext <= r.log.Next() || r.truncating(), "replica: the next check for idle producers is beyond the log")
+	if r.cfg.Durability == kafka.DurabilityOS && r.cfg.FlushMs > 0 && !r.truncating() && r.logState != logFull && r.log.Next() > max(r.flushes.end, r.durable) {
+		invariant.Expect(now.Mono.Sub(r.flushes.at).Milliseconds() < r.cfg.FlushMs, "replica: flush.ms is exceeded")
 	}
 }
 
@@ -250,7 +250,7 @@ func (r *Replica) auditPosition(was follower, p Position, now Times) {
 // Only the simulator calls it.
 func (r *Replica) AuditApplied(role *Role, cfg *Config) {
 	invariant.Expect(r.cfg.Log == cfg.Log && r.log.Config() == cfg.Log && r.cfg.FlushMs == cfg.FlushMs && r.cfg.FlushMessages == cfg.FlushMessages, "replica: the configuration is outdated")
-	if r.offline || r.foreign(role) {
+	if r.offline() || r.foreign(role) {
 		return
 	}
 	has := &r.role

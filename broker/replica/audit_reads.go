@@ -10,13 +10,13 @@ import (
 // roleError returns the error that KIP-320 requires for a request with a leader epoch.
 func (r *Replica) roleError(epoch int32, leaderOnly bool) kafka.ErrorCode {
 	switch {
-	case r.offline:
+	case r.offline():
 		return kafka.ErrKafkaStorageError
 	case epoch > r.role.LeaderEpoch:
 		return kafka.ErrUnknownLeaderEpoch
 	case epoch != NoEpoch && epoch != r.role.LeaderEpoch:
 		return kafka.ErrFencedLeaderEpoch
-	case leaderOnly && !r.leading:
+	case leaderOnly && !r.leading():
 		return kafka.ErrNotLeaderOrFollower
 	}
 	return kafka.ErrNone
@@ -40,12 +40,12 @@ func (r *Replica) auditFetch(f Fetch, a *FetchAnswer) {
 	}
 	switch {
 	case want != kafka.ErrNone, diverges:
-	case !r.leading && (f.Offset < r.logStart() && !f.RackAware || f.Offset > r.leo) && f.CurrentLeaderEpoch == NoEpoch:
+	case !r.leading() && (f.Offset < r.logStart() && !f.RackAware || f.Offset > r.leo) && f.CurrentLeaderEpoch == NoEpoch:
 		want = kafka.ErrNotLeaderOrFollower
 	case f.Offset < r.logStart(), f.Offset > r.leo:
 		want = kafka.ErrOffsetOutOfRange
-		invariant.Expect(r.leading == (a.LogStart == -1), "replica: only a follower returns its log start offset with OFFSET_OUT_OF_RANGE")
-	case !r.leading && f.Offset > r.hw, f.ReadCommitted && r.truncating:
+		invariant.Expect(r.leading() == (a.LogStart == -1), "replica: only a follower returns its log start offset with OFFSET_OUT_OF_RANGE")
+	case !r.leading() && f.Offset > r.hw, f.ReadCommitted && r.truncating():
 		want = kafka.ErrOffsetNotAvailable
 	case f.Offset < r.log.LogStart():
 		invariant.Expect(a.Available == 0 && (a.Remote == nil || a.Plan.From == f.Offset && a.Plan.UpTo <= r.visibleEnd(f.ReadCommitted)), "replica: a remote read is wrong")

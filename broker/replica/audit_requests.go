@@ -12,13 +12,13 @@ import (
 // auditAppend checks that a batch with acks=all is appended only if the ISR has its minimum size. next is the
 // log end offset before the request.
 func (r *Replica) auditAppend(acks int8, next int64) {
-	invariant.Expect(r.log.Next() == next || r.role.Mirror != nil || r.leading && (acks != AcksAll || len(r.role.ISR) >= r.role.MinISR), "replica: an append ignores the role or min.insync.replicas")
+	invariant.Expect(r.log.Next() == next || r.role.Mirror != nil || r.leading() && (acks != AcksAll || len(r.role.ISR) >= r.role.MinISR), "replica: an append ignores the role or min.insync.replicas")
 }
 
 // auditDeletion checks that DeleteRecords has moved the log start offset from start only as KIP-107 allows.
 func (r *Replica) auditDeletion(offset, start int64) {
 	now := r.log.LogStart()
-	invariant.Expect(now == start || r.leading && (r.cfg.Log.Delete || !r.cfg.Log.Compact) && now > start && (now == offset || offset == -1 && now == r.hw),
+	invariant.Expect(now == start || r.leading() && (r.cfg.Log.Delete || !r.cfg.Log.Compact) && now > start && (now == offset || offset == -1 && now == r.hw),
 		"replica: a deletion has a wrong effect")
 }
 
@@ -46,7 +46,7 @@ func (r *Replica) auditFollowerFetch(p Position, f Fetch, a *FetchAnswer) {
 // auditRoleChange checks what a leader keeps when its role changes. A new leader epoch voids the followers'
 // positions, and only a new partition epoch voids a proposal. A new ISR member gets the full lag time.
 func (r *Replica) auditRoleChange(was Role, followers []follower, isr isrChange, now Times) {
-	if !r.leading {
+	if !r.leading() {
 		return
 	}
 	newEpoch := r.role.LeaderEpoch != was.LeaderEpoch
@@ -72,6 +72,6 @@ func (r *Replica) auditRoleChange(was Role, followers []follower, isr isrChange,
 // auditGrowth checks that the lag of a follower that had the whole log, up to leo, starts with the next write.
 func (r *Replica) auditGrowth(leo int64, now Times) {
 	for _, f := range r.followers {
-		invariant.Expect(!r.leading || r.leo <= leo || f.durable < leo || f.caughtUp == now.Mono, "replica: the idle time of a log counts as a follower's lag")
+		invariant.Expect(!r.leading() || r.leo <= leo || f.durable < leo || f.caughtUp == now.Mono, "replica: the idle time of a log counts as a follower's lag")
 	}
 }

@@ -178,7 +178,7 @@ func (c *cluster) take(n *node) {
 	if st.Offline {
 		c.t.Fatalf("node %d is offline: %v", n.id, n.ready.Events)
 	}
-	settled := len(n.disk.queue) == 0 && !n.r.truncating // otherwise the disk has operations pending, or the replica does not know yet where a truncation ended
+	settled := len(n.disk.queue) == 0 && !n.r.truncating() // otherwise the disk has operations pending, or the replica does not know yet where a truncation ended
 	if st.HighWatermark > st.LEO || st.Durable > st.LEO || settled && (st.LEO > n.disk.end() || st.Durable > n.disk.synced) {
 		c.t.Fatalf("node %d: %+v, the disk has %d, synced %d", n.id, st, n.disk.end(), n.disk.synced)
 	}

@@ -88,7 +88,11 @@ func (r *Replica) raiseLogStart(offset int64, segments int, ready *Ready) {
 
 // releaseDeletes acknowledges the deletions that are complete.
 func (r *Replica) releaseDeletes(ready *Ready) {
-	if r.deletes.Len() == 0 || !r.leading || len(r.role.ISR) < r.role.MinISR && !r.cfg.Out.Out(guard.L7MinISR) {
+	if r.deletes.Len() == 0 || !r.leading() {
+		return
+	}
+	// While the ISR is too small, a replica outside it can be elected, and would undo the deletion (P4).
+	if r.enforces(guard.L7MinISR) && r.belowMinISR() {
 		return
 	}
 	start := r.minDurableStart()
@@ -115,7 +119,8 @@ func (r *Replica) minDurableStart() int64 {
 	if !r.knowsISR() {
 		return -1
 	}
-	if !r.cfg.Out.Out(guard.L7Whole) {
+	// Any member can be elected, and then serves records from its own log start offset (P4).
+	if r.enforces(guard.L7Whole) {
 		for i := range r.followers {
 			if f := &r.followers[i]; r.inMaximalISR(f.broker) {
 				start = min(start, f.logStart)

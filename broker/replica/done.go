@@ -5,6 +5,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/simhook/guard"
 )
@@ -15,14 +16,14 @@ func (r *Replica) Done(now Times, d seglog.Done, ready *Ready) {
 		defer r.auditStep(r.view(ready), 0, ready)
 		defer r.auditGrowth(r.leo, now)
 	}
-	if r.offline {
+	if r.offline() {
 		return
 	}
 	switch d.Kind {
 	case seglog.Written:
 		r.written(now, d.UpTo, ready)
 		r.log.Written(d.UpTo)
-		ready.Follow = ready.Follow || r.following() && r.log.Outstanding() == 0
+		ready.Follow = ready.Follow || r.mayRequest()
 	case seglog.Durable:
 		r.synced(now, d.UpTo, ready)
 	case seglog.LogStarted:
@@ -45,21 +46,21 @@ func (r *Replica) Done(now Times, d seglog.Done, ready *Ready) {
 
 // written advances LEO.
 func (r *Replica) written(now Times, upTo int64, ready *Ready) {
-	if r.truncating {
+	if r.truncating() {
 		return // reported by a sync that started before the truncation (rule F3)
 	}
 	if upTo > r.log.Next() {
 		invariant.Unreachable("%s: written up to %d of %d", r.cfg.ID, upTo, r.log.Next())
 	}
 	if upTo > r.leo {
-		if r.fullReported {
-			r.fullReported = false
+		if r.space.reported {
+			r.space.reported = false
 			ready.Events = append(ready.Events, AppendsResumed{Source: r.source(), Offset: r.leo})
 		}
 		r.markCaughtUp(now)
 		r.leo = upTo
 		// Consumers wait for the high watermark, only followers for the LEO.
-		ready.Advanced = ready.Advanced || r.leading && len(r.role.Replicas) > 1
+		ready.Advanced = ready.Advanced || (r.leading() && len(r.role.Replicas) > 1)
 		if r.leo > r.fetchFrom { // the leader does not send this log start offset again
 			r.raiseLogStart(r.fetchFrom, 0, ready)
 		}
@@ -69,15 +70,16 @@ func (r *Replica) written(now Times, upTo int64, ready *Ready) {
 	}
 }
 
-// synced advances D. A sync that started before a truncation proves nothing above the truncation
-// point (rule F3).
+// synced advances D.
 func (r *Replica) synced(now Times, upTo int64, ready *Ready) {
 	r.written(now, upTo, ready)
-	if r.truncating && !r.cfg.Out.Out(guard.F3Sync) {
+	// Suppose that a sync up to offset 10 completes during a truncation to 7. The next records at the
+	// offsets 7 to 9 would count as durable without a sync.
+	if r.enforces(guard.F3Sync) && r.truncating() {
 		upTo = min(upTo, r.leo)
 	} else {
 		r.log.Durable(upTo)
-		ready.Follow = ready.Follow || r.following() && r.log.Outstanding() == 0
+		ready.Follow = ready.Follow || r.mayRequest()
 	}
 	if upTo > r.durable {
 		r.durable = upTo
@@ -94,7 +96,7 @@ func (r *Replica) logStarted(offset int64, ready *Ready) {
 	}
 }
 
-// failed rolls back the failed append and all later appends.
+// failed handles a failed write. Only a lack of space is temporary.
 func (r *Replica) failed(now Times, d seglog.Done, ready *Ready) {
 	reason := fmt.Sprintf("write at offset %d failed", d.UpTo)
 	if d.Err != nil {
@@ -104,30 +106,47 @@ func (r *Replica) failed(now Times, d seglog.Done, ready *Ready) {
 		r.stop(reason, ready)
 		return
 	}
-	invariant.Check(d.UpTo >= r.leo && !r.full, "%s: failed at %d below LEO %d, full %t", r.cfg.ID, d.UpTo, r.leo, r.full)
-	r.log.Void(d.UpTo)
-	r.producersNext = min(r.producersNext, d.UpTo)
-	r.discardFlushes(d.UpTo)
-	r.full, r.resumeAt, ready.Follow = true, now.Mono.Add(FullRetry), true
-	r.failWaits(d.UpTo, kafka.ErrKafkaStorageError, reason, ready)
-	if r.leading {
-		r.log.AssignEpoch(r.role.LeaderEpoch)
-		r.epochStart = min(r.epochStart, d.UpTo)
-	} else {
-		r.log.DropEmptyEpochs()
-	}
-	if !r.fullReported {
-		r.fullReported = true
-		ready.Events = append(ready.Events, AppendsRefused{Source: r.source(), Offset: d.UpTo, Reason: reason})
-	}
+	r.rollBack(now, d.UpTo, reason, ready)
 	r.advance(now, ready)
 }
 
-// resume accepts appends again after the disk was full, starting at Next. It reissues the
-// operations that were dropped with the failed append.
+// spaceState belongs to a log whose disk is or was full.
+type spaceState struct {
+	resumeAt clock.Mono // when logFull ends
+	reported bool       // AppendsRefused was emitted and AppendsResumed was not
+}
+
+// rollBack enters logFull. It undoes the appends from an offset on. No other replica has them, because a
+// leader sends only written batches.
+func (r *Replica) rollBack(now Times, from int64, reason string, ready *Ready) {
+	invariant.Check(from >= r.leo && r.logState == logReady, "%s: failed at %d with LEO %d in log state %d", r.cfg.ID, from, r.leo, r.logState)
+	r.logState = logFull
+	r.space.resumeAt = now.Mono.Add(FullRetry)
+	r.log.Void(from)
+	r.timers.producersNext = min(r.timers.producersNext, from)
+	r.discardFlushes(from)
+	ready.Follow = true
+	r.failWaits(from, kafka.ErrKafkaStorageError, reason, ready)
+	if !r.space.reported {
+		r.space.reported = true
+		ready.Events = append(ready.Events, AppendsRefused{Source: r.source(), Offset: from, Reason: reason})
+	}
+	if r.leading() {
+		r.log.AssignEpoch(r.role.LeaderEpoch)
+		r.epochStart = min(r.epochStart, from)
+		return
+	}
+	r.log.DropEmptyEpochs()
+	if r.state == roleElected { // the records that it waited to rewind may be gone
+		r.takeRole(now, false, ready)
+	}
+}
+
+// resume leaves logFull and accepts appends again, starting at Next. It reissues the operations that
+// were dropped with the failed append.
 func (r *Replica) resume(ready *Ready) {
-	r.full = false
-	r.retentionSoon = true // retention may free space
+	r.logState = logReady
+	r.timers.retentionSoon = true // retention may free space
 	ready.Ops = append(ready.Ops, seglog.Op{Kind: seglog.OpResume, Offset: r.log.Next()})
 	if start := r.log.LogStart(); start > r.startDurable {
 		ready.Ops = append(ready.Ops, seglog.Op{Kind: seglog.OpLogStart, Offset: start})

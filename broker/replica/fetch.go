@@ -19,7 +19,7 @@ func (r *Replica) Fetch(f Fetch) (answer FetchAnswer) {
 	if invariant.Enabled {
 		defer r.auditFetch(f, &answer)
 	}
-	if code := r.checkRole(f.CurrentLeaderEpoch, f.LeaderOnly || r.role.Leader < 0 || r.role.Leader == r.cfg.NodeID); code != kafka.ErrNone {
+	if code := r.checkRole(f.CurrentLeaderEpoch, f.LeaderOnly || r.state != roleFollower); code != kafka.ErrNone {
 		return fetchError(code)
 	}
 	a := FetchAnswer{
@@ -36,18 +36,21 @@ func (r *Replica) Fetch(f Fetch) (answer FetchAnswer) {
 			return a
 		}
 	}
+	mayMistakeRole := !r.leading() && f.CurrentLeaderEpoch == NoEpoch
 	switch {
-	case (f.Offset < a.LogStart && !f.RackAware || f.Offset > r.leo) && !r.leading && f.CurrentLeaderEpoch == NoEpoch:
+	case mayMistakeRole && f.Offset > r.leo:
+		return fetchError(kafka.ErrNotLeaderOrFollower)
+	case mayMistakeRole && f.Offset < a.LogStart && !f.RackAware:
 		return fetchError(kafka.ErrNotLeaderOrFollower)
 	case f.Offset < a.LogStart || f.Offset > r.leo:
 		rejected := fetchError(kafka.ErrOffsetOutOfRange)
-		if !r.leading { // the consumer uses these offsets to decide whether to wait or to fetch from the leader
+		if !r.leading() { // the consumer uses these offsets to decide whether to wait or to fetch from the leader
 			rejected.LogStart = a.LogStart
 		}
 		return rejected
-	case f.Offset > r.hw && !r.leading:
+	case f.Offset > r.hw && !r.leading():
 		return fetchError(kafka.ErrOffsetNotAvailable)
-	case f.ReadCommitted && r.truncating: // the truncation may reopen transactions
+	case f.ReadCommitted && r.truncating(): // the truncation may reopen transactions
 		return fetchError(kafka.ErrOffsetNotAvailable)
 	}
 	upTo := a.HighWatermark

@@ -15,14 +15,14 @@ import (
 // of the next checks for retention, idle producers and rejected batches. It also omits state that
 // only speeds up reads or suppresses repeated disk-full events, or that matters only for compacted batches.
 func (r *Replica) AppendState(b []byte, now clock.Mono) []byte {
-	b = append(b, bits(r.offline, r.full, r.truncating, r.leading, r.isr.inFlight, r.isr.unsure, r.isr.renew, r.role.Recovering), byte(r.standing)|bits(r.startUnverified)<<4)
-	if r.offline {
+	b = append(b, byte(r.state)|byte(r.logState)<<4, bits(r.isr.inFlight, r.isr.unsure, r.isr.renew, r.role.Recovering), byte(r.standing)|byte(r.start)<<4)
+	if r.offline() {
 		return b[:len(b)-1]
 	}
 	b = r.log.AppendState(b)
 	b = r.role.appendState(b)
 	b = appendInts(b, r.hw, r.leo, r.durable, r.startDurable, r.leaderHW, r.fetchFrom)
-	b = appendInts(b, until(r.resumeAt, now))
+	b = appendInts(b, until(r.space.resumeAt, now))
 	for i := range r.waits {
 		q := &r.waits[i].ring
 		b = appendInts(b, int64(q.Len()))
@@ -38,11 +38,11 @@ func (r *Replica) AppendState(b []byte, now clock.Mono) []byte {
 		x := &r.rejections[i]
 		b = appendInts(b, x.id, int64(x.epoch), int64(x.sequence), x.next)
 	}
-	b = appendInts(b, r.unflushed(), int64(r.flushes.Len()))
-	for i := range r.flushes.Len() {
-		b = appendInts(b, r.flushes.At(i).from, r.flushes.At(i).upTo)
+	b = appendInts(b, r.unflushed(), int64(r.flushes.points.Len()))
+	for i := range r.flushes.points.Len() {
+		b = appendInts(b, r.flushes.points.At(i).from, r.flushes.points.At(i).upTo)
 	}
-	if !r.leading {
+	if !r.leading() {
 		return b
 	}
 	b = appendInts(b, r.epochStart, int64(r.isr.begins), until(r.isr.retryAt, now))

@@ -52,7 +52,7 @@ func fuzzRun(t *testing.T, data []byte) {
 		disk.queue = append(disk.queue, ready.Ops...)
 		ready.Reset()
 		st := r.Status()
-		if st.HighWatermark > st.LEO || st.Durable > st.LEO || !r.truncating && st.LEO > st.Next || st.LogStart > st.LEO {
+		if st.HighWatermark > st.LEO || st.Durable > st.LEO || !r.truncating() && st.LEO > st.Next || st.LogStart > st.LEO {
 			t.Fatalf("%+v", st)
 		}
 		if c := r.Clone(); string(c.AppendState(nil, now.Mono)) != string(r.AppendState(nil, now.Mono)) {

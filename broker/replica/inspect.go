@@ -14,7 +14,7 @@ func (r *Replica) Inspect() probe.State {
 	return probe.State{
 		Marks: probe.Marks{
 			Leader: r.role.Leader, LeaderEpoch: r.role.LeaderEpoch, PartitionEpoch: r.role.PartitionEpoch,
-			Leading: r.leading, Recovering: r.role.Recovering, Truncating: r.truncating, Offline: r.offline,
+			Leading: r.leading(), Recovering: r.role.Recovering, Truncating: r.truncating(), Offline: r.offline(),
 			Start: r.log.LogStart(), LastStable: r.lastStable(), HighWatermark: r.hw, Durable: r.committable(), Written: r.leo,
 			Next: next, LastEpoch: r.log.EpochBefore(next),
 		},
@@ -27,7 +27,7 @@ func (r *Replica) Inspect() probe.State {
 // InspectFollowers describes the followers to a simulator. It returns false unless the replica leads
 // and has durable records above its high watermark.
 func (r *Replica) InspectFollowers(now Times) (list []probe.Follower, ok bool) {
-	if !r.leading || r.hw >= r.committable() {
+	if !r.leading() || r.hw >= r.committable() {
 		return nil, false
 	}
 	for i := range r.followers {

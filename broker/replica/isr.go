@@ -38,7 +38,7 @@ func (r *Replica) propose(now Times, ready *Ready) {
 		defer r.auditProposals(r.isr, now, ready)
 	}
 	s := &r.isr
-	if !r.leading || len(r.role.BrokerEpochs) == 0 || s.inFlight || s.begins > r.role.PartitionEpoch || now.Mono < s.retryAt {
+	if !r.mayPropose(now) {
 		return
 	}
 	p := Proposal{ID: r.cfg.ID, LeaderEpoch: r.role.LeaderEpoch, PartitionEpoch: r.role.PartitionEpoch, Recovered: !r.role.Recovering}
@@ -48,9 +48,10 @@ func (r *Replica) propose(now Times, ready *Ready) {
 		adding, removing = r.joining(now), r.leaving(now)
 		p.Whole = r.whole()
 	}
-	if r.role.Recovering && (len(adding) > 0 || (len(r.role.Replicas) == 1 && r.recoveredWith(r.leo))) {
+	if r.endsRecovery(adding) {
 		mark.Hit("replica.recovered-after-unclean-election")
-		p.Recovered, changed = true, true
+		p.Recovered = true
+		changed = true
 	}
 	if !changed && len(adding)+len(removing)+len(p.Whole) == 0 {
 		return
@@ -76,6 +77,32 @@ func (r *Replica) propose(now Times, ready *Ready) {
 	ready.Events = append(ready.Events, e)
 }
 
+// mayPropose reports whether a leader knows the outcome of its earlier proposals, or has waited long
+// enough for it.
+func (r *Replica) mayPropose(now Times) bool {
+	switch {
+	case !r.leading(), len(r.role.BrokerEpochs) == 0:
+		return false
+	case r.isr.inFlight:
+		return false
+	case r.isr.begins > r.role.PartitionEpoch: // the image with the accepted change has not arrived
+		return false
+	}
+	return now.Mono >= r.isr.retryAt
+}
+
+// endsRecovery reports whether a proposal that adds these replicas ends the recovery from an unclean
+// election. Followers may truncate committed records only until then (rule F1).
+func (r *Replica) endsRecovery(adding []int32) bool {
+	if !r.role.Recovering {
+		return false
+	}
+	if len(r.role.Replicas) == 1 {
+		return r.recoveredWith(r.leo)
+	}
+	return len(adding) > 0
+}
+
 // member returns a replica with the broker epoch under which it reported its position.
 func (r *Replica) member(broker int32) Member {
 	if f := r.follower(broker); f != nil {
@@ -88,7 +115,12 @@ func (r *Replica) member(broker int32) Member {
 func (r *Replica) joining(now Times) (list []int32) {
 	for i := range r.followers {
 		f := &r.followers[i]
-		if r.qualifies(now, f) && (r.heardRecently(now, f) || r.cfg.Out.Out(guard.L5Recent)) {
+		// An old position remains true, but a member that cannot fetch would delay the next append by
+		// the whole allowed lag.
+		if r.enforces(guard.L5Recent) && !r.heardRecently(now, f) {
+			continue
+		}
+		if r.qualifies(now, f) {
 			list = append(list, f.broker)
 		}
 	}
@@ -101,8 +133,7 @@ func (r *Replica) qualifies(now Times, f *follower) bool {
 	return !r.inISR(f.broker) && r.addable(f.broker) && r.mayJoin(f) && !r.lags(now, f)
 }
 
-// heardRecently reports whether a follower's position shows that it is still fetching. An old position
-// remains true, but a member that cannot fetch would delay the next append by the whole allowed lag.
+// heardRecently reports whether a follower's position shows that it is still fetching.
 func (r *Replica) heardRecently(now Times, f *follower) bool {
 	return now.Mono.Sub(f.heardAt) <= min(r.cfg.LagMax/evidenceShare, evidenceMax)
 }
@@ -112,7 +143,7 @@ func (r *Replica) heardRecently(now Times, f *follower) bool {
 func (r *Replica) AwaitsPositions(now Times) bool {
 	for i := range r.followers {
 		f := &r.followers[i]
-		if r.leading && !f.member && !r.heardRecently(now, f) && r.qualifies(now, f) {
+		if r.leading() && !f.member && !r.heardRecently(now, f) && r.qualifies(now, f) {
 			return true
 		}
 	}
@@ -140,20 +171,39 @@ func (r *Replica) whole() (list []int32) {
 	return list
 }
 
+// addable reports whether the controller would accept a broker as a new ISR member.
 func (r *Replica) addable(broker int32) bool {
 	i := slices.Index(r.role.Replicas, broker)
-	return i >= 0 && (i < len(r.role.Addable) && r.role.Addable[i] || r.cfg.Out.Out(guard.C2Fenced))
+	if i < 0 {
+		return false
+	}
+	// A broker that is fenced or shutting down could not take over from a failed leader.
+	if r.enforces(guard.C2Fenced) {
+		return i < len(r.role.Addable) && r.role.Addable[i]
+	}
+	return true
 }
 
 // mayJoin reports whether a follower has proved, in this leader epoch and under its current broker
-// epoch, that its disk holds everything required of an ISR member: all records below the high
-// watermark and below the start of the epoch, and the log start offset.
+// epoch, that its disk holds everything required of an ISR member. A member can be elected at any time.
 func (r *Replica) mayJoin(f *follower) bool {
-	out := r.cfg.Out
-	return f.epoch >= 0 && f.durable >= 0 && r.recoveredWith(f.durable) &&
-		(f.durable >= r.hw || out.Out(guard.L5HighWatermark)) &&
-		(f.durable >= r.epochStart || out.Out(guard.L5EpochStart)) &&
-		(f.logStart >= r.log.LogStart() || out.Out(guard.L5LogStart))
+	if f.epoch < 0 || f.durable < 0 {
+		return false
+	}
+	// Every record below the high watermark may have been acknowledged or read (P1, P2).
+	if r.enforces(guard.L5HighWatermark) && f.durable < r.hw {
+		return false
+	}
+	// The previous leader may have committed records up to the start of this epoch, although this
+	// leader's high watermark is still lower.
+	if r.enforces(guard.L5EpochStart) && f.durable < r.epochStart {
+		return false
+	}
+	// A leader with a lower log start offset would expose deleted records again (P4).
+	if r.enforces(guard.L5LogStart) && f.logStart < r.log.LogStart() {
+		return false
+	}
+	return r.recoveredWith(f.durable)
 }
 
 // ProposalDone applies the controller's response to a Proposal. An accepted change takes effect
@@ -164,7 +214,7 @@ func (r *Replica) ProposalDone(now Times, d ProposalResult, ready *Ready) {
 		defer r.auditProposalDone(r.isr, now, d)
 	}
 	s := &r.isr
-	if !r.leading || !s.inFlight || d.Attempt != s.attempt {
+	if !r.leading() || !s.inFlight || d.Attempt != s.attempt {
 		return
 	}
 	s.inFlight = false
@@ -175,14 +225,16 @@ func (r *Replica) ProposalDone(now Times, d ProposalResult, ready *Ready) {
 		s.unsure, s.retryAt = true, now.Mono.Add(ProposalRetry)
 	case d.Code == kafka.ErrNone:
 		s.begins = d.PartitionEpoch
-		if r.cfg.Out.Out(guard.L3Image) {
+		// The ISR changes only with the image, which has the matching min.insync.replicas. A smaller ISR
+		// together with an outdated minimum could commit records that an eligible replica does not have.
+		if !r.enforces(guard.L3Image) {
 			isr := union(slices.Clone(r.role.ISR), s.adding)
 			r.role.ISR = slices.DeleteFunc(isr, func(b int32) bool { return slices.Contains(s.removing, b) })
 		}
 	default:
 		s.retryAt = now.Mono.Add(ProposalRetry)
-		// This proposal was rejected, but an earlier one may still be accepted.
-		if s.unsure && !r.cfg.Out.Out(guard.L5Unanswered) {
+		// An earlier proposal without a response may still be accepted, so its additions stay pending.
+		if r.enforces(guard.L5Unanswered) && s.unsure {
 			mark.Hit("replica.proposal-renewed")
 			s.renew = true
 		} else {

@@ -13,7 +13,8 @@ import (
 // serves requests other than debug requests. A leader does not know the latest offset until the
 // high watermark reaches the start of its epoch (rule L6, KIP-207).
 func (r *Replica) ListOffset(q ListOffset) (answer ListOffsetAnswer) {
-	if r.restoring() || r.leading && r.awaitsRebuild() && (q.Timestamp >= 0 || q.Timestamp == TimestampMax) {
+	searches := q.Timestamp >= 0 || q.Timestamp == TimestampMax
+	if r.restoring() || (searches && r.leading() && r.awaitsRebuild()) {
 		return ListOffsetAnswer{Code: kafka.ErrOffsetNotAvailable, Offset: -1, Timestamp: -1, LeaderEpoch: NoEpoch}
 	}
 	if invariant.Enabled {
@@ -31,7 +32,9 @@ func (r *Replica) ListOffset(q ListOffset) (answer ListOffsetAnswer) {
 		upTo = r.lastStable()
 	}
 	unsettled := kafka.ErrNone
-	if !q.Debug && r.epochStart > r.hw && !r.cfg.Out.Out(guard.L6Latest) {
+	// The previous leader may have returned any offset up to the start of this epoch. The latest offset
+	// must not go back (KIP-207).
+	if r.enforces(guard.L6Latest) && !q.Debug && r.hw < r.epochStart {
 		unsettled = kafka.ErrOffsetNotAvailable
 	}
 	switch q.Timestamp {

@@ -15,6 +15,6 @@ type Marks struct {
 func (r *Replica) Marks() Marks {
 	return Marks{
 		LEO: r.leo, HighWatermark: r.hw, LogStart: r.log.LogStart(),
-		LeaderEpoch: r.role.LeaderEpoch, Leader: r.role.Leader, Leading: r.leading,
+		LeaderEpoch: r.role.LeaderEpoch, Leader: r.role.Leader, Leading: r.leading(),
 	}
 }

@@ -132,7 +132,7 @@ func (r *Replica) followSourceStart(offset int64, ready *Ready) {
 		r.wantStart, ready.Tier = max(r.wantStart, offset), true
 	default:
 		r.raiseLogStart(offset, 0, ready)
-		r.retentionSoon = true
+		r.timers.retentionSoon = true
 	}
 }
 
@@ -205,7 +205,7 @@ func (r *Replica) rewindDue() bool {
 
 // rewind starts a truncation that is due, if the log is idle.
 func (r *Replica) rewind(now Times, ready *Ready) {
-	if r.rewindDue() && !r.offline && !r.truncating && !r.full && r.log.Outstanding() == 0 {
+	if r.rewindDue() && r.settled() {
 		r.truncateOrRestart(now, r.role.Mirror.Rewind.Offset, ready)
 	}
 }

@@ -85,8 +85,8 @@ func TestMirrorRewind(t *testing.T) {
 	} {
 		r, ready := leaderOfTen(func(role *Role) { role.Mirror = &MirrorRole{State: mirrorapi.Reversing, Rewind: &rewind} })
 		r.Tick(Times{}, ready)
-		if r.truncating != truncates || r.Status().Leader == truncates {
-			t.Errorf("%+v: truncating %t, leading %t", rewind, r.truncating, r.Status().Leader)
+		if r.truncating() != truncates || r.Status().Leader == truncates {
+			t.Errorf("%+v: truncating %t, leading %t", rewind, r.truncating(), r.Status().Leader)
 		}
 	}
 }

@@ -121,16 +121,16 @@ func (r *Replica) Refuses(p *Produce) kafka.ErrorCode {
 
 // Begins reports whether a client's batch would be the first of a transaction in this partition.
 func (r *Replica) Begins(b *seglog.Batch) bool {
-	return r.leading && !r.offline && r.log.Producers().Begins(b)
+	return r.leading() && r.log.Producers().Begins(b)
 }
 
 // checkLeader returns the error, if any, that currently applies to every batch, including
 // duplicates.
 func (r *Replica) checkLeader(p *Produce) (kafka.ErrorCode, string) {
 	switch {
-	case r.offline:
+	case r.offline():
 		return kafka.ErrKafkaStorageError, "the replica is offline"
-	case !r.leading:
+	case !r.leading():
 		return kafka.ErrNotLeaderOrFollower, fmt.Sprintf("broker %d is not the leader of the partition", r.cfg.NodeID)
 	case p.LeaderEpoch != NoEpoch && p.LeaderEpoch != r.role.LeaderEpoch:
 		return kafka.ErrNotLeaderOrFollower, fmt.Sprintf("the leader epoch is %d, but the writer has %d", r.role.LeaderEpoch, p.LeaderEpoch)
@@ -147,9 +147,9 @@ const LateMessage = "too many appends are in progress"
 // checkAppend returns the error, if any, that currently prevents appending a new batch.
 func (r *Replica) checkAppend(p *Produce) (kafka.ErrorCode, string) {
 	switch {
-	case p.Acks == AcksAll && len(r.role.ISR) < r.role.MinISR:
+	case p.Acks == AcksAll && r.belowMinISR():
 		return kafka.ErrNotEnoughReplicas, fmt.Sprintf("%d in-sync replicas, min.insync.replicas is %d", len(r.role.ISR), r.role.MinISR)
-	case r.full:
+	case r.logState == logFull:
 		mark.Hit("replica.directory-full")
 		return kafka.ErrKafkaStorageError, "the log directory is full"
 	case p.Batch.Transactional && r.lacksMarkers():

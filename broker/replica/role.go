@@ -18,7 +18,8 @@ func (r *Replica) Apply(now Times, role Role, ready *Ready) {
 		defer r.auditStep(r.view(ready), 0, ready)
 		defer r.auditRoleChange(r.role, slices.Clone(r.followers), r.isr, now)
 	}
-	if role.LeaderEpoch < r.role.LeaderEpoch || role.PartitionEpoch < r.role.PartitionEpoch || r.offline || r.foreign(&role) {
+	older := role.LeaderEpoch < r.role.LeaderEpoch || role.PartitionEpoch < r.role.PartitionEpoch
+	if older || r.offline() || r.foreign(&role) {
 		return
 	}
 	newEpoch := role.LeaderEpoch > r.role.LeaderEpoch
@@ -37,11 +38,15 @@ func (r *Replica) Apply(now Times, role Role, ready *Ready) {
 	if newPartition {
 		r.isr = isrChange{attempt: r.isr.attempt} // earlier proposals are void (rule C2) or part of the image
 	}
-	r.outdated = r.outdated && !r.inISROrELR()
-	ready.Advanced = ready.Advanced || r.truncating // a restart that waits for space depends on Electable
+	if r.inISROrELR() {
+		r.outdated = false // guarantees depend on this log, so it must not be discarded
+	}
+	if r.truncating() {
+		ready.Advanced = true // a restart that waits for space depends on Electable
+	}
 	r.takeRole(now, newEpoch, ready)
 	if r.inISR(r.cfg.NodeID) && !slices.Contains(r.role.Doubted, r.cfg.NodeID) {
-		r.standing, r.startUnverified, r.copying = seglog.Intact, false, false // added to the ISR, or elected
+		r.history = history{standing: seglog.Intact, start: startVerified} // added to the ISR, or elected
 	}
 	r.rewind(now, ready)
 	r.followRoot(ready)
@@ -77,43 +82,83 @@ func (role *Role) epochOf(broker int32) int64 {
 	return -1
 }
 
-// foreign reports whether a role comes from an image without this
-// incarnation's registration.
+// foreign reports whether a role comes from an image without this incarnation's registration.
 func (r *Replica) foreign(role *Role) bool {
-	return role.BrokerEpoch > 0 && !r.cfg.Out.Out(guard.L1Broker) &&
-		slices.Contains(role.Replicas, r.cfg.NodeID) && role.epochOf(r.cfg.NodeID) != role.BrokerEpoch
+	if role.BrokerEpoch <= 0 || !slices.Contains(role.Replicas, r.cfg.NodeID) {
+		return false
+	}
+	// A leader that crashed may have lost records that its followers have. If it led on in the same
+	// epoch, it would assign their offsets to other records (P3).
+	return r.enforces(guard.L1Broker) && role.epochOf(r.cfg.NodeID) != role.BrokerEpoch
 }
 
 func (r *Replica) inISR(broker int32) bool { return slices.Contains(r.role.ISR, broker) }
 
-// takeRole starts or ends leadership as the role requires. Leadership starts only after a
-// truncation in progress has completed, and only with a log that continues the tier (rule T3).
+// takeRole enters the state that the role and the log call for.
 func (r *Replica) takeRole(now Times, newEpoch bool, ready *Ready) {
-	led := r.leading
-	r.leading = r.role.Leader == r.cfg.NodeID && !r.truncating && !r.rewindDue()
-	if r.leading && (newEpoch || !led) && r.behindTier() {
-		mark.Hit("replica.elected-behind-tier")
-		r.leading, ready.Tier = false, true
-	}
+	next := r.nextState(newEpoch, ready)
 	switch {
-	case r.leading && (newEpoch || !led):
+	case next != roleLeader:
+		r.stopLeading(now, next, newEpoch, ready)
+	case newEpoch || !r.leading():
 		r.lead(now, ready)
-	case r.leading:
+	default:
 		r.renewFollowers(now)
-	case led:
+	}
+	if newEpoch {
+		ready.Advanced = true
+	}
+}
+
+// nextState returns the state that the role and the log call for.
+func (r *Replica) nextState(newEpoch bool, ready *Ready) roleState {
+	switch {
+	case r.role.Leader < 0:
+		return roleLeaderless
+	case r.role.Leader != r.cfg.NodeID:
+		return roleFollower
+	case r.mayLead(newEpoch, ready):
+		return roleLeader
+	}
+	return roleElected
+}
+
+// mayLead reports whether the log of an elected replica can be appended to.
+func (r *Replica) mayLead(newEpoch bool, ready *Ready) bool {
+	// The offsets that a truncation frees may be reused only when it is durable (rule F3).
+	if r.truncating() {
+		return false
+	}
+	// A mirror's records that the metadata has voided must not be served.
+	if r.rewindDue() {
+		return false
+	}
+	// Uploaded records survive even an unclean election, so their offsets are taken (rule T3).
+	if (newEpoch || !r.leading()) && r.behindTier() {
+		mark.Hit("replica.elected-behind-tier")
+		ready.Tier = true
+		return false
+	}
+	return true
+}
+
+// stopLeading enters next, which is a state without leadership. The replica may already be in such a state.
+func (r *Replica) stopLeading(now Times, next roleState, newEpoch bool, ready *Ready) {
+	led := r.leading()
+	r.state = next
+	if led {
 		mark.Hit("replica.deposed")
 		r.failAll(kafka.ErrNotLeaderOrFollower, "the leader changed while the request was waiting", ready)
 		ready.Events = append(ready.Events, LeadEnded{Source: r.source(), Epoch: r.role.LeaderEpoch, Leader: r.role.Leader})
 		ready.Advanced = true
 	}
-	if !r.leading && (led || newEpoch) {
+	if led || newEpoch {
 		r.follow(now, ready)
 	}
-	ready.Advanced = ready.Advanced || newEpoch
 }
 
-// lead starts the leader epoch of the role. The epoch entry stays in memory until the first append
-// writes it to disk, so that a leader of many partitions starts without writes.
+// lead enters roleLeader and starts the leader epoch of the role. The epoch entry stays in memory until the
+// first append writes it to disk, so that a leader of many partitions starts without writes.
 func (r *Replica) lead(now Times, ready *Ready) {
 	epoch := r.role.LeaderEpoch
 	if last := r.log.LatestEpoch(); last.Epoch > epoch {
@@ -121,9 +166,13 @@ func (r *Replica) lead(now Times, ready *Ready) {
 		return
 	}
 	r.log.AssignEpoch(epoch)
-	r.epochStart, r.leaderHW, r.fetchFrom, r.wantStart = r.log.Next(), -1, 0, 0
-	if !r.cfg.Out.Out(guard.L4NewEpoch) {
-		r.followers = nil // positions from another epoch are no longer valid (rule L4)
+	r.state = roleLeader
+	r.forgetLeader()
+	r.epochStart = r.log.Next()
+	r.wantStart = 0
+	// Another broker may have led since the last epoch that this one saw, and truncated the followers.
+	if r.enforces(guard.L4NewEpoch) {
+		r.followers = nil
 	}
 	r.renewFollowers(now)
 	r.expectMarkers(ready)
@@ -135,12 +184,13 @@ func (r *Replica) lead(now Times, ready *Ready) {
 	ready.Advanced = true
 }
 
-// stop takes the replica offline. All further requests fail with KAFKA_STORAGE_ERROR.
+// stop enters roleOffline. All further requests fail with KAFKA_STORAGE_ERROR.
 func (r *Replica) stop(reason string, ready *Ready) {
-	if r.offline {
+	if r.offline() {
 		return
 	}
-	r.offline, r.leading, ready.Follow = true, false, true
+	r.state = roleOffline
+	ready.Follow = true
 	r.failAll(kafka.ErrKafkaStorageError, reason, ready)
 	ready.Events = append(ready.Events, ReplicaOffline{Source: r.source(), Reason: reason})
 	ready.Advanced = true
@@ -150,13 +200,13 @@ func (r *Replica) stop(reason string, ready *Ready) {
 // replica is online and, if leader is set, that it is the leader.
 func (r *Replica) checkRole(epoch int32, leader bool) kafka.ErrorCode {
 	switch {
-	case r.offline:
+	case r.offline():
 		return kafka.ErrKafkaStorageError
 	case epoch != NoEpoch && epoch < r.role.LeaderEpoch:
 		return kafka.ErrFencedLeaderEpoch
 	case epoch != NoEpoch && epoch > r.role.LeaderEpoch:
 		return kafka.ErrUnknownLeaderEpoch
-	case leader && !r.leading:
+	case leader && !r.leading():
 		return kafka.ErrNotLeaderOrFollower
 	}
 	return kafka.ErrNone
@@ -164,3 +214,12 @@ func (r *Replica) checkRole(epoch int32, leader bool) kafka.ErrorCode {
 
 // MinISR returns the number of in-sync replicas that acks=all requires.
 func (r *Replica) MinISR() int { return r.role.MinISR }
+
+// inISROrELR reports whether this replica is in the ISR or ELR, so that guarantees depend on its
+// records.
+func (r *Replica) inISROrELR() bool {
+	return r.inISR(r.cfg.NodeID) || slices.Contains(r.role.ELR, r.cfg.NodeID)
+}
+
+// Electable reports whether a clean election can choose this replica.
+func (r *Replica) Electable() bool { return r.inISROrELR() }

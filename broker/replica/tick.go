@@ -5,12 +5,24 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/invariant"
 )
 
 // idleAfter is how long a log must go without appends before the replica drops the positions of
 // recent batches and frees the memory of its queues.
 const idleAfter = time.Minute
+
+// timers holds the times of the periodic work.
+type timers struct {
+	started       bool // the times below are set
+	nextRetention clock.Mono
+	nextProducers clock.Mono
+	nextIdleCheck clock.Mono
+	producersNext int64 // Next at the last check for idle producers; a producer that appended since is not idle
+	idleNext      int64 // Next at the last check for an idle log
+	retentionSoon bool  // segments may be deletable before nextRetention
+}
 
 // Tick performs timed work: retention, producer expiration, and retrying appends after the disk was
 // full. It is cheap when nothing is due.
@@ -19,35 +31,35 @@ func (r *Replica) Tick(now Times, ready *Ready) {
 		defer r.auditStep(r.view(ready), 0, ready)
 		defer r.auditTick(now)
 	}
-	if r.offline {
+	if r.offline() {
 		return
 	}
-	if !r.ticking {
+	if !r.timers.started {
 		r.schedule(now)
 	}
-	if r.full && now.Mono >= r.resumeAt {
+	if r.logState == logFull && now.Mono >= r.space.resumeAt {
 		r.resume(ready)
 	}
 	r.rewind(now, ready)
 	r.followRoot(ready)
-	if now.Mono >= r.nextRetention || r.retentionSoon {
-		r.nextRetention = now.Mono.Add(r.cfg.RetentionCheck)
+	if now.Mono >= r.timers.nextRetention || r.timers.retentionSoon {
+		r.timers.nextRetention = now.Mono.Add(r.cfg.RetentionCheck)
 		r.applyRetention(now, ready)
 	}
-	if now.Mono >= r.nextProducers {
-		r.nextProducers = now.Mono.Add(cmp.Or(r.cfg.ProducerCheck, ProducerCheck))
+	if now.Mono >= r.timers.nextProducers {
+		r.timers.nextProducers = now.Mono.Add(cmp.Or(r.cfg.ProducerCheck, ProducerCheck))
 		r.expireProducers(now, ready)
 	}
-	if now.Mono >= r.nextIdleCheck {
-		r.nextIdleCheck = now.Mono.Add(idleAfter)
-		if r.idleNext == r.log.Next() {
+	if now.Mono >= r.timers.nextIdleCheck {
+		r.timers.nextIdleCheck = now.Mono.Add(idleAfter)
+		if r.timers.idleNext == r.log.Next() {
 			r.trimMemory()
 		}
-		r.idleNext = r.log.Next()
+		r.timers.idleNext = r.log.Next()
 		r.expireRejections(now)
 	}
 	r.flushDue(now, ready)
-	if r.leading {
+	if r.leading() {
 		r.advance(now, ready) // a follower that held back the high watermark may have failed to join the ISR
 	}
 	r.propose(now, ready)
@@ -57,9 +69,9 @@ func (r *Replica) Tick(now Times, ready *Ready) {
 // since the last check. It also removes them from the disk worker, which persists producer state.
 // It does nothing on a full disk, where the worker accepts no operations.
 func (r *Replica) expireProducers(now Times, ready *Ready) {
-	end := r.producersNext
-	r.producersNext = r.log.Next()
-	if now.Astray || r.full {
+	end := r.timers.producersNext
+	r.timers.producersNext = r.log.Next()
+	if now.Astray || r.logState == logFull {
 		return
 	}
 	if wall := now.Wall - r.cfg.Log.ProducerExpirationMs; r.log.Producers().Expire(wall, end) > 0 {
@@ -79,31 +91,31 @@ func (r *Replica) trimMemory() {
 
 // schedule starts the intervals at now.
 func (r *Replica) schedule(now Times) {
-	r.ticking = true
-	r.nextRetention = now.Mono.Add(r.cfg.RetentionCheck)
-	r.nextProducers, r.producersNext = now.Mono.Add(cmp.Or(r.cfg.ProducerCheck, ProducerCheck)), r.log.Next()
-	r.nextIdleCheck = now.Mono.Add(idleAfter)
+	r.timers.started = true
+	r.timers.nextRetention = now.Mono.Add(r.cfg.RetentionCheck)
+	r.timers.nextProducers, r.timers.producersNext = now.Mono.Add(cmp.Or(r.cfg.ProducerCheck, ProducerCheck)), r.log.Next()
+	r.timers.nextIdleCheck = now.Mono.Add(idleAfter)
 }
 
 // applyRetention deletes expired segments. Only the leader decides what has expired. A follower
 // deletes the segments below the log start offset that it received (rule L7).
 func (r *Replica) applyRetention(now Times, ready *Ready) {
-	if r.full || r.truncating {
+	if !r.writable() {
 		return
 	}
-	x, soon := r.expired(now), r.retentionSoon
-	r.retentionSoon = soon && len(x.Bases) == 0 && r.log.Outstanding() > 0
+	x, soon := r.expired(now), r.timers.retentionSoon
+	r.timers.retentionSoon = soon && len(x.Bases) == 0 && r.log.Outstanding() > 0
 	if len(x.Bases) > 0 {
 		r.raiseLogStart(x.LogStart, len(x.Bases), ready)
 		r.deleteSegments(x.Bases, ready)
 	}
 	// A follower does not fetch until the roll is written, or while the disk is full. It therefore
 	// does not roll every time the log start offset moves, nor immediately after it resumes.
-	if x.Roll && (r.leading || !soon) {
+	if x.Roll && (r.leading() || !soon) {
 		op := r.log.Roll(now.Wall)
 		ready.Ops = append(ready.Ops, op)
 		r.rolled(op.Append.Roll, op.Append.Segment, ready)
-		r.retentionSoon = true
+		r.timers.retentionSoon = true
 	}
 }
 
@@ -114,7 +126,7 @@ func (r *Replica) CloseActive(now Times, ready *Ready) {
 	}
 	segments := r.log.Segments()
 	switch {
-	case r.offline || r.full || r.truncating || segments[len(segments)-1].Size == 0:
+	case !r.writable(), segments[len(segments)-1].Size == 0:
 	case r.log.Outstanding() > 0:
 		r.log.CloseActive()
 	default:
@@ -127,9 +139,9 @@ func (r *Replica) CloseActive(now Times, ready *Ready) {
 // expired returns the segments that may be deleted.
 func (r *Replica) expired(now Times) seglog.Expiry {
 	switch {
-	case r.leading && r.tiered():
+	case r.leading() && r.tiered():
 		return r.expiredLocally(now, r.keepFrom)
-	case !r.leading:
+	case !r.leading():
 		return r.log.BelowStart()
 	case now.Astray: // nothing expires by age; size limits and the log start offset still apply
 		return r.log.Expired(0, r.hw)

@@ -37,8 +37,12 @@ func (r *Replica) tiered() bool { return r.role.Tiered || r.tieredRoot() != nil 
 // logStart returns the log start offset for clients.
 func (r *Replica) logStart() int64 {
 	local, root := r.log.LogStart(), r.tieredRoot()
+	if root == nil {
+		return local
+	}
 	// A former leader may have deleted more records on this replica before tiering began.
-	if root == nil || r.leading && local > root.Next() && !r.awaitsRebuild() && (local <= root.Since || root.Empty()) {
+	deletedEarlier := local > root.Next() && (local <= root.Since || root.Empty())
+	if deletedEarlier && r.leading() && !r.awaitsRebuild() {
 		return local
 	}
 	return root.Start
@@ -62,7 +66,7 @@ func (r *Replica) committedStart() int64 {
 // rootChanged prepares for the root of a role that is about to be applied.
 func (r *Replica) rootChanged(role *Role, ready *Ready) {
 	if role.Root != r.role.Root && (role.Tiered || r.tiered()) {
-		r.retentionSoon, ready.Advanced = true, true
+		r.timers.retentionSoon, ready.Advanced = true, true
 	}
 }
 
@@ -74,7 +78,7 @@ func (r *Replica) followRoot(ready *Ready) {
 	if r.tiered() {
 		start = r.committedStart()
 	}
-	if r.leading {
+	if r.leading() {
 		r.raiseLogStart(min(start, r.hw), 0, ready)
 	}
 }
@@ -82,7 +86,7 @@ func (r *Replica) followRoot(ready *Ready) {
 // KeepUploaded makes a leader keep the segments that end above an offset, although they are uploaded.
 // Segments below the log start offset are removed in any case.
 func (r *Replica) KeepUploaded(from int64) {
-	r.retentionSoon = r.retentionSoon || from > r.keepFrom && r.tiered()
+	r.timers.retentionSoon = r.timers.retentionSoon || (from > r.keepFrom && r.tiered())
 	r.keepFrom = from
 }
 
@@ -107,11 +111,15 @@ func (r *Replica) FreeSpace(ready *Ready) {
 		defer r.auditStep(r.view(ready), 0, ready)
 	}
 	root := r.tieredRoot()
-	if root == nil || r.offline || r.full || r.truncating || r.startUnverified || !r.holdsRoot(root) {
+	if root == nil || !r.writable() {
+		return
+	}
+	// Only a log that is known to have the same records as the object store may drop them.
+	if r.start == startUnverified || !r.holdsRoot(root) {
 		return
 	}
 	upTo := min(r.hw, r.committable(), root.End)
-	if r.leading { // a follower leaves the last copy to its leader
+	if r.leading() { // a follower leaves the last copy to its leader
 		upTo = min(upTo, r.keepFrom)
 	}
 	if x := r.log.ExpiredLocally(0, upTo, -1, 0); len(x.Bases) > 0 {
@@ -140,13 +148,13 @@ func (r *Replica) RestartAtRoot(now Times, root *metarecord.Root, producers []se
 	if invariant.Enabled {
 		defer r.auditStep(r.view(ready), 0, ready)
 	}
-	if r.awaitsTier() && root == r.role.Root && !r.full && r.log.Outstanding() == 0 {
+	if r.awaitsTier() && root == r.role.Root && r.settled() {
 		r.restart(now, root.Next(), producers, ready)
 	}
 }
 
 func (r *Replica) awaitsTier() bool {
-	return r.role.Leader == r.cfg.NodeID && !r.leading && !r.offline && !r.truncating && r.behindTier()
+	return r.state == roleElected && !r.truncating() && r.behindTier()
 }
 
 // followerStart returns the offset at which a follower without usable records starts (rule T4).
@@ -160,7 +168,7 @@ func (r *Replica) followerStart() int64 {
 // planRemote fills in the plan for an offset below the local start.
 func (r *Replica) planRemote(a *FetchAnswer, f *Fetch, upTo int64) {
 	root := r.tieredRoot()
-	if f.Offset >= root.End && !r.leading { // the metadata of this broker is behind the leader's
+	if f.Offset >= root.End && !r.leading() { // the metadata of this broker is behind the leader's
 		*a = fetchError(kafka.ErrOffsetNotAvailable)
 		return
 	}
@@ -243,11 +251,11 @@ type TierState struct {
 // TierState returns the current state.
 func (r *Replica) TierState(now Times) TierState {
 	s := TierState{
-		Leading: r.leading, AwaitsRestart: r.awaitsTier(), AwaitsMarkers: r.awaitsMarkers(), Mirrored: r.readOnly(),
+		Leading: r.leading(), AwaitsRestart: r.awaitsTier(), AwaitsMarkers: r.awaitsMarkers(), Mirrored: r.readOnly(),
 		LeaderEpoch: r.role.LeaderEpoch, Tiered: r.role.Tiered, Root: r.role.Root,
 		WantStart: max(r.wantStart, r.logStart()), LocalStart: r.log.LogStart(), LastStable: r.lastStable(), HighWatermark: r.hw, LEO: r.leo, Now: now,
 	}
-	if !r.leading {
+	if !r.leading() {
 		return s
 	}
 	expired := r.expiredLocally(now, math.MaxInt64)

@@ -12,13 +12,21 @@ import (
 // of. After an unclean election, the leader accepts no transactional batch or marker until its log has
 // the markers of those transactions, because a producer's next marker would otherwise end them.
 
+// markerSearch is the state of that wait.
+type markerSearch struct {
+	due   bool  // the markers have not been found yet; see lacksMarkers
+	end   int64 // the offset below which the log may have them
+	vital bool  // the recovery lasts until the ISR has them; see recoveredWith
+}
+
 // expectMarkers starts the wait for the markers at the start of a leader epoch. An unfinished wait
 // continues.
 func (r *Replica) expectMarkers(ready *Ready) {
-	r.markersDue, r.markersEnd = r.markersDue || r.role.Recovering, r.log.Next()
-	r.markersDue = r.lacksMarkers()
-	r.markersVital = r.markersDue && r.log.Producers().Transactional()
-	ready.Tier = ready.Tier || r.markersDue
+	r.markers.due = r.markers.due || r.role.Recovering
+	r.markers.end = r.log.Next()
+	r.markers.due = r.lacksMarkers()
+	r.markers.vital = r.markers.due && r.log.Producers().Transactional()
+	ready.Tier = ready.Tier || r.markers.due
 }
 
 // recoveredWith reports whether the recovery from an unclean election may end with a replica whose log
@@ -26,21 +34,21 @@ func (r *Replica) expectMarkers(ready *Ready) {
 // it lasts until the whole ISR has them. A partition without transactional producers does not wait,
 // because it would accept no write with acks=all during an outage of the store.
 func (r *Replica) recoveredWith(durable int64) bool {
-	if !r.role.Recovering || !r.markersVital {
+	if !r.role.Recovering || !r.markers.vital {
 		return true
 	}
-	return !r.lacksMarkers() && min(durable, r.committable()) >= min(r.markersEnd, r.log.Next())
+	return !r.lacksMarkers() && min(durable, r.committable()) >= min(r.markers.end, r.log.Next())
 }
 
 // lacksMarkers reports whether the log may be missing markers that the object store can supply. A mirror
 // copies them from its source instead.
 func (r *Replica) lacksMarkers() bool {
-	return r.markersDue && r.tieredRoot() != nil && !r.role.Root.Empty() && !r.readOnly()
+	return r.markers.due && r.tieredRoot() != nil && !r.role.Root.Empty() && !r.readOnly()
 }
 
 // takesMarkers reports whether the log can be searched for the markers, and can take them.
 func (r *Replica) takesMarkers() bool {
-	return r.leading && !r.full && !r.readOnly() && r.leo >= min(r.markersEnd, r.log.Next())
+	return r.leading() && r.logState != logFull && !r.readOnly() && r.leo >= min(r.markers.end, r.log.Next())
 }
 
 func (r *Replica) awaitsMarkers() bool { return r.takesMarkers() && r.lacksMarkers() }
@@ -61,12 +69,12 @@ func (r *Replica) RestoreMarkers(now Times, leaderEpoch int32, searched int64, m
 		return
 	}
 	if searched < 0 {
-		r.markersVital = false
+		r.markers.vital = false
 		return
 	}
 	waits := r.lacksMarkers()
-	r.markersDue = waits && len(markers) > 0
-	if len(markers) == 0 || searched < min(r.markersEnd, r.log.Next()) {
+	r.markers.due = waits && len(markers) > 0
+	if len(markers) == 0 || searched < min(r.markers.end, r.log.Next()) {
 		return
 	}
 	producers := r.log.Producers().Entries()
@@ -84,5 +92,5 @@ func (r *Replica) RestoreMarkers(now Times, leaderEpoch int32, searched int64, m
 		}
 		r.appendMarker(now, control, m.ProducerID, max(m.ProducerEpoch, known.Epoch), max(known.CoordinatorEpoch, 0), ready)
 	}
-	r.markersEnd = r.log.Next()
+	r.markers.end = r.log.Next()
 }

@@ -8,7 +8,7 @@ func aimed() []Plant {
 		{
 			Name: "waiters-outlive-leadership", Scenario: "cluster", By: []string{"log-order", "anomalies", "beliefs"},
 			About: "a Produce request keeps waiting on a deposed leader, and is acknowledged when other records reach its offset",
-			Edits: []Edit{{role, "Replica.takeRole", `r.failAll(kafka.ErrNotLeaderOrFollower, "the leader changed while the request was waiting", ready)`, ""}},
+			Edits: []Edit{{role, "Replica.stopLeading", `r.failAll(kafka.ErrNotLeaderOrFollower, "the leader changed while the request was waiting", ready)`, ""}},
 		},
 		{
 			Name: "load-ends-at-high-watermark", Scenario: "cluster", By: []string{"beliefs", "registers", "groups"},
@@ -23,7 +23,7 @@ func aimed() []Plant {
 		{
 			Name: "follower-serves-old-epochs", Scenario: "cluster", By: []string{"log-order", "lookups", "retention", "beliefs"},
 			About: "a former leader serves requests that name an older leader epoch",
-			Edits: []Edit{{role, "Replica.checkRole", "return kafka.ErrFencedLeaderEpoch", "if r.leading {\nreturn kafka.ErrFencedLeaderEpoch\n}"}},
+			Edits: []Edit{{role, "Replica.checkRole", "return kafka.ErrFencedLeaderEpoch", "if r.leading() {\nreturn kafka.ErrFencedLeaderEpoch\n}"}},
 		},
 	}
 }

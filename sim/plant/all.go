@@ -28,7 +28,7 @@ func single() []Plant {
 		{
 			Name: "ack-before-sync", Scenario: "recovery", By: []string{"log-order"},
 			About: "durability sync acknowledges data that is written but not yet durable",
-			Edits: []Edit{{"broker/replica/replica.go", "Replica.committable", "case r.cfg.Durability != kafka.DurabilityOS:", "case r.cfg.Durability != kafka.DurabilityOS && r.leo < 0:"}},
+			Edits: []Edit{{"broker/replica/watermark.go", "Replica.committable", "r.enforces(guard.P5Disk)", "r.leo < 0"}},
 		},
 		{
 			Name: "recovery-without-crc", Scenario: "recovery", By: []string{"log-order"},

@@ -9,7 +9,7 @@ func beliefs() []Plant {
 		{
 			Name: "follower-commits-ahead", Scenario: "together", By: by,
 			About: "a follower's high watermark runs one offset ahead of its leader's",
-			Edits: []Edit{{"broker/replica/replica.go", "Replica.advance", "min(r.leaderHW, r.leo)", "min(r.leaderHW+1, r.leo)"}},
+			Edits: []Edit{{"broker/replica/watermark.go", "Replica.committedEnd", "min(r.leaderHW, r.leo)", "min(r.leaderHW+1, r.leo)"}},
 		},
 		{
 			Name: "coordinator-epoch-forgotten", Scenario: "transactions", By: by,

@@ -27,7 +27,7 @@ func deadlines() []Plant {
 		{
 			Name: "producers-never-expire", Scenario: "id-expiry", By: by,
 			About: "a replica expires only the producers that it had when it opened",
-			Edits: []Edit{{"broker/replica/tick.go", "Replica.expireProducers", "r.producersNext = r.log.Next()", ""}},
+			Edits: []Edit{{"broker/replica/tick.go", "Replica.expireProducers", "r.timers.producersNext = r.log.Next()", ""}},
 		},
 		{
 			Name: "share-member-survives-load", Scenario: "shares", By: by,

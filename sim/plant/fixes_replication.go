@@ -9,14 +9,14 @@ func replicationFixes() []Plant {
 			Name: "kafka-13141", Scenario: "cluster",
 			About: "a leader counts the position of a follower whose log has diverged, until that follower's next fetch",
 			Edits: []Edit{
-				{"broker/replica/leader.go", "follower", "type follower struct {", "type follower struct {\ndiverged bool\n"},
+				{"broker/replica/positions.go", "follower", "type follower struct {", "type follower struct {\ndiverged bool\n"},
 				{"broker/replica/leader.go", "Replica.FollowerFetch", "return r.toFollower(&f, p.LogStart < 0)", `if r.toFollower(&f, p.LogStart < 0).Diverging.Epoch >= 0 {
 		p.Durable = min(p.Durable, p.LEO)
 		r.recordPosition(now, &p, ready)
 		r.follower(p.Broker).diverged = true
 	}
 	return r.toFollower(&f, p.LogStart < 0)`},
-				{"broker/replica/leader.go", "Replica.recordPosition", "if p.LEO >= 0 {", "if f.diverged {\nf.durable, f.diverged = -1, false\n}\nif p.LEO >= 0 {"},
+				{"broker/replica/positions.go", "Replica.recordPosition", "if p.LEO >= 0 {", "if f.diverged {\nf.durable, f.diverged = -1, false\n}\nif p.LEO >= 0 {"},
 			},
 		},
 		{
@@ -29,19 +29,19 @@ func replicationFixes() []Plant {
 			About: "after a leader has shrunk the ISR, the high watermark waits for the next append or follower fetch",
 			Edits: []Edit{
 				{"broker/replica/replica.go", "Replica", "type Replica struct {", "type Replica struct {\nshrunk bool\n"},
-				{"broker/replica/replica.go", "Replica.advance", "end, ok := r.isrEnd(now)", "r.shrunk = false\nend, ok := r.isrEnd(now)"},
+				{"broker/replica/watermark.go", "Replica.advance", "end := r.committedEnd(now)", "r.shrunk = false\nend := r.committedEnd(now)"},
 				{"broker/replica/role.go", "Replica.Apply", "r.isr = isrChange{", "r.shrunk = !newEpoch && slices.ContainsFunc(r.isr.removing, func(b int32) bool { return !r.inISR(b) })\nr.isr = isrChange{"},
 				{"broker/replica/role.go", "Replica.Apply", "r.advance(now, ready)", "if !r.shrunk {\nr.advance(now, ready)\n}"},
-				{"broker/replica/tick.go", "Replica.Tick", "if r.leading {", "if r.leading && !r.shrunk {"},
+				{"broker/replica/tick.go", "Replica.Tick", "if r.leading() {", "if r.leading() && !r.shrunk {"},
 			},
 		},
 		{
 			Name: "redpanda-2327254c", Scenario: "cluster",
 			About: "a sync that overlaps a truncation leaves the durable end above the log end offset",
 			Edits: []Edit{
-				{"broker/replica/done.go", "Replica.synced", "!r.cfg.Out.Out(guard.F3Sync)", "r.cfg.Out.Out(guard.F3Sync)"},
-				{"broker/replica/follower.go", "Replica.truncated", "r.leo = d.UpTo", "overlapped := r.durable > r.leo\nr.leo = d.UpTo"},
-				{"broker/replica/follower.go", "Replica.truncated", "!r.cfg.Out.Out(guard.F3Sync)", "!overlapped"},
+				{"broker/replica/done.go", "Replica.synced", "r.enforces(guard.F3Sync)", "!r.enforces(guard.F3Sync)"},
+				{"broker/replica/truncation.go", "Replica.truncated", "r.leo = d.UpTo", "overlapped := r.durable > r.leo\nr.leo = d.UpTo"},
+				{"broker/replica/truncation.go", "Replica.truncated", "r.enforces(guard.F3Sync)", "!overlapped"},
 			},
 		},
 		{
@@ -56,7 +56,7 @@ func replicationFixes() []Plant {
 			// fetch. Its high watermark is below its log start offset, so consumers receive errors.
 			Name: "kafka-9491", Scenario: "records-deleted",
 			About: "a follower that restarts its log at a higher offset keeps its old high watermark",
-			Edits: []Edit{{"broker/replica/follower.go", "Replica.truncated", "r.startDurable, r.hw = d.UpTo, d.UpTo", "r.startDurable, r.hw = d.UpTo, min(r.hw, d.UpTo)"}},
+			Edits: []Edit{{"broker/replica/truncation.go", "Replica.truncated", "r.hw = d.UpTo", "r.hw = min(r.hw, d.UpTo)"}},
 		},
 		{
 			// An ISR change fails with a retriable error and still counts as in flight. The leader cannot
@@ -78,7 +78,7 @@ func replicationFixes() []Plant {
 			// removes it from the ISR, so the partition is under-replicated and can reject acks=all.
 			Name: "kafka-7152", Scenario: "seldom",
 			About: "a follower that has the leader's whole log is removed from the ISR of an idle partition",
-			Edits: []Edit{{"broker/replica/leader.go", "Replica.lags", "return f.durable < r.leo && now.Mono.Sub(f.caughtUp) >", "return now.Mono.Sub(f.caughtUp) >"}},
+			Edits: []Edit{{"broker/replica/positions.go", "Replica.lags", "return f.durable < r.leo && now.Mono.Sub(f.caughtUp) >", "return now.Mono.Sub(f.caughtUp) >"}},
 		},
 		{
 			// The leader changes while a response with a diverging epoch is in flight. The replica truncates
@@ -86,8 +86,7 @@ func replicationFixes() []Plant {
 			Name: "kafka-13207", Scenario: "late-divergence",
 			About: "a replica truncates its log for a fetch response from a leader that it no longer follows",
 			Edits: []Edit{{"broker/replica/follower.go", "Replica.Fetched", `mark.Hit("replica.stale-fetch-response")`, `mark.Hit("replica.stale-fetch-response")
-		idle := !r.offline && !r.full && !r.truncating && r.log.Outstanding() == 0
-		if idle && a.Ask.Leader != r.role.Leader && a.Code == kafka.ErrNone && a.Diverging.Epoch >= 0 {
+		if r.settled() && a.Ask.Leader != r.role.Leader && a.Code == kafka.ErrNone && a.Diverging.Epoch >= 0 {
 			r.diverged(now, a.Diverging, ready)
 		}`}},
 		},
@@ -97,10 +96,8 @@ func replicationFixes() []Plant {
 			Name: "kafka-4485", Scenario: "cluster",
 			About: "a follower counts as caught up only if it reaches the leader's current log end offset",
 			Edits: []Edit{
-				{"broker/replica/leader.go", "Replica.recordPosition", "f.caughtUp = max(f.caughtUp, f.targetAt)", ""},
-				{"broker/replica/leader.go", "Replica.isrEnd", `if r.aboutToJoin(now, f) {
-				end = min(end, f.durable)
-			}`, ""},
+				{"broker/replica/positions.go", "follower.measureLag", "f.caughtUp = max(f.caughtUp, f.targetAt)", ""},
+				{"broker/replica/watermark.go", "Replica.commitLimit", "r.aboutToJoin(now, f)", "now.Mono < 0"},
 			},
 		},
 		{

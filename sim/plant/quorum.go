@@ -52,8 +52,8 @@ func quorum() []Plant {
 			Name: "followers-give-what-they-have", Scenario: "reads-from-a-former-leader", By: order,
 			About: "a follower serves uncommitted records to consumers",
 			Edits: []Edit{
-				{"broker/replica/fetch.go", "Replica.Fetch", "case f.Offset > r.hw && !r.leading:", "case f.Offset > r.leo:"},
-				{"broker/replica/fetch.go", "Replica.Fetch", "upTo := a.HighWatermark", "if !r.leading {\na.HighWatermark = r.leo\n}\nupTo := a.HighWatermark"},
+				{"broker/replica/fetch.go", "Replica.Fetch", "case f.Offset > r.hw && !r.leading():", "case f.Offset > r.leo:"},
+				{"broker/replica/fetch.go", "Replica.Fetch", "upTo := a.HighWatermark", "if !r.leading() {\na.HighWatermark = r.leo\n}\nupTo := a.HighWatermark"},
 			},
 		},
 		{
@@ -106,7 +106,7 @@ func quorum() []Plant {
 		{
 			Name: "leads-on", Scenario: "leader-isolated", By: []string{"log-order", "liveness"},
 			About: "a leader does not step down when it learns of a new leader",
-			Edits: []Edit{{"broker/replica/role.go", "Replica.Apply", "r.offline || r.foreign(&role) {", "r.offline || r.foreign(&role) || r.leading && role.Leader >= 0 && role.Leader != r.cfg.NodeID {"}},
+			Edits: []Edit{{"broker/replica/role.go", "Replica.Apply", "r.offline() || r.foreign(&role) {", "r.offline() || r.foreign(&role) || r.leading() && role.Leader >= 0 && role.Leader != r.cfg.NodeID {"}},
 		},
 		{
 			Name: "settings-unheard", Scenario: "reconfigured", By: []string{"registers", "quorum"},

@@ -8,12 +8,12 @@ func replicated() []Plant {
 		{
 			Name: "ack-by-leader-alone", Scenario: "leader-isolated", By: []string{"log-order"},
 			About: "the high watermark does not wait for followers",
-			Edits: []Edit{{"broker/replica/leader.go", "Replica.isrEnd", "if !r.inMaximalISR(f.broker) {", "if f.broker >= 0 {"}},
+			Edits: []Edit{{"broker/replica/watermark.go", "Replica.commitLimit", "if !r.inMaximalISR(f.broker) {", "if f.broker >= 0 {"}},
 		},
 		{
 			Name: "fetched-is-durable", Scenario: "power-loss-all", By: []string{"log-order"},
 			About: "the leader counts data that a follower has written but not synced",
-			Edits: []Edit{{"broker/replica/leader.go", "Replica.recordPosition", "if r.cfg.Out.Out(guard.L4Durable) {", "if r.leo >= 0 {"}},
+			Edits: []Edit{{"broker/replica/positions.go", "Replica.storedBy", "r.enforces(guard.L4Durable)", "r.leo < 0"}},
 		},
 		{
 			Name: "report-before-sync", Scenario: "power-loss-all", By: []string{"log-order"},
@@ -23,12 +23,12 @@ func replicated() []Plant {
 		{
 			Name: "min-insync-ignored", Scenario: "cluster", By: []string{"log-order", "anomalies"},
 			About: "the high watermark advances while the ISR is below min.insync.replicas",
-			Edits: []Edit{{"broker/replica/leader.go", "Replica.isrEnd", "if !r.leading || r.offline || len(r.role.ISR) < r.role.MinISR && !r.cfg.Out.Out(guard.L3MinISR) {", "if !r.leading || r.offline {"}},
+			Edits: []Edit{{"broker/replica/watermark.go", "Replica.isrEnd", "r.enforces(guard.L3MinISR)", "r.leo < 0"}},
 		},
 		{
 			Name: "stops-following", Scenario: "cluster", By: []string{"log-order"},
 			About: "a follower stops fetching when its log reaches a certain length",
-			Edits: []Edit{{"broker/replica/follower.go", "Replica.NextAsk", "if !r.following() || r.full ||", "if !r.following() || r.cfg.NodeID == 3 && r.leo >= 20 || r.full ||"}},
+			Edits: []Edit{{"broker/replica/follower.go", "Replica.NextAsk", "if !r.mayRequest() {", "if !r.mayRequest() || r.cfg.NodeID == 3 && r.leo >= 20 {"}},
 		},
 		{
 			Name: "begins-anew-without-producers", Scenario: "late-repeat-begun-anew", By: []string{"log-order", "idempotence"},
@@ -38,27 +38,27 @@ func replicated() []Plant {
 		{
 			Name: "removal-at-once", Scenario: "leader-isolated", By: []string{"log-order"},
 			About: "the leader stops waiting for an ISR member before the controller has confirmed its removal",
-			Edits: []Edit{{"broker/replica/leader.go", "Replica.inMaximalISR", "return !r.cfg.Out.Out(guard.L3Removal) || !slices.Contains(r.isr.removing, broker)", "return !slices.Contains(r.isr.removing, broker)"}},
+			Edits: []Edit{{"broker/replica/watermark.go", "Replica.inMaximalISR", "r.enforces(guard.L3Removal)", "r.leo < 0"}},
 		},
 		{
 			Name: "truncates-to-high-watermark", Scenario: "cluster", By: []string{"log-order", "beliefs"},
 			About: "a follower truncates to its own high watermark when the leader changes, as Kafka did before KIP-101",
-			Edits: []Edit{{"broker/replica/follower.go", "Replica.follow", "may && r.hw < r.leo && r.cfg.Out.Out(guard.F1Diverge) {", "may && r.hw < r.leo {"}},
+			Edits: []Edit{{"broker/replica/follower.go", "Replica.follow", "r.enforces(guard.F1Diverge)", "r.leo < 0"}},
 		},
 		{
 			Name: "never-diverges", Scenario: "pause-leader", By: []string{"log-order"},
 			About: "a leader does not report that a follower's log has diverged",
-			Edits: []Edit{{"broker/replica/leader.go", "Replica.toFollower", "if (epoch < f.LastFetchedEpoch || end < f.Offset) && !r.cfg.Out.Out(guard.L2Diverging) {", "if epoch < -1 {"}},
+			Edits: []Edit{{"broker/replica/leader.go", "Replica.toFollower", "r.enforces(guard.L2Diverging)", "epoch < -1"}},
 		},
 		{
 			Name: "joins-without-catching-up", Scenario: "joins-below-epoch-start", By: []string{"log-order"},
 			About: "a replica joins the ISR before it has all committed records",
-			Edits: []Edit{{"broker/replica/isr.go", "Replica.mayJoin", "(f.durable >= r.hw || out.Out(guard.L5HighWatermark)) &&\n(f.durable >= r.epochStart || out.Out(guard.L5EpochStart)) &&", "true &&"}},
+			Edits: []Edit{{"broker/replica/isr.go", "Replica.mayJoin", "r.enforces(guard.L5HighWatermark)", "r.leo < 0"}, {"broker/replica/isr.go", "Replica.mayJoin", "r.enforces(guard.L5EpochStart)", "r.leo < 0"}},
 		},
 		{
 			Name: "positions-outlive-restarts", Scenario: "emptied-under-its-name", By: []string{"log-order"},
 			About: "a follower's progress still counts after it registers again",
-			Edits: []Edit{{"broker/replica/leader.go", "Replica.renewFollowers", "case r.cfg.Out.Out(guard.L4Forget):", "case had[i].epoch != f.epoch:"}},
+			Edits: []Edit{{"broker/replica/positions.go", "Replica.renewFollower", "r.enforces(guard.L4Forget)", "r.leo < 0"}},
 		},
 		{
 			Name: "last-known-leads-whatever-it-has", Scenario: "last-back-is-empty", By: []string{"log-order"},
@@ -68,7 +68,7 @@ func replicated() []Plant {
 		{
 			Name: "latest-before-settled", Scenario: "latest-offset-goes-back", By: []string{"log-order", "lookups"},
 			About: "a new leader returns the latest offset before it knows the high watermark (KIP-207)",
-			Edits: []Edit{{"broker/replica/listoffset.go", "Replica.ListOffset", "if !q.Debug && r.epochStart > r.hw && !r.cfg.Out.Out(guard.L6Latest) {", "if !q.Debug && r.epochStart > upTo && r.cfg.Out.Out(guard.L6Latest) {"}},
+			Edits: []Edit{{"broker/replica/listoffset.go", "Replica.ListOffset", "r.enforces(guard.L6Latest)", "!r.enforces(guard.L6Latest)"}},
 		},
 		{
 			Name: "full-leader-stays", Scenario: "full-leader", By: []string{"liveness"},
@@ -78,7 +78,7 @@ func replicated() []Plant {
 		{
 			Name: "lag-without-end", Scenario: "slow-follower", By: []string{"liveness"},
 			About: "a lagging follower stays in the ISR",
-			Edits: []Edit{{"broker/replica/leader.go", "Replica.lags", "now.Mono.Sub(f.caughtUp) > r.cfg.LagMax", "now.Mono.Sub(f.caughtUp) > 100*r.cfg.LagMax"}},
+			Edits: []Edit{{"broker/replica/positions.go", "Replica.lags", "now.Mono.Sub(f.caughtUp) > r.cfg.LagMax", "now.Mono.Sub(f.caughtUp) > 100*r.cfg.LagMax"}},
 		},
 		{
 			Name: "deaf-controller-stays", Scenario: "half-broken", By: []string{"liveness"},

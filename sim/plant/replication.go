@@ -23,7 +23,7 @@ func replication() []Plant {
 		{
 			Name: "rule-asked-for", Scenario: "joins-unheard", By: by,
 			About: "a leader waits for a joining replica only after the controller has responded",
-			Edits: []Edit{{"broker/replica/leader.go", "Replica.inMaximalISR", "return slices.Contains(r.isr.adding, broker) &&", "return !r.isr.inFlight && slices.Contains(r.isr.adding, broker) &&"}},
+			Edits: []Edit{{"broker/replica/watermark.go", "Replica.inMaximalISR", "r.enforces(guard.L3Pending)", "!r.isr.inFlight"}},
 		},
 		{
 			Name: "rule-committed-stays", Scenario: "unclean-forbidden", By: by, Without: []guard.Rule{guard.C1Clean, guard.F1Committed},

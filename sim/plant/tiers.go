@@ -54,7 +54,7 @@ func tiers() []Plant {
 		{
 			Name: "tier-starts-at-local-start", Scenario: "tiered", By: []string{"retention"},
 			About: "a new leader moves the log start offset to the first offset on its disk (KAFKA-15351)",
-			Edits: []Edit{{"broker/replica/role.go", "Replica.lead", "r.wantStart = r.log.Next(), -1, 0, 0", "r.wantStart = r.log.Next(), -1, 0, r.log.LogStart()"}},
+			Edits: []Edit{{"broker/replica/role.go", "Replica.lead", "r.wantStart = 0", "r.wantStart = r.log.LogStart()"}},
 		},
 		{
 			Name: "tier-max-timestamp-is-local", Scenario: "tiered", By: []string{"lookups"},

@@ -90,7 +90,7 @@ func around(by []string) []Plant {
 		{
 			Name: "open-transactions-are-read", Scenario: "transactions", By: by,
 			About: "read_committed consumers receive records of open transactions",
-			Edits: []Edit{{"broker/replica/replica.go", "Replica.lastStable", "return min(max(first, r.log.LogStart(), r.logStart()), r.hw)", "return max(min(max(first, r.log.LogStart(), r.logStart()), r.hw), r.hw)"}},
+			Edits: []Edit{{"broker/replica/watermark.go", "Replica.lastStable", "return min(max(first, r.log.LogStart(), r.logStart()), r.hw)", "return max(min(max(first, r.log.LogStart(), r.logStart()), r.hw), r.hw)"}},
 		},
 		{
 			Name: "aborts-not-listed", Scenario: "transactions", By: by,
