@@ -2,8 +2,6 @@ package logdir
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
@@ -27,50 +25,6 @@ func (b *block) close() error {
 		return b.file.Close()
 	}
 	return cmp.Or(b.direct.Close(), b.file.Close())
-}
-
-// makeBlock creates a blank block file. The file gets its final name once its contents are durable.
-func (d *Dir) makeBlock() (b *block, err error) {
-	b = &block{name: fmt.Sprintf("%s/%s%04d", d.cfg.Path, journal.FilePrefix, d.blockNumber.Add(1))}
-	tmp := b.name + durable.TmpSuffix
-	b.file, err = d.files.Create(tmp)
-	if err != nil {
-		return nil, err
-	}
-	if err := d.fill(b); err != nil {
-		return nil, errors.Join(err, b.close(), d.cfg.FS.Remove(tmp))
-	}
-	if err := d.cfg.FS.Rename(tmp, b.name); err != nil {
-		return nil, errors.Join(err, b.close())
-	}
-	return b, d.disk.SyncDir(d.cfg.Path, durable.PromiseBlockEntry)
-}
-
-// blankBytes is the size of each write that fills a new block.
-const blankBytes = 512 << 10
-
-// fill durably stamps every page of a new block, and opens it for direct writes.
-func (d *Dir) fill(b *block) error {
-	if d.direct() != nil {
-		err := d.retryOnNoFiles(false, func() (err error) {
-			b.direct, err = d.directFS.OpenDirect(b.file.Name(), vfs.Synchronous)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	b.generation = d.generation.Add(1)
-	size := d.cfg.JournalBlockBytes
-	buf := make([]byte, min(blankBytes, size))
-	for at := int64(0); at < size; at += int64(len(buf)) {
-		pages := buf[:min(int64(len(buf)), size-at)]
-		journal.Blank(pages, at, b.generation)
-		if _, err := b.file.WriteAt(pages, at); err != nil {
-			return err
-		}
-	}
-	return d.disk.Sync(b.file, durable.PromiseBlockContents)
 }
 
 // blank prepares a block for reuse. Its new generation makes the stamps of all other pages old.

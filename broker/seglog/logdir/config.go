@@ -36,12 +36,12 @@ type Config struct {
 	// block. Blocks are created on demand.
 	JournalBytes      int64
 	JournalBlockBytes int64
-	// InlineBytesMax is the largest append that a journal commit carries. Larger appends are
-	// written only to their segment.
+	// InlineBytesMax is the largest append that a journal commit carries for a partition without a
+	// tail. Larger appends are written only to their segment.
 	InlineBytesMax int
 	// DirectFilesMax is the maximum number of dirty files that a turn syncs individually (in
-	// parallel). With more files it commits through the journal. If negative, the journal is always
-	// used. If zero, a turn syncs one file individually, or none while the journal is busy.
+	// parallel). With more files it commits through the journal. By default, and if it is negative,
+	// all small appends use the journal. See fewFiles for its other effects.
 	DirectFilesMax int
 	// SyncLanes is the maximum number of concurrent syncs.
 	SyncLanes int
@@ -86,7 +86,6 @@ const (
 	journalBytesDefault        = 128 << 20
 	journalBlockBytesDefault   = 8 << 20
 	inlineBytesMaxDefault      = 64 << 10
-	directFilesDefault         = 1
 	fewFilesDefault            = 4
 	syncLanesDefault           = 16
 	recoveryLanesDefault       = 32

@@ -69,12 +69,12 @@ func (c *committer) retire(it *item) {
 
 // add records appends that were written to s. end is the new log end offset. The item keeps their
 // buffers as long as they may go through the journal.
-func (it *item) add(s *segment, ops []seglog.Op, end int64, inlineBytesMax int) {
+func (it *item) add(s *segment, ops []seglog.Op, end int64) {
 	it.upTo = end
 	it.segments = addSegment(it.segments, s)
 	for i := range ops {
 		ap := &ops[i].Append
-		if len(ap.Data.Bytes) > inlineBytesMax {
+		if len(ap.Data.Bytes) > it.appendBytesMax() {
 			it.goDirect()
 		}
 		if it.direct {

@@ -21,6 +21,9 @@ type journalWriter struct {
 	// append lane reads it.
 	completed atomic.Uint64
 	blocks    int // total number of blocks
+	// overflowed is set if an append has found no room since the background lane last looked.
+	overflowed  bool
+	requestedAt uint64 // the bytes of all commits at the last request for a piece of a block
 
 	builder journal.Builder
 	items   []byte // scratch space for encoding

@@ -45,22 +45,16 @@ func TestDefaultChoiceOfJournalOrFiles(t *testing.T) {
 		if got := w.d.Stats().DirectSyncs - before; got != syncs {
 			t.Fatalf("%s: %d files were synced, want %d", name, got, syncs)
 		}
-		if name != "" {
-			survivesPowerLoss(t, name, w, fsys, defaults)
-		}
+		survivesPowerLoss(t, name, w, fsys, defaults)
 	}
 	tiny, medium, large := []int{100}, []int{48 << 10}, []int{48 << 10, 48 << 10, 48 << 10}
 	turn("first records above the limit", 0, large, tiny)
-	for range busyTurns {
-		turn("", 0, tiny)
-	}
-	turn("one file", 1, tiny)
+	turn("one file", 0, tiny)
 	turn("two files", 0, tiny, tiny)
-	turn("one file after a small turn", 1, medium)
 	turn("two files above the limit", 2, large, large)
 	turn("two medium appends", 0, medium, medium)
-	turn("one file while the journal is busy", 0, medium)
-	turn("one file above the limit while the journal is busy", 1, large, tiny)
+	turn("one medium append", 0, medium)
+	turn("one file above the limit", 1, large, tiny)
 	turn("one large append", 1, []int{inlineBytesMaxDefault})
 }
 

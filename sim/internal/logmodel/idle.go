@@ -74,6 +74,9 @@ func (e *episode) countRoot(path string) (folders, blocks int) {
 			folders++
 		case strings.HasPrefix(info.Name, "moldau.journal-"):
 			blocks++
+			if strings.HasSuffix(info.Name, ".tmp") { // a block that is being filled has another descriptor
+				blocks++
+			}
 		}
 	}
 	return folders, blocks
