@@ -20,7 +20,7 @@ func commits() []Plant {
 	return []Plant{
 		{
 			Name: "commit-volatile", About: "a direct commit is not synchronous",
-			Edits: []Edit{{logdirPath + "block.go", "Dir.fill", "vfs.Synchronous", "vfs.Volatile"}},
+			Edits: []Edit{{logdirPath + "growth.go", "Dir.openDirect", "vfs.Synchronous", "vfs.Volatile"}},
 		},
 		{
 			Name: "unfinished-commit-is-damage", About: "a commit that a kill has interrupted makes its partitions doubtful",
@@ -111,7 +111,7 @@ func tailReads() []Plant {
 	return []Plant{
 		{
 			Name: "chunk-reused-without-eviction", About: "a tail still reads from a chunk that has been reused",
-			Edits: []Edit{{tailPath + "arena.go", "Arena.take", "if kept {", "if kept && c == nil {"}},
+			Edits: []Edit{{tailPath + "arena.go", "pool.take", "if kept {", "if kept && c == nil {"}},
 		},
 		{
 			Name: "chunks-outlive-truncation", About: "a tail keeps its chunks when its segment is truncated",

@@ -1,6 +1,7 @@
 // Package tail keeps the newest bytes of busy segments in memory, and writes them to their files in large
 // pieces that bypass the page cache. The log directory's journal makes the bytes durable in the meantime.
-// ADR 0097 gives the reasons.
+// Slow segments with frequent appends get small tails, which write through the page cache. ADR 0097 gives the
+// reasons.
 //
 //	file position ──►
 //	│ only in the file │ kept chunks │ unwritten chunks            │ reserved │
@@ -19,5 +20,5 @@
 //   - A failed write counts as a failed sync, and is never retried.
 //   - A reader holds no chunk after its call returns.
 //
-// Locks are taken in the order Tail.io, Tail.mu, Arena.mu. Only Tail.io is held during I/O.
+// Locks are taken in the order Tail.io, Tail.mu, pool.mu. Only Tail.io is held during I/O.
 package tail

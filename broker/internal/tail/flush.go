@@ -42,7 +42,7 @@ func (t *Tail) write(what scope) error {
 	}
 	after := t.extent()
 	if grown := after.written - before.written; grown > 0 {
-		t.reserve(after.end, after.end+reserveChunks/2*t.w.cfg.Arena.chunkBytes+min(grown, unwrittenChunks*t.w.cfg.Arena.chunkBytes))
+		t.reserve(after.end, after.end+reserveChunks/2*t.pool().chunkBytes+min(grown, unwrittenChunks*t.pool().chunkBytes))
 	}
 	return nil
 }
@@ -84,7 +84,9 @@ func (t *Tail) close() error {
 	}
 	t.keepAll()
 	t.reserved.Store(0)
-	err = cmp.Or(err, t.check(t.direct.Close()))
+	if t.direct != nil {
+		err = cmp.Or(err, t.check(t.direct.Close()))
+	}
 	t.file, t.direct = nil, nil
 	t.w.remove(t)
 	return err
@@ -99,8 +101,8 @@ func (t *Tail) flush(what scope) error {
 		return t.err
 	}
 	state := t.extent()
-	writes := state.plan(what, t.w.cfg.Arena.chunkBytes)
-	if t.readers.behind(t.w.cfg.Clock.Mono()) {
+	writes := state.plan(what, t.pool().chunkBytes)
+	if t.direct == nil || t.readers.behind(t.w.cfg.Clock.Mono()) {
 		writes.directFrom, writes.directTo = writes.to, writes.to
 	}
 	if err := t.writeBuffered(state.written, writes.directFrom); err != nil {
@@ -209,11 +211,11 @@ func (t *Tail) retire(now clock.Mono) {
 	c := t.firstUnwritten()
 	t.unwritten--
 	if t.readers.present(now) {
-		t.w.cfg.Arena.keep(c, now)
+		t.pool().keep(c, now)
 		return
 	}
 	t.forget(c, now)
-	t.w.cfg.Arena.put(now, c)
+	t.pool().put(now, c)
 }
 
 func (t *Tail) firstUnwritten() *chunk { return t.chunks[len(t.chunks)-t.unwritten] }
@@ -262,7 +264,7 @@ func (t *Tail) reserve(from, to int64) bool {
 	if to <= have {
 		return true
 	}
-	from, to = max(from, have), roundUp(to, reserveChunks*t.w.cfg.Arena.chunkBytes)
+	from, to = max(from, have), roundUp(to, reserveChunks*t.pool().chunkBytes)
 	file, ok := t.file.(vfs.Reserver)
 	if !ok || file.Reserve(from, to-from) != nil {
 		return false

@@ -9,26 +9,38 @@ import (
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
-// period is the time in which a partition must fill a chunk to have a tail.
+// period is the time over which the appends of a partition are counted.
 const period = time.Second
 
-// Rate detects that a partition is busy. The zero value is ready to use.
-type Rate struct {
-	since clock.Mono
-	bytes int64
+// usage counts the appends of a period.
+type usage struct {
+	bytes   int64
+	appends int
 }
 
-// Reaches adds an append, and reports whether the current period now has limit bytes. It then starts a new period.
-func (r *Rate) Reaches(now clock.Mono, bytes int, limit int64) bool {
+// Rate detects that a partition needs a tail, or a larger one. The zero value is ready to use.
+type Rate struct {
+	since   clock.Mono
+	usage   usage
+	offered bool // Add has returned Small in this period
+}
+
+// Add adds an append. It returns a size once in each period that reaches it, and None otherwise.
+func (r *Rate) Add(a *Arena, now clock.Mono, bytes int) Size {
 	if now.Sub(r.since) > period {
 		*r = Rate{since: now}
 	}
-	r.bytes += int64(bytes)
-	if r.bytes < limit {
-		return false
+	r.usage.bytes += int64(bytes)
+	r.usage.appends++
+	switch {
+	case a.justifies(Large, r.usage):
+		*r = Rate{since: now}
+		return Large
+	case !r.offered && a.justifies(Small, r.usage):
+		r.offered = true
+		return Small
 	}
-	*r = Rate{since: now}
-	return true
+	return None
 }
 
 // rememberFor is how long a reader affects a partition's tails.

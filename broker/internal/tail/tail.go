@@ -20,14 +20,15 @@ type Tail struct {
 	w       *Writer
 	readers *Readers
 	open    atomic.Bool // changes only with both locks held
+	size    Size        // changes only in Open
 	queued  atomic.Bool // in the Writer's inbox
 	// reserved is the position up to which the file has space.
 	reserved atomic.Int64
 
-	io     longlock.Lock // held during each write, reservation and truncation of the file
-	file   vfs.File      // nil while the tail is closed
-	direct vfs.DirectFile
-	err    error // of the first failed write
+	io     longlock.Lock  // held during each write, reservation and truncation of the file
+	file   vfs.File       // nil while the tail is closed
+	direct vfs.DirectFile // nil for a small tail
+	err    error          // of the first failed write
 
 	mu        sync.RWMutex
 	chunks    []*chunk // in file order; the last ones are unwritten
@@ -35,7 +36,7 @@ type Tail struct {
 	written   int64    // the length of the file
 	durable   int64    // the journal holds the unwritten bytes below this position
 	end       int64
-	appended  int64 // bytes since checkedAt
+	appended  usage // since checkedAt
 	checkedAt clock.Mono
 	evictedTo int64 // the end of the newest chunk that was reused
 	evictedAt clock.Mono
@@ -44,22 +45,40 @@ type Tail struct {
 // IsOpen reports whether the tail accepts appends.
 func (t *Tail) IsOpen() bool { return t.open.Load() }
 
+// Size returns the size of an open tail, and None for a closed one. Only the caller of Open may call it.
+func (t *Tail) Size() Size {
+	if !t.IsOpen() {
+		return None
+	}
+	return t.size
+}
+
+// pool returns the source of the tail's new chunks.
+func (t *Tail) pool() *pool { return t.w.cfg.Arena.pool(t.size) }
+
 // Open opens a closed tail. file must stay open until Close has returned, and name is its current name. Open
-// returns false if the file cannot be opened for direct writes.
-func (t *Tail) Open(file vfs.File, name string, now clock.Mono) bool {
+// returns false if a large tail's file cannot be opened for direct writes.
+func (t *Tail) Open(size Size, file vfs.File, name string, now clock.Mono) bool {
 	t.io.Lock()
 	defer t.io.Unlock()
 	if t.err != nil {
 		return false
 	}
-	direct, err := t.w.cfg.FS.OpenDirect(name, vfs.Volatile)
-	if err != nil { // the caller writes to the file, which reports any lasting problem
-		return false
+	if size == Large {
+		direct, err := t.w.cfg.FS.OpenDirect(name, vfs.Volatile)
+		if err != nil { // the caller writes to the file, which reports any lasting problem
+			return false
+		}
+		mark.Hit("log.tail-opened")
+		t.direct = direct
+	} else {
+		mark.Hit("log.small-tail-opened")
 	}
-	mark.Hit("log.tail-opened")
-	t.file, t.direct = file, direct
+	t.file = file
 	t.mu.Lock()
-	t.appended, t.checkedAt = 0, now
+	t.size = size
+	t.appended = usage{}
+	t.checkedAt = now
 	t.open.Store(true)
 	t.mu.Unlock()
 	t.w.add(t)
@@ -84,11 +103,11 @@ func (t *Tail) Append(data [][]byte, position int64, now clock.Mono) bool {
 		}
 		var c *chunk
 		if missing > 0 {
-			c = t.w.cfg.Arena.take(t.w.cfg.FS, now)
+			c = t.pool().take(t.w.cfg.FS, now)
 		}
 		if c == nil {
 			mark.Hit("log.tail-without-memory")
-			t.w.cfg.Arena.put(now, fresh...)
+			t.pool().put(now, fresh...)
 			return false
 		}
 		fresh = append(fresh, c)
@@ -104,7 +123,7 @@ func (t *Tail) tryAppend(data [][]byte, position, end int64, fresh []*chunk, now
 	yield.Point()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	size := t.w.cfg.Arena.chunkBytes
+	size := t.pool().chunkBytes
 	if !t.open.Load() || t.end-t.written+end-position > unwrittenChunks*size {
 		return -1
 	}
@@ -135,7 +154,8 @@ func (t *Tail) tryAppend(data [][]byte, position, end int64, fresh []*chunk, now
 			t.end, b = c.to, b[n:]
 		}
 	}
-	t.appended += end - position
+	t.appended.bytes += end - position
+	t.appended.appends++
 	return 0
 }
 
@@ -143,7 +163,7 @@ func (t *Tail) tryAppend(data [][]byte, position, end int64, fresh []*chunk, now
 func (t *Tail) Durable(position int64) {
 	t.mu.Lock()
 	t.durable = max(t.durable, min(position, t.end))
-	full := roundDown(t.durable, t.w.cfg.Arena.chunkBytes) > t.written
+	full := roundDown(t.durable, t.pool().chunkBytes) > t.written
 	t.mu.Unlock()
 	if full && !t.queued.Swap(true) {
 		t.w.in.Offer(t)

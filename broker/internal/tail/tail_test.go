@@ -27,6 +27,7 @@ type bench struct {
 type segment struct {
 	*bench
 	*Tail
+	wanted  Size
 	handle  vfs.File
 	content []byte
 }
@@ -50,7 +51,7 @@ func (b *bench) must(err error) {
 func (b *bench) segment(name string) *segment {
 	f, err := b.fs.Create(name)
 	b.must(err)
-	return &segment{bench: b, Tail: b.w.New(new(Readers)), handle: f}
+	return &segment{bench: b, Tail: b.w.New(new(Readers)), wanted: Large, handle: f}
 }
 
 // pass lets time pass.
@@ -66,7 +67,7 @@ func (s *segment) append(n int) {
 	for i := range data {
 		data[i] = byte(s.rand.Uint32())
 	}
-	if !s.IsOpen() && !s.Open(s.handle, s.handle.Name(), s.clock.Mono()) {
+	if !s.IsOpen() && !s.Open(s.wanted, s.handle, s.handle.Name(), s.clock.Mono()) {
 		s.t.Fatal("the tail does not open")
 	}
 	parts, position := [][]byte{data[:n/3], data[n/3:]}, int64(len(s.content))
@@ -205,5 +206,67 @@ func TestLateReaderGetsThePageCache(t *testing.T) {
 	b.pass(rememberFor + tick)
 	if !direct() {
 		t.Error("the page cache is still used without readers")
+	}
+}
+
+func TestRateChoosesTheSize(t *testing.T) {
+	b := newBench(t, 1, 64)
+	var r Rate
+	add := func(bytes int) Size { return r.Add(b.w.cfg.Arena, b.clock.Mono(), bytes) }
+	for i := 1; i <= 2*frequentAppends; i++ {
+		if got := add(10); (got == Small) != (i == frequentAppends) || got == Large {
+			t.Fatalf("append %d calls for size %d", i, got)
+		}
+	}
+	if got := add(testChunk); got != Large {
+		t.Errorf("a whole chunk calls for size %d", got)
+	}
+	for range 2 * frequentAppends {
+		b.clock.Advance(period / 4)
+		if got := add(10); got != None {
+			t.Fatalf("rare appends call for size %d", got)
+		}
+	}
+}
+
+func TestSmallTailUsesThePageCacheAndCanGrow(t *testing.T) {
+	b := newBench(t, 1, 64)
+	s := b.segment("/a")
+	s.wanted = Small
+	for range frequentAppends {
+		s.append(100)
+	}
+	if s.stored() != 0 || !s.read(0, len(s.content)) {
+		t.Errorf("%d bytes are stored before the commit", s.stored())
+	}
+	s.append(vfs.PageBytes)
+	s.commit()
+	if descriptors, direct := b.w.Stats(); s.stored() != vfs.PageBytes || descriptors != 0 || direct != 0 {
+		t.Errorf("%d bytes are stored, %d of them directly, with %d descriptors", s.stored(), direct, descriptors)
+	}
+	b.pass(unwrittenFor)
+	if s.stored() != len(s.content) || s.Size() != Small {
+		t.Errorf("after a second, %d of %d bytes are stored, and the size is %d", s.stored(), len(s.content), s.Size())
+	}
+	b.must(s.Close())
+	s.wanted = Large
+	s.append(3 * testChunk)
+	s.commit()
+	s.read(0, len(s.content))
+	b.pass(2*period + 3*keepFor)
+	if s.stored() != len(s.content) || b.w.busy() {
+		t.Errorf("%d of %d bytes are stored, and the arena has %d", s.stored(), len(s.content), b.w.cfg.Arena.Bytes())
+	}
+}
+
+func TestBothSizesShareTheBudget(t *testing.T) {
+	for _, budget := range []int64{2 << 20, 16 << 20, 100 << 20, 128 << 20} {
+		total := int64(0)
+		for _, p := range NewArena(budget, 0).pools() {
+			total += int64(p.slabsMax) * slabChunks * p.chunkBytes
+		}
+		if total != budget {
+			t.Errorf("a budget of %d bytes allows %d", budget, total)
+		}
 	}
 }

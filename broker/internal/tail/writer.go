@@ -32,6 +32,7 @@ type Writer struct {
 
 	mu    sync.Mutex
 	tails []*Tail // that are open
+	large int     // the number of those that are large
 }
 
 const (
@@ -51,11 +52,11 @@ func NewWriter(cfg Config) *Writer {
 // New returns a closed tail for a segment of the partition that has the given readers.
 func (w *Writer) New(readers *Readers) *Tail { return &Tail{w: w, readers: readers} }
 
-// Stats returns the number of open tails, and the number of bytes that have bypassed the page cache.
+// Stats returns the number of large open tails, and the number of bytes that have bypassed the page cache.
 func (w *Writer) Stats() (open int, directBytes uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return len(w.tails), w.directBytes.Load()
+	return w.large, w.directBytes.Load()
 }
 
 // Run writes until Close or Abandon. It uses no timer while the node has no memory for tails.
@@ -91,8 +92,10 @@ func (w *Writer) Run() {
 }
 
 func (w *Writer) busy() bool {
-	open, _ := w.Stats()
-	return open > 0 || w.cfg.Arena != nil && w.cfg.Arena.Bytes() > 0
+	w.mu.Lock()
+	open := len(w.tails)
+	w.mu.Unlock()
+	return open > 0 || (w.cfg.Arena != nil && w.cfg.Arena.Bytes() > 0)
 }
 
 // each calls do concurrently for the tails that are not nil.
@@ -127,18 +130,21 @@ func (w *Writer) maintain() {
 			_ = t.Drain()
 		}
 	})
-	w.cfg.Arena.releaseFree(now.Add(-keepFor))
-	w.cfg.Arena.expire(now, func(c *chunk) bool { return now.Sub(c.keptAt) >= keepFor })
+	for _, p := range w.cfg.Arena.pools() {
+		p.releaseFree(now.Add(-keepFor))
+		p.expire(now, func(c *chunk) bool { return now.Sub(c.keptAt) >= keepFor })
+	}
 }
 
-// age reports whether the tail has filled less than a chunk in its last period, and whether some bytes
+// age reports whether the tail was not justified by the appends of its last period, and whether some bytes
 // would stay unwritten for too long if they waited for the next tick.
 func (t *Tail) age(now clock.Mono) (slow, old bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if now.Sub(t.checkedAt) >= period {
-		slow = t.appended < t.w.cfg.Arena.BusyBytes()
-		t.appended, t.checkedAt = 0, now
+		slow = !t.w.cfg.Arena.justifies(t.size, t.appended)
+		t.appended = usage{}
+		t.checkedAt = now
 	}
 	return slow, t.unwritten > 0 && t.written < t.end && now.Sub(t.firstUnwritten().since) >= unwrittenFor-tick
 }
@@ -150,17 +156,23 @@ func (w *Writer) open() []*Tail {
 }
 
 func (w *Writer) add(t *Tail) {
-	w.cfg.Arena.countOpen(1)
+	t.pool().countOpen(1)
 	w.mu.Lock()
+	if t.size == Large {
+		w.large++
+	}
 	w.tails = append(w.tails, t)
 	w.mu.Unlock()
 	w.in.Offer(nil) // starts the timer
 }
 
 func (w *Writer) remove(t *Tail) {
-	w.cfg.Arena.countOpen(-1)
+	t.pool().countOpen(-1)
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if t.size == Large {
+		w.large--
+	}
 	w.tails = slices.DeleteFunc(w.tails, func(other *Tail) bool { return other == t })
 }
 
@@ -175,7 +187,9 @@ func (w *Writer) Close() {
 	w.each(w.open(), func(t *Tail) { _ = t.Close() })
 	if a := w.cfg.Arena; a != nil {
 		now := w.cfg.Clock.Mono()
-		a.expire(now, func(c *chunk) bool { return c.owner.w == w })
-		a.releaseFree(now)
+		for _, p := range a.pools() {
+			p.expire(now, func(c *chunk) bool { return c.owner.w == w })
+			p.releaseFree(now)
+		}
 	}
 }

@@ -79,42 +79,53 @@ func (d *Dir) direct() vfs.DirectFS {
 	return d.directFS
 }
 
-// keepInTail adds appends to the tail of the active segment s, which is pinned. It opens the tail
-// if the partition is busy. It returns false if the caller must write the bytes to the file.
+// keepInTail adds appends to the tail of the active segment s, which is pinned. It opens or enlarges
+// the tail if the appends call for that. It returns false if the caller must write the bytes to the file.
 func (l *lane) keepInTail(s *segment, data [][]byte, bytes int, position int64) bool {
 	p := s.p
 	if l.d.direct() == nil || l.d.cfg.Tails == nil || p.options.Load().Durability != kafka.DurabilitySync {
 		return false
 	}
 	t := s.tail.Load()
-	if t == nil || !t.IsOpen() {
-		if !p.lane.rate.Reaches(l.now, bytes, l.d.cfg.Tails.BusyBytes()) {
-			return false
-		}
-		t = l.openTail(s)
+	has := tail.None
+	if t != nil {
+		has = t.Size()
 	}
-	return t != nil && t.Append(data, position, l.now)
+	if has != tail.Large {
+		if needs := p.lane.rate.Add(l.d.cfg.Tails, l.now, bytes); needs > has && l.mayOpenTail(s, needs) {
+			t = l.openTail(s, needs)
+		}
+	}
+	return t != nil && t.IsOpen() && t.Append(data, position, l.now)
 }
 
-// openTail returns the open tail of s, or nil if memory, disk space or descriptors are short.
-func (l *lane) openTail(s *segment) *tail.Tail {
+// mayOpenTail reports whether memory, disk space and descriptors suffice for a tail.
+func (l *lane) mayOpenTail(s *segment, size tail.Size) bool {
 	d := l.d
-	if s.holes.Load() != nil || !d.cfg.Tails.HasRoom() || !d.hasDescriptorForTail() || d.space.full(l.now) > 0 || !d.hasSpaceToGrow() {
-		return nil
+	switch {
+	case s.holes.Load() != nil, !d.cfg.Tails.HasRoom(size):
+		return false
+	case size == tail.Large && !d.hasDescriptorForTail():
+		return false
 	}
+	return d.space.full(l.now) == 0 && d.hasSpaceToGrow()
+}
+
+// openTail opens the tail of s with a size, after closing a smaller one. It returns nil if that fails.
+func (l *lane) openTail(s *segment, size tail.Size) *tail.Tail {
 	t := s.tail.Load()
 	if t == nil {
-		t = d.tails.New(&s.p.readers)
+		t = l.d.tails.New(&s.p.readers)
 		s.tail.Store(t)
 	}
-	if !t.Open(s.pin.(*segmentFile).File, s.Name(seglog.LogSuffix), l.now) {
-		return nil
+	if t.Close() != nil || !t.Open(size, s.pin.(*segmentFile).File, s.Name(seglog.LogSuffix), l.now) {
+		return nil // the caller's write returns any error
 	}
 	return t
 }
 
-// hasDescriptorForTail reports whether the open file limit allows another tail. Each needs a second
-// descriptor, which cannot be closed when descriptors run out.
+// hasDescriptorForTail reports whether the open file limit allows another large tail. Each needs a
+// second descriptor, which cannot be closed when descriptors run out.
 func (d *Dir) hasDescriptorForTail() bool {
 	const few, handlesPerTail = 4, 4
 	open, _ := d.tails.Stats()

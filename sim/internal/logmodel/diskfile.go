@@ -22,7 +22,7 @@ func (d *disk) tailNames() []string {
 	return slices.Clone(d.tails)
 }
 
-// noteTail records that a segment is opened or closed for direct writes. It ignores other files.
+// noteTail records that a segment gets or loses its tail. It ignores other files.
 func (d *disk) noteTail(name string, open bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -105,13 +105,20 @@ func (f *file) Truncate(size int64) (err error) {
 	if err := f.d.before(callChange, f.Name()); err != nil {
 		return err
 	}
-	return f.File.Truncate(size)
+	if err := f.File.Truncate(size); err != nil {
+		return err
+	}
+	if !f.d.mayBeOffline() {
+		f.d.noteTail(f.Name(), false)
+	}
+	return nil
 }
 
 func (f *file) Reserve(at, n int64) error {
 	if err := f.d.before(callReserve, f.Name()); err != nil {
 		return err
 	}
+	f.d.noteTail(f.Name(), true)
 	return f.File.(vfs.Reserver).Reserve(at, n)
 }
 

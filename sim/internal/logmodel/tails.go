@@ -18,7 +18,7 @@ import (
 
 // While a log has a tail, Written means readable, the file of its active segment is a prefix of that
 // segment, and a kill keeps only what is durable. All other logs and segments follow the stricter rules.
-// The disk knows that a segment has a tail from its handle for direct writes.
+// The disk knows that a segment has a tail from its reservation, or from its handle for direct writes.
 
 const (
 	// drainDelay is the time within which the bytes of a tail must be in the file, plus time for the writes.
@@ -32,7 +32,7 @@ const (
 // drawTails gives the episode memory for tails, and batches and segments that fill their chunks.
 func (s *settings) drawTails(r *rand.Rand) {
 	s.chunkBytes = oneOf[int64](r, 4, 4, 4, 8, 16) << 10
-	s.tailBytes = oneOf[int64](r, 1, 1, 2, 8) * slabChunks * s.chunkBytes
+	s.tailBytes = oneOf[int64](r, 1, 1, 2, 8, 16, 32) * slabChunks * s.chunkBytes
 	chunk := int(s.chunkBytes)
 	s.valueBytes = []int{0, 20, 100, chunk / 8, chunk / 4, chunk / 4, chunk / 2}
 	s.segmentBytes = []int64{2 * s.chunkBytes, 5 * s.chunkBytes, 10 * s.chunkBytes, 20 * s.chunkBytes}
