@@ -5,6 +5,7 @@ import (
 	"runtime"
 
 	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/internal/base/preempt"
 )
 
 const (
@@ -51,6 +52,14 @@ func newDecompressors() *decompressors {
 	return d
 }
 
+// pool returns the pool for an attempt. The larger ones keep a CPU busy for milliseconds.
+func (d *decompressors) pool(attempt int) *codecPool {
+	if attempt > 0 {
+		preempt.Allow()
+	}
+	return &d.sizes[attempt]
+}
+
 // validate calls batch.Validate, with a decompression slot if the batch needs one. If the batch
 // must be recompressed and the log directory's budget is exhausted, validate releases the slot,
 // calls wait and retries. If wait returns false, the batch will not be appended. It is still
@@ -61,7 +70,7 @@ func (d *decompressors) validate(raw []byte, policy batch.Policy, now int64, bud
 	}
 	rewrites := policy.Recompress && codecOf(raw) != policy.Target.Codec
 	for i := range d.sizes {
-		p := &d.sizes[i]
+		p := d.pool(i)
 		codecs := <-p.free
 		for rewrites && budget.full() { // checked while holding a slot, so the budget is exceeded by at most one batch per slot
 			p.free <- codecs
@@ -112,7 +121,7 @@ func (d *decompressors) withBody(h batch.Header, raw []byte, use func(body []byt
 		return use(raw[batch.HeaderSize:h.Size()])
 	}
 	for i := range d.sizes {
-		p := &d.sizes[i]
+		p := d.pool(i)
 		codecs := <-p.free
 		if codecs == nil {
 			codecs = batch.NewCodecs(p.limits)

@@ -7,12 +7,13 @@
 // only callers of the same FS, and Usage is not supported.
 //
 // On Linux, an FS is a vfs.DirectFS for directories on ext4 and XFS. Direct files use O_DIRECT, with
-// O_DSYNC if they are synchronous, and Reserve is fallocate with FALLOC_FL_KEEP_SIZE.
+// O_DSYNC if they are synchronous, and Reserve is fallocate with FALLOC_FL_KEEP_SIZE. Package
+// iothread executes the synchronous writes.
 //
 // A full disk and an exhausted quota are reported as vfs.ErrNoSpace, and running out of descriptors
 // as vfs.ErrNoFiles. Other errors come from the operating system and match the io/fs errors with
 // errors.Is.
 //
-// An FS has no state, except for the locks under wasip1. A File owns its descriptor, and Close
-// waits while WithFd is using it.
+// An FS has no state, except for those threads and the locks under wasip1. A File owns its descriptor,
+// and Close waits while WithFd is using it.
 package osfs

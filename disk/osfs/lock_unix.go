@@ -10,11 +10,14 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/moldau/moldau/disk/osfs/internal/iothread"
 	"github.com/moldau/moldau/disk/vfs"
 )
 
 // FS is the host's file system. Create it with New. Relative names start at the working directory.
-type FS struct{}
+type FS struct {
+	threads iothread.Pool // for synchronous direct writes
+}
 
 // Lock implements vfs.FS. The lock is released when the result is closed or the process exits.
 func (*FS) Lock(name string) (io.Closer, error) {

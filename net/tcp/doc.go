@@ -1,5 +1,7 @@
 // Package tcp implements transport.Network with real sockets.
 //
+// On Linux, Read and Write bypass Go's scheduler; see stream.
+//
 // WriteVec uses writev. On Linux, SendFile uses sendfile with an explicit offset, so any number of
 // connections can send the same file concurrently. On other systems, and for files without a
 // descriptor, it copies the data. Sockets use TCP_NODELAY, and send a keep-alive probe after 15

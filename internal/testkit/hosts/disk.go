@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -67,7 +70,7 @@ func RequireDisks(t *testing.T, fileSystem FileSystem) {
 		}
 		check(t, file.Close())
 	}
-	requirePrograms(t, "mount", "fallocate", "mkfs."+string(fileSystem))
+	requirePrograms(t, "mount", "fallocate", "fsfreeze", "mkfs."+string(fileSystem))
 }
 
 // AddDisk creates a disk and mounts it. It exists until the test ends.
@@ -156,6 +159,21 @@ func (d *Disk) waitFor(timeout time.Duration, done func() bool) bool {
 // SetFlushLatency makes each cache flush take this long. A lower value also completes the flush in progress.
 func (d *Disk) SetFlushLatency(latency time.Duration) {
 	d.device.update(func() { d.device.flushLatency = latency })
+}
+
+// Freeze blocks all writes to the file system, as a snapshot does, until thaw is called or the test ends.
+func (d *Disk) Freeze() (thaw func()) {
+	d.host.Run("fsfreeze", "--freeze", d.Dir)
+	thawCommand := slices.Concat(d.host.Wrap(), []string{"fsfreeze", "--unfreeze", d.Dir})
+	var once sync.Once
+	unfreeze := func() error {
+		var err error
+		once.Do(func() { _, err = output(exec.Command(thawCommand[0], thawCommand[1:]...)) })
+		return err
+	}
+	// The context ends before the cleanup functions, which wait for programs that a frozen write keeps alive.
+	context.AfterFunc(d.host.t.Context(), func() { _ = unfreeze() }) // the unmount fails if it does
+	return func() { check(d.host.t, unfreeze()) }
 }
 
 // LieAboutFlushes makes each later flush take effect only with the next flush, so that synced data can be lost.
