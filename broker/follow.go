@@ -17,7 +17,7 @@ func (b *Broker) startFetcher() error {
 		Listener: set.InterBroker, BrokerEpoch: b.uplink.BrokerEpoch, WaitMax: set.ReplicaFetchWaitMax,
 		MinBytes: int32(set.ReplicaFetchMinBytes), PartitionBytes: int32(set.ReplicaFetchMaxBytes),
 		AnswerBytes: int32(set.ReplicaFetchResponseMaxBytes), BackoffMax: set.ReplicaFetchBackoff,
-		Timeout: set.ReplicaSocketTimeout, Throttle: b.newThrottle(quota.Follower), ArrivalMax: b.unthrottledLag(), Life: b.life,
+		WindowBytes: int32(set.ReplicaStreamWindowBytes), Timeout: set.ReplicaSocketTimeout, Throttle: b.newThrottle(quota.Follower), ArrivalMax: b.unthrottledLag(), Life: b.life,
 	})
 	if err != nil {
 		return fmt.Errorf("start the replica fetcher: %w", err)

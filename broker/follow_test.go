@@ -194,7 +194,7 @@ func (tr *trio) start(i int) {
 	m.fetcher, err = fetcher.New(fetcher.Config{
 		NodeID: m.id, Clock: tr.clock, Network: tr.net, Entropy: manual.NewEntropy(uint64(m.epoch)), Events: events,
 		Listener: "PLAINTEXT", BrokerEpoch: func() int64 { return m.epoch }, WaitMax: trioWait, MinBytes: 1,
-		PartitionBytes: 1 << 20, AnswerBytes: 10 << 20, BackoffMax: 100 * time.Millisecond, Timeout: 3 * time.Second,
+		PartitionBytes: 1 << 20, AnswerBytes: 10 << 20, BackoffMax: 100 * time.Millisecond, Timeout: 3 * time.Second, WindowBytes: 1 << 20,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -41,7 +41,7 @@ var movedBetweenBrokers = []string{
 	"kafka_server_replicamanager_failedisrupdates_total",
 	"kafka_server_brokertopicmetrics_replicationbytesin_total", "kafka_server_brokertopicmetrics_replicationbytesout_total",
 	"kafka_server_replicafetchermanager_maxlag", "kafka_server_replicafetchermanager_failedpartitionscount",
-	"moldau_replication_corrupt_answers_total", "moldau_replication_disconnected_leaders",
+	"moldau_replication_streamed_bytes_total", "moldau_replication_corrupt_answers_total", "moldau_replication_disconnected_leaders",
 }
 
 // cleanerProblemMetrics stay 0 unless compaction fails, waits, or takes at least a second.

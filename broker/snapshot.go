@@ -75,7 +75,7 @@ func (b *Broker) snapshotBroker(s *observe.Snapshot, manager *shard.Manager, img
 func (b *Broker) snapshotReplication(s *observe.Snapshot) {
 	f := b.fetcher.Stats()
 	s.Replication = observe.Replication{
-		BytesIn: f.BytesIn, BytesOut: b.handler.Stats().ReplicationBytesOut.Load(), MaxLag: f.MaxLag,
+		BytesIn: f.BytesIn, BytesStreamed: f.Streamed, BytesOut: b.handler.Stats().ReplicationBytesOut.Load(), MaxLag: f.MaxLag,
 		FailedPartitions: f.Failed, CorruptAnswers: f.Corrupt, DisconnectedLeaders: f.Disconnected,
 		Shrinks: b.isrShrinks.Load(), Expands: b.isrExpands.Load(), RefusedISRs: b.uplink.RefusedAlterations(),
 	}

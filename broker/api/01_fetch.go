@@ -89,6 +89,10 @@ type fetchPartition struct {
 	listed     bool // included in the response
 
 	sp *fetchsession.Partition // nil without a session
+
+	// For a follower: the response's place in a stream, and the position that it continues.
+	step replica.StreamStep
+	from fetchsession.Cursor
 }
 
 // fetchCallOf returns the connection's fetchCall, creating it on the first fetch.

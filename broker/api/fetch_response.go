@@ -7,10 +7,12 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir"
 	"github.com/moldau/moldau/broker/server"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // extent is the range of log bytes that is returned for one partition.
@@ -269,7 +271,8 @@ func (e *fetchEncoder) codeForVersion(code kafka.ErrorCode) kafka.ErrorCode {
 }
 
 // partitionTags ends a partition. Tag 0 is the diverging epoch and tag 1 is the current leader.
-// Followers also get the state of the producers that wrote below the log start offset.
+// Followers also get the state of the producers that wrote below the log start offset, and the
+// response's place in a stream.
 func (e *fetchEncoder) partitionTags(p *fetchPartition) {
 	w := &e.w
 	if !w.flexible {
@@ -284,6 +287,9 @@ func (e *fetchEncoder) partitionTags(p *fetchPartition) {
 		n++
 	}
 	if len(p.result.Producers) > 0 {
+		n++
+	}
+	if p.step != replica.StreamNone {
 		n++
 	}
 	w.uvarint(n)
@@ -306,6 +312,13 @@ func (e *fetchEncoder) partitionTags(p *fetchPartition) {
 		w.uvarint(kafka.TagProducers)
 		w.uvarint(len(value))
 		w.raw(value)
+	}
+	if p.step != replica.StreamNone {
+		w.uvarint(extension.TagStreamStep)
+		w.uvarint(13)
+		w.raw([]byte{byte(p.step)})
+		w.int64(p.from.Offset)
+		w.int32(p.from.LastEpoch)
 	}
 }
 

@@ -124,6 +124,7 @@ type Broker struct {
 
 	ReplicaFetchMaxBytes         int
 	ReplicaFetchMinBytes         int
+	ReplicaStreamWindowBytes     int // moldau.replica.stream.window.bytes
 	ReplicaFetchWaitMax          time.Duration
 	ReplicaFetchResponseMaxBytes int
 	ReplicaFetchBackoff          time.Duration // replica.fetch.backoff.ms
@@ -276,6 +277,7 @@ func (b *Broker) fill(l Layers) {
 	b.FetchSessionSlots = num("max.incremental.fetch.session.cache.slots")
 	b.ReplicaFetchMaxBytes = num("replica.fetch.max.bytes")
 	b.ReplicaFetchMinBytes = num("replica.fetch.min.bytes")
+	b.ReplicaStreamWindowBytes = num("moldau.replica.stream.window.bytes")
 	b.ReplicaFetchWaitMax = ms("replica.fetch.wait.max.ms")
 	b.ReplicaFetchResponseMaxBytes = num("replica.fetch.response.max.bytes")
 	b.ReplicaFetchBackoff = ms("replica.fetch.backoff.ms")

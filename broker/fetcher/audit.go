@@ -74,7 +74,8 @@ func (p *peer) auditSession(next time.Duration) {
 	for _, x := range p.parts {
 		ask, ok := l.audited[x.h.ID]
 		known += count(ok && !slices.Contains(p.forgets, x.h.ID))
-		invariant.Expect(!x.armed || ok && ask.Offset == x.ask.Offset && ask.LeaderEpoch == x.ask.LeaderEpoch && ask.LastEpoch == x.ask.LastEpoch &&
+		invariant.Expect(x.armed || !x.streams, "fetcher: a replica has a stream without a request")
+		invariant.Expect(!x.armed || ok && x.streams || ok && ask.Offset == x.ask.Offset && ask.LeaderEpoch == x.ask.LeaderEpoch && ask.LastEpoch == x.ask.LastEpoch &&
 			ask.LogStart == x.ask.LogStart && ask.Incarnation == x.ask.Incarnation, "fetcher: the leader has an outdated request")
 	}
 	for id := range l.audited { //det:ok only counts
@@ -110,7 +111,7 @@ func (p *pool) audit() {
 // request.
 func (p *peer) auditMove(m *shard.Move) func() {
 	x := p.byKey[m.Handle]
-	if x == nil || m.Gone || m.Backoff || x.dir.dir != m.Handle.Dir() {
+	if x == nil || m.Gone || m.Backoff || x.streams || x.dir.dir != m.Handle.Dir() {
 		return func() { p.auditAdopted(m) }
 	}
 	armed, pausing, ask := x.armed, x.pausing, x.ask
@@ -144,6 +145,9 @@ func (p *peer) auditResponse(m *response) {
 			continue
 		}
 		current := m.l != nil && x.ask == a.ask
+		if x.streams || a.step != replica.StreamNone {
+			continue // whether it was current depends on the earlier state
+		}
 		invariant.Expect(!a.awaits || x.awaits && x.round == p.round && p.hold > p.now && !(current && x.armed), "fetcher: a replica does not wait for its shard")
 		invariant.Expect(!a.failed || !current || x.pausing && !x.armed && x.until >= p.now.Add(backoffMin), "fetcher: a failed replica does not back off")
 		invariant.Expect((a.failed || !x.failed.Load()) && (a.lag < 0 || x.lag.Load() == a.lag), "fetcher: the statistics of a replica are wrong")
@@ -174,7 +178,11 @@ func (p *peer) auditRequest(l *link, frame []byte, r request) {
 		invariant.Expect(i == 0 || req.Topics[i-1].TopicID != t.TopicID, "fetcher: a request repeats a topic")
 		for _, got := range t.Partitions {
 			var durable []byte
-			got.UnknownTags.Each(func(_ uint32, value []byte) { durable = value })
+			got.UnknownTags.Each(func(tag uint32, value []byte) {
+				if tag == kafka.TagDurable {
+					durable = value
+				}
+			})
 			a := &asks[0].ask
 			invariant.Expect(asks[0].h.ID == kafka.TopicPartition{Topic: t.TopicID, Partition: got.Partition} && got.CurrentLeaderEpoch == a.LeaderEpoch &&
 				got.FetchOffset == a.Offset && got.LastFetchedEpoch == a.LastEpoch && got.LogStartOffset == a.LogStart &&
@@ -230,5 +238,5 @@ func auditPartition(p *kmsg.FetchResponseTopicPartition, result responsePart, an
 	invariant.Expect(int16(a.Code) == p.ErrorCode && a.HighWatermark == p.HighWatermark && a.LogStart == p.LogStartOffset && a.Ask == result.ask &&
 		a.Diverging == replica.EpochEnd{Epoch: p.DivergingEpoch.Epoch, Offset: p.DivergingEpoch.EndOffset}, "fetcher: a replica receives wrong fields")
 	invariant.Expect(result.failed == (p.ErrorCode != 0) && result.awaits == answers[i].Owed && result.lag == lag &&
-		result.awaits == (p.ErrorCode == 0 && (len(p.RecordBatches) > 0 || p.DivergingEpoch.Epoch >= 0)), "fetcher: a response has a wrong outcome")
+		result.awaits == (p.ErrorCode == 0 && !a.Step.Continues() && (len(p.RecordBatches) > 0 || p.DivergingEpoch.Epoch >= 0 || a.Step == replica.StreamLast)), "fetcher: a response has a wrong outcome")
 }

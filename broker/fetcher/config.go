@@ -46,7 +46,7 @@ const (
 	clientID   = "moldau-follower"
 )
 
-// Config configures a Fetcher. All fields except Throttle, ArrivalMax and Life must be set.
+// Config configures a Fetcher. All fields except WindowBytes, Throttle, ArrivalMax and Life must be set.
 type Config struct {
 	NodeID  int32
 	Clock   clock.Clock
@@ -63,6 +63,8 @@ type Config struct {
 	MinBytes int32
 	// PartitionBytes is replica.fetch.max.bytes. AnswerBytes is replica.fetch.response.max.bytes.
 	PartitionBytes, AnswerBytes int32
+	// WindowBytes is moldau.replica.stream.window.bytes. If it is 0, the leaders do not stream.
+	WindowBytes int32
 	// BackoffMax is replica.fetch.backoff.ms.
 	BackoffMax time.Duration
 	// Timeout is replica.socket.timeout.ms.

@@ -8,15 +8,16 @@ import (
 
 // directory is a log directory that holds followers of the peer.
 type directory struct {
-	dir  *logdir.Dir
-	full bool // its write backlog is too large, so its replicas are not fetched
+	dir    *logdir.Dir
+	number int32 // identifies its window to the leader
+	full   bool  // its write backlog is too large, so its replicas are not fetched
 }
 
 // directory returns the peer's state for a log directory and creates it on first use.
 func (p *peer) directory(dir *logdir.Dir) *directory {
 	i := slices.IndexFunc(p.dirs, func(d *directory) bool { return d.dir == dir })
 	if i < 0 {
-		i, p.dirs = len(p.dirs), append(p.dirs, &directory{dir: dir})
+		i, p.dirs = len(p.dirs), append(p.dirs, &directory{dir: dir, number: int32(len(p.dirs))})
 	}
 	return p.dirs[i]
 }
@@ -57,7 +58,7 @@ func (p *peer) setFull(d *directory, full bool) {
 // reconsider applies the state of a replica's log directory to the replica.
 func (p *peer) reconsider(x *part) {
 	if x.armed && x.dir.full {
-		x.armed = false
+		x.disarm()
 		p.forgets = append(p.forgets, x.h.ID)
 	}
 	p.consider(x)

@@ -14,6 +14,10 @@
 // once, for stragglerWait. A new request releases a request that is waiting at the leader. If a log
 // directory has a large write backlog, fetching pauses for that directory only.
 //
+// A request also permits a stream: the leader then continues a replica that has caught up, and sends
+// several responses to one Fetch. Such a replica costs only a DurableReport for each sync. It is
+// requested again when the leader, the replica or the loss of the connection ends the stream.
+//
 // This package makes no replication decisions. The replica state machine decides what to request
 // and whether a response still applies (package replica, rules F1 to F5). Each response carries the
 // Ask that it belongs to.

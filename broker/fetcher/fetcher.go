@@ -25,7 +25,9 @@ type Fetcher struct {
 	conns  []transport.Conn
 	closed bool
 
+	requests    atomic.Uint64 // numbers the Fetch requests to all leaders
 	bytesIn     atomic.Uint64
+	streamed    atomic.Uint64
 	corrupt     atomic.Uint64
 	removeOnEnd func()
 }
@@ -35,6 +37,8 @@ type Stats struct {
 	// BytesIn counts the fetched record bytes. Corrupt counts the partition responses with invalid
 	// records. Both only increase.
 	BytesIn, Corrupt uint64
+	// Streamed counts the part of BytesIn that arrived without a request.
+	Streamed uint64
 	// MaxLag is the largest number of records by which a replica trails its leader's high
 	// watermark.
 	MaxLag int64
@@ -186,7 +190,7 @@ func (f *Fetcher) Silent() (leaders []int32) {
 
 // Stats returns the current statistics.
 func (f *Fetcher) Stats() Stats {
-	s := Stats{BytesIn: f.bytesIn.Load(), Corrupt: f.corrupt.Load()}
+	s := Stats{BytesIn: f.bytesIn.Load(), Corrupt: f.corrupt.Load(), Streamed: f.streamed.Load()}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, p := range f.peers { //det:ok sums and a maximum

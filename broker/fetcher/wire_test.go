@@ -51,9 +51,9 @@ func TestFetchMatchesKafka(t *testing.T) {
 	p := testPeer(t)
 	l := &link{p: p, session: 77, epoch: 4, correlation: 8}
 	asks := []sentFetch{
-		{handle(1, 0), replica.Ask{LeaderEpoch: 3, Offset: 10, LastEpoch: 2, Durable: 9, DurableEpoch: 1, LogStart: 4}},
-		{handle(1, 1), replica.Ask{LeaderEpoch: 5, LastEpoch: -1, DurableEpoch: -1}},
-		{handle(2, 0), replica.Ask{}},
+		{h: handle(1, 0), ask: replica.Ask{LeaderEpoch: 3, Offset: 10, LastEpoch: 2, Durable: 9, DurableEpoch: 1, LogStart: 4}},
+		{h: handle(1, 1), ask: replica.Ask{LeaderEpoch: 5, LastEpoch: -1, DurableEpoch: -1}},
+		{h: handle(2, 0), ask: replica.Ask{}},
 	}
 	p.forgets = []kafka.TopicPartition{handle(9, 6).ID}
 	frame := p.appendFetch(l, 99, asks)
@@ -160,7 +160,7 @@ func partitionResponse(partition int32, code kafka.ErrorCode, records []byte) km
 // and that invalid records reach no shard.
 func TestResponse(t *testing.T) {
 	p := testPeer(t)
-	asks := []sentFetch{{handle(1, 0), replica.Ask{Offset: 10}}, {handle(1, 1), replica.Ask{Offset: 7}}, {handle(1, 2), replica.Ask{}}, {handle(1, 3), replica.Ask{}}, {handle(1, 4), replica.Ask{}}}
+	asks := []sentFetch{{h: handle(1, 0), ask: replica.Ask{Offset: 10}}, {h: handle(1, 1), ask: replica.Ask{Offset: 7}}, {h: handle(1, 2), ask: replica.Ask{}}, {h: handle(1, 3), ask: replica.Ask{}}, {h: handle(1, 4), ask: replica.Ask{}}}
 	corrupt := raw(t, 0, 0, "x")
 	corrupt[len(corrupt)-1] ^= 1
 	diverging := partitionResponse(3, kafka.ErrNone, nil)
@@ -204,7 +204,7 @@ func FuzzResponse(f *testing.F) {
 	f.Add(encodeResponse())
 	f.Fuzz(func(t *testing.T, body []byte) {
 		p := testPeer(t)
-		tk, _ := parseResponse(p, body, sentFetch{handle(1, 0), replica.Ask{Offset: 10}}, sentFetch{handle(1, 1), replica.Ask{}})
+		tk, _ := parseResponse(p, body, sentFetch{h: handle(1, 0), ask: replica.Ask{Offset: 10}}, sentFetch{h: handle(1, 1), ask: replica.Ask{}})
 		tk.drop()
 		if n := p.pool.inUse; n != 0 {
 			t.Errorf("%d bytes are still in use", n)

@@ -214,6 +214,7 @@ func (e emitter) replicas(s *Snapshot) {
 	e.counter(manager+"isrexpands_total", "ISR expansions of partitions led by this broker.", r.Expands)
 	e.counter(manager+"failedisrupdates_total", "ISR updates that the controller rejected or did not respond to.", r.RefusedISRs)
 	e.counter(topicMetrics+"replicationbytesin_total", "Record bytes fetched from leaders.", r.BytesIn)
+	e.counter("moldau_replication_streamed_bytes_total", "Record bytes that leaders sent without a request.", r.BytesStreamed)
 	e.counter(topicMetrics+"replicationbytesout_total", "Record bytes sent to followers.", r.BytesOut)
 	const fetchers = "kafka_server_replicafetchermanager_"
 	e.gauge(fetchers+"maxlag", "Maximum lag of a follower on this broker behind its leader's high watermark, in records.", float64(r.MaxLag), "clientid", "Replica")

@@ -128,6 +128,7 @@ type Partition struct {
 // Replication holds the metrics of replication between this broker and others.
 type Replication struct {
 	BytesIn, BytesOut   uint64 // record bytes fetched as a follower and sent as a leader
+	BytesStreamed       uint64 // the part of BytesIn that arrived without a request
 	MaxLag              int64  // maximum records by which a local follower trails its leader's high watermark
 	FailedPartitions    int    // local followers that are backing off after a failure
 	CorruptAnswers      uint64

@@ -18,7 +18,7 @@ type stepView struct {
 	durable, startDurable int64
 	waiting               int
 	asks, offline         bool
-	truncating            bool
+	truncating, streaming bool
 	ops, acks, events     int // already in the Ready
 	proposals             int
 }
@@ -27,7 +27,7 @@ func (r *Replica) view(ready *Ready) stepView {
 	_, asks := r.NextAsk()
 	return stepView{
 		Marks: r.Marks(), durable: r.durable, startDurable: r.startDurable, waiting: r.waiting(), asks: asks, offline: r.offline(), truncating: r.truncating(),
-		ops: len(ready.Ops), acks: len(ready.Acks), events: len(ready.Events), proposals: len(ready.Proposals),
+		streaming: r.Streaming(), ops: len(ready.Ops), acks: len(ready.Acks), events: len(ready.Events), proposals: len(ready.Proposals),
 	}
 }
 
@@ -60,6 +60,8 @@ func (r *Replica) auditStep(was stepView, requests int, ready *Ready) {
 	invariant.Expect(r.hw >= was.HighWatermark || r.truncating() || was.truncating, "replica: the high watermark falls without a truncation")
 	invariant.Expect(r.leading() == (r.role.Leader == r.cfg.NodeID) || !r.leading() && (r.truncating() || r.role.Root != nil || r.role.Mirror != nil), "replica: the role is not taken")
 	invariant.Expect(!r.outdated || !r.inISROrELR(), "replica: a member of the ISR or ELR may discard its log")
+	invariant.Expect(!r.Streaming() || (r.state == roleFollower && r.writable()), "replica: a stream outlives its leader or its log")
+	invariant.Expect(!was.streaming || r.Streaming() || ready.StreamEnded != noStream, "replica: the fetcher is not notified of the end of a stream")
 	if r.leading() {
 		r.auditFollowers()
 	} else {

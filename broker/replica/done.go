@@ -61,6 +61,9 @@ func (r *Replica) written(now Times, upTo int64, ready *Ready) {
 		r.leo = upTo
 		// Consumers wait for the high watermark, only followers for the LEO.
 		ready.Advanced = ready.Advanced || (r.leading() && len(r.role.Replicas) > 1)
+		if r.Streaming() && r.cfg.Durability == kafka.DurabilityOS {
+			ready.Reports = true // D has moved, and no request will carry it
+		}
 		if r.leo > r.fetchFrom { // the leader does not send this log start offset again
 			r.raiseLogStart(r.fetchFrom, 0, ready)
 		}
@@ -123,6 +126,7 @@ func (r *Replica) rollBack(now Times, from int64, reason string, ready *Ready) {
 	r.logState = logFull
 	r.space.resumeAt = now.Mono.Add(FullRetry)
 	r.log.Void(from)
+	r.endStream(ready)
 	r.timers.producersNext = min(r.timers.producersNext, from)
 	r.discardFlushes(from)
 	ready.Follow = true

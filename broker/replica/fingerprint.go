@@ -21,7 +21,7 @@ func (r *Replica) AppendState(b []byte, now clock.Mono) []byte {
 	}
 	b = r.log.AppendState(b)
 	b = r.role.appendState(b)
-	b = appendInts(b, r.hw, r.leo, r.durable, r.startDurable, r.leaderHW, r.fetchFrom)
+	b = appendInts(b, r.hw, r.leo, r.durable, r.startDurable, r.leaderHW, r.fetchFrom, int64(r.stream))
 	b = appendInts(b, until(r.space.resumeAt, now))
 	for i := range r.waits {
 		q := &r.waits[i].ring

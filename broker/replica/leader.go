@@ -38,7 +38,7 @@ func (r *Replica) FollowerFetch(now Times, p Position, f Fetch, ready *Ready) (a
 	p.LEO = f.Offset
 	p.LastEpoch = f.LastFetchedEpoch
 	r.recordRequest(now, p, ready)
-	return r.toFollower(&f, p.LogStart < 0)
+	return r.offerStream(r.toFollower(&f, p.LogStart < 0), p.Broker)
 }
 
 // checkFollower returns an error unless the sender is a follower of this replica in this leader epoch.
@@ -87,8 +87,19 @@ func (r *Replica) toFollower(f *Fetch, bare bool) FetchAnswer {
 			return a
 		}
 	}
-	r.plan(&a, f, r.leo)
+	r.plan(&a, f, r.sendableEnd())
 	return a
+}
+
+// sendableEnd returns the offset below which followers may read. They need not wait for the leader's sync,
+// so that all disks sync in parallel.
+func (r *Replica) sendableEnd() int64 {
+	// A full disk rolls back the offsets that are only assigned. Other records then get them in the same
+	// epoch, and no follower could notice the difference (P3).
+	if r.enforces(guard.L2Written) {
+		return r.leo
+	}
+	return r.log.Next()
 }
 
 // mustRestart reports whether a follower must restart its log at followerStart, because it has no

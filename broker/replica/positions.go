@@ -94,9 +94,13 @@ func (r *Replica) DurableReport(now Times, p Position, ready *Ready) {
 	if invariant.Enabled {
 		defer r.auditStep(r.view(ready), 0, ready)
 	}
-	if !r.leading() || r.follower(p.Broker) == nil {
-		return
+	if r.leading() && r.follower(p.Broker) != nil {
+		r.recordReport(now, p, ready)
 	}
+}
+
+// recordReport records the D of a position.
+func (r *Replica) recordReport(now Times, p Position, ready *Ready) {
 	// A follower reports its D before it has learned that its log diverges. Its synced records may
 	// then not be the leader's.
 	if r.enforces(guard.L4Report) && !r.onLog(p.Durable, p.DurableEpoch) {
@@ -105,7 +109,10 @@ func (r *Replica) DurableReport(now Times, p Position, ready *Ready) {
 	if slices.Contains(r.recopying, p.Broker) {
 		return // it must not join the ISR with this log
 	}
-	p.LEO = -1 // not needed here, and not validated
+	p.LEO = -1 // it was not validated
+	if f := r.follower(p.Broker); f.member {
+		p.LEO = max(f.leo, p.Durable) // a member with a stream sends no requests
+	}
 	r.recordPosition(now, &p, ready)
 }
 

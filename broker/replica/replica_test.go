@@ -245,6 +245,9 @@ func (s *script) take() string {
 			fmt.Fprintln(&b, flag.name)
 		}
 	}
+	if s.ready.StreamEnded != noStream {
+		fmt.Fprintf(&b, "stream %d ends\n", s.ready.StreamEnded)
+	}
 	s.ready.Reset()
 	return b.String()
 }

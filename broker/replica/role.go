@@ -167,7 +167,7 @@ func (r *Replica) lead(now Times, ready *Ready) {
 	}
 	r.log.AssignEpoch(epoch)
 	r.state = roleLeader
-	r.forgetLeader()
+	r.forgetLeader(ready)
 	r.epochStart = r.log.Next()
 	r.wantStart = 0
 	// Another broker may have led since the last epoch that this one saw, and truncated the followers.
@@ -190,6 +190,7 @@ func (r *Replica) stop(reason string, ready *Ready) {
 		return
 	}
 	r.state = roleOffline
+	r.endStream(ready)
 	ready.Follow = true
 	r.failAll(kafka.ErrKafkaStorageError, reason, ready)
 	ready.Events = append(ready.Events, ReplicaOffline{Source: r.source(), Reason: reason})

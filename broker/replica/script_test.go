@@ -85,13 +85,18 @@ func (s *script) position() Position {
 }
 
 // fetched responds to the replica's current request. The arguments leo, epoch and life make it a
-// response to an earlier request.
+// response to an earlier request. With the argument step, it belongs to the stream of the argument request.
 func (s *script) fetched() {
 	ask, _ := s.r.NextAsk()
+	step := StreamStep(slices.Index([]string{"", "first", "next", "last"}, s.word("step")))
+	if step.Follows() {
+		ask = s.r.ask()
+	}
 	ask.Leader, ask.LeaderEpoch = int32(s.arg("leader", int64(ask.Leader))), int32(s.arg("epoch", int64(ask.LeaderEpoch)))
 	ask.Offset, ask.LastEpoch = s.arg("leo", ask.Offset), int32(s.arg("last", int64(ask.LastEpoch)))
 	ask.Incarnation = uint64(s.arg("life", int64(ask.Incarnation)))
 	a := Answer{Ask: ask, HighWatermark: s.arg("hw", 0), LogStart: s.arg("log-start", 0), Diverging: EpochEnd{Epoch: NoEpoch, Offset: -1}}
+	a.Step, a.Request = step, uint64(s.arg("request", 1))
 	if s.d.HasArg("diverging") {
 		a.Diverging.Epoch, a.Diverging.Offset = int32(s.arg("diverging", 0)), s.arg("end", 0)
 	}

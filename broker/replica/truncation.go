@@ -102,7 +102,7 @@ func (r *Replica) beginAt(now Times, offset int64, producers []seglog.ProducerEn
 // setTruncating enters logTruncating, with the offsets that apply until the disk worker is done.
 func (r *Replica) setTruncating(leo, durable, hw int64, ready *Ready) {
 	r.logState = logTruncating
-	r.forgetLeader()
+	r.forgetLeader(ready)
 	r.offsets = offsets{hw: hw, durable: durable, leo: leo, startDurable: r.startDurable}
 	r.log.Producers().HighWatermark(hw)
 	ready.Advanced = true

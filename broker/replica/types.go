@@ -189,6 +189,9 @@ type Ready struct {
 	Backoff bool
 	// Tier reports that a client is waiting for a change that TierState describes.
 	Tier bool
+	// StreamEnded is the number of a request whose stream the follower does not accept, or 0. The caller
+	// must send another request when NextAsk has one.
+	StreamEnded uint64
 }
 
 // Reset empties r and keeps its memory.
@@ -197,8 +200,7 @@ func (r *Ready) Reset() {
 	clear(r.Acks)
 	clear(r.Events)
 	clear(r.Proposals)
-	r.Ops, r.Acks, r.Events, r.Proposals = r.Ops[:0], r.Acks[:0], r.Events[:0], r.Proposals[:0]
-	r.Advanced, r.Reports, r.Follow, r.Backoff, r.Tier = false, false, false, false, false
+	*r = Ready{Ops: r.Ops[:0], Acks: r.Acks[:0], Events: r.Events[:0], Proposals: r.Proposals[:0]}
 }
 
 // Fetch is a request for records.
@@ -247,6 +249,10 @@ type FetchAnswer struct {
 	// Remote is set if the offset is only in the object store. Available is then 0, and Plan
 	// has the range to read there.
 	Remote *metarecord.Root
+	// Streams reports that a follower which is sent all of Plan may be served with FollowerStream from
+	// there. EndEpoch is then the leader epoch of the last batch in Plan.
+	Streams  bool
+	EndEpoch int32
 }
 
 // EpochEnd is the result of OffsetForLeaderEpoch.

@@ -72,6 +72,10 @@ type Answer struct {
 	// state machine takes ownership of it.
 	Batches []seglog.Batch
 	Data    buffer.Slice
+	// Step is the response's place in a stream, and Request numbers the request that started it. If the
+	// response follows another, the Offset and LastEpoch of Ask are those that it continues.
+	Step    StreamStep
+	Request uint64
 }
 
 // FollowerState is the leader's view of a follower.

@@ -37,6 +37,13 @@ type Deferred interface {
 	Await() (Body, bool)
 }
 
+// Serial is a Deferred with several responses.
+type Serial interface {
+	Deferred
+	// More reports whether the server must call Await again, after it has sent the last result.
+	More() bool
+}
+
 // Chunk is a part of a streamed response: either Bytes, or N bytes of File starting at Off.
 type Chunk struct {
 	Bytes []byte

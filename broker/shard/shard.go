@@ -155,7 +155,8 @@ func (s *Shard) execute(h *Handle) {
 		h.advanced = true
 		s.advanced = append(s.advanced, h)
 	}
-	if r.Follow || r.Reports || r.Backoff {
+	if r.Follow || r.Reports || r.Backoff || r.StreamEnded != 0 {
+		h.follower.streamEnded = max(h.follower.streamEnded, r.StreamEnded)
 		h.follower.reports, h.follower.backoff = h.follower.reports || r.Reports, h.follower.backoff || r.Backoff
 		s.list(h)
 	}

@@ -341,6 +341,7 @@ func (b *broker) halt(w *World) {
 		b.hint = b.status.HighWatermark
 	}
 	b.silent = 0
+	b.disk.unwritten = nil
 	b.up, b.r, b.role, b.epoch, b.asked, b.deleted, b.now, b.status, b.uncounted = false, nil, nil, 0, nil, 0, 0, replica.Status{}, false
 }
 
@@ -357,17 +358,26 @@ func (b *broker) request(i int) message {
 
 // serve responds to a follower's fetch with at most one batch.
 func (b *broker) serve(w *World, p replica.Position, ask replica.Ask) replica.Answer {
-	response := replica.Answer{Ask: ask, Diverging: replica.EpochEnd{Epoch: replica.NoEpoch, Offset: -1}}
+	response, _ := b.respond(w, p, ask, (*replica.Replica).FollowerFetch)
+	return response
+}
+
+// followerQuery is FollowerFetch or FollowerStream.
+type followerQuery func(*replica.Replica, replica.Times, replica.Position, replica.Fetch, *replica.Ready) replica.FetchAnswer
+
+// respond builds a response with at most one batch, and reports whether a stream may follow it.
+func (b *broker) respond(w *World, p replica.Position, ask replica.Ask, query followerQuery) (response replica.Answer, streams bool) {
+	response = replica.Answer{Ask: ask, Diverging: replica.EpochEnd{Epoch: replica.NoEpoch, Offset: -1}}
 	fetch := replica.Fetch{Offset: ask.Offset, CurrentLeaderEpoch: ask.LeaderEpoch, LastFetchedEpoch: ask.LastEpoch, MaxBytes: 1, AtLeastOne: true}
 	var a replica.FetchAnswer
 	b.silent &^= 1 << (p.Broker - 1)
-	b.drive(w, func(r *replica.Replica, ready *replica.Ready) { a = r.FollowerFetch(b.times(), p, fetch, ready) })
+	b.drive(w, func(r *replica.Replica, ready *replica.Ready) { a = query(r, b.times(), p, fetch, ready) })
 	response.Code, response.HighWatermark, response.LogStart, response.Diverging = a.Code, a.HighWatermark, a.LogStart, a.Diverging
-	if e, ok := b.disk.at(a.Plan.From); a.Code == kafka.ErrNone && a.Available > 0 && ok && a.Plan.From < a.Plan.UpTo {
+	if e, ok := b.disk.assigned(a.Plan.From); a.Code == kafka.ErrNone && a.Available > 0 && ok && a.Plan.From < a.Plan.UpTo {
 		batch, data := e.batchAt(a.Plan.From)
 		response.Batches, response.Data = []seglog.Batch{batch}, data
 	}
-	return response
+	return response, a.Streams
 }
 
 // takeReport delivers a follower's report of its durable end offset.
@@ -386,7 +396,12 @@ func (b *broker) receive(w *World, a replica.Answer) {
 	if a.HighWatermark <= before && !w.Verbose {
 		a.HighWatermark = -1
 	}
-	b.drive(w, func(r *replica.Replica, ready *replica.Ready) { r.Fetched(b.times(), a, ready) })
+	b.drive(w, func(r *replica.Replica, ready *replica.Ready) {
+		r.Fetched(b.times(), a, ready)
+		if a.Step.Follows() && ready.Backoff {
+			b.violate("F2: a stream continues at offset %d, although the log ends at %d", a.Ask.Offset, r.Next())
+		}
+	})
 	if ask, ok := b.r.NextAsk(); ok && !w.Verbose && b.status.HighWatermark > before && b.status.HighWatermark == a.HighWatermark {
 		b.receive(w, replica.Answer{Ask: ask, HighWatermark: a.HighWatermark, LogStart: b.disk.start, Diverging: replica.EpochEnd{Epoch: replica.NoEpoch, Offset: -1}})
 	}

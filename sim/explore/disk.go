@@ -22,12 +22,14 @@ type entry struct {
 // batchLen is the size of every batch in bytes. The last byte is the value.
 const batchLen = batch.HeaderSize + 9
 
-// disk models a replica's log on a disk that loses unsynced data. Writes complete immediately. A
-// sync is a separate step and covers one more batch.
+// disk models a replica's log on a disk that loses unsynced data. Writes complete immediately, unless
+// the world has SlowWrites. A sync is a separate step and covers one more batch.
 type disk struct {
 	base   int64   // first offset that the log may hold
 	log    []entry // the log as the process sees it
 	synced int     // number of entries covered by a completed sync
+	// unwritten holds the appends that the disk worker has not executed yet.
+	unwritten []entry
 
 	start, startSynced int64 // log start offset, in memory and on disk
 
@@ -45,6 +47,7 @@ type disk struct {
 func (k *disk) clone() disk {
 	c := *k
 	c.log, c.before = slices.Clone(k.log), slices.Clone(k.before)
+	c.unwritten = slices.Clone(k.unwritten)
 	return c
 }
 
@@ -65,6 +68,7 @@ func (k *disk) at(offset int64) (entry, bool) {
 func (k *disk) encode(dst []byte) []byte {
 	dst = binary.AppendVarint(dst, k.base)
 	dst = appendEntries(dst, k.log)
+	dst = appendEntries(dst, k.unwritten)
 	dst = append(dst, byte(k.synced))
 	dst = binary.AppendVarint(dst, k.start)
 	dst = binary.AppendVarint(dst, k.startSynced)
@@ -104,6 +108,9 @@ func (k *disk) String() string {
 		s += e.String()
 	}
 	s += "]"
+	if len(k.unwritten) > 0 {
+		s += fmt.Sprintf(" writes %v", k.unwritten)
+	}
 	if k.before != nil {
 		s += fmt.Sprintf(" was %v", k.before)
 	}
@@ -118,7 +125,9 @@ func (k *disk) execute(w *World, ops []seglog.Op) (done []seglog.Done) {
 		switch op := &ops[i]; op.Kind {
 		case seglog.OpAppend:
 			k.append(op.Append.FirstOffset, op.Append.Data.Bytes)
-			done = append(done, seglog.Done{Kind: seglog.Written, UpTo: k.end()})
+			if !w.SlowWrites {
+				done = append(done, k.write(len(k.unwritten)))
+			}
 		case seglog.OpTruncate:
 			done = append(done, k.truncate(w, op.Offset)...)
 		case seglog.OpRestartAt:
@@ -129,7 +138,7 @@ func (k *disk) execute(w *World, ops []seglog.Op) (done []seglog.Done) {
 				k.startSynced = k.start
 				done = append(done, seglog.Done{Kind: seglog.LogStarted, UpTo: k.start})
 			}
-		case seglog.OpDeleteSegments, seglog.OpSync:
+		case seglog.OpDeleteSegments, seglog.OpSync, seglog.OpResume:
 		default:
 			invariant.Unreachable("operation of kind %d", op.Kind)
 		}
@@ -137,11 +146,29 @@ func (k *disk) execute(w *World, ops []seglog.Op) (done []seglog.Done) {
 	return done
 }
 
-func (k *disk) append(at int64, data []byte) {
-	invariant.Check(at == k.end() && len(data)%batchLen == 0, "append of %d bytes at %d, the log ends at %d", len(data), at, k.end())
-	for ; len(data) > 0; data = data[batchLen:] {
-		k.log = append(k.log, entry{int8(binary.BigEndian.Uint32(data[12:])), data[batchLen-1]})
+// assignedEnd returns the offset of the next append.
+func (k *disk) assignedEnd() int64 { return k.end() + int64(len(k.unwritten)) }
+
+// assigned is like at, but also returns a batch that is not written yet.
+func (k *disk) assigned(offset int64) (entry, bool) {
+	if offset >= k.end() && offset < k.assignedEnd() {
+		return k.unwritten[offset-k.end()], true
 	}
+	return k.at(offset)
+}
+
+func (k *disk) append(at int64, data []byte) {
+	invariant.Check(at == k.assignedEnd() && len(data)%batchLen == 0, "append of %d bytes at %d, the log ends at %d", len(data), at, k.assignedEnd())
+	for ; len(data) > 0; data = data[batchLen:] {
+		k.unwritten = append(k.unwritten, entry{int8(binary.BigEndian.Uint32(data[12:])), data[batchLen-1]})
+	}
+}
+
+// write writes the next n batches.
+func (k *disk) write(n int) seglog.Done {
+	k.log = append(k.log, k.unwritten[:n]...)
+	k.unwritten = k.unwritten[n:]
+	return seglog.Done{Kind: seglog.Written, UpTo: k.end()}
 }
 
 // truncate truncates the log. The truncation is durable before it completes (rule F3). If that rule

@@ -141,7 +141,7 @@ func (w *World) fill() {
 	for at, n := range []int{
 		spentAppends: w.Appends, spentCrashes: w.Crashes, spentFences: w.Fences, spentAlters: w.Alters, spentHeld: w.Held, spentRots: w.Rots,
 		spentReplaced: w.Replaced, spentLags: w.Lags, spentDeletes: w.Deletes, spentOperator: w.Operator, spentElections: w.Elections,
-		spentReported: w.Reported,
+		spentReported: w.Reported, spentFailures: w.Failures,
 	} {
 		invariant.Check(n >= 0 && n < 7, "a budget of %d", n)
 		w.budgets += spent(n) << (4 * at)

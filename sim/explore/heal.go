@@ -14,7 +14,7 @@ func (x *worker) calm(s *state, list []successor) bool {
 	for i := range list {
 		a := &list[i]
 		switch a.by.kind() {
-		case stepRestart, stepUnfence, stepSync, stepCut, stepLogStart:
+		case stepRestart, stepUnfence, stepWrite, stepSync, stepCut, stepLogStart:
 		case stepLearn:
 			if i := a.by.broker(); x.brokerInfos[s.brokers[i]].role == x.roleOf(s, i) {
 				continue
@@ -82,8 +82,9 @@ func (x *worker) healBroker(s state, i int) (n state, violation string) {
 		try(makeStep(stepDemote, i, 0))
 	}
 	try(makeStep(stepLearn, i, 0))
-	for range len(x.brokers.get(n.brokers[i]).disk.log) + 1 {
-		for _, kind := range []stepKind{stepCut, stepLogStart, stepSync} {
+	k := &x.brokers.get(n.brokers[i]).disk
+	for range len(k.log) + len(k.unwritten) + 1 {
+		for _, kind := range []stepKind{stepWrite, stepCut, stepLogStart, stepSync} {
 			try(makeStep(kind, i, 0))
 		}
 	}

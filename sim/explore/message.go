@@ -25,6 +25,7 @@ const (
 	heldResponse                    // a leader's response; to is the follower
 	heldReport
 	heldAlter
+	heldStream // a leader's session with a stream; its delivery sends the next response
 )
 
 func (m *message) encode(dst []byte) []byte {
@@ -34,6 +35,7 @@ func (m *message) encode(dst []byte) []byte {
 		int64(m.position.DurableEpoch), m.position.LogStart, m.ask.Offset, int64(m.ask.LastEpoch), int64(m.ask.LeaderEpoch), int64(m.ask.Leader),
 		int64(m.ask.Incarnation), m.ask.HighWatermark, int64(m.response.Code), m.response.HighWatermark, m.response.LogStart,
 		int64(m.response.Diverging.Epoch), m.response.Diverging.Offset, int64(len(m.response.Batches)),
+		int64(m.response.Step), int64(m.response.Request),
 	} {
 		dst = binary.AppendVarint(dst, v)
 	}
@@ -47,6 +49,8 @@ func (m *message) String() string {
 		return fmt.Sprintf("fetch of %s at %d, D %d, epoch %d", name(m.from), m.ask.Offset, m.ask.Durable, m.ask.LeaderEpoch)
 	case heldResponse:
 		return fmt.Sprintf("response to %s's fetch at %d, epoch %d", name(m.to), m.ask.Offset, m.ask.LeaderEpoch)
+	case heldStream:
+		return fmt.Sprintf("stream to %s at %d, epoch %d", name(m.to), m.ask.Offset, m.ask.LeaderEpoch)
 	case heldReport:
 		return fmt.Sprintf("report of %s: D %d, epoch %d", name(m.from), m.position.Durable, m.position.LeaderEpoch)
 	}

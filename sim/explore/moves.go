@@ -27,7 +27,10 @@ func (x *worker) move(s state, by step) (state, outcome) {
 			b.drive(w, func(r *replica.Replica, ready *replica.Ready) { r.DeleteRecords(-1, tokenDelete, ready) })
 			return b.status.Leader
 		})
-	case stepSync, stepCut, stepLogStart:
+	case stepFailWrite:
+		s.spent = s.spent.plus(spentFailures)
+		return x.one(s, by, func(b *broker) bool { return b.failWrite(w) })
+	case stepWrite, stepSync, stepCut, stepLogStart:
 		return x.one(s, by, func(b *broker) bool { return b.finish(w, by.kind()) })
 	case stepCrash, stepRevert, stepRot, stepReplace, stepStop:
 		return x.ended(s, by)
@@ -46,7 +49,7 @@ func (x *worker) move(s state, by step) (state, outcome) {
 			b.interruptRecovery(w, i)
 			return true
 		})
-	case stepFetch, stepReport, stepHoldFetch, stepHoldResponse, stepHoldReport:
+	case stepFetch, stepReport, stepHoldFetch, stepHoldResponse, stepHoldReport, stepStream:
 		return x.sent(s, by)
 	case stepDeliver:
 		return x.deliver(s, by)
@@ -64,6 +67,8 @@ func (b *broker) finish(w *World, kind stepKind) bool {
 	}
 	var d seglog.Done
 	switch {
+	case kind == stepWrite && len(k.unwritten) > 0:
+		d = k.write(1)
 	case kind == stepSync && k.synced < len(k.log) && !k.cutting:
 		d = k.sync(w)
 	case kind == stepSync && k.cutting && k.before != nil:
@@ -143,6 +148,8 @@ func (x *worker) sent(s state, by step) (state, outcome) {
 		m := b.request(i)
 		m.to = leader
 		switch by.kind() {
+		case stepStream:
+			return l.startStream(w, m, h)
 		case stepHoldFetch:
 			return h.with(m), true
 		case stepHoldResponse:
@@ -206,7 +213,7 @@ func (x *worker) deliver(s state, by step) (state, outcome) {
 		return s, o
 	}
 	follower, leader := m.from, m.to
-	if m.kind == heldResponse {
+	if m.kind == heldResponse || m.kind == heldStream {
 		follower, leader = m.to, m.from
 	}
 	return x.pair(s, makeStep(stepDeliver, follower, by.number()), leader, func(b, l *broker, _ *held) (*held, bool) {
@@ -219,6 +226,8 @@ func (x *worker) deliver(s state, by step) (state, outcome) {
 			if there {
 				b.receive(w, response)
 			}
+		case m.kind == heldStream && l.up:
+			return l.continueStream(w, *m, h, rest), true
 		case m.kind == heldReport && l.up:
 			l.takeReport(w, m.position)
 		}

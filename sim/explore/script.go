@@ -48,7 +48,7 @@ func number(words []string, n int) int {
 		return -1
 	}
 	v, err := strconv.Atoi(words[n])
-	if err != nil || v > 200 {
+	if err != nil || v > 100 {
 		return -1
 	}
 	return v

@@ -39,6 +39,7 @@ var needs = [stepKinds]spent{
 	stepHoldFetch: of(spentHeld), stepHoldResponse: of(spentHeld), stepHoldReport: of(spentHeld), stepHoldAlter: of(spentHeld),
 	stepElect: of(spentOperator), stepElectUnclean: of(spentOperator), stepSetMinISR: of(spentOperator),
 	stepReassign: of(spentOperator), stepAvoid: of(spentReported), stepDemote: of(spentReported),
+	stepFailWrite: of(spentFailures), stepStream: of(spentHeld),
 }
 
 // of returns one unit of each given budget.
@@ -86,6 +87,9 @@ func (x *worker) steps(g group, s *state, i int, visit func(step)) {
 		if x.brokerInfos[s.brokers[i]].leader >= 0 {
 			visit(makeStep(stepHoldFetch, i, 0))
 			visit(makeStep(stepHoldResponse, i, 0))
+			if x.w.Streams {
+				visit(makeStep(stepStream, i, 0))
+			}
 			if x.w.Reports {
 				visit(makeStep(stepHoldReport, i, 0))
 			}
@@ -128,6 +132,10 @@ func (x *worker) stepsAlone(i int, b *broker, visit func(step)) {
 	}
 	if k.synced < len(k.log) && !k.cutting || k.cutting && k.before != nil {
 		visit(makeStep(stepSync, i, 0))
+	}
+	if len(k.unwritten) > 0 {
+		visit(makeStep(stepWrite, i, 0))
+		visit(makeStep(stepFailWrite, i, 0))
 	}
 	if k.cutting {
 		visit(makeStep(stepCut, i, 0))

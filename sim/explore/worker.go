@@ -227,7 +227,7 @@ func (b *broker) produce(w *World, value uint8) bool {
 	if w.AcksAll {
 		p.Acks = replica.AcksAll
 	}
-	end := b.disk.end()
+	end := b.disk.assignedEnd()
 	b.drive(w, func(r *replica.Replica, ready *replica.Ready) { r.Produce(b.times(), p, ready) })
-	return b.disk.end() > end || b.violation != ""
+	return b.disk.assignedEnd() > end || b.violation != ""
 }

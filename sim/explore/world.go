@@ -33,6 +33,7 @@ type World struct {
 	Lags      int // times that replica.lag.time.max.ms elapses
 	Deletes   int // DeleteRecords up to the high watermark
 	Operator  int // elections, configuration changes and reassignments by the operator
+	Failures  int // writes that fail on a full disk; they need SlowWrites
 	Reported  int // broken links and slow disks that the controller acts on
 
 	Torn    bool // a crash may leave a torn tail
@@ -41,7 +42,11 @@ type World struct {
 	Marks   bool // every sync writes a synced-through mark, so rot is detected as damage
 	Hints   bool // the high watermark checkpoint may survive a crash
 	SlowCut bool // a truncation takes time, and a crash may interrupt it
-	// SlowLogStart does the same for a change of the log start offset.
+	// SlowWrites makes the write of each append a step of its own.
+	SlowWrites bool
+	// Streams lets a leader continue a follower without requests. Each stream spends one of Held.
+	Streams bool
+	// SlowLogStart makes a change of the log start offset take time.
 	SlowLogStart bool
 	// Arrivals makes the high watermark wait for a follower that is about to join the ISR, until
 	// the lag limit elapses.
@@ -77,6 +82,7 @@ const (
 	spentOperator
 	spentElections
 	spentReported
+	spentFailures
 	spentLost // a bit for each broker whose disk lost synced data
 )
 
@@ -135,6 +141,9 @@ const (
 	stepReassign
 	stepAvoid  // number: a bit for each broker that cannot reach this one
 	stepDemote // number: 1 starts the demotion, and 0 ends it
+	stepWrite
+	stepFailWrite
+	stepStream
 	stepKinds
 	// These kinds are used only in queries and are not steps.
 	askRequest
@@ -145,11 +154,11 @@ const (
 var stepNames = [stepKinds]string{
 	"append", "sync", "fetch", "report", "alter", "learn", "cut", "log-start", "lag", "fence", "unfence", "crash", "revert", "rot",
 	"replace", "stop", "forget", "restart", "recover", "delete", "hold-fetch", "hold-answer", "hold-report", "hold-alter", "lose-answer", "deliver",
-	"elect", "elect-unclean", "set-min-isr", "reassign", "avoid", "demote",
+	"elect", "elect-unclean", "set-min-isr", "reassign", "avoid", "demote", "write", "fail-write", "stream",
 }
 
-func makeStep(k stepKind, i, n int) step { return step(k)<<11 | step(i)<<9 | step(n) }
+func makeStep(k stepKind, i, n int) step { return step(k)<<10 | step(i)<<8 | step(n) }
 
-func (s step) kind() stepKind { return stepKind(s >> 11) }
-func (s step) broker() int    { return int(s>>9) & 3 }
-func (s step) number() int    { return int(s) & 511 }
+func (s step) kind() stepKind { return stepKind(s >> 10) }
+func (s step) broker() int    { return int(s>>8) & 3 }
+func (s step) number() int    { return int(s) & 255 }

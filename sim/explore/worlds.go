@@ -25,6 +25,7 @@ func Small() []World {
 		{Name: "small: a replica moves", Order: []int{0, 1}, MoveTo: []int{1, 2}, Appends: 1, Crashes: 1, Replaced: 1, Operator: 1, Elections: 2, Alters: 1},
 		{Name: "small: unclean", Unclean: true, Appends: 1, Fences: 2, Elections: 3},
 		{Name: "small: half broken", ISR: abc(), Appends: 1, Reported: 1, Elections: 1, Alters: 1},
+		{Name: "small: a stream", Order: []int{0, 1}, Streams: true, SlowWrites: true, Reports: true, Appends: 2, Held: 1, Failures: 1},
 		joining(),
 	}
 }
@@ -77,6 +78,9 @@ func Large() []World {
 			Torn: true},
 		{Name: "broken links and slow disks", ISR: abc(), Appends: 1, Reported: 2, Lags: 1, Elections: 2, Alters: 1},
 		{Name: "a broken link and a crash", ISR: abc(), Appends: 1, Reported: 1, Crashes: 1, Elections: 2, Alters: 1, Torn: true},
+		{Name: "streams and full disks", Order: []int{0, 1}, Streams: true, SlowWrites: true, Reports: true, Appends: 3, Held: 1, Failures: 2},
+		{Name: "streams and elections", Order: []int{0, 1}, MinISR: 1, Streams: true, SlowWrites: true, Reports: true, Appends: 2, Held: 1, Crashes: 1,
+			Elections: 2, Alters: 1},
 		{Name: "three values", Appends: 3, Crashes: 2, Elections: 2},
 		{Name: "clean stops, os", ISR: abc(), Durability: kafka.DurabilityOS, Clean: true, Appends: 2, Crashes: 2, Elections: 3, Fences: 1},
 		{Name: "three elections, rot", Appends: 1, Crashes: 3, Elections: 3, Fences: 1, Alters: 1, Rots: 1, Torn: true},

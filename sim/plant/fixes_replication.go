@@ -10,19 +10,19 @@ func replicationFixes() []Plant {
 			About: "a leader counts the position of a follower whose log has diverged, until that follower's next fetch",
 			Edits: []Edit{
 				{"broker/replica/positions.go", "follower", "type follower struct {", "type follower struct {\ndiverged bool\n"},
-				{"broker/replica/leader.go", "Replica.FollowerFetch", "return r.toFollower(&f, p.LogStart < 0)", `if r.toFollower(&f, p.LogStart < 0).Diverging.Epoch >= 0 {
+				{"broker/replica/leader.go", "Replica.FollowerFetch", "r.recordRequest(now, p, ready)", `r.recordRequest(now, p, ready)
+	if r.toFollower(&f, p.LogStart < 0).Diverging.Epoch >= 0 {
 		p.Durable = min(p.Durable, p.LEO)
 		r.recordPosition(now, &p, ready)
 		r.follower(p.Broker).diverged = true
-	}
-	return r.toFollower(&f, p.LogStart < 0)`},
+	}`},
 				{"broker/replica/positions.go", "Replica.recordPosition", "if p.LEO >= 0 {", "if f.diverged {\nf.durable, f.diverged = -1, false\n}\nif p.LEO >= 0 {"},
 			},
 		},
 		{
 			Name: "kafka-6975", Scenario: "records-deleted",
 			About: "an empty follower cannot start at a log start offset in the middle of a batch",
-			Edits: []Edit{{"broker/replica/follower.go", "Replica.Fetched", "!r.beginBelow(now, &a, ready)", "true"}},
+			Edits: []Edit{{"broker/replica/follower.go", "Replica.takeResponse", "!r.beginBelow(now, &a, ready)", "true"}},
 		},
 		{
 			Name: "kafka-13091", Scenario: "seldom", Conditions: "laggards=all faults=none,pause:3s,net-one-way:2s", Duration: 30 * time.Second,
@@ -85,7 +85,7 @@ func replicationFixes() []Plant {
 			// records that are valid under the new leader, or goes offline if it knows that they are committed.
 			Name: "kafka-13207", Scenario: "late-divergence",
 			About: "a replica truncates its log for a fetch response from a leader that it no longer follows",
-			Edits: []Edit{{"broker/replica/follower.go", "Replica.Fetched", `mark.Hit("replica.stale-fetch-response")`, `mark.Hit("replica.stale-fetch-response")
+			Edits: []Edit{{"broker/replica/follower.go", "Replica.takeResponse", `mark.Hit("replica.stale-fetch-response")`, `mark.Hit("replica.stale-fetch-response")
 		if r.settled() && a.Ask.Leader != r.role.Leader && a.Code == kafka.ErrNone && a.Diverging.Epoch >= 0 {
 			r.diverged(now, a.Diverging, ready)
 		}`}},

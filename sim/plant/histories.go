@@ -62,7 +62,7 @@ func Histories() []Plant {
 		{
 			Name: "history-kafka-14704", Scenario: "reads-from-a-former-leader", By: order,
 			About: "a former leader adopts the new high watermark before it truncates its tail",
-			Edits: []Edit{{"broker/replica/follower.go", "Replica.Fetched", "r.diverged(now, a.Diverging, ready)", "if r.leaderHW < 0 {\nr.leaderHW, ready.Backoff = a.HighWatermark, true\nbreak\n}\nr.diverged(now, a.Diverging, ready)"}},
+			Edits: []Edit{{"broker/replica/follower.go", "Replica.takeResponse", "r.diverged(now, a.Diverging, ready)", "if r.leaderHW < 0 {\nr.leaderHW, ready.Backoff = a.HighWatermark, true\nbreak\n}\nr.diverged(now, a.Diverging, ready)"}},
 		},
 		{
 			Name: "history-kafka-10706", Scenario: "elections-without-appends", By: []string{"liveness"},

@@ -33,7 +33,7 @@ func replicated() []Plant {
 		{
 			Name: "begins-anew-without-producers", Scenario: "late-repeat-begun-anew", By: []string{"log-order", "idempotence"},
 			About: "a follower whose log restarts above deleted records loses their producer state",
-			Edits: []Edit{{"broker/replica/follower.go", "Replica.Fetched", "r.restart(now, a.LogStart, a.Producers, ready)", "r.restart(now, a.LogStart, nil, ready)"}},
+			Edits: []Edit{{"broker/replica/follower.go", "Replica.takeResponse", "r.restart(now, a.LogStart, a.Producers, ready)", "r.restart(now, a.LogStart, nil, ready)"}},
 		},
 		{
 			Name: "removal-at-once", Scenario: "leader-isolated", By: []string{"log-order"},

@@ -11,16 +11,16 @@ import (
 	"github.com/moldau/moldau/internal/simhook/bound"
 )
 
-// Follower holds the partitions that a follower fetches on one connection. Wait and Report are safe
-// for concurrent use. The other methods belong to the connection's writer.
+// Follower holds the partitions that a follower fetches on one connection. Wait, Report and
+// Supersede are safe for concurrent use. The other methods belong to the connection's writer.
 type Follower struct {
 	all  *Followers
 	conn Conn
 	wait atomic.Pointer[shard.FollowerSession]
 
 	mu sync.Mutex
-	// reported holds the durable end offsets that arrived between fetches, so that a repeated shard
-	// query uses the latest values.
+	// reported holds the positions that arrived after their partition's last request, so that a
+	// repeated shard query uses the latest values.
 	reported map[kafka.TopicPartition]kafka.ReportedPosition
 
 	// claimed and broker identify the connection's owner. They are guarded by Followers.mu.
@@ -36,6 +36,10 @@ type Follower struct {
 	unread []int      // indices of partitions whose data did not fit in the response
 	held   []int      // indices of partitions that are throttled
 	heldTo clock.Mono // when to recheck the throttled partitions
+
+	granted bool     // see AcceptsStreams
+	streams uint64   // the number of streams that have started
+	windows []window // by Grant.Directory
 }
 
 // Wait returns the handle through which the shards notify the current session.
@@ -69,6 +73,8 @@ func (s *Follower) Begin(r *Request, broker int32, brokerEpoch int64) kafka.Erro
 		clear(s.reported)
 		s.mu.Unlock()
 		s.dirty = s.dirty[:0]
+		s.granted = false
+		s.windows = nil
 		return kafka.ErrNone
 	case s.id == 0 || r.SessionID != s.id:
 		return kafka.ErrFetchSessionIDNotFound
@@ -100,6 +106,7 @@ func (s *Follower) Update(r *Request) {
 			s.byKey[id], s.parts[at].ID = at, id
 		}
 		s.parts[at].setRequest(a)
+		s.granted = s.granted || s.parts[at].mayStream()
 		s.Queue(at)
 	}
 	s.dropReports(r)
@@ -150,5 +157,16 @@ func (s *Follower) Report(d *kafka.DurableReport) {
 		if len(s.reported) < s.all.cfg.PartitionsMax {
 			s.reported[d.Positions[i].ID] = d.Positions[i]
 		}
+	}
+}
+
+// Supersede discards the reports that a request replaces. The caller passes requests and reports in the
+// order of their arrival. A follower may have discarded its log in between.
+func (s *Follower) Supersede(r *Request) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := range r.Partitions {
+		a := &r.Partitions[i]
+		delete(s.reported, kafka.TopicPartition{Topic: r.Topics[a.Topic].ID, Partition: a.Index})
 	}
 }

@@ -25,6 +25,7 @@ type FollowerPart struct {
 	again        bool // records had already been sent for the same request
 	repeats      int  // repetitions since the leader last verified the records
 	arrival      quota.Arrival
+	stream       stream
 
 	// The caller sets these fields when it queries the shard.
 	Handle *shard.Handle
@@ -40,16 +41,20 @@ func (p *FollowerPart) hasUpdate() (some, urgent bool) {
 		return false, false // wait until this broker learns of the leader epoch
 	case p.Code != kafka.ErrNone, p.Result.Available > 0, p.Result.Diverging.Epoch >= 0:
 		return true, true
+	case p.streaming() && !p.Result.Streams:
+		return true, true // the follower must learn that it has to send requests
 	}
 	return p.hw != p.Result.HighWatermark || p.logStart != p.Result.LogStart, false
 }
 
-// setRequest records a new request for the partition. The offsets must be sent again in three
-// cases: the follower was sent no records, its leader epoch has changed, or it was sent the same
+// setRequest records a new request for the partition. The offsets must be sent again if the follower
+// was sent no records or a stream, if its leader epoch has changed, or if it was sent the same
 // records twice and discarded one of the responses. In each case it may have dropped the high
 // watermark and log start offset, and no later response may be due.
 func (p *FollowerPart) setRequest(a *Requested) {
-	if !p.sent || p.again || a.Epoch != p.Request.Epoch {
+	dropped := p.streaming() // the follower has given up its stream
+	p.stream = stream{}
+	if dropped || !p.sent || p.again || a.Epoch != p.Request.Epoch {
 		p.hw, p.logStart = -1, -1
 	}
 	switch {
@@ -84,6 +89,3 @@ func (p *FollowerPart) TakeVerification() bool {
 	}
 	return due
 }
-
-// Suspend omits the partition from responses until the follower requests it again.
-func (p *FollowerPart) Suspend() { p.requested = false }

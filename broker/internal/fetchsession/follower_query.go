@@ -26,24 +26,40 @@ func (s *Follower) Index(id kafka.TopicPartition) int { return s.byKey[id] }
 // ShardQuery builds the shard query for one partition.
 func (s *Follower) ShardQuery(at int, broker int32, brokerEpoch int64) shard.FollowerPart {
 	p := &s.parts[at]
-	a := &p.Request
-	q := shard.FollowerPart{
-		Handle: p.Handle, Index: at,
-		Position: replica.Position{
-			Broker: broker, BrokerEpoch: brokerEpoch, LeaderEpoch: a.Epoch, LEO: a.Offset, LastEpoch: a.LastEpoch,
-			Durable: a.Follows.Durable, DurableEpoch: a.Follows.DurableEpoch, LogStart: a.Follows.LogStart,
-		},
+	from, position := p.Cursor(), s.position(p)
+	position.Broker = broker
+	position.BrokerEpoch = brokerEpoch
+	return shard.FollowerPart{
+		Handle: p.Handle, Index: at, Position: position, MayStream: p.mayStream(), Streaming: p.streaming(),
 		Ask: replica.Fetch{
-			Offset: a.Offset, CurrentLeaderEpoch: a.Epoch, LastFetchedEpoch: a.LastEpoch,
-			MaxBytes: int(a.MaxBytes), AtLeastOne: true,
+			Offset: from.Offset, CurrentLeaderEpoch: p.Request.Epoch, LastFetchedEpoch: from.LastEpoch,
+			MaxBytes: int(p.Request.MaxBytes), AtLeastOne: true,
 		},
+	}
+}
+
+// position returns the position in a partition's request, with any later report about the records that the
+// follower had or was sent.
+func (s *Follower) position(p *FollowerPart) replica.Position {
+	a := &p.Request
+	position := replica.Position{
+		LeaderEpoch: a.Epoch, LEO: a.Offset, LastEpoch: a.LastEpoch,
+		Durable: a.Follows.Durable, DurableEpoch: a.Follows.DurableEpoch, LogStart: a.Follows.LogStart,
 	}
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	if d, ok := s.reported[p.ID]; ok && d.LeaderEpoch == a.Epoch && d.Durable > a.Follows.Durable && d.Durable <= a.Offset {
-		q.Position.Durable, q.Position.DurableEpoch = d.Durable, d.DurableEpoch
+	d, ok := s.reported[p.ID]
+	s.mu.Unlock()
+	if !ok || d.LeaderEpoch != a.Epoch {
+		return position
 	}
-	return q
+	if d.Durable > position.Durable && d.Durable <= p.Cursor().Offset {
+		position.Durable = d.Durable
+		position.DurableEpoch = d.DurableEpoch
+	}
+	if p.streaming() { // otherwise a new log start offset causes a request
+		position.LogStart = max(position.LogStart, d.LogStart)
+	}
+	return position
 }
 
 // Collect empties the queue after a shard query, and appends the partitions with updates to listed.

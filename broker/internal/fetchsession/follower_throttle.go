@@ -45,7 +45,7 @@ func (s *Follower) Throttle(follower int32) {
 
 // Owes returns how long the throttle delays a partition.
 func (s *Follower) Owes(p *FollowerPart, follower int32, now clock.Mono) time.Duration {
-	if t := s.all.cfg.Throttle; t != nil && !p.arrival.Near(p.Request.Offset, now, s.all.cfg.ArrivalMax) {
+	if t := s.all.cfg.Throttle; t != nil && !p.arrival.Near(p.Cursor().Offset, now, s.all.cfg.ArrivalMax) {
 		return t.Owes(p.ID, follower)
 	}
 	return 0

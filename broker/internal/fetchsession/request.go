@@ -45,6 +45,13 @@ type Position struct {
 	LogStart     int64 // -1 below version 5
 	Durable      int64 // from Moldau's tagged field; -1 if absent
 	DurableEpoch int32
+	Grant        Grant
+}
+
+// Grant permits a stream. The zero value permits none.
+type Grant struct {
+	Directory int32 // identifies the follower's log directory within the session
+	Window    int32 // the bytes that the streams of that directory may have unreported
 }
 
 // Forgotten is a partition to remove from a session. Topic is an index into Request.Topics.

@@ -12,6 +12,9 @@ const (
 const (
 	TagMirror             = 10200
 	TagDurable            = 10000
+	TagStreamWindow       = 10001
+	TagStreamStep         = 10002
+	TagMoreResponses      = 10000
 	TagProducers          = 10001
 	TagExactFetch         = 10201
 	TagConfirmedFetch     = 10000

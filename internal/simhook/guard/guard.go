@@ -25,6 +25,8 @@ const (
 	L1Controller
 	// L2Diverging: a leader returns the divergence point to a follower whose log has diverged.
 	L2Diverging
+	// L2Written: a leader sends only the batches that it has written.
+	L2Written
 	// L3Own: the leader's own durable end offset limits the high watermark.
 	L3Own
 	// L3MinISR: the high watermark does not advance while the ISR is below min.insync.replicas.
@@ -54,6 +56,8 @@ const (
 	L4NewEpoch
 	// L4Durable: the leader uses the follower's durable end offset, not its log end offset.
 	L4Durable
+	// L4Sent: what a leader has sent in a stream is not a follower's position.
+	L4Sent
 	// L5HighWatermark: a replica joins the ISR only if its log is durable up to the high watermark.
 	L5HighWatermark
 	// L5EpochStart: a replica joins the ISR only if its log is durable up to the start of the
@@ -92,6 +96,8 @@ const (
 	F2LeaderEpoch
 	// F2Position: a follower drops the response to a fetch from another log end offset.
 	F2Position
+	// F2Stream: a follower ends a stream whose response does not continue its assigned end.
+	F2Stream
 	// F2Epochs: a follower drops batches whose epochs decrease or exceed the epoch of the fetch.
 	F2Epochs
 	// F3Durable: a truncation is durable before any offset that it freed is reused.
@@ -162,10 +168,10 @@ const (
 
 // names holds the rules' names for tables and command lines.
 var names = [Rules]string{
-	"L1-broker", "L1-controller", "L2-diverging", "L3-own", "L3-min-isr", "L3-pending", "L3-removal", "L3-marks", "L3-image",
-	"L4-leader-epoch", "L4-broker-epoch", "L4-position", "L4-report", "L4-forget", "L4-new-epoch", "L4-durable",
+	"L1-broker", "L1-controller", "L2-diverging", "L2-written", "L3-own", "L3-min-isr", "L3-pending", "L3-removal", "L3-marks", "L3-image",
+	"L4-leader-epoch", "L4-broker-epoch", "L4-position", "L4-report", "L4-forget", "L4-new-epoch", "L4-durable", "L4-sent",
 	"L5-high-watermark", "L5-epoch-start", "L5-unanswered", "L5-log-start", "L5-recent", "L6-latest", "L7-whole", "L7-min-isr", "P5-disk",
-	"F1-diverge", "F1-committed", "F2-incarnation", "F2-leader-epoch", "F2-position", "F2-epochs", "F3-durable", "F3-mark", "F3-sync", "F5-diverging",
+	"F1-diverge", "F1-committed", "F2-incarnation", "F2-leader-epoch", "F2-position", "F2-stream", "F2-epochs", "F3-durable", "F3-mark", "F3-sync", "F5-diverging",
 	"S5-doubtful", "S5-damaged", "S5-unclean", "S5-recorded", "S5-marked", "S5-whole", "S5-ends",
 	"C1-elr", "C1-clean", "C1-last-known", "C2-leader-epoch", "C2-partition-epoch", "C2-broker-epoch", "C2-fenced", "C2-bump", "C2-writes",
 	"C3-enter", "C3-empty", "C3-lower", "C3-short", "C3-reassign", "C4-complete", "C5-spare",

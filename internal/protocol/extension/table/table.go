@@ -49,6 +49,27 @@ func Rows() []Row {
 			Permission: interBroker,
 		},
 		{
+			Name: "TagStreamWindow", Kind: MessageTag, Number: 10001, Since: "0.5.0",
+			Messages:   []string{"FetchRequest.Topics.Partitions"},
+			Purpose:    "lets the leader continue the partition without further requests, and send several responses to each Fetch of the session.",
+			Encoding:   "Number of the follower's log directory int32, bytes that may be unreported in that directory int32.",
+			Permission: interBroker,
+		},
+		{
+			Name: "TagStreamStep", Kind: MessageTag, Number: 10002, Since: "0.5.0",
+			Messages:   []string{"FetchResponse.Topics.Partitions"},
+			Purpose:    "marks a response as a part of the stream that the partition's latest request started.",
+			Encoding:   "Step int8 (1 first, 2 next, 3 last), offset that the response continues int64, epoch of the batch below it int32.",
+			Permission: interBroker,
+		},
+		{
+			Name: "TagMoreResponses", Kind: MessageTag, Number: 10000, Since: "0.5.0",
+			Messages:   []string{"FetchResponse"},
+			Purpose:    "announces another response to the same Fetch of a follower.",
+			Encoding:   "Empty.",
+			Permission: interBroker,
+		},
+		{
 			Name: "TagProducers", Kind: MessageTag, Number: 10001, Since: "0.2.0",
 			Messages:   []string{"FetchResponse.Topics.Partitions"},
 			Purpose:    "gives a follower the producer state below the leader's log start offset, with `OFFSET_OUT_OF_RANGE`.",
