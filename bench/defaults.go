@@ -16,8 +16,13 @@ const (
 	// clusterScale is the fraction of a throughput load that runs on three nodes.
 	clusterScale = 0.5
 	// The targets on three nodes, as ratios of Moldau to Kafka.
-	clusterCPUMax = 0.5
-	clusterMBMin  = 1.3
+	clusterCPUMax = 0.65
+	clusterMBMin  = 1
+	clusterP99Max = 1
+	// Stricter targets apply to batches of at most smallBatchBytes, which the journal commits together.
+	smallBatchBytes  = 16 << 10
+	smallBatchCPUMax = 0.45
+	smallBatchMBMin  = 1.5
 )
 
 // defaults compares the default settings of the systems. It runs the parts defaults and latency
@@ -57,6 +62,11 @@ func (o *options) defaultLoads(nodes int, drivers []string) (loads []load.Scenar
 	if slices.Contains(o.only, partLatency) {
 		loads = slices.Clone(o.rates)
 	}
+	for i := range loads {
+		if nodes > 1 {
+			loads[i].CPUMax, loads[i].P99Max = clusterCPUMax, clusterP99Max
+		}
+	}
 	if !slices.Contains(o.only, partDefaults) {
 		return loads
 	}
@@ -66,6 +76,9 @@ func (o *options) defaultLoads(nodes int, drivers []string) (loads []load.Scenar
 			if nodes > 1 {
 				s = s.Scale(clusterScale)
 				s.CPUMax, s.MBMin = clusterCPUMax, clusterMBMin
+				if s.BatchBytes <= smallBatchBytes {
+					s.CPUMax, s.MBMin = smallBatchCPUMax, smallBatchMBMin
+				}
 			}
 			s = s.With(load.Driver(driver))
 			s.Name += "." + driver
@@ -73,7 +86,7 @@ func (o *options) defaultLoads(nodes int, drivers []string) (loads []load.Scenar
 		}
 	}
 	if nodes > 1 {
-		return append(traffic, loads...)
+		return append(loads, traffic...) // the deletion of a large log delays the syncs that follow
 	}
 	return slices.Concat(traffic, loads, o.single)
 }

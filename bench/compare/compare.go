@@ -33,6 +33,8 @@ type Config struct {
 	// Emit receives every run. Say prints a progress line.
 	Emit func(Run) error
 	Say  func(format string, args ...any)
+
+	running *peer.Cluster // the only one that is not paused, or nil if none is paused
 }
 
 // systems returns the systems that run a scenario, in the order for a round. Each round starts with
@@ -84,7 +86,7 @@ func (c *Config) Scenario(ctx context.Context, s load.Scenario) (runs []Run, err
 		if s.Kind == load.Consume {
 			for _, system := range c.systems(s, 0) {
 				_, target := c.side(system)
-				err = errors.Join(err, load.Forget(ctx, target, s))
+				err = errors.Join(err, c.focus(system), load.Forget(ctx, target, s))
 			}
 		}
 	}()

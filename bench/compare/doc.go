@@ -7,7 +7,8 @@
 //
 // A Layout selects other systems, such as the default settings or an earlier build.
 //
-// All servers run throughout and are warmed up with the same loads. Ratios are computed within a
+// All servers are warmed up with the same loads, and a cluster is paused while another is measured.
+// Ratios are computed within a
 // round, and the median ratio is reported. If other processes use too much CPU during a run, the
 // run is retried a few times and then discarded. If too few rounds remain, the table shows "host
 // too busy" instead of a number.

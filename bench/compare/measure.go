@@ -18,15 +18,19 @@ const settle = 100 * time.Millisecond
 type cost struct {
 	proc.Usage
 	proc.Memory
-	machine time.Duration // the CPU time of all processes
-	flush   time.Duration // how long the disk needed for what the run left in the page cache
-	written int64         // bytes written to the block device, per replica
+	machine  time.Duration // the CPU time of all processes
+	flush    time.Duration // how long the disk needed for what the run left in the page cache
+	written  int64         // bytes written to the block device, per replica
+	switches int64         // context switches of the servers
 }
 
 // one measures one run.
 func (c *Config) one(ctx context.Context, s load.Scenario, system System) (Run, error) {
 	if system == KafkaFlush && s.BatchBytes <= 16<<10 && s.PerSecond == 0 {
 		s = s.Scale(flushScale)
+	}
+	if err := c.focus(system); err != nil {
+		return Run{}, err
 	}
 	_, target := c.side(system)
 	at := time.Now()
@@ -80,6 +84,7 @@ func (c *Config) measure(ctx context.Context, s load.Scenario, system System, pa
 	}
 	used.Usage = after.cpu.Since(before.cpu).Without(after.disk - before.disk)
 	used.Driver = flushed.cpu.Since(before.cpu).Driver // waiting for the files is not part of the load
+	used.switches = after.switches - before.switches
 	used.machine = used.Server + used.Kernel + used.Driver + used.Others
 	used.written = (after.written - before.written) / int64(len(nodes.Nodes))
 	return used, nil
@@ -87,9 +92,10 @@ func (c *Config) measure(ctx context.Context, s load.Scenario, system System, pa
 
 // counters is a snapshot of the host.
 type counters struct {
-	cpu     proc.Reading
-	disk    time.Duration // the CPU time of the process that emulates a limited disk
-	written int64
+	cpu      proc.Reading
+	disk     time.Duration // the CPU time of the process that emulates a limited disk
+	written  int64
+	switches int64
 }
 
 func (c *Config) read(s load.Scenario, system System) (r counters, err error) {
@@ -104,6 +110,7 @@ func (c *Config) read(s load.Scenario, system System) (r counters, err error) {
 		}
 		r.disk = p.CPU
 	}
+	r.switches = proc.Real().Switches(nodes.PIDs()...)
 	var diskErr error
 	r.written, diskErr = proc.Real().Written(nodes.Data()[0])
 	r.cpu, err = proc.Real().Read(time.Now, driver, nodes.PIDs()...)

@@ -9,6 +9,7 @@ import (
 // The names of the metrics that the manual's tables show.
 const (
 	CPU          = "server CPU, s/GB"
+	CPUPerRecord = "server CPU, µs/record"
 	MachineCPU   = "machine CPU, s/GB"
 	Throughput   = "MB/s"
 	Millions     = "million records/s"
@@ -80,13 +81,14 @@ func diskBytes(r Run) float64 {
 
 func latencyMetrics(s load.Scenario) []metric {
 	out := []metric{
-		{name: "server CPU, µs/record", format: "%.0f", of: func(r Run) float64 { return r.CPUPerMillion }, want: want{atMost: s.CPUMax}},
+		{name: CPUPerRecord, format: "%.0f", of: func(r Run) float64 { return r.CPUPerMillion }, want: want{atMost: s.CPUMax}},
 		{name: EndToEndP50, format: "%.3f", of: func(r Run) float64 { return r.EndToEndP50Ms }},
 		{name: EndToEndP99, format: "%.3f", of: func(r Run) float64 { return r.EndToEndP99Ms }, want: want{atMost: s.P99Max}},
 		{name: "ack p50, ms", format: "%.3f", of: func(r Run) float64 { return r.AckP50Ms }},
 		{name: "ack p99, ms", format: "%.3f", of: func(r Run) float64 { return r.AckP99Ms }},
 	}
 	if s.Kind == load.Paced {
+		out = append(out, metric{name: "context switches per record", format: "%.1f", of: func(r Run) float64 { return r.Switches }})
 		out = slices.Insert(out, 3, metric{name: EndToEndP999, format: "%.3f", of: func(r Run) float64 { return r.EndToEndP999Ms }})
 		out = append(out, metric{name: "ack p99.9, ms", format: "%.3f", of: func(r Run) float64 { return r.AckP999Ms }})
 	}

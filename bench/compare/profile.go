@@ -18,6 +18,9 @@ import (
 // Profile runs a scenario once more, unmeasured, on the layout's first system. It writes a CPU
 // profile of the first d from each node, and a combined listing, to dir.
 func (c *Config) Profile(ctx context.Context, s load.Scenario, d time.Duration, dir string) (err error) {
+	if err := c.focus(c.Layout.Ours); err != nil {
+		return err
+	}
 	nodes, target := c.side(c.Layout.Ours)
 	target.Prefix = "profile-"
 	path := filepath.Join(dir, "cpu-"+s.Name)

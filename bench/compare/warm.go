@@ -25,6 +25,9 @@ func (c *Config) Warm(ctx context.Context, scenarios []load.Scenario, plan warm.
 			continue
 		}
 		c.Say("warming %s", server)
+		if err := c.focus(server); err != nil {
+			return err
+		}
 		pass, next := c.warmPass(server, scenarios), 0
 		if len(pass) == 0 {
 			continue

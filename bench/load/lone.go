@@ -34,7 +34,7 @@ func lone(ctx context.Context, t Target, s Scenario, topic string, measure Measu
 			return Result{}, err
 		}
 	}
-	r := Result{Records: s.Records - warm, Ack: &stats.Histogram{}, EndToEnd: &stats.Histogram{}}
+	r := Result{Records: s.Records - warm, Lead: warm, Ack: &stats.Histogram{}, EndToEnd: &stats.Histogram{}}
 	err = measure(func() error {
 		began := time.Now()
 		defer func() { r.Wall = time.Since(began) }()

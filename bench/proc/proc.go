@@ -192,3 +192,19 @@ func parse(fields ...string) ([]uint64, error) {
 	}
 	return out, nil
 }
+
+// Switches returns how often the living threads of the processes were given a CPU. It is 0 if the kernel
+// keeps no such statistics.
+func (f FS) Switches(pids ...int) (switches int64) {
+	for _, pid := range pids {
+		names, _ := filepath.Glob(filepath.Join(f.Dir, strconv.Itoa(pid), "task", "*", "schedstat")) // the pattern is valid
+		for _, name := range names {
+			var running, waiting, slices int64
+			data, _ := os.ReadFile(name) // the thread may have ended
+			if _, err := fmt.Sscan(string(data), &running, &waiting, &slices); err == nil {
+				switches += slices
+			}
+		}
+	}
+	return switches
+}

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"strings"
 
 	"github.com/moldau/moldau/bench/compare"
 )
@@ -10,8 +11,8 @@ import (
 // The chart's dimensions, in pixels.
 const (
 	labelsWidth = 210
-	panelWidth  = 230
-	barWidthMax = 170
+	panelWidth  = 150
+	barWidthMax = 100
 	headHeight  = 92
 	rowHeight   = 26
 	barHeight   = 16
@@ -51,9 +52,10 @@ func chart(t table, all figures) []byte {
 
 // panel draws one column, starting at x.
 func panel(b *bytes.Buffer, x int, rows []row, c column, all figures) {
-	lower, title, hint := c.metric == compare.CPU, c.title, "higher is better"
+	lower, title, hint := c.metric != compare.Throughput, c.title, "higher is better"
 	if lower {
-		title, hint = "CPU time per GB", "lower is better"
+		hint = "lower is better"
+		title, _, _ = strings.Cut(title, ",") // a ratio has no unit
 	}
 	text(b, "title", x, 58, title)
 	text(b, "note", x, 76, hint)

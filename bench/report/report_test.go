@@ -61,7 +61,7 @@ func TestNewRun(t *testing.T) {
 	if got := table.markdown(all); got != want || len(all) != 3 {
 		t.Errorf("%d figures:\n%s", len(all), got)
 	}
-	if svg := string(chart(table, all)); strings.Count(svg, `<rect class="better"`) != 1 || !strings.Contains(svg, `width="81"`) || !strings.Contains(svg, ">0.48<") {
+	if svg := string(chart(table, all)); strings.Count(svg, `<rect class="better"`) != 1 || !strings.Contains(svg, `width="48"`) || !strings.Contains(svg, ">0.48<") {
 		t.Errorf("the chart lacks the bar of lz4:\n%s", svg)
 	}
 }

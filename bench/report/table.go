@@ -27,6 +27,10 @@ type column struct {
 
 // holds reports whether a figure belongs in the column's cell of a row.
 func (c column) holds(r row, f compare.Figure) bool {
+	if r.scenario == pacedLoad && c.metric == compare.CPU {
+		c.driver = ""
+		c.metric = compare.CPUPerRecord
+	}
 	return f.Part == r.part && f.Scenario == r.scenario+c.driver && f.Metric == c.metric && (f.System == c.peer || f.System == compare.MoldauDefault)
 }
 

@@ -1,10 +1,16 @@
 package main
 
-import "github.com/moldau/moldau/bench/compare"
+import (
+	"slices"
+
+	"github.com/moldau/moldau/bench/compare"
+)
 
 const (
 	oneNode    = "defaults-1"
 	threeNodes = "defaults-3"
+	// pacedLoad has only one driver, and its CPU time is per record.
+	pacedLoad = "rate-1k"
 
 	producersPage = "docs/benchmarks/producers.md"
 	consumersPage = "docs/benchmarks/consumers.md"
@@ -16,7 +22,7 @@ func traffic() (rows []row) {
 		{"lz4", "lz4"}, {"snappy", "snappy"}, {"gzip", "gzip"}, {"zstd", "zstd"},
 		{"1k-16k", "16 KiB batches"}, {"1k-large", "1 MiB batches"}, {"50-producers", "50 producers"},
 	}
-	for _, nodes := range [][2]string{{oneNode, "One node, "}, {threeNodes, "Three nodes, "}} {
+	for _, nodes := range [][2]string{{threeNodes, "Three nodes, "}, {oneNode, "One node, "}} {
 		for _, l := range loads {
 			rows = append(rows, row{nodes[1] + l[1], nodes[0], l[0]})
 		}
@@ -33,9 +39,12 @@ func versus(peer compare.System) []column {
 	}
 }
 
-// headline returns the table that the chart also shows.
+// headline returns the table that the chart also shows. It begins with three nodes, as production does.
 func headline() table {
-	return table{"docs/benchmarks.md", "headline", traffic(), versus(compare.Kafka)}
+	rows := traffic()
+	rows = slices.Insert(rows, len(rows)/2, row{"Three nodes, 1,000 records/s", threeNodes, pacedLoad})
+	return table{"docs/benchmarks.md", "headline", rows, append(versus(compare.Kafka),
+		column{"p50, ms", "", compare.EndToEndP50, compare.Kafka}, column{"p99, ms", "", compare.EndToEndP99, compare.Kafka})}
 }
 
 func tables() []table {
@@ -58,7 +67,7 @@ func tables() []table {
 		{consumersPage, "consumers", []row{{"`consume`", oneNode, "consume"}, {"`tailing`", oneNode, "tailing"}, {"`lagging`", oneNode, "lagging"}}, []column{cpu, mbs}},
 		{consumersPage, "latency", []row{
 			{"One node, 1,000 records/s", oneNode, "rate-1k"}, {"One node, 10,000 records/s", oneNode, "rate-10k"},
-			{"Three nodes, 1,000 records/s", threeNodes, "rate-1k"}, {"Three nodes, 10,000 records/s", threeNodes, "rate-10k"},
+			{"Three nodes, 10,000 records/s", threeNodes, "rate-10k"},
 		}, []column{
 			kafka("p50, ms", "", compare.EndToEndP50), kafka("p99, ms", "", compare.EndToEndP99), kafka("p99.9, ms", "", compare.EndToEndP999),
 			{"p99 against `flush.messages=1`, ms", "", compare.EndToEndP99, compare.KafkaFlush},
