@@ -49,7 +49,7 @@ func (h *Host) reportHealth(metrics prometheus.Gatherer) (stop func(deliberate b
 		for ctx.Err() == nil {
 			now := h.Clock.Mono()
 			send(healthapi.Service{
-				Kind: h.def.Name, URL: h.URL, UptimeMs: now.Sub(started).Milliseconds(), Unready: h.httpServer.state(),
+				Kind: h.def.Name, URL: h.URL, UptimeMs: now.Sub(started).Milliseconds(), Unready: h.httpServer.state(), ScrapeAuth: h.httpServer.metrics.auth(),
 				Metrics: series.Sample(metrics, now, healthapi.RequestBytesMax/2),
 			})
 			h.Clock.Sleep(healthapi.Interval, ctx.Done())

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/security/scrapetoken"
 )
 
 const (
@@ -43,7 +44,7 @@ type httpServer struct {
 	guard      guard
 	callers    *callers
 	traffic    *traffic
-	metrics    http.Handler
+	metrics    *metrics
 	headers    http.Header // added to every response
 	advertised address
 	failed     chan struct{} // closed when a listener fails
@@ -59,7 +60,11 @@ func newHTTPServer(h *Host, registry *prometheus.Registry) (*httpServer, error) 
 		return nil, err
 	}
 	f := &httpServer{host: h, failed: make(chan struct{}), callers: callers, traffic: newTraffic(h, registry)}
-	f.metrics = newMetrics(f, registry)
+	tokens := scrapetoken.File{Path: h.Settings.Text(scrapetoken.Property), Read: h.ReadFile}
+	if err := tokens.Check(); err != nil {
+		return nil, err
+	}
+	f.metrics = newMetrics(f, registry, tokens)
 	if f.headers, err = responseHeaders(h.Settings); err != nil {
 		return nil, err
 	}

@@ -4,47 +4,68 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-	dto "github.com/prometheus/client_model/go"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/protocol/healthapi"
+	"github.com/moldau/moldau/internal/security/scrapetoken"
 )
 
 // metrics serves /metrics. Labels can name groups, topics and connectors. If the service
-// authenticates its callers, only a caller who may describe the cluster receives such series.
+// authenticates its callers or has a token file, only a caller who has a token or may describe the
+// cluster receives those names. Other callers receive totals.
 type metrics struct {
-	all, unnamed http.Handler
+	all, reduced http.Handler
+	tokens       scrapetoken.File
 	server       *httpServer
 }
 
-func newMetrics(f *httpServer, registry *prometheus.Registry) *metrics {
-	options := promhttp.HandlerOpts{MaxRequestsInFlight: 4, ErrorHandling: promhttp.ContinueOnError}
-	unnamed := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
-		families, err := registry.Gather()
-		return slices.DeleteFunc(families, func(family *dto.MetricFamily) bool { return slices.ContainsFunc(family.GetMetric(), hasNames) }), err
-	})
-	return &metrics{all: promhttp.HandlerFor(registry, options), unnamed: promhttp.HandlerFor(unnamed, options), server: f}
+func newMetrics(f *httpServer, registry *prometheus.Registry, tokens scrapetoken.File) *metrics {
+	handler := func(series prometheus.Gatherer, reduced float64) http.Handler {
+		own := prometheus.NewRegistry()
+		gauge := func(name, help string, value func() float64) {
+			own.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value))
+		}
+		gauge("moldau_scrape_reduced", "1 if this response has totals instead of names, because the caller is missing a permission.", func() float64 { return reduced })
+		gauge("moldau_service_unready", "1 if the service is not ready to handle requests.", func() float64 {
+			if f.state() != "" {
+				return 1
+			}
+			return 0
+		})
+		return promhttp.HandlerFor(prometheus.Gatherers{series, own}, promhttp.HandlerOpts{MaxRequestsInFlight: 4, ErrorHandling: promhttp.ContinueOnError})
+	}
+	return &metrics{all: handler(registry, 0), reduced: handler(&totals{all: registry, sums: map[string]float64{}}, 1), tokens: tokens, server: f}
 }
 
-// hasNames reports whether a series has a label whose values users may have chosen.
-func hasNames(m *dto.Metric) bool {
-	return slices.ContainsFunc(m.GetLabel(), func(l *dto.LabelPair) bool {
-		return !slices.Contains([]string{"route", "status", "version", "state"}, l.GetName())
-	})
+// auth returns the simplest way to scrape all metrics.
+func (m *metrics) auth() healthapi.ScrapeAuth {
+	switch callers := m.server.callers; {
+	case m.server.host.Settings.Truth("moldau.http.metrics.public"):
+		return healthapi.ScrapeOpen
+	case m.tokens.Path != "":
+		return healthapi.ScrapeToken
+	case callers.method == "NONE":
+		return healthapi.ScrapeOpen
+	case callers.byCertificate():
+		return healthapi.ScrapeCertificate
+	case callers.method == "BEARER":
+		return healthapi.ScrapeOAuth
+	}
+	return healthapi.ScrapePassword
 }
 
 func (m *metrics) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	callers := m.server.callers
 	switch {
-	case callers.method == "NONE" || m.server.host.Settings.Truth("moldau.http.metrics.public"):
+	case m.auth() == healthapi.ScrapeOpen || m.tokens.Accepts(r):
 		m.all.ServeHTTP(w, r)
-	case r.Header.Get("Authorization") == "" && (!callers.byCertificate() || len(r.TLS.VerifiedChains) == 0):
-		m.unnamed.ServeHTTP(w, r)
+	case callers.method == "NONE", r.Header.Get("Authorization") == "" && (!callers.byCertificate() || len(r.TLS.VerifiedChains) == 0):
+		m.reduced.ServeHTTP(w, r)
 	default:
 		callers.authenticated(w, r, "", false, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch may, err := CallerOf(r.Context()).MayDescribeCluster(r.Context()); {
@@ -53,7 +74,7 @@ func (m *metrics) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			case may:
 				m.all.ServeHTTP(w, r)
 			default:
-				m.unnamed.ServeHTTP(w, r)
+				m.reduced.ServeHTTP(w, r)
 			}
 		}))
 	}

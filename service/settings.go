@@ -64,6 +64,7 @@ func commonSettings() []Setting {
 		{Name: "moldau.http.password.file", Doc: "File with the users for BASIC, one per line as name: password,role,role. If it is empty, the cluster verifies the passwords."},
 		{Name: "moldau.http.password.acls", Kind: Truth, Default: "false", Doc: "Whether the cluster's ACLs apply to the users of the password file. Otherwise these users have the service's permissions."},
 		{Name: "moldau.http.metrics.public", Kind: Truth, Default: "false", Doc: "Whether unauthenticated scrapes receive the metrics that name groups, topics and connectors, although other requests require authentication."},
+		{Name: "moldau.http.metrics.token.file", Doc: "File with the bearer tokens that may read all metrics, one per line. A service that a node starts uses the node's file by default."},
 		{Name: "moldau.http.trust.system", Kind: Truth, Default: "false", Doc: "Whether to accept certificates of other services from the system's certificate authorities, although a truststore is set."},
 		{Name: "moldau.audit.file", Doc: "File for the audit log of changes and denied requests. A service that a node starts writes to the node's audit log by default."},
 		{Name: "access.control.allow.headers", Kind: List, Default: "Accept,Authorization,Content-Type", Doc: "Request headers allowed in cross-origin requests."},

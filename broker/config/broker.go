@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/moldau/moldau/acl"
@@ -74,6 +75,9 @@ type Broker struct {
 	ControllerPlain, ToControllersPlain bool
 	AuditTopic                          string   // receives a copy of the audit file; empty if disabled
 	HTTPListen                          string   // empty if HTTP is disabled
+	HTTPDiagnostics                     string   // network, local or none
+	HTTPTokenFile                       string   // empty if the metrics are open
+	HTTPTLSListener                     string   // empty for plain HTTP
 	PyroscopeURL                        string   // empty if disabled
 	Services                            []string // services that run alongside the node, as name or name=file
 	ServiceMemoryBytes                  int64    // per service
@@ -234,6 +238,9 @@ func (b *Broker) fill(l Layers) {
 	b.StoreURL = v("moldau.store.url").Text
 	b.SchemasTopic = v("moldau.schema.registry.topic").Text
 	b.HTTPListen = v("moldau.http.listen").Text
+	b.HTTPDiagnostics = v("moldau.http.diagnostics").Text
+	b.HTTPTokenFile = v("moldau.http.metrics.token.file").Text
+	b.HTTPTLSListener = strings.ToUpper(v("moldau.http.tls.listener").Text)
 	b.PyroscopeURL = v("moldau.pyroscope.url").Text
 	b.Services = v("moldau.services").List
 	b.ServiceMemoryBytes = v("moldau.service.memory.bytes").Int

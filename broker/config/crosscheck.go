@@ -97,6 +97,9 @@ func (l *loader) extraChecks(b *Broker) {
 			}
 		}
 	}
+	if name := b.HTTPTLSListener; name != "" && !slices.ContainsFunc(b.Listeners, func(o Listener) bool { return o.Name == name && o.TLS() }) {
+		l.fail("moldau.http.tls.listener is %s, but this node has no TLS listener with that name", name)
+	}
 	if text, ok := l.static[maxConnectionsName]; ok && trim(text) == "0" {
 		l.warn("%smax.connections is 0, which would block all clients: it is treated as unlimited", l.at(maxConnectionsName))
 	}

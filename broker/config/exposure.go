@@ -18,8 +18,14 @@ func (l *loader) exposure(b *Broker) {
 	if len(open) > 0 {
 		l.warn("listeners are open to the network without authentication: %s; any client that can connect can read, write and delete all data", strings.Join(open, ", "))
 	}
-	if host, _, err := splitHostPort(b.HTTPListen); err == nil && !local(host) {
+	switch host, _, err := splitHostPort(b.HTTPListen); {
+	case err != nil || local(host):
+	case b.HTTPTokenFile == "" && b.HTTPDiagnostics == "network":
 		l.warn("moldau.http.listen=%s is open to the network without authentication; any client that can connect can read metrics and profiles", b.HTTPListen)
+	case b.HTTPTokenFile == "":
+		l.warn("moldau.http.listen=%s is open to the network without authentication; any client that can connect can read metrics", b.HTTPListen)
+	case b.HTTPTLSListener == "":
+		l.warn("moldau.http.listen=%s receives its token without encryption: set moldau.http.tls.listener", b.HTTPListen)
 	}
 }
 

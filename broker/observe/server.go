@@ -2,10 +2,12 @@ package observe
 
 import (
 	"cmp"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/pprof"
 	"strings"
@@ -62,12 +64,16 @@ type Config struct {
 	Process bool
 	// CPUProfile, if not nil, serves /debug/pprof/profile instead of the handler of net/http/pprof.
 	CPUProfile http.Handler
+	// TLS, if not nil, makes the server use HTTPS.
+	TLS *tls.Config
+	// Wrap, if not nil, wraps the handler of all requests, for example to authorize them.
+	Wrap func(http.Handler) http.Handler
 }
 
 // Server serves the monitoring endpoints. Create it with New, run it with Serve, and stop it with
 // Close.
 type Server struct {
-	listener *listener
+	listener net.Listener
 	http     *http.Server
 	closed   atomic.Bool
 }
@@ -81,10 +87,18 @@ func New(cfg Config) (*Server, error) {
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)
 	}
+	var l net.Listener = newListener(cfg.Listener)
+	if cfg.TLS != nil {
+		l = tls.NewListener(l, cfg.TLS)
+	}
+	h := handler(&cfg)
+	if cfg.Wrap != nil {
+		h = cfg.Wrap(h)
+	}
 	return &Server{
-		listener: newListener(cfg.Listener),
+		listener: l,
 		http: &http.Server{
-			Handler: handler(&cfg), MaxHeaderBytes: headerBytesMax,
+			Handler: h, MaxHeaderBytes: headerBytesMax,
 			ReadHeaderTimeout: readTimeout, IdleTimeout: readTimeout,
 			ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelDebug),
 		},
@@ -92,7 +106,7 @@ func New(cfg Config) (*Server, error) {
 }
 
 // Addr returns the bound address, including the actual port.
-func (s *Server) Addr() string { return s.listener.inner.Addr() }
+func (s *Server) Addr() string { return s.listener.Addr().String() }
 
 // Serve handles requests until Close is called, and then returns nil.
 func (s *Server) Serve() error {

@@ -75,10 +75,10 @@ func alerts() []alert {
 			"The log event dead-letters-failed names the group and the cause. The topic must exist and have errors.deadletterqueue.group.enable=true.",
 			`moldau_share_records{instance="a",state="archiving"}`, `instance="a"`},
 		{"MoldauNodeDown", `up{job="moldau"} == 0`, "1m", "critical", "{{ $labels.instance }} is unreachable",
-			"Prometheus cannot scrape the node. Either the node is down or its HTTP listener is unreachable.",
+			"Prometheus cannot scrape the node. Either the node is down, or the scrape's address, certificate or token is wrong.",
 			"If the node is running, `curl http://ADDRESS/readyz` shows why it is not ready. If it has exited, its log shows the reason." + runbook("All disks lost"),
 			"", ""},
-	}, slices.Concat(hostAlerts(), backupAlerts(), repairAlerts(), schemaAlerts(), moveAlerts(), mirrorAlerts(), mirrorMakerAlerts(), tierAlerts(), credentialAlerts(), connectAlerts(), sqlAlerts(), balancerAlerts())...)
+	}, slices.Concat(processAlerts(), hostAlerts(), backupAlerts(), repairAlerts(), schemaAlerts(), moveAlerts(), mirrorAlerts(), mirrorMakerAlerts(), tierAlerts(), credentialAlerts(), connectAlerts(), sqlAlerts(), balancerAlerts())...)
 }
 
 // rules returns the Prometheus rule file. It relies on JSON strings being valid YAML strings.
@@ -92,6 +92,14 @@ func rules() string {
 	return b.String()
 }
 
+// secondSeries has an additional input series and its values for the tests of some alerts.
+var secondSeries = map[string][2]string{
+	"MoldauStoreUnavailable":  {`moldau_store_up{instance="a"}`, "0x60"},
+	"MoldauServiceDown":       {`up{instance="b",job="rest",optional="true"}`, "0x60"}, // must not fire
+	"MoldauNodeCrashed":       {`process_start_time_seconds{instance="a"}`, "600x60"},
+	"MoldauProcessRestarting": {`up{instance="a",job="sql"}`, "1x60"},
+}
+
 // ruleTests returns promtool tests that check that each alert fires, and that it does not fire
 // early.
 func ruleTests() string {
@@ -102,10 +110,12 @@ func ruleTests() string {
 		switch a.name {
 		case "MoldauNoActiveController":
 			series, value = `kafka_controller_kafkacontroller_activecontrollercount{instance="a"}`, "0x60"
-		case "MoldauConnectRecordsSkipped", "MoldauConnectDeadLetters", "MoldauTierObjectDamaged", "MoldauCorruptionFound", "MoldauSchemaViolations", "MoldauSQLQueryRetrying", "MoldauSQLRecordsSkipped":
+		case "MoldauConnectRecordsSkipped", "MoldauConnectDeadLetters", "MoldauTierObjectDamaged", "MoldauCorruptionFound", "MoldauSchemaViolations", "MoldauSQLQueryRetrying", "MoldauSQLRecordsSkipped", "MoldauServiceCrashed", "MoldauProcessRestarting":
 			value = "0+1x60"
 		case "MoldauConnectSinkLag", "MoldauConnectRetainedWAL", "MoldauSQLQueryLag":
 			value = "99999999999x60"
+		case "MoldauServiceDown":
+			value = "0x60"
 		case "MoldauMirrorDown":
 			value = "0 stale"
 		case "MoldauNodeDown":
@@ -113,8 +123,8 @@ func ruleTests() string {
 			a.labels = `instance="a" job="moldau"`
 		}
 		fmt.Fprintf(&b, "  - interval: 30s\n    input_series:\n      - series: %s\n        values: \"%s\"\n", quoted(series), value)
-		if a.name == "MoldauStoreUnavailable" {
-			fmt.Fprintf(&b, "      - series: %s\n        values: \"0x60\"\n", quoted(`moldau_store_up{instance="a"}`))
+		if second, ok := secondSeries[a.name]; ok {
+			fmt.Fprintf(&b, "      - series: %s\n        values: \"%s\"\n", quoted(second[0]), second[1])
 		}
 		b.WriteString("    alert_rule_test:\n")
 		if a.wait != "0m" {
@@ -125,37 +135,13 @@ func ruleTests() string {
 			name, text, _ := strings.Cut(l, "=")
 			fmt.Fprintf(&b, "              %s: %s\n", name, text)
 		}
-		summary := strings.NewReplacer("{{ $value }}", strings.TrimSuffix(value, "x60"), "{{ $value | humanizeDuration }}", "2h 46m 39s", "{{ $labels.instance }}", "a", "{{ $labels.mirror }}", "m", "{{ $labels.flow }}", "f", "{{ $labels.topic }}", "t", "{{ $labels.logdirectory }}", "/data", "{{ $labels.group }}", "g", "{{ $labels.connector }}", "c", "{{ $labels.query }}", "q", "{{ $labels.tenant }}", "t").Replace(a.summary)
+		summary := strings.NewReplacer("{{ $value }}", strings.TrimSuffix(value, "x60"), "{{ $value | humanizeDuration }}", "2h 46m 39s", "{{ $labels.instance }}", "a", "{{ $labels.mirror }}", "m", "{{ $labels.flow }}", "f", "{{ $labels.topic }}", "t", "{{ $labels.logdirectory }}", "/data", "{{ $labels.group }}", "g", "{{ $labels.connector }}", "c", "{{ $labels.query }}", "q", "{{ $labels.tenant }}", "t", "{{ $labels.job }}", "sql", "{{ $labels.service }}", "sql").Replace(a.summary)
 		fmt.Fprintf(&b, "            exp_annotations:\n              summary: %s\n              description: %s\n", quoted(summary), quoted(a.meaning+" "+a.action))
 	}
 	return b.String()
 }
 
 func quoted(s string) string { return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(s) + `"` }
-
-const scrape = `# Scrapes a local node, its console, its Schema Registry, its Connect worker, its mirror and its SQL server. Add the addresses of your other nodes.
-scrape_configs:
-  - job_name: moldau
-    static_configs:
-      - targets: ["127.0.0.1:9644"]
-  - job_name: console
-    static_configs:
-      - targets: ["127.0.0.1:8080"]
-  - job_name: registry
-    static_configs:
-      - targets: ["127.0.0.1:8081"]
-  - job_name: connect
-    static_configs:
-      - targets: ["127.0.0.1:8083"]
-  - job_name: mirror
-    static_configs:
-      - targets: ["127.0.0.1:8085"]
-  - job_name: sql
-    static_configs:
-      - targets: ["127.0.0.1:8088"]
-rule_files:
-  - alerts.yml
-`
 
 // manualIntro is the start of docs/reference/alerts.md. It uses ´ for backticks, which a raw string cannot contain.
 const manualIntro = `# Alerts and dashboards

@@ -14,7 +14,7 @@ func mirrorAlerts() []alert {
 			"The mirror cannot copy some topics, configurations, group offsets or ACLs, or it may have missed tombstones.",
 			"Run `moldau mirror status`, which lists the problems.",
 			`moldau_mirror_problems{instance="a",mirror="m"}`, `mirror="m"`},
-		{"MoldauMirrorDown", `count by (mirror) (last_over_time(moldau_mirror_problems[1d])) unless count by (mirror) (moldau_mirror_problems)`, "2m", "critical", "No instance of mirror {{ $labels.mirror }} is running",
+		{"MoldauMirrorDown", `count by (mirror) (last_over_time(moldau_mirror_problems{mirror!="(hidden)"}[1d])) unless count by (mirror) (moldau_mirror_problems)`, "2m", "critical", "No instance of mirror {{ $labels.mirror }} is running",
 			"Prometheus has scraped this mirror within the last day, but now reaches none of its instances. Its topics are probably not being copied.",
 			"Start the mirror. If you have removed it after a promotion, silence this alert for a day.",
 			`moldau_mirror_problems{instance="a",mirror="m"}`, `mirror="m"`},

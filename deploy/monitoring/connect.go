@@ -53,8 +53,8 @@ func connectAlerts() []alert {
 // connectDashboard returns the dashboard for Connect workers.
 func connectDashboard() dashboard {
 	const byConnector = "{{connector}}"
-	perSecond := func(metric string) []query {
-		return []query{{`sum by (connector) (rate(` + metric + `[$__rate_interval]))`, byConnector}}
+	rates := func(metric string) []query {
+		return []query{{`sum by (connector) (` + perSecond(metric) + `)`, byConnector}}
 	}
 	return dashboard{"moldau-connect", "Moldau / Connect", "Task states, throughput, lag and errors of connectors.", []row{
 		{"Health", []panel{
@@ -66,15 +66,15 @@ func connectDashboard() dashboard {
 			{title: "Stopped connectors", unit: "short", stat: true, queries: []query{{`sum(moldau_connect_connector_status{status="stopped"})`, ""}}},
 		}},
 		{"Throughput and lag", []panel{
-			{title: "Records", unit: "cps", queries: perSecond("moldau_connect_records_total")},
+			{title: "Records", unit: "cps", queries: rates("moldau_connect_records_total")},
 			{title: "Sink lag (messages)", description: "Offsets that the sink has not committed.", unit: "short", queries: []query{{`sum by (connector) (moldau_connect_sink_lag_records)`, byConnector}}},
 			{title: "Source lag (time)", description: "Reported by change data capture.", unit: "s", queries: []query{{`max by (connector) (moldau_connect_source_lag_seconds)`, byConnector}}},
 			{title: "Retained WAL", description: "Write-ahead log that PostgreSQL keeps for the replication slot.", unit: "bytes", queries: []query{{`max by (connector) (moldau_connect_retained_wal_bytes)`, byConnector}}},
 		}},
 		{"Errors", []panel{
 			{title: "Skipped records", unit: "cps", queries: []query{{`sum by (connector, reason) (rate(moldau_connect_skipped_records_total[$__rate_interval]))`, "{{connector}} {{reason}}"}}},
-			{title: "Dead letters", unit: "cps", queries: perSecond("moldau_connect_dead_letters_total")},
-			{title: "Retries", unit: "cps", queries: perSecond("moldau_connect_retries_total")},
+			{title: "Dead letters", unit: "cps", queries: rates("moldau_connect_dead_letters_total")},
+			{title: "Retries", unit: "cps", queries: rates("moldau_connect_retries_total")},
 			{title: "Task failures", unit: "short", queries: []query{{`sum by (connector) (increase(moldau_connect_task_failures_total[$__rate_interval]))`, byConnector}}},
 		}},
 	}}

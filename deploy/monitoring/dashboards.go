@@ -119,12 +119,9 @@ func dashboards() []dashboard {
 		}},
 		tierDashboard(),
 		connectDashboard(),
-		{"moldau-services", "Moldau / Services", "HTTP requests to the Schema Registry, the console and the other services.", []row{
-			{"Requests", []panel{
-				{title: "Requests", unit: "reqps", queries: []query{{`sum by (job, route) (rate(moldau_http_request_duration_seconds_count[$__rate_interval]))`, "{{job}} {{route}}"}}},
-				{title: "Latency (p99)", unit: "s", queries: []query{{`histogram_quantile(0.99, sum by (job, le) (rate(moldau_http_request_duration_seconds_bucket[$__rate_interval])))`, "{{job}}"}}},
-			}},
-		}},
+		sqlDashboard(),
+		mirrorsDashboard(),
+		servicesDashboard(),
 	}
 }
 

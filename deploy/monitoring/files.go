@@ -1,9 +1,11 @@
 package monitoring
 
+import "github.com/moldau/moldau/internal/health/scrape"
+
 // Files returns the Prometheus and Grafana files, keyed by path.
 func Files() (map[string][]byte, error) {
 	files := map[string][]byte{
-		"prometheus/prometheus.yml": []byte(scrape), "prometheus/alerts.yml": []byte(rules()), "prometheus/alerts_test.yml": []byte(ruleTests()),
+		"prometheus/prometheus.yml": scrape.Local().Render(), "prometheus/alerts.yml": []byte(rules()), "prometheus/alerts_test.yml": []byte(ruleTests()),
 	}
 	for _, d := range dashboards() {
 		text, err := d.render()

@@ -1,9 +1,15 @@
 package bootstrap
 
 import (
+	"errors"
 	"log/slog"
+	"slices"
+	"time"
 
 	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/raftmeta"
+	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/net/transport"
 )
 
 // ReportWaiting emits an event if the reason for waiting differs from the last one reported. It
@@ -15,15 +21,50 @@ func ReportWaiting(events event.Sink, waits, reported string) string {
 	return waits
 }
 
+// formingWarnAfter is how long an operator may take to start all nodes of a new cluster.
+const formingWarnAfter = 10 * time.Minute
+
+// reportForming is like ReportWaiting, for a node without a cluster. The wait is expected until warnAt,
+// if the results show only nodes that are not running yet.
+func (f *Finder) reportForming(waits string, results []queryResult, warnAt clock.Mono, reported WaitingForControllers) WaitingForControllers {
+	e := WaitingForControllers{Reason: waits, NoCluster: true}
+	e.expected = f.Clock.Mono() < warnAt && !slices.ContainsFunc(results, queryResult.unexpected)
+	if e != reported {
+		f.Events.Emit(e)
+	}
+	return e
+}
+
+// unexpected reports whether a query has failed for another reason than that the node has not started.
+func (r queryResult) unexpected() bool {
+	for _, starting := range []error{nil, transport.ErrRefused, transport.ErrTimeout, raftmeta.ErrNoController, raftmeta.ErrNotReady} {
+		if errors.Is(r.err, starting) {
+			return false
+		}
+	}
+	return true
+}
+
 // WaitingForControllers reports that the node is waiting for other nodes, because it has no cluster
 // yet or its cluster has no active controller.
-type WaitingForControllers struct{ Reason string }
+type WaitingForControllers struct {
+	Reason string
+	// NoCluster is set if the node has not found or formed a cluster yet.
+	NoCluster bool
+	// expected is set if the wait is part of a normal first start.
+	expected bool
+}
 
 // Kind implements event.Event.
 func (WaitingForControllers) Kind() string { return "waiting-for-controllers" }
 
-// Level returns slog.LevelWarn.
-func (WaitingForControllers) Level() slog.Level { return slog.LevelWarn }
+// Level returns slog.LevelInfo for the waits of a normal first start, and otherwise slog.LevelWarn.
+func (e WaitingForControllers) Level() slog.Level {
+	if e.expected {
+		return slog.LevelInfo
+	}
+	return slog.LevelWarn
+}
 
 // Attrs implements event.Event.
 func (e WaitingForControllers) Attrs() []slog.Attr { return []slog.Attr{slog.String("for", e.Reason)} }

@@ -18,7 +18,7 @@ func lifecycleEvents() []Event {
 		},
 		{
 			Name:  "waiting-for-controllers",
-			Level: "WARN",
+			Level: "INFO in the first ten minutes of a new node whose controllers have not started yet, otherwise WARN",
 			Meaning: "The node cannot finish starting. It has no cluster yet, its cluster has no active controller, or its " +
 				"registration is pending. The event repeats when the reason changes.",
 			Attrs: []Attr{{"for", "what the node is waiting for"}},

@@ -24,6 +24,7 @@ type environment struct {
 	config  broker.Config
 	network *tcp.Network
 	events  *observe.Counter
+	start   *startWatch
 	keys    *certificates
 	close   func()
 }
@@ -36,7 +37,8 @@ func openEnvironment(ctx context.Context, cfg *config.Broker, logger *slog.Logge
 		return nil, err
 	}
 	keysWatched, stopKeys := context.WithCancel(context.Background())
-	e := &environment{network: network, events: observe.NewCounter(logging.NewEventSink(logger, sysclock.New())), keys: keys, close: stopKeys}
+	start := &startWatch{next: logging.NewEventSink(logger, sysclock.New())}
+	e := &environment{network: network, events: observe.NewCounter(start), start: start, keys: keys, close: stopKeys}
 	defer func() {
 		if err != nil {
 			e.close()

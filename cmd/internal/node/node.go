@@ -26,6 +26,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/memlimit"
 	"github.com/moldau/moldau/cmd/internal/node/resident"
 	"github.com/moldau/moldau/cmd/internal/node/services"
+	"github.com/moldau/moldau/cmd/internal/node/systemd"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/security/identity"
 	"github.com/moldau/moldau/net/tcp"
@@ -35,17 +36,17 @@ import (
 // runNode creates a broker with the real clock, network and disks, and runs it until ctx is done.
 // It calls ready once, when the broker serves requests. The HTTP server starts before the broker,
 // so that health checks can report startup progress.
-func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, users []broker.InitialUser, logger *slog.Logger, level *slog.LevelVar, logs *logging.Queue, supervisor *services.Supervisor, ready func(Addresses, *services.Login)) (err error) {
-	memlimit.Apply()
+func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, users []broker.InitialUser, logger *slog.Logger, level *slog.LevelVar, logs *logging.Queue, supervisor *services.Supervisor, notifier *systemd.Notifier, ready func(Addresses, *services.Login)) (err error) {
+	defer memlimit.Apply(supervisor.Budget())()
 	ctx, credentials := identity.WithMonitor(ctx, logger)
 	e, err := openEnvironment(ctx, cfg, logger)
 	if err != nil {
 		return err
 	}
 	defer e.close()
-	network, events, keys, notice := e.network, e.events, e.keys, e.config.Notice
+	keys, notice := e.keys, e.config.Notice
 	e.config.Restore, e.config.LogLevel, e.config.InitialUsers = restore, level, users
-	metrics := append(keys.metrics(), credentials)
+	metrics := append(keys.metrics(), credentials, e.start.metric(), supervisor.Metrics())
 	doctor := &diagnosis.Handler{ID: cfg.NodeID, More: metrics, Children: supervisor.Health, CPUProfile: cpuProfile(cfg), FilesMax: openFilesMax(), Clock: sysclock.New()}
 	e.config.Diagnose = doctor.Serve
 	e.config.MasterKey = doctor.WatchKey(ctx, e.config.MasterKey)
@@ -61,13 +62,14 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 	doctor.Node, doctor.Source = node, source
 	httpAddress := ""
 	if cfg.HTTPListen != "" {
-		server, err := serveHTTP(network, cfg, source, supervisor, events, metrics, logger)
+		server, err := serveHTTP(e, cfg, source, supervisor, metrics, logger)
 		if err != nil {
 			return err
 		}
 		httpAddress = server.Addr()
 		defer func() { err = errors.Join(err, server.Close()) }()
 	}
+	doctor.HTTP = httpEndpoint(cfg, httpAddress)
 	stopProfiles, err := pushProfiles(cfg, logger)
 	if err != nil {
 		return err
@@ -78,6 +80,7 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 	background, stopBackground := context.WithCancel(ctx)
 	defer stopBackground()
 	ended := make(chan struct{})
+	go notifier.FollowStart(sysclock.New(), ended, func() systemd.Progress { return e.start.progress(node) })
 	watching := make(chan struct{})
 	go func() {
 		defer close(watching)
@@ -148,13 +151,18 @@ func listenHTTP(network *tcp.Network, cfg *config.Broker, logger *slog.Logger) (
 	return listener, nil
 }
 
-func serveHTTP(network *tcp.Network, cfg *config.Broker, node snapshots, supervisor *services.Supervisor, events *observe.Counter, more []prometheus.Collector, logger *slog.Logger) (*observe.Server, error) {
-	listener, err := listenHTTP(network, cfg, logger)
+func serveHTTP(e *environment, cfg *config.Broker, node snapshots, supervisor *services.Supervisor, more []prometheus.Collector, logger *slog.Logger) (*observe.Server, error) {
+	guard, err := newHTTPGuard(cfg)
+	if err != nil {
+		return nil, err
+	}
+	listener, err := listenHTTP(e.network, cfg, logger)
 	if err != nil {
 		return nil, err
 	}
 	server, err := observe.New(observe.Config{
-		Listener: listener, Source: node, Clock: sysclock.New(), Events: events, Logger: logger, Process: true, More: more, CPUProfile: cpuProfile(cfg),
+		Listener: listener, Source: node, Clock: sysclock.New(), Events: e.events, Logger: logger, Process: true, More: more, CPUProfile: cpuProfile(cfg),
+		TLS: e.keys.httpTLS(cfg), Wrap: guard.wrap,
 		Live: node.node.Live, Ready: node.node.Healthy, Synced: node.node.Synced, InSync: node.node.InSync,
 		Troubles: func() []string { return append(node.node.Troubles(), supervisor.States()...) },
 	})

@@ -13,7 +13,9 @@ import (
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/cmd/internal/node/logging"
+	"github.com/moldau/moldau/cmd/internal/node/memlimit"
 	"github.com/moldau/moldau/cmd/internal/node/services"
+	"github.com/moldau/moldau/cmd/internal/node/systemd"
 	"github.com/moldau/moldau/service"
 )
 
@@ -62,7 +64,10 @@ func (p *Process) Run() error {
 		signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 		defer signal.Stop(signals)
 	}
-	supervisor, err := services.NewSupervisor(p.Services, cfg.Services, cfg.ServiceMemoryBytes, logger, p.Stdout, logs)
+	notifier := systemd.NewNotifier(logger)
+	budget := memlimit.Budget{ServiceBytes: cfg.ServiceMemoryBytes}
+	_, budget.Fixed = cfg.Static.Get("moldau.service.memory.bytes")
+	supervisor, err := services.NewSupervisor(p.Services, cfg.Services, budget, logger, p.Stdout, logs)
 	if err != nil {
 		return err
 	}
@@ -87,6 +92,7 @@ func (p *Process) Run() error {
 		case <-finished:
 			return
 		}
+		notifier.Stopping()
 		go func() { // services stop first, because they need the broker to leave their groups
 			supervisor.Stop()
 			stop()
@@ -98,7 +104,7 @@ func (p *Process) Run() error {
 		case <-finished:
 		}
 	}()
-	err = runNode(ctx, cfg, p.Restore, p.InitialUsers, logger, level, logs, supervisor, func(bound Addresses, login *services.Login) {
+	err = runNode(ctx, cfg, p.Restore, p.InitialUsers, logger, level, logs, supervisor, notifier, func(bound Addresses, login *services.Login) {
 		p.Ready(bound)
 		supervisor.Start(login)
 	})

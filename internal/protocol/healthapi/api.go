@@ -66,17 +66,20 @@ type Node struct {
 	// LagUnknown reports that the broker has no recent measurement of consumer lag.
 	LagUnknown bool `json:"lagUnknown,omitempty"`
 	Host       Host `json:"host,omitzero"`
+	// HTTP is nil in the report of a broker of 0.4.0.
+	HTTP *Endpoint `json:"http,omitempty"`
 	Metrics
 	Services []Service `json:"services,omitempty"`
 }
 
 // Service is the report of one instance of a service.
 type Service struct {
-	Kind     string `json:"kind"`
-	URL      string `json:"url"`
-	UptimeMs int64  `json:"uptimeMs"`
-	Unready  string `json:"unready,omitempty"` // why the instance is not ready
-	Stopped  bool   `json:"stopped,omitempty"` // the instance was shut down on purpose
+	Kind       string     `json:"kind"`
+	URL        string     `json:"url"`
+	UptimeMs   int64      `json:"uptimeMs"`
+	Unready    string     `json:"unready,omitempty"` // why the instance is not ready
+	Stopped    bool       `json:"stopped,omitempty"` // the instance was shut down on purpose
+	ScrapeAuth ScrapeAuth `json:"scrapeAuth,omitempty"`
 	Metrics
 
 	// The broker sets the remaining fields.

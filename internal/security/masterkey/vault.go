@@ -40,14 +40,19 @@ type vaultRequest struct {
 type vaultError struct {
 	host, route, message string
 	status               int
+	foreign              bool // the body is not in Vault's format
 }
 
 func (e *vaultError) Error() string {
 	return fmt.Sprintf("%s responded to %s with status %d %s: %.200q", e.host, e.route, e.status, http.StatusText(e.status), e.message)
 }
 
-// Temporary reports whether the server is sealed, overloaded or behind the active server.
+// Temporary reports whether the server is sealed, overloaded or behind the active server, or whether
+// its load balancer has no backend.
 func (e *vaultError) Temporary() bool {
+	if e.status == http.StatusNotFound {
+		return e.foreign
+	}
 	return e.status >= 500 || e.status == http.StatusTooManyRequests || e.status == http.StatusPreconditionFailed
 }
 
@@ -88,11 +93,14 @@ func (s *vaultServer) do(ctx context.Context, r vaultRequest, out any) error {
 	if err != nil || resp.StatusCode == http.StatusOK && json.Unmarshal(body, out) == nil {
 		return err
 	}
-	var failure struct{ Errors []string }
+	var failure struct {
+		Errors []string
+		Data   any
+	}
 	parseErr := json.Unmarshal(body, &failure)
 	message := redact.ClientSecret(redact.ClientSecret(strings.Join(failure.Errors, " "), "", r.token), "", r.secret)
-	err = &vaultError{host: s.address.Host, route: r.route, message: httpclient.Excerpt(message), status: resp.StatusCode}
-	if parseErr != nil && rejection(err) != 0 {
+	err = &vaultError{host: s.address.Host, route: r.route, message: httpclient.Excerpt(message), status: resp.StatusCode, foreign: failure.Errors == nil && failure.Data == nil}
+	if parseErr != nil && (rejection(err) != 0 || resp.StatusCode == http.StatusNotFound) {
 		return fmt.Errorf("%w; check the port, and that the URL starts with vault:// if the server uses TLS", err)
 	}
 	return err

@@ -19,8 +19,12 @@ const (
 	// loginInterval is the time between Kubernetes logins, which prove that the node could start again.
 	loginInterval = time.Hour
 	// lockoutPause is the time before a rejected secret ID is tried again. By default, Vault locks a role
-	// for all nodes after five failures that are less than 15 minutes apart.
-	lockoutPause = 16 * time.Minute
+	// for all nodes after five failures that are less than 15 minutes apart. The pause doubles up to
+	// lockoutPauseMax, because the failures of several nodes add up.
+	lockoutPause    = 16 * time.Minute
+	lockoutPauseMax = 24 * time.Hour
+	// lockedPause is the time between the logins to a role that may be locked. They do not extend the lock.
+	lockedPause = 30 * time.Second
 )
 
 // login obtains tokens from the Kubernetes or the AppRole auth method.
@@ -43,6 +47,7 @@ type login struct {
 type refusal struct {
 	proof proof
 	until time.Time
+	pause time.Duration // the last pause after an invalid secret ID
 	err   error
 }
 
@@ -89,9 +94,19 @@ func (l *login) proof() (p proof, err error) {
 	return p, err
 }
 
+// token reports a rejected login as temporary, so that a starting node waits for new credentials. If the
+// node exited, its supervisor would restart it, and it would forget its pause.
 func (l *login) token(ctx context.Context, rejected string) (string, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	token, err := l.obtain(ctx, rejected)
+	if rejection(err) != 0 || err != nil && l.refusal.err != nil { // the file may be empty while it is replaced
+		err = unavailable{err}
+	}
+	return token, err
+}
+
+func (l *login) obtain(ctx context.Context, rejected string) (string, error) {
 	if rejected == "" || rejected != l.current.Auth.Token {
 		err := l.refresh(ctx)
 		if l.current.Auth.Token != "" && !isTemporary(err) {
@@ -146,9 +161,7 @@ func (l *login) logIn(ctx context.Context) error {
 	case response != nil && response.message == "": // a load balancer's page says nothing about the credentials
 		return err
 	case rejection(err) != 0 && l.appRole:
-		err = fmt.Errorf("%w; check auth-mount and the role ID, and put a valid secret ID into secret-id-file", err)
-		l.refusal = refusal{p, time.Now().Add(lockoutPause), err}
-		return err
+		return l.pauseAfter(p, err)
 	case rejection(err) != 0:
 		return fmt.Errorf("%w; check auth-mount, that the role is bound to the pod's service account, and that Vault can reach the Kubernetes API", err)
 	case err != nil:
@@ -160,10 +173,29 @@ func (l *login) logIn(ctx context.Context) error {
 		_ = l.server.do(ctx, vaultRequest{route: "auth/token/revoke-self", token: old, body: struct{}{}}, new(any)) // otherwise it expires
 	}
 	l.current, l.loggedIn, l.renewAt, l.denied = issued, time.Now(), time.Time{}, false
+	l.refusal = refusal{}
 	if issued.lifetime() > 0 {
 		l.renewAt = l.loggedIn.Add(issued.lifetime() / 2)
 	}
 	return nil
+}
+
+// pauseAfter records a rejected AppRole login, and adds the remedy to its error. Vault responds to an
+// invalid secret ID with status 400, and only those failures count toward a lock.
+func (l *login) pauseAfter(p proof, err error) error {
+	r := &l.refusal
+	if p != r.proof {
+		*r = refusal{proof: p}
+	}
+	if rejection(err) == http.StatusBadRequest {
+		r.pause = min(max(2*r.pause, lockoutPause), lockoutPauseMax)
+		r.until = time.Now().Add(r.pause)
+		r.err = fmt.Errorf("%w; check the role ID, and put a valid secret ID into secret-id-file", err)
+	} else {
+		r.until = time.Now().Add(lockedPause)
+		r.err = fmt.Errorf("%w; check auth-mount, and whether the failed logins of another node have locked the role (sys/locked-users)", err)
+	}
+	return r.err
 }
 
 func (l *login) renew(ctx context.Context) (r Renewal, err error) {

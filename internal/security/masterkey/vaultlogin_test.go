@@ -74,7 +74,7 @@ func TestRealVaultRenewal(t *testing.T) {
 	revoke()
 	for range 10 { // would lock the role
 		_, err = k.Unwrap(t.Context(), wrapped, id)
-		requireError(t, err, "put a valid secret ID", false)
+		requireError(t, err, "put a valid secret ID", true)
 	}
 	v.post(role+"/custom-secret-id", `{"secret_id":"second-secret"}`)
 	if err := os.WriteFile(file, []byte("second-secret"), 0o600); err != nil {
@@ -156,4 +156,56 @@ func TestTokenOutlivesItsSecretID(t *testing.T) {
 	mustWrap(t, k)
 	_, err := Renew(t.Context(), k)
 	requireError(t, err, "put a valid secret ID", false)
+}
+
+func TestRejectedLoginsWait(t *testing.T) {
+	clearVaultEnv(t)
+	var status, logins atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		logins.Add(1)
+		http.Error(w, `{"errors":["rejected"]}`, int(status.Load()))
+	}))
+	defer server.Close()
+	file := write(t, "first")
+	k := mustOpen(t, "vault+"+server.URL+"/transit/moldau?auth=approle&role-id=id&secret-id-file="+file)
+	l := k.(list)[0].(*transit).auth.(*login)
+	for i, step := range []struct {
+		secret, remedy string
+		status         int32
+		pause          time.Duration
+	}{
+		{"first", "put a valid secret ID", 400, lockoutPause},
+		{"first", "locked the role", 403, lockedPause},
+		{"first", "put a valid secret ID", 400, 2 * lockoutPause},
+		{"second", "put a valid secret ID", 400, lockoutPause},
+	} {
+		status.Store(step.status)
+		if step.secret == l.refusal.proof.SecretID {
+			l.refusal.until = time.Now()
+		}
+		for _, try := range [][2]string{{step.secret, step.remedy}, {"", "the file is empty"}, {step.secret, step.remedy}} {
+			if err := os.WriteFile(file, []byte(try[0]), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			_, _, err := k.Wrap(t.Context(), ringKey())
+			requireError(t, err, try[1], true)
+		}
+		if left := time.Until(l.refusal.until); int(logins.Load()) != i+1 || left > step.pause || left <= step.pause/2 {
+			t.Errorf("step %d: %d logins, and a pause of %s", i, logins.Load(), left)
+		}
+	}
+
+	status.Store(http.StatusForbidden) // Vault cannot reach the Kubernetes API
+	_, _, err := mustOpen(t, "vault+"+server.URL+"/transit/moldau?auth=kubernetes&role=r&jwt-file="+file).Wrap(t.Context(), ringKey())
+	requireError(t, err, "can reach the Kubernetes API", true)
+}
+
+func TestLoadBalancerWithoutVault(t *testing.T) {
+	clearVaultEnv(t)
+	for body, temporary := range map[string]bool{"404 page not found": true, `{"message":"no route"}`: true, `{"errors":[]}`: false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, body, http.StatusNotFound) }))
+		_, _, err := mustOpen(t, "vault+"+server.URL+"/transit/moldau?token-file="+write(t, "token")).Wrap(t.Context(), ringKey())
+		server.Close()
+		requireError(t, err, "status 404", temporary)
+	}
 }

@@ -9,7 +9,7 @@ for dir in /var/lib/moldau /var/log/moldau; do
 done
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
-	systemctl try-restart moldau.service # after an upgrade
+	systemctl try-restart --no-block moldau.service # after an upgrade; the node may have to wait for other nodes
 fi
 if ! [ -d /run/systemd/system ] || ! systemctl is-enabled --quiet moldau.service; then
 	echo "moldau: the configuration is in /etc/moldau/server.properties; start the node with: systemctl enable --now moldau"

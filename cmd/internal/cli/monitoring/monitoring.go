@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,36 +12,124 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/moldau/moldau/deploy/monitoring"
+	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/health/scrape"
 )
+
+// caFile is the name of the certificate authority's file, beside prometheus.yml.
+const caFile = "ca.pem"
+
+// options holds the flags of the export command.
+type options struct {
+	force, local bool
+	user         string
+}
 
 // Command returns the monitoring command.
 func Command(a *clikit.App) *cobra.Command {
-	force := false
+	var o options
 	export := &cobra.Command{
 		Use: "export DIR", Short: "Write Grafana dashboards, Prometheus alert rules and a scrape configuration to a directory", Args: cobra.ExactArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
-			files, err := monitoring.Files()
-			if err != nil {
-				return err
-			}
-			for _, name := range slices.Sorted(maps.Keys(files)) {
-				path := filepath.Join(args[0], filepath.FromSlash(name))
-				if _, err := os.Stat(path); !force && !errors.Is(err, fs.ErrNotExist) {
-					return fmt.Errorf("%s already exists: use --force to overwrite it", path)
-				}
-				if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-					return err
-				}
-				if err := os.WriteFile(path, files[name], 0o644); err != nil {
-					return err
-				}
-				a.Printlnf("%s", path)
-			}
-			return nil
-		},
+		Long: `Write Grafana dashboards, Prometheus alert rules and a scrape configuration to a directory.
+
+With --brokers or a context, the configuration lists the nodes and services of that cluster,
+with their schemes and authentication. That requires the Describe permission on the cluster.
+The command copies the certificate authority, but no secrets. It names the files that you
+must add. Without a cluster, the configuration lists the default addresses on this host.`,
+		Example: "  moldau monitoring export monitoring\n  moldau monitoring export monitoring --context prod --force",
+		RunE:    func(_ *cobra.Command, args []string) error { return o.export(a, args[0]) },
 	}
-	export.Flags().BoolVar(&force, "force", false, "overwrite existing files")
+	export.Flags().BoolVar(&o.force, "force", false, "overwrite existing files")
+	export.Flags().BoolVar(&o.local, "local", false, "list the default addresses on this host, even if a cluster is selected")
+	export.Flags().StringVar(&o.user, "scrape-user", "prometheus", "user for the services that require a password from a scrape")
 	return clikit.Parent("monitoring", "Export Grafana dashboards and Prometheus configuration", export)
+}
+
+func (o *options) export(a *clikit.App, dir string) error {
+	config, ca, err := o.config(a)
+	if err != nil {
+		return err
+	}
+	files, err := Files(config)
+	if err != nil {
+		return err
+	}
+	if ca != nil {
+		files["prometheus/"+caFile] = ca
+	}
+	if err := o.write(a, dir, files); err != nil {
+		return err
+	}
+	for _, t := range config.Targets {
+		if t.Note != "" && !t.Optional {
+			fmt.Fprintf(a.Err, "warning: check the target %s: %s\n", clikit.Printable(t.Address), clikit.Printable(t.Note))
+		}
+	}
+	needed := config.Secrets()
+	if config.CAFile != "" {
+		needed = append(needed, scrape.Secret{File: caFile, Content: "the certificates of the truststore in PEM format"})
+	}
+	for _, s := range needed {
+		if path := filepath.Join(dir, "prometheus", s.File); !exists(path) {
+			fmt.Fprintf(a.Err, "create %s with %s\n", path, s.Content)
+		}
+	}
+	return nil
+}
+
+// config returns the scrape configuration, and the content of its CA file if that is known.
+func (o *options) config(a *clikit.App) (config scrape.Config, ca []byte, err error) {
+	if o.local {
+		return scrape.Local(), nil, nil
+	}
+	if selected, err := a.SelectsCluster(); err != nil || !selected {
+		return scrape.Local(), nil, err
+	}
+	var c cluster
+	err = a.WithAdmin(func(ctx context.Context, client *admin.Client) (err error) {
+		c, err = describe(ctx, client, admin.BrokerTimeout(a.Timeout))
+		return err
+	})
+	if err != nil {
+		return config, nil, fmt.Errorf("%w; to export the files without the cluster's addresses, add --local", err)
+	}
+	config = scrape.Config{Targets: c.targets(), User: o.user, Comment: "Scrapes the cluster " + c.id + ". Run 'moldau monitoring export' again after you add or remove a node or a service."}
+	for _, id := range c.withoutHTTP() {
+		fmt.Fprintf(a.Err, "warning: node %d cannot be monitored: set moldau.http.listen\n", id)
+	}
+	if !slices.ContainsFunc(config.Targets, func(t scrape.Target) bool { return t.TLS }) {
+		return config, nil, nil
+	}
+	ca, configured, err := a.Truststore()
+	if configured {
+		config.CAFile = caFile
+	}
+	return config, ca, err
+}
+
+// write writes all files, or none if it would have to overwrite one without --force.
+func (o *options) write(a *clikit.App, dir string, files map[string][]byte) error {
+	names := slices.Sorted(maps.Keys(files))
+	for _, name := range names {
+		if path := filepath.Join(dir, filepath.FromSlash(name)); !o.force && exists(path) {
+			return fmt.Errorf("%s already exists: use --force to overwrite it", path)
+		}
+	}
+	for _, name := range names {
+		path := filepath.Join(dir, filepath.FromSlash(name))
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return err
+		}
+		if err := os.WriteFile(path, files[name], 0o644); err != nil {
+			return err
+		}
+		a.Printlnf("%s", path)
+	}
+	return nil
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return !errors.Is(err, fs.ErrNotExist)
 }

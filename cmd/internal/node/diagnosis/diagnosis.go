@@ -40,6 +40,7 @@ type Handler struct {
 	More       []prometheus.Collector
 	Children   func(node int32) []healthapi.Service
 	CPUProfile http.Handler // nil for Go's own handler
+	HTTP       *healthapi.Endpoint
 	FilesMax   int
 	Clock      clock.Clock
 
@@ -91,7 +92,7 @@ func (h *Handler) report() healthapi.Node {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	report := healthapi.Node{
-		ID: h.ID, Version: buildinfo.Read().Build(), FilesMax: h.FilesMax, Problems: h.Node.Troubles(), LagUnknown: lagUnknown,
+		ID: h.ID, Version: buildinfo.Read().Build(), FilesMax: h.FilesMax, Problems: h.Node.Troubles(), LagUnknown: lagUnknown, HTTP: h.HTTP,
 		Metrics:  h.sampler.Sample(metrics, h.Clock.Mono(), samplesBytesMax),
 		Services: append(h.Children(h.ID), h.roster.list(h.Clock.Mono())...),
 	}

@@ -17,6 +17,7 @@ func TestCgroupLimit(t *testing.T) {
 		"v2 limit of the parent": {map[string]string{
 			groups: "0::/pod/container\n", mount + "pod/container/memory.max": "3000\n", mount + "pod/memory.max": "2000\n",
 		}, 2000},
+		"v2 MemoryHigh": {map[string]string{groups: "0::/\n", mount + "memory.max": "3000\n", mount + "memory.high": "2000\n"}, 2000},
 		"v1 container": {map[string]string{
 			groups: "5:cpu,cpuacct:/docker/1\n4:memory:/docker/1\n0::/\n", mount + "memory/memory.limit_in_bytes": "4000\n",
 		}, 4000},

@@ -20,7 +20,6 @@ import (
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/cmd/internal/node/logging"
-	"github.com/moldau/moldau/cmd/internal/node/memlimit"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/identity"
@@ -74,7 +73,7 @@ func (p *Process) Run(def *service.Definition, settings *service.Settings, warni
 			logger.Debug("cannot lower the process priority", "error", err)
 		}
 	}
-	memlimit.Apply()
+	defer p.followMemory()()
 	if def.HeapHeadroom > 0 && p.Getenv("GOGC") == "" {
 		keepHeadroom(uint64(def.HeapHeadroom))
 	}

@@ -12,22 +12,27 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
 
 	"github.com/moldau/moldau/cmd/internal/node/container"
+	"github.com/moldau/moldau/cmd/internal/node/memlimit"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
+	"github.com/moldau/moldau/internal/security/scrapetoken"
 	"github.com/moldau/moldau/service"
 )
 
 // Environment variables of a child process.
 const (
-	childVariable  = "MOLDAU_CHILD"        // if set, stdin starts with properties and closes when the parent exits
-	memoryVariable = "MOLDAU_CHILD_MEMORY" // hard limit, in bytes
+	childVariable   = "MOLDAU_CHILD"         // if set, stdin starts with properties and closes when the parent exits
+	memoryVariable  = "MOLDAU_CHILD_MEMORY"  // hard limit, in bytes
+	sharingVariable = "MOLDAU_CHILD_SHARING" // the number of services that share the cgroup's memory; 0 for a fixed limit
 )
 
 const (
@@ -44,7 +49,8 @@ type Supervisor struct {
 	log    *slog.Logger
 	out    io.Writer // receives the children's stdout
 	errs   io.Writer // receives the children's logs
-	memory int64     // the memory limit of each child, in bytes
+	budget memlimit.Budget
+	exits  *prometheus.CounterVec
 
 	available []service.Definition
 	all       []*child
@@ -64,6 +70,8 @@ type child struct {
 
 	variables []properties.Property // the properties that the child reads from the environment
 
+	process atomic.Pointer[os.Process] // nil unless the process is running
+
 	mu    sync.Mutex
 	state string // a description for /readyz
 	url   string // empty unless the service is ready
@@ -80,12 +88,13 @@ func (c *child) setState(format string, args ...any) {
 
 // NewSupervisor returns a supervisor for the selected services. Each element of selected is "all",
 // a service name, or a name with a properties file, as in registry=schema-registry.properties.
-func NewSupervisor(available []service.Definition, selected []string, memory int64, log *slog.Logger, out, errs io.Writer) (*Supervisor, error) {
+// The supervisor sets the number of services in budget.
+func NewSupervisor(available []service.Definition, selected []string, budget memlimit.Budget, log *slog.Logger, out, errs io.Writer) (*Supervisor, error) {
 	var names []string
 	for _, def := range available {
 		names = append(names, def.Name)
 	}
-	c := &Supervisor{available: available, log: log, out: out, errs: errs, memory: memory, stopping: make(chan struct{})}
+	c := &Supervisor{available: available, log: log, out: out, errs: errs, budget: budget, stopping: make(chan struct{})}
 	for _, text := range selected {
 		name, file, hasFile := strings.Cut(text, "=")
 		switch {
@@ -110,8 +119,18 @@ func NewSupervisor(available []service.Definition, selected []string, memory int
 		}
 		c.all = append(c.all, one)
 	}
+	c.budget.Services = len(c.all)
+	c.exits = prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "moldau_service_exits_total", Help: "Number of times that a service of this node has exited or failed to start.",
+	}, []string{"service"})
+	for _, one := range c.all {
+		c.exits.WithLabelValues(one.name) // Prometheus needs the zero to see the first increase
+	}
 	return c, nil
 }
+
+// Metrics returns the supervisor's metrics.
+func (c *Supervisor) Metrics() prometheus.Collector { return c.exits }
 
 // UseVariables makes the services read their environment variables. The supervisor needs the same
 // properties to choose a service's listener and ACLs. Call it before Start.
@@ -155,9 +174,10 @@ func (c *Supervisor) States() (lines []string) {
 func (c *Supervisor) Start(node *Login) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stopped {
+	if c.stopped || len(c.all) == 0 {
 		return
 	}
+	c.running.Go(c.guardMemory)
 	for _, one := range c.all {
 		c.running.Go(func() { c.supervise(one, node) })
 	}
@@ -189,6 +209,7 @@ func (c *Supervisor) supervise(one *child, node *Login) {
 			delay = restartDelayMin
 		}
 		c.log.Warn("a service exited", "service", one.name, "error", err, "again_in", delay)
+		c.exits.WithLabelValues(one.name).Inc()
 		one.setExit(err)
 		one.setState("exited (%v), restarting in %s", err, delay)
 		select {
@@ -210,13 +231,16 @@ func (c *Supervisor) run(one *child, node *Login) error {
 	if err := checkCallers(def, one.file, given, node.Config.Authorize, one.variables...); err != nil {
 		return err
 	}
+	if file := node.Config.HTTPTokenFile; file != "" {
+		given = append(given, properties.Property{Name: scrapetoken.Property, Value: file})
+	}
 	program, err := os.Executable()
 	if err != nil {
 		return err
 	}
 	args := slices.Insert(slices.Clone(one.args), 1, strings.Fields(def.Subcommand)...)
 	cmd := exec.Command(program, append(args, "--brokers", broker)...)
-	cmd.Env = append(os.Environ(), childVariable+"=1", memoryVariable+"="+strconv.FormatInt(2*c.memory, 10), "GOMEMLIMIT="+strconv.FormatInt(c.memory, 10))
+	cmd.Env = slices.Concat(os.Environ(), []string{childVariable + "=1"}, c.memoryVariables())
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // only the parent receives the terminal's interrupt, and it stops the children first
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
@@ -238,6 +262,8 @@ func (c *Supervisor) run(one *child, node *Login) error {
 	if err := cmd.Start(); err != nil {
 		return errors.Join(err, stdin.Close())
 	}
+	one.process.Store(cmd.Process)
+	defer one.process.Store(nil)
 	exited := make(chan struct{})
 	defer close(exited)
 	defer c.setURL(one, "")
