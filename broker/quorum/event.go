@@ -53,7 +53,12 @@ type LeaderLost struct {
 func (LeaderLost) Kind() string { return "controller-lost" }
 
 // Level returns the event's severity.
-func (LeaderLost) Level() slog.Level { return slog.LevelWarn }
+func (e LeaderLost) Level() slog.Level {
+	if e.Node < 0 { // every start of a cluster needs an election
+		return slog.LevelInfo
+	}
+	return slog.LevelWarn
+}
 
 // Attrs returns the event's attributes.
 func (e LeaderLost) Attrs() []slog.Attr {
@@ -159,10 +164,27 @@ type RaftSays struct {
 func (RaftSays) Kind() string { return "raft" }
 
 // Level returns the event's severity.
-func (RaftSays) Level() slog.Level { return slog.LevelWarn }
+func (e RaftSays) Level() slog.Level {
+	// The library warns about these steps of a normal election, and of a new voter that catches up.
+	for _, routine := range []string{
+		"heartbeat timeout reached", "aborting election", "request since we have a leader", "request since our last",
+		"appendEntries rejected, sending older logs", `last-index=0 error="log not found"`,
+	} {
+		if strings.Contains(e.Text, routine) {
+			return slog.LevelInfo
+		}
+	}
+	return slog.LevelWarn
+}
 
 // Attrs returns the event's attributes.
-func (e RaftSays) Attrs() []slog.Attr { return []slog.Attr{slog.String("text", e.Text)} }
+func (e RaftSays) Attrs() []slog.Attr {
+	text := e.Text
+	if e.Level() == slog.LevelInfo { // a search for warnings must not find it
+		text = strings.TrimSpace(strings.TrimPrefix(text, "[WARN]"))
+	}
+	return []slog.Attr{slog.String("text", text)}
+}
 
 // Lasts implements event.Lasting, because Raft repeats its messages while it waits for peers. The
 // key is the text before the first colon, which omits the peer and the time.

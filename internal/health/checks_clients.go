@@ -19,7 +19,7 @@ func clientChecks() []check {
 			each:   certificateExpired,
 		},
 		{
-			id: "certificate-expiring", severity: Warning, page: "nodes", manual: "enable-tls.md#rotate-a-certificate",
+			id: "certificate-expiring", severity: Warning, alerts: "MoldauCertificateExpiring", page: "nodes", manual: "enable-tls.md#rotate-a-certificate",
 			when:   "Such a certificate expires within 30 days.",
 			remedy: "Replace the listener's keystore file, which is reloaded within ten seconds. Then check again.",
 			metric: "moldau_certificate_not_after_seconds",

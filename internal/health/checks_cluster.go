@@ -20,7 +20,7 @@ func clusterChecks() []check {
 			run:    clusterUnreachable,
 		},
 		{
-			id: "broker-down", severity: Broken, alerts: "MoldauNodeDown", page: "nodes", manual: "recover-from-failures.md#lost-node",
+			id: "broker-down", severity: Broken, alerts: "MoldauNodeDown MoldauNodeCrashed MoldauProcessRestarting", page: "nodes", manual: "recover-from-failures.md#lost-node",
 			when:   "A broker is fenced, or holds replicas and is not registered.",
 			remedy: "Start the node on its host. If it is permanently lost, replace or decommission it. The command lists the nodes.",
 			run:    brokersDown,

@@ -12,13 +12,13 @@ import (
 func serviceChecks() []check {
 	return []check{
 		{
-			id: "service-down", severity: Broken, manual: "diagnose-a-cluster.md#services",
+			id: "service-down", severity: Broken, alerts: "MoldauServiceDown MoldauServiceCrashed", manual: "diagnose-a-cluster.md#services",
 			when:   "An instance of a service has exited unexpectedly, or has not reported for 15 seconds.",
 			remedy: "Start the instance again. If you have removed it, forget it with the command.",
 			run:    servicesDown,
 		},
 		{
-			id: "service-unready", severity: Broken, manual: "diagnose-a-cluster.md#services",
+			id: "service-unready", severity: Broken, alerts: "MoldauServiceNotReady", manual: "diagnose-a-cluster.md#services",
 			when:   "An instance is not ready, and started more than 20 seconds ago.",
 			remedy: "Fix the cause in the service's log. The service then recovers automatically. Check again with the command.",
 			run:    servicesUnready,
@@ -36,7 +36,7 @@ func serviceChecks() []check {
 			run:    servicesAbsent,
 		},
 		{
-			id: "service-not-checked", severity: Unknown, manual: "diagnose-a-cluster.md#services",
+			id: "service-not-checked", severity: Unknown, alerts: "MoldauScrapeReduced", manual: "diagnose-a-cluster.md#services",
 			when:   "A service's group has members, but no instance reports its health.",
 			remedy: "Upgrade the service, and allow its user to describe the cluster. Then check again.",
 			run:    servicesNotChecked,

@@ -73,10 +73,8 @@ func TestDashboardsShowSomething(t *testing.T) {
 	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
 
 	missing := monitoring.Expressions()
+	maps.DeleteFunc(missing, func(name string, _ []string) bool { return needsAllServices(name) })
 	for end := time.Now().Add(scrapeTimeout); len(missing) > 0 && time.Now().Before(end); {
-		if resp, err := http.Get(console + "/api/clusters"); err == nil { // generates requests for the services dashboard
-			_ = resp.Body.Close()
-		}
 		for _, name := range slices.Sorted(maps.Keys(missing)) {
 			missing[name] = slices.DeleteFunc(missing[name], func(expr string) bool { return results(address, expr) > 0 })
 			if len(missing[name]) == 0 {
@@ -87,6 +85,12 @@ func TestDashboardsShowSomething(t *testing.T) {
 	for name, exprs := range missing {
 		t.Errorf("%s shows nothing: %v", name, exprs)
 	}
+}
+
+// needsAllServices reports whether TestSecuredCluster checks a panel.
+func needsAllServices(panel string) bool {
+	dashboard, _, _ := strings.Cut(panel, ":")
+	return slices.Contains([]string{"Moldau / Services", "Moldau / SQL", "Moldau / Mirrors"}, dashboard)
 }
 
 // pipeline starts a worker that copies the changes of a PostgreSQL table to a file, and returns its URL.

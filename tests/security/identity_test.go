@@ -100,12 +100,14 @@ func TestVaultLogins(t *testing.T) {
 	awaitDoctor(pod, "No issues found")
 
 	unbound.Store(true)
-	if err := node.Refused(t, options(blocks[2])); !strings.Contains(err.Error(), "bound to the pod's service account") || strings.Contains(err.Error(), jwt) {
-		t.Errorf("a rejected login: %v", err)
-	}
+	rejected := node.Launch(t, options(blocks[2]))
+	wait.Contains(t, 2*time.Minute, "bound to the pod's service account", rejected.Log)
 	metrics := sharedNode{t: t, Node: pod}
 	metrics.awaitMetric(`moldau_credential_failing{owner="master-key"} 1`)
 	unbound.Store(false)
+	if err := rejected.AwaitReady(); err != nil || strings.Contains(rejected.Log(), jwt) {
+		t.Errorf("a node whose login was rejected: %v\n%s", err, rejected.Log())
+	}
 	wait.Contains(t, 2*time.Minute, "a credential works again", pod.Log)
 	awaitDoctor(pod, "No issues found")
 }

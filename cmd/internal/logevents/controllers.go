@@ -27,7 +27,7 @@ func controllerEvents() []Event {
 		},
 		{
 			Name:    "controller-lost",
-			Level:   "WARN",
+			Level:   "WARN, or INFO for the first election since startup",
 			Meaning: "A majority of the voters has lost contact with the active controller, and this node started an election.",
 			Attrs: []Attr{
 				{"node", "the previous active controller, or -1 if there was none since startup"},
@@ -162,7 +162,7 @@ func controllerEvents() []Event {
 		},
 		{
 			Name:  "raft",
-			Level: "WARN",
+			Level: "INFO for the steps of a normal election and of a voter that catches up, otherwise WARN",
 			Meaning: "The Raft library logged a warning or an error. Such lines are normal during elections and while a voter " +
 				"is down.",
 			Attrs:  []Attr{{"text", "the library's message"}},

@@ -25,8 +25,11 @@ func (s *startWatch) Emit(e event.Event) {
 	if waiting, ok := e.(broker.WaitingForControllers); ok {
 		s.waiting.Store(&waiting)
 	}
-	if e.Kind() == "log-directory-recovered" && slices.ContainsFunc(e.Attrs(), slog.Bool("clean", false).Equal) {
-		s.unclean.Store(true)
+	if e.Kind() == "log-directory-recovered" {
+		has := func(a slog.Attr) bool { return slices.ContainsFunc(e.Attrs(), a.Equal) }
+		if has(slog.Bool("clean", false)) && !has(slog.Int("partitions", 0)) { // a new directory is not clean either
+			s.unclean.Store(true)
+		}
 	}
 	s.next.Emit(e)
 }
@@ -36,8 +39,8 @@ func (s *startWatch) progress(node *broker.Broker) systemd.Progress {
 	select {
 	case <-node.Ready():
 	default:
-		if waiting := s.waiting.Load(); waiting != nil && waiting.NoCluster {
-			return systemd.Progress{Pending: errors.New("waiting for " + waiting.Reason), Forming: true}
+		if waiting := s.waiting.Load(); waiting != nil {
+			return systemd.Progress{Pending: errors.New("waiting for " + waiting.Reason), Forming: waiting.NoCluster}
 		}
 	}
 	return systemd.Progress{Pending: node.Synced()}

@@ -221,7 +221,125 @@ tests:
               job: "moldau"
             exp_annotations:
               summary: "a is unreachable"
-              description: "Prometheus cannot scrape the node. Either the node is down or its HTTP listener is unreachable. If the node is running, `curl http://ADDRESS/readyz` shows why it is not ready. If it has exited, its log shows the reason. If that does not help, see the section All disks lost in docs/how-to/disaster-runbook.md."
+              description: "Prometheus cannot scrape the node. Either the node is down, or the scrape's address, certificate or token is wrong. If the node is running, `curl http://ADDRESS/readyz` shows why it is not ready. If it has exited, its log shows the reason. If that does not help, see the section All disks lost in docs/how-to/disaster-runbook.md."
+  - interval: 30s
+    input_series:
+      - series: "up{instance=\"a\",job=\"sql\"}"
+        values: "0x60"
+      - series: "up{instance=\"b\",job=\"rest\",optional=\"true\"}"
+        values: "0x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauServiceDown
+      - eval_time: 20m
+        alertname: MoldauServiceDown
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              instance: "a"
+              job: "sql"
+            exp_annotations:
+              summary: "Service sql at a is unreachable"
+              description: "Prometheus cannot scrape the service. Either the service is down, or the scrape's address, certificate or credentials are wrong. A target with the label optional is reported only if it was up within the last day. The page Status > Targets of Prometheus shows the error. `moldau doctor` shows why a service of a node has exited. If you have removed the service, export the configuration again."
+  - interval: 30s
+    input_series:
+      - series: "moldau_service_exits_total{instance=\"a\",service=\"sql\"}"
+        values: "0+1x60"
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: MoldauServiceCrashed
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: "a"
+              service: "sql"
+            exp_annotations:
+              summary: "Service sql of a has exited"
+              description: "A service that the node runs has crashed, was killed or could not start within the last ten minutes. The node restarts it. Search the node's log for `a service exited`, and read the lines before it. If the service ran out of memory, raise the node's memory limit or moldau.service.memory.bytes."
+  - interval: 30s
+    input_series:
+      - series: "moldau_service_unready{instance=\"a\",job=\"sql\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauServiceNotReady
+      - eval_time: 20m
+        alertname: MoldauServiceNotReady
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              instance: "a"
+              job: "sql"
+            exp_annotations:
+              summary: "Service sql at a is not ready"
+              description: "The service is running, but is not ready for requests. Usually it cannot reach the cluster, or cannot read its state topic. The service's log and `moldau doctor` give the reason. Check the ACLs of the service's user."
+  - interval: 30s
+    input_series:
+      - series: "moldau_unclean_start{instance=\"a\"}"
+        values: "9999x60"
+      - series: "process_start_time_seconds{instance=\"a\"}"
+        values: "600x60"
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: MoldauNodeCrashed
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: "a"
+            exp_annotations:
+              summary: "a has restarted after a crash"
+              description: "The broker has started within the last 15 minutes, and its previous process did not shut down cleanly. Read the end of the previous process's log, and search the kernel log for an out-of-memory kill. Stop nodes with SIGTERM, and give them time to exit."
+  - interval: 30s
+    input_series:
+      - series: "process_start_time_seconds{instance=\"a\",job=\"sql\"}"
+        values: "0+1x60"
+      - series: "up{instance=\"a\",job=\"sql\"}"
+        values: "1x60"
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: MoldauProcessRestarting
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: "a"
+              job: "sql"
+            exp_annotations:
+              summary: "Process sql at a keeps restarting"
+              description: "The node or service has restarted at least three times in 15 minutes. It may never be down for long enough to raise another alert. Its log shows why it exits."
+  - interval: 30s
+    input_series:
+      - series: "moldau_scrape_reduced{instance=\"a\",job=\"sql\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauScrapeReduced
+      - eval_time: 20m
+        alertname: MoldauScrapeReduced
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: "a"
+              job: "sql"
+            exp_annotations:
+              summary: "Prometheus may not read all metrics of sql at a"
+              description: "The scrape has no credentials, or its user may not describe the cluster. The service reports totals, so other alerts show (hidden) instead of the name of a connector, query or topic. Give the scrape a token or a user. See the section Secure the metrics in docs/how-to/monitor-with-prometheus.md."
+  - interval: 30s
+    input_series:
+      - series: "moldau_certificate_not_after_seconds{instance=\"a\",listener=\"CLIENTS\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauCertificateExpiring
+      - eval_time: 20m
+        alertname: MoldauCertificateExpiring
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: "a"
+              listener: "CLIENTS"
+            exp_annotations:
+              summary: "A certificate of a expires within 14 days"
+              description: "Clients, other nodes and Prometheus will reject the listener's certificate when it has expired. Replace the certificate's file. The node reloads it without a restart."
   - interval: 30s
     input_series:
       - series: "moldau_unreachable_brokers{instance=\"a\"}"

@@ -188,6 +188,21 @@ func StopWhileStarting(t testing.TB, o Options) error {
 	return nil
 }
 
+// Launch is like Start, but does not wait for the ready line.
+func Launch(t testing.TB, o Options) *Node {
+	t.Helper()
+	o.Data = cmp.Or(o.Data, filepath.Join(t.TempDir(), "data"))
+	n, err := spawn(Binary(t), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(n.Kill)
+	return n
+}
+
+// AwaitReady waits for the ready line of a node from Launch.
+func (n *Node) AwaitReady() error { return n.awaitReady(readyTimeout) }
+
 func start(binary string, o Options) (*Node, error) {
 	n, err := spawn(binary, o)
 	if err != nil {

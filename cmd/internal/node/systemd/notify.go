@@ -9,14 +9,16 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/retry"
 )
 
 const (
 	socketVariable = "NOTIFY_SOCKET"
 	// sendTimeout limits the wait for a service manager that does not read its socket.
 	sendTimeout = 5 * time.Second
-	// pollInterval is the time between two readiness checks of a starting node.
-	pollInterval = 100 * time.Millisecond
+	// The time between two readiness checks grows from pollMin to pollMax, because a check reads all partitions.
+	pollMin = 50 * time.Millisecond
+	pollMax = time.Second
 	// statusBytesMax keeps a message below systemd's limit of 4,096 bytes.
 	statusBytesMax = 1000
 )
@@ -57,7 +59,7 @@ type Progress struct {
 // A node that is forming its cluster counts as started. Otherwise "systemctl start" would block on the
 // first host, and a script would never start the other hosts.
 func (n *Notifier) FollowStart(c clock.Clock, stop <-chan struct{}, progress func() Progress) {
-	for n != nil {
+	for pause := pollMin; n != nil; pause = retry.Between(pollMin, pollMax).Next(pause) {
 		switch p := progress(); {
 		case p.Pending == nil:
 			if n.send("READY=1\n", "running") {
@@ -68,7 +70,7 @@ func (n *Notifier) FollowStart(c clock.Clock, stop <-chan struct{}, progress fun
 		default:
 			n.send("", p.Pending.Error())
 		}
-		if !c.Sleep(pollInterval, stop) {
+		if !c.Sleep(pause, stop) {
 			return
 		}
 	}

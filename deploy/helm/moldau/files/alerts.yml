@@ -113,7 +113,63 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} is unreachable"
-          description: "Prometheus cannot scrape the node. Either the node is down or its HTTP listener is unreachable. If the node is running, `curl http://ADDRESS/readyz` shows why it is not ready. If it has exited, its log shows the reason. If that does not help, see the section All disks lost in docs/how-to/disaster-runbook.md."
+          description: "Prometheus cannot scrape the node. Either the node is down, or the scrape's address, certificate or token is wrong. If the node is running, `curl http://ADDRESS/readyz` shows why it is not ready. If it has exited, its log shows the reason. If that does not help, see the section All disks lost in docs/how-to/disaster-runbook.md."
+      - alert: MoldauServiceDown
+        expr: up{job=~"console|registry|rest|connect|mirror|mirrormaker|sql|balancer"} == 0 unless max_over_time(up{optional="true"}[1d]) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Service {{ $labels.job }} at {{ $labels.instance }} is unreachable"
+          description: "Prometheus cannot scrape the service. Either the service is down, or the scrape's address, certificate or credentials are wrong. A target with the label optional is reported only if it was up within the last day. The page Status > Targets of Prometheus shows the error. `moldau doctor` shows why a service of a node has exited. If you have removed the service, export the configuration again."
+      - alert: MoldauServiceCrashed
+        expr: increase(moldau_service_exits_total[10m]) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Service {{ $labels.service }} of {{ $labels.instance }} has exited"
+          description: "A service that the node runs has crashed, was killed or could not start within the last ten minutes. The node restarts it. Search the node's log for `a service exited`, and read the lines before it. If the service ran out of memory, raise the node's memory limit or moldau.service.memory.bytes."
+      - alert: MoldauServiceNotReady
+        expr: moldau_service_unready > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Service {{ $labels.job }} at {{ $labels.instance }} is not ready"
+          description: "The service is running, but is not ready for requests. Usually it cannot reach the cluster, or cannot read its state topic. The service's log and `moldau doctor` give the reason. Check the ACLs of the service's user."
+      - alert: MoldauNodeCrashed
+        expr: moldau_unclean_start > 0 and time() - process_start_time_seconds < 900
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has restarted after a crash"
+          description: "The broker has started within the last 15 minutes, and its previous process did not shut down cleanly. Read the end of the previous process's log, and search the kernel log for an out-of-memory kill. Stop nodes with SIGTERM, and give them time to exit."
+      - alert: MoldauProcessRestarting
+        expr: changes(process_start_time_seconds[15m]) > 2 and up{job=~"moldau|console|registry|rest|connect|mirror|mirrormaker|sql|balancer"}
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Process {{ $labels.job }} at {{ $labels.instance }} keeps restarting"
+          description: "The node or service has restarted at least three times in 15 minutes. It may never be down for long enough to raise another alert. Its log shows why it exits."
+      - alert: MoldauScrapeReduced
+        expr: moldau_scrape_reduced > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Prometheus may not read all metrics of {{ $labels.job }} at {{ $labels.instance }}"
+          description: "The scrape has no credentials, or its user may not describe the cluster. The service reports totals, so other alerts show (hidden) instead of the name of a connector, query or topic. Give the scrape a token or a user. See the section Secure the metrics in docs/how-to/monitor-with-prometheus.md."
+      - alert: MoldauCertificateExpiring
+        expr: moldau_certificate_not_after_seconds - time() < 14 * 86400
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires within 14 days"
+          description: "Clients, other nodes and Prometheus will reject the listener's certificate when it has expired. Replace the certificate's file. The node reloads it without a restart."
       - alert: MoldauPeerUnreachable
         expr: moldau_unreachable_brokers > 0
         for: 1m
@@ -243,7 +299,7 @@ groups:
           summary: "Mirror {{ $labels.mirror }} has {{ $value }} problems"
           description: "The mirror cannot copy some topics, configurations, group offsets or ACLs, or it may have missed tombstones. Run `moldau mirror status`, which lists the problems."
       - alert: MoldauMirrorDown
-        expr: count by (mirror) (last_over_time(moldau_mirror_problems[1d])) unless count by (mirror) (moldau_mirror_problems)
+        expr: count by (mirror) (last_over_time(moldau_mirror_problems{mirror!="(hidden)"}[1d])) unless count by (mirror) (moldau_mirror_problems)
         for: 2m
         labels:
           severity: critical
