@@ -35,7 +35,7 @@ var javaVariables = []string{
 // cliVariables are the MOLDAU_ variables that configure the command line and are not broker
 // properties.
 var cliVariables = []string{
-	"MOLDAU_BROKERS", "MOLDAU_CHILD", "MOLDAU_CHILD_MEMORY", "MOLDAU_COMMAND_CONFIG", "MOLDAU_CONNECT", "MOLDAU_PASSWORD",
+	"MOLDAU_BROKERS", "MOLDAU_CHILD", "MOLDAU_CHILD_MEMORY", "MOLDAU_CHILD_SHARING", "MOLDAU_COMMAND_CONFIG", "MOLDAU_CONNECT", "MOLDAU_PASSWORD",
 	"MOLDAU_PASSWORD_FILE", "MOLDAU_REGISTRY", "MOLDAU_SASL_MECHANISM", "MOLDAU_TLS_CA", "MOLDAU_USER",
 }
 
