@@ -15,7 +15,7 @@ func ServiceUserName(service string, node int32) string {
 
 // ServiceUser sets a new random password for a user and creates any missing ACLs from rules, with
 // the user as their principal. It is intended for services that run alongside this node. Only the
-// caller learns the password.
+// caller learns the password. With moldau.services.secret, the password is derived from that secret.
 func (b *Broker) ServiceUser(name string, rules []acl.Rule) (password string, err error) {
 	return b.users().CreateService(b.manager.Load().Image, name, rules)
 }

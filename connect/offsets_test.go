@@ -126,14 +126,14 @@ func TestTopicWithoutPermission(t *testing.T) {
 	t.Cleanup(cluster.Close)
 	o := start(t, cluster.ListenAddrs()[0], "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN",
 		`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="worker" password="w";`)
-	if status, text := o.call("PUT", "/connectors/w/config", map[string]string{"connector.class": "file-sink", "file": filepath.Join(t.TempDir(), "out"), "topics": "seen"}); status != http.StatusBadRequest || !strings.Contains(text, "topics: the worker's user is missing the Read permission on topic seen") {
+	if status, text := o.call("PUT", "/connectors/w/config", map[string]string{"connector.class": "file-sink", "file": filepath.Join(t.TempDir(), "out"), "topics": "seen"}); status != http.StatusBadRequest || !strings.Contains(text, "topics: the user worker is missing the READ permission on topic seen; to grant it, run `moldau acl add --allow worker --operation read --topic seen") {
 		t.Errorf("a sink: %d %s", status, text)
 	}
 	in := filepath.Join(t.TempDir(), "in")
 	write(t, in, "line\n")
 	o.must("PUT", "/connectors/r/config", map[string]string{"connector.class": "file-source", "file": in, "topic": "seen", "value.converter": "string"})
 	eventually(t, "true", func() string {
-		if text := o.must("GET", "/connectors/r/status", nil); !strings.Contains(text, "the worker's user is missing the Write permission on topic seen") {
+		if text := o.must("GET", "/connectors/r/status", nil); !strings.Contains(text, "the user worker is missing the WRITE permission on topic seen; to grant it, run `moldau acl add --allow worker --operation write --topic seen") {
 			return text
 		}
 		return "true"

@@ -80,8 +80,9 @@ func (s *Standalone) run(ctx context.Context, h *service.Host) error {
 		moved[c["name"]] = &atomic.Int64{}
 	}
 	failed, down := make(chan error, 1), &failedTasks{reasons: map[worker.TaskID]string{}}
+	user, _ := h.Login()
 	w := worker.New(worker.Config{
-		Connectors: connectors, Converters: distributed.Converters(set), Group: set.Text("group.id"), FlushInterval: set.Millis("offset.flush.interval.ms"),
+		User: user, Connectors: connectors, Converters: distributed.Converters(set), Group: set.Text("group.id"), FlushInterval: set.Millis("offset.flush.interval.ms"),
 		StopTime: set.Millis("task.shutdown.graceful.timeout.ms"), ExactlyOnce: strings.EqualFold(set.Text("exactly.once.source.support"), "enabled"), UntilEnd: s.Idle > 0,
 	}, worker.Edges{
 		Life: h.Life, Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: h.Logger,

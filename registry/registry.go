@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
+	"github.com/moldau/moldau/internal/security/denial"
 	"github.com/moldau/moldau/registry/api"
 	"github.com/moldau/moldau/registry/compat"
 	"github.com/moldau/moldau/registry/store"
@@ -29,7 +30,7 @@ const bodyBytesMax = 32 << 20
 func Service() service.Definition {
 	return service.Definition{
 		Name: "registry", About: "a Confluent-compatible Schema Registry", Port: 8081, Prefix: "kafkastore.", OptionsVariable: "SCHEMA_REGISTRY_OPTS",
-		Settings: settings(), BodyBytesMax: bodyBytesMax, Run: run, Rights: requiredACLs,
+		Settings: settings(), BodyBytesMax: bodyBytesMax, Run: run, Rights: requiredACLs, GroupSetting: "schema.registry.group.id",
 	}
 }
 
@@ -237,7 +238,8 @@ func (r *registry) May(ctx context.Context, change bool) error {
 	}
 	may, err := caller.May(ctx, operation, r.journal.topic)
 	if err == nil && !may {
-		return &store.Error{Code: 40301, Message: "User " + caller.Name + " is not authorized: this request requires " + operation.String() + " on topic " + r.journal.topic}
+		missing := denial.Permission{User: caller.Name, Operation: acl.Operation(operation), Resource: acl.Topic, Name: r.journal.topic}
+		return &store.Error{Code: 40301, Message: missing.NotAuthorized()}
 	}
 	if err != nil {
 		err = errors.Join(errors.New("check the caller's permissions"), err)

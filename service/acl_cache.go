@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/longlock"
+	"github.com/moldau/moldau/internal/security/denial"
 )
 
 const (
@@ -174,7 +175,8 @@ type denied struct {
 }
 
 func (d *denied) Error() string {
-	return fmt.Sprintf("%s may not %s %s %s", d.who, strings.ToLower(d.op.String()), strings.ToLower(d.on.String()), d.name)
+	remedy := denial.Permission{User: d.who.Name, Operation: d.op, Resource: d.on, Name: d.name}.Remedy()
+	return fmt.Sprintf("%s may not %s %s %s%s", d.who, strings.ToLower(d.op.String()), strings.ToLower(d.on.String()), d.name, remedy)
 }
 
 // Explained makes package admin keep the message.

@@ -44,6 +44,9 @@ type Definition struct {
 	// reverse proxy. The service accepts that URL's host and origin, and serves each path both with
 	// and without that URL's path as a prefix. It is empty if the service has no such setting.
 	URLSetting string
+	// GroupSetting names the setting whose value is equal among the instances that send requests to
+	// each other. It is empty if the instances do not.
+	GroupSetting string
 	// IdleConnectionsSetting names the setting that limits the number of HTTP connections without a
 	// request in the service's handler. It is empty if the service has no such limit.
 	IdleConnectionsSetting string

@@ -41,7 +41,10 @@ func (h *Host) reportHealth(metrics prometheus.Gatherer) (stop func(deliberate b
 		send = (&announcer{host: h, client: client}).send
 	}
 	ctx, cancel := context.WithCancel(h.Life)
-	started := h.Clock.Mono()
+	started, group := h.Clock.Mono(), ""
+	if h.def.GroupSetting != "" {
+		group = h.Settings.Text(h.def.GroupSetting)
+	}
 	var running sync.WaitGroup
 	running.Go(func() {
 		var series sampler.Sampler
@@ -49,7 +52,7 @@ func (h *Host) reportHealth(metrics prometheus.Gatherer) (stop func(deliberate b
 		for ctx.Err() == nil {
 			now := h.Clock.Mono()
 			send(healthapi.Service{
-				Kind: h.def.Name, URL: h.URL, UptimeMs: now.Sub(started).Milliseconds(), Unready: h.httpServer.state(), ScrapeAuth: h.httpServer.metrics.auth(),
+				Kind: h.def.Name, URL: h.URL, Group: group, UptimeMs: now.Sub(started).Milliseconds(), Unready: h.httpServer.state(), ScrapeAuth: h.httpServer.metrics.auth(),
 				Metrics: series.Sample(metrics, now, healthapi.RequestBytesMax/2),
 			})
 			h.Clock.Sleep(healthapi.Interval, ctx.Done())

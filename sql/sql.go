@@ -22,7 +22,7 @@ const heapHeadroom = 128 << 20
 // Service returns the definition of the service.
 func Service() service.Definition {
 	return service.Definition{
-		Name: "sql", Subcommand: "server", About: "a streaming SQL server that is compatible with ksqlDB", Port: 8088,
+		Name: "sql", Subcommand: "server", About: "a streaming SQL server that is compatible with ksqlDB", Port: 8088, GroupSetting: setting.ServiceID,
 		Prefix: "ksql.streams.", OptionsVariable: "KSQL_OPTS", Settings: setting.Table(), Streaming: true, HeapHeadroom: heapHeadroom, Rights: requiredACLs, Run: run,
 	}
 }

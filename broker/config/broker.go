@@ -46,9 +46,13 @@ type Broker struct {
 	SuperUsers    []acl.Principal
 	AllowUnspoken bool
 
-	// FirstUser is the user to create if the cluster has no user with a password yet. It does not
-	// come from a property.
+	// FirstUser is the user to create if the cluster has no user with a password yet.
 	FirstUser *Credentials
+
+	// ServicesInherit gives the node's services its host, its certificate and its authentication.
+	ServicesInherit bool
+	// ServicesSecret is the source of the passwords of services that share their users. It may be empty.
+	ServicesSecret string
 
 	Voters []Voter  // controller.quorum.voters; empty for a standalone or joining node
 	Join   []string // controllers of a running cluster (host:port), excluding this node

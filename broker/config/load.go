@@ -38,6 +38,7 @@ func load(properties []Property, votes bool) (*Broker, *Report, error) {
 			l.fail("%s", text)
 		}
 		l.authorization(b)
+		l.accounts(b)
 		l.security(b)
 		l.extraChecks(b)
 		l.lists(b)

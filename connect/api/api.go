@@ -13,9 +13,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/connect/herder"
 	"github.com/moldau/moldau/connect/internal/loglevel"
 	"github.com/moldau/moldau/connect/internal/monitor"
+	"github.com/moldau/moldau/internal/security/denial"
 	"github.com/moldau/moldau/service"
 )
 
@@ -158,7 +160,8 @@ func (a *api) authorize(ctx context.Context, change bool) error {
 	}
 	may, err := caller.May(ctx, operation, a.Herder.Configs.Topic)
 	if err == nil && !may {
-		return statusError(http.StatusForbidden, "User %s is not authorized: this request requires %s on topic %s", caller.Name, operation, a.Herder.Configs.Topic)
+		missing := denial.Permission{User: caller.Name, Operation: acl.Operation(operation), Resource: acl.Topic, Name: a.Herder.Configs.Topic}
+		return statusError(http.StatusForbidden, "%s", missing.NotAuthorized())
 	}
 	return err
 }

@@ -37,7 +37,8 @@ const connectBackoff = time.Second
 func Service(connectors worker.Connectors) service.Definition {
 	return service.Definition{
 		Name: "connect", About: "a Kafka Connect worker with connectors written in Go", Port: 8083, Settings: settings(), Rights: requiredACLs,
-		Run: func(ctx context.Context, h *service.Host) error { return run(ctx, h, connectors) },
+		GroupSetting: "group.id",
+		Run:          func(ctx context.Context, h *service.Host) error { return run(ctx, h, connectors) },
 	}
 }
 
@@ -190,8 +191,9 @@ func run(ctx context.Context, h *service.Host, connectors worker.Connectors) err
 		},
 		Store: state, Configs: configLog, Statuses: statusLog, Client: client, Clock: h.Clock, Logger: logger, Life: h.Life,
 	}
+	user, _ := h.Login()
 	herd.Worker = worker.New(worker.Config{
-		Connectors: connectors, Converters: Converters(set), Group: set.Text("group.id"), FlushInterval: set.Millis("offset.flush.interval.ms"),
+		User: user, Connectors: connectors, Converters: Converters(set), Group: set.Text("group.id"), FlushInterval: set.Millis("offset.flush.interval.ms"),
 		StopTime: set.Millis("task.shutdown.graceful.timeout.ms"), ExactlyOnce: strings.EqualFold(set.Text("exactly.once.source.support"), "enabled"),
 	}, worker.Edges{
 		Life: h.Life, Client: h.Client, CloseClient: h.CloseClient, Clock: h.Clock, Logger: logger,

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/connect/sdk"
 )
 
@@ -126,8 +127,9 @@ func (s *sinkRun) commit(ctx context.Context, offsets map[sdk.TopicPartition]int
 		return nil
 	})
 	var failed error
+	var failedTopic string
 	s.client.CommitOffsetsSync(withReceipts, request, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
-		failed = commitError(resp, err)
+		failedTopic, failed = commitError(resp, err)
 	})
 	switch {
 	case errors.Is(failed, kerr.OffsetMetadataTooLarge) && !s.verified.tooLarge:
@@ -140,7 +142,7 @@ func (s *sinkRun) commit(ctx context.Context, offsets map[sdk.TopicPartition]int
 		s.log.Warn("cannot commit offsets during a rebalance; records may be delivered again", "error", failed)
 		return nil
 	case failed != nil:
-		return fmt.Errorf("commit offsets: %w", explainDenied(failed, "Read", "being consumed"))
+		return fmt.Errorf("commit offsets: %w", s.access().explainDenied(failed, acl.Read, failedTopic))
 	}
 	s.rejoins.Store(0)
 	s.log.Debug("committed offsets", "offsets", offsets)
@@ -169,16 +171,16 @@ func (s *sinkRun) receiptsToCommit(offsets map[sdk.TopicPartition]int64) map[sdk
 
 // commitError returns the error of an offset commit, either for the whole request or for a
 // partition.
-func commitError(resp *kmsg.OffsetCommitResponse, err error) error {
+func commitError(resp *kmsg.OffsetCommitResponse, err error) (topic string, _ error) {
 	if err != nil || resp == nil {
-		return err
+		return "", err
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return err
+				return t.Topic, err
 			}
 		}
 	}
-	return nil
+	return "", nil
 }

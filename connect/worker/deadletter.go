@@ -117,7 +117,7 @@ func (t *task) openDeadLetters(ctx context.Context, topic string) error {
 	if err != nil {
 		return err
 	}
-	to := &sender{client: client, backlog: &t.unacknowledged, isolate: 1} // the first record reveals a missing permission
+	to := &sender{client: client, account: t.access(), backlog: &t.unacknowledged, isolate: 1} // the first record reveals a missing permission
 	if err := to.prepare(ctx, topic, topicGroup{partitions: 1, replicas: int16(t.plan.Common.Number("errors.deadletterqueue.topic.replication.factor"))}); err != nil {
 		t.counters.deadLetterFailures.Add(1)
 		t.CloseClient(client)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/kafkaclient/gap"
 )
@@ -79,7 +80,7 @@ func (s *sourceRun) updateEnded(ctx context.Context, moved int) (err error) {
 // accepted.
 func hasLag(ctx context.Context, tasks []*sinkRun) (bool, error) {
 	s := tasks[0]
-	o, err := fetchSinkOffsets(ctx, s.client, s.plan, s.id.Connector)
+	o, err := fetchSinkOffsets(ctx, s.client, s.plan, s.access())
 	if err != nil {
 		return false, err
 	}
@@ -112,7 +113,7 @@ func hasLag(ctx context.Context, tasks []*sinkRun) (bool, error) {
 }
 
 // existingTopics returns the sink's topics that currently exist.
-func (p *Plan) existingTopics(ctx context.Context, admin *kadm.Client) (kadm.TopicDetails, error) {
+func (p *Plan) existingTopics(ctx context.Context, admin *kadm.Client, as account) (kadm.TopicDetails, error) {
 	names := p.Common.List("topics")
 	pattern := p.Common.Text("topics.regex")
 	if pattern != "" {
@@ -130,7 +131,7 @@ func (p *Plan) existingTopics(ctx context.Context, admin *kadm.Client) (kadm.Top
 		if pattern != "" && !wanted.MatchString(name) || errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
 			delete(all, name)
 		} else if t.Err != nil {
-			return nil, fmt.Errorf("describe topic %s: %w", name, explainDenied(t.Err, "Describe", name))
+			return nil, fmt.Errorf("describe topic %s: %w", name, as.explainDenied(t.Err, acl.Read, name))
 		}
 	}
 	return all, nil

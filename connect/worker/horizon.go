@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/connect/internal/horizon"
 	"github.com/moldau/moldau/connect/sdk"
 )
@@ -54,7 +55,7 @@ func (s *sourceRun) storeHorizon(ctx context.Context) error {
 // writeOffsets writes records to the offsets topic.
 func (s *sourceRun) writeOffsets(ctx context.Context, records ...*kgo.Record) error {
 	if err := s.client.ProduceSync(ctx, records...).FirstErr(); err != nil {
-		return fmt.Errorf("store the offsets: %w", explainDenied(err, "Write", s.OffsetLog.Topic))
+		return fmt.Errorf("store the offsets: %w", s.access().explainDenied(err, acl.Write, s.OffsetLog.Topic))
 	}
 	return nil
 }

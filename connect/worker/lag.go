@@ -27,7 +27,7 @@ func (w *Worker) SinkLag(ctx context.Context, client *kgo.Client, config map[str
 	if plan == nil {
 		return nil, nil
 	}
-	o, err := fetchSinkOffsets(ctx, client, plan, config["name"])
+	o, err := fetchSinkOffsets(ctx, client, plan, w.accountOf(config["name"]))
 	if err != nil {
 		return nil, err
 	}
@@ -45,9 +45,9 @@ type sinkOffsets struct {
 	committed    kadm.OffsetResponses
 }
 
-func fetchSinkOffsets(ctx context.Context, client *kgo.Client, p *Plan, connector string) (o sinkOffsets, err error) {
+func fetchSinkOffsets(ctx context.Context, client *kgo.Client, p *Plan, as account) (o sinkOffsets, err error) {
 	admin := kadm.NewClient(client)
-	if o.topics, err = p.existingTopics(ctx, admin); err != nil || len(o.topics) == 0 {
+	if o.topics, err = p.existingTopics(ctx, admin, as); err != nil || len(o.topics) == 0 {
 		return o, err
 	}
 	o.ends, err = admin.ListCommittedOffsets(ctx, o.topics.Names()...)
@@ -58,8 +58,8 @@ func fetchSinkOffsets(ctx context.Context, client *kgo.Client, p *Plan, connecto
 	if err = cmp.Or(err, o.begins.Error()); err != nil {
 		return o, fmt.Errorf("list start offsets: %w", err)
 	}
-	if o.committed, err = admin.FetchOffsets(ctx, sinkGroup(connector)); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return o, fmt.Errorf("fetch the offsets of connector %s: %w", connector, err)
+	if o.committed, err = admin.FetchOffsets(ctx, as.sinkGroup); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
+		return o, fmt.Errorf("fetch the offsets of group %s: %w", as.sinkGroup, err)
 	}
 	return o, nil
 }

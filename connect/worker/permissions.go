@@ -10,21 +10,38 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/internal/security/denial"
 )
 
-// explainDenied converts an authorization error to a message that names the missing permission. It
-// returns other errors unchanged.
-func explainDenied(err error, operation, topic string) error {
+// account describes the permissions that a worker uses for a connector.
+type account struct {
+	user        string // empty if it is unknown
+	sinkGroup   string
+	workerGroup string // the prefix of the transactional IDs
+}
+
+func (w *Worker) accountOf(connector string) account {
+	return account{user: w.User, sinkGroup: sinkGroup(connector), workerGroup: w.Group}
+}
+
+func (r *run) access() account { return r.accountOf(r.id.Connector) }
+
+// explainDenied converts an authorization error to a message that names the user, the missing
+// permission and the command that grants it. It returns other errors unchanged.
+func (a account) explainDenied(err error, operation acl.Operation, topic string) error {
+	missing := denial.Permission{User: a.user, Operation: operation, Resource: acl.Topic, Name: topic}
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return fmt.Errorf("the worker's user is missing the %s permission on topic %s", operation, topic)
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
-		return errors.New("the worker's user is missing the Read permission on the group connect-<connector name>")
+		missing.Operation, missing.Resource, missing.Name = acl.Read, acl.Group, a.sinkGroup
 	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
-		return errors.New("the worker's user is missing the Write permission on transactional IDs that start with the worker's group.id")
+		missing.Operation, missing.Resource, missing.Name, missing.Prefixed = acl.Write, acl.TransactionalID, a.workerGroup, true
+	default:
+		return err
 	}
-	return err
+	return errors.New(missing.Missing())
 }
 
 // topicProblems checks with the cluster that the worker's user may read a sink's topics and write
@@ -34,15 +51,15 @@ func (w *Worker) topicProblems(ctx context.Context, p *Plan) []sdk.Problem {
 		return nil
 	}
 	type need struct {
-		key, name string
-		operation kmsg.ACLOperation
+		key       string
+		operation acl.Operation
 	}
 	needs := map[string]need{}
 	for _, topic := range p.Common.List("topics") {
-		needs[topic] = need{"topics", "Read", kmsg.ACLOperationRead}
+		needs[topic] = need{"topics", acl.Read}
 	}
 	if topic := p.Common.Text("errors.deadletterqueue.topic.name"); topic != "" {
-		needs[topic] = need{"errors.deadletterqueue.topic.name", "Write", kmsg.ACLOperationWrite}
+		needs[topic] = need{"errors.deadletterqueue.topic.name", acl.Write}
 	}
 	if len(needs) == 0 {
 		return nil
@@ -75,7 +92,8 @@ func (w *Worker) topicProblems(ctx context.Context, p *Plan) []sdk.Problem {
 			denied = true
 		}
 		if denied {
-			wrong = append(wrong, sdk.Problem{Key: n.key, Text: fmt.Sprintf("the worker's user is missing the %s permission on topic %s", n.name, *t.Topic)})
+			missing := denial.Permission{User: w.User, Operation: n.operation, Resource: acl.Topic, Name: *t.Topic}
+			wrong = append(wrong, sdk.Problem{Key: n.key, Text: missing.Missing()})
 		}
 		if t.ErrorCode == kerr.InvalidTopicException.Code {
 			wrong = append(wrong, sdk.Problem{Key: n.key, Text: fmt.Sprintf("%q is not a valid topic name: only letters, digits, '.', '_' and '-' are allowed", strings.TrimSpace(*t.Topic))})

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/kafkaclient/violation"
 )
 
@@ -37,6 +38,7 @@ func producerOpts() []kgo.Opt {
 // rejected record are therefore not written again at each restart.
 type sender struct {
 	client  *kgo.Client
+	account account
 	backlog *backlog
 	window  window
 	// isolate is the number of bytes for which each record is still sent alone.
@@ -48,7 +50,7 @@ type sender struct {
 
 // prepare creates a topic if necessary, and limits the batches to the topic's max.message.bytes.
 func (s *sender) prepare(ctx context.Context, topic string, g topicGroup) error {
-	if err := createTopic(ctx, s.client, topic, g); err != nil {
+	if err := s.createTopic(ctx, topic, g); err != nil {
 		return err
 	}
 	// Without the DescribeConfigs permission, the default limit applies.
@@ -92,7 +94,7 @@ func (s *sender) send(ctx context.Context, r *kgo.Record, done func(err error, a
 		if err != nil && (alone || s.failure() == nil) { // not for each record of a rejected batch
 			err = violation.Explain(ctx, s.client, r.Topic, err)
 		}
-		if err = done(explainWrite(r, err), alone); err != nil {
+		if err = done(s.explainWrite(r, err), alone); err != nil {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			if s.err == nil {
@@ -119,14 +121,14 @@ func (s *sender) failure() error {
 }
 
 // explainWrite adds the topic and the remedy to the error of a write.
-func explainWrite(r *kgo.Record, err error) error {
+func (s *sender) explainWrite(r *kgo.Record, err error) error {
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, kerr.MessageTooLarge):
 		return fmt.Errorf("write to topic %s: increase the topic's max.message.bytes for a record of %d bytes: %w", r.Topic, len(r.Key)+len(r.Value), err)
 	}
-	return fmt.Errorf("write to topic %s: %w", r.Topic, explainDenied(err, "Write", r.Topic))
+	return fmt.Errorf("write to topic %s: %w", r.Topic, s.account.explainDenied(err, acl.Write, r.Topic))
 }
 
 // isRecordError reports whether the cluster rejected a batch because of one of its records.

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/base/longlock"
@@ -177,7 +178,7 @@ func (s *sinkRun) step(ctx context.Context) error {
 				s.log.Warn("the topic does not exist yet", "topic", f.Topic)
 			}
 		default:
-			return fmt.Errorf("read topic %s: %w", f.Topic, explainDenied(f.Err, "Read", f.Topic))
+			return fmt.Errorf("read topic %s: %w", f.Topic, s.access().explainDenied(f.Err, acl.Read, f.Topic))
 		}
 	}
 	s.mu.Lock()

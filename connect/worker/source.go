@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/connect/convert"
 	"github.com/moldau/moldau/connect/sdk"
@@ -44,7 +45,7 @@ const endTime = time.Minute
 
 // source runs a source task until ctx is canceled.
 func (r *run) source(ctx context.Context, t *task) (err error) {
-	s := &sourceRun{task: t, sender: sender{backlog: &t.unacknowledged}, pending: &tracker{}, flushed: r.Clock.Mono()}
+	s := &sourceRun{task: t, sender: sender{account: t.access(), backlog: &t.unacknowledged}, pending: &tracker{}, flushed: r.Clock.Mono()}
 	opts := append(producerOpts(), kgo.ClientID("connector-producer-"+r.id.String()), kgo.RecordPartitioner(newPartitioner()))
 	if r.rejected { // the rejected record is in the first window after the stored offsets
 		s.isolate = windowBytes
@@ -62,7 +63,7 @@ func (r *run) source(ctx context.Context, t *task) (err error) {
 	defer r.CloseClient(s.client)
 	if r.ExactlyOnce { // this fences the previous instance of the task, so its offsets are final
 		if _, _, err := s.client.ProducerID(ctx); err != nil {
-			return fmt.Errorf("initialize the transactional producer: %w", explainDenied(err, "", ""))
+			return fmt.Errorf("initialize the transactional producer: %w", t.access().explainDenied(err, acl.Write, ""))
 		}
 	}
 	if err := r.OffsetLog.Settle(ctx); err != nil { // another worker's open transaction may hide this task's offsets

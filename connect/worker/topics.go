@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/java/regex"
@@ -102,8 +103,8 @@ func (p *Plan) groupOf(topic string) (topicGroup, error) {
 }
 
 // createTopic creates a topic if it does not exist.
-func createTopic(ctx context.Context, client *kgo.Client, topic string, g topicGroup) error {
-	admin := kadm.NewClient(client)
+func (s *sender) createTopic(ctx context.Context, topic string, g topicGroup) error {
+	admin := kadm.NewClient(s.client)
 	known, err := admin.ListTopics(ctx, topic)
 	if err != nil {
 		return sdk.Retriable(fmt.Errorf("describe topic %s: %w", topic, err))
@@ -111,7 +112,7 @@ func createTopic(ctx context.Context, client *kgo.Client, topic string, g topicG
 	if t := known[topic]; t.Err == nil {
 		return nil
 	} else if errors.Is(t.Err, kerr.TopicAuthorizationFailed) {
-		return explainDenied(t.Err, "Describe", topic)
+		return s.account.explainDenied(t.Err, acl.Write, topic)
 	}
 	if g.replicas > 0 {
 		if brokers, err := admin.ListBrokers(ctx); err == nil {
@@ -119,8 +120,8 @@ func createTopic(ctx context.Context, client *kgo.Client, topic string, g topicG
 		}
 	}
 	spec := topicadmin.Spec{Name: topic, Partitions: g.partitions, Replicas: g.replicas, Configs: g.configs}
-	if err := topicadmin.Ensure(ctx, client, spec); err != nil {
-		return fmt.Errorf("create topic %s: %w", topic, explainDenied(err, "Create", topic))
+	if err := topicadmin.Ensure(ctx, s.client, spec); err != nil {
+		return fmt.Errorf("create topic %s: %w", topic, s.account.explainDenied(err, acl.Create, topic))
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -80,6 +81,27 @@ func LocalService(ctx context.Context, client *kgo.Client, seeds []string, kind 
 		}
 	}
 	return ""
+}
+
+// LoopbackMember returns the IP address of a member of a service's group that connects from a selected
+// address and advertises a loopback address. It returns "" if there is none, or if ctx ends first.
+func LoopbackMember(ctx context.Context, client *kgo.Client, group string, selected func(address string) bool) (found string) {
+	_ = Retry(ctx, func() error { // a failure leaves found empty
+		groups, err := kadm.NewClient(client).DescribeGroups(ctx, group)
+		for _, m := range groups[group].Members {
+			address := strings.TrimPrefix(m.ClientHost, "/")
+			u, invalid := url.Parse(newService(groups[group], m).URL)
+			switch {
+			case !selected(address):
+			case groups[group].State != "Stable": // the response has the members' metadata only after the rebalance
+				return kerr.CoordinatorLoadInProgress
+			case invalid == nil && IsLoopback(u.Hostname()):
+				found = address
+			}
+		}
+		return err
+	})
+	return found
 }
 
 // IsLoopback reports whether a host name or an IP address always refers to this host.

@@ -119,9 +119,12 @@ func (o *observer) readMirroredACLs(ctx context.Context) error {
 }
 
 // isServiceUser reports whether a principal is one that a node maintains for a service, such as
-// User:moldau-connect-1.
+// User:moldau-connect-1, or User:moldau-connect if the instances share it.
 func isServiceUser(principal string) bool {
 	rest, ours := strings.CutPrefix(principal, "User:moldau-")
+	if ours && slices.Contains([]string{"audit", "balancer", "connect", "console", "mirror", "registry", "rest", "sql"}, rest) {
+		return true
+	}
 	service := strings.TrimRight(rest, "0123456789")
 	return ours && service != rest && len(service) > 1 && strings.HasSuffix(service, "-")
 }

@@ -2,9 +2,13 @@ package health
 
 import (
 	"fmt"
+	"net"
+	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
@@ -22,6 +26,12 @@ func serviceChecks() []check {
 			when:   "An instance is not ready, and started more than 20 seconds ago.",
 			remedy: "Fix the cause in the service's log. The service then recovers automatically. Check again with the command.",
 			run:    servicesUnready,
+		},
+		{
+			id: "service-unreachable", severity: Broken, manual: "secure-the-services.md#run-services-on-several-hosts",
+			when:   "A registry, a Connect worker or a SQL server of a node advertises a loopback address, although another instance of its group runs on another host.",
+			remedy: "Give the service an address that the other hosts can reach, and restart the node.",
+			run:    servicesUnreachable,
 		},
 		{
 			id: "service-starting", severity: Unknown, manual: "diagnose-a-cluster.md#services",
@@ -82,6 +92,54 @@ func servicesUnready(e *evaluation) {
 			e.add(s.Kind, e.command("doctor"), "The %s is not ready.", instance(s)).Detail = s.Unready
 		}
 	}
+}
+
+func servicesUnreachable(e *evaluation) {
+	for _, s := range e.services {
+		u, err := url.Parse(s.URL)
+		host := e.hostOf(s)
+		if err != nil || s.Group == "" || host == "" || !admin.IsLoopback(u.Hostname()) {
+			continue
+		}
+		i := slices.IndexFunc(e.services, func(peer healthapi.Service) bool {
+			// Registries call only their leader, which may be the instance with a reachable address.
+			mayWork := s.Kind == "registry" && !advertisesLoopback(peer)
+			return peer.Kind == s.Kind && peer.Group == s.Group && !mayWork && e.hostOf(peer) != "" && e.hostOf(peer) != host
+		})
+		if i >= 0 {
+			port, _ := strconv.Atoi(u.Port())
+			f := e.add(s.Kind, e.command("doctor"), "The %s advertises a loopback address, so the instance on %s cannot reach it.", instance(s), e.hostOf(e.services[i]))
+			f.Remedy = ReachableService(s.Kind, host, port) + "."
+		}
+	}
+}
+
+// ReachableService returns the properties that make a service of a node reachable from other hosts.
+func ReachableService(kind, host string, port int) string {
+	return fmt.Sprintf("If the nodes authenticate their clients, set moldau.services.inherit=true on each node. "+
+		"Otherwise write listeners=http://%s to a file, with the corresponding address on each node, and pass it with --with %s=FILE",
+		net.JoinHostPort(host, strconv.Itoa(port)), kind)
+}
+
+func advertisesLoopback(s healthapi.Service) bool {
+	u, err := url.Parse(s.URL)
+	return err == nil && admin.IsLoopback(u.Hostname())
+}
+
+// hostOf returns the host of an instance, or "" if it is unknown or a loopback address.
+func (e *evaluation) hostOf(s healthapi.Service) (host string) {
+	if u, err := url.Parse(s.URL); err == nil {
+		host = u.Hostname()
+	}
+	for _, b := range e.Brokers {
+		if s.Node != nil && b.ID == *s.Node {
+			host, _, _ = net.SplitHostPort(b.Address)
+		}
+	}
+	if admin.IsLoopback(host) {
+		return ""
+	}
+	return host
 }
 
 func servicesStarting(e *evaluation) {

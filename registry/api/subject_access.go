@@ -1,12 +1,17 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/protocol/tenant"
+	"github.com/moldau/moldau/internal/security/denial"
 	"github.com/moldau/moldau/registry/store"
+	"github.com/moldau/moldau/service"
 )
 
 // notAuthorized is the error code for a caller without the required permission.
@@ -15,15 +20,32 @@ const notAuthorized = 40301
 // authorize checks the caller's permission on the whole registry. A caller without it may still
 // have permissions on single subjects, as the members of a tenant do.
 func (c *call) authorize(change bool) error {
-	denial := c.api.Core.May(c.Context(), change)
+	denied := c.api.Core.May(c.Context(), change)
 	var storeErr *store.Error
-	if c.api.Subjects == nil || !errors.As(denial, &storeErr) || storeErr.Code != notAuthorized {
-		return denial
+	if c.api.Subjects == nil || !errors.As(denied, &storeErr) || storeErr.Code != notAuthorized {
+		return denied
 	}
 	if allowed, err := c.allowedBySubject(change); err != nil || allowed {
 		return err
 	}
-	return denial
+	return cmp.Or(c.subjectDenial(change), denied)
+}
+
+// subjectDenial returns the error for a missing permission on the subject in the path, or nil. Its
+// remedy grants less than a permission on the whole registry.
+func (c *call) subjectDenial(change bool) error {
+	caller, subject := service.CallerOf(c.Context()), store.CleanName(c.PathValue("subject"))
+	if caller == nil || !strings.Contains(c.Pattern, "/subjects/{subject}") {
+		return nil
+	}
+	if allowed, err := c.permitsAll(change, []string{subject}); allowed || err != nil {
+		return nil
+	}
+	missing := denial.Permission{User: caller.Name, Operation: acl.Read, Resource: acl.Topic, Name: tenant.SubjectTopicPrefix + subject}
+	if change {
+		missing.Operation = acl.Write
+	}
+	return &store.Error{Code: notAuthorized, Message: missing.NotAuthorized()}
 }
 
 // allowedBySubject reports whether the caller's permissions on subjects cover the call.

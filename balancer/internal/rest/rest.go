@@ -18,8 +18,10 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/balancer/internal/engine"
 	"github.com/moldau/moldau/balancer/internal/policy"
+	"github.com/moldau/moldau/internal/security/denial"
 	"github.com/moldau/moldau/service"
 )
 
@@ -105,22 +107,23 @@ func statusOf(err error) int {
 	return http.StatusInternalServerError
 }
 
-func authorize(ctx context.Context, operation string, may func(*service.Caller, context.Context) (bool, error)) error {
+func authorize(ctx context.Context, operation acl.Operation, may func(*service.Caller, context.Context) (bool, error)) error {
 	allowed, err := may(service.CallerOf(ctx), ctx)
 	if err == nil && !allowed {
-		err = &statusError{http.StatusForbidden, "access denied: this request requires the " + operation + " permission on the cluster"}
+		missing := denial.Permission{User: service.CallerOf(ctx).Name, Operation: operation, Resource: acl.Cluster}
+		err = &statusError{http.StatusForbidden, "access denied: " + missing.Missing()}
 	}
 	return err
 }
 
 func authorizeRead(ctx context.Context) error {
-	return authorize(ctx, "Describe", (*service.Caller).MayDescribeCluster)
+	return authorize(ctx, acl.Describe, (*service.Caller).MayDescribeCluster)
 }
 
 // authorizeChange also records the request in the audit log.
 func authorizeChange(ctx context.Context, t policy.Task) error {
 	service.Audit(ctx, "Balancer", string(t.Kind))
-	return authorize(ctx, "Alter", (*service.Caller).MayAlterCluster)
+	return authorize(ctx, acl.Alter, (*service.Caller).MayAlterCluster)
 }
 
 // urlBytesMax limits the length of the URL and of the reason that a task stores.

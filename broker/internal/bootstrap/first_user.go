@@ -40,7 +40,7 @@ func (us *Users) CreateFirst(img *metaimage.Image) error {
 		if c.Name == first.User {
 			return nil
 		}
-		others = others || !isServiceUser(c.Name)
+		others = others || !us.isServiceUser(c.Name)
 	}
 	if others {
 		us.Events.Emit(FirstUserNotMade{first.User})
@@ -69,7 +69,7 @@ func (us *Users) CreateInitial(img *metaimage.Image, users []InitialUser) error 
 	}
 	first, others := us.Settings.FirstUser, false
 	for c := range img.Scrams() {
-		others = others || !isServiceUser(c.Name) && (first == nil || c.Name != first.User)
+		others = others || !us.isServiceUser(c.Name) && (first == nil || c.Name != first.User)
 	}
 	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	for _, u := range users {

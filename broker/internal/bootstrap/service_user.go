@@ -1,6 +1,8 @@
 package bootstrap
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 	"slices"
@@ -23,9 +25,13 @@ func ServiceUserName(service string, node int32) string {
 	return fmt.Sprintf("moldau-%s-%d", service, node)
 }
 
-// isServiceUser reports whether name has the form that ServiceUserName returns.
-func isServiceUser(name string) bool {
+// isServiceUser reports whether name has the form that ServiceUserName returns, or may be a user that
+// the instances of a service share.
+func (us *Users) isServiceUser(name string) bool {
 	service, ours := strings.CutPrefix(name, "moldau-")
+	if us.Settings.ServicesSecret != "" {
+		return ours
+	}
 	i := strings.LastIndexByte(service, '-')
 	if !ours || i < 1 {
 		return false
@@ -34,13 +40,25 @@ func isServiceUser(name string) bool {
 	return err == nil
 }
 
-// CreateService sets a new random password for a user and creates any missing ACLs from rules, with
+// servicePassword returns a random password. With moldau.services.secret, all nodes derive the same
+// password for a user, so the start of one instance does not lock the others out.
+func (us *Users) servicePassword(name string) string {
+	secret := make([]byte, servicePasswordBytes)
+	if shared := us.Settings.ServicesSecret; shared != "" {
+		mac := hmac.New(sha256.New, []byte(shared))
+		mac.Write([]byte(name))
+		copy(secret, mac.Sum(nil))
+	} else {
+		us.Entropy.Read(secret)
+	}
+	return base64.RawURLEncoding.EncodeToString(secret)
+}
+
+// CreateService sets the password of a user and creates any missing ACLs from rules, with
 // the user as their principal. It is intended for services that run alongside this node. Only the
 // caller learns the password.
 func (us *Users) CreateService(image func() *metaimage.Image, name string, rules []acl.Rule) (password string, err error) {
-	var secret [servicePasswordBytes]byte
-	us.Entropy.Read(secret[:])
-	password = base64.RawURLEncoding.EncodeToString(secret[:])
+	password = us.servicePassword(name)
 	if err := us.setPassword(config.Credentials{User: name, Password: password}); err != nil {
 		return "", fmt.Errorf("user %s: %w", name, err)
 	}

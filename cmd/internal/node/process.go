@@ -104,12 +104,21 @@ func (p *Process) Run() error {
 		case <-finished:
 		}
 	}()
+	var unreachable error
+	// A node with data never exits because of a service. A backup can have the group members of other hosts.
+	firstStart := !hasFiles(cfg.MetadataDir) && p.Restore == nil
 	err = runNode(ctx, cfg, p.Restore, p.InitialUsers, logger, level, logs, supervisor, notifier, func(bound Addresses, login *services.Login) {
+		if firstStart {
+			if unreachable = supervisor.CheckPeers(ctx, login); unreachable != nil {
+				stop()
+				return
+			}
+		}
 		p.Ready(bound)
 		supervisor.Start(login)
 	})
-	if errors.Is(err, context.Canceled) {
-		return nil
+	if err == nil || errors.Is(err, context.Canceled) {
+		return unreachable
 	}
 	return err
 }

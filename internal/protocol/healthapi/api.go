@@ -80,6 +80,8 @@ type Service struct {
 	Unready    string     `json:"unready,omitempty"` // why the instance is not ready
 	Stopped    bool       `json:"stopped,omitempty"` // the instance was shut down on purpose
 	ScrapeAuth ScrapeAuth `json:"scrapeAuth,omitempty"`
+	// Group is equal among the instances that call each other.
+	Group string `json:"group,omitempty"`
 	Metrics
 
 	// The broker sets the remaining fields.

@@ -10,9 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 	"github.com/moldau/moldau/internal/httpclient/registryclient"
+	"github.com/moldau/moldau/internal/security/denial"
 	"github.com/moldau/moldau/rest/internal/wire"
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/serde/schema"
@@ -220,7 +222,8 @@ func (r *Registry) register(ctx context.Context, topic, subject string, text reg
 		return version, err
 	}
 	if i := slices.Index(allowed, false); i >= 0 {
-		return version, wire.Errorf(wire.Unauthorized, "Registering a schema under the subject %s requires the Write permission on the topic %s.", subject, topics[i])
+		return version, wire.Errorf(wire.Unauthorized, "Registering a schema under the subject %s requires the Write permission on the topic %s%s", subject, topics[i],
+			denial.Permission{User: caller.Name, Operation: acl.Write, Resource: acl.Topic, Name: topics[i]}.Remedy())
 	}
 	if version, err = r.api.Register(ctx, subject, text, false); err != nil || version.Version > 0 {
 		return version, err

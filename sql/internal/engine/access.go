@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/acl"
+	"github.com/moldau/moldau/internal/security/denial"
 	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/setting"
@@ -60,7 +62,8 @@ func (e *Engine) require(ctx context.Context, op kmsg.ACLOperation, topics ...st
 		allowed, err = e.allowed(ctx, op, topics)
 	}
 	if i := slices.Index(allowed, false); i >= 0 {
-		return errorf(Denied, "the user %s is not authorized: the statement requires %s on the topic %s", cmp.Or(userOf(ctx), "of this token"), op, topics[i])
+		return errorf(Denied, "the user %s is not authorized: the statement requires %s on the topic %s%s", cmp.Or(userOf(ctx), "of this token"), op, topics[i],
+			denial.Permission{User: userOf(ctx), Operation: acl.Operation(op), Resource: acl.Topic, Name: topics[i]}.Remedy())
 	}
 	return err
 }

@@ -22,8 +22,8 @@ import (
 
 // Login provides a node's services with the properties that they need to connect to it. If the
 // listener requires SASL, each service gets its own user, with ACLs for its own topics and groups.
-// The password is regenerated at each start. It is passed on the service's standard input, which
-// other processes cannot read.
+// The password is regenerated at each start, unless the instances share their user. It is passed on
+// the service's standard input, which other processes cannot read.
 type Login struct {
 	Config     *config.Broker
 	Bound      map[string]string                                                // bound addresses by listener name
@@ -60,20 +60,23 @@ func (s *Login) Prepare(def *service.Definition, file string, variables ...prope
 	if err != nil {
 		return "", nil, err
 	}
-	l, secured := s.listener(), hasConnectionProperties(def, own)
-	if secured {
+	l := s.listener()
+	if hasConnectionProperties(def, own) {
 		l = s.listenerFor(protocolOf(def, own))
+	} else if given, err = s.connection(def, l, own); err != nil {
+		return "", nil, err
 	}
 	broker = s.Bound[l.Name]
-	if l.TLS() { // use the host name that the certificate has
-		for _, a := range s.Config.Advertised {
-			if a.Name == l.Name && a.Host != "" && a.Port != 0 {
-				broker = a.Address()
-			}
-		}
+	if a := s.advertised(l); l.TLS() && a.Host != "" && a.Port != 0 { // use the host name that the certificate has
+		broker = a.Address()
 	}
-	if secured || l.Protocol == "PLAINTEXT" {
-		return broker, nil, nil
+	return broker, append(given, s.inherit(def, l, given, own)...), nil
+}
+
+// connection returns the properties with which a service connects to a listener. It creates the service's user.
+func (s *Login) connection(def *service.Definition, l config.Listener, own []properties.Property) (given []properties.Property, err error) {
+	if l.Protocol == "PLAINTEXT" {
+		return nil, nil
 	}
 	add := func(name, value string) { given = append(given, properties.Property{Name: name, Value: value}) }
 	add("security.protocol", l.Protocol)
@@ -85,19 +88,19 @@ func (s *Login) Prepare(def *service.Definition, file string, variables ...prope
 		}
 	}
 	if !l.SASL() {
-		return broker, given, nil
+		return given, nil
 	}
 	login, err := s.Config.Login(l.Name)
 	if err != nil {
-		return "", nil, err
+		return nil, err
 	}
 	i := slices.IndexFunc(passwordMechanisms, func(m string) bool { return slices.Contains(login.Mechanisms, m) })
 	if i < 0 {
-		return "", nil, fmt.Errorf("listener %s does not support password authentication: give the service its own sasl.* properties with --with %s=FILE", l.Name, def.Name)
+		return nil, fmt.Errorf("listener %s does not support password authentication: give the service its own sasl.* properties with --with %s=FILE", l.Name, def.Name)
 	}
 	settings, _, err := service.Load(def, own)
 	if err != nil {
-		return "", nil, err
+		return nil, err
 	}
 	var rules []acl.Rule
 	if def.Rights != nil {
@@ -106,12 +109,12 @@ func (s *Login) Prepare(def *service.Definition, file string, variables ...prope
 	name := s.userOf(def)
 	password, err := s.CreateUser(name, rules)
 	if err != nil {
-		return "", nil, err
+		return nil, err
 	}
 	add("sasl.mechanism", passwordMechanisms[i])
 	add("sasl.jaas.config", admin.JAASConfig(name, password))
 	add("authentication.method", "BASIC") // otherwise any client of the service's port would act with this user's permissions
-	return broker, given, nil
+	return given, nil
 }
 
 // checkCallers returns an error if a service would connect with the node's certificate, and thus as
@@ -134,6 +137,9 @@ func checkCallers(def *service.Definition, file string, given []properties.Prope
 
 // userOf returns the name of a service's user.
 func (s *Login) userOf(def *service.Definition) string {
+	if s.Config.ServicesSecret != "" {
+		return "moldau-" + def.Name
+	}
 	return broker.ServiceUserName(def.Name, s.Config.NodeID)
 }
 
@@ -144,7 +150,7 @@ func clientTLSProperties(auth string) []string {
 		"ssl.endpoint.identification.algorithm", "ssl.enabled.protocols", "ssl.cipher.suites",
 	}
 	if strings.EqualFold(auth, "required") {
-		names = append(names, "ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.type", "ssl.keystore.key", "ssl.keystore.certificate.chain", "ssl.key.password")
+		names = append(names, keystoreProperties()...)
 	}
 	return names
 }
