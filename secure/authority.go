@@ -2,6 +2,7 @@ package secure
 
 import (
 	"bytes"
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/x509"
@@ -14,10 +15,12 @@ import (
 	"time"
 )
 
-// Authority is a minimal certificate authority (CA), for users who do not have one.
+// Authority is a minimal certificate authority (CA).
 type Authority struct {
 	certificate *x509.Certificate
-	key         *ecdsa.PrivateKey
+	key         crypto.Signer
+	// intermediates are the certificates that lead to the root, starting with the CA's own. A root has none.
+	intermediates [][]byte
 }
 
 // clockSlack is the tolerated clock difference between hosts. Certificates are valid from that long
@@ -40,7 +43,7 @@ func NewAuthority(random io.Reader, name string, now time.Time, life time.Durati
 		return nil, err
 	}
 	c, err := x509.ParseCertificate(der)
-	return &Authority{c, key}, err
+	return &Authority{certificate: c, key: key}, err
 }
 
 func template(random io.Reader, name string, now time.Time, life time.Duration) (*x509.Certificate, error) {
@@ -80,7 +83,7 @@ func (a *Authority) Issue(random io.Reader, user string, names []string, now tim
 	if err != nil {
 		return nil, err
 	}
-	return encode(key, der)
+	return encode(key, append([][]byte{der}, a.intermediates...)...)
 }
 
 // Certificate returns the CA certificate as PEM.
@@ -89,30 +92,51 @@ func (a *Authority) Certificate() []byte {
 }
 
 // Encode returns the CA's key and certificate as PEM.
-func (a *Authority) Encode() ([]byte, error) { return encode(a.key, a.certificate.Raw) }
+func (a *Authority) Encode() ([]byte, error) {
+	if len(a.intermediates) > 0 {
+		return encode(a.key, a.intermediates...)
+	}
+	return encode(a.key, a.certificate.Raw)
+}
 
-func encode(key *ecdsa.PrivateKey, der []byte) ([]byte, error) {
+func encode(key crypto.Signer, chain ...[]byte) ([]byte, error) {
 	private, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		return nil, err
 	}
 	var b bytes.Buffer
 	_ = pem.Encode(&b, &pem.Block{Type: "PRIVATE KEY", Bytes: private}) // writing to a buffer cannot fail
-	_ = pem.Encode(&b, &pem.Block{Type: "CERTIFICATE", Bytes: der})
+	for _, der := range chain {
+		_ = pem.Encode(&b, &pem.Block{Type: "CERTIFICATE", Bytes: der})
+	}
 	return b.Bytes(), nil
 }
 
-// ReadAuthority parses the output of Encode.
-func ReadAuthority(b []byte) (*Authority, error) {
-	pair, err := Source{Get: func(string) (string, bool) { return "", false }}.fromPEM(b)
+// ReadAuthority parses the output of Encode, or another CA's PEM text with an unencrypted key.
+func ReadAuthority(b []byte) (*Authority, error) { return ReadEncryptedAuthority(b, "") }
+
+// ReadEncryptedAuthority is like ReadAuthority for a key that may have a password. The CA's certificate
+// must be the first one. The certificates of its issuers can follow.
+func ReadEncryptedAuthority(b []byte, password string) (*Authority, error) {
+	pair, err := Source{Get: func(name string) (string, bool) { return password, name == "ssl.key.password" }}.fromPEM(b)
 	if err != nil {
 		return nil, err
 	}
-	key, ok := pair.PrivateKey.(*ecdsa.PrivateKey)
+	key, ok := pair.PrivateKey.(crypto.Signer)
 	if !ok || !pair.Leaf.IsCA {
-		return nil, errors.New("not a CA created by 'moldau cert init'")
+		return nil, errors.New("the certificate is not that of a CA")
 	}
-	return &Authority{pair.Leaf, key}, nil
+	a := &Authority{certificate: pair.Leaf, key: key}
+	for _, der := range pair.Certificate {
+		c, err := x509.ParseCertificate(der)
+		if err != nil {
+			return nil, err
+		}
+		if !bytes.Equal(c.RawIssuer, c.RawSubject) {
+			a.intermediates = append(a.intermediates, der)
+		}
+	}
+	return a, nil
 }
 
 // Issued parses the output of Issue, and returns its user, its host names and its expiry time.

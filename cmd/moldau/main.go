@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/broker"
 	"github.com/moldau/moldau/cmd/internal/cli/cert"
 	"github.com/moldau/moldau/cmd/internal/cli/cluster"
+	"github.com/moldau/moldau/cmd/internal/cli/clusterinit"
 	"github.com/moldau/moldau/cmd/internal/cli/config"
 	"github.com/moldau/moldau/cmd/internal/cli/connector"
 	"github.com/moldau/moldau/cmd/internal/cli/consume"
@@ -104,7 +105,9 @@ func rootCommand(a *clikit.App) *cobra.Command {
 	add("servers", "Run a node or a service", append(serviceCommands(a), start.Command(a, services()), demo.Command(a, services()), image.Command(a, services()))...)
 	add("data", "Topics and records", topic.Command(a), produce.Command(a), consume.Command(a), group.Command(a), txn.Command(a))
 	add("integration", "Schemas, connectors and stream processing", schema.Command(a), connector.Command(a), streams.Command(a))
-	add("operations", "Cluster operations", apply.Command(a), apply.GetCommand(a), cluster.Command(a), doctor.Command(a), broker.Command(a), config.Command(a), quota.Command(a), tenant.Command(a), backup.Command(a), store.Command(a), monitoring.Command(a), dump.Command(a))
+	clusterCommand := cluster.Command(a)
+	clusterCommand.AddCommand(clusterinit.Command(a, services()))
+	add("operations", "Cluster operations", apply.Command(a), apply.GetCommand(a), clusterCommand, doctor.Command(a), broker.Command(a), config.Command(a), quota.Command(a), tenant.Command(a), backup.Command(a), store.Command(a), monitoring.Command(a), dump.Command(a))
 	add("migration", "Migration from and to Apache Kafka", convert.ImportCommand(a), convert.ExportCommand(a))
 	add("security", "Security", acl.Command(a), user.Command(a), token.Command(a), keys.Command(a), cert.Command(a), audit.Command(a))
 	add("other", "Other commands", contexts.Command(a), kafkatools.Command(a), sim.Command(a), version.Command(a))

@@ -23,7 +23,7 @@ import (
 
 // offlineCommands neither connect to a cluster or a service, nor accept connections. A name includes its subcommands.
 var offlineCommands = []string{
-	"cert", "completion", "container configure", "context delete", "context list", "context use", "dump", "export-to-kafka", "help", "import",
+	"cert", "cluster init", "completion", "container configure", "context delete", "context list", "context use", "dump", "export-to-kafka", "help", "import",
 	"keys generate", "monitoring", "tools", "version", "kafka-dump-log", "kafka-metadata-shell", "kafka-server-stop", "kafka-storage",
 	"container curl",                               // has the options of curl
 	"cluster quorum recover", "kafka-server-start", // read a broker's file, as in TestSecurityPropertiesOfBrokers

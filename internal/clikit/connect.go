@@ -150,6 +150,14 @@ func ReadPassword(file string) (string, error) {
 // until Dial has been called.
 func (a *App) Connector() *admin.Connector { return a.connector }
 
+// ClientProperties returns the Kafka client properties that the context and the global flags describe.
+func (a *App) ClientProperties() (map[string]string, error) {
+	if err := a.applyContext(); err != nil {
+		return nil, err
+	}
+	return a.security.properties()
+}
+
 // Dial connects to the cluster. The caller must close the client.
 func (a *App) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
 	if a.connector == nil {

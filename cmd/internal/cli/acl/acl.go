@@ -24,7 +24,7 @@ func addCommand(a *clikit.App) *cobra.Command {
 	var f ruleFlags
 	c := &cobra.Command{
 		Use: "add", Short: "Add ACLs that allow or deny operations", Args: cobra.NoArgs,
-		Example: "  moldau acl add --allow alice --operation read,write --topic orders. --prefixed\n  moldau acl add --deny bob --operation all --topic payroll",
+		Example: "  moldau acl add --allow alice --operation read,write --topic orders. --prefixed\n  moldau acl add --allow billing --consumer --topic orders --group billing\n  moldau acl add --deny bob --operation all --topic payroll",
 	}
 	f.register(c)
 	dryRun := clikit.DryRunFlag(c)

@@ -17,6 +17,7 @@ type ruleFlags struct {
 	cluster, prefixed    bool
 	allow, deny, hosts   []string
 	operations           []string
+	producer, consumer   bool
 }
 
 // registerResources adds the flags that select resources.
@@ -37,6 +38,8 @@ func (f *ruleFlags) register(c *cobra.Command) {
 	c.Flags().StringArrayVar(&f.deny, "deny", nil, "user or Group:NAME to deny; a deny takes precedence over any allow (repeatable)")
 	c.Flags().StringArrayVar(&f.hosts, "host", nil, "client IP address or CIDR range; all hosts by default (repeatable)")
 	c.Flags().StringSliceVar(&f.operations, "operation", nil, "operations: "+operationNames)
+	c.Flags().BoolVar(&f.producer, "producer", false, "instead of --operation: create and write the topics, register their schemas, and use the transactional IDs")
+	c.Flags().BoolVar(&f.consumer, "consumer", false, "instead of --operation: read the topics and their schemas, and use the groups")
 }
 
 const operationNames = "read, write, create, delete, alter, describe, cluster-action, describe-configs, alter-configs, idempotent-write, create-tokens, describe-tokens or all"
@@ -89,6 +92,11 @@ func (f *ruleFlags) rules() ([]acl.Rule, error) {
 		return nil, clikit.Usagef("a resource is required: use --topic, --group, --transactional-id or --cluster")
 	case len(f.allow)+len(f.deny) == 0:
 		return nil, clikit.Usagef("a principal is required: use --allow USER or --deny USER")
+	case f.producer || f.consumer:
+		if len(f.topics) == 0 || f.cluster || len(operations)+len(f.deny)+len(f.tokens)+len(f.tokenOwners) > 0 {
+			return nil, clikit.Usagef("--producer and --consumer need --allow and --topic, and also accept only --group, --transactional-id, --prefixed and --host")
+		}
+		return f.presetRules(), nil
 	case len(operations) == 0:
 		return nil, clikit.Usagef("an operation is required: use --operation with a value such as read, write or all")
 	}

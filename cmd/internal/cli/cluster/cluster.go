@@ -19,7 +19,7 @@ import (
 
 // Command returns the cluster command.
 func Command(a *clikit.App) *cobra.Command {
-	c := &cobra.Command{Use: "cluster", Short: "Show cluster status and manage the metadata quorum", Args: cobra.NoArgs, RunE: status(a)}
+	c := &cobra.Command{Use: "cluster", Short: "Create a cluster, show its status and manage its metadata quorum", Args: cobra.NoArgs, RunE: status(a)}
 	c.AddCommand(
 		safeToStopCommand(a),
 		&cobra.Command{Use: "status", Short: "Show a summary of the cluster's health", Args: cobra.NoArgs, RunE: status(a)},

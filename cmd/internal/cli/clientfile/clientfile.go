@@ -1,0 +1,71 @@
+// Package clientfile renders the properties with which Kafka clients connect as a SCRAM user.
+package clientfile
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Client describes a connection. User and Password must not contain quotes or backslashes.
+type Client struct {
+	Brokers        string // a comma-separated list
+	User, Password string
+	Mechanism      string
+	TLS            bool
+	// Truststore is the file with the CA certificates. If it is empty, clients trust the system's.
+	Truststore string
+	// TruststoreType is PEM, JKS or PKCS12.
+	TruststoreType string
+	// Registries is a comma-separated list of URLs. It may be empty.
+	Registries string
+}
+
+func (c Client) protocol() string {
+	if c.TLS {
+		return "SASL_SSL"
+	}
+	return "SASL_PLAINTEXT"
+}
+
+// Java returns the file for the Java client, for Kafka's tools and for --command-config.
+func (c Client) Java() []byte {
+	text := fmt.Appendf(nil, `# The user %s, for the Java client, Kafka's tools and moldau --command-config. Keep this file secret.
+bootstrap.servers=%s
+security.protocol=%s
+sasl.mechanism=%s
+sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="%[1]s" password="%[5]s";
+`, c.User, c.Brokers, c.protocol(), c.Mechanism, c.Password)
+	truststore := func(prefix string) {
+		if c.Truststore != "" {
+			text = fmt.Appendf(text, "%sssl.truststore.type=%s\n%[1]sssl.truststore.location=%[3]s\n", prefix, c.TruststoreType, strings.ReplaceAll(c.Truststore, `\`, `\\`))
+		}
+	}
+	truststore("")
+	if c.Registries != "" {
+		text = fmt.Appendf(text, "\n# Confluent's serializers use the same password for Schema Registry.\nschema.registry.url=%s\nbasic.auth.credentials.source=SASL_INHERIT\n", c.Registries)
+		truststore("schema.registry.")
+	}
+	return text
+}
+
+// Librdkafka returns the file for kcat and for the other clients that are based on librdkafka.
+func (c Client) Librdkafka() []byte {
+	text := fmt.Appendf(nil, `# The user %s, for kcat -F and other clients that are based on librdkafka. Keep this file secret.
+bootstrap.servers=%s
+security.protocol=%s
+sasl.mechanism=%s
+sasl.username=%[1]s
+sasl.password=%[5]s
+`, c.User, c.Brokers, c.protocol(), c.Mechanism, c.Password)
+	switch {
+	case c.Truststore == "":
+	case c.TruststoreType == "PEM":
+		text = fmt.Appendf(text, "ssl.ca.location=%s\n", c.Truststore)
+	default:
+		text = fmt.Appendf(text, "# Convert %s to PEM, and name the result in ssl.ca.location.\n", c.Truststore)
+	}
+	if c.Registries != "" {
+		text = fmt.Appendf(text, "# Schema Registry accepts the same user and password at %s\n", c.Registries)
+	}
+	return text
+}

@@ -1,0 +1,196 @@
+package clusterinit
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"github.com/moldau/moldau/disk/object/storeurl"
+	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/service"
+)
+
+// daysMax keeps a validity period within the range of a duration.
+const daysMax = 36500
+
+// options holds the flags.
+type options struct {
+	dir, name                    string
+	hosts, controllers, addHosts []string
+	racks, with                  []string
+	store                        string
+	caCert, caKey, caKeyPassword string
+	days                         int
+	renew, repair                bool
+	dryRun                       *bool
+
+	given    func(flag string) bool
+	services []service.Definition
+}
+
+// Command returns the init command. Its --with flag selects from services.
+func Command(a *clikit.App, services []service.Definition) *cobra.Command {
+	o := options{services: services}
+	c := &cobra.Command{
+		Use: "init", Short: "Write the certificates, secrets and configuration of a secured cluster", Args: cobra.NoArgs,
+		Long: `Write one directory for each host of a cluster with TLS, authentication, ACLs, an audit log
+and the services. Also write the administrator's context and client files, and the configuration
+of Prometheus. The command does not connect to the hosts: copy each directory to its host, and
+run its install.sh there. With loopback addresses, all nodes run on this machine.
+
+A second run changes only what its flags ask for. It never replaces a file that you have edited,
+but writes the new version beside it, with the suffix .new.`,
+		Example: `  moldau cluster init --hosts kafka1,kafka2,kafka3
+  moldau cluster init --hosts 127.0.0.1,127.0.0.2,127.0.0.3 --name trial --dir trial
+  moldau cluster init --hosts a,b,c --racks a=east,b=west,c=north --store s3://backups/prod --ca-cert ca.crt --ca-key ca.key
+  moldau cluster init --add-hosts kafka4
+  moldau cluster init --renew-certificates`,
+	}
+	f := c.Flags()
+	f.StringVar(&o.dir, "dir", "cluster", "directory for the files")
+	f.StringVar(&o.name, "name", "moldau", "name of the cluster and of the administrator's context")
+	f.StringSliceVar(&o.hosts, "hosts", nil, "names or IPv4 addresses of the brokers; up to three of them are also controllers")
+	f.StringSliceVar(&o.controllers, "controllers", nil, "hosts of dedicated controllers, which replace the controllers among the brokers")
+	f.StringSliceVar(&o.racks, "racks", nil, "rack or zone of each broker, as HOST=RACK,...")
+	f.StringSliceVar(&o.with, "with", []string{"all"}, "services on each broker: their names, all (registry, connect, console and sql), or none")
+	f.StringVar(&o.store, "store", "", "URL of an object store, such as s3://BUCKET/PREFIX; enables backups")
+	f.StringVar(&o.caCert, "ca-cert", "", "PEM `file` with the certificate of your own CA, followed by those of its issuers")
+	f.StringVar(&o.caKey, "ca-key", "", "PEM `file` with the key of that CA; it is never copied")
+	f.StringVar(&o.caKeyPassword, "ca-key-password-file", "", "file that contains the password of --ca-key")
+	f.IntVar(&o.days, "days", 365, "validity period of new certificates in days")
+	f.StringSliceVar(&o.addHosts, "add-hosts", nil, "add brokers to the cluster in --dir")
+	f.BoolVar(&o.renew, "renew-certificates", false, "replace the key and the certificate of each host")
+	f.BoolVar(&o.repair, "repair", false, "write missing files and the context again, and update the paths after --dir has moved")
+	o.dryRun, o.given = clikit.DryRunFlag(c), f.Changed
+	c.RunE = func(*cobra.Command, []string) error {
+		p, err := o.plan(a)
+		if err != nil {
+			return err
+		}
+		if !*o.dryRun {
+			if err := p.apply(); err != nil {
+				return err
+			}
+		}
+		return p.print(a, *o.dryRun)
+	}
+	return c
+}
+
+// describe returns the layout that the flags ask for. old is nil for a new cluster.
+func (o *options) describe(old *layout) (l *layout, err error) {
+	switch {
+	case o.days < 1 || o.days > daysMax:
+		return nil, fmt.Errorf("invalid value \"%d\" for --days: must be between 1 and %d", o.days, daysMax)
+	case (o.caCert == "") != (o.caKey == ""):
+		return nil, errors.New("--ca-cert and --ca-key must be used together")
+	case old == nil:
+		l, err = o.newLayout()
+	default:
+		l, err = o.changedLayout(old)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if old == nil || o.repair {
+		if l.Directory, err = filepath.Abs(o.dir); err != nil {
+			return nil, err
+		}
+	}
+	if old == nil || o.given("with") {
+		if l.Services, err = o.selectServices(); err != nil {
+			return nil, err
+		}
+	}
+	if o.store != "" {
+		if err := checkStore(o.store); err != nil {
+			return nil, fmt.Errorf("invalid value for --store: %w", err)
+		}
+		l.Store = o.store
+	}
+	if o.caCert != "" {
+		var keyErr error
+		l.CACert, err = filepath.Abs(o.caCert)
+		l.CAKey, keyErr = filepath.Abs(o.caKey)
+		err = errors.Join(err, keyErr)
+	}
+	return l, errors.Join(err, l.check())
+}
+
+func checkStore(url string) error {
+	if strings.ContainsFunc(url, unicode.IsSpace) || strings.Contains(url, "${") {
+		return errors.New("the URL must not contain spaces or ${")
+	}
+	return storeurl.Check(url)
+}
+
+func (o *options) newLayout() (*layout, error) {
+	switch {
+	case len(o.addHosts) > 0 || o.renew || o.repair:
+		return nil, fmt.Errorf("%s contains no cluster: name the cluster's directory with --dir", o.dir)
+	case len(o.hosts) == 0:
+		return nil, errors.New("a new cluster needs --hosts")
+	}
+	l := &layout{Name: o.name}
+	l.add(o.controllers, host{Role: controllerOnly})
+	l.add(o.hosts, host{Role: brokerOnly})
+	if err := l.setRacks(o.racks); err != nil {
+		return nil, err
+	}
+	if len(o.controllers) == 0 {
+		l.chooseVoters()
+	}
+	if len(o.hosts) >= votersDefault {
+		l.Replicas = votersDefault
+	}
+	return l, nil
+}
+
+func (o *options) changedLayout(old *layout) (*layout, error) {
+	differs := func(given []string, hosts []host) bool {
+		return !slices.Equal(slices.Sorted(slices.Values(given)), slices.Sorted(slices.Values(names(hosts))))
+	}
+	brokers := old.where(host.isBroker)
+	switch {
+	case o.given("hosts") && differs(o.hosts, old.seeds()) && differs(o.hosts, brokers):
+		return nil, fmt.Errorf("%s describes a cluster with the brokers %s: add one with --add-hosts, or choose another --dir", o.dir, strings.Join(names(brokers), ","))
+	case o.given("controllers") && differs(o.controllers, old.where(func(h host) bool { return !h.isBroker() })):
+		return nil, fmt.Errorf("%s describes a cluster with other controllers: change them with 'moldau cluster quorum', or choose another --dir", o.dir)
+	case o.given("name") && o.name != old.Name:
+		return nil, fmt.Errorf("%s describes the cluster %s: choose another --dir", o.dir, old.Name)
+	}
+	for _, name := range o.addHosts {
+		if slices.Contains(names(old.Hosts), name) {
+			return nil, fmt.Errorf("%s is already a host of the cluster", name)
+		}
+	}
+	l := *old
+	l.Hosts = slices.Clone(old.Hosts)
+	l.add(o.addHosts, host{Role: brokerOnly, Added: true})
+	return &l, l.setRacks(o.racks)
+}
+
+// selectServices returns the services of --with. A mirror is not available, because it needs another cluster.
+func (o *options) selectServices() ([]string, error) {
+	selected, available := []string{}, []string{}
+	for _, def := range o.services {
+		if len(def.Remotes) > 0 {
+			continue
+		}
+		available = append(available, def.Name)
+		if slices.Contains(o.with, def.Name) || slices.Contains(o.with, "all") && !def.OnRequest {
+			selected = append(selected, def.Name)
+		}
+	}
+	for _, name := range o.with {
+		if name != "all" && !slices.Contains(available, name) && !slices.Equal(o.with, []string{"none"}) {
+			return nil, fmt.Errorf("invalid value %q for --with: must be %s or all, or only none", name, strings.Join(available, ", "))
+		}
+	}
+	return selected, nil
+}

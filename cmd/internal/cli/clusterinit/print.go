@@ -1,0 +1,104 @@
+package clusterinit
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/moldau/moldau/internal/clikit"
+)
+
+// result is the output with --format json.
+type result struct {
+	// Files are the written files, relative to the cluster's directory.
+	Files []string `json:"files"`
+	// Hosts are the hosts whose directories have changed.
+	Hosts   []string `json:"hosts"`
+	Context string   `json:"context,omitempty"`
+}
+
+func (p *plan) print(a *clikit.App, dryRun bool) error {
+	for _, warning := range p.warnings {
+		fmt.Fprintln(a.Err, "warning:", warning)
+	}
+	r := result{Files: append([]string{}, clikit.SortedKeys(p.writes)...)}
+	changed := p.where(func(h host) bool {
+		return slices.ContainsFunc(r.Files, func(name string) bool { return strings.HasPrefix(name, hostPath(h, "")+"/") })
+	})
+	r.Hosts = append([]string{}, names(changed)...)
+	if p.contexts != nil {
+		r.Context = p.Name
+	}
+	return a.Print(r, nil, func() error {
+		switch {
+		case len(r.Files) == 0 && p.contexts == nil:
+			a.Printlnf("nothing to change in %s", p.dir)
+		case dryRun:
+			for _, name := range r.Files {
+				a.Printlnf("would write %s", p.dir.path(name))
+			}
+			if p.contexts != nil {
+				a.Printlnf("would save the context %s", p.Name)
+			}
+		default:
+			p.printChanges(a, r.Files)
+			p.printSteps(a, changed)
+		}
+		return nil
+	})
+}
+
+func (p *plan) printChanges(a *clikit.App, files []string) {
+	if p.old == nil {
+		a.Printlnf("wrote the cluster %s to %s; keep that directory secret, and back it up", p.Name, p.dir)
+		a.Printlnf("the password of the user %s is in %s", adminUser, p.dir.path(secretsFile))
+		if urls := p.urls("console"); len(urls) > 0 {
+			a.Printlnf("the console will be at %s", urls[0])
+		}
+	} else {
+		for _, name := range files {
+			a.Printlnf("wrote %s", p.dir.path(name))
+		}
+	}
+	if !p.expires.IsZero() {
+		a.Printlnf("the new certificates expire on %s", p.expires.Format(time.DateOnly))
+	}
+	switch {
+	case p.contexts == nil:
+	case p.contexts.Current != p.Name:
+		a.Printlnf("saved the context %s; select it with: moldau context use %[1]s", p.Name)
+	case a.Getenv("MOLDAU_CONTEXT")+a.Getenv("MOLDAU_BROKERS") != "":
+		a.Printlnf("saved the context %s; to use it, unset MOLDAU_CONTEXT and MOLDAU_BROKERS", p.Name)
+	default:
+		a.Printlnf("saved the context %s, which is the current one", p.Name)
+	}
+}
+
+// printSteps prints what the user must do with the directories of hosts.
+func (p *plan) printSteps(a *clikit.App, hosts []host) {
+	if p.isTrial() { // the nodes use their files in place
+		hosts = slices.DeleteFunc(hosts, func(h host) bool { return p.old != nil && slices.Contains(names(p.old.Hosts), h.Name) })
+	}
+	if len(hosts) == 0 {
+		return
+	}
+	if p.isTrial() {
+		a.Printlnf("\nStart each node in its own terminal:")
+		for _, h := range hosts {
+			a.Printlnf("  moldau start --config %s", clikit.ShellQuote(p.dir.path(hostPath(h, "server.properties"))))
+		}
+		return
+	}
+	if p.Store != "" && (p.old == nil || p.old.Store == "") {
+		a.Printlnf("\nIf the store needs credentials, put them into the file named environment of each host.")
+	}
+	a.Printlnf("\nCopy each directory to its host, and run its install.sh there:")
+	for _, h := range hosts {
+		source := p.dir.path(hostPath(h, ""))
+		if strings.Contains(source, ":") && !strings.HasPrefix(source, "/") { // scp would take it for a host
+			source = "./" + source
+		}
+		a.Printlnf("  scp -r %s %s: && ssh -t %[2]s 'sudo sh %[2]s/install.sh && rm -r %[2]s'", clikit.ShellQuote(source), h.Name)
+	}
+}
