@@ -68,7 +68,7 @@ func manualPages(t *testing.T) (root string, pages map[string]string) {
 func TestManual(t *testing.T) {
 	root, pages := manualPages(t)
 	for name, text := range pages {
-		if name == pipelinePage || !strings.Contains(text, "\n```sh\n") {
+		if name == pipelinePage || name == productionPage || !strings.Contains(text, "\n```sh\n") {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {

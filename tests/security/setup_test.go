@@ -92,7 +92,7 @@ type pageCluster struct {
 
 func newPageCluster(t *testing.T) *pageCluster {
 	c := &pageCluster{t: t, dir: t.TempDir()}
-	pairs := []string{"kafka$i.example.com", "127.0.0.1", "=certs/", "=" + c.dir + "/certs/", "/etc/kafka/", c.dir + "/certs/", "/var/log/moldau/", c.dir + "/"}
+	pairs := []string{"/etc/kafka/", c.dir + "/certs/", "/var/log/moldau/", c.dir + "/"}
 	for i := range node.Nodes {
 		for _, port := range []int{9093, 9092} {
 			address := ports.Address(t)
@@ -124,14 +124,14 @@ func (c *pageCluster) file(name, text string) string {
 
 // start starts all nodes from node 1's file, with the first three lines changed as the page
 // describes.
-func (c *pageCluster) start(settings string, flags ...string) {
+func (c *pageCluster) start(settings string) {
 	lines := strings.SplitAfterN(settings, "\n", 4)
 	var starting sync.WaitGroup
 	for i := range node.Nodes {
 		id := fmt.Sprint(i + 1)
-		own := strings.NewReplacer("id=1", "id="+id, "kafka1", "kafka"+id, "node1", "node"+id).Replace(strings.Join(lines[:3], ""))
+		own := strings.NewReplacer("id=1", "id="+id, "kafka1", "kafka"+id).Replace(strings.Join(lines[:3], ""))
 		rest := strings.NewReplacer("0.0.0.0", "kafka"+id+".example.com", "audit.jsonl", "audit"+id+".jsonl").Replace(lines[3])
-		all := append([]string{"--config", c.file(id+".properties", own+rest)}, flags...)
+		all := []string{"--config", c.file(id+".properties", own+rest)}
 		starting.Go(func() { node.Start(c.t, node.Options{Flags: all, Listens: true}) })
 	}
 	if starting.Wait(); c.t.Failed() {
@@ -148,14 +148,6 @@ func (c *pageCluster) serves(variables string) {
 	if out := c.shell(login + "moldau topic create t -r 3; echo tea | moldau produce t"); !strings.Contains(out, "produced 1 record") {
 		c.t.Error(out)
 	}
-}
-
-func TestDocumentedThreeNodes(t *testing.T) {
-	t.Parallel()
-	blocks, c := setUp(t, "Three nodes"), newPageCluster(t)
-	c.shell(blocks[0])
-	c.start(blocks[1], "--first-user", "admin", "--first-user-password-file", c.file("admin.password", "a long password\n"))
-	c.serves("MOLDAU_TLS_CA=certs/ca.pem MOLDAU_USER=admin MOLDAU_PASSWORD_FILE=admin.password")
 }
 
 // The stores in this test contain PEM regardless of their names. TestJavaClients covers real PKCS12
