@@ -103,9 +103,9 @@ fuzz: ## run each fuzz target for FUZZTIME (10s)
 chaos: ## inject faults into three real nodes and check what clients saw (DURATION=10m, ONLY=Chaos|ChaosUnderOtherClients|ChaosOfWires|ChaosOfDisks)
 	@cd tests && HEAVY_TESTS=1 MOLDAU_CHAOS_DURATION=$(or $(DURATION),10m) nice go test ./cluster -run '^Test($(or $(ONLY),Chaos.*))$$' -count=1 -v -timeout 0
 
-soak: ## run all components together under faults and an upgrade, and compare all copies of the data (SEED=1, DURATION=15m, PLANT=1 loses a record)
+soak: ## run all components together on several hosts under faults, and compare all copies of the data; needs root (SEED=1, DURATION=15m, UPGRADE=1 upgrades on one host instead, PLANT=1 loses a record)
 	@cd tests/soak && go test -vet=off -run '^TestSoak$$' -count=1 -v -timeout 0 -seed $(or $(SEED),1) -duration $(or $(DURATION),15m) \
-		$(if $(filter-out 0,$(PLANT)),-plant) $(if $(RELEASE_BINARY),-release-binary $(abspath $(RELEASE_BINARY)))
+		$(if $(filter-out 0,$(PLANT)),-plant) $(if $(filter-out 0,$(UPGRADE)),-upgrade) $(if $(RELEASE_BINARY),-release-binary $(abspath $(RELEASE_BINARY)))
 
 power-loss: ## cut the power of real ext4 and XFS under load; needs root (ROUNDS=10 for each case, SEED=1, ONLY=xfs/three-nodes)
 	@cd tests/cluster && go test -vet=off -run '^TestPowerLoss$$/$(ONLY)' -count=1 -v -timeout 0 -loss-rounds $(or $(ROUNDS),10) -loss-seed $(or $(SEED),1)

@@ -30,6 +30,13 @@ var (
 		},
 		"worker": {"read --topic shop.public.payments --group receipts --topic _schemas"},
 	}
+	// The nodes of moldau cluster init create the users of their services.
+	primaryACLsOnHosts = map[string][]string{
+		"registry": registryACLs,                    // for the registry of the restored backup
+		"connect":  {"read,write --topic _schemas"}, // for the converters
+		"mirror":   primaryACLs["mirror"],
+		"worker":   primaryACLs["worker"],
+	}
 	standbyACLs = map[string][]string{
 		"registry": registryACLs,
 		"mirror": {

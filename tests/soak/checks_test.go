@@ -78,9 +78,9 @@ func (c *company) readTopics(s *site) (state, error) {
 func (c *company) restore() *site {
 	c.expect(c.primary, "moldau backup now", "stored a whole backup")
 	s := c.newSite("restored", "restored")
-	s.properties = []string{"moldau.store.url=" + c.store.URL("restored")}
+	s.properties = []string{"moldau.store.url=" + c.storeURL("restored")}
 	c.run(nil, "cp primary.key restored.key")
-	c.awaitReady(c.startNode(s, "restored", "--drill --restore '"+c.store.URL("primary")+"'"))
+	c.awaitReady(c.startNode(s, "restored", "--drill --restore '"+c.storeURL("primary")+"'"))
 	c.awaitReady(c.startService(s, "registry", "registry"))
 	return s
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math/rand/v2"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/moldau/moldau/internal/testkit/hosts"
 	"github.com/moldau/moldau/internal/testkit/shell"
 	"github.com/moldau/moldau/internal/testkit/wait"
 	"github.com/moldau/moldau/tests/s3peer"
@@ -36,6 +39,13 @@ type company struct {
 	version string
 	members map[string]*member
 
+	// network is nil, and hosts is empty, in a run with an upgrade.
+	network *hosts.Network
+	hosts   map[string]*hosts.Host // by node
+	// instances selects the instance of a service that a fault affects.
+	instances *rand.Rand
+	client    *http.Client
+
 	primary, standby *site
 	store            s3peer.Bucket
 	databasePort     int
@@ -54,6 +64,8 @@ type member struct {
 	// process is nil while the schedule keeps the member down.
 	process *shell.Process
 	starts  int
+	// childrenKilled counts the faults that have ended a service of the current process.
+	childrenKilled int
 }
 
 // say prints the progress.
@@ -117,6 +129,7 @@ func (c *company) add(name, url, line string) *member {
 
 func (c *company) start(m *member) {
 	m.starts++
+	m.childrenKilled = 0
 	m.process = c.spawn(m.version, fmt.Sprintf("%s.%d.log", m.name, m.starts), nil, m.line)
 }
 
@@ -137,6 +150,11 @@ func (c *company) crashed() error {
 		if m.process != nil && m.process.Exited() {
 			out := m.process.Output()
 			return fmt.Errorf("%s (%s binary) has exited with %v:\n%s", name, m.version, m.process.State, out[max(0, len(out)-2000):])
+		}
+		if m.process != nil && c.hosts[name] != nil {
+			if err := childCrashed(m); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -14,7 +14,8 @@ import (
 // mountSmallDisk creates the victim's file system. A process keeps it mounted while the node is down.
 func (c *company) mountSmallDisk() {
 	must(c, os.Mkdir(c.path(c.victim), 0o700))
-	holder := c.spawn(current, "disk.log", nil, fmt.Sprintf("%s sh -c 'mount -t tmpfs -o size=512m none %s && echo mounted && exec sleep infinity'", shell.PrivateMounts, c.victim))
+	mount := fmt.Sprintf("%s sh -c 'mount -t tmpfs -o size=512m none %s && echo mounted && exec sleep infinity'", shell.PrivateMounts, c.victim)
+	holder := c.spawn(current, "disk.log", nil, c.onHost(c.victim, mount))
 	wait.True(c, waitTimeout, "the small disk", func() bool { return holder.Exited() || holder.Output() == "mounted\n" })
 	if holder.Exited() {
 		c.Fatalf("the soak test needs Linux with user namespaces: %s", holder.Output())

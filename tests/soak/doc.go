@@ -1,6 +1,11 @@
-// Package soak runs a small company on real processes while a seed schedules faults and an upgrade:
+// Package soak runs a small company on real processes while a seed schedules faults and operations:
 //
 //	make soak SEED=1 DURATION=15m
+//	make soak SEED=1 DURATION=15m UPGRADE=1
+//
+// By default, the cluster has the set-up of moldau cluster init. Each node has its own test host, and
+// runs an instance of each service. That needs root. With UPGRADE=1, all processes start on one host with
+// the latest release, and the schedule upgrades them. Each service then has one standalone instance.
 //
 // An application writes customers, orders and payments to PostgreSQL. Connect captures them as Avro
 // records into a cluster with TLS, ACLs, encryption, tiered storage and backups. SQL joins the orders

@@ -27,8 +27,8 @@ func (c *company) perform(s step) {
 		end()
 	}
 	for _, e := range s.events {
-		if e.target != "" {
-			c.awaitReady(c.members[e.target])
+		if m := c.members[e.target]; m != nil {
+			c.awaitReady(m)
 		}
 	}
 }
@@ -36,9 +36,16 @@ func (c *company) perform(s step) {
 // begin injects a fault and returns its end, or completes an operation and returns nil.
 func (c *company) begin(e event) (end func()) {
 	m := c.members[e.target]
+	if c.onHosts() && childPorts[e.target] != "" {
+		return c.beginOnChild(e)
+	}
 	switch e.kind {
 	case kill:
+		services := children(m)
 		m.process.Kill()
+		for _, pid := range services { // as systemd does
+			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have exited with its parent
+		}
 		m.process = nil
 		return func() { c.start(m) }
 	case pause:
@@ -58,8 +65,10 @@ func (c *company) begin(e event) (end func()) {
 		c.rotateKeys()
 	case rewriteKeys:
 		c.expect(c.primary, "moldau keys rewrite", "all records are encrypted")
-	case upgrade:
+	case upgrade, restart:
 		c.upgrade(m)
+	case renewCertificates:
+		c.run(nil, "moldau cluster init --renew-certificates")
 	case finalize:
 		c.version = current
 		for _, s := range []*site{c.primary, c.standby} {
@@ -90,7 +99,12 @@ func (c *company) upgrade(m *member) {
 
 // addBroker follows docs/how-to/add-and-remove-nodes.md, and moves replicas to the new broker.
 func (c *company) addBroker(name string) {
-	c.primary.kafka[name] = ports.Address(c)
+	if c.onHosts() {
+		c.run(nil, "moldau cluster init --add-hosts "+c.addHost(c.primary, name).Address())
+		c.installNode(name)
+	} else {
+		c.primary.kafka[name] = ports.Address(c)
+	}
 	c.awaitReady(c.startNode(c.primary, name, ""))
 	c.run(c.primary, "moldau cluster rebalance --measure 0 --disk-limit 1 --execute")
 	c.run(c.primary, fmt.Sprintf("moldau topic reassign %s:0 --replicas %s,1,2", payments.topic, nodeID(name)))

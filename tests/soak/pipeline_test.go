@@ -25,19 +25,17 @@ func (c *company) startPipeline() {
 	c.run(p, "moldau topic create shop.public.customers shop.public.orders -p 2 -c cleanup.policy=compact -c segment.ms=20000")
 	c.run(p, "moldau config alter group receipts --config share.auto.offset.reset=earliest --config share.isolation.level=read_committed")
 
-	worker := []string{"exactly.once.source.support=enabled", "offset.storage.partitions=2", "status.storage.partitions=2"}
-	for _, converter := range []string{"key.converter", "value.converter"} {
-		worker = append(worker, converter+"=avro", converter+".schema.registry.url="+p.urls["registry"],
-			converter+".basic.auth.credentials.source=USER_INFO", converter+".basic.auth.user.info=connect:"+password("connect"))
+	if !c.onHosts() {
+		c.awaitReady(
+			c.startService(p, "registry", "registry"),
+			c.startService(p, "connect", "connect", workerProperties(p.urls["registry"])...),
+			c.startService(p, "sql", "sql server", append(sqlProperties(c.path("sql")), "moldau.sql.postgres.listener=none",
+				"ksql.connect.url="+p.urls["connect"], "ksql.schema.registry.url="+p.urls["registry"],
+				"ksql.schema.registry.basic.auth.credentials.source=USER_INFO", "ksql.schema.registry.basic.auth.user.info=sql:"+password("sql"))...))
 	}
-	c.awaitReady(
-		c.startService(p, "registry", "registry"),
-		c.startService(p, "connect", "connect", worker...),
-		c.startService(p, "sql", "sql server", "ksql.service.id=shop", "moldau.sql.postgres.listener=none", "ksql.streams.state.dir="+c.path("sql"),
-			"ksql.streams.commit.interval.ms=1000", "ksql.connect.url="+p.urls["connect"], "ksql.schema.registry.url="+p.urls["registry"],
-			"ksql.schema.registry.basic.auth.credentials.source=USER_INFO", "ksql.schema.registry.basic.auth.user.info=sql:"+password("sql")))
+	c.awaitChildren()
 
-	c.createConnector("capture", "connector.class=postgres-source", "database.hostname=127.0.0.1", fmt.Sprint("database.port=", c.databasePort),
+	c.createConnector("capture", "connector.class=postgres-source", "database.hostname="+c.serverAddress(), fmt.Sprint("database.port=", c.databasePort),
 		"database.dbname=shop", "database.user=capture", "topic.prefix=shop", "slot.name=shop",
 		"transforms=row,id", "transforms.row.type=ExtractNewRecordState", "transforms.id.type=ExtractField$Key", "transforms.id.field=id")
 	for _, t := range tables[:3] {
@@ -63,6 +61,19 @@ func (c *company) startPipeline() {
 	})
 }
 
+func workerProperties(registry string) []string {
+	lines := []string{"exactly.once.source.support=enabled", "offset.storage.partitions=2", "status.storage.partitions=2"}
+	for _, converter := range []string{"key.converter", "value.converter"} {
+		lines = append(lines, converter+"=avro", converter+".schema.registry.url="+registry,
+			converter+".basic.auth.credentials.source=USER_INFO", converter+".basic.auth.user.info=connect:"+password("connect"))
+	}
+	return lines
+}
+
+func sqlProperties(stateDir string) []string {
+	return []string{"ksql.service.id=shop", "ksql.streams.state.dir=" + stateDir, "ksql.streams.commit.interval.ms=1000"}
+}
+
 func (c *company) createConnector(name string, properties ...string) {
 	file := "connector-" + name + ".properties"
 	c.writeFile(file, append(properties, "name="+name)...)
@@ -71,7 +82,7 @@ func (c *company) createConnector(name string, properties ...string) {
 
 func (c *company) createSink(name string, properties ...string) {
 	c.createConnector(name, slices.Concat(properties, []string{
-		"connector.class=sql-sink", fmt.Sprintf("connection.url=jdbc:postgresql://127.0.0.1:%d/reports", c.databasePort), "connection.user=sink",
+		"connector.class=sql-sink", fmt.Sprintf("connection.url=jdbc:postgresql://%s:%d/reports", c.serverAddress(), c.databasePort), "connection.user=sink",
 		"insert.mode=upsert", "auto.create=true", "transforms=shop,report",
 		"transforms.shop.type=RegexRouter", `transforms.shop.regex=shop\\.public\\.(.*)`, "transforms.shop.replacement=shop_public_$1",
 		"transforms.report.type=RegexRouter", `transforms.report.regex=report\\.(.*)`, "transforms.report.replacement=report_$1",

@@ -24,6 +24,7 @@ func (c *company) awaitRecovery() {
 		out, err := c.try(c.primary, "moldau cluster status --format json")
 		return wait.Expect(err == nil && inSync.MatchString(out), "%s %v", out, err)
 	})
+	c.awaitChildren()
 	marker := fmt.Sprint("marker ", began.UnixNano())
 	// The application does not use these keys.
 	_, err := c.source.Exec(c.Context(), fmt.Sprintf(`INSERT INTO customers VALUES (-1, '%s') ON CONFLICT (id) DO UPDATE SET name = excluded.name;

@@ -22,6 +22,9 @@ const (
 	rewriteKeys kind = "rewrite the records with the newest keys"
 	upgrade     kind = "upgrade"
 	finalize    kind = "finalize the upgrade"
+
+	restart           kind = "restart"
+	renewCertificates kind = "renew the certificates"
 )
 
 const (
@@ -91,8 +94,9 @@ type planner struct {
 	nodes []string
 }
 
-// plan returns the schedule of a seed. Every kind of event occurs, however short the duration is.
-func plan(seed uint64, duration time.Duration) schedule {
+// plan returns the schedule of a seed. Every kind of event occurs, however short the duration is. Without
+// an upgrade, the nodes get new certificates and a rolling restart.
+func plan(seed uint64, duration time.Duration, withUpgrade bool) schedule {
 	p := &planner{rng: rand.New(rand.NewPCG(seed, 0)), nodes: slices.Clone(voters)}
 	p.victim = p.pick(voters)
 	const required = 11
@@ -102,7 +106,11 @@ func plan(seed uint64, duration time.Duration) schedule {
 		p.addBroker()
 	}
 	p.addFaults(spare / 8)
-	p.addUpgrade(spare / 8)
+	if withUpgrade {
+		p.addUpgrade(spare / 8)
+	} else {
+		p.addRestarts(spare / 8)
+	}
 	if !early {
 		p.addBroker()
 	}
@@ -150,6 +158,15 @@ func (p *planner) addUpgrade(faults int) {
 		p.addFaults((faults + nodes - 1 - i) / nodes)
 	}
 	p.add(event{kind: finalize})
+}
+
+// addRestarts renews the certificates, and then restarts one node per step.
+func (p *planner) addRestarts(faults int) {
+	p.add(event{kind: renewCertificates})
+	p.addFaults(faults)
+	for _, n := range p.rng.Perm(len(p.nodes)) {
+		p.add(event{restart, p.nodes[n]})
+	}
 }
 
 // addFaults adds steps that combine a fault of a node, of another process and of the store.

@@ -7,11 +7,11 @@ import (
 )
 
 func TestScheduleDependsOnlyOnSeedAndDuration(t *testing.T) {
-	first := plan(1, time.Hour).String()
-	if plan(1, time.Hour).String() != first {
+	first := plan(1, time.Hour, true).String()
+	if plan(1, time.Hour, true).String() != first {
 		t.Error("one seed has two schedules")
 	}
-	if plan(2, time.Hour).String() == first {
+	if plan(2, time.Hour, true).String() == first {
 		t.Error("two seeds have the same schedule")
 	}
 }
@@ -19,18 +19,25 @@ func TestScheduleDependsOnlyOnSeedAndDuration(t *testing.T) {
 func TestEveryScheduleIsCompleteAndSurvivable(t *testing.T) {
 	for _, duration := range []time.Duration{time.Second, 2 * time.Minute, 15 * time.Minute, time.Hour} {
 		for seed := range uint64(100) {
-			s := plan(seed, duration)
-			problem := scheduleProblem(s, duration)
-			if problem != "" {
-				t.Fatalf("seed %d for %s: %s\n%s", seed, duration, problem, s)
+			for _, withUpgrade := range []bool{true, false} {
+				s := plan(seed, duration, withUpgrade)
+				problem := scheduleProblem(s, duration, withUpgrade)
+				if problem != "" {
+					t.Fatalf("seed %d for %s: %s\n%s", seed, duration, problem, s)
+				}
 			}
 		}
 	}
 }
 
 // scheduleProblem returns the first rule that a schedule breaks.
-func scheduleProblem(s schedule, duration time.Duration) string {
-	missing := []kind{kill, pause, fillDisk, stopStore, freezeStore, addBroker, rotateKeys, rewriteKeys, upgrade, finalize}
+func scheduleProblem(s schedule, duration time.Duration, withUpgrade bool) string {
+	missing := []kind{kill, pause, fillDisk, stopStore, freezeStore, addBroker, rotateKeys, rewriteKeys}
+	if withUpgrade {
+		missing = append(missing, upgrade, finalize)
+	} else {
+		missing = append(missing, restart, renewCertificates)
+	}
 	running := slices.Concat(voters, others)
 	old := slices.Clone(running)
 	for i, step := range s.steps {
@@ -56,7 +63,7 @@ func scheduleProblem(s schedule, duration time.Duration) string {
 				return "the finalization precedes the upgrade of " + old[0]
 			case e.kind == fillDisk && e.target != s.victim:
 				return e.String() + ": the node has no small disk"
-			case i >= s.steady && (e.kind == upgrade || e.kind == addBroker || e.kind == kill && e.target != s.victim):
+			case i >= s.steady && (e.kind == upgrade || e.kind == restart || e.kind == addBroker || e.kind == kill && e.target != s.victim):
 				return e.String() + ": a process starts in a steady step"
 			}
 		}

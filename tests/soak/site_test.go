@@ -54,12 +54,20 @@ func nodeID(name string) string {
 // startClusters starts the primary cluster and the standby, with their users.
 func (c *company) startClusters() {
 	c.say("starting the clusters")
-	c.run(nil, "moldau cert init")
-	c.writeFile("admin.password", password("admin"))
-	c.primary = c.newSite("primary", voters...)
-	c.primary.properties = []string{"moldau.store.url=" + c.store.URL("primary"), "moldau.backup.enable=true"}
+	if c.onHosts() {
+		c.primary = c.initCluster()
+		for _, name := range voters {
+			c.installNode(name)
+		}
+	} else {
+		c.run(nil, "moldau cert init")
+		c.writeFile("admin.password", password("admin"))
+		c.primary = c.newSite("primary", voters...)
+		c.primary.properties = []string{"moldau.store.url=" + c.storeURL("primary"), "moldau.backup.enable=true"}
+	}
+	c.client = c.newClient()
 	c.standby = c.newSite("standby", "standby")
-	c.standby.properties = []string{"moldau.store.url=" + c.store.URL("standby")}
+	c.standby.properties = []string{"moldau.store.url=" + c.storeURL("standby")}
 	c.mountSmallDisk()
 	var nodes []*member
 	for _, s := range []*site{c.primary, c.standby} {
@@ -69,12 +77,21 @@ func (c *company) startClusters() {
 		}
 	}
 	c.awaitReady(nodes...)
-	c.createUsers(c.primary, primaryACLs)
+	if c.onHosts() {
+		c.createUsers(c.primary, primaryACLsOnHosts)
+		c.run(c.primary, "moldau acl add --allow moldau-connect --producer --consumer --topic shop. --prefixed")
+		c.run(c.primary, "moldau acl add --allow moldau-connect --consumer --topic report. --prefixed")
+	} else {
+		c.createUsers(c.primary, primaryACLs)
+	}
 	c.createUsers(c.standby, standbyACLs)
 }
 
 // startNode configures and starts a node. Only its first start has the flags.
 func (c *company) startNode(s *site, name, flags string) *member {
+	if c.hosts[name] != nil {
+		return c.startOnHost(name)
+	}
 	c.run(nil, "moldau cert issue "+name+" --host 127.0.0.1")
 	var quorum []string
 	for _, voter := range s.voters {
@@ -87,18 +104,11 @@ func (c *company) startNode(s *site, name, flags string) *member {
 	http := ports.Address(c)
 	c.writeFile(name+".properties", append([]string{
 		"node.id=" + nodeID(name), "process.roles=" + roles, "listeners=" + listeners, "moldau.http.listen=" + http,
-		"log.dirs=" + c.path(name+"/data"), "controller.quorum.voters=" + strings.Join(quorum, ","),
+		"controller.quorum.voters=" + strings.Join(quorum, ","),
 		"listener.security.protocol.map=CLIENTS:SASL_SSL,CONTROLLER:SASL_SSL", "controller.listener.names=CONTROLLER", "inter.broker.listener.name=CLIENTS",
 		"ssl.keystore.location=certs/" + name + ".pem", "ssl.truststore.location=certs/ca.pem", "sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN", jaas("node"),
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin;User:node",
-		"moldau.audit.file=" + c.path("logs/"+name+".audit.jsonl"), "moldau.encryption.key=file://" + c.path(s.name+".key"), "auto.create.topics.enable=false",
-		"offsets.topic.num.partitions=4", "transaction.state.log.num.partitions=4", "share.coordinator.state.topic.num.partitions=4",
-		// Retention, compaction and leader elections must occur many times in a run.
-		"log.retention.check.interval.ms=5000", "log.segment.delete.delay.ms=5000", "leader.imbalance.check.interval.seconds=20", "replica.lag.time.max.ms=10000",
-		// Long failure timeouts suit a busy host.
-		"broker.session.timeout.ms=4000", "moldau.raft.heartbeat.ms=2000", "moldau.raft.lease.ms=2000",
-		"controller.quorum.election.timeout.ms=2000", "moldau.disk.stall.ms=60000",
-	}, s.properties...)...)
+	}, c.nodeProperties(s, name)...)...)
 	line := "moldau start --config " + name + ".properties"
 	if name == c.victim {
 		line = c.withSmallDisk(line)
@@ -106,6 +116,20 @@ func (c *company) startNode(s *site, name, flags string) *member {
 	m := c.add(name, "http://"+http, line+" "+flags)
 	m.line = line
 	return m
+}
+
+// nodeProperties returns the properties of a node other than its addresses and its security.
+func (c *company) nodeProperties(s *site, name string) []string {
+	return append([]string{
+		"log.dirs=" + c.path(name+"/data"),
+		"moldau.audit.file=" + c.path("logs/"+name+".audit.jsonl"), "moldau.encryption.key=file://" + c.path(s.name+".key"), "auto.create.topics.enable=false",
+		"offsets.topic.num.partitions=4", "transaction.state.log.num.partitions=4", "share.coordinator.state.topic.num.partitions=4",
+		// Retention, compaction and leader elections must occur many times in a run.
+		"log.retention.check.interval.ms=5000", "log.segment.delete.delay.ms=5000", "leader.imbalance.check.interval.seconds=20", "replica.lag.time.max.ms=10000",
+		// Long failure timeouts suit a busy host.
+		"broker.session.timeout.ms=4000", "moldau.raft.heartbeat.ms=2000", "moldau.raft.lease.ms=2000",
+		"controller.quorum.election.timeout.ms=2000", "moldau.disk.stall.ms=60000",
+	}, s.properties...)
 }
 
 // startService configures and starts a service that has its own user, and authenticates its callers over HTTPS.

@@ -3,11 +3,13 @@ package soak
 import (
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/testkit/hosts"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/tests/s3peer"
 )
@@ -16,6 +18,7 @@ var (
 	duration      = flag.Duration("duration", 0, "run the soak test for at least this long")
 	seed          = flag.Uint64("seed", 1, "the seed of the schedule")
 	plant         = flag.Bool("plant", false, "lose one record, which must fail the test")
+	withUpgrade   = flag.Bool("upgrade", false, "start on one host with the latest release, and upgrade it")
 	releaseBinary = flag.String("release-binary", "", "path of the binary of "+node.LatestRelease+"; by default, the test builds it")
 )
 
@@ -28,8 +31,24 @@ func TestSoak(t *testing.T) {
 			t.Error("the soak test was requested, but cannot run")
 		}
 	})
-	s := plan(*seed, *duration)
+	if *withUpgrade {
+		soak(t, nil)
+		return
+	}
+	if os.Geteuid() != 0 {
+		t.Fatal("the databases need root beside the test hosts; make soak UPGRADE=1 does not")
+	}
+	hosts.Run(t, func(network *hosts.Network) {
+		must(t, os.Chmod(os.TempDir(), 0o711)) // the test's own directory, in which the databases run as other users
+		soak(t, network)
+	})
+}
+
+// soak runs the schedule. network is nil for a run with an upgrade.
+func soak(t *testing.T, network *hosts.Network) {
+	s := plan(*seed, *duration, *withUpgrade)
 	c := newCompany(t, s)
+	c.network = network
 	c.startDatabases()
 	c.store = s3peer.MinIO(t)
 	c.startClusters()
@@ -71,7 +90,8 @@ func newCompany(t *testing.T, s schedule) *company {
 	must(t, os.MkdirAll(parent, 0o755))
 	dir, err := os.MkdirTemp(parent, fmt.Sprintf("seed-%d-", *seed))
 	must(t, err)
-	c := &company{T: t, dir: dir, victim: s.victim, began: time.Now(), members: map[string]*member{}}
+	c := &company{T: t, dir: dir, victim: s.victim, began: time.Now(), members: map[string]*member{}, hosts: map[string]*hosts.Host{}}
+	c.instances = rand.New(rand.NewPCG(*seed, 1))
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("the schedule of SEED=%d DURATION=%s:\n%sthe logs, configurations and data are in %s", *seed, *duration, s, dir)
@@ -80,12 +100,15 @@ func newCompany(t *testing.T, s schedule) *company {
 		must(t, os.RemoveAll(dir))
 	})
 	c.say("building the binaries; the files of this run are in %s", dir)
+	c.install(current, node.Binary(t))
+	if c.version = current; !*withUpgrade {
+		return c
+	}
 	release := *releaseBinary
 	if release == "" {
 		release = node.Released(t, node.LatestRelease)
 	}
 	c.install(released, release)
-	c.install(current, node.Binary(t))
 	c.version = released
 	return c
 }

@@ -106,6 +106,7 @@ func singleSteps() []step {
 			goTest+"-run=^TestLatencyWithSlowDisk$ ./tests/halfbroken -fault-duration=30s",
 			goTest+"-run=^TestNoDemotion$ ./tests/halfbroken -overload-duration=10m")},
 		{name: "cluster/soak", commands: commands(goTest + "-run=^TestSoak$ ./tests/soak -seed=1 -duration=15m")},
+		{name: "cluster/soak-upgrade", commands: commands(goTest + "-run=^TestSoak$ ./tests/soak -seed=1 -duration=15m -upgrade")},
 		{name: "install/cross", commands: commands("make cross")},
 		{name: "install/compat", noPeers: true, commands: commands("make compat")},
 		{name: "kubernetes/operator", noPeers: true, commands: commands("make operator-ci")},
