@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/moldau/moldau/acl"
@@ -45,9 +46,13 @@ type Broker struct {
 	SuperUsers    []acl.Principal
 	AllowUnspoken bool
 
-	// FirstUser is the user to create if the cluster has no user with a password yet. It does not
-	// come from a property.
+	// FirstUser is the user to create if the cluster has no user with a password yet.
 	FirstUser *Credentials
+
+	// ServicesInherit gives the node's services its host, its certificate and its authentication.
+	ServicesInherit bool
+	// ServicesSecret is the source of the passwords of services that share their users. It may be empty.
+	ServicesSecret string
 
 	Voters []Voter  // controller.quorum.voters; empty for a standalone or joining node
 	Join   []string // controllers of a running cluster (host:port), excluding this node
@@ -74,6 +79,9 @@ type Broker struct {
 	ControllerPlain, ToControllersPlain bool
 	AuditTopic                          string   // receives a copy of the audit file; empty if disabled
 	HTTPListen                          string   // empty if HTTP is disabled
+	HTTPDiagnostics                     string   // network, local or none
+	HTTPTokenFile                       string   // empty if the metrics are open
+	HTTPTLSListener                     string   // empty for plain HTTP
 	PyroscopeURL                        string   // empty if disabled
 	Services                            []string // services that run alongside the node, as name or name=file
 	ServiceMemoryBytes                  int64    // per service
@@ -235,6 +243,9 @@ func (b *Broker) fill(l Layers) {
 	b.StoreURL = v("moldau.store.url").Text
 	b.SchemasTopic = v("moldau.schema.registry.topic").Text
 	b.HTTPListen = v("moldau.http.listen").Text
+	b.HTTPDiagnostics = v("moldau.http.diagnostics").Text
+	b.HTTPTokenFile = v("moldau.http.metrics.token.file").Text
+	b.HTTPTLSListener = strings.ToUpper(v("moldau.http.tls.listener").Text)
 	b.PyroscopeURL = v("moldau.pyroscope.url").Text
 	b.Services = v("moldau.services").List
 	b.ServiceMemoryBytes = v("moldau.service.memory.bytes").Int
