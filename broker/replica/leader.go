@@ -7,7 +7,7 @@ import (
 	"github.com/moldau/moldau/internal/simhook/guard"
 )
 
-// leaderState is what a replica needs to lead. lead initializes it for each leader epoch.
+// leaderState is what a replica needs to lead. lead renews the parts that belong to one leader epoch.
 type leaderState struct {
 	epochStart int64      // offset at which this leader epoch began
 	followers  []follower // the other Replicas, in order
