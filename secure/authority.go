@@ -20,7 +20,17 @@ type Authority struct {
 	certificate *x509.Certificate
 	key         crypto.Signer
 	// intermediates are the certificates that lead to the root, starting with the CA's own. A root has none.
-	intermediates [][]byte
+	intermediates *chain
+}
+
+// chain is a list of certificates in DER. As a pointer, it keeps Authority comparable.
+type chain [][]byte
+
+func (c *chain) all() [][]byte {
+	if c == nil {
+		return nil
+	}
+	return *c
 }
 
 // clockSlack is the tolerated clock difference between hosts. Certificates are valid from that long
@@ -83,7 +93,7 @@ func (a *Authority) Issue(random io.Reader, user string, names []string, now tim
 	if err != nil {
 		return nil, err
 	}
-	return encode(key, append([][]byte{der}, a.intermediates...)...)
+	return encode(key, append([][]byte{der}, a.intermediates.all()...)...)
 }
 
 // Certificate returns the CA certificate as PEM.
@@ -93,8 +103,8 @@ func (a *Authority) Certificate() []byte {
 
 // Encode returns the CA's key and certificate as PEM.
 func (a *Authority) Encode() ([]byte, error) {
-	if len(a.intermediates) > 0 {
-		return encode(a.key, a.intermediates...)
+	if a.intermediates != nil {
+		return encode(a.key, a.intermediates.all()...)
 	}
 	return encode(a.key, a.certificate.Raw)
 }
@@ -133,7 +143,7 @@ func ReadEncryptedAuthority(b []byte, password string) (*Authority, error) {
 			return nil, err
 		}
 		if !bytes.Equal(c.RawIssuer, c.RawSubject) {
-			a.intermediates = append(a.intermediates, der)
+			a.intermediates = new(chain(append(a.intermediates.all(), der)))
 		}
 	}
 	return a, nil

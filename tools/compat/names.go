@@ -20,6 +20,8 @@ var (
 	routePattern = regexp.MustCompile(`^((GET|POST|PUT|PATCH|DELETE) /|/[a-z])[\w/{}$.-]*$`)
 	variableName = regexp.MustCompile(`^(KAFKA|MOLDAU)_[A-Z0-9_]+$`)
 	jsonField    = regexp.MustCompile(`\bjson:"([^",-][^",]*)`)
+	// boundName looks like a property, but only the simulator knows it.
+	boundName = regexp.MustCompile(`\bbound\.Of\("[^"]*"`)
 )
 
 // compareNames compares the names that the services, the connectors and the command line define in
@@ -58,6 +60,7 @@ func namesIn(root string) (set, error) {
 
 // addNames adds the names in the string literals of one Go file to items.
 func addNames(source []byte, items set) {
+	source = boundName.ReplaceAll(source, nil)
 	var s scanner.Scanner
 	s.Init(token.NewFileSet().AddFile("", -1, len(source)), source, nil, 0)
 	for _, tok, literal := s.Scan(); tok != token.EOF; _, tok, literal = s.Scan() {

@@ -103,7 +103,7 @@ func (l *lane) keepInTail(s *segment, data [][]byte, bytes int, position int64) 
 func (l *lane) mayOpenTail(s *segment, size tail.Size) bool {
 	d := l.d
 	switch {
-	case s.holes.Load() != nil, !d.cfg.Tails.HasRoom(size):
+	case s.holes.Load() != nil, !d.cfg.Tails.HasRoomFor(size):
 		return false
 	case size == tail.Large && !d.hasDescriptorForTail():
 		return false
