@@ -19,8 +19,10 @@ import (
 var unannounced = config.Property{Name: "controlled.shutdown.enable", Value: "false"}
 
 // replicated starts three nodes without controlled shutdown.
-func replicated(t *testing.T) *cluster {
-	c := newCluster(t)
+func replicated(t *testing.T) *cluster { return newCluster(t).replicate() }
+
+// replicate starts the three nodes.
+func (c *cluster) replicate() *cluster {
 	for id := int32(1); id <= 3; id++ {
 		c.comeBack(id)
 	}

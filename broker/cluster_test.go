@@ -42,6 +42,8 @@ type cluster struct {
 	clocks map[int32]*wrongClock
 	tuning broker.Tuning
 	store  object.Store // nil for none
+	// properties apply to every node.
+	properties []config.Property
 	// masters holds the master keys of the nodes that have one.
 	masters  map[int32]broker.MasterKey
 	restore  *broker.Restore
@@ -86,6 +88,7 @@ func (c *cluster) begin(id int32, properties ...config.Property) *node {
 	own := []config.Property{
 		{Name: "log.dirs", Value: "data"}, {Name: "listeners", Value: fmt.Sprintf("PLAINTEXT://n%d:9092,CONTROLLER://%s", id, controllerAddress(id))},
 	}
+	own = append(own, c.properties...)
 	if id != unnamed {
 		own = append(own, config.Property{Name: "node.id", Value: fmt.Sprint(id)})
 	}

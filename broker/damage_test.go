@@ -20,10 +20,7 @@ const (
 // filledTopic returns a running node with records in t-0.
 func filledTopic(t *testing.T, fsys vfs.FS) (*node, *client) {
 	t.Helper()
-	n, err := launch(t, fsys, 1, &eventLog{}, rotProperties...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	n := launchWithoutJournal(t, fsys, rotProperties...)
 	c := n.client()
 	c.createTopic("t", 1)
 	for i := range rottenRecords {

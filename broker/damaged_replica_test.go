@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/disk/memfs"
@@ -196,7 +197,10 @@ func TestReplicaIsRepaired(t *testing.T) {
 	}
 	for how, damage := range damages {
 		t.Run(how, func(t *testing.T) {
-			c := replicated(t)
+			c := newCluster(t)
+			c.tuning.DirectFilesMax = 1 // the journal would undo the damage
+			c.properties = []config.Property{withoutTails}
+			c.replicate()
 			c.any().client().createTopicRF("t", 3)
 			away := c.seen("t").Leader%3 + 1
 			c.appendUntilMarked(away)

@@ -60,6 +60,21 @@ func launch(t *testing.T, fsys vfs.FS, seed uint64, events event.Sink, propertie
 	return n, nil
 }
 
+// withoutTails makes every append write to its segment at once. Otherwise that depends on how fast a test appends.
+var withoutTails = config.Property{Name: "moldau.disk.tail.bytes", Value: "0"}
+
+// launchWithoutJournal starts a node that syncs the file of a single busy partition, as if its appends were
+// large. Recovery would restore small appends from the journal, and undo the damage that a test does.
+func launchWithoutJournal(t *testing.T, fsys vfs.FS, properties ...config.Property) *node {
+	t.Helper()
+	n := newNode(t, 1, broker.Config{Settings: nodeSettings(t, append(properties, withoutTails)...), FS: fsys, Events: &eventLog{}, Tuning: broker.Tuning{DirectFilesMax: 1}})
+	n.begin()
+	if ready, err := n.started(); !ready {
+		t.Fatal(err)
+	}
+	return n
+}
+
 // quit stops a node whose clean shutdown may fail.
 func (n *node) quit() error {
 	n.cancel()

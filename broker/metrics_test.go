@@ -118,7 +118,7 @@ func newMetricsWorldWith(t *testing.T, store object.Store, more ...config.Proper
 	events := observe.NewCounter(&eventLog{})
 	w.node = newNode(t, 7, broker.Config{
 		Settings: settings, FS: w.fs, Clock: clk, Events: events,
-		Tuning: broker.Tuning{GroupsEvery: time.Millisecond, Tier: quickTier}, Store: store,
+		Tuning: broker.Tuning{GroupsEvery: time.Millisecond, Tier: quickTier, DirectFilesMax: 1}, Store: store,
 	})
 	w.documented()
 	l, err := w.net.Listen("metrics:0")
@@ -493,7 +493,8 @@ func (w *metricsWorld) hungDisk(c *client) {
 // fullDisk leaves no space for appends.
 func (w *metricsWorld) fullDisk(c *client) {
 	w.t.Helper()
-	heal := failIn(w.fs, "a", vfs.ErrNoSpace, faultfs.OpWrite)
+	// Only partitions need new space: the journal overwrites its blocks.
+	heal := w.fs.Add(faultfs.Rule{Ops: []faultfs.Op{faultfs.OpWrite}, Pattern: "a/*/*", Err: vfs.ErrNoSpace})
 	if p := c.multi("t", 0, 8, 10_000, records(w.t, batch.CodecNone, "full"))[0]; kafka.ErrorCode(p.ErrorCode) != kafka.ErrKafkaStorageError {
 		w.t.Errorf("produce to a full disk: %s", kafka.ErrorCode(p.ErrorCode))
 	}

@@ -32,10 +32,7 @@ const (
 func withOffsets(t *testing.T) (clean, killed *memfs.FS) {
 	t.Helper()
 	base := memfs.New()
-	n, err := launch(t, base, 1, &eventLog{}, rotProperties...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	n := launchWithoutJournal(t, base, rotProperties...)
 	c := n.client()
 	c.createTopic("t", 1)
 	c.findCoordinator("g")

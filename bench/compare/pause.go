@@ -28,9 +28,10 @@ func (c *Config) focus(system System) error {
 			continue
 		}
 		for _, node := range cluster.Nodes {
-			if cluster == nodes {
+			switch {
+			case cluster == nodes:
 				err = errors.Join(err, node.Resume())
-			} else {
+			case c.running == nil, cluster == c.running: // Pause would wait forever for a paused node
 				err = errors.Join(err, node.Pause())
 			}
 		}
