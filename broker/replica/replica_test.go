@@ -103,7 +103,7 @@ func (s *script) run() string {
 		}
 		s.members(&role)
 		s.r.Apply(s.now, role, &s.ready)
-	case "follower-fetch", "report", "proposal-done", "ask", "fetched", "truncated", "followers":
+	case "follower-fetch", "follower-stream", "report", "proposal-done", "ask", "fetched", "truncated", "followers":
 		return s.between()
 	case "produce":
 		s.produce()

@@ -42,6 +42,11 @@ func (s *script) between() string {
 		p := s.position()
 		a := s.r.FollowerFetch(s.now, p, Fetch{Offset: p.LEO, LastFetchedEpoch: p.LastEpoch, CurrentLeaderEpoch: p.LeaderEpoch, MaxBytes: 1 << 20, AtLeastOne: true}, &s.ready)
 		text = formatAnswer(&a) + "\n"
+	case "follower-stream": // continues after the records that were sent
+		p := s.position()
+		f := Fetch{Offset: s.arg("sent", 0), LastFetchedEpoch: p.LeaderEpoch, CurrentLeaderEpoch: p.LeaderEpoch, MaxBytes: 1 << 20, AtLeastOne: true}
+		a := s.r.FollowerStream(s.now, p, f, &s.ready)
+		text = formatAnswer(&a) + "\n"
 	case "report":
 		s.r.DurableReport(s.now, s.position(), &s.ready)
 	case "proposal-done":

@@ -2,10 +2,7 @@ package health
 
 import (
 	"fmt"
-	"net"
-	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/moldau/moldau/internal/admin"
@@ -96,9 +93,8 @@ func servicesUnready(e *evaluation) {
 
 func servicesUnreachable(e *evaluation) {
 	for _, s := range e.services {
-		u, err := url.Parse(s.URL)
 		host := e.hostOf(s)
-		if err != nil || s.Group == "" || host == "" || !admin.IsLoopback(u.Hostname()) {
+		if s.Group == "" || host == "" || !advertisesLoopback(s) {
 			continue
 		}
 		i := slices.IndexFunc(e.services, func(peer healthapi.Service) bool {
@@ -107,7 +103,7 @@ func servicesUnreachable(e *evaluation) {
 			return peer.Kind == s.Kind && peer.Group == s.Group && !mayWork && e.hostOf(peer) != "" && e.hostOf(peer) != host
 		})
 		if i >= 0 {
-			port, _ := strconv.Atoi(u.Port())
+			_, port, _ := admin.URLAddress(s.URL)
 			f := e.add(s.Kind, e.command("doctor"), "The %s advertises a loopback address, so the instance on %s cannot reach it.", instance(s), e.hostOf(e.services[i]))
 			f.Remedy = ReachableService(s.Kind, host, port) + "."
 		}
@@ -118,22 +114,20 @@ func servicesUnreachable(e *evaluation) {
 func ReachableService(kind, host string, port int) string {
 	return fmt.Sprintf("If the nodes authenticate their clients, set moldau.services.inherit=true on each node. "+
 		"Otherwise write listeners=http://%s to a file, with the corresponding address on each node, and pass it with --with %s=FILE",
-		net.JoinHostPort(host, strconv.Itoa(port)), kind)
+		admin.Address(host, port), kind)
 }
 
 func advertisesLoopback(s healthapi.Service) bool {
-	u, err := url.Parse(s.URL)
-	return err == nil && admin.IsLoopback(u.Hostname())
+	host, _, ok := admin.URLAddress(s.URL)
+	return ok && admin.IsLoopback(host)
 }
 
 // hostOf returns the host of an instance, or "" if it is unknown or a loopback address.
 func (e *evaluation) hostOf(s healthapi.Service) (host string) {
-	if u, err := url.Parse(s.URL); err == nil {
-		host = u.Hostname()
-	}
+	host, _, _ = admin.URLAddress(s.URL)
 	for _, b := range e.Brokers {
 		if s.Node != nil && b.ID == *s.Node {
-			host, _, _ = net.SplitHostPort(b.Address)
+			host = admin.AddressHost(b.Address)
 		}
 	}
 	if admin.IsLoopback(host) {

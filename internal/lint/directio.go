@@ -27,6 +27,7 @@ var directIOAllowed = []string{
 	"internal/security/identity", "internal/httpclient/awsconfig",
 	"internal/testkit",
 	"internal/security/mskiam",  // a signature needs the real time, as the AWS SDK does
+	"internal/base/preempt",     // its system call has no effect except on Go's scheduler
 	"sql/shell", "sql/examples", // command-line clients
 	"internal/httpclient/blob", // a real implementation of disk/object
 	"sim/simtest",              // runs in users' tests, on the clock of the process or of a synctest bubble
