@@ -101,7 +101,8 @@ func newCompany(t *testing.T, s schedule) *company {
 	})
 	c.say("building the binaries; the files of this run are in %s", dir)
 	c.install(current, node.Binary(t))
-	if c.version = current; !*withUpgrade {
+	c.version = current
+	if !*withUpgrade {
 		return c
 	}
 	release := *releaseBinary

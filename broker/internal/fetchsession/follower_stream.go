@@ -51,7 +51,7 @@ func (p *FollowerPart) Cursor() Cursor {
 	return Cursor{Offset: p.Request.Offset, LastEpoch: p.Request.LastEpoch}
 }
 
-// AcceptsStreams reports whether the follower has permitted a stream in this session. It then understands
+// AcceptsStreams reports whether the follower has permitted a stream in its fetch session. It then understands
 // several responses to one request.
 func (s *Follower) AcceptsStreams() bool { return s.granted }
 

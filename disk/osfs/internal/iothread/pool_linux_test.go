@@ -71,7 +71,7 @@ func TestThreadsEndWithTheLastHold(t *testing.T) {
 	first, second := p.Hold(), p.Hold()
 	writing := p.take()
 	if writing == nil {
-		t.Skip("this architecture has no threads")
+		t.Skip("this architecture has no threads") // the portable fallback writes instead
 	}
 	p.put(p.take())
 	first()
