@@ -68,7 +68,9 @@ func (d *Dir) closeFiles() error {
 // cleanStop leaves a Kafka log directory. The append lane must have stopped.
 func (b *background) cleanStop(brokerEpoch int64) error {
 	d := b.d
-	b.dropDraft()
+	if err := b.dropDraft(); err != nil {
+		return err
+	}
 	b.workSegments()
 	// After this call everything is durable and there are no more commits. The marks that were
 	// waiting for a commit are written to moldau.marks below.

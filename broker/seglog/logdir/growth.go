@@ -165,11 +165,13 @@ func (x *draft) closeFiller() error {
 }
 
 // dropDraft removes the partly written block, if there is one.
-func (b *background) dropDraft() {
-	if x := b.growth.draft; x != nil {
-		b.growth.draft = nil
-		_ = b.d.discard(x) // recovery removes what remains
+func (b *background) dropDraft() error {
+	x := b.growth.draft
+	if x == nil {
+		return nil
 	}
+	b.growth.draft = nil
+	return durable.IgnoreGoneOrFull(b.d.discard(x))
 }
 
 // need says how soon the journal needs another block.
@@ -207,12 +209,10 @@ func (b *background) grow(ahead int) (grown bool, err error) {
 			return nil
 		})
 		if err != nil || urgency == needNone {
-			b.dropDraft()
-			return true, b.ignoreStopped(err)
+			return true, errors.Join(b.ignoreStopped(err), b.dropDraft())
 		}
 		if urgency != needFirst && !d.hasSpaceToGrow() {
-			b.dropDraft()
-			return false, nil
+			return false, b.dropDraft()
 		}
 		blk, err := b.continueDraft(urgency)
 		if err != nil {
