@@ -36,7 +36,7 @@ func TestDefaultLoads(t *testing.T) {
 	if err != nil || o.checking {
 		t.Fatalf("%+v, %v", o, err)
 	}
-	for nodes, want := range map[int]string{1: "lz4.franz lz4.replay rate-1k lagging", 3: "lz4.franz lz4.replay rate-1k"} {
+	for nodes, want := range map[int]string{1: "lz4.franz lz4.replay rate-1k lagging", 3: "rate-1k lz4.franz lz4.replay"} {
 		var names []string
 		for _, s := range o.defaultLoads(nodes, o.drivers) {
 			names = append(names, s.Name)
