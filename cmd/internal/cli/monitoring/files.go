@@ -5,6 +5,8 @@ import (
 	"github.com/moldau/moldau/internal/health/scrape"
 )
 
+const configFile = "prometheus/prometheus.yml"
+
 // Files returns the Prometheus configuration for some targets, the alerting rules and the Grafana
 // dashboards. The keys are relative paths with slashes.
 func Files(config scrape.Config) (map[string][]byte, error) {
@@ -12,6 +14,6 @@ func Files(config scrape.Config) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	files["prometheus/prometheus.yml"] = config.Render()
+	files[configFile] = config.Render()
 	return files, nil
 }

@@ -36,7 +36,8 @@ func Command(a *clikit.App) *cobra.Command {
 With --brokers or a context, the configuration lists the nodes and services of that cluster,
 with their schemes and authentication. That requires the Describe permission on the cluster.
 The command copies the certificate authority, but no secrets. It names the files that you
-must add. Without a cluster, the configuration lists the default addresses on this host.`,
+must add. Without a cluster, the configuration lists the default addresses on this host.
+If the cluster cannot be described, the command warns, and keeps an existing configuration.`,
 		Example: "  moldau monitoring export monitoring\n  moldau monitoring export monitoring --context prod --force",
 		RunE:    func(_ *cobra.Command, args []string) error { return o.export(a, args[0]) },
 	}
@@ -47,13 +48,24 @@ must add. Without a cluster, the configuration lists the default addresses on th
 }
 
 func (o *options) export(a *clikit.App, dir string) error {
-	config, ca, err := o.config(a)
-	if err != nil {
-		return err
+	config, ca, unknown := o.config(a)
+	if errors.Is(unknown, context.Canceled) {
+		return unknown
+	}
+	if unknown != nil { // the dashboards and the rules need no cluster, and scripts rely on that
+		config = scrape.Local()
 	}
 	files, err := Files(config)
 	if err != nil {
 		return err
+	}
+	switch path := filepath.Join(dir, filepath.FromSlash(configFile)); {
+	case unknown == nil:
+	case o.force && exists(path): // the default addresses would end the monitoring of the cluster
+		delete(files, configFile)
+		fmt.Fprintf(a.Err, "warning: %s stays as it is, because the cluster's addresses are unknown: %v\n", path, unknown)
+	default:
+		fmt.Fprintf(a.Err, "warning: %s gets the default addresses on this host, because the cluster's are unknown: %v\n", path, unknown)
 	}
 	if ca != nil {
 		files["prometheus/"+caFile] = ca
@@ -92,7 +104,7 @@ func (o *options) config(a *clikit.App) (config scrape.Config, ca []byte, err er
 		return err
 	})
 	if err != nil {
-		return config, nil, fmt.Errorf("%w; to export the files without the cluster's addresses, add --local", err)
+		return config, nil, err
 	}
 	config = scrape.Config{Targets: c.targets(), User: o.user, Comment: "Scrapes the cluster " + c.id + ". Run 'moldau monitoring export' again after you add or remove a node or a service."}
 	for _, id := range c.withoutHTTP() {
