@@ -83,9 +83,14 @@ func alerts() []alert {
 
 // rules returns the Prometheus rule file. It relies on JSON strings being valid YAML strings.
 func rules() string {
+	return "# Generated from deploy/monitoring/alerts.go. The alerts are described in docs/reference/alerts.md.\n" + ruleGroup("moldau", alerts())
+}
+
+// ruleGroup returns the content of a rule file with one group.
+func ruleGroup(name string, all []alert) string {
 	var b strings.Builder
-	b.WriteString("# Generated from deploy/monitoring/alerts.go. The alerts are described in docs/reference/alerts.md.\ngroups:\n  - name: moldau\n    rules:\n")
-	for _, a := range alerts() {
+	fmt.Fprintf(&b, "groups:\n  - name: %s\n    rules:\n", name)
+	for _, a := range all {
 		fmt.Fprintf(&b, "      - alert: %s\n        expr: %s\n        for: %s\n        labels:\n          severity: %s\n        annotations:\n          summary: %s\n          description: %s\n",
 			a.name, a.expr, a.wait, a.severity, quoted(a.summary), quoted(a.meaning+" "+a.action))
 	}
@@ -188,7 +193,7 @@ func manual() string {
 		fmt.Fprintf(&b, "| %s | %s |\n", d.title, d.description)
 	}
 	b.WriteString("\n## Alerts\n")
-	for _, a := range alerts() {
+	for _, a := range slices.Concat(alerts(), operatorAlerts()) {
 		fmt.Fprintf(&b, "\n### %s\n\n- Condition: `%s`\n- Pending period: %s\n- Severity: %s\n\n%s\n\n**What to do:** %s\n", a.name, a.expr, a.wait, a.severity, a.meaning, a.action)
 	}
 	return b.String()

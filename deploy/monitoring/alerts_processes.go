@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/internal/health/scrape"
@@ -9,9 +10,9 @@ import (
 // serviceJobs returns the label matcher for the targets of all services.
 func serviceJobs() string { return `job=~"` + strings.Join(scrape.Services(), "|") + `"` }
 
-// allJobs returns the label matcher for the targets of nodes and services.
-func allJobs() string {
-	return `job=~"` + scrape.Node + "|" + strings.Join(scrape.Services(), "|") + `"`
+// allJobs returns the label matcher for the targets of nodes, services and other jobs.
+func allJobs(others ...string) string {
+	return `job=~"` + strings.Join(slices.Concat([]string{scrape.Node}, scrape.Services(), others), "|") + `"`
 }
 
 // processAlerts returns the alerts for processes that die, and for scrapes that would hide other alerts.

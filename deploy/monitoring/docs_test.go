@@ -20,6 +20,7 @@ func TestFilesAreCurrent(t *testing.T) {
 	}
 	files["../../docs/reference/alerts.md"] = []byte(manual())
 	files["../helm/moldau/files/alerts.yml"] = files["prometheus/alerts.yml"] // a chart cannot read files outside its directory
+	files["../operator/install/monitoring.yaml"] = []byte(operatorObjects())
 	for name, want := range files {
 		if *writeDocs {
 			if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {

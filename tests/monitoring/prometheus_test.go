@@ -3,6 +3,7 @@ package monitoring
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -37,6 +38,35 @@ func TestAlerts(t *testing.T) {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("promtool %v: %v\n%s", args, err, out)
 		}
+	}
+}
+
+// TestOperatorAlerts checks the rules for the Kubernetes operator. A standby is enough, and the targets of deleted pods disappear.
+func TestOperatorAlerts(t *testing.T) {
+	const test = `rule_files: [rules.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="moldau-operator",instance="a"}', values: 1x4 0x20}
+      - {series: 'up{job="moldau-operator",instance="b"}', values: 1x10 stale}
+      - {series: 'process_start_time_seconds{job="moldau-operator",instance="a"}', values: 0x15 1 2 3x10}
+    promql_expr_test:
+      - {eval_time: 10m, expr: ALERTS}
+      - eval_time: 20m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="MoldauOperatorDown"}', value: 1}, {labels: '{alertname="MoldauOperatorRestarting"}', value: 1}]
+`
+	promtool, dir := peer.Program(t, "promtool"), t.TempDir()
+	objects, err := os.ReadFile("../../deploy/operator/install/monitoring.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rules := objects[strings.LastIndex(string(objects), "  groups:"):]
+	if err := errors.Join(os.WriteFile(filepath.Join(dir, "rules.yml"), rules, 0o600), os.WriteFile(filepath.Join(dir, "test.yml"), []byte(test), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.Command(promtool, "test", "rules", filepath.Join(dir, "test.yml")).CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
 	}
 }
 
