@@ -38,11 +38,23 @@ func explainUsage(c *cobra.Command) {
 		if expected == "" && c.Name() == "start" && len(args) == 1 { // kafka-server-start.sh takes the file as an argument
 			return fmt.Errorf("%s takes no arguments: to use a properties file, pass --config %s", c.CommandPath(), ShellQuote(args[0]))
 		}
+		if expected == "" && hasListFlag(c) {
+			return fmt.Errorf("%s takes no arguments: separate the elements of a list with commas, without spaces", c.CommandPath())
+		}
 		if expected == "" {
 			return fmt.Errorf("%s takes no arguments", c.CommandPath())
 		}
 		return fmt.Errorf("wrong number of arguments: expected %s%s", c.CommandPath(), expected)
 	}
+}
+
+// hasListFlag reports whether the command line sets a flag that takes a comma-separated list.
+func hasListFlag(c *cobra.Command) (found bool) {
+	c.Flags().Visit(func(f *pflag.Flag) {
+		typeName, _ := pflag.UnquoteUsage(f)
+		found = found || typeName == "strings" || typeName == "list"
+	})
+	return found
 }
 
 // normalizeFlag makes --bootstrap-server, which all of Kafka's tools use, an alias of --brokers.

@@ -45,8 +45,8 @@ To grant more later, use 'moldau acl add' with --producer or --consumer.`,
 		RunE: func(_ *cobra.Command, args []string) error { return o.run(a, args[0]) },
 	}
 	f := c.Flags()
-	f.StringSliceVar(&o.Produce, "produce", nil, "topics that the user may write")
-	f.StringSliceVar(&o.Consume, "consume", nil, "topics that the user may read")
+	f.StringArrayVar(&o.Produce, "produce", nil, "`list` of the topics that the user may write")
+	f.StringArrayVar(&o.Consume, "consume", nil, "`list` of the topics that the user may read")
 	f.StringArrayVar(&o.Groups, "group", nil, "group that the user may join; with --consume, the default is NAME (repeatable)")
 	f.StringArrayVar(&o.TransactionalIDs, "transactional-id", nil, "transactional ID that the user may use (repeatable)")
 	f.BoolVar(&o.Prefixed, "prefixed", false, "treat the names of topics, groups and transactional IDs as prefixes")
@@ -62,6 +62,10 @@ func (o *creation) check(name string) error {
 		return clikit.Usagef("invalid name %q: use letters, digits and the characters \"-_.@\"", name)
 	case strings.HasPrefix(name, "moldau-"):
 		return clikit.Usagef("invalid name %q: the prefix moldau- is reserved for nodes and services", name)
+	case name == acl.Anonymous.Name:
+		return clikit.Usagef("invalid name %q: its ACLs would apply to all unauthenticated clients", name)
+	case slices.Contains(o.Groups, "") || slices.Contains(o.TransactionalIDs, ""):
+		return clikit.Usagef("--group or --transactional-id has no value: provide a value or omit the flag")
 	case o.client != "java" && o.client != "librdkafka":
 		return clikit.Usagef("invalid value %q for --client: must be java or librdkafka", o.client)
 	case len(o.Produce)+len(o.Consume) == 0:
@@ -85,6 +89,10 @@ func (o *creation) rules(name string) []acl.Rule {
 }
 
 func (o *creation) run(a *clikit.App, name string) error {
+	o.Produce, o.Consume = clikit.SplitNames(o.Produce), clikit.SplitNames(o.Consume)
+	if o.output == "-" {
+		o.output = ""
+	}
 	if err := o.check(name); err != nil {
 		return err
 	}
@@ -96,7 +104,12 @@ func (o *creation) run(a *clikit.App, name string) error {
 			return err
 		case exists:
 			return fmt.Errorf("user %s already exists: grant it more with 'moldau acl add', or change its password with 'moldau user set'", name)
-		case *o.dryRun:
+		}
+		existing, _ := client.ListACLs(ctx) // only for a warning; CreateACLs reports a cluster without ACLs
+		for _, warning := range excessPermissions(rules, existing) {
+			fmt.Fprintln(a.Err, "warning:", warning)
+		}
+		if *o.dryRun {
 			a.Printlnf("would create user %s", name)
 			for _, r := range rules {
 				a.Printlnf("would add: %s", r)
@@ -119,13 +132,44 @@ func (o *creation) run(a *clikit.App, name string) error {
 		if err := createUser(ctx, client, file, rules); err != nil {
 			return errors.Join(err, o.discard())
 		}
-		if o.output != "" {
-			a.Printlnf("created user %s with %d ACLs, and wrote its client file %s", name, len(rules), o.output)
-			return nil
-		}
-		_, err = a.Out.Write(text)
-		return err
+		return o.print(a, name, len(rules), text)
 	})
+}
+
+// created is the output with --format json. It has either the name or the content of the client file.
+type created struct {
+	User       string `json:"user"`
+	File       string `json:"file,omitempty"`
+	Properties string `json:"properties,omitempty"`
+}
+
+func (o *creation) print(a *clikit.App, name string, acls int, text []byte) error {
+	if o.output == "" {
+		return a.Print(created{User: name, Properties: string(text)}, nil, func() error {
+			_, err := a.Out.Write(text)
+			return err
+		})
+	}
+	return a.Print(created{User: name, File: o.output}, nil, func() error {
+		a.Printlnf("created user %s with %d ACLs, and wrote its client file %s", name, acls, o.output)
+		return nil
+	})
+}
+
+// excessPermissions describes what a new user may do beyond the apparent meaning of its ACLs.
+func excessPermissions(rules, existing []acl.Rule) (warnings []string) {
+	for _, r := range existing {
+		if r.Principal == rules[0].Principal && !slices.Contains(rules, r) { // 'user remove' keeps the ACLs
+			warnings = append(warnings, "an existing ACL also applies: "+r.String())
+		}
+	}
+	for _, topic := range []string{"connect-configs", "_schemas"} {
+		covering := acl.Filter{Resource: acl.Topic, Name: &topic, Pattern: acl.Match, Operation: acl.AnyOperation, Permission: acl.AnyPermission}
+		if slices.ContainsFunc(rules, func(r acl.Rule) bool { return covering.Matches(&r) }) {
+			warnings = append(warnings, "the ACLs cover the topic "+topic+", which gives access to the state of a service: use narrower names")
+		}
+	}
+	return warnings
 }
 
 // createUser sets the password last, so that the command can be repeated after a failure.
