@@ -94,7 +94,9 @@ func TestProductionPage(t *testing.T) {
 		run("Add a host")
 		p.awaitServices(productionHosts)
 		p.checkServices(productionHosts)
+		p.expect("ssh kafka1 'echo EDITED=1 >>/etc/moldau/environment'", true, "")
 		run("Renew the certificates")
+		p.checkEditsOnHost()
 		p.awaitCertificates()
 		stopLoad()
 		p.checkPrometheus()
@@ -224,6 +226,13 @@ func (p *production) checkInstallation() {
 	p.expect("moldau cluster init --hosts kafka1,kafka2,kafka3", true, "nothing to change")
 	p.expect("moldau topic describe orders", true, "replicas 3")
 	p.expect("kcat -F cluster/admin/librdkafka.properties -C -t orders -c 1 -q", true, "ann")
+}
+
+// checkEditsOnHost checks that install.sh loses no edit of the file environment on kafka1.
+func (p *production) checkEditsOnHost() {
+	p.expect("ssh kafka1 'cat /etc/moldau/environment'", true, "EDITED=1")
+	p.expect("scp -r cluster/hosts/kafka1 kafka1: && ssh kafka1 'echo NEW=1 >>kafka1/environment && sh kafka1/install.sh'", true, "had been edited on this host")
+	p.expect("ssh kafka1 'cat /etc/moldau/environment /etc/moldau/.installed/environment.edited | grep ^[A-Z] | paste -s'", true, "NEW=1\tEDITED=1")
 }
 
 // checkApplication checks that the application's user has its permissions, and no others.

@@ -3,6 +3,7 @@ package clientfile
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 )
 
@@ -50,6 +51,8 @@ sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule require
 
 // Librdkafka returns the file for kcat and for the other clients that are based on librdkafka.
 func (c Client) Librdkafka() []byte {
+	// librdkafka 2.0 looks for the brackets of an IPv6 address in the certificate. The default port needs none.
+	c.Brokers = regexp.MustCompile(`\[([^\]]+)\]:9092\b`).ReplaceAllString(c.Brokers, "$1")
 	text := fmt.Appendf(nil, `# The user %s, for kcat -F and other clients that are based on librdkafka. Keep this file secret.
 bootstrap.servers=%s
 security.protocol=%s

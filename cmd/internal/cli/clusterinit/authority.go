@@ -43,6 +43,9 @@ func readIssuer(certFile, keyFile, password string) (*issuer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the CA certificate: %w", err)
 	}
+	if len(certificates(chain)) == 0 {
+		return nil, fmt.Errorf("%s contains no certificate in PEM format: convert a DER, PKCS #12 or UTF-16 file first", certFile)
+	}
 	key, err := os.ReadFile(keyFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the CA's key: %w; name it with --ca-cert and --ca-key", err)

@@ -21,7 +21,8 @@ const daysMax = 36500
 // options holds the flags.
 type options struct {
 	dir, name                    string
-	hosts, controllers, addHosts []string
+	hosts, controllers           []string
+	addHosts, removeHosts        []string
 	racks, with                  []string
 	store                        string
 	caCert, caKey, caKeyPassword string
@@ -49,25 +50,28 @@ but writes the new version beside it, with the suffix .new.`,
   moldau cluster init --hosts 127.0.0.1,127.0.0.2,127.0.0.3 --name trial --dir trial
   moldau cluster init --hosts a,b,c --racks a=east,b=west,c=north --store s3://backups/prod --ca-cert ca.crt --ca-key ca.key
   moldau cluster init --add-hosts kafka4
+  moldau cluster init --remove-hosts kafka4
   moldau cluster init --renew-certificates`,
 	}
 	f := c.Flags()
 	f.StringVar(&o.dir, "dir", "cluster", "directory for the files")
 	f.StringVar(&o.name, "name", "moldau", "name of the cluster and of the administrator's context")
-	f.StringSliceVar(&o.hosts, "hosts", nil, "names or IPv4 addresses of the brokers; up to three of them are also controllers")
-	f.StringSliceVar(&o.controllers, "controllers", nil, "hosts of dedicated controllers, which replace the controllers among the brokers")
-	f.StringSliceVar(&o.racks, "racks", nil, "rack or zone of each broker, as HOST=RACK,...")
-	f.StringSliceVar(&o.with, "with", []string{"all"}, "services on each broker: their names, all (registry, connect, console and sql), or none")
+	f.StringArrayVar(&o.hosts, "hosts", nil, "`list` of the names or IP addresses of the brokers; up to three of them are also controllers")
+	f.StringArrayVar(&o.controllers, "controllers", nil, "`list` of the hosts of dedicated controllers, which replace the controllers among the brokers")
+	f.StringArrayVar(&o.racks, "racks", nil, "`list` with the rack or zone of each broker, as HOST=RACK,...")
+	f.StringArrayVar(&o.with, "with", []string{"all"}, "`list` of the services on each broker: their names, all (registry, connect, console and sql), or none")
 	f.StringVar(&o.store, "store", "", "URL of an object store, such as s3://BUCKET/PREFIX; enables backups")
 	f.StringVar(&o.caCert, "ca-cert", "", "PEM `file` with the certificate of your own CA, followed by those of its issuers")
 	f.StringVar(&o.caKey, "ca-key", "", "PEM `file` with the key of that CA; it is never copied")
 	f.StringVar(&o.caKeyPassword, "ca-key-password-file", "", "file that contains the password of --ca-key")
 	f.IntVar(&o.days, "days", 365, "validity period of new certificates in days")
-	f.StringSliceVar(&o.addHosts, "add-hosts", nil, "add brokers to the cluster in --dir")
+	f.StringArrayVar(&o.addHosts, "add-hosts", nil, "`list` of brokers to add to the cluster in --dir")
+	f.StringArrayVar(&o.removeHosts, "remove-hosts", nil, "`list` of decommissioned brokers to remove from the files")
 	f.BoolVar(&o.renew, "renew-certificates", false, "replace the key and the certificate of each host")
 	f.BoolVar(&o.repair, "repair", false, "write missing files and the context again, and update the paths after --dir has moved")
 	o.dryRun, o.given = clikit.DryRunFlag(c), f.Changed
 	c.RunE = func(*cobra.Command, []string) error {
+		o.splitLists()
 		p, err := o.plan(a)
 		if err != nil {
 			return err
@@ -80,6 +84,17 @@ but writes the new version beside it, with the suffix .new.`,
 		return p.print(a, *o.dryRun)
 	}
 	return c
+}
+
+// splitLists replaces the values of the list flags with their elements.
+func (o *options) splitLists() {
+	for _, list := range []*[]string{&o.hosts, &o.controllers, &o.addHosts, &o.removeHosts} {
+		*list = clikit.SplitNames(*list)
+		for i, name := range *list {
+			(*list)[i] = canonicalHost(name)
+		}
+	}
+	o.racks, o.with = clikit.SplitNames(o.racks), clikit.SplitNames(o.with)
 }
 
 // describe returns the layout that the flags ask for. old is nil for a new cluster.
@@ -131,7 +146,7 @@ func checkStore(url string) error {
 
 func (o *options) newLayout() (*layout, error) {
 	switch {
-	case len(o.addHosts) > 0 || o.renew || o.repair:
+	case len(o.addHosts)+len(o.removeHosts) > 0 || o.renew || o.repair:
 		return nil, fmt.Errorf("%s contains no cluster: name the cluster's directory with --dir", o.dir)
 	case len(o.hosts) == 0:
 		return nil, errors.New("a new cluster needs --hosts")
@@ -172,6 +187,11 @@ func (o *options) changedLayout(old *layout) (*layout, error) {
 	l := *old
 	l.Hosts = slices.Clone(old.Hosts)
 	l.add(o.addHosts, host{Role: brokerOnly, Added: true})
+	for _, name := range o.removeHosts {
+		if err := l.remove(name); err != nil {
+			return nil, err
+		}
+	}
 	return &l, l.setRacks(o.racks)
 }
 

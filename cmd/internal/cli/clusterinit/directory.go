@@ -1,15 +1,16 @@
 package clusterinit
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/codec/textenc"
 	"github.com/moldau/moldau/internal/java/properties"
 )
 
@@ -40,10 +41,10 @@ func (d directory) layout() (*layout, error) {
 		return nil, err
 	}
 	if !exists {
-		return nil, fmt.Errorf("%s is not empty and has no %s: restore that file, or choose another --dir", d, layoutFile)
+		return nil, fmt.Errorf("%s is not empty and has no %s: restore that file, choose another --dir, or empty the directory if the first run was interrupted", d, layoutFile)
 	}
 	var l layout
-	decoder := json.NewDecoder(bytes.NewReader([]byte(text)))
+	decoder := json.NewDecoder(strings.NewReader(strings.TrimPrefix(text, textenc.BOM)))
 	decoder.DisallowUnknownFields() // saving would drop the fields of a newer version
 	if err = decoder.Decode(&l); err == nil {
 		err = l.check()
@@ -73,7 +74,7 @@ func (d directory) secrets() (s secrets, err error) {
 	if err != nil {
 		return s, err
 	}
-	list, err := properties.Parse(d.path(secretsFile), bytes.NewReader([]byte(text)))
+	list, err := properties.Parse(d.path(secretsFile), strings.NewReader(text))
 	if err != nil {
 		return s, err
 	}

@@ -11,7 +11,9 @@ import (
 	"maps"
 	"math/big"
 	"os"
+	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -108,13 +110,18 @@ func TestBadInputWritesNothing(t *testing.T) {
 		"--hosts=a --controllers=a":                "listed twice",
 		"--hosts=localhost,127.0.0.1":              "the same host",
 		"--hosts=a,,b":                             "empty element",
-		"--hosts=a,_b":                             "without spaces",
-		"--hosts=a,B":                              "lower case",
-		"--hosts=a,::1":                            "IPv6",
-		"--hosts=[2001:db8::1]":                    "IPv6",
-		"--hosts=a:9092":                           "without a scheme or a port",
+		"--hosts=a, b":                             "without spaces",
+		"--hosts=a,A.":                             "listed twice",
+		"--hosts=2001:db8::1,[2001:DB8:0::1]":      "listed twice",
+		"--hosts=::1":                              "use 127.0.0.1",
+		"--hosts=fe80::1":                          "cannot connect",
+		"--hosts=2001:db8::1%eth0":                 "cannot connect",
+		"--hosts=[2001:db8::1]:9092":               "a user or a port",
+		"--hosts=root@a":                           "a user or a port",
+		"--hosts=a:9092":                           "a user or a port",
+		"--hosts=":                                 "empty element",
 		"--hosts=../a":                             "letters, digits and hyphens",
-		"--hosts=a.":                               "letters, digits and hyphens",
+		"--hosts=a..":                              "letters, digits and hyphens",
 		"--hosts=-a":                               "letters, digits and hyphens",
 		"--hosts=10.0.0.256":                       "not a valid IPv4",
 		"--hosts=0.0.0.0":                          "cannot connect",
@@ -134,14 +141,34 @@ func TestBadInputWritesNothing(t *testing.T) {
 		"--renew-certificates":                     "contains no cluster",
 		"--hosts=a,b,c --dry-run":                  "would write cluster/hosts/c/node.pem",
 	} {
-		args := strings.Fields(line)
-		for i := range args {
-			args[i] = strings.ReplaceAll(args[i], "_", " ")
-		}
-		w.changesNothing(want, args...)
+		w.changesNothing(want, strings.Fields(line)...)
 	}
 	if entries, _ := os.ReadDir("."); len(entries) > 0 {
 		t.Errorf("the directory has %v", entries)
+	}
+}
+
+func TestSpellingsOfHosts(t *testing.T) {
+	for _, list := range []string{"a\nb\nc\n", "\ufeffa\r\nb\r\nc\r", "a, b,\u00a0c", "a b c", "a,b,c,", "A,b.,C."} {
+		w := newWorkspace(t)
+		w.run("wrote the cluster", "--hosts="+list, "--racks=A=x, b.=y\nc=z")
+		w.changesNothing("nothing to change", "--hosts=a,b,c", "--racks=a=x,b=y,c=z")
+	}
+}
+
+func TestIPv6(t *testing.T) {
+	w := newWorkspace(t)
+	w.run("scp -r ./cluster/hosts/2001:db8::1 '[2001:db8::1]:' && ssh -t 2001:db8::1 ", "--hosts=2001:db8::1,[2001:db8::2],2001:DB8::3")
+	if node := w.node("2001:db8::2"); node.Advertised[0].Host != "2001:db8::2" || len(node.Voters) != 3 {
+		t.Errorf("the node has the configuration %+v", node)
+	}
+	if text := w.files()["cluster/admin/librdkafka.properties"].text; !strings.Contains(text, "=2001:db8::1,2001:db8::2,2001:db8::3\n") {
+		t.Errorf("librdkafka cannot verify the brokers of:\n%s", text)
+	}
+	for name, f := range w.files() {
+		if regexp.MustCompile(`::\d:\d`).MatchString(f.text) {
+			t.Errorf("%s has an address without brackets", name)
+		}
 	}
 }
 
@@ -157,6 +184,12 @@ func TestSecretsStayPrivate(t *testing.T) {
 		if slices.ContainsFunc([]string{s.admin, s.node, s.services, s.metrics, "PRIVATE KEY"}, holds) && f.mode != secret {
 			t.Errorf("%s has a secret and the mode %v", name, f.mode)
 		}
+		ignores := func(pattern string) bool {
+			return pattern == path.Base(name) || "cluster"+pattern == path.Dir(name)+"/"
+		}
+		if strings.HasPrefix(name, "cluster/") && (f.mode == secret) != slices.ContainsFunc(strings.Fields(files["cluster/.gitignore"].text), ignores) {
+			t.Errorf(".gitignore does not agree with the mode %v of %s", f.mode, name)
+		}
 		if holds(caKey) && name != "cluster/ca-key.pem" {
 			t.Errorf("%s has the CA's key", name)
 		}
@@ -171,7 +204,7 @@ func TestRolesAndRacks(t *testing.T) {
 		t.Errorf("the controllers are not in three racks, or b is incomplete: %+v", b)
 	}
 	w = newWorkspace(t)
-	w.run("", "--hosts=a,b,c", "--controllers=x,y,z")
+	w.run("rm -r c'\n  scp -r cluster/hosts/x ", "--hosts=a,b,c", "--controllers=x,y,z")
 	if a, x := w.node("a"), w.node("x"); a.IsController || x.IsBroker || len(x.Services) > 0 || len(a.Voters) != 3 || a.NodeID != 4 {
 		t.Errorf("the roles are not separate: %+v", x)
 	}
@@ -205,6 +238,41 @@ func TestLaterRuns(t *testing.T) {
 	w.must(os.Rename("cluster/ca-key.pem", "offline.pem"))
 	w.changesNothing("nothing to change")
 	w.changesNothing("read the CA's key", "--renew-certificates")
+}
+
+func TestRemoveHosts(t *testing.T) {
+	w := newWorkspace(t)
+	w.run("", "--hosts=a,b,c,old")
+	w.run("", "--add-hosts=new")
+	w.changesNothing("it is a controller", "--remove-hosts=a")
+	w.changesNothing("not a host", "--remove-hosts=x")
+
+	w.run("moldau broker decommission 4", "--remove-hosts=old")
+	for _, name := range []string{"contexts.json", "cluster/" + adminFile, "cluster/prometheus/prometheus.yml"} {
+		if text := w.files()[name].text; strings.Contains(text, "old:") || !strings.Contains(text, "new:") {
+			t.Errorf("%s has:\n%s", name, text)
+		}
+	}
+	w.run("removed new", "--remove-hosts=new")
+	w.changesNothing("cluster/hosts/new is left from an earlier run", "--add-hosts=new")
+	w.must(os.RemoveAll("cluster/hosts/new"))
+	if w.run("", "--add-hosts=new"); w.node("new").NodeID != 6 {
+		t.Errorf("the new host has the ID %d of a removed one", w.node("new").NodeID)
+	}
+}
+
+// The description is written last, so restoring it imitates an interrupted run.
+func TestInterruptedAddition(t *testing.T) {
+	w := newWorkspace(t)
+	w.run("", "--hosts=a,b,c")
+	description := w.files()["cluster/"+layoutFile].text
+	w.run("", "--add-hosts=d")
+	w.write("cluster/"+layoutFile, description)
+	w.changesNothing("cluster/hosts/d is left from an earlier run", "--add-hosts=e,d") // both would be node 4
+	w.run("scp -r cluster/hosts/d d:", "--add-hosts=d")
+
+	w.write("cluster/"+layoutFile, "\ufeff"+strings.Replace(description, `"id": 2`, `"id": 1`, 1))
+	w.changesNothing("a and b have the same ID")
 }
 
 func TestIncompleteDirectory(t *testing.T) {
@@ -275,6 +343,7 @@ func TestOwnAuthority(t *testing.T) {
 		{"leaf.crt", "leaf.key"}:       "not that of a CA",
 		{"narrow.crt", "narrow.key"}:   "would not accept",
 		{"alone.crt", "team.key"}:      "no root certificate",
+		{"root.key", "root.crt"}:       "no certificate in PEM format",
 		{"root.crt", "root.crt"}:       "no private key",
 	} {
 		w.changesNothing(want, "--hosts=a,b,c", "--ca-cert="+files[0], "--ca-key="+files[1])
@@ -288,4 +357,7 @@ func TestOwnAuthority(t *testing.T) {
 	w.run("wrote cluster/hosts/d/node.pem", "--add-hosts=d")
 	w.changesNothing("would not accept", "--renew-certificates", "--ca-cert=foreign.crt", "--ca-key=foreign.key")
 	w.run("expire with their CA", "--renew-certificates", "--ca-cert=next.crt", "--ca-key=next.key")
+
+	w.write("cluster/"+trustFile, root.chain+files["foreign.crt"].text) // the manual's change of the CA
+	w.run("wrote cluster/hosts/a/node.pem", "--renew-certificates", "--ca-cert=foreign.crt", "--ca-key=foreign.key")
 }

@@ -3,9 +3,11 @@ package clusterinit
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/moldau/moldau/internal/admin"
@@ -24,6 +26,8 @@ type layout struct {
 	Store     string   `json:"store,omitempty"`
 	// Replicas is the default replication factor. It is 0 if the cluster started with too few brokers.
 	Replicas int `json:"replicas,omitempty"`
+	// RemovedID is the highest ID of a removed host. No new host gets it, because the old node may return.
+	RemovedID int `json:"removedId,omitempty"`
 	// CACert and CAKey are the absolute paths of the user's own certificate authority.
 	CACert string `json:"caCert,omitempty"`
 	CAKey  string `json:"caKey,omitempty"`
@@ -49,6 +53,16 @@ type host struct {
 func (h host) isBroker() bool { return h.Role != controllerOnly }
 func (h host) isVoter() bool  { return h.Role != brokerOnly }
 
+// address returns HOST:PORT.
+func address(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
+
+func (l *layout) has(h host) bool { return slices.Contains(names(l.Hosts), h.Name) }
+
+// without returns the hosts that the other layout does not have.
+func (l *layout) without(other *layout) []host {
+	return l.where(func(h host) bool { return !other.has(h) })
+}
+
 func (l *layout) where(keep func(host) bool) []host {
 	return slices.DeleteFunc(slices.Clone(l.Hosts), func(h host) bool { return !keep(h) })
 }
@@ -71,7 +85,7 @@ func (l *layout) isTrial() bool { return admin.IsLoopback(l.Hosts[0].Name) }
 // add appends hosts with the next IDs.
 func (l *layout) add(hostNames []string, template host) {
 	for _, template.Name = range hostNames {
-		template.ID = 1
+		template.ID = l.RemovedID + 1
 		for _, h := range l.Hosts {
 			template.ID = max(template.ID, h.ID+1)
 		}
@@ -79,11 +93,31 @@ func (l *layout) add(hostNames []string, template host) {
 	}
 }
 
+// remove removes a broker. If it was a seed, all remaining brokers become seeds.
+func (l *layout) remove(name string) error {
+	i := slices.Index(names(l.Hosts), name)
+	if i < 0 {
+		return fmt.Errorf("%q is not a host of the cluster", name)
+	}
+	removed := l.Hosts[i]
+	if removed.isVoter() {
+		return fmt.Errorf("cannot remove %s, because it is a controller: to replace its machine, install its directory on a new host with the same name", name)
+	}
+	l.Hosts, l.RemovedID = slices.Delete(l.Hosts, i, i+1), max(l.RemovedID, removed.ID)
+	if !removed.Added {
+		for i := range l.Hosts {
+			l.Hosts[i].Added = false
+		}
+	}
+	return nil
+}
+
 // setRacks applies the pairs HOST=RACK of --racks.
 func (l *layout) setRacks(pairs []string) error {
 	var seen []string
 	for _, pair := range pairs {
 		name, rack, _ := strings.Cut(pair, "=")
+		name = canonicalHost(name)
 		i := slices.Index(names(l.Hosts), name)
 		switch {
 		case rack == "":
@@ -125,22 +159,24 @@ func (l *layout) check() error {
 	if !isPlainWord(l.Name) {
 		return fmt.Errorf("invalid name %q: use letters, digits and the characters \"-_.\"", l.Name)
 	}
-	seen := map[string]string{}
+	seen, ids := map[string]string{}, map[int]string{}
 	for _, h := range l.Hosts {
 		if err := l.checkHost(h); err != nil {
 			return err
 		}
-		address := h.Name
-		if address == "localhost" {
-			address = "127.0.0.1"
+		machine := h.Name
+		if machine == "localhost" {
+			machine = "127.0.0.1"
 		}
-		switch other, ok := seen[address]; {
+		switch other, ok := seen[machine]; {
 		case ok && other == h.Name:
 			return fmt.Errorf("the host %s is listed twice: each host runs one node", h.Name)
 		case ok:
 			return fmt.Errorf("%s and %s are the same host", other, h.Name)
+		case ids[h.ID] != "":
+			return fmt.Errorf("%s and %s have the same ID", ids[h.ID], h.Name)
 		}
-		seen[address] = h.Name
+		seen[machine], ids[h.ID] = h.Name, h.Name
 	}
 	switch voters := len(l.where(host.isVoter)); {
 	case len(l.seeds()) == 0:
@@ -173,24 +209,30 @@ func (l *layout) checkHost(h host) error {
 	return nil
 }
 
-// hostProblem returns the reason why a text is neither a host name nor an IPv4 address, or "".
+// canonicalHost returns the one spelling of a host that the files use.
+func canonicalHost(name string) string {
+	if ip, err := netip.ParseAddr(strings.TrimSuffix(strings.TrimPrefix(name, "["), "]")); err == nil {
+		return ip.Unmap().String()
+	}
+	return strings.ToLower(strings.TrimSuffix(name, "."))
+}
+
+// hostProblem returns the reason why a text is neither a host name nor an IP address, or "".
 func hostProblem(name string) string {
 	const nameLengthMax, label = 253, `[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?`
-	ip, err := netip.ParseAddr(strings.Trim(name, "[]"))
+	ip, err := netip.ParseAddr(name)
 	switch {
 	case name == "":
 		return "the list has an empty element"
-	case strings.ContainsAny(name, " \t\u00a0"):
-		return "separate the hosts with commas, without spaces"
-	case err == nil && ip.Is6():
-		return "IPv6 addresses are not supported; use a host name that resolves to the address"
-	case strings.Contains(name, ":"):
-		return "give only the host, without a scheme or a port"
-	case err == nil && !ip.IsGlobalUnicast() && !ip.IsLoopback():
+	case ip == netip.IPv6Loopback(): // the path in ${file:PATH:KEY} cannot contain a colon
+		return "for a trial, use 127.0.0.1"
+	case err == nil && (ip.Zone() != "" || !ip.IsGlobalUnicast() && !ip.IsLoopback()):
 		return "other hosts cannot connect to this address"
-	case name != strings.ToLower(name):
-		return "write it in lower case"
-	case err != nil && regexp.MustCompile(`(^|\.)\d+$`).MatchString(name):
+	case err == nil:
+		return ""
+	case strings.ContainsAny(name, ":@"):
+		return "give only the host, without a scheme, a user or a port"
+	case regexp.MustCompile(`(^|\.)\d+$`).MatchString(name):
 		return "it is not a valid IPv4 address"
 	case len(name) > nameLengthMax || !regexp.MustCompile(`^`+label+`(\.`+label+`)*$`).MatchString(name):
 		return "a host name consists of letters, digits and hyphens, in labels that are separated by dots"

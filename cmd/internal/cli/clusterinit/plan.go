@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/internal/codec/textenc"
 )
 
 // newSuffix ends the name of the new version of a file that the user has edited.
@@ -50,7 +51,7 @@ func (o *options) plan(a *clikit.App) (p *plan, err error) {
 	} else {
 		err = p.planChange(o)
 	}
-	if err == nil && (p.old == nil || o.repair || !slices.Equal(p.old.Services, p.Services)) {
+	if err == nil && (p.old == nil || o.repair || !slices.Equal(p.old.Services, p.Services) || !slices.Equal(names(p.old.seeds()), names(p.seeds()))) {
 		err = p.planContext(a)
 	}
 	return p, err
@@ -72,6 +73,7 @@ func (p *plan) planNew(o *options) (err error) {
 		return err
 	}
 	p.writes[layoutFile], p.writes[secretsFile], p.writes[trustFile] = p.layout.file(), p.secrets.file(), file{p.trusted, public}
+	p.writes[".gitignore"] = file{gitIgnoreFile, public}
 	if key != nil {
 		p.writes[caKeyFile] = file{string(key), secret}
 	}
@@ -88,17 +90,20 @@ func (p *plan) planChange(o *options) (err error) {
 	if p.trusted, err = p.dir.irreplaceable(trustFile); err != nil {
 		return err
 	}
+	if err := p.checkHostChanges(); err != nil {
+		return err
+	}
 	missing, err := p.mergeFiles(o.repair)
 	if err != nil {
 		return err
 	}
 	var uncertified []host
-	for i, h := range p.Hosts {
+	for _, h := range p.Hosts {
 		_, exists, err := p.dir.read(hostPath(h, keystoreFile))
 		if err != nil {
 			return err
 		}
-		if !exists && i < len(p.old.Hosts) {
+		if !exists && p.old.has(h) {
 			missing = append(missing, hostPath(h, keystoreFile))
 		}
 		if !exists || o.renew {
@@ -123,6 +128,24 @@ func (p *plan) planChange(o *options) (err error) {
 		return err
 	}
 	return p.issue(ca, uncertified, o.days)
+}
+
+// checkHostChanges rejects a new host whose directory is left from another node, because its files have
+// that node's ID. The directory of an interrupted run of the same command is valid.
+func (p *plan) checkHostChanges() error {
+	for _, h := range p.without(p.old) {
+		text, exists, err := p.dir.read(hostPath(h, "server.properties"))
+		if err != nil {
+			return err
+		}
+		if exists && text != p.serverProperties(h) {
+			return fmt.Errorf("%s is left from an earlier run: delete it", p.dir.path(hostPath(h, "")))
+		}
+	}
+	if brokers := len(p.where(host.isBroker)); brokers < p.Replicas && len(p.old.without(p.layout)) > 0 {
+		p.warn("%d brokers remain, but new topics have %d replicas by default: add a host, or change default.replication.factor", brokers, p.Replicas)
+	}
+	return nil
 }
 
 // mergeFiles plans the files that the new layout changes, and those that are missing. It returns the
@@ -171,8 +194,8 @@ func isDashboardOrRule(name string) bool {
 
 // noteEdit warns that new hosts do not have the user's edits of the first broker's file.
 func (p *plan) noteEdit(name string) {
-	if len(p.Hosts) > len(p.old.Hosts) && name == hostPath(p.seeds()[0], path.Base(name)) {
-		p.warn("%s has been edited: make the same changes for %s", p.dir.path(name), strings.Join(names(p.Hosts[len(p.old.Hosts):]), ", "))
+	if added := p.without(p.old); len(added) > 0 && name == hostPath(p.seeds()[0], path.Base(name)) {
+		p.warn("%s has been edited: make the same changes for %s", p.dir.path(name), strings.Join(names(added), ", "))
 	}
 }
 
@@ -186,6 +209,7 @@ func (p *plan) readIssuer(o *options) (ca *issuer, err error) {
 		if password, err = clikit.ReadPassword(o.caKeyPassword); err != nil {
 			return nil, err
 		}
+		password = strings.TrimPrefix(password, textenc.BOM)
 	}
 	if p.CAKey == "" {
 		return readIssuer(p.dir.path(trustFile), p.dir.path(caKeyFile), password)

@@ -24,7 +24,8 @@ func (p *plan) print(a *clikit.App, dryRun bool) error {
 	}
 	r := result{Files: append([]string{}, clikit.SortedKeys(p.writes)...)}
 	changed := p.where(func(h host) bool {
-		return slices.ContainsFunc(r.Files, func(name string) bool { return strings.HasPrefix(name, hostPath(h, "")+"/") })
+		isOwn := func(name string) bool { return strings.HasPrefix(name, hostPath(h, "")+"/") }
+		return p.old == nil || !p.old.has(h) || slices.ContainsFunc(r.Files, isOwn) // an interrupted run may have written a new host's files
 	})
 	r.Hosts = append([]string{}, names(changed)...)
 	if p.contexts != nil {
@@ -60,6 +61,9 @@ func (p *plan) printChanges(a *clikit.App, files []string) {
 		for _, name := range files {
 			a.Printlnf("wrote %s", p.dir.path(name))
 		}
+		for _, h := range p.old.without(p.layout) {
+			a.Printlnf("removed %s; when 'moldau broker decommission %d' has completed, delete %s", h.Name, h.ID, p.dir.path(hostPath(h, "")))
+		}
 	}
 	if !p.expires.IsZero() {
 		a.Printlnf("the new certificates expire on %s", p.expires.Format(time.DateOnly))
@@ -78,11 +82,14 @@ func (p *plan) printChanges(a *clikit.App, files []string) {
 // printSteps prints what the user must do with the directories of hosts.
 func (p *plan) printSteps(a *clikit.App, hosts []host) {
 	if p.isTrial() { // the nodes use their files in place
-		hosts = slices.DeleteFunc(hosts, func(h host) bool { return p.old != nil && slices.Contains(names(p.old.Hosts), h.Name) })
+		hosts = slices.DeleteFunc(hosts, func(h host) bool { return p.old != nil && p.old.has(h) })
 	}
 	if len(hosts) == 0 {
 		return
 	}
+	// Dedicated controllers start last. Otherwise the services of the first broker would run before there are enough brokers for their topics.
+	isController := func(h host) bool { return !h.isBroker() }
+	hosts = slices.Concat(slices.DeleteFunc(slices.Clone(hosts), isController), slices.DeleteFunc(hosts, host.isBroker))
 	if p.isTrial() {
 		a.Printlnf("\nStart each node in its own terminal:")
 		for _, h := range hosts {
@@ -99,6 +106,7 @@ func (p *plan) printSteps(a *clikit.App, hosts []host) {
 		if strings.Contains(source, ":") && !strings.HasPrefix(source, "/") { // scp would take it for a host
 			source = "./" + source
 		}
-		a.Printlnf("  scp -r %s %s: && ssh -t %[2]s 'sudo sh %[2]s/install.sh && rm -r %[2]s'", clikit.ShellQuote(source), h.Name)
+		target := strings.TrimSuffix(address(h.Name, 0), "0") // with brackets around an IPv6 address
+		a.Printlnf("  scp -r %s %s && ssh -t %s 'sudo sh %[3]s/install.sh && rm -r %[3]s'", clikit.ShellQuote(source), clikit.ShellQuote(target), h.Name)
 	}
 }

@@ -121,7 +121,7 @@ func (r renderer) files() (tree, error) {
 func (r renderer) brokers() string {
 	var all []string
 	for _, h := range r.seeds() {
-		all = append(all, fmt.Sprint(h.Name, ":", clientPort))
+		all = append(all, address(h.Name, clientPort))
 	}
 	return strings.Join(all, ",")
 }
@@ -130,7 +130,7 @@ func (r renderer) brokers() string {
 func (r renderer) urls(service string) (all []string) {
 	for _, h := range r.seeds() {
 		if slices.Contains(r.Services, service) {
-			all = append(all, fmt.Sprint("https://", h.Name, ":", r.ports[service]))
+			all = append(all, "https://"+address(h.Name, r.ports[service]))
 		}
 	}
 	return all
@@ -158,7 +158,7 @@ func (r renderer) context() clikit.Context {
 func (r renderer) scrapeConfig() scrape.Config {
 	config := scrape.Config{Comment: "Scrapes the nodes and the services of the cluster " + r.Name + ".", CAFile: trustFile, TokenFile: tokenFile}
 	add := func(kind string, h host, port int) {
-		config.Targets = append(config.Targets, scrape.Target{Kind: kind, Address: fmt.Sprint(h.Name, ":", port), TLS: true, Auth: scrape.Token})
+		config.Targets = append(config.Targets, scrape.Target{Kind: kind, Address: address(h.Name, port), TLS: true, Auth: scrape.Token})
 	}
 	for _, h := range r.Hosts {
 		add(scrape.Node, h, httpPort)
@@ -203,8 +203,8 @@ func (r renderer) serverProperties(h host) string {
 	secretRef := func(key string) string { return fmt.Sprintf("${file:%s/%s:%s}", config, secretsFile, key) }
 	var listeners, advertised, voters []string
 	listen := func(name string, port int) {
-		listeners = append(listeners, fmt.Sprint(name, "://", r.bindHost(h), ":", port))
-		advertised = append(advertised, fmt.Sprint(name, "://", h.Name, ":", port))
+		listeners = append(listeners, name+"://"+address(r.bindHost(h), port))
+		advertised = append(advertised, name+"://"+address(h.Name, port))
 	}
 	httpsListener := "CONTROLLER"
 	if h.isBroker() {
@@ -215,7 +215,7 @@ func (r renderer) serverProperties(h host) string {
 		listen("CONTROLLER", controllerPort)
 	}
 	for _, voter := range r.where(host.isVoter) {
-		voters = append(voters, fmt.Sprint(voter.ID, "@", voter.Name, ":", controllerPort))
+		voters = append(voters, fmt.Sprint(voter.ID, "@", address(voter.Name, controllerPort)))
 	}
 
 	var t text
@@ -280,7 +280,7 @@ func (r renderer) serverProperties(h host) string {
 func (r renderer) serviceProperties(h host, service string) string {
 	_, state, _ := r.directories(h)
 	var t text
-	t.line("# The service %s, at https://%s:%d. It inherits its address and its security from the node.", service, h.Name, r.ports[service])
+	t.line("# The service %s, at https://%s. It inherits its address and its security from the node.", service, address(h.Name, r.ports[service]))
 	switch service {
 	case "sql":
 		t.line("ksql.streams.state.dir=%s/sql", state)
@@ -291,6 +291,18 @@ func (r renderer) serviceProperties(h host, service string) string {
 	}
 	return t.String()
 }
+
+const gitIgnoreFile = `# The secrets of the cluster, and the data of a trial.
+ca-key.pem
+secrets.properties
+metrics-token
+node.pem
+environment
+/admin/
+/hosts/*/audit.jsonl*
+/hosts/*/data/
+/hosts/*/sql/
+`
 
 const environmentFile = `# The environment variables of the node and its services, as NAME=value.
 # Put the credentials of the object store here, unless the host has a cloud identity.
