@@ -49,11 +49,10 @@ func TestSlowPartitionIsNotLate(t *testing.T) {
 	s.awaitRows("SELECT MAX(ARRAY_LENGTH(h)) FROM results;", "[0]")
 }
 
-// Until the upgrade is finalized, version 0.3.0 must be able to continue a new query.
-func TestRulesBeforeFinalization(t *testing.T) {
-	c := newCluster(t)
-	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(t.Context(), c)
-	must(t, err)
+// setLevel makes the cluster report a level.
+func (c *cluster) setLevel(level byte) {
+	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(c.t.Context(), c)
+	must(c.t, err)
 	c.fake.ControlKey(int16(kmsg.ApiVersions), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.fake.KeepControl()
 		if r.(*kmsg.ApiVersionsRequest).UnknownTags.Len() == 0 {
@@ -61,9 +60,15 @@ func TestRulesBeforeFinalization(t *testing.T) {
 		}
 		resp := r.ResponseKind().(*kmsg.ApiVersionsResponse)
 		resp.ApiKeys = versions.ApiKeys
-		resp.UnknownTags.Set(10000, []byte{0, 2})
+		resp.UnknownTags.Set(10000, []byte{0, level})
 		return resp, nil, true
 	})
+}
+
+// Until the upgrade is finalized, version 0.3.0 must be able to continue a new query.
+func TestRulesBeforeFinalization(t *testing.T) {
+	c := newCluster(t)
+	c.setLevel(2)
 	s := c.start()
 	s.run(visits+"CREATE TABLE counts"+perSecond+"CREATE TABLE most AS SELECT n, MAX(page) AS page FROM (SELECT page, COUNT(*) AS n FROM visits GROUP BY page) x GROUP BY n;", "has no watermarks")
 	s.rejects("SET 'moldau.sql.repartition.sources'='true'; CREATE TABLE more"+perSecond, "moldau cluster finalize")
@@ -72,6 +77,39 @@ func TestRulesBeforeFinalization(t *testing.T) {
 	if text := s.run("SHOW QUERIES EXTENDED;"); strings.Contains(text, "Watermarks") || strings.Contains(text, "-values") {
 		t.Errorf("a query has the new rules: %s", text)
 	}
+}
+
+func TestReplacedFilterOverATable(t *testing.T) {
+	const (
+		declare = "CREATE TABLE users (name STRING PRIMARY KEY, age INT) WITH (KAFKA_TOPIC='users', VALUE_FORMAT='JSON', PARTITIONS=1); CREATE TABLE adults AS SELECT * FROM users;"
+		replace = "CREATE OR REPLACE TABLE adults AS SELECT * FROM users WHERE age >= 18;"
+	)
+	t.Run("level 3", func(t *testing.T) {
+		c := newCluster(t)
+		c.setLevel(3)
+		s := c.start()
+		s.run(declare)
+		s.rejects(replace, "has not stored the earlier results", "drop ADULTS")
+		s.rejects("CREATE TABLE sample AS SELECT * FROM users WHERE RANDOM() < 0.5;", "moldau cluster finalize")
+		s.run("SET 'moldau.sql.strict'='true';"+replace, "has not stored the earlier results")
+		must(t, s.Stop())
+		c.start().run("SHOW QUERIES;", "users WHERE age") // a statement that was accepted keeps its plan
+	})
+	t.Run("level 4", func(t *testing.T) {
+		c := newCluster(t)
+		s := c.start()
+		s.run(declare + "CREATE TABLE copy (name STRING PRIMARY KEY, age INT) WITH (KAFKA_TOPIC='ADULTS', VALUE_FORMAT='JSON');")
+		c.write("users", "ann", `{"age":12}`)
+		s.awaitRows("SELECT name FROM copy;", `["ann"]`)
+		s.run(replace)
+		must(t, s.Stop())
+		s = c.start()
+		s.awaitRows("SELECT name FROM adults;", `["ann"]`)
+		c.write("users", "ann", `{"age":13}`)
+		c.write("users", "bob", `{"age":40}`)
+		s.awaitRows("SELECT name FROM copy;", `["bob"]`)
+		s.awaitRows("SELECT name FROM adults;", `["bob"]`)
+	})
 }
 
 func TestFailedExpressionIsADeadLetter(t *testing.T) {

@@ -67,7 +67,7 @@ func TestConcurrentChanges(t *testing.T) {
 		}
 	}
 
-	c.write("_moldau-sql-default__commands", "new", `{"version":2,"number":40,"requiredVersion":"7.1.0"}`)
+	c.write("_moldau-sql-default__commands", "new", `{"version":3,"number":40,"requiredVersion":"7.1.0"}`)
 	servers[0].rejects("CREATE TYPE another AS INT;", "newer release: start moldau 7.1.0 or later")
 	status, text := servers[0].get("/info")
 	if contains(t, text, "DEGRADED"); status != http.StatusOK {

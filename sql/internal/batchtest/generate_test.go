@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/moldau/moldau/sql/internal/plan"
 )
 
 // relation is a query or a source with the columns k, g, n and m. In PostgreSQL, it also has the
@@ -40,7 +42,8 @@ func theirs(text string) string { return dialects.ReplaceAllString(text, "$2") }
 // generator builds one query.
 type generator struct {
 	*rand.Rand
-	ends bool // the query reads the topics to their end, and is not persistent
+	revision plan.Revision
+	ends     bool // the query reads the topics to their end, and is not persistent
 	// controlled is set if the test controls the wall clock and the order of the records.
 	controlled bool
 	// replayed is set if the query has watermarks. Grace periods then cover only the disorder within a

@@ -77,7 +77,7 @@ func newReplay(t *testing.T, seed uint64, events []event, ends bool, name string
 		alone = map[uint64]func(*generator) relation{0: (*generator).derivedLookup, 4: (*generator).derivedLookup, 8: (*generator).windowOverDistinct}[seed%12]
 	}
 	for rng := rand.New(rand.NewPCG(seed, 3)); ; {
-		tr := generate(t, events, &generator{Rand: rng, ends: ends, controlled: true, replayed: true, inOrder: inOrder, outer: outer, only: alone}, name)
+		tr := generate(t, events, &generator{Rand: rng, ends: ends, controlled: true, replayed: true, inOrder: inOrder, outer: outer, only: alone, revision: revisionOf(seed)}, name)
 		if outer && !hasDefaultGrace(tr.plan) {
 			continue
 		}

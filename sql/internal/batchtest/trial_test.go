@@ -69,12 +69,21 @@ type trial struct {
 
 // newTrial generates a persistent query for an even seed, and a query that ends for an odd seed.
 func newTrial(t *testing.T, seed uint64, events []event, controlled bool) *trial {
-	return generate(t, events, &generator{Rand: rand.New(rand.NewPCG(seed, 2)), ends: seed%2 == 1, controlled: controlled}, fmt.Sprint("out", seed))
+	g := &generator{Rand: rand.New(rand.NewPCG(seed, 2)), ends: seed%2 == 1, controlled: controlled, revision: revisionOf(seed)}
+	return generate(t, events, g, fmt.Sprint("out", seed))
+}
+
+// revisionOf selects the planner of version 0.4.0 for some seeds, because its queries still run.
+func revisionOf(seed uint64) plan.Revision {
+	if seed%7 < 2 {
+		return plan.Revision04
+	}
+	return plan.Newest
 }
 
 // generate returns a trial of g. name is the name of the result of a persistent query.
 func generate(t *testing.T, events []event, g *generator, name string) *trial {
-	env := plan.Env{Catalog: catalog.New(), World: world{events}, Settings: map[string]string{"moldau.sql.push.down.filters": "true"}}
+	env := plan.Env{Catalog: catalog.New(), World: world{events}, Settings: map[string]string{"moldau.sql.push.down.filters": "true"}, Revision: g.revision}
 	for _, s := range sources {
 		if s.kind != "" {
 			c, err := plan.Statement(env, parse(t, s.declaration()), "")

@@ -22,11 +22,17 @@ import (
 
 	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/kafkaclient/statetopic"
+	"github.com/moldau/moldau/internal/protocol/clusterlevel"
 	"github.com/moldau/moldau/service"
 )
 
-// version is the format of the commands that this release writes and understands.
-const version = 1
+// The formats of commands. A server applies no command from the first one whose format it does not know.
+const (
+	version = 1
+	// fifthVersion has the same fields. It stops the servers that would ignore FifthRules, and would then
+	// write another state to the topics of the query.
+	fifthVersion = 2
+)
 
 // recordBytesMax is the maximum size of a command. A command can hold a WebAssembly module.
 const recordBytesMax = 32 << 20
@@ -54,8 +60,12 @@ type Command struct {
 // Earlier releases ignore the field, so it stays 0 until the upgrade is finalized.
 const FourthRules = 1
 
-// OrderedRules adds exec.Rules.Ordered and Tombstones to FourthRules. New queries have these rules.
+// OrderedRules adds exec.Rules.Ordered and Tombstones to FourthRules.
 const OrderedRules = 2
+
+// FifthRules adds plan.Revision05 to OrderedRules. New queries have these rules from cluster level 4 on,
+// except in strict mode.
+const FifthRules = 3
 
 // ErrFenced reports that another command took the number first. The command has no effect.
 var ErrFenced = errors.New("another server changed the catalog first")
@@ -73,7 +83,7 @@ func (s *sequence) step(value []byte, apply func(Command) error) bool {
 		return false
 	}
 	err := fmt.Errorf("its format %d requires a newer release", c.Version)
-	if c.Version == version {
+	if c.Version == version || c.Version == fifthVersion {
 		err = apply(c)
 	} else if c.RequiredVersion != "" {
 		err = fmt.Errorf("%w: start moldau %s or later", err, c.RequiredVersion)
@@ -166,7 +176,9 @@ func (l *Log) Load(ctx context.Context) error { return l.reader.Load(ctx) }
 // Append writes a command and returns when this server has applied it. After an error other than
 // ErrFenced, the command may still take effect.
 func (l *Log) Append(ctx context.Context, c Command) error {
-	c.Version = version
+	if c.Version = version; c.Rules >= FifthRules {
+		c.Version, c.RequiredVersion = fifthVersion, clusterlevel.RequiredVersion(clusterlevel.Version05)
+	}
 	value, err := json.Marshal(c)
 	if err != nil {
 		return err

@@ -59,8 +59,12 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 	if err := s.chooseRules(ctx, st, stmt.AST, settings); err != nil {
 		return c, status, err
 	}
-	if c, err = st.plan(settings, world{ctx, e}, stmt); err != nil || c.NoOp {
-		return c, status, e.conceal(ctx, st, err, func(st *state) error { _, err := st.plan(settings, world{ctx, e}, stmt); return err })
+	rules, err := e.newRules(ctx, stmt.AST, settings)
+	if err != nil {
+		return c, status, err
+	}
+	if c, err = st.plan(settings, world{ctx, e}, rules, stmt); err != nil || c.NoOp {
+		return c, status, e.conceal(ctx, st, err, func(st *state) error { _, err := st.plan(settings, world{ctx, e}, rules, stmt); return err })
 	}
 	s.audit(ctx, c.Action+" "+c.Entity+" "+c.Name)
 	if err := e.authorizeChange(ctx, st, c); err != nil {
@@ -70,9 +74,12 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 	if cmd.Facts, err = json.Marshal(c.Facts); err != nil {
 		return c, status, err
 	}
-	var warning string
-	if c.Query != nil && st.queries[c.Query.ID] == nil {
-		cmd.Rules, warning, err = e.newRules(ctx, c.Query, settings)
+	var warnings [2]string
+	if c.Query != nil {
+		if warnings[0], err = checkHazard(c.Query); err == nil && st.queries[c.Query.ID] == nil {
+			cmd.Rules = rules
+			warnings[1], err = checkRules(rules, c.Query, settings)
+		}
 		if err != nil {
 			return c, status, err
 		}
@@ -93,8 +100,10 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 		return c, status, errorf(Unavailable, "cannot confirm the command, which may still take effect: %w", err)
 	}
 	status = c.status(st.next)
-	if warning != "" {
-		status.Warnings = append(status.Warnings, entity.Warning{Message: warning})
+	for _, warning := range warnings {
+		if warning != "" {
+			status.Warnings = append(status.Warnings, entity.Warning{Message: warning})
+		}
 	}
 	e.reconcile()
 	if c.DeleteTopic != "" {

@@ -195,9 +195,14 @@ func (s *Session) explain(ctx context.Context, stmt *ast.Explain) (entity.Entity
 
 // planOnly returns the query of a statement without executing the statement.
 func (s *Session) planOnly(ctx context.Context, st *state, stmt ast.Statement) (*plan.Query, error) {
-	env := st.env(s.settings(), world{ctx, s.e})
+	rules, err := s.e.newRules(ctx, stmt, s.settings())
+	if err != nil {
+		return nil, err
+	}
+	env := st.env(s.settings(), world{ctx, s.e}, rules)
 	switch stmt := stmt.(type) {
 	case *ast.Query:
+		env.Revision = plan.Newest
 		return plan.Select(env, stmt)
 	case *ast.CreateAs, *ast.InsertInto:
 		c, err := plan.Statement(env, stmt, ast.Format(stmt))

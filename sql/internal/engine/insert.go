@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/internal/kafkaclient/violation"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/catalog"
+	"github.com/moldau/moldau/sql/internal/command"
 	"github.com/moldau/moldau/sql/internal/exec"
 	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/plan"
@@ -37,7 +38,9 @@ func (e *Engine) authorizeInsert(ctx context.Context, s *catalog.Source) error {
 
 func (s *Session) insertValues(ctx context.Context, stmt *ast.InsertValues) error {
 	e := s.e
-	r, err := withState(ctx, e, func(st *state) (*plan.Row, error) { return plan.Values(st.env(s.settings(), world{ctx, e}), stmt) })
+	r, err := withState(ctx, e, func(st *state) (*plan.Row, error) {
+		return plan.Values(st.env(s.settings(), world{ctx, e}, command.FifthRules), stmt)
+	})
 	if err != nil {
 		return err
 	}

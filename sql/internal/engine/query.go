@@ -36,6 +36,7 @@ type Query struct {
 	settings  setting.Values
 	overrides setting.Values
 	scalable  bool
+	hazard    string                            // a warning for strict mode, or ""
 	warner    *warner                           // set while the query runs
 	global    bool                              // the query aggregates without GROUP BY
 	closed    bool                              // the query was closed before its end
@@ -81,11 +82,14 @@ func (s *Session) StreamingQuery(ctx context.Context, stmt Statement) (*Query, e
 	var err error
 	if q.plan, err = withState(ctx, e, func(st *state) (*plan.Query, error) {
 		q.state = st
-		return plan.Select(st.env(q.settings, world{ctx, e}), node)
+		return plan.Select(st.env(q.settings, world{ctx, e}, command.FifthRules), node)
 	}); err != nil {
 		return nil, err
 	}
 	if err := e.require(ctx, opRead, q.topics()...); err != nil {
+		return nil, err
+	}
+	if q.hazard, err = checkHazard(q.plan); err != nil {
 		return nil, err
 	}
 	q.global = len(node.GroupBy) == 0 && slices.ContainsFunc(node.Items, isAggregate)
@@ -208,13 +212,16 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 	e := q.e
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	env := exec.Env{App: "transient", Registry: format.Remote(e.life, e.schemas), Rules: rulesOf(command.OrderedRules, q.settings), OnProblem: func(p exec.Problem) {
+	env := exec.Env{App: "transient", Registry: format.Remote(e.life, e.schemas), Rules: rulesOf(command.FifthRules, q.settings), OnProblem: func(p exec.Problem) {
 		if ctx.Err() == nil { // the record may follow the last row of a LIMIT
 			q.warner.add(p)
 		}
 	}}
 	if warning := replayWarning(q.plan, env.Rules); warning != "" {
 		q.warner.relay(warning)
+	}
+	if q.hazard != "" {
+		q.warner.relay(q.hazard)
 	}
 	t, err := exec.Transient(q.plan, env, func(out exec.Output) {
 		if ctx.Err() != nil {

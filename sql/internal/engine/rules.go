@@ -31,22 +31,58 @@ func rulesOf(version int, settings setting.Values) exec.Rules {
 	}
 }
 
-// newRules returns the version of the rules for a new persistent query. Until the upgrade of the cluster
-// is finalized, version 0.3.0 must be able to continue the query.
-func (e *Engine) newRules(ctx context.Context, q *plan.Query, settings setting.Values) (version int, warning string, err error) {
+// revisionOf returns the revision of the planner for a value of command.Command.Rules.
+func revisionOf(version int) plan.Revision {
+	if version >= command.FifthRules {
+		return plan.Revision05
+	}
+	return plan.Revision04
+}
+
+// newRules returns the version of the rules for the persistent query that a statement may create. Until the
+// upgrade of the cluster is finalized, the previous release must be able to continue the query.
+func (e *Engine) newRules(ctx context.Context, stmt ast.Statement, settings setting.Values) (version int, err error) {
+	switch stmt := stmt.(type) {
+	case *ast.CreateAs, *ast.InsertInto:
+	case *ast.CreateSource:
+		if !stmt.Source {
+			return 0, nil
+		}
+	default:
+		return 0, nil
+	}
 	level, err := clusterlevel.Read(ctx, e.client)
-	if err != nil {
-		return 0, "", errorf(Unavailable, "%w", err)
-	}
 	switch {
+	case err != nil:
+		return 0, errorf(Unavailable, "%w", err)
+	case level.Allows(clusterlevel.Version05) && !settings.Truth(setting.Strict):
+		return command.FifthRules, nil
 	case level.Allows(clusterlevel.Version04):
-		return command.OrderedRules, replayWarning(q, rulesOf(command.OrderedRules, settings)), nil
-	case settings.Truth(setting.Repartition):
-		return 0, "", sqlerr.New(sqlerr.Property, nil, "%s needs a finalized upgrade", setting.Repartition).Suggest("run moldau cluster finalize")
-	case rulesOf(command.OrderedRules, settings).Watermarks && usesTime(q):
-		warning = "the query has no watermarks, because the upgrade of the cluster is not finalized: after a backlog, records can be late"
+		return command.OrderedRules, nil
 	}
-	return 0, warning, nil
+	return 0, nil
+}
+
+// checkRules returns the warning or the error for a new query that needs more than its rules allow.
+func checkRules(version int, q *plan.Query, settings setting.Values) (warning string, err error) {
+	switch {
+	case version >= command.OrderedRules:
+		return replayWarning(q, rulesOf(version, settings)), nil
+	case settings.Truth(setting.Repartition):
+		return "", sqlerr.New(sqlerr.Property, nil, "%s needs a finalized upgrade", setting.Repartition).Suggest("run moldau cluster finalize")
+	case rulesOf(command.OrderedRules, settings).Watermarks && usesTime(q):
+		return "the query has no watermarks, because the upgrade of the cluster is not finalized: after a backlog, records can be late", nil
+	}
+	return "", nil
+}
+
+// checkHazard rejects a new statement whose results could be wrong. ksqlDB accepts such statements, so strict
+// mode gets a warning instead.
+func checkHazard(q *plan.Query) (warning string, err error) {
+	if q.Hazard != nil && q.Strict {
+		return q.Hazard.Error(), nil
+	}
+	return "", q.Hazard
 }
 
 // replayWarning returns the warning for a query whose results watermarks cannot make repeatable, or "".

@@ -59,8 +59,11 @@ func newState() *state {
 	}
 }
 
-func (s *state) env(settings setting.Values, world plan.World) plan.Env {
-	return plan.Env{Catalog: s.catalog, World: world, Functions: s.functions, Settings: settings, Strict: settings.Truth(setting.Strict), Sequence: s.next}
+// env returns the context for a statement. rules is a value of command.Command.Rules.
+func (s *state) env(settings setting.Values, world plan.World, rules int) plan.Env {
+	return plan.Env{
+		Catalog: s.catalog, World: world, Functions: s.functions, Settings: settings, Strict: settings.Truth(setting.Strict), Sequence: s.next, Revision: revisionOf(rules),
+	}
 }
 
 // change is a planned statement that changes the state.
@@ -79,7 +82,7 @@ func changes(stmt ast.Statement) bool {
 }
 
 // plan plans a statement that changes the state.
-func (s *state) plan(settings setting.Values, world plan.World, stmt Statement) (c change, err error) {
+func (s *state) plan(settings setting.Values, world plan.World, rules int, stmt Statement) (c change, err error) {
 	c = change{&plan.Change{Catalog: s.catalog, Entity: "function"}, s.functions}
 	switch f := stmt.AST.(type) {
 	case *ast.CreateFunction:
@@ -105,7 +108,7 @@ func (s *state) plan(settings setting.Values, world plan.World, stmt Statement) 
 		c.functions, err = s.functions.Without(c.Name)
 		return c, sqlerr.At(f, err)
 	}
-	c.Change, err = plan.Statement(s.env(settings, world), stmt.AST, stmt.Text)
+	c.Change, err = plan.Statement(s.env(settings, world, rules), stmt.AST, stmt.Text)
 	return c, err
 }
 
@@ -139,7 +142,7 @@ func (s *state) after(cmd command.Command, prefix string) (*state, error) {
 			return nil, err
 		}
 	}
-	c, err := s.plan(cmd.Settings, &facts, Statement{stmt, cmd.Statement})
+	c, err := s.plan(cmd.Settings, &facts, cmd.Rules, Statement{stmt, cmd.Statement})
 	if err != nil {
 		return nil, err
 	}

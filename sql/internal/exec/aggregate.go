@@ -16,13 +16,14 @@ import (
 //
 // Its input is a row with the arguments of each call. If a call has FILTER or DISTINCT, a flag
 // precedes its arguments. Its state is a row with the number of rows in the group, followed by the
-// state of each call.
+// state of each call. If the version is not 0, the version that last changed the state follows.
 type aggregator struct {
-	n      *plan.Aggregate
-	arena  *arena
-	calls  []call
-	width  int // of the input
-	failed func(error)
+	n       *plan.Aggregate
+	arena   *arena
+	calls   []call
+	width   int // of the input
+	failed  func(error)
+	version int // the position of the query in plan.Query.Earlier
 	// values returns the store of the multisets and session sets, and the start of the current window, or
 	// -1. It is nil if no call has either.
 	values func() (store streams.RawState, window int64)
@@ -68,11 +69,22 @@ func (g *aggregator) inSessions() bool {
 	return g.n.Windows != nil && g.n.Windows.Type == catalog.Session
 }
 
-func (g *aggregator) stateCodec() rowCodec { return g.arena.plainCodec(1 + len(g.calls)) }
+func (g *aggregator) stateCodec() rowCodec { return g.arena.plainCodec(g.stateWidth()) }
+
+func (g *aggregator) stateWidth() int { return 1 + len(g.calls) + min(g.version, 1) }
+
+// versionOf returns the version of the query that wrote a state. A server that has yet to apply a replacement
+// can meet a later version than its own.
+func (g *aggregator) versionOf(state row.Row) int {
+	if g.version == 0 {
+		return 0
+	}
+	return min(g.version, int(state[len(state)-1].Int()))
+}
 
 // initial returns the state of a group without rows.
 func (g *aggregator) initial() row.Row {
-	state := g.arena.row(1 + len(g.calls))
+	state := g.arena.row(g.stateWidth())
 	for i, c := range g.calls {
 		state[1+i] = c.Init
 	}
@@ -85,6 +97,9 @@ func (g *aggregator) update(key, state, in row.Row, step int64) row.Row {
 	next := g.initial()
 	copy(next, state)
 	next[0] = row.Int(next[0].Int() + step)
+	if g.version > 0 {
+		next[len(next)-1] = row.Int(int64(g.version))
+	}
 	dropped := next[0].Int() <= 0 && g.n.DropEmpty
 	for i, c := range g.calls {
 		if c.flag >= 0 && !in[c.flag].Bool() || dropped && c.multiset == nil {
@@ -167,6 +182,7 @@ func (g *aggregator) result(into, state row.Row) row.Row {
 type aggregated interface {
 	table() table
 	flow() flow
+	results() flow // see versions.go
 }
 
 type aggregatedBy[K any] struct {
@@ -214,6 +230,9 @@ func (a aggregatedBy[K]) flow() flow {
 
 func (b *builder) aggregate(n *plan.Aggregate) aggregated {
 	g := newAggregator(n, b.arena, b.env.Rules, b.aggregateFailed)
+	if b.q.State != nil && b.q.State.Node == n {
+		g.version = len(b.q.Earlier)
+	}
 	grouped := b.group(g)
 	if slices.ContainsFunc(g.calls, func(c call) bool { return c.multiset != nil || c.session != nil }) {
 		store := streams.RawStore{Name: n.Name + "-values", Expiring: n.Windows != nil && !g.inSessions()}

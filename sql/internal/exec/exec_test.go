@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/exec"
+	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/function"
 	"github.com/moldau/moldau/sql/internal/parser"
 	"github.com/moldau/moldau/sql/internal/plan"
@@ -103,6 +104,12 @@ func (s *session) statement(text string) {
 	}
 	topology, err := exec.Persistent(c.Query, s.execEnv())
 	s.must(err)
+	if s.query != nil && s.query.ID == c.Query.ID {
+		s.must(c.Query.Hazard)
+		s.query = c.Query
+		s.driver.Replace(topology.Topology)
+		return
+	}
 	s.query, s.driver = c.Query, streamstest.New(s.t, topology.Topology, append(s.options, streamstest.OnFailure(topology.OnFailure))...)
 	for _, topic := range []string{"OUT", "dead-letters"} {
 		s.outputs = append(s.outputs, streamstest.Output(s.driver, topic, streams.Bytes{}, streams.Bytes{}))
@@ -143,6 +150,9 @@ func (s *session) printOutputs() {
 			}
 			if r.NoKey {
 				key = "-"
+			}
+			if s.query.Sink.Value.Name == format.ProtobufNoSR {
+				value = fmt.Sprintf("%x", value)
 			}
 			if r.Null {
 				value = "-"
@@ -210,25 +220,41 @@ func partitionOf(t *testing.T, key []byte) int32 {
 }
 
 // TestGolden runs the scripts in testdata. Each line is a statement or a record. The results follow
-// in the same notation. All state is restored from the changelogs after each record.
+// in the same notation. All state is restored from the changelogs after each record. A script must have
+// the same results with each revision of the planner, unless it has the argument "05".
 func TestGolden(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
-			s := newSession(t)
-			s.env.Settings = map[string]string{"moldau.sql.exact.integers": strconv.FormatBool(d.HasArg("exact"))}
-			if d.HasArg("watermarks") {
-				s.rules = exec.Rules{Watermarks: true, Ordered: true, Origins: true}
+			newest := runScript(t, d, plan.Newest)
+			if d.HasArg("05") {
+				return newest
 			}
-			if strings.Contains(d.Input, "\nSELECT") { // check the routes of lookups
-				s.options = append(s.options, streamstest.Partitions(partitions))
+			earlier := runScript(t, d, plan.Revision04)
+			if newest != earlier {
+				t.Errorf("%s: the newest revision gives\n%s", d.Pos, newest)
 			}
-			for line := range strings.Lines(d.Input) {
-				if s.line(strings.TrimSpace(line)); s.driver != nil {
-					s.printOutputs()
-					s.driver.Restart()
-				}
-			}
-			return s.out.String()
+			return earlier
 		})
 	})
+}
+
+func runScript(t *testing.T, d *datadriven.TestData, revision plan.Revision) string {
+	s := newSession(t)
+	s.env.Revision, s.env.Settings = revision, map[string]string{"moldau.sql.exact.integers": strconv.FormatBool(d.HasArg("exact"))}
+	if d.HasArg("watermarks") {
+		s.rules = exec.Rules{Watermarks: true, Ordered: true, Origins: true}
+	}
+	if s.rules.Multisets = d.HasArg("05"); d.HasArg("limit") {
+		s.env.Settings["ksql.functions.collect_list.limit"] = "2"
+	}
+	if strings.Contains(d.Input, "\nSELECT") { // check the routes of lookups
+		s.options = append(s.options, streamstest.Partitions(partitions))
+	}
+	for line := range strings.Lines(d.Input) {
+		if s.line(strings.TrimSpace(line)); s.driver != nil {
+			s.printOutputs()
+			s.driver.Restart()
+		}
+	}
+	return s.out.String()
 }

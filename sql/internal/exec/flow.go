@@ -86,7 +86,7 @@ func (b *builder) flow(n plan.Node) flow {
 	case *plan.Project:
 		return b.flow(n.Input).then(b.project(n))
 	case *plan.Filter:
-		if !n.Table {
+		if !n.Stored {
 			return b.flow(n.Input).then(b.filter(n))
 		}
 	case *plan.Expand:
@@ -153,7 +153,7 @@ func (b *builder) filter(n *plan.Filter) stage {
 	keep := n.Cond.Predicate(b.problem)
 	return func(_ streams.Task, next func(record)) func(record) {
 		return func(r record) {
-			if !r.null && keep(r.row) {
+			if r.null = r.null || !keep(r.row); !r.null || n.Table {
 				next(r)
 			}
 		}

@@ -38,7 +38,7 @@ func newMultiset(c plan.Call, number int) *multiset {
 		m.Aggregate, m.distinct = c.Inner, true
 	case c.Brief != nil:
 		m.Aggregate, m.distinct = c.Brief, true
-	case c.Undo != nil:
+	case c.Undo != nil && c.Full == nil:
 		return nil
 	}
 	m.single = c.Name == "MIN" || c.Name == "MAX"
@@ -89,7 +89,11 @@ func (m *multiset) update(store streams.RawState, group row.Row, window int64, s
 	case step > 0:
 		return m.Add(state, args)
 	case m.Undo != nil:
-		return m.Undo(state, args)
+		next, err := m.Undo(state, args)
+		if m.Full == nil || !m.Full(state) || m.Full(next) {
+			return next, err
+		}
+		return m.compute(store, m.key[:prefix], m.key[:prefix])
 	case !m.single:
 		return m.compute(store, m.key[:prefix], m.key[:prefix])
 	case !bytes.Equal(row.AppendKey(nil, state), row.AppendKey(nil, args[0])):
@@ -116,6 +120,9 @@ func (m *multiset) compute(store streams.RawState, prefix, first []byte) (row.Va
 				return next, err
 			}
 			state = next
+		}
+		if m.Full != nil && m.Full(state) {
+			break
 		}
 	}
 	return state, nil

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"encoding/binary"
+	"errors"
 	"slices"
 
 	"github.com/moldau/moldau/sql/internal/catalog"
@@ -26,27 +27,27 @@ type Puller struct {
 	q      *plan.Query
 	arena  *arena
 	ranges []Range
+	// decode returns the input of the sink, or else the stored row. It returns nil for an entry without a result.
 	decode func(key, value []byte) (row.Row, error)
-	steps  []func(row.Row) row.Row // nil drops the row
-	time   int64                   // of the current entry
+	// scanned converts the input of the sink. It is nil without a sink.
+	scanned func(r row.Row, time int64) (row.Row, error)
+	steps   steps
 }
 
 // NewPuller returns the Puller for a query whose mode is PullTable.
-func NewPuller(q *plan.Query, env Env) (*Puller, error) {
+func NewPuller(q *plan.Query, env Env) (_ *Puller, err error) {
 	p := &Puller{q: q, arena: &arena{}}
-	onError := func(err error) {
+	p.steps = stepsBetween(q.Root, nil, func(err error) {
 		if env.OnProblem != nil {
 			env.OnProblem(Problem{Kind: Process, Offset: -1, Err: err})
 		}
-	}
+	})
 	owner := q.Pull.Owner
-	p.decode = p.decoder(owner.State.Node, env.Rules)
+	p.decode = p.decoder(owner, env.Rules)
 	if sink, ok := owner.Root.(*plan.Sink); ok {
-		p.addSteps(sink.Input, owner.State.Node, nil) // the persistent query has reported its problems
-		p.steps = append(p.steps, p.asScanned(sink))
+		p.scanned, err = asScanned(sink, owner.Strict, env)
 	}
-	p.addSteps(q.Root, nil, onError)
-	return p, p.findRanges()
+	return p, errors.Join(err, p.findRanges())
 }
 
 // Store returns the name of the store in the application of the query that keeps the table.
@@ -58,14 +59,11 @@ func (p *Puller) Ranges() []Range { return p.ranges }
 // Row returns the result for an entry of the store, and reports whether the entry has one. The row
 // may point into key and value.
 func (p *Puller) Row(key, value []byte, time int64) (r row.Row, ok bool, err error) {
-	if r, err = p.decode(key, value); err != nil {
-		return nil, false, err
+	if r, err = p.decode(key, value); r != nil && p.scanned != nil {
+		r, err = p.scanned(r, time)
 	}
-	p.time = time
-	for _, step := range p.steps {
-		if r = step(r); r == nil {
-			return nil, false, nil
-		}
+	if r = p.steps.apply(r); r == nil {
+		return nil, false, err
 	}
 	return r[p.q.Root.Out().Prefix():], true, nil
 }
@@ -73,21 +71,30 @@ func (p *Puller) Row(key, value []byte, time int64) (r row.Row, ok bool, err err
 // sequenceBytes is the length of the sequence number that ends a key in a store of time windows.
 const sequenceBytes = 4
 
-func (p *Puller) decoder(state plan.Node, rules Rules) func(key, value []byte) (row.Row, error) {
-	n, ok := state.(*plan.Aggregate)
+// decoder returns the value for Puller.decode. It reports no problems, because the owner has reported them.
+func (p *Puller) decoder(owner *plan.Query, rules Rules) func(key, value []byte) (row.Row, error) {
+	n, ok := owner.State.Node.(*plan.Aggregate)
 	if !ok {
-		codec := p.arena.codecOf(state.Out())
-		return func(_, value []byte) (row.Row, error) { return codec.Decode(value) }
+		codec := p.arena.codecOf(owner.State.Node.Out())
+		var view steps
+		if sink, ok := owner.Root.(*plan.Sink); ok {
+			view = stepsBetween(sink.Input, owner.State.Node, nil)
+		}
+		return func(_, value []byte) (row.Row, error) {
+			r, err := codec.Decode(value)
+			return view.apply(r), err
+		}
 	}
 	g := newAggregator(n, p.arena, rules, nil)
-	keyCodec, stateCodec := p.arena.keyCodec(n.KeyLen), g.stateCodec()
+	g.version = len(owner.Earlier)
+	keyCodec, stateCodec, result := p.arena.keyCodec(n.KeyLen), g.stateCodec(), resultsOf(owner, g, nil)
+	prefix := make(row.Row, n.Prefix())
 	return func(key, value []byte) (_ row.Row, err error) {
-		out := p.arena.row(len(n.Columns))
 		if n.Windows != nil {
 			if n.Windows.Type != catalog.Session {
 				key = key[:max(0, len(key)-sequenceBytes)]
 			}
-			if key, err = cutWindow(key, n.Window, out[n.KeyLen:]); err != nil {
+			if key, err = cutWindow(key, n.Window, prefix[n.KeyLen:]); err != nil {
 				return nil, err
 			}
 		}
@@ -95,61 +102,48 @@ func (p *Puller) decoder(state plan.Node, rules Rules) func(key, value []byte) (
 		if err != nil {
 			return nil, err
 		}
-		copy(out, columns)
+		copy(prefix, columns)
 		state, err := stateCodec.Decode(value)
 		if err != nil {
 			return nil, err
 		}
-		return g.result(out, state), nil
+		return result(prefix, state), nil
 	}
 }
 
-// addSteps adds the filters and projections between bottom and n.
-func (p *Puller) addSteps(n, bottom plan.Node, onError func(error)) {
-	if n == bottom {
-		return
-	}
-	switch n := n.(type) {
-	case *plan.Filter:
-		p.addSteps(n.Input, bottom, onError)
-		keep := n.Cond.Predicate(onError)
-		p.steps = append(p.steps, func(r row.Row) row.Row {
-			if !keep(r) {
-				return nil
-			}
-			return r
-		})
-	case *plan.Project:
-		p.addSteps(n.Input, bottom, onError)
-		projection, out := newProjection(n, onError), make(row.Row, len(n.Columns))
-		p.steps = append(p.steps, func(r row.Row) row.Row { return projection.apply(out, r, false) })
-	}
-}
-
-// asScanned returns the step that converts the input of a sink into the row that a Scan of its
-// table would produce. Like the sink, it drops a row without a key.
-func (p *Puller) asScanned(sink *plan.Sink) func(row.Row) row.Row {
+// asScanned returns a function that converts the input of a sink into the row that a Scan of its table would
+// produce. The function returns nil for a row that the sink cannot write.
+func asScanned(sink *plan.Sink, strict bool, env Env) (func(r row.Row, time int64) (row.Row, error), error) {
 	prefix := slices.Clone(sink.Key)
 	if sink.Source.Windowed() {
 		prefix = append(prefix, sink.KeyLen, sink.KeyLen+1)
 	}
 	out := make(row.Row, len(prefix)+plan.PseudoColumns+len(sink.Value))
 	spec, columns := sink.Source.Value, sink.Source.Schema.With(types.RoleValue)
-	dropsNull := sink.Source.KeyTarget(nil).HasBareNull()
-	return func(r row.Row) row.Row {
+	dropsNull, fits := sink.Source.KeyTarget(nil).HasBareNull(), schemaCheck(sink, env)
+	timeOf, err := timestampOf(sink.Source.TimestampColumn, sink.TimestampFormat)
+	return func(r row.Row, time int64) (_ row.Row, err error) {
 		gather(out, r, prefix)
 		if dropsNull && out[0].IsNull() {
-			return nil
+			return nil, nil
 		}
-		out[len(prefix)] = row.Int(p.time)
+		if sink.Timestamp >= 0 && !strict {
+			if time, err = timeOf(r[sink.Timestamp]); err != nil {
+				return nil, nil //nolint:nilerr // the sink has reported the row, and has not written it
+			}
+		}
+		if ok, err := fits(r); !ok {
+			return nil, err
+		}
+		out[len(prefix)] = row.Int(time)
 		values := gather(out[len(prefix)+plan.PseudoColumns:], r, sink.Value)
 		if spec.LosesNulls() {
 			for i, c := range columns {
 				values[i] = spec.WithDefaults(values[i], c.Type)
 			}
 		}
-		return out
-	}
+		return out, nil
+	}, err
 }
 
 func (p *Puller) findRanges() error {

@@ -225,6 +225,10 @@ func (b *builder) scan(n *plan.Scan) flow {
 			}
 			checkPlacement(task, &origin, rec.row)
 			task.Observe(rec.time)
+			if n.Table && rec.nokey && b.q.Revision >= plan.Revision05 { // no store follows that would drop it
+				task.Drop()
+				return
+			}
 			next(rec)
 		}
 	})

@@ -89,7 +89,12 @@ var errNullKey = errors.New("the key of the result is NULL, so the table cannot 
 func (b *builder) sink(n *plan.Sink) {
 	w, err := newWriter(n.Source, b.env, n.Shared)
 	b.errs = append(b.errs, err)
-	f := b.flow(n.Input)
+	var f flow
+	if len(b.q.Earlier) > 0 {
+		f = b.aggregate(b.q.State.Node.(*plan.Aggregate)).results()
+	} else {
+		f = b.flow(n.Input)
+	}
 	if n.Timestamp >= 0 {
 		f = f.then(b.retime(n))
 	}
@@ -98,6 +103,7 @@ func (b *builder) sink(n *plan.Sink) {
 	})
 	keys, values := make(row.Row, len(n.Key)), make(row.Row, len(n.Value))
 	needsKey := n.Source.Kind == catalog.Table && len(n.Key) > 0
+	fits, deletes := schemaCheck(n, b.env), b.q.Revision >= plan.Revision05 && followsTable(n.Input)
 	streams.Transform(s, func(task streams.Task, emit func(streams.Item[[]byte, []byte])) func(item) {
 		return func(it item) {
 			var key, value []byte
@@ -119,27 +125,90 @@ func (b *builder) sink(n *plan.Sink) {
 				value, err = w.encode(w.value, "value", gather(values, it.Value, n.Value))
 			}
 			if err != nil {
-				task.Fail("encode", recordError(err))
+				if ok, unknown := fits(it.Value); ok || unknown != nil || !deletes {
+					task.Fail("encode", recordError(err))
+				}
+				if !it.Null {
+					b.flag(Encode, "encode", err)
+				}
+				if key == nil {
+					task.Drop()
+					return
+				}
 			}
 			emit(streams.Item[[]byte, []byte]{Key: key, Value: value, Time: it.Time, NoKey: key == nil, Null: value == nil})
 		}
 	}).With(rawCodec{}, rawCodec{}).To(n.Source.Topic)
 }
 
-// retime sets the timestamps of the results. A record without a value gets the stream time.
+// followsTable reports whether the updates of a table are caused by those of another table. To skip such an
+// update would leave an outdated row, or make a later update retract a row that was never added.
+func followsTable(n plan.Node) bool {
+	switch n.(type) {
+	case *plan.Filter, *plan.Project, *plan.Materialize, *plan.Repartition:
+		return followsTable(n.Inputs()[0])
+	case *plan.Aggregate, *plan.Rank:
+		return n.Inputs()[0].Out().Table
+	}
+	return n.Out().Table
+}
+
+// schemaCheck returns a function that reports whether the schemas of a sink can hold a row of its input.
+func schemaCheck(n *plan.Sink, env Env) func(row.Row) (bool, error) {
+	key, value := n.Source.KeyTarget(env.Registry).NewCheck(), n.Source.ValueTarget(env.Registry).NewCheck()
+	keys, values := make(row.Row, len(n.Key)), make(row.Row, len(n.Value))
+	return func(r row.Row) (ok bool, err error) {
+		if ok = true; key != nil {
+			ok, err = key(gather(keys, r, n.Key))
+		}
+		if ok && value != nil {
+			ok, err = value(gather(values, r, n.Value))
+		}
+		return ok, err
+	}
+}
+
+// withValidTimes drops the updates without a valid timestamp before a store of results. The topic and the
+// store then both keep the earlier row.
+func (b *builder) withValidTimes(f flow, store *plan.Materialize) flow {
+	n, ok := b.q.Root.(*plan.Sink)
+	if !ok || n.Input != store || n.Timestamp < 0 || b.q.Revision < plan.Revision05 {
+		return f
+	}
+	timeOf, _ := timestampOf(n.Source.TimestampColumn, n.TimestampFormat) // retime reports the error
+	return f.then(func(task streams.Task, next func(record)) func(record) {
+		return func(r record) {
+			if _, err := timeOf(r.row[n.Timestamp]); err != nil && !r.null {
+				b.problem(err)
+				task.Drop()
+				return
+			}
+			next(r)
+		}
+	})
+}
+
+// retime sets the timestamps of the results. A record without a value gets the stream time. From Revision05
+// on, a row of a table without a valid timestamp is deleted, because the state no longer has the row that it
+// replaces.
 func (b *builder) retime(n *plan.Sink) stage {
 	timeOf, err := timestampOf(n.Source.TimestampColumn, n.TimestampFormat)
 	b.errs = append(b.errs, err)
 	return func(task streams.Task, next func(record)) func(record) {
 		return func(r record) {
-			var err error
-			if r.null {
-				r.time = max(r.time, task.StreamTime())
-			} else if r.time, err = timeOf(r.row[n.Timestamp]); err != nil {
-				b.problem(err)
-				task.Drop()
-				return
+			if !r.null {
+				ms, err := timeOf(r.row[n.Timestamp])
+				if err == nil {
+					r.time = ms
+					next(r)
+					return
+				}
+				if b.problem(err); !n.Table || b.q.Revision < plan.Revision05 {
+					task.Drop()
+					return
+				}
 			}
+			r.time, r.null = max(r.time, task.StreamTime()), true
 			next(r)
 		}
 	}

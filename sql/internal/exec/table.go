@@ -74,9 +74,24 @@ func (b *builder) table(n plan.Node) table {
 	case *plan.Join:
 		t = b.joinTables(n)
 	case *plan.Materialize:
-		t = b.stream(b.flow(n.Input), &n.Shape, false).ToTable(n.Name)
+		t = b.stream(b.withValidTimes(b.flow(n.Input), n), &n.Shape, false).ToTable(n.Name)
+		if deletesBlindly(n.Input) {
+			t = t.Filter(func(_, _ row.Row) bool { return true }) // drops the deletions of missing rows
+		}
 	}
 	return tableOf[row.Row]{b, t, len(n.Out().Columns), same}
+}
+
+// deletesBlindly reports whether the updates of a table include the deletions of a filter that does not know
+// the replaced rows.
+func deletesBlindly(n plan.Node) bool {
+	switch n := n.(type) {
+	case *plan.Filter:
+		return !n.Stored
+	case *plan.Project, *plan.Repartition:
+		return deletesBlindly(n.Inputs()[0])
+	}
+	return false
 }
 
 // joinable returns a side of a join. The planner repartitions the result of a windowed aggregation

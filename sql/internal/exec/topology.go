@@ -201,12 +201,17 @@ func (b *builder) problem(err error) {
 	if b.q.StopOnFailure {
 		panic(stopError{err})
 	}
-	p := Problem{Kind: Process, Query: b.query, Offset: -1, Err: err}
+	b.flag(Process, "process", err)
+}
+
+// flag reports a problem with the current record, and copies the record to the dead-letter topic.
+func (b *builder) flag(kind ProblemKind, stage string, err error) {
+	p := Problem{Kind: kind, Query: b.query, Offset: -1, Err: err}
 	if task, ok := b.task(); ok {
 		o := task.Origin()
 		p.Topic, p.Partition, p.Offset, p.Key, p.Value = o.Topic, o.Partition, o.Offset, o.Key, o.Value
 		if b.DeadLetters != "" {
-			task.Flag("process", err)
+			task.Flag(stage, err)
 		}
 	}
 	b.report(p)

@@ -17,8 +17,9 @@ const unweighedArgsMax = 4
 // call is a call with its arguments, which have been converted to the types of the parameters.
 type call struct {
 	*function.Call
-	args    []*Expr   // for a lambda, its body
-	lambdas []*lambda // of the last arguments
+	function *function.Function
+	args     []*Expr   // for a lambda, its body
+	lambdas  []*lambda // of the last arguments
 }
 
 func (c *checker) lookup(e *ast.Call, kind function.Kind) (*function.Function, error) {
@@ -41,7 +42,7 @@ func (c *checker) resolveCall(e *ast.Call, kind function.Kind) (*call, error) {
 	if err != nil {
 		return nil, err
 	}
-	result := &call{args: make([]*Expr, len(e.Args))}
+	result := &call{function: f, args: make([]*Expr, len(e.Args))}
 	described := make([]function.Arg, len(e.Args))
 	for i, node := range e.Args {
 		if described[i], err = c.argument(node, result, i); err != nil {
@@ -112,8 +113,11 @@ func (c *checker) scalarCall(e *ast.Call) (*Expr, error) {
 }
 
 func (f *call) expr(t *types.Type) *Expr {
-	if f.Volatile() {
-		return &Expr{Type: t, args: f.args, build: f.build}
+	switch {
+	case f.function.User:
+		return &Expr{Type: t, args: f.args, build: f.build, function: f.function}
+	case f.Volatile():
+		return &Expr{Type: t, args: f.args, build: f.build, varies: true}
 	}
 	return operation(t, f.build, f.args...)
 }

@@ -29,6 +29,9 @@ type Expr struct {
 
 	interval bool // the STRING is the text of an interval, for which there is no type
 
+	varies   bool               // the operation itself depends on the clock or on chance
+	function *function.Function // set if the operation is a call of a user's function
+
 	constant bool // value is the result for every row
 	value    row.Value
 }
@@ -75,6 +78,20 @@ func (e *Expr) appendColumns(columns []int) []int {
 		columns = arg.appendColumns(columns)
 	}
 	return columns
+}
+
+// Varies reports whether e depends on the clock or on chance.
+func (e *Expr) Varies() bool { return e.varies || slices.ContainsFunc(e.args, (*Expr).Varies) }
+
+// UserFunctions returns the functions of CREATE FUNCTION that e calls.
+func (e *Expr) UserFunctions() (list []*function.Function) {
+	if e.function != nil {
+		list = append(list, e.function)
+	}
+	for _, arg := range e.args {
+		list = append(list, arg.UserFunctions()...)
+	}
+	return list
 }
 
 // Substitute returns e with each column replaced by an expression of the same type. A replacement

@@ -93,8 +93,8 @@ func postgresCall(name string, args []*Expr) (*Expr, error) {
 	}
 	t := pgrow.StreamingType(resolved.Result, decimalType(name, args))
 	build := func(c *compiler, args []*Expr) eval { return buildPostgres(c, name, given, args, t) }
-	e := &Expr{Type: t, args: args, build: build}
-	if len(args) > 0 && name != "age" { // the others depend on the time
+	e := &Expr{Type: t, args: args, build: build, varies: len(args) == 0 && name != "pi" || len(args) == 1 && name == "age"}
+	if !e.varies {
 		e = operation(t, build, args...)
 	}
 	e.interval = resolved.Result == pg.Interval

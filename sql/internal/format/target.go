@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/serde/schema"
@@ -283,6 +284,31 @@ func (t Target) NewEncoder() (Encoder, error) {
 		return e, err
 	}
 	return e, nil
+}
+
+// NewCheck returns a function that reports whether the schema of a query's results can hold a row. The
+// function registers nothing, and fails only if it cannot obtain the schema. NewCheck returns nil if the
+// schema holds every row.
+func (t Target) NewCheck() func(row.Row) (bool, error) {
+	repeated := t.Spec.Name.isProtobuf() && slices.ContainsFunc(t.Columns, func(c types.Column) bool { return c.Type.Contains(types.KindArray) })
+	if t.Spec.SchemaID == 0 && !repeated || t.check() != nil {
+		return nil
+	}
+	e := &encoder{target: t}
+	var buffer []byte
+	return func(r row.Row) (_ bool, err error) {
+		if e.write == nil {
+			s, err := t.ownSchema()
+			if err == nil {
+				err = e.compile(s)
+			}
+			if err != nil {
+				return false, err
+			}
+		}
+		buffer, err = e.Append(buffer[:0], r)
+		return err == nil, nil
+	}
 }
 
 // encoder adapts a writeFunc to rows.

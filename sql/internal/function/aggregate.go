@@ -30,6 +30,10 @@ type Aggregate struct {
 	Inner *Aggregate
 	// Brief is an equivalent aggregate without Undo, whose state stops growing, or nil.
 	Brief *Aggregate
+	// Full reports whether a state may have omitted rows because of a limit. If Undo makes room in such a
+	// state, the caller must compute it again from the remaining rows. Full is nil without a limit, and
+	// unless the registry is Reversible.
+	Full func(state row.Value) bool
 }
 
 // Aggregate returns the implementation of an aggregate function.

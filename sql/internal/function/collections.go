@@ -21,7 +21,7 @@ func defineCollections(l *library) {
 	l.define("COLLECT_SET", "Returns the distinct values, including NULL, in the order of arrival. The setting ksql.functions.collect_set.limit limits their number.").
 		aggregate("value T -> ARRAY<T>", newCollect(true))
 	l.define("HISTOGRAM", "Returns how often each of the first 1,000 distinct values occurs.").
-		aggregate("value STRING -> MAP<STRING, BIGINT>", func(*Call) (*Aggregate, error) { return newCounter(maxHistogram), nil })
+		aggregate("value STRING -> MAP<STRING, BIGINT>", newHistogram)
 	l.define("ATTR", "Returns the value if all rows have the same value, and otherwise NULL.").aggregate("value T -> T", newAttribute)
 	l.define("COUNT_DISTINCT", "Returns the number of distinct values that are not NULL. Above 1,000, the result is an estimate with a standard error of about 1%.").
 		aggregate("value T -> BIGINT", newSketch)
@@ -30,7 +30,7 @@ func defineCollections(l *library) {
 // limit returns the limit setting of the function. A missing or negative limit means no limit.
 func (c *Call) limit() (int, error) {
 	name := "ksql.functions." + strings.ToLower(c.Name) + ".limit"
-	text, ok := c.settings[name]
+	text, ok := c.registry.settings[name]
 	limit, err := strconv.Atoi(strings.TrimSpace(text))
 	switch {
 	case !ok || limit < 0:
@@ -61,6 +61,9 @@ func newCollect(distinct bool) func(*Call) (*Aggregate, error) {
 		if !distinct {
 			a.Undo = removeLast
 		}
+		if !distinct && c.registry.reversible && limit < math.MaxInt32 {
+			a.Full = func(state row.Value) bool { return len(state.Elems()) >= limit }
+		}
 		return a, err
 	}
 }
@@ -73,6 +76,14 @@ func removeLast(state row.Value, args []row.Value) (row.Value, error) {
 		}
 	}
 	return state, nil
+}
+
+func newHistogram(c *Call) (*Aggregate, error) {
+	a := newCounter(maxHistogram)
+	if c.registry.reversible {
+		a.Full = func(state row.Value) bool { return len(state.Elems()) == 2*maxHistogram }
+	}
+	return a, nil
 }
 
 // newCounter returns an aggregate whose state maps up to limit values to their counts.

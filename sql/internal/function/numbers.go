@@ -115,7 +115,7 @@ func Overflowed(result float64, operands ...row.Value) bool {
 // checksDoubles reports whether the overflow of a DOUBLE is a failure. The queries of earlier releases lack
 // the setting.
 func (c *Call) checksDoubles() bool {
-	return !c.wraps && strings.EqualFold(c.settings["moldau.sql.exact.integers"], "true")
+	return !c.wraps && strings.EqualFold(c.registry.settings["moldau.sql.exact.integers"], "true")
 }
 
 // bounded makes a function of doubles fail if it overflows. A power of 0 is infinite without an overflow.

@@ -40,8 +40,9 @@ type Function struct {
 
 // Registry is an immutable set of functions. A nil Registry has only the built-in functions.
 type Registry struct {
-	user     map[string]*Function
-	settings map[string]string
+	user       map[string]*Function
+	settings   map[string]string
+	reversible bool // see Reversible
 }
 
 var builtins = sync.OnceValue(func() map[string]*Function {
@@ -135,5 +136,13 @@ func (r *Registry) NotFound(name string) error {
 func (r *Registry) WithSettings(settings map[string]string) *Registry {
 	next := r.contents()
 	next.settings = settings
+	return &next
+}
+
+// Reversible returns a registry whose aggregates can undo any row without a trace. Their states differ from
+// those of r.
+func (r *Registry) Reversible() *Registry {
+	next := r.contents()
+	next.reversible = true
 	return &next
 }

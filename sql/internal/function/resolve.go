@@ -42,8 +42,8 @@ type Call struct {
 
 	overload *Overload
 	given    []Arg
-	settings map[string]string
-	wraps    bool // an integer that overflows wraps around, as in ksqlDB
+	registry Registry // holds the settings and options
+	wraps    bool     // an integer that overflows wraps around, as in ksqlDB
 }
 
 // Volatile reports whether the call must be evaluated for each row even if its arguments are constant.
@@ -86,7 +86,7 @@ func (r *Registry) Resolve(f *Function, args []Arg, strict bool) (*Call, error) 
 			return nil, sqlerr.New(sqlerr.Arguments, nil, "the call %s matches several signatures", describeCall(f, args)).
 				Suggest("cast the arguments to one type")
 		}
-		return found[0].call(f, args, r.contents().settings, strict)
+		return found[0].call(f, args, r.contents(), strict)
 	}
 	signatures := make([]string, len(f.Overloads))
 	for i, o := range f.Overloads {
@@ -201,8 +201,8 @@ func (m *match) instantiate(p *Pattern, given *types.Type) *types.Type {
 	return given
 }
 
-func (m *match) call(f *Function, args []Arg, settings map[string]string, strict bool) (*Call, error) {
-	c := &Call{Name: f.Name, Params: m.params, Args: make([]*types.Type, len(args)), overload: m.overload, given: args, settings: settings, wraps: strict}
+func (m *match) call(f *Function, args []Arg, r Registry, strict bool) (*Call, error) {
+	c := &Call{Name: f.Name, Params: m.params, Args: make([]*types.Type, len(args)), overload: m.overload, given: args, registry: r, wraps: strict}
 	for i, a := range args {
 		p := m.params[i]
 		if p.Constant && (!a.Constant || a.Value.IsNull()) {

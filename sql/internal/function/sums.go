@@ -92,6 +92,9 @@ func fits(v row.Value, t *types.Type) bool {
 
 func newSum(c *Call) (*Aggregate, error) {
 	t := c.Type
+	if t.Kind == types.KindDouble && c.registry.reversible {
+		return c.exactly(sumOnly, totals.sum), nil
+	}
 	add := func(sum row.Value, values []row.Value, sign int64) (row.Value, error) {
 		var overflow error
 		for _, v := range values {
@@ -132,6 +135,9 @@ func toDouble(v row.Value, t *types.Type) float64 {
 // newAverage keeps the count and the sum.
 func newAverage(c *Call) (*Aggregate, error) {
 	t, _ := types.Common(c.Args[0], types.BigInt)
+	if t.Kind == types.KindDouble && c.registry.reversible {
+		return c.exactly(sumOnly, totals.mean), nil
+	}
 	combine := func(state row.Value, count int64, sum row.Value, sign int64) (row.Value, error) {
 		s := state.Elems()
 		total := c.accumulate(s[1], sum, sign, t)
@@ -185,6 +191,9 @@ func (c *Call) squaresOverflow() error {
 
 func newSpread(ofVariance func(float64) float64) func(*Call) (*Aggregate, error) {
 	return func(c *Call) (*Aggregate, error) {
+		if c.registry.reversible {
+			return c.exactly(withSquares, func(t totals) float64 { return ofVariance(t.variance()) }), nil
+		}
 		combine := func(a, b moments) (row.Value, error) {
 			union := a.plus(b)
 			if m := momentsOf(union); !finite(m.sum, m.squares) && finite(a.sum, a.squares, b.sum, b.squares) {
@@ -209,6 +218,9 @@ func newSpread(ofVariance func(float64) float64) func(*Call) (*Aggregate, error)
 
 // newCorrelation keeps the sums of 1, x, y, x², y² and xy.
 func newCorrelation(c *Call) (*Aggregate, error) {
+	if c.registry.reversible {
+		return c.exactly(withProducts, totals.correlation), nil
+	}
 	type sums [6]float64
 	read := func(state row.Value) (s sums) {
 		for i, v := range state.Elems() {

@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/sql/internal/expr"
 	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/parser"
+	"github.com/moldau/moldau/sql/internal/plan"
 	"github.com/moldau/moldau/sql/internal/types"
 )
 
@@ -69,7 +70,7 @@ func (r *trial) checkPost() (err error) {
 		}
 		want.check(s)
 	}
-	if pattern := r.Post.Topics.Blacklist; pattern != "" {
+	if pattern := r.Post.Topics.Blacklist; pattern != "" && r.env.Revision == plan.Revision04 { // later ones repartition keys by their values
 		forbidden := must(regexp.Compile("^(?:" + pattern + ")$"))
 		for _, topic := range slices.Sorted(maps.Keys(r.partitions)) {
 			if forbidden.MatchString(topic) {

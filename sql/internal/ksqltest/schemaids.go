@@ -21,7 +21,7 @@ func (r *trial) registerSchemas(pieces []parser.Piece) error {
 	if !slices.ContainsFunc(pieces, func(p parser.Piece) bool { return strings.Contains(strings.ToUpper(p.Text), "_SCHEMA_ID") }) {
 		return RegisterSchemas(r.registry, r.Topics)
 	}
-	rehearsal := r.newTrial(true)
+	rehearsal := r.newTrial(true, r.env.Revision)
 	if err := RegisterSchemas(rehearsal.registry, r.Topics); err != nil {
 		return err
 	}

@@ -48,13 +48,16 @@ func LoadTranslations(path string) ([]Case, error) {
 }
 
 // check runs the case in strict mode. A case that must succeed also runs with the extensions,
-// because they must not change the meaning of a statement that ksqlDB accepts.
+// because they must not change the meaning of a statement that ksqlDB accepts. That holds for each
+// revision of the planner.
 func (t *translation) check() error {
-	if err := t.run(true); err != nil || t.ExpectedException != nil {
+	if err := t.run(true, plan.Revision04); err != nil || t.ExpectedException != nil {
 		return err
 	}
-	if err := t.run(false); err != nil {
-		return fmt.Errorf("without strict mode: %w", err)
+	for revision := range plan.Newest + 1 {
+		if err := t.run(false, revision); err != nil {
+			return fmt.Errorf("without strict mode, in revision %d: %w", revision, err)
+		}
 	}
 	return nil
 }
@@ -83,17 +86,17 @@ func (r *trial) Schema(subject string, id int) (plan.SchemaInfo, error) {
 	return plan.LookupSchema(r.registry, subject, id)
 }
 
-func (t *translation) newTrial(strict bool) *trial {
+func (t *translation) newTrial(strict bool, revision plan.Revision) *trial {
 	r := &trial{translation: t, registry: format.NewMemoryRegistry(), partitions: map[string]int32{}, written: map[string][]streams.Message{}}
-	r.env = plan.Env{Catalog: catalog.New(), World: r, Settings: t.Properties, Strict: strict}
+	r.env = plan.Env{Catalog: catalog.New(), World: r, Settings: t.Properties, Strict: strict, Revision: revision}
 	for _, topic := range t.Topics {
 		r.partitions[topic.Name] = cmp.Or(topic.Partitions, 1)
 	}
 	return r
 }
 
-func (t *translation) run(strict bool) error {
-	r, pieces := t.newTrial(strict), parser.Split(strings.Join(t.Statements, "\n"))
+func (t *translation) run(strict bool, revision plan.Revision) error {
+	r, pieces := t.newTrial(strict, revision), parser.Split(strings.Join(t.Statements, "\n"))
 	if err := r.registerSchemas(pieces); err != nil {
 		return err
 	}

@@ -170,7 +170,11 @@ func (p *planner) aggregateCall(r *relation, c *ast.Call, marks bool) Call {
 	}
 	plain := *c
 	plain.Filter, plain.Over, plain.Distinct = nil, nil, c.Distinct && !marks
-	checked, err := expr.CheckAggregate(&plain, p.scope(r))
+	scope := p.scope(r)
+	if r.node.Out().Table && p.Revision >= Revision05 {
+		scope.Functions = scope.Functions.Reversible()
+	}
+	checked, err := expr.CheckAggregate(&plain, scope)
 	check(c, err)
 	if r.first.Value.Name == format.Delimited && !slices.Contains([]string{"COUNT", "SUM", "SUM_LIST", "MIN", "MAX"}, c.Name) {
 		p.extension(sqlerr.FormatSchema, c, c.Name+" on a source with the value format DELIMITED")

@@ -78,6 +78,7 @@ func (p *planner) startSourceTable(c *Change, stmt *ast.CreateSource, text strin
 	p.materialize(r)
 	q := p.newQuery(nil, r.node)
 	q.ID, q.State, q.Columns = p.queryID("CST_"+c.Name), p.keepState(r), c.Source.Schema
+	p.finish(stmt, q)
 	message := c.Message
 	p.start(c, properties{stmt: stmt}, q, &catalog.Query{Kind: catalog.SourceTable, Statement: text})
 	c.Message = message

@@ -22,7 +22,20 @@ type Env struct {
 	Strict    bool               // reject what ksqlDB rejects
 	Sequence  int64              // the number in the id of a new query
 	Params    []*expr.Expr       // the values of $1, $2 and so on
+	// Revision applies to a new query. A query that is replaced keeps its revision.
+	Revision Revision
 }
+
+// Revision selects the version of the planner. The stores and topics of a persistent query depend on it, so
+// the plans of a released revision must not change.
+type Revision uint8
+
+// The revisions, named after the versions 0.4.0 and 0.5.0.
+const (
+	Revision04 Revision = iota // also earlier releases, and strict mode
+	Revision05
+	Newest = Revision05
+)
 
 // The settings that the planner reads.
 const (
@@ -138,6 +151,9 @@ type rejection struct{ err error }
 
 func newPlanner(env Env) *planner {
 	env.Functions = env.Functions.WithSettings(env.Settings)
+	if env.Strict {
+		env.Revision = Revision04
+	}
 	standard := strings.EqualFold(env.Settings[settingRules], "standard") && !env.Strict
 	return &planner{Env: env, standard: standard, stateNames: map[string]int{}, facts: Facts{map[string]TopicInfo{}, map[string]SchemaInfo{}}}
 }

@@ -108,9 +108,13 @@ func (p *planner) materialize(r *relation) {
 	if out := r.node.Out(); !out.Table || out.Stored {
 		return
 	}
-	n := &Materialize{Unary: above(r.node), Name: p.stateName("table")}
+	r.node = stored(r.node, p.stateName("table"))
+}
+
+func stored(input Node, name string) *Materialize {
+	n := &Materialize{Unary: above(input), Name: name}
 	n.Stored = true
-	r.node = n
+	return n
 }
 
 // rekey puts a new key before the columns of r. The result has no window.

@@ -74,7 +74,8 @@ type Scan struct {
 // Inputs implements Node.
 func (*Scan) Inputs() []Node { return nil }
 
-// Filter keeps the rows for which a condition is true.
+// Filter keeps the rows for which a condition is true. In a table that is not Stored, any other row becomes
+// a deletion.
 type Filter struct {
 	Unary
 	Cond Expr

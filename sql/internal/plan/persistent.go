@@ -130,6 +130,9 @@ func (p *planner) createAs(stmt *ast.CreateAs, text string) *Change {
 	if skip {
 		return c.skip(title(old.Kind) + " " + s.Name + " already exists.")
 	}
+	if writers := p.Catalog.Writers(s.Name); len(writers) > 0 {
+		p.Revision = Of(writers[0]).Revision
+	}
 	res := p.persistent(stmt.Query, w, s.Name)
 	if table := res.node.Out().Table; table != (s.Kind == catalog.Table) {
 		other := 1 - s.Kind
@@ -145,7 +148,7 @@ func (p *planner) createAs(stmt *ast.CreateAs, text string) *Change {
 	p.sinkFormats(w, s, res.first, slices.ContainsFunc(stmt.Query.PartitionBy, isNull))
 	var state *State
 	if s.Kind == catalog.Table {
-		state = p.keepState(res.relation)
+		state = p.keepResults(res)
 	}
 	sink := res.sink(s)
 	if i := s.Schema.Index(s.TimestampColumn); i >= 0 {
@@ -155,7 +158,7 @@ func (p *planner) createAs(stmt *ast.CreateAs, text string) *Change {
 	q.Sink, q.Columns, q.State = s, s.Schema, state
 	q.ID = p.queryID("C" + s.Kind.String()[:1] + "AS_" + s.Name)
 	entry := &catalog.Query{Kind: catalog.CreateAs, Statement: text, Sink: s.Name}
-	pruneAll(q.Root)
+	p.finish(stmt, q)
 	if old != nil {
 		p.replace(stmt, old, q, entry)
 	}
@@ -211,7 +214,6 @@ func (p *planner) sinkFormats(w properties, s, first *catalog.Source, withoutKey
 
 // start adds a query to the catalog of a change.
 func (p *planner) start(c *Change, w properties, q *Query, entry *catalog.Query) {
-	pruneAll(q.Root)
 	q.DeadLetters = deadLetters(w, q.Sources)
 	for _, s := range q.Sources {
 		entry.Sources = append(entry.Sources, s.Name)
@@ -277,6 +279,7 @@ func (p *planner) insertInto(stmt *ast.InsertInto, text string) *Change {
 	q.Sink, q.Columns, q.ID = s, s.Schema, p.insertID(w)
 	c := p.change("stream", s.Name, "create")
 	c.Source = s
+	p.finish(stmt, q)
 	p.start(c, w, q, &catalog.Query{Kind: catalog.Insert, Statement: text, Sink: s.Name})
 	return c
 }

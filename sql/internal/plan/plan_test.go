@@ -44,12 +44,15 @@ func (world) Sample(topic string, _ int) ([][]byte, error) {
 
 // TestGolden plans the statements in testdata. The command "setup" prints nothing, "plan" prints the
 // effect of each statement, and "reject" prints its error. The argument "strict" selects strict
-// mode, and other arguments are settings.
+// mode, "05" selects Revision05, and other arguments are settings.
 func TestGolden(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		env := plan.Env{Catalog: catalog.New(), World: world{}}
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			env.Strict, env.Settings = d.HasArg("strict"), map[string]string{}
+			if env.Revision = plan.Revision04; d.HasArg("05") {
+				env.Revision = plan.Revision05
+			}
 			for _, arg := range d.CmdArgs {
 				env.Settings[arg.Key] = strings.Join(arg.Vals, "")
 			}
@@ -123,6 +126,9 @@ func describe(c *plan.Change) string {
 	}
 	if c.Query != nil {
 		text += c.Query.Explain()
+	}
+	if c.Query != nil && c.Query.Hazard != nil {
+		text += fmt.Sprintf("hazard: %v\n", c.Query.Hazard)
 	}
 	return text
 }

@@ -38,38 +38,78 @@ type Pull struct {
 // owner returns the running query that keeps the state of a table, or nil.
 func (p *planner) owner(s *catalog.Source) *Query {
 	for _, q := range p.Catalog.Queries() {
-		if q.Kind == catalog.CreateAs && q.Sink == s.Name || q.Kind == catalog.SourceTable && q.Sources[0] == s.Name {
+		writes := q.Kind == catalog.CreateAs && q.Sink == s.Name || q.Kind == catalog.SourceTable && q.Sources[0] == s.Name
+		if writes && Of(q).State != nil {
 			return Of(q)
 		}
 	}
 	return nil
 }
 
-// keepState returns the store that holds the rows of a table. It adds a store unless the rows are
-// a projection or a selection of an aggregation or of a stored table.
-func (p *planner) keepState(r *relation) *State {
-	state := &State{Keyed: r.place.keyed, Like: r.place.like}
-	for n := r.node; ; n = n.Inputs()[0] {
-		switch n := n.(type) {
-		case *Aggregate:
-			state.Store, state.Node = n.Name, n
-			return state
-		case *Materialize:
-			state.Store, state.Node = n.Name, n
-			return state
-		case *Filter:
-			continue
-		case *Project:
-			if n.Prefix() == n.Input.Out().Prefix() && n.KeyLen == n.Input.Out().KeyLen {
-				continue
-			}
+// stateBelow returns the Aggregate or Materialize of which n is a projection or a selection with the same
+// key. It returns nil if there is none.
+func stateBelow(n Node) Node {
+	switch n := n.(type) {
+	case *Aggregate, *Materialize:
+		return n
+	case *Filter:
+		return stateBelow(n.Input)
+	case *Project:
+		if n.Prefix() == n.Input.Out().Prefix() && n.KeyLen == n.Input.Out().KeyLen {
+			return stateBelow(n.Input)
 		}
-		break
 	}
-	n := &Materialize{Unary: above(r.node), Name: "result"}
-	n.Stored, r.node = true, n
-	state.Store, state.Node = n.Name, n
+	return nil
+}
+
+// keepState returns the store that holds the rows of a table. It adds a store unless there is one below r.
+func (p *planner) keepState(r *relation) *State {
+	if stateBelow(r.node) == nil {
+		r.node = stored(r.node, "result")
+	}
+	state := &State{Node: stateBelow(r.node), Keyed: r.place.keyed, Like: r.place.like}
+	switch n := state.Node.(type) {
+	case *Aggregate:
+		state.Store = n.Name
+	case *Materialize:
+		state.Store = n.Name
+	}
 	return state
+}
+
+// keepResults is like keepState for a table that the query also writes to a topic. From Revision05 on, the
+// state determines what the topic has received. It is nil if pull queries must read the topic instead.
+func (p *planner) keepResults(w written) *State {
+	if p.Revision < Revision05 {
+		return p.keepState(w.relation)
+	}
+	w.keepValues()
+	aggregate, _ := stateBelow(w.node).(*Aggregate)
+	exprs, _ := viewExprs(w.node)
+	switch {
+	case aggregate != nil && !slices.ContainsFunc(exprs, Expr.Varies): // see Query.Earlier
+	case aggregate != nil && aggregate.Windows != nil: // a store of results would never expire
+		w.node = updates(w.node)
+		return nil
+	default:
+		result := stored(updates(w.node), "result")
+		result.Complete, w.node = true, result
+	}
+	return p.keepState(w.relation)
+}
+
+// keepValues reduces the last projection of a table to the prefix and the value columns. A replacement of
+// the query can then only append to the rows.
+func (w written) keepValues() {
+	n := w.node.(*Project)
+	exprs, columns := slices.Clone(n.Exprs[:n.Prefix()]), slices.Clone(n.Columns[:n.Prefix()])
+	for i, c := range w.schema {
+		if from := w.positions[i]; c.Role == types.RoleValue {
+			w.positions[i] = len(exprs)
+			exprs, columns = append(exprs, n.Exprs[from]), append(columns, n.Columns[from])
+		}
+	}
+	n.Exprs, n.Columns = exprs, columns
 }
 
 // pull completes the plan of a query that reads a store.

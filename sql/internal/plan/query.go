@@ -53,6 +53,13 @@ type Query struct {
 	// ExactIntegers is the value for format.Target.
 	ExactIntegers bool
 	Strict        bool // the query behaves as in ksqlDB
+	Revision      Revision
+	// Earlier holds the replaced versions of a query whose State is an aggregation, if they computed other
+	// results from it. Each entry of the store names the version that wrote it, by its position here.
+	Earlier []*Query
+	// Hazard is the reason why the results could be wrong, or nil. It is not a rejection, because the
+	// statements that earlier releases have accepted must still have a plan.
+	Hazard error
 }
 
 // Of returns the plan of a persistent query.
@@ -93,13 +100,13 @@ func Select(env Env, q *ast.Query) (_ *Query, err error) {
 	if p.mode == PullTable {
 		p.pull(q, out, owner)
 	}
-	pruneAll(out.Root)
+	p.finish(q, out)
 	return out, nil
 }
 
 func (p *planner) newQuery(q *ast.Query, root Node) *Query {
 	out := &Query{Mode: p.mode, Root: root, Sources: p.sources, Table: root.Out().Table, Limit: -1, StopOnAggregateError: p.Strict, StopOnFailure: p.standard && p.mode != Persistent}
-	out.ExactIntegers, out.Strict = p.exactIntegers(), p.Strict
+	out.ExactIntegers, out.Strict, out.Revision = p.exactIntegers(), p.Strict, p.Revision
 	if q != nil && q.Limit != nil {
 		out.Limit = int64(*q.Limit)
 	}
@@ -107,6 +114,15 @@ func (p *planner) newQuery(q *ast.Query, root Node) *Query {
 		out.StopOnBadTime = *stop
 	}
 	return out
+}
+
+// finish completes the operators of a query.
+func (p *planner) finish(at ast.Node, q *Query) {
+	if p.Revision >= Revision05 && q.Mode != PullTable {
+		p.settle(q)
+	}
+	pruneAll(q.Root)
+	p.checkVarying(at, q)
 }
 
 // prefixKeys returns one key for each column of the prefix.

@@ -59,6 +59,37 @@ func (p *planner) replace(at ast.Node, old *catalog.Source, q *Query, entry *cat
 		}
 	}
 	q.ID, entry.Paused = writers[0].ID, writers[0].Paused
+	p.succeed(at, Of(writers[0]), q)
+}
+
+// succeed compares the expressions that q would apply to the rows that the running query has processed.
+func (p *planner) succeed(at ast.Node, running, q *Query) {
+	added := func(e Expr) bool { return isNewColumn(e, running, q) } // it is NULL in the earlier rows
+	if !sameExprs(running.recomputed(), slices.DeleteFunc(q.recomputed(), added)) {
+		q.Hazard = sqlerr.New(sqlerr.Upgrade, at, "OR REPLACE changes a filter or an expression over a table, and the running query has not stored the earlier results: "+
+			"updates and deletions would remove other values than were added, and pull queries could differ from the topic").Suggest("drop %s and create it again", q.Sink.Name)
+	}
+	if !q.versioned() {
+		return
+	}
+	before, _ := viewExprs(running.Root.Inputs()[0])
+	after, _ := viewExprs(q.Root.Inputs()[0])
+	if q.Earlier = running.Earlier; !sameExprs(before, after) {
+		q.Earlier = append(slices.Clip(q.Earlier), running)
+	}
+}
+
+// isNewColumn reports whether e is a column that a source has gained since the running query was planned.
+func isNewColumn(e Expr, running, q *Query) bool {
+	has := func(s *catalog.Source) bool { return s.Schema.Index(e.Text) >= 0 }
+	_, isColumn := e.ColumnIndex()
+	return isColumn && slices.ContainsFunc(q.Sources, has) && !slices.ContainsFunc(running.Sources, has)
+}
+
+func sameExprs(a, b []Expr) bool {
+	return slices.EqualFunc(a, b, func(x, y Expr) bool {
+		return x.Text == y.Text && x.Type.Equal(y.Type) && slices.Equal(x.UserFunctions(), y.UserFunctions())
+	})
 }
 
 func step(layout []string, i int) string {
@@ -71,7 +102,7 @@ func step(layout []string, i int) string {
 // layout describes everything in a plan that its committed offsets, state and internal topics depend
 // on. Filters and projections do not appear.
 func (p *planner) layout(at ast.Node, root Node) (steps []string) {
-	stored := func(n Node) string {
+	columns := func(n Node) string {
 		var list []string
 		for i, c := range n.Out().Columns {
 			if n.Out().Used[i] {
@@ -91,18 +122,18 @@ func (p *planner) layout(at ast.Node, root Node) (steps []string) {
 		case *Expand:
 			p.extension(sqlerr.Upgrade, at, "replacing a query with a table function")
 		case *Materialize:
-			steps = append(steps, "store "+n.Name+when(!n.Complete, " with "+stored(n)))
+			steps = append(steps, "store "+n.Name+when(!n.Complete, " with "+columns(n)))
 		case *Aggregate:
 			steps = append(steps, p.aggregateLayout(at, n))
 		case *Join:
 			p.extension(sqlerr.Upgrade, at, "replacing a query with a join")
 			steps = append(steps, fmt.Sprintf("%s (%s, %d ms, %d ms, %t) of %s and %s",
-				n.Name, n.Kind, n.Within.BeforeMs, n.Within.AfterMs, n.Within.Eager, stored(n.Left), stored(n.Right)))
+				n.Name, n.Kind, n.Within.BeforeMs, n.Within.AfterMs, n.Within.Eager, columns(n.Left), columns(n.Right)))
 			if n.Method == ForeignKey {
-				steps = append(steps, describe(n)+" with "+stored(n))
+				steps = append(steps, describe(n)+" with "+columns(n))
 			}
 		case *Repartition, *Rank, *Over, *Distinct:
-			steps = append(steps, describe(n)+" with "+stored(n))
+			steps = append(steps, describe(n)+" with "+columns(n))
 		}
 	})
 	return steps
