@@ -70,13 +70,14 @@ func TestEqualKeysWithDifferentBytes(t *testing.T) {
 	c := newCluster(t)
 	s := c.start()
 	const counts = " AS SELECT a, b, COUNT(*) AS n FROM pairs GROUP BY a, b;"
-	s.run("CREATE STREAM pairs (a INT KEY, b INT KEY, v INT) WITH (KAFKA_TOPIC='pairs', FORMAT='JSON', PARTITIONS=4); CREATE TABLE split" + counts)
-	s.run("SET 'moldau.sql.repartition.sources'='true'; CREATE TABLE whole" + counts)
+	s.run("CREATE STREAM pairs (a INT KEY, b INT KEY, v INT) WITH (KAFKA_TOPIC='pairs', FORMAT='JSON', PARTITIONS=4); CREATE TABLE whole" + counts)
+	c.setLevel(3)
+	s.run("CREATE TABLE split" + counts)
 	for a := range 4 {
 		c.write("pairs", fmt.Sprintf(`{"A":%d,"B":1}`, a), "{}")
 		c.write("pairs", fmt.Sprintf(`{"A": %d, "B": 1}`, a), "{}")
 	}
-	s.awaitResponse("EXPLAIN CTAS_SPLIT_1;", "encodes keys differently")
+	s.awaitResponse("EXPLAIN CTAS_SPLIT_2;", "encodes keys differently")
 	s.awaitRows("SELECT n FROM whole;", "[2] [2] [2] [2]")
 }
 
@@ -87,8 +88,9 @@ func TestEqualKeysWithDifferentSchemaIDs(t *testing.T) {
 	t.Cleanup(registry.Close)
 	s := c.start("ksql.schema.registry.url=" + registry.URL)
 	const counts = " AS SELECT k, COUNT(*) AS n FROM keyed GROUP BY k;"
-	s.run("CREATE STREAM keyed (k STRING KEY, v INT) WITH (KAFKA_TOPIC='keyed', KEY_FORMAT='JSON_SR', VALUE_FORMAT='JSON', PARTITIONS=4); CREATE TABLE split" + counts)
-	s.run("SET 'moldau.sql.repartition.sources'='true'; CREATE TABLE whole" + counts)
+	s.run("CREATE STREAM keyed (k STRING KEY, v INT) WITH (KAFKA_TOPIC='keyed', KEY_FORMAT='JSON_SR', VALUE_FORMAT='JSON', PARTITIONS=4); CREATE TABLE whole" + counts)
+	c.setLevel(3)
+	s.run("CREATE TABLE split" + counts)
 	for _, title := range []string{"old", "new"} {
 		id, err := schemas.Register(title, format.Schema{Type: "JSON", Text: `{"type":"string","title":"` + title + `"}`})
 		must(t, err)
@@ -96,7 +98,7 @@ func TestEqualKeysWithDifferentSchemaIDs(t *testing.T) {
 			c.write("keyed", fmt.Sprintf(`%s"%d"`, []byte{0, 0, 0, 0, byte(id)}, k), "{}")
 		}
 	}
-	s.awaitResponse("EXPLAIN CTAS_SPLIT_1;", "encodes keys differently")
+	s.awaitResponse("EXPLAIN CTAS_SPLIT_2;", "encodes keys differently")
 	s.awaitRows("SELECT n FROM whole;", "[2] [2] [2] [2]")
 }
 

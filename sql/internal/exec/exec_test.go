@@ -230,7 +230,7 @@ func TestGolden(t *testing.T) {
 				return newest
 			}
 			earlier := runScript(t, d, plan.Revision04)
-			if newest != earlier {
+			if !slices.Equal(slices.Sorted(strings.Lines(newest)), slices.Sorted(strings.Lines(earlier))) {
 				t.Errorf("%s: the newest revision gives\n%s", d.Pos, newest)
 			}
 			return earlier

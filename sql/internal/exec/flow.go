@@ -92,14 +92,18 @@ func (b *builder) flow(n plan.Node) flow {
 	case *plan.Expand:
 		return b.flow(n.Input).then(b.expand(n))
 	case *plan.Repartition:
-		if n.Newest && b.env.Rules.Tombstones && hasTimestampColumn(n) {
+		newest := n.Winner == plan.LatestTime
+		switch {
+		case n.Winner == plan.LastRecord:
+			return b.lastRecords(n)
+		case newest && b.env.Rules.Tombstones && hasTimestampColumn(n):
 			return b.newestByOrigin(n)
 		}
 		s := b.stream(b.flow(n.Input), &n.Shape, n.Like != nil)
-		if n.Newest || !b.needs[n].inPlace {
+		if newest || !b.needs[n].inPlace {
 			s = s.With(b.partitionCodec(n.Like, &n.Shape), b.arena.codecOf(&n.Shape)).Repartition(n.Name, 0)
 		}
-		if n.Newest {
+		if newest {
 			return newestOnly(rows(b, b.inOrder(n, n.Name, s), len(n.Columns), same), n)
 		}
 		return rows(b, s, len(n.Columns), same)

@@ -38,6 +38,8 @@ func hasTimestampColumn(root plan.Node) (has bool) {
 	return has
 }
 
+func timestampOfOrigin(origin []byte) int64 { return int64(binary.BigEndian.Uint64(origin)) }
+
 // precedes reports whether the origin a is before b, which may be NULL.
 func precedes(a []byte, b row.Value) bool {
 	if b.IsNull() {
@@ -50,16 +52,21 @@ func precedes(a []byte, b row.Value) bool {
 	return bytes.Compare(a[from:offsetEnd], other[from:offsetEnd]) < 0
 }
 
+// appendOrigin appends the origin of an update. number orders the records of its partition.
+func appendOrigin(dst []byte, task streams.Task, number int64, tombstone bool) []byte {
+	origin := task.Origin()
+	dst = binary.BigEndian.AppendUint64(dst, uint64(max(0, origin.Time)))
+	dst = binary.BigEndian.AppendUint32(dst, uint32(origin.Partition))
+	if dst = binary.BigEndian.AppendUint64(dst, uint64(number)); tombstone {
+		return append(dst, 1)
+	}
+	return append(dst, 0)
+}
+
 func (b *builder) positionByOrigin(task streams.Task, next func(record)) func(record) {
 	var p []byte
 	return func(r record) {
-		origin := task.Origin()
-		p = binary.BigEndian.AppendUint64(p[:0], uint64(max(0, origin.Time)))
-		p = binary.BigEndian.AppendUint32(p, uint32(origin.Partition))
-		p = append(binary.BigEndian.AppendUint64(p, uint64(origin.Offset)), 0)
-		if r.null {
-			p[offsetEnd] = 1
-		}
+		p = appendOrigin(p[:0], task, task.Origin().Offset, r.null)
 		b.position, r.null = p, false
 		next(r)
 	}

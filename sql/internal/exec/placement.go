@@ -46,7 +46,7 @@ func (b *builder) findRelied(n plan.Node, relied reliance) {
 	case *plan.Join:
 		relied = hashedPartition
 	case *plan.Repartition:
-		if n.Newest { // its input is a scan, whose keys may be anywhere
+		if n.Winner != plan.NoWinner { // its input is a scan, whose keys may be anywhere
 			return
 		}
 		relied = anyPartition

@@ -26,6 +26,7 @@ type reader struct {
 	timeAt     int // the position of the timestamp column, or -1
 	timeOf     func(row.Value) (int64, error)
 	estimates  bool // see retime
+	canonical  bool // the key needs row.Canonical
 }
 
 type headerColumn struct {
@@ -36,6 +37,7 @@ type headerColumn struct {
 func (b *builder) newReader(n *plan.Scan, used []bool) (*reader, error) {
 	s, first := n.Source, n.Prefix()+plan.PseudoColumns
 	r := &reader{n: n, row: make(row.Row, len(n.Columns)), timeAt: n.Columns.Index(s.TimestampColumn), estimates: b.env.Rules.Ordered}
+	r.canonical = b.q.Revision >= plan.Revision05 && slices.ContainsFunc(n.Columns[:n.KeyLen], func(c types.Column) bool { return c.Type.Contains(types.KindDouble) })
 	var usedValues []bool
 	for i, c := range s.Schema.With(types.RoleValue, types.RoleHeaders, types.RoleHeader) {
 		if c.Role == types.RoleValue {
@@ -92,6 +94,9 @@ func (r *reader) read(o *streams.Origin, time int64) (record, error) {
 			return rec, fmt.Errorf("cannot decode the key: %w", err)
 		}
 		rec.nokey = !present
+		for i := 0; r.canonical && i < r.n.KeyLen; i++ {
+			r.row[i] = row.Canonical(r.row[i])
+		}
 	}
 	present, err := r.value.Decode(o.Value, r.values)
 	if err != nil {

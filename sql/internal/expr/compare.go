@@ -173,7 +173,7 @@ func (c *checker) in(e *ast.In) (*Expr, error) {
 		return nil, err
 	}
 	for i := 0; c.Standard && i < len(items); i++ {
-		items[i] = withoutNegativeZero(items[i])
+		items[i] = Canonical(items[i])
 	}
 	build := func(compiler *compiler, args []*Expr) eval { return buildIn(compiler, args, c.Standard) }
 	return not(operation(types.Boolean, build, items...), e.Not), nil

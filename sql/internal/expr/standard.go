@@ -213,17 +213,12 @@ func fold(t *types.Type, step func(result, v row.Value) row.Value, args []*Expr)
 	}, args...)
 }
 
-// withoutNegativeZero replaces -0 by 0, which it equals by the standard rules.
-func withoutNegativeZero(x *Expr) *Expr {
-	if x.Type.Kind != types.KindDouble {
+// Canonical returns x with each -0 replaced by 0.
+func Canonical(x *Expr) *Expr {
+	if !x.Type.Contains(types.KindDouble) {
 		return x
 	}
-	return unary(x.Type, x, func(v row.Value) (row.Value, error) {
-		if !v.IsNull() && v.Double() == 0 {
-			return row.Double(0), nil
-		}
-		return v, nil
-	})
+	return unary(x.Type, x, func(v row.Value) (row.Value, error) { return row.Canonical(v), nil })
 }
 
 // standardAggregate checks SUM, AVG and STDDEV_SAMP by the standard rules: they widen their types, and are

@@ -91,15 +91,22 @@ func (p *planner) scan(at ast.Node, s *catalog.Source, alias string) *relation {
 	return r
 }
 
-// distrust forgets how the keys of a source are partitioned, if the settings request it.
+// distrust forgets how the keys of a source are partitioned, if the settings request it, or if equal keys can
+// be in several partitions.
 func (p *planner) distrust(at ast.Node, r *relation) {
-	if on := p.flag(at, settingRepartition); on == nil || !*on || !r.place.keyed || r.first.Windowed() {
+	on := p.flag(at, settingRepartition)
+	requested, revised := on != nil && *on, p.Revision >= Revision05
+	if !r.place.keyed || r.first.Windowed() || !requested && !(revised && r.place.partitions > 1 && keyBytesVary(r.first)) {
 		return
 	}
 	r.place = placement{}
-	if r.node.Out().Table {
-		p.repartition(r, p.stateName("source"), placement{})
-		r.node.(*Repartition).Newest = true
+	if !r.node.Out().Table {
+		return
+	}
+	p.repartition(r, p.stateName("source"), placement{})
+	n := r.node.(*Repartition)
+	if n.Winner, n.Complete = LastRecord, revised && p.mode == Persistent; requested {
+		n.Winner = LatestTime
 	}
 }
 
@@ -129,8 +136,11 @@ func (p *planner) rekey(r *relation, exprs []Expr, keys []key) {
 
 // repartition partitions the rows of r by their key, in the same way as place.
 func (p *planner) repartition(r *relation, name string, place placement) {
-	n := &Repartition{Unary: above(r.node), Name: name, Like: place.like}
-	n.Stored = false
+	n, ok := r.node.(*Repartition)
+	if !ok || n.Winner != LastRecord { // otherwise one topic serves both purposes
+		n = &Repartition{Unary: above(r.node), Name: name}
+	}
+	n.Like, n.Stored = place.like, false
 	r.node, r.place = n, place
 	r.place.keyed = true
 }

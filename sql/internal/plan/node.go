@@ -102,9 +102,21 @@ type Repartition struct {
 	Unary
 	Name string
 	Like *catalog.Source
-	// Newest drops an update of a table if its key has had an update with a later timestamp.
-	Newest bool
+	// Winner is set if the input is a declared table whose keys may be in any partition.
+	Winner Winner
+	// Complete is as in Materialize.
+	Complete bool
 }
+
+// Winner selects the current row among the updates of a key that come from several partitions.
+type Winner uint8
+
+// The ways to select a row.
+const (
+	NoWinner   Winner = iota // the updates of a key arrive in order
+	LatestTime               // the update with the latest timestamp
+	LastRecord               // the last record of a partition; between partitions, the latest record timestamp
+)
 
 // Materialize keeps the current rows of a table in a store.
 type Materialize struct {

@@ -85,10 +85,9 @@ func reads(n Node, need []bool) {
 			mark(need, c.Filter)
 		}
 	case *Materialize:
-		for i := range used {
-			used[i] = used[i] || n.Complete
-		}
-		copy(need, used)
+		passOn(need, used, n.Complete)
+	case *Repartition:
+		passOn(need, used, n.Complete)
 	case *Sink:
 		for _, i := range slices.Concat(n.Key, n.Value) {
 			need[i] = true
@@ -96,6 +95,13 @@ func reads(n Node, need []bool) {
 	default:
 		copy(need, used)
 	}
+}
+
+func passOn(need, used []bool, complete bool) {
+	for i := range used {
+		used[i] = used[i] || complete
+	}
+	copy(need, used)
 }
 
 func pruneJoin(n *Join) {

@@ -279,6 +279,9 @@ func (a *lookups) keyValue(e ast.Expr, c types.Column) row.Value {
 	case v.IsNull() && a.Strict:
 		rejectf(sqlerr.PullCondition, e, "the key column %s cannot be NULL", c.Name)
 	}
+	if a.Owner.Revision >= Revision05 {
+		return row.Canonical(v)
+	}
 	return v
 }
 

@@ -119,6 +119,7 @@ func (p *planner) newQuery(q *ast.Query, root Node) *Query {
 // finish completes the operators of a query.
 func (p *planner) finish(at ast.Node, q *Query) {
 	if p.Revision >= Revision05 && q.Mode != PullTable {
+		Walk(q.Root, canonicalKeys)
 		p.settle(q)
 	}
 	pruneAll(q.Root)

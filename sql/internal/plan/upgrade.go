@@ -132,7 +132,13 @@ func (p *planner) layout(at ast.Node, root Node) (steps []string) {
 			if n.Method == ForeignKey {
 				steps = append(steps, describe(n)+" with "+columns(n))
 			}
-		case *Repartition, *Rank, *Over, *Distinct:
+		case *Repartition:
+			if n.Complete {
+				steps = append(steps, "repartition "+n.Name+" with "+keyFormat(n.Like)+" keys"+when(n.Winner == LatestTime, " for "+settingRepartition))
+			} else {
+				steps = append(steps, describe(n)+" with "+columns(n))
+			}
+		case *Rank, *Over, *Distinct:
 			steps = append(steps, describe(n)+" with "+columns(n))
 		}
 	})

@@ -30,6 +30,24 @@ func Equal(a, b Value) bool {
 // Equal reports whether two rows have equal values.
 func (r Row) Equal(other Row) bool { return slices.EqualFunc(r, other, Equal) }
 
+// Canonical returns v with each -0 replaced by 0, except in maps. Values that compare as equal then have the
+// same encoding.
+func Canonical(v Value) Value {
+	switch v.class() {
+	case classDouble:
+		if v.Double() == 0 {
+			return Double(0)
+		}
+	case classList:
+		elems := slices.Clone(v.Elems())
+		for i, elem := range elems {
+			elems[i] = Canonical(elem)
+		}
+		return List(elems)
+	}
+	return v
+}
+
 // Compare orders two values of one type as Java does, and returns -1, 0 or 1. NULL comes first,
 // NaN comes last, strings are ordered by UTF-16 code units, and bytes are signed. Containers are
 // ordered by their elements.
