@@ -122,19 +122,23 @@ func TestFailedExpressionIsADeadLetter(t *testing.T) {
 	s.awaitRows("SELECT n FROM rejected;", "[0]")
 }
 
-func TestJoinWithoutHistoryWarns(t *testing.T) {
-	s := newCluster(t).start()
+func TestJoinWithoutHistoryIsRejected(t *testing.T) {
+	c := newCluster(t)
+	s := c.start()
 	s.run(clicks)
 	const query = `SELECT c.page, x.n FROM clicks c
 JOIN (SELECT a.page AS page, COUNT(*) AS n FROM clicks a LEFT JOIN clicks b WITHIN 1 SECOND ON a.page = b.page GROUP BY a.page) x ON c.page = x.page EMIT CHANGES;`
-	const warning = "an outer join of streams, so the results can differ after a backlog: use an inner join"
-	for _, statement := range []string{"CREATE STREAM joined AS " + query, "SHOW QUERIES EXTENDED;"} {
-		_, text := s.post("/ksql", typeV1, object{"ksql": statement})
-		contains(t, text, warning)
-	}
-	_, lines := s.push("SET 'moldau.sql.warnings.inline'='true'; " + query)
-	lines.Scan()
-	contains(t, lines.Text(), warning)
+	const reason = "an outer join of streams, so the results can differ after a backlog; use an inner join"
+	s.rejects("CREATE STREAM joined AS "+query, reason)
+	contains(t, s.rows(query), reason)
+	stored, err := json.Marshal(object{
+		"version": 1, "number": 1, "rules": 2, "statement": "CREATE STREAM joined AS " + query, "settings": object{"moldau.sql.watermarks": "true"},
+		"facts": object{"topics": object{"clicks": object{"exists": true, "partitions": 2}}},
+	})
+	must(t, err)
+	c.createTopic("JOINED")
+	c.write("_moldau-sql-default__commands", "earlier", string(stored)) // as version 0.4.0 writes it
+	s.awaitResponse("SHOW QUERIES EXTENDED;", reason)
 }
 
 func TestQueryWarnsItsCaller(t *testing.T) {

@@ -157,6 +157,9 @@ func TestDoubleThatOverflows(t *testing.T) {
 		contains(t, s.answer("SET 'moldau.sql.exact.integers'='false';"+query), "Infinity")
 	}
 	contains(t, s.answer("SELECT d / 0 FROM large;"), "Infinity")
+	for _, item := range []string{"# + d", "# > d", "LN(#)", "ARRAY[#, d]", "COALESCE(#, d)", "d IN (#)"} {
+		contains(t, s.answer("SELECT "+strings.ReplaceAll(item, "#", "CAST('1e400' AS DECIMAL(401, 0))")+" FROM large;"), "out of range for DOUBLE")
+	}
 	for item, want := range map[string]string{
 		"CAST(CAST('1e400' AS DECIMAL(401, 0)) AS DOUBLE)": "out of range for DOUBLE",
 		"STDDEV_SAMPLE(d)":  "the sum of squares does not fit",
@@ -175,7 +178,7 @@ func TestPostgresResultOrError(t *testing.T) {
 	conn := startPostgres(t).connect("ann", "")
 	for query, want := range map[string]string{
 		"SELECT place->>'x' FROM kinds":                        "[[1]]",
-		"SELECT substring(b, 0, 2) FROM kinds":                 "42883",
+		`SELECT substring('\x0102'::bytea, 0, 2)::text`:        `[[\x01]]`,
 		"SELECT round(1.5::float8, 2) FROM kinds":              "42883",
 		"SELECT seen > '2024-02' FROM kinds":                   "22007",
 		"SELECT place->>'X' FROM kinds":                        "22023",

@@ -92,6 +92,9 @@ func (s *Session) StreamingQuery(ctx context.Context, stmt Statement) (*Query, e
 	if q.hazard, err = checkHazard(q.plan); err != nil {
 		return nil, err
 	}
+	if err := checkHistory(q.plan, rulesOf(command.FifthRules, q.settings)); err != nil {
+		return nil, err
+	}
 	q.global = len(node.GroupBy) == 0 && slices.ContainsFunc(node.Items, isAggregate)
 	q.Columns, q.Mode, q.scalable = q.plan.Columns, q.plan.Mode, q.isScalable()
 	switch {
@@ -217,9 +220,6 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 			q.warner.add(p)
 		}
 	}}
-	if warning := replayWarning(q.plan, env.Rules); warning != "" {
-		q.warner.relay(warning)
-	}
 	if q.hazard != "" {
 		q.warner.relay(q.hazard)
 	}

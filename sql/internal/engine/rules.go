@@ -67,7 +67,7 @@ func (e *Engine) newRules(ctx context.Context, stmt ast.Statement, settings sett
 func checkRules(version int, q *plan.Query, settings setting.Values) (warning string, err error) {
 	switch {
 	case version >= command.OrderedRules:
-		return replayWarning(q, rulesOf(version, settings)), nil
+		return "", checkHistory(q, rulesOf(version, settings))
 	case settings.Truth(setting.Repartition):
 		return "", sqlerr.New(sqlerr.Property, nil, "%s needs a finalized upgrade", setting.Repartition).Suggest("run moldau cluster finalize")
 	case rulesOf(command.OrderedRules, settings).Watermarks && usesTime(q):
@@ -85,13 +85,14 @@ func checkHazard(q *plan.Query) (warning string, err error) {
 	return "", q.Hazard
 }
 
-// replayWarning returns the warning for a query whose results watermarks cannot make repeatable, or "".
-func replayWarning(q *plan.Query, r exec.Rules) string {
+// checkHistory returns an error for a query whose results watermarks cannot make repeatable.
+func checkHistory(q *plan.Query, r exec.Rules) error {
 	operator, remedy := exec.WithoutHistory(q)
 	if !r.Watermarks || operator == "" {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("a stream joins a table that depends on %s, so the results can differ after a backlog: %s", operator, remedy)
+	return sqlerr.New(sqlerr.JoinKind, nil, "a stream joins a table that depends on %s, so the results can differ after a backlog", operator).
+		Suggest("%s, or write the table to a topic with another query", remedy)
 }
 
 // usesTime reports whether watermarks can affect the results of a query.
@@ -115,8 +116,8 @@ func describeRules(q *plan.Query, r exec.Rules) string {
 		return ""
 	}
 	text := fmt.Sprintf("Watermarks: a partition is idle after %d ms\n", r.IdleMs)
-	if warning := replayWarning(q, r); warning != "" {
-		text += "Warning: " + warning + "\n"
+	if err := checkHistory(q, r); err != nil { // an earlier release has accepted the query
+		text += "Warning: " + err.Error() + "\n"
 	}
 	return text
 }

@@ -3,6 +3,7 @@ package exec
 import (
 	"bytes"
 	"encoding/binary"
+	"iter"
 	"slices"
 
 	"github.com/moldau/moldau/sql/internal/function"
@@ -93,7 +94,13 @@ func (m *multiset) update(store streams.RawState, group row.Row, window int64, s
 		if m.Full == nil || !m.Full(state) || m.Full(next) {
 			return next, err
 		}
-		return m.compute(store, m.key[:prefix], m.key[:prefix])
+		return m.Refill(func(yield func(row.Value, int64) bool) {
+			for args, count := range m.entries(store, m.key[:prefix], m.key[:prefix]) {
+				if !yield(args[0], count) {
+					return
+				}
+			}
+		}), nil
 	case !m.single:
 		return m.compute(store, m.key[:prefix], m.key[:prefix])
 	case !bytes.Equal(row.AppendKey(nil, state), row.AppendKey(nil, args[0])):
@@ -102,27 +109,35 @@ func (m *multiset) update(store streams.RawState, group row.Row, window int64, s
 	return m.compute(store, m.key[:prefix], m.key)
 }
 
+// entries yields the arguments of a group and how often the function sees them, starting at the key first.
+func (m *multiset) entries(store streams.RawState, prefix, first []byte) iter.Seq2[row.Row, int64] {
+	return func(yield func(row.Row, int64) bool) {
+		for _, value := range store.From(slices.Clip(prefix), first) {
+			count, n := binary.Varint(value)
+			args, err := row.Decode(nil, value[n:])
+			if err != nil {
+				panic(stopError{err})
+			}
+			if m.distinct {
+				count = 1
+			}
+			if !yield(args, count) {
+				return
+			}
+		}
+	}
+}
+
 // compute returns the state for the entries of a group, starting at the key first.
 func (m *multiset) compute(store streams.RawState, prefix, first []byte) (row.Value, error) {
 	state := m.Init
-	for _, value := range store.From(slices.Clip(prefix), first) {
-		count, n := binary.Varint(value)
-		args, err := row.Decode(nil, value[n:])
-		if err != nil {
-			panic(stopError{err})
-		}
-		if m.distinct {
-			count = 1
-		}
+	for args, count := range m.entries(store, prefix, first) {
 		for range count {
 			next, err := m.Add(state, args)
 			if err != nil || m.single || (m.ranked || m.call.Brief != nil) && len(next.Elems()) == len(state.Elems()) { // the list is full
 				return next, err
 			}
 			state = next
-		}
-		if m.Full != nil && m.Full(state) {
-			break
 		}
 	}
 	return state, nil

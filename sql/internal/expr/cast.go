@@ -58,7 +58,7 @@ func convert(x *Expr, to *types.Type) *Expr {
 	if x.Type.Equal(to) {
 		return x
 	}
-	return unary(to, x, converter(x.Type, to))
+	return unary(to, x, converterWith(x.Type, to, finiteCast))
 }
 
 // converter returns the conversion of CAST, or nil if there is none.
@@ -199,7 +199,15 @@ func checkedCast(from, to *types.Type) conversion {
 
 // exactCast is like checkedCast, but also fails if a DECIMAL does not fit into a DOUBLE.
 func exactCast(from, to *types.Type) conversion {
-	cast := checkedCast(from, to)
+	if to.Kind == types.KindDouble {
+		return finiteCast(from, to)
+	}
+	return checkedCast(from, to)
+}
+
+// finiteCast is like scalarCast, but fails if a DECIMAL does not fit into a DOUBLE.
+func finiteCast(from, to *types.Type) conversion {
+	cast := scalarCast(from, to)
 	if from.Kind != types.KindDecimal || to.Kind != types.KindDouble {
 		return cast
 	}

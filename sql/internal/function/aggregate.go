@@ -1,6 +1,8 @@
 package function
 
 import (
+	"iter"
+
 	"github.com/moldau/moldau/sql/internal/row"
 	"github.com/moldau/moldau/sql/internal/types"
 )
@@ -31,9 +33,11 @@ type Aggregate struct {
 	// Brief is an equivalent aggregate without Undo, whose state stops growing, or nil.
 	Brief *Aggregate
 	// Full reports whether a state may have omitted rows because of a limit. If Undo makes room in such a
-	// state, the caller must compute it again from the remaining rows. Full is nil without a limit, and
-	// unless the registry is Reversible.
-	Full func(state row.Value) bool
+	// state, the caller must replace it by the result of Refill for the remaining values and their counts.
+	// Both are nil without a limit, and unless the registry is Reversible. If the aggregate is Idempotent, the
+	// caller must call Undo only for the last occurrence of a value.
+	Full   func(state row.Value) bool
+	Refill func(values iter.Seq2[row.Value, int64]) row.Value
 }
 
 // Aggregate returns the implementation of an aggregate function.

@@ -1,6 +1,8 @@
 package function
 
 import (
+	"fmt"
+	"iter"
 	"math"
 	"slices"
 	"strconv"
@@ -13,6 +15,10 @@ import (
 
 // maxHistogram is the maximum number of keys of a HISTOGRAM.
 const maxHistogram = 1000
+
+// collectedMax is the maximum size of a collection without a limit setting. Each row rewrites the whole
+// collection, so the cost of a group grows with the square of its size.
+const collectedMax = 10_000
 
 func defineCollections(l *library) {
 	l.category = categoryAggregate
@@ -27,9 +33,11 @@ func defineCollections(l *library) {
 		aggregate("value T -> BIGINT", newSketch)
 }
 
+func (c *Call) limitSetting() string { return "ksql.functions." + strings.ToLower(c.Name) + ".limit" }
+
 // limit returns the limit setting of the function. A missing or negative limit means no limit.
 func (c *Call) limit() (int, error) {
-	name := "ksql.functions." + strings.ToLower(c.Name) + ".limit"
+	name := c.limitSetting()
 	text, ok := c.registry.settings[name]
 	limit, err := strconv.Atoi(strings.TrimSpace(text))
 	switch {
@@ -44,6 +52,10 @@ func (c *Call) limit() (int, error) {
 func newCollect(distinct bool) func(*Call) (*Aggregate, error) {
 	return func(c *Call) (*Aggregate, error) {
 		limit, err := c.limit()
+		overflows := c.registry.bounded && limit >= math.MaxInt32 // the default of the setting
+		if overflows {
+			limit = collectedMax + 1
+		}
 		a := &Aggregate{Init: list(), Idempotent: distinct}
 		a.Add = func(state row.Value, args []row.Value) (row.Value, error) {
 			if len(state.Elems()) >= limit || distinct && index(state.Elems(), args[0]) >= 0 {
@@ -58,15 +70,76 @@ func newCollect(distinct bool) func(*Call) (*Aggregate, error) {
 			}
 			return row.List(values[:min(limit, len(values))]), nil
 		}
-		if !distinct {
+		if c.registry.reversible && limit < math.MaxInt32 {
+			a.Full = func(state row.Value) bool { return len(state.Elems()) >= limit }
+			a.Refill = func(values iter.Seq2[row.Value, int64]) row.Value { return firstValues(values, limit) }
+		}
+		if !distinct || a.Full != nil {
 			a.Undo = removeLast
 		}
-		if !distinct && c.registry.reversible && limit < math.MaxInt32 {
-			a.Full = func(state row.Value) bool { return len(state.Elems()) >= limit }
+		if overflows {
+			c.overflowing(a)
 		}
 		return a, err
 	}
 }
+
+func firstValues(values iter.Seq2[row.Value, int64], limit int) row.Value {
+	var all []row.Value
+	for v, count := range values {
+		for range min(count, int64(limit-len(all))) {
+			all = append(all, v)
+		}
+		if len(all) == limit {
+			break
+		}
+	}
+	return row.List(all)
+}
+
+// overflowing makes the result of a collection NULL while it has more than collectedMax elements. Unless rows
+// can be removed, the state then becomes NULL too, so that further rows cost nothing.
+func (c *Call) overflowing(a *Aggregate) {
+	overflowed := func(state row.Value) bool { return state.IsNull() || len(state.Elems()) > collectedMax }
+	checked := func(state row.Value, err error) (row.Value, error) {
+		if !overflowed(state) {
+			return state, err
+		}
+		if !c.registry.reversible {
+			state = row.Null
+		}
+		return state, overflowError(fmt.Sprintf("the collection has more than %d elements; set %s to keep more, or only the first ones", collectedMax, c.limitSetting()))
+	}
+	add, merge := a.Add, a.Merge
+	a.Add = func(state row.Value, args []row.Value) (row.Value, error) {
+		if overflowed(state) {
+			return state, nil
+		}
+		return checked(add(state, args))
+	}
+	a.Merge = func(x, y row.Value) (row.Value, error) {
+		switch {
+		case overflowed(x):
+			return x, nil
+		case overflowed(y):
+			return y, nil
+		}
+		return checked(merge(x, y))
+	}
+	a.Result = func(state row.Value) row.Value {
+		if overflowed(state) {
+			return row.Null
+		}
+		return state
+	}
+}
+
+// overflowError is an ErrOverflow with another text.
+type overflowError string
+
+func (e overflowError) Error() string { return string(e) }
+
+func (overflowError) Unwrap() error { return ErrOverflow }
 
 func removeLast(state row.Value, args []row.Value) (row.Value, error) {
 	values := state.Elems()
@@ -82,6 +155,15 @@ func newHistogram(c *Call) (*Aggregate, error) {
 	a := newCounter(maxHistogram)
 	if c.registry.reversible {
 		a.Full = func(state row.Value) bool { return len(state.Elems()) == 2*maxHistogram }
+		a.Refill = func(values iter.Seq2[row.Value, int64]) row.Value {
+			var pairs []row.Value
+			for v, count := range values {
+				if pairs = append(pairs, v, row.Int(count)); len(pairs) == 2*maxHistogram {
+					break
+				}
+			}
+			return row.Map(pairs)
+		}
 	}
 	return a, nil
 }

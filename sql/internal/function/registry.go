@@ -43,6 +43,7 @@ type Registry struct {
 	user       map[string]*Function
 	settings   map[string]string
 	reversible bool // see Reversible
+	bounded    bool // see Bounded
 }
 
 var builtins = sync.OnceValue(func() map[string]*Function {
@@ -144,5 +145,13 @@ func (r *Registry) WithSettings(settings map[string]string) *Registry {
 func (r *Registry) Reversible() *Registry {
 	next := r.contents()
 	next.reversible = true
+	return &next
+}
+
+// Bounded returns a registry whose collections overflow at collectedMax elements, unless a setting gives them
+// a limit.
+func (r *Registry) Bounded() *Registry {
+	next := r.contents()
+	next.bounded = true
 	return &next
 }

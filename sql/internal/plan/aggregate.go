@@ -171,8 +171,10 @@ func (p *planner) aggregateCall(r *relation, c *ast.Call, marks bool) Call {
 	plain := *c
 	plain.Filter, plain.Over, plain.Distinct = nil, nil, c.Distinct && !marks
 	scope := p.scope(r)
-	if r.node.Out().Table && p.Revision >= Revision05 {
-		scope.Functions = scope.Functions.Reversible()
+	if p.Revision >= Revision05 {
+		if scope.Functions = scope.Functions.Bounded(); r.node.Out().Table {
+			scope.Functions = scope.Functions.Reversible()
+		}
 	}
 	checked, err := expr.CheckAggregate(&plain, scope)
 	check(c, err)

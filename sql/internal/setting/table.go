@@ -114,8 +114,8 @@ var sessionSettings = sync.OnceValue(func() []service.Setting {
 		{Name: InlineWarnings, Kind: service.Truth, Default: "false", Doc: "Whether the REST API sends each warning of a query as an element of the result. ksqlDB's clients do not accept such elements."},
 		{Name: Threads, Kind: service.Number, Default: "0", Doc: "Maximum number of cores that a persistent query uses on each server. 0 means all cores, up to 8."},
 		{Name: "moldau.sql.window.idle.ms", Kind: service.Millis, Default: "0", Doc: "Time without input after which windows close by the wall clock. With 0, only newer records close windows."},
-		{Name: "ksql.functions.collect_list.limit", Kind: service.Number, Default: "2147483647", Doc: "Maximum number of elements that COLLECT_LIST keeps."},
-		{Name: "ksql.functions.collect_set.limit", Kind: service.Number, Default: "2147483647", Doc: "Maximum number of elements that COLLECT_SET keeps."},
+		{Name: "ksql.functions.collect_list.limit", Kind: service.Number, Default: "2147483647", Doc: "Maximum number of elements that COLLECT_LIST keeps. With the default, a longer list than 10,000 elements is a failure, except in strict mode and in persistent queries from before cluster level 4."},
+		{Name: "ksql.functions.collect_set.limit", Kind: service.Number, Default: "2147483647", Doc: "Maximum number of elements that COLLECT_SET keeps. The default has the same meaning as for COLLECT_LIST."},
 	}
 })
 

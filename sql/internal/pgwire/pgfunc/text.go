@@ -33,10 +33,14 @@ func cut(s string, n int64) (before, after string) {
 	return s, ""
 }
 
-func substring(s string, from, count int64) string {
+func checkCount(count int64) {
 	if count < 0 {
 		pg.Failf("22011", "negative substring length not allowed")
 	}
+}
+
+func substring(s string, from, count int64) string {
+	checkCount(count)
 	s, _ = cut(s, from-1+count)
 	_, s = cut(s, from-1)
 	return s
@@ -90,6 +94,12 @@ func defineText(l Library) {
 	l.Define("ltrim(text, text?) text", func(_ *Call, a []any) any { return strings.TrimLeft(a[0].(string), optional(a, 1, " ")) })
 	l.Define("rtrim(text, text?) text", func(_ *Call, a []any) any { return strings.TrimRight(a[0].(string), optional(a, 1, " ")) })
 	l.Define("substring substr(text, int4, int4?) text", func(_ *Call, a []any) any { return substring(a[0].(string), a[1].(int64), optional(a, 2, unlimited)) })
+	l.Define("substring substr(bytea, int4, int4?) bytea", func(_ *Call, a []any) any {
+		s, from, count := a[0].(string), a[1].(int64), optional(a, 2, unlimited)
+		checkCount(count)
+		at := func(position int64) int64 { return min(max(position-1, 0), int64(len(s))) }
+		return s[at(from):at(from+count)]
+	})
 	l.Define("overlay(text, text, int4, int4?) text", func(_ *Call, a []any) any {
 		s, with, from := a[0].(string), a[1].(string), a[2].(int64)
 		return concatenate(substring(s, 1, from-1)+with, substring(s, from+optional(a, 3, length(with)), unlimited))
