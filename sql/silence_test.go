@@ -174,6 +174,20 @@ func TestDoubleThatOverflows(t *testing.T) {
 	}
 }
 
+func TestExplainOfAQueryThatEnds(t *testing.T) {
+	s := startPostgres(t)
+	const query, plan = "EXPLAIN SELECT 1 / 0.0 FROM kinds a, kinds b WHERE a.seen = b.seen", "Hash Join by a.seen = b.seen"
+	contains(t, selected(t, s.connect("ann", ""), query), plan)
+	contains(t, selected(t, s.connect("ann", ""), "EXPLAIN SELECT * FROM clicks EMIT CHANGES"), "Scan stream CLICKS")
+}
+
+func TestExplainOfAQueryThatEndsOverREST(t *testing.T) {
+	s := newCluster(t).start()
+	s.run(clicks+"EXPLAIN SELECT 1 / 0.0 FROM clicks a, clicks b WHERE a.n = b.n;", "Hash Join by a.n = b.n")
+	s.run("EXPLAIN SELECT * FROM clicks;", "Scan stream CLICKS")
+	s.run("SET 'moldau.sql.rules'='standard'; EXPLAIN SELECT * FROM clicks;", "Scan clicks")
+}
+
 func TestPostgresResultOrError(t *testing.T) {
 	conn := startPostgres(t).connect("ann", "")
 	for query, want := range map[string]string{

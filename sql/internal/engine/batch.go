@@ -82,14 +82,20 @@ func parseBatch(stmt Statement, at ast.Pos, failure error) (Statement, error) {
 	if e, ok := errors.AsType[*sqlerr.Error](failure); ok && (e.Reason == sqlerr.Variable || e.Reason == sqlerr.TooLarge) {
 		return stmt, failure
 	}
-	if _, err := pgsyntax.Parse(stmt.Text, tokensOf(stmt.Text)); err != nil {
+	tokens, explains := pgsyntax.CutExplain(tokensOf(stmt.Text))
+	if _, err := pgsyntax.Parse(stmt.Text, tokens); err != nil {
 		return stmt, failure
 	}
-	return Statement{&ast.Query{Pos: at, Unparsed: failure}, stmt.Text}, nil
+	query := &ast.Query{Pos: at, Unparsed: failure}
+	if explains {
+		return Statement{&ast.Explain{Pos: at, Statement: query}, stmt.Text}, nil
+	}
+	return Statement{query, stmt.Text}, nil
 }
 
 // Query plans a SELECT statement, and checks that the caller may read its sources. Package pgquery runs a
 // query that ends if the session has the standard rules, or if streaming SQL cannot express the query.
+// If the text of the statement starts with EXPLAIN, the query must not be run.
 func (s *Session) Query(ctx context.Context, stmt Statement) (*Query, error) {
 	node, ok := stmt.AST.(*ast.Query)
 	if !ok || node.Emit != ast.EmitNone || s.settings().Truth(setting.Strict) {
@@ -139,7 +145,8 @@ type batch struct {
 }
 
 func (s *Session) batchQuery(ctx context.Context, text string) (*Query, error) {
-	tree, err := pgsyntax.Parse(text, tokensOf(text))
+	tokens, explains := pgsyntax.CutExplain(tokensOf(text))
+	tree, err := pgsyntax.Parse(text, tokens)
 	if err != nil {
 		return nil, err
 	}
@@ -151,7 +158,7 @@ func (s *Session) batchQuery(ctx context.Context, text string) (*Query, error) {
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(b.Columns, func(c pgquery.Column) bool { return c.Type.Info().OID == pgvalue.Numeric && c.Modifier == 0 }) {
+	if !explains && slices.ContainsFunc(b.Columns, func(c pgquery.Column) bool { return c.Type.Info().OID == pgvalue.Numeric && c.Modifier == 0 }) {
 		if err := b.buffer(ctx); err != nil {
 			return nil, err
 		}
@@ -163,7 +170,7 @@ func (s *Session) batchQuery(ctx context.Context, text string) (*Query, error) {
 		}
 		b.columns = append(b.columns, types.Column{Name: name, Type: pgrow.StreamingType(c.Type, b.decimalType(i))})
 	}
-	return &Query{ID: s.e.newID("query"), Columns: b.columns, Mode: plan.PullStream, e: s.e, plan: &plan.Query{}, settings: s.settings(), batch: b.run}, nil
+	return &Query{ID: s.e.newID("query"), Columns: b.columns, Mode: plan.PullStream, e: s.e, plan: &plan.Query{}, settings: s.settings(), batch: b}, nil
 }
 
 // buffer runs the query, because a DECIMAL needs a scale and a numeric has none.

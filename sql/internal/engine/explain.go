@@ -162,9 +162,20 @@ func (e *Engine) liveRunners() (runners []*runner) {
 	return runners
 }
 
-func (s *Session) explain(ctx context.Context, stmt *ast.Explain) (entity.Entity, error) {
+func (s *Session) explain(ctx context.Context, stmt *ast.Explain, text string) (entity.Entity, error) {
 	e, st := s.e, s.e.latest(ctx)
 	result := &entity.QueryDescription{Head: entity.Head{Type: "queryDescription"}}
+	if node, ok := stmt.Statement.(*ast.Query); ok && node.Emit == ast.EmitNone {
+		q, err := s.Query(ctx, Statement{node, text})
+		if err == nil && q.batch != nil {
+			result.Query = describePlan(&plan.Query{Mode: q.Mode, Columns: q.Columns}, text)
+			result.Query.ExecutionPlan = strings.Join(q.batch.Explain(), "\n") + "\n"
+			return result, nil
+		}
+		if err != nil && node.Unparsed != nil { // any other query has a plan that needs only Describe, or an error
+			return nil, err
+		}
+	}
 	if stmt.Statement != nil {
 		q, err := withState(ctx, e, func(st *state) (*plan.Query, error) { return s.planOnly(ctx, st, stmt.Statement) })
 		if err != nil {

@@ -36,11 +36,11 @@ type Query struct {
 	settings  setting.Values
 	overrides setting.Values
 	scalable  bool
-	hazard    string                            // a warning for strict mode, or ""
-	warner    *warner                           // set while the query runs
-	global    bool                              // the query aggregates without GROUP BY
-	closed    bool                              // the query was closed before its end
-	batch     func(context.Context, Sink) error // set for a query that package pgquery runs
+	hazard    string  // a warning for strict mode, or ""
+	warner    *warner // set while the query runs
+	global    bool    // the query aggregates without GROUP BY
+	closed    bool    // the query was closed before its end
+	batch     *batch  // set for a query that package pgquery runs
 }
 
 // Sink receives the result of a query on the goroutine that called Run. An error stops the query.
@@ -166,7 +166,7 @@ func (q *Query) Run(ctx context.Context, sink Sink) (End, error) {
 	var err error
 	switch {
 	case q.batch != nil:
-		return Completed, q.batch(ctx, sink)
+		return Completed, q.batch.run(ctx, sink)
 	case q.plan.Limit == 0:
 		return Limited, sink.Start()
 	case q.Mode == plan.Constant:

@@ -184,7 +184,7 @@ func (s *Session) execute(ctx context.Context, stmt Statement) (entity.Entity, e
 	case *ast.Describe:
 		return s.describe(ctx, node)
 	case *ast.Explain:
-		return s.explain(ctx, node)
+		return s.explain(ctx, node, stmt.Text)
 	case *ast.CreateConnector:
 		s.audit(ctx, "create connector "+node.Name.Name)
 		return s.e.createConnector(ctx, node)

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/catalog"
 	"github.com/moldau/moldau/sql/internal/display"
@@ -88,13 +90,27 @@ func (t *tableReader) describe(ctx context.Context) (*pgquery.Table, error) {
 			t.columns = append(t.columns, c)
 		}
 	}
-	table := &pgquery.Table{Scan: t.scan}
+	table := &pgquery.Table{Scan: t.scan, Rows: func() int64 { return t.session.e.countRecords(ctx, q.topics()[0]) }}
 	for i, c := range t.columns {
 		column := pgrow.Column(c)
 		column.Key, column.Hidden = i < t.keys, i >= len(q.Columns)
 		table.Columns = append(table.Columns, column)
 	}
 	return table, nil
+}
+
+// countRecords estimates the records of a topic by its offsets. It returns 0 after a failure, which the
+// query reports when it reads the topic.
+func (e *Engine) countRecords(ctx context.Context, topic string) (n int64) {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	starts, _ := kadm.NewClient(e.client).ListStartOffsets(ctx, topic)
+	ends, _ := kadm.NewClient(e.client).ListEndOffsets(ctx, topic)
+	ends.Each(func(end kadm.ListedOffset) {
+		start, _ := starts.Lookup(topic, end.Partition)
+		n += max(0, end.Offset-start.Offset)
+	})
+	return n
 }
 
 func (t *tableReader) scan(ctx context.Context, r pgquery.Request, yield func([]any) bool) error {

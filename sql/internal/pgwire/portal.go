@@ -12,7 +12,6 @@ import (
 
 	"github.com/moldau/moldau/sql/internal/engine"
 	"github.com/moldau/moldau/sql/internal/pgwire/pgquery"
-	"github.com/moldau/moldau/sql/internal/pgwire/pgsyntax"
 	"github.com/moldau/moldau/sql/internal/pgwire/pgtoken"
 	"github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
 	"github.com/moldau/moldau/sql/internal/row"
@@ -62,10 +61,8 @@ func (p *portal) run(ctx context.Context) (status int) {
 	var err error
 	if command := p.conn.command(p.tokens); command != nil {
 		err = command(p)
-	} else if pgsyntax.IsQuery(p.tokens) {
-		err = p.runQuery(ctx)
 	} else {
-		err = p.runInEngine(ctx)
+		err = p.runQuery(ctx)
 	}
 	cause := context.Cause(p.ctx)
 	if err == nil || errors.Is(err, errClosed) || errors.Is(cause, errClosed) {

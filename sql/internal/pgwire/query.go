@@ -18,21 +18,27 @@ import (
 
 // compile checks a query by PostgreSQL's rules.
 func (c *conn) compile(ctx context.Context, text string, tokens pgtoken.List, params []pgquery.Param, warn func(string) error) (*pgquery.Query, error) {
+	tokens, explains := pgsyntax.CutExplain(tokens)
 	tree, err := pgsyntax.Parse(text, tokens)
 	if err != nil {
 		return nil, err
 	}
 	s := c.session.Batch(ctx, warn)
 	s.Env.Zone, s.Params, s.Lenient = c.location, params, pgcatalog.Handles(tokens)
-	return pgquery.Compile(tree, pgcatalog.New(ctx, c).Extend(s))
+	q, err := pgquery.Compile(tree, pgcatalog.New(ctx, c).Extend(s))
+	if explains && err == nil {
+		q = q.Explained()
+	}
+	return q, err
 }
 
 // usesBatch reports whether package pgquery gets the first attempt at a statement.
 func (c *conn) usesBatch(tokens pgtoken.List) bool {
+	tokens, _ = pgsyntax.CutExplain(tokens)
 	return pgsyntax.IsQuery(tokens) && (c.session.Standard() && !c.session.IsStreaming(tokens) || pgcatalog.Handles(tokens))
 }
 
-// runQuery runs a query by PostgreSQL's rules. A query that is not valid by them may be valid in streaming
+// runQuery runs a statement. It runs a query by PostgreSQL's rules. A query that is not valid by them may be valid in streaming
 // SQL. If it is neither, PostgreSQL's rules give the error.
 func (p *portal) runQuery(ctx context.Context) error {
 	if !p.conn.usesBatch(p.tokens) {

@@ -6,7 +6,9 @@
 //
 // The columns of all sources of a SELECT are one slice, in which each source overwrites its own range.
 // A condition is applied at the deepest source or join that has all its columns. An equality between the
-// sides of a join, or between a subquery and its enclosing query, becomes the key of a hash table.
+// sides of a join, or between a subquery and its enclosing query, becomes the key of a hash table. Inner joins
+// are ordered when they first run, by the estimated sizes of their inputs. Outer and lateral joins keep their
+// written order.
 //
 // What the package does not implement is an error, never an approximation.
 package pgquery

@@ -3,6 +3,7 @@ package pgquery
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/moldau/moldau/sql/internal/pgwire/pgsyntax"
 	pg "github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
@@ -10,14 +11,42 @@ import (
 
 // source is a compiled item of a FROM clause. It has the positions from <= i < to in the rows.
 type source struct {
+	scope    *scope
 	from, to int
+	// members marks the positions instead, if the source joins a part of an innerJoin.
+	members   []bool
+	positions []int // see used
 	// produce stores each row in the frame and calls next, until next returns false.
 	produce func(f *frame, next func() bool) bool
-	filters []value
+	filters []conjunct
 	lateral bool // it reads the columns of earlier sources
 
-	join       *join       // nil unless the source is a join
-	conditions []Condition // for a table
+	// At most one of join, inner and query is set.
+	join  *join
+	inner *innerJoin
+	query *outline // of a subquery
+
+	label      string
+	rows       func() float64 // estimates the rows of a source that is not a join; it may be nil
+	size       float64        // the result of rows, or 0
+	conditions []Condition    // for a table
+}
+
+func (s *source) has(position int) bool {
+	if s.members != nil {
+		return s.members[position]
+	}
+	return s.from <= position && position < s.to
+}
+
+// used returns the positions that the query reads. The query must be compiled.
+func (s *source) used() []int {
+	if s.positions == nil {
+		s.positions = slices.DeleteFunc(append([]int{}, s.scope.reads...), func(position int) bool { return !s.has(position) })
+		slices.Sort(s.positions)
+		s.positions = slices.Compact(s.positions)
+	}
+	return s.positions
 }
 
 // each is like produce, but applies the filters.
@@ -25,23 +54,27 @@ func (s *source) each(f *frame, next func() bool) bool {
 	return s.produce(f, func() bool { return !holds(s.filters, f) || next() })
 }
 
-func holds(conditions []value, f *frame) bool {
+func holds[C interface{ isTrue(*frame) bool }](conditions []C, f *frame) bool {
 	for _, c := range conditions {
-		if c.eval(f) != true {
+		if !c.isTrue(f) {
 			return false
 		}
 	}
 	return true
 }
 
+func (v value) isTrue(f *frame) bool {
+	return v.eval(f) == true
+}
+
 func (m *machine) source(from *pgsyntax.Source, sc *scope) *source {
 	if from == nil {
-		return &source{produce: func(_ *frame, next func() bool) bool { return next() }}
+		return &source{scope: sc, label: "Result", rows: func() float64 { return 1 }, produce: func(_ *frame, next func() bool) bool { return next() }}
 	}
 	if from.Left != nil {
 		return m.join(from, sc)
 	}
-	s := &source{from: sc.width}
+	s := &source{scope: sc, from: sc.width}
 	var r relation
 	u := sc.measure(func() {
 		pg.Check(located(from.Offset, func() { r = m.relation(from, s, sc) }))
@@ -69,6 +102,7 @@ func (m *machine) source(from *pgsyntax.Source, sc *scope) *source {
 func (m *machine) relation(from *pgsyntax.Source, s *source, sc *scope) relation {
 	switch {
 	case from.Call != nil:
+		s.label = "Function " + describe(from.Call)
 		return m.function(from, sc)
 	case from.Query != nil:
 		names := sc.names
@@ -76,20 +110,25 @@ func (m *machine) relation(from *pgsyntax.Source, s *source, sc *scope) relation
 			sc.names = nil
 		}
 		r, _ := m.nested(from.Query, sc)
-		sc.names = names
+		sc.names, s.query = names, m.outline.pop()
+		s.label, s.rows = strings.TrimSpace("Subquery "+from.Alias), s.query.estimate
 		return r
 	case from.Schema == "":
-		if r, ok := sc.named(from.Table); ok {
+		if c, r := sc.named(from.Table); c != nil {
+			s.label, s.rows = "Read "+aliased(from), c.outline.estimate
 			return r
 		}
 	}
 	m.countTable()
 	t, err := m.Table(from)
 	pg.Check(err)
+	if s.label = "Scan " + aliased(from); t.Rows != nil {
+		s.rows = func() float64 { return float64(t.Rows()) }
+	}
 	if t.Open {
 		return relation{[]Column{{Hidden: true}}, func(*frame, func([]any) bool) bool { return true }}
 	}
-	return relation{t.Columns, m.scan(t, s, sc)}
+	return relation{t.Columns, m.scan(t, s)}
 }
 
 func (m *machine) countTable() {
@@ -100,13 +139,11 @@ func (m *machine) countTable() {
 }
 
 // scan reads a table. If it must read the table again, it keeps the rows for any further time.
-func (m *machine) scan(t *Table, s *source, sc *scope) rowSource {
+func (m *machine) scan(t *Table, s *source) rowSource {
 	read := func(_ *frame, yield func([]any) bool) bool {
 		request := Request{Used: make([]bool, len(t.Columns)), Conditions: s.conditions}
-		for _, i := range sc.reads {
-			if s.from <= i && i < s.to {
-				request.Used[i-s.from] = true
-			}
+		for _, i := range s.used() {
+			request.Used[i-s.from] = true
 		}
 		more := true
 		var failure error // must not unwind the stack of the table

@@ -11,8 +11,31 @@ import (
 type join struct {
 	left, right           *source
 	keepsLeft, keepsRight bool
-	leftKeys, rightKeys   []value
-	conditions            []value
+	keys                  lookup
+	conditions            []conjunct
+}
+
+// lookup is a list of equalities between the sides of a join.
+type lookup struct {
+	left, right []value
+	conjuncts   []conjunct
+}
+
+func (l *lookup) add(c conjunct, left, right side) {
+	l.left, l.right, l.conjuncts = append(l.left, left.value), append(l.right, right.value), append(l.conjuncts, c)
+}
+
+// take adds a condition if it is an equality between two sources, and reports whether it is.
+func (l *lookup) take(c conjunct, left, right *source) bool {
+	a, b := c.sides[0], c.sides[1]
+	if a.within(right) {
+		a, b = b, a
+	}
+	ok := c.operator == "=" && !c.volatile && a.within(left) && b.within(right)
+	if ok {
+		l.add(c, a, b)
+	}
+	return ok
 }
 
 func (m *machine) join(from *pgsyntax.Source, sc *scope) *source {
@@ -27,6 +50,15 @@ func (m *machine) join(from *pgsyntax.Source, sc *scope) *source {
 	sc.names = sc.names[first:]
 	conditions := append(m.conjuncts(from.On, sc), m.using(from, sc, middle-first)...)
 	sc.names = append(earlier, sc.names...)
+	s := &source{scope: sc, from: j.left.from, to: j.right.to, lateral: j.left.lateral || j.right.lateral}
+	if !j.keepsLeft && !j.keepsRight && !j.right.lateral {
+		s.inner = m.newInnerJoin(j.left, j.right)
+		s.produce = func(f *frame, next func() bool) bool { return s.inner.ordered().each(f, next) }
+		for _, c := range conditions {
+			s.place(c)
+		}
+		return s
+	}
 	for _, c := range conditions {
 		switch {
 		case c.within(j.left) && !j.keepsLeft && !c.volatile:
@@ -37,21 +69,43 @@ func (m *machine) join(from *pgsyntax.Source, sc *scope) *source {
 			j.add(c)
 		}
 	}
-	produce := func(f *frame, next func() bool) bool { return m.joinRows(j, f, next) }
-	return &source{from: j.left.from, to: j.right.to, join: j, produce: produce, lateral: j.left.lateral || j.right.lateral}
+	return m.withJoin(s, j)
+}
+
+func (m *machine) withJoin(s *source, j *join) *source {
+	s.join, s.produce = j, func(f *frame, next func() bool) bool { return m.joinRows(j, f, next) }
+	return s
 }
 
 // add adds a condition that decides whether two rows match.
 func (j *join) add(c conjunct) {
-	a, b := c.sides[0], c.sides[1]
-	if a.within(j.right) {
-		a, b = b, a
+	if !j.keys.take(c, j.left, j.right) {
+		j.conditions = append(j.conditions, c)
 	}
-	if c.operator == "=" && !c.volatile && a.within(j.left) && b.within(j.right) {
-		j.leftKeys, j.rightKeys = append(j.leftKeys, a.value), append(j.rightKeys, b.value)
-	} else {
-		j.conditions = append(j.conditions, c.value)
+}
+
+// lookups returns the keys by which a row finds its possible partners. Without an equality, an OR provides
+// them if each of its operands has one. Otherwise the only lookup is empty, and finds all rows.
+func (j *join) lookups() []lookup {
+	for i := 0; j.keys.left == nil && i < len(j.conditions); i++ {
+		if all := j.alternatives(j.conditions[i]); all != nil {
+			return all
+		}
 	}
+	return []lookup{j.keys}
+}
+
+func (j *join) alternatives(or conjunct) (all []lookup) {
+	for _, branch := range or.branches {
+		var l lookup
+		for _, c := range branch {
+			l.take(c, j.left, j.right)
+		}
+		if all = append(all, l); l.left == nil || len(all) > alternativesMax {
+			return nil
+		}
+	}
+	return all
 }
 
 // using merges the columns of USING or NATURAL, and returns their equalities. The names of the right
@@ -76,7 +130,8 @@ func (m *machine) using(from *pgsyntax.Source, sc *scope, middle int) (equalitie
 			n.merged = true
 		}
 		c := m.comparison("=", sides[0], sides[1])
-		c.usage = usage{from: sides[0].from, to: sides[1].to}
+		named := func(n *name) *pgsyntax.Expr { return &pgsyntax.Expr{Op: pgsyntax.Column, Table: n.table, Name: n.Name} }
+		c.usage, c.expr = sides[0].with(sides[1].usage), callOf("=", from.Offset, named(pair[0]), named(pair[1]))
 		values := []value{sides[0].value, sides[1].value}
 		if from.KeepsRight && !from.KeepsLeft {
 			slices.Reverse(values)
@@ -89,28 +144,37 @@ func (m *machine) using(from *pgsyntax.Source, sc *scope, middle int) (equalitie
 	return equalities
 }
 
-// index holds the rows of a source by a key. A key with a NULL matches nothing.
+// index holds the used columns of a source by the keys of each lookup. A key with a NULL matches nothing.
 type index struct {
-	rows  [][]any
-	byKey map[string][]int
-	key   []byte
+	positions []int
+	rows      [][]any
+	lookups   []lookup
+	byKey     map[string][]int
+	key       []byte
 }
 
-func newIndex(s *source, keys []value, f *frame, held *account) *index {
-	x := &index{byKey: map[string][]int{}}
+func newIndex(s *source, lookups []lookup, f *frame, held *account) *index {
+	x := &index{positions: s.used(), lookups: lookups, byKey: map[string][]int{}}
+	var row []any
 	s.each(f, func() bool {
-		if x.setKey(keys, f) {
-			held.add(len(x.key) + pg.Size(nil))
-			x.byKey[string(x.key)] = append(x.byKey[string(x.key)], len(x.rows))
+		for i, l := range lookups {
+			if x.setKey(i, l.right, f) {
+				held.add(len(x.key) + pg.Size(nil))
+				x.byKey[string(x.key)] = append(x.byKey[string(x.key)], len(x.rows))
+			}
 		}
-		x.rows = append(x.rows, held.keep(f.row[s.from:s.to]))
+		row = row[:0]
+		for _, position := range x.positions {
+			row = append(row, f.row[position])
+		}
+		x.rows = append(x.rows, held.keep(row))
 		return true
 	})
 	return x
 }
 
-func (x *index) setKey(keys []value, f *frame) bool {
-	x.key = x.key[:0]
+func (x *index) setKey(lookup int, keys []value, f *frame) bool {
+	x.key = append(x.key[:0], byte(lookup))
 	for _, key := range keys {
 		v := key.eval(f)
 		if v == nil {
@@ -121,23 +185,37 @@ func (x *index) setKey(keys []value, f *frame) bool {
 	return true
 }
 
-// find returns the numbers of the rows with a key.
-func (x *index) find(keys []value, f *frame) []int {
-	if len(x.rows) == 0 || !x.setKey(keys, f) {
-		return nil
+// find returns the numbers of the rows that any lookup finds for a frame.
+func (x *index) find(f *frame) (found []int) {
+	for i, l := range x.lookups {
+		switch {
+		case len(x.rows) == 0 || !x.setKey(i, l.left, f):
+		case found == nil:
+			found = x.byKey[string(x.key)]
+		default:
+			found = slices.Concat(found, x.byKey[string(x.key)])
+			slices.Sort(found)
+			found = slices.Compact(found)
+		}
 	}
-	return x.byKey[string(x.key)]
+	return found
+}
+
+// load stores a row in a frame.
+func (x *index) load(i int, f *frame) {
+	for n, position := range x.positions {
+		f.row[position] = x.rows[i][n]
+	}
 }
 
 func (m *machine) joinRows(j *join, f *frame, next func() bool) bool {
-	held := m.account()
+	held, lookups := m.account(), j.lookups()
 	defer held.release()
-	left, right := f.row[j.left.from:j.left.to], f.row[j.right.from:j.right.to]
 	var x *index
 	var matched []bool
 	build := func() {
 		held.release()
-		x = newIndex(j.right, j.rightKeys, f, held)
+		x = newIndex(j.right, lookups, f, held)
 		matched = make([]bool, len(x.rows))
 	}
 	if !j.right.lateral { // the left side is not yet being read
@@ -148,9 +226,9 @@ func (m *machine) joinRows(j *join, f *frame, next func() bool) bool {
 			build()
 		}
 		found := false
-		for _, i := range x.find(j.leftKeys, f) {
+		for _, i := range x.find(f) {
 			m.step()
-			copy(right, x.rows[i])
+			x.load(i, f)
 			if !holds(j.conditions, f) {
 				continue
 			}
@@ -159,12 +237,15 @@ func (m *machine) joinRows(j *join, f *frame, next func() bool) bool {
 				return false
 			}
 		}
-		clear(right)
-		return found || !j.keepsLeft || next()
+		if found || !j.keepsLeft {
+			return true
+		}
+		clear(f.row[j.right.from:j.right.to])
+		return next()
 	})
 	for i := 0; more && j.keepsRight && i < len(matched); i++ {
-		clear(left)
-		copy(right, x.rows[i])
+		clear(f.row[j.left.from:j.left.to])
+		x.load(i, f)
 		more = matched[i] || next()
 	}
 	return more

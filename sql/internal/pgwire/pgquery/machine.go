@@ -47,6 +47,8 @@ type Table struct {
 	Columns []Column
 	// Open reports that the table is empty and has every column.
 	Open bool
+	// Rows estimates the number of rows, for the order of joins. It may be nil.
+	Rows func() int64
 	// Scan yields the rows until yield returns false. It may reuse a row, but not its values.
 	Scan func(ctx context.Context, r Request, yield func([]any) bool) error
 }
@@ -75,7 +77,7 @@ type Query struct {
 // Compile checks a query.
 func Compile(tree *pgsyntax.Query, s Session) (q *Query, err error) {
 	defer pg.Catch(&err)
-	m := &machine{Session: s, identities: map[string]int{}}
+	m := &machine{Session: s, outline: &outline{}, identities: map[string]int{}}
 	r := m.query(tree, &scope{})
 	for i, c := range r.columns {
 		if c.Type == pg.Unknown || c.Type.IsObject() || c.Type.Elem() == pg.Record || c.Type == pg.Record {
@@ -101,6 +103,7 @@ type machine struct {
 	held       int
 	tables     int
 	identities map[string]int // see scope.identity
+	outline    *outline       // of the query that is being compiled
 }
 
 // step notices the cancellation of the query. Each loop over rows calls it.
@@ -126,7 +129,7 @@ func (a *account) add(bytes int) {
 	a.bytes += bytes
 	a.machine.held += bytes
 	if a.machine.held > heldBytesMax {
-		pg.Failf(pg.CodeLimit, "the query needs more than %d MiB to sort, group or join its rows: add conditions, or put the larger side of a join first", heldBytesMax>>20)
+		pg.Failf(pg.CodeLimit, "the query needs more than %d MiB to sort, group or join its rows: add conditions, or select fewer columns", heldBytesMax>>20)
 	}
 }
 

@@ -95,6 +95,7 @@ const unlimited = math.MaxInt64 / 8
 // arranged applies ORDER BY, DISTINCT ON, OFFSET and LIMIT.
 func (m *machine) arranged(q *pgsyntax.Query, r relation, o ordering, outer *scope) relation {
 	limitOf, offsetOf := m.count(q.Limit, outer, unlimited), m.count(q.Offset, outer, 0)
+	m.outline.addOrder(q)
 	return relation{r.columns, func(f *frame, yield func([]any) bool) bool {
 		offset, limit := offsetOf(f), limitOf(f)
 		rows, needed := r.rows, offset+limit

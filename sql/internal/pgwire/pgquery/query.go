@@ -1,8 +1,10 @@
 package pgquery
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/moldau/moldau/sql/internal/pgwire/pgsyntax"
 	pg "github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
@@ -45,7 +47,12 @@ func (m *machine) settled(r relation) relation {
 	return r
 }
 
-func (m *machine) query(q *pgsyntax.Query, outer *scope) relation {
+func (m *machine) query(q *pgsyntax.Query, outer *scope) (r relation) {
+	m.outlined(func() { r = m.clauses(q, outer) })
+	return r
+}
+
+func (m *machine) clauses(q *pgsyntax.Query, outer *scope) relation {
 	if q.With != nil {
 		return m.with(q, outer)
 	}
@@ -64,12 +71,14 @@ func (m *machine) query(q *pgsyntax.Query, outer *scope) relation {
 func (m *machine) compound(q *pgsyntax.Query, outer *scope) relation {
 	switch {
 	case q.Values != nil:
+		m.outline.add(fmt.Sprintf("Values: %d rows", len(q.Values))).rows = float64(len(q.Values))
 		return m.values(q.Values, outer)
 	case q.Right == nil:
 		return m.query(q.Left, outer)
 	}
 	left, right := m.query(q.Left, outer), m.query(q.Right, outer)
 	checkWidths(len(left.columns), len(right.columns))
+	m.outline.add(strings.ToUpper(q.Operator[:1]) + q.Operator[1:] + when(q.All, " All"))
 	for i, c := range left.columns {
 		t := m.common(q.Operator, c.Type, right.columns[i].Type)
 		left, right = m.converted(left, i, t), m.converted(right, i, t)

@@ -176,29 +176,34 @@ func (m *machine) intern(text string) int {
 	return m.identities[text]
 }
 
-// usage is what an expression reads: a range of positions, and perhaps an enclosing scope.
+// usage is what an expression reads: positions in the rows of its scope, and perhaps an enclosing scope.
 type usage struct {
-	from, to        int // equal if it reads no column of its scope
+	reads           []int
 	outer, volatile bool
 }
 
 // measure returns the usage of the expressions that compile compiles.
-func (sc *scope) measure(compile func()) (u usage) {
+func (sc *scope) measure(compile func()) usage {
 	mark, outerReads, volatile := len(sc.reads), sc.outerReads, sc.volatile
 	compile()
-	if reads := sc.reads[mark:]; len(reads) > 0 {
-		u.from, u.to = slices.Min(reads), slices.Max(reads)+1
-	}
-	u.outer, u.volatile = sc.outerReads > outerReads, sc.volatile > volatile
-	return u
+	return usage{slices.Clip(sc.reads[mark:]), sc.outerReads > outerReads, sc.volatile > volatile}
 }
 
 func (u usage) local() bool {
-	return u.from < u.to
+	return len(u.reads) > 0
 }
 
 func (u usage) within(s *source) bool {
-	return u.local() && s.from <= u.from && u.to <= s.to
+	return u.local() && u.readsOnly(s.has)
+}
+
+func (u usage) readsOnly(has func(position int) bool) bool {
+	return !slices.ContainsFunc(u.reads, func(position int) bool { return !has(position) })
+}
+
+// with returns the usage of two expressions together.
+func (u usage) with(other usage) usage {
+	return usage{slices.Concat(u.reads, other.reads), u.outer || other.outer, u.volatile || other.volatile}
 }
 
 // identity returns the text from which the identity of a reference to the column is made.

@@ -135,6 +135,7 @@ func (m *machine) selection(q *pgsyntax.Query, outer *scope) (relation, ordering
 	}
 	if isGrouped(s, list) {
 		rows = m.grouped(rows, list, sc)
+		m.outline.addGrouping(s)
 	}
 	var windows []*windowCall
 	var sets []setCall
@@ -152,6 +153,7 @@ func (m *machine) selection(q *pgsyntax.Query, outer *scope) (relation, ordering
 	}
 	if windows != nil {
 		rows = m.windowed(rows, windows)
+		m.outline.add("Window")
 	}
 	r := relation{list.columns, func(outer *frame, yield func([]any) bool) bool {
 		var row []any
@@ -166,6 +168,7 @@ func (m *machine) selection(q *pgsyntax.Query, outer *scope) (relation, ordering
 		})
 	}}
 	if s.Distinct {
+		m.outline.add("Distinct")
 		r.rows = m.distinct(r.rows, func(row []any) []any { return row })
 	}
 	return r, order

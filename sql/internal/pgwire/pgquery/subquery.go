@@ -14,6 +14,13 @@ func (m *machine) nested(q *pgsyntax.Query, sc *scope) (r relation, correlated b
 	return m.settled(r), between.outerReads > 0
 }
 
+// operand is like nested for a query within an expression.
+func (m *machine) operand(q *pgsyntax.Query, sc *scope) (r relation, correlated bool) {
+	r, correlated = m.nested(q, sc)
+	m.outline.last().add("Subquery, " + map[bool]string{false: "once", true: "for each row"}[correlated]).aside = true
+	return r, correlated
+}
+
 // once computes a result only the first time, unless it is correlated.
 func once[T any](correlated bool, compute func(*frame) T) func(*frame) T {
 	var result T
@@ -26,9 +33,28 @@ func once[T any](correlated bool, compute func(*frame) T) func(*frame) T {
 	}
 }
 
+// withoutStar replaces the * of a plain SELECT by a constant, so that EXISTS neither reads nor keeps the columns.
+func withoutStar(q *pgsyntax.Query) *pgsyntax.Query {
+	s := q.Select
+	if s == nil || s.From == nil || len(s.Items) != 1 || s.Items[0].Expr.Op != pgsyntax.Star || s.Items[0].Expr.Table != "" {
+		return q
+	}
+	if s.Distinct || s.DistinctOn != nil || s.Groups != nil || s.Having != nil || q.Order != nil {
+		return q
+	}
+	out := *q
+	out.Select = new(*s)
+	out.Select.Items = []pgsyntax.Item{{Expr: &pgsyntax.Expr{Op: pgsyntax.Number, Name: "1"}}}
+	return &out
+}
+
 // subquery compiles EXISTS, ARRAY, and a query that is used as a value.
 func (m *machine) subquery(e *pgsyntax.Expr, sc *scope) value {
-	r, correlated := m.nested(e.Query, sc)
+	q := e.Query
+	if e.Op == pgsyntax.Exists {
+		q = withoutStar(q)
+	}
+	r, correlated := m.operand(q, sc)
 	if e.Op == pgsyntax.Exists {
 		return value{Type: pg.Bool, eval: once(correlated, func(f *frame) any { return !r.rows(f, func([]any) bool { return false }) })}
 	}
@@ -63,7 +89,7 @@ func (m *machine) subquery(e *pgsyntax.Expr, sc *scope) value {
 // member compiles IN with a subquery.
 func (m *machine) member(e *pgsyntax.Expr, sc *scope) value {
 	left := m.fields(e.Args[0], sc)
-	r, correlated := m.nested(e.Query, sc)
+	r, correlated := m.operand(e.Query, sc)
 	checkWidths(len(left), len(r.columns))
 	for i, v := range left {
 		t := comparedAs("=", v.Type, r.columns[i].Type)

@@ -8,15 +8,21 @@ import (
 	pg "github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
 )
 
-// conjunct is one of the conditions that AND combines.
+// alternativesMax is the maximum number of branches of an OR that become keys of a join.
+const alternativesMax = 16
+
+// conjunct is one of the conditions that AND combines. It only distinguishes true from other results.
 type conjunct struct {
 	value
 	usage
+	expr *pgsyntax.Expr
 	// operator is set for a comparison, whose sides then have the same type.
 	operator string
 	sides    [2]side
 	// list holds the constants of IN, whose operand is the first side.
 	list []any
+	// branches holds the conjuncts of each operand of an OR.
+	branches [][]conjunct
 }
 
 type side struct {
@@ -28,25 +34,100 @@ func (m *machine) conjuncts(e *pgsyntax.Expr, sc *scope) (all []conjunct) {
 	if e == nil {
 		return nil
 	}
-	if e.Op == pgsyntax.And {
-		for _, operand := range e.Args {
+	switch simple := simplified(e); {
+	case simple.Op == pgsyntax.And:
+		for _, operand := range simple.Args {
 			all = append(all, m.conjuncts(operand, sc)...)
 		}
 		return all
+	case simple.Op == pgsyntax.Or && !m.Lenient: // only m.expr defers the errors of a lenient query
+		all = m.disjunction(simple, sc)
+		all[len(all)-1].expr = e
+		m.noteList(&all[len(all)-1], e, sc)
+		return all
 	}
 	var c conjunct
-	c.usage = sc.measure(func() {
-		if _, ok := outcomes(e.Name); !ok || e.Op != pgsyntax.Call || len(e.Args) != 2 || e.Args[0].Op == pgsyntax.Row {
-			c.value = m.conditions([]*pgsyntax.Expr{e}, sc)[0]
-			return
-		}
-		for i, operand := range e.Args {
-			c.sides[i].usage = sc.measure(func() { c.sides[i].value = m.expr(operand, sc) })
-		}
-		pg.Check(located(e.Offset, func() { c = m.comparison(e.Name, c.sides[0], c.sides[1]) }))
-	})
+	c.usage = sc.measure(func() { c = m.test(e, sc) })
+	c.expr = e
 	m.noteList(&c, e, sc)
 	return []conjunct{c}
+}
+
+func callOf(name string, offset int, args ...*pgsyntax.Expr) *pgsyntax.Expr {
+	return &pgsyntax.Expr{Op: pgsyntax.Call, Name: name, Offset: offset, Args: args}
+}
+
+func isCall(e *pgsyntax.Expr, name string, args int) bool {
+	return e.Op == pgsyntax.Call && e.Name == name && len(e.Args) == args
+}
+
+// simplified rewrites the conditions that hide equalities between columns: an equality of rows, and IN with
+// columns.
+func simplified(e *pgsyntax.Expr) *pgsyntax.Expr {
+	isColumn := func(e *pgsyntax.Expr) bool { return e.Op == pgsyntax.Column }
+	out := &pgsyntax.Expr{Op: pgsyntax.And, Offset: e.Offset}
+	switch {
+	case isCall(e, "=", 2) && e.Args[0].Op == pgsyntax.Row && e.Args[1].Op == pgsyntax.Row && len(e.Args[0].Args) == len(e.Args[1].Args):
+		for i, field := range e.Args[0].Args {
+			out.Args = append(out.Args, callOf("=", e.Offset, field, e.Args[1].Args[i]))
+		}
+	case e.Op == pgsyntax.In && len(e.Args) <= 1+alternativesMax && !slices.ContainsFunc(e.Args, func(e *pgsyntax.Expr) bool { return !isColumn(e) }):
+		if len(e.Args) > 2 {
+			out.Op = pgsyntax.Or
+		}
+		for _, item := range e.Args[1:] {
+			out.Args = append(out.Args, callOf("=", e.Offset, e.Args[0], item))
+		}
+	default:
+		return e
+	}
+	return out
+}
+
+// test compiles a condition, and keeps the sides of a comparison.
+func (m *machine) test(e *pgsyntax.Expr, sc *scope) (c conjunct) {
+	call, operator := e, e.Name
+	nullSafe := isCall(e, "not", 1) && isCall(e.Args[0], "is distinct from", 2) && !m.Lenient
+	if nullSafe {
+		call, operator = e.Args[0], "="
+	}
+	if _, ok := outcomes(operator); !ok || !isCall(call, call.Name, 2) || call.Args[0].Op == pgsyntax.Row {
+		return conjunct{value: m.conditions([]*pgsyntax.Expr{e}, sc)[0]}
+	}
+	for i, operand := range call.Args {
+		c.sides[i].usage = sc.measure(func() { c.sides[i].value = m.expr(operand, sc) })
+	}
+	pg.Check(located(e.Offset, func() { c = m.comparison(operator, c.sides[0], c.sides[1]) }))
+	if !nullSafe {
+		return c
+	}
+	for i, s := range c.sides { // in arrays, NULL equals NULL
+		c.sides[i].value = value{Type: s.Type, eval: func(f *frame) any { return []any{s.eval(f)} }}
+	}
+	return m.comparison("=", c.sides[0], c.sides[1])
+}
+
+// disjunction compiles an OR. The equalities that all its operands have precede it in the result.
+func (m *machine) disjunction(e *pgsyntax.Expr, sc *scope) (all []conjunct) {
+	var or conjunct
+	var operands []value
+	or.usage = sc.measure(func() {
+		for _, operand := range e.Args {
+			branch := m.conjuncts(operand, sc)
+			or.branches = append(or.branches, branch)
+			operands = append(operands, value{Type: pg.Bool, eval: func(f *frame) any { return holds(branch, f) }})
+		}
+	})
+	or.value = logic(true, operands...)
+	for _, c := range or.branches[0] {
+		lacks := func(branch []conjunct) bool {
+			return !slices.ContainsFunc(branch, func(other conjunct) bool { return m.identity(other.expr, sc) == m.identity(c.expr, sc) })
+		}
+		if c.operator == "=" && !c.volatile && !slices.ContainsFunc(or.branches[1:], lacks) {
+			all = append(all, c)
+		}
+	}
+	return append(all, or)
 }
 
 func (m *machine) comparison(operator string, a, b side) conjunct {
@@ -105,9 +186,11 @@ func (s *source) place(c conjunct) {
 	j := s.join
 	switch {
 	case c.volatile || !c.local():
-		s.filters = append(s.filters, c.value)
+		s.filters = append(s.filters, c)
+	case s.inner != nil:
+		s.inner.place(c)
 	case j == nil:
-		s.filters = append(s.filters, c.value)
+		s.filters = append(s.filters, c)
 		s.request(c)
 	case c.within(j.left) && !j.keepsRight:
 		j.left.place(c)
@@ -116,7 +199,7 @@ func (s *source) place(c conjunct) {
 	case !j.keepsLeft && !j.keepsRight:
 		j.add(c)
 	default:
-		s.filters = append(s.filters, c.value)
+		s.filters = append(s.filters, c)
 	}
 }
 
@@ -143,8 +226,8 @@ func (s *source) request(c conjunct) {
 func (m *machine) filtered(s *pgsyntax.Select, sc *scope) frames {
 	var from *source
 	u := sc.measure(func() { from = m.source(s.From, sc) })
-	var correlated []value
-	var inner, outer []value
+	var correlated []conjunct
+	var keys lookup // its left side is the enclosing query
 	for _, c := range m.conjuncts(s.Where, sc) {
 		a, b := c.sides[0], c.sides[1]
 		if a.outer {
@@ -154,24 +237,25 @@ func (m *machine) filtered(s *pgsyntax.Select, sc *scope) frames {
 		case u.outer || !c.outer:
 			from.place(c)
 		case c.operator == "=" && !c.volatile && !a.outer && !b.local():
-			inner, outer = append(inner, a.value), append(outer, b.value)
+			keys.add(c, b, a)
 		default:
-			correlated = append(correlated, c.value)
+			correlated = append(correlated, c)
 		}
 	}
-	if inner == nil && correlated == nil {
+	if m.outline.from = from; keys.left == nil && correlated == nil {
 		return func(enclosing *frame, yield func(*frame) bool) bool {
 			f := &frame{outer: enclosing, row: make([]any, sc.width)}
 			return from.each(f, func() bool { return yield(f) })
 		}
 	}
-	indexed := once(false, func(f *frame) *index { return newIndex(from, inner, f, m.account()) })
+	m.outline.add("Lookup" + when(keys.left != nil, " by "+describeAll(keys.conjuncts)) + when(correlated != nil, ", if "+describeAll(correlated)))
+	indexed := once(false, func(f *frame) *index { return newIndex(from, []lookup{keys}, f, m.account()) })
 	return func(enclosing *frame, yield func(*frame) bool) bool {
 		f := &frame{outer: enclosing, row: make([]any, sc.width)}
 		x := indexed(f)
-		for _, i := range x.find(outer, f) {
+		for _, i := range x.find(f) {
 			m.step()
-			copy(f.row, x.rows[i])
+			x.load(i, f)
 			if holds(correlated, f) && !yield(f) {
 				return false
 			}

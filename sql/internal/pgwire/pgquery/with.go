@@ -10,8 +10,9 @@ import (
 // cte is a compiled query of a WITH clause.
 type cte struct {
 	relation
-	name string
-	uses int
+	name    string
+	outline *outline // nil for the rows that a recursive query has added
+	uses    int
 	// varies reports that the rows can differ each time that they are read.
 	varies bool
 }
@@ -26,10 +27,11 @@ func (m *machine) with(q *pgsyntax.Query, outer *scope) relation {
 		own := &cte{name: c.Name}
 		mark := sc.outerReads
 		if c.Recursive && c.Query.Operator == "union" && c.Query.With == nil {
-			own.relation = m.recursive(c, sc)
+			m.outlined(func() { own.relation = m.recursive(c, sc) }).add("Recursive Union")
 		} else {
 			own.relation, _ = m.nested(c.Query, sc)
 		}
+		own.outline = m.outline.last().add("With " + c.Name)
 		own.columns = renamed(own.columns, c.Columns)
 		own.varies = sc.outerReads > mark
 		resets = append(resets, m.share(own))
@@ -99,6 +101,7 @@ func (m *machine) recursive(c *pgsyntax.CTE, sc *scope) relation {
 	step := m.query(q.Right, &scope{outer: sc, ctes: []*cte{self}})
 	if self.uses == 0 {
 		m.countTable() // limits the cost of compiling twice
+		m.outline.parts = nil
 		r, _ := m.nested(q, sc)
 		return r
 	}
@@ -133,8 +136,8 @@ func (m *machine) recursive(c *pgsyntax.CTE, sc *scope) relation {
 	}}
 }
 
-// named returns the WITH query with a name as a relation within sc, and whether there is one.
-func (sc *scope) named(name string) (relation, bool) {
+// named returns the WITH query with a name, or nil, and its rows within sc.
+func (sc *scope) named(name string) (*cte, relation) {
 	for s, levels := sc, 0; s != nil; s, levels = s.outer, levels+1 {
 		i := slices.IndexFunc(s.ctes, func(c *cte) bool { return c.name == name })
 		if i < 0 {
@@ -146,7 +149,7 @@ func (sc *scope) named(name string) (relation, bool) {
 			sc.reach(levels)
 			s.outerReads += min(1, s.outerReads) // a later query of the same clause varies too
 		}
-		return relation{c.columns, func(f *frame, yield func([]any) bool) bool { return c.rows(f.up(levels), yield) }}, true
+		return c, relation{c.columns, func(f *frame, yield func([]any) bool) bool { return c.rows(f.up(levels), yield) }}
 	}
-	return relation{}, false
+	return nil, relation{}
 }

@@ -32,6 +32,14 @@ func IsQuery(tokens pgtoken.List) bool {
 	return tokens.At(0).Is("select", "with", "values", "table", "(")
 }
 
+// CutExplain returns the tokens after EXPLAIN if a query follows that word. Otherwise it returns all tokens.
+func CutExplain(tokens pgtoken.List) (rest pgtoken.List, found bool) {
+	if tokens.At(0).Is("explain") && IsQuery(tokens[1:]) {
+		return tokens[1:], true
+	}
+	return tokens, false
+}
+
 // Parse parses the tokens of a query. text is the text from which they were scanned.
 func Parse(text string, tokens pgtoken.List) (q *Query, err error) {
 	defer pgvalue.Catch(&err)
