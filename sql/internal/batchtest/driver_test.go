@@ -107,8 +107,11 @@ func (tr *trial) run(t *testing.T, env exec.Env, send func(*exec.Topology) *stre
 			rows = append(rows, format(r))
 		})
 		must(t, err)
-		send(topology).End()
-		must(t, topology.Finish())
+		for again := true; again; {
+			send(topology).End()
+			again, err = topology.Finish()
+			must(t, err)
+		}
 		return rows[:min(uint64(len(rows)), uint64(q.Limit))]
 	}
 	topology, err := exec.Persistent(q, env)

@@ -249,8 +249,10 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 	} else if !cfg.ToEnd {
 		cfg.Latest = startsLatest(q.settings, t)
 	}
-	if err = streams.RunTransient(ctx, t.Topology, cfg); err == nil {
-		err = t.Finish()
+	for again := true; again && err == nil && ctx.Err() == nil; cfg.Started = nil {
+		if err = streams.RunTransient(ctx, t.Topology, cfg); err == nil {
+			again, err = t.Finish()
+		}
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

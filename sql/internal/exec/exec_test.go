@@ -52,6 +52,8 @@ type session struct {
 	outputs []*streamstest.Out[[]byte, []byte]
 	inputs  []string
 	out     strings.Builder
+
+	heldBytesMax, passes int
 }
 
 func newSession(t *testing.T, options ...streamstest.Option) *session {
@@ -117,7 +119,7 @@ func (s *session) statement(text string) {
 }
 
 func (s *session) execEnv() exec.Env {
-	return exec.Env{App: "app", Rules: s.rules, OnProblem: func(p exec.Problem) { fmt.Fprintf(&s.out, "problem with %q: %v\n", p.Value, p.Err) }}
+	return exec.Env{App: "app", Rules: s.rules, HeldBytesMax: s.heldBytesMax, OnProblem: func(p exec.Problem) { fmt.Fprintf(&s.out, "problem with %q: %v\n", p.Value, p.Err) }}
 }
 
 // send writes a line with a topic, a key, a value and a timestamp. "-" is null.
@@ -174,12 +176,15 @@ func (s *session) transient(q *plan.Query) {
 		s.printRow(q, map[bool]string{false: " ", true: "  deleted"}[o.Tombstone], o.Row)
 	})
 	s.must(err)
-	d := streamstest.New(s.t, topology.Topology, streamstest.Partitions(partitions), streamstest.OnFailure(topology.OnFailure))
-	for _, line := range s.inputs {
-		send(d, q, line)
+	for again := true; again; s.passes++ {
+		d := streamstest.New(s.t, topology.Topology, streamstest.Partitions(partitions), streamstest.OnFailure(topology.OnFailure))
+		for _, line := range s.inputs {
+			send(d, q, line)
+		}
+		d.End()
+		again, err = topology.Finish()
+		s.must(err)
 	}
-	d.End()
-	s.must(topology.Finish())
 }
 
 // pull reads the store from its changelog. It visits only the ranges and partitions that the query

@@ -21,6 +21,9 @@ type Env struct {
 	// OnProblem is called for each record that the query skips, and for each expression that
 	// fails. It may be nil.
 	OnProblem func(Problem)
+	// HeldBytesMax is the maximum memory for the results that a query holds back until the end of its
+	// input. The default is 128 MiB.
+	HeldBytesMax int
 }
 
 // ProblemKind is the step of a query in which a problem occurred.
@@ -66,7 +69,7 @@ type Topology struct {
 
 	env    Env
 	query  string
-	finish func() error
+	holder *holder // nil unless the query holds back its results
 }
 
 // stopError marks a failure that stops the query instead of skipping the record.
@@ -135,17 +138,18 @@ func rejectsRecord(err error) bool {
 }
 
 func (t *Topology) report(p Problem) {
-	if t.env.OnProblem != nil {
+	if t.env.OnProblem != nil && (t.holder == nil || t.holder.passes == 0) { // later passes see the same records
 		t.env.OnProblem(p)
 	}
 }
 
-// Finish emits the results that a query holds back until the end of its input.
-func (t *Topology) Finish() error {
-	if t.finish == nil {
-		return nil
+// Finish emits the results that a query holds back until the end of its input. If again is true, the caller
+// must run the topology over its whole input once more, and then call Finish again.
+func (t *Topology) Finish() (again bool, err error) {
+	if t.holder == nil {
+		return false, nil
 	}
-	return t.finish()
+	return t.holder.finish()
 }
 
 // builder adds the operators of one query to a topology.
@@ -176,7 +180,9 @@ func newBuilder(q *plan.Query, env Env) *builder {
 	b.task, b.relied = b.b.Current(), map[*plan.Scan]reliance{}
 	b.arena.task = b.task
 	b.applyRules()
-	b.findRelied(q.Root, anyPartition)
+	if !q.Scattered {
+		b.findRelied(q.Root, anyPartition)
+	}
 	for _, s := range q.Sources {
 		if s.Kind == catalog.Table && !slices.Contains(b.Earliest, s.Topic) {
 			b.Earliest = append(b.Earliest, s.Topic)

@@ -83,7 +83,7 @@ func TestPersistentQueryKeepsItsRules(t *testing.T) {
 		t.Fatal(text)
 	}
 	p.await("SELECT k, total, a FROM t", "[[0 2000000000 ∅] [1 2000000007 ∅]]") // as in the topic
-	wait.For(t, time.Minute, func() error { // the replaced query may still process the first rows
+	wait.For(t, time.Minute, func() error {                                     // the replaced query may still process the first rows
 		_, err := p.run(p.ours, "INSERT INTO o (id, qty) VALUES (6, 0); INSERT INTO o (id, qty) VALUES (7, 0)")
 		must(t, err)
 		r, err := p.run(p.ours, "SELECT k, total, a FROM t ORDER BY 1")

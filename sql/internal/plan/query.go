@@ -54,6 +54,9 @@ type Query struct {
 	ExactIntegers bool
 	Strict        bool // the query behaves as in ksqlDB
 	Revision      Revision
+	// Direct reports that a query that ends only filters and projects a table. It can then read the topic once
+	// for each part of the keys. Scattered reports that it must apply LastRecord to its results.
+	Direct, Scattered bool
 	// Earlier holds the replaced versions of a query whose State is an aggregation, if they computed other
 	// results from it. Each entry of the store names the version that wrote it, by its position here.
 	Earlier []*Query

@@ -42,7 +42,29 @@ func (p *planner) settle(q *Query) {
 		q.Root = p.retractable(q.Root, nil)
 	case PullStream: // only the last update of each row counts
 		q.Root = updates(q.Root)
+		q.readDirectly()
 	}
+}
+
+// readDirectly sets Direct, and removes a repartition topic that only brings equal keys together.
+func (q *Query) readDirectly() {
+	last := &Unary{} // the lowest filter or projection
+	n := q.Root
+	for view := true; view; {
+		switch v := n.(type) {
+		case *Filter:
+			last, n = &v.Unary, v.Input
+		case *Project:
+			last, n = &v.Unary, v.Input
+		default:
+			view = false
+		}
+	}
+	if r, ok := n.(*Repartition); ok && r.Winner == LastRecord {
+		last.Input, q.Scattered = r.Input, true
+	}
+	_, scans := last.Input.(*Scan)
+	q.Direct = scans && q.Table
 }
 
 // operand is an expression that an operator applies to the rows of its input.
