@@ -208,8 +208,8 @@ func TestPostgresResultOrError(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", query, got, want)
 		}
 	}
-	_, err := conn.Exec(t.Context(), "SELECT seen > 'Jan 5 2024' FROM kinds")
-	if text := fmt.Sprint(err); !strings.Contains(text, "Jan 5 2024") || strings.Contains(text, "panic") {
+	_, err := conn.Exec(t.Context(), "SELECT seen > 'Jam 5 2024' FROM kinds")
+	if text := fmt.Sprint(err); !strings.Contains(text, "Jam 5 2024") || strings.Contains(text, "panic") {
 		t.Errorf("an invalid timestamp gives %s", text)
 	}
 }

@@ -1,7 +1,6 @@
 package pgwire
 
 import (
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"math"
@@ -197,10 +196,8 @@ func literalOf(text string, kind types.Kind) (string, error) {
 		}
 		return validIf(err == nil, strconv.FormatFloat(f, 'E', -1, 64), invalid)
 	case types.KindBytes:
-		data, err := []byte(text), error(nil)
-		if digits, ok := strings.CutPrefix(text, `\x`); ok {
-			data, err = hex.DecodeString(digits)
-		}
+		var data any
+		err := pgvalue.Try(func() { data = new(pgvalue.Env).Parse(text, pgvalue.Bytea) })
 		return validIf(err == nil, fmt.Sprintf("TO_BYTES('%X', 'hex')", data), invalid)
 	case types.KindDate, types.KindTime, types.KindTimestamp:
 		t, ok := parseTime(trimmed, kind)

@@ -61,7 +61,8 @@ func logarithmWeight(x pg.Decimal) int {
 func logarithm(x pg.Decimal, scale int) pg.Decimal {
 	one, factor := pg.DecimalOf(1), int64(2)
 	for near := pg.ParseDecimal("0.1"); absolute(x.Sub(one)).Cmp(near) > 0; factor *= 2 {
-		x = x.SqrtTo(max(scale, x.Scale/2+scale/2+1) + guardDigits)
+		zeros := max(0, x.Scale-len(x.Unscaled.String())) // after the point; the root has half as many
+		x = x.SqrtTo(scale + zeros/2 + guardDigits)
 	}
 	scale += guardDigits
 	term := x.Sub(one).DivTo(x.Add(one), scale)

@@ -15,7 +15,7 @@ type namedZone struct {
 // loadZone returns a time zone, and keeps it for the next row.
 func (c *Call) loadZone(name any) *time.Location {
 	if c.zone.zone == nil || c.zone.name != name {
-		c.zone = namedZone{name.(string), pg.LoadZone(name.(string))}
+		c.zone = namedZone{name.(string), pg.NamedZone(name.(string))}
 	}
 	return c.zone.zone
 }

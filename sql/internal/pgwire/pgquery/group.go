@@ -1,6 +1,7 @@
 package pgquery
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/moldau/moldau/sql/internal/pgwire/pgfunc"
@@ -18,6 +19,8 @@ type grouping struct {
 	identities []int    // of the keys
 	absent     [][]bool // for each grouping set, the keys that it does not have
 	aggregates []*aggregate
+	// copies holds, by the identity of an expression, the key of a later result that repeats it.
+	copies map[int]int
 }
 
 func isAggregate(e *pgsyntax.Expr) bool {
@@ -37,9 +40,17 @@ func isGrouped(s *pgsyntax.Select, list *selectList) bool {
 	return s.Groups != nil || s.Having != nil || slices.ContainsFunc(list.outputs, func(o output) bool { return hasAggregate(o.expr) })
 }
 
+// position returns the position of the key with an identity, or -1.
+func (g *grouping) position(identity int) int {
+	if i, ok := g.copies[identity]; ok && !slices.Contains(g.identities, identity) {
+		return i
+	}
+	return slices.Index(g.identities, identity)
+}
+
 // key returns the grouping value with an identity, and whether there is one.
 func (g *grouping) key(identity int) (value, bool) {
-	i := slices.Index(g.identities, identity)
+	i := g.position(identity)
 	if i < 0 {
 		return value{}, false
 	}
@@ -62,7 +73,7 @@ func (g *grouping) column(sc *scope, n *name) (value, bool) {
 
 // grouped compiles GROUP BY and HAVING. From then on, the expressions of the scope see groups.
 func (m *machine) grouped(rows frames, list *selectList, sc *scope) frames {
-	g := &grouping{machine: m}
+	g := &grouping{machine: m, copies: map[int]int{}}
 	var sets [][]int
 	for _, set := range sc.syntax.Groups {
 		var keys []int
@@ -107,6 +118,7 @@ func (m *machine) groupingKey(g *grouping, e *pgsyntax.Expr, list *selectList, s
 	o := output{expr: e, identity: m.identity(e, sc)}
 	if e.Op != pgsyntax.Column || sc.find(e.Table, e.Name) == nil {
 		if i := list.position(e); i >= 0 {
+			m.separate(g, list, i, sc)
 			o = list.outputs[i]
 		}
 	}
@@ -114,6 +126,16 @@ func (m *machine) groupingKey(g *grouping, e *pgsyntax.Expr, list *selectList, s
 		g.identities, g.keys = append(g.identities, o.identity), append(g.keys, ordered(m.output(o, sc)))
 	}
 	return slices.Index(g.identities, o.identity)
+}
+
+// separate gives a result its own key if it repeats an earlier result. A grouping set can have one of them
+// without the other.
+func (m *machine) separate(g *grouping, list *selectList, i int, sc *scope) {
+	o := &list.outputs[i]
+	if len(sc.syntax.Groups) > 1 && slices.ContainsFunc(list.outputs[:i], func(other output) bool { return other.identity == o.identity }) {
+		g.copies[o.identity] = len(g.keys)
+		o.identity = m.intern(fmt.Sprintf("%p", o))
+	}
 }
 
 // group is the state of one group.
@@ -169,10 +191,10 @@ func (m *machine) absence(e *pgsyntax.Expr, sc *scope) value {
 	const bitsMax = 31
 	var keys []int
 	for _, arg := range e.Args {
-		if sc.grouping == nil || len(keys) == bitsMax || !slices.Contains(sc.grouping.identities, m.identity(arg, sc)) {
+		if sc.grouping == nil || len(keys) == bitsMax || sc.grouping.position(m.identity(arg, sc)) < 0 {
 			pg.Failf(pg.CodeGrouping, "the arguments of GROUPING must be at most %d expressions of GROUP BY", bitsMax)
 		}
-		keys = append(keys, slices.Index(sc.grouping.identities, m.identity(arg, sc)))
+		keys = append(keys, sc.grouping.position(m.identity(arg, sc)))
 	}
 	return value{Type: pg.Int4, eval: func(f *frame) any {
 		bits := int64(0)

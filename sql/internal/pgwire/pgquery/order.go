@@ -16,6 +16,8 @@ type ordering struct {
 	positions []int
 	// unique holds the positions of DISTINCT ON.
 	unique []int
+	// expanded reports that DISTINCT ON precedes the functions that return sets. See machine.numbered.
+	expanded bool
 }
 
 func (o ordering) compare(a, b []any) int {
@@ -105,7 +107,9 @@ func (m *machine) arranged(q *pgsyntax.Query, r relation, o ordering, outer *sco
 		if o.items != nil {
 			rows = m.sorted(rows, o, needed)
 		}
-		if o.unique != nil {
+		if o.expanded {
+			rows = m.firstFrames(rows, o.unique)
+		} else if o.unique != nil {
 			rows = m.distinct(rows, func(row []any) []any { return pick(row, o.unique) })
 		}
 		if limit == 0 {
@@ -130,6 +134,23 @@ func (m *machine) arranged(q *pgsyntax.Query, r relation, o ordering, outer *sco
 		})
 		return more
 	}}
+}
+
+// firstFrames is like distinct for the rows of machine.numbered. It keeps all results of the first frame with
+// each key.
+func (m *machine) firstFrames(rows rowSource, unique []int) rowSource {
+	return func(f *frame, yield func([]any) bool) bool {
+		held, seen := m.account(), map[string]int{}
+		defer held.release()
+		var chosen int64
+		return rows(f, func(row []any) bool {
+			number := row[len(row)-1].(int64)
+			if held.note(seen, pick(row, unique)...) {
+				chosen = number
+			}
+			return number != chosen || number < 0 || yield(row)
+		})
+	}
 }
 
 func pick(row []any, positions []int) (picked []any) {

@@ -21,6 +21,11 @@ type output struct {
 }
 
 func (m *machine) output(o output, sc *scope) value {
+	if sc.grouping != nil {
+		if v, ok := sc.grouping.key(o.identity); ok {
+			return v
+		}
+	}
 	if o.name != nil {
 		return sc.read(o.name)
 	}
@@ -141,8 +146,11 @@ func (m *machine) selection(q *pgsyntax.Query, outer *scope) (relation, ordering
 	var sets []setCall
 	var values []value
 	sc.windows, sc.sets = &windows, &sets
+	sortsSets := false
 	for i, o := range list.outputs {
+		mark := len(sets)
 		v := m.output(o, sc)
+		sortsSets = sortsSets || len(sets) > mark && (slices.Contains(order.positions, i) || slices.Contains(order.unique, i))
 		if s.Distinct || slices.Contains(order.positions, i) || slices.Contains(order.unique, i) {
 			ordered(v)
 		}
@@ -167,9 +175,33 @@ func (m *machine) selection(q *pgsyntax.Query, outer *scope) (relation, ordering
 			return m.expand(sets, f, emit)
 		})
 	}}
+	if order.expanded = sets != nil && order.unique != nil && order.items != nil && !sortsSets; order.expanded {
+		r.rows = m.numbered(rows, sets, values)
+	}
 	if s.Distinct {
 		m.outline.add("Distinct")
 		r.rows = m.distinct(r.rows, func(row []any) []any { return row })
 	}
 	return r, order
+}
+
+// numbered returns the results of a SELECT with functions that return sets, for DISTINCT ON. Each row ends
+// with the number of its frame. A frame without results has one row with the negated number.
+func (m *machine) numbered(rows frames, sets []setCall, values []value) rowSource {
+	return func(outer *frame, yield func([]any) bool) bool {
+		var number int64
+		return rows(outer, func(f *frame) bool {
+			number++
+			empty := true
+			more := m.expand(sets, f, func() bool {
+				empty = false
+				return yield(append(evalAll(values, f, nil), number))
+			})
+			if !empty {
+				return more
+			}
+			f.sets = make([]any, len(sets))
+			return yield(append(evalAll(values, f, nil), -number))
+		})
+	}
 }

@@ -146,9 +146,26 @@ func SpanOf(unit string) Span {
 
 var spanPart = regexp.MustCompile(`^(?:([-+]?)(\d{1,9}):([0-5]?\d)(?::([0-5]?\d(?:\.\d+)?))?|([-+]?(?:\d+\.?\d*|\.\d+)) *([a-z]*))[ ,]*`)
 
-// parseSpan parses PostgreSQL's own form of an interval, such as 1 day 02:00:00.
+var isoSpan = regexp.MustCompile(strings.ReplaceAll(`^P(?:#Y)?(?:#M)?(?:#W)?(?:#D)?(?:T(?:#H)?(?:#M)?(?:#S)?)?$`, "#", `(-?\d+(?:\.\d+)?)`))
+
+// withUnits rewrites an interval in the form of ISO 8601, such as P1DT2H, and leaves any other text.
+func withUnits(text string) string {
+	counts := isoSpan.FindStringSubmatch(text)
+	if counts == nil {
+		return text
+	}
+	var parts []string
+	for i, unit := range [...]string{"year", "month", "week", "day", "hour", "minute", "second"} {
+		if counts[1+i] != "" {
+			parts = append(parts, counts[1+i], unit)
+		}
+	}
+	return strings.Join(parts, " ")
+}
+
+// parseSpan parses an interval, such as 1 day 02:00:00.
 func parseSpan(text string) (total Span) {
-	rest, ago := strings.CutSuffix(strings.TrimLeft(strings.ToLower(text), "@ "), " ago")
+	rest, ago := strings.CutSuffix(strings.TrimLeft(strings.ToLower(withUnits(text)), "@ "), " ago")
 	for first := true; first || rest != ""; first = false {
 		part := spanPart.FindStringSubmatch(rest)
 		if part != nil && part[6] == "" && len(part[0]) == len(rest) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"math/big"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -76,11 +77,19 @@ func parseFloat(text string, t Type) float64 {
 	return f
 }
 
+var byteEscape = regexp.MustCompile(`\\(?:\\|[0-7]{3})?`)
+
 func parseBytes(text string) string {
 	digits, isHex := strings.CutPrefix(text, `\x`)
 	if !isHex {
-		checkSyntax(!strings.Contains(text, `\`), text, Bytea)
-		return text
+		return byteEscape.ReplaceAllStringFunc(text, func(escape string) string {
+			if escape == `\\` {
+				return `\`
+			}
+			n, err := strconv.ParseUint(escape[1:], 8, 8)
+			checkSyntax(err == nil, text, Bytea)
+			return string([]byte{byte(n)})
+		})
 	}
 	data, err := hex.DecodeString(digits)
 	checkSyntax(err == nil, text, Bytea)

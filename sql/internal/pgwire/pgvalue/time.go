@@ -1,7 +1,6 @@
 package pgvalue
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -123,58 +122,9 @@ func MakeTime(hour, minute, micros int64) int64 {
 	return total
 }
 
-var (
-	datePattern  = regexp.MustCompile(`^(?:(\d{4,6})[-/](\d\d?)[-/](\d\d?)|(\d{4})(\d\d)(\d\d))(?:$|[Tt]| +)`)
-	clockPattern = regexp.MustCompile(`^(\d\d?):(\d\d)(?::(\d\d(?:\.\d+)?))? *`)
-	zonePattern  = regexp.MustCompile(`^([-+])(\d\d?)(?::?(\d\d)(?::(\d\d))?)?$`)
-)
-
 func number(digits string) int64 {
 	n, _ := strconv.ParseInt(digits, 10, 64) // a missing field is 0
 	return n
-}
-
-// parseTime parses the ISO forms of a date, time or timestamp. Only a timestamptz uses the zone.
-func (e *Env) parseTime(text string, t Type) int64 {
-	if days, ok := map[string]int64{"yesterday": -1, "today": 0, "tomorrow": 1}[strings.ToLower(text)]; ok && t != Time {
-		return e.Cast(Date, t)(FloorDiv(ToLocal(e.Now, e.Location()), Day) + days).(int64)
-	}
-	if strings.EqualFold(text, "now") {
-		return e.Cast(Timestamptz, t)(e.Now).(int64)
-	}
-	if strings.EqualFold(text, "epoch") && t != Time {
-		return 0
-	}
-	var days, clock int64
-	date := datePattern.FindStringSubmatch(text)
-	rest := text
-	if date != nil {
-		days, rest = MakeDate(number(date[1]+date[4]), number(date[2]+date[5]), number(date[3]+date[6])), text[len(date[0]):]
-	}
-	hours := clockPattern.FindStringSubmatch(rest)
-	if hours != nil {
-		micros := ParseDecimal("0" + hours[3]).Round(6).Unscaled.Int64()
-		clock, rest = MakeTime(number(hours[1]), number(hours[2]), micros), rest[len(hours[0]):]
-	}
-	offset := zonePattern.FindStringSubmatch(rest)
-	named := rest == "Z" || rest == "z" || rest == "UTC" || rest == "GMT" || strings.Contains(rest, "/")
-	if t == Time && hours == nil || t != Time && date == nil || rest != "" && offset == nil && !named {
-		Failf(CodeTimeFormat, "invalid input syntax for type %s: %.50q; write it as in 2024-05-26 13:45:20", t, text)
-	}
-	local := CheckTimestamp(days*Day + clock)
-	switch {
-	case t == Date:
-		return days
-	case t == Time:
-		return clock
-	case t == Timestamp:
-		return local
-	case offset != nil:
-		return CheckTimestamp(local - number(offset[1]+"1")*MakeTime(number(offset[2]), number(offset[3]), number(offset[4])*Second))
-	case named:
-		return FromLocal(local, LoadZone(rest))
-	}
-	return FromLocal(local, e.Location())
 }
 
 func (e *Env) formatInstant(instant int64) string {
