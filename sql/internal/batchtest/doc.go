@@ -19,5 +19,8 @@
 // of their input. They include OVER across partitions, outer joins without GRACE PERIOD, windows over
 // DISTINCT, and joins of a stream with the earlier rows of an aggregate, a ranking or a join.
 //
+// The tests of changes generate queries over tables, and replace their filters while they run. The keys have
+// several encodings and schema versions, and the rows pass through huge doubles, infinities and NaN.
+//
 // SEEDS=FIRST-LAST selects the seeds. The flag -replays sets the number of replayed queries.
 package batchtest

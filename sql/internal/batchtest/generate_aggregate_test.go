@@ -26,6 +26,10 @@ func (g *generator) call(c string) string {
 	arg := "x." + g.one("n", "m") + ")" + filter
 	call := g.one("COUNT(*)"+filter, "COUNT("+arg, "COUNT(DISTINCT "+arg, "COUNT(DISTINCT x.g)"+filter, "MIN("+arg, "MAX("+arg,
 		"{|COALESCE(}SUM("+arg+"{|, 0)}", "{|COALESCE(}SUM(DISTINCT "+arg+"{|, 0)}")
+	if g.changing != nil && g.chance(50) { // the results are exact in both systems
+		call = g.one("{|COALESCE(}SUM(#)"+filter+"{|, 0)} * 2", "FLOOR({|COALESCE(}AVG(#)"+filter+"{|, 0)} * 4)", "FLOOR({STDDEV_SAMP|COALESCE(VAR_SAMP}(#)"+filter+"{|, 0)} + 0.0001)")
+		call = "CAST(" + strings.ReplaceAll(call, "#", extremeDouble) + " AS BIGINT)"
+	}
 	if c == "n" {
 		call += " % 7" // small values match in joins
 	}
@@ -52,7 +56,9 @@ func (g *generator) grouping(key []string) grouping {
 			out.where = append(out.where, "{TRUE|"+e+" IS NOT NULL}")
 		}
 	}
-	if g.chance(30) {
+	if g.changing != nil {
+		out.where = append(out.where, g.filters(40, "x")...)
+	} else if g.chance(30) {
 		out.where = append(out.where, g.condition("x"))
 	}
 	if g.chance(25) {

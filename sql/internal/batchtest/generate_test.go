@@ -54,6 +54,10 @@ type generator struct {
 	lookups  bool                      // the records of tables must be processed before those of streams
 	given    *relation                 // if set, the only input
 	only     func(*generator) relation // if set, it generates the whole query
+	// changing is set for the queries of TestChanges, which read only tables. It draws their conditions of
+	// WHERE, so that two generators can make versions of one query.
+	changing *rand.Rand
+	replaces *trial // the running version, or nil
 	joins    int
 	with     []string
 	defined  []relation
@@ -75,6 +79,9 @@ func (g *generator) query(depth int) relation {
 		operator := pick(g.Rand, g.project, g.union, g.distinct, g.aggregate, g.aggregate, g.window, g.rank, g.over, g.deduplicate, g.join, g.join, g.join)
 		if g.replayed && g.chance(50) {
 			operator = pick(g.Rand, g.window, g.window, g.join, g.join, g.over, g.distinct)
+		}
+		if g.changing != nil {
+			operator = pick(g.Rand, g.project, g.distinct, g.aggregate, g.aggregate, g.aggregate, g.rank, g.join)
 		}
 		with, defined, joins, lookups := len(g.with), len(g.defined), g.joins, g.lookups
 		if r := operator(depth - 1); r.text != "" {
@@ -124,6 +131,8 @@ func isTimed(r relation) bool  { return !r.table && r.timed }
 func (g *generator) source() relation {
 	s := pick(g.Rand, append(slices.Clone(sources), sources[0], sources[0], sources[1])...)
 	switch {
+	case s.kind != "TABLE" && g.changing != nil:
+		return g.source()
 	case s.kind == "TABLE":
 		return relation{text: s.name, named: true, table: true, key: s.key}
 	case s.kind == "" && g.ends:
@@ -159,10 +168,18 @@ func (g *generator) condition(aliases ...string) string {
 }
 
 func (g *generator) where(aliases ...string) string {
-	if g.chance(70) {
-		return ""
+	return clause("WHERE", g.filters(70, aliases...), "")
+}
+
+// filters returns one condition, or else none with the given chance.
+func (g *generator) filters(percent int, aliases ...string) []string {
+	if g.changing != nil {
+		g = &generator{Rand: g.changing}
 	}
-	return " WHERE " + g.condition(aliases...)
+	if g.chance(percent) {
+		return nil
+	}
+	return []string{g.condition(aliases...)}
 }
 
 // items is a SELECT list: the expression for each column.

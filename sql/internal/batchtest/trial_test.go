@@ -63,7 +63,8 @@ func (w world) Sample(topic string, _ int) (values [][]byte, _ error) {
 type trial struct {
 	statement, batch string
 	plan             *plan.Query
-	sorted           bool // the order of the rows matters
+	catalog          *catalog.Catalog // after a persistent query
+	sorted           bool             // the order of the rows matters
 	lookups          bool
 }
 
@@ -81,15 +82,26 @@ func revisionOf(seed uint64) plan.Revision {
 	return plan.Newest
 }
 
-// generate returns a trial of g. name is the name of the result of a persistent query.
+// generate returns a trial of g. name is the name of the result of a persistent query. The trial is nil if the
+// planner rejects a changing query for a documented reason.
 func generate(t *testing.T, events []event, g *generator, name string) *trial {
 	env := plan.Env{Catalog: catalog.New(), World: world{events}, Settings: map[string]string{"moldau.sql.push.down.filters": "true"}, Revision: g.revision}
+	declare := func(text string) {
+		c, err := plan.Statement(env, parse(t, text), "")
+		must(t, err)
+		env.Catalog = c.Catalog
+	}
 	for _, s := range sources {
-		if s.kind != "" {
-			c, err := plan.Statement(env, parse(t, s.declaration()), "")
-			must(t, err)
-			env.Catalog = c.Catalog
+		if g.changing != nil && s.name == versioned {
+			s.keyFormat = "JSON_SR"
 		}
+		if s.kind != "" {
+			declare(s.declaration())
+		}
+	}
+	if g.replaces != nil {
+		env.Catalog = g.replaces.catalog
+		declare("ALTER TABLE " + versioned + " ADD COLUMN extra INT;")
 	}
 	r := g.query(1 + g.IntN(3))
 	tr, with := &trial{lookups: g.lookups}, clause("WITH", g.with, ", ")+" "
@@ -103,6 +115,12 @@ func generate(t *testing.T, events []event, g *generator, name string) *trial {
 		tr.plan, err = plan.Select(env, parse(t, tr.statement).(*ast.Query))
 	} else {
 		err = tr.persist(t, env, name, with, r, g.controlled && !g.replayed)
+	}
+	if g.changing != nil && sqlerr.ReasonOf(err) == sqlerr.JoinCondition { // a chain of joins keeps only some names of its key
+		return nil
+	}
+	if g.replaces != nil && (sqlerr.ReasonOf(err) == sqlerr.Upgrade || err == nil && tr.plan.Hazard != nil) {
+		return nil
 	}
 	if err != nil {
 		t.Fatalf("%s\n%v", tr.statement, err)
@@ -127,10 +145,10 @@ func (tr *trial) persist(t *testing.T, env plan.Env, name, with string, r relati
 		texts = texts[1:]
 	}
 	for _, text := range texts {
-		tr.statement, tr.batch = fmt.Sprintf("CREATE %s %s WITH (%s) AS%s;", kind, name, properties, ours(text)), theirs(text)
+		tr.statement, tr.batch = fmt.Sprintf("CREATE OR REPLACE %s %s WITH (%s) AS%s;", kind, name, properties, ours(text)), theirs(text)
 		var c *plan.Change
 		if c, err = plan.Statement(env, parse(t, tr.statement), tr.statement); err == nil {
-			tr.plan = c.Query
+			tr.plan, tr.catalog = c.Query, c.Catalog
 			return nil
 		}
 		if e, ok := errors.AsType[*sqlerr.Error](err); !ok || !slices.Contains([]sqlerr.Reason{sqlerr.KeyMissing, sqlerr.KeyRepeated, sqlerr.NoValueColumns}, e.Reason) {
