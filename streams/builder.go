@@ -29,6 +29,7 @@ type Builder struct {
 	likeKafka       bool            // see LikeKafkaStreams
 	idleMs          int64           // Watermarks.Idle, or 0 without watermarks
 	frozen          bool            // Watermarks.Frozen
+	inexactJoins    bool            // Watermarks.InexactJoins
 	origins         bool            // see KeepOrigins
 	current         **engine.Task   // see Current
 }
@@ -117,17 +118,25 @@ func (b *Builder) checkInternalTopic(n *node, topic string) {
 	}
 }
 
-// downstreamOf reports whether records reach n through an operator of kind op, directly or through
-// internal topics.
-func (b *Builder) downstreamOf(n *node, op string, seen map[*node]bool) bool {
+// upstream returns n or an operator from which records reach n, directly or through internal topics, for which
+// match is true. It returns nil if there is none.
+func (b *Builder) upstream(n *node, match func(*node) bool, seen map[*node]bool) *node {
 	if seen[n] {
-		return false
+		return nil
 	}
-	seen[n] = true
-	return n.op == op || slices.ContainsFunc(b.nodes, func(other *node) bool {
+	if seen[n] = true; match(n) {
+		return n
+	}
+	for _, other := range b.nodes {
 		feeds := n.source != nil && n.source.Internal && other.sink == n.source.Topic
-		return (feeds || slices.Contains(n.parents, other)) && b.downstreamOf(other, op, seen)
-	})
+		if !feeds && !slices.Contains(n.parents, other) {
+			continue
+		}
+		if found := b.upstream(other, match, seen); found != nil {
+			return found
+		}
+	}
+	return nil
 }
 
 // store declares a store that n writes.

@@ -47,7 +47,7 @@ func (j Joiner[L, R, O]) of(l L, hasLeft bool, r R, hasRight bool) (o O, ok bool
 
 // JoinTable performs a stream-table join: it looks up the key of each record in the table. Only
 // records of the stream produce results. In a versioned table, the lookup uses the timestamp of the
-// record.
+// record. With Builder.UseWatermarks, a record sees the updates that have its own timestamp.
 func JoinTable[K, L, R, O any](s Stream[K, L], name string, t Table[K, R], j Joiner[L, R, O]) Stream[K, O] {
 	s = s.partitioned("JoinTable", name, j.left)
 	n := s.b.node("JoinTable", name, s.p.n, t.p.n)
@@ -57,6 +57,7 @@ func JoinTable[K, L, R, O any](s Stream[K, L], name string, t Table[K, R], j Joi
 	}
 	s.b.copartition(n)
 	n.lookup, n.delayed = true, s.b.idleMs > 0 && s.b.holdsBack(s.p.n)
+	s.b.orderSides(n)
 	if s.b.needsOrder(n) {
 		return joinInOrder(s, n, t, j)
 	}

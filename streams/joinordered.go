@@ -20,7 +20,53 @@ func (b *Builder) needsOrder(n *node) bool {
 	if b.idleMs == 0 || b.frozen {
 		return false
 	}
-	return n.delayed || slices.ContainsFunc(sourcesOf(n), func(from *node) bool { return from.source.Internal })
+	return n.delayed || readsInternal(n)
+}
+
+// orderSides makes a task process the table of a stream-table join before the stream, if their records have the
+// same time. It rejects a table that has no defined rows for an earlier time.
+func (b *Builder) orderSides(n *node) {
+	if b.idleMs == 0 || b.frozen || n.parents == nil {
+		return
+	}
+	stream, table := n.parents[0], n.parents[1]
+	for _, from := range sourcesOf(table) {
+		if !slices.Contains(sourcesOf(stream), from) {
+			from.source.Precedence++
+		}
+	}
+	if cause := b.upstream(table, joinsByArrival, map[*node]bool{}); cause != nil && !b.inexactJoins {
+		b.fail(n, "its table depends on %s, which combines its sides in their order of arrival, so the results could differ after a backlog: "+
+			"join the stream with each table in turn, or set Watermarks.InexactJoins", cause)
+	}
+}
+
+// joinsByArrival reports whether an operator joins tables whose updates do not arrive in timestamp order.
+func joinsByArrival(n *node) bool {
+	if n.op != "JoinTables" {
+		return n.op == "JoinForeign"
+	}
+	return readsInternal(n) && orderedBy(n) == nil
+}
+
+// orderedBy returns the one source or InOrder from which all records reach an operator, or nil.
+func orderedBy(n *node) (only *node) {
+	if n.source != nil || n.ordered {
+		return n
+	}
+	for i, parent := range n.parents {
+		from := orderedBy(parent)
+		if i > 0 && from != only {
+			return nil
+		}
+		only = from
+	}
+	return only
+}
+
+// readsInternal reports whether an internal topic feeds an operator within its task.
+func readsInternal(n *node) bool {
+	return slices.ContainsFunc(sourcesOf(n), func(from *node) bool { return from.source.Internal })
 }
 
 // holdsBack reports whether an operator, or one upstream of it, can hold back records until the firm

@@ -143,7 +143,8 @@ func Process[K, V, K2, V2 any](s Stream[K, V], name string, make func(*Context[K
 		}
 		store.declare(s.b, n)
 	}
-	p, retimed := &port[K2, V2]{n: n}, s.b.downstreamOf(n, "ExtractTimestamp", map[*node]bool{})
+	p := &port[K2, V2]{n: n}
+	retimed := s.b.upstream(n, func(from *node) bool { return from.op == "ExtractTimestamp" }, map[*node]bool{}) != nil
 	s.b.useTime(n, 0, 0)
 	then(s.p, p, func(task *engine.Task, out func(rec[K2, V2])) func(rec[K, V]) {
 		c := &Context[K2, V2]{task: task, out: out, nokey: nullable[K2](), null: nullable[V2](), stores: stores, clock: &task.StreamTime}

@@ -34,6 +34,13 @@ func (r rejection) Error() string {
 
 func (r rejection) Unwrap() error { return r.cause }
 
+// RejectingTopic returns the topic that has rejected a record, given the Err of a Failure in the stage
+// "write". It returns "" for any other error.
+func RejectingTopic(err error) string {
+	r, _ := errors.AsType[rejection](err)
+	return r.topic
+}
+
 // isRejection reports whether every retry of the record would fail with err.
 func isRejection(err error) bool {
 	return rejectsAll(err) || tooLarge(err) ||

@@ -20,6 +20,9 @@ type Watermarks struct {
 	// Frozen keeps the watermarks from advancing, so no record is late and no state expires. It is for
 	// a run with Transient.ToEnd in which a Transform holds back records until the end.
 	Frozen bool
+	// InexactJoins lets a stream join the result of JoinForeign, or of JoinTables behind a repartition topic.
+	// Build otherwise rejects that, because the stream can see other rows after a backlog.
+	InexactJoins bool
 }
 
 // UseWatermarks makes results independent of backlogs, restarts and the speed of tasks. Call it
@@ -35,6 +38,7 @@ func (b *Builder) UseWatermarks(w Watermarks) *Builder {
 		b.fail(&node{op: "UseWatermarks", where: where()}, "call it before the first operator")
 	}
 	b.idleMs, b.frozen = cmp.Or(idleMs(w.Idle), defaultIdle.Milliseconds()), w.Frozen
+	b.inexactJoins = w.InexactJoins
 	return b
 }
 

@@ -248,3 +248,71 @@ func TestThreadsRunConcurrently(t *testing.T) {
 		}
 	})
 }
+
+// Each update of the table has the timestamp of a record of the stream, and was produced before that record.
+func TestJoinSeesUpdatesWithItsOwnTimestamp(t *testing.T) {
+	const keys, times = 8, 3
+	type stream = streams.Stream[string, string]
+	same := func(s stream) stream { return s }
+	moved := func(s stream) stream { return streams.SelectKey(s, func(k, _ string) string { return k }) }
+	for name, sides := range map[string][2]func(stream) stream{"in place": {same, same}, "stream repartitioned": {moved, same}, "table repartitioned": {same, moved}} {
+		for seed := range uint64(4) {
+			t.Run(fmt.Sprint(name, seed), func(t *testing.T) {
+				b := streams.New("app").UseWatermarks(streams.Watermarks{})
+				left := sides[0](streams.From(b, "stream", text{}, text{}))
+				right := sides[1](streams.From(b, "table", text{}, text{})).ToTable("rows")
+				streams.JoinTable(left, "join", right, streams.Inner(func(l, r string) string { return fmt.Sprint(l == r) })).To("out")
+				options := []streamstest.Option{streamstest.Partitions(2)}
+				if seed > 0 {
+					options = append(options, streamstest.Faults(seed))
+				}
+				d := streamstest.New(t, build(t, b), options...)
+				d.Backlog(func() {
+					for i := range keys * times {
+						for _, topic := range []string{"table", "stream"} {
+							streamstest.Input(d, topic, text{}, text{}).Send(fmt.Sprint("k", i%keys), fmt.Sprint(i), at(i/keys))
+						}
+					}
+				})
+				d.Advance(time.Second)
+				var got string
+				for _, r := range streamstest.Output(d, "out", text{}, text{}).Read() {
+					got += r.Value + " "
+				}
+				if got != strings.Repeat("true ", keys*times) {
+					t.Errorf("these records saw their updates: %s", got)
+				}
+			})
+		}
+	}
+}
+
+func TestJoinWithoutEarlierRowsIsRejected(t *testing.T) {
+	type table = streams.Table[string, string]
+	concat := streams.Inner(func(l, r string) string { return l + r })
+	moved := func(t table, name string) table { return byValue(t.ToStream()).ToTable(name) }
+	foreign := func(l, r table) table {
+		return streams.JoinForeign(l, r, "foreign", func(_, v string) (string, bool) { return v, true }, concat).With(text{}, text{})
+	}
+	for name, c := range map[string]struct {
+		derive func(l, r table) table
+		cause  string
+	}{
+		"foreign key":           {foreign, "JoinForeign"},
+		"behind a foreign key":  {func(l, r table) table { return moved(foreign(l, r), "moved") }, "JoinForeign"},
+		"repartitioned side":    {func(l, r table) table { return streams.JoinTables(moved(l, "moved"), r, concat) }, "JoinTables"},
+		"sides in place":        {func(l, r table) table { return streams.JoinTables(l, r, concat) }, ""},
+		"sides from one source": {func(l, _ table) table { l = moved(l, "moved"); return streams.JoinTables(l, l, concat) }, ""},
+	} {
+		for _, inexact := range []bool{false, true} {
+			b := streams.New("app").UseWatermarks(streams.Watermarks{InexactJoins: inexact})
+			derived := c.derive(streams.TableFrom(b, "l", text{}, text{}), streams.TableFrom(b, "r", text{}, text{}))
+			streams.JoinTable(streams.From(b, "in", text{}, text{}), "join", derived, concat).To("out")
+			_, err := b.Build()
+			rejected := c.cause != "" && !inexact
+			if rejected != (err != nil) || rejected && !strings.Contains(err.Error(), "depends on "+c.cause) {
+				t.Errorf("%s, with InexactJoins %t: got %v", name, inexact, err)
+			}
+		}
+	}
+}

@@ -30,7 +30,10 @@ func (b *builder) applyRules() {
 		b.needs = needsOf(b.q)
 	}
 	if b.env.Rules.Watermarks {
-		b.b.UseWatermarks(streams.Watermarks{Idle: millis(b.env.Rules.IdleMs), Frozen: b.q.Mode == plan.PullStream && mayWithhold(b.q.Root)})
+		b.b.UseWatermarks(streams.Watermarks{
+			Idle: millis(b.env.Rules.IdleMs), Frozen: b.q.Mode == plan.PullStream && mayWithhold(b.q.Root),
+			InexactJoins: true, // WithoutHistory checks new queries, and the stored ones must keep running
+		})
 	}
 }
 

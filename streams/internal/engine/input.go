@@ -87,13 +87,19 @@ func (t *Task) findTimes() error {
 	return nil
 }
 
+// precedes reports whether the first record of in is due before that of another source.
+func (in *input) precedes(other *input) bool {
+	a, b := in.firstTime(), other.firstTime()
+	return a < b || a == b && in.source.Precedence > other.source.Precedence
+}
+
 // earliest returns the source of the next record, or nil if the task must wait.
 func (t *Task) earliest() (in *input) {
 	for _, candidate := range t.inputs {
 		switch {
 		case candidate.len() == 0 && candidate.added < candidate.until:
 			return nil
-		case candidate.len() > 0 && (in == nil || candidate.firstTime() < in.firstTime()):
+		case candidate.len() > 0 && (in == nil || candidate.precedes(in)):
 			in = candidate
 		}
 	}

@@ -93,6 +93,8 @@ type Source struct {
 	Tracked [2]bool
 	// Joined marks the sources of a stream-table join that relies on the timestamp order of its task.
 	Joined bool
+	// Precedence orders records with the same time. The source with the larger value goes first.
+	Precedence int
 }
 
 // Siblings returns the other Joined topics in the sub-topology of a Joined topic.

@@ -81,7 +81,7 @@ func (k *Tracker) Step(now int64, positions map[string][]Position) *Progress {
 	for _, s := range inputs {
 		for i, p := range positions[s.Topic] {
 			quiet := k.listen(s.Topic, i, p, now)
-			fastest[Prompt] = max(fastest[Prompt], p.Watermarks[Prompt])
+			fastest[Prompt] = max(fastest[Prompt], p.Watermarks[Prompt], p.Watermarks[Firm]) // see atRecord
 			if s.Tracked[Firm] {
 				fastest[Firm] = max(fastest[Firm], p.Watermarks[Firm])
 			}

@@ -14,7 +14,8 @@ const (
 	// silent partition only when that partition is idle. It closes windows.
 	Firm Lane = iota
 	// Prompt is like Firm, but does not wait for records that have not been produced. It orders the
-	// two sides of a lookup.
+	// two sides of a lookup. It reaches a time only after all produced records with that time, so that a
+	// lookup sees the updates with its own timestamp.
 	Prompt
 )
 
@@ -23,6 +24,10 @@ type Watermarks [2]int64
 
 // unknown returns the watermarks of an input that has made no progress.
 func unknown() Watermarks { return Watermarks{-1, -1} }
+
+// atRecord returns the watermarks of an input that has reached a record. More records may have its time, so
+// only a Promise or a later record raises Prompt to that time.
+func atRecord(at int64) Watermarks { return Watermarks{Firm: at, Prompt: at - 1} }
 
 func (w Watermarks) max(other Watermarks) Watermarks {
 	return Watermarks{max(w[Firm], other[Firm]), max(w[Prompt], other[Prompt])}
@@ -99,7 +104,7 @@ func (t *Task) observe(in *input, at int64) {
 	if t.plan.IdleMs == 0 || in.source.Internal || t.observed == math.MaxInt64 {
 		return
 	}
-	t.raise(in, Watermarks{t.observed, t.observed})
+	t.raise(in, atRecord(t.observed))
 	in.latest = t.observed
 	if in.retimed {
 		in.newest = max(in.newest, t.observed)
@@ -157,8 +162,7 @@ func (t *Task) Advance() (bool, error) {
 			in.promises = in.promises[1:]
 		}
 		if len(t.inputs) > 1 && in.len() > 0 && in.foreseeable() { // the record may wait long for older records of other inputs
-			at := in.firstTime()
-			t.raise(in, Watermarks{at, at})
+			t.raise(in, atRecord(in.firstTime()))
 		}
 	}
 	if !t.risen {
