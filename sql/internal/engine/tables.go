@@ -34,13 +34,14 @@ const conditionBytesMax = parser.MaxStatementBytes / 8
 func (s *Session) Batch(ctx context.Context, warn func(string) error) pgquery.Session {
 	reader := &Session{e: s.e, overrides: maps.Clone(s.overrides)}
 	delete(reader.overrides, setting.Rules)
+	copies := &tableCopies{byID: map[string]*tableCopy{}, free: copiedBytesMax}
 	return pgquery.Session{
 		Env: &pgvalue.Env{Now: s.e.host.Clock.Wall() * 1000, Random: rand.Float64},
 		Table: func(from *pgsyntax.Source) (*pgquery.Table, error) {
 			if from.Schema != "" && from.Schema != "public" {
 				return nil, &pgvalue.Error{Code: pgvalue.CodeNoTable, Message: fmt.Sprintf("relation %.100s.%.100s does not exist", from.Schema, from.Table)}
 			}
-			t := &tableReader{session: reader, name: from.Written, warn: warn}
+			t := &tableReader{session: reader, name: from.Written, warn: warn, copies: copies}
 			return t.describe(ctx)
 		},
 	}
@@ -61,6 +62,8 @@ type tableReader struct {
 	columns types.Schema
 	keys    int // the number of leading columns by which a pull query can look up rows
 	warn    func(string) error
+	id      string // see pgquery.Table.ID
+	copies  *tableCopies
 }
 
 // plan plans a generated query. Positions in its text would mean nothing to the caller.
@@ -90,7 +93,8 @@ func (t *tableReader) describe(ctx context.Context) (*pgquery.Table, error) {
 			t.columns = append(t.columns, c)
 		}
 	}
-	table := &pgquery.Table{Scan: t.scan, Rows: func() int64 { return t.session.e.countRecords(ctx, q.topics()[0]) }}
+	t.id = fmt.Sprintf("%q %s", q.plan.Sources[0].Name, t.columns)
+	table := &pgquery.Table{ID: t.id, Scan: t.scan, Rows: func() int64 { return t.session.e.countRecords(ctx, q.topics()[0]) }}
 	for i, c := range t.columns {
 		column := pgrow.Column(c)
 		column.Key, column.Hidden = i < t.keys, i >= len(q.Columns)
@@ -114,21 +118,38 @@ func (e *Engine) countRecords(ctx context.Context, topic string) (n int64) {
 }
 
 func (t *tableReader) scan(ctx context.Context, r pgquery.Request, yield func([]any) bool) error {
-	sink := &tableSink{tableReader: t, values: make([]any, len(t.columns)), yield: yield}
-	var names []string
-	for i, c := range t.columns {
-		if r.Used[i] {
-			names, sink.positions = append(names, types.Quote(c.Name)), append(sink.positions, i)
+	columns, where := r.Used, t.where(r.Conditions)
+	shared := r.Shared != nil && where == ""
+	if shared {
+		columns = r.Shared
+	}
+	sink := &tableSink{tableReader: t, used: r.Used, values: make([]any, len(t.columns)), yield: yield}
+	for i := range t.columns {
+		if columns[i] {
+			sink.positions = append(sink.positions, i)
 		}
+	}
+	read := func(to Sink) error { return t.read(ctx, sink.positions, where, to) }
+	if shared {
+		return t.copies.scan(t.id, sink, read)
+	}
+	return read(sink)
+}
+
+// read runs a pull query for the columns at the given positions.
+func (t *tableReader) read(ctx context.Context, positions []int, where string, sink Sink) error {
+	var names []string
+	for _, i := range positions {
+		names = append(names, types.Quote(t.columns[i].Name))
 	}
 	if names == nil {
 		names = []string{"1"}
 	}
-	q, err := t.plan(ctx, "SELECT "+strings.Join(names, ", ")+" FROM "+t.name+t.where(r.Conditions))
+	q, err := t.plan(ctx, "SELECT "+strings.Join(names, ", ")+" FROM "+t.name+where)
 	if err != nil {
 		return err
 	}
-	for n, i := range sink.positions {
+	for n, i := range positions {
 		if !q.Columns[n].Type.Equal(t.columns[i].Type) {
 			return errorf(Unavailable, "the type of the column %s changed during the query", t.columns[i].Name)
 		}
@@ -186,7 +207,8 @@ func keyLiteral(v any, t *types.Type) string {
 // tableSink converts the results of a pull query.
 type tableSink struct {
 	*tableReader
-	positions []int // of the results in values
+	positions []int  // of the results in values
+	used      []bool // by position in values
 	values    []any
 	yield     func([]any) bool
 }
@@ -202,7 +224,9 @@ func (s *tableSink) Warn(message string) error {
 func (s *tableSink) Row(r row.Row, tombstone bool) (err error) {
 	defer pgvalue.Catch(&err)
 	for n, i := range s.positions {
-		s.values[i] = PostgresValue(r[n], s.columns[i].Type)
+		if s.used[i] {
+			s.values[i] = PostgresValue(r[n], s.columns[i].Type)
+		}
 	}
 	if !tombstone && !s.yield(s.values) {
 		return errLimit

@@ -140,10 +140,11 @@ func (m *machine) countTable() {
 
 // scan reads a table. If it must read the table again, it keeps the rows for any further time.
 func (m *machine) scan(t *Table, s *source) rowSource {
+	m.scans[t.ID] = append(m.scans[t.ID], s)
 	read := func(_ *frame, yield func([]any) bool) bool {
-		request := Request{Used: make([]bool, len(t.Columns)), Conditions: s.conditions}
-		for _, i := range s.used() {
-			request.Used[i-s.from] = true
+		request := Request{Used: usedColumns(t, s), Conditions: s.conditions}
+		if all := m.scans[t.ID]; t.ID != "" && len(all) > 1 {
+			request.Shared = usedColumns(t, all...)
 		}
 		more := true
 		var failure error // must not unwind the stack of the table
@@ -165,6 +166,16 @@ func (m *machine) scan(t *Table, s *source) rowSource {
 		}
 		return m.replay(kept(f), yield)
 	}
+}
+
+func usedColumns(t *Table, scans ...*source) []bool {
+	used := make([]bool, len(t.Columns))
+	for _, s := range scans {
+		for _, position := range s.used() {
+			used[position-s.from] = true
+		}
+	}
+	return used
 }
 
 // function compiles a function in FROM. One that does not return a set has one row.

@@ -44,6 +44,8 @@ type Column = pg.Column
 
 // Table is a table that a query reads.
 type Table struct {
+	// ID is equal for tables with the same columns and rows. It may be empty.
+	ID      string
 	Columns []Column
 	// Open reports that the table is empty and has every column.
 	Open bool
@@ -57,6 +59,9 @@ type Table struct {
 type Request struct {
 	Used       []bool // by column
 	Conditions []Condition
+	// Shared marks the columns that any scan of the table uses. It is nil unless the query names the table
+	// several times.
+	Shared []bool
 }
 
 // Condition requires that a comparison of a column is true for one of the values, which are not NULL.
@@ -77,7 +82,7 @@ type Query struct {
 // Compile checks a query.
 func Compile(tree *pgsyntax.Query, s Session) (q *Query, err error) {
 	defer pg.Catch(&err)
-	m := &machine{Session: s, outline: &outline{}, identities: map[string]int{}}
+	m := &machine{Session: s, outline: &outline{}, identities: map[string]int{}, scans: map[string][]*source{}}
 	r := m.query(tree, &scope{})
 	for i, c := range r.columns {
 		if c.Type == pg.Unknown || c.Type.IsObject() || c.Type.Elem() == pg.Record || c.Type == pg.Record {
@@ -102,8 +107,9 @@ type machine struct {
 	steps      int
 	held       int
 	tables     int
-	identities map[string]int // see scope.identity
-	outline    *outline       // of the query that is being compiled
+	identities map[string]int       // see scope.identity
+	scans      map[string][]*source // by Table.ID
+	outline    *outline             // of the query that is being compiled
 }
 
 // step notices the cancellation of the query. Each loop over rows calls it.
