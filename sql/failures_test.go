@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -36,6 +37,23 @@ func TestResultThatIsTooLargeForItsTopic(t *testing.T) {
 		s.awaitRows("SELECT * FROM "+name+";", `["a","xx"]`)
 	}
 	s.awaitRows("SELECT n FROM rejected;", "[2000000]")
+}
+
+// A skipped update would be retracted later, and the count of the group would be too low.
+func TestAggregateOverATableSkipsNoUpdate(t *testing.T) {
+	const counts = " AS SELECT team, COUNT(*) AS n, RPAD('', MAX(size), 'x') AS text FROM users GROUP BY team;"
+	c := newCluster(t)
+	s := c.start("ksql.query.retry.backoff.initial.ms=50", "ksql.query.retry.backoff.max.ms=50")
+	s.run("CREATE TABLE users (name STRING PRIMARY KEY, team STRING, size INT) WITH (KAFKA_TOPIC='users', VALUE_FORMAT='JSON', PARTITIONS=1); CREATE TABLE exact" + counts)
+	s.run(inexact + "CREATE TABLE skipping" + counts)
+	c.write("users", "ann", `{"team":"a","size":1100000}`)
+	s.awaitResponse("EXPLAIN CTAS_EXACT_1;", `"type":"SYSTEM"`)
+	c.write("users", "bob", `{"team":"a","size":1}`)
+	s.awaitRows("SELECT n FROM skipping;", "[1]")
+	_, err := kadm.NewClient(c.Client).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "max.message.bytes", Value: new("2000000")}}, "EXACT")
+	must(t, err)
+	c.write("users", "ann", `{"team":"b","size":1}`)
+	s.awaitRows("SELECT team, n FROM exact;", `["a",1] ["b",1]`)
 }
 
 func TestUndeclaredTopicWithoutDescribe(t *testing.T) {

@@ -79,6 +79,24 @@ func TestRulesBeforeFinalization(t *testing.T) {
 	}
 }
 
+const inexact = "SET 'moldau.sql.exact.results'='false';"
+
+// commandFormats returns one digit for each of the first commands.
+func (c *cluster) commandFormats(n int) (formats string) {
+	consumer, err := kgo.NewClient(kgo.SeedBrokers(c.brokers...), kgo.ConsumeTopics("_moldau-sql-default__commands"))
+	must(c.t, err)
+	defer consumer.Close()
+	for len(formats) < n {
+		for _, r := range consumer.PollRecords(c.t.Context(), 1).Records() {
+			var command struct{ Version int }
+			if json.Unmarshal(r.Value, &command) == nil && command.Version > 0 {
+				formats += fmt.Sprint(command.Version)
+			}
+		}
+	}
+	return formats
+}
+
 func TestReplacedFilterOverATable(t *testing.T) {
 	const (
 		declare = "CREATE TABLE users (name STRING PRIMARY KEY, age INT) WITH (KAFKA_TOPIC='users', VALUE_FORMAT='JSON', PARTITIONS=1); CREATE TABLE adults AS SELECT * FROM users;"
@@ -89,11 +107,16 @@ func TestReplacedFilterOverATable(t *testing.T) {
 		c.setLevel(3)
 		s := c.start()
 		s.run(declare)
-		s.rejects(replace, "has not stored the earlier results", "drop ADULTS")
+		s.rejects(replace, "has not stored the earlier results", "drop ADULTS", "moldau.sql.exact.results")
 		s.rejects("CREATE TABLE sample AS SELECT * FROM users WHERE RANDOM() < 0.5;", "moldau cluster finalize")
 		s.run("SET 'moldau.sql.strict'='true';"+replace, "has not stored the earlier results")
+		s.run(inexact+strings.Replace(replace, "18", "21", 1), "has not stored the earlier results")
+		s.run(inexact+"CREATE TABLE sample AS SELECT * FROM users WHERE RANDOM() < 0.5;", "depends on the clock or on chance")
 		must(t, s.Stop())
 		c.start().run("SHOW QUERIES;", "users WHERE age") // a statement that was accepted keeps its plan
+		if formats := c.commandFormats(5); formats != "11111" {
+			t.Errorf("version 0.4.0 cannot read commands with the formats %s", formats)
+		}
 	})
 	t.Run("level 4", func(t *testing.T) {
 		c := newCluster(t)
@@ -101,7 +124,10 @@ func TestReplacedFilterOverATable(t *testing.T) {
 		s.run(declare + "CREATE TABLE copy (name STRING PRIMARY KEY, age INT) WITH (KAFKA_TOPIC='ADULTS', VALUE_FORMAT='JSON');")
 		c.write("users", "ann", `{"age":12}`)
 		s.awaitRows("SELECT name FROM copy;", `["ann"]`)
-		s.run(replace)
+		s.run(replace, "does not compute the existing rows of ADULTS again")
+		if formats := c.commandFormats(4); formats != "1211" {
+			t.Errorf("the formats of the commands are %s, but only the new query must stop version 0.4.0", formats)
+		}
 		must(t, s.Stop())
 		s = c.start()
 		s.awaitRows("SELECT name FROM adults;", `["ann"]`)
@@ -139,6 +165,10 @@ JOIN (SELECT a.page AS page, COUNT(*) AS n FROM clicks a LEFT JOIN clicks b WITH
 	c.createTopic("JOINED")
 	c.write("_moldau-sql-default__commands", "earlier", string(stored)) // as version 0.4.0 writes it
 	s.awaitResponse("SHOW QUERIES EXTENDED;", reason)
+	s.run(inexact+"CREATE STREAM accepted AS "+query, reason)
+	_, lines := s.push(inexact + "SET 'moldau.sql.warnings.inline'='true'; " + query)
+	lines.Scan()
+	contains(t, lines.Text(), reason)
 }
 
 func TestQueryWarnsItsCaller(t *testing.T) {

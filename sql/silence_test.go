@@ -71,8 +71,8 @@ func TestEqualKeysWithDifferentBytes(t *testing.T) {
 	s := c.start()
 	const counts = " AS SELECT a, b, COUNT(*) AS n FROM pairs GROUP BY a, b;"
 	s.run("CREATE STREAM pairs (a INT KEY, b INT KEY, v INT) WITH (KAFKA_TOPIC='pairs', FORMAT='JSON', PARTITIONS=4); CREATE TABLE whole" + counts)
-	c.setLevel(3)
-	s.run("CREATE TABLE split" + counts)
+	s.run("SET 'moldau.sql.repartition.varying.keys'='false'; CREATE TABLE split" + counts)
+	s.run("CREATE OR REPLACE TABLE split" + counts) // it keeps the setting, and so its plan
 	for a := range 4 {
 		c.write("pairs", fmt.Sprintf(`{"A":%d,"B":1}`, a), "{}")
 		c.write("pairs", fmt.Sprintf(`{"A": %d, "B": 1}`, a), "{}")
@@ -172,6 +172,15 @@ func TestDoubleThatOverflows(t *testing.T) {
 			t.Errorf("%s gives %s by ksqlDB's rules", item, got)
 		}
 	}
+}
+
+// A query that needs a repartition topic only for its keys is still a scalable push query.
+func TestScalablePushQueryOnVaryingKeys(t *testing.T) {
+	s := newCluster(t).start()
+	s.run(`CREATE STREAM readings (v DOUBLE) WITH (KAFKA_TOPIC='readings', VALUE_FORMAT='JSON', PARTITIONS=2);
+		CREATE TABLE counts AS SELECT v, COUNT(*) AS n FROM readings GROUP BY v;`)
+	id, _ := s.push("SET 'auto.offset.reset'='latest'; SET 'ksql.query.push.v2.enabled'='true'; SELECT * FROM counts EMIT CHANGES;")
+	contains(t, id, "SCALABLE")
 }
 
 func TestExplainOfAQueryThatEnds(t *testing.T) {

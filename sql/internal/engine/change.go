@@ -76,7 +76,7 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 	}
 	var warnings [2]string
 	if c.Query != nil {
-		if warnings[0], err = checkHazard(c.Query); err == nil && st.queries[c.Query.ID] == nil {
+		if warnings[0], err = checkHazard(c.Query, c.Query.Hazard); err == nil && st.queries[c.Query.ID] == nil {
 			cmd.Rules = rules
 			warnings[1], err = checkRules(rules, c.Query, settings)
 		}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -36,7 +37,7 @@ type Query struct {
 	settings  setting.Values
 	overrides setting.Values
 	scalable  bool
-	hazard    string  // a warning for strict mode, or ""
+	hazard    string  // the warning of checkHazard
 	warner    *warner // set while the query runs
 	global    bool    // the query aggregates without GROUP BY
 	closed    bool    // the query was closed before its end
@@ -89,10 +90,7 @@ func (s *Session) StreamingQuery(ctx context.Context, stmt Statement) (*Query, e
 	if err := e.require(ctx, opRead, q.topics()...); err != nil {
 		return nil, err
 	}
-	if q.hazard, err = checkHazard(q.plan); err != nil {
-		return nil, err
-	}
-	if err := checkHistory(q.plan, rulesOf(command.FifthRules, q.settings)); err != nil {
+	if q.hazard, err = checkHazard(q.plan, cmp.Or(q.plan.Hazard, historyHazard(q.plan, rulesOf(command.FifthRules, q.settings)))); err != nil {
 		return nil, err
 	}
 	q.global = len(node.GroupBy) == 0 && slices.ContainsFunc(node.Items, isAggregate)
@@ -151,9 +149,11 @@ func (q *Query) isScalable() bool {
 	}
 	simple := true
 	plan.Walk(q.plan.Root, func(n plan.Node) {
-		switch n.(type) {
-		case *plan.Aggregate, *plan.Repartition, *plan.Join:
+		switch n := n.(type) {
+		case *plan.Aggregate, *plan.Join:
 			simple = false
+		case *plan.Repartition:
+			simple = simple && n.Winner == plan.LastRecord // the statement has not asked for that one
 		}
 	})
 	return simple && len(q.state.catalog.Writers(q.plan.Sources[0].Name)) == 1

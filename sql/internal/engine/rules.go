@@ -67,7 +67,7 @@ func (e *Engine) newRules(ctx context.Context, stmt ast.Statement, settings sett
 func checkRules(version int, q *plan.Query, settings setting.Values) (warning string, err error) {
 	switch {
 	case version >= command.OrderedRules:
-		return "", checkHistory(q, rulesOf(version, settings))
+		return checkHazard(q, historyHazard(q, rulesOf(version, settings)))
 	case settings.Truth(setting.Repartition):
 		return "", sqlerr.New(sqlerr.Property, nil, "%s needs a finalized upgrade", setting.Repartition).Suggest("run moldau cluster finalize")
 	case rulesOf(command.OrderedRules, settings).Watermarks && usesTime(q):
@@ -76,17 +76,20 @@ func checkRules(version int, q *plan.Query, settings setting.Values) (warning st
 	return "", nil
 }
 
-// checkHazard rejects a new statement whose results could be wrong. ksqlDB accepts such statements, so strict
-// mode gets a warning instead.
-func checkHazard(q *plan.Query) (warning string, err error) {
-	if q.Hazard != nil && q.Strict {
-		return q.Hazard.Error(), nil
+// checkHazard rejects a new statement whose results could be wrong, given the reason or nil. ksqlDB and version
+// 0.4.0 accept such statements, so the user can choose a warning instead.
+func checkHazard(q *plan.Query, hazard *sqlerr.Error) (warning string, err error) {
+	switch {
+	case hazard == nil:
+		return "", nil
+	case q.Inexact:
+		return hazard.Error(), nil
 	}
-	return "", q.Hazard
+	return "", new(*hazard).Suggest("%s; to accept such results, set %s to false", hazard.Suggestion, setting.ExactResults)
 }
 
-// checkHistory returns an error for a query whose results watermarks cannot make repeatable.
-func checkHistory(q *plan.Query, r exec.Rules) error {
+// historyHazard returns the reason why watermarks cannot make the results of a query repeatable, or nil.
+func historyHazard(q *plan.Query, r exec.Rules) *sqlerr.Error {
 	operator, remedy := exec.WithoutHistory(q)
 	if !r.Watermarks || operator == "" {
 		return nil
@@ -116,8 +119,8 @@ func describeRules(q *plan.Query, r exec.Rules) string {
 		return ""
 	}
 	text := fmt.Sprintf("Watermarks: a partition is idle after %d ms\n", r.IdleMs)
-	if err := checkHistory(q, r); err != nil { // an earlier release has accepted the query
-		text += "Warning: " + err.Error() + "\n"
+	if hazard := historyHazard(q, r); hazard != nil {
+		text += "Warning: " + hazard.Error() + "\n"
 	}
 	return text
 }

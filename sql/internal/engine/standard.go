@@ -39,7 +39,7 @@ func (s *Session) chooseRules(ctx context.Context, st *state, stmt ast.Statement
 		if requested && old.Standard() != settings.Standard() {
 			return sqlerr.New(sqlerr.Upgrade, stmt, "OR REPLACE cannot change %s", setting.Rules).Suggest("drop %s and create it again", stmt.Name.Name)
 		}
-		for _, name := range []string{setting.Rules, setting.PushDown, setting.ExactIntegers} {
+		for _, name := range []string{setting.Rules, setting.PushDown, setting.ExactIntegers, setting.VaryingKeys} {
 			settings[name] = old[name]
 		}
 		return nil

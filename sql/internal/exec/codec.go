@@ -174,6 +174,14 @@ type sourceKeyCodec struct {
 	decoder format.Decoder
 }
 
+// repartitionCodec returns the codec for the keys of a repartition topic.
+func (b *builder) repartitionCodec(n *plan.Repartition) streams.Codec[row.Row] {
+	if n.WholeWindow {
+		return b.arena.keyCodec(n.Prefix())
+	}
+	return b.partitionCodec(n.Like, &n.Shape)
+}
+
 // partitionCodec returns the codec for keys that are partitioned like the keys of a source. For
 // nil, it returns the internal format.
 func (b *builder) partitionCodec(like *catalog.Source, s *plan.Shape) streams.Codec[row.Row] {

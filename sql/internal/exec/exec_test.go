@@ -107,7 +107,9 @@ func (s *session) statement(text string) {
 	topology, err := exec.Persistent(c.Query, s.execEnv())
 	s.must(err)
 	if s.query != nil && s.query.ID == c.Query.ID {
-		s.must(c.Query.Hazard)
+		if c.Query.Hazard != nil {
+			s.t.Fatal(c.Query.Hazard)
+		}
 		s.query = c.Query
 		s.driver.Replace(topology.Topology)
 		return

@@ -101,7 +101,7 @@ func (b *builder) flow(n plan.Node) flow {
 		}
 		s := b.stream(b.flow(n.Input), &n.Shape, n.Like != nil)
 		if newest || !b.needs[n].inPlace {
-			s = s.With(b.partitionCodec(n.Like, &n.Shape), b.arena.codecOf(&n.Shape)).Repartition(n.Name, 0)
+			s = s.With(b.repartitionCodec(n), b.arena.codecOf(&n.Shape)).Repartition(n.Name, 0)
 		}
 		if newest {
 			return newestOnly(rows(b, b.inOrder(n, n.Name, s), len(n.Columns), same), n)

@@ -35,7 +35,7 @@ func (b *builder) lastRecords(n *plan.Repartition) flow {
 			next(r)
 		}
 	}, counter)
-	s := b.addPositions(numbered, &n.Shape, n.Like != nil).With(b.partitionCodec(n.Like, &n.Shape), b.positionCodec(&n.Shape)).Repartition(n.Name, 0)
+	s := b.addPositions(numbered, &n.Shape, n.Like != nil).With(b.repartitionCodec(n), b.positionCodec(&n.Shape)).Repartition(n.Name, 0)
 	return b.takePositions(b.inOrder(n, n.Name, s), &n.Shape).then(func(task streams.Task, next func(record)) func(record) {
 		origins := task.Open(store)
 		var key []byte

@@ -70,6 +70,8 @@ type Topology struct {
 	env    Env
 	query  string
 	holder *holder // nil unless the query holds back its results
+	// retracting is the sink of a query that must not skip the updates of its tables, or nil. See maySkip.
+	retracting *plan.Sink
 }
 
 // stopError marks a failure that stops the query instead of skipping the record.
@@ -89,7 +91,7 @@ func Plain(err error) error {
 
 // OnFailure is the value for streams.Config.OnFailure. It skips a record that cannot be decoded or
 // encoded, or whose result the cluster rejects, or sends it to the dead-letter topic. Any other failure
-// stops the query, unless it has a dead-letter topic.
+// stops the query, unless it has a dead-letter topic. So does a record that the query would retract later.
 func (t *Topology) OnFailure(f streams.Failure) streams.Decision {
 	kind := Process
 	switch f.Stage {
@@ -106,7 +108,7 @@ func (t *Topology) OnFailure(f streams.Failure) streams.Decision {
 	}
 	t.report(Problem{kind, t.query, m.Topic, m.Partition, m.Offset, m.Key, m.Value, cause})
 	switch {
-	case errors.As(f.Err, new(stopError)):
+	case errors.As(f.Err, new(stopError)), !t.maySkip(f):
 		return streams.Stop
 	case t.DeadLetters != "":
 		return streams.DeadLetter
@@ -114,6 +116,28 @@ func (t *Topology) OnFailure(f streams.Failure) streams.Decision {
 		return streams.Stop
 	}
 	return streams.Skip
+}
+
+// maySkip reports whether the query stays correct without the record of a failure. An aggregation or a ranking
+// receives the updates of a table through a topic, so their writer has already stored them. It would later
+// retract a row that was never added, or never retract one that was.
+func (t *Topology) maySkip(f streams.Failure) bool {
+	if t.retracting == nil || f.Stage == "decode" {
+		return true
+	}
+	inSink := f.Stage == "encode" || streams.RejectingTopic(f.Err) == t.retracting.Source.Topic
+	return inSink && !followsTable(t.retracting.Input) // a row of a stream has caused the result
+}
+
+// retracts reports whether a query aggregates or ranks a table.
+func retracts(root plan.Node) (does bool) {
+	plan.Walk(root, func(n plan.Node) {
+		switch n.(type) {
+		case *plan.Aggregate, *plan.Rank:
+			does = does || followsTable(n)
+		}
+	})
+	return does
 }
 
 // OnLate is the value for streams.Config.OnLate.
@@ -228,6 +252,9 @@ func Persistent(q *plan.Query, env Env) (*Topology, error) {
 	b := newBuilder(q, env)
 	if sink, ok := q.Root.(*plan.Sink); ok {
 		b.sink(sink)
+		if q.Revision >= plan.Revision05 && !q.Inexact && retracts(sink) {
+			b.retracting = sink
+		}
 	} else {
 		b.table(q.Root)
 	}

@@ -38,6 +38,8 @@ type Aggregate struct {
 	// caller must call Undo only for the last occurrence of a value.
 	Full   func(state row.Value) bool
 	Refill func(values iter.Seq2[row.Value, int64]) row.Value
+	// Limit is the limit of Full, if a setting chooses it. A state is not valid with another limit.
+	Limit int
 }
 
 // Aggregate returns the implementation of an aggregate function.

@@ -49,6 +49,8 @@ func (c *Call) limit() (int, error) {
 	return limit, nil
 }
 
+// newCollect implements COLLECT_LIST or COLLECT_SET. A NULL state has overflowed, and has lost its elements. It
+// stays NULL, also after CREATE OR REPLACE has set a limit.
 func newCollect(distinct bool) func(*Call) (*Aggregate, error) {
 	return func(c *Call) (*Aggregate, error) {
 		limit, err := c.limit()
@@ -58,12 +60,15 @@ func newCollect(distinct bool) func(*Call) (*Aggregate, error) {
 		}
 		a := &Aggregate{Init: list(), Idempotent: distinct}
 		a.Add = func(state row.Value, args []row.Value) (row.Value, error) {
-			if len(state.Elems()) >= limit || distinct && index(state.Elems(), args[0]) >= 0 {
+			if state.IsNull() || len(state.Elems()) >= limit || distinct && index(state.Elems(), args[0]) >= 0 {
 				return state, nil
 			}
 			return row.List(slices.Concat(state.Elems(), args)), nil
 		}
 		a.Merge = func(a, b row.Value) (row.Value, error) {
+			if a.IsNull() || b.IsNull() {
+				return row.Null, nil
+			}
 			values := slices.Concat(a.Elems(), b.Elems())
 			if distinct {
 				values = NewSet(values).values
@@ -71,6 +76,7 @@ func newCollect(distinct bool) func(*Call) (*Aggregate, error) {
 			return row.List(values[:min(limit, len(values))]), nil
 		}
 		if c.registry.reversible && limit < math.MaxInt32 {
+			a.Limit = limit
 			a.Full = func(state row.Value) bool { return len(state.Elems()) >= limit }
 			a.Refill = func(values iter.Seq2[row.Value, int64]) row.Value { return firstValues(values, limit) }
 		}

@@ -36,6 +36,11 @@ func TestCollectionOverflows(t *testing.T) {
 		if _, state, err := add(Builtin().Bounded()); !errors.Is(err, ErrOverflow) || !state.IsNull() {
 			t.Errorf("%s keeps the values of a stream: %v", name, err)
 		}
+		replaced, _, _ := add(Builtin().WithSettings(raised).Bounded())
+		added, _ := replaced.Add(row.Null, one)
+		if merged, _ := replaced.Merge(row.Null, row.List(one)); !added.IsNull() || !merged.IsNull() {
+			t.Errorf("%s starts again without its earlier values when the limit is raised", name)
+		}
 		a, state, err := add(Builtin().Bounded().Reversible())
 		if !errors.Is(err, ErrOverflow) || !a.Result(state).IsNull() || !a.Full(state) {
 			t.Errorf("%s does not overflow for a table: %v", name, err)

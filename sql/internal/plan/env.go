@@ -55,6 +55,8 @@ const (
 	settingExact       = "moldau.sql.exact.integers"
 	settingIdle        = "moldau.sql.window.idle.ms"
 	settingRepartition = "moldau.sql.repartition.sources"
+	settingVaryingKeys = "moldau.sql.repartition.varying.keys"
+	settingResults     = "moldau.sql.exact.results"
 )
 
 // SettingNames returns the names of the settings that influence a plan.
@@ -62,7 +64,7 @@ func SettingNames() []string {
 	return []string{
 		settingKeyFormat, settingValueFormat, settingWrap, settingTopicPrefix, settingOrReplace, settingFreeKeys, settingBadTimes,
 		settingTableScans, settingRangeScans, settingPullStreams, settingPullLimit, settingRules, settingPushDown, settingExact, settingIdle, settingRepartition,
-		"ksql.functions.collect_list.limit", "ksql.functions.collect_set.limit",
+		settingVaryingKeys, settingResults, "ksql.functions.collect_list.limit", "ksql.functions.collect_set.limit",
 	}
 }
 

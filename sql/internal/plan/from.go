@@ -96,7 +96,8 @@ func (p *planner) scan(at ast.Node, s *catalog.Source, alias string) *relation {
 func (p *planner) distrust(at ast.Node, r *relation) {
 	on := p.flag(at, settingRepartition)
 	requested, revised := on != nil && *on, p.Revision >= Revision05
-	if !r.place.keyed || r.first.Windowed() || !requested && !(revised && r.place.partitions > 1 && keyBytesVary(r.first)) {
+	scattered := revised && r.place.partitions > 1 && keyBytesVary(r.first) && p.enabled(at, settingVaryingKeys)
+	if !r.place.keyed || r.first.Windowed() && !revised || !requested && !scattered {
 		return
 	}
 	r.place = placement{}

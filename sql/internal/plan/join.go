@@ -141,6 +141,10 @@ func (p *planner) align(j *joining) {
 	if outer && j.node.Method == TableTable && slices.ContainsFunc(sides[:], func(r *relation) bool { return r.derived && r.place.like == nil }) {
 		place = placement{keyed: true} // only the internal format can hold a key with NULL
 	}
+	windowed := p.Revision >= Revision05 && j.left.node.Out().Window.Type != catalog.NoWindow
+	if windowed && (j.left.place.like == nil || j.right.place.like == nil) {
+		place = placement{keyed: true} // only the internal format can repartition a key with a window
+	}
 	for i, r := range sides {
 		if r.place.matches(place) {
 			continue
@@ -149,6 +153,7 @@ func (p *planner) align(j *joining) {
 			rejectf(sqlerr.Window, j.Join, "a windowed source cannot be repartitioned, so both sources need the same key format and window")
 		}
 		p.repartition(r, j.node.Name+"-"+[...]string{"left", "right"}[i], place)
+		r.node.(*Repartition).WholeWindow = windowed && j.node.Method == StreamTable
 	}
 	j.node.LeftLike, j.node.RightLike = place.like, place.like
 	place.strays = outer && j.node.Method != TableTable

@@ -104,6 +104,8 @@ type Repartition struct {
 	Like *catalog.Source
 	// Winner is set if the input is a declared table whose keys may be in any partition.
 	Winner Winner
+	// WholeWindow makes the end of a window part of a stream's key, as it is in the table that the stream joins.
+	WholeWindow bool
 	// Complete is as in Materialize.
 	Complete bool
 }

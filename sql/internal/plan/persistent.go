@@ -130,7 +130,8 @@ func (p *planner) createAs(stmt *ast.CreateAs, text string) *Change {
 	if skip {
 		return c.skip(title(old.Kind) + " " + s.Name + " already exists.")
 	}
-	if writers := p.Catalog.Writers(s.Name); len(writers) > 0 {
+	writers := p.Catalog.Writers(s.Name)
+	if len(writers) > 0 {
 		p.Revision = Of(writers[0]).Revision
 	}
 	res := p.persistent(stmt.Query, w, s.Name)
@@ -169,6 +170,9 @@ func (p *planner) createAs(stmt *ast.CreateAs, text string) *Change {
 	c.CreateTopic = p.topicToCreate(w, s, p.topic(stmt, res.first.Topic), windowsMs)
 	c.Catalog, c.Source, c.Register = p.Catalog.WithSource(s), s, true
 	p.start(c, w, q, entry)
+	if len(writers) > 0 && s.Kind == catalog.Table && !p.Strict {
+		c.Message += ". It applies to later records, and does not compute the existing rows of " + s.Name + " again."
+	}
 	return c
 }
 

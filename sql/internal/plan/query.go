@@ -53,6 +53,7 @@ type Query struct {
 	// ExactIntegers is the value for format.Target.
 	ExactIntegers bool
 	Strict        bool // the query behaves as in ksqlDB
+	Inexact       bool // the user accepts results that could be wrong
 	Revision      Revision
 	// Direct reports that a query that ends only filters and projects a table. It can then read the topic once
 	// for each part of the keys. Scattered reports that it must apply LastRecord to its results.
@@ -62,7 +63,7 @@ type Query struct {
 	Earlier []*Query
 	// Hazard is the reason why the results could be wrong, or nil. It is not a rejection, because the
 	// statements that earlier releases have accepted must still have a plan.
-	Hazard error
+	Hazard *sqlerr.Error
 }
 
 // Of returns the plan of a persistent query.
@@ -110,6 +111,7 @@ func Select(env Env, q *ast.Query) (_ *Query, err error) {
 func (p *planner) newQuery(q *ast.Query, root Node) *Query {
 	out := &Query{Mode: p.mode, Root: root, Sources: p.sources, Table: root.Out().Table, Limit: -1, StopOnAggregateError: p.Strict, StopOnFailure: p.standard && p.mode != Persistent}
 	out.ExactIntegers, out.Strict, out.Revision = p.exactIntegers(), p.Strict, p.Revision
+	out.Inexact = p.Strict || !p.enabled(nil, settingResults)
 	if q != nil && q.Limit != nil {
 		out.Limit = int64(*q.Limit)
 	}

@@ -158,6 +158,7 @@ func (p *planner) aggregateLayout(at ast.Node, n *Aggregate) string {
 		for _, arg := range c.Args {
 			text += " " + arg.Type.String()
 		}
+		text += when(c.Limit > 0, fmt.Sprintf(" up to %d elements", c.Limit))
 	}
 	return text + when(p.Strict, " mentioning "+strings.Join(n.mentions, ", "))
 }

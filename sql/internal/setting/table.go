@@ -32,6 +32,8 @@ const (
 	Rules          = "moldau.sql.rules"
 	PushDown       = "moldau.sql.push.down.filters"
 	ExactIntegers  = "moldau.sql.exact.integers"
+	ExactResults   = "moldau.sql.exact.results"
+	VaryingKeys    = "moldau.sql.repartition.varying.keys"
 )
 
 // Names of the properties of the server.
@@ -107,10 +109,12 @@ var sessionSettings = sync.OnceValue(func() []service.Setting {
 		{Name: Rules, OneOf: []string{"", "ksqldb", StandardRules}, Doc: "Rules for NULL, division, aggregates and functions: ksqldb or standard. The default is standard for PostgreSQL clients, and otherwise ksqldb. A persistent query keeps the rules that it was created with."},
 		on(PushDown, "Whether conditions of WHERE on one stream are also applied before its joins. A persistent query keeps the value that it was created with."),
 		on(ExactIntegers, "Whether it is a failure if an integer cannot hold the fraction of a JSON number or an element in the cast of a container, or if a DOUBLE overflows. Dates such as 20240101 in JSON text, and Avro dates, are then never read as milliseconds. It has no effect in strict mode. A persistent query keeps the value that it was created with."),
+		on(ExactResults, "Whether a statement is rejected if it could not retract the rows of a table, or if its stream-table join could differ after a backlog. With false, and in strict mode, it succeeds with a warning. With false, an aggregation or a ranking over a table also skips an update that it cannot write, instead of failing."),
 		{Name: "ksql.timestamp.throw.on.invalid", Kind: service.Truth, Default: "false", Doc: "Whether a record without a valid timestamp makes its query fail, instead of being skipped."},
 		on(Watermarks, "Whether windows and joins wait for all partitions, so that a backlog makes no record late. It has no effect in strict mode. A persistent query keeps the value that it was created with."),
 		{Name: PartitionIdle, Kind: service.Millis, Default: "30000", Doc: "How long a partition that was read to its end must stay silent before watermarks stop waiting for it. Its later records may be late."},
 		{Name: Repartition, Kind: service.Truth, Default: "false", Doc: "Whether a query assumes nothing about the partitions of its sources' keys. Use it for topics that have gained partitions or come from another partitioner. In a table, the update with the latest timestamp then wins."},
+		on(VaryingKeys, "Whether a query repartitions a source in which equal keys can have different bytes. Use false if all producers encode each key in the same way. It has no effect in strict mode and before cluster level 4. A persistent query keeps the value that it was created with."),
 		{Name: InlineWarnings, Kind: service.Truth, Default: "false", Doc: "Whether the REST API sends each warning of a query as an element of the result. ksqlDB's clients do not accept such elements."},
 		{Name: Threads, Kind: service.Number, Default: "0", Doc: "Maximum number of cores that a persistent query uses on each server. 0 means all cores, up to 8."},
 		{Name: "moldau.sql.window.idle.ms", Kind: service.Millis, Default: "0", Doc: "Time without input after which windows close by the wall clock. With 0, only newer records close windows."},
