@@ -37,7 +37,7 @@ func (e *episode) clean(l *log) {
 	l.rough, l.indexed = true, max(l.indexed, j.Plan.To)
 	for _, b := range before {
 		for _, r := range b.Records {
-			if b.horizon >= 0 && b.horizon <= j.Now && !j.Away && !j.Tail && r.Value == nil {
+			if b.horizon >= 0 && b.horizon <= j.Now && !j.Away && !j.Tail && r.Value == nil && !l.mustKeep(j, b.offset(&r)) {
 				l.expired[b.offset(&r)] = true
 			}
 		}
@@ -56,6 +56,12 @@ func (e *episode) clean(l *log) {
 	if !j.Tail {
 		e.checkCleaned(l, j, before, after, result.End)
 	}
+}
+
+// mustKeep reports whether a tombstone or marker must outlive its delete horizon. A log ends with a record,
+// unless max.compaction.lag.ms demands its removal (ADR 0030).
+func (l *log) mustKeep(j *logdir.CleanJob, offset int64) bool {
+	return offset == l.end()-1 && j.Config.LagMax == math.MaxInt64
 }
 
 // checkPlan checks the cleanable range by the rules of Kafka's LogCleanerManager (KIP-58, KIP-354).
@@ -158,7 +164,7 @@ func (e *episode) checkCleaned(l *log, j *logdir.CleanJob, before, after []store
 			if offset := b.offset(&r); offset >= l.start && b.end <= end && !b.Control {
 				stale := of[l.from(offset)[0]].aborted() || newest[string(r.Key)] > offset && seen[newest[string(r.Key)]]
 				e.require(!stale, "%v is compacted up to %d, but keeps the record at offset %d", l, end, offset)
-				waits := b.horizon >= 0 && (j.Away || b.horizon > j.Now || !l.expired[offset])
+				waits := b.horizon >= 0 && (j.Away || b.horizon > j.Now || !l.expired[offset]) || l.mustKeep(j, offset)
 				e.require(r.Value != nil || waits, "%v is compacted up to %d, but the tombstone at offset %d has the delete horizon %d", l, end, offset, b.horizon)
 			}
 		}
