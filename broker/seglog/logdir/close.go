@@ -42,6 +42,9 @@ func (d *Dir) Close(clean bool, brokerEpoch int64) error {
 	<-d.background.done
 	d.committer.stop()
 	d.removeOnEnd()
+	if clean && err == nil {
+		err = d.disk.Reserve.Err()
+	}
 	return errors.Join(err, d.closeFiles(), d.lock.Close())
 }
 

@@ -24,6 +24,7 @@ type Reserve struct {
 	mu   longlock.Lock // also held while the file is filled and while a write uses its space
 	want int64         // target size of the file
 	have int64         // current size; -1 until it is first checked
+	err  error         // the first I/O error while space was released or taken back
 
 	lent atomic.Int64 // released bytes that the file has not taken back; changes only while mu is held
 }
@@ -46,12 +47,20 @@ func (r *Reserve) Hold(bytes int64) {
 	r.want = bytes
 }
 
-// Fill grows the file to its target size, as far as space allows.
+// Err returns the first I/O error of the file that occurred during another call. That call cannot return
+// it, because its own write, removal or renaming may have succeeded.
+func (r *Reserve) Err() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.err
+}
+
+// Fill grows the file to its target size, as far as space allows. It also returns the result of Err.
 func (r *Reserve) Fill() (err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.have >= r.want {
-		return nil
+	if r.err != nil || r.have >= r.want {
+		return r.err
 	}
 	f, err := OpenOrCreate(r.FS, r.name)
 	if err != nil {
@@ -145,12 +154,17 @@ func (r *Reserve) reclaim() {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	_ = r.resize(func(f vfs.File) error { return r.grow(f, r.have+r.lent.Load()) }) // after a failure, Fill makes up for it
+	_ = r.resize(func(f vfs.File) error { return r.grow(f, r.have+r.lent.Load()) }) // Fill makes up for a failure, or reports it
 }
 
 // resize opens the file, sets have, and calls change. It must not create the file, because a missing
 // reserve marks an interrupted recovery. The caller holds mu.
-func (r *Reserve) resize(change func(vfs.File) error) error {
+func (r *Reserve) resize(change func(vfs.File) error) (err error) {
+	defer func() {
+		if !errors.Is(err, errEmpty) {
+			r.err = cmp.Or(r.err, IgnoreGoneOrFull(err))
+		}
+	}()
 	f, err := r.FS.Open(r.name)
 	if err != nil {
 		return err

@@ -75,3 +75,29 @@ func TestReserveGivesUpItsInode(t *testing.T) {
 		return nil
 	}))
 }
+
+func TestReserveReportsItsOwnErrors(t *testing.T) {
+	for _, op := range []memfs.Op{memfs.OpTruncate, memfs.OpWrite} {
+		fsys := memfs.New()
+		must(t, fsys.MkdirAll("logs"))
+		d := New(fsys, "logs")
+		d.Reserve.Hold(64 << 10)
+		must(t, d.Reserve.Fill())
+		injected := errors.New("I/O error")
+		fsys.OnCall(func(c memfs.Call) error {
+			if c.Op == op {
+				return injected
+			}
+			return nil
+		})
+		attempts := []error{vfs.ErrNoSpace, nil}
+		must(t, d.Reserve.Insist(func() (err error) {
+			err, attempts = attempts[0], attempts[1:]
+			return err
+		}))
+		fsys.OnCall(nil)
+		if err := d.Reserve.Fill(); !errors.Is(err, injected) {
+			t.Errorf("after a failed %s, Fill returns %v", op, err)
+		}
+	}
+}
