@@ -259,24 +259,6 @@ func TestSmallTailUsesThePageCacheAndCanGrow(t *testing.T) {
 	}
 }
 
-func TestLargeTailStaysOpenBelowItsOpeningRate(t *testing.T) {
-	b := newBench(t, 1, 64)
-	s := b.segment("/a")
-	s.wanted = Large
-	for range 3 {
-		s.append(testChunk / 2)
-		s.commit()
-		b.pass(period)
-		if s.Size() != Large {
-			t.Fatal("half a chunk in each period has closed the tail")
-		}
-	}
-	b.pass(2 * period)
-	if s.IsOpen() {
-		t.Error("the tail of an idle partition is open")
-	}
-}
-
 func TestBothSizesShareTheBudget(t *testing.T) {
 	for _, budget := range []int64{2 << 20, 16 << 20, 100 << 20, 128 << 20} {
 		total := int64(0)

@@ -142,7 +142,7 @@ func (t *Tail) age(now clock.Mono) (slow, old bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if now.Sub(t.checkedAt) >= period {
-		slow = !t.w.cfg.Arena.keeps(t.size, t.appended)
+		slow = !t.w.cfg.Arena.justifies(t.size, t.appended)
 		t.appended = usage{}
 		t.checkedAt = now
 	}
