@@ -5,11 +5,14 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 
 	pg "github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
 )
 
-var numberPattern = regexp.MustCompile(`^(FM|fm)?(\$?)(S?)([90](?:[90,G]*[90])?)(?:[.D](0*)(9*))?(S|MI|PR|TH|th)?( ?%)?$`)
+var numberPattern = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(FM|fm)?(\$?)(S?)([90](?:[90,G]*[90])?)(?:[.D](0*)(9*))?(S|MI|PR|TH|th)?( ?%)?$`)
+})
 
 // numberTemplate is a template that consists of digits, separators, a sign, a leading $ and a trailing %.
 type numberTemplate struct {
@@ -22,7 +25,7 @@ type numberTemplate struct {
 }
 
 func parseNumberTemplate(template string) numberTemplate {
-	part := numberPattern.FindStringSubmatch(template)
+	part := numberPattern().FindStringSubmatch(template)
 	if part == nil || part[3] != "" && part[7] != "" || strings.EqualFold(part[7], "th") && part[5]+part[6] != "" {
 		unsupportedTemplate(template)
 	}

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	pg "github.com/moldau/moldau/sql/internal/pgwire/pgvalue"
@@ -12,7 +13,9 @@ import (
 
 // templatePart matches a field of a template for times, a quoted text or one other character. It knows
 // more fields than the functions support, so that none is taken for text.
-var templatePart = regexp.MustCompile(`(?s)^(?:(FM|fm)?(Month|Mon|Day|Dy|` + timeFields + `|` + strings.ToLower(timeFields) + `)(TH|th)?|"((?:[^"\\]|\\.)*)"|\\"|.)`)
+var templatePart = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?s)^(?:(FM|fm)?(Month|Mon|Day|Dy|` + timeFields + `|` + strings.ToLower(timeFields) + `)(TH|th)?|"((?:[^"\\]|\\.)*)"|\\"|.)`)
+})
 
 const timeFields = `HH24|HH12|HH|MI|SSSSS|SSSS|SS|MS|US|FF[1-6]|AM|PM|A\.M\.|P\.M\.|Y,YYY|YYYY|YYY|YY|Y|IYYY|IYY|IY|IDDD|ID|IW|I|BC|AD|B\.C\.|A\.D\.|MONTH|MON|MM|` +
 	`DAY|DY|DDD|DD|D|WW|W|CC|J|Q|RM|TZH|TZM|TZ|OF|FX|TM|FM`
@@ -51,7 +54,7 @@ type field struct {
 
 // cutField returns the first part of a template, and the rest.
 func cutField(template string) (field, string) {
-	part := templatePart.FindStringSubmatch(template)
+	part := templatePart().FindStringSubmatch(template)
 	f := field{strings.ToUpper(part[2]), part[2], part[1] != "", part[3]}
 	switch {
 	case part[2] != "":

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -146,11 +147,13 @@ func SpanOf(unit string) Span {
 
 var spanPart = regexp.MustCompile(`^(?:([-+]?)(\d{1,9}):([0-5]?\d)(?::([0-5]?\d(?:\.\d+)?))?|([-+]?(?:\d+\.?\d*|\.\d+)) *([a-z]*))[ ,]*`)
 
-var isoSpan = regexp.MustCompile(strings.ReplaceAll(`^P(?:#Y)?(?:#M)?(?:#W)?(?:#D)?(?:T(?:#H)?(?:#M)?(?:#S)?)?$`, "#", `(-?\d+(?:\.\d+)?)`))
+var isoSpan = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(strings.ReplaceAll(`^P(?:#Y)?(?:#M)?(?:#W)?(?:#D)?(?:T(?:#H)?(?:#M)?(?:#S)?)?$`, "#", `(-?\d+(?:\.\d+)?)`))
+})
 
 // withUnits rewrites an interval in the form of ISO 8601, such as P1DT2H, and leaves any other text.
 func withUnits(text string) string {
-	counts := isoSpan.FindStringSubmatch(text)
+	counts := isoSpan().FindStringSubmatch(text)
 	if counts == nil {
 		return text
 	}

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -29,10 +30,14 @@ func NamedZone(name string) *time.Location {
 
 var (
 	// clockPattern matches a time of day. It may be compact after a T.
-	clockPattern  = regexp.MustCompile(`(?i)(?:(?:^|[ ,]|(\d)t)(\d\d?):(\d\d?)(?::(\d\d?(?:\.\d+)?))?|(\d)t(\d\d)(\d\d)(\d\d(?:\.\d+)?))(?: *([ap])m\b)?`)
+	clockPattern = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(?i)(?:(?:^|[ ,]|(\d)t)(\d\d?):(\d\d?)(?::(\d\d?(?:\.\d+)?))?|(\d)t(\d\d)(\d\d)(\d\d(?:\.\d+)?))(?: *([ap])m\b)?`)
+	})
 	offsetPattern = regexp.MustCompile(`^([-+])(\d\d?)(?::?(\d\d)(?::(\d\d))?)?$`)
 	// datePattern matches a word that consists of one, two or three parts of a date.
-	datePattern = regexp.MustCompile(`(?i)^(?:\d{1,8}|[a-z]+|\w{1,9}-\w{1,9}-\d{1,6}|\w{1,9}/\w{1,9}/\d{1,6}|\d{1,4}\.\d\d?\.\d{1,4})$`)
+	datePattern = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(?i)^(?:\d{1,8}|[a-z]+|\w{1,9}-\w{1,9}-\d{1,6}|\w{1,9}/\w{1,9}/\d{1,6}|\d{1,4}\.\d\d?\.\d{1,4})$`)
+	})
 )
 
 // timeText holds the fields of a date, a time or a timestamp.
@@ -49,7 +54,7 @@ var relativeDays = map[string]int64{"yesterday": -1, "today": 0, "tomorrow": 1}
 // splitTime returns the fields of a text, and reports whether it has understood all words.
 func splitTime(text string) (f timeText, ok bool) {
 	startsWithClock := false
-	if clock := clockPattern.FindStringSubmatch(text); clock != nil {
+	if clock := clockPattern().FindStringSubmatch(text); clock != nil {
 		hour, half := number(clock[2]+clock[6]), strings.ToLower(clock[9])
 		if half != "" && hour > 12 {
 			return f, false
@@ -75,7 +80,7 @@ func splitTime(text string) (f timeText, ok bool) {
 			f.relative = lower
 		case offset != nil && f.zone == nil && number(offset[2]) < 16:
 			f.zone = time.FixedZone("", int(number(offset[1]+"1")*MakeTime(number(offset[2]), number(offset[3]), number(offset[4])*Second)/Second))
-		case !abbreviated && datePattern.MatchString(word):
+		case !abbreviated && datePattern().MatchString(word):
 			f.date = append(f.date, strings.FieldsFunc(lower, func(r rune) bool { return r == '-' || r == '/' || r == '.' })...)
 		case f.zone == nil && (abbreviated || strings.Contains(word, "/") && word[0] > '9'):
 			f.zone = NamedZone(word)
