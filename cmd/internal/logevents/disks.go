@@ -152,6 +152,15 @@ func recoveryEvents() []Event {
 				"disk.",
 		},
 		{
+			Name:  "journal-missing",
+			Level: "WARN",
+			Meaning: "After a crash, the log directory has no journal file with a commit. If its `moldau.journal-*` files were removed or emptied, " +
+				"the acknowledged records of about the last second are lost on this node. A crash during the start or at the end of a shutdown " +
+				"can also cause this event, and loses nothing.",
+			Attrs:  []Attr{{Key: "dir"}},
+			Action: "Never remove the journal's files. If they were removed, compare the replicas with `moldau topic verify`.",
+		},
+		{
 			Name:  "damage-found",
 			Level: "ERROR",
 			Meaning: "A running broker found corruption that it cannot repair while it runs: at the point where it must truncate a log, " +

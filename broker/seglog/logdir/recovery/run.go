@@ -38,6 +38,9 @@ func Run(cfg Config) (*Result, error) {
 	for _, x := range r.Journal.Damages {
 		r.Events.Emit(JournalDamaged{Dir: r.Dir, Sequence: x.Sequence, Named: x.Named})
 	}
+	if r.lacksJournal(list) {
+		r.Events.Emit(journalMissing{Dir: r.Dir})
+	}
 	r.out.BrokerEpoch, r.out.Cleaned = r.BrokerEpoch, r.Cleaned
 	if err := r.beginUnclean(); err != nil {
 		return nil, err
