@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/moldau/moldau/sim/scenario"
 )
 
 func TestSweepsGiveEveryScenarioSeveralDurations(t *testing.T) {
@@ -37,22 +39,36 @@ func TestSweepsGiveEveryScenarioSeveralDurations(t *testing.T) {
 }
 
 func TestContinuousIntegrationRunsEveryScenario(t *testing.T) {
-	script, err := os.ReadFile("../../.ci/run")
+	sweep := argumentsIn(t, ".ci/run", `make sim SCENARIO=(\S+) SEED=(\S+)`)
+	checkRunsEveryScenario(t, "-scenario", sweep[0], "-seeds", sweep[1])
+	weighted := argumentsIn(t, ".ci/variants", `make sim-ci SEEDS=(\S+) ENGINE=native`)
+	checkRunsEveryScenario(t, "-scenario", "all", "-spread", "-seeds", weighted[0])
+}
+
+// argumentsIn returns the groups of the first match of a pattern in a script of the repository.
+func argumentsIn(t *testing.T, path, pattern string) []string {
+	t.Helper()
+	script, err := os.ReadFile("../../" + path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	seeds := regexp.MustCompile(`make sim-ci SEEDS=(\S+)`).FindSubmatch(script)
-	if seeds == nil {
-		t.Fatal(".ci/run names no seeds")
+	match := regexp.MustCompile(pattern).FindStringSubmatch(string(script))
+	if match == nil {
+		t.Fatalf("%s has no command that matches %s", path, pattern)
 	}
-	o, err := parseOptions([]string{"-scenario", "all", "-spread", "-seeds", string(seeds[1])}, io.Discard)
+	return match[1:]
+}
+
+func checkRunsEveryScenario(t *testing.T, args ...string) {
+	t.Helper()
+	o, err := parseOptions(args, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
 	jobs := o.jobsOf()
-	for _, s := range o.scenarios {
+	for _, s := range scenario.All() {
 		if !slices.ContainsFunc(jobs, func(j job) bool { return j.scenario == s.Name }) {
-			t.Errorf("seeds %s do not include %s", seeds[1], s.Name)
+			t.Errorf("%v does not include %s", args, s.Name)
 		}
 	}
 }
