@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/broker/internal/witness"
 	"github.com/moldau/moldau/broker/raftmeta"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
@@ -101,7 +102,7 @@ func (c *conversion) offsets(dir, name string) map[seglog.PartitionName]int64 {
 // Such an entry is wrong after Kafka has used the directory.
 func isMoldauState(name string) bool {
 	name = strings.TrimSuffix(name, tmpSuffix)
-	return strings.HasPrefix(name, journalPrefix) ||
+	return strings.HasPrefix(name, journalPrefix) || witness.Is(name) ||
 		slices.Contains([]string{"moldau.history", "moldau.marks", "moldau.recovery", "moldau.reserve", "moldau.restore", "moldau.restoring", obsoleteDir}, name)
 }
 

@@ -3,6 +3,7 @@ package logdir
 import (
 	"cmp"
 
+	"github.com/moldau/moldau/broker/internal/witness"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/disk/vfs"
@@ -25,6 +26,17 @@ func (b *block) close() error {
 		return b.file.Close()
 	}
 	return cmp.Or(b.direct.Close(), b.file.Close())
+}
+
+// removeBlocks closes and removes blocks that hold nothing that recovery needs.
+func (d *Dir) removeBlocks(blocks ...*block) error {
+	var err error
+	names := make([]string, len(blocks))
+	for i, b := range blocks {
+		names[i] = b.name
+		err = cmp.Or(err, b.close())
+	}
+	return cmp.Or(err, witness.RemoveBlocks(d.disk, names...))
 }
 
 // blank prepares a block for reuse. Its new generation makes the stamps of all other pages old.

@@ -241,10 +241,6 @@ func (c *committer) removeJournal() error {
 	if j.current != nil {
 		blocks = append(blocks, j.current)
 	}
-	var err error
-	for _, b := range blocks {
-		err = cmp.Or(err, b.close(), c.d.cfg.FS.Remove(b.name))
-	}
 	j.free, j.closed, j.current, j.blocks = nil, nil, nil, 0
-	return err
+	return c.d.removeBlocks(blocks...)
 }

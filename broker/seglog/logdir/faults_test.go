@@ -11,6 +11,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/moldau/moldau/broker/internal/witness"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
@@ -501,10 +502,11 @@ func rottedInTheMiddle(t *testing.T) (w *world, l *testLog, bad int64) {
 	}
 	// Without marks everything is scanned, and without a journal nothing is repaired. S comes from
 	// Kafka's recovery point.
-	for _, name := range []string{journal.MarksFile, "moldau.journal-0001"} {
-		if err := durable.IgnoreMissing(w.fs.Remove(testRoot + "/" + name)); err != nil {
-			t.Fatal(err)
-		}
+	if err := durable.IgnoreMissing(w.fs.Remove(testRoot + "/" + journal.MarksFile)); err != nil {
+		t.Fatal(err)
+	}
+	if err := witness.RemoveBlocks(w.d.disk, testRoot+"/moldau.journal-0001"); err != nil {
+		t.Fatal(err)
 	}
 	points := seglog.EncodeOffsets([]seglog.OffsetEntry{{Topic: "t0", Offset: 30}, {Topic: "t1", Offset: 30}})
 	if err := vfs.ReplaceFile(w.fs, testRoot, seglog.RecoveryPointFile, points); err != nil {

@@ -1,10 +1,12 @@
 package logdir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 
+	"github.com/moldau/moldau/broker/internal/witness"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
 	"github.com/moldau/moldau/clock"
@@ -138,7 +140,7 @@ func (d *Dir) fill(x *draft, n int64) error {
 	return d.disk.Sync(x.file, durable.PromiseBlockContents)
 }
 
-// publish gives a filled draft its final name.
+// publish gives a filled draft its final name and its witness.
 func (d *Dir) publish(x *draft) (*block, error) {
 	err := x.closeFiller()
 	if err == nil {
@@ -147,7 +149,14 @@ func (d *Dir) publish(x *draft) (*block, error) {
 	if err != nil {
 		return nil, errors.Join(err, x.close())
 	}
-	return x.block, d.disk.SyncDir(d.cfg.Path, durable.PromiseBlockEntry)
+	if err := d.disk.SyncDir(d.cfg.Path, durable.PromiseBlockEntry); err != nil {
+		return nil, errors.Join(err, x.close())
+	}
+	if err := witness.Create(d.disk, x.name, x.filled); err != nil {
+		// An error of the removal comes first, because callers ignore a lack of space.
+		return nil, cmp.Or(d.removeBlocks(x.block), err)
+	}
+	return x.block, nil
 }
 
 // discard removes a draft.

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"github.com/moldau/moldau/broker/internal/witness"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
 	"github.com/moldau/moldau/broker/seglog/logdir/journal"
@@ -243,7 +244,7 @@ func (b *background) reuse(blocks []*block) error {
 		clear(blk.segments)
 		blk.segments, blk.tails = blk.segments[:0], false
 		if i < surplus {
-			if err := errors.Join(blk.close(), d.cfg.FS.Remove(blk.name)); err != nil {
+			if err := d.removeBlocks(blk); err != nil {
 				return err
 			}
 			continue
@@ -252,7 +253,7 @@ func (b *background) reuse(blocks []*block) error {
 		// replacement.
 		if err := d.blank(blk); errors.Is(err, vfs.ErrNoSpace) { // some file systems need space to overwrite
 			gone := d.committer.call(func(c *committer) error { c.j.blocks--; return nil })
-			if err := errors.Join(blk.close(), d.cfg.FS.Remove(blk.name), b.ignoreStopped(gone)); err != nil {
+			if err := errors.Join(d.removeBlocks(blk), b.ignoreStopped(gone)); err != nil {
 				return err
 			}
 			continue
@@ -298,12 +299,7 @@ func (b *background) removeOldJournal() error {
 		return nil
 	}
 	b.unsynced = nil
-	for _, file := range k.JournalFiles {
-		if err := b.d.cfg.FS.Remove(file); err != nil {
-			return err
-		}
-	}
-	return nil
+	return witness.RemoveBlocks(b.d.disk, k.JournalFiles...)
 }
 
 // syncRecycled syncs the segments that have bytes in closed journal blocks.

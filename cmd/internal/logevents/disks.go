@@ -154,11 +154,10 @@ func recoveryEvents() []Event {
 		{
 			Name:  "journal-missing",
 			Level: "WARN",
-			Meaning: "After a crash, the log directory has no journal file with a commit. If its `moldau.journal-*` files were removed or emptied, " +
-				"the acknowledged records of about the last second are lost on this node. A crash during the start or at the end of a shutdown " +
-				"can also cause this event, and loses nothing.",
-			Attrs:  []Attr{{Key: "dir"}},
-			Action: "Never remove the journal's files. If they were removed, compare the replicas with `moldau topic verify`.",
+			Meaning: "A file of the journal was removed or shortened after a crash. It may have held the only copy of this node's newest " +
+				"acknowledged records, so all replicas in the log directory are doubtful until they have caught up with a leader.",
+			Attrs:  []Attr{{Key: "dir"}, {Key: "file"}},
+			Action: "Never remove the journal's files. A partition without another replica may have lost its newest records.",
 		},
 		{
 			Name:  "damage-found",

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/backup/archive"
 	"github.com/moldau/moldau/broker/internal/backup/catalog"
 	"github.com/moldau/moldau/broker/internal/tier/format"
+	"github.com/moldau/moldau/broker/internal/witness"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/seglog"
@@ -222,7 +223,8 @@ func (d *download) finishDir(dir string, parts []partition) error {
 		return err
 	}
 	for _, f := range files {
-		if f.Name == journal.MarksFile || f.Name == seglog.CleanShutdownFile || strings.HasPrefix(f.Name, journal.FilePrefix) || f.Name == stagingDir {
+		ofJournal := strings.HasPrefix(f.Name, journal.FilePrefix) || witness.Is(f.Name)
+		if ofJournal || f.Name == journal.MarksFile || f.Name == seglog.CleanShutdownFile || f.Name == stagingDir {
 			if err := d.FS.RemoveAll(dir + "/" + f.Name); err != nil {
 				return err
 			}

@@ -18,7 +18,7 @@ const (
 	// before commits are written to it.
 	PromiseBlockContents
 	// PromiseBlockEntry guarantees that a journal block's directory entry is durable before commits
-	// are written to it.
+	// are written to it. It also guarantees the rules of package witness.
 	PromiseBlockEntry
 	// PromiseRecycleSegment guarantees that the segments durably hold a journal block's entries
 	// before the block is reused.

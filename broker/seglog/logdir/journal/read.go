@@ -23,7 +23,6 @@ type Replay struct {
 	All        bool
 	Files      []string // all block files
 	Blank      []string // the empty block files
-	Unused     int      // the number of those that have never had a commit in their generation
 	Generation uint64   // new blocks get higher generations
 	Sequence   uint64   // of the newest commit that may have been written
 	Last       location // location of the newest commit, which no later commit proves synced
@@ -163,7 +162,6 @@ func (b *blockRead) readFile(fsys vfs.FS, floor uint64) error {
 		return fmt.Errorf("journal block %s: %w", b.file, err)
 	}
 	r.file, r.blank = b.file, b.blank && len(r.Commits) == 0 && !r.Broken
-	r.unused = b.unused && r.blank
 	*b = r
 	return nil
 }
@@ -180,9 +178,6 @@ func (r *Replay) take(blocks []blockRead, sequence uint64) error {
 		r.Generation = max(r.Generation, b.Generation)
 		if b.blank {
 			r.Blank = append(r.Blank, b.file)
-		}
-		if b.unused {
-			r.Unused++
 		}
 		for k := range b.Commits {
 			c := &b.Commits[k]

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/moldau/moldau/broker/internal/witness"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
@@ -63,7 +64,7 @@ func (r *run) removeLeftovers(list []vfs.Info) error {
 			}
 		case isDeleted(info):
 			r.out.Deleted = append(r.out.Deleted, path)
-		case !info.Dir && strings.HasSuffix(info.Name, durable.TmpSuffix) && info.Name != repairingFile:
+		case !info.Dir && strings.HasSuffix(info.Name, durable.TmpSuffix) && info.Name != repairingFile && !witness.Is(info.Name):
 			if err := r.Disk.FS.Remove(path); err != nil {
 				return err
 			}
@@ -78,10 +79,8 @@ func (r *run) removeBlank() error {
 	if r.cfg.Worker.Spacious() {
 		return nil
 	}
-	for _, file := range r.Journal.Blank {
-		if err := r.Disk.FS.Remove(file); err != nil {
-			return err
-		}
+	if err := witness.RemoveBlocks(r.Disk, r.Journal.Blank...); err != nil {
+		return err
 	}
 	r.Journal.Files = slices.DeleteFunc(r.Journal.Files, func(file string) bool { return slices.Contains(r.Journal.Blank, file) })
 	return nil

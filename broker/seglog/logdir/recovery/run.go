@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/moldau/moldau/broker/internal/witness"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/durable"
@@ -20,6 +21,8 @@ type run struct {
 
 	blocks   int    // of the new journal
 	sequence uint64 // of the last commit, in the old journal or in the new one
+
+	witnessesOfLost []string // the witnesses of the journal's lost blocks
 }
 
 // Run recovers a log directory that the caller has locked. It is called once, before anything else touches
@@ -38,9 +41,7 @@ func Run(cfg Config) (*Result, error) {
 	for _, x := range r.Journal.Damages {
 		r.Events.Emit(JournalDamaged{Dir: r.Dir, Sequence: x.Sequence, Named: x.Named})
 	}
-	if r.lacksJournal(list) {
-		r.Events.Emit(journalMissing{Dir: r.Dir})
-	}
+	r.findLostBlocks(list)
 	r.out.BrokerEpoch, r.out.Cleaned = r.BrokerEpoch, r.Cleaned
 	if err := r.beginUnclean(); err != nil {
 		return nil, err
@@ -55,6 +56,10 @@ func Run(cfg Config) (*Result, error) {
 		return nil, err
 	}
 	if r.out.Logs, err = r.partitions(r.partitionDirs(list)); err != nil {
+		return nil, err
+	}
+	// The logs have recorded their standings, which now keep the doubt.
+	if err := witness.Remove(r.Disk, r.Dir, r.witnessesOfLost); err != nil {
 		return nil, err
 	}
 	if err := r.endRepairs(); err != nil {
@@ -160,12 +165,7 @@ func (r *run) end() error {
 			return err
 		}
 	}
-	for _, name := range r.Journal.Files {
-		if err := r.Disk.FS.Remove(name); err != nil {
-			return err
-		}
-	}
-	return nil
+	return witness.RemoveBlocks(r.Disk, r.Journal.Files...)
 }
 
 // findFormerWatermarks records the entries in the high watermark checkpoint that have no directory.
