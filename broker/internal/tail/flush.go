@@ -210,8 +210,8 @@ func (t *Tail) advance(position int64) {
 func (t *Tail) retire(now clock.Mono) {
 	c := t.firstUnwritten()
 	t.unwritten--
-	if t.readers.present(now) {
-		t.pool().keep(c, now)
+	if d := t.readers.needChunksFor(now); d > 0 {
+		t.pool().keep(c, now, d)
 		return
 	}
 	t.forget(c, now)

@@ -1,12 +1,9 @@
 package tail
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/moldau/moldau/clock"
-	"github.com/moldau/moldau/internal/simhook/bound"
-	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // period is the time over which the appends of a partition are counted.
@@ -42,27 +39,3 @@ func (r *Rate) Add(a *Arena, now clock.Mono, bytes int) Size {
 	}
 	return None
 }
-
-// rememberFor is how long a reader affects a partition's tails.
-const rememberFor = time.Minute
-
-// Readers records whether a partition has readers, and whether some of them need the page cache because
-// they are too far behind for the chunks. The zero value has none.
-type Readers struct {
-	presentUntil, behindUntil atomic.Int64 // 0 for never
-}
-
-func (r *Readers) note(now clock.Mono, behind bool) {
-	until := int64(now.Add(rememberFor)) | 1
-	r.presentUntil.Store(until)
-	if behind {
-		mark.Hit("log.reader-behind-tail")
-		r.behindUntil.Store(int64(now.Add(bound.Of("log.reader-behind-time", rememberFor, time.Millisecond, time.Second))) | 1)
-	}
-}
-
-func (r *Readers) present(now clock.Mono) bool { return before(now, r.presentUntil.Load()) }
-
-func (r *Readers) behind(now clock.Mono) bool { return before(now, r.behindUntil.Load()) }
-
-func before(now clock.Mono, until int64) bool { return until != 0 && int64(now) < until }

@@ -223,9 +223,26 @@ func (t *Tail) Serves(off, n int64) bool {
 	now := t.w.cfg.Clock.Mono()
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	t.readers.note(now, off < t.evictedTo && now.Sub(t.evictedAt) < rememberFor)
+	t.readers.note(now, t.distanceOf(off, now))
 	c := t.chunkAfter(off)
 	return c != nil && c.from < off+n
+}
+
+// distanceOf classifies a reader at a position. The caller holds mu.
+func (t *Tail) distanceOf(position int64, now clock.Mono) distance {
+	if position < t.evictedTo && now.Sub(t.evictedAt) < rememberFor {
+		return readerBehind
+	}
+	c := t.chunkAfter(position)
+	if c != nil && t.isKept(c) && now.Sub(c.keptAt) >= tick {
+		return readerLagging
+	}
+	return readerCurrent
+}
+
+// isKept reports whether one of the tail's chunks is written. The caller holds mu.
+func (t *Tail) isKept(c *chunk) bool {
+	return t.unwritten == 0 || c.from < t.firstUnwritten().from
 }
 
 // evict ends the reads from a kept chunk.

@@ -209,6 +209,24 @@ func TestLateReaderGetsThePageCache(t *testing.T) {
 	}
 }
 
+func TestChunksStayLongerForLaggingReaders(t *testing.T) {
+	for lag, wantKept := range map[time.Duration]bool{0: false, tick: true} {
+		b := newBench(t, 1, 16)
+		s := b.segment("/a")
+		s.append(testChunk)
+		s.read(0, 10)
+		s.commit()
+		b.pass(lag)
+		s.read(0, testChunk)
+		s.append(testChunk)
+		s.commit()
+		b.pass(keepFor - tick)
+		if kept := s.read(testChunk, 2*testChunk); kept != wantKept {
+			t.Errorf("after a read with a lag of %v, the next chunk is still in memory: %v", lag, kept)
+		}
+	}
+}
+
 func TestRateChoosesTheSize(t *testing.T) {
 	b := newBench(t, 1, 64)
 	var r Rate

@@ -132,7 +132,7 @@ func (w *Writer) maintain() {
 	})
 	for _, p := range w.cfg.Arena.pools() {
 		p.releaseFree(now.Add(-keepFor))
-		p.expire(now, func(c *chunk) bool { return now.Sub(c.keptAt) >= keepFor })
+		p.expire(now, func(c *chunk) bool { return now >= c.keptUntil })
 	}
 }
 
