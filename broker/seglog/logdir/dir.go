@@ -30,6 +30,7 @@ type Dir struct {
 	directFS     vfs.DirectFS // nil if the configuration or the platform rules out direct writes
 	mode         atomic.Int32 // a writeMode
 	tails        *tail.Writer
+	writeBack    writeBack
 	handles      *handles.Cache
 	lane         *lane
 	committer    *committer

@@ -42,6 +42,7 @@ func Open(cfg Config) (*Dir, error) {
 	}
 	d.lock = lock
 	d.chooseWrites(cfg.FS)
+	d.writeBack.fsys, _ = cfg.FS.(writeBackFS)
 	d.committer = newCommitter(d)
 	d.background = newBackground(d)
 	d.lane = &lane{d: d, in: inbox.New[laneMsg](laneInboxMax), done: make(chan struct{}), replays: make(chan struct{}, replaysMax)}

@@ -53,6 +53,9 @@ type segment struct {
 	journaledIn uint64
 	listedIn    uint64 // the block whose segment list includes this segment
 
+	sinceWriteBack int64 // journaled bytes; the committer owns it
+	writeBackDue   bool  // the lock of Dir.writeBack guards it
+
 	index  segfile.Index
 	handle handles.Handle // of .log
 	syncs  fileSyncs      // of .log
