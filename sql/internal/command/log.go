@@ -176,7 +176,8 @@ func (l *Log) Load(ctx context.Context) error { return l.reader.Load(ctx) }
 // Append writes a command and returns when this server has applied it. After an error other than
 // ErrFenced, the command may still take effect.
 func (l *Log) Append(ctx context.Context, c Command) error {
-	if c.Version = version; c.Rules >= FifthRules {
+	c.Version = version
+	if c.Rules >= FifthRules {
 		c.Version, c.RequiredVersion = fifthVersion, clusterlevel.RequiredVersion(clusterlevel.Version05)
 	}
 	value, err := json.Marshal(c)

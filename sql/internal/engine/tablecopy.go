@@ -67,7 +67,8 @@ func (c *tableCopy) replay(sink Sink) (err error) {
 	r := make(row.Row, c.width)
 	for data := c.data; len(data) > 0 && err == nil; {
 		for i := range r {
-			if r[i], data, err = row.DecodeValue(data); err != nil {
+			r[i], data, err = row.DecodeValue(data)
+			if err != nil {
 				return err
 			}
 		}

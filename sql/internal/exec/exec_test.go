@@ -78,7 +78,8 @@ func (s *session) line(line string) {
 		s.driver.Advance(0)
 		s.driver.Advance(time.Minute)
 	case !strings.HasSuffix(line, ";"):
-		if s.inputs = append(s.inputs, line); s.driver != nil {
+		s.inputs = append(s.inputs, line)
+		if s.driver != nil {
 			send(s.driver, s.query, line)
 		}
 	default:
@@ -101,7 +102,8 @@ func (s *session) statement(text string) {
 	}
 	c, err := plan.Statement(s.env, stmt, text)
 	s.must(err)
-	if s.env.Catalog = c.Catalog; c.Query == nil {
+	s.env.Catalog = c.Catalog
+	if c.Query == nil {
 		return
 	}
 	topology, err := exec.Persistent(c.Query, s.execEnv())
@@ -148,7 +150,8 @@ func (s *session) printOutputs() {
 			if w := s.query.Sink.Window.Type; w != catalog.NoWindow {
 				rest := len(key) - 8
 				start := binary.BigEndian.Uint64(r.Key[rest:])
-				if key = fmt.Sprint(key[:rest], "@", start); w == catalog.Session {
+				key = fmt.Sprint(key[:rest], "@", start)
+				if w == catalog.Session {
 					key = fmt.Sprint(key[:rest-8], "@", start, "-", binary.BigEndian.Uint64(r.Key[rest-8:]))
 				}
 			}
@@ -251,7 +254,8 @@ func runScript(t *testing.T, d *datadriven.TestData, revision plan.Revision) str
 	if d.HasArg("watermarks") {
 		s.rules = exec.Rules{Watermarks: true, Ordered: true, Origins: true}
 	}
-	if s.rules.Multisets = d.HasArg("05"); d.HasArg("limit") {
+	s.rules.Multisets = d.HasArg("05")
+	if d.HasArg("limit") {
 		s.env.Settings["ksql.functions.collect_list.limit"] = "2"
 	}
 	if strings.Contains(d.Input, "\nSELECT") { // check the routes of lookups

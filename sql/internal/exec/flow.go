@@ -157,7 +157,8 @@ func (b *builder) filter(n *plan.Filter) stage {
 	keep := n.Cond.Predicate(b.problem)
 	return func(_ streams.Task, next func(record)) func(record) {
 		return func(r record) {
-			if r.null = r.null || !keep(r.row); !r.null || n.Table {
+			r.null = r.null || !keep(r.row)
+			if !r.null || n.Table {
 				next(r)
 			}
 		}
@@ -199,11 +200,13 @@ func (p *projection) apply(into, in row.Row, null bool) row.Row {
 	var load function.Load
 	var err error
 	for _, c := range p.computed {
-		if into[c.position] = row.Null; err != nil || null && !c.ofKey {
+		into[c.position] = row.Null
+		if err != nil || null && !c.ofKey {
 			continue
 		}
 		v := c.f(in)
-		if err = load.Add(v); err == nil {
+		err = load.Add(v)
+		if err == nil {
 			into[c.position] = v
 		} else if p.onError != nil {
 			p.onError(err)
@@ -245,7 +248,10 @@ func (b *builder) expand(n *plan.Expand) stage {
 			}
 			if b.expanding == 0 {
 				b.expanded = 0
-			} else if b.expanded += longest; b.expanded > expandedMax {
+			} else {
+				b.expanded += longest
+			}
+			if b.expanded > expandedMax {
 				panic(stopError{fmt.Errorf("nested table functions turn one record into more than %d rows", expandedMax)})
 			}
 			b.expanding++
@@ -254,7 +260,8 @@ func (b *builder) expand(n *plan.Expand) stage {
 			r.row = out
 			for i := range longest {
 				for k, list := range lists {
-					if added[k] = row.Null; i < len(list.Elems()) {
+					added[k] = row.Null
+					if i < len(list.Elems()) {
 						added[k] = list.Elems()[i]
 					}
 				}

@@ -46,7 +46,8 @@ func (b *builder) lastRecords(n *plan.Repartition) flow {
 				return
 			}
 			origins.Put(key, origin)
-			if r.null = origin[offsetEnd] == 1; r.null {
+			r.null = origin[offsetEnd] == 1
+			if r.null {
 				origins.Put(append([]byte{deletedPrefix}, origin...), key)
 				forgetDeleted(origins, timestampOfOrigin(origin)-tombstoneRetentionMs)
 			}
@@ -64,7 +65,8 @@ func forgetDeleted(origins streams.RawState, beforeMs int64) {
 		if forgotten++; forgotten > forgottenMax || timestampOfOrigin(deletion[1:]) >= beforeMs {
 			break
 		}
-		if keys = append(keys, slices.Clone(deletion)); bytes.Equal(origins.Get(key), deletion[1:]) {
+		keys = append(keys, slices.Clone(deletion))
+		if bytes.Equal(origins.Get(key), deletion[1:]) {
 			keys = append(keys, slices.Clone(key))
 		}
 	}

@@ -50,7 +50,8 @@ func TestGolden(t *testing.T) {
 		env := plan.Env{Catalog: catalog.New(), World: world{}}
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			env.Strict, env.Settings = d.HasArg("strict"), map[string]string{}
-			if env.Revision = plan.Revision04; d.HasArg("05") {
+			env.Revision = plan.Revision04
+			if d.HasArg("05") {
 				env.Revision = plan.Revision05
 			}
 			for _, arg := range d.CmdArgs {

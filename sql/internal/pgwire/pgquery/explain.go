@@ -52,7 +52,8 @@ func (o *outline) addGrouping(s *pgsyntax.Select) {
 	for _, set := range s.Groups {
 		sets = append(sets, "("+describeList(set, ", ")+")")
 	}
-	if o.grouped = true; sets == nil {
+	o.grouped = true
+	if sets == nil {
 		o.rows = 1
 	}
 	o.add("Aggregate" + when(sets != nil, " by "+strings.Join(sets, ", ")))

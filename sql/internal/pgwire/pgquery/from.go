@@ -122,7 +122,8 @@ func (m *machine) relation(from *pgsyntax.Source, s *source, sc *scope) relation
 	m.countTable()
 	t, err := m.Table(from)
 	pg.Check(err)
-	if s.label = "Scan " + aliased(from); t.Rows != nil {
+	s.label = "Scan " + aliased(from)
+	if t.Rows != nil {
 		s.rows = func() float64 { return float64(t.Rows()) }
 	}
 	if t.Open {

@@ -175,7 +175,8 @@ func (m *machine) selection(q *pgsyntax.Query, outer *scope) (relation, ordering
 			return m.expand(sets, f, emit)
 		})
 	}}
-	if order.expanded = sets != nil && order.unique != nil && order.items != nil && !sortsSets; order.expanded {
+	order.expanded = sets != nil && order.unique != nil && order.items != nil && !sortsSets
+	if order.expanded {
 		r.rows = m.numbered(rows, sets, values)
 	}
 	if s.Distinct {
