@@ -147,6 +147,9 @@ func (a *App) run(ctx context.Context) error {
 	}
 	defer cl.Close()
 	a.misplacements.use(cl)
+	for _, warning := range a.built.Warnings {
+		a.cfg.Logger.Warn("the topology has an inexact operator", "cause", warning)
+	}
 	if err := a.prepare(ctx, cl); err != nil {
 		return whileRunning(ctx, err)
 	}

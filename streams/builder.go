@@ -19,6 +19,7 @@ type Builder struct {
 	app             string
 	nodes           []*node
 	errs            []error
+	warnings        []string
 	codecs          map[reflect.Type]any
 	stores          map[string]*engine.StoreSpec
 	types           map[string]string // key and value types by store
@@ -193,7 +194,7 @@ func (b *Builder) Build() (*Topology, error) {
 	if len(b.errs) > 0 {
 		return nil, errors.Join(b.errs...)
 	}
-	plan := &engine.Plan{App: b.app, Globals: b.globals, Together: b.together(), IdleMs: b.idleMs, Current: b.current}
+	plan := &engine.Plan{App: b.app, Globals: b.globals, Together: b.together(), IdleMs: b.idleMs, Current: b.current, Warnings: b.warnings}
 	b.setDepths()
 	part := b.subTopologies()
 	subs := map[int]*engine.Sub{}

@@ -2,6 +2,7 @@ package streams
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
 
 	"github.com/moldau/moldau/streams/internal/engine"
@@ -24,7 +25,7 @@ func (b *Builder) needsOrder(n *node) bool {
 }
 
 // orderSides makes a task process the table of a stream-table join before the stream, if their records have the
-// same time. It rejects a table that has no defined rows for an earlier time.
+// same time. It warns about a table that has no defined rows for an earlier time.
 func (b *Builder) orderSides(n *node) {
 	if b.idleMs == 0 || b.frozen || n.parents == nil {
 		return
@@ -36,8 +37,8 @@ func (b *Builder) orderSides(n *node) {
 		}
 	}
 	if cause := b.upstream(table, joinsByArrival, map[*node]bool{}); cause != nil && !b.inexactJoins {
-		b.fail(n, "its table depends on %s, which combines its sides in their order of arrival, so the results could differ after a backlog: "+
-			"join the stream with each table in turn, or set Watermarks.InexactJoins", cause)
+		b.warnings = append(b.warnings, fmt.Sprintf("%s: its table depends on %s, which combines its sides in their order of arrival, so the results can differ after a backlog: "+
+			"join the stream with each table in turn, or set Watermarks.InexactJoins", n, cause))
 	}
 }
 

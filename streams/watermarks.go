@@ -20,8 +20,8 @@ type Watermarks struct {
 	// Frozen keeps the watermarks from advancing, so no record is late and no state expires. It is for
 	// a run with Transient.ToEnd in which a Transform holds back records until the end.
 	Frozen bool
-	// InexactJoins lets a stream join the result of JoinForeign, or of JoinTables behind a repartition topic.
-	// Build otherwise rejects that, because the stream can see other rows after a backlog.
+	// InexactJoins turns off the warning that an application logs if a stream joins the result of JoinForeign,
+	// or of JoinTables behind a repartition topic. Such a stream can see other rows after a backlog.
 	InexactJoins bool
 }
 

@@ -308,10 +308,13 @@ func TestJoinWithoutEarlierRowsIsRejected(t *testing.T) {
 			b := streams.New("app").UseWatermarks(streams.Watermarks{InexactJoins: inexact})
 			derived := c.derive(streams.TableFrom(b, "l", text{}, text{}), streams.TableFrom(b, "r", text{}, text{}))
 			streams.JoinTable(streams.From(b, "in", text{}, text{}), "join", derived, concat).To("out")
-			_, err := b.Build()
-			rejected := c.cause != "" && !inexact
-			if rejected != (err != nil) || rejected && !strings.Contains(err.Error(), "depends on "+c.cause) {
-				t.Errorf("%s, with InexactJoins %t: got %v", name, inexact, err)
+			topology, err := b.Build()
+			if err != nil {
+				t.Fatalf("%s: version 0.4.0 accepted the topology: %v", name, err)
+			}
+			warning, warns := strings.Join(topology.Plan().Warnings, "\n"), c.cause != "" && !inexact
+			if warns != (warning != "") || warns && !strings.Contains(warning, "depends on "+c.cause) {
+				t.Errorf("%s, with InexactJoins %t: got %q", name, inexact, warning)
 			}
 		}
 	}

@@ -31,6 +31,8 @@ type Plan struct {
 	Subs     []*Sub
 	Globals  []*StoreSpec // Topic is the source topic of the global table
 	Together []Together
+	// Warnings describes the operators whose results can be wrong. Earlier releases accepted them.
+	Warnings []string
 	// OnFailure decides how to handle a failed record. If it is nil, a failure stops the task.
 	OnFailure func(Failure) Decision
 	// OnLate decides how to handle a late record. If it is nil, the record is only counted.
