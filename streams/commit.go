@@ -171,6 +171,9 @@ func (s *session) commitAll(ctx context.Context) error {
 // write makes the output and the changes of the tasks durable. It returns the changes that must
 // wait until the offsets are committed.
 func (s *session) write(ctx context.Context, tasks []*engine.Task) (after []engine.Message, err error) {
+	if err := s.drain(tasks); err != nil {
+		return nil, err
+	}
 	if held := s.merger.take(); len(held) > 0 {
 		if err := s.produce(held); err != nil {
 			return nil, err

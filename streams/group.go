@@ -25,10 +25,12 @@ type Fold[K, V, A any] struct {
 	// Remove returns the aggregate with a value subtracted. A grouped table requires it for rows
 	// that change or move to another group.
 	Remove func(K, V, A) A
-	// Merge combines the aggregates of two session windows that are merged.
+	// Merge combines the aggregates of two session windows that are merged, or of two slices. See Windows.Sliced.
 	Merge func(K, A, A) A
 	// Close, if it is set, receives the final aggregate of each window. See Grouped.Using.
 	Close func(K, A)
+	// Records, if it is set, returns how many records a value combines. All of them count if the value is late.
+	Records func(V) int64
 
 	first func(V) A // returns the aggregate of the first value, instead of Add
 	isNil bool      // the function that Add wraps is nil
@@ -93,6 +95,12 @@ func GroupTable[K, V, K2, V2 any](t Table[K, V], f func(K, V) (K2, V2)) Grouped[
 // With sets the codecs for the group's repartition topic.
 func (g Grouped[K, V]) With(key Codec[K], value Codec[V]) Grouped[K, V] {
 	g.s = g.s.With(key, value)
+	return g
+}
+
+// Packed gives the group's repartition topic the format of Stream.RepartitionPacked.
+func (g Grouped[K, V]) Packed() Grouped[K, V] {
+	g.s.packed = true
 	return g
 }
 

@@ -11,14 +11,15 @@ import (
 // Left or Outer.
 type Joiner[L, R, O any] struct {
 	join        func(*L, *R) O
-	left, right bool // the side produces a result without a match
-	given       bool // its function is not nil
+	inner       func(L, R) O // replaces join, whose arguments need allocations
+	left, right bool         // the side produces a result without a match
+	given       bool         // its function is not nil
 }
 
 // Inner returns the Joiner for an inner join, which produces a result only if both sides have a
 // value.
 func Inner[L, R, O any](f func(L, R) O) Joiner[L, R, O] {
-	return Joiner[L, R, O]{join: func(l *L, r *R) O { return f(*l, *r) }, given: f != nil}
+	return Joiner[L, R, O]{inner: f, given: f != nil}
 }
 
 // Left returns the Joiner for a left join. The right value is nil if there is no match.
@@ -34,6 +35,16 @@ func Outer[L, R, O any](f func(*L, *R) O) Joiner[L, R, O] {
 // of joins the values that are present. ok is false if the join type requires a value that is
 // missing.
 func (j Joiner[L, R, O]) of(l L, hasLeft bool, r R, hasRight bool) (o O, ok bool) {
+	if j.left || j.right {
+		return j.outer(l, hasLeft, r, hasRight)
+	}
+	if hasLeft && hasRight {
+		return j.inner(l, r), true
+	}
+	return o, false
+}
+
+func (j Joiner[L, R, O]) outer(l L, hasLeft bool, r R, hasRight bool) (o O, ok bool) {
 	switch {
 	case hasLeft && hasRight:
 		return j.join(&l, &r), true
@@ -189,7 +200,7 @@ func JoinTables[K, L, R, O any](l Table[K, L], r Table[K, R], j Joiner[L, R, O])
 type JoinWindow struct {
 	before, after, grace, idle int64
 	retention                  int64
-	eager                      bool
+	eager, segmented           bool
 }
 
 // Within returns a window that joins records whose timestamps differ by at most d.

@@ -173,7 +173,7 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 			if c.value.had {
 				old.Value = encode(task, right, c.value.old)
 			}
-			x.replaced.Put(x.keyOf(frame(encode(task, key, c.key), nil), c.time), pack(old))
+			x.replaced.Insert(x.keyOf(frame(encode(task, key, c.key), nil), c.time), pack(old))
 		}
 	})
 	return Stream[K, O]{b: b, p: p, key: s.key, rekeyed: s.rekeyed}
@@ -189,7 +189,7 @@ func (x *orderedLookup) hold(m engine.Message) {
 	if m.Key != nil {
 		prefix = append([]byte{withKey}, m.Key...)
 	}
-	x.waiting.Put(x.keyOf(prefix, m.Time), pack(m))
+	x.waiting.Insert(x.keyOf(prefix, m.Time), pack(m))
 }
 
 // rowAt returns the row that a key had at a time, or nil, if the key has changed since.

@@ -32,17 +32,24 @@ func (x *joinState) addPrompt(i int, key []byte, at int64, value []byte, from, t
 		*x.clock = at
 		x.release(before)
 	}
-	*x.sequence++
-	full := binary.BigEndian.AppendUint64(append(make([]byte, 0, len(key)+12), key...), uint64(at))
-	full = binary.BigEndian.AppendUint32(full, uint32(*x.sequence))
-	alone := x.probe(other, key, max(from, *other.clock-x.retention), to, match)
-	waits := alone && own.unmatched != nil && to+x.grace >= *x.clock
-	if waits {
-		own.unmatched.Put(full, pack(engine.Message{Time: at, Value: value, Headers: x.b.heldHeaders(x.task)}))
-	}
-	kept := at >= *own.clock-x.retention
-	if kept {
-		own.store.Put(full, stamped(at, value))
+	kept, oldest := at >= *own.clock-x.retention, max(from, *other.clock-x.retention)
+	if own.segments != nil {
+		other.segments.probe(key, oldest, to, match)
+		if kept {
+			own.segments.add(key, at, value)
+		}
+	} else {
+		*x.sequence++
+		full := binary.BigEndian.AppendUint64(append(make([]byte, 0, len(key)+12), key...), uint64(at))
+		full = binary.BigEndian.AppendUint32(full, uint32(*x.sequence))
+		unmatched = x.probe(other, key, oldest, to, match)
+		if unmatched && own.unmatched != nil && to+x.grace >= *x.clock {
+			own.unmatched.Insert(full, pack(engine.Message{Time: at, Value: value, Headers: x.b.heldHeaders(x.task)}))
+			unmatched = false
+		}
+		if kept {
+			own.store.Insert(full, stamped(at, value))
+		}
 	}
 	if !kept || !x.byRecords && max(0, from) < *other.clock-x.retention { // partners may have expired
 		x.task.Late()
@@ -50,7 +57,7 @@ func (x *joinState) addPrompt(i int, key []byte, at int64, value []byte, from, t
 	if x.byRecords {
 		x.expire(own, at)
 	}
-	return alone && !waits
+	return unmatched
 }
 
 // expire advances the clock of a side, and deletes the records whose retention has ended.
@@ -63,7 +70,7 @@ func (x *joinState) expire(s *side, now int64) {
 	if s.sweep.first(before, now) {
 		before = 0
 	}
-	for expired := range s.store.Until(before-x.retention, now-x.retention) {
+	for expired := range s.store.Until(floor(before-x.retention, s.spanMs), floor(now-x.retention, s.spanMs)) {
 		s.store.Expire(expired)
 	}
 }

@@ -26,8 +26,12 @@ func JoinStreamsIf[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, 
 	b.copartition(n)
 	b.useTime(n, w.lag(j.left || j.right, b.likeKafka), w.idle)
 	sides := [2]string{name + "-left", name + "-right"}
+	w.segmented = w.segmented && b.likeKafka && !j.left && !j.right
 	for i, outer := range [2]bool{j.left, j.right} {
 		b.store(n, sides[i], engine.Window, 0)
+		if w.segmented {
+			b.addLayout(sides[i], "segments")
+		}
 		if outer && !w.eager {
 			b.store(n, sides[i]+"-alone", engine.Window, 0)
 			if b.likeKafka {
@@ -160,9 +164,13 @@ func (x *joinState) init(n *node, stores [2]string, w JoinWindow) {
 		advanced(before)
 	})
 	for i, reach := range [2]int64{w.after, w.before} {
-		x.sides[i] = side{store: x.task.Store(stores[i]), unmatched: x.task.Store(stores[i] + "-alone"), reach: reach}
+		x.sides[i] = side{store: x.task.Store(stores[i]), unmatched: x.task.Store(stores[i] + "-alone"), reach: reach, spanMs: 1}
 		if prompt {
 			x.sides[i].clock = x.task.Clock(stores[i])
+		}
+		if s := &x.sides[i]; w.segmented {
+			s.spanMs += (w.before + w.after) / spansPerWindow
+			s.segments = &segments{task: x.task, store: s.store, spanMs: s.spanMs, sequence: x.sequence, commits: -1}
 		}
 	}
 }
@@ -175,6 +183,8 @@ type side struct {
 	end       func(key []byte, at int64, value []byte)
 	clock     *int64 // the latest timestamp of this side; only for a prompt join
 	sweep     sweep
+	segments  *segments // nil unless the store has that format
+	spanMs    int64     // the times in the keys of the store are multiples of it
 }
 
 func (x *joinState) keyless(ok bool, emit func()) {
@@ -202,9 +212,9 @@ func (x *joinState) add(i int, key []byte, at int64, value []byte, from, to int6
 	*x.sequence++
 	full := binary.BigEndian.AppendUint64(append([]byte(nil), key...), uint64(at))
 	full = binary.BigEndian.AppendUint32(full, uint32(*x.sequence))
-	own.store.Put(full, stamped(at, value))
+	own.store.Insert(full, stamped(at, value))
 	if x.probe(other, key, from, to, match) && own.unmatched != nil {
-		own.unmatched.Put(full, stamped(at, engine.EncodeHeaders(x.b.heldHeaders(x.task))))
+		own.unmatched.Insert(full, stamped(at, engine.EncodeHeaders(x.b.heldHeaders(x.task))))
 	}
 	if *x.clock > before {
 		x.close(before)

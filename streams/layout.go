@@ -67,6 +67,9 @@ func (w Windows) layout() string {
 	case kindSession:
 		return fmt.Sprint("sessions with a gap of ", span)
 	}
+	if w.sliced {
+		return fmt.Sprint("slices of windows of ", span, " every ", time.Duration(w.advance)*time.Millisecond)
+	}
 	return fmt.Sprint("windows of ", span, " every ", time.Duration(w.advance)*time.Millisecond)
 }
 

@@ -104,6 +104,7 @@ type position struct {
 	topic     string
 	partition int32
 	offset    int64
+	row       int32 // see engine.RowOf
 }
 
 // culprit is the cause of a rejection: an input record, or another engine.Cause.
@@ -179,8 +180,8 @@ func (x *bisection) most() int {
 
 func (x *bisection) did(t *engine.Task, n int) {
 	if n > 0 {
-		topic, offset := t.Last()
-		x.done, x.last = x.done+n, position{topic, t.Partition, offset}
+		topic, offset, row := t.Last()
+		x.done, x.last = x.done+n, position{topic, t.Partition, offset, row}
 	}
 }
 
@@ -207,7 +208,7 @@ func (x *bisection) failureFunc() func(*engine.Message, engine.Cause) *engine.Fa
 		return nil
 	}
 	return func(m *engine.Message, cause engine.Cause) *engine.Failure {
-		if v, ok := x.culprits[culpritOf(position{m.Topic, m.Partition, m.Offset}, cause)]; ok {
+		if v, ok := x.culprits[culpritOf(position{m.Topic, m.Partition, m.Offset, engine.RowOf(m)}, cause)]; ok {
 			return &engine.Failure{Stage: "write", Op: "To " + v.why.topic, Err: v.why}
 		}
 		return nil

@@ -91,7 +91,7 @@ func (x *sequencer) hold(at int64, tie []byte, m engine.Message) {
 	}
 	*x.count++
 	full := binary.BigEndian.AppendUint64(append(make([]byte, 0, len(tie)+12), tie...), uint64(at))
-	x.store.Put(binary.BigEndian.AppendUint32(full, uint32(*x.count)), pack(m))
+	x.store.Insert(binary.BigEndian.AppendUint32(full, uint32(*x.count)), pack(m))
 }
 
 func (x *sequencer) advanced(before int64) {

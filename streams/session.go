@@ -222,7 +222,11 @@ func (s *session) loop(ctx context.Context) error {
 		s.skipGaps(ctx)
 		s.throttle()
 		if s.worked && (s.bisection.limit > 0 || s.pacer.commitRequested() || time.Since(s.lastCommit) >= s.a.cfg.CommitEvery || s.dirty() > dirtyBytesMax) {
-			if err := s.commitAll(ctx); err != nil {
+			err := s.commitAll(ctx)
+			if engine.IsTemporary(err) { // of a gathered record
+				err = s.retry(ctx, err)
+			}
+			if err != nil {
 				return err
 			}
 		}

@@ -15,6 +15,7 @@ type Stream[K, V any] struct {
 	key     Codec[K]
 	value   Codec[V]
 	rekeyed bool // the records may not be partitioned by key
+	packed  bool // its next repartition topic holds packs
 	signed  bool // records are added to or removed from a group; in topics, a trailing byte marks which
 }
 
@@ -53,6 +54,9 @@ func source[K, V any](b *Builder, n *node, s *engine.Source, key Codec[K], value
 	p := &port[K, V]{n: n}
 	if s.Internal {
 		s.Layout = formats(key, value)
+		if s.Packed {
+			s.Layout += ", packed"
+		}
 	} else {
 		p.peek = func(m *engine.Message) (k K, v V) { // a record that cannot be decoded fails when it is processed
 			var keyErr, valueErr error
@@ -349,6 +353,14 @@ func (s Stream[K, V]) Repartition(name string, partitions int) Stream[K, V] {
 	return s.repartition("Repartition", name, partitions, true)
 }
 
+// RepartitionPacked is like Repartition, but each record of the topic holds up to 64 KiB of records for one
+// partition. These keep their timestamps and headers, and fail alone. The producer must use Kafka's default
+// partitioner for the topic. An application cannot switch between the two methods while the topic has records.
+func (s Stream[K, V]) RepartitionPacked(name string, partitions int) Stream[K, V] {
+	s.packed = true
+	return s.Repartition(name, partitions)
+}
+
 func (s Stream[K, V]) repartition(op, name string, partitions int, nokeys bool) Stream[K, V] {
 	n := s.b.node(op, name, s.p.n)
 	topic := s.b.app + "-" + name + "-repartition"
@@ -363,7 +375,7 @@ func (s Stream[K, V]) repartition(op, name string, partitions int, nokeys bool) 
 	s.key, s.value = requireCodec(s.b, n, "keys", s.key), requireCodec(s.b, n, "values", s.value)
 	n.sink = topic
 	s.sink(n, func(K, V) string { return topic }, nokeys)
-	return source(s.b, s.b.node(op, name), &engine.Source{Topic: topic, Internal: true, Partitions: int32(partitions), Signed: s.signed}, s.key, s.value)
+	return source(s.b, s.b.node(op, name), &engine.Source{Topic: topic, Internal: true, Partitions: int32(partitions), Signed: s.signed, Packed: s.packed}, s.key, s.value)
 }
 
 // heldHeaders returns the headers to store with the current record, for engine.Task.Release.

@@ -63,7 +63,7 @@ func (a *App) copyFor(thread int) (*engine.Plan, error) {
 func (s *session) inParallel(tasks []*engine.Task, run func(i int) bool) {
 	queued, byThread := 0, map[int][]int{}
 	for _, t := range tasks {
-		queued += t.Queued()
+		queued += t.Load()
 	}
 	for i, t := range tasks {
 		thread := 0

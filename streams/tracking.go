@@ -137,7 +137,7 @@ func (r *positionReader) findGaps(ctx context.Context, positions map[string][]en
 	for topic := range sortedKeys(positions) {
 		for i := range positions[topic] {
 			p := &positions[topic][i]
-			at := position{topic, int32(i), max(0, p.Next)}
+			at := position{topic: topic, partition: int32(i), offset: max(0, p.Next)}
 			if at.offset >= p.End {
 				continue
 			}

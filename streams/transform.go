@@ -39,6 +39,10 @@ func (s Task) Origin() Origin {
 	return Origin{m.Topic, m.Partition, m.Offset, m.Time, m.Key, m.Value, m.Headers}
 }
 
+// Step returns a number that stays the same while the task passes one record through its operators, and that is
+// larger for all later work.
+func (s Task) Step() int64 { return s.task.Steps }
+
 // StreamTime returns the largest record timestamp that the task has seen, in milliseconds.
 func (s Task) StreamTime() int64 { return s.task.StreamTime }
 
@@ -113,12 +117,16 @@ func Transform[K, V, K2, V2 any](s Stream[K, V], make func(task Task, emit func(
 		if p.n.timed && s.b.idleMs > 0 {
 			own.watermark = s.b.clock(task, p.n, stores[0].Name+"/time", func(int64) {}).now
 		}
-		f := make(own, func(i Item[K2, V2]) {
-			out(rec[K2, V2]{key: i.Key, value: i.Value, time: checked(task, i.Time), nokey: i.NoKey, null: i.Null})
-		})
+		f := make(own, emitter(task, out))
 		return func(r rec[K, V]) { f(Item[K, V]{r.key, r.value, r.time, r.nokey, r.null}) }
 	})
 	return Stream[K2, V2]{b: s.b, p: p}
+}
+
+func emitter[K, V any](task *engine.Task, out func(rec[K, V])) func(Item[K, V]) {
+	return func(i Item[K, V]) {
+		out(rec[K, V]{key: i.Key, value: i.Value, time: checked(task, i.Time), nokey: i.NoKey, null: i.Null})
+	}
 }
 
 // OrderBy declares that a Transform directly after From replaces the timestamp of every record. A

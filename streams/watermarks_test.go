@@ -287,7 +287,7 @@ func TestJoinSeesUpdatesWithItsOwnTimestamp(t *testing.T) {
 	}
 }
 
-func TestJoinWithoutEarlierRowsIsRejected(t *testing.T) {
+func TestJoinWithoutEarlierRowsWarns(t *testing.T) {
 	type table = streams.Table[string, string]
 	concat := streams.Inner(func(l, r string) string { return l + r })
 	moved := func(t table, name string) table { return byValue(t.ToStream()).ToTable(name) }

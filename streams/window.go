@@ -14,7 +14,7 @@ type Windows struct {
 	span, advance    int64 // span is the difference for sliding windows and the gap for sessions
 	grace, retention int64
 	idle             int64
-	suppress         bool
+	suppress, sliced bool
 	err              string
 }
 
@@ -187,6 +187,9 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 	if w.kind == kindSession && fold.Merge == nil {
 		b.fail(n, "an out-of-order record can merge two sessions, so the Fold needs Merge")
 	}
+	if w.sliced && (w.kind != kindHopping || w.span%max(1, w.advance) != 0 || !w.suppress || fold.Merge == nil || fold.Close != nil || len(g.g.stores) > 0) {
+		b.fail(n, "Sliced needs hopping windows whose size is a multiple of their advance, Suppress, and a Fold with Merge and without Close or stores")
+	}
 	b.store(n, name, w.storeKind(), 0)
 	b.rawStores(n, g.g.stores)
 	if slices.ContainsFunc(g.g.stores, func(s RawStore) bool { return w.kind == kindSliding || s.Expiring != (w.kind == kindHopping) }) {
@@ -214,9 +217,12 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 		x := &windower[K, V, A]{
 			task: task, w: w, fold: fold, out: out, late: g.late.open(task), clock: task.Clock(name), closed: task.Clock(name + "/closed"),
 			store: windowStore(task, t, w.kind, name), key: key, value: value, null: nullable[A](), detach: detach(value), likeKafka: b.likeKafka,
-			own: g.g.stores,
+			own: g.g.stores, keyCodec: t.key,
 		}
 		add := x.hop
+		if w.sliced {
+			add = x.slice
+		}
 		switch w.kind {
 		case kindSliding:
 			x.buffer, x.sequence = task.Store(name+"-buffer"), task.Clock(name+"-sequence")
@@ -241,6 +247,9 @@ func aggregateWindows[K, V, A any](op string, g WindowedGroup[K, V], name string
 			active()
 			before := clock.see(r.time)
 			if !add(r) {
+				if fold.Records != nil {
+					task.Stats.Late += fold.Records(r.value) - 1
+				}
 				task.Late()
 				x.late(r)
 			}

@@ -22,13 +22,14 @@ type windower[K, V, A any] struct {
 	// closed is one more than the first time whose windows are open, or at most 0 if that time is
 	// unknown. It is committed with the clock, so that no window is skipped or reopened when the
 	// grace period changes.
-	closed *int64
-	sweep  sweep
-	store  typedStore[Windowed[K], A]
-	key    Codec[K]
-	value  Codec[V]
-	null   func(A) bool
-	detach func([]byte) []byte // for buffered values
+	closed   *int64
+	sweep    sweep
+	store    typedStore[Windowed[K], A]
+	key      Codec[K]
+	value    Codec[V]
+	keyCodec Codec[Windowed[K]]
+	null     func(A) bool
+	detach   func([]byte) []byte // for buffered values
 	// buffer holds the records of sliding windows. A window is created on demand from the buffered
 	// records.
 	buffer    *engine.Store
@@ -130,7 +131,7 @@ func (x *windower[K, V, A]) slide(r rec[K, V]) bool {
 	if taken = taken || before >= 0 && x.open(before+1); taken {
 		*x.sequence++
 		at := binary.BigEndian.AppendUint64(append([]byte(nil), key...), uint64(r.time))
-		x.buffer.Put(binary.BigEndian.AppendUint32(at, uint32(*x.sequence)), stamped(r.time, encode(x.task, x.value, r.value)))
+		x.buffer.Insert(binary.BigEndian.AppendUint32(at, uint32(*x.sequence)), stamped(r.time, encode(x.task, x.value, r.value)))
 	}
 	for _, window := range [...]struct {
 		start int64
@@ -217,7 +218,9 @@ func (x *windower[K, V, A]) close(before int64) {
 		from = *x.closed - 1
 	}
 	*x.closed = max(from, to) + 1
-	if x.w.suppress && from < to {
+	if x.w.sliced {
+		x.emitSliced(from, to)
+	} else if x.w.suppress && from < to {
 		for key := range x.store.s.Until(from, to) {
 			b := x.store.s.Get(key)
 			if b == nil {
@@ -225,7 +228,7 @@ func (x *windower[K, V, A]) close(before int64) {
 			}
 			x.task.Release(engine.Message{Key: x.plain(key), Value: b[8:], Time: timeAt(b), Headers: x.store.s.Headers(key)}, func() {
 				a, at, _ := x.store.read(b)
-				w := decode(x.task, x.windowed(), x.plain(key))
+				w := decode(x.task, x.keyCodec, x.plain(key))
 				x.out(rec[Windowed[K], change[A]]{key: w, value: change[A]{new: a, has: true}, time: at})
 			})
 		}
@@ -233,7 +236,7 @@ func (x *windower[K, V, A]) close(before int64) {
 	if x.fold.Close != nil && from < to {
 		for key := range x.store.s.Until(from, to) {
 			if a, _, ok := x.store.read(x.store.s.Get(key)); ok {
-				x.fold.Close(decode(x.task, x.windowed(), x.plain(key)).Key, a)
+				x.fold.Close(decode(x.task, x.keyCodec, x.plain(key)).Key, a)
 			}
 		}
 	}
@@ -272,10 +275,6 @@ func (x *windower[K, V, A]) passed(clock, reach int64) int64 {
 
 // floor returns the greatest multiple of step that is at most n.
 func floor(n, step int64) int64 { return n - (n%step+step)%step }
-
-func (x *windower[K, V, A]) windowed() Codec[Windowed[K]] {
-	return windowedCodec[K]{key: x.key, span: x.w.span, session: x.w.kind == kindSession}
-}
 
 // plain converts a store key to the topic format by removing the sequence number.
 func (x *windower[K, V, A]) plain(key []byte) []byte {

@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -47,7 +48,7 @@ func (s *session) process(ctx context.Context, fetches kgo.Fetches) error {
 	progress := s.progress.Load()
 	for _, t := range tasks {
 		s.bisection.configure(t)
-		t.Wall, t.PairWaitMs = now, s.pairWait().Milliseconds()
+		t.Wall, t.PairWaitMs, t.Drained = now, s.pairWait().Milliseconds(), true
 		if t.IdleMs() > 0 {
 			t.CaughtUp = s.caughtUp(ctx, t)
 		}
@@ -75,11 +76,36 @@ func (s *session) process(ctx context.Context, fetches kgo.Fetches) error {
 			delete(s.fresh, t.String())
 			s.pacer.requestCommit()
 		}
-		if s.bisection.limit == 0 { // a bisection traces every record
-			out = s.merger.hold(s.a.cfg.MergeUpdates, out)
-		}
-		if err := s.produce(out); err != nil {
+		if err := s.send(out); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// send produces the output of a task, or holds it for Config.MergeUpdates.
+func (s *session) send(out []engine.Message) error {
+	if s.bisection.limit == 0 { // a bisection traces every record
+		out = s.merger.hold(s.a.cfg.MergeUpdates, out)
+	}
+	return s.produce(out)
+}
+
+// drain makes the tasks forward the records that they hold until a commit.
+func (s *session) drain(tasks []*engine.Task) error {
+	errs := make([]error, len(tasks))
+	s.inParallel(tasks, func(i int) bool {
+		errs[i] = tasks[i].Drain()
+		return errs[i] == nil
+	})
+	if err := cmp.Or(errs...); err != nil {
+		return err
+	}
+	for _, t := range tasks {
+		if out := t.Output(); len(out) > 0 {
+			if err := s.send(out); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -139,12 +139,20 @@ func (d *Driver) Backlog(send func()) {
 	d.settle()
 }
 
-// Restart commits and closes all tasks, and then restores them from their changelogs.
-func (d *Driver) Restart() {
+// Commit commits all tasks, which writes their changelogs. Without Faults, only Commit and Restart do that.
+func (d *Driver) Commit() {
 	d.t.Helper()
 	d.settle()
 	for _, w := range d.workers {
 		d.must(w, w.commit(0))
+	}
+}
+
+// Restart commits and closes all tasks, and then restores them from their changelogs.
+func (d *Driver) Restart() {
+	d.t.Helper()
+	d.Commit()
+	for _, w := range d.workers {
 		w.crash(true)
 	}
 	clear(d.cluster.stats)
@@ -236,6 +244,7 @@ func (d *Driver) settle() {
 			d.must(w, err)
 			did, err := w.task.Work(1 << 30)
 			d.must(w, err)
+			d.must(w, w.task.Drain())
 			out := w.task.Output()
 			if d.rng != nil {
 				d.cluster.append(out)

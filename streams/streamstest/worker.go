@@ -57,7 +57,7 @@ func (w *worker) open() error {
 	}
 	c.epochs[w.name]++
 	w.epoch = c.epochs[w.name]
-	task.Stats = c.stats[w.name]
+	task.Stats, task.Drained = c.stats[w.name], true
 	task.Resume(w.d.began, w.d.wall)
 	return nil
 }
@@ -107,6 +107,9 @@ func (w *worker) commit(stop int) error {
 	if d.exactlyOnce && w.epoch != c.epochs[w.name] && d.plant != unfenced {
 		w.task = nil // fenced: another worker has taken over
 		return nil
+	}
+	if err := w.task.Drain(); err != nil {
+		return err
 	}
 	out, after := w.flush()
 	offsets := w.task.Offsets()

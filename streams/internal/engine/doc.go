@@ -10,7 +10,7 @@
 //
 // To commit, the caller performs these steps in order:
 //
-//  1. Call Flush and produce all messages that it returns.
+//  1. Call Drain. Then call Flush and produce all messages that it returns.
 //  2. Commit the Offsets, in the same transaction if there is one.
 //  3. Call Committed, which writes the changes and the changelog offsets to the KVs. A KV therefore
 //     never holds uncommitted data, and after a crash a task resumes from the offset of its KV.

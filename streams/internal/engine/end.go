@@ -27,7 +27,8 @@ func End(tasks []*Task, settle func() error) error {
 		for _, t := range tasks {
 			if release := t.atEnd[operator]; release != nil {
 				failure, err := t.try(release)
-				if t.undo = t.undo[:0]; failure != nil {
+				t.settle()
+				if failure != nil {
 					return *failure
 				}
 				if err != nil {

@@ -134,17 +134,28 @@ func (t *Task) deadLetter(f Failure) {
 	t.out = append(t.out, Message{Topic: t.plan.DeadLetters, Partition: -1, Key: m.Key, Value: m.Value, Time: m.Time, Headers: headers, cause: t.cause})
 }
 
-// undo is the information needed to revert one change of a store.
+// settle makes the work so far final. No operator may be running.
+func (t *Task) settle() {
+	t.undo = t.undo[:0]
+	t.Steps++
+}
+
+// undo is the information needed to revert one change of a store, or one call of Gatherer.Add.
 type undo struct {
-	store   *Store
-	cell    *cell
-	value   []byte
-	changed bool
-	cause   Cause
-	headers []Header
+	store    *Store
+	cell     *cell
+	value    []byte
+	changed  bool
+	cause    Cause
+	headers  []Header
+	gatherer *Gatherer
 }
 
 func (u undo) back() {
+	if u.gatherer != nil {
+		u.gatherer.removeLast()
+		return
+	}
 	u.store.set(u.cell, u.value, u.changed)
 	u.cell.cause, u.cell.expired, u.cell.headers = u.cause, false, u.headers
 }

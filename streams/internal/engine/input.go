@@ -24,6 +24,11 @@ type input struct {
 	signed       bool  // see Source
 	paired       int64 // the last offset that was processed as the addition of a pair, or 0
 	waitingSince int64 // when the first record started to wait for its addition, or 0
+	packed       bool  // see Source
+	pack         unpacker
+	peeked       unpacker // at the row after that of pack; see partner
+	rows         int32    // the processed rows of the pack at the offset next
+	lastRow      int32    // the position of the last processed row in its pack
 }
 
 // messageBytes is the memory overhead of a queued record, excluding its key and value.
@@ -33,7 +38,28 @@ func (m *Message) bytes() int { return messageBytes + len(m.Key) + len(m.Value) 
 
 func (in *input) len() int { return len(in.queue) - in.head }
 
-func (in *input) first() *Message { return &in.queue[in.head] }
+// first returns the first unprocessed record, or row of a pack.
+func (in *input) first() *Message {
+	m := &in.queue[in.head]
+	if !in.packed || m.Skip {
+		return m
+	}
+	if !in.pack.open {
+		if m.Offset != in.next { // the pack of the committed offset is gone
+			in.rows = 0
+		}
+		in.pack.start(m, in.rows)
+	}
+	return &in.pack.row
+}
+
+// pass moves the position to commit past the result of first.
+func (in *input) pass(m *Message) {
+	in.next, in.rows, in.lastRow = m.Offset+1, 0, m.row
+	if in.pack.more() {
+		in.next, in.rows = m.Offset, m.row+1
+	}
+}
 
 func (in *input) push(m *Message) {
 	if len(in.queue) == cap(in.queue) && in.head >= in.len() {
@@ -46,7 +72,15 @@ func (in *input) push(m *Message) {
 }
 
 func (in *input) pop() {
-	in.bytes -= in.first().bytes()
+	if in.pack.more() {
+		in.pack.next()
+		in.dueKnown = false
+		return
+	}
+	if in.pack.open {
+		in.pack = unpacker{}
+	}
+	in.bytes -= in.queue[in.head].bytes()
 	in.queue[in.head], in.dueKnown, in.waitingSince = Message{}, false, 0
 	if in.head++; in.head == len(in.queue) {
 		in.queue, in.head = in.queue[:0], 0
@@ -196,6 +230,19 @@ func (t *Task) Queued() int {
 	n := 0
 	for _, in := range t.inputs {
 		n += in.len()
+	}
+	return n
+}
+
+// Load estimates the number of rows that are queued or gathered.
+func (t *Task) Load() int {
+	n := t.gathered / messageBytes
+	for _, in := range t.inputs {
+		if in.packed {
+			n += in.bytes / messageBytes
+		} else {
+			n += in.len()
+		}
 	}
 	return n
 }

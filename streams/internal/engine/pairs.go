@@ -12,7 +12,8 @@ import (
 // The addition is the next record of the same producer. Batches of other producers can be stored
 // between the two records. The task then processes those batches too before Work returns, so a
 // commit never separates a pair that was processed in one step. Processing the two records
-// separately gives the same aggregate, with one more update.
+// separately gives the same aggregate, with one more update. In a Packed source, the addition is the next row of
+// the same pack.
 
 // The last byte of each value in a Signed source.
 const (
@@ -31,10 +32,18 @@ func (t *Task) partner(in *input) (addition *Message, wait bool) {
 	if !in.signed || t.Traced || !hasSign(m, Removal) { // a rejection must be traced to one record
 		return nil, false
 	}
+	if in.packed {
+		in.peeked = in.pack
+		in.peeked.next()
+		if in.peeked.err == nil && completes(&in.peeked.row, m) {
+			return &in.peeked.row, false
+		}
+		return nil, false
+	}
 	rest := in.queue[in.head+1:]
 	for i := range rest {
 		if next := &rest[i]; next.Producer == m.Producer {
-			if hasSign(next, Addition) && next.Time == m.Time && bytes.Equal(next.Key, m.Key) && slices.EqualFunc(next.Headers, m.Headers, sameHeader) {
+			if completes(next, m) {
 				return next, false
 			}
 			return nil, false
@@ -47,6 +56,11 @@ func (t *Task) partner(in *input) (addition *Message, wait bool) {
 		in.waitingSince = t.Wall
 	}
 	return nil, t.Wall-in.waitingSince < t.PairWaitMs
+}
+
+// completes reports whether next is the addition for a removal.
+func completes(next, removal *Message) bool {
+	return hasSign(next, Addition) && next.Time == removal.Time && bytes.Equal(next.Key, removal.Key) && slices.EqualFunc(next.Headers, removal.Headers, sameHeader)
 }
 
 func sameHeader(a, b Header) bool { return a.Key == b.Key && bytes.Equal(a.Value, b.Value) }
@@ -69,9 +83,13 @@ func (t *Task) stepPair(in *input, addition *Message) (done bool, err error) {
 	if failure != nil || err != nil {
 		return false, err
 	}
-	addition.Skip, in.paired = true, max(in.paired, addition.Offset)
+	if in.packed {
+		in.pack = in.peeked
+	} else {
+		addition.Skip, in.paired = true, max(in.paired, addition.Offset)
+	}
 	t.Stats.Processed++
-	return true, t.finish(in, removal)
+	return true, t.finish(in, in.first())
 }
 
 // unfinished returns a source whose offset is between the records of a processed pair, or nil.

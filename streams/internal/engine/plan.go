@@ -22,6 +22,7 @@ type Message struct {
 	Headers   []Header
 	Producer  int64 // in input: the producer id
 	Skip      bool  // only advances the offset, as a transaction marker does
+	row       int32 // in input: the position in its pack
 	cause     Cause
 }
 
@@ -88,6 +89,8 @@ type Source struct {
 	Retimed bool
 	// Signed marks the repartition topic of a grouped table. See pairs.go.
 	Signed bool
+	// Packed marks a repartition topic whose records hold several rows. See pack.go.
+	Packed bool
 	// With watermarks, ID identifies the source in a Dependency. Feeds limits the watermarks of an
 	// internal topic. Tracked holds the lanes for which the source takes part in a Tracker.
 	ID      int

@@ -27,6 +27,7 @@ func (s *Stages) add(stage int, messages ...Message) {
 // Stage adds the messages of a Flush to the stages. The messages are valid as long as the result of
 // Output is.
 func (t *Task) Stage(to *Stages) {
+	t.checkDrained()
 	to.add(0, t.Output()...)
 	for _, spec := range t.Sub.Stores {
 		s, values, deletions := t.stores[spec.Name], 1+2*spec.Depth, 2+2*spec.Depth

@@ -20,6 +20,7 @@ type cell struct {
 	local   []byte   // dataPrefix followed by the key
 	value   []byte   // nil if the key has no value
 	stored  bool     // the committed state has the key
+	unread  bool     // Insert has assumed that stored is false
 	inCache bool     // in Store.cells
 	changed bool     // since the last commit
 	listed  bool     // in Store.touched, even if the change was undone
@@ -110,6 +111,11 @@ func (s *Store) Put(key, value []byte) {
 		s.task.admit(s.Spec.Topic, len(key)+len(value)-s.Spec.Kind.unlogged())
 	}
 	c := s.cell(key)
+	if c.unread && value == nil { // the changelog needs a tombstone if the key was not new
+		old, err := s.base.Get(c.local)
+		s.task.must(err)
+		c.unread, c.stored = false, old != nil
+	}
 	if !c.inCache {
 		s.keep(c)
 	}
@@ -118,12 +124,32 @@ func (s *Store) Put(key, value []byte) {
 		s.touched = append(s.touched, c)
 		s.dirty += c.bytes()
 	}
-	s.task.undo = append(s.task.undo, undo{s, c, c.value, c.changed, c.cause, c.headers})
+	s.task.undo = append(s.task.undo, undo{store: s, cell: c, value: c.value, changed: c.changed, cause: c.cause, headers: c.headers})
 	s.set(c, value, true)
 	c.cause, c.expired, c.headers = s.task.cause, false, nil
 	if s.Spec.Headers && value != nil {
 		c.headers = s.task.Now.Headers
 	}
+}
+
+// Insert is like Put for a key with a new sequence number. It does not read the committed state, which has such a
+// key only if a commit without a transaction was interrupted.
+func (s *Store) Insert(key, value []byte) {
+	if !s.whole && s.cells[string(key)] == nil {
+		s.last = newCell(key)
+		s.last.unread = true
+		defer func() { s.last = nil }() // if Put fails, Get must read the key
+	}
+	s.Put(key, value)
+}
+
+// Changed reports whether a key has changed since the last commit.
+func (s *Store) Changed(key []byte) bool {
+	c := s.last
+	if c == nil || !bytes.Equal(c.key(), key) {
+		c = s.cells[string(key)]
+	}
+	return c != nil && c.changed
 }
 
 func (s *Store) set(c *cell, value []byte, changed bool) {
@@ -202,6 +228,7 @@ func (s *Store) committed(offset int64) error {
 func (s *Store) clean() {
 	for _, c := range s.touched {
 		c.stored, c.changed, c.listed, c.keyed, c.untimed, c.headers = c.value != nil, false, false, false, false, nil
+		c.unread = false
 		if !c.stored {
 			s.cached -= c.bytes()
 		}

@@ -52,32 +52,39 @@ type Task struct {
 	// Traced makes the task record the Cause of each message.
 	Traced bool
 	// Closed returns an error if the cluster is known to reject a record of that size for a topic.
-	Closed      func(topic string, bytes int) error
-	plan        *Plan
-	stores      map[string]*Store
-	globals     map[string]KV
-	inputs      []*input
-	times       map[string]*int64
-	old         map[string]int64
-	notes       map[string]int64
-	clocks      []*int64 // StreamTime, and the values of times
-	timers      []*timer
-	atEnd       map[int]func() // see AtEnd
-	began       int64          // the wall-clock time at which the task started to run, or -1
-	idleMs      int64
-	out         []Message
-	undo        []undo        // changes of the current record
-	savedClocks []int64       // saved clock values, one set per attempt in progress
-	last        *input        // the source of the last record
-	cause       Cause         // cause of the current work
-	duplicates  map[Cause]int // number of equal buffered records released during the current record
-	held        *Message      // the buffered record that is being released, or nil
-	origin      []byte        // see originHeader
-	flagged     bool          // the current or released record has a dead letter
-	watchers    []*watcher    // by operator
-	observed    int64         // the event time of the current record, or math.MaxInt64
-	risen       bool          // a watermark has risen since the last notify
-	limitMs     int64         // see Progress
+	Closed func(topic string, bytes int) error
+	// Drained means that the caller calls Drain before each commit. Otherwise no Gatherer holds records.
+	Drained bool
+	// Commits counts the commits, and Steps the pieces of work that can no longer be rolled back.
+	Commits, Steps int64
+	plan           *Plan
+	stores         map[string]*Store
+	globals        map[string]KV
+	inputs         []*input
+	times          map[string]*int64
+	old            map[string]int64
+	notes          map[string]int64
+	clocks         []*int64 // StreamTime, and the values of times
+	timers         []*timer
+	atEnd          map[int]func() // see AtEnd
+	began          int64          // the wall-clock time at which the task started to run, or -1
+	idleMs         int64
+	out            []Message
+	undo           []undo        // changes of the current record
+	savedClocks    []int64       // saved clock values, one set per attempt in progress
+	last           *input        // the source of the last record
+	cause          Cause         // cause of the current work
+	duplicates     map[Cause]int // number of equal buffered records released during the current record
+	held           *Message      // the buffered record that is being released, or nil
+	origin         []byte        // see originHeader
+	flagged        bool          // the current or released record has a dead letter
+	watchers       []*watcher    // by operator
+	gatherers      []*Gatherer   // by operator
+	gathered       int           // the size of their records in bytes
+	packers        []packer
+	observed       int64 // the event time of the current record, or math.MaxInt64
+	risen          bool  // a watermark has risen since the last notify
+	limitMs        int64 // see Progress
 }
 
 // Open returns a task. offsets are its committed offsets. stores and globals hold the committed
@@ -85,7 +92,7 @@ type Task struct {
 func Open(plan *Plan, sub *Sub, partition int32, offsets []Offset, stores, globals map[string]KV) (t *Task, err error) {
 	t = &Task{
 		Sub: sub, Partition: partition, StreamTime: -1, began: -1, Opened: map[any]any{}, plan: plan, stores: map[string]*Store{},
-		globals: globals, times: map[string]*int64{}, old: map[string]int64{},
+		globals: globals, times: map[string]*int64{}, old: map[string]int64{}, packers: newPackers(plan, sub),
 	}
 	t.clocks = []*int64{&t.StreamTime}
 	for _, spec := range sub.Stores {
@@ -98,13 +105,14 @@ func Open(plan *Plan, sub *Sub, partition int32, offsets []Offset, stores, globa
 		}
 	}
 	for _, source := range sub.Sources {
-		in := &input{eventTime: eventTime{watermarks: unknown(), newest: -1}, source: source, topic: source.Topic, name: "source " + source.Topic, retimed: source.Retimed, signed: source.Signed, next: -1, firstEnd: -1, time: -1}
+		in := &input{eventTime: eventTime{watermarks: unknown(), newest: -1}, source: source, topic: source.Topic, name: "source " + source.Topic, retimed: source.Retimed, signed: source.Signed, packed: source.Packed, next: -1, firstEnd: -1, time: -1}
 		for _, o := range offsets {
 			if o.Topic != source.Topic || o.Next < 0 {
 				continue
 			}
 			at, times := decodeMeta(o.Metadata)
 			in.next, in.time, in.watermarks = o.Next, at, o.Position().Watermarks
+			in.rows = int32(times[packNote])
 			if newest, ok := times[newestNote]; ok {
 				in.newest = newest
 			}
@@ -177,6 +185,11 @@ func (t *Task) admit(topic string, bytes int) {
 // a record.
 func (t *Task) Work(limit int) (int, error) {
 	for n := 0; ; n++ {
+		if t.gathered > gatheredBytesMax {
+			if err := t.Drain(); err != nil {
+				return n, err
+			}
+		}
 		in, risen := t.unfinished(), false
 		if in == nil {
 			if n >= limit {
@@ -217,7 +230,7 @@ func (t *Task) Work(limit int) (int, error) {
 
 func (t *Task) step(in *input, m *Message) error {
 	if m.Skip {
-		in.next = m.Offset + 1
+		in.pass(m)
 		return nil
 	}
 	t.begin(in, m)
@@ -253,8 +266,8 @@ func (t *Task) process(in *input) (*Failure, error) {
 
 // finish advances a source past a record, and fires the stream-time timers that are due.
 func (t *Task) finish(in *input, m *Message) error {
-	t.undo = t.undo[:0]
-	in.next = m.Offset + 1
+	t.settle()
+	in.pass(m)
 	t.Stats.Processed++
 	if err := t.notify(); err != nil {
 		return err
@@ -269,24 +282,31 @@ func (t *Task) unfit(in *input, m *Message) *Failure {
 			return rejected
 		}
 	}
+	if in.pack.err != nil {
+		return &Failure{Stage: "decode", Op: t.At, Err: in.pack.err}
+	}
 	if !ValidTime(m.Time) && !in.retimed {
 		return &Failure{Stage: "decode", Op: t.At, Err: TimeError(m.Time)}
 	}
 	return nil
 }
 
-// Last returns the position of the last processed record.
-func (t *Task) Last() (topic string, offset int64) {
-	if t.last == nil {
-		return "", -1
+// Last returns the position of the last processed record. row is as in RowOf.
+func (t *Task) Last() (topic string, offset int64, row int32) {
+	switch in := t.last; {
+	case in == nil:
+		return "", -1, 0
+	case in.rows > 0:
+		return in.topic, in.next, in.lastRow
+	default:
+		return in.topic, in.next - 1, in.lastRow
 	}
-	return t.last.topic, t.last.next - 1
 }
 
 // Output returns the messages emitted since the last call. The slice is valid until the task does
 // more work.
 func (t *Task) Output() []Message {
-	out := t.out
+	out := t.pack(t.out)
 	t.out = t.out[:0]
 	return out
 }
@@ -294,15 +314,16 @@ func (t *Task) Output() []Message {
 // Flush returns the output and the changelog messages, which must be produced before the offsets
 // are committed. The slice is valid until the task does more work.
 func (t *Task) Flush() []Message {
+	t.checkDrained()
 	for _, spec := range t.Sub.Stores {
 		t.out = t.stores[spec.Name].changes(t.out, t.Partition)
 	}
 	return t.Output()
 }
 
-// Dirty returns the size in bytes of the changes since the last commit.
+// Dirty returns the size in bytes of the changes since the last commit, and of the gathered records.
 func (t *Task) Dirty() int {
-	n := 0
+	n := t.gathered
 	for _, s := range t.stores {
 		n += s.dirty
 	}
@@ -328,6 +349,10 @@ func (t *Task) Offsets() []Offset {
 				times[newestNote] = &in.newest
 			}
 		}
+		if in.rows > 0 {
+			times = maps.Clone(times)
+			times[packNote] = new(int64(in.rows))
+		}
 		offsets = append(offsets, Offset{in.topic, t.Partition, in.next, metadata(in.time, times, t.notes)})
 	}
 	return offsets
@@ -336,6 +361,7 @@ func (t *Task) Offsets() []Offset {
 // Committed notifies the task that the last Flush is durable and that its offsets are committed.
 // changelogs holds the next offset of each changelog.
 func (t *Task) Committed(changelogs map[string]int64) error {
+	t.Commits++
 	for _, x := range t.timers {
 		x.committed = x.next
 	}

@@ -79,11 +79,14 @@ func (t *Task) fire(wall bool) error {
 			x.schedule(0, now)
 			continue
 		}
+		if err := t.Drain(); err != nil { // the timer may close their windows
+			return err
+		}
 		x.schedule(x.next, now)
 		t.At, t.Now = x.at, Message{Topic: "punctuation", Partition: t.Partition, Time: now}
 		t.cause, t.flagged, t.origin = t.timerCause(i, wall, now), false, nil
 		failure, err := t.tryCaused(func() { x.do(now) })
-		t.undo = t.undo[:0]
+		t.settle()
 		if failure != nil {
 			failure.Message = t.Now
 			err = t.decide(*failure)

@@ -67,6 +67,7 @@ type watcher struct {
 	inputs   []watched
 	last     int64
 	do       func(watermark int64)
+	gatherer *Gatherer // replaces do; see Gatherer.Precede
 }
 
 type watched struct {
@@ -78,7 +79,11 @@ type watched struct {
 // position of the operator in its topology. Upstream operators are called first, so the records that
 // they release are not late.
 func (t *Task) OnWatermark(operator int, dependencies []Dependency, do func(watermark int64)) {
-	w := &watcher{operator: operator, at: t.At, last: -1, do: do}
+	t.watch(&watcher{operator: operator, do: do}, dependencies)
+}
+
+func (t *Task) watch(w *watcher, dependencies []Dependency) {
+	w.at, w.last = t.At, -1
 	for _, d := range dependencies {
 		for _, in := range t.inputs {
 			if in.source.ID == d.Source && t.Partition < t.plan.Counts[in.topic] {
@@ -196,8 +201,14 @@ func (t *Task) notify() error {
 			continue
 		}
 		t.At, w.last = w.at, watermark
+		if w.gatherer != nil {
+			if err := w.gatherer.advance(watermark); err != nil {
+				return err
+			}
+			continue
+		}
 		failure, err := t.try(func() { w.do(watermark) })
-		t.undo = t.undo[:0]
+		t.settle()
 		if failure != nil {
 			failure.Message = t.Now
 			err = t.decide(*failure)

@@ -1,0 +1,187 @@
+package engine
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"unsafe"
+)
+
+// A Gatherer holds records back, and then forwards those of one key together. An aggregate is then read,
+// written and emitted once for many records.
+//
+// The records are only in memory. No record is lost, because Drain forwards them before the offsets of their
+// causes are committed. A task forwards them only between two records, so a failed record never rolls back
+// the results of others.
+
+const (
+	// gatheredBytesMax is the memory at which a task forwards its gathered records before the commit.
+	gatheredBytesMax = 8 << 20
+	// runLenMax limits the records that an operator decodes at once.
+	runLenMax = 1024
+)
+
+// Gathered is a record that a Gatherer holds.
+type Gathered struct {
+	Key, Value []byte
+	Time       int64
+	cause      Message // the input record or the buffered record, for failures and headers
+	origin     []byte  // see originHeader
+	next       int     // the position of the next record in its run
+}
+
+func (r *Gathered) bytes() int {
+	return int(unsafe.Sizeof(*r)) + len(r.Key) + len(r.Value) + len(r.cause.Key) + len(r.cause.Value)
+}
+
+// run is a sequence of records with one key and one slice of time. The key has no other record between them.
+type run struct {
+	first, last, len int
+	slice            int64
+}
+
+// Gatherer is the state of one such operator in a task.
+type Gatherer struct {
+	task     *Task
+	operator int
+	at       string
+	sliceMs  int64
+	forward  func(run []*Gathered)
+	records  []Gathered
+
+	graceMs, closed int64 // see Precede; closed counts slices
+
+	// These are empty except during drain.
+	open    map[string]int // the position in runs of the last run of each key
+	runs    []run
+	members []*Gathered
+}
+
+// Gather returns a Gatherer whose runs do not cross a multiple of sliceMs. operator is the position of the
+// operator in its topology.
+func (t *Task) Gather(operator int, sliceMs int64, forward func(run []*Gathered)) *Gatherer {
+	g := &Gatherer{task: t, operator: operator, at: t.At, sliceMs: sliceMs, forward: forward, closed: math.MinInt64, open: map[string]int{}}
+	t.gatherers = append(t.gatherers, g)
+	slices.SortStableFunc(t.gatherers, func(a, b *Gatherer) int { return cmp.Compare(a.operator, b.operator) })
+	return g
+}
+
+// Precede makes the gatherer forward its records before a window of the same task closes. These windows
+// close graceMs after a multiple of sliceMs. A record is therefore late only if it was late when it arrived.
+func (g *Gatherer) Precede(dependencies []Dependency, graceMs int64) {
+	g.graceMs = graceMs
+	g.task.watch(&watcher{operator: g.operator, gatherer: g}, dependencies)
+}
+
+func (g *Gatherer) advance(watermark int64) error {
+	closed := (watermark - g.graceMs) / g.sliceMs
+	if closed == g.closed {
+		return nil
+	}
+	g.closed = closed
+	return g.drain()
+}
+
+// Holds reports whether the operator must call Add. Otherwise it must forward the record itself.
+func (g *Gatherer) Holds() bool { return len(g.records) > 0 || g.task.Drained && !g.task.Separate() }
+
+// Add holds a record. The gatherer retains the slices.
+func (g *Gatherer) Add(key, value []byte, at int64) {
+	t, cause := g.task, &g.task.Now
+	if t.held != nil {
+		cause = t.held
+	}
+	g.records = append(g.records, Gathered{Key: key, Value: value, Time: at, cause: *cause, origin: t.origin})
+	added := &g.records[len(g.records)-1]
+	added.cause.Headers = t.Now.Headers
+	t.gathered += added.bytes()
+	t.undo = append(t.undo, undo{gatherer: g})
+}
+
+// removeLast reverts Add.
+func (g *Gatherer) removeLast() {
+	last := len(g.records) - 1
+	g.task.gathered -= g.records[last].bytes()
+	g.records[last] = Gathered{}
+	g.records = g.records[:last]
+}
+
+// Drain forwards all gathered records.
+func (t *Task) Drain() error {
+	for _, g := range t.gatherers { // from the sources downstream
+		if err := g.drain(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (g *Gatherer) drain() error {
+	if len(g.records) == 0 {
+		return nil
+	}
+	t := g.task
+	now, origin := t.Now, t.origin
+	g.findRuns()
+	for _, r := range g.runs {
+		g.members = g.members[:0]
+		for at := r.first; len(g.members) < r.len; at = g.records[at].next {
+			g.members = append(g.members, &g.records[at])
+			t.gathered -= g.records[at].bytes()
+		}
+		if err := g.deliver(g.members); err != nil {
+			return err
+		}
+	}
+	t.Now, t.origin = now, origin
+	if cap(g.records) > runLenMax+8*len(g.records) { // a backlog has ended
+		g.records, g.runs, g.members, g.open = nil, nil, nil, map[string]int{}
+	}
+	clear(g.records)
+	clear(g.open)
+	g.records, g.runs = g.records[:0], g.runs[:0]
+	return nil
+}
+
+// findRuns links the records of each run. The runs are in the order of their first records.
+func (g *Gatherer) findRuns() {
+	for i := range g.records {
+		r := &g.records[i]
+		key, slice := unsafe.String(unsafe.SliceData(r.Key), len(r.Key)), r.Time/g.sliceMs // a key never changes
+		at, ok := g.open[key]
+		if !ok || g.runs[at].slice != slice || g.runs[at].len == runLenMax {
+			g.open[key] = len(g.runs)
+			g.runs = append(g.runs, run{i, i, 1, slice})
+			continue
+		}
+		open := &g.runs[at]
+		g.records[open.last].next = i
+		open.last, open.len = i, open.len+1
+	}
+}
+
+// deliver forwards a run. If that fails, it forwards each record alone, so that only the culprit fails.
+func (g *Gatherer) deliver(run []*Gathered) error {
+	t, last := g.task, run[len(run)-1]
+	t.Now, t.origin, t.At, t.flagged = last.cause, last.origin, g.at, false
+	failure, err := t.try(func() { g.forward(run) })
+	t.settle()
+	if failure == nil {
+		return err
+	}
+	if len(run) == 1 {
+		failure.Message = t.original(last.cause)
+		return t.decide(*failure)
+	}
+	for i := 0; i < len(run) && err == nil; i++ {
+		err = g.deliver(run[i : i+1])
+	}
+	return err
+}
+
+// checkDrained protects a commit, which would lose the gathered records.
+func (t *Task) checkDrained() {
+	if t.gathered != 0 {
+		panic("streams: task " + t.String() + " commits without Drain")
+	}
+}
