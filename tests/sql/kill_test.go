@@ -15,7 +15,7 @@ import (
 	"github.com/moldau/moldau/internal/testkit/wait"
 )
 
-// Aggregates, windows and a copy of a stream are exact while servers and brokers are killed, and while a
+// Aggregates, windows, a join and a copy of a stream are exact while servers and brokers are killed, and while a
 // server is frozen until the other has taken its tasks.
 func TestExactWhileKilled(t *testing.T) {
 	peer.Heavy(t)
@@ -27,7 +27,8 @@ func TestExactWhileKilled(t *testing.T) {
 	run(t, servers[0], `CREATE STREAM events (id BIGINT) WITH (KAFKA_TOPIC='events', VALUE_FORMAT='JSON', PARTITIONS=4, REPLICAS=3);
 		CREATE STREAM copy AS SELECT * FROM events;
 		CREATE TABLE sums AS SELECT id % 5 AS k, COUNT(*) AS n, SUM(id) AS total FROM copy GROUP BY id % 5;
-		CREATE TABLE seconds AS SELECT id % 1 AS k, COUNT(*) AS n FROM events WINDOW TUMBLING (SIZE 1 SECOND) GROUP BY id % 1;`)
+		CREATE TABLE seconds AS SELECT id % 1 AS k, COUNT(*) AS n FROM events WINDOW TUMBLING (SIZE 1 SECOND) GROUP BY id % 1;
+		CREATE TABLE pairs AS SELECT a.id % 1 AS k, COUNT(*) AS n FROM events a JOIN copy b WITHIN 1 SECOND ON a.id / 4 = b.id / 4 GROUP BY a.id % 1;`)
 	stop := produce(t, cluster)
 	must := func(err error) {
 		t.Helper()
@@ -65,6 +66,7 @@ func TestExactWhileKilled(t *testing.T) {
 	for _, s := range servers {
 		awaitRows(t, s, "SELECT * FROM sums;", sums...)
 		awaitRows(t, s, "SELECT WINDOWSTART, n FROM seconds;", seconds...)
+		awaitRows(t, s, "SELECT n FROM pairs;", fmt.Sprintf("[%d]", 4*count))
 	}
 	t.Logf("%d events", count)
 }

@@ -102,7 +102,7 @@ func change(t *testing.T, pg oracle, seed uint64, revision plan.Revision) (diffe
 	rounds := changingEvents(seed, replaced)
 	pg.load(t, slices.Concat(rounds...))
 	want := pg.rows(t, last)
-	env := exec.Env{App: "app", Registry: formats.NewMemoryRegistry(), Rules: exec.Rules{Watermarks: true, Ordered: true, Tombstones: true, Multisets: true}}
+	env := exec.Env{App: "app", Registry: formats.NewMemoryRegistry(), Rules: exec.Rules{Watermarks: true, Ordered: true, Tombstones: true, Multisets: true, Batches: true}, MergesUpdates: true}
 	deliveries := map[string][]streamstest.Option{"live": nil, "backlog": nil, "kills": {streamstest.Faults(seed)}}
 	for _, name := range slices.Sorted(maps.Keys(deliveries)) {
 		got := last.run(t, env, func(final *exec.Topology) *streamstest.Driver {

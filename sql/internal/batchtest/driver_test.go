@@ -85,6 +85,9 @@ func planted[N plan.Node](change func(N)) func(plan.Node) {
 // in which the tasks run. The tasks of a persistent query also crash.
 func (tr *trial) drive(t *testing.T, seed uint64, events []event) []string {
 	env := exec.Env{App: "app", Rules: exec.Rules{Multisets: seed%4 < 2}}
+	if tr.plan.Revision == plan.Newest && seed%4 == 1 {
+		env.Rules, env.MergesUpdates = exec.Rules{Watermarks: true, Ordered: true, Tombstones: true, Multisets: true, Batches: true}, tr.mergesUpdates(seed)
+	}
 	return tr.run(t, env, func(topology *exec.Topology) *streamstest.Driver {
 		if tr.plan.Mode != plan.Persistent {
 			return tr.send(t, topology, events)
@@ -162,4 +165,9 @@ func (tr *trial) write(d *streamstest.Driver, events ...event) {
 			streamstest.Input(d, e.name, streams.Bytes{}, streams.Bytes{}).SendBytes(e.key, e.value, time.UnixMilli(e.time))
 		}
 	}
+}
+
+// mergesUpdates chooses exec.Env.MergesUpdates.
+func (tr *trial) mergesUpdates(seed uint64) bool {
+	return tr.plan.Sink != nil && tr.plan.Sink.Kind == catalog.Table && seed%11 != 0
 }

@@ -125,7 +125,7 @@ func replay(t *testing.T, pg oracle, seed uint64, rules exec.Rules) (differences
 	want, all := pg.rows(t, tr), tr.deliveries(t, seed, events)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		var d *streamstest.Driver
-		got := tr.run(t, exec.Env{App: "app", Rules: rules}, func(topology *exec.Topology) *streamstest.Driver {
+		got := tr.run(t, exec.Env{App: "app", Rules: rules, MergesUpdates: tr.mergesUpdates(seed)}, func(topology *exec.Topology) *streamstest.Driver {
 			d = all[name](topology)
 			return d
 		})
@@ -147,7 +147,7 @@ func compareReplays(t *testing.T, first, last uint64) {
 	first, last = seeds(t, first, last)
 	pg, filled := newOracle(t), 0
 	for seed := first; seed <= last; seed++ {
-		differences, rows := replay(t, pg, seed, exec.Rules{Watermarks: true, Ordered: true, Tombstones: true, Multisets: true})
+		differences, rows := replay(t, pg, seed, exec.Rules{Watermarks: true, Ordered: true, Tombstones: true, Multisets: true, Batches: revisionOf(seed) == plan.Newest})
 		if len(differences) > 0 {
 			t.Error(differences[0])
 		}

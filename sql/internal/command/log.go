@@ -63,7 +63,7 @@ const FourthRules = 1
 // OrderedRules adds exec.Rules.Ordered and Tombstones to FourthRules.
 const OrderedRules = 2
 
-// FifthRules adds plan.Revision05 to OrderedRules. New queries have these rules from cluster level 4 on,
+// FifthRules adds plan.Revision05 and exec.Rules.Batches to OrderedRules. New queries have these rules from cluster level 4 on,
 // except in strict mode.
 const FifthRules = 3
 

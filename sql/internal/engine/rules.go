@@ -27,7 +27,7 @@ func rulesOf(version int, settings setting.Values) exec.Rules {
 	watermarks := settings.Truth(setting.Watermarks) && !settings.Truth(setting.Strict)
 	return exec.Rules{
 		Watermarks: watermarks, Ordered: watermarks && version >= command.OrderedRules, IdleMs: max(1, settings.Number(setting.PartitionIdle)), Multisets: true, Origins: true,
-		Tombstones: version >= command.OrderedRules,
+		Tombstones: version >= command.OrderedRules, Batches: watermarks && version >= command.FifthRules,
 	}
 }
 

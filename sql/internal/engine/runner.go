@@ -206,13 +206,19 @@ func (r *runner) runOnce(ctx context.Context) (err error) {
 }
 
 func (r *runner) build(ctx context.Context) (*exec.Topology, error) {
-	return exec.Persistent(r.plan, exec.Env{App: r.app, Registry: format.Remote(ctx, r.e.schemas), Rules: r.rules, OnProblem: func(p exec.Problem) {
+	return exec.Persistent(r.plan, exec.Env{App: r.app, Registry: format.Remote(ctx, r.e.schemas), Rules: r.rules, MergesUpdates: r.mergesUpdates(), OnProblem: func(p exec.Problem) {
 		counter := &r.stats.Problems
 		if p.Kind == exec.Late { // the tasks count it
 			counter = new(int64)
 		}
 		r.record("USER", r.e.problems.report(r.id, p), counter, p.Count())
 	}})
+}
+
+// mergesUpdates reports whether the query writes only the last update of each key in a commit.
+func (r *runner) mergesUpdates() bool {
+	sink := r.plan.Sink
+	return sink != nil && sink.Kind == catalog.Table && r.settings.Number(setting.CacheBytes) > 0
 }
 
 func (r *runner) config(t *exec.Topology, replicas int16) streams.Config {
@@ -240,8 +246,8 @@ func (r *runner) config(t *exec.Topology, replicas int16) streams.Config {
 	if cfg.DeadLetters == "" {
 		cfg.DeadLetters = streams.NoDeadLetters
 	}
-	if sink := r.plan.Sink; sink != nil && sink.Kind == catalog.Table && r.settings.Number(setting.CacheBytes) > 0 {
-		cfg.MergeUpdates = []string{sink.Topic}
+	if r.mergesUpdates() {
+		cfg.MergeUpdates = []string{r.plan.Sink.Topic}
 	}
 	if sink := r.plan.Sink; sink != nil && sink.Windowed() {
 		cfg.Client = append(cfg.Client, kgo.RecordPartitioner(windowPartitioner(sink)))

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -97,29 +98,30 @@ func (g *aggregator) update(key, state, in row.Row, step int64) row.Row {
 	next := g.initial()
 	copy(next, state)
 	next[0] = row.Int(next[0].Int() + step)
-	if g.version > 0 {
-		next[len(next)-1] = row.Int(int64(g.version))
-	}
 	dropped := next[0].Int() <= 0 && g.n.DropEmpty
-	for i, c := range g.calls {
+	for i := range g.calls {
+		c := &g.calls[i]
 		if c.flag >= 0 && !in[c.flag].Bool() || dropped && c.multiset == nil {
 			continue
 		}
 		v, err := g.apply(c, key, next[1+i], in[c.from:c.to:c.to], step)
-		if err != nil {
-			g.failed(fmt.Errorf("cannot compute %s: %w", g.n.Calls[i].Text, err))
-		}
-		if err == nil || errors.Is(err, function.ErrOverflow) {
-			next[1+i] = v
-		}
+		g.assign(next, i, v, err)
 	}
 	if dropped {
 		return nil
 	}
-	return next
+	return g.withVersion(next)
 }
 
-func (g *aggregator) apply(c call, key row.Row, state row.Value, args []row.Value, step int64) (row.Value, error) {
+// withVersion marks a new state as written by the version of the query.
+func (g *aggregator) withVersion(state row.Row) row.Row {
+	if g.version > 0 {
+		state[len(state)-1] = row.Int(int64(g.version))
+	}
+	return state
+}
+
+func (g *aggregator) apply(c *call, key row.Row, state row.Value, args []row.Value, step int64) (row.Value, error) {
 	switch {
 	case c.multiset != nil:
 		store, window := g.values()
@@ -139,12 +141,7 @@ func (g *aggregator) merge(key, earlier, later row.Row) row.Row {
 	next[0] = row.Int(earlier[0].Int() + later[0].Int())
 	for i, c := range g.calls {
 		v, err := g.combine(c, key, earlier[1+i], later[1+i])
-		if err != nil {
-			g.failed(fmt.Errorf("cannot compute %s: %w", g.n.Calls[i].Text, err))
-		}
-		if err == nil || errors.Is(err, function.ErrOverflow) {
-			next[1+i] = v
-		}
+		g.assign(next, i, v, err)
 	}
 	return next
 }
@@ -182,7 +179,14 @@ func (g *aggregator) result(into, state row.Row) row.Row {
 type aggregated interface {
 	table() table
 	flow() flow
-	results() flow // see versions.go
+	results() flow                   // see versions.go
+	as(n *plan.Aggregate) aggregated // for an operator whose Same has the store
+}
+
+// sharedAggregate identifies the aggregations that have one store.
+type sharedAggregate struct {
+	n       *plan.Aggregate
+	history bool // see need
 }
 
 type aggregatedBy[K any] struct {
@@ -190,6 +194,12 @@ type aggregatedBy[K any] struct {
 	g      *aggregator
 	states streams.Table[K, row.Row]
 	prefix func(into row.Row, key K)
+}
+
+func (a aggregatedBy[K]) as(n *plan.Aggregate) aggregated {
+	g := *a.g
+	g.n, a.g = n, &g
+	return a
 }
 
 func (a aggregatedBy[K]) table() table {
@@ -229,11 +239,30 @@ func (a aggregatedBy[K]) flow() flow {
 }
 
 func (b *builder) aggregate(n *plan.Aggregate) aggregated {
+	id := sharedAggregate{cmp.Or(n.Same, n), b.needs[n].history}
+	if b.shared[id] == nil {
+		b.shared[id] = b.newAggregate(n)
+	}
+	return b.shared[id].as(n)
+}
+
+func (b *builder) newAggregate(n *plan.Aggregate) aggregated {
 	g := newAggregator(n, b.arena, b.env.Rules, b.aggregateFailed)
 	if b.q.State != nil && b.q.State.Node == n {
 		g.version = len(b.q.Earlier)
 	}
-	grouped := b.group(g)
+	fold := streams.Fold[row.Row, row.Row, row.Row]{
+		Add:    func(key, in, state row.Row) row.Row { return g.update(key, state, in, 1) },
+		Remove: func(key, in, state row.Row) row.Row { return g.update(key, state, in, -1) },
+		Merge:  g.merge,
+	}
+	var grouped streams.Grouped[row.Row, row.Row]
+	if n.Input.Out().Table {
+		grouped = b.groupTable(g)
+	} else {
+		grouped, fold.Add = b.groupStream(g)
+		fold.Records = func(combined row.Row) int64 { return combined[0].Int() }
+	}
 	if slices.ContainsFunc(g.calls, func(c call) bool { return c.multiset != nil || c.session != nil }) {
 		store := streams.RawStore{Name: n.Name + "-values", Expiring: n.Windows != nil && !g.inSessions()}
 		grouped, g.values = grouped.Using(store), func() (streams.RawState, int64) {
@@ -244,11 +273,6 @@ func (b *builder) aggregate(n *plan.Aggregate) aggregated {
 			return task.Open(store), task.WindowStart()
 		}
 	}
-	fold := streams.Fold[row.Row, row.Row, row.Row]{
-		Add:    func(key, in, state row.Row) row.Row { return g.update(key, state, in, 1) },
-		Remove: func(key, in, state row.Row) row.Row { return g.update(key, state, in, -1) },
-		Merge:  g.merge,
-	}
 	if g.values != nil && g.inSessions() {
 		fold.Close = g.closeSession
 	}
@@ -256,7 +280,11 @@ func (b *builder) aggregate(n *plan.Aggregate) aggregated {
 	if n.Windows == nil {
 		return aggregatedBy[row.Row]{b, g, streams.Aggregate(grouped, n.Name, fold), func(into, key row.Row) { copy(into, key) }}
 	}
-	states := streams.AggregateWindows(grouped.Windowed(windowsOf(n.Windows)), n.Name, fold)
+	windows := windowsOf(n.Windows)
+	if b.env.Rules.Batches && g.sliced() {
+		windows = windows.Sliced()
+	}
+	states := streams.AggregateWindows(grouped.Windowed(windows), n.Name, fold)
 	return aggregatedBy[streams.Windowed[row.Row]]{b, g, states, func(into row.Row, key streams.Windowed[row.Row]) {
 		i := copy(into, key.Key)
 		into[i], into[i+1] = row.Int(key.Start.UnixMilli()), row.Int(key.End.UnixMilli())
@@ -282,22 +310,29 @@ func windowsOf(w *plan.Windows) streams.Windows {
 	return out
 }
 
-// group returns the input of an aggregator, partitioned by group.
-func (b *builder) group(g *aggregator) streams.Grouped[row.Row, row.Row] {
+// groupTable returns the input of an aggregator over a table, partitioned by group.
+func (b *builder) groupTable(g *aggregator) streams.Grouped[row.Row, row.Row] {
 	n, split := g.n, b.splitter(g)
-	keyCodec, inputCodec := b.arena.keyCodec(n.KeyLen), b.arena.plainCodec(g.width)
-	if n.Input.Out().Table {
-		grouped := b.inputTable(n, n.Name).group(func(r row.Row) (key, in row.Row) {
-			if key, in = b.arena.row(n.KeyLen), b.arena.row(g.width); !split(key, in, r) {
-				return nil, in
-			}
-			return key, in
-		}).With(keyCodec, inputCodec)
-		if b.needs[n].history {
-			return grouped.InOrder(n.Name)
+	grouped := b.inputTable(n, n.Name).group(func(r row.Row) (key, in row.Row) {
+		key, in = b.arena.row(n.KeyLen), b.arena.row(g.width)
+		if !split(key, in, r) {
+			return nil, in
 		}
-		return grouped
+		return key, in
+	}).With(b.arena.keyCodec(n.KeyLen), b.arena.plainCodec(g.width))
+	if b.env.Rules.Batches {
+		grouped = grouped.Packed()
 	}
+	if b.needs[n].history {
+		return grouped.InOrder(n.Name)
+	}
+	return grouped
+}
+
+// groupStream returns the partial states or the batches for an aggregator over a stream, partitioned by group,
+// and the function that adds one of them to a state.
+func (b *builder) groupStream(g *aggregator) (_ streams.Grouped[row.Row, row.Row], add func(key, in, state row.Row) row.Row) {
+	n, split, keyCodec := g.n, b.splitter(g), b.arena.keyCodec(g.n.KeyLen)
 	s := b.flow(n.Input)(func(task streams.Task, emit func(item)) func(record) {
 		key, in := make(row.Row, n.KeyLen), make(row.Row, g.width)
 		return func(r record) {
@@ -307,15 +342,19 @@ func (b *builder) group(g *aggregator) streams.Grouped[row.Row, row.Row] {
 			}
 			emit(item{Key: key, Value: in, Time: r.time})
 		}
-	}).With(keyCodec, inputCodec)
+	}).With(keyCodec, b.arena.plainCodec(g.width))
+	if b.env.Rules.Batches && n.Repartition && g.associative() {
+		s = b.partials(s, g).With(keyCodec, b.arena.plainCodec(1+len(g.calls)))
+		return b.inOrder(n, n.Name, b.repartition(s, n.Name)).Group(), g.addPartial
+	}
 	if n.Repartition {
-		s = s.Repartition(n.Name, 0)
+		s = b.repartition(s, n.Name)
 	}
-	s = b.inOrder(n, n.Name, s)
+	s = b.batches(b.inOrder(n, n.Name, s), g)
 	if slices.ContainsFunc(n.Calls, func(c plan.Call) bool { return c.Distinct }) {
-		s = markDistinct(s, g, b.env.Rules).With(keyCodec, inputCodec)
+		s = markDistinct(s, g, b.env.Rules)
 	}
-	return s.Group()
+	return s.With(keyCodec, nil).Group(), g.addBatch // no topic or store holds a batch
 }
 
 // splitter returns a function that computes the group and the arguments of a row. The function
@@ -325,7 +364,7 @@ func (b *builder) splitter(g *aggregator) func(key, in, r row.Row) bool {
 	var inputs []evaluator
 	for i, c := range g.n.Calls {
 		if c.Filter != nil {
-			inputs = append(inputs, c.Filter.Compile(b.problem))
+			inputs = append(inputs, b.memos.Compile(c.Filter, b.problem))
 		} else if g.calls[i].flag >= 0 {
 			inputs = append(inputs, func(row.Row) row.Value { return row.Bool(true) })
 		}

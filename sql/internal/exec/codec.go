@@ -30,8 +30,8 @@ type arena struct {
 }
 
 type recordID struct {
-	task   streams.Task
-	offset int64
+	task streams.Task
+	step int64
 }
 
 // row returns n NULL values. The result is never nil.
@@ -49,7 +49,7 @@ func (a *arena) nextBlock(n int) {
 	var now recordID
 	if a.task != nil {
 		if task, ok := a.task(); ok {
-			now = recordID{task, task.Origin().Offset}
+			now = recordID{task, task.Step()}
 		}
 	}
 	next := a.spare

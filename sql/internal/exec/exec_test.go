@@ -43,15 +43,17 @@ func (world) Schema(string, int) (plan.SchemaInfo, error) { return plan.SchemaIn
 
 // session runs one persistent query, and any number of other queries over the same input.
 type session struct {
-	t       *testing.T
-	env     plan.Env
-	rules   exec.Rules
-	options []streamstest.Option
-	query   *plan.Query
-	driver  *streamstest.Driver
-	outputs []*streamstest.Out[[]byte, []byte]
-	inputs  []string
-	out     strings.Builder
+	t        *testing.T
+	env      plan.Env
+	rules    exec.Rules
+	merges   bool // exec.Env.MergesUpdates
+	options  []streamstest.Option
+	query    *plan.Query
+	topology *exec.Topology
+	driver   *streamstest.Driver
+	outputs  []*streamstest.Out[[]byte, []byte]
+	inputs   []string
+	out      strings.Builder
 
 	heldBytesMax, passes int
 }
@@ -108,6 +110,7 @@ func (s *session) statement(text string) {
 	}
 	topology, err := exec.Persistent(c.Query, s.execEnv())
 	s.must(err)
+	s.topology = topology
 	if s.query != nil && s.query.ID == c.Query.ID {
 		if c.Query.Hazard != nil {
 			s.t.Fatal(c.Query.Hazard)
@@ -123,7 +126,7 @@ func (s *session) statement(text string) {
 }
 
 func (s *session) execEnv() exec.Env {
-	return exec.Env{App: "app", Rules: s.rules, HeldBytesMax: s.heldBytesMax, OnProblem: func(p exec.Problem) { fmt.Fprintf(&s.out, "problem with %q: %v\n", p.Value, p.Err) }}
+	return exec.Env{App: "app", Rules: s.rules, MergesUpdates: s.merges, HeldBytesMax: s.heldBytesMax, OnProblem: func(p exec.Problem) { fmt.Fprintf(&s.out, "problem with %q: %v\n", p.Value, p.Err) }}
 }
 
 // send writes a line with a topic, a key, a value and a timestamp. "-" is null.
@@ -254,7 +257,7 @@ func runScript(t *testing.T, d *datadriven.TestData, revision plan.Revision) str
 	if d.HasArg("watermarks") {
 		s.rules = exec.Rules{Watermarks: true, Ordered: true, Origins: true}
 	}
-	s.rules.Multisets = d.HasArg("05")
+	s.rules.Multisets, s.rules.Batches = d.HasArg("05"), revision == plan.Newest
 	if d.HasArg("limit") {
 		s.env.Settings["ksql.functions.collect_list.limit"] = "2"
 	}

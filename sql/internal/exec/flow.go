@@ -101,7 +101,7 @@ func (b *builder) flow(n plan.Node) flow {
 		}
 		s := b.stream(b.flow(n.Input), &n.Shape, n.Like != nil)
 		if newest || !b.needs[n].inPlace {
-			s = s.With(b.repartitionCodec(n), b.arena.codecOf(&n.Shape)).Repartition(n.Name, 0)
+			s = b.repartition(s.With(b.repartitionCodec(n), b.arena.codecOf(&n.Shape)), n.Name)
 		}
 		if newest {
 			return newestOnly(rows(b, b.inOrder(n, n.Name, s), len(n.Columns), same), n)
@@ -134,7 +134,7 @@ type evaluator = func(row.Row) row.Value
 func (b *builder) compile(list []plan.Expr) []evaluator {
 	out := make([]evaluator, len(list))
 	for i, e := range list {
-		out[i] = e.Compile(b.problem)
+		out[i] = b.memos.Compile(e.Expr, b.problem)
 	}
 	return out
 }
@@ -142,7 +142,7 @@ func (b *builder) compile(list []plan.Expr) []evaluator {
 func (b *builder) compileArgs(list []*expr.Expr) []evaluator {
 	out := make([]evaluator, len(list))
 	for i, e := range list {
-		out[i] = e.Compile(b.problem)
+		out[i] = b.memos.Compile(e, b.problem)
 	}
 	return out
 }
@@ -154,10 +154,10 @@ func evaluate(into row.Row, list []evaluator, in row.Row) {
 }
 
 func (b *builder) filter(n *plan.Filter) stage {
-	keep := n.Cond.Predicate(b.problem)
+	keep := b.memos.Compile(n.Cond.Expr, b.problem)
 	return func(_ streams.Task, next func(record)) func(record) {
 		return func(r record) {
-			r.null = r.null || !keep(r.row)
+			r.null = r.null || !keep(r.row).Bool()
 			if !r.null || n.Table {
 				next(r)
 			}
@@ -178,14 +178,15 @@ type computed struct {
 	ofKey    bool // a key column that needs only the prefix of the input
 }
 
-func newProjection(n *plan.Project, onError func(error)) *projection {
+// newProjection compiles a Project. memos may be nil.
+func newProjection(n *plan.Project, memos expr.Memos, onError func(error)) *projection {
 	p := &projection{onError: onError}
 	for i, e := range n.Exprs {
 		if from, ok := e.ColumnIndex(); ok && n.Used[i] {
 			p.copies = append(p.copies, [2]int{i, from})
 		} else if n.Used[i] {
 			ofKey := i < n.Prefix() && !slices.ContainsFunc(e.Columns(), func(c int) bool { return c >= n.Input.Out().Prefix() })
-			p.computed = append(p.computed, computed{i, e.Compile(onError), ofKey})
+			p.computed = append(p.computed, computed{i, memos.Compile(e.Expr, onError), ofKey})
 		}
 	}
 	return p
@@ -216,7 +217,7 @@ func (p *projection) apply(into, in row.Row, null bool) row.Row {
 }
 
 func (b *builder) project(n *plan.Project) stage {
-	p := newProjection(n, b.problem)
+	p := newProjection(n, b.memos, b.problem)
 	return func(_ streams.Task, next func(record)) func(record) {
 		out := make(row.Row, len(n.Columns))
 		return func(r record) {

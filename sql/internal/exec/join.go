@@ -114,6 +114,9 @@ func (b *builder) joinStream(n *plan.Join) stream {
 	} else if n.Within.Eager {
 		w = w.Eager()
 	}
+	if b.env.Rules.Batches {
+		w = w.Segmented()
+	}
 	return streams.JoinStreamsIf(left, right, n.Name, w, p.joiner(false), matches)
 }
 

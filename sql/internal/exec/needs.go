@@ -75,6 +75,10 @@ func WithoutHistory(q *plan.Query) (operator, remedy string) {
 // back, or that hold back rows for longer than a lookup waits.
 func withoutHistory(n plan.Node, needed need) (operator, remedy string) {
 	switch n := n.(type) {
+	case *plan.Scan:
+		if n.Table && n.Columns.Index(n.Source.TimestampColumn) >= n.KeyLen { // see reader.retime
+			return "a TIMESTAMP column, which a tombstone lacks", "declare the table without TIMESTAMP"
+		}
 	case *plan.Join:
 		switch {
 		case losesHistory(n) && n.Window.Type != catalog.NoWindow:

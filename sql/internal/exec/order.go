@@ -75,7 +75,7 @@ func (b *builder) positioned(n plan.Node) flow {
 		return b.distinct(n, b.ordered(n.Input, n.Name, true))
 	case *plan.Repartition:
 		s := b.addPositions(b.positioned(n.Input), &n.Shape, n.Like != nil)
-		return b.takePositions(s.With(b.repartitionCodec(n), b.positionCodec(&n.Shape)).Repartition(n.Name, 0), &n.Shape)
+		return b.takePositions(b.repartition(s.With(b.repartitionCodec(n), b.positionCodec(&n.Shape)), n.Name), &n.Shape)
 	case *plan.Union:
 		var all []stream
 		for _, branch := range n.Branches {

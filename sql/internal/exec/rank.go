@@ -30,14 +30,16 @@ type ranked struct{ sort, row []byte }
 func (b *builder) rank(n *plan.Rank) flow {
 	s := b.rankMessages(n).With(b.arena.keyCodec(len(n.PartitionBy)), b.arena.plainCodec(rankWidth))
 	if n.Repartition {
-		s = s.Repartition(n.Name, 0)
+		s = b.repartition(s, n.Name)
 	}
-	store := streams.RawStore{Name: n.Name}
-	f := start(b, b.inOrder(n, n.Name, s), func(task streams.Task, next func(record)) func(item) {
-		r := &ranker{n: n, state: task.Open(store), codec: b.rankCodec(n), next: next, out: make(row.Row, len(n.Columns))}
-		return r.process
-	})
-	return f.then(func(_ streams.Task, next func(record)) func(record) { return next }, store)
+	s = b.inOrder(n, n.Name, s)
+	store, gathers := streams.RawStore{Name: n.Name}, b.mayGather(n, false) && !n.Input.Out().Table
+	return func(end ending, stores ...streams.RawStore) stream {
+		return gatherIf(gathers, s, streams.Runs{}, func(task streams.Task, emit func(item)) func([]item) {
+			r := &ranker{n: n, state: task.Open(store), codec: b.rankCodec(n), next: end(task, emit), out: make(row.Row, len(n.Columns))}
+			return r.process
+		}, append([]streams.RawStore{store}, stores...)...)
+	}
 }
 
 // rankCodec returns the codec for the columns of the input that the results use.
@@ -101,28 +103,20 @@ type ranker struct {
 	out           row.Row
 	key, value    []byte
 	before, after []ranked
+	times         []int64 // when each rank last changed in the current run
 }
 
-func (r *ranker) process(it item) {
-	r.key = appendKey(append(r.key[:0], topPrefix), it.Key)
+// process applies messages for one partition. For a table, there is only one.
+func (r *ranker) process(run []item) {
+	r.key = appendKey(append(r.key[:0], topPrefix), run[0].Key)
 	r.before = decodeRanked(r.before[:0], r.state.Get(r.key))
 	r.after = append(r.after[:0], r.before...)
-	added := ranked{it.Value[addedSort].Bytes(), it.Value[addedRow].Bytes()}
-	if !it.Value[removedSort].IsNull() {
-		r.after = slices.DeleteFunc(r.after, func(e ranked) bool { return bytes.Equal(e.sort, it.Value[removedSort].Bytes()) })
+	r.times = r.times[:0]
+	for range min(r.n.N, len(r.before)+len(run)) {
+		r.times = append(r.times, run[0].Time)
 	}
-	// A row outside the list may belong before the added row if the list was full and has lost a row.
-	refill := len(r.after) < len(r.before) && len(r.before) == r.n.N && (added.sort == nil || bytes.Compare(added.sort, r.before[r.n.N-1].sort) > 0)
-	if added.sort != nil {
-		i := len(r.after)
-		for i > 0 && bytes.Compare(added.sort, r.after[i-1].sort) < 0 { // among equal rows, the earliest is first
-			i--
-		}
-		r.after = slices.Insert(r.after, i, added)
-		r.after = r.after[:min(len(r.after), r.n.N)]
-	}
-	if r.n.Input.Out().Table {
-		r.updateRows(it.Value[removedSort].Bytes(), added, refill)
+	for _, it := range run {
+		r.apply(it)
 	}
 	if slices.EqualFunc(r.before, r.after, func(a, b ranked) bool { return bytes.Equal(a.sort, b.sort) && bytes.Equal(a.row, b.row) }) {
 		return
@@ -136,7 +130,31 @@ func (r *ranker) process(it item) {
 	} else {
 		r.state.Put(r.key, r.value)
 	}
-	r.emit(it)
+	r.emit(run[0].Key)
+}
+
+// apply updates the list of the first rows.
+func (r *ranker) apply(it item) {
+	added := ranked{it.Value[addedSort].Bytes(), it.Value[addedRow].Bytes()}
+	if !it.Value[removedSort].IsNull() {
+		r.after = slices.DeleteFunc(r.after, func(e ranked) bool { return bytes.Equal(e.sort, it.Value[removedSort].Bytes()) })
+	}
+	// A row outside the list may belong before the added row if the list was full and has lost a row.
+	refill := len(r.after) < len(r.before) && len(r.before) == r.n.N && (added.sort == nil || bytes.Compare(added.sort, r.before[r.n.N-1].sort) > 0)
+	if added.sort != nil {
+		i := len(r.after)
+		for i > 0 && bytes.Compare(added.sort, r.after[i-1].sort) < 0 { // among equal rows, the earliest is first
+			i--
+		}
+		r.after = slices.Insert(r.after, i, added)
+		r.after = r.after[:min(len(r.after), r.n.N)]
+		for ; i < len(r.after); i++ {
+			r.times[i] = it.Time
+		}
+	}
+	if r.n.Input.Out().Table {
+		r.updateRows(it.Value[removedSort].Bytes(), added, refill)
+	}
 }
 
 // updateRows applies an update to the stored rows of a partition. If refill is set, it reads the
@@ -161,7 +179,7 @@ func (r *ranker) updateRows(removed []byte, added ranked, refill bool) {
 }
 
 // emit sends the ranks whose rows have changed.
-func (r *ranker) emit(it item) {
+func (r *ranker) emit(partition row.Row) {
 	prefix := r.n.Prefix()
 	for i := range max(len(r.before), len(r.after)) {
 		deleted := i >= len(r.after)
@@ -171,12 +189,12 @@ func (r *ranker) emit(it item) {
 		clear(r.out)
 		number := row.Int(int64(i + 1))
 		r.out[prefix-1] = number // overwritten by the partition if N is 1
-		copy(r.out, it.Key)
+		copy(r.out, partition)
 		if !deleted {
 			copy(r.out[prefix:], r.codec.mustDecode(r.after[i].row))
 			r.out[len(r.out)-1] = number
 		}
-		r.next(record{row: r.out, time: it.Time, null: deleted})
+		r.next(record{row: r.out, time: r.times[i], null: deleted})
 	}
 }
 

@@ -159,8 +159,10 @@ func TestWithoutHistory(t *testing.T) {
 		"SELECT s.k AS k, COUNT(*) AS n FROM s LEFT JOIN r WITHIN 1 SECOND ON s.k = r.k GROUP BY s.k": "an outer join of streams",
 		"SELECT g AS k, COUNT(*) AS n FROM r GROUP BY g":                                              "",
 		"SELECT k, MAX(p) AS n FROM (SELECT k, LAG(n) OVER (PARTITION BY g) AS p FROM r) GROUP BY k":  "OVER across partitions",
+		"SELECT k, n FROM timed": "a TIMESTAMP column, which a tombstone lacks",
 	} {
 		s := newSession(t)
+		s.line("CREATE TABLE timed (k STRING PRIMARY KEY, n BIGINT) WITH (kafka_topic='timed', format='DELIMITED', timestamp='n');")
 		stmt, err := parser.Parse("SELECT s.k, x.n FROM s JOIN ("+table+") x ON s.k = x.k EMIT CHANGES;", parser.Options{})
 		s.must(err)
 		q, err := plan.Select(s.env, stmt.(*ast.Query))

@@ -20,9 +20,13 @@ type Rules struct {
 	Multisets bool
 	// Origins makes the dead letters behind a repartition topic hold the records of the sources.
 	Origins bool
+	// Batches selects the formats that make the commit the unit of work: packs in repartition topics, partial
+	// states, slices of hopping windows, and segments in inner joins. It needs Ordered. See batch.go.
+	Batches bool
 }
 
 func (b *builder) applyRules() {
+	b.env.Rules.Batches = b.env.Rules.Batches && b.env.Rules.Ordered && b.q.Mode == plan.Persistent
 	if b.env.Rules.Origins && b.DeadLetters != "" {
 		b.b.KeepOrigins()
 	}

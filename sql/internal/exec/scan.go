@@ -27,6 +27,9 @@ type reader struct {
 	timeOf     func(row.Value) (int64, error)
 	estimates  bool // see retime
 	canonical  bool // the key needs row.Canonical
+
+	last    record   // for the other scans of the source
+	decoded recordID // of last
 }
 
 type headerColumn struct {
@@ -207,27 +210,18 @@ func (r *reader) retime(rec *record) (err error) {
 }
 
 func (b *builder) scan(n *plan.Scan) flow {
-	r, err := b.newReader(n, n.Used)
-	b.errs = append(b.errs, err)
-	checkPlacement := b.placementCheck(n)
+	r, checkPlacement := b.sharedReader(n), b.placementCheck(n)
 	return start(b, b.topic(n), func(task streams.Task, next func(record)) func(streams.Item[[]byte, []byte]) {
+		var origin streams.Origin // it escapes, so each record would allocate its own
 		return func(it streams.Item[[]byte, []byte]) {
-			origin := task.Origin()
-			rec, err := r.read(&origin, it.Time)
-			if err != nil {
-				task.Fail("decode", recordError(err))
+			origin = task.Origin()
+			running, _ := b.task()
+			if now := (recordID{running, task.Step()}); now != r.decoded {
+				r.decoded = recordID{}
+				r.last = b.decode(r, task, &origin, it.Time)
+				r.decoded = now
 			}
-			if r.timeAt >= 0 {
-				if err = r.retime(&rec); err != nil && b.q.StopOnBadTime {
-					err = stopError{err}
-				}
-				if err != nil {
-					task.Fail("decode", err)
-				}
-				if rec.time == streams.Untimed {
-					rec.time = task.EstimatedTime()
-				}
-			}
+			rec := r.last
 			checkPlacement(task, &origin, rec.row)
 			task.Observe(rec.time)
 			if n.Table && rec.nokey && b.q.Revision >= plan.Revision05 { // no store follows that would drop it
@@ -237,6 +231,46 @@ func (b *builder) scan(n *plan.Scan) flow {
 			next(rec)
 		}
 	})
+}
+
+// sharedReader returns the reader for all scans of a source. It decodes the columns that any of them uses.
+func (b *builder) sharedReader(n *plan.Scan) *reader {
+	if r, ok := b.readers[n.Source]; ok {
+		return r
+	}
+	used := slices.Clone(n.Used)
+	plan.Walk(b.q.Root, func(other plan.Node) {
+		if scan, ok := other.(*plan.Scan); ok && scan.Source == n.Source {
+			for i := range used {
+				used[i] = used[i] || scan.Used[i]
+			}
+		}
+	})
+	r, err := b.newReader(n, used)
+	b.errs, b.readers[n.Source] = append(b.errs, err), r
+	return r
+}
+
+// decode returns the row and the event time of the current record, or fails the record.
+func (b *builder) decode(r *reader, task streams.Task, origin *streams.Origin, time int64) record {
+	rec, err := r.read(origin, time)
+	if err != nil {
+		task.Fail("decode", recordError(err))
+	}
+	if r.timeAt < 0 {
+		return rec
+	}
+	err = r.retime(&rec)
+	if err != nil && b.q.StopOnBadTime {
+		err = stopError{err}
+	}
+	if err != nil {
+		task.Fail("decode", err)
+	}
+	if rec.time == streams.Untimed {
+		rec.time = task.EstimatedTime()
+	}
+	return rec
 }
 
 // topic returns the records of a source's topic. All scans of a topic share one stream.

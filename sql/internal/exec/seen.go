@@ -13,8 +13,8 @@ import (
 // sharersMax is the number of calls that can share the entries of a store. Each has a bit of one byte.
 const sharersMax = 8
 
-// markDistinct clears the flag of each DISTINCT call whose arguments the group has seen before. The
-// windows of the aggregation, if any, are tumbling.
+// markDistinct clears, in each row of a batch, the flag of each DISTINCT call whose arguments the group has seen
+// before. The windows of the aggregation, if any, are tumbling.
 //
 //	key:   group | number of the first call that shares the entry | arguments | window, if any
 //	value: one bit for each of those calls that has seen the arguments
@@ -24,6 +24,28 @@ func markDistinct(s stream, g *aggregator, rules Rules) stream {
 	return streams.Transform(s, func(task streams.Task, emit func(item)) func(item) {
 		seen := task.Open(store)
 		var key []byte
+		mark := func(group, in row.Row, start int64) {
+			for _, set := range sets {
+				var wanted byte
+				for bit, i := range set {
+					if in[g.calls[i].flag].Bool() {
+						wanted |= 1 << bit
+					}
+				}
+				if wanted == 0 {
+					continue
+				}
+				first := &g.calls[set[0]]
+				key = appendKey(binary.AppendUvarint(appendKey(key[:0], group), uint64(set[0])), in[first.from:first.to])
+				if w != nil {
+					key = streams.TimedKey(key, start)
+				}
+				fresh := setBits(seen, key, wanted)
+				for bit, i := range set {
+					in[g.calls[i].flag] = row.Bool(fresh&(1<<bit) != 0)
+				}
+			}
+		}
 		return func(it item) {
 			var start int64
 			if w != nil {
@@ -33,25 +55,8 @@ func markDistinct(s stream, g *aggregator, rules Rules) stream {
 					return
 				}
 			}
-			for _, set := range sets {
-				var wanted byte
-				for bit, i := range set {
-					if it.Value[g.calls[i].flag].Bool() {
-						wanted |= 1 << bit
-					}
-				}
-				if wanted == 0 {
-					continue
-				}
-				first := &g.calls[set[0]]
-				key = appendKey(binary.AppendUvarint(appendKey(key[:0], it.Key), uint64(set[0])), it.Value[first.from:first.to])
-				if w != nil {
-					key = streams.TimedKey(key, start)
-				}
-				fresh := setBits(seen, key, wanted)
-				for bit, i := range set {
-					it.Value[g.calls[i].flag] = row.Bool(fresh&(1<<bit) != 0)
-				}
+			for i := range it.Value[0].Int() {
+				mark(it.Key, g.inputOf(it.Value, i), start)
 			}
 			emit(it)
 		}

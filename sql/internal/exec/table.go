@@ -32,7 +32,7 @@ func (t tableOf[K]) filter(keep func(row.Row) bool) table {
 }
 
 func (t tableOf[K]) project(n *plan.Project) table {
-	p, a, width := newProjection(n, t.b.problem), t.b.arena, len(n.Columns)
+	p, a, width := newProjection(n, nil, t.b.problem), t.b.arena, len(n.Columns)
 	mapped := streams.MapTable(t.t, func(r row.Row) row.Row { return p.apply(a.row(width), r, false) })
 	return tableOf[K]{t.b, mapped, width, func(key K) row.Row {
 		in := a.row(t.width)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/sql/internal/catalog"
+	"github.com/moldau/moldau/sql/internal/expr"
 	"github.com/moldau/moldau/sql/internal/format"
 	"github.com/moldau/moldau/sql/internal/plan"
 	"github.com/moldau/moldau/streams"
@@ -18,6 +19,8 @@ type Env struct {
 	App      string // the id of the streams application
 	Registry format.Registry
 	Rules    Rules // for a pull query on a table, those of the query that keeps the table
+	// MergesUpdates means that the sink needs only the last update of each key in a commit.
+	MergesUpdates bool
 	// OnProblem is called for each record that the query skips, and for each expression that
 	// fails. It may be nil.
 	OnProblem func(Problem)
@@ -187,6 +190,10 @@ type builder struct {
 	relied map[*plan.Scan]reliance     // see findRelied
 	errs   []error
 
+	memos   expr.Memos
+	readers map[*catalog.Source]*reader
+	shared  map[sharedAggregate]aggregated
+
 	expanding int // the number of table functions that are emitting rows
 	expanded  int // the rows of the inner table functions for the current record
 
@@ -203,6 +210,7 @@ func newBuilder(q *plan.Query, env Env) *builder {
 	}
 	b.task, b.relied = b.b.Current(), map[*plan.Scan]reliance{}
 	b.arena.task = b.task
+	b.memos, b.readers, b.shared = expr.Memos{}, map[*catalog.Source]*reader{}, map[sharedAggregate]aggregated{}
 	b.applyRules()
 	if !q.Scattered {
 		b.findRelied(q.Root, anyPartition)

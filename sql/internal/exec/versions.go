@@ -30,7 +30,7 @@ func stepsBetween(n, bottom plan.Node, onError func(error)) steps {
 			return r
 		})
 	case *plan.Project:
-		projection, out := newProjection(n, onError), make(row.Row, len(n.Columns))
+		projection, out := newProjection(n, nil, onError), make(row.Row, len(n.Columns))
 		return append(stepsBetween(n.Input, bottom, onError), func(r row.Row) row.Row { return projection.apply(out, r, false) })
 	}
 	return nil

@@ -20,6 +20,7 @@ type call struct {
 	function *function.Function
 	args     []*Expr   // for a lambda, its body
 	lambdas  []*lambda // of the last arguments
+	memo     string    // the name of the call in Memos, or "" if its results must not be shared
 }
 
 func (c *checker) lookup(e *ast.Call, kind function.Kind) (*function.Function, error) {
@@ -109,6 +110,9 @@ func (c *checker) scalarCall(e *ast.Call) (*Expr, error) {
 	if step := c.standardExtreme(resolved); step != nil {
 		return fold(resolved.Type, step, resolved.args), nil
 	}
+	if len(resolved.args) > 0 && len(resolved.lambdas) == 0 && !resolved.function.User && !resolved.Volatile() {
+		resolved.memo = fmt.Sprint(ast.Format(e), resolved.Args, c.Strict)
+	}
 	return resolved.expr(resolved.Type), nil
 }
 
@@ -129,7 +133,7 @@ func (f *call) build(c *compiler, args []*Expr) eval {
 	for i, l := range f.lambdas {
 		lambdas[i] = c.compileLambda(l, args[n+i], &current)
 	}
-	evals, values, params, apply := c.compileAll(args[:n]), make([]row.Value, n), f.Params, f.Bind(lambdas)
+	evals, values, params, apply := c.compileAll(args[:n]), make([]row.Value, n), f.Params, c.memos.share(f.memo, f.Bind(lambdas))
 	evalArgs := evalAll
 	if n > unweighedArgsMax {
 		evalArgs = evalWeighed

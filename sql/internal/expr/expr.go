@@ -115,7 +115,8 @@ func (e *Expr) Substitute(replace func(index int, t *types.Type) *Expr) *Expr {
 type compiler struct {
 	onError   func(error)
 	variables map[*lambda]*[3]row.Value
-	work      int // what the lambdas have cost for the current row
+	memos     Memos // may be nil
+	work      int   // what the lambdas have cost for the current row
 }
 
 func newCompiler(onError func(error)) *compiler {
@@ -147,10 +148,16 @@ func (c *compiler) compileAll(list []*Expr) []eval {
 // be nil. It is not safe for concurrent use. Its result may point into the row's data, but not
 // into memory that the function reuses.
 func (e *Expr) Compile(onError func(error)) func(row.Row) row.Value {
+	return Memos(nil).Compile(e, onError)
+}
+
+// Compile is like Expr.Compile, but the function shares the results of calls with the other functions of all.
+func (all Memos) Compile(e *Expr, onError func(error)) func(row.Row) row.Value {
 	if i, ok := e.ColumnIndex(); ok {
 		return func(r row.Row) row.Value { return r[i] }
 	}
 	c := newCompiler(onError)
+	c.memos = all
 	f := c.compile(e)
 	return func(r row.Row) row.Value {
 		c.work = 0

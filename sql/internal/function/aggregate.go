@@ -28,6 +28,11 @@ type Aggregate struct {
 	// Idempotent reports whether repeated values do not affect the result. If so, Distinct returns
 	// an equivalent aggregate that has Undo.
 	Idempotent bool
+	// Associative reports whether Merge gives exactly the state that Add would give for the rows of both groups,
+	// and whether the size of a state is bounded. Add and Merge then fail only with ErrOverflow.
+	Associative bool
+	// Collects reports whether a List of arguments is a valid second state for Merge, which then adds them all.
+	Collects bool
 	// Inner is the aggregate to which Distinct passes the arguments, or nil.
 	Inner *Aggregate
 	// Brief is an equivalent aggregate without Undo, whose state stops growing, or nil.

@@ -16,7 +16,7 @@ import (
 // maxHistogram is the maximum number of keys of a HISTOGRAM.
 const maxHistogram = 1000
 
-// collectedMax is the maximum size of a collection without a limit setting. Each row rewrites the whole
+// collectedMax is the maximum size of a collection without a limit setting. Each update rewrites the whole
 // collection, so the cost of a group grows with the square of its size.
 const collectedMax = 10_000
 
@@ -58,7 +58,7 @@ func newCollect(distinct bool) func(*Call) (*Aggregate, error) {
 		if overflows {
 			limit = collectedMax + 1
 		}
-		a := &Aggregate{Init: list(), Idempotent: distinct}
+		a := &Aggregate{Init: list(), Idempotent: distinct, Collects: true}
 		a.Add = func(state row.Value, args []row.Value) (row.Value, error) {
 			if state.IsNull() || len(state.Elems()) >= limit || distinct && index(state.Elems(), args[0]) >= 0 {
 				return state, nil

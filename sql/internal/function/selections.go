@@ -28,11 +28,12 @@ func defineSelections(l *library) {
 }
 
 func newExtreme(sign int) func(*Call) (*Aggregate, error) {
-	return func(*Call) (*Aggregate, error) {
+	return func(c *Call) (*Aggregate, error) {
 		return &Aggregate{
-			Idempotent: true,
-			Add:        func(state row.Value, args []row.Value) (row.Value, error) { return extreme(state, args[0], sign), nil },
-			Merge:      func(a, b row.Value) (row.Value, error) { return extreme(a, b, sign), nil },
+			Idempotent:  true,
+			Associative: c.Type.Kind != types.KindString && c.Type.Kind != types.KindBytes,
+			Add:         func(state row.Value, args []row.Value) (row.Value, error) { return extreme(state, args[0], sign), nil },
+			Merge:       func(a, b row.Value) (row.Value, error) { return extreme(a, b, sign), nil },
 		}, nil
 	}
 }

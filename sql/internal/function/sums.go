@@ -46,6 +46,7 @@ func newCount(*Call) (*Aggregate, error) {
 		return row.Int(state.Int() + sign), nil
 	})
 	a.Merge = func(a, b row.Value) (row.Value, error) { return row.Int(a.Int() + b.Int()), nil }
+	a.Associative = true
 	return a, nil
 }
 
@@ -116,6 +117,7 @@ func newSum(c *Call) (*Aggregate, error) {
 		return add(sum, args, sign)
 	})
 	a.Merge = func(a, b row.Value) (row.Value, error) { return add(a, []row.Value{b}, 1) }
+	a.Associative = t.Kind != types.KindDouble
 	a.Result = func(sum row.Value) row.Value {
 		if !fits(sum, t) {
 			return row.Null
@@ -148,6 +150,7 @@ func newAverage(c *Call) (*Aggregate, error) {
 	})
 	a.StateKind = types.KindStruct
 	a.Merge = func(a, b row.Value) (row.Value, error) { return combine(a, b.Elems()[0].Int(), b.Elems()[1], 1) }
+	a.Associative = t.Kind != types.KindDouble
 	a.Result = func(state row.Value) row.Value {
 		if s := state.Elems(); s[0].Int() != 0 {
 			return row.Double(toDouble(s[1], t) / float64(s[0].Int()))

@@ -79,7 +79,7 @@ func (p *planner) aggregate(b *block, res *result, g grouping) {
 	n := &Aggregate{Name: p.stateName("aggregate"), GroupBy: p.typedAll(r, g.by), KeepNulls: p.mode == PullStream || p.standard && p.mode == Push}
 	n.Repartition = table || !r.partitionedBy(g.by, n.KeepNulls)
 	n.DropEmpty = table && len(g.by) > 0 && (r.derived || b.outer != nil || p.mode == PullStream || p.standard)
-	n.mentions = p.mentions(res.items, g)
+	n.mentions, n.query = p.mentions(res.items, g), b.q
 	keys := keysOf(g.by)
 	if len(g.by) == 0 {
 		n.GroupBy, keys = constantKey()

@@ -107,6 +107,9 @@ func describeProject(n *Project) string {
 
 func describeAggregate(n *Aggregate) string {
 	text := fmt.Sprintf("Aggregate [%s] by %s%s", n.Name, texts(n.GroupBy), when(n.Repartition, ", repartitioned"))
+	if n.Same != nil {
+		text += ", shared with [" + n.Same.Name + "]"
+	}
 	if w := n.Windows; w != nil {
 		text += fmt.Sprintf(", %s %d ms%s, grace %d ms%s%s", w.Type, w.SizeMs, when(w.Type == catalog.Hopping, fmt.Sprintf(" every %d ms", w.AdvanceMs)),
 			w.GraceMs, when(w.IdleMs > 0, fmt.Sprintf(", idle %d ms", w.IdleMs)), when(w.Final, ", final"))

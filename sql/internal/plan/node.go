@@ -160,6 +160,9 @@ type Aggregate struct {
 	KeepNulls   bool // a NULL grouping value forms a group instead of dropping the row
 	DropEmpty   bool // a group of a table is deleted together with its last row
 	Always      bool // the only group has a result even if the input ends without a row
+	// Same is an equal aggregation in the same query, whose state and results this one uses, or nil.
+	Same  *Aggregate
+	query *ast.Query // from which it was planned
 	// mentions lists the columns that the query mentions. ksqlDB stores them with the aggregates.
 	mentions []string
 }

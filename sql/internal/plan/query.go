@@ -126,6 +126,7 @@ func (p *planner) finish(at ast.Node, q *Query) {
 	if p.Revision >= Revision05 && q.Mode != PullTable {
 		Walk(q.Root, canonicalKeys)
 		p.settle(q)
+		share(q.Root)
 	}
 	pruneAll(q.Root)
 	p.checkVarying(at, q)
