@@ -39,6 +39,10 @@ const (
 	partShares       = "shares"
 	partGuarded      = "guarded"
 	partNexmark      = "nexmark"
+
+	partNexmarkDefaults   = "nexmark-defaults"
+	partNexmarkPartitions = "nexmark-partitions"
+	partNexmarkLive       = "nexmark-live"
 )
 
 // options holds the command-line options.
@@ -162,7 +166,8 @@ func (o *options) pickSystems(drivers, nodes, also string) (err error) {
 
 // allParts returns the parts in execution order.
 func allParts() []string {
-	return []string{partDefaults, partLatency, partLimited, partDecoders, partSoak, partCompare, partCluster, partReplicas, partFloor, partSync, partStart, partHostile, partFailover, partSteady, partRegistry, partGroups, partCompact, partStreams, partTransactions, partShares, partTiered, partMirrors, partGuarded, partNexmark}
+	return []string{partDefaults, partLatency, partLimited, partDecoders, partSoak, partCompare, partCluster, partReplicas, partFloor, partSync, partStart, partHostile, partFailover, partSteady, partRegistry, partGroups, partCompact, partStreams, partTransactions, partShares, partTiered, partMirrors, partGuarded,
+		partNexmark, partNexmarkDefaults, partNexmarkPartitions, partNexmarkLive}
 }
 
 func allCases() []string {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/bench/nexmark"
 	"github.com/moldau/moldau/bench/peer"
 )
 
@@ -75,7 +76,9 @@ func run(ctx context.Context, o options) (err error) {
 		partDefaults: s.defaults, partLatency: s.defaults, partLimited: s.limited, partDecoders: s.decoders, partSoak: s.soak,
 		partFloor: s.floor, partGroups: s.groups, partTiered: s.tiered, partMirrors: s.mirrors,
 		partFailover: s.failover, partSteady: s.steady, partRegistry: s.schemas, partCompact: s.compact, partStreams: s.streams,
-		partTransactions: s.transactions, partShares: s.shares, partGuarded: s.guarded, partNexmark: s.nexmark,
+		partTransactions: s.transactions, partShares: s.shares, partGuarded: s.guarded,
+		partNexmark: s.nexmark(partNexmark, nexmark.Base), partNexmarkDefaults: s.nexmark(partNexmarkDefaults, nexmark.Defaults),
+		partNexmarkPartitions: s.nexmark(partNexmarkPartitions, nexmark.Spread), partNexmarkLive: s.nexmark(partNexmarkLive, nexmark.Live),
 	}
 	for _, part := range allParts() {
 		done := part == partLatency && slices.Contains(o.only, partDefaults) // they run together

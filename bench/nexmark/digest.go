@@ -18,26 +18,28 @@ type digest struct {
 	sum  uint64
 }
 
-// readDigest reads a topic to its end.
-func readDigest(ctx context.Context, broker, topic string, table bool) (d digest, err error) {
+// readDigest reads a topic to its end. closed reports that the topic has a result of the closing events.
+func readDigest(ctx context.Context, broker, topic string, table bool) (d digest, closed bool, err error) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
 	if err != nil {
-		return d, err
+		return d, false, err
 	}
 	defer cl.Close()
 	ends, err := kadm.NewClient(cl).ListEndOffsets(ctx, topic)
 	if err = errors.Join(err, ends.Error()); err != nil {
-		return d, err
+		return d, false, err
 	}
 	closing, latest := strconv.AppendInt(nil, closingID, 10), map[string]uint64{}
 	for next := int64(0); next < ends[topic][0].Offset; {
 		fetches := cl.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
-			return d, err
+			return d, false, err
 		}
 		for r := range fetches.RecordsAll() {
 			switch next = r.Offset + 1; {
-			case r.Attrs.IsControl() || bytes.Contains(r.Key, closing) || bytes.Contains(r.Value, closing):
+			case r.Attrs.IsControl():
+			case bytes.Contains(r.Key, closing) || bytes.Contains(r.Value, closing):
+				closed = true
 			case !table:
 				d.rows, d.sum = d.rows+1, d.sum+hashRow(r.Key, r.Value)
 			case r.Value == nil:
@@ -50,7 +52,7 @@ func readDigest(ctx context.Context, broker, topic string, table bool) (d digest
 	for _, h := range latest { //det:ok a sum
 		d.rows, d.sum = d.rows+1, d.sum+h
 	}
-	return d, nil
+	return d, closed, nil
 }
 
 // hashRow hashes the values in the key and the value of a record. It ignores their names and their

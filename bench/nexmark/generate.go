@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/internal/base/sleep"
 )
 
 // The default parameters of Nexmark's generator. Each round of 50 events has one person, three
@@ -32,6 +34,9 @@ const (
 	// The comparison ignores the results that contain it.
 	closingID = 999_999_999_999
 )
+
+// liveStepMs is the interval at which a live load writes its events.
+const liveStepMs = 10
 
 func inputTopics(input string) []string {
 	return []string{input + "-person", input + "-auction", input + "-bid", input + "-side"}
@@ -106,14 +111,17 @@ func (g *generator) bid(auction, bidder, ms int64) []byte {
 		auction, bidder, g.price(), channel, g.urls[i], ms, g.extra(68))
 }
 
-// generate creates the topics of an input and writes n events.
-func generate(ctx context.Context, cl *kgo.Client, input string, n int64) error {
-	if err := createTopics(ctx, cl, inputTopics(input)...); err != nil {
-		return err
-	}
+// generate writes n events to the topics of an input. The client must accept their partitions.
+func (v Variant) generate(ctx context.Context, cl *kgo.Client, input string, n int64) error {
 	var failed error
+	hash, turns := kgo.StickyKeyPartitioner(nil).ForTopic(input), map[string]int32{}
 	write := func(kind string, ms int64, key, value []byte) {
-		cl.Produce(ctx, &kgo.Record{Topic: input + "-" + kind, Key: key, Value: value, Timestamp: time.UnixMilli(ms)}, func(_ *kgo.Record, err error) {
+		r := &kgo.Record{Topic: input + "-" + kind, Partition: turns[kind] % v.Partitions, Key: key, Value: value, Timestamp: time.UnixMilli(ms)}
+		turns[kind]++
+		if key != nil {
+			r.Partition = int32(hash.Partition(r, int(v.Partitions)))
+		}
+		cl.Produce(ctx, r, func(_ *kgo.Record, err error) {
 			if err != nil {
 				failed = err // callbacks run sequentially
 			}
@@ -122,8 +130,13 @@ func generate(ctx context.Context, cl *kgo.Client, input string, n int64) error 
 	for i := range uint64(sideRows) {
 		write("side", firstMs-1, binary.BigEndian.AppendUint64(nil, i), fmt.Appendf(nil, `{"val":"%d"}`, i))
 	}
-	g := newGenerator()
+	g, began := newGenerator(), time.Now()
 	for i := range n {
+		if v.Live && i%(eventsPerMs*liveStepMs) == 0 {
+			if err := sleep.For(ctx, time.Until(began.Add(time.Duration(i/eventsPerMs)*time.Millisecond))); err != nil {
+				return err
+			}
+		}
 		ms, person, at := firstMs+i/eventsPerMs, i/round, i%round
 		auction := person*auctionsPerRound + min(at, auctionsPerRound) - 1
 		switch {
@@ -137,15 +150,17 @@ func generate(ctx context.Context, cl *kgo.Client, input string, n int64) error 
 	}
 	for minutes := range int64(2) { // q5 has two levels of windows
 		ms := firstMs + n/eventsPerMs + (minutes+1)*60_000
-		write("person", ms, nil, g.person(closingID, ms))
-		write("auction", ms, nil, g.auction(closingID, closingID, ms))
-		write("bid", ms, nil, g.bid(closingID, closingID, ms))
+		for range v.Partitions {
+			write("person", ms, nil, g.person(closingID, ms))
+			write("auction", ms, nil, g.auction(closingID, closingID, ms))
+			write("bid", ms, nil, g.bid(closingID, closingID, ms))
+		}
 	}
 	return errors.Join(cl.Flush(ctx), failed)
 }
 
-// createTopics creates topics with one partition. They keep records with any timestamp.
-func createTopics(ctx context.Context, cl *kgo.Client, topics ...string) error {
-	created, err := kadm.NewClient(cl).CreateTopics(ctx, 1, 1, map[string]*string{"retention.ms": new("-1")}, topics...)
+// createTopics creates topics that keep records with any timestamp.
+func createTopics(ctx context.Context, cl *kgo.Client, partitions int32, topics ...string) error {
+	created, err := kadm.NewClient(cl).CreateTopics(ctx, partitions, 1, map[string]*string{"retention.ms": new("-1")}, topics...)
 	return errors.Join(err, created.Error())
 }

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -22,13 +24,18 @@ import (
 const (
 	progressEvery = 200 * time.Millisecond
 	jobTimeout    = 10 * time.Minute
+	// settledPolls is how often the committed offsets, with the watermarks in their metadata, must be the same.
+	// The offsets of a commit can be visible before its last records.
+	settledPolls = 3
 )
 
 // moldau is one SQL server that runs all queries, one after another.
 type moldau struct {
 	*peer.Server
-	adm  *kadm.Client
-	drop string // the statements that remove the current query
+	broker string
+	adm    *kadm.Client
+	drop   string       // the statements that remove the current query
+	feed   func() error // writes the input after the query has been created; nil for a backlog
 }
 
 func (c Config) startMoldau(ctx context.Context, adm *kadm.Client) (*moldau, error) {
@@ -37,18 +44,21 @@ func (c Config) startMoldau(ctx context.Context, adm *kadm.Client) (*moldau, err
 		return nil, err
 	}
 	command := []string{c.Binary, "sql", "server", "-b", c.Broker.Addr}
-	for _, setting := range []string{
-		"listeners=http://" + addrs[0], "ksql.streams.default.dsl.store=in_memory", "ksql.streams.auto.offset.reset=earliest",
-		"compression.type=none",                                                            // Flink does not compress either
+	settings := []string{
+		"listeners=http://" + addrs[0], "ksql.streams.state.dir=" + filepath.Join(c.Data, "nexmark-state"), "ksql.streams.auto.offset.reset=earliest",
 		"moldau.sql.postgres.listener=none", "ksql.schema.registry.url=http://" + addrs[1], // no query uses the registry
-	} {
+	}
+	if !c.Defaults { // like Flink
+		settings = append(settings, "ksql.streams.default.dsl.store=in_memory", "compression.type=none")
+	}
+	for _, setting := range settings {
 		command = append(command, "--set", setting)
 	}
 	s, err := peer.Start(peer.Spec{Name: "the SQL server", HTTP: addrs[0], Command: command})
 	if err != nil {
 		return nil, err
 	}
-	m := &moldau{Server: s, adm: adm}
+	m := &moldau{Server: s, broker: c.Broker.Addr, adm: adm}
 	if err := s.Await(time.Minute, progressEvery, func() error { return m.execute(ctx, "SHOW STREAMS;") }); err != nil {
 		return nil, errors.Join(err, s.Stop())
 	}
@@ -84,26 +94,44 @@ func (m *moldau) run(ctx context.Context, query int, input, output string) error
 	if err := m.execute(ctx, strings.ReplaceAll(sources, "$input", input)+create); err != nil {
 		return err
 	}
-	confirmed := 0 // the offsets of a commit can be visible before its last records
-	return m.Await(jobTimeout, progressEvery, func() error {
-		if err := m.caughtUp(ctx, "_"+name+"_", input); err != nil && ctx.Err() == nil {
-			confirmed = 0
+	if m.feed != nil {
+		if err := m.feed(); err != nil {
 			return err
 		}
-		if confirmed++; confirmed < 2 {
+	}
+	var last kadm.OffsetResponses
+	// The watermark that closes the last windows follows the records by a few commits.
+	confirmed, closed := 0, !strings.Contains(queries[query].text, "EMIT FINAL")
+	return m.Await(jobTimeout, progressEvery, func() error {
+		committed, err := m.caughtUp(ctx, "_"+name+"_", input)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err != nil || !reflect.DeepEqual(committed, last) {
+			confirmed, last = 0, committed
+		}
+		if err != nil {
+			return err
+		}
+		if !closed {
+			_, closed, err = readDigest(ctx, m.broker, output, false)
+			return errors.Join(err, errors.New("the last windows are open"))
+		}
+		confirmed++
+		if confirmed < settledPolls {
 			return errors.New("the end is not confirmed")
 		}
 		return nil
 	})
 }
 
-// caughtUp returns an error unless the query whose group contains name has committed all its input,
-// including its repartition topics.
-func (m *moldau) caughtUp(ctx context.Context, name, input string) error {
+// caughtUp returns the offsets of the query whose group contains name. It returns an error unless they cover all
+// its input, including its repartition topics.
+func (m *moldau) caughtUp(ctx context.Context, name, input string) (kadm.OffsetResponses, error) {
 	groups, err := m.adm.ListGroups(ctx)
 	i := slices.IndexFunc(groups.Groups(), func(g string) bool { return strings.Contains(g, name) })
 	if err != nil || i < 0 {
-		return errors.Join(err, errors.New("the query has no group"))
+		return nil, errors.Join(err, errors.New("the query has no group"))
 	}
 	committed, fetchErr := m.adm.FetchOffsets(ctx, groups.Groups()[i])
 	ends, err := m.adm.ListEndOffsets(ctx)
@@ -123,9 +151,9 @@ func (m *moldau) caughtUp(ctx context.Context, name, input string) error {
 		}
 	})
 	if !started {
-		return errors.Join(err, errors.New("the query has committed nothing"))
+		return nil, errors.Join(err, errors.New("the query has committed nothing"))
 	}
-	return err
+	return committed, err
 }
 
 func (m *moldau) clean(ctx context.Context) error { return m.execute(ctx, m.drop) }

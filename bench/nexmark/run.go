@@ -22,8 +22,25 @@ const smallShare = 10
 // warmJobs is how often Flink runs the first query before any measurement.
 const warmJobs = 3
 
+// Variant describes the settings and the load of a run. Flink supports only Base.
+type Variant struct {
+	Name       string
+	Defaults   bool  // the SQL server keeps its state on disk, and compresses its output
+	Partitions int32 // of the input topics
+	Live       bool  // the events are written while the query runs, as fast as their event time passes
+}
+
+// The variants.
+var (
+	Base     = Variant{Name: "in memory, one partition, from a backlog", Partitions: 1}
+	Defaults = Variant{Name: "default settings", Defaults: true, Partitions: 1}
+	Spread   = Variant{Name: "four partitions", Partitions: 4}
+	Live     = Variant{Name: "10,000 events per second", Partitions: 1, Live: true}
+)
+
 // Config describes a comparison.
 type Config struct {
+	Variant
 	Binary      string
 	Broker      *peer.Server
 	Flink       *peer.Kafka // Flink's jars, or nil to measure only Moldau
@@ -39,6 +56,7 @@ type Cost struct {
 	Engine float64 `json:"cpu_s_per_million"`
 	Broker float64 `json:"broker_cpu_s_per_million"`
 	Rows   int64   `json:"rows"`
+	Digest uint64  `json:"digest,string"` // of the rows, to compare runs
 }
 
 // Result holds the costs of a query. Both systems have produced the same rows.
@@ -66,13 +84,19 @@ type comparison struct {
 // Run measures the queries. It continues after a query that fails or whose results differ, and
 // returns these errors at the end.
 func (c Config) Run(ctx context.Context) (results []Result, err error) {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Broker.Addr), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(10*time.Millisecond))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Broker.Addr), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(10*time.Millisecond),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		return nil, err
 	}
 	defer cl.Close()
-	if err := errors.Join(generate(ctx, cl, "small", c.Events/smallShare), generate(ctx, cl, "large", c.Events)); err != nil {
-		return nil, err
+	for _, input := range []string{"small", "large"} {
+		if c.Live { // each job has its own input
+			break
+		}
+		if err := errors.Join(createTopics(ctx, cl, c.Partitions, inputTopics(input)...), c.generate(ctx, cl, input, c.eventsOf(input))); err != nil {
+			return nil, err
+		}
 	}
 	m, err := c.startMoldau(ctx, kadm.NewClient(cl))
 	if err != nil {
@@ -107,6 +131,13 @@ func (c Config) Run(ctx context.Context) (results []Result, err error) {
 	return results, errors.Join(err, ctx.Err())
 }
 
+func (c Config) eventsOf(input string) int64 {
+	if input == "small" {
+		return c.Events / smallShare
+	}
+	return c.Events
+}
+
 // compare runs a query on both inputs. The difference of the costs excludes the start of a job.
 func (x *comparison) compare(ctx context.Context, systems []system, query int) (r Result, err error) {
 	var digests [2]digest
@@ -126,7 +157,7 @@ func (x *comparison) compare(ctx context.Context, systems []system, query int) (
 			return r, err
 		}
 		digests[i] = d
-		*[]*Cost{&r.Moldau, &r.Flink}[i] = Cost{(large.Engine - small.Engine) / millions, (large.Broker - small.Broker) / millions, d.rows}
+		*[]*Cost{&r.Moldau, &r.Flink}[i] = Cost{(large.Engine - small.Engine) / millions, (large.Broker - small.Broker) / millions, d.rows, d.sum}
 	}
 	if len(systems) > 1 && digests[0] != digests[1] {
 		return r, fmt.Errorf("the results differ: %d rows from Moldau and %d rows from Flink", digests[0].rows, digests[1].rows)
@@ -138,8 +169,16 @@ func (x *comparison) compare(ctx context.Context, systems []system, query int) (
 func (x *comparison) job(ctx context.Context, s system, query int, input string) (cost Cost, d digest, err error) {
 	x.jobs++
 	output := fmt.Sprint("out-", x.jobs)
-	if err := createTopics(ctx, x.cl, output); err != nil {
+	if err := createTopics(ctx, x.cl, 1, output); err != nil {
 		return cost, d, err
+	}
+	if m, ok := s.(*moldau); ok && x.Live {
+		events := x.eventsOf(input)
+		input = fmt.Sprint(input, x.jobs)
+		m.feed = func() error { return x.generate(ctx, x.cl, input, events) }
+		if err := createTopics(ctx, x.cl, x.Partitions, inputTopics(input)...); err != nil {
+			return cost, d, err
+		}
 	}
 	read := func(sign float64) error {
 		engine, engineErr := s.cpu()
@@ -151,7 +190,7 @@ func (x *comparison) job(ctx context.Context, s system, query int, input string)
 		return cost, d, err
 	}
 	_, queries := parse(moldauScript)
-	d, err = readDigest(ctx, x.Broker.Addr, output, queries[query].key != "")
+	d, _, err = readDigest(ctx, x.Broker.Addr, output, queries[query].key != "")
 	_, deleteErr := kadm.NewClient(x.cl).DeleteTopic(ctx, output)
 	return cost, d, errors.Join(err, deleteErr)
 }
@@ -160,8 +199,8 @@ func (x *comparison) job(ctx context.Context, s system, query int, input string)
 const measurable = 0.5
 
 // WriteTable prints the results and the geometric means of their ratios.
-func WriteTable(w io.Writer, results []Result) {
-	fmt.Fprintf(w, "\nNexmark: CPU seconds per million events\n%-5s %8s %8s %8s %8s %8s %6s\n", "", "rows", "moldau", "broker", "flink", "broker", "ratio")
+func WriteTable(w io.Writer, v Variant, results []Result) {
+	fmt.Fprintf(w, "\nNexmark, %s: CPU seconds per million events\n%-5s %8s %8s %8s %8s %8s %6s\n", v.Name, "", "rows", "moldau", "broker", "flink", "broker", "ratio")
 	var engines, totals, n float64
 	for _, r := range results {
 		m, f := r.Moldau, r.Flink
