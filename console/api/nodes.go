@@ -118,7 +118,7 @@ func changeNodeSettings(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, changeSettings(r, admin.BrokerResource(id))
+	return changeSettings(r, admin.BrokerResource(id))
 }
 
 // elect runs a preferred leader election for all partitions.

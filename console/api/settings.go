@@ -1,28 +1,36 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/admin/groupinfo"
+	"github.com/moldau/moldau/internal/admin/hazard"
 	"github.com/moldau/moldau/internal/admin/topicadmin"
+	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/internal/base/units"
 )
 
 type setting struct {
 	Name      string `json:"name"`
 	Value     string `json:"value"`
+	Readable  string `json:"readable,omitempty"` // the value with a unit
 	Source    string `json:"source"`
 	Own       bool   `json:"own"` // set on this resource, not inherited
 	Sensitive bool   `json:"sensitive,omitempty"`
 	ReadOnly  bool   `json:"readOnly,omitempty"`
 	Default   string `json:"default,omitempty"` // the value without the override
 	Doc       string `json:"doc,omitempty"`
+
+	ReadableDefault string `json:"readableDefault,omitempty"`
 }
 
 type settingList struct {
@@ -49,9 +57,11 @@ func describeConfigs(r *request, of kmsg.ConfigResourceType, name string, own km
 	out := []setting{}
 	for _, c := range one.Configs {
 		s := setting{Name: c.Name, Value: textOr(c.Value), Source: strings.ToLower(strings.ReplaceAll(c.Source.String(), "_", " ")), Own: c.Source == own, Sensitive: c.IsSensitive, ReadOnly: c.ReadOnly, Doc: textOr(c.Documentation)}
+		s.Readable = units.Readable(s.Name, s.Value)
 		for _, syn := range c.ConfigSynonyms {
 			if syn.Source != c.Source && syn.Value != nil {
 				s.Default = *syn.Value
+				s.ReadableDefault = units.Readable(s.Name, hazard.InMilliseconds(syn.Name, *syn.Value))
 				break
 			}
 		}
@@ -99,18 +109,40 @@ func (c *settingsChange) alter() (out []kadm.AlterConfig) {
 }
 
 func changeTopicSettings(r *request) (any, error) {
-	return nil, changeSettings(r, admin.TopicResource(r.PathValue("topic")))
+	return changeSettings(r, admin.TopicResource(r.PathValue("topic")))
 }
 
-func changeSettings(r *request, of admin.ConfigResource) error {
+// settingsPreview is the response to a dry run.
+type settingsPreview struct {
+	Readable map[string]string `json:"readable"` // the new values with their units
+	Losses   []admin.Loss      `json:"losses"`
+}
+
+// changeSettings applies a change, whose durations and sizes can have units.
+func changeSettings(r *request, of admin.ConfigResource) (result any, err error) {
 	var params settingsChange
 	if err := body(r, &params); err != nil {
-		return err
+		return nil, err
+	}
+	preview := settingsPreview{Readable: map[string]string{}}
+	for _, name := range slices.Sorted(maps.Keys(params.Set)) {
+		params.Set[name], err = units.Plain(name, params.Set[name])
+		if err != nil {
+			return nil, badRequest(err.Error())
+		}
+		preview.Readable[name] = cmp.Or(units.Readable(name, params.Set[name]), params.Set[name])
 	}
 	if err := r.admin().CheckOwners(r.Context(), params.alter(), of); err != nil {
-		return badRequest(err.Error())
+		return nil, badRequest(err.Error())
 	}
-	return r.admin().EditConfigs(r.Context(), of, params.alter(), r.URL.Query().Get("dry") != "")
+	dry := r.URL.Query().Get("dry") != ""
+	if err := r.admin().EditConfigs(r.Context(), of, params.alter(), dry); err != nil || !dry {
+		return nil, err
+	}
+	ctx, cancel := timeout.Context(r.Context(), r.api.Clock, checkTimeout)
+	defer cancel()
+	preview.Losses = r.admin().Losses(ctx, of, params.alter(), time.UnixMilli(r.api.Clock.Wall()))
+	return preview, nil
 }
 
 func groupResource(name string) admin.ConfigResource {
@@ -141,5 +173,5 @@ func appliesToGroup(property, groupType string) bool {
 
 func changeGroupSettings(r *request) (any, error) {
 	r.about = r.URL.Query().Get("name")
-	return nil, changeSettings(r, groupResource(r.about))
+	return changeSettings(r, groupResource(r.about))
 }

@@ -55,6 +55,17 @@ func (s *Sizes) Replica(topic string, partition, broker int32) int64 {
 	return -1
 }
 
+// Partition returns the size of the largest replica in both tiers, or -1 if it is unknown.
+func (s *Sizes) Partition(topic string, partition int32) int64 {
+	size := int64(-1)
+	for broker := range s.Dirs { //det:ok a maximum
+		if local := s.Replica(topic, partition, broker); local >= 0 {
+			size = max(size, local+s.Tiers.Replicas[tierinfo.Key{Topic: topic, Partition: partition, Broker: broker}].RemoteBytes)
+		}
+	}
+	return size
+}
+
 // Topic returns the size of a topic.
 func (s *Sizes) Topic(t *kadm.TopicDetail) TopicSize {
 	size := TopicSize{LocalBytes: -1}

@@ -36,6 +36,11 @@ type Partition struct {
 	LastKnownELR    []int32 `json:"lastKnownElr"`
 	OfflineReplicas []int32 `json:"offlineReplicas"`
 	Error           string  `json:"error,omitempty"` // the name of a Kafka error code
+
+	// AddContents sets these fields if their values are known.
+	StartOffset *int64 `json:"startOffset,omitempty"`
+	EndOffset   *int64 `json:"endOffset,omitempty"`
+	LocalBytes  *int64 `json:"localBytes,omitempty"` // on the leader's disk
 }
 
 func newTopic(t kadm.TopicDetail, internal InternalTopics) Topic {
@@ -212,7 +217,8 @@ func (c *Client) DeleteTopics(ctx context.Context, ifExists bool, names ...strin
 // TopicChange describes the changes that AlterTopics applies.
 type TopicChange struct {
 	Configs    []kadm.AlterConfig
-	Partitions int // the new partition count, or 0 to keep it
+	Partitions int  // the new partition count, or 0 to keep it
+	DryRun     bool // the cluster only validates the changes
 }
 
 // AlterTopics changes configs and then adds partitions. It returns the topics
@@ -231,11 +237,11 @@ func (c *Client) AlterTopics(ctx context.Context, change TopicChange, names ...s
 		var err error
 		op := "alter topic "
 		if len(change.Configs) > 0 {
-			err = c.EditConfigs(ctx, TopicResource(name), change.Configs, false)
+			err = c.EditConfigs(ctx, TopicResource(name), change.Configs, change.DryRun)
 		}
 		if err == nil && change.Partitions > 0 {
 			op = "add partitions to topic "
-			err = c.GrowTopic(ctx, name, change.Partitions, false)
+			err = c.GrowTopic(ctx, name, change.Partitions, change.DryRun)
 		}
 		switch {
 		case err == nil:

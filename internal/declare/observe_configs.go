@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/admin/hazard"
 	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/declare/resource"
 )
@@ -92,24 +92,11 @@ func (c *configs) inherit(entries []kmsg.DescribeConfigsResponseResourceConfig, 
 	for _, e := range entries {
 		for _, s := range e.ConfigSynonyms {
 			if s.Value != nil && !slices.Contains(overriding, s.Source) {
-				c.inherited[e.Name] = inMilliseconds(s.Name, *s.Value)
+				c.inherited[e.Name] = hazard.InMilliseconds(s.Name, *s.Value)
 				break
 			}
 		}
 	}
-}
-
-// inMilliseconds converts the values of log.retention.hours and log.retention.minutes.
-func inMilliseconds(name, value string) string {
-	n, err := strconv.ParseInt(value, 10, 32)
-	switch {
-	case err != nil || n < 0:
-	case strings.HasSuffix(name, ".hours"):
-		return strconv.FormatInt(n*3_600_000, 10)
-	case strings.HasSuffix(name, ".minutes"):
-		return strconv.FormatInt(n*60_000, 10)
-	}
-	return value
 }
 
 // readBrokers reads the brokers in service, and the settings that protect objects from pruning.
@@ -225,10 +212,10 @@ func (o *observer) readConfig(ctx context.Context, id string, c *configs) (err e
 func (o *observer) readInherited(ctx context.Context, broker string, c *configs, overriding ...kmsg.ConfigSource) error {
 	// Brokers do not always list these configs among the synonyms of log.retention.ms.
 	coarser := []string{"log.retention.minutes", "log.retention.hours"}
-	return o.describe(ctx, kmsg.ConfigResourceTypeBroker, []string{broker}, append(hazardNames(false), coarser...), func(_ string, entries []kmsg.DescribeConfigsResponseResourceConfig) {
+	return o.describe(ctx, kmsg.ConfigResourceTypeBroker, []string{broker}, append(hazard.Names(false), coarser...), func(_ string, entries []kmsg.DescribeConfigsResponseResourceConfig) {
 		c.inherit(entries, overriding...)
-		if ms := cmp.Or(c.inherited[brokerRetention], c.inherited[coarser[0]], c.inherited[coarser[1]]); ms != "" {
-			c.inherited[brokerRetention] = ms
+		if ms := cmp.Or(c.inherited[hazard.BrokerRetention], c.inherited[coarser[0]], c.inherited[coarser[1]]); ms != "" {
+			c.inherited[hazard.BrokerRetention] = ms
 		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/admin/hazard"
 	"github.com/moldau/moldau/internal/admin/topicadmin"
 	"github.com/moldau/moldau/internal/balance/moves"
 )
@@ -87,7 +88,7 @@ func (o *observer) reassignments(ctx context.Context) (map[moves.Key]int, error)
 // readTopicConfigs reads synonyms, which are large, only for the topics that lose the override of a hazard.
 func (o *observer) readTopicConfigs(ctx context.Context) error {
 	const kind, source = kmsg.ConfigResourceTypeTopic, kmsg.ConfigSourceDynamicTopicConfig
-	hazards := hazardNames(true)
+	hazards := hazard.Names(true)
 	names := slices.DeleteFunc(sortedKeys(o.topics), func(name string) bool { return o.want.objects[Topic][name] == nil && o.isServiceTopic(name) })
 	var reverting []string
 	err := o.describe(ctx, kind, names, nil, func(name string, entries []kmsg.DescribeConfigsResponseResourceConfig) {
@@ -96,9 +97,9 @@ func (o *observer) readTopicConfigs(ctx context.Context) error {
 			return
 		}
 		have.store(entries, source, hazards)
-		if want != nil && slices.ContainsFunc(hazards, func(hazard string) bool {
-			_, set := have.own[hazard]
-			_, listed := want.settings[hazard]
+		if want != nil && slices.ContainsFunc(hazards, func(config string) bool {
+			_, set := have.own[config]
+			_, listed := want.settings[config]
 			return set && !listed
 		}) {
 			reverting = append(reverting, name)
@@ -113,8 +114,8 @@ func (o *observer) readTopicConfigs(ctx context.Context) error {
 	}
 	return o.describe(ctx, kind, reverting, hazards, func(name string, entries []kmsg.DescribeConfigsResponseResourceConfig) {
 		if have := o.topics[name]; have != nil {
-			if ms, ok := broker.inherited[brokerRetention]; ok {
-				have.inherited[topicRetention] = ms
+			if ms, ok := broker.inherited[hazard.BrokerRetention]; ok {
+				have.inherited[hazard.TopicRetention] = ms
 			}
 			have.inherit(entries, source)
 		}

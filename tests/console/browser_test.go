@@ -172,7 +172,7 @@ func (b *tab) setRetention(topic string) {
 	b.fill("Filter properties", "retention.ms")
 	b.until("change it", `(document.querySelector('[data-key="set-retention.ms"]').click(), true)`)
 	b.fill("Value", "3600000")
-	b.see("604800000 → 3600000")
+	b.see("7 days → 1 hour")
 	b.press("Save")
 	b.see("overridden")
 }

@@ -1,7 +1,8 @@
 // The configuration table of a topic, group or broker.
 /** @import { Context } from './page.js' */
 /** @import { ConfigEntry } from './types.js' */
-import { button, dialog, errorMessage, field, form, h } from './dom.js';
+import { button, confirmByName, dialog, errorMessage, field, form, h, render } from './dom.js';
+import { number } from './format.js';
 import { poll, table } from './page.js';
 
 /**
@@ -12,7 +13,7 @@ const stripTags = (doc) => doc.replace(/<\/?(code|p|a|ul|ol|li|br|b|i|em|strong|
   .replaceAll('&lt;', '<').replaceAll('&gt;', '>').replace(/\s+/g, ' ').trim();
 
 /** @param {ConfigEntry} entry */
-const displayValue = (entry) => (entry.sensitive ? '(hidden)' : entry.value || '(empty)');
+const displayValue = (entry) => (entry.sensitive ? '(hidden)' : entry.readable || entry.value || '(empty)');
 
 /**
  * @param {Context} c
@@ -28,7 +29,7 @@ export function configTable(c, path) {
     queueMicrotask(applyFilter);
     return table(['Property', 'Value', { text: 'Source', class: 'hide-s' }, ''], entries.map((e) => [
       [h('span', { class: 'wrap ' + (e.own ? 'strong' : '') }, e.name), e.doc ? h('small', { class: 'doc' }, stripTags(e.doc)) : null],
-      h('code', { class: 'wrap' }, displayValue(e)),
+      e.readable ? [displayValue(e), h('small', { class: 'doc mono' }, e.value)] : h('code', { class: 'wrap' }, displayValue(e)),
       e.own ? h('span', { class: 'tag on' }, 'overridden') : h('small', null, e.source.replace(/ config$/, '')),
       c.readOnly ? '' : e.readOnly ? h('small', null, 'requires restart') : button('Edit', () => edit(c, path, e, refresh), { 'data-key': 'set-' + e.name }),
     ]), { label: 'Configuration' });
@@ -36,27 +37,65 @@ export function configTable(c, path) {
   return [h('div', { class: 'tools' }, filter), box];
 }
 
+/** @typedef {{set: Record<string, string>} | {reset: string[]}} Change */
+/** @typedef {{resource: string, reason: string, records: number, total: number}} Loss */
+/** @typedef {{readable: Record<string, string>, losses: Loss[]}} Preview */
+
+const previewDelayMs = 300, lossesShownMax = 5;
+
+/** @param {Loss[]} losses */
+const lossNote = (losses) => h('div', { class: 'note bad' },
+  losses.slice(0, lossesShownMax).map((loss) => h('p', { class: 'wrap' },
+    h('b', null, loss.records < 0 ? `Data of ${loss.resource} can be lost` : `Deletes up to ${number(loss.records)} of ${number(loss.total)} messages in ${loss.resource}`), `: ${loss.reason}.`)),
+  losses.length > lossesShownMax ? h('p', null, `And ${number(losses.length - lossesShownMax)} more.`) : null);
+
+/** @param {string} name */
+function unitHint(name) {
+  if (name.endsWith('.ms')) return 'For example 7 days, 12h or 30m. A number without a unit is in milliseconds.';
+  return name.endsWith('.bytes') ? 'For example 500 MB or 10 GiB. A number without a unit is in bytes.' : undefined;
+}
+
 /**
- * Opens the dialog that edits a property. It shows the old value next to the new value.
+ * Opens the dialog that edits a property. It shows the old value next to the new value, and asks again
+ * before a change that deletes messages.
  * @param {Context} c @param {string} path @param {ConfigEntry} entry @param {() => Promise<void>} refresh
  */
 function edit(c, path, entry, refresh) {
   dialog(entry.name, (close) => {
-    const value = h('input', { value: entry.sensitive ? '' : entry.value, autofocus: true, class: 'mono' });
-    const diff = h('p', { class: 'diff mono' }), error = h('p', { class: 'error', role: 'alert' });
-    const showDiff = () => diff.replaceChildren(h('del', null, displayValue(entry)), ' → ', h('ins', null, value.value || '(empty)'));
-    value.addEventListener('input', showDiff);
-    showDiff();
-    /** @param {{set: Record<string, string>} | {reset: string[]}} change */
+    const exact = entry.readable && !entry.readable.startsWith('about') ? entry.readable : entry.value;
+    const value = h('input', { value: entry.sensitive ? '' : exact, autofocus: true, class: 'mono' });
+    const diff = h('p', { class: 'diff mono' }), effect = h('div', { 'aria-live': 'polite' }), error = h('p', { class: 'error', role: 'alert' });
+    /** @param {string} after */
+    const showDiff = (after) => diff.replaceChildren(h('del', null, displayValue(entry)), ' → ', h('ins', null, after || '(empty)'));
+    const typed = () => ({ set: { [entry.name]: value.value } });
+    /** @param {Change} change @returns {Promise<Preview>} */
+    const dryRun = (change) => c.send('POST', path + (path.includes('?') ? '&' : '?') + 'dry=1', change);
+    let timer = 0;
+    const preview = async () => {
+      const text = value.value, result = await dryRun(typed()).catch(() => null); // Saving reports the error.
+      if (!result || text !== value.value) return;
+      showDiff(result.readable[entry.name]);
+      render(effect, result.losses.length ? lossNote(result.losses) : null);
+    };
+    value.addEventListener('input', () => {
+      showDiff(value.value);
+      render(effect);
+      clearTimeout(timer);
+      if (unitHint(entry.name)) timer = setTimeout(preview, previewDelayMs);
+    });
+    showDiff(value.value);
+    /** @param {Change} change */
     const apply = async (change) => {
-      await c.send('POST', path + (path.includes('?') ? '&' : '?') + 'dry=1', change);
-      await c.send('POST', path, change);
+      clearTimeout(timer);
+      const { losses } = await dryRun(change), save = () => c.send('POST', path, change).then(() => void refresh());
+      if (!losses.length) await save();
       close();
-      await refresh();
+      if (losses.length) confirmByName({ title: `Change ${entry.name}`, text: 'Lost messages cannot be recovered.', details: lossNote(losses), name: c.parts[0], label: 'Change and lose data' }, save);
     };
     const reset = () => apply({ reset: [entry.name] }).catch((err) => (error.textContent = errorMessage(err)));
     return form('Save', [
-      entry.doc ? h('p', { class: 'muted' }, stripTags(entry.doc)) : null, field('Value', value), diff, entry.default ? h('small', null, `Default: ${entry.default}`) : null, error,
-    ], () => apply({ set: { [entry.name]: value.value } }), [button('Cancel', close), entry.own ? button('Reset to default', reset) : null]);
+      entry.doc ? h('p', { class: 'muted' }, stripTags(entry.doc)) : null, field('Value', value, unitHint(entry.name)), diff, effect,
+      entry.default ? h('small', null, `Default: ${entry.readableDefault ?? entry.default}`) : null, error,
+    ], () => apply(typed()), [button('Cancel', close), entry.own ? button('Reset to default', reset) : null]);
   });
 }

@@ -66,6 +66,8 @@
  * @property {boolean} [sensitive]
  * @property {boolean} [readOnly]
  * @property {string} [default]
+ * @property {string} [readable] The value with a unit.
+ * @property {string} [readableDefault]
  * @property {string} [doc]
  */
 

@@ -7,11 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
-
-	"golang.org/x/term"
 
 	"github.com/moldau/moldau/cmd/internal/cli/moving"
 	"github.com/moldau/moldau/internal/clikit"
@@ -116,23 +113,10 @@ func (s *command) confirm(ctx context.Context, plan *declare.Plan) error {
 		return nil
 	}
 	summary := clikit.Count(len(risks), "change") + " would delete objects or lose data"
-	if in, ok := s.app.In.(*os.File); !ok || !term.IsTerminal(int(in.Fd())) || slices.Contains(s.paths, "-") {
+	if !s.app.InputIsTerminal() || slices.Contains(s.paths, "-") {
 		return fmt.Errorf("changed nothing: %s, and there is no terminal to ask on: pass --yes to confirm", summary)
 	}
 	moving.Notef(s.app, "%s in the cluster at %s:", summary, s.app.Brokers)
 	s.list("  ", risks)
-	fmt.Fprint(s.app.Err, "Type yes to continue: ")
-	reply := make(chan string, 1)
-	go func() { // an interrupt leaves this goroutine blocked until the process exits
-		line, _ := bufio.NewReader(s.app.In).ReadString('\n')
-		reply <- line
-	}()
-	select {
-	case line := <-reply:
-		if strings.EqualFold(strings.TrimSpace(line), "yes") {
-			return nil
-		}
-	case <-ctx.Done():
-	}
-	return errors.New("changed nothing: the changes were not confirmed")
+	return s.app.Confirm(ctx)
 }

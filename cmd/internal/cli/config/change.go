@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,18 +13,23 @@ import (
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/base/units"
 	"github.com/moldau/moldau/internal/clikit"
 )
 
 // ChangeFlags are the flags that describe an incremental config change.
-type ChangeFlags struct{ set, remove, add, subtract []string }
+type ChangeFlags struct {
+	set, remove, add, subtract []string
+	yes                        *bool
+}
 
 // Register adds the flags to a command.
 func (f *ChangeFlags) Register(c *cobra.Command) {
-	c.Flags().StringArrayVarP(&f.set, "config", "c", nil, "set a config, as key=value (repeatable)")
+	c.Flags().StringArrayVarP(&f.set, "config", "c", nil, "set a config, as key=value; durations and sizes can have units, as in 7d or 10GiB (repeatable)")
 	c.Flags().StringArrayVarP(&f.remove, "delete", "d", nil, "reset the config with this key to its default (repeatable)")
 	c.Flags().StringArrayVar(&f.add, "append", nil, "append a value to a list config, as key=value (repeatable)")
 	c.Flags().StringArrayVar(&f.subtract, "subtract", nil, "remove a value from a list config, as key=value (repeatable)")
+	f.yes = clikit.YesFlag(c)
 }
 
 // Parse returns the changes, or a usage error.
@@ -38,6 +44,10 @@ func (f *ChangeFlags) Parse() ([]kadm.AlterConfig, error) {
 			if !ok || name == "" {
 				return nil, clikit.Usagef("invalid config %q: must be key=value", s)
 			}
+			value, err := Plain(name, value)
+			if err != nil {
+				return nil, err
+			}
 			changes = append(changes, kadm.AlterConfig{Op: part.op, Name: name, Value: &value})
 		}
 	}
@@ -45,6 +55,23 @@ func (f *ChangeFlags) Parse() ([]kadm.AlterConfig, error) {
 		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: name})
 	}
 	return changes, nil
+}
+
+// Plain converts a value with a unit to a number. The configs of plugins can have any syntax, so they
+// stay unchanged.
+func Plain(name, value string) (string, error) {
+	if cmp.Or(config.Lookup(config.ScopeTopic, name), config.Lookup(config.ScopeGroup, name), config.Lookup(config.ScopeBroker, name)) == nil {
+		return value, nil
+	}
+	return units.Plain(name, value)
+}
+
+// Display returns the value of a config. In a terminal, it adds the value with a unit.
+func Display(a *clikit.App, name, value string) string {
+	if readable := units.Readable(name, value); readable != "" && a.OutputIsTerminal() {
+		return value + " (" + readable + ")"
+	}
+	return value
 }
 
 // CheckDeletions returns an error if changes deletes a config that is neither

@@ -79,7 +79,7 @@ func describeCommand(a *clikit.App) *cobra.Command {
 				for _, e := range entries {
 					value := ""
 					if e.Value != nil {
-						value = *e.Value
+						value = Display(a, e.Name, *e.Value)
 					}
 					rows = append(rows, []string{e.Name, value, strings.ToLower(e.Source)})
 				}
@@ -98,8 +98,8 @@ func alterCommand(a *clikit.App) *cobra.Command {
 the log levels of a broker.
 
 Without an ID, "broker" changes the default for all brokers. A log level lasts until
-the broker stops.`,
-		Example: "  moldau config alter topic orders --config retention.ms=86400000\n  moldau config alter group workers --config share.auto.offset.reset=earliest\n  moldau config alter broker --config log.retention.ms=86400000\n  moldau config alter logger 1 --config root=DEBUG",
+the broker stops. In a terminal, a change that would delete records needs a confirmation.`,
+		Example: "  moldau config alter topic orders --config retention.ms=1d\n  moldau config alter group workers --config share.auto.offset.reset=earliest\n  moldau config alter broker --config log.retention.ms=1d\n  moldau config alter logger 1 --config root=DEBUG",
 	}
 	flags.Register(c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
@@ -118,6 +118,9 @@ the broker stops.`,
 			if unknown := config.Unknown(config.ScopeBroker, c.Name); r.Type == kmsg.ConfigResourceTypeBroker && c.Op != kadm.DeleteConfig && unknown != "" {
 				fmt.Fprintf(a.Err, "warning: brokers store this config but ignore it: %s\n", unknown)
 			}
+		}
+		if err := flags.ConfirmLosses(a, changes, r); err != nil {
+			return err
 		}
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 			if err := CheckDeletions(ctx, a, client, r, changes); err != nil {

@@ -25,6 +25,7 @@ import (
 	"github.com/moldau/moldau/internal/balance/moves"
 	"github.com/moldau/moldau/internal/balance/moves/executor"
 	"github.com/moldau/moldau/internal/base/retry"
+	"github.com/moldau/moldau/internal/base/units"
 	"github.com/moldau/moldau/internal/base/waits"
 	"github.com/moldau/moldau/internal/clikit"
 )
@@ -48,7 +49,7 @@ func (*rate) Type() string     { return "rate" }
 func (r *rate) String() string { return clikit.Itoa(int64(*r)) }
 
 func (r *rate) Set(s string) error {
-	n, err := clikit.ParseSize(strings.TrimSuffix(strings.TrimSpace(s), "/s"))
+	n, err := units.ParseSize(strings.TrimSuffix(strings.TrimSpace(s), "/s"))
 	*r = rate(n)
 	return err
 }

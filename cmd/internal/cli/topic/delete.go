@@ -36,22 +36,29 @@ func deleteCommand(a *clikit.App) *cobra.Command {
 
 With --dry-run, the command deletes nothing, and lists the connectors, queries,
 applications, mirrors and groups that would break. In a terminal, a deletion
-prints the same list as warnings. Without --connect and --sql, the command uses
-only the services on this host that the cluster confirms.
+prints the same list as warnings, and asks before it deletes records. Without
+--connect and --sql, the command uses only the services on this host that the
+cluster confirms.
 
 ` + unlistedClients,
 		Example: "  moldau topic delete orders --dry-run\n  moldau topic delete orders",
 	}
 	c.Flags().BoolVar(&d.ifExists, "if-exists", false, "do not fail if a topic does not exist")
-	dryRun := clikit.DryRunFlag(c)
+	dryRun, yes := clikit.DryRunFlag(c), clikit.YesFlag(c)
 	clikit.ConnectFlag().Register(a, c, &d.connect, "a Connect worker")
 	clikit.SQLFlag().Register(a, c, &d.sql, "the SQL server")
 	c.RunE = func(_ *cobra.Command, names []string) error {
+		asks := a.Interactive() && !*yes && !*dryRun
+		if asks {
+			if err := d.confirm(names); err != nil {
+				return err
+			}
+		}
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 			if *dryRun {
 				return d.preview(ctx, client, names)
 			}
-			if a.OutputIsTerminal() {
+			if a.OutputIsTerminal() && !asks {
 				d.warn(ctx, client, names)
 			}
 			deleted, err := client.DeleteTopics(ctx, d.ifExists, names...)
@@ -59,6 +66,37 @@ only the services on this host that the cluster confirms.
 		})
 	}
 	return c
+}
+
+// confirm asks the user, unless the topics are empty or missing.
+func (d *deletion) confirm(names []string) error {
+	var losses []string
+	err := d.app.WithAdmin(func(ctx context.Context, client *admin.Client) error {
+		d.warn(ctx, client, names)
+		topics, err := client.DescribeTopics(ctx, names...)
+		if err != nil && !admin.IsPartial(err) {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(ctx, admin.BrokerTimeout(d.app.Timeout))
+		defer cancel()
+		var existing []string
+		for _, t := range topics {
+			existing = append(existing, t.Topic)
+		}
+		ranges := client.ListRanges(ctx, existing...)
+		for _, name := range existing {
+			if n := ranges.Records(name); n < 0 {
+				losses = append(losses, "topic "+name+": all records would be deleted")
+			} else if n > 0 {
+				losses = append(losses, recordsDeleted(name, n))
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return d.app.ConfirmLosses(losses)
 }
 
 func (d *deletion) preview(ctx context.Context, client *admin.Client, names []string) error {

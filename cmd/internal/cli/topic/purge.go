@@ -21,13 +21,28 @@ func purgeCommand(a *clikit.App) *cobra.Command {
 	}
 	c.Flags().Int32SliceVarP(&spec.Partitions, "partition", "p", nil, "purge only these partitions")
 	c.Flags().StringVar(&before, "before", "", "delete only the records before an offset or @TIME")
-	dryRun := clikit.DryRunFlag(c)
+	dryRun, yes := clikit.DryRunFlag(c), clikit.YesFlag(c)
 	c.RunE = func(_ *cobra.Command, names []string) error {
 		if err := parseBefore(&spec, before, time.Now()); err != nil {
 			return err
 		}
-		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
-			plan, err := client.PlanPurge(ctx, spec, names...)
+		var plan []admin.Purge
+		if a.Interactive() && !*yes && !*dryRun {
+			err := a.WithAdmin(func(ctx context.Context, client *admin.Client) (err error) {
+				plan, err = client.PlanPurge(ctx, spec, names...)
+				return err
+			})
+			if err == nil {
+				err = a.ConfirmLosses(purgeLosses(plan))
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return a.WithAdmin(func(ctx context.Context, client *admin.Client) (err error) {
+			if plan == nil { // a confirmed plan stays unchanged, so that later records survive
+				plan, err = client.PlanPurge(ctx, spec, names...)
+			}
 			if err == nil && !*dryRun {
 				plan, err = client.ApplyPurge(ctx, plan)
 			}
@@ -35,6 +50,23 @@ func purgeCommand(a *clikit.App) *cobra.Command {
 		})
 	}
 	return c
+}
+
+func purgeLosses(plan []admin.Purge) (losses []string) {
+	records := map[string]int64{}
+	for _, p := range plan {
+		records[p.Topic] += p.NewStart - p.OldStart
+	}
+	for _, topic := range clikit.SortedKeys(records) {
+		if records[topic] > 0 {
+			losses = append(losses, recordsDeleted(topic, records[topic]))
+		}
+	}
+	return losses
+}
+
+func recordsDeleted(topic string, n int64) string {
+	return "topic " + topic + ": up to " + clikit.Count(int(n), "record") + " would be deleted"
 }
 
 // parseBefore stores the value of --before in spec.

@@ -3,9 +3,9 @@ package topic
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/cmd/internal/cli/config"
 	"github.com/moldau/moldau/internal/admin"
@@ -53,10 +53,15 @@ func printList(a *clikit.App, topics []admin.Topic, sizes bool) error {
 
 func describeCommand(a *clikit.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "describe TOPIC...", Short: "Show the partitions, leaders, replicas and configs of topics", Args: cobra.MinimumNArgs(1),
+		Use: "describe TOPIC...", Short: "Show the partitions, leaders, replicas, offsets, sizes and configs of topics", Args: cobra.MinimumNArgs(1),
+		Long: `Show the partitions, leaders, replicas, offsets, sizes and configs of topics.
+
+RECORDS is the end offset minus the start offset, so it includes transaction markers and
+compacted records. SIZE is the size on the leader's disk, and requires Describe on the cluster.`,
 		RunE: func(_ *cobra.Command, names []string) error {
 			return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 				topics, err := client.DescribeTopics(ctx, names...)
+				client.AddContents(ctx, topics)
 				return a.Print(topics, err, func() error { return printTopics(a, topics) })
 			})
 		},
@@ -70,7 +75,7 @@ func printTopics(a *clikit.App, topics []admin.Topic) error {
 		}
 		a.Printlnf("topic %s  id %s  partitions %d  replicas %d", t.Topic, t.TopicID, t.NumPartitions, t.ReplicationFactor)
 		for _, name := range clikit.SortedKeys(t.Configs) {
-			a.Printlnf("  %s=%s", name, t.Configs[name])
+			a.Printlnf("  %s=%s", name, config.Display(a, name, t.Configs[name]))
 		}
 		var rows [][]string
 		for _, p := range t.Partitions {
@@ -78,12 +83,19 @@ func printTopics(a *clikit.App, topics []admin.Topic) error {
 			if p.Leader >= 0 {
 				leader = clikit.Itoa(p.Leader)
 			}
+			var start, end, records, size string
+			if p.EndOffset != nil {
+				start, end, records = clikit.Itoa(*p.StartOffset), clikit.Itoa(*p.EndOffset), clikit.Itoa(*p.EndOffset-*p.StartOffset)
+			}
+			if p.LocalBytes != nil {
+				size = clikit.FormatSize(*p.LocalBytes)
+			}
 			rows = append(rows, []string{
 				clikit.Itoa(p.Partition), leader, clikit.Itoa(p.LeaderEpoch),
-				admin.JoinIDs(p.Replicas), admin.JoinIDs(p.ISR), admin.JoinIDs(p.ELR), admin.JoinIDs(p.OfflineReplicas),
+				admin.JoinIDs(p.Replicas), admin.JoinIDs(p.ISR), admin.JoinIDs(p.ELR), admin.JoinIDs(p.OfflineReplicas), start, end, records, size,
 			})
 		}
-		if err := a.Table([]string{"PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "ELR", "OFFLINE"}, rows); err != nil {
+		if err := a.Table([]string{"PARTITION", "LEADER", "EPOCH", "REPLICAS", "ISR", "ELR", "OFFLINE", "START", "END", "RECORDS", "SIZE"}, rows); err != nil {
 			return err
 		}
 	}
@@ -99,13 +111,17 @@ func createCommand(a *clikit.App) *cobra.Command {
 	}
 	c.Flags().Int32VarP(&spec.Partitions, "partitions", "p", -1, "number of partitions; -1 uses the cluster's default")
 	c.Flags().Int16VarP(&spec.ReplicationFactor, "replicas", "r", -1, "replication factor; -1 uses the cluster's default")
-	c.Flags().StringArrayVarP(&configs, "config", "c", nil, "topic config, as key=value (repeatable)")
+	c.Flags().StringArrayVarP(&configs, "config", "c", nil, "topic config, as key=value; durations and sizes can have units, as in 7d or 10GiB (repeatable)")
 	c.Flags().BoolVar(&spec.IfNotExists, "if-not-exists", false, "do not fail if a topic already exists")
 	c.RunE = func(_ *cobra.Command, names []string) error {
 		for _, s := range configs {
 			name, value, ok := strings.Cut(s, "=")
 			if !ok || name == "" {
 				return clikit.Usagef("invalid value %q for --config: must be key=value", s)
+			}
+			value, err := config.Plain(name, value)
+			if err != nil {
+				return err
 			}
 			spec.Configs[name] = value
 		}
@@ -127,10 +143,15 @@ func alterCommand(a *clikit.App) *cobra.Command {
 	var flags config.ChangeFlags
 	c := &cobra.Command{
 		Use: "alter TOPIC...", Short: "Change the configs of topics or add partitions", Args: cobra.MinimumNArgs(1),
-		Example: "  moldau topic alter orders --config retention.ms=86400000\n  moldau topic alter orders --partitions 12",
+		Long: `Change the configs of topics or add partitions.
+
+If a change would delete records, the command counts them. In a terminal, it then asks
+for a confirmation. Otherwise it prints a warning and applies the change.`,
+		Example: "  moldau topic alter orders --config retention.ms=7d\n  moldau topic alter orders --config retention.bytes=10GiB --dry-run\n  moldau topic alter orders --partitions 12",
 	}
 	c.Flags().IntVarP(&change.Partitions, "partitions", "p", 0, "increase the number of partitions to this value")
 	flags.Register(c)
+	dryRun := clikit.DryRunFlag(c)
 	c.RunE = func(c *cobra.Command, names []string) (err error) {
 		if change.Configs, err = flags.Parse(); err != nil {
 			return err
@@ -141,15 +162,51 @@ func alterCommand(a *clikit.App) *cobra.Command {
 		if len(change.Configs) == 0 && change.Partitions == 0 {
 			return clikit.Usagef("nothing to change: use --config, --delete, --append, --subtract or --partitions")
 		}
+		var resources []admin.ConfigResource
+		for _, name := range names {
+			resources = append(resources, admin.TopicResource(name))
+		}
+		change.DryRun = *dryRun
+		if !change.DryRun {
+			if err := flags.ConfirmLosses(a, change.Configs, resources...); err != nil {
+				return err
+			}
+		}
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
-			for _, name := range names {
-				if err := config.CheckDeletions(ctx, a, client, admin.ConfigResource{Type: kmsg.ConfigResourceTypeTopic, Name: name}, change.Configs); err != nil {
+			for _, r := range resources {
+				if err := config.CheckDeletions(ctx, a, client, r, change.Configs); err != nil {
 					return err
 				}
 			}
 			altered, err := client.AlterTopics(ctx, change, names...)
+			if change.DryRun {
+				return previewAlter(ctx, a, client, change, altered, err)
+			}
 			return a.PrintNames("altered topic", altered, err)
 		})
 	}
 	return c
+}
+
+// previewAlter prints the result of a dry run, whose error is err, with the records that would be deleted.
+func previewAlter(ctx context.Context, a *clikit.App, client *admin.Client, change admin.TopicChange, valid []string, err error) error {
+	type preview struct {
+		Topic  string       `json:"topic"`
+		Losses []admin.Loss `json:"losses"`
+	}
+	previews := []preview{}
+	for _, name := range valid {
+		previews = append(previews, preview{name, client.Losses(ctx, admin.TopicResource(name), change.Configs, time.Now())})
+	}
+	return a.Print(previews, err, func() error {
+		for _, p := range previews {
+			for _, loss := range p.Losses {
+				a.Printlnf("would alter %s", clikit.Printable(loss.String()))
+			}
+			if len(p.Losses) == 0 {
+				a.Printlnf("would alter topic %s: no records would be deleted now", p.Topic)
+			}
+		}
+		return nil
+	})
 }

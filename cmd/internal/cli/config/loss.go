@@ -1,0 +1,46 @@
+package config
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/clikit"
+)
+
+// ConfirmLosses asks the user before changes remove records. Without a terminal, or with --yes, it only
+// warns about the records that it could count. The resources must have one type.
+func (f *ChangeFlags) ConfirmLosses(a *clikit.App, changes []kadm.AlterConfig, resources ...admin.ConfigResource) error {
+	if !admin.IsHazardous(resources[0], changes) {
+		return nil
+	}
+	asks := a.Interactive() && !*f.yes
+	var questions []string
+	err := a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
+		estimate, cancel := context.WithTimeout(ctx, admin.BrokerTimeout(a.Timeout))
+		defer cancel()
+		var losses []admin.Loss
+		for _, r := range resources {
+			losses = append(losses, client.Losses(estimate, r, changes, time.Now())...)
+		}
+		for _, loss := range losses {
+			if asks {
+				questions = append(questions, loss.String())
+			} else if loss.Records > 0 {
+				fmt.Fprintf(a.Err, "warning: %s\n", clikit.Printable(loss.String()))
+			}
+		}
+		if errors.Is(ctx.Err(), context.Canceled) {
+			return errors.New("changed nothing: interrupted")
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return a.ConfirmLosses(questions)
+}
