@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/cert"
 	"github.com/moldau/moldau/cmd/internal/cli/cluster"
 	"github.com/moldau/moldau/cmd/internal/cli/clusterinit"
+	"github.com/moldau/moldau/cmd/internal/cli/completion"
 	"github.com/moldau/moldau/cmd/internal/cli/config"
 	"github.com/moldau/moldau/cmd/internal/cli/connector"
 	"github.com/moldau/moldau/cmd/internal/cli/consume"
@@ -115,6 +116,7 @@ func rootCommand(a *clikit.App) *cobra.Command {
 	root.SetHelpCommandGroupID("other")
 	root.SetCompletionCommandGroupID("other")
 	a.Setup(root)
+	completion.Add(a, root, services())
 	return root
 }
 

@@ -141,6 +141,8 @@ func (c *Connector) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, err
 			err = fmt.Errorf("%w; the broker limits the rate of logins, so try again later", err)
 		case c.usesIAM && errors.Is(err, kerr.SaslAuthenticationFailed):
 			err = fmt.Errorf("%w; %s", err, mskiam.Remedy)
+		case errors.Is(err, kerr.SaslAuthenticationFailed):
+			return nil, c.loginError(seeds, err)
 		default:
 			if controller := findController(ping, raw, seeds); controller != "" {
 				return nil, &ControllerListenerError{controller}
@@ -149,6 +151,15 @@ func (c *Connector) Dial(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, err
 		return nil, fmt.Errorf("cannot reach %s: %w", strings.Join(seeds, ","), Cause(err))
 	}
 	return raw, nil
+}
+
+// loginError explains that a broker has rejected the credentials.
+func (c *Connector) loginError(seeds []string, err error) error {
+	user, hasPassword := strings.CutPrefix(c.principal, "User:")
+	if !hasPassword {
+		return fmt.Errorf("cannot sign in to %s: %w", strings.Join(seeds, ","), Cause(err))
+	}
+	return fmt.Errorf("cannot sign in to %s as %s: check the user, the password and the SASL mechanism: %w", strings.Join(seeds, ","), user, Cause(err))
 }
 
 // awaitLogin repeats ping while the broker limits the rate of logins.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/security/denial"
 )
 
 // Exit statuses.
@@ -46,6 +48,10 @@ type App struct {
 	output      *output          // the same writer as Out
 	connector   *admin.Connector // nil until the first connection
 	started     bool             // the command line has been parsed and validated
+
+	brokersFromFile bool                // Brokers is the value in the file of --command-config
+	destructive     bool                // the command deletes or overwrites something
+	needs           []denial.Permission // see Needs
 }
 
 // New returns an App with the given streams and environment.
@@ -69,6 +75,7 @@ func (a *App) Setup(root *cobra.Command) {
 			return err
 		}
 		a.started = true
+		a.destructive = isDestructive(cmd)
 		return nil
 	}
 	root.SetIn(a.In)
@@ -86,6 +93,12 @@ func (a *App) Setup(root *cobra.Command) {
 	a.addCompletions(root)
 }
 
+// isDestructive reports whether a command deletes or overwrites something. Such a command names its context.
+func isDestructive(c *cobra.Command) bool {
+	dryRun, _ := c.Flags().GetBool("dry-run") // false if the command has no such flag
+	return !dryRun && slices.Contains([]string{"alter", "apply", "decommission", "delete", "purge", "remove", "reset", "restore", "unregister"}, c.Name())
+}
+
 // Execute runs a command line, prints any error, and returns the exit status.
 func (a *App) Execute(root *cobra.Command, args []string) int {
 	root.SetArgs(args)
@@ -98,11 +111,11 @@ func (a *App) Execute(root *cobra.Command, args []string) int {
 	}
 	message := strings.Join(strings.Fields(err.Error()), " ")
 	if !a.started || errors.As(err, new(usageError)) {
-		fmt.Fprintf(a.Err, "moldau: %s\nTry '%s --help'.\n", message, command.CommandPath())
+		fmt.Fprintf(a.Err, "moldau: %s\nTry '%s --help'.\n", withEquivalent(message, command, args), command.CommandPath())
 		return ExitUsage
 	}
 	if a.connector != nil {
-		message = a.connector.ExplainTimeout(message)
+		message = a.explainCodes(a.connector.ExplainTimeout(message))
 	}
 	fmt.Fprintf(a.Err, "moldau: %s\n", message)
 	return ExitFail

@@ -11,8 +11,8 @@ import (
 	"github.com/moldau/moldau/internal/admin"
 )
 
-// completionTimeout is the longest time that a key press in the shell waits for the cluster.
-const completionTimeout = 2 * time.Second
+// CompletionTimeout is the longest time that a key press in the shell waits for the cluster.
+const CompletionTimeout = 2 * time.Second
 
 // addCompletions makes the shell offer names in c and its subcommands: for arguments that the usage
 // line calls TOPIC, GROUP or CONTEXT, and for the flags --topic, --group and --context.
@@ -24,7 +24,7 @@ func (a *App) addCompletions(c *cobra.Command) {
 	for _, kind := range []string{"topic", "group", "context"} {
 		if c.Flags().Lookup(kind) != nil || c.PersistentFlags().Lookup(kind) != nil {
 			_ = c.RegisterFlagCompletionFunc(kind, func(_ *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
-				return a.complete(kind, prefix, nil)
+				return a.Complete(kind, prefix, nil)
 			}) // fails only if the command has its own completion
 		}
 		if len(words) < 2 || c.Name() == "create" || c.ValidArgsFunction != nil || !strings.HasPrefix(strings.TrimLeft(words[1], "["), strings.ToUpper(kind)) {
@@ -34,15 +34,20 @@ func (a *App) addCompletions(c *cobra.Command) {
 			if len(args) > 0 && !strings.Contains(words[1], "...") {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
-			return a.complete(kind, prefix, args)
+			return a.Complete(kind, prefix, args)
 		}
 	}
 }
 
-// complete returns the names of a kind that start with prefix and are not in given. It omits names
-// that a shell would interpret, because any client can choose the name of a group.
-func (a *App) complete(kind, prefix string, given []string) ([]string, cobra.ShellCompDirective) {
-	return slices.DeleteFunc(a.names(kind, prefix != ""), func(name string) bool {
+// Complete returns the names of topics, groups or contexts for a shell. See Matching.
+func (a *App) Complete(kind, prefix string, given []string) ([]string, cobra.ShellCompDirective) {
+	return Matching(a.names(kind, prefix != ""), prefix, given)
+}
+
+// Matching returns the names that start with prefix and are not in given. It omits names that a shell
+// would interpret, because any client can choose the name of a group.
+func Matching(names []string, prefix string, given []string) ([]string, cobra.ShellCompDirective) {
+	return slices.DeleteFunc(names, func(name string) bool {
 		return !strings.HasPrefix(name, prefix) || slices.Contains(given, name) || ShellQuote(name) != name
 	}), cobra.ShellCompDirectiveNoFileComp
 }
@@ -55,7 +60,7 @@ func (a *App) names(kind string, internal bool) (names []string) {
 		}
 		return names
 	}
-	a.Timeout = min(a.Timeout, completionTimeout)
+	a.Timeout = min(a.Timeout, CompletionTimeout)
 	_ = a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 		if kind == "group" {
 			groups, err := client.ListGroups(ctx)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"strings"
 
@@ -23,10 +24,14 @@ type securityFlags struct {
 	config       string // a Kafka client.properties file
 	passwordFile string
 	kerberos     admin.Kerberos
+
+	// file holds the properties in config after their first use. A pipe can be read only once.
+	file    map[string]string
+	fileErr error
 }
 
 func (s *securityFlags) register(f *pflag.FlagSet, getenv func(string) string) {
-	f.StringVar(&s.config, "command-config", getenv("MOLDAU_COMMAND_CONFIG"), "Kafka client properties file with security.protocol, ssl.* and sasl.* (env MOLDAU_COMMAND_CONFIG)")
+	f.StringVar(&s.config, "command-config", getenv("MOLDAU_COMMAND_CONFIG"), "Kafka client properties file, for Java or librdkafka, with bootstrap.servers, security.protocol, ssl.* and sasl.* (env MOLDAU_COMMAND_CONFIG)")
 	f.StringVar(&s.User, "user", getenv("MOLDAU_USER"), "SASL user name (env MOLDAU_USER)")
 	f.StringVar(&s.passwordFile, "password-file", getenv("MOLDAU_PASSWORD_FILE"), "file that contains the SASL password (env MOLDAU_PASSWORD_FILE, or set the password in MOLDAU_PASSWORD)")
 	f.StringVar(&s.Mechanism, "sasl-mechanism", getenv("MOLDAU_SASL_MECHANISM"), "SASL mechanism: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, GSSAPI or AWS_MSK_IAM (default SCRAM-SHA-512, env MOLDAU_SASL_MECHANISM)")
@@ -39,7 +44,7 @@ func (s *securityFlags) register(f *pflag.FlagSet, getenv func(string) string) {
 
 // properties returns the Kafka client properties. Flags override --command-config.
 func (s *securityFlags) properties() (map[string]string, error) {
-	set, err := readClientFile(s.config)
+	set, err := s.fileProperties()
 	if err != nil {
 		return nil, err
 	}
@@ -80,11 +85,19 @@ func (s *securityFlags) wouldRevealPassword(set map[string]string) bool {
 	return set["sasl.mechanism"] == "" || strings.EqualFold(set["sasl.mechanism"], "PLAIN")
 }
 
-// readClientFile returns the properties in the file of --command-config, whose name may be empty.
-func readClientFile(name string) (map[string]string, error) {
-	if name == "" {
+// fileProperties returns a copy of the properties in the file of --command-config.
+func (s *securityFlags) fileProperties() (map[string]string, error) {
+	if s.config == "" {
 		return map[string]string{}, nil
 	}
+	if s.file == nil && s.fileErr == nil {
+		s.file, s.fileErr = readClientFile(s.config)
+	}
+	return maps.Clone(s.file), s.fileErr
+}
+
+// readClientFile returns the properties in a file for the Java client or for librdkafka.
+func readClientFile(name string) (map[string]string, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, fmt.Errorf("read --command-config: %w", err)
@@ -99,6 +112,10 @@ func readClientFile(name string) (map[string]string, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	err = CheckRegistryProperties(list)
+	if err != nil {
+		return nil, err
+	}
+	list, err = fromLibrdkafka(list)
 	if err != nil {
 		return nil, err
 	}
@@ -200,11 +217,15 @@ func (a *App) newConnector() (*admin.Connector, error) {
 	for _, name := range secprops.Unknown(set) {
 		fmt.Fprintf(a.Err, "warning: %s in %s is not a Kafka client property and has no effect\n", Printable(name), a.security.config)
 	}
+	a.warnOfOtherBrokers(seeds)
 	return admin.NewConnector(admin.Config{Seeds: seeds, Timeout: a.Timeout, Properties: set})
 }
 
 // brokersSource returns the name of the flag or variable that set the brokers.
 func (a *App) brokersSource() string {
+	if a.brokersFromFile {
+		return "bootstrap.servers in " + a.security.config
+	}
 	if a.context != nil && a.context.name != "" && a.Brokers == a.context.Brokers {
 		return "the brokers of context " + a.context.name
 	}

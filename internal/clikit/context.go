@@ -31,7 +31,11 @@ func (a *App) applyContext() error {
 		return err
 	}
 	if a.context = &selected; selected.name == "" {
+		a.applyFileBrokers()
 		return nil
+	}
+	if a.destructive && !a.ContextFlagGiven() {
+		fmt.Fprintf(a.Err, "using context %s (%s)\n", selected.name, selected.Brokers)
 	}
 	c, s := selected.Context, &a.security
 	set := func(flag string, to *string, value string) {

@@ -48,6 +48,8 @@ func kafkaEquivalents(option string) []string {
 		"property":           {"output", "key-separator"},
 		"add-config":         {"config"},
 		"delete-config":      {"delete"},
+		"include":            {"regex"},
+		"whitelist":          {"regex"},
 		"override":           {"set"},
 		"consumer.config":    {"command-config"},
 		"producer.config":    {"command-config"},

@@ -8,12 +8,12 @@ import (
 	"strings"
 )
 
-// SelectsCluster reports whether a flag, a variable or a context names the brokers.
+// SelectsCluster reports whether a flag, a variable, a context or a client file names the brokers.
 func (a *App) SelectsCluster() (bool, error) {
 	if err := a.applyContext(); err != nil {
 		return false, err
 	}
-	return a.context.name != "" || a.Getenv("MOLDAU_BROKERS") != "" || a.flags != nil && a.flags.Changed("brokers"), nil
+	return a.context.name != "" || a.brokersFromFile || a.Getenv("MOLDAU_BROKERS") != "" || a.flags != nil && a.flags.Changed("brokers"), nil
 }
 
 // Truststore returns the certificates that verify the brokers, without any key that their file contains.

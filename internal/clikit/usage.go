@@ -68,9 +68,16 @@ func normalizeFlag(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 // flagError replaces a parser's error with a description of the valid values, or adds the flag
 // that the user probably meant.
 func flagError(c *cobra.Command, err error) error {
-	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedShortnames() == "" {
-		if hint := flagHint(c, unknown.GetSpecifiedName()); hint != "" {
-			return fmt.Errorf("%w; %s", err, hint)
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		if misnamed := c.ValidateArgs(c.Flags().Args()); misnamed != nil && c.HasSubCommands() {
+			return misnamed // the flag belongs to the unknown command before it
+		}
+		hint := flagHint
+		if unknown.GetSpecifiedShortnames() != "" {
+			hint = shorthandHint
+		}
+		if advice := hint(c, unknown.GetSpecifiedName()); advice != "" {
+			return fmt.Errorf("%w; %s", err, advice)
 		}
 	}
 	var invalid interface{ GetValue() string } // implemented by pflag's error

@@ -53,6 +53,9 @@ func New(s secure.Source) (out Security, err error) {
 	line := text("sasl.jaas.config")
 	login, err := jaas.Parse(line)
 	if err != nil && (line != "" || out.Mechanism != "OAUTHBEARER" && out.Mechanism != mskiam.Mechanism) {
+		if line == "" {
+			return out, fmt.Errorf("security.protocol %s requires credentials, but sasl.jaas.config is not set", protocol)
+		}
 		return out, fmt.Errorf("invalid sasl.jaas.config: %w", err)
 	}
 	if text("sasl.mechanism") == "" && strings.HasSuffix(login.Module, "Krb5LoginModule") {

@@ -115,7 +115,13 @@ func (p *parser) syntaxError(text string, err error) {
 	start := min(max(number-1, 0), len(lines))
 	tab := slices.IndexFunc(lines[start:min(start+2, len(lines))], func(line string) bool { return strings.HasPrefix(strings.TrimLeft(line, " "), "\t") })
 	anchor, unknown := strings.CutPrefix(strings.TrimSuffix(message, "' referenced"), "unknown anchor '")
+	noBreak := slices.IndexFunc(lines[:min(start+2, len(lines))], func(line string) bool {
+		line, _, _ = strings.Cut(line, "#")
+		return strings.Contains(line, ":\u00a0") || strings.HasPrefix(strings.TrimLeft(line, " "), "-\u00a0")
+	})
 	switch {
+	case noBreak >= 0 && !unknown:
+		number, message = noBreak+1, "this line contains a non-breaking space (U+00A0): replace it with a regular space"
 	case unknown: // the name is not quoted, because it may be a password
 		number = 1 + slices.IndexFunc(lines, func(line string) bool { return strings.Contains(line, "*"+anchor) })
 		message = "unknown alias: put quotes around a value that starts with *"

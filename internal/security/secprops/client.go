@@ -1,12 +1,14 @@
 package secprops
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/internal/security/jaas"
 )
 
 // Read returns a client's properties by name. The last value of a name applies, and values are
@@ -55,6 +57,9 @@ func checkProperty(name string, set map[string]string) error {
 	if hasOnlyClientPrefix(name, set) {
 		return fmt.Errorf("%s applies only to a Connect worker: set security.protocol", name)
 	}
+	if name == "sasl.jaas.config" && applies(name, set) && hasNoBreakSeparator(value) {
+		return errors.New("sasl.jaas.config contains a non-breaking space (U+00A0): replace it with a regular space")
+	}
 	if value != "" && applies(name, set) {
 		if requiresJava(name) {
 			return fmt.Errorf("the security property %s is not supported, because it requires Java code", name)
@@ -68,6 +73,16 @@ func checkProperty(name string, set map[string]string) error {
 		return CheckValue(name, value)
 	}
 	return nil
+}
+
+// hasNoBreakSeparator reports whether a JAAS line has a non-breaking space outside its values.
+func hasNoBreakSeparator(line string) bool {
+	const space = "\u00a0"
+	login, err := jaas.Parse(line)
+	if err == nil {
+		line = login.Module + strings.Join(slices.Sorted(maps.Keys(login.Options)), "")
+	}
+	return strings.Contains(line, space)
 }
 
 // applies reports whether the security protocol of a client uses a property.

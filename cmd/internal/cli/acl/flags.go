@@ -3,6 +3,7 @@ package acl
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -43,6 +44,11 @@ func (f *ruleFlags) register(c *cobra.Command) {
 }
 
 const operationNames = "read, write, create, delete, alter, describe, cluster-action, describe-configs, alter-configs, idempotent-write, create-tokens, describe-tokens or all"
+
+// Operations returns the values of --operation.
+func Operations() []string {
+	return strings.Split(strings.Replace(operationNames, " or ", ", ", 1), ", ")
+}
 
 type resource struct {
 	kind acl.ResourceType

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
@@ -54,6 +55,18 @@ func parseResource(args []string) (r admin.ConfigResource, err error) {
 	return r, clikit.Usagef("invalid resource: %s", expected)
 }
 
+// declareNeed declares the permission that an operation on the configs of a resource requires.
+func declareNeed(a *clikit.App, operation acl.Operation, r admin.ConfigResource) {
+	switch r.Type {
+	case kmsg.ConfigResourceTypeTopic:
+		a.Needs(operation, acl.Topic, r.Name)
+	case kmsg.ConfigResourceTypeGroupConfig:
+		a.Needs(operation, acl.Group, r.Name)
+	default:
+		a.Needs(operation, acl.Cluster, "")
+	}
+}
+
 func describeCommand(a *clikit.App) *cobra.Command {
 	var all bool
 	c := &cobra.Command{
@@ -66,6 +79,7 @@ func describeCommand(a *clikit.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		declareNeed(a, acl.DescribeConfigs, r)
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 			entries, err := client.DescribeConfigs(ctx, r)
 			if !all {
@@ -119,6 +133,7 @@ the broker stops. In a terminal, a change that would delete records needs a conf
 				fmt.Fprintf(a.Err, "warning: brokers store this config but ignore it: %s\n", unknown)
 			}
 		}
+		declareNeed(a, acl.AlterConfigs, r)
 		if err := flags.ConfirmLosses(a, changes, r); err != nil {
 			return err
 		}

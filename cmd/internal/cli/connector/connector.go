@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -127,6 +128,11 @@ func (s *connectors) file(name string) (connectorFile, error) {
 	f, err := readConnectorFile(name)
 	if err == nil && f.config["connector.class"] == "" {
 		err = fmt.Errorf("%s has no connector.class", name)
+		if f.config == nil && len(f.worker) == 0 {
+			err = fmt.Errorf("%s is empty: expected a connector's configuration as JSON or as properties", name)
+		} else if f.config == nil && strings.EqualFold(filepath.Ext(name), ".json") {
+			err = fmt.Errorf("%s is not JSON: remove the text before the opening brace", name)
+		}
 	}
 	return f, err
 }
@@ -151,7 +157,7 @@ func (s *connectors) validateCommand() *cobra.Command {
 				s.app.Printlnf("%s: %s", clikit.Printable(c.Value.Name), clikit.Printable(text))
 			}
 		}
-		return fmt.Errorf("the configuration has %d errors", validation.Errors)
+		return fmt.Errorf("the configuration has %s", clikit.Count(validation.Errors, "error"))
 	})
 	return c
 }

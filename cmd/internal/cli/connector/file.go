@@ -35,6 +35,9 @@ func readConnectorFile(name string) (f connectorFile, err error) {
 	if err != nil {
 		return f, fmt.Errorf("%s %w", name, err)
 	}
+	if strings.HasPrefix(strings.TrimSpace(text), "```") {
+		return f, fmt.Errorf("%s is in a Markdown code fence: remove the lines that start with ```", name)
+	}
 	if start := strings.TrimSpace(text); strings.HasPrefix(start, "{") || strings.HasPrefix(start, "[") || strings.HasPrefix(start, "//") || strings.HasPrefix(start, "/*") {
 		f, err = connectorJSON(name, text)
 	} else {

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/cmd/internal/cli/schema"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
@@ -29,7 +30,11 @@ const pollWait = 500 * time.Millisecond
 // options holds the flags and arguments of the consume command.
 type options struct {
 	topics     []string
+	regex      bool // the arguments are patterns
 	offset     string
+	until      string
+	stop       startPoint // the parsed value of until, if that is set
+	filter     string
 	count      int64
 	partitions []int32
 	group      string
@@ -53,9 +58,14 @@ func Command(a *clikit.App) *cobra.Command {
   moldau consume orders --group billing
   moldau consume jobs --share --group workers
   moldau consume orders --offset -10 --output '%p/%o %k=%v\n'
-  moldau consume orders --offset @-1h --schema --format json`,
+  moldau consume orders --offset @-1h --schema --format json
+  moldau consume orders --offset @-2h --until @-1h --filter 'value.total = 500'
+  moldau consume --regex '^orders' --exit-at-end`,
 	}
-	cmd.Flags().StringVarP(&c.offset, "offset", "o", "start", "start position: start, end, an offset, -N (the last N records of each partition) or @TIME; a group's committed offsets take precedence")
+	cmd.Flags().StringVarP(&c.offset, "offset", "o", "start", "start position: start, end, an offset, -N (the last N records of each partition) or @TIME; START:END also sets --until; a group's committed offsets take precedence")
+	cmd.Flags().StringVar(&c.until, "until", "", "exit before this offset or @TIME in each partition, or at the current end if that comes first")
+	cmd.Flags().BoolVarP(&c.regex, "regex", "r", false, "treat the arguments as regular expressions, and read the existing topics whose names contain a match")
+	cmd.Flags().StringVar(&c.filter, "filter", "", "print only the records that contain this text, or that match an expression such as 'key = a and value.total > 500'")
 	cmd.Flags().Int64VarP(&c.count, "num", "n", 0, "exit after this many records; 0 means no limit")
 	cmd.Flags().Int32SliceVarP(&c.partitions, "partition", "p", nil, "consume only these partitions")
 	cmd.Flags().StringVarP(&c.group, "group", "g", "", "join this consumer group and commit offsets")
@@ -75,7 +85,7 @@ func Command(a *clikit.App) *cobra.Command {
 		if a.JSON() && cmd.Flags().Changed("output") {
 			return clikit.Usagef("--output cannot be used with --format json, which prints whole records")
 		}
-		print, err := newPrinter(a, c.output)
+		out, err := newOutput(a, c.output, c.filter)
 		if err != nil {
 			return clikit.Usagef("%w", err)
 		}
@@ -83,23 +93,19 @@ func Command(a *clikit.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		withRegistry := c.schema || cmd.Flags().Changed("registry")
-		if a.JSON() && (withRegistry || decodeProtobuf != nil) {
-			print = func(w io.Writer, r *kgo.Record) error { return clikit.WriteJSONLine(w, newDecodedJSON(r)) }
+		if decodeProtobuf != nil {
+			out.decoders = append(out.decoders, decodeProtobuf)
 		}
 		ctx, stop := clikit.Interruptible()
 		defer stop()
-		if withRegistry {
+		if c.schema || cmd.Flags().Changed("registry") {
 			decode, err := schema.NewDecoder(a, c.registry, ctx.Done())
 			if err != nil {
 				return err
 			}
-			print = decodeBefore(decode, print)
+			out.decoders, out.hintsSchema = append(out.decoders, decode), false
 		}
-		if decodeProtobuf != nil {
-			print = decodeBefore(decodeProtobuf, print)
-		}
-		from, err := parseStart(c.offset, time.Now())
+		from, err := c.parseRange(time.Now())
 		if err != nil {
 			return clikit.Usagef("%w", err)
 		}
@@ -115,7 +121,7 @@ func Command(a *clikit.App) *cobra.Command {
 		case c.protocol == "consumer" && c.group == "":
 			return clikit.Usagef("--group-protocol requires --group")
 		}
-		return hintGroupType(consume(ctx, a, &c, from, print))
+		return hintGroupType(consume(ctx, a, &c, from, out.print))
 	}
 	return cmd
 }
@@ -127,38 +133,6 @@ func hintGroupType(err error) error {
 	return clikit.Hint(clikit.Hint(err, kerr.GroupIDNotFound, advice), kerr.InconsistentGroupProtocol, advice)
 }
 
-// decodeBefore returns a printer that decodes each record and passes it to print.
-func decodeBefore(decode schema.Decoder, print printer) printer {
-	return func(w io.Writer, r *kgo.Record) error {
-		if err := decode(r); err != nil {
-			return err
-		}
-		return print(w, r)
-	}
-}
-
-func newPrinter(a *clikit.App, output string) (printer, error) {
-	if a.JSON() {
-		return func(w io.Writer, r *kgo.Record) error { return clikit.WriteJSONLine(w, newRecordJSON(r)) }, nil
-	}
-	if output == "" {
-		output = `%v\n`
-	}
-	format, err := parseFormat(output)
-	if err != nil {
-		return nil, err
-	}
-	var line []byte
-	return func(w io.Writer, r *kgo.Record) error {
-		line = line[:0]
-		for _, part := range format {
-			line = part(line, r)
-		}
-		_, err := w.Write(line)
-		return err
-	}, nil
-}
-
 func consume(ctx context.Context, a *clikit.App, c *options, from startPoint, print printer) error {
 	// The reader of the output may exit early, as head -1 does. The consumer must then leave its
 	// group instead of being killed by the next write.
@@ -168,6 +142,16 @@ func consume(ctx context.Context, a *clikit.App, c *options, from startPoint, pr
 		return err
 	}
 	defer lookup.Close()
+	if c.regex {
+		c.topics, err = matchTopics(ctx, a, lookup, c.topics)
+		if err != nil {
+			return err
+		}
+	}
+	a.Needs(acl.Read, acl.Topic, c.topics...)
+	if c.group != "" {
+		a.Needs(acl.Read, acl.Group, c.group)
+	}
 	r := &consumer{app: a, options: c, admin: kadm.NewClient(lookup), print: print, position: map[string]map[int32]int64{}}
 	if err := r.prepare(ctx, from); err != nil {
 		return err
@@ -257,7 +241,10 @@ func (r *consumer) prepare(ctx context.Context, from startPoint) error {
 	if r.ends, err = r.requireOffsets(listEnds(ctx, r.topics...)); err != nil || r.share.enabled {
 		return err
 	}
-	return r.initPositions(ctx, from)
+	if err := r.initPositions(ctx, from); err != nil {
+		return err
+	}
+	return r.applyUntil(ctx)
 }
 
 // requireOffsets fails if an offset is missing for a partition to be read, because an unknown end
@@ -469,10 +456,12 @@ func (r *consumer) handle(out io.Writer, record *kgo.Record) error {
 	r.advance(record.Topic, record.Partition, record.Offset+1)
 	past := r.exitAtEnd && record.Offset >= r.end(record.Topic, record.Partition)
 	if !record.Attrs.IsControl() && !past {
-		if err := r.print(out, record); err != nil {
+		switch err := r.print(out, record); {
+		case err == nil:
+			r.printed++
+		case !errors.Is(err, errFiltered):
 			return err
 		}
-		r.printed++
 	}
 	if r.group != "" && !past {
 		r.buffered = append(r.buffered, record)

@@ -123,6 +123,9 @@ type recordJSON struct {
 	Headers       []recordHeader `json:"headers"`
 	Key           json.Marshaler `json:"key"`
 	Value         json.Marshaler `json:"value"`
+	// KeyBase64 and ValueBase64 hold the stored bytes if decoding has lost them.
+	KeyBase64   *[]byte `json:"keyBase64,omitempty"`
+	ValueBase64 *[]byte `json:"valueBase64,omitempty"`
 }
 
 // newDecodedJSON returns the JSON form of a record whose key and value have been decoded.
@@ -177,8 +180,8 @@ func parseStart(s string, now time.Time) (startPoint, error) {
 		return startPoint{kind: fromStart}, nil
 	case s == "end" || s == "latest":
 		return startPoint{kind: fromEnd}, nil
-	case strings.HasPrefix(s, "@"):
-		ms, err := clikit.ParseTime(s[1:], now)
+	case strings.HasPrefix(s, "@"), strings.HasPrefix(s, "s@"): // the latter is kcat's form
+		ms, err := clikit.ParseTime(s[strings.Index(s, "@")+1:], now)
 		return startPoint{fromTime, ms}, err
 	}
 	n, err := strconv.ParseInt(s, 10, 64)

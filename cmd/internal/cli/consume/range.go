@@ -1,14 +1,91 @@
 package consume
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
 )
+
+// parseRange parses --offset and --until, and returns the start position.
+func (c *options) parseRange(now time.Time) (startPoint, error) {
+	from, err := parseStart(c.offset, now)
+	for i := 0; err != nil && c.until == "" && i < len(c.offset); i++ { // a time contains colons too
+		if c.offset[i] != ':' {
+			continue
+		}
+		first, last := cmp.Or(c.offset[:i], "start"), cmp.Or(c.offset[i+1:], "end")
+		if first[0] == '@' && last != "end" {
+			last = "@" + strings.TrimPrefix(last, "@")
+		}
+		start, firstErr := parseStart(first, now)
+		if _, lastErr := parseStart(last, now); firstErr == nil && lastErr == nil {
+			from, c.until, err = start, last, nil
+		}
+	}
+	if err != nil || c.until == "" {
+		return from, err
+	}
+	c.stop, err = parseStart(c.until, now)
+	if err != nil || c.stop.kind == fromStart || c.stop.kind == fromLast {
+		return from, fmt.Errorf("invalid end %q: must be end, an offset or @TIME", c.until)
+	}
+	if c.stop.kind == from.kind && c.stop.value < from.value {
+		return from, fmt.Errorf("the end %q is before the start", c.until)
+	}
+	c.exitAtEnd = true
+	return from, nil
+}
+
+// applyUntil lowers the end offsets to the position in --until.
+func (r *consumer) applyUntil(ctx context.Context) (err error) {
+	var atTime kadm.ListedOffsets
+	if r.stop.kind == fromTime {
+		atTime, err = r.requireOffsets(r.admin.ListOffsetsAfterMilli(ctx, max(r.stop.value, 0), r.topics...))
+	}
+	r.ends.Each(func(end kadm.ListedOffset) {
+		if r.stop.kind == fromOffset {
+			end.Offset = min(end.Offset, r.stop.value)
+		} else if at, ok := atTime.Lookup(end.Topic, end.Partition); ok {
+			end.Offset = min(end.Offset, at.Offset)
+		}
+		r.ends[end.Topic][end.Partition] = end
+	})
+	return err
+}
+
+// matchTopics returns the topics, other than internal topics, whose names contain a match of a pattern.
+func matchTopics(ctx context.Context, a *clikit.App, client *kgo.Client, patterns []string) (names []string, err error) {
+	var compiled []*regexp.Regexp
+	for _, pattern := range patterns {
+		expression, err := regexp.Compile(pattern)
+		if err != nil {
+			return nil, clikit.Usagef("invalid pattern %q: %w", pattern, err)
+		}
+		compiled = append(compiled, expression)
+	}
+	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
+	defer cancel()
+	topics, err := admin.NewClient(client, a.Timeout).ListTopics(ctx, false)
+	for _, t := range topics {
+		if slices.ContainsFunc(compiled, func(e *regexp.Regexp) bool { return e.MatchString(t.Topic) }) {
+			names = append(names, t.Topic)
+		}
+	}
+	if err == nil && len(names) == 0 {
+		err = fmt.Errorf("no topic matches %s; 'moldau topic list' shows the topics", strings.Join(patterns, " or "))
+	}
+	return names, err
+}
 
 // outOfRangeShownMax is the maximum number of partitions that a warning lists.
 const outOfRangeShownMax = 8

@@ -60,6 +60,8 @@ func (c *options) checkShare(cmd *cobra.Command) error {
 		return clikit.Usagef("--read-committed cannot be used with --share: set share.isolation.level on the group")
 	case cmd.Flags().Changed("group-protocol"):
 		return clikit.Usagef("--group-protocol cannot be used with --share")
+	case c.filter != "" || c.until != "":
+		return clikit.Usagef("--filter and --until cannot be used with --share, because the skipped records would count as delivered")
 	case len(c.partitions) > 0:
 		return clikit.Usagef("--partition cannot be used with --share, because the group assigns the partitions")
 	}

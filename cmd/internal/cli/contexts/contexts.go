@@ -67,16 +67,21 @@ contexts file, which only its owner can read.`,
 		if err != nil {
 			return err
 		}
-		return change(a, "added context", name, func(file *clikit.ContextFile) error {
+		becameCurrent := false
+		err = change(a, "added context", name, func(file *clikit.ContextFile) error {
 			if _, exists := file.Contexts[name]; exists && !*replace {
 				return fmt.Errorf("context %s already exists: pass --replace to replace it", name)
 			}
 			if *use || len(file.Contexts) == 0 {
-				file.Current = name
+				file.Current, becameCurrent = name, true
 			}
 			file.Contexts[name] = added
 			return nil
 		})
+		if err == nil && becameCurrent {
+			fmt.Fprintf(a.Err, "%s is now the current context: commands without --brokers or --context connect to %s\n", name, added.Brokers)
+		}
+		return err
 	}
 	return c
 }

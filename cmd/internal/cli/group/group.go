@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/admin/groupinfo"
 	"github.com/moldau/moldau/internal/clikit"
@@ -55,6 +56,7 @@ func describeCommand(a *clikit.App) *cobra.Command {
 	c := &cobra.Command{
 		Use: "describe GROUP...", Short: "Show the members, committed offsets and lag of consumer groups", Args: cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, names []string) error {
+			a.Needs(acl.Describe, acl.Group, names...)
 			return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 				groups, err := client.DescribeGroups(ctx, names...)
 				return a.Print(groups, err, func() error {
@@ -154,6 +156,7 @@ func deleteCommand(a *clikit.App) *cobra.Command {
 	c.Flags().BoolVar(&ifExists, "if-exists", false, "do not fail if a group does not exist")
 	dryRun := clikit.DryRunFlag(c)
 	c.RunE = func(_ *cobra.Command, names []string) error {
+		a.Needs(acl.Delete, acl.Group, names...)
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 			action := "deleted group"
 			if *dryRun {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
 )
@@ -45,6 +46,7 @@ it is created.`,
 	c.Flags().Int64Var(&f.shift, "shift-by", 0, "move the offsets forward by this number, or backward if it is negative")
 	dryRun := clikit.DryRunFlag(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
+		a.Needs(acl.Read, acl.Group, args[0])
 		target, targetErr := f.target(c.Flags().Changed, time.Now())
 		partitions, err := f.partitions()
 		if err = cmp.Or(targetErr, err); err != nil {

@@ -139,7 +139,8 @@ func (f *clusterFlags) dialTarget(ctx context.Context) (*mirroring.Cluster, erro
 			return nil, err
 		}
 	}
-	if brokers != f.app.Brokers && !f.app.ContextFlagGiven() {
+	overridesClientFile := flags.Changed("command-config") && f.target["bootstrap.servers"] != ""
+	if (brokers != f.app.Brokers || overridesClientFile) && !f.app.ContextFlagGiven() {
 		if err := flags.Set("brokers", brokers); err != nil {
 			return nil, err
 		}

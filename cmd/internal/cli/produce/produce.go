@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/cmd/internal/cli/schema"
 	"github.com/moldau/moldau/internal/clikit"
 	"github.com/moldau/moldau/internal/kafkaclient/batchsize"
@@ -20,19 +21,21 @@ import (
 
 // producer holds the flags of the produce command, and converts lines to records.
 type producer struct {
-	topic        string
-	keySeparator string
-	headers      []string
-	codec        string
-	acks         string
-	partition    int32
-	null         string
-	nulls        bool           // --null was given, possibly as an empty string
-	batchBytes   *atomic.Int32  // the client library's maximum batch size
-	compressor   kgo.Compressor // nil for no compression
-	rejections   *rejections
-	separated    bool // at least one line contained the separator
-	encoding     schema.Encoding
+	topic         string
+	inputFormat   string // "lines" or "json"
+	keepPartition bool
+	keySeparator  string
+	headers       []string
+	codec         string
+	acks          string
+	partition     int32
+	null          string
+	nulls         bool           // --null was given, possibly as an empty string
+	batchBytes    *atomic.Int32  // the client library's maximum batch size
+	compressor    kgo.Compressor // nil for no compression
+	rejections    *rejections
+	separated     bool // at least one line contained the separator
+	encoding      schema.Encoding
 
 	encodeValue, encodeKey schema.Encoder // nil to write the bytes unchanged
 }
@@ -46,11 +49,15 @@ func Command(a *clikit.App) *cobra.Command {
 		Long: "Produce each line of standard input as a record. By default, writes are idempotent,\nordered, and acknowledged by all in-sync replicas. " +
 			"With --format json, the command\nprints a line for each acknowledged record.\n\n" +
 			"If the input starts with a UTF-8 or UTF-16 byte order mark, it is converted to UTF-8\nwithout the mark.\n\n" +
+			"With --input-format json, each line is a record as 'moldau consume --format json' prints it.\nWith --schema, blank lines are skipped, and the input can be a JSON array of values.\n\n" +
 			"Lines that the topic or the schema rejects are skipped and listed at the end. The exit\nstatus is then 1.",
 		Example: `  echo hello | moldau produce orders
   moldau produce orders --key-separator : --compression zstd < orders.txt
-  echo '{"id": 1}' | moldau produce orders --schema=order.avsc`,
+  echo '{"id": 1}' | moldau produce orders --schema=order.avsc
+  moldau produce copies --input-format json < orders.jsonl`,
 	}
+	c.Flags().StringVar(&p.inputFormat, "input-format", "lines", "lines, or json for records with their keys, headers and timestamps")
+	c.Flags().BoolVar(&p.keepPartition, "keep-partition", false, "with --input-format json, write each record to the partition that its line names")
 	c.Flags().StringVarP(&p.keySeparator, "key-separator", "k", "", `split each line into a key and a value at the first occurrence of this string; use \t for a tab`)
 	c.Flags().StringArrayVarP(&p.headers, "header", "H", nil, "add a header to every record, as key=value (repeatable)")
 	c.Flags().StringVarP(&p.codec, "compression", "z", "none", "compression codec: none, gzip, snappy, lz4 or zstd")
@@ -65,6 +72,10 @@ func Command(a *clikit.App) *cobra.Command {
 		if p.partition < -1 {
 			return clikit.Usagef("invalid value \"%d\" for --partition: must be a partition number or -1", p.partition)
 		}
+		if err := p.checkInputFormat(); err != nil {
+			return err
+		}
+		a.Needs(acl.Write, acl.Topic, p.topic)
 		opts, err := producerOpts(a, &p)
 		if err != nil {
 			return err
@@ -103,12 +114,15 @@ func Command(a *clikit.App) *cobra.Command {
 
 func producerOpts(a *clikit.App, p *producer) ([]kgo.Opt, error) {
 	opts := []kgo.Opt{
-		kgo.RecordDeliveryTimeout(a.Timeout), kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(-1),
+		kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(-1),
 		// Without this option, records whose response was lost would never time out. The resulting
 		// gap in the sequence numbers is harmless, because nothing is produced after a failure.
 		kgo.AllowIdempotentProduceCancellation(),
 		kgo.ManualFlushing(), kgo.MaxBufferedRecords(windowRecordsMax), kgo.MaxBufferedBytes(produceBytesMax),
 		kgo.ProducerBatchMaxBytesFn(func(string) int32 { return p.batchBytes.Load() }),
+	}
+	if p.inputFormat != "json" { // see writer.flush
+		opts = append(opts, kgo.RecordDeliveryTimeout(a.Timeout))
 	}
 	switch p.acks {
 	case "all", "-1":
@@ -130,7 +144,7 @@ func producerOpts(a *clikit.App, p *producer) ([]kgo.Opt, error) {
 		}
 	}
 	opts = append(opts, kgo.ProducerBatchCompression(codec))
-	if p.partition >= 0 {
+	if p.partition >= 0 || p.keepPartition {
 		opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	}
 	return opts, nil
@@ -171,13 +185,18 @@ func produce(ctx context.Context, a *clikit.App, w *writer, headers []kgo.Record
 		w.run(ctx, stop, windows)
 	}()
 	anyLine := false
-	readErr := readLines(ctx, a.In, func(line inputLine) {
+	values := valueSplitter{p: w.p, emit: func(line inputLine) {
+		if !anyLine && w.p.inputFormat != "json" && isConsumedJSON(line.text) {
+			fmt.Fprintln(a.Err, "moldau: the input seems to come from consume --format json: add --input-format json to copy the records")
+		}
 		anyLine = true
 		select {
 		case lines <- w.p.outgoing(line, limit, headers):
 		case <-ctx.Done():
 		}
-	})
+	}}
+	readErr := readLines(ctx, a.In, values.add)
+	readErr = cmp.Or(readErr, values.err())
 	close(lines)
 	<-written
 	err := w.finish(cmp.Or(context.Cause(ctx), readErr))
@@ -194,12 +213,21 @@ func (p *producer) outgoing(line inputLine, limit int, headers []kgo.RecordHeade
 		o.why = fmt.Sprintf("has %d bytes, but the maximum request size is %d", line.length, lineLenMax)
 		return o
 	}
-	record, err := p.record(line.text)
+	convert := p.record
+	if p.inputFormat == "json" {
+		convert = p.recordFromJSON
+	}
+	record, err := convert(line.text)
 	if err != nil {
 		o.why = err.Error()
 		return o
 	}
-	o.record, record.Headers = record, headers
+	if record.Headers == nil {
+		record.Headers = headers
+	} else {
+		record.Headers = append(record.Headers, headers...)
+	}
+	o.record = record
 	if libraryFits(batchsize.Plain(record), limit) {
 		return o
 	}
@@ -216,6 +244,9 @@ func (p *producer) explain(r *kgo.Record, err error) error {
 		return fmt.Errorf("the broker rejected the records until the timeout expired: %s", rejection)
 	}
 	if strings.HasPrefix(err.Error(), "invalid record partitioning choice") {
+		if p.keepPartition {
+			return errors.New("a partition in the input does not exist: add partitions, or omit --keep-partition")
+		}
 		return fmt.Errorf("partition %d does not exist", p.partition)
 	}
 	return p.rejections.withReason(err)

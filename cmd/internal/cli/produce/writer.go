@@ -144,7 +144,7 @@ func (w *writer) send(ctx context.Context, client *kgo.Client, records []*outgoi
 			o.written, o.err = err == nil, err
 		})
 	}
-	if err := client.Flush(ctx); err != nil {
+	if err := w.flush(ctx, client); err != nil {
 		return nil, err
 	}
 	w.mu.Lock()
@@ -162,6 +162,17 @@ func (w *writer) send(ctx context.Context, client *kgo.Client, records []*outgoi
 		w.consecutive = 0
 	}
 	return rejected, nil
+}
+
+// flush waits for the responses. The client library measures its delivery timeout from a record's
+// timestamp, so that timeout cannot apply to copied records.
+func (w *writer) flush(ctx context.Context, client *kgo.Client) error {
+	if w.p.inputFormat != "json" {
+		return client.Flush(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, w.app.Timeout)
+	defer cancel()
+	return client.Flush(ctx)
 }
 
 // resend retries records of one partition that were sent together and rejected. The argument why is

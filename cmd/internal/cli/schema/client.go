@@ -2,6 +2,7 @@ package schema
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -72,6 +73,9 @@ func (f *schemaFile) read(a *clikit.App, name string) (*registryclient.Schema, e
 	if f.kind == "" {
 		byExtension := map[string]schema.Type{".json": schema.JSON, ".proto": schema.Protobuf}
 		kind = cmp.Or(byExtension[strings.ToLower(filepath.Ext(name))], schema.Avro)
+		if kind == schema.JSON && isAvroOnly(decoded) {
+			return nil, fmt.Errorf("%s is an Avro schema, but .json selects JSON Schema: rename the file to .avsc, or use moldau schema register --type avro", name)
+		}
 	} else if kind != schema.Avro && kind != schema.JSON && kind != schema.Protobuf {
 		return nil, clikit.Usagef("invalid value %q for --type: must be avro, json or protobuf", f.kind)
 	}
@@ -88,4 +92,12 @@ func (f *schemaFile) read(a *clikit.App, name string) (*registryclient.Schema, e
 		out.References = append(out.References, registryclient.Reference{Name: name, Subject: subject, Version: version})
 	}
 	return out, nil
+}
+
+// isAvroOnly reports whether a schema has a type that Avro defines and JSON Schema does not.
+func isAvroOnly(text string) bool {
+	var top struct {
+		Type string `json:"type"`
+	}
+	return json.Unmarshal([]byte(text), &top) == nil && slices.Contains([]string{"record", "enum", "fixed", "map"}, top.Type)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/admin/dataflow"
@@ -48,6 +49,7 @@ cluster confirms.
 	clikit.ConnectFlag().Register(a, c, &d.connect, "a Connect worker")
 	clikit.SQLFlag().Register(a, c, &d.sql, "the SQL server")
 	c.RunE = func(_ *cobra.Command, names []string) error {
+		a.Needs(acl.Delete, acl.Topic, names...)
 		asks := a.Interactive() && !*yes && !*dryRun
 		if asks {
 			if err := d.confirm(names); err != nil {

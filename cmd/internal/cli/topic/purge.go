@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
 )
@@ -23,6 +24,7 @@ func purgeCommand(a *clikit.App) *cobra.Command {
 	c.Flags().StringVar(&before, "before", "", "delete only the records before an offset or @TIME")
 	dryRun, yes := clikit.DryRunFlag(c), clikit.YesFlag(c)
 	c.RunE = func(_ *cobra.Command, names []string) error {
+		a.Needs(acl.Delete, acl.Topic, names...)
 		if err := parseBefore(&spec, before, time.Now()); err != nil {
 			return err
 		}

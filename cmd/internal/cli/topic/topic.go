@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/cmd/internal/cli/config"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
@@ -59,6 +60,7 @@ func describeCommand(a *clikit.App) *cobra.Command {
 RECORDS is the end offset minus the start offset, so it includes transaction markers and
 compacted records. SIZE is the size on the leader's disk, and requires Describe on the cluster.`,
 		RunE: func(_ *cobra.Command, names []string) error {
+			a.Needs(acl.Describe, acl.Topic, names...)
 			return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 				topics, err := client.DescribeTopics(ctx, names...)
 				client.AddContents(ctx, topics)
@@ -114,6 +116,7 @@ func createCommand(a *clikit.App) *cobra.Command {
 	c.Flags().StringArrayVarP(&configs, "config", "c", nil, "topic config, as key=value; durations and sizes can have units, as in 7d or 10GiB (repeatable)")
 	c.Flags().BoolVar(&spec.IfNotExists, "if-not-exists", false, "do not fail if a topic already exists")
 	c.RunE = func(_ *cobra.Command, names []string) error {
+		a.Needs(acl.Create, acl.Topic, names...)
 		for _, s := range configs {
 			name, value, ok := strings.Cut(s, "=")
 			if !ok || name == "" {
@@ -161,6 +164,12 @@ for a confirmation. Otherwise it prints a warning and applies the change.`,
 		}
 		if len(change.Configs) == 0 && change.Partitions == 0 {
 			return clikit.Usagef("nothing to change: use --config, --delete, --append, --subtract or --partitions")
+		}
+		if len(change.Configs) > 0 {
+			a.Needs(acl.AlterConfigs, acl.Topic, names...)
+		}
+		if change.Partitions > 0 {
+			a.Needs(acl.Alter, acl.Topic, names...)
 		}
 		var resources []admin.ConfigResource
 		for _, name := range names {

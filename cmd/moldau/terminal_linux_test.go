@@ -35,6 +35,15 @@ func (n *startedNode) inTerminal(t *testing.T, typed, line string) string {
 	return string(screen)
 }
 
+func TestConsumeSuggestsASchema(t *testing.T) {
+	n := startNode(t, t.TempDir())
+	defer n.stop()
+	n.cli("\x00\x00\x00\x00\x01\x02x\n", "produce", "t")
+	if got := n.inTerminal(t, "", "consume t -e"); !strings.Contains(got, "add --schema") {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestChangesThatDeleteRecords(t *testing.T) {
 	n := startNode(t, t.TempDir())
 	defer n.stop()

@@ -1,0 +1,95 @@
+package consume
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/cmd/internal/cli/schema"
+	"github.com/moldau/moldau/console/records"
+	"github.com/moldau/moldau/internal/clikit"
+	"github.com/moldau/moldau/serde"
+)
+
+// errFiltered reports that a record was not printed, because it does not match --filter.
+var errFiltered = errors.New("the record does not match the filter")
+
+// output decodes, filters and prints records.
+type output struct {
+	app      *clikit.App
+	format   recordFormat
+	filter   records.Filter // nil to print all records
+	decoders []schema.Decoder
+	// hintsSchema is true until the user knows that the records need --schema.
+	hintsSchema bool
+	line        []byte
+}
+
+func newOutput(a *clikit.App, format, filter string) (o *output, err error) {
+	o = &output{app: a, hintsSchema: a.OutputIsTerminal()}
+	o.filter, err = records.ParseFilterIn(filter, time.Local)
+	if err != nil {
+		return nil, fmt.Errorf("invalid value for --filter: %w", err)
+	}
+	o.format, err = parseFormat(cmp.Or(format, `%v\n`))
+	return o, err
+}
+
+// print is a printer. It may return errFiltered.
+func (o *output) print(w io.Writer, r *kgo.Record) error {
+	key, value := r.Key, r.Value
+	for _, decode := range o.decoders {
+		if err := decode(r); err != nil {
+			return err
+		}
+	}
+	if o.hintsSchema && hasSchemaID(r) {
+		o.hintsSchema = false
+		fmt.Fprintf(o.app.Err, "moldau: the values of topic %s seem to have a schema: add --schema to decode them\n", r.Topic)
+	}
+	if o.filter != nil && !o.filter(&records.Record{Key: r.Key, Value: r.Value, Headers: r.Headers, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli()}) {
+		return errFiltered
+	}
+	switch {
+	case o.app.JSON() && len(o.decoders) > 0:
+		line := newDecodedJSON(r)
+		line.KeyBase64, line.ValueBase64 = unlessRestorable(key, r.Key), unlessRestorable(value, r.Value)
+		return clikit.WriteJSONLine(w, line)
+	case o.app.JSON():
+		return clikit.WriteJSONLine(w, newRecordJSON(r))
+	}
+	o.line = o.line[:0]
+	for _, part := range o.format {
+		o.line = part(o.line, r)
+	}
+	_, err := w.Write(o.line)
+	return err
+}
+
+// hasSchemaID reports whether a value starts like one that a Schema Registry serializer has written.
+func hasSchemaID(r *kgo.Record) bool {
+	id, _, err := serde.Split(r.Value, nil)
+	return err == nil && id != serde.ID{} // small integers start with zeros too
+}
+
+// unlessRestorable returns the stored bytes of a key or a value, or nil if moldau produce restores them
+// from their decoded JSON.
+func unlessRestorable(stored, decoded []byte) *[]byte {
+	var compact bytes.Buffer
+	switch {
+	case stored == nil:
+		return nil
+	case !bytes.Equal(stored, decoded):
+	case json.Compact(&compact, stored) != nil: // printed as a string or in Base64
+		return nil
+	case bytes.Equal(compact.Bytes(), stored) && !bytes.ContainsAny(stored[:1], `"n`) && !bytes.HasPrefix(stored, []byte(`{"base64":`)):
+		return nil
+	}
+	return &stored
+}
