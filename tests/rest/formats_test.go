@@ -104,3 +104,16 @@ func TestFormats(t *testing.T) {
 		c.expect("POST /topics/typed", withSchema(`"long"`, "1"), 408, "40801")
 	})
 }
+
+func TestHeadersInV2(t *testing.T) {
+	t.Parallel()
+	c := startProxy(t, startNode(t).Kafka)
+	c.createTopic("t", 1)
+	c.in("json").expect("POST /topics/t", `{"records":[{"value":1,"headers":[{"name":"a","value":"?"}]}]}`, 400, "must be base64")
+	c.in("json").expect("POST /topics/t", `{"records":[{"value":1,"headers":[{"name":"a","value":"/w=="},{"key":"b","value":null}]}]}`, 200)
+	c = c.in("json")
+	c.eventually("GET "+c.subscribe("with", "t", false)+"/records?headers=true", "", 200, `"headers":[{"name":"a","value":"/w=="},{"name":"b","value":null}]`)
+	if got := c.eventually("GET "+c.subscribe("without", "t", false)+"/records", "", 200, `"value":1`); strings.Contains(got, "headers") {
+		t.Errorf("a poll returns headers by default: %s", got)
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/rest/internal/formats"
 	"github.com/moldau/moldau/rest/internal/producer"
@@ -22,11 +23,31 @@ type produceRequest struct {
 		Key       jsontext.Value     `json:"key"`
 		Value     jsontext.Value     `json:"value"`
 		Partition wire.Number[int32] `json:"partition"`
+		Headers   []header           `json:"headers"`
 	} `json:"records"`
 	KeySchema     string             `json:"key_schema"`
 	ValueSchema   string             `json:"value_schema"`
 	KeySchemaID   wire.Number[int32] `json:"key_schema_id"`
 	ValueSchemaID wire.Number[int32] `json:"value_schema_id"`
+}
+
+// header has the form of the v3 API. Strimzi's bridge calls the name key.
+type header struct {
+	Name  string         `json:"name"`
+	Key   string         `json:"key"`
+	Value jsontext.Value `json:"value"`
+}
+
+func encodeHeaders(index int, given []header) (headers []kmsg.Header, err error) {
+	for _, h := range given {
+		name := cmp.Or(h.Name, h.Key)
+		value, err := formats.Binary.Encode(h.Value)
+		if err != nil {
+			return nil, wire.Errorf(http.StatusBadRequest, "The value of the header %q of record %d must be base64: %v", name, index, err)
+		}
+		headers = append(headers, kmsg.Header{Key: name, Value: value})
+	}
+	return headers, nil
 }
 
 // encoder converts the keys or the values of a request.
@@ -59,6 +80,9 @@ func (e *encoder) encode(r *wire.Request, index int, value jsontext.Value) (data
 	default:
 		code = http.StatusBadRequest
 		data, err = e.Encode(e.Format, nil, value, e.IsKey)
+	}
+	if err != nil && e.Format == formats.Binary && withoutParameters(r.Header.Get("Content-Type")) != vendorPrefix+".binary.v2+json" {
+		err = fmt.Errorf("%w. This content type means base64. To send JSON, use the content type %s.json.v2+json", err, vendorPrefix)
 	}
 	if err != nil {
 		return nil, wire.Errorf(code, "Cannot convert the %s of record %d to %s: %v", e.part, index, e.Format.Lower(), err)
@@ -110,11 +134,12 @@ func (a *API) produce(r *wire.Request) error {
 		for i, given := range body.Records {
 			key, keyErr := keys.encode(r, i, given.Key)
 			value, valueErr := values.encode(r, i, given.Value)
-			if err := cmp.Or(keyErr, valueErr, ctx.Err()); err != nil {
+			headers, headersErr := encodeHeaders(i, given.Headers)
+			if err := cmp.Or(keyErr, valueErr, headersErr, ctx.Err()); err != nil {
 				return nil, err
 			}
 			records[i] = producer.Record{
-				Key: key, Value: value, Timestamp: now, Partition: given.Partition.Or(partition.Value), Pinned: given.Partition.Given || partition.Given,
+				Key: key, Value: value, Headers: headers, Timestamp: now, Partition: given.Partition.Or(partition.Value), Pinned: given.Partition.Given || partition.Given,
 			}
 		}
 		return records, nil

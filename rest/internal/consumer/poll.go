@@ -39,6 +39,7 @@ type poll struct {
 	request  *wire.Request
 	decoder  formats.Decoder
 	maxBytes int64
+	headers  bool // the response includes the headers of records
 	cursors  map[*position]*cursor
 
 	body    []byte
@@ -64,7 +65,7 @@ func (in *Instance) Poll(r *wire.Request, registry *formats.Registry, limit time
 		defer in.mu.Unlock()
 		in.responding = false
 	}()
-	p := &poll{
+	p := &poll{headers: r.URL.Query().Get("headers") == "true",
 		Instance: in, request: r, decoder: formats.Decoder{Format: in.Format, Registry: registry},
 		maxBytes: maxBytes, cursors: map[*position]*cursor{}, body: []byte{'['},
 	}
@@ -196,6 +197,9 @@ func (p *poll) add(r *kgo.Record) error {
 	out = strconv.AppendInt(append(out, `,"partition":`...), int64(r.Partition), 10)
 	out = strconv.AppendInt(append(out, `,"offset":`...), r.Offset, 10)
 	out = strconv.AppendInt(append(out, `,"timestamp":`...), r.Timestamp.UnixMilli(), 10)
+	if p.headers {
+		out = formats.AppendHeaders(append(out, `,"headers":`...), r.Headers)
+	}
 	if cap(out) > p.charged {
 		if err := p.request.Charge(int64(cap(out) - p.charged)); err != nil {
 			p.full = true

@@ -140,6 +140,25 @@ func (d *Decoder) append(ctx context.Context, out, data, header []byte, last **S
 	return append(out, text...), err
 }
 
+// AppendHeaders appends headers as a JSON array. Their values are in base64.
+func AppendHeaders(out []byte, headers []kgo.RecordHeader) []byte {
+	out = append(out, '[')
+	for i, h := range headers {
+		if i > 0 {
+			out = append(out, ',')
+		}
+		out, _ = jsontext.AppendQuote(append(out, `{"name":`...), h.Key) // it replaces invalid UTF-8
+		out = append(out, `,"value":`...)
+		if h.Value == nil {
+			out = append(out, "null"...)
+		} else {
+			out = appendBase64(out, h.Value)
+		}
+		out = append(out, '}')
+	}
+	return append(out, ']')
+}
+
 func appendBase64(out, data []byte) []byte {
 	return append(base64.StdEncoding.AppendEncode(append(out, '"'), data), '"')
 }

@@ -3,6 +3,7 @@ package wire
 import (
 	"bytes"
 	"cmp"
+	"compress/gzip"
 	"errors"
 	"io"
 	"net/http"
@@ -21,6 +22,8 @@ const (
 	valueBytes = 48
 	// firstReadBytes is the initial size of a buffer. A buffer grows only as data arrives.
 	firstReadBytes = 4 << 10
+	// gzipBytes estimates the memory of a decompressor.
+	gzipBytes = 48 << 10
 
 	byteOrderMark = "\xef\xbb\xbf"
 )
@@ -31,12 +34,14 @@ func (r *Request) tooLarge() error {
 
 // fill appends the result of one read to a buffer. It returns io.EOF or an *Error.
 func (r *Request) fill(buffer []byte) ([]byte, error) {
-	if encoding := r.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
-		return buffer, Errorf(http.StatusUnsupportedMediaType, "The content encoding %q is not supported.", encoding)
+	if r.body == nil {
+		if err := r.openBody(); err != nil {
+			return buffer, err
+		}
 	}
 	if len(buffer) == cap(buffer) {
 		size := min(max(4*int64(len(buffer)), firstReadBytes), r.server.config.BodyBytesMax+1)
-		if r.ContentLength >= 0 {
+		if r.ContentLength >= 0 && !r.isCompressed() {
 			size = min(size, r.ContentLength+1)
 		}
 		if err := r.Charge(copies * (size - int64(len(buffer)))); err != nil {
@@ -44,9 +49,16 @@ func (r *Request) fill(buffer []byte) ([]byte, error) {
 		}
 		buffer = append(make([]byte, 0, size), buffer...)
 	}
-	n, err := r.Body.Read(buffer[len(buffer):cap(buffer)])
+	n, err := r.body.Read(buffer[len(buffer):cap(buffer)])
+	return buffer[:len(buffer)+n], r.readError(err)
+}
+
+// readError converts the result of a read to nil, io.EOF or an *Error.
+func (r *Request) readError(err error) error {
 	switch {
 	case err == nil:
+	case errors.As(err, new(*http.MaxBytesError)):
+		err = r.tooLarge()
 	case errors.Is(err, io.EOF):
 		r.readUntil(time.Time{})
 	case errors.Is(err, os.ErrDeadlineExceeded):
@@ -54,7 +66,30 @@ func (r *Request) fill(buffer []byte) ([]byte, error) {
 	default:
 		err = Errorf(http.StatusBadRequest, "Cannot read the request body: %v", err)
 	}
-	return buffer[:len(buffer)+n], err
+	return err
+}
+
+func (r *Request) encoding() string { return strings.ToLower(r.Header.Get("Content-Encoding")) }
+
+func (r *Request) isCompressed() bool { return r.encoding() == "gzip" || r.encoding() == "x-gzip" }
+
+// openBody sets body. The size limit applies to a compressed body both before and after decompression.
+func (r *Request) openBody() error {
+	switch {
+	case r.encoding() == "" || r.encoding() == "identity" || r.isCompressed() && r.ContentLength == 0:
+		r.body = r.Body
+		return nil
+	case !r.isCompressed():
+		return Errorf(http.StatusUnsupportedMediaType, "The content encoding %q is not supported. Use gzip.", r.encoding())
+	}
+	if err := r.Charge(gzipBytes); err != nil {
+		return err
+	}
+	reader, err := gzip.NewReader(http.MaxBytesReader(nil, r.Body, r.server.config.BodyBytesMax))
+	if err == nil {
+		r.body = reader
+	}
+	return r.readError(err)
 }
 
 // ReadBody returns the request body without surrounding whitespace.

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"strconv"
 	"time"
@@ -25,7 +26,8 @@ type Request struct {
 	server   *Server
 	response http.ResponseWriter
 	control  *http.ResponseController
-	owner    string // of the charged memory: the user, or without authentication the client's host
+	owner    string    // of the charged memory: the user, or without authentication the client's host
+	body     io.Reader // the decoded Body; nil before the first read
 	charged  int64
 	started  bool // the status has been sent
 }

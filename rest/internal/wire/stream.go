@@ -24,7 +24,8 @@ const (
 // that handle charges is released after each call.
 func (r *Request) Stream(handle func(objects [][]byte) error) error {
 	s := &stream{request: r, handle: handle}
-	if r.ContentLength >= 0 && r.ContentLength <= r.server.config.BodyBytesMax {
+	// A compressed body is not streamed, because only its end has the checksum, and a small one could expand without limit.
+	if r.isCompressed() || r.ContentLength >= 0 && r.ContentLength <= r.server.config.BodyBytesMax {
 		return s.readAll()
 	}
 	if err := r.control.EnableFullDuplex(); err != nil {
