@@ -106,3 +106,12 @@ func (s *schemas) encoder(ctx context.Context, subject string) (api.Encode, erro
 		return append(latest.ID.Append(nil), payload...), nil
 	}, nil
 }
+
+// latest returns the latest schema of a subject.
+func (s *schemas) latest(ctx context.Context, subject string) (schema.Schema, error) {
+	version, err := s.registry.Version(ctx, subject, -1)
+	if err != nil {
+		return nil, err
+	}
+	return version.Codec.Schema(), nil
+}

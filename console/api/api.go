@@ -23,6 +23,7 @@ import (
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/base/timeout"
+	"github.com/moldau/moldau/serde/schema"
 	"github.com/moldau/moldau/service"
 )
 
@@ -42,6 +43,8 @@ type Cluster struct {
 	// EncoderOf returns the Encode function for the latest schema of a subject. It is nil if there
 	// is no registry.
 	EncoderOf func(ctx context.Context, subject string) (Encode, error)
+	// SchemaOf returns the latest schema of a subject. If it is nil, imported CSV cells stay strings.
+	SchemaOf func(ctx context.Context, subject string) (schema.Schema, error)
 	// Encoder serializes JSON with the latest schema of a subject. It is used only if EncoderOf is
 	// nil, and is called for each record.
 	Encoder func(ctx context.Context, subject string, text []byte) ([]byte, error)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/moldau/moldau/console/internal/cells"
 	"github.com/moldau/moldau/console/recordfile"
 	"github.com/moldau/moldau/console/records"
 )
@@ -95,6 +96,9 @@ func importRecords(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := r.typeCells(file, params.Get("valueSubject")); err != nil {
+		return nil, err
+	}
 	p := newBatcher(r)
 	var list []*kgo.Record
 	var first []records.View
@@ -124,4 +128,20 @@ func importRecords(r *request) (any, error) {
 		return nil, fmt.Errorf("only %d of %d messages were produced: %w", written, len(list), err)
 	}
 	return map[string]any{"records": written}, nil
+}
+
+// typeCells gives the cells of CSV rows the types in the latest schema of a subject, which may be empty.
+func (r *request) typeCells(file recordfile.File, subject string) error {
+	if !file.Untyped || subject == "" || r.cluster.SchemaOf == nil {
+		return nil
+	}
+	latest, err := r.cluster.SchemaOf(r.Context(), subject)
+	if err != nil {
+		return badRequest("cannot load the value schema: " + err.Error())
+	}
+	columns := cells.Of(latest)
+	for _, e := range file.Entries {
+		e.Value = columns.Convert(e.Value)
+	}
+	return nil
 }

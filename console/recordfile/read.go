@@ -20,6 +20,8 @@ type File struct {
 	Entries []Entry
 	// Ignored lists the columns of a CSV file that are not imported.
 	Ignored []string
+	// Untyped is true if each value is a CSV row, in which all cells have become JSON strings.
+	Untyped bool
 }
 
 // Read parses JSON lines, a JSON array or CSV. If whole is set, each object or row becomes the JSON
@@ -32,6 +34,7 @@ func Read(data []byte, whole bool) (f File, err error) {
 		f.Entries, err = readJSON(data, whole)
 	} else if len(first) > 0 {
 		f, err = readCSV(string(data), whole)
+		f.Untyped = whole
 	}
 	if err == nil && len(f.Entries) == 0 {
 		err = errors.New("the file has no messages")
