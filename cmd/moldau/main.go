@@ -24,6 +24,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/cli/doctor"
 	"github.com/moldau/moldau/cmd/internal/cli/dump"
 	"github.com/moldau/moldau/cmd/internal/cli/group"
+	"github.com/moldau/moldau/cmd/internal/cli/help"
 	"github.com/moldau/moldau/cmd/internal/cli/image"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools"
 	"github.com/moldau/moldau/cmd/internal/cli/kafkatools/tool"
@@ -84,7 +85,8 @@ func emptyRoot() *cobra.Command {
 		Use:   "moldau",
 		Short: "A Kafka-compatible broker, its services and its tools in one binary",
 		Long: `Moldau is a Kafka-compatible broker, its services and its tools in one binary.
-The client commands work with any cluster that supports the Kafka protocol.`,
+The client commands work with any cluster that supports the Kafka protocol.
+Run 'moldau help manual' for the manual.`,
 		Example: `  moldau demo
   moldau start
   moldau topic create orders --partitions 3
@@ -113,6 +115,7 @@ func rootCommand(a *clikit.App) *cobra.Command {
 	add("security", "Security", acl.Command(a), user.Command(a), token.Command(a), keys.Command(a), cert.Command(a), audit.Command(a))
 	add("other", "Other commands", contexts.Command(a), kafkatools.Command(a), sim.Command(a), version.Command(a))
 	version.AddFlag(a, root)
+	root.SetHelpCommand(help.Command(a))
 	root.SetHelpCommandGroupID("other")
 	root.SetCompletionCommandGroupID("other")
 	a.Setup(root)

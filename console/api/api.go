@@ -183,6 +183,8 @@ func (a *API) routes() {
 	a.read("/balance", balancePlan)
 	a.proxy("/balancer/", "the balancer", func(c *Cluster) http.Handler { return c.Balancer }, "the balancer is not configured: set moldau.console.balancer.url")
 
+	a.read("/manual", manualPage)
+	a.read("/manual/search", searchManual)
 	a.proxy("/registry/", "schemas", func(c *Cluster) http.Handler { return c.Registry }, "Schema Registry is not configured: set schema.registry.url")
 	a.proxy("/connect/", "connectors", func(c *Cluster) http.Handler { return c.Connect }, "Kafka Connect is not configured: set connect.url")
 }

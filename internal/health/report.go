@@ -3,8 +3,11 @@ package health
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
+	"strings"
 
+	"github.com/moldau/moldau/internal/manual/topic"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 	"github.com/moldau/moldau/internal/security/redact"
 )
@@ -35,7 +38,9 @@ type Finding struct {
 	// Remedy explains what to do, and what Command does.
 	Remedy  string `json:"remedy"`
 	Command string `json:"command"`
-	Manual  string `json:"manual"`
+	Manual  string `json:"manual"` // a path in the source tree
+	// Help is the command that prints Manual.
+	Help string `json:"help"`
 	// Page is the page of the console that shows the subject.
 	Page string `json:"-"`
 }
@@ -130,7 +135,10 @@ func (e *evaluation) findings(c check) (all []Finding) {
 	}
 	for _, f := range e.found {
 		f.Check, f.Severity, f.Page = c.id, c.severity, c.page
-		f.Remedy, f.Manual = cmp.Or(f.Remedy, c.remedy), "docs/how-to/"+cmp.Or(f.Manual, c.manual)
+		page := cmp.Or(f.Manual, c.manual)
+		file, anchor, _ := strings.Cut(page, "#")
+		f.Remedy, f.Manual = cmp.Or(f.Remedy, c.remedy), "docs/how-to/"+page
+		f.Help = topic.Command(topic.Of(path.Join("how-to", file)), anchor)
 		f.Detail = fmt.Sprintf("%.*s", detailRunesMax, redact.Text(f.Detail))
 		all = append(all, *f)
 	}
@@ -145,7 +153,7 @@ func (r *Report) summarize() {
 	if len(r.Findings) > counts[Risk] {
 		r.Status = r.Findings[0].Severity
 	}
-	r.Summary = cmp.Or(map[Severity]string{Broken: "Degraded.", Unknown: "Health unknown."}[r.Status], "Healthy.")
+	r.Summary = cmp.Or(map[Severity]string{Broken: "Broken.", Warning: "Warning.", Unknown: "Health unknown."}[r.Status], "Healthy.")
 	switch issues := counts[Broken] + counts[Warning]; {
 	case issues == 1:
 		r.Summary += " 1 issue needs attention."

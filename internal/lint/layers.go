@@ -55,6 +55,6 @@ var layers = [...]struct {
 	}},
 	{"Foundations", []string{
 		"clock", "disk/vfs", "net/transport", "internal/base", "internal/codec", "internal/java", "internal/simhook",
-		"linearizability",
+		"linearizability", "docs", "internal/manual",
 	}},
 }

@@ -103,7 +103,7 @@ func TestDoctorUnderACLs(t *testing.T) {
 			must(t, err)
 			return string(text)
 		}
-		wait.Contains(t, time.Minute, "Healthy. 1 issue needs attention.", func() string { return overview("root") })
+		wait.Contains(t, time.Minute, "Warning. 1 issue needs attention.", func() string { return overview("root") })
 		c.contains(overview("eve"), `"text":"Health unknown. Some checks could not run."`, "access-denied")
 	}
 }

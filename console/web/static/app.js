@@ -29,6 +29,7 @@ const pages = {
   access: { name: 'Security', overflow: true, load: () => import('./access.js') },
   tenants: { name: 'Tenants', overflow: true, load: () => import('./tenants.js') },
   activity: { name: 'Activity', overflow: true, load: () => import('./activity.js') },
+  manual: { name: 'Manual', overflow: true, load: () => import('./manual.js') },
 };
 
 /** @type {Session | undefined} Undefined until the user has signed in. */

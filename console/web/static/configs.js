@@ -3,6 +3,7 @@
 /** @import { ConfigEntry } from './types.js' */
 import { button, confirmByName, dialog, errorMessage, field, form, h, render } from './dom.js';
 import { number } from './format.js';
+import { manualLink } from './manual-link.js';
 import { poll, table } from './page.js';
 
 /**
@@ -80,6 +81,7 @@ function edit(c, path, entry, refresh) {
     value.addEventListener('input', () => {
       showDiff(value.value);
       render(effect);
+      value.form?.querySelectorAll('.error').forEach((stale) => render(stale));
       clearTimeout(timer);
       if (unitHint(entry.name)) timer = setTimeout(preview, previewDelayMs);
     });
@@ -95,7 +97,9 @@ function edit(c, path, entry, refresh) {
     const reset = () => apply({ reset: [entry.name] }).catch((err) => (error.textContent = errorMessage(err)));
     return form('Save', [
       entry.doc ? h('p', { class: 'muted' }, stripTags(entry.doc)) : null, field('Value', value, unitHint(entry.name)), diff, effect,
-      entry.default ? h('small', null, `Default: ${entry.readableDefault ?? entry.default}`) : null, error,
+      entry.default ? h('small', null, `Default: ${entry.readableDefault ?? entry.default}`) : null,
+      h('small', null, /retention|cleanup|compaction|segment/.test(entry.name)
+        ? manualLink(c, 'Manual: retention and compaction', 'configure-retention-and-compaction') : manualLink(c, 'Manual: configuration', 'reference/configuration')), error,
     ], () => apply(typed()), [button('Cancel', close), entry.own ? button('Reset to default', reset) : null]);
   });
 }

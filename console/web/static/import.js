@@ -4,6 +4,7 @@
 import { query } from './api.js';
 import { button, dialog, errorMessage, field, form, h, render, toast } from './dom.js';
 import { count } from './format.js';
+import { manualLink } from './manual-link.js';
 import { table } from './page.js';
 import { subjectFields } from './produce.js';
 import { oneLine } from './records.js';
@@ -35,7 +36,7 @@ export function importFile(c, path) {
       }
     };
     return form('Import', [
-      h('p', null, 'Supported formats: JSON lines, a JSON array, or CSV with the columns “key” and “value”.'),
+      h('p', null, 'Supported formats: JSON lines, a JSON array, or CSV with the columns “key” and “value”. ', manualLink(c, 'Read the manual', 'use-the-console', 'export-and-import-records')),
       h('div', { class: 'stack', onchange: preview }, field('File', file), h('label', { class: 'check' }, whole, 'Use each entire row or object as the message value (JSON)'), subjects.fields),
       plan,
     ], async () => {

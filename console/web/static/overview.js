@@ -1,8 +1,9 @@
 // The Overview page: cluster health, throughput and brokers.
 /** @import { Context } from './page.js' */
-/** @import { Broker, Brokers, Issue, Overview } from './types.js' */
+/** @import { Broker, Brokers, Overview } from './types.js' */
 import { chart, usageBar } from './charts.js';
-import { button, h, toast } from './dom.js';
+import { h } from './dom.js';
+import { findings } from './findings.js';
 import { bytes, count, duration, messageCount, number, rate } from './format.js';
 import { link, poll, table } from './page.js';
 
@@ -11,7 +12,7 @@ export function show(c) {
   const { box } = poll(c, () => c.get('/overview'), (/** @type {Overview} */ o) => [
     h('div', { class: 'card health' }, h('span', { class: 'dot ' + o.verdict.level }),
       h('div', null, h('strong', null, o.verdict.text), h('br'), h('span', { class: 'muted' }, o.verdict.more))),
-    o.verdict.notes.map((issue) => finding(c, issue)),
+    findings(c, o.verdict.notes),
     h('div', { class: 'grid' },
       stat('Messages in', o.counting ? '…' : rate(o.written?.at(-1)?.v ?? 0), 'per second'),
       stat('Topics', number(o.topics), `${messageCount(o.records, true)} messages, ${count(o.groups, 'group').replace(' ', '\u00a0')}`),
@@ -24,28 +25,6 @@ export function show(c) {
   ]);
   return [h('div', { class: 'page' }, h('h1', null, 'Overview'), h('small', null, 'Refreshes automatically')), box];
 }
-
-const severities = { bad: 'Broken', unknown: 'Unknown', warn: 'Warning', good: 'Healthy' };
-
-/**
- * Shows a finding with its remedy.
- * @param {Context} c @param {Issue} issue
- */
-function finding(c, issue) {
-  const copy = () => navigator.clipboard.writeText(issue.command).then(() => toast('Copied to the clipboard.'), () => toast('The browser denied access to the clipboard.'));
-  return h('div', { class: 'note finding ' + issue.level },
-    h('p', null, h('b', null, severities[issue.level], ': '), issue.text, ' ', issue.page ? h('a', { class: 'link', href: issueLink(c, issue) }, 'View details') : null),
-    issue.detail ? h('p', { class: 'mono' }, issue.detail) : null,
-    h('p', null, issue.remedy),
-    h('div', { class: 'command' }, h('code', null, issue.command), window.isSecureContext ? button('Copy', copy) : null),
-    h('p', { class: 'manual' }, `Check ${issue.check} · Manual: ${issue.manual}`));
-}
-
-/**
- * Returns the URL of the topic, group, connector or list that an issue is about.
- * @param {Context} c @param {Issue} issue
- */
-const issueLink = (c, { page, name }) => (name && ['topic', 'group', 'connector'].includes(page) ? link(c, page + 's', name) : link(c, page));
 
 /**
  * Returns the least free disk space of any broker in bytes, or -1 if it is unknown.

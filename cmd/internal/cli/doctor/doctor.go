@@ -130,7 +130,7 @@ func Print(a *clikit.App, report health.Report) {
 		if f.Detail != "" {
 			a.Printlnf("  Detail:  %s", clikit.Printable(f.Detail))
 		}
-		a.Printlnf("  Remedy:  %s\n  Command: %s\n  Manual:  %s\n", f.Remedy, f.Command, f.Manual)
+		a.Printlnf("  Remedy:  %s\n  Command: %s\n  Manual:  %s\n", f.Remedy, f.Command, f.Help)
 	}
 	a.Printlnf("%s", report.Summary)
 }
