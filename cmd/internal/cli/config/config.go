@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
@@ -54,6 +55,18 @@ func parseResource(args []string) (r admin.ConfigResource, err error) {
 	return r, clikit.Usagef("invalid resource: %s", expected)
 }
 
+// declareNeed declares the permission that an operation on the configs of a resource requires.
+func declareNeed(a *clikit.App, operation acl.Operation, r admin.ConfigResource) {
+	switch r.Type {
+	case kmsg.ConfigResourceTypeTopic:
+		a.Needs(operation, acl.Topic, r.Name)
+	case kmsg.ConfigResourceTypeGroupConfig:
+		a.Needs(operation, acl.Group, r.Name)
+	default:
+		a.Needs(operation, acl.Cluster, "")
+	}
+}
+
 func describeCommand(a *clikit.App) *cobra.Command {
 	var all bool
 	c := &cobra.Command{
@@ -66,6 +79,7 @@ func describeCommand(a *clikit.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		declareNeed(a, acl.DescribeConfigs, r)
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 			entries, err := client.DescribeConfigs(ctx, r)
 			if !all {
@@ -79,7 +93,7 @@ func describeCommand(a *clikit.App) *cobra.Command {
 				for _, e := range entries {
 					value := ""
 					if e.Value != nil {
-						value = *e.Value
+						value = Display(a, e.Name, *e.Value)
 					}
 					rows = append(rows, []string{e.Name, value, strings.ToLower(e.Source)})
 				}
@@ -98,8 +112,8 @@ func alterCommand(a *clikit.App) *cobra.Command {
 the log levels of a broker.
 
 Without an ID, "broker" changes the default for all brokers. A log level lasts until
-the broker stops.`,
-		Example: "  moldau config alter topic orders --config retention.ms=86400000\n  moldau config alter group workers --config share.auto.offset.reset=earliest\n  moldau config alter broker --config log.retention.ms=86400000\n  moldau config alter logger 1 --config root=DEBUG",
+the broker stops. In a terminal, a change that would delete records needs a confirmation.`,
+		Example: "  moldau config alter topic orders --config retention.ms=1d\n  moldau config alter group workers --config share.auto.offset.reset=earliest\n  moldau config alter broker --config log.retention.ms=1d\n  moldau config alter logger 1 --config root=DEBUG",
 	}
 	flags.Register(c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
@@ -118,6 +132,10 @@ the broker stops.`,
 			if unknown := config.Unknown(config.ScopeBroker, c.Name); r.Type == kmsg.ConfigResourceTypeBroker && c.Op != kadm.DeleteConfig && unknown != "" {
 				fmt.Fprintf(a.Err, "warning: brokers store this config but ignore it: %s\n", unknown)
 			}
+		}
+		declareNeed(a, acl.AlterConfigs, r)
+		if err := flags.ConfirmLosses(a, changes, r); err != nil {
+			return err
 		}
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 			if err := CheckDeletions(ctx, a, client, r, changes); err != nil {
