@@ -232,7 +232,7 @@ gobench: bin/tools/benchstat ## run and summarize the Go benchmarks that match B
 	@mkdir -p out
 	go test -run '^$$' -bench '$(BENCH)' -benchmem -count 6 ./... | tee out/bench.txt && bin/tools/benchstat out/bench.txt
 
-footprint: ## measure startup, memory and CPU time (ONLY=Start|Partitions|Topics|Replicas|ClassicGroups|ConsumerGroups|Connections|Search|Capture|Sinks, SIZES=1000,10000)
+footprint: ## measure startup, memory and CPU time (ONLY=Start|Partitions|Topics|Replicas|ClassicGroups|ConsumerGroups|Connections|Search|Capture|Sinks|Profiling|ProfileLabels, SIZES=1000,10000)
 	@cd tests && go test ./footprint -run '^TestFigures($(or $(ONLY),.*))$$' -count=1 -v -timeout 0 -figures -sizes '$(SIZES)'
 
 console-figures: ## measure the console on an otherwise idle host (ONLY=Paint|Size|Search, RECORDS=10000000)

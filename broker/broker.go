@@ -140,7 +140,10 @@ type Broker struct {
 	keys       *seal.Keys // nil without a master key
 	encryption keyService
 
-	lag          *status.Lag // consumer group lag
+	lag *status.Lag // consumer group lag
+
+	configChanges status.ConfigChanges
+
 	waits        *waits.Board
 	tenants      api.Tenants
 	pendingUsage pendingUsage
@@ -235,7 +238,6 @@ func New(cfg Config) (*Broker, error) {
 var ErrAbandoned = errors.New("the node was abandoned")
 
 // labeled starts a component of the node through Config.Room.
-// The calling goroutine loses its own label.
 func (b *Broker) labeled(name string, begin func()) {
 	if b.cfg.Room == nil {
 		begin()

@@ -99,7 +99,7 @@ func (b *Broker) diagnose() func(healthapi.Request) ([]byte, error) {
 		if r.Op == healthapi.OpReport && r.HostOnly {
 			return json.Marshal(healthapi.Node{ID: b.cfg.Settings.NodeID, Host: b.host()})
 		}
-		if r.Op == healthapi.OpReport {
+		if r.Op == healthapi.OpReport && !r.UsageOnly {
 			b.tier.Recheck()
 		}
 		return b.cfg.Diagnose(r)

@@ -7,6 +7,7 @@ import (
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 
 // Kafka's broker states.
@@ -70,6 +71,24 @@ func (b *Broker) snapshotBroker(s *observe.Snapshot, manager *shard.Manager, img
 	s.FetchSessions = b.handler.FetchSessions()
 	s.Shares = status.Shares(b.handler.Shares().Stats())
 	status.Topics(s, b.handler.Stats(), manager.Image)
+}
+
+// Usage returns the broker's counters for the console's charts. It is much cheaper than Snapshot. It
+// returns no counters until Ready is closed, or if the node is only a controller.
+func (b *Broker) Usage() healthapi.Usage {
+	select {
+	case <-b.ready:
+	default:
+		return healthapi.Usage{}
+	}
+	manager := b.manager.Load()
+	if manager == nil {
+		return healthapi.Usage{}
+	}
+	u := status.Usage(b.server.Load(), b.handler.Stats(), b.allDirs(), manager.Image, b.cfg.Clock.Mono())
+	u.LagRecords = float64(b.fetcher.Stats().MaxLag)
+	u.Broker.Changes = b.configChanges.Update(manager.Image())
+	return u
 }
 
 func (b *Broker) snapshotReplication(s *observe.Snapshot) {

@@ -17,7 +17,7 @@ func describeClusterRequirements(req *kmsg.DescribeClusterRequest) ([]requiremen
 	if req.UnknownTags.Len() == 0 && !req.IncludeClusterAuthorizedOperations {
 		return nil, nil
 	}
-	if r, _, err := healthapi.ParseRequest(req); err == nil && r.Op == healthapi.OpReport && req.UnknownTags.Len() == 1 {
+	if r, _, err := healthapi.ParseRequest(req); err == nil && (r.Op == healthapi.OpReport || r.Op == healthapi.OpProfile) && req.UnknownTags.Len() == 1 {
 		return []requirement{{r.Op.Permission(), acl.Cluster, acl.ClusterName}}, nil
 	}
 	if r, err := schemaapi.ParseRequest(req); err == nil && r.Read == nil && req.UnknownTags.Len() == 1 {

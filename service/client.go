@@ -44,7 +44,11 @@ func (h *Host) ClientOptions() []kgo.Opt {
 }
 
 func (h *Host) connectionOptions(life context.Context) []kgo.Opt {
-	return []kgo.Opt{kgo.ClientID("moldau-" + h.def.Name), kgo.WithContext(life), kgo.Dialer(h.clients.security.dialer(h.Dial))}
+	opts := []kgo.Opt{kgo.ClientID("moldau-" + h.def.Name), kgo.WithContext(life), kgo.Dialer(h.clients.security.dialer(h.Dial))}
+	if h.edges.ReportToParent != nil || h.edges.ReportToCluster {
+		opts = append(opts, kgo.WithHooks(h.counters))
+	}
+	return opts
 }
 
 func (h *Host) client(as []kgo.Opt, opts []kgo.Opt) (*kgo.Client, error) {

@@ -115,4 +115,6 @@ type Edges struct {
 	// service sends them to the brokers.
 	ReportToParent  func(healthapi.Service)
 	ReportToCluster bool
+	// Profiler is nil unless the process is profiled continuously.
+	Profiler Profiler
 }

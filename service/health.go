@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,6 +16,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/health/sampler"
+	"github.com/moldau/moldau/internal/health/usage"
 	"github.com/moldau/moldau/internal/kafkaclient/healthclient"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
@@ -51,9 +53,15 @@ func (h *Host) reportHealth(metrics prometheus.Gatherer) (stop func(deliberate b
 		h.Clock.Sleep(healthapi.Interval, h.firstReady)
 		for ctx.Err() == nil {
 			now := h.Clock.Mono()
+			families, err := metrics.Gather()
+			gathered := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return families, err })
+			used := h.counters.usage()
+			used.StartMs, used.UptimeMs = h.startMs, now.Sub(started).Milliseconds()
+			used.Profiled = h.edges.Profiler != nil && h.edges.Profiler.KeepsHistory()
+			usage.AddMetrics(used, families)
 			send(healthapi.Service{
 				Kind: h.def.Name, URL: h.URL, Group: group, UptimeMs: now.Sub(started).Milliseconds(), Unready: h.httpServer.state(), ScrapeAuth: h.httpServer.metrics.auth(),
-				Metrics: series.Sample(metrics, now, healthapi.RequestBytesMax/2),
+				Metrics: series.Sample(gathered, now, healthapi.RequestBytesMax/2), Usage: used,
 			})
 			h.Clock.Sleep(healthapi.Interval, ctx.Done())
 		}

@@ -47,6 +47,8 @@ type Host struct {
 	peerTLS    func() *tls.Config // for outgoing HTTP connections
 	once       *sync.Once         // announces the first readiness
 	firstReady chan struct{}      // closed by once
+	startMs    int64
+	counters   *counters
 }
 
 // Run runs a service until ctx is canceled. The HTTP server starts immediately. Until the service
@@ -55,7 +57,7 @@ func Run(ctx context.Context, def *Definition, settings *Settings, edges Edges) 
 	h := &Host{
 		Life: edges.Life, Clock: edges.Clock, Entropy: edges.Entropy, Dial: edges.Dial, Listen: edges.Listen,
 		ReadFile: edges.ReadFile, Logger: edges.Logger, Settings: settings, def: def, edges: edges,
-		clients: &clients{}, once: new(sync.Once), firstReady: make(chan struct{}),
+		clients: &clients{}, once: new(sync.Once), firstReady: make(chan struct{}), startMs: edges.Clock.Wall(), counters: &counters{},
 	}
 	bootstrap, err := settings.bootstrap()
 	if err != nil {
@@ -86,6 +88,11 @@ func Run(ctx context.Context, def *Definition, settings *Settings, edges Edges) 
 		err = errors.Join(err, <-serving)
 		h.clients.close(h.Clock)
 	}()
+	stopTagging, err := h.tagProfiles()
+	if err != nil {
+		return err
+	}
+	defer stopTagging()
 	stopReports, err := h.reportHealth(registry)
 	if err != nil {
 		return err

@@ -264,6 +264,10 @@ func (f *httpServer) admit(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
+	if f.isProfileRequest(r) { // also while the service is not ready
+		f.serveProfile(w, r)
+		return
+	}
 	handler := f.handler.Load()
 	if handler == nil {
 		refuseUnready(w, f.publicState())

@@ -72,7 +72,7 @@ func commonSettings() []Setting {
 		{Name: "response.http.headers.config", Doc: "Headers for all responses, as a comma-separated list of set NAME: VALUE or add NAME: VALUE."},
 		{Name: "hsts.header.enable", Kind: Truth, Default: "false", Doc: "Whether responses have the header Strict-Transport-Security."},
 		{Name: "nosniff.prevention.enable", Kind: Truth, Default: "false", Doc: "Whether responses have the header X-Content-Type-Options: nosniff."},
-	}, unsupportedSettings()...)
+	}, slices.Concat(profilingSettings(), unsupportedSettings())...)
 }
 
 // Table returns a service's own settings followed by the common settings. The security settings of

@@ -19,17 +19,18 @@ import (
 // traffic records metrics and log lines for requests. Metric labels are the service's route
 // patterns, never text from a caller.
 type traffic struct {
-	clock   clock.Clock
-	log     *slog.Logger
-	which   string // the value of moldau.http.log
-	service string
-	byAudit bool              // only requests that call Audit are changes
-	audit   func(audit.Entry) // nil without an audit log
-	took    *prometheus.HistogramVec
+	clock    clock.Clock
+	log      *slog.Logger
+	which    string // the value of moldau.http.log
+	service  string
+	byAudit  bool              // only requests that call Audit are changes
+	audit    func(audit.Entry) // nil without an audit log
+	took     *prometheus.HistogramVec
+	counters *counters
 }
 
 func newTraffic(h *Host, registry prometheus.Registerer) *traffic {
-	t := &traffic{clock: h.Clock, log: h.Logger, service: h.def.Name, byAudit: h.def.Streaming, audit: h.edges.Audit, which: strings.ToLower(h.Settings.Text("moldau.http.log"))}
+	t := &traffic{clock: h.Clock, counters: h.counters, log: h.Logger, service: h.def.Name, byAudit: h.def.Streaming, audit: h.edges.Audit, which: strings.ToLower(h.Settings.Text("moldau.http.log"))}
 	t.took = prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "moldau_http_request_duration_seconds", Help: "Time from receiving a request's header to the end of its response.",
 		Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
@@ -41,22 +42,27 @@ func newTraffic(h *Host, registry prometheus.Registerer) *traffic {
 // responseRecorder records the status and start time of a response.
 type responseRecorder struct {
 	http.ResponseWriter
-	status int
-	since  clock.Mono
-	note   auditNote
+	status  int
+	since   clock.Mono
+	note    auditNote
+	traffic *traffic
+}
+
+// start records the start of the response, unless it has already started.
+func (s *responseRecorder) start(status int) {
+	if s.status == 0 {
+		s.status = status
+		s.traffic.counters.responseStarted(s.traffic.clock.Mono().Sub(s.since))
+	}
 }
 
 func (s *responseRecorder) WriteHeader(status int) {
-	if s.status == 0 {
-		s.status = status
-	}
+	s.start(status)
 	s.ResponseWriter.WriteHeader(status)
 }
 
 func (s *responseRecorder) Write(b []byte) (int, error) {
-	if s.status == 0 {
-		s.status = http.StatusOK
-	}
+	s.start(http.StatusOK)
 	return s.ResponseWriter.Write(b)
 }
 
@@ -64,7 +70,7 @@ func (s *responseRecorder) Write(b []byte) (int, error) {
 func (s *responseRecorder) Unwrap() http.ResponseWriter { return s.ResponseWriter }
 
 func (t *traffic) begin(w http.ResponseWriter) *responseRecorder {
-	return &responseRecorder{ResponseWriter: w, since: t.clock.Mono()}
+	return &responseRecorder{ResponseWriter: w, since: t.clock.Mono(), traffic: t}
 }
 
 // end records a completed request. If the handler panicked, end logs the panic, and only that
@@ -84,10 +90,8 @@ func (t *traffic) end(s *responseRecorder, r *http.Request, panicked any) {
 	if route == "" {
 		route = "other"
 	}
+	s.start(http.StatusOK)
 	status := s.status
-	if status == 0 {
-		status = http.StatusOK
-	}
 	t.took.WithLabelValues(route, strconv.Itoa(status)).Observe(took.Seconds())
 	reads := r.Method == http.MethodGet || r.Method == http.MethodHead || t.byAudit && s.note.resource == ""
 	if t.which == "all" || t.which == "changes" && (!reads || status >= http.StatusInternalServerError) {

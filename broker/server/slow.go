@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 
 const (
@@ -23,6 +24,7 @@ type SlowRequest struct {
 	Follower bool // a follower's Fetch
 	Listener string
 	Host     string
+	Client   healthapi.Party
 	Ended    clock.Mono
 	Times    [Phases]time.Duration
 }

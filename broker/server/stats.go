@@ -46,6 +46,7 @@ type counters struct {
 	bytesOut    atomic.Uint64
 	kinds       [kindsMax]atomic.Pointer[requestCounters]
 	slow        slowRequests
+	clients     clientTable
 }
 
 // followerFetches is the request kind for follower fetches. All other kinds are API keys.

@@ -76,6 +76,11 @@ func (c *Conn) recordTimes(kind int16, t *times, end clock.Mono) {
 		k.times[phase].Observe(d)
 	}
 	if slow(kind, &took) {
-		c.srv.stats.slow.add(SlowRequest{Key: kind, Listener: c.Listener.Name, Host: c.Host, Ended: end, Times: took})
+		r := SlowRequest{Key: kind, Listener: c.Listener.Name, Host: c.Host, Ended: end, Times: took}
+		r.Client.Host = c.Host
+		if sender := c.client.Load(); sender != nil {
+			r.Client = sender.party()
+		}
+		c.srv.stats.slow.add(r)
 	}
 }

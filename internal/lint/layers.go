@@ -51,7 +51,7 @@ var layers = [...]struct {
 	}},
 	{"I/O and protocols", []string{
 		"disk", "net", "clock/sysclock", "clock/simclock", "clock/manual", "clock/clocktest", "acl", "audit",
-		"internal/httpclient", "internal/protocol", "internal/security", "internal/testkit",
+		"internal/httpclient", "internal/profiling", "internal/protocol", "internal/security", "internal/testkit",
 	}},
 	{"Foundations", []string{
 		"clock", "disk/vfs", "net/transport", "internal/base", "internal/codec", "internal/java", "internal/simhook",

@@ -24,7 +24,7 @@ func TestProfilesHaveComponentLabels(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, room := range []string{"server", "shard", "seglog", "quorum", "fetcher", "cleaner"} {
+	for _, room := range []string{"server", "shard", "seglog", "quorum", "fetcher", "cleaner", "controller", "uplink", "http", "node"} {
 		if !strings.Contains(string(profile), `"room":"`+room+`"`) {
 			t.Errorf("no goroutine is labelled %s", room)
 		}
@@ -51,5 +51,25 @@ func TestCPUProfileWithPyroscope(t *testing.T) {
 	}
 	if err := n.Stop(); err != nil {
 		t.Error(err)
+	}
+}
+
+// TestEveryGoroutineHasSubsystem checks the labels of a node. A CPU
+// sample has the labels of its goroutine. The goroutines that only run Go's own code are exempt.
+func TestEveryGoroutineHasSubsystem(t *testing.T) {
+	n := node.Start(t, node.Options{Flags: []string{"--set", "moldau.profiling.enable=true"}})
+	resp, err := http.Get("http://" + n.HTTP + "/debug/pprof/goroutine?debug=1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	profile, err := io.ReadAll(resp.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for stack := range strings.SplitSeq(string(profile), "\n\n") {
+		if strings.Contains(stack, "github.com/") && !strings.Contains(stack, `"room":`) {
+			t.Errorf("this goroutine has no subsystem:\n%s", stack)
+		}
 	}
 }

@@ -39,15 +39,18 @@ func Requests(s *observe.Snapshot, broker, controller Server, clk clock.Clock) {
 		addRequests(s, &controllers.Requests[i], true)
 	}
 	for _, r := range slices.Concat(clients.Slow, controllers.Slow) {
-		name := requestName(r.Key)
-		if r.Follower {
-			name += "Follower"
-		}
 		s.Slow = append(s.Slow, observe.SlowRequest{
-			Name: name, Listener: r.Listener, Host: r.Host, Ago: clk.Mono().Sub(r.Ended), Total: r.Times[server.Total], RequestQueue: r.Times[server.RequestQueue],
+			Name: slowName(r), Listener: r.Listener, Host: r.Host, Ago: clk.Mono().Sub(r.Ended), Total: r.Times[server.Total], RequestQueue: r.Times[server.RequestQueue],
 			Local: r.Times[server.Local], Remote: r.Times[server.Remote], ResponseQueue: r.Times[server.ResponseQueue], ResponseSend: r.Times[server.ResponseSend],
 		})
 	}
+}
+
+func slowName(r server.SlowRequest) string {
+	if r.Follower {
+		return requestName(r.Key) + "Follower"
+	}
+	return requestName(r.Key)
 }
 
 // addRequests reports a fetch twice, as Kafka does: in the total, and as a consumer or follower

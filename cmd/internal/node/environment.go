@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/auditlog"
 	"github.com/moldau/moldau/cmd/internal/node/logging"
 	"github.com/moldau/moldau/disk/osfs"
+	"github.com/moldau/moldau/internal/base/profilelabel"
 	"github.com/moldau/moldau/internal/security/masterkey"
 	"github.com/moldau/moldau/net/tcp"
 )
@@ -68,7 +69,7 @@ func openEnvironment(ctx context.Context, cfg *config.Broker, logger *slog.Logge
 	e.config = broker.Config{
 		Settings: cfg, FS: osfs.New(), Network: network, Clock: sysclock.New(), Entropy: sysclock.Entropy{},
 		Events: e.events, Shards: runtime.GOMAXPROCS(0), OpenFiles: openFilesMax(), MemoryLimit: debug.SetMemoryLimit(-1),
-		Security: security, MasterKey: master, Notice: notice, Room: withProfileLabel, Store: store,
+		Security: security, MasterKey: master, Notice: notice, Room: func(name string, begin func()) { profilelabel.Do(ctx, profilelabel.Subsystem, name, begin) }, Store: store,
 	}
 	return e, nil
 }

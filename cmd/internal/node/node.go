@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math"
 	"net"
+	"net/http"
 	"os"
 	"slices"
 	"strconv"
@@ -28,6 +29,8 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/services"
 	"github.com/moldau/moldau/cmd/internal/node/systemd"
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/base/profilelabel"
+	"github.com/moldau/moldau/internal/profiling"
 	"github.com/moldau/moldau/internal/security/identity"
 	"github.com/moldau/moldau/net/tcp"
 	"github.com/moldau/moldau/net/transport"
@@ -47,7 +50,15 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 	keys, notice := e.keys, e.config.Notice
 	e.config.Restore, e.config.LogLevel, e.config.InitialUsers = restore, level, users
 	metrics := append(keys.metrics(), credentials, e.start.metric(), supervisor.Metrics())
-	doctor := &diagnosis.Handler{ID: cfg.NodeID, More: metrics, Children: supervisor.Health, CPUProfile: cpuProfile(cfg), FilesMax: openFilesMax(), Clock: sysclock.New()}
+	profiler, err := startProfiler(ctx, cfg, logger)
+	if err != nil {
+		return err
+	}
+	defer profiler.Stop()
+	clk := sysclock.New()
+	doctor := &diagnosis.Handler{
+		ID: cfg.NodeID, More: metrics, Children: supervisor.Health, Profiler: profiler, FilesMax: openFilesMax(), Clock: clk, StartMs: clk.Wall(), Started: clk.Mono(),
+	}
 	e.config.Diagnose = doctor.Serve
 	e.config.MasterKey = doctor.WatchKey(ctx, e.config.MasterKey)
 	e.config.Schemas, err = openSchemas(cfg, logger)
@@ -62,7 +73,7 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 	doctor.Node, doctor.Source = node, source
 	httpAddress := ""
 	if cfg.HTTPListen != "" {
-		server, err := serveHTTP(e, cfg, source, supervisor, metrics, logger)
+		server, err := serveHTTP(ctx, e, cfg, source, supervisor, metrics, profiler, logger)
 		if err != nil {
 			return err
 		}
@@ -70,11 +81,6 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 		defer func() { err = errors.Join(err, server.Close()) }()
 	}
 	doctor.HTTP = httpEndpoint(cfg, httpAddress)
-	stopProfiles, err := pushProfiles(cfg, logger)
-	if err != nil {
-		return err
-	}
-	defer stopProfiles()
 	defer followLoad(sysclock.New())()
 
 	background, stopBackground := context.WithCancel(ctx)
@@ -86,6 +92,7 @@ func runNode(ctx context.Context, cfg *config.Broker, restore *broker.Restore, u
 		defer close(watching)
 		select {
 		case <-node.Ready():
+			profiler.SetClusterID(node.Identity().ClusterID)
 			go settle(sysclock.New(), ended)
 			go doctor.MaintainKey(background)
 			recordVersion(cfg.MetadataDir, logger)
@@ -151,7 +158,7 @@ func listenHTTP(network *tcp.Network, cfg *config.Broker, logger *slog.Logger) (
 	return listener, nil
 }
 
-func serveHTTP(e *environment, cfg *config.Broker, node snapshots, supervisor *services.Supervisor, more []prometheus.Collector, logger *slog.Logger) (*observe.Server, error) {
+func serveHTTP(ctx context.Context, e *environment, cfg *config.Broker, node snapshots, supervisor *services.Supervisor, more []prometheus.Collector, profiler *profiling.Profiler, logger *slog.Logger) (*observe.Server, error) {
 	guard, err := newHTTPGuard(cfg)
 	if err != nil {
 		return nil, err
@@ -161,7 +168,7 @@ func serveHTTP(e *environment, cfg *config.Broker, node snapshots, supervisor *s
 		return nil, err
 	}
 	server, err := observe.New(observe.Config{
-		Listener: listener, Source: node, Clock: sysclock.New(), Events: e.events, Logger: logger, Process: true, More: more, CPUProfile: cpuProfile(cfg),
+		Listener: listener, Source: node, Clock: sysclock.New(), Events: e.events, Logger: logger, Process: true, More: more, CPUProfile: http.HandlerFunc(profiler.ServeCPUProfile),
 		TLS: e.keys.httpTLS(cfg), Wrap: guard.wrap,
 		Live: node.node.Live, Ready: node.node.Healthy, Synced: node.node.Synced, InSync: node.node.InSync,
 		Troubles: func() []string { return append(node.node.Troubles(), supervisor.States()...) },
@@ -169,11 +176,11 @@ func serveHTTP(e *environment, cfg *config.Broker, node snapshots, supervisor *s
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
-	go func() {
+	go profilelabel.Do(ctx, profilelabel.Subsystem, "http", func() {
 		if err := server.Serve(); err != nil {
 			logger.Error("the HTTP server stopped", "error", err)
 		}
-	}()
+	})
 	return server, nil
 }
 

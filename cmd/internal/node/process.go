@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/memlimit"
 	"github.com/moldau/moldau/cmd/internal/node/services"
 	"github.com/moldau/moldau/cmd/internal/node/systemd"
+	"github.com/moldau/moldau/internal/base/profilelabel"
 	"github.com/moldau/moldau/service"
 )
 
@@ -48,6 +49,7 @@ type Addresses struct{ Kafka, Controller, HTTP string }
 // receives SIGINT or SIGTERM. A second signal exits the process immediately.
 func (p *Process) Run() error {
 	cfg := p.Config
+	labeled := profilelabel.Start(context.Background(), "node") // for the goroutines of no other subsystem
 	// The reader of the log or of the ready line, such as a log shipper, may
 	// exit. The node must not be killed by its next write.
 	signal.Ignore(syscall.SIGPIPE)
@@ -80,7 +82,7 @@ func (p *Process) Run() error {
 		}
 	}
 	defer supervisor.Stop()
-	ctx, stop := context.WithCancel(context.Background())
+	ctx, stop := context.WithCancel(labeled)
 	defer stop()
 	finished := make(chan struct{})
 	defer close(finished)

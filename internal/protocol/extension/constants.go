@@ -85,6 +85,7 @@ const (
 	OpHealthAnnounce        = "announce"
 	OpHealthForget          = "forget"
 	OpHealthFile            = "file"
+	OpHealthProfile         = "profile"
 	OpMirrorAppend          = 1
 	OpMirrorEnd             = 2
 	OpMirrorSkip            = 3

@@ -34,11 +34,12 @@ const (
 	OpAnnounce Op = extension.OpHealthAnnounce // stores Request.Service
 	OpForget   Op = extension.OpHealthForget   // removes the services whose URL is Request.Name; returns whether there were any
 	OpFile     Op = extension.OpHealthFile     // returns the contents of Request.Name, which is one of Files
+	OpProfile  Op = extension.OpHealthProfile  // returns the Profile that Request.Profile selects
 )
 
 // Permission returns the operation on the cluster that a request requires.
 func (op Op) Permission() acl.Operation {
-	if op == OpReport || op == OpAnnounce {
+	if op == OpReport || op == OpAnnounce || op == OpProfile {
 		return acl.Describe
 	}
 	return acl.Alter
@@ -54,6 +55,9 @@ type Request struct {
 	Service *Service `json:"service,omitempty"`
 	// HostOnly limits a report to ID and Host, which are cheap. A broker of 0.4.0 ignores it.
 	HostOnly bool `json:"hostOnly,omitempty"`
+	// UsageOnly limits a report to ID, Usage and Services, which are cheap. A broker of 0.4.0 ignores it.
+	UsageOnly bool            `json:"usageOnly,omitempty"`
+	Profile   *ProfileRequest `json:"profile,omitempty"`
 }
 
 // Node is a broker's report.
@@ -70,6 +74,8 @@ type Node struct {
 	HTTP *Endpoint `json:"http,omitempty"`
 	Metrics
 	Services []Service `json:"services,omitempty"`
+	// Usage is set only for Request.UsageOnly.
+	Usage *Usage `json:"usage,omitempty"`
 }
 
 // Service is the report of one instance of a service.
@@ -82,6 +88,8 @@ type Service struct {
 	ScrapeAuth ScrapeAuth `json:"scrapeAuth,omitempty"`
 	// Group is equal among the instances that call each other.
 	Group string `json:"group,omitempty"`
+	// Usage is nil if the service or the broker has version 0.4.0.
+	Usage *Usage `json:"usage,omitempty"`
 	Metrics
 
 	// The broker sets the remaining fields.

@@ -258,6 +258,8 @@ func (r renderer) serverProperties(h host) string {
 	t.line("moldau.http.tls.listener=%s", httpsListener)
 	t.line("moldau.http.metrics.token.file=%s/%s", config, tokenFile)
 	t.line("moldau.http.diagnostics=local")
+	t.line("\n# The console shows the profiles of the last hour to users who may describe the cluster.")
+	t.line("moldau.profiling.enable=true")
 
 	var services []string
 	for _, name := range r.servicesOf(h) {

@@ -60,6 +60,7 @@ func newNode(dir string, services []service.Definition, defaultPorts bool, log i
 		{Name: "log.roll.ms", Value: "600000"},
 		{Name: "group.initial.rebalance.delay.ms", Value: "0"},
 		{Name: "moldau.log.level", Value: "warn"},
+		{Name: "moldau.profiling.enable", Value: "true"},
 		{Name: "moldau.services", Value: strings.Join(selected, ",")},
 	}
 	listen := clikit.DefaultBrokers

@@ -5,7 +5,6 @@ package diagnosis
 import (
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/buildinfo"
 	"github.com/moldau/moldau/internal/health"
 	"github.com/moldau/moldau/internal/health/sampler"
+	"github.com/moldau/moldau/internal/profiling"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
 )
 
@@ -34,15 +34,18 @@ const (
 
 // Handler handles health requests. Set its fields before the node starts.
 type Handler struct {
-	ID         int32
-	Node       *broker.Broker
-	Source     observe.Source // must be safe for concurrent use
-	More       []prometheus.Collector
-	Children   func(node int32) []healthapi.Service
-	CPUProfile http.Handler // nil for Go's own handler
-	HTTP       *healthapi.Endpoint
-	FilesMax   int
-	Clock      clock.Clock
+	ID       int32
+	Node     *broker.Broker
+	Source   observe.Source // must be safe for concurrent use
+	More     []prometheus.Collector
+	Children func(node int32) []healthapi.Service
+	Profiler *profiling.Profiler // nil without continuous profiling
+	HTTP     *healthapi.Endpoint
+	FilesMax int
+	Clock    clock.Clock
+	// StartMs and Started are the start of the node on the wall clock and the monotonic clock.
+	StartMs int64
+	Started clock.Mono
 
 	key     watchedKey
 	roster  roster
@@ -55,6 +58,10 @@ func (h *Handler) Serve(r healthapi.Request) ([]byte, error) {
 	var result any
 	var err error
 	switch {
+	case r.Op == healthapi.OpReport && r.UsageOnly:
+		result = h.usage()
+	case r.Op == healthapi.OpProfile && r.Profile != nil:
+		result, err = h.Profiler.Profile(*r.Profile)
 	case r.Op == healthapi.OpReport:
 		result = h.report()
 	case r.Op == healthapi.OpAnnounce && r.Service != nil:

@@ -2,7 +2,6 @@ package diagnosis
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"net/http"
 	"net/http/pprof"
@@ -25,7 +24,7 @@ func (h *Handler) file(name string) ([]byte, error) {
 	case "goroutine.pprof", "heap.pprof":
 		return get(pprof.Handler(strings.TrimSuffix(name, ".pprof")), "")
 	case "cpu.pprof":
-		return get(cmp.Or[http.Handler](h.CPUProfile, http.HandlerFunc(pprof.Profile)), "seconds=2")
+		return get(http.HandlerFunc(h.Profiler.ServeCPUProfile), "seconds=2")
 	}
 	return nil, fmt.Errorf("unknown diagnostic file %q", name)
 }

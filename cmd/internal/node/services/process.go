@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/cmd/internal/node/logging"
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/base/profilelabel"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/internal/security/identity"
 	"github.com/moldau/moldau/service"
@@ -60,6 +61,7 @@ func (p *Process) Inherited() ([]properties.Property, error) {
 // Run logs the warnings and runs a service until it fails, the process receives
 // SIGINT or SIGTERM, or the parent node exits.
 func (p *Process) Run(def *service.Definition, settings *service.Settings, warnings []string) error {
+	labeled := profilelabel.Start(context.Background(), def.Name)
 	signal.Ignore(syscall.SIGPIPE)
 	logConfig := &config.Broker{LogLevel: settings.Text("moldau.log.level"), LogFormat: strings.ToLower(settings.Text("moldau.log.format"))}
 	logs := logging.NewQueue(p.Stderr, logConfig)
@@ -77,7 +79,7 @@ func (p *Process) Run(def *service.Definition, settings *service.Settings, warni
 	if def.HeapHeadroom > 0 && p.Getenv("GOGC") == "" {
 		keepHeadroom(uint64(def.HeapHeadroom))
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(labeled, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if p.IsChild() {
 		if err := limitMemory(p.Getenv(memoryVariable)); err != nil {
@@ -100,8 +102,13 @@ func (p *Process) Run(def *service.Definition, settings *service.Settings, warni
 		return err
 	}
 	defer stopAudit()
-	life, credentials := identity.WithMonitor(context.Background(), logger)
-	err = service.Run(ctx, def, settings, service.Edges{
+	profiler, err := startProfiler(ctx, def, settings, host, logger)
+	if err != nil {
+		return err
+	}
+	defer profiler.Stop()
+	life, credentials := identity.WithMonitor(labeled, logger)
+	edges := service.Edges{
 		Life: life, Clock: sysclock.New(), Entropy: sysclock.Entropy{},
 		Dial:     (&net.Dialer{Timeout: admin.DialTimeout}).DialContext,
 		Listen:   listen,
@@ -110,7 +117,11 @@ func (p *Process) Run(def *service.Definition, settings *service.Settings, warni
 		Told:       p.Ready, Getenv: p.Getenv, Audit: record, Sibling: p.siblings.url,
 		ReportToParent:  p.reportToParent(),
 		ReportToCluster: !p.Unlisted,
-	})
+	}
+	if profiler != nil {
+		edges.Profiler = profiler
+	}
+	err = service.Run(ctx, def, settings, edges)
 	if errors.Is(err, context.Canceled) {
 		return nil
 	}

@@ -234,6 +234,7 @@ func (c *Supervisor) run(one *child, node *Login) error {
 	if file := node.Config.HTTPTokenFile; file != "" {
 		given = append(given, properties.Property{Name: scrapetoken.Property, Value: file})
 	}
+	given = append(given, inheritProfiling(node.Config)...)
 	program, err := os.Executable()
 	if err != nil {
 		return err

@@ -534,6 +534,13 @@ func Rows() []Row {
 			Permission: alterCluster,
 		},
 		{
+			Name: "OpHealthProfile", Kind: Operation, Text: "profile", Since: "0.5.0",
+			Messages:   []string{"TagHealth"},
+			Purpose:    "returns the node's CPU or allocation profile of a time range in the last hour.",
+			Encoding:   "Takes `healthapi.ProfileRequest` in the member `profile`. Returns `healthapi.Profile`.",
+			Permission: describeCluster,
+		},
+		{
 			Name: "OpMirrorAppend", Kind: Operation, Number: 1, Since: "0.3.0",
 			Messages:   []string{"TagMirror"},
 			Purpose:    "appends batches at their source offsets, and raises the log start offset towards the given offset.",
