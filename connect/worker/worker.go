@@ -18,6 +18,7 @@ import (
 	"github.com/moldau/moldau/connect/journal"
 	"github.com/moldau/moldau/connect/sdk"
 	"github.com/moldau/moldau/internal/base/longlock"
+	"github.com/moldau/moldau/internal/base/profilelabel"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/internal/security/identity"
@@ -138,7 +139,7 @@ func (w *Worker) Start(id TaskID, config map[string]string) {
 	w.mu.Unlock()
 	go func() {
 		defer close(r.ended)
-		r.supervise(ctx)
+		profilelabel.Do(ctx, profilelabel.Connector, id.Connector, func() { r.supervise(ctx) })
 	}()
 }
 

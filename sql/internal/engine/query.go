@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/internal/base/profilelabel"
 	"github.com/moldau/moldau/sql/internal/ast"
 	"github.com/moldau/moldau/sql/internal/command"
 	"github.com/moldau/moldau/sql/internal/exec"
@@ -293,7 +294,9 @@ func (e *Engine) runTransient(ctx context.Context, t *transient, topics []string
 		delete(e.transients, t.id)
 	}()
 	defer e.watch(ctx, t.cancel, opRead, topics)()
-	if err := run(ctx); !errors.Is(err, errClosed) {
+	var err error
+	profilelabel.Do(e.life, profilelabel.Query, t.id, func() { err = run(ctx) })
+	if !errors.Is(err, errClosed) {
 		return err
 	}
 	return nil

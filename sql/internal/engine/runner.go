@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/moldau/moldau/clock"
+	"github.com/moldau/moldau/internal/base/profilelabel"
 	"github.com/moldau/moldau/internal/base/retry"
 	"github.com/moldau/moldau/internal/kafkaclient/compression"
 	"github.com/moldau/moldau/sql/internal/catalog"
@@ -136,7 +137,7 @@ func (e *Engine) startRunner(d *deployment, previous *runner, paused bool) *runn
 			previous.cancel()
 			<-previous.stopped
 		}
-		r.run(ctx)
+		profilelabel.Do(ctx, profilelabel.Query, r.id, func() { r.run(ctx) })
 	})
 	return r
 }
