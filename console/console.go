@@ -15,6 +15,7 @@ import (
 
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/console/api"
+	"github.com/moldau/moldau/console/internal/usage"
 	"github.com/moldau/moldau/console/signin"
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/console/web"
@@ -102,6 +103,7 @@ func run(ctx context.Context, h *service.Host) error {
 		h.Metrics.MustRegister(watch.NewCollector(c.Name, c.Watch))
 		c.Watch.ShareMemory(len(clusters))
 		all.Go(func() { c.Watch.Run(ctx) })
+		all.Go(func() { c.Usage.Run(ctx, len(clusters)) })
 	}
 	mux := http.NewServeMux()
 	signIn, err := newSignIn(h)
@@ -180,7 +182,12 @@ func newClusters(h *service.Host) ([]*api.Cluster, error) {
 		if err := watcher.MarkInternal(h.Settings.List("moldau.console.internal.topics")); err != nil {
 			return nil, fmt.Errorf("setting moldau.console.internal.topics: %w", err)
 		}
-		return &api.Cluster{Name: name, Client: client, Watch: watcher}, nil
+		own, err := h.Client(append(opts, kgo.RequestRetries(1))...) // a request that times out closes its connection
+		if err != nil {
+			return nil, err
+		}
+		monitor := usage.New(own, watcher.Picture, h.Clock, h.Settings.Millis("moldau.console.refresh.ms"))
+		return &api.Cluster{Name: name, Client: client, Watch: watcher, Usage: monitor}, nil
 	}
 	first, err := add(h.Settings.Text("moldau.console.name"))
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httputil"
+	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/console/api"
@@ -15,6 +16,9 @@ import (
 	"github.com/moldau/moldau/serde"
 	"github.com/moldau/moldau/service"
 )
+
+// urlSettings are the settings that name services to which the console forwards its callers' credentials.
+var urlSettings = [...]string{"schema.registry.url", "connect.url", "moldau.console.sql.url", "moldau.console.balancer.url"}
 
 // attachServices connects a cluster to its Schema Registry, Connect worker, SQL server and balancer.
 func attachServices(h *service.Host, c *api.Cluster) error {
@@ -26,6 +30,11 @@ func attachServices(h *service.Host, c *api.Cluster) error {
 		return err
 	}
 	c.Registry, c.Connect, c.Balancer = proxyTo(registry), proxyTo(connect), proxyTo(balancer)
+	c.Services = h.Among(httpclient.NewBase())
+	c.IsSibling = func(kind, url string) bool {
+		own, _ := h.Sibling(kind)
+		return url == h.URL || url == own || slices.ContainsFunc(urlSettings[:], func(name string) bool { return h.Settings.Given(name) && h.Settings.Text(name) == url })
+	}
 	if connect != nil {
 		c.Worker = connect
 	}

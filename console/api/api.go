@@ -19,6 +19,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/console/internal/layout"
+	"github.com/moldau/moldau/console/internal/usage"
 	"github.com/moldau/moldau/console/records"
 	"github.com/moldau/moldau/console/watch"
 	"github.com/moldau/moldau/internal/admin"
@@ -55,6 +56,12 @@ type Cluster struct {
 	Worker http.RoundTripper
 	// Balancer proxies requests to the balancer. It is nil if that service is not configured.
 	Balancer http.Handler
+	// Usage holds the history of the brokers and the services. It may be nil.
+	Usage *usage.Monitor
+	// Services sends requests to the URL that a service reports. IsSibling reports whether a URL belongs to
+	// the console, to a service of its node or to a configured one. Both are nil for an additional cluster.
+	Services  http.RoundTripper
+	IsSibling func(kind, url string) bool
 }
 
 // Encode serializes JSON with a schema.
@@ -110,6 +117,7 @@ func (a *API) routes() {
 	a.read("/overview", overview)
 	a.read("/find", find)
 	a.read("/activity", a.activities)
+	a.performanceRoutes()
 
 	a.read("/topics", topics)
 	a.read("/topics/{topic}", topic)

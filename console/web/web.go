@@ -6,7 +6,7 @@
 // console's own scripts.
 //
 // The modules are typed with JSDoc. Run tools/js/lint to check them. The directory third-party holds
-// CodeMirror, which tools/js/bundle rebuilds.
+// CodeMirror and uPlot, which tools/js/bundle rebuilds.
 package web
 
 import (

@@ -167,8 +167,8 @@ so dashboards built for Apache Kafka also work. Group coordinators report consum
 
 ## Profiles and slow requests
 
-Set ´moldau.pyroscope.url´ to push a node's profiles to Pyroscope. The label ´room´ on CPU samples names the component:
-´server´, ´shard´, ´seglog´, ´quorum´, ´fetcher´ or ´cleaner´.
+The console shows [charts, slow requests and flame graphs](../how-to/find-why-it-is-slow.md). Set ´moldau.pyroscope.url´ to
+[push the profiles to Pyroscope](../how-to/profile-a-node.md#send-profiles-to-pyroscope) too.
 
 ´curl http://127.0.0.1:9644/debug/slow´ lists the last 100 requests that took 250 ms or longer. Each entry has the client's address and a breakdown of the time:
 

@@ -9,13 +9,13 @@ const (
 	allocatedProfile = "memory:alloc_space:bytes:space:bytes"
 )
 
-// profilesDashboard returns the dashboard for the profiles that nodes push to moldau.pyroscope.url.
+// profilesDashboard returns the dashboard for the profiles that nodes and services push to moldau.pyroscope.url.
 func profilesDashboard() ([]byte, error) {
 	const (
 		plugin = "grafana-pyroscope-datasource"
-		nodes  = `{service_name="moldau",node=~"$node"}`
+		nodes  = `{service_name="$service",cluster=~"$cluster",node=~"$node"}`
 		// Only CPU samples have the label room.
-		subsystems = `{service_name="moldau",node=~"$node",room=~"$subsystem"}`
+		subsystems = `{service_name="$service",cluster=~"$cluster",node=~"$node",room=~"$subsystem"}`
 	)
 	source := object{"type": plugin, "uid": "${datasource}"}
 	var panels []object
@@ -53,7 +53,11 @@ func profilesDashboard() ([]byte, error) {
 		"time": object{"from": "now-1h", "to": "now"}, "panels": panels, "annotations": object{"list": []any{}},
 		"templating": object{"list": []object{
 			{"name": "datasource", "label": "Pyroscope", "type": "datasource", "query": plugin},
-			labelValues("node", "Node", "node"), labelValues("subsystem", "Subsystem", "room"),
+			{
+				"name": "service", "label": "Service", "type": "custom", "current": object{"text": "moldau", "value": "moldau"},
+				"query": "moldau,moldau-registry,moldau-connect,moldau-sql,moldau-console,moldau-rest,moldau-mirror,moldau-balancer",
+			},
+			labelValues("cluster", "Cluster", "cluster"), labelValues("node", "Node", "node"), labelValues("subsystem", "Subsystem", "room"),
 		}},
 	}, "", "  ")
 	return append(text, '\n'), err

@@ -36,7 +36,7 @@ func TestAccessibility(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := node.Start(t, node.Options{})
+	n := node.Start(t, node.Options{Flags: []string{"--set", profiled}})
 	fillCluster(t, n.Kafka)
 	b := open(t, node.Service(t, "console", n.Kafka, "schema.registry.url=", "connect.url=", "moldau.console.sql.url=", "moldau.console.refresh.ms=200"))
 	b.visit("overview")
@@ -48,6 +48,7 @@ func TestAccessibility(t *testing.T) {
 	for page, shows := range map[string]string{
 		"overview": "Health unknown", "topics": "payments", "topics > orders": "found", "topics > orders > partitions": "In-sync replicas", "topics > orders > groups": "billing", "topics > orders > producers": "Producer ID", "topics > orders > settings": "retention.ms",
 		"queues": "No queues", "backups": "disabled", "nodes > 1 > partitions": "payments", "topics > orders > acls": "disabled",
+		"nodes > 1": "Disk sync time", "services": "Console", "requests": "Busiest topics", "profiles": "Click a frame",
 		"flow": "billing", "topics > orders > flow": "Read by",
 		"groups": "billing", "groups > billing <b>worker</b>": "Committed", "schemas": "Not configured", "nodes": "Metadata quorum", "access": "Quotas", "activity": "Activity",
 	} {

@@ -225,7 +225,8 @@ func TestConsole(t *testing.T) {
 
 	b.visit("overview")
 	b.see("Unknown: Topic _schemas")
-	b.until("the chart's axes", `/^(\d.*\/s){2}0\/s$/.test(document.querySelector('.y-axis').textContent) && /UTC\+[12]$/.test(document.querySelector('.axis').textContent)`)
+	b.until("the chart's value and time", `((chart) => !!chart.querySelector('canvas') && /^\d.*\/s$/.test(chart.querySelector('.legend b').textContent) &&
+		/UTC\+[12]$/.test(chart.querySelector('.plot-time').textContent))(document.querySelector('[data-chart=records]'))`)
 	b.screenshot("overview")
 
 	b.visit("topics")

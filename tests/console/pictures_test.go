@@ -36,10 +36,14 @@ func TestReadmePictures(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	b.do(chromedp.EmulateViewport(1280, 588))
+	b.do(chromedp.EmulateViewport(1280, 800))
 	b.visit("overview")
 	b.see("Healthy")
-	picture("overview.png", 588)
+	b.until("the charts", `document.querySelectorAll('canvas').length > 6`)
+	picture("overview.png", 800)
+	b.do(chromedp.Navigate(b.at("profiles") + "?process=sql-1"))
+	b.see("Click a frame")
+	picture("flame-graph.png", 860)
 	b.visit("flow")
 	b.until("the graph is drawn", `document.querySelector('.vertex') !== null`)
 	picture("flow.png", 448)

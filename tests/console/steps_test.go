@@ -39,7 +39,7 @@ func (b *tab) manageBrokers() {
 	b.visit("nodes")
 	b.press("Elect preferred leaders")
 	b.see("All partitions already have their preferred leader.")
-	b.visit("nodes", "1")
+	b.visit("nodes", "1", "settings")
 	change := `(document.querySelector('[data-key="set-max.connections.per.ip"]').click(), true)`
 	b.until("change it", change)
 	b.fill("Value", "4711")

@@ -90,6 +90,7 @@ func TestProductionPage(t *testing.T) {
 		p.checkApplication()
 		run("Use the services")
 		p.checkServices(productionHosts[:3])
+		p.checkProfiles()
 		stopLoad := p.startLoad()
 		run("Add a host")
 		p.awaitServices(productionHosts)
@@ -262,6 +263,30 @@ func (p *production) checkServices(names []string) {
 	}
 	p.await("moldau connector status archive | grep -o 'kafka[0-9]:8083' | sort -u | wc -l | grep -v '^[012]$'", "")
 	p.await("for host in "+strings.Join(names, " ")+"; do ssh $host 'cat /var/lib/moldau/payments.txt'; done 2>&1 | grep customer | sort -u | wc -l", "2")
+}
+
+// checkProfiles reads the profiles of one host through the console of another. Each process must itself
+// reject a user who may not describe the cluster.
+func (p *production) checkProfiles() {
+	const (
+		curl    = "curl -sS --cacert cluster/ca.pem "
+		admin   = curl + "-u admin:$(sed -n s/^admin.password=//p cluster/secrets.properties) "
+		shop    = curl + `-u "shop:$(sed -n 's/.*password="\(.*\)".*/\1/p' shop.properties)" `
+		console = "'https://kafka1:8080/api/clusters/moldau/profile?kind=cpu&process="
+		denied  = "the Describe permission on the cluster"
+	)
+	for _, process := range []string{"broker-2", "sql-2", "connect-3", "console-1"} {
+		p.await(admin+console+process+"'", `"functions":["`)
+		p.expect(shop+console+process+"'", true, denied)
+	}
+	for _, port := range httpsPorts[1:] {
+		for _, path := range []string{"/debug/profiles?kind=cpu&from=0&to=1", "/debug/pprof/heap"} {
+			address := "'https://kafka2:" + port + path + "'"
+			p.expect(admin+"-f -o /dev/null "+address, true, "")
+			p.expect(shop+address, true, denied)
+			p.expect(curl+address, true, "Unauthorized")
+		}
+	}
 }
 
 func (p *production) tlsConfig() *tls.Config {

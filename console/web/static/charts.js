@@ -1,7 +1,7 @@
 // Charts, sparklines and usage bars.
 /** @import { Point } from './types.js' */
 import { h, svg } from './dom.js';
-import { wallClock, zoneLabel } from './zone.js';
+import { Plot } from './plot.js';
 
 /**
  * Returns the SVG path of a series, scaled to the given size, maximum value and time range.
@@ -31,54 +31,27 @@ export function sparkline(points, color = 'accent') {
   return image;
 }
 
-const secondsBelow = 8 * 60_000; // A chart that covers fewer milliseconds shows seconds on its axis.
+/** The distances between the labels of an axis of whole numbers. */
+export const wholeSteps = Array.from({ length: 16 }, (_, power) => [1, 2, 5].map((n) => n * 10 ** power)).flat();
+
+/** The distances between the labels of an axis of durations, in milliseconds. */
+export const durationSteps = [
+  ...[1e3, 60e3].flatMap((unit) => [1, 2, 5, 10, 15, 30].map((n) => n * unit)), ...[1, 2, 3, 6, 12].map((n) => n * 3600e3), ...wholeSteps.map((n) => n * 86400e3),
+];
 
 /**
- * Returns the smallest round integer that is at least n.
- * @param {number} n
- */
-function roundNumber(n) {
-  const power = 10 ** Math.floor(Math.log10(Math.max(n, 1)));
-  return [1, 1.5, 2, 2.5, 3, 4, 5, 6, 8].map((f) => f * power).find((v) => v >= n && Number.isInteger(v)) ?? 10 * power;
-}
-
-/**
- * Returns the smallest round duration that is at least ms. Its double is round too.
- * @param {number} ms
- */
-export function roundDuration(ms) {
-  const steps = [1, 2, 5, 10, 15, 30], day = 86400e3;
-  return [...steps.map((n) => n * 1e3), ...steps.map((n) => n * 60e3), ...[1, 2, 3, 6, 12].map((n) => n * 3600e3)].find((v) => v >= ms) ?? roundNumber(ms / day) * day;
-}
-
-/**
- * Creates a time series chart. Its heading shows the current and maximum values.
+ * Creates a chart of one series. Its heading shows the current and maximum values.
  * @param {string} title
  * @param {Point[] | null} points
  * @param {(v: number) => string} format Formats a value with its unit.
- * @param {(v: number) => number} [round] Rounds up to a distance between two labels of the y-axis.
+ * @param {number[]} [steps]
  */
-export function chart(title, points, format, round = roundNumber) {
-  const card = h('div', { class: 'card' });
-  if (!points || points.length < 2) {
-    card.append(h('h2', null, title), h('p', { class: 'empty' }, 'Collecting data…'));
-    return card;
-  }
-  const from = points[0].t, to = points[points.length - 1].t, max = Math.max(...points.map((p) => p.v));
-  const step = round(max / 2), top = 2 * step, width = 720, height = 150;
-  const line = path(points, width, height, top, from, to);
-  const clock = (/** @type {number} */ at) => wallClock(at).slice(11, to - from < secondsBelow ? 19 : 16);
-  card.append(
-    h('h2', null, title, ' ', h('small', null, `· current ${format(points[points.length - 1].v)}, max ${format(max)}`)),
-    h('div', { class: 'plot' },
-      h('div', { class: 'y-axis' }, [top, step, 0].map((v) => h('span', null, format(v)))),
-      svg('svg', { class: 'chart', viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none', role: 'img', 'aria-label': `${title}: current ${format(points[points.length - 1].v)}, max ${format(max)}` },
-        [0, height / 2, height].map((y) => svg('line', { x1: 0, x2: width, y1: y, y2: y, class: 'gridline' })),
-        svg('path', { d: `${line}L${width} ${height}L0 ${height}Z`, class: 'area' }),
-        svg('path', { d: line, class: 'line accent', fill: 'none', 'vector-effect': 'non-scaling-stroke' })),
-      h('div', { class: 'axis' }, h('span', null, clock(from)), h('span', null, clock((from + to) / 2)), h('span', null, `${clock(to)} ${zoneLabel(to)}`))),
-  );
-  return card;
+export function chart(title, points, format, steps = wholeSteps) {
+  if (!points || points.length < 2) return h('div', { class: 'card' }, h('h2', null, title), h('p', { class: 'empty' }, 'Collecting data…'));
+  const values = points.map((p) => p.v);
+  return h('div', { class: 'card chart' },
+    h('h2', null, title, ' ', h('small', null, `· current ${format(values[values.length - 1])}, max ${format(Math.max(...values))}`)),
+    new Plot({ title, times: points.map((p) => p.t), lines: [{ name: title.replace(/,.*/, ''), values }], format, steps }));
 }
 
 const warningShare = 0.9; // A usage bar above this fraction is highlighted.

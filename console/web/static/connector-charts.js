@@ -1,7 +1,7 @@
 // The charts on the page of a connector.
 /** @import { Context } from './page.js' */
 /** @import { Point } from './types.js' */
-import { chart, roundDuration } from './charts.js';
+import { chart, durationSteps } from './charts.js';
 import { h } from './dom.js';
 import { bytes, duration, number, rate } from './format.js';
 import { poll } from './page.js';
@@ -22,7 +22,7 @@ function charts({ series, missing_workers: missing }) {
     h('div', { class: 'grid wide' },
       chart('Records', series.records_per_second ?? null, perSecond),
       series.sink_lag_records ? chart('Lag (messages)', series.sink_lag_records, number) : null,
-      sourceLag ? chart('Lag (time)', sourceLag, duration, roundDuration) : null,
+      sourceLag ? chart('Lag (time)', sourceLag, duration, durationSteps) : null,
       series.retained_wal_bytes ? chart('Retained WAL', series.retained_wal_bytes, bytes) : null,
       ifNotZero('Failed tasks', 'failed_tasks', number),
       ifNotZero('Retries', 'retries_per_second', perSecond),

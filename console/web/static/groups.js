@@ -2,7 +2,7 @@
 /** @import { Context } from './page.js' */
 /** @import { Group, GroupList, Member, ResetPlan, TimeLag } from './types.js' */
 import { resourceAcls } from './access.js';
-import { chart, roundDuration, sparkline } from './charts.js';
+import { chart, durationSteps, sparkline } from './charts.js';
 import { configTable } from './configs.js';
 import { asyncButton, button, confirmByName, dialog, errorMessage, field, form, h, render, select } from './dom.js';
 import { count, duration, messageCount, number, rate, timeLag } from './format.js';
@@ -63,7 +63,7 @@ function groupOverview(c, name) {
     g.behind.ms > lagWarningMs ? h('div', { class: 'note' }, `The group is ${timeLag(g.behind)} behind and ${g.pace}.`) : null,
     g.queue ? queueSummary(c, g, g.queue) : null,
     g.partial ? h('p', { class: 'muted' }, 'The lag covers only the topics that you may describe.')
-      : h('div', { class: 'grid wide' }, chart('Lag (time), last 24 hours', g.behindLine, duration, roundDuration), chart('Lag (messages), last 24 hours', g.lagLine, number)),
+      : h('div', { class: 'grid wide' }, chart('Lag (time), last 24 hours', g.behindLine, duration, durationSteps), chart('Lag (messages), last 24 hours', g.lagLine, number)),
     g.offsets.length ? offsetTable(c, g) : empty('The group has no committed offsets.'),
     g.type === 'streams' ? topology(c, g) : null,
     g.members.length ? [h('h2', { class: 'section' }, 'Members'), memberTable(g.members)] : null,

@@ -7,6 +7,7 @@ import { asyncButton, h, toast } from './dom.js';
 import { bytes, count, number, time } from './format.js';
 import { brokerTable } from './overview.js';
 import { empty, link, list, pager, poll, table } from './page.js';
+import { performanceCharts } from './performance.js';
 import { figure, tabs } from './summary.js';
 
 /** @param {Context} c */
@@ -70,6 +71,7 @@ function showBroker(c, id) {
     h('div', { class: 'page' }, h('h1', { class: 'long' }, 'Broker ' + id), h('a', { class: 'link', href: link(c, 'nodes') }, 'All brokers')),
     h('div', { class: 'stack' }, box),
     tabs(c, 'nodes', 'Broker', {
+      charts: ['Charts', () => performanceCharts(c, 'broker-' + id)],
       settings: ['Configuration', () => configTable(c, path + '/settings')],
       partitions: ['Partitions', () => brokerPartitions(c, path, Number(id))],
     }),

@@ -1,13 +1,15 @@
 // The Overview page: cluster health, throughput and brokers.
 /** @import { Context } from './page.js' */
 /** @import { Broker, Brokers, Issue, Overview } from './types.js' */
-import { chart, usageBar } from './charts.js';
-import { button, h, toast } from './dom.js';
+import { usageBar } from './charts.js';
+import { button, h, render, toast } from './dom.js';
 import { bytes, count, duration, messageCount, number, rate } from './format.js';
 import { link, poll, table } from './page.js';
+import { performanceCharts } from './performance.js';
 
 /** @param {Context} c */
 export function show(c) {
+  const brokers = h('div'); // Follows the charts, which outlive a refresh.
   const { box } = poll(c, () => c.get('/overview'), (/** @type {Overview} */ o) => [
     h('div', { class: 'card health' }, h('span', { class: 'dot ' + o.verdict.level }),
       h('div', null, h('strong', null, o.verdict.text), h('br'), h('span', { class: 'muted' }, o.verdict.more))),
@@ -20,9 +22,9 @@ export function show(c) {
         ? stat('Free disk space', o.counting ? '…' : bytes(leastFree(o.nodes ?? [])), 'on the fullest broker')
         : stat('Disk full in', o.daysLeft > 365 ? 'over a year' : duration(o.daysLeft * 86400e3), 'at the current rate'),
       o.backup?.enabled ? stat('Newest backup', o.backup.ageMs < 0 ? 'none' : duration(o.backup.ageMs), o.backup.ageMs < 0 ? 'yet' : 'ago') : null),
-    h('div', { class: 'grid wide' }, chart('Messages in, last hour', o.written, (v) => `${rate(v)}/s`), brokerTable(c, o)),
+    void render(brokers, brokerTable(c, o)),
   ]);
-  return [h('div', { class: 'page' }, h('h1', null, 'Overview'), h('small', null, 'Refreshes automatically')), box];
+  return [h('div', { class: 'page' }, h('h1', null, 'Overview'), h('small', null, 'Refreshes automatically')), box, performanceCharts(c), brokers];
 }
 
 const severities = { bad: 'Broken', unknown: 'Unknown', warn: 'Warning', good: 'Healthy' };

@@ -19,8 +19,8 @@ import (
 	"github.com/moldau/moldau/tools/dist/layout"
 )
 
-// webLicenses is the file in which tools/js/bundle lists the npm packages that the console embeds.
-const webLicenses = "console/web/static/third-party/codemirror.LICENSE.txt"
+// webLicenses are the files in which tools/js/bundle lists the npm packages that the console embeds.
+var webLicenses = [...]string{"console/web/static/third-party/codemirror.LICENSE.txt", "console/web/static/third-party/uplot.LICENSE.txt"}
 
 // inventory describes a binary and its third-party components.
 type inventory struct {
@@ -76,9 +76,13 @@ func read(source, binary string) (*inventory, error) {
 	if err != nil {
 		return nil, err
 	}
-	packages, err := webComponents(filepath.Join(source, webLicenses))
-	if err != nil {
-		return nil, err
+	var packages []component
+	for _, file := range webLicenses {
+		listed, err := webComponents(filepath.Join(source, file))
+		if err != nil {
+			return nil, err
+		}
+		packages = append(packages, listed...)
 	}
 	return &inventory{module: info.Main.Path, sha256: sha256.Sum256(content), components: append(modules, packages...)}, nil
 }
