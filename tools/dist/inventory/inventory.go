@@ -20,7 +20,11 @@ import (
 )
 
 // webLicenses are the files in which tools/js/bundle lists the npm packages that the console embeds.
-var webLicenses = [...]string{"console/web/static/third-party/codemirror.LICENSE.txt", "console/web/static/third-party/marked.LICENSE.txt"}
+var webLicenses = [...]string{
+	"console/web/static/third-party/codemirror.LICENSE.txt",
+	"console/web/static/third-party/marked.LICENSE.txt",
+	"console/web/static/third-party/uplot.LICENSE.txt",
+}
 
 // inventory describes a binary and its third-party components.
 type inventory struct {
