@@ -93,7 +93,7 @@ func TestSeparateRoles(t *testing.T) {
 	// A replica that leaves when the ISR falls below min.insync.replicas remains eligible to lead.
 	c.Kill(5)
 	awaitNodes(t, at, 1)
-	eligible := regexp.MustCompile(`(?m)^\d +4 +\d+ +[456],[456],[456] +4 +5 +(5,6|6,5)$`)
+	eligible := regexp.MustCompile(`(?m)^\d +4 +\d+ +[456],[456],[456] +4 +5 +(5,6|6,5) `)
 	if out := mustMoldau(t, at, "topic", "describe", "a"); len(eligible.FindAllString(out, -1)) != 6 {
 		t.Errorf("not all partitions are led by 4, alone in sync, with 5 eligible and 5 and 6 offline:\n%s", out)
 	}
