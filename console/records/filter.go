@@ -24,7 +24,7 @@ const filterBytesMax = 4096
 
 // ParseFilter parses a filter expression. Text without an operator is searched for in the key,
 // value and headers, ignoring case. Any other expression consists of comparisons, combined with
-// and, or, not and parentheses:
+// and, or, not (also written &&, || and !) and parentheses:
 //
 //	value.total > 500 and value.country = "CZ"
 //	key startswith "cz-" or header.source = web
@@ -155,17 +155,20 @@ func (p *parser) split() error {
 		case strings.ContainsRune("()", c):
 			p.tokens = append(p.tokens, token{string(c), false, i + 1})
 			i++
+		case isConnective(runes[i:]):
+			p.tokens = append(p.tokens, token{string(runes[i : i+2]), false, i + 1})
+			i += 2
 		case strings.ContainsRune("=!<>~", c):
 			p.operators = true
 			j := i + 1
-			if j < len(runes) && runes[j] == '=' {
+			for j < len(runes) && (runes[j] == '=' || c == '<' && runes[j] == '>') {
 				j++
 			}
 			p.tokens = append(p.tokens, token{string(runes[i:j]), false, i + 1})
 			i = j
 		default:
 			j := i
-			for j < len(runes) && !unicode.IsSpace(runes[j]) && !strings.ContainsRune("()=!<>~\"", runes[j]) {
+			for j < len(runes) && !endsWord(runes[j]) && !isConnective(runes[j:]) {
 				j++
 			}
 			word := string(runes[i:j])
@@ -175,6 +178,22 @@ func (p *parser) split() error {
 		}
 	}
 	return nil
+}
+
+func endsWord(c rune) bool { return unicode.IsSpace(c) || strings.ContainsRune("()=!<>~\"", c) }
+
+// isConnective reports whether text starts with the operator && or ||. Before anything that cannot start a
+// condition, these characters are part of a word, as in key = a||b.
+func isConnective(text []rune) bool {
+	if len(text) < 3 || text[0] != text[1] || text[0] != '&' && text[0] != '|' {
+		return false
+	}
+	end := 2
+	for end < len(text) && !endsWord(text[end]) {
+		end++
+	}
+	next := string(text[2:end])
+	return next == "" || end < len(text) && (isField(next) || strings.EqualFold(next, "not"))
 }
 
 // plain returns the search text of a filter without operators.
@@ -204,12 +223,30 @@ func isField(word string) bool {
 	return false
 }
 
+// word consumes the next token if it is an operator or a parenthesis, in any of its spellings.
 func (p *parser) word(text string) bool {
-	if p.at < len(p.tokens) && !p.tokens[p.at].quoted && strings.EqualFold(p.tokens[p.at].text, text) {
+	if p.at < len(p.tokens) && !p.tokens[p.at].quoted && strings.EqualFold(standardSpelling(p.tokens[p.at].text), text) {
 		p.at++
 		return true
 	}
 	return false
+}
+
+// standardSpelling translates the operators of programming languages and of SQL.
+func standardSpelling(operator string) string {
+	switch operator {
+	case "&&":
+		return "and"
+	case "||":
+		return "or"
+	case "!":
+		return "not"
+	case "==", "===":
+		return "="
+	case "!==", "<>":
+		return "!="
+	}
+	return operator
 }
 
 func (p *parser) unexpected(want string) error {
@@ -265,7 +302,7 @@ func (p *parser) parseTerm() (Filter, error) {
 	if p.word("exists") {
 		return get.where(func(field) bool { return true }), nil
 	}
-	for _, op := range []string{"=", "==", "!=", ">=", "<=", ">", "<", "~", "contains", "matches", "startswith"} {
+	for _, op := range []string{"=", "!=", ">=", "<=", ">", "<", "~", "contains", "matches", "startswith"} {
 		if !p.word(op) {
 			continue
 		}
@@ -379,7 +416,7 @@ func parseField(word string) (getter, error) {
 func compare(get getter, op string, want token, zone *time.Location) (Filter, error) {
 	text := want.text
 	number, isNumber := numberOf(text)
-	if want.quoted && (op == "=" || op == "==") { // "007" is not 7
+	if want.quoted && op == "=" { // "007" is not 7
 		isNumber = false
 	}
 	switch op {
@@ -401,7 +438,7 @@ func compare(get getter, op string, want token, zone *time.Location) (Filter, er
 	}
 	orderOf := textOrder(text, zone)
 	var exact []string
-	equality := op == "=" || op == "=="
+	equality := op == "="
 	if equality {
 		exact = append(binaryOf(text), text)
 	}
@@ -430,7 +467,7 @@ func numberOf(text string) (float64, bool) {
 
 func ordered(op string, order int) bool {
 	switch op {
-	case "=", "==":
+	case "=":
 		return order == 0
 	case ">":
 		return order > 0

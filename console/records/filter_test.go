@@ -23,6 +23,9 @@ func TestFilter(t *testing.T) {
 		`key startswith "cz-" or value.total < 0`: true, `not key startswith cz-`: false, `(key = x or offset = 15200418) and partition != 2`: true,
 		`header.source = web`: true, `header.Source contains e`: true, `value.say = "\"hi\" ü"`: true, `value matches "tea-[0-9]+"`: true,
 		`time > 2026-12-24 and time < "2026-12-24 23:00"`: true, `value.country > 5`: false, `value.gone = 1`: false, `value.gone != 1`: true,
+		`value.total > 500 && value.country == "CZ"`: true, `value.total>500&&value.country==DE`: false, `offset<5||key===cz-88120`: true, `offset<5 || key!==cz-88120`: false,
+		`!(partition == 3)`: false, `!value.gone exists&&!(size<>0&&offset<5)`: true, `partition = 3 || offset < 5 && offset > 5`: true, `offset>5&&not partition=3`: false,
+		`key != a||b`: true, `key matches ^x||cz`: true, `key != a&&key`: true, `key != "a && b"`: true, `tea && web`: false,
 	} {
 		f, err := ParseFilter(text)
 		if err != nil {
@@ -39,6 +42,8 @@ func TestFilterErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		`value.a > `:               "a value",
 		`value.a = 1 value.b = 2`:  "character 13",
+		`key = 1 &&`:               "unexpected end",
+		`key = 1 && total = 2`:     "expected key, value",
 		`(key = 1`:                 "closing parenthesis",
 		`offset.x = 1`:             "no fields",
 		`header = 1`:               "header.NAME",

@@ -28,7 +28,7 @@ let format = wallFormat(zone);
  * Reports whether a filter compares the timestamp of a message, or compares any field with a date.
  * @param {string} filter
  */
-const comparesTime = (filter) => /(^|[\s(])time(stamp)?\s*[<>=!]|[<>=]\s*["']?\d{4}-\d\d-\d\d/i.test(filter);
+const comparesTime = (filter) => /(^|[\s(!&|])time(stamp)?\s*[<>=!]|[<>=]\s*["']?\d{4}-\d\d-\d\d/i.test(filter);
 
 /**
  * Returns the `tz` parameter that must accompany a message filter, in requests and in shared URLs.
