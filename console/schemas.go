@@ -107,11 +107,11 @@ func (s *schemas) encoder(ctx context.Context, subject string) (api.Encode, erro
 	}, nil
 }
 
-// latest returns the latest schema of a subject.
-func (s *schemas) latest(ctx context.Context, subject string) (schema.Schema, error) {
-	version, err := s.registry.Version(ctx, subject, -1)
+// version returns the schema of a version of a subject, or of the latest one for -1.
+func (s *schemas) version(ctx context.Context, subject string, version int) (schema.Schema, error) {
+	registered, err := s.registry.Version(ctx, subject, version)
 	if err != nil {
 		return nil, err
 	}
-	return version.Codec.Schema(), nil
+	return registered.Codec.Schema(), nil
 }

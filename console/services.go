@@ -50,7 +50,7 @@ func attachServices(h *service.Host, c *api.Cluster) error {
 		return err
 	}
 	s := &schemas{registry: codecs, lifetime: h.Life, clock: h.Clock}
-	c.DecoderOf, c.EncoderOf, c.SchemaOf = s.decoder, s.encoder, s.latest
+	c.DecoderOf, c.EncoderOf, c.SchemaOf = s.decoder, s.encoder, s.version
 	return nil
 }
 

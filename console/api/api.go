@@ -44,8 +44,9 @@ type Cluster struct {
 	// EncoderOf returns the Encode function for the latest schema of a subject. It is nil if there
 	// is no registry.
 	EncoderOf func(ctx context.Context, subject string) (Encode, error)
-	// SchemaOf returns the latest schema of a subject. If it is nil, imported CSV cells stay strings.
-	SchemaOf func(ctx context.Context, subject string) (schema.Schema, error)
+	// SchemaOf returns a version of a subject, or the latest one for -1. If it is nil, the pages show no
+	// fields or samples, and imported CSV cells stay strings.
+	SchemaOf func(ctx context.Context, subject string, version int) (schema.Schema, error)
 	// Encoder serializes JSON with the latest schema of a subject. It is used only if EncoderOf is
 	// nil, and is called for each record.
 	Encoder func(ctx context.Context, subject string, text []byte) ([]byte, error)
@@ -190,6 +191,9 @@ func (a *API) routes() {
 
 	a.read("/balance", balancePlan)
 	a.proxy("/balancer/", "the balancer", func(c *Cluster) http.Handler { return c.Balancer }, "the balancer is not configured: set moldau.console.balancer.url")
+
+	a.read("/schema/fields", schemaFields)
+	a.read("/schema/sample", schemaSample)
 
 	a.read("/manual", manualPage)
 	a.read("/manual/search", searchManual)

@@ -135,7 +135,7 @@ func (r *request) typeCells(file recordfile.File, subject string) error {
 	if !file.Untyped || subject == "" || r.cluster.SchemaOf == nil {
 		return nil
 	}
-	latest, err := r.cluster.SchemaOf(r.Context(), subject)
+	latest, err := r.cluster.SchemaOf(r.Context(), subject, latestVersion)
 	if err != nil {
 		return badRequest("cannot load the value schema: " + err.Error())
 	}

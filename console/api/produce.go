@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"strings"
 
 	"github.com/moldau/moldau/console/recordfile"
+	"github.com/moldau/moldau/serde/schema/tree"
 )
 
 // produceRequest is a record as the user entered it. A key or value with a subject is entered as
@@ -82,11 +84,17 @@ func (r *request) partEncoder(part, subject string) (Encode, error) {
 	}
 	return func(text []byte) ([]byte, error) {
 		if !json.Valid(text) {
-			return nil, badRequest("the " + part + " must be valid JSON to be serialized with a schema")
+			reason := "the " + part + " must be valid JSON to be serialized with a schema"
+			_, err := tree.Parse(string(text)) // unlike encoding/json, it reports the line and the column
+			if err != nil {
+				reason += ": " + err.Error()
+			}
+			return nil, badRequest(reason)
 		}
 		data, err := encode(text)
 		if err != nil {
-			return nil, badRequest("the " + part + " does not match its schema: " + err.Error())
+			cause := strings.TrimPrefix(err.Error(), "the value does not match the schema: ")
+			return nil, badRequest("the " + part + " does not match its schema: " + cause)
 		}
 		return data, nil
 	}, nil

@@ -155,7 +155,7 @@ func (b *tab) fill(label, text string) {
 	b.t.Helper()
 	b.until("fill "+label, fmt.Sprintf(`(() => {
 		const within = document.querySelector('dialog[open]') ?? document;
-		const field = [...within.querySelectorAll('input, textarea, select')].find((e) => e.checkVisibility() && (e.closest('label')?.textContent.startsWith(%q) || e.ariaLabel === %q));
+		const field = [...within.querySelectorAll('input, textarea, select')].find((e) => e.checkVisibility() && (e.closest('label')?.textContent.startsWith(%q) || [e.ariaLabel, e.dataset.property].includes(%q)));
 		if (!field) return false;
 		field.value = %q;
 		field.dispatchEvent(new Event('input', {bubbles: true}));

@@ -41,7 +41,7 @@ func TestConnectorForm(t *testing.T) {
 	worker := node.Service(t, "connect", n.Kafka, "moldau.plugin.path="+plugin)
 	b := open(t, node.Service(t, "console", n.Kafka, "schema.registry.url=", "connect.url="+worker, "moldau.console.refresh.ms=200"))
 	input := func(name string) string {
-		return fmt.Sprintf(`document.querySelector('dialog[open] [aria-label=%q]')`, name)
+		return fmt.Sprintf(`document.querySelector('dialog[open] [data-property=%q]')`, name)
 	}
 	hidden := func() {
 		t.Helper()
@@ -50,15 +50,16 @@ func TestConnectorForm(t *testing.T) {
 
 	b.visit("connectors")
 	b.press("Create connector")
-	b.fill("Plugin", "postgres-source")
+	b.press("PostgreSQL source")
 	b.until("a password field", input("database.password")+`.type === 'password'`)
 	b.see("Properties to complete")
-	b.screenshot("connector-form-postgres")
 
-	b.fill("Plugin", "gate-source")
+	b.press("Change")
+	b.press("Gate source")
+	b.see("gate.host")
 	b.fill("Name", "gate")
 	b.fill("gate.host", "gate-1")
-	b.see("Properties to complete: gate.pin")
+	b.see("Properties to complete: Gate pin")
 	b.fill("gate.pin", "wrong-pin")
 	b.see("The gate rejected the PIN.")
 	b.until("open the group", `(document.querySelector('dialog summary').click(), true)`)

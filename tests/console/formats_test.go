@@ -82,7 +82,7 @@ func TestFormatsPage(t *testing.T) {
 	b.see("binary CAcS")
 	b.until("the message types", `!!document.querySelector('optgroup')`)
 	b.fill("Value as", "protobuf:shop.Order")
-	b.see(`{"id":7,"cardNumber":"<hr>"}`)
+	b.until("the decoded fields", `/7[^]*<hr>/.test(document.querySelector('.record tbody').textContent)`)
 	b.openRecord()
 	b.press("Edit and resend")
 	b.see("Edit and resend message")

@@ -51,8 +51,8 @@ func TestSchemasAndConnectors(t *testing.T) {
 	}
 	b.visit("connectors")
 	b.press("Create connector")
-	b.fill("Name", "read-lines")
 	b.press("Edit as JSON")
+	b.fill("Name", "read-lines")
 	b.fill("Configuration", `{"connector.class":"file-source","topic":"lines","tasks.max":"many"}`)
 	b.see("Missing required configuration")
 	b.see("want a whole number")

@@ -1,11 +1,12 @@
-// The application shell: navigation, global search and routing.
+// The application shell: navigation and routing.
 /** @import { Child } from './dom.js' */
 /** @import { Context } from './page.js' */
-/** @import { NameSearch, Session } from './types.js' */
+/** @import { Session } from './types.js' */
 import { apiRoot, base, clusterPath, currentAddress, link, setClusters } from './address.js';
 import { anonymous, ApiError, request } from './api.js';
 import { asyncButton, h, render, svg } from './dom.js';
 import { errorView, navigate, updateQuery } from './page.js';
+import { globalSearch } from './search.js';
 import { signIn } from './signin.js';
 import { preferZone, selectZone, zone, zoneChoices, zoneOf } from './zone.js';
 
@@ -68,7 +69,7 @@ function renderShell(session, cluster, page) {
   topBar.dataset.cluster = cluster;
   const clusters = h('select', { 'aria-label': 'Cluster', onchange: () => navigate(link(clusters.value, 'overview')) },
     session.clusters.map((c) => h('option', { selected: c.name === cluster, value: c.name }, c.name)));
-  render(topBar, globalSearch(cluster), h('span', { class: 'grow' }), zonePicker, session.clusters.length > 1 ? clusters : null);
+  render(topBar, globalSearch(cluster, session.clusters.find((c) => c.name === cluster)), h('span', { class: 'grow' }), zonePicker, session.clusters.length > 1 ? clusters : null);
 }
 
 /** Shows the current page in the time zone that the user has picked. */
@@ -91,45 +92,6 @@ function userInfo(session, cluster) {
   return h('small', { class: 'user-info' }, cluster, brokers ? ` · ${brokers} broker${brokers === 1 ? '' : 's'}` : '', h('br'),
     session.user === anonymous ? 'Authentication disabled' : ['Signed in as ', h('b', null, session.user), session.leaves ? [' ', asyncButton('Sign out', signOut, { class: 'plain' })] : null],
     session.readOnly ? [h('br'), 'Read-only'] : null);
-}
-
-/**
- * Returns the search box that finds topics and groups by name.
- * @param {string} cluster
- */
-function globalSearch(cluster) {
-  const hits = h('ul', { class: 'hits', hidden: true });
-  let debounce = 0, latest = 0;
-  const search = async () => {
-    const id = ++latest;
-    /** @type {NameSearch} */
-    const result = input.value ? await request('GET', `${clusterPath(cluster)}/find?q=${encodeURIComponent(input.value)}`) : { hits: [] };
-    if (id !== latest) return;
-    hits.hidden = !input.value;
-    render(hits, result.hits.length
-      ? result.hits.map((hit) => h('li', null, h('a', { href: link(cluster, hit.page + 's', hit.name) }, hit.name, ' ', h('small', null, hit.page))))
-      : h('li', { class: 'muted' }, 'No results'));
-  };
-  const close = () => {
-    input.value = '';
-    hits.hidden = true;
-  };
-  const input = h('input', { class: 'find', type: 'search', 'aria-label': 'Search topics and groups', placeholder: 'Search topics and groups (press /)', autocomplete: 'off' });
-  input.addEventListener('input', () => {
-    clearTimeout(debounce);
-    debounce = setTimeout(search, 120);
-  });
-  input.addEventListener('keydown', (e) => {
-    if (e.key === 'Escape') close();
-    if (e.key === 'ArrowDown') hits.querySelector('a')?.focus();
-    if (e.key === 'Enter') hits.querySelector('a')?.click();
-  });
-  hits.addEventListener('click', close);
-  const box = h('div', { class: 'global-search', role: 'search' }, input, hits);
-  box.addEventListener('focusout', (e) => {
-    if (!box.contains(/** @type {Node | null} */ (e.relatedTarget))) setTimeout(() => (hits.hidden = true), 150);
-  });
-  return box;
 }
 
 /** Renders the page for the current URL. */

@@ -3,6 +3,7 @@
 /** @import { Context } from './page.js' */
 /** @import { ConnectorConfig, Message, Payload, SearchUpdate } from './types.js' */
 import { stream } from './api.js';
+import { converterKind } from './connector-names.js';
 import { button, errorMessage, h, render } from './dom.js';
 import { apiUrl } from './page.js';
 
@@ -38,7 +39,7 @@ function kindOf(p) {
  * @param {ConnectorConfig} config @param {string} property
  */
 function readable(config, property) {
-  const name = (config[property]?.trim() || 'json').replace(/^.*\.|Converter$/g, '').toLowerCase();
+  const name = converterKind(config[property] ?? '') || 'json';
   if (['avro', 'protobuf', 'jsonschema'].includes(name)) return ['registry', 'binary'];
   if (name !== 'json') return Object.keys(kinds);
   const plain = config[property + '.schemas.enable']?.trim().toLowerCase() === 'false' || config[property + '.schema.content'];
@@ -101,7 +102,7 @@ export function converterCheck(c, saved, apply) {
     if (checked !== relevant(config)) return !found.length;
     render(element, found.map(({ text, fix }) => h('p', { class: 'note' }, text, ' ', fix.length
       ? button('Set ' + fix.map((pair) => pair.join('=')).join(' and '), () => apply(Object.fromEntries(fix)), { class: 'plain' })
-      : 'Use avro, protobuf or jsonschema.')),
+      : 'Select Avro, Protobuf or JSON Schema.')),
     found.length ? h('label', { class: 'check' }, keep, 'Keep these converters') : null,
     failures.map((text) => h('p', { class: 'muted' }, 'The converters were not compared with the messages: ' + text)));
     return !found.length;

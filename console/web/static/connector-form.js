@@ -3,7 +3,10 @@
 /** @import { ConnectorConfig, Plugin, ValidatedProperty } from './types.js' */
 import { converterCheck } from './connector-converters.js';
 import { formEditor, jsonEditor } from './connector-fields.js';
-import { asyncButton, button, dialog, errorMessage, field, form, h, render, select } from './dom.js';
+import { converterChoices } from './connector-names.js';
+import { describePlugin, pluginPicker } from './connector-picker.js';
+import { asyncButton, button, dialog, errorMessage, field, form, h, render } from './dom.js';
+import { manualLink } from './manual-link.js';
 import { link, navigate } from './page.js';
 
 const CLASS = 'connector.class';
@@ -20,7 +23,7 @@ export const pluginPath = (plugin) => `/connect/connector-plugins/${encodeURICom
  * @param {string} name
  */
 async function validate(c, config, name) {
-  if (!config[CLASS]) throw new Error('Select a plugin or set connector.class.');
+  if (!config[CLASS]) throw new Error('Set connector.class.');
   /** @type {{configs: ValidatedProperty[]}} */
   const { configs } = await c.send('PUT', pluginPath(config[CLASS]) + '/config/validate', { ...config, name: name || undefined });
   const properties = configs.filter((p) => p.definition && p.value);
@@ -33,13 +36,14 @@ const invalidText = (n) => (n === 1 ? '1 property is invalid.' : `${n} propertie
 
 /** ConfigPane holds the current editor and the result of its latest validation. */
 class ConfigPane {
-  /** @param {Context} c @param {HTMLInputElement} name @param {ConnectorConfig} saved */
-  constructor(c, name, saved) {
+  /** @param {Context} c @param {HTMLInputElement} name @param {ConnectorConfig} saved @param {Plugin[]} plugins */
+  constructor(c, name, saved, plugins) {
     this.c = c;
+    this.converterChoices = converterChoices(plugins);
     this.name = name;
     this.box = h('div');
     this.status = h('ul', { class: 'checks', 'aria-live': 'polite' });
-    this.editor = formEditor({}, []);
+    this.editor = formEditor({}, [], []);
     this.isJSON = false;
     this.submitted = false;
     this.converters = converterCheck(c, saved, (properties) => void this.set(properties).catch((/** @type {unknown} */ err) => this.showError(err)));
@@ -68,7 +72,7 @@ class ConfigPane {
   open(config, isJSON, properties, id = ++this.loads) {
     if (id !== this.loads) return;
     this.isJSON = isJSON;
-    this.editor = isJSON ? jsonEditor(config, properties.map((p) => p.definition), (name) => (this.name.value ||= name)) : formEditor(config, properties);
+    this.editor = isJSON ? jsonEditor(config, properties.map((p) => p.definition), (name) => (this.name.value ||= name)) : formEditor(config, properties, this.converterChoices);
     render(this.box, isJSON || properties.length ? this.editor.element : null);
     this.refresh(false);
   }
@@ -107,8 +111,8 @@ class ConfigPane {
     const pending = [...errors.keys()].filter((key) => !shown.has(key));
     const others = this.editor.mark(shown).map((key) => h('li', null, h('code', null, key), ' ', h('span', { class: 'error' }, errors.get(key))));
     const lines = [
-      shown.size > others.length && `Properties to correct: ${[...shown.keys()].join(', ')}`,
-      pending.length > 0 && `Properties to complete: ${pending.join(', ')}`,
+      shown.size > others.length && `Properties to correct: ${[...shown.keys()].map(this.editor.label).join(', ')}`,
+      pending.length > 0 && `Properties to complete: ${pending.map(this.editor.label).join(', ')}`,
       !errors.size && (complete ? 'The configuration is valid.' : 'The values are well-formed.'),
     ];
     render(this.status, others, lines.map((text) => text && h('li', { class: 'muted wrap' }, text)));
@@ -126,32 +130,50 @@ class ConfigPane {
  * @param {{name: string, config: ConnectorConfig} | null} existing
  */
 export async function editConnector(c, existing) {
-  const plugins = existing ? [] : await /** @type {Promise<Plugin[]>} */ (c.get('/connect/connector-plugins')).catch(() => []);
-  const name = h('input', { value: existing?.name ?? '', required: true, readonly: !!existing, autofocus: !existing });
-  const pane = new ConfigPane(c, name, existing?.config ?? {});
+  let listError = '';
+  const plugins = await /** @type {Promise<Plugin[]>} */ (c.get('/connect/connector-plugins?connectorsOnly=false')).catch((err) => {
+    listError = 'Cannot list the worker’s plugins: ' + errorMessage(err);
+    return [];
+  });
+  const name = h('input', { value: existing?.name ?? '', required: true, readonly: !!existing });
+  const pane = new ConfigPane(c, name, existing?.config ?? {}, plugins);
   if (existing) await pane.show(existing.config, false).catch(() => pane.open(existing.config, true, [])); // The plugin may be missing.
 
-  const plugin = select([['', 'Select a plugin']]), pluginField = field('Plugin', plugin);
-  plugin.append(...plugins.map((p) => h('option', { value: p.class }, p.about ? `${p.class}: ${p.about}` : `${p.class.split('.').pop()} (${p.type})`)));
-  plugin.addEventListener('change', () => {
-    const config = { [CLASS]: plugin.value };
+  const chosen = h('div', { class: 'chosen-plugin' });
+  const details = h('div', { class: 'connector-details' }, chosen, field('Name', name), pane.box, pane.status, pane.converters.element);
+  const picker = pluginPicker(plugins, async (plugin) => {
+    const config = { [CLASS]: plugin.class };
     pane.submitted = false;
     pane.converters.accepts(config); // Removes the findings for the previous plugin.
-    pane.show(config, pane.isJSON).catch(() => pane.open(config, true, [])).finally(updateToggle);
+    await pane.show(config, false).catch(() => pane.open(config, true, []));
+    showStep(config);
+    name.focus();
   });
   const toggle = asyncButton('', async () => {
-    const config = pane.editor.read();
-    await pane.show(config, !pane.isJSON);
-    plugin.value = plugins.some((p) => p.class === config[CLASS]) ? config[CLASS] : '';
-    updateToggle();
+    const config = details.hidden ? {} : pane.editor.read();
+    await pane.show(config, !picker.hidden || !pane.isJSON);
+    showStep(config);
   });
-  function updateToggle() {
-    toggle.textContent = pane.isJSON ? 'Edit as form' : 'Edit as JSON';
+  const change = button('Change', () => {
+    showStep(null);
+    picker.querySelector('input')?.focus();
+  });
+  /**
+   * Shows the editor, or the picker if the form has no plugin.
+   * @param {ConnectorConfig | null} config
+   */
+  function showStep(config) {
+    const plugin = plugins.find((p) => [p.class, ...p.also ?? []].includes(config?.[CLASS] ?? ''));
+    picker.hidden = !!existing || !!config && (pane.isJSON || !!config[CLASS]);
+    details.hidden = !picker.hidden;
+    toggle.textContent = pane.isJSON && picker.hidden ? 'Edit as form' : 'Edit as JSON';
+    chosen.hidden = pane.isJSON; // The text can name another plugin.
+    render(chosen, h('div', null, plugin ? describePlugin(plugin) : config?.[CLASS]), manualLink(c, 'Read the manual', 'reference/connectors'), existing ? null : change);
   }
-  updateToggle();
+  showStep(existing?.config ?? null);
 
   dialog(existing ? `Edit connector ${existing.name}` : 'Create connector', (close) => form(existing ? 'Save' : 'Create', [
-    existing ? null : pluginField, field('Name', name), pane.box, pane.status, pane.converters.element,
+    listError && h('p', { class: 'note wrap' }, listError), picker, details,
   ], async () => {
     pane.submitted = true;
     const { config, invalid, unsuitable } = await pane.check(true), connector = existing?.name ?? name.value.trim();

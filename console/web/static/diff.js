@@ -1,4 +1,5 @@
 // A line-based diff view.
+/** @import { Child } from './dom.js' */
 import { h } from './dom.js';
 
 const contextLines = 4; // The number of unchanged lines shown before and after a change.
@@ -7,8 +8,9 @@ const contextLines = 4; // The number of unchanged lines shown before and after 
  * Shows the differences between two texts. Long unchanged sections are collapsed.
  * @param {string} a
  * @param {string} b
+ * @param {(text: string) => Child} highlight Shows unchanged lines.
  */
-export function diff(a, b) {
+export function diff(a, b, highlight) {
   const pre = h('pre', { class: 'json card diff', tabindex: 0 });
   const lines = compare(a.split('\n'), b.split('\n'));
   const near = lines.map(() => false);
@@ -20,12 +22,12 @@ export function diff(a, b) {
     while (end < lines.length && !near[end]) end++;
     if (end - i > 3) {
       const hidden = lines.slice(i, end).map(([, text]) => `  ${text}\n`).join('');
-      pre.append(h('details', null, h('summary', null, `${end - i} unchanged lines`), hidden));
+      pre.append(h('details', null, h('summary', null, `${end - i} unchanged lines`), highlight(hidden)));
       i = end;
       continue;
     }
     const [mark, text] = lines[i++];
-    pre.append(mark === '+' ? h('ins', null, `+ ${text}\n`) : mark === '-' ? h('del', null, `- ${text}\n`) : `  ${text}\n`);
+    pre.append(mark === ' ' ? h('span', null, highlight(`  ${text}\n`)) : h(mark === '+' ? 'ins' : 'del', null, `${mark} ${text}\n`));
   }
   return pre;
 }

@@ -149,6 +149,7 @@ export function form(submitLabel, fields, submit, otherButtons) {
         await submit();
       } catch (err) {
         error.textContent = errorMessage(err);
+        submitButton.scrollIntoView({ block: 'nearest' }); // The error can push the end of a long dialog out of view.
       } finally {
         submitButton.disabled = false;
       }

@@ -5,9 +5,9 @@ import { query } from './api.js';
 import { button, dialog, errorMessage, field, form, h, render, toast } from './dom.js';
 import { count } from './format.js';
 import { manualLink } from './manual-link.js';
+import { oneLine } from './message-table.js';
 import { table } from './page.js';
 import { subjectFields } from './produce.js';
-import { oneLine } from './records.js';
 
 /** @param {Context} c @param {string} path The API path of the topic. */
 export function importFile(c, path) {

@@ -2,11 +2,13 @@
 /** @import { Props } from './dom.js' */
 /** @import { Context } from './page.js' */
 /** @import { Message, Payload } from './types.js' */
-import { button, dialog, field, form, h } from './dom.js';
-import { number } from './format.js';
+import { query } from './api.js';
+import { button, dialog, errorMessage, field, form, h } from './dom.js';
+import { indent, number } from './format.js';
 import { hasRegistry } from './page.js';
 
 const suggestionsMax = 1000; // The number of suggested subjects. The user can type any other subject.
+const sampleRowsMax = 14;
 
 /**
  * Produces a new message, or an edited copy of a message. Unedited parts keep their exact bytes.
@@ -18,8 +20,13 @@ export function produce(c, path, original) {
     const tombstone = h('input', { type: 'checkbox', checked: original?.value.form === 'null' });
     const partition = h('input', { type: 'number', min: 0, placeholder: 'Automatic (by key)' });
     const result = h('p', { class: 'muted', 'aria-live': 'polite' }), subjects = subjectFields(c, original);
+    const keyField = field('Key', key.input, 'Leave empty for a null key.'), valueField = field('Value', value.input);
+    if (!original) {
+      keyField.append(offerSample(c, key.input, subjects.inputs.key, subjects.loaded));
+      valueField.append(offerSample(c, value.input, subjects.inputs.value, subjects.loaded));
+    }
     return form('Produce', [
-      field('Key', key.input, 'Leave empty for a null key.'), field('Value', value.input), h('label', { class: 'check' }, tombstone, 'Null value (tombstone)'),
+      keyField, valueField, h('label', { class: 'check' }, tombstone, 'Null value (tombstone)'),
       subjects.fields, field('Headers', headers.input), field('Partition', partition), result,
     ], async () => {
       result.textContent = '';
@@ -38,13 +45,45 @@ export function produce(c, path, original) {
 }
 
 /**
+ * Fills an editor with a sample of the selected subject, unless the editor has the user's text. Returns a
+ * note about the sample.
+ * @param {Context} c @param {HTMLTextAreaElement} editor @param {HTMLInputElement} subject
+ * @param {Promise<unknown>} preselected Settles when the page has selected the topic's subject.
+ */
+function offerSample(c, editor, subject, preselected) {
+  const note = h('small', { class: 'wrap', hidden: true }), rows = editor.rows;
+  let offered = '', latest = 0;
+  const update = async () => {
+    const id = ++latest, name = subject.value.trim();
+    let sample = '', text = '';
+    try {
+      if (name) sample = indent(/** @type {{sample: string}} */ (await c.get('/schema/sample' + query({ subject: name }))).sample);
+      text = sample && `This is a sample of the schema ${name}. Replace its values.`;
+    } catch (err) {
+      text = 'Cannot create a sample: ' + errorMessage(err);
+    }
+    if (id !== latest || (editor.value && editor.value !== offered)) return;
+    editor.value = offered = sample;
+    editor.rows = Math.max(rows, Math.min(sample.split('\n').length, sampleRowsMax));
+    editor.setSelectionRange(0, 0);
+    editor.scrollTop = 0;
+    note.textContent = text;
+    note.hidden = !text;
+  };
+  preselected.then(update);
+  editor.addEventListener('input', () => (note.hidden = true));
+  subject.addEventListener('change', update);
+  return note;
+}
+
+/**
  * Creates the editor for a key or value.
  * @param {Payload | undefined} original @param {Props} props
  */
 function payloadEditor(original, props) {
   const bytes = original?.form === 'binary' ? original.text : original?.base64; // Decoded text would not be encoded again.
   const binary = bytes !== undefined, text = original && !binary ? original.text : '';
-  const input = h('textarea', { ...props, class: 'mono', value: text, placeholder: binary ? 'Binary data. It is sent unchanged unless you type here.' : null });
+  const input = h('textarea', { ...props, class: 'mono', spellcheck: 'false', value: text, placeholder: binary ? 'Binary data. It is sent unchanged unless you type here.' : null });
   const initial = input.value; // A textarea normalizes line endings.
   return { input, read: () => (input.value !== initial ? { text: input.value, base64: '' } : bytes ? { text: null, base64: bytes } : { text, base64: '' }) };
 }
@@ -78,7 +117,7 @@ export function subjectFields(c, original) {
     field('Key schema subject', inputs.key), field('Value schema subject', inputs.value, 'Enter the data as JSON. It is serialized with the latest schema of the subject.'), suggestions);
   // If the registry is unreachable, messages are produced without a schema.
   const loaded = loadSubjects(c, original, suggestions, inputs).then((found) => (fields.hidden = !found), () => {});
-  return { fields, loaded, read: () => ({ keySubject: inputs.key.value.trim(), valueSubject: inputs.value.value.trim() }) };
+  return { fields, inputs, loaded, read: () => ({ keySubject: inputs.key.value.trim(), valueSubject: inputs.value.value.trim() }) };
 }
 
 /**

@@ -5,13 +5,14 @@
 import { base } from './address.js';
 import { query, stream } from './api.js';
 import { asyncButton, button, dialog, errorMessage, field, foldButton, form, h, render, select, toast } from './dom.js';
-import { bytes, duration, indent, number, time } from './format.js';
+import { bytes, duration, indent, number } from './format.js';
+import { highlightJSON } from './highlight.js';
+import { MessageTable, oneLine, transactionNotes, windowBounds } from './message-table.js';
 import { apiUrl, empty, updateQuery } from './page.js';
 import { produce } from './produce.js';
 import { pageFormats, redriveOffer } from './redrive.js';
 import { fromInput, toInput, zoneOf } from './zone.js';
 
-const rowsMax = 2000; // The number of rows that a live tail keeps.
 const defaultLimit = 100, maxLimit = 500; // The number of search results.
 const savedSearchesKey = 'moldau.searches' + base.slice(0, -1); // Several consoles can share a host.
 const startPositions = [['newest', 'Newest'], ['oldest', 'Oldest'], ['time', 'From timestamp'], ['offset', 'From offset'], ['live', 'Live']];
@@ -19,10 +20,6 @@ const startPositions = [['newest', 'Newest'], ['oldest', 'Oldest'], ['time', 'Fr
 const formats = [['', 'Automatic'], ['text', 'Text'], ['int', 'Integer'], ['uint', 'Unsigned'], ['float', 'Float'], ['uuid', 'UUID'], ['hex', 'Hex'], ['base64', 'Base64']];
 /** @type {[string, string][]} */
 const windows = [['', 'Automatic'], ['none', 'None'], ['time', 'Time'], ['session', 'Session'], ['store', 'Window store']];
-const transactionNotes = {
-  aborted: 'This message belongs to an aborted transaction. Consumers with isolation.level=read_committed skip it.',
-  open: 'The transaction of this message was still open when the search read it. The producer may commit or abort it.',
-};
 
 /** @typedef {Record<'from' | 'at' | 'q' | 'partition' | 'uncommitted' | 'keyFormat' | 'valueFormat' | 'window' | 'limit', string> & {tz?: string}} SearchParams */
 
@@ -44,9 +41,8 @@ export function messages(c, topic) {
   c.signal.addEventListener('abort', () => search.abort());
   addEventListener('messages-changed', () => params.from === 'live' || run(), { signal: c.signal });
 
-  const rows = h('tbody'), status = h('div', { class: 'progress', 'aria-live': 'polite' }), notice = h('div'), suggestion = h('div'), footer = h('div');
-  const head = ['Timestamp', 'Partition', 'Offset', 'Key', 'Value'].map((text, i) => h('th', { class: i === 1 || i === 2 ? 'num hide-s' : null }, text));
-  const results = h('div', { class: 'table record', tabindex: 0, role: 'region', 'aria-label': 'Messages' }, h('table', null, h('thead', null, h('tr', null, head)), rows));
+  const status = h('div', { class: 'progress', 'aria-live': 'polite' }), notice = h('div'), suggestion = h('div'), footer = h('div');
+  const table = new MessageTable(c, (m) => details(c, path, m, redrive.buttonFor(m))), results = table.element;
   const filter = h('input', { class: 'grow mono', value: params.q, 'aria-label': 'Filter', placeholder: 'Search text, or a filter: value.total > 500 and key startswith "cz-"', spellcheck: 'false' });
   const position = h('input', { type: toInput(params.at) ? 'datetime-local' : 'text', value: toInput(params.at) || params.at, 'aria-label': 'Timestamp or offset', hidden: !['time', 'offset'].includes(params.from) });
   const partition = h('input', { type: 'number', min: 0, value: params.partition, placeholder: 'All partitions', 'aria-label': 'Partition', class: 'narrow folded' });
@@ -115,7 +111,7 @@ export function messages(c, topic) {
     params.tz = zoneOf(filter.value);
     params.at = position.hidden ? '' : position.type === 'datetime-local' && position.value ? fromInput(position.value) : position.value;
     updateQuery({ ...params, from: params.from === 'newest' ? '' : params.from });
-    rows.replaceChildren();
+    table.clear();
     notice.replaceChildren();
     footer.replaceChildren();
     suggestion.replaceChildren();
@@ -130,19 +126,16 @@ export function messages(c, topic) {
         redrive.observe(update.records ?? []);
         const kind = update.records?.find((m) => m.suggestedWindow)?.suggestedWindow;
         if (kind && !params.window && !suggestion.firstChild) suggestion.append(windowNotice(kind));
-        const added = (update.records ?? []).slice(-rowsMax).map((m) => messageRow(m, () => details(c, path, m, redrive.buttonFor(m))));
-        if (params.from === 'live') rows.prepend(...added.reverse());
-        else rows.append(...added);
-        while (rows.children.length > rowsMax) rows.lastElementChild?.remove();
+        table.add(update.records ?? [], params.from === 'live');
         showProgress(progress, !!update.done);
       });
-      results.hidden = !rows.children.length;
+      results.hidden = !table.entries.length;
       if (!progress.total) render(status);
       if (results.hidden) footer.append(empty(progress.total ? 'No messages match.' : progress.withheld ? 'No committed messages.' : params.at ? 'No messages at or after this position.' : 'No messages.'));
       else if (progress.found >= (Number(params.limit) || defaultLimit)) footer.append(limitNotice(progress.found));
     } catch (err) {
       if (current !== search || c.signal.aborted) return;
-      results.hidden = !rows.children.length;
+      results.hidden = !table.entries.length;
       if (progress.total || current.signal.aborted) showProgress(progress, true);
       else render(status);
       if (!current.signal.aborted) render(footer, h('div', { class: 'note bad', role: 'alert' }, errorMessage(err)));
@@ -175,6 +168,7 @@ export function messages(c, topic) {
       c.readOnly ? null : button('Produce message', () => produce(c, path, null), { class: 'main' }),
       h('div', { class: 'row' }, filter, h('button', null, 'Search'), redrive.button),
       h('div', { class: 'view-options folded' },
+        h('button', { type: 'button', popovertarget: table.menu.id }, 'Columns'), table.menu,
         [['Key as', keyFormat], ['Key window', keyWindow], ['Value as', valueFormat]].map((content) => h('label', { class: 'check' }, content)),
         h('label', { class: 'check' }, uncommitted, 'Include aborted and open transactions'))),
     notice,
@@ -218,42 +212,6 @@ function searchMenu(c, path, topic, params) {
 }
 
 /**
- * Creates a table row that expands to the details of its message.
- * @param {Message} m @param {() => HTMLElement} expand
- */
-function messageRow(m, expand) {
-  const row = h('tr', { tabindex: 0, class: m.transaction ? 'uncommitted' : null },
-    h('td', { class: 'mono' }, time(m.timestamp)), h('td', { class: 'num hide-s' }, String(m.partition)), h('td', { class: 'num hide-s' }, number(m.offset)),
-    h('td', { class: m.key.window ? 'clip key mono windowed' : 'clip key mono' }, oneLine(m.key)), h('td', { class: 'clip mono' },
-      m.transaction ? [h('span', { class: m.transaction === 'open' ? 'tag warn' : 'tag bad', title: transactionNotes[m.transaction] }, m.transaction), ' '] : null, oneLine(m.value)));
-  const toggle = () => {
-    if (String(getSelection())) return; // The user is selecting text.
-    if (row.nextElementSibling?.classList.contains('open')) row.nextElementSibling.remove();
-    else row.after(h('tr', { class: 'open' }, h('td', { colspan: 5 }, expand())));
-  };
-  row.addEventListener('click', toggle);
-  row.addEventListener('keydown', (e) => e.key === 'Enter' && e.target === row && toggle());
-  return row;
-}
-
-/** @param {{start: number, end?: number}} bounds */
-const windowBounds = ({ start, end }) => h('small', { class: 'window' }, h('span', null, `from ${time(start)}`), end === undefined ? null : [' ', h('span', null, `to ${time(end)}`)]);
-
-/**
- * Shows a key or value on one line.
- * @param {Payload} p @param {number} [maxLength]
- * @returns {Child}
- */
-export function oneLine(p, maxLength = 400) {
-  if (p.form === 'null') return h('span', { class: 'tag' }, 'null');
-  if (p.window) return [oneLine(p.window.key, maxLength), windowBounds(p.window)];
-  const failed = p.error ? h('span', { class: 'tag warn' }, 'deserialization failed') : null;
-  if (p.display?.type) return [p.display.text?.slice(0, maxLength), ' ', h('span', { class: 'tag hide-s' }, p.display.type), failed];
-  if (p.form === 'binary') return [h('span', { class: 'tag' }, 'binary'), failed, ' ', p.text.slice(0, maxLength)];
-  return [failed, p.text.slice(0, maxLength)];
-}
-
-/**
  * Shows a key or value in full.
  * @param {Payload} p
  * @returns {Child}
@@ -261,25 +219,8 @@ export function oneLine(p, maxLength = 400) {
 function fullText(p) {
   if (p.form === 'null') return h('p', null, h('span', { class: 'tag' }, 'null'));
   if (p.window) return [fullText(p.window.key), windowBounds(p.window)];
-  const pre = h('pre', { class: 'json', tabindex: 0 });
-  if (p.display?.type) pre.append(p.display.text ?? '');
-  else if (p.form === 'json') highlight(pre, indent(p.text));
-  else pre.append(p.text);
-  return [p.error ? h('div', { class: 'note' }, p.error) : null, pre];
-}
-
-/**
- * Appends JSON text with syntax highlighting.
- * @param {HTMLElement} pre @param {string} text
- */
-function highlight(pre, text) {
-  if (text.length > 200_000) return pre.append(text);
-  let from = 0;
-  for (const m of text.matchAll(/("(?:[^"\\]|\\.)*")(\s*:)?|-?\d[\d.eE+-]*|true|false|null/g)) {
-    pre.append(text.slice(from, m.index), h('span', { class: m[2] ? 'k' : m[1] ? 's' : 'n' }, m[1] ?? m[0]), m[2] ?? '');
-    from = m.index + m[0].length;
-  }
-  pre.append(text.slice(from));
+  const text = p.display?.type ? p.display.text : p.form === 'json' ? highlightJSON(indent(p.text)) : p.text;
+  return [p.error ? h('div', { class: 'note' }, p.error) : null, h('pre', { class: 'json', tabindex: 0 }, text)];
 }
 
 /** @param {Message} m */

@@ -4,7 +4,9 @@
 import { diff } from './diff.js';
 import { asyncButton, button, confirmByName, dialog, errorMessage, field, form, h, render, toast } from './dom.js';
 import { count, indent } from './format.js';
+import { highlightJSON, highlightProtobuf } from './highlight.js';
 import { empty, link, navigate, poll, table, updateQuery } from './page.js';
+import { fieldTable } from './schema-fields.js';
 
 const rowsMax = 200;
 const compatibilityLevels = {
@@ -83,6 +85,18 @@ function pretty(v) {
   }
 }
 
+/**
+ * Shows the fields of version b, and its text or its differences from version a.
+ * @param {Context} c @param {string} subject @param {SchemaVersion} a @param {SchemaVersion} b
+ */
+function versionViews(c, subject, a, b) {
+  const highlight = b.schemaType === 'PROTOBUF' ? highlightProtobuf : highlightJSON, same = a.version === b.version;
+  return h('div', { class: 'schema-views' },
+    h('section', null, h('h2', null, `Fields of version ${b.version}`), fieldTable(c, subject, b.version)),
+    h('section', null, h('h2', null, same ? 'Definition' : `Differences from version ${a.version}`),
+      same ? h('pre', { class: 'json card', tabindex: 0 }, highlight(pretty(b))) : diff(pretty(a), pretty(b), highlight)));
+}
+
 /** @param {Context} c @param {string} subject */
 function showSubject(c, subject) {
   c.title(subject);
@@ -135,7 +149,7 @@ function showSubject(c, subject) {
       render(content,
         h('p', { class: 'muted summary' }, `Schema ID ${b.id}, ${b.schemaType ?? 'AVRO'}`,
           b.references?.map((r, i) => [i ? ', ' : ', references ', h('a', { class: 'link', href: link(c, 'schemas', r.subject) }, r.subject)]), '. ', same ? null : legend),
-        same ? h('pre', { class: 'json card', tabindex: 0 }, pretty(b)) : diff(pretty(a), pretty(b)),
+        versionViews(c, subject, a, b),
         c.readOnly ? null : h('div', { class: 'tools' },
           button('Create new version', () => register(c, subject, pretty(b), b.schemaType)),
           button(`Delete version ${b.version}`, () => deleteVersion(b.version, versions.length === 1)),

@@ -1,8 +1,9 @@
 // The SQL page: an editor with live results, and the graph of streams, tables and queries.
 /** @import { Context } from './page.js' */
-/** @import { SqlCatalog, SqlEvent, SqlFailure, SqlSource } from './types.js' */
-import { stream } from './api.js';
+/** @import { SqlCatalog, SqlEvent, SqlFailure, SqlSource, TopicList } from './types.js' */
+import { query, stream } from './api.js';
 import { button, errorMessage, h, render, select } from './dom.js';
+import { number } from './format.js';
 import { apiUrl, link, poll } from './page.js';
 import { createEditor } from './sql-editor.js';
 import { graph, selectFrom } from './sql-graph.js';
@@ -55,16 +56,39 @@ function editor(c) {
   };
   return h('div', { class: 'sql' },
     h('div', null, input.element, h('div', { class: 'tools' }, action, start, button('History', () => showHistory(c, input.append)), status), results),
-    h('aside', { 'aria-label': 'Streams and tables' }, poll(c, load, (sources) => sourceList(sources, insert)).box));
+    h('aside', { 'aria-label': 'Streams, tables and topics' }, poll(c, load, (sources) => sourceList(sources, insert)).box, topicList(c, input)));
 }
 
 /** @param {SqlSource[]} sources @param {(source: SqlSource) => void} insert */
 function sourceList(sources, insert) {
   return h('div', { class: 'card' }, h('h2', null, 'Streams and tables'),
-    sources.length ? null : h('p', { class: 'muted' }, 'None yet. Use CREATE STREAM, or read a topic with SELECT * FROM topic.'),
+    sources.length ? null : h('p', { class: 'muted' }, 'None yet. Use CREATE STREAM, or query a topic.'),
     sources.map((s) => h('details', null, h('summary', { class: 'wrap' }, s.name, ' ', h('small', null, s.kind.toLowerCase())),
       h('ul', null, s.columns.map((column) => h('li', { class: 'wrap' }, h('code', null, column.name), ' ', h('small', null, column.type + (column.key ? ' KEY' : ''))))),
       button('Insert a query', () => insert(s), { class: 'plain' }))));
+}
+
+/**
+ * Lists the topics, which a query can read without a stream or table.
+ * @param {Context} c @param {Editor} input
+ */
+function topicList(c, input) {
+  const filter = h('input', { type: 'search', placeholder: 'Filter topics', 'aria-label': 'Filter topics' });
+  /** @returns {Promise<{names: string[], total: number, q: string}>} */
+  const load = async () => {
+    const q = filter.value.trim();
+    /** @type {TopicList} */
+    const { topics, total } = await c.get('/topics' + query({ q }));
+    return q === filter.value.trim() ? { names: topics.map((t) => t.name), total, q } : load(); // Responses can arrive in any order.
+  };
+  const item = (/** @type {string} */ name) => h('li', null,
+    button(name, () => input.append('SELECT * FROM `' + name + '` LIMIT 100;'), { title: 'Insert a query', 'data-key': name }));
+  const { box, refresh } = poll(c, load, ({ names, total, q }) => [
+    total ? h('ul', null, names.map(item)) : h('p', { class: 'muted' }, q ? 'No topics match.' : 'No topics yet.'),
+    total > names.length ? h('p', { class: 'muted' }, `Showing ${names.length} of ${number(total)}. Use the filter to find others.`) : null,
+  ]);
+  filter.addEventListener('input', refresh);
+  return h('div', { class: 'card sql-topics' }, h('h2', null, 'Topics'), filter, box);
 }
 
 /**

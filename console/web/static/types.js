@@ -199,6 +199,7 @@
 // The Schema Registry's REST API.
 
 /** @typedef {{id: number, version: number, schema: string, schemaType?: string, references?: {subject: string}[]}} SchemaVersion */
+/** @typedef {{name: string, depth: number, type: string, required?: boolean, default?: string, doc?: string, recursive?: boolean}} SchemaField The console derives it from a schema. */
 /** @typedef {{compatibilityLevel?: string, compatibility?: string}} RegistryConfig */
 /** @typedef {{is_compatible: boolean, messages?: string[]}} Compatibility */
 
@@ -209,8 +210,8 @@
 /** @typedef {{type: string, connector: RunState, tasks: (RunState & {id: number})[]}} ConnectorStatus */
 /** @typedef {Record<string, {status: ConnectorStatus, info: {type?: string, config: ConnectorConfig}}>} ConnectorList */
 /** @typedef {{partition: Record<string, unknown> | null, offset: Record<string, unknown> | null}} ConnectorOffset */
-/** @typedef {{class: string, type: string, about?: string}} Plugin */
-/** @typedef {{name: string, type: string, documentation: string, required: boolean, default_value: string | null, group?: string | null}} PropertyDefinition */
+/** @typedef {{class: string, type: string, about?: string, also?: string[]}} Plugin */
+/** @typedef {{name: string, type: string, documentation: string, required: boolean, default_value: string | null, group?: string | null, display_name?: string, importance?: string}} PropertyDefinition */
 /** @typedef {{definition: PropertyDefinition, value: {errors: string[], recommended_values?: string[]}}} ValidatedProperty */
 
 // SQL.
