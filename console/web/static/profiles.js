@@ -130,7 +130,7 @@ function explorer(c, profile, requested, timeline, comparison) {
     render(graphBox, graph.element);
     render(labelBox, rates.slice(0, labelsMax).map(({ id, kind, name, rate }) => h('li', null,
       h('button', { 'aria-pressed': String(id === label), 'data-key': id, onclick: () => draw(id === label ? '' : id) },
-        h('span', { title: name }, name, ' ', h('small', null, kind.toLowerCase())), usageBar(Math.min(rate / total, 1), ''), h('b', null, percent(rate / total))))));
+        h('span', { title: name }, name, ' ', h('small', null, kind.toLowerCase())), usageBar(Math.min(rate / total, 1), percent(rate / total)), h('b', null, percent(rate / total))))));
     find = () => {
       const text = search.value.trim().toLowerCase();
       updateQuery({ find: search.value });
