@@ -25,6 +25,7 @@ func TestFields(t *testing.T) {
 	b.do(chromedp.EmulateViewport(1280, 900)) // the width determines the automatic columns
 	b.produceSamples(l)
 	b.chooseColumns(l)
+	b.produceWithoutRegistry()
 	b.createConnector()
 	b.findByName()
 	b.checkNoErrors()
@@ -34,6 +35,20 @@ func TestFields(t *testing.T) {
 func (b *tab) seeTexts(selector, want string) {
 	b.t.Helper()
 	b.until(selector+" to show "+want, fmt.Sprintf(`[...document.querySelectorAll(%q)].filter((e) => e.checkVisibility()).map((e) => e.textContent).join('|') === %q`, selector, want))
+}
+
+// produceWithoutRegistry lets the request for the subjects fail after the user has submitted a message.
+func (b *tab) produceWithoutRegistry() {
+	b.visit("topics", "shop-JSON")
+	b.until("the replaced fetch", `((real) => window.fetch = (url, init) => url.endsWith('/registry/subjects') ? new Promise((_, fail) => window.failLookup = fail) : real(url, init))(fetch) && true`)
+	b.press("Produce message")
+	b.fill("Value", "{}")
+	b.press("Produce")
+	b.until("the lookup", `!!window.failLookup && !failLookup(new TypeError('refused'))`)
+	b.see("Nothing was produced")
+	b.see("the data will be sent without a schema")
+	b.press("Produce")
+	b.see("at offset 1")
 }
 
 // produceSamples shows a recursive schema of each type, and produces its sample.

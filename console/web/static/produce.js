@@ -30,7 +30,9 @@ export function produce(c, path, original) {
       subjects.fields, field('Headers', headers.input), field('Partition', partition), result,
     ], async () => {
       result.textContent = '';
+      const warned = !subjects.failure.hidden;
       await subjects.loaded;
+      if (!warned && !subjects.failure.hidden) throw new Error('Nothing was produced. Submit again to produce the message without a schema.');
       const hadEmptyKey = (original?.key.form === 'text' && original.key.text === '') || original?.key.base64 === ''; // An empty key differs from a null key.
       const k = key.read(), v = tombstone.checked ? { text: null, base64: '' } : value.read();
       /** @type {{partition: number, offset: number}} */
@@ -115,9 +117,12 @@ export function subjectFields(c, original) {
   const suggestions = h('datalist', { id: 'subjects' }), inputs = { key: subjectInput(), value: subjectInput() };
   const fields = h('div', { class: 'stack', hidden: true },
     field('Key schema subject', inputs.key), field('Value schema subject', inputs.value, 'Enter the data as JSON. It is serialized with the latest schema of the subject.'), suggestions);
-  // If the registry is unreachable, messages are produced without a schema.
-  const loaded = loadSubjects(c, original, suggestions, inputs).then((found) => (fields.hidden = !found), () => {});
-  return { fields, inputs, loaded, read: () => ({ keySubject: inputs.key.value.trim(), valueSubject: inputs.value.value.trim() }) };
+  const failure = h('p', { class: 'note wrap', role: 'alert', hidden: true });
+  const loaded = loadSubjects(c, original, suggestions, inputs).then((found) => (fields.hidden = !found), (err) => {
+    failure.textContent = `Cannot look up the topic’s schemas, so the data will be sent without a schema: ${errorMessage(err)}`;
+    failure.hidden = false;
+  });
+  return { fields: [failure, fields], failure, inputs, loaded, read: () => ({ keySubject: inputs.key.value.trim(), valueSubject: inputs.value.value.trim() }) };
 }
 
 /**
