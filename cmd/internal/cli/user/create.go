@@ -17,15 +17,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/moldau/moldau/acl"
-	aclcommand "github.com/moldau/moldau/cmd/internal/cli/acl"
 	"github.com/moldau/moldau/cmd/internal/cli/clientfile"
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/admin/aclpreset"
 	"github.com/moldau/moldau/internal/clikit"
 )
 
 // creation holds the flags of the create command.
 type creation struct {
-	aclcommand.Application
+	aclpreset.Application
 	client, output string
 	dryRun         *bool
 }
@@ -72,7 +72,7 @@ func (o *creation) check(name string) error {
 		return clikit.Usagef("a topic is required: use --produce or --consume, or create a user without ACLs with 'moldau user set'")
 	}
 	for _, topic := range slices.Concat(o.Produce, o.Consume) {
-		if !regexp.MustCompile(`^([\w.-]{1,249}|\*)$`).MatchString(topic) {
+		if !aclpreset.ValidTopic(topic) {
 			return clikit.Usagef("invalid topic name %q: use letters, digits and the characters \"-_.\", and --prefixed instead of a pattern", topic)
 		}
 	}
@@ -81,11 +81,7 @@ func (o *creation) check(name string) error {
 
 func (o *creation) rules(name string) []acl.Rule {
 	o.Principal, o.Host = acl.User(name).String(), acl.Everything
-	rules := o.Rules()
-	if len(o.Consume) > 0 && len(o.Groups) == 0 { // never a prefix, which could cover another application's group
-		rules = append(rules, aclcommand.Application{Principal: o.Principal, Host: o.Host, Groups: []string{name}}.Rules()...)
-	}
-	return rules
+	return o.RulesWithGroup(name)
 }
 
 func (o *creation) run(a *clikit.App, name string) error {
@@ -163,13 +159,7 @@ func excessPermissions(rules, existing []acl.Rule) (warnings []string) {
 			warnings = append(warnings, "an existing ACL also applies: "+r.String())
 		}
 	}
-	for _, topic := range []string{"connect-configs", "_schemas"} {
-		covering := acl.Filter{Resource: acl.Topic, Name: &topic, Pattern: acl.Match, Operation: acl.AnyOperation, Permission: acl.AnyPermission}
-		if slices.ContainsFunc(rules, func(r acl.Rule) bool { return covering.Matches(&r) }) {
-			warnings = append(warnings, "the ACLs cover the topic "+topic+", which gives access to the state of a service: use narrower names")
-		}
-	}
-	return warnings
+	return append(warnings, aclpreset.Warnings(rules)...)
 }
 
 // createUser sets the password last, so that the command can be repeated after a failure.
