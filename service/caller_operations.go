@@ -51,24 +51,8 @@ func (c *Caller) MayEach(ctx context.Context, operation kmsg.ACLOperation, topic
 // MayAlterCluster reports whether the caller has the Alter permission on the cluster. It is true for
 // a nil Caller, and if the cluster has no authorizer.
 func (c *Caller) MayAlterCluster(ctx context.Context) (bool, error) {
-	if c == nil {
-		return true, nil
-	}
-	if c.rules != nil {
-		a, err := c.rules.rules(ctx)
-		return err == nil && a.Allowed(c.who, acl.Alter, acl.Cluster, acl.ClusterName), err
-	}
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.IncludeClusterAuthorizedOperations = true
-	resp, err := req.RequestWith(ctx, c.Client)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
-	if err != nil {
-		return false, fmt.Errorf("query the cluster for authorized operations: %w", err)
-	}
-	granted := resp.ClusterAuthorizedOperations
-	return granted >= 0 && granted&(1<<kmsg.ACLOperationAlter) != 0, nil
+	granted, err := c.Operations(ctx, acl.Cluster, acl.ClusterName)
+	return c == nil || err == nil && granted >= 0 && granted&(1<<acl.Alter) != 0, err
 }
 
 // topicsPerQueryMax is the maximum number of topics in one query for authorized operations.
