@@ -27,6 +27,21 @@ type rule struct {
 	Permission string `json:"permission"` // allow or deny
 }
 
+func newRule(r acl.Rule) rule {
+	return rule{
+		r.Principal, r.Host, strings.ToLower(r.Resource.String()), r.Name, strings.ToLower(r.Pattern.String()),
+		strings.ToLower(r.Operation.String()), strings.ToLower(r.Permission.String()),
+	}
+}
+
+// withType adds the type User to a principal that has no type.
+func withType(principal string) string {
+	if principal == "" || strings.Contains(principal, ":") {
+		return principal
+	}
+	return acl.User(principal).String()
+}
+
 // rules returns the selected ACLs in their JSON form, sorted.
 func rules(r *request, selected func(*acl.Rule) bool) (list []rule, err error) {
 	described, err := r.admin().ListACLs(r.Context())
@@ -34,10 +49,7 @@ func rules(r *request, selected func(*acl.Rule) bool) (list []rule, err error) {
 		if !selected(&d) {
 			continue
 		}
-		list = append(list, rule{
-			d.Principal, d.Host, strings.ToLower(d.Resource.String()), d.Name, strings.ToLower(d.Pattern.String()),
-			strings.ToLower(d.Operation.String()), strings.ToLower(d.Permission.String()),
-		})
+		list = append(list, newRule(d))
 	}
 	slices.SortFunc(list, func(a, b rule) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 	return list, err
@@ -126,9 +138,7 @@ func parseRule(r *request) (parsed acl.Rule, err error) {
 	if out.Host == "" {
 		out.Host = "*"
 	}
-	if out.Principal != "" && !strings.Contains(out.Principal, ":") {
-		out.Principal = "User:" + out.Principal
-	}
+	out.Principal = withType(out.Principal)
 	switch {
 	case !ok:
 		err = badRequest(fmt.Sprintf("unknown resource type %q", out.Resource))

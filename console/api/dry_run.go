@@ -7,7 +7,7 @@ import (
 )
 
 // dryRunRoutes holds the last path segments of the POST routes that support the query parameter dry.
-var dryRunRoutes = [...]string{"import", "offsets", "redrive", "replicas", "settings"}
+var dryRunRoutes = [...]string{"import", "offsets", "preset", "redrive", "replicas", "settings"}
 
 // checkDryRun rejects the dry run of a route that would apply its change.
 func checkDryRun(r *http.Request) error {

@@ -118,18 +118,28 @@ type settingsPreview struct {
 	Losses   []admin.Loss      `json:"losses"`
 }
 
+// removeUnits replaces durations and sizes that have units with the numbers that brokers expect.
+func removeUnits(values map[string]string) (err error) {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		values[name], err = units.Plain(name, values[name])
+		if err != nil {
+			return badRequest(err.Error())
+		}
+	}
+	return nil
+}
+
 // changeSettings applies a change, whose durations and sizes can have units.
 func changeSettings(r *request, of admin.ConfigResource) (result any, err error) {
 	var params settingsChange
 	if err := body(r, &params); err != nil {
 		return nil, err
 	}
+	if err := removeUnits(params.Set); err != nil {
+		return nil, err
+	}
 	preview := settingsPreview{Readable: map[string]string{}}
 	for _, name := range slices.Sorted(maps.Keys(params.Set)) {
-		params.Set[name], err = units.Plain(name, params.Set[name])
-		if err != nil {
-			return nil, badRequest(err.Error())
-		}
 		preview.Readable[name] = cmp.Or(units.Readable(name, params.Set[name]), params.Set[name])
 	}
 	if err := r.admin().CheckOwners(r.Context(), params.alter(), of); err != nil {

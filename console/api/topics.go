@@ -200,6 +200,9 @@ func createTopic(r *request) (any, error) {
 		return nil, err
 	}
 	r.about = params.Name
+	if err := removeUnits(params.Settings); err != nil {
+		return nil, err
+	}
 	spec := admin.TopicSpec{
 		Partitions: cmp.Or(params.Partitions, -1), ReplicationFactor: cmp.Or(params.Replicas, -1), Configs: params.Settings,
 	}

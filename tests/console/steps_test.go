@@ -70,7 +70,6 @@ func (b *tab) manageAccess() {
 	b.press("Create")
 	b.see("SCRAM-SHA-256")
 	b.press("Create ACL")
-	b.fill("Principal", "petr")
 	b.fill("Resource name", "orders")
 	b.fill("Pattern type", "prefixed")
 	b.press("Create")
@@ -80,10 +79,11 @@ func (b *tab) manageAccess() {
 	checkAccess("write", "denied")
 	b.press("Delete")
 	b.press("Delete ACL")
-	b.see("No ACLs are defined.")
-	b.press("Edit user")
+	b.see("No ACL names this principal.")
 	b.press("Delete user")
-	b.see("No SCRAM users are defined.")
+	b.fill("Type", "petr")
+	b.press("Delete user")
+	b.offers("[aria-label=Users] td:first-child", "jana") // she has a quota
 }
 
 // browseTransactions reads a compacted topic with a committed, an aborted and an open transaction.

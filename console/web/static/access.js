@@ -1,206 +1,93 @@
-// The Security page: ACLs, SCRAM users and client quotas.
+// The Security page: the users with a summary of their ACLs, and the client quotas.
+/** @import { Refresh } from './acls.js' */
 /** @import { Child } from './dom.js' */
 /** @import { Context } from './page.js' */
-/** @import { Access, AccessDecision, Acl, Quota, User } from './types.js' */
-import { button, dialog, errorMessage, field, form, h, select } from './dom.js';
-import { bytes } from './format.js';
-import { empty, poll, table } from './page.js';
+/** @import { Access, Acl } from './types.js' */
+import { createUser, grantAccess } from './access-presets.js';
+import { showUser } from './access-user.js';
+import { aclTable, checkAccess, createAcl, foldedSection, grants, isService, principalLink, shownRows, truncation } from './acls.js';
+import { button, h, render } from './dom.js';
+import { count, number } from './format.js';
+import { empty, poll, table, updateQuery } from './page.js';
+import { editQuota, quotaTable } from './quotas.js';
 
-/** @typedef {() => Promise<void>} Refresh */
+/** @typedef {{principal: string, mechanisms: string[], acls: Acl[]}} Principal */
+
+const summaryLinesMax = 3;
 
 /** @param {Context} c */
 export function show(c) {
-  const { box, refresh } = poll(c, () => c.get('/access'), /** @param {Access} a @returns {Child} */ (a) => [
-    h('h2', { class: 'section' }, 'ACLs'),
-    a.rulesWarning ? h('p', { class: 'error wrap' }, `Warning: ${a.rulesWarning}.`) : null,
-    a.rulesError ? h('p', { class: 'muted' }, a.rulesError) : aclTable(c, a.rules, refresh),
-    h('h2', { class: 'section' }, 'Users'),
-    a.usersError ? h('p', { class: 'muted' }, a.usersError) : userTable(c, a.users, refresh),
-    h('h2', { class: 'section' }, 'Quotas'),
-    a.quotasError ? h('p', { class: 'muted' }, a.quotasError) : quotaTable(c, a.quotas, refresh),
-  ], 15000);
-  return [h('div', { class: 'page' }, h('h1', null, 'Security'), h('div', { class: 'actions' },
-    button('Check access', () => checkAccess(c)),
-    c.readOnly ? null : [
-      button('Create quota', () => editQuota(c, null, refresh)),
-      button('Create user', () => editUser(c, '', refresh)),
-      button('Create ACL', () => createAcl(c, refresh), { class: 'main' }),
-    ])), box];
+  if (c.parts.length) return showUser(c, c.parts[0]);
+  const content = h('div'), folded = foldedSection();
+  let update = () => {};
+  const filter = h('input', { type: 'search', placeholder: 'Filter by user or resource', 'aria-label': 'Filter by user or resource', value: c.query.get('q') ?? '', oninput: () => {
+    updateQuery({ q: filter.value });
+    update();
+  } });
+  const { box, refresh } = poll(c, () => c.get('/access'), /** @param {Access} a @returns {Child} */ (a) => {
+    update = () => render(content, sections(c, a, filter.value.trim(), folded, refresh));
+    update();
+    return content;
+  }, 15000);
+  return [
+    h('div', { class: 'page' }, h('h1', null, 'Security'), h('div', { class: 'actions' },
+      button('Check access', () => checkAccess(c)),
+      c.may('cluster:alter') && [
+        button('Create ACL', () => createAcl(c, refresh)), button('Grant access', () => grantAccess(c, '')), button('Create user', () => createUser(c), { class: 'main' }),
+      ])),
+    h('div', { class: 'tools security-filter' }, filter), box,
+  ];
 }
 
 /**
- * Shows the ACLs that apply to a topic or group.
- * @param {Context} c @param {string} path The API path of the ACLs.
- * @param {{resource: 'topic' | 'group', name: string}} of
+ * Returns all principals that have a password, an ACL or a quota.
+ * @param {Access} a
  */
-export function resourceAcls(c, path, of) {
-  const { box, refresh } = poll(c, () => c.get(path), /** @param {Pick<Access, 'rules' | 'rulesError'>} a @returns {Child} */ (a) => (a.rulesError ? empty(a.rulesError) : [
-    h('div', { class: 'tools' }, h('small', null, 'Includes prefixed and wildcard ACLs. A denial takes precedence. Super users need no ACL.'), h('span', { class: 'grow' }),
-      c.readOnly ? null : button('Create ACL', () => createAcl(c, refresh, of))),
-    a.rules.length ? aclTable(c, a.rules, refresh) : empty(`No ACL applies to this ${of.resource}.`),
-  ]), 15000);
-  return box;
+function principals(a) {
+  /** @type {Map<string, Principal>} */
+  const all = new Map();
+  /** @param {string} principal */
+  const entry = (principal) => {
+    const p = all.get(principal) ?? { principal, mechanisms: [], acls: [] };
+    all.set(principal, p);
+    return p;
+  };
+  for (const user of a.users) entry('User:' + user.name).mechanisms = user.mechanisms ?? [];
+  for (const acl of a.rules) entry(acl.principal).acls.push(acl);
+  for (const quota of a.quotas) if (quota.of.user) entry('User:' + quota.of.user);
+  return [...all.values()].sort((p, q) => p.principal.localeCompare(q.principal));
 }
 
-/** @param {Acl} acl */
-const patternNote = (acl) => (acl.pattern === 'prefixed' ? ' (prefixed)' : acl.name === '*' ? ' (wildcard)' : '');
-
-const operations = ['read', 'write', 'create', 'delete', 'alter', 'describe', 'describe_configs', 'alter_configs', 'cluster_action', 'idempotent_write'];
-const resourceTypes = ['topic', 'group', 'transactional_id', 'cluster'];
-
-/** @param {string} name */
-const spaced = (name) => name.replaceAll('_', ' ');
-/** @param {string[]} values */
-const selectOf = (values) => select(values.map((v) => [v, spaced(v)]));
-/** @param {string} type @param {string} name */
-const resourceName = (type, name) => (type === 'cluster' ? 'kafka-cluster' : name);
-
-/** @param {Context} c @param {Acl[]} acls @param {Refresh} refresh */
-function aclTable(c, acls, refresh) {
-  if (!acls.length) return empty('No ACLs are defined.');
-  return table(['Principal', 'Permission', 'Resource', { text: 'Host', class: 'hide-s' }, ''], acls.map((acl) => [
-    h('b', { class: 'wrap' }, acl.principal),
-    [h('span', { class: 'tag ' + (acl.permission === 'deny' ? 'bad' : 'on') }, acl.permission), ' ', spaced(acl.operation)],
-    [spaced(acl.resource), acl.resource === 'cluster' ? '' : [' ', h('b', { class: 'wrap' }, acl.name), patternNote(acl)]],
-    acl.host,
-    c.readOnly ? '' : button('Delete', () => deleteAcl(c, acl, refresh)),
-  ]), { label: 'ACLs' });
+/** @param {Context} c @param {Access} a @param {string} text The filter. @param {ReturnType<typeof foldedSection>} folded @param {Refresh} refresh @returns {Child} */
+function sections(c, a, text, folded, refresh) {
+  const has = (/** @type {string} */ name) => name.toLowerCase().includes(text.toLowerCase());
+  const matches = principals(a).filter((p) => has(p.principal.replace(/^User:/, '')) || p.acls.some((acl) => applies(acl, text)));
+  const own = matches.filter((p) => !isService(p.principal)), services = matches.filter((p) => isService(p.principal));
+  const acls = text ? own.flatMap((p) => p.acls.filter((acl) => applies(acl, text))) : [], quotas = a.quotas.filter((quota) => has(quota.who));
+  return [
+    a.rulesWarning ? h('p', { class: 'note bad wrap' }, `Warning: ${a.rulesWarning}.`) : null,
+    [...new Set([a.rulesError, a.usersError])].map((error) => error && h('p', { class: 'note unknown wrap' }, error)),
+    h('div', { class: 'section-head' }, h('h2', { class: 'section' }, 'Users')),
+    own.length ? principalTable(c, own, 'Users') : empty(text ? `No users match “${text}”.` : 'No application has a password, an ACL or a quota.'),
+    services.length ? folded(`${count(services.length, 'user')} of nodes and services, with ${count(services.flatMap((p) => p.acls).length, 'ACL')}`,
+      principalTable(c, services, 'Users of nodes and services')) : null,
+    acls.length ? [h('h2', { class: 'section' }, 'ACLs of matching resources'), aclTable(c, acls, refresh)] : null,
+    h('div', { class: 'section-head' }, h('h2', { class: 'section' }, 'Quotas'), c.may('cluster:alter_configs') && button('Create quota', () => editQuota(c, null, refresh))),
+    quotas.length ? quotaTable(c, quotas, refresh) : h('p', { class: 'muted' }, a.quotasError || (text ? 'No quotas match.' : 'No quotas are defined.')),
+  ];
 }
 
-/** @param {Context} c @param {User[]} users @param {Refresh} refresh */
-function userTable(c, users, refresh) {
-  if (!users.length) return empty('No SCRAM users are defined.');
-  return table(['User', { text: 'Mechanisms', class: 'hide-s' }, ''], users.map((user) => [
-    h('b', { class: 'wrap' }, user.name),
-    (user.mechanisms ?? []).join(', '),
-    c.readOnly ? '' : button('Edit user', () => editUser(c, user.name, refresh)),
-  ]), { label: 'Users' });
-}
+/**
+ * Reports whether the name in an ACL contains a text, or whether the ACL covers a resource with that name by a prefix.
+ * @param {Acl} acl @param {string} text
+ */
+const applies = (acl, text) => acl.name.toLowerCase().includes(text.toLowerCase()) || (acl.pattern === 'prefixed' && text.startsWith(acl.name));
 
-/** @param {Context} c @param {Quota[]} quotas @param {Refresh} refresh */
-function quotaTable(c, quotas, refresh) {
-  if (!quotas.length) return empty('No quotas are defined.');
-  return table(['Entity', 'Limits', ''], quotas.map((quota) => [
-    h('b', { class: 'wrap' }, quota.who),
-    Object.entries(quota.values).map(([key, value = 0]) => formatLimit(key, value)).join(', '),
-    c.readOnly ? '' : button('Edit quota', () => editQuota(c, quota, refresh)),
-  ]), { label: 'Quotas' });
-}
-
-/** @param {Context} c */
-function checkAccess(c) {
-  dialog('Check access', (close) => {
-    const principal = h('input', { required: true, autofocus: true, placeholder: 'Username' });
-    const operation = selectOf(operations), type = selectOf(resourceTypes), name = h('input'), host = h('input', { placeholder: 'Any host' });
-    const groups = h('textarea', { rows: 2 });
-    const result = h('p', { class: 'wrap', 'aria-live': 'polite' });
-    return form('Check', [
-      field('Principal', principal), field('Operation', operation), field('Resource type', type), field('Resource name', name),
-      field('Member of', groups, 'The groups in the user’s OAuth token, one per line.'),
-      field('Host', host, 'The client’s IP address. Only needed if an ACL is restricted to a host.'), result,
-    ], async () => {
-      const q = new URLSearchParams({ principal: principal.value, host: host.value, operation: operation.value, resource: type.value, name: resourceName(type.value, name.value) });
-      for (const group of groups.value.split('\n')) q.append('memberOf', group);
-      /** @type {AccessDecision} */
-      const { allowed, why, notes = [] } = await c.get('/access/may?' + q);
-      result.replaceChildren(h('span', { class: 'tag ' + (allowed ? 'on' : 'bad') }, allowed ? 'allowed' : 'denied'), ' ', why);
-      for (const note of notes) result.append(h('br'), h('small', null, `Note: ${note}.`));
-    }, button('Close', close));
-  });
-}
-
-/** @param {Context} c @param {Refresh} refresh @param {{resource: string, name: string}} [of] The initial resource. */
-function createAcl(c, refresh, of) {
-  dialog('Create ACL', (close) => {
-    const principal = h('input', { required: true, autofocus: true, placeholder: 'Username, Group:NAME, or * for all users' });
-    const permission = selectOf(['allow', 'deny']), operation = selectOf([...operations, 'all']), type = selectOf(resourceTypes);
-    const name = h('input', { placeholder: 'Name, or * for all resources' }), host = h('input', { placeholder: 'Any host' });
-    const pattern = select([['literal', 'literal (exact name)'], ['prefixed', 'prefixed (all names with this prefix)']]);
-    if (of) [type.value, name.value] = [of.resource, of.name];
-    return form('Create', [
-      field('Principal', principal), field('Permission', permission), field('Operation', operation),
-      field('Resource type', type), field('Resource name', name), field('Pattern type', pattern), field('Host', host),
-    ], async () => {
-      /** @type {Acl} */
-      const acl = {
-        principal: principal.value, host: host.value, resource: type.value, name: resourceName(type.value, name.value),
-        pattern: pattern.value, operation: operation.value, permission: permission.value,
-      };
-      await c.send('POST', '/access', acl);
-      close();
-      await refresh();
-    }, button('Cancel', close));
-  });
-}
-
-/** @param {Context} c @param {Acl} acl @param {Refresh} refresh */
-function deleteAcl(c, acl, refresh) {
-  const resource = `${spaced(acl.resource)} ${acl.name}${patternNote(acl)}`;
-  const text = `This ACL ${acl.permission === 'deny' ? 'denies' : 'allows'} ${acl.principal} the operation “${spaced(acl.operation)}” on ${resource}. Deleting it takes effect immediately.`;
-  dialog('Delete this ACL?', (close) => form('Delete ACL', h('p', { class: 'wrap' }, text), async () => {
-    await c.send('DELETE', '/access', acl);
-    close();
-    await refresh();
-  }, button('Cancel', close)));
-}
-
-/** @param {Context} c @param {string} existing The username, or '' to create a user. @param {Refresh} refresh */
-function editUser(c, existing, refresh) {
-  dialog(existing ? `Edit user ${existing}` : 'Create user', (close) => {
-    const name = h('input', { value: existing, required: true, readonly: !!existing, autofocus: !existing });
-    const password = h('input', { type: 'password', required: true, autocomplete: 'new-password', autofocus: !!existing });
-    const error = h('p', { class: 'error' });
-    const remove = async () => {
-      try {
-        await c.send('DELETE', '/users?name=' + encodeURIComponent(existing));
-        close();
-        await refresh();
-      } catch (err) {
-        error.textContent = errorMessage(err);
-      }
-    };
-    return form(existing ? 'Change password' : 'Create', [field('Username', name), field(existing ? 'New password' : 'Password', password), error], async () => {
-      await c.send('POST', '/users', { name: name.value, password: password.value });
-      close();
-      await refresh();
-    }, [button('Cancel', close), existing ? button('Delete user', remove) : null]);
-  });
-}
-
-const limits = [
-  { key: 'producer_byte_rate', label: 'Producer byte rate (bytes/s)' },
-  { key: 'consumer_byte_rate', label: 'Consumer byte rate (bytes/s)' },
-  { key: 'request_percentage', label: 'Request percentage (% of one thread)' },
+/** @param {Context} c @param {Principal[]} list @param {string} label @returns {Child} */
+const principalTable = (c, list, label) => [
+  table(['User', { text: 'Access', class: 'access' }, { text: 'ACLs', class: 'num hide-s' }, { text: 'Password', class: 'hide-s' }], shownRows(list).map((p) => [
+    principalLink(c, p.principal), p.acls.length ? grants(p.acls, summaryLinesMax) : h('small', null, 'no ACLs'),
+    number(p.acls.length), h('small', null, p.mechanisms.join(', ') || 'none'),
+  ]), { label }),
+  truncation(list.length),
 ];
-
-/** @param {string} key @param {number} value */
-const formatLimit = (key, value) => `${spaced(key)} ${key.endsWith('byte_rate') ? bytes(value) + '/s' : value}`;
-
-/** @param {Context} c @param {Quota | null} existing @param {Refresh} refresh */
-function editQuota(c, existing, refresh) {
-  dialog(existing ? 'Edit quota for ' + existing.who : 'Create quota', (close) => {
-    const type = select([['user', 'User'], ['client', 'Client ID'], ['both', 'User and client ID']]);
-    const user = h('input', { placeholder: 'Default for all users' }), client = h('input', { placeholder: 'Default for all client IDs' });
-    const userField = field('User', user), clientField = field('Client ID', client);
-    const toggleFields = () => {
-      userField.hidden = type.value === 'client';
-      clientField.hidden = type.value === 'user';
-    };
-    type.addEventListener('change', toggleFields);
-    toggleFields();
-    const inputs = limits.map(({ key }) => h('input', { type: 'number', min: 1, placeholder: 'Unlimited', value: existing?.values[key] ?? '' }));
-    return form(existing ? 'Save' : 'Create', [existing ? null : [field('Entity type', type), userField, clientField], limits.map(({ label }, i) => field(label, inputs[i]))], async () => {
-      /** @type {Record<string, number | null>} */
-      const values = {};
-      limits.forEach(({ key }, i) => {
-        if (inputs[i].value !== '') values[key] = Number(inputs[i].value);
-        else if (existing?.values[key] !== undefined) values[key] = null;
-      });
-      if (!Object.keys(values).length) throw new Error('Enter at least one limit.');
-      const entity = existing?.of ?? { user: userField.hidden ? undefined : user.value, client: clientField.hidden ? undefined : client.value };
-      await c.send('POST', '/quotas', { values, ...entity });
-      close();
-      await refresh();
-    }, button('Cancel', close));
-  });
-}

@@ -1,36 +1,39 @@
 // The application shell: navigation, global search and routing.
 /** @import { Child } from './dom.js' */
 /** @import { Context } from './page.js' */
+/** @import { Permissions } from './permissions.js' */
 /** @import { NameSearch, Session } from './types.js' */
 import { apiRoot, base, clusterPath, currentAddress, link, setClusters } from './address.js';
 import { anonymous, ApiError, request } from './api.js';
 import { asyncButton, h, render, svg } from './dom.js';
 import { errorView, navigate, updateQuery } from './page.js';
+import { loadPermissions, probe } from './permissions.js';
 import { signIn } from './signin.js';
 import { preferZone, selectZone, zone, zoneChoices, zoneOf } from './zone.js';
 
 /**
  * The pages, keyed by path segment. On small screens, those with `overflow` move into the More menu.
- * @type {Record<string, {name: string, overflow?: boolean, load: () => Promise<{show: (c: Context) => Child}>}>}
+ * The navigation omits a page if the user lacks a permission in `needs`, unless the user may read its `probe`.
+ * @type {Record<string, {name: string, overflow?: boolean, needs?: string[], probe?: string, load: () => Promise<{show: (c: Context) => Child}>}>}
  */
 const pages = {
-  overview: { name: 'Overview', load: () => import('./overview.js') },
+  overview: { name: 'Overview', needs: ['cluster:describe'], load: () => import('./overview.js') },
   flow: { name: 'Data flow', overflow: true, load: () => import('./flow.js') },
   topics: { name: 'Topics', load: () => import('./topics.js') },
   groups: { name: 'Consumer groups', load: () => import('./groups.js') },
   queues: { name: 'Queues', overflow: true, load: () => import('./queues.js') },
-  schemas: { name: 'Schema Registry', overflow: true, load: () => import('./schemas.js') },
-  connectors: { name: 'Connectors', load: () => import('./connectors.js') },
+  schemas: { name: 'Schema Registry', overflow: true, needs: ['schemas:read'], probe: '/registry/subjects', load: () => import('./schemas.js') },
+  connectors: { name: 'Connectors', needs: ['connectors:read'], probe: '/connect/connectors', load: () => import('./connectors.js') },
   sql: { name: 'SQL', overflow: true, load: () => import('./sql.js') },
-  mirrors: { name: 'Mirrors', overflow: true, load: () => import('./mirrors.js') },
-  nodes: { name: 'Brokers', overflow: true, load: () => import('./nodes.js') },
-  services: { name: 'Services', overflow: true, load: () => import('./services.js') },
-  requests: { name: 'Requests', overflow: true, load: () => import('./requests.js') },
-  profiles: { name: 'Profiles', overflow: true, load: () => import('./profiles.js') },
-  balance: { name: 'Balance', overflow: true, load: () => import('./balance.js') },
-  backups: { name: 'Backups', overflow: true, load: () => import('./backups.js') },
-  access: { name: 'Security', overflow: true, load: () => import('./access.js') },
-  tenants: { name: 'Tenants', overflow: true, load: () => import('./tenants.js') },
+  mirrors: { name: 'Mirrors', overflow: true, needs: ['mirrors:read'], load: () => import('./mirrors.js') },
+  nodes: { name: 'Brokers', overflow: true, needs: ['cluster:describe'], load: () => import('./nodes.js') },
+  services: { name: 'Services', overflow: true, needs: ['cluster:describe'], load: () => import('./services.js') },
+  requests: { name: 'Requests', overflow: true, needs: ['cluster:describe'], load: () => import('./requests.js') },
+  profiles: { name: 'Profiles', overflow: true, needs: ['cluster:describe'], load: () => import('./profiles.js') },
+  balance: { name: 'Balance', overflow: true, needs: ['cluster:describe'], load: () => import('./balance.js') },
+  backups: { name: 'Backups', overflow: true, needs: ['cluster:describe'], load: () => import('./backups.js') },
+  access: { name: 'Security', overflow: true, needs: ['cluster:describe'], load: () => import('./access.js') },
+  tenants: { name: 'Tenants', overflow: true, needs: ['cluster:describe', 'cluster:describe_configs'], probe: '/tenants', load: () => import('./tenants.js') },
   activity: { name: 'Activity', overflow: true, load: () => import('./activity.js') },
   manual: { name: 'Manual', overflow: true, load: () => import('./manual.js') },
 };
@@ -46,23 +49,32 @@ let currentPage = new AbortController();
 const logo = () => svg('svg', { width: 22, height: 22, viewBox: '0 0 22 22', 'aria-hidden': 'true' },
   svg('path', { d: 'M2 7c4-4 6 3 9 0s5-4 9 0M2 12c4-4 6 3 9 0s5-4 9 0M2 17c4-4 6 3 9 0s5-4 9 0', fill: 'none', class: 'line accent brandline' }));
 
+let updateNav = () => {};
+
 /**
- * Renders the navigation and the top bar.
- * @param {Session} session @param {string} cluster @param {string} page
+ * Renders the navigation, with the pages that the user may see.
+ * @param {Session} session @param {string} cluster @param {string} page @param {Permissions['may']} may
  */
-function renderShell(session, cluster, page) {
+function renderNav(session, cluster, page, may) {
+  updateNav = () => renderNav(session, cluster, page, may);
+  const offered = Object.entries(pages).filter(([id, p]) => (
+    id === page || (p.needs ?? []).every(may) || (p.probe && probe(clusterPath(cluster) + p.probe, () => updateNav()))));
   const overflow = h('div', { popover: 'auto', class: 'menu', id: 'overflow', onclick: () => overflow.hidePopover() },
-    Object.entries(pages).filter(([, p]) => p.overflow).map(([id, p]) => h('a', { href: link(cluster, id) }, p.name)),
+    offered.filter(([, p]) => p.overflow).map(([id, p]) => h('a', { href: link(cluster, id) }, p.name)),
     userInfo(session, cluster));
   render(nav,
     h('a', { class: 'brand', href: link(cluster, 'overview') }, logo(), 'Moldau'),
-    Object.entries(pages).map(([id, p]) => [
+    offered.map(([id, p]) => [
       id === 'nodes' ? h('div', { class: 'sep' }) : null,
       h('a', { class: 'item' + (p.overflow ? ' more' : ''), href: link(cluster, id), 'aria-current': id === page ? 'page' : null }, p.name),
     ]),
     h('button', { class: 'item overflow', popovertarget: 'overflow', 'aria-current': pages[page]?.overflow ? 'page' : null }, 'More'),
     overflow,
     h('footer', { class: 'muted' }, userInfo(session, cluster)));
+}
+
+/** @param {Session} session @param {string} cluster */
+function renderTopBar(session, cluster) {
   render(zonePicker, zoneChoices().map((name) => h('option', { selected: name === zone, value: name }, name === 'UTC' ? name : name.replace(/.*\//, '').replaceAll('_', ' ') + ' time')));
   if (topBar.dataset.cluster === cluster) return;
   topBar.dataset.cluster = cluster;
@@ -132,7 +144,10 @@ function globalSearch(cluster) {
   return box;
 }
 
-/** Renders the page for the current URL. */
+/**
+ * Renders the page for the current URL.
+ * @returns {Promise<void>}
+ */
 async function route() {
   if (!session) return;
   currentPage.abort();
@@ -140,7 +155,14 @@ async function route() {
   const signal = currentPage.signal;
   const { cluster, page, parts, search } = currentAddress(), query = new URLSearchParams(search);
   selectZone(query);
-  renderShell(session, cluster, page);
+  renderTopBar(session, cluster);
+  const { readOnly, may } = await loadPermissions(session, cluster, page, parts[0], signal);
+  if (signal.aborted) return;
+  if (page === 'overview' && !may('cluster:describe')) { // The health checks need that permission.
+    history.replaceState(null, '', link(cluster, 'topics'));
+    return route();
+  }
+  renderNav(session, cluster, page, may);
   if (!Object.hasOwn(pages, page)) {
     document.title = 'Not found · Moldau';
     return render(main, h('div', { class: 'card state', role: 'alert' }, h('h1', null, 'Not found'), h('p', { class: 'wrap' }, `There is no page or cluster named “${page}”.`),
@@ -149,7 +171,7 @@ async function route() {
   history.replaceState(null, '', link(cluster, page, ...parts) + search);
   /** @type {Context} */
   const context = {
-    cluster, parts, signal, readOnly: session.readOnly, user: session.user, query,
+    cluster, parts, signal, readOnly, may, user: session.user, query,
     title: (name) => (document.title = `${name} · Moldau`),
     get: (path) => request('GET', clusterPath(cluster) + path, undefined, signal),
     send: (method, path, body) => send(method, clusterPath(cluster) + path, body),

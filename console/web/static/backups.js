@@ -18,7 +18,7 @@ export function show(c) {
     if (status.enabled && !points.firstChild) {
       const list = restorePoints(c);
       render(points, h('h2', { class: 'section' }, 'Restore points'), list.box);
-      render(actions, c.readOnly ? null : button('Back up now', () => run(c, 'Back up now', '/backups', {}, backupProgress, list.refresh), { class: 'main' }));
+      render(actions, c.may('cluster:alter') && button('Back up now', () => run(c, 'Back up now', '/backups', {}, backupProgress, list.refresh), { class: 'main' }));
     }
     return [notes(status), status.enabled ? policy(status)
       : empty('Backups are disabled. Set moldau.store.url and moldau.backup.enable=true on all brokers, and restart them.')];
@@ -70,7 +70,7 @@ function restorePoints(c) {
     return [table([{ text: 'Number', class: 'num fit hide-s' }, 'Time', 'Kind', ''], points.map((p) => [
       String(p.sequence), time(p.timeMs), kind(p),
       [
-        c.readOnly ? null : button('Verify', () => verify(p), { 'data-key': `verify-${p.sequence}` }), ' ',
+        c.may('cluster:alter') && button('Verify', () => verify(p), { 'data-key': `verify-${p.sequence}` }), ' ',
         asyncButton('Restore…', () => showRestore(c, p), { 'data-key': `restore-${p.sequence}` }),
       ],
     ]), { label: 'Restore points' }), pager(from, points.length, total, seek)];

@@ -68,7 +68,7 @@ function summary(c, s, refresh) {
   return h('div', { class: 'card health' }, h('span', { class: even ? 'dot' : 'dot warn' }),
     h('div', { class: 'grow' }, h('strong', null, plan.moveCount ? `Proposed plan: ${count(plan.moveCount, 'move')}` : even ? 'The cluster is balanced' : 'No move improves the balance'),
       h('div', { class: 'muted' }, plan.moveCount ? cost(plan) + ' ' : null, mode)),
-    s.mode && plan.moveCount && !c.readOnly ? button('Execute plan', confirm, { class: 'main', 'data-key': 'execute' }) : null);
+    s.mode && plan.moveCount && c.may('cluster:alter') ? button('Execute plan', confirm, { class: 'main', 'data-key': 'execute' }) : null);
 }
 
 /** @param {Context} c @param {BalanceTask | null | undefined} task @param {BalanceProgress} p @param {() => Promise<void>} refresh */
@@ -84,7 +84,7 @@ function progress(c, task, p, refresh) {
     h('div', { class: 'card health' },
       h('div', { class: 'grow' }, h('strong', null, task?.stop ? 'Stopping' : 'Moving replicas'), task ? h('div', { class: 'wrap' }, sentence(task.stopReason ?? task.reason)) : null,
         meter(p.bytesTotal ? p.bytesCopied / p.bytesTotal : p.done / Math.max(total, 1), 'Progress of the plan'), h('div', { class: 'muted' }, facts.filter(Boolean).join(', '))),
-      task && task.stop !== 'cancel' && !c.readOnly ? asyncButton('Stop', stop, { class: 'danger', 'data-key': 'stop' }) : null),
+      task && task.stop !== 'cancel' && c.may('cluster:alter') ? asyncButton('Stop', stop, { class: 'danger', 'data-key': 'stop' }) : null),
     p.moves.length ? table(['Partition', 'Replicas', 'Progress'], p.moves.map((m) => [
       partition(m), route(m), m.error ? h('span', { class: 'wrap' }, m.error) : meter(m.bytesCopied / Math.max(m.bytesTotal, 1), `Progress of ${m.topic}-${m.partition}`),
     ]), { label: 'Running moves' }) : null,

@@ -13,14 +13,21 @@ import { poll, table } from './page.js';
 const stripTags = (doc) => doc.replace(/<\/?(code|p|a|ul|ol|li|br|b|i|em|strong|pre|table|tr|td|th)\b[^>]*>/g, ' ')
   .replaceAll('&lt;', '<').replaceAll('&gt;', '>').replace(/\s+/g, ' ').trim();
 
+/**
+ * Lets a property name wrap after its periods.
+ * @param {string} name
+ */
+const breakable = (name) => name.split(/(?<=\.)/).map((part) => [part, h('wbr')]);
+
 /** @param {ConfigEntry} entry */
 const displayValue = (entry) => (entry.sensitive ? '(hidden)' : entry.readable || entry.value || '(empty)');
 
 /**
  * @param {Context} c
  * @param {string} path The API path of the configuration.
+ * @param {'topic' | 'group' | 'cluster'} resource The resource whose ACLs apply.
  */
-export function configTable(c, path) {
+export function configTable(c, path, resource) {
   const applyFilter = () => {
     for (const row of box.querySelector('tbody')?.rows ?? []) row.hidden = !row.textContent.toLowerCase().includes(filter.value.toLowerCase());
   };
@@ -28,11 +35,11 @@ export function configTable(c, path) {
   const { box, refresh } = poll(c, () => c.get(path), (/** @type {{settings: ConfigEntry[]}} */ { settings }) => {
     const entries = [...settings].sort((a, b) => Number(b.own) - Number(a.own) || a.name.localeCompare(b.name));
     queueMicrotask(applyFilter);
-    return table(['Property', 'Value', { text: 'Source', class: 'hide-s' }, ''], entries.map((e) => [
-      [h('span', { class: 'wrap ' + (e.own ? 'strong' : '') }, e.name), e.doc ? h('small', { class: 'doc' }, stripTags(e.doc)) : null],
+    return table([{ text: 'Property', class: 'property' }, { text: 'Value', class: 'property-value' }, { text: 'Source', class: 'hide-s fit' }, { text: '', class: 'num' }], entries.map((e) => [
+      [h('span', { class: e.own ? 'strong' : null }, breakable(e.name)), e.doc ? h('small', { class: 'doc' }, stripTags(e.doc)) : null],
       e.readable ? [displayValue(e), h('small', { class: 'doc mono' }, e.value)] : h('code', { class: 'wrap' }, displayValue(e)),
       e.own ? h('span', { class: 'tag on' }, 'overridden') : h('small', null, e.source.replace(/ config$/, '')),
-      c.readOnly ? '' : e.readOnly ? h('small', null, 'requires restart') : button('Edit', () => edit(c, path, e, refresh), { 'data-key': 'set-' + e.name }),
+      !c.may(resource + ':alter_configs') ? '' : e.readOnly ? h('small', null, 'requires restart') : button('Edit', () => edit(c, path, e, refresh), { 'data-key': 'set-' + e.name }),
     ]), { label: 'Configuration' });
   }, 15000); // Keep polling, because a broker may apply a change only after it was acknowledged.
   return [h('div', { class: 'tools' }, filter), box];
@@ -51,7 +58,7 @@ const lossNote = (losses) => h('div', { class: 'note bad' },
   losses.length > lossesShownMax ? h('p', null, `And ${number(losses.length - lossesShownMax)} more.`) : null);
 
 /** @param {string} name */
-function unitHint(name) {
+export function unitHint(name) {
   if (name.endsWith('.ms')) return 'For example 7 days, 12h or 30m. A number without a unit is in milliseconds.';
   return name.endsWith('.bytes') ? 'For example 500 MB or 10 GiB. A number without a unit is in bytes.' : undefined;
 }

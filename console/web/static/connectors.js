@@ -87,7 +87,7 @@ function showConnector(c, name) {
         connector.state === 'RUNNING' ? action('Pause', 'PUT', '/pause', 'Pausing the connector.') : action('Resume', 'PUT', '/resume', 'Resuming the connector.'),
         stopped ? null : action('Stop', 'PUT', '/stop', 'Stopping the connector and its tasks.'),
         button('Edit configuration', () => editConnector(c, { name, config })),
-        button('Delete connector', remove)),
+        button('Delete connector', remove, { class: 'danger' })),
       tasks.length ? table([{ text: 'Task', class: 'num fit' }, { text: 'State', class: 'fit' }, 'Error', { text: 'Worker', class: 'hide-s fit' }, ''], tasks.map((t) => [
         String(t.id), stateTag(t.state), t.trace ? trace(t.trace) : h('small', null, 'none'), t.worker_id,
         c.readOnly ? '' : action('Restart', 'POST', `/tasks/${t.id}/restart`, `Restarting task ${t.id}.`),

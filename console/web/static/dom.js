@@ -157,6 +157,15 @@ export function form(submitLabel, fields, submit, otherButtons) {
 }
 
 /**
+ * Marks the submit button of a form as one that deletes something.
+ * @param {HTMLFormElement} f
+ */
+export function dangerous(f) {
+  f.querySelector('[type=submit]')?.classList.add('danger');
+  return f;
+}
+
+/**
  * Opens a dialog that requires the user to type a name before an irreversible action.
  * @param {{title: string, text: string, name: string, label: string, details?: Child}} options
  * @param {() => Promise<void>} action
@@ -164,11 +173,11 @@ export function form(submitLabel, fields, submit, otherButtons) {
 export function confirmByName({ title, text, name, label, details }, action) {
   return dialog(title, (close) => {
     const typed = h('input', { autofocus: true, autocomplete: 'off', 'aria-label': 'Name' });
-    return form(label, [h('p', null, text), details, field(`Type “${name}” to confirm`, typed)], async () => {
+    return dangerous(form(label, [h('p', null, text), details, field(`Type “${name}” to confirm`, typed)], async () => {
       if (typed.value !== name) throw new Error('The name does not match.');
       await action();
       close();
-    }, button('Cancel', close));
+    }, button('Cancel', close)));
   });
 }
 

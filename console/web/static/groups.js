@@ -1,10 +1,10 @@
 // The list of consumer groups, and the page of one group.
 /** @import { Context } from './page.js' */
 /** @import { Group, GroupList, Member, ResetPlan, TimeLag } from './types.js' */
-import { resourceAcls } from './access.js';
+import { resourceAcls } from './acls.js';
 import { chart, durationSteps, sparkline } from './charts.js';
 import { configTable } from './configs.js';
-import { asyncButton, button, confirmByName, dialog, errorMessage, field, form, h, render, select } from './dom.js';
+import { asyncButton, button, confirmByName, dangerous, dialog, errorMessage, field, form, h, render, select } from './dom.js';
 import { count, duration, messageCount, number, rate, timeLag } from './format.js';
 import { loadQueue, queueSummary, topology } from './group-types.js';
 import { empty, link, list, navigate, pager, poll, table } from './page.js';
@@ -82,14 +82,13 @@ export function showGroup(c, page) {
     await c.send('DELETE', groupPath(name));
     navigate(link(c, page));
   });
-  return [h('div', { class: 'page' }, h('h1', { class: 'long' }, name), h('div', { class: 'actions' }, c.readOnly ? null : [
-    asyncButton('Reset offsets', () => resetOffsets(c, name)),
-    asyncButton('Delete offsets', () => deleteOffsets(c, name)),
-    button('Delete group', remove, { class: 'danger' }),
-  ])), tabs(c, page, 'Group', {
+  return [h('div', { class: 'page' }, h('h1', { class: 'long' }, name), h('div', { class: 'actions' },
+    c.may('group:read') && !c.readOnly && asyncButton('Reset offsets', () => resetOffsets(c, name)),
+    c.may('group:delete') && [asyncButton('Delete offsets', () => deleteOffsets(c, name), { class: 'danger' }), button('Delete group', remove, { class: 'danger' })],
+  )), tabs(c, page, 'Group', {
     status: ['Status', () => groupOverview(c, name)],
-    settings: ['Configuration', () => configTable(c, '/group/settings' + selector)],
-    acls: ['ACLs', () => resourceAcls(c, '/group/acls' + selector, { resource: 'group', name })],
+    settings: ['Configuration', () => configTable(c, '/group/settings' + selector, 'group'), 'group:describe_configs'],
+    acls: ['ACLs', () => resourceAcls(c, '/group/acls' + selector, { resource: 'group', name }), 'cluster:describe'],
   })];
 }
 
@@ -153,14 +152,14 @@ async function topicOptions(c, name) {
  */
 async function deleteOffsets(c, name) {
   const topic = h('select', { required: true }, await topicOptions(c, name));
-  dialog('Delete offsets', (close) => form('Delete offsets', [
+  dialog('Delete offsets', (close) => dangerous(form('Delete offsets', [
     h('p', null, 'Delete the offsets of a topic that the group no longer consumes, so that the topic stops counting toward the lag. ',
       'If the group consumes the topic again, it will start according to auto.offset.reset.'),
     field('Topic', topic),
   ], async () => {
     await c.send('DELETE', `/group/offsets?name=${encodeURIComponent(name)}&topic=${encodeURIComponent(topic.value)}`);
     close();
-  }, button('Cancel', close)));
+  }, button('Cancel', close))));
 }
 
 /**

@@ -21,7 +21,7 @@ export function show(c) {
     data.quorum ? quorumTable(data.quorum) : h('p', { class: 'muted' }, data.quorumError),
     data.encryption ? encryption(data.encryption) : null,
   ]);
-  return [h('div', { class: 'page' }, h('h1', null, 'Brokers'), h('div', { class: 'actions' }, c.readOnly ? null : asyncButton('Elect preferred leaders', () => elect(c)))), box];
+  return [h('div', { class: 'page' }, h('h1', null, 'Brokers'), h('div', { class: 'actions' }, c.may('cluster:alter') && asyncButton('Elect preferred leaders', () => elect(c)))), box];
 }
 
 /** @param {Broker[]} brokers */
@@ -71,8 +71,8 @@ function showBroker(c, id) {
     h('div', { class: 'page' }, h('h1', { class: 'long' }, 'Broker ' + id), h('a', { class: 'link', href: link(c, 'nodes') }, 'All brokers')),
     h('div', { class: 'stack' }, box),
     tabs(c, 'nodes', 'Broker', {
-      charts: ['Charts', () => performanceCharts(c, 'broker-' + id)],
-      settings: ['Configuration', () => configTable(c, path + '/settings')],
+      charts: ['Charts', () => performanceCharts(c, 'broker-' + id), 'cluster:describe'],
+      settings: ['Configuration', () => configTable(c, path + '/settings', 'cluster'), 'cluster:describe_configs'],
       partitions: ['Partitions', () => brokerPartitions(c, path, Number(id))],
     }),
   ];

@@ -15,7 +15,7 @@ export function show(c) {
     h('div', { class: 'card health' }, h('span', { class: 'dot ' + o.verdict.level }),
       h('div', null, h('strong', null, o.verdict.text), h('br'), h('span', { class: 'muted' }, o.verdict.more))),
     findings(c, o.verdict.notes),
-    h('div', { class: 'grid' },
+    h('div', { class: 'grid overview-figures' },
       stat('Messages in', o.counting ? '…' : rate(o.written?.at(-1)?.v ?? 0), 'per second'),
       stat('Topics', number(o.topics), `${messageCount(o.records, true)} messages, ${count(o.groups, 'group').replace(' ', '\u00a0')}`),
       stat('Total size', bytes(o.bytes), 'including replicas'),

@@ -14,6 +14,7 @@ import { button, errorMessage, h, render } from './dom.js';
  * @property {URLSearchParams} query
  * @property {AbortSignal} signal Aborts when the user leaves the page.
  * @property {boolean} readOnly
+ * @property {(permission: string) => boolean} may Reports whether to offer what needs a permission, such as topic:delete.
  * @property {string} user
  * @property {<T>(path: string) => Promise<T>} get Reads from the cluster's API.
  * @property {<T>(method: string, path: string, body?: unknown) => Promise<T>} send Sends a change to the cluster's API.

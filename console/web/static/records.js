@@ -172,7 +172,7 @@ export function messages(c, topic) {
     h('form', { class: 'tools search', onsubmit }, start, position, partition, h('span', { class: 'grow' }),
       h('button', { type: 'button', class: 'folded', popovertarget: 'search-menu' }, 'Save or export'), searchMenu(c, path, topic, params),
       options,
-      c.readOnly ? null : button('Produce message', () => produce(c, path, null), { class: 'main' }),
+      !c.may('topic:write') ? null : button('Produce message', () => produce(c, path, null), { class: 'main' }),
       h('div', { class: 'row' }, filter, h('button', null, 'Search'), redrive.button),
       h('div', { class: 'view-options folded' },
         [['Key as', keyFormat], ['Key window', keyWindow], ['Value as', valueFormat]].map((content) => h('label', { class: 'check' }, content)),
@@ -305,7 +305,7 @@ function details(c, path, message, redriveButton) {
     h('small', null, `Partition ${m.partition}, offset ${number(m.offset)}, ${bytes(m.size)}${m.masked ? ', contains masked fields' : ''}`),
     h('div', { class: 'tools' },
       m.key.cut || m.value.cut ? asyncButton('Show full message', async () => show(await loadInFull())) : null,
-      c.readOnly || m.masked ? null : asyncButton('Edit and resend', async () => produce(c, path, await loadInFull())),
+      !c.may('topic:write') || m.masked ? null : asyncButton('Edit and resend', async () => produce(c, path, await loadInFull())),
       redriveButton,
       asyncButton('Copy as JSON', () => copy(m)),
       h('a', { class: 'button', href: location.pathname + query({ from: 'offset', at: m.offset, partition: m.partition, uncommitted: new URLSearchParams(location.search).get('uncommitted'), ...shownAs }) }, 'Permalink')));

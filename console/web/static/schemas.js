@@ -22,7 +22,7 @@ const levelOf = (config) => String(config.compatibilityLevel ?? config.compatibi
 /** @param {string} subject */
 const subjectPath = (subject) => `/registry/subjects/${encodeURIComponent(subject)}`;
 /** @param {Context} c @returns {Promise<RegistryConfig>} */
-const globalConfig = (c) => c.get('/registry/config');
+const globalConfig = (c) => c.get('/registry/config').catch((err) => (err.status === 403 ? { compatibilityLevel: 'not visible' } : Promise.reject(err)));
 /** @param {Context} c @param {string} subject @param {string} version @returns {Promise<SchemaVersion>} */
 const loadVersion = (c, subject, version) => c.get(`${subjectPath(subject)}/versions/${version}`);
 
@@ -138,8 +138,8 @@ function showSubject(c, subject) {
         same ? h('pre', { class: 'json card', tabindex: 0 }, pretty(b)) : diff(pretty(a), pretty(b)),
         c.readOnly ? null : h('div', { class: 'tools' },
           button('Create new version', () => register(c, subject, pretty(b), b.schemaType)),
-          button(`Delete version ${b.version}`, () => deleteVersion(b.version, versions.length === 1)),
-          button('Delete subject', deleteSubject)));
+          button(`Delete version ${b.version}`, () => deleteVersion(b.version, versions.length === 1), { class: 'danger' }),
+          button('Delete subject', deleteSubject, { class: 'danger' })));
     };
     const compare = () => showVersions().catch((err) => render(content, h('div', { class: 'note bad' }, errorMessage(err))));
     const left = versionSelect('Compare with', 'from', versions.at(-2) ?? latest), right = versionSelect('Version', 'to', latest);

@@ -12,13 +12,14 @@ export const figure = (name, value, detail) => h('div', { class: 'card stat' }, 
  * @param {Context} c
  * @param {string} page The page's path segment, which is followed by a name and the tab.
  * @param {string} label
- * @param {Record<string, [Child, () => Child]>} all The title and the content of each tab.
+ * @param {Record<string, [Child, () => Child, string?]>} all The title and the content of each tab, and the permission that it needs.
  * @returns {Child}
  */
 export function tabs(c, page, label, all) {
-  const [name, tab] = c.parts, current = Object.hasOwn(all, tab) ? tab : Object.keys(all)[0];
+  const [name, tab] = c.parts, offered = Object.entries(all).filter(([id, [, , needs]]) => id === tab || !needs || c.may(needs));
+  const current = Object.hasOwn(all, tab) ? tab : offered[0][0];
   return [
-    h('nav', { class: 'tabs', 'aria-label': label }, Object.entries(all).map(([id, [title]]) => (
+    h('nav', { class: 'tabs', 'aria-label': label }, offered.map(([id, [title]]) => (
       h('a', { href: link(c, page, name, id), 'aria-current': id === current ? 'page' : null }, title)))),
     all[current][1](),
   ];

@@ -2,13 +2,14 @@
 /** @import { Child } from './dom.js' */
 /** @import { Context } from './page.js' */
 /** @import { Brokers, Partition, Producers, ReassignmentPlan, Reassignments, Topic, TopicFeatures } from './types.js' */
-import { resourceAcls } from './access.js';
+import { resourceAcls } from './acls.js';
 import { chart } from './charts.js';
 import { configTable } from './configs.js';
 import { asyncButton, button, confirmByName, dialog, errorMessage, field, foldButton, form, h, render, toast } from './dom.js';
 import { ago, bytes, count, messageCount, number, rate, timeLag } from './format.js';
 import { importFile } from './import.js';
 import { empty, link, navigate, poll, table } from './page.js';
+import { produce } from './produce.js';
 import { messages } from './records.js';
 import { tabs } from './summary.js';
 import { deleteTopic, topicFlow } from './topic-flow.js';
@@ -27,7 +28,7 @@ export function show(c) {
   const summary = poll(c, () => c.get(path), (/** @type {Topic} */ t) => {
     counts.partitions.textContent = number(t.partitions.length);
     counts.groups.textContent = number(t.groups.length);
-    if (!c.readOnly && tools.dataset.internal !== String(t.internal)) render(tools, t.internal ? internalActions(c, path) : actions(c, name, path));
+    if (tools.dataset.internal !== String(t.internal)) render(tools, t.internal ? internalActions(c, path) : actions(c, name, path));
     tools.dataset.internal = String(t.internal);
     return [
       tag(count(t.partitions.length, 'partition')), ' ', tag(`replication factor ${t.replicas}`), ' ', tag(`${messageCount(t.records, t.atMost)} ${t.records === 1 ? 'message' : 'messages'}`), ' ',
@@ -37,20 +38,20 @@ export function show(c) {
     ];
   }, 5000, () => null); // The tab shows the error.
   const features = poll(c, () => c.get(path + '/features'), (/** @type {TopicFeatures} */ f) => featureTags(c, f), 60_000, () => null);
-  /** @type {Record<string, [Child, () => Child]>} */
+  /** @type {Record<string, [Child, () => Child, string?]>} */
   const views = {
-    records: ['Messages', () => messages(c, name)],
+    records: ['Messages', () => messages(c, name), 'topic:read'],
     partitions: [['Partitions ', counts.partitions], () => partitions(c, path)],
     groups: [['Consumer groups ', counts.groups], () => consumers(c, path)],
-    producers: ['Producers', () => producers(c, path)],
-    validation: ['Validation', () => validation(c, path)],
+    producers: ['Producers', () => producers(c, path), 'topic:read'],
+    validation: ['Validation', () => validation(c, path), 'topic:read'],
     flow: ['Data flow', () => topicFlow(c, name)],
-    settings: ['Configuration', () => configTable(c, path + '/settings')],
-    acls: ['ACLs', () => resourceAcls(c, path + '/acls', { resource: 'topic', name })],
+    settings: ['Configuration', () => configTable(c, path + '/settings', 'topic'), 'topic:describe_configs'],
+    acls: ['ACLs', () => resourceAcls(c, path + '/acls', { resource: 'topic', name }), 'cluster:describe'],
   };
   return [
     h('div', { class: 'page' }, h('h1', { class: 'long' }, name), h('div', { class: 'topic-tags' }, summary.box, ' ', features.box)),
-    c.readOnly ? null : tools,
+    ['topic:write', 'topic:alter', 'topic:delete', 'cluster:alter'].some(c.may) && tools,
     tabs(c, 'topics', 'Topic', views),
   ];
 }
@@ -74,10 +75,10 @@ function featureTags(c, f) {
  * @param {Context} c @param {string} path
  */
 const internalActions = (c, path) => h('div', { class: 'topic-actions', role: 'group', 'aria-label': 'Topic actions' },
-  asyncButton('Change replication factor', () => changeReplicas(c, path)));
+  c.may('cluster:alter') && asyncButton('Change replication factor', () => changeReplicas(c, path)));
 
 /** @param {Context} c @param {string} path */
-function partitions(c, path) {
+function reassignmentProgress(c, path) {
   /** @returns {Promise<void>} */
   const cancel = async () => {
     await c.send('DELETE', path + '/moves');
@@ -94,8 +95,13 @@ function partitions(c, path) {
         run?.throttle ? `Throttle: ${bytes(run.throttle)}/s. ` : null,
         run?.slowed ? `Slowed: ${run.slowed}. ` : null,
         h('progress', { max: 1, value: total ? copied / total : 0, 'aria-label': 'Reassignment progress' }), failure),
-      c.readOnly ? null : asyncButton('Cancel reassignment', cancel));
+      c.may('cluster:alter') && asyncButton('Cancel reassignment', cancel));
   }, 2000);
+  return reassignments.box;
+}
+
+/** @param {Context} c @param {string} path */
+function partitions(c, path) {
   const { box } = poll(c, () => c.get(path), (/** @type {Topic} */ t) => [
     chart('Messages in, last 24 hours', t.written, (v) => `${rate(v)}/s`),
     table([
@@ -104,7 +110,7 @@ function partitions(c, path) {
     ], t.partitions.map((p) => partitionRow(p, t.atMost)), { label: 'Partitions' }),
     tiers(t.partitions),
   ]);
-  return [reassignments.box, h('div', { class: 'stack' }, box)];
+  return [c.may('cluster:describe') && reassignmentProgress(c, path), h('div', { class: 'stack' }, box)];
 }
 
 /** @param {Partition[]} all */
@@ -167,11 +173,11 @@ function actions(c, name, path) {
   });
   return h('div', { class: 'topic-actions', role: 'group', 'aria-label': 'Topic actions' },
     foldButton('Topic actions'),
-    button('Import messages', () => importFile(c, path)),
-    asyncButton('Add partitions', () => addPartitions(c, path)),
-    asyncButton('Change replication factor', () => changeReplicas(c, path)),
-    button('Delete all messages', emptyTopic, { class: 'danger' }),
-    button('Delete topic', () => deleteTopic(c, name), { class: 'danger' }));
+    c.may('topic:write') && !c.may('topic:read') && button('Produce message', () => produce(c, path, null)), // The Messages tab is hidden.
+    c.may('topic:write') && button('Import messages', () => importFile(c, path)),
+    c.may('topic:alter') && asyncButton('Add partitions', () => addPartitions(c, path)),
+    c.may('cluster:alter') && asyncButton('Change replication factor', () => changeReplicas(c, path)),
+    c.may('topic:delete') && [button('Delete all messages', emptyTopic, { class: 'danger' }), button('Delete topic', () => deleteTopic(c, name), { class: 'danger' })]);
 }
 
 /** @param {Context} c @param {string} path */

@@ -2,16 +2,21 @@
 /** @import { Context } from './page.js' */
 /** @import { TopicList, TopicRow } from './types.js' */
 import { sparkline } from './charts.js';
-import { button, dialog, field, form, h, select } from './dom.js';
+import { button, h } from './dom.js';
 import { bytes, count, messageCount, number, rate, retention, timeLag } from './format.js';
-import { empty, link, list, navigate, pager, table } from './page.js';
+import { empty, link, list, pager, table } from './page.js';
+import { createTopic } from './topic-create.js';
 import { show as showTopic } from './topic.js';
 
 /** @param {Context} c */
 export function show(c) {
   if (c.parts.length) return showTopic(c);
   const total = h('small');
-  const createButton = () => (c.readOnly ? null : button('Create topic', () => create(c), { class: 'main' }));
+  const createsAny = c.may('cluster:create') || c.may('all-topics:create');
+  const createButton = () => createsAny && button('Create topic', () => createTopic(c), { class: 'main' });
+  // The cluster does not reveal which names an ACL allows.
+  const createsSome = !createsAny && !c.readOnly && h('p', { class: 'muted note-below' },
+    'Your ACLs limit the topics that you can see and create. ', button('Try a new topic name', () => createTopic(c), { class: 'plain' }));
   const { box, filter, params, change } = list(c, '/topics', (/** @type {TopicList} */ data, state) => {
     total.textContent = count(data.total, 'topic') + (data.hidden ? ` (${number(data.hidden)} internal hidden)` : '');
     if (!data.total) return state.filter ? empty(`No topics match “${state.filter}”.${data.hidden ? ' Select Internal to include internal topics.' : ''}`) : empty('No topics yet.', createButton());
@@ -23,7 +28,7 @@ export function show(c) {
   });
   const internal = h('input', { type: 'checkbox', checked: !!params.internal, onchange: () => change({ internal: internal.checked ? '1' : '', from: 0 }) });
   return [h('div', { class: 'page' }, h('h1', null, 'Topics'), total,
-    h('div', { class: 'actions' }, h('label', { class: 'check' }, internal, 'Internal'), filter, createButton())), box];
+    h('div', { class: 'actions' }, h('label', { class: 'check' }, internal, 'Internal'), filter, createButton())), box, createsSome];
 }
 
 /** @param {Context} c @param {TopicRow} t @param {boolean} counting */
@@ -38,26 +43,3 @@ const topicRow = (c, t, counting) => [
     t.behind.ms > 60_000 ? [' ', h('span', { class: 'tag warn' }, timeLag(t.behind) + ' lag')] : null,
   ],
 ];
-
-/** @param {Context} c */
-function create(c) {
-  dialog('Create topic', (close) => {
-    const name = h('input', { required: true, autofocus: true, maxlength: 249, pattern: '[a-zA-Z0-9._\\-]+', title: 'Letters, digits, periods, hyphens and underscores' });
-    const partitions = h('input', { type: 'number', min: 1, placeholder: 'Cluster default' }), replicas = h('input', { type: 'number', min: 1, placeholder: 'Cluster default' });
-    const retain = select([
-      ['', 'Cluster default'], ['3600000', '1 hour'], ['86400000', '1 day'], ['604800000', '7 days'], ['2592000000', '30 days'],
-      ['-1', 'Unlimited'], ['compact', 'Compact (keep the latest value of each key)'],
-    ]);
-    return form('Create', [
-      field('Name', name),
-      field('Partitions', partitions, 'Limits how many consumers in a group can consume in parallel. You can add partitions later, but you cannot remove them.'),
-      field('Replication factor', replicas, 'The number of brokers that store each partition.'),
-      field('Retention', retain),
-    ], async () => {
-      const settings = retain.value === '' ? {} : retain.value === 'compact' ? { 'cleanup.policy': 'compact' } : { 'retention.ms': retain.value };
-      await c.send('POST', '/topics', { name: name.value, partitions: Number(partitions.value), replicas: Number(replicas.value), settings });
-      close();
-      navigate(link(c, 'topics', name.value));
-    }, button('Cancel', close));
-  });
-}

@@ -14,9 +14,10 @@ export function validation(c, path) {
     v.failure ? h('p', { class: 'error wrap' }, `Schemas cannot be looked up: ${v.failure}`) : null,
     v.error ? h('p', { class: 'note wrap' }, `The counts are incomplete: ${v.error}`) : null,
     v.unchecked ? h('p', { class: 'muted' }, `Batches that could not be checked in time: ${number(v.unchecked)}.`) : null,
-    v.clients.length ? clients(v) : empty('No schema violations were reported. The properties below select the checks.'),
+    v.clients.length ? clients(v) : empty('No schema violations were reported. The topic’s properties select the checks.'),
   ]);
-  return [box, h('h2', null, 'Properties'), configTable(c, path + '/validation/settings')];
+  return [h('div', { class: 'stack' }, box),
+    c.may('topic:describe_configs') ? [h('h2', { class: 'section' }, 'Properties'), configTable(c, path + '/validation/settings', 'topic')] : null];
 }
 
 /** @param {Violations} v */

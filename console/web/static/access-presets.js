@@ -1,0 +1,82 @@
+// The dialogs that grant the ACLs of a producer or a consumer, to a new or an existing user.
+/** @import { Context } from './page.js' */
+/** @import { Access, Acl } from './types.js' */
+import { grants, principalName } from './acls.js';
+import { button, dialog, errorMessage, field, form, h, render } from './dom.js';
+import { count } from './format.js';
+import { manualLink } from './manual-link.js';
+import { link, navigate } from './page.js';
+
+/** @typedef {{rules: Acl[], warnings: string[]}} Preset */
+
+const previewDelayMs = 300;
+
+/** @param {HTMLInputElement} input */
+const names = (input) => input.value.split(/[\s,]+/).filter(Boolean);
+
+/**
+ * Creates the fields of the presets, with a preview of their ACLs.
+ * @param {Context} c @param {HTMLInputElement} who The field with the user. @param {string} type The prefix that makes its value a principal.
+ */
+function presetFields(c, who, type) {
+  const produce = h('input', { placeholder: 'Topics, separated by commas', autofocus: !!who.value }), consume = h('input', { placeholder: 'Topics, separated by commas' });
+  const groups = h('input', { placeholder: 'The username' }), transactionalIds = h('input', { placeholder: 'None' }), prefixed = h('input', { type: 'checkbox' });
+  const result = h('div', { 'aria-live': 'polite' });
+  const isEmpty = () => ![produce, consume, groups, transactionalIds].some((input) => names(input).length);
+  /** @param {string} search @returns {Promise<Preset>} */
+  const send = (search) => c.send('POST', '/access/preset' + search, {
+    principal: type + who.value.trim(), produce: names(produce), consume: names(consume), groups: names(groups), transactionalIds: names(transactionalIds), prefixed: prefixed.checked,
+  });
+  let timer = 0, latest = 0;
+  /** @param {number} id */
+  const preview = async (id) => {
+    const content = await send('?dry=1').then(({ rules, warnings }) => [
+      h('div', { class: 'card', tabindex: 0 }, h('h2', null, `Grants ${count(rules.length, 'ACL')}`), grants(rules)), warnings.map((text) => h('p', { class: 'note' }, `Warning: ${text}.`)),
+    ], (err) => h('small', { class: 'error' }, errorMessage(err)));
+    if (id === latest) render(result, content);
+  };
+  const schedule = () => {
+    const id = ++latest;
+    clearTimeout(timer);
+    if (isEmpty() || !who.value.trim()) render(result);
+    else timer = setTimeout(() => result.isConnected && preview(id), previewDelayMs);
+  };
+  who.addEventListener('input', schedule);
+  const element = h('div', { class: 'preset', oninput: schedule },
+    h('div', { class: 'field-pairs' },
+      field('Produces to', produce, 'May create and write these topics, and register their schemas.'), field('Consumes from', consume, 'May read these topics and their schemas.'),
+      field('Consumer groups', groups), field('Transactional IDs', transactionalIds)),
+    h('label', { class: 'check' }, prefixed, 'Treat the names as prefixes'), result, h('small', null, manualLink(c, 'Manual: ACLs', 'manage-acls')));
+  return { element, isEmpty, grant: () => send('') };
+}
+
+/** @param {Context} c @param {string} principal Empty to let the user enter it. */
+export function grantAccess(c, principal) {
+  dialog(principal ? `Grant access to ${principalName(principal)}` : 'Grant access', (close) => {
+    const who = h('input', { required: true, autofocus: true, placeholder: 'Username, Group:NAME, or * for all users', value: principal });
+    const preset = presetFields(c, who, '');
+    return form('Grant', [principal ? null : field('Principal', who), preset.element], async () => {
+      const { rules } = await preset.grant();
+      close();
+      if (!principal) navigate(link(c, 'access', rules[0].principal));
+    }, button('Cancel', close));
+  });
+}
+
+/** @param {Context} c */
+export function createUser(c) {
+  dialog('Create user', (close) => {
+    const name = h('input', { required: true, autofocus: true, autocomplete: 'off' }), password = h('input', { type: 'password', required: true, autocomplete: 'new-password' });
+    const preset = presetFields(c, name, 'User:');
+    return form('Create', [h('div', { class: 'field-pairs' }, field('Username', name), field('Password', password)), preset.element], async () => {
+      const username = name.value.trim();
+      /** @type {Access} */
+      const { users } = await c.get('/access');
+      if (users.some((user) => user.name === username)) throw new Error(`The user ${username} already exists. Change its password on its page.`);
+      if (!preset.isEmpty()) await preset.grant(); // The password comes last, so that the form can be submitted again after a failure.
+      await c.send('POST', '/users', { name: username, password: password.value });
+      close();
+      navigate(link(c, 'access', 'User:' + username));
+    }, button('Cancel', close));
+  });
+}

@@ -1,0 +1,64 @@
+// The page of one user or other principal: its password, ACLs and quotas.
+/** @import { Refresh } from './acls.js' */
+/** @import { Child } from './dom.js' */
+/** @import { Context } from './page.js' */
+/** @import { Access } from './types.js' */
+import { grantAccess } from './access-presets.js';
+import { aclTable, byImportance, checkAccess, createAcl, isService, principalName } from './acls.js';
+import { button, confirmByName, dialog, field, form, h, toast } from './dom.js';
+import { empty, link, navigate, poll } from './page.js';
+import { editQuota, quotaTable } from './quotas.js';
+
+/** @param {Context} c @param {string} segment A principal or a username. */
+export function showUser(c, segment) {
+  const principal = segment.includes(':') ? segment : 'User:' + segment, name = principalName(principal);
+  const isUser = principal.startsWith('User:') && principal !== 'User:*', alters = c.may('cluster:alter');
+  c.title(name);
+  const { box, refresh } = poll(c, () => c.get('/access'), /** @param {Access} a @returns {Child} */ (a) => {
+    const own = a.rules.filter((acl) => acl.principal === principal), shared = isUser ? a.rules.filter((acl) => acl.principal === 'User:*') : [];
+    const quotas = a.quotas.filter((quota) => quota.of.user === name);
+    return [
+      isService(principal) && h('p', { class: 'note' }, 'This user belongs to a node or a service, which can fail if you change its password or delete its ACLs.'),
+      heading('ACLs', alters && !a.rulesError && [
+        button('Create ACL', () => createAcl(c, refresh, { principal })), button('Grant access', () => grantAccess(c, principal), { class: 'main' }),
+      ]),
+      own.length ? aclTable(c, byImportance(own), refresh, false) : empty(a.rulesError || 'No ACL names this principal.'),
+      shared.length ? [heading('ACLs of all users'), aclTable(c, shared, refresh)] : null,
+      isUser && [
+        password(c, name, a, refresh),
+        heading('Quotas', c.may('cluster:alter_configs') && button('Create quota', () => editQuota(c, null, refresh, name))),
+        quotas.length ? quotaTable(c, quotas, refresh) : h('p', { class: 'muted' }, a.quotasError || 'No quota names this user.'),
+      ],
+    ];
+  }, 15000);
+  return [h('div', { class: 'page' }, h('h1', { class: 'long' }, name), h('a', { class: 'link', href: link(c, 'access') }, 'All users'),
+    h('div', { class: 'actions' }, isUser && button('Check access', () => checkAccess(c, principal)))), box];
+}
+
+/** @param {string} title @param {Child} [actions] */
+const heading = (title, actions) => h('div', { class: 'section-head' }, h('h2', { class: 'section' }, title), actions);
+
+/** @param {Context} c @param {string} name @param {Access} a @param {Refresh} refresh @returns {Child} */
+function password(c, name, a, refresh) {
+  const user = a.users.find((other) => other.name === name), label = user ? 'Change password' : 'Set password';
+  const change = () => dialog(`${label} of ${name}`, (close) => {
+    const input = h('input', { type: 'password', required: true, autocomplete: 'new-password', autofocus: true });
+    return form(label, field('New password', input), async () => {
+      await c.send('POST', '/users', { name, password: input.value });
+      close();
+      toast(`The password of ${name} is set.`);
+      await refresh();
+    }, button('Cancel', close));
+  });
+  const remove = () => confirmByName({
+    name, title: `Delete user ${name}?`, label: 'Delete user', text: 'The user can no longer sign in with a password. Its ACLs and quotas remain, and apply to a later user with this name.',
+  }, async () => {
+    await c.send('DELETE', '/users?name=' + encodeURIComponent(name));
+    navigate(link(c, 'access'));
+  });
+  return [
+    heading('Password', c.may('cluster:alter') && [button(label, change), user && button('Delete user', remove, { class: 'danger' })]),
+    h('p', { class: 'muted' }, user ? `The user can sign in with ${(user.mechanisms ?? []).join(' or ')}.`
+      : a.usersError || 'The cluster stores no password for this user, who may still sign in with a certificate, a token or Kerberos.'),
+  ];
+}
