@@ -1,7 +1,9 @@
 package quickstart
 
 import (
+	"encoding/json"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moldau/moldau/internal/httpclient/jsonapi"
 	"github.com/moldau/moldau/internal/testkit/coverage"
 	"github.com/moldau/moldau/internal/testkit/node"
 	"github.com/moldau/moldau/internal/testkit/wait"
@@ -47,6 +50,8 @@ func TestDemo(t *testing.T) {
 		})
 	}
 
+	checkPages(t, demo.Console)
+
 	if err := demo.Interrupt(); err != nil {
 		t.Fatal(err)
 	}
@@ -64,6 +69,22 @@ func TestDemo(t *testing.T) {
 	}
 	if contacted.Load() {
 		t.Error("the other cluster received a connection")
+	}
+}
+
+// checkPages checks that the console's pages have content.
+func checkPages(t *testing.T, console string) {
+	api := jsonapi.Endpoint{Name: "the console", URL: console + "/api/clusters/-", HTTP: http.DefaultClient}
+	for path, want := range map[string]string{
+		"/mirrors": `"warehouse.stock".*"following"`, "/backups/points": `"sequence"`, "/access": `"User:checkout".*"packer"`, "/tenants": `"warehouse"`,
+		"/activity": `granted access to`, "/processes": `"rest"`, "/topics/reviews": `"records":[1-9]`,
+		"/topics/reviews/validation/settings": `"confluent.value.schema.validation","value":"true"`,
+	} {
+		wait.For(t, time.Minute, func() error {
+			var page json.RawMessage
+			err := api.Call(t.Context(), http.MethodGet, path, nil, &page)
+			return wait.Expect(err == nil && regexp.MustCompile(want).Match(page), "%s: %v\n%s", path, err, page)
+		})
 	}
 }
 

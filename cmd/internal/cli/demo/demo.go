@@ -25,9 +25,11 @@ func Command(a *clikit.App, services []service.Definition) *cobra.Command {
 	var freePorts bool
 	c := &cobra.Command{
 		Use: "demo", Short: "Start a temporary node with sample data and the console", Args: cobra.NoArgs,
-		Long: `Start a temporary node with Schema Registry, Connect, SQL and the console. The demo
-generates orders with an Avro schema. SQL queries derive the revenue and the shipments,
+		Long: `Start a temporary node with Schema Registry, Connect, SQL, the REST Proxy and the console.
+The demo generates orders with an Avro schema. SQL queries derive the revenue and the shipments,
 a sink connector copies the revenue to SQLite, and a share group processes the shipments.
+The demo also has a validated topic, a mirror, backups, a tenant and example users with ACLs.
+It requires no sign-in.
 
 The demo listens only on 127.0.0.1. It uses the default ports if all of them are available,
 and free ports otherwise. Topics keep their records for one hour. Ctrl-C stops the demo and
@@ -69,7 +71,15 @@ func run(ctx context.Context, a *clikit.App, services []service.Definition, defa
 	if err != nil {
 		return err
 	}
-	process, bound, err := newNode(absolute, services, defaultPorts, a.Err)
+	warehouse, stopWarehouse, err := startWarehouse(absolute)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stopWarehouse()) }()
+	if err := createStock(warehouse); err != nil {
+		return fmt.Errorf("create the demo's stock: %w", err)
+	}
+	process, bound, err := newNode(absolute, warehouse, services, defaultPorts, a.Err)
 	if err != nil {
 		return err
 	}
@@ -80,7 +90,7 @@ func run(ctx context.Context, a *clikit.App, services []service.Definition, defa
 	var shopErr error
 	go func() {
 		defer close(shopClosed)
-		if err := runShop(ctx, a, bound); ctx.Err() == nil {
+		if err := runShop(ctx, a, bound, warehouse); ctx.Err() == nil {
 			shopErr = err
 		}
 	}()
@@ -91,18 +101,18 @@ func run(ctx context.Context, a *clikit.App, services []service.Definition, defa
 }
 
 // runShop creates the shop when the services are ready, and runs it until ctx is done.
-func runShop(ctx context.Context, a *clikit.App, bound *readiness) error {
+func runShop(ctx context.Context, a *clikit.App, bound *readiness, warehouse string) error {
 	starting, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	at, err := bound.wait(starting)
 	if err != nil {
 		return err
 	}
-	s, err := newShop(at, a.Err)
+	s, err := newShop(at, warehouse, a.Err)
 	if err != nil {
 		return err
 	}
-	defer s.producer.Close()
+	defer s.close()
 	if err := s.create(starting); err != nil {
 		return err
 	}
@@ -126,8 +136,9 @@ Or try these commands in another terminal:
   %[2]s sql -e 'SELECT * FROM revenue' -b %[3]s --sql %[5]s
   %[2]s connector list -b %[3]s --connect %[6]s
   %[2]s group describe packers -b %[3]s
+  curl %[8]s/topics
 
 Press Ctrl-C to stop the demo and delete its data in %[7]s.
-`, at.Console, clikit.ShellQuote(os.Args[0]), at.Brokers, at.Registry, at.SQL, at.Connect, at.Directory)
+`, at.Console, clikit.ShellQuote(os.Args[0]), at.Brokers, at.Registry, at.SQL, at.Connect, at.Directory, at.REST)
 	return err
 }

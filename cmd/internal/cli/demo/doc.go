@@ -2,8 +2,10 @@
 //
 //	generator ─► orders ─┬─► SQL query ─► revenue ───► sink ─► SQLite file
 //	                     └─► SQL query ─► shipments ─► share group
+//	generator ─► REST Proxy ─► reviews, with schema validation
+//	generator ─► a second cluster ─► mirror ─► warehouse.stock, which a tenant owns
 //
-// The node runs in this process, so its services exit even if the process is killed. The shop uses
+// Both nodes run in this process, so the services exit even if the process is killed. The shop uses
 // only the addresses that the node and its services have bound. It ignores contexts and the
 // environment, which may describe another cluster.
 package demo

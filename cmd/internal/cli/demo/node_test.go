@@ -25,7 +25,7 @@ func TestOneTakenPortMakesTheDefaultsUnavailable(t *testing.T) {
 // The node restarts a crashed service with the same file.
 func TestServiceKeepsItsAddress(t *testing.T) {
 	dir := t.TempDir()
-	_, err := configureServices(dir, false)
+	_, err := configureServices(dir, "127.0.0.1:1", false)
 	if err != nil {
 		t.Fatal(err)
 	}

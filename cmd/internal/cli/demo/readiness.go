@@ -19,6 +19,7 @@ type addresses struct {
 	Registry  string `json:"registry"`
 	Connect   string `json:"connect"`
 	SQL       string `json:"sql"`
+	REST      string `json:"rest"`
 	Directory string `json:"directory"`
 }
 
@@ -34,7 +35,7 @@ type readiness struct {
 
 func newReadiness(dir string) *readiness {
 	r := &readiness{complete: make(chan struct{}), at: addresses{Directory: dir}}
-	r.pending = map[string]*string{"node": &r.at.Brokers, "console": &r.at.Console, "registry": &r.at.Registry, "connect": &r.at.Connect, "sql": &r.at.SQL}
+	r.pending = map[string]*string{"node": &r.at.Brokers, "console": &r.at.Console, "registry": &r.at.Registry, "connect": &r.at.Connect, "sql": &r.at.SQL, "rest": &r.at.REST}
 	return r
 }
 

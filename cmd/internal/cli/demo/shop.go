@@ -2,6 +2,7 @@ package demo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -48,29 +49,54 @@ CREATE STREAM shipments WITH (KAFKA_TOPIC = 'shipments') AS
 
 // shop is the demo's application.
 type shop struct {
-	at       addresses
-	log      io.Writer
-	http     *http.Client
-	producer *kgo.Client
-	schemaID serde.ID
-	codec    *serde.Codec
+	at        addresses
+	log       io.Writer
+	http      *http.Client
+	producer  *kgo.Client
+	warehouse *kgo.Client // of the mirror's source
+	clusterID string
+	schemaID  serde.ID
+	codec     *serde.Codec
 }
 
-// newShop returns a shop. The caller must close its producer.
-func newShop(at addresses, log io.Writer) (*shop, error) {
-	producer, err := kgo.NewClient(kgo.SeedBrokers(at.Brokers), kgo.ClientID("checkout"), kgo.RecordDeliveryTimeout(requestTimeout))
-	client := httpclient.New(httpclient.Options{Direct: true, NoKeepAlive: true, Timeout: requestTimeout})
-	return &shop{at: at, log: log, http: client, producer: producer}, err
+// newShop returns a shop. The caller must close it.
+func newShop(at addresses, warehouse string, log io.Writer) (s *shop, err error) {
+	s = &shop{at: at, log: log, http: httpclient.New(httpclient.Options{Direct: true, NoKeepAlive: true, Timeout: requestTimeout})}
+	s.producer, err = kgo.NewClient(kgo.SeedBrokers(at.Brokers), kgo.ClientID("checkout"), kgo.RecordDeliveryTimeout(requestTimeout))
+	if err != nil {
+		return nil, err
+	}
+	s.warehouse, err = kgo.NewClient(kgo.SeedBrokers(warehouse), kgo.ClientID("scanner"), kgo.RecordDeliveryTimeout(requestTimeout))
+	if err != nil {
+		s.producer.Close()
+		return nil, err
+	}
+	return s, nil
 }
 
-// create creates the shop's resources.
+func (s *shop) close() {
+	s.producer.Close()
+	s.warehouse.Close()
+}
+
+// step creates one of the shop's resources.
+type step struct {
+	name string
+	run  func(context.Context) error
+}
+
+// create creates the shop's resources. The pipeline takes the longest, so the rest is created concurrently.
 func (s *shop) create(ctx context.Context) error {
-	for _, step := range []struct {
-		name string
-		run  func(context.Context) error
-	}{
-		{"topic", s.createTopic}, {"schema", s.createSchema}, {"queue", s.createQueue}, {"queries", s.createQueries}, {"sink", s.createSink},
-	} {
+	rest := make(chan error, 1)
+	go func() {
+		rest <- runSteps(ctx, []step{{"tenant", s.createTenant}, {"users", s.createUsers}, {"reviews", s.createReviews}})
+	}()
+	err := runSteps(ctx, []step{{"topic", s.createTopic}, {"schema", s.createSchema}, {"queue", s.createQueue}, {"queries", s.createQueries}, {"sink", s.createSink}})
+	return errors.Join(err, <-rest)
+}
+
+func runSteps(ctx context.Context, steps []step) error {
+	for _, step := range steps {
 		if err := step.run(ctx); err != nil {
 			return fmt.Errorf("create the demo's %s: %w", step.name, err)
 		}

@@ -53,10 +53,12 @@ func ordersPerSecond(elapsed time.Duration) float64 {
 	return 60 + 30*math.Sin(elapsed.Seconds()/20) + 10*math.Sin(elapsed.Seconds()/3)
 }
 
-// run produces orders and processes shipments until ctx is done.
+// run runs the shop's producers and consumers until ctx is done.
 func (s *shop) run(ctx context.Context) {
 	var clients sync.WaitGroup
 	clients.Go(func() { s.sell(ctx) })
+	clients.Go(func() { s.review(ctx) })
+	clients.Go(func() { s.countStock(ctx) })
 	for i := range packers {
 		clients.Go(func() { s.pack(ctx, fmt.Sprintf("packer-%d", i+1)) })
 	}
@@ -73,7 +75,7 @@ func (s *shop) run(ctx context.Context) {
 func (s *shop) sell(ctx context.Context) {
 	began := time.Now()
 	last, next := began, int64(1)
-	s.repeat(ctx, "produce orders", func() error {
+	s.repeat(ctx, "produce orders", tick, func() error {
 		now := time.Now()
 		count := int64(math.Round(min(now.Sub(last), catchUpMax).Seconds() * ordersPerSecond(now.Sub(began))))
 		first := next
@@ -108,7 +110,7 @@ func (s *shop) pack(ctx context.Context, name string) {
 		return
 	}
 	defer client.Close()
-	s.repeat(ctx, action, func() error {
+	s.repeat(ctx, action, tick, func() error {
 		fetches := client.PollFetches(ctx)
 		for _, r := range fetches.Records() {
 			if r.Offset%releaseEvery == 0 && r.DeliveryCount() == 1 {
@@ -121,10 +123,10 @@ func (s *shop) pack(ctx context.Context, name string) {
 	})
 }
 
-// repeat calls step once per tick until ctx is done. Users are free to break the shop, so a failure
+// repeat calls step once per interval until ctx is done. Users are free to break the shop, so a failure
 // does not stop the demo. Only the first of consecutive failures is reported.
-func (s *shop) repeat(ctx context.Context, action string, step func() error) {
-	ticker := time.NewTicker(tick)
+func (s *shop) repeat(ctx context.Context, action string, interval time.Duration, step func() error) {
+	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for failing := false; ; {
 		select {
