@@ -157,7 +157,7 @@ func TestConsumedJSONCanBeProduced(t *testing.T) {
 		values = append(values, []byte(text))
 	}
 	for _, data := range values {
-		r := &kgo.Record{Topic: "source", Partition: 1, Key: data, Value: data, Headers: []kgo.RecordHeader{{Key: "h", Value: data}}, Timestamp: time.UnixMilli(1234)}
+		r := &kgo.Record{Topic: "source", Partition: 1, Key: data, Value: data, Headers: []kgo.RecordHeader{{Key: string(data), Value: data}}, Timestamp: time.UnixMilli(1234)}
 		if err := client.ProduceSync(t.Context(), r).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
@@ -173,7 +173,35 @@ func TestConsumedJSONCanBeProduced(t *testing.T) {
 			t.Errorf("%s: %sgot\n%swant\n%s", topic, result, got, want)
 		}
 	}
-	if got := invoke(env, `{"id":1}`, split("produce plain --input-format json")...); !strings.Contains(got, `line 1 has no field "value"`) {
-		t.Errorf("got %s", got)
+	copied, err := kgo.NewClient(kgo.SeedBrokers(brokers), kgo.ConsumeTopics("plain"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer copied.Close()
+	for seen := 0; seen < len(values); seen++ {
+		r := copied.PollRecords(t.Context(), 1).Records()[0]
+		if r.Headers[0].Key != string(values[seen]) {
+			t.Errorf("got the header %q, want %q", r.Headers[0].Key, values[seen])
+		}
+	}
+
+	decoded := read("source", " --registry "+fakeServices(t))
+	for input, want := range map[string]string{
+		strings.Replace(decoded, `"value":{"a":"<1>"}`, `"value": {"a": "\u003c1>"}`, 1): "produced 10 records",
+		strings.Replace(decoded, `"value":{"a":"<1>"}`, `"value":{}`, 1):                 "line 7 has an edited value",
+		strings.Replace(decoded, `"key":"x"`, `"key":"y"`, 1):                            "line 10 has an edited key",
+
+		`{"id":1}`:                                           `line 1 has no field "value"`,
+		`{"value":{"base64":null}}`:                          "base64 must be a string",
+		"{\"value\":\"caf\xe9\"}":                            "not valid UTF-8",
+		`{"value":"a","timestamp":1700000000000000}`:         "too large",
+		`{"value":"a","headers":[{"name":"h","value":"b"}]}`: `without a valid field "key"`,
+		`{"value":"***","masked":true}`:                      "masked fields",
+		`{"value":"a","transaction":"aborted"}`:              "aborted transaction",
+	} {
+		got := invoke(env, input, split("produce plain --input-format json")...)
+		if !strings.Contains(got, want) {
+			t.Errorf("got %swant %q", got, want)
+		}
 	}
 }

@@ -126,6 +126,9 @@ type recordJSON struct {
 	// KeyBase64 and ValueBase64 hold the stored bytes if decoding has lost them.
 	KeyBase64   *[]byte `json:"keyBase64,omitempty"`
 	ValueBase64 *[]byte `json:"valueBase64,omitempty"`
+	// KeyChecksum and ValueChecksum accompany those bytes, and identify the decoded JSON.
+	KeyChecksum   string `json:"keyChecksum,omitempty"`
+	ValueChecksum string `json:"valueChecksum,omitempty"`
 }
 
 // newDecodedJSON returns the JSON form of a record whose key and value have been decoded.
@@ -138,6 +141,8 @@ func newDecodedJSON(r *kgo.Record) recordJSON {
 type recordHeader struct {
 	Key   string   `json:"key"`
 	Value rawBytes `json:"value"`
+	// KeyBase64 holds a key that is not valid UTF-8, which a JSON string cannot preserve.
+	KeyBase64 []byte `json:"keyBase64,omitempty"`
 }
 
 func newRecordJSON(r *kgo.Record) recordJSON {
@@ -149,7 +154,11 @@ func newRecordJSON(r *kgo.Record) recordJSON {
 		c.TimestampType = "LogAppendTime"
 	}
 	for _, h := range r.Headers {
-		c.Headers = append(c.Headers, recordHeader{h.Key, h.Value})
+		header := recordHeader{Key: h.Key, Value: h.Value}
+		if !utf8.ValidString(h.Key) {
+			header.KeyBase64 = []byte(h.Key)
+		}
+		c.Headers = append(c.Headers, header)
 	}
 	return c
 }

@@ -60,6 +60,12 @@ func (o *output) print(w io.Writer, r *kgo.Record) error {
 	case o.app.JSON() && len(o.decoders) > 0:
 		line := newDecodedJSON(r)
 		line.KeyBase64, line.ValueBase64 = unlessRestorable(key, r.Key), unlessRestorable(value, r.Value)
+		if line.KeyBase64 != nil {
+			line.KeyChecksum = checksumOf(line.Key)
+		}
+		if line.ValueBase64 != nil {
+			line.ValueChecksum = checksumOf(line.Value)
+		}
 		return clikit.WriteJSONLine(w, line)
 	case o.app.JSON():
 		return clikit.WriteJSONLine(w, newRecordJSON(r))
@@ -92,4 +98,9 @@ func unlessRestorable(stored, decoded []byte) *[]byte {
 		return nil
 	}
 	return &stored
+}
+
+func checksumOf(field json.Marshaler) string {
+	text, _ := field.MarshalJSON() // printing the field reports the error
+	return schema.Checksum(text)
 }
