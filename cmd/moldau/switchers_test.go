@@ -205,3 +205,22 @@ func TestConsumedJSONCanBeProduced(t *testing.T) {
 		}
 	}
 }
+
+func TestCopiesWarnAboutTimestamps(t *testing.T) {
+	n := startNode(t, t.TempDir())
+	defer n.stop()
+	for i, c := range [][2]string{
+		{"retention.ms=7d", "line 2 is older than the retention.ms of topic t0 (7 days)"},
+		{"message.timestamp.type=LogAppendTime", "topic t1 replaces the timestamps"},
+		{"retention.ms=unlimited", ""},
+		{"cleanup.policy=compact", ""},
+	} {
+		const old = `{"key":"k","value":"v","timestamp":1000}` + "\n"
+		topic := fmt.Sprint("t", i)
+		n.cli("", "topic", "create", topic, "-c", c[0])
+		got := n.cli(`{"key":"k","value":"v"}`+"\n"+old+old, "produce", topic, "--input-format", "json")
+		if !strings.Contains(got, c[1]) || strings.Count(got, "warning") != min(len(c[1]), 1) || !strings.Contains(got, "produced 3 records") {
+			t.Errorf("%s: got %s", c[0], got)
+		}
+	}
+}

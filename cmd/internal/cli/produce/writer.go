@@ -40,6 +40,7 @@ type writer struct {
 	consecutive int  // rejected requests since the last written record
 	count       int  // the number of written records
 	skipped     skippedLines
+	timestamps  timestampCheck
 }
 
 // run writes windows until the channel is closed. On the first failure it cancels ctx by calling
@@ -65,6 +66,9 @@ func (w *writer) write(ctx context.Context, window []*outgoing) error {
 			if err := w.awaitTopic(ctx); err != nil {
 				return err
 			}
+		}
+		if o.record != nil {
+			w.checkTimestamp(ctx, o)
 		}
 		switch {
 		case o.record == nil:
