@@ -28,7 +28,7 @@ func TestCommandsOfOtherTools(t *testing.T) {
 	u := contextUser{t, t.TempDir()}
 	for line, want := range map[string]string{
 		"topic consume x -n 1":    `unknown command "consume" for "moldau topic"; use 'moldau consume TOPIC'`,
-		"group seek g --to start": "; use 'moldau group reset",
+		"group seek g --to start": "; use 'moldau group reset'",
 		"cluster health":          "; use 'moldau doctor'",
 		"profile list":            "; use 'moldau context'",
 		"topic bogus --flag":      `unknown command "bogus" for "moldau topic"` + "\n",
@@ -47,6 +47,7 @@ func TestClientFiles(t *testing.T) {
 	head := "bootstrap.servers=SASL_PLAINTEXT://" + secured + "\nsecurity.protocol=sasl_plaintext\n"
 	list := func(text string) string { return "topic list --command-config " + u.file("client.properties", text) }
 	u.expect(nil, list(head+"sasl.mechanisms=SCRAM-SHA-256\nsasl.username=alice\nsasl.password=planted\n"), "on-secured")
+	u.expect(nil, list(head+"sasl.username=\nsasl.password=planted\n"), "client.properties:4: sasl.password requires sasl.username")
 	u.expect(nil, list(head), "requires credentials")
 	for _, options := range []string{"\u00a0username=\"alice\" password=\"planted\";", " username=\"alice\"\u00a0password=\"planted\";"} {
 		u.expect(nil, list(head+"sasl.jaas.config=m required"+options), "client.properties:3: sasl.jaas.config contains a non-breaking space")
@@ -73,6 +74,7 @@ func TestDenialsNameTheRemedy(t *testing.T) {
 	defer n.stop()
 	n.cli("", "topic", "create", "closed", "open")
 	n.cli("", split("acl add --allow bob --operation read --topic closed --group g")...)
+	n.cli("", split("acl add --allow bob --operation all --cluster")...)
 	const remedy = "to grant it, run `moldau acl add --allow ANONYMOUS --operation "
 	for line, want := range map[string]string{
 		"produce closed":               "TOPIC_AUTHORIZATION_FAILED: Not authorized: the user ANONYMOUS is missing the WRITE permission on topic closed; " + remedy + "write --topic closed`",
@@ -80,6 +82,9 @@ func TestDenialsNameTheRemedy(t *testing.T) {
 		"consume open -e -g g":         remedy + "read --group g`",
 		"topic alter closed -p 2":      remedy + "alter --topic closed`",
 		"config describe topic closed": remedy + "describe-configs --topic closed`",
+		"acl list":                     remedy + "describe --cluster`",
+		"user remove bob":              remedy + "alter --cluster`",
+		"quota list":                   remedy + "describe-configs --cluster`",
 		"consume opne":                 "topic opne: " + kerr.UnknownTopicOrPartition.Message + ": the topic or partition does not exist",
 	} {
 		if got := n.cli("x\n", split(line)...); !strings.Contains(got, want) {

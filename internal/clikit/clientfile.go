@@ -73,7 +73,12 @@ func fromLibrdkafka(list []properties.Property) (translated []properties.Propert
 	}
 	for _, p := range list {
 		switch p.Name {
-		case "sasl.password", "sasl.oauthbearer.method":
+		case "sasl.password":
+			if set[p.Name] != "" && set["sasl.username"] == "" && strings.HasPrefix(strings.ToUpper(set["security.protocol"]), "SASL_") {
+				return nil, fmt.Errorf("%s: sasl.password requires sasl.username", p.Place())
+			}
+			continue
+		case "sasl.oauthbearer.method":
 			continue
 		case "sasl.username":
 			p.Value = admin.JAASConfig(set[p.Name], set["sasl.password"])

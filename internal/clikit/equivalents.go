@@ -18,7 +18,7 @@ var rpkEquivalents = map[string]string{
 	"topic alter-config":     "topic alter TOPIC --config KEY=VALUE",
 	"topic trim-prefix":      "topic purge TOPIC --before OFFSET",
 	"topic describe-storage": "topic storage TOPIC",
-	"group seek":             "group reset GROUP --all-topics --to-earliest",
+	"group seek":             "group reset",
 	"cluster info":           "cluster status",
 	"cluster metadata":       "cluster status",
 	"cluster health":         "doctor",

@@ -29,6 +29,7 @@ func addCommand(a *clikit.App) *cobra.Command {
 	f.register(c)
 	dryRun := clikit.DryRunFlag(c)
 	c.RunE = func(*cobra.Command, []string) error {
+		a.Needs(acl.Alter, acl.Cluster, "")
 		rules, err := f.rules()
 		if err != nil {
 			return err
@@ -109,6 +110,7 @@ func listCommand(a *clikit.App) *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List all ACLs, or the ACLs that apply to specific resources", Args: cobra.NoArgs}
 	f.registerResources(c)
 	c.RunE = func(*cobra.Command, []string) error {
+		a.Needs(acl.Describe, acl.Cluster, "")
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 			rules, err := client.ListACLs(ctx)
 			selected := f.resources()
@@ -145,6 +147,7 @@ func removeCommand(a *clikit.App) *cobra.Command {
 	f.register(c)
 	dryRun := clikit.DryRunFlag(c)
 	c.RunE = func(*cobra.Command, []string) error {
+		a.Needs(acl.Alter, acl.Cluster, "")
 		rules, err := f.rules()
 		if err != nil {
 			return err
@@ -198,6 +201,7 @@ The groups of a user are in its OAuth token, so list them with --member-of.`,
 	c.Flags().StringVar(&host, "from", "127.0.0.1", "IP address from which the user connects")
 	c.Flags().StringSliceVar(&f.operations, "operation", nil, "operation to check, such as read or write")
 	c.RunE = func(*cobra.Command, []string) error {
+		a.Needs(acl.Describe, acl.Cluster, "")
 		operations, err := f.parseOperations()
 		resources := f.resources()
 		switch {

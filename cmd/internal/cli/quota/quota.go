@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
 )
@@ -49,6 +50,7 @@ use MOLDAU_USER or --command-config.`,
 	}
 	dryRun := clikit.DryRunFlag(c)
 	c.RunE = func(*cobra.Command, []string) (err error) {
+		a.Needs(acl.AlterConfigs, acl.Cluster, "")
 		change := kadm.AlterClientQuotaEntry{Entity: newEntity(user, clientID, address)}
 		if len(change.Entity) == 0 {
 			return clikit.Usagef("--user, --client or --ip is required")
@@ -134,6 +136,7 @@ func listCommand(a *clikit.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List all client quotas", Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
+			a.Needs(acl.DescribeConfigs, acl.Cluster, "")
 			return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 				quotas, err := client.ListQuotas(ctx)
 				list, rows := []quotaJSON{}, [][]string{}

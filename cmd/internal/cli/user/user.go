@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/clikit"
 )
@@ -34,6 +35,7 @@ input. On a terminal, the command prompts for it.`,
 	c.Flags().StringVar(&file, "new-password-file", "", "file that contains the new password")
 	dryRun := clikit.DryRunFlag(c)
 	c.RunE = func(_ *cobra.Command, args []string) (err error) {
+		a.Needs(acl.Alter, acl.Cluster, "")
 		name, password := args[0], ""
 		if file != "" {
 			password, err = clikit.ReadPassword(file)
@@ -73,6 +75,7 @@ func listCommand(a *clikit.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List users that have SCRAM credentials", Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
+			a.Needs(acl.Describe, acl.Cluster, "")
 			return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 				users, err := client.ListUsers(ctx)
 				return a.Print(users, err, func() error {
@@ -96,6 +99,7 @@ func removeCommand(a *clikit.App) *cobra.Command {
 	}
 	dryRun := clikit.DryRunFlag(c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
+		a.Needs(acl.Alter, acl.Cluster, "")
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 			if err := client.DeleteUser(ctx, args[0], *dryRun); err != nil {
 				return err
