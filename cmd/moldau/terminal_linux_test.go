@@ -88,6 +88,9 @@ func TestChangesThatDeleteRecords(t *testing.T) {
 		check(cli("topic alter --dry-run "+line), want)
 	}
 
+	check(n.inTerminal(t, "", "topic create empty -c retention.ms=7"), "retention.ms=7 means 7 milliseconds", "created topic")
+	check(n.inTerminal(t, "", "topic alter empty -c retention.ms=604800"), "means about 10.1 minutes", "altered topic")
+
 	const declined = "changed nothing"
 	check(n.inTerminal(t, "no\n", "topic alter t -c retention.ms=1d"), "up to 2 of 3 records", declined)
 	check(n.inTerminal(t, "no\n", "config alter broker -c log.retention.ms=1d"), "topic inherits", "up to 1 of 2 records", declined)

@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/admin/hazard"
+	"github.com/moldau/moldau/internal/base/units"
 	"github.com/moldau/moldau/internal/clikit"
 )
 
@@ -18,6 +22,7 @@ func (f *ChangeFlags) ConfirmLosses(a *clikit.App, changes []kadm.AlterConfig, r
 	if !admin.IsHazardous(resources[0], changes) {
 		return nil
 	}
+	WarnOfMissingUnit(a, f.set)
 	asks := a.Interactive() && !*f.yes
 	var questions []string
 	err := a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
@@ -43,4 +48,18 @@ func (f *ChangeFlags) ConfirmLosses(a *clikit.App, changes []kadm.AlterConfig, r
 		return err
 	}
 	return a.ConfirmLosses(questions)
+}
+
+// WarnOfMissingUnit warns a user in a terminal about a retention time that probably means days or seconds.
+// A new or empty topic has no records to count, but it would lose its future records. Each element of
+// configs has the form key=value.
+func WarnOfMissingUnit(a *clikit.App, configs []string) {
+	for _, config := range configs {
+		name, value, _ := strings.Cut(config, "=")
+		ms, _ := strconv.ParseInt(strings.TrimSpace(value), 10, 64) // 0 for a value with a unit
+		isRetention := name == hazard.TopicRetention || name == hazard.BrokerRetention
+		if isRetention && ms > 0 && ms < time.Hour.Milliseconds() && a.OutputIsTerminal() {
+			fmt.Fprintf(a.Err, "warning: %s=%d means %s; for a longer time, add a unit, as in 7d\n", name, ms, units.Readable(name, value))
+		}
+	}
 }

@@ -128,6 +128,7 @@ func createCommand(a *clikit.App) *cobra.Command {
 			}
 			spec.Configs[name] = value
 		}
+		config.WarnOfMissingUnit(a, configs)
 		return a.WithAdmin(func(ctx context.Context, client *admin.Client) error {
 			created, err := client.CreateTopics(ctx, spec, names...)
 			return a.Print(created, err, func() error {
