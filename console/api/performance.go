@@ -5,8 +5,12 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/moldau/moldau/console/internal/usage"
+	"github.com/moldau/moldau/internal/base/timeout"
 	"github.com/moldau/moldau/service"
 )
 
@@ -69,12 +73,24 @@ func charts(r *request) (any, error) {
 	response := chartsResponse{From: from, To: to, Marks: []usage.Mark{}, Processes: []usage.Process{}}
 	h, err := r.history()
 	if err == nil {
-		response.Charts, response.Marks, response.Processes = h.Charts(process, from, to), h.Marks(process, from, to), h.Processes()
+		response.Charts, response.Marks, response.Processes = h.Charts(process, from, to), h.Marks(process, from, to, r.topicVisibility()), h.Processes()
 	}
 	if process == "" && len(response.Charts.Charts) == 0 { // Apache Kafka, or a caller with fewer permissions
 		response.Charts, err = messagesChart(r, from, to)
 	}
 	return response, err
+}
+
+// topicVisibility returns a function that reports whether the caller may describe a topic. The function
+// lists the topics on its first call. Charts must work during an outage, so a failure hides all topics.
+func (r *request) topicVisibility() func(topic string) bool {
+	list := sync.OnceValue(func() kadm.TopicDetails {
+		ctx, cancel := timeout.Context(r.Context(), r.api.Clock, checkTimeout)
+		defer cancel()
+		topics, _ := r.reader.ListTopicsWithInternal(ctx)
+		return topics
+	})
+	return func(topic string) bool { return r.client == r.cluster.Client || list().Has(topic) }
 }
 
 // messagesChart returns the produce rate of the caller's topics, which follows from their offsets.

@@ -59,13 +59,14 @@ func TestChartsAndMarks(t *testing.T) {
 	expect(t, h.Charts(service.ID, 0, 5000), `"Consumed","values":[0.5,0.5,0.5]`)
 	expect(t, h.Requests("", 1000, 2000), `{"name":"orders","bytesIn":2000,"bytesOut":0,"requests":20}`)
 	var marks []string
-	for _, m := range h.Marks("", 0, 5000) {
+	for _, m := range h.Marks("", 0, 5000, func(string) bool { return true }) {
 		marks = append(marks, fmt.Sprint(m.At, " ", m.Text))
 	}
 	want := "3000 Node 1 became the active controller; 3000 New leader for 1 partition; 3000 Changed the configuration of topic orders; 3500 Broker 2 restarted"
 	if got := strings.Join(marks, "; "); got != want {
 		t.Errorf("got %q", got)
 	}
+	expect(t, h.Marks("", 0, 5000, func(string) bool { return false }), `"Changed the configuration of 1 topic"`)
 }
 
 // Merged frames keep the average of a rate, and the maximum of a level.

@@ -26,6 +26,8 @@ type Mark struct {
 	Kind    string `json:"kind"`
 	Text    string `json:"text"`
 	Process string `json:"-"` // empty if the event concerns the whole cluster
+	// changed holds the topics of a configuration mark, with "" for brokers. Its text depends on the caller.
+	changed []string
 }
 
 func (h *History) mark(m Mark) {
@@ -74,32 +76,56 @@ func (h *History) markConfigChanges(now int64, reports []healthapi.Node) {
 		}
 		var changed []string
 		for _, change := range r.Usage.Broker.Changes {
-			switch {
-			case slices.Contains(t.usage.Broker.Changes, change):
-			case change.Topic == "":
-				changed = append(changed, "brokers")
-			default:
-				changed = append(changed, "topic "+change.Topic)
+			if !slices.Contains(t.usage.Broker.Changes, change) {
+				changed = append(changed, change.Topic)
 			}
 		}
 		if len(changed) > 0 {
-			h.mark(Mark{At: now, Kind: configMark, Text: "Changed the configuration of " + health.Abbreviate(changed)})
+			h.mark(Mark{At: now, Kind: configMark, changed: changed})
 		}
 		return
 	}
 }
 
 // Marks returns the events in a time range, oldest first. If process is not empty, it omits the restarts
-// of other processes.
-func (h *History) Marks(process string, fromMs, toMs int64) []Mark {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+// of other processes. The texts name only the topics for which isVisible returns true.
+func (h *History) Marks(process string, fromMs, toMs int64, isVisible func(topic string) bool) []Mark {
 	marks := []Mark{}
+	h.mu.Lock()
 	for _, m := range h.marks {
 		if m.At >= fromMs && m.At <= toMs && (process == "" || m.Process == "" || m.Process == process) {
 			marks = append(marks, m)
 		}
 	}
+	h.mu.Unlock() // isVisible may send a request
+	for i, m := range marks {
+		if m.Kind == configMark {
+			marks[i].Text = configText(m.changed, isVisible)
+		}
+	}
 	slices.SortStableFunc(marks, func(a, b Mark) int { return cmp.Compare(a.At, b.At) })
 	return marks
+}
+
+func configText(changed []string, isVisible func(topic string) bool) string {
+	var names []string
+	hidden := 0
+	for _, topic := range changed {
+		switch {
+		case topic == "":
+			names = append(names, "brokers")
+		case isVisible(topic):
+			names = append(names, "topic "+topic)
+		default:
+			hidden++
+		}
+	}
+	text := health.Abbreviate(names)
+	switch {
+	case hidden > 0 && len(names) > 0:
+		text += ", and of " + health.Plural(hidden, "other topic")
+	case hidden > 0:
+		text = health.Plural(hidden, "topic")
+	}
+	return "Changed the configuration of " + text
 }
