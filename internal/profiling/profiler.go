@@ -85,7 +85,7 @@ func (p *Profiler) start(ctx context.Context) (err error) {
 	if err := pprof.StartCPUProfile(cpu); err != nil {
 		return fmt.Errorf("start the CPU profiler: %w", err)
 	}
-	p.pusher, err = startPusher(p.config.Pyroscope, p.config.Logger)
+	p.pusher, err = startPusher(p.config.Pyroscope, p.config.Clock, p.config.Logger)
 	if err != nil {
 		pprof.StopCPUProfile()
 		return err

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/moldau/moldau/clock/manual"
 	"github.com/moldau/moldau/clock/sysclock"
 	"github.com/moldau/moldau/internal/base/profilelabel"
 	"github.com/moldau/moldau/internal/protocol/healthapi"
@@ -176,5 +177,18 @@ func TestInvalidProperties(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), c[2]) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s=%s: %v", c[0], c[1], err)
 		}
+	}
+}
+
+func TestFailedPushesDoNotFloodTheLog(t *testing.T) {
+	var logged strings.Builder
+	clk := manual.New()
+	l := &pushLog{logger: slog.New(slog.NewTextHandler(&logged, nil)), clock: clk}
+	for range warningInterval/windowLength + 1 {
+		l.Errorf("connection refused")
+		clk.Advance(windowLength)
+	}
+	if strings.Count(logged.String(), "level=WARN") != 2 {
+		t.Errorf("got %s", logged.String())
 	}
 }

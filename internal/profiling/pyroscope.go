@@ -24,6 +24,8 @@ const (
 	// pushTimeout limits one push. finalPushTimeout limits how long the last pushes delay a shutdown.
 	pushTimeout      = 30 * time.Second
 	finalPushTimeout = 3 * time.Second
+	// warningInterval is the shortest time between two warnings about failed pushes.
+	warningInterval = 10 * time.Minute
 	// samplesPerSecond is the fixed rate of Go's CPU profiler.
 	samplesPerSecond = 100
 )
@@ -50,7 +52,7 @@ type pusher struct {
 	tags map[string]string
 }
 
-func startPusher(c Pyroscope, logger *slog.Logger) (*pusher, error) {
+func startPusher(c Pyroscope, clk clock.Clock, logger *slog.Logger) (*pusher, error) {
 	if c.URL == "" {
 		return nil, nil
 	}
@@ -70,7 +72,7 @@ func startPusher(c Pyroscope, logger *slog.Logger) (*pusher, error) {
 	}
 	var err error
 	p.remote, err = remote.NewRemote(remote.Config{
-		Address: c.URL, TenantID: c.Tenant, BasicAuthUser: c.User, BasicAuthPassword: c.Password, Threads: 1, Timeout: pushTimeout, Logger: pushLog{logger},
+		Address: c.URL, TenantID: c.Tenant, BasicAuthUser: c.User, BasicAuthPassword: c.Password, Threads: 1, Timeout: pushTimeout, Logger: &pushLog{logger: logger, clock: clk},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("push profiles to %s: %s", redact.URL(c.URL), redact.Text(err.Error()))
@@ -138,12 +140,34 @@ func (p *pusher) stop(clk clock.Clock) {
 }
 
 // pushLog adapts a logger for Pyroscope's client.
-type pushLog struct{ logger *slog.Logger }
+type pushLog struct {
+	logger *slog.Logger
+	clock  clock.Clock
 
-func (l pushLog) Infof(format string, args ...any) { l.Debugf(format, args...) }
-func (l pushLog) Debugf(format string, args ...any) {
+	mu       sync.Mutex
+	warned   bool
+	warnedAt clock.Mono
+}
+
+func (l *pushLog) Infof(format string, args ...any) { l.Debugf(format, args...) }
+func (l *pushLog) Debugf(format string, args ...any) {
 	l.logger.Debug(redact.Text(fmt.Sprintf(format, args...)))
 }
-func (l pushLog) Errorf(format string, args ...any) {
+func (l *pushLog) Errorf(format string, args ...any) {
+	if !l.isWarningDue() {
+		l.Debugf(format, args...)
+		return
+	}
 	l.logger.Warn("profiles: " + redact.Text(fmt.Sprintf(format, args...)))
+}
+
+func (l *pushLog) isWarningDue() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.clock.Mono()
+	if l.warned && now.Sub(l.warnedAt) < warningInterval {
+		return false
+	}
+	l.warned, l.warnedAt = true, now
+	return true
 }
