@@ -44,15 +44,20 @@ func (f *httpServer) isProfileRequest(r *http.Request) bool {
 	return f.host.edges.Profiler != nil && strings.HasPrefix(r.URL.Path, profilesPrefix)
 }
 
-// serveProfile serves a profile to a caller who may describe the cluster. Labels name queries and connectors.
+// serveProfile serves the history to a caller who may describe the cluster, because labels name queries and
+// connectors. Go's profiles require Alter, as a node's diagnostic files do, because a recording delays the history.
 func (f *httpServer) serveProfile(w http.ResponseWriter, r *http.Request) {
 	serve := func(w http.ResponseWriter, r *http.Request) {
-		may, err := CallerOf(r.Context()).MayDescribeCluster(r.Context())
+		permission, check := "Alter", CallerOf(r.Context()).MayAlterCluster
+		if r.URL.Path == healthapi.ProfilePath {
+			permission, check = "Describe", CallerOf(r.Context()).MayDescribeCluster
+		}
+		may, err := check(r.Context())
 		switch start := r.URL.Query().Get("start"); {
 		case err != nil:
 			Refuse(w, http.StatusServiceUnavailable, http.StatusServiceUnavailable, "cannot check the caller's permissions: "+err.Error())
 		case !may:
-			Refuse(w, http.StatusForbidden, http.StatusForbidden, "profiles require the Describe permission on the cluster")
+			Refuse(w, http.StatusForbidden, http.StatusForbidden, "these profiles require the "+permission+" permission on the cluster")
 		case start != "" && start != strconv.FormatInt(f.host.startMs, 10):
 			Refuse(w, http.StatusConflict, http.StatusConflict, "another process now has this address")
 		default:

@@ -280,7 +280,7 @@ func (p *production) checkProfiles() {
 		p.expect(shop+console+process+"'", true, denied)
 	}
 	for _, port := range httpsPorts[1:] {
-		for _, path := range []string{"/debug/profiles?kind=cpu&from=0&to=1", "/debug/pprof/heap"} {
+		for path, denied := range map[string]string{"/debug/profiles?kind=cpu&from=0&to=1": denied, "/debug/pprof/heap": "the Alter permission on the cluster"} {
 			address := "'https://kafka2:" + port + path + "'"
 			p.expect(admin+"-f -o /dev/null "+address, true, "")
 			p.expect(shop+address, true, denied)
