@@ -32,6 +32,9 @@ func readJSON(data []byte, whole bool) (list []Entry, err error) {
 		if err := d.Decode(&text); err != nil {
 			return nil, fmt.Errorf("line %d is not valid JSON: %w", line, err)
 		}
+		if !whole && isConsumed(text) {
+			return nil, fmt.Errorf("line %d comes from moldau consume --format json: copy its records with moldau produce --input-format json, or use each entire object as the value", line)
+		}
 		e := Entry{Record: &kgo.Record{Value: oneLine(text)}}
 		if l, ok := asLine(text); ok && !whole {
 			if e, err = l.Entry(); err != nil {
@@ -43,6 +46,14 @@ func readJSON(data []byte, whole bool) (list []Entry, err error) {
 			return nil, errTooMany
 		}
 	}
+}
+
+// isConsumed reports whether an object is a record as the command line prints it. That format is not a Line,
+// so the whole object would become the value.
+func isConsumed(text []byte) bool {
+	var record struct{ Topic, TimestampType, Value json.RawMessage }
+	return bytes.Contains(text, []byte(`"timestampType"`)) && json.Unmarshal(text, &record) == nil &&
+		record.Topic != nil && record.TimestampType != nil && record.Value != nil
 }
 
 // oneLine compacts valid JSON that spans several lines.

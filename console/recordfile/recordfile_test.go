@@ -65,6 +65,8 @@ func TestReadFileVariants(t *testing.T) {
 		`{"offset":5}` + "\n\n" + `{"value":5}`:                  `null<{"offset":5}> null<{"value":5}>`,
 		"{\"id\":1}\n\n{\"id\":\n":                               "error: line 3 is not valid JSON",
 		"{\"id\":1}\n}\n{\"id\":2}":                              "error: line 2 is not valid JSON",
+
+		`{"topic":"t","timestampType":"CreateTime","key":"a","value":"1"}`: "error: line 1 comes from moldau consume",
 	} {
 		if got := read(text, false); got != want && !(strings.HasPrefix(want, "error") && strings.HasPrefix(got, want)) {
 			t.Errorf("%q: got %s, want %s", text, got, want)
