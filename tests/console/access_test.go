@@ -72,7 +72,37 @@ func TestUsersAndPermissions(t *testing.T) {
 	b.visit("groups", "billing")
 	b.offers(".actions button", "Reset offsets")
 	b.offers(".tabs a", "Status")
+	b.visit("schemas")
+	b.offers(".actions button, .note-below button", "Try a new subject name")
+	b.redriveWithLimitedACLs(n.Kafka)
 	b.checkNoErrors()
+}
+
+// redriveWithLimitedACLs checks that a redrive is offered only if the user may write to a destination.
+func (b *tab) redriveWithLimitedACLs(brokers string) {
+	b.t.Helper()
+	admin, err := kgo.NewClient(kgo.SeedBrokers(brokers), kgo.SASL(plain.Auth{User: "admin", Pass: "secret"}.AsMechanism()))
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	defer admin.Close()
+	openDeadLetter := func(origin string) {
+		letter := &kgo.Record{Topic: "orders", Value: []byte("from " + origin), Headers: []kgo.RecordHeader{{Key: "__connect.errors.topic", Value: []byte(origin)}}}
+		err := admin.ProduceSync(b.t.Context(), letter).FirstErr()
+		if err != nil {
+			b.t.Fatal(err)
+		}
+		b.visit("topics", "orders")
+		b.see("from " + origin)
+		b.until("open the letter", fmt.Sprintf(`([...document.querySelectorAll('.record tbody tr')].find((e) => e.textContent.includes(%q)).click(), true)`, letter.Value))
+		b.see("Copy as JSON")
+	}
+	openDeadLetter("payroll")
+	b.until("the permission", `performance.getEntriesByType('resource').some((e) => e.name.endsWith('/permissions?topic=payroll'))`)
+	b.until("no redrive", `!document.body.innerText.includes('Redrive')`)
+	openDeadLetter("invoices")
+	b.see("Redrive dead letters")
+	b.see("Redrive message")
 }
 
 func (b *tab) signInAs(user string) {

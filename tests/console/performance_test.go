@@ -153,7 +153,7 @@ func TestTraceQuery(t *testing.T) {
 	}
 	run(`CREATE STREAM pages (body STRING) WITH (KAFKA_TOPIC='pages', VALUE_FORMAT='JSON'); CREATE STREAM cheap AS SELECT LEN(body) AS n FROM pages;`)
 	b.visit("overview")
-	b.until("the server's CPU time", `/sql at \S+ [\d.]+%/.test(`+legend("cpu")+`)`)
+	b.until("the server's CPU time", `/SQL at \S+ [\d.]+%/.test(`+legend("cpu")+`)`)
 	replaced := "body"
 	for range 10 {
 		replaced = "REGEXP_REPLACE(" + replaced + ", '([a-z])([a-z])', '$2$1')"

@@ -46,7 +46,7 @@ func TestReadmePictures(t *testing.T) {
 	picture("flame-graph.png", 860)
 	b.visit("flow")
 	b.until("the graph is drawn", `document.querySelector('.vertex') !== null`)
-	picture("flow.png", 448)
+	picture("flow.png", 560)
 	b.visit("topics", "orders")
 	b.fill("Filter", `value.cents > 1500 and value.delivery = "express"`)
 	b.press("Search")

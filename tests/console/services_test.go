@@ -61,7 +61,7 @@ func TestSchemasAndConnectors(t *testing.T) {
 	b.fill("Configuration", `{"connector.class":"file-source","topic":"lines","file":"`+lines+`"}`)
 	b.press("Create")
 	b.see("position 4")        // the connector has read the file
-	b.see("Records · current") // the chart has two samples
+	b.see("Messages · max") // the chart has two samples
 	b.screenshot("connector")
 	b.press("Stop")
 	b.press("Reset offsets")

@@ -10,7 +10,7 @@ import { empty, poll, table } from './page.js';
 export function show(c) {
   const { box } = poll(c, () => c.get('/activity'), (/** @type {Activity} */ { changes }) => {
     if (!changes.length) return empty('No activity yet.');
-    return table(['Time', 'User', 'Action', 'Result'], changes.map((change) => [
+    return table(['Time', 'User', { text: 'Action', class: 'action' }, 'Result'], changes.map((change) => [
       h('span', { class: 'mono' }, time(change.at)),
       change.who === anonymous ? 'anonymous' : change.who,
       [change.did, ' ', h('b', { class: 'wrap' }, change.what)],

@@ -14,8 +14,9 @@ import { preferZone, selectZone, zone, zoneChoices, zoneOf } from './zone.js';
 
 /**
  * The pages, keyed by path segment. On small screens, those with `overflow` move into the More menu.
+ * A page with `separated` starts a group in the navigation.
  * The navigation omits a page if the user lacks a permission in `needs`, unless the user may read its `probe`.
- * @type {Record<string, {name: string, overflow?: boolean, needs?: string[], probe?: string, load: () => Promise<{show: (c: Context) => Child}>}>}
+ * @type {Record<string, {name: string, overflow?: boolean, separated?: boolean, needs?: string[], probe?: string, load: () => Promise<{show: (c: Context) => Child}>}>}
  */
 const pages = {
   overview: { name: 'Overview', needs: ['cluster:describe'], load: () => import('./overview.js') },
@@ -27,16 +28,16 @@ const pages = {
   connectors: { name: 'Connectors', needs: ['connectors:read'], probe: '/connect/connectors', load: () => import('./connectors.js') },
   sql: { name: 'SQL', overflow: true, load: () => import('./sql.js') },
   mirrors: { name: 'Mirrors', overflow: true, needs: ['mirrors:read'], load: () => import('./mirrors.js') },
-  nodes: { name: 'Brokers', overflow: true, needs: ['cluster:describe'], load: () => import('./nodes.js') },
+  nodes: { name: 'Brokers', overflow: true, separated: true, needs: ['cluster:describe'], load: () => import('./nodes.js') },
   services: { name: 'Services', overflow: true, needs: ['cluster:describe'], load: () => import('./services.js') },
   requests: { name: 'Requests', overflow: true, needs: ['cluster:describe'], load: () => import('./requests.js') },
   profiles: { name: 'Profiles', overflow: true, needs: ['cluster:describe'], load: () => import('./profiles.js') },
-  balance: { name: 'Balance', overflow: true, needs: ['cluster:describe'], load: () => import('./balance.js') },
+  balance: { name: 'Balance', overflow: true, separated: true, needs: ['cluster:describe'], load: () => import('./balance.js') },
   backups: { name: 'Backups', overflow: true, needs: ['cluster:describe'], load: () => import('./backups.js') },
   access: { name: 'Security', overflow: true, needs: ['cluster:describe'], load: () => import('./access.js') },
   tenants: { name: 'Tenants', overflow: true, needs: ['cluster:describe', 'cluster:describe_configs'], probe: '/tenants', load: () => import('./tenants.js') },
   activity: { name: 'Activity', overflow: true, load: () => import('./activity.js') },
-  manual: { name: 'Manual', overflow: true, load: () => import('./manual.js') },
+  manual: { name: 'Manual', overflow: true, separated: true, load: () => import('./manual.js') },
 };
 
 /** @type {Session | undefined} Undefined until the user has signed in. */
@@ -66,7 +67,7 @@ function renderNav(session, cluster, page, may) {
   render(nav,
     h('a', { class: 'brand', href: link(cluster, 'overview') }, logo(), 'Moldau'),
     offered.map(([id, p]) => [
-      id === 'nodes' ? h('div', { class: 'sep' }) : null,
+      p.separated ? h('div', { class: 'sep' }) : null,
       h('a', { class: 'item' + (p.overflow ? ' more' : ''), href: link(cluster, id), 'aria-current': id === page ? 'page' : null }, p.name),
     ]),
     h('button', { class: 'item overflow', popovertarget: 'overflow', 'aria-current': pages[page]?.overflow ? 'page' : null }, 'More'),

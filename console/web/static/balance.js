@@ -109,7 +109,7 @@ const measures = () => [
   { name: 'Network out', value: (l) => l.bytesOutPerSecond, format: (n) => bytes(Math.round(n)) + '/s' },
   { name: 'Replicas', value: (l) => l.replicas, format: number },
   { name: 'Leaders', value: (l) => l.leaders, format: number },
-  { name: 'Disk use', value: (l) => (l.capacityBytes ? 100 * (l.bytes + l.otherBytes) / l.capacityBytes : 0), format: (n) => Math.round(n) + '%' },
+  { name: 'Disk usage', value: (l) => (l.capacityBytes ? 100 * (l.bytes + l.otherBytes) / l.capacityBytes : 0), format: (n) => Math.round(n) + '%' },
 ];
 
 /**
@@ -119,7 +119,7 @@ const measures = () => [
 function chart(m, before, after) {
   const serving = before.filter((l) => !l.offline && !l.cordoned);
   const mean = serving.reduce((sum, l) => sum + m.value(l), 0) / Math.max(serving.length, 1);
-  const top = m.name === 'Disk use' ? 100 : Math.max(1, ...before.concat(after ?? []).map(m.value));
+  const top = m.name === 'Disk usage' ? 100 : Math.max(1, ...before.concat(after ?? []).map(m.value));
   /** @param {number} n */
   const x = (n) => `${100 * n / top}%`;
   return h('section', { class: 'card' }, h('h2', null, m.name), h('div', { class: 'load-rows' }, before.map((l, i) => {

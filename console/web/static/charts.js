@@ -36,11 +36,11 @@ export const wholeSteps = Array.from({ length: 16 }, (_, power) => [1, 2, 5].map
 
 /** The distances between the labels of an axis of durations, in milliseconds. */
 export const durationSteps = [
-  ...[1e3, 60e3].flatMap((unit) => [1, 2, 5, 10, 15, 30].map((n) => n * unit)), ...[1, 2, 3, 6, 12].map((n) => n * 3600e3), ...wholeSteps.map((n) => n * 86400e3),
+  100, 250, ...[1e3, 60e3].flatMap((unit) => [1, 2, 5, 10, 15, 30].map((n) => n * unit)), ...[1, 2, 3, 6, 12].map((n) => n * 3600e3), ...wholeSteps.map((n) => n * 86400e3),
 ];
 
 /**
- * Creates a chart of one series. Its heading shows the current and maximum values.
+ * Creates a chart of one series. Its heading shows the maximum value.
  * @param {string} title
  * @param {Point[] | null} points
  * @param {(v: number) => string} format Formats a value with its unit.
@@ -50,7 +50,7 @@ export function chart(title, points, format, steps = wholeSteps) {
   if (!points || points.length < 2) return h('div', { class: 'card' }, h('h2', null, title), h('p', { class: 'empty' }, 'Collecting data…'));
   const values = points.map((p) => p.v);
   return h('div', { class: 'card chart' },
-    h('h2', null, title, ' ', h('small', null, `· current ${format(values[values.length - 1])}, max ${format(Math.max(...values))}`)),
+    h('h2', null, title, ' ', h('small', { class: 'nowrap' }, `· max ${format(Math.max(...values))}`)),
     new Plot({ title, times: points.map((p) => p.t), lines: [{ name: title.replace(/,.*/, ''), values }], format, steps }));
 }
 

@@ -1,7 +1,7 @@
 // The configuration table of a topic, group or broker.
 /** @import { Context } from './page.js' */
 /** @import { ConfigEntry } from './types.js' */
-import { button, confirmByName, dialog, errorMessage, field, form, h, render } from './dom.js';
+import { breakable, button, confirmByName, dialog, errorMessage, field, form, h, render } from './dom.js';
 import { number } from './format.js';
 import { manualLink } from './manual-link.js';
 import { poll, table } from './page.js';
@@ -12,12 +12,6 @@ import { poll, table } from './page.js';
  */
 const stripTags = (doc) => doc.replace(/<\/?(code|p|a|ul|ol|li|br|b|i|em|strong|pre|table|tr|td|th)\b[^>]*>/g, ' ')
   .replaceAll('&lt;', '<').replaceAll('&gt;', '>').replace(/\s+/g, ' ').trim();
-
-/**
- * Lets a property name wrap after its periods.
- * @param {string} name
- */
-const breakable = (name) => name.split(/(?<=\.)/).map((part) => [part, h('wbr')]);
 
 /** @param {ConfigEntry} entry */
 const displayValue = (entry) => (entry.sensitive ? '(hidden)' : entry.readable || entry.value || '(empty)');
@@ -37,7 +31,7 @@ export function configTable(c, path, resource) {
     queueMicrotask(applyFilter);
     return table([{ text: 'Property', class: 'property' }, { text: 'Value', class: 'property-value' }, { text: 'Source', class: 'hide-s fit' }, { text: '', class: 'num' }], entries.map((e) => [
       [h('span', { class: e.own ? 'strong' : null }, breakable(e.name)), e.doc ? h('small', { class: 'doc' }, stripTags(e.doc)) : null],
-      e.readable ? [displayValue(e), h('small', { class: 'doc mono' }, e.value)] : h('code', { class: 'wrap' }, displayValue(e)),
+      e.readable ? [displayValue(e), h('small', { class: 'doc mono' }, e.value)] : h('code', { class: 'wrap' }, breakable(displayValue(e))),
       e.own ? h('span', { class: 'tag on' }, 'overridden') : h('small', null, e.source.replace(/ config$/, '')),
       !c.may(resource + ':alter_configs') ? '' : e.readOnly ? h('small', null, 'requires restart') : button('Edit', () => edit(c, path, e, refresh), { 'data-key': 'set-' + e.name }),
     ]), { label: 'Configuration' });
@@ -92,7 +86,6 @@ function edit(c, path, entry, refresh) {
       clearTimeout(timer);
       if (unitHint(entry.name)) timer = setTimeout(preview, previewDelayMs);
     });
-    showDiff(value.value);
     /** @param {Change} change */
     const apply = async (change) => {
       clearTimeout(timer);

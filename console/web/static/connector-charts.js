@@ -20,13 +20,13 @@ function charts({ series, missing_workers: missing }) {
     h('h2', { class: 'section' }, 'Last 30 minutes'),
     missing.length ? h('div', { class: 'note' }, `The charts omit the tasks of workers that did not respond: ${missing.join(', ')}.`) : null,
     h('div', { class: 'grid wide' },
-      chart('Records', series.records_per_second ?? null, perSecond),
+      chart('Messages', series.records_per_second ?? null, perSecond),
       series.sink_lag_records ? chart('Lag (messages)', series.sink_lag_records, number) : null,
       sourceLag ? chart('Lag (time)', sourceLag, duration, durationSteps) : null,
       series.retained_wal_bytes ? chart('Retained WAL', series.retained_wal_bytes, bytes) : null,
       ifNotZero('Failed tasks', 'failed_tasks', number),
       ifNotZero('Retries', 'retries_per_second', perSecond),
-      ifNotZero('Skipped records', 'skipped_per_second', perSecond),
+      ifNotZero('Skipped messages', 'skipped_per_second', perSecond),
       ifNotZero('Dead letters', 'dead_letters_per_second', perSecond)),
   ];
 }

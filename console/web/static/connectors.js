@@ -4,7 +4,7 @@
 import { connectorCharts } from './connector-charts.js';
 import { HIDDEN, isSecret } from './connector-fields.js';
 import { editConnector, pluginPath } from './connector-form.js';
-import { asyncButton, button, confirmByName, h, toast } from './dom.js';
+import { asyncButton, breakable, button, confirmByName, h, toast } from './dom.js';
 import { count } from './format.js';
 import { empty, link, navigate, poll, table } from './page.js';
 
@@ -22,7 +22,7 @@ export function show(c) {
       const { status, info } = connectors[name], failed = status.tasks.filter((t) => t.state === 'FAILED' || (t.state === 'RESTARTING' && t.trace)).length;
       const troubled = status.tasks.filter((t) => t.state === 'RUNNING' && t.trace).length;
       return [
-        h('a', { href: link(c, 'connectors', name) }, h('b', { class: 'wrap' }, name)),
+        h('a', { href: link(c, 'connectors', name) }, h('b', { class: 'wrap' }, breakable(name))),
         stateTag(status.connector.state),
         failed ? h('span', { class: 'tag bad' }, `${failed} of ${status.tasks.length} failed`)
           : troubled ? h('span', { class: 'tag warn' }, `${troubled} of ${status.tasks.length} with problems`) : count(status.tasks.length, 'task'),
@@ -102,7 +102,7 @@ function showConnector(c, name) {
       c.readOnly || !offsets.length ? null : h('div', { class: 'tools' }, stopped ? button('Reset offsets', resetOffsets) : h('small', null, 'Stop the connector to reset its offsets.')),
       h('h2', { class: 'section' }, 'Configuration'),
       table(['Property', 'Value'], Object.entries(config).sort().map(([k, v]) => [
-        h('span', { class: 'wrap' }, k), h('code', { class: 'wrap' }, isSecret(k, definitions) ? HIDDEN : String(v)),
+        h('span', { class: 'wrap' }, breakable(k)), h('code', { class: 'wrap' }, isSecret(k, definitions) ? HIDDEN : breakable(String(v))),
       ]), { label: 'Configuration' }),
     ];
   });

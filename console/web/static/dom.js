@@ -84,6 +84,13 @@ export function render(parent, ...children) {
 }
 
 /**
+ * Lets a name wrap after its periods and underscores instead of inside a word.
+ * @param {string} name
+ * @returns {Child}
+ */
+export const breakable = (name) => name.split(/(?<=[^._][._])(?=[^._])/).map((part, i) => [i > 0 && h('wbr'), part]);
+
+/**
  * Opens a modal dialog, which is removed from the document when it closes.
  * @param {string} title
  * @param {(close: () => void) => Child} content
@@ -149,7 +156,7 @@ export function form(submitLabel, fields, submit, otherButtons) {
         await submit();
       } catch (err) {
         error.textContent = errorMessage(err);
-        submitButton.scrollIntoView({ block: 'nearest' }); // The error can push the end of a long dialog out of view.
+        error.scrollIntoView({ block: 'nearest' }); // The dialog's scroll padding also keeps the buttons in view.
       } finally {
         submitButton.disabled = false;
       }

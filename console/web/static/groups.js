@@ -4,7 +4,7 @@
 import { resourceAcls } from './acls.js';
 import { chart, durationSteps, sparkline } from './charts.js';
 import { configTable } from './configs.js';
-import { asyncButton, button, confirmByName, dangerous, dialog, errorMessage, field, form, h, render, select } from './dom.js';
+import { asyncButton, breakable, button, confirmByName, dangerous, dialog, errorMessage, field, form, h, render, select } from './dom.js';
 import { count, duration, messageCount, number, rate, timeLag } from './format.js';
 import { loadQueue, queueSummary, topology } from './group-types.js';
 import { empty, link, list, navigate, pager, poll, table } from './page.js';
@@ -20,12 +20,12 @@ export function show(c) {
   const { box, filter } = list(c, '/groups', (/** @type {GroupList} */ data, state) => {
     if (!data.total) return empty(state.filter ? `No consumer groups match “${state.filter}”.` : 'No consumer groups yet.');
     return [table([
-      { text: 'Group ID', sort: 'name' }, { text: 'State', class: 'hide-s' }, { text: 'Type', class: 'hide-s' },
+      { text: 'Group ID', class: 'name', sort: 'name' }, { text: 'State', class: 'hide-s' }, { text: 'Type', class: 'hide-s' },
       { text: 'Members', class: 'num hide-s', sort: 'members' }, { text: 'Topics', class: 'num hide-s' },
       { text: 'Lag (messages)', class: 'num', sort: 'lag' }, { text: 'Lag (time)', class: 'num', sort: 'behind' },
       { text: 'Consume rate', class: 'num hide-s' }, { text: 'Lag, last hour', class: 'hide-s' },
     ], data.groups.map((g) => [
-      h('a', { href: link(c, 'groups', g.name) }, h('b', null, g.name)),
+      h('a', { href: link(c, 'groups', g.name) }, h('b', null, breakable(g.name))),
       g.error ? h('span', { class: 'tag bad' }, g.error) : g.state,
       g.type,
       ...(data.counting ? ['…', '…', '…', '…'] : [number(g.members), number(g.topics), number(g.lag), lagBadge(g)]),
@@ -96,14 +96,14 @@ export function showGroup(c, page) {
 function offsetTable(c, g) {
   const share = g.type === 'share';
   return table([
-    'Topic', { text: 'Partition', class: 'num' }, share ? { text: 'In flight', class: 'num hide-s' } : { text: 'Consumer', class: 'hide-s' },
+    { text: 'Topic', class: 'name' }, { text: 'Partition', class: 'num' }, share ? { text: 'In flight', class: 'num hide-s' } : { text: 'Consumer', class: 'hide-s' },
     { text: share ? 'Start offset' : 'Committed offset', class: 'num hide-s' },
     { text: 'End offset', class: 'num hide-s' }, { text: 'Lag (messages)', class: 'num' }, { text: 'Lag (time)', class: 'num' },
   ], g.offsets.map((o) => {
     const member = g.members.find((m) => m.id === o.member), committed = o.committed >= 0;
     const consumer = member ? [member.client, ' ', h('small', null, member.host)] : h('small', null, 'unassigned');
     return [
-      h('a', { href: link(c, 'topics', o.topic), class: 'wrap' }, o.topic),
+      h('a', { href: link(c, 'topics', o.topic), class: 'wrap' }, breakable(o.topic)),
       String(o.partition),
       share ? number(o.inFlight?.acquired ?? -1) : consumer,
       committed ? number(o.committed) : h('small', null, 'none'),

@@ -191,8 +191,9 @@ export class MessageTable {
     const rest = others.length === fields.length ? oneLine(m.value)
       : others.length > 0 && highlightJSON(`{${others.map(([name, json]) => `${JSON.stringify(name)}:${json}`).join()}}`.slice(0, cellLengthMax));
     const mark = m.transaction && [h('span', { class: m.transaction === 'open' ? 'tag warn' : 'tag bad', title: transactionNotes[m.transaction] }, m.transaction), ' '];
+    const [clock, zone] = time(m.timestamp).split(/(?= \S+$)/); // On a phone, only the top bar names the time zone.
     const row = h('tr', { tabindex: 0, class: m.transaction ? 'uncommitted' : null },
-      h('td', { class: 'mono' }, time(m.timestamp)), h('td', { class: 'num hide-s' }, String(m.partition)), h('td', { class: 'num hide-s' }, number(m.offset)),
+      h('td', { class: 'mono' }, clock, h('span', { class: 'hide-s' }, zone)), h('td', { class: 'num hide-s' }, String(m.partition)), h('td', { class: 'num hide-s' }, number(m.offset)),
       h('td', { class: m.key.window ? 'clip key mono windowed' : 'clip key mono' }, oneLine(m.key)),
       columns.map((path) => fieldCell(m.value, fields, path)), h('td', { class: 'clip mono rest' }, mark, rest));
     const toggle = () => {

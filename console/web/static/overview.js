@@ -15,8 +15,8 @@ export function show(c) {
     h('div', { class: 'card health' }, h('span', { class: 'dot ' + o.verdict.level }),
       h('div', null, h('strong', null, o.verdict.text), h('br'), h('span', { class: 'muted' }, o.verdict.more))),
     findings(c, o.verdict.notes),
-    h('div', { class: 'grid overview-figures' },
-      stat('Messages in', o.counting ? '…' : rate(o.written?.at(-1)?.v ?? 0), 'per second'),
+    h('div', { class: 'grid' },
+      stat('Messages in', messagesIn(o), 'per second'),
       stat('Topics', number(o.topics), `${messageCount(o.records, true)} messages, ${count(o.groups, 'group').replace(' ', '\u00a0')}`),
       stat('Total size', bytes(o.bytes), 'including replicas'),
       o.daysLeft === null
@@ -24,8 +24,17 @@ export function show(c) {
         : stat('Disk full in', o.daysLeft > 365 ? 'over a year' : duration(o.daysLeft * 86400e3), 'at the current rate'),
       o.backup?.enabled ? stat('Newest backup', o.backup.ageMs < 0 ? 'none' : duration(o.backup.ageMs), o.backup.ageMs < 0 ? 'yet' : 'ago') : null),
     void render(brokers, brokerTable(c, o)),
-  ]);
+  ], 3000); // As often as the charts.
   return [h('div', { class: 'page' }, h('h1', null, 'Overview'), h('small', null, 'Refreshes automatically')), box, performanceCharts(c), brokers];
+}
+
+/**
+ * Formats the current produce rate. The console's first samples are 0, because a rate needs two end offsets of a topic.
+ * @param {Overview} o
+ */
+function messagesIn({ counting, written }) {
+  const samples = written ?? [], latest = samples.at(-1)?.v ?? 0;
+  return counting || (latest === 0 && samples.length < 3) ? '…' : rate(latest);
 }
 
 /**

@@ -84,6 +84,15 @@ export function rangePicker(c, msMax = Infinity) {
     ranges.filter(([ms]) => ms <= msMax).map(([ms, name]) => choice(ms, name)));
 }
 
+/** @type {Record<string, string | undefined>} */
+const serviceNames = { registry: 'Schema Registry', connect: 'Connect', sql: 'SQL', console: 'Console', rest: 'REST Proxy', mirror: 'Mirror', balancer: 'Balancer' };
+
+/** @param {Process} p */
+export const serviceName = (p) => (Object.hasOwn(serviceNames, p.kind) && serviceNames[p.kind]) || p.kind;
+
+/** Returns the name of a process for display, such as "SQL on node 1". @param {Process} p */
+export const processName = (p) => (p.name.startsWith(p.kind + ' ') ? serviceName(p) + p.name.slice(p.kind.length) : p.name);
+
 /** Returns the URL of the page of a broker or service. @param {Context} c @param {Process} p */
 export const processLink = (c, p) => (p.kind === 'broker' ? link(c, 'nodes', String(p.node)) : link(c, 'services', p.id));
 
@@ -117,7 +126,8 @@ function explain(c, data, chart, process, from, to) {
  * @returns {PlotData}
  */
 export function plotData(c, { times, marks, processes }, chart, linked) {
-  const lines = chart.lines.map(({ name, values, process }) => {
+  const lines = chart.lines.map(({ name: reported, values, process }) => {
+    const named = processes.find((p) => p.name === reported), name = named ? processName(named) : reported;
     const i = linked ? processes.findIndex((p) => p.id === process) : -1;
     return i < 0 ? { name, values } : { name, values, color: processes.length <= 8 ? i : undefined, href: processLink(c, processes[i]) + query(timeRange(c)) };
   });
@@ -170,6 +180,6 @@ export function performanceCharts(c, process = '') {
  */
 export function processPicker(processes, selected, all) {
   const picker = h('select', { 'aria-label': 'Process', onchange: () => navigate(withQuery({ process: picker.value, label: '' })) },
-    all ? h('option', { value: '' }, all) : null, processes.map((p) => h('option', { value: p.id, selected: p.id === selected }, p.name)));
+    all ? h('option', { value: '' }, all) : null, processes.map((p) => h('option', { value: p.id, selected: p.id === selected }, processName(p))));
   return picker;
 }

@@ -1,4 +1,5 @@
 // What the signed-in user may do. The pages omit denied actions, and the cluster enforces the ACLs.
+/** @import { Context } from './page.js' */
 /** @import { Session } from './types.js' */
 import { clusterPath } from './address.js';
 import { anonymous, ApiError, query, request } from './api.js';
@@ -40,6 +41,22 @@ export async function loadPermissions(session, cluster, page, name, signal) {
 function onlyReads(page, name, may) {
   const resources = page === 'connectors' ? ['connectors'] : page !== 'schemas' ? [] : name ? ['schemas', 'subject'] : ['schemas'];
   return resources.some((resource) => may(resource + ':read')) && !resources.some((resource) => may(resource + ':write'));
+}
+
+/**
+ * Returns a function that reports whether the user may write to a topic, with one request for each topic.
+ * An unknown permission counts as granted.
+ * @param {Context} c
+ * @returns {(topic: string) => Promise<boolean>}
+ */
+export function topicWriteCheck(c) {
+  /** @type {Map<string, Promise<boolean>>} */
+  const results = new Map();
+  return (topic) => {
+    const result = results.get(topic) ?? /** @type {Promise<Denials>} */ (c.get('/permissions' + query({ topic }))).then(({ denied }) => !denied.includes('topic:write'), () => true);
+    results.set(topic, result);
+    return result;
+  };
 }
 
 /** @type {Map<string, boolean>} Whether the user may read an API path. */

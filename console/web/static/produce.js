@@ -16,7 +16,7 @@ const sampleRowsMax = 14;
  */
 export function produce(c, path, original) {
   dialog(original ? 'Edit and resend message' : 'Produce message', (close) => {
-    const key = payloadEditor(original?.key, { rows: 1 }), value = payloadEditor(original?.value, { rows: 10, autofocus: true }), headers = headerEditor(original);
+    const key = payloadEditor(original?.key, { rows: 1 }), value = payloadEditor(original?.value, { rows: 7, autofocus: true }), headers = headerEditor(original);
     const tombstone = h('input', { type: 'checkbox', checked: original?.value.form === 'null' });
     const partition = h('input', { type: 'number', min: 0, placeholder: 'Automatic (by key)' });
     const result = h('p', { class: 'muted', 'aria-live': 'polite' }), subjects = subjectFields(c, original);
@@ -27,7 +27,7 @@ export function produce(c, path, original) {
     }
     return form('Produce', [
       keyField, valueField, h('label', { class: 'check' }, tombstone, 'Null value (tombstone)'),
-      subjects.fields, field('Headers', headers.input), field('Partition', partition), result,
+      subjects.fields, h('div', { class: 'field-pairs' }, field('Headers', headers.input), field('Partition', partition)), result,
     ], async () => {
       result.textContent = '';
       const warned = !subjects.failure.hidden;

@@ -8,7 +8,7 @@ import { button, errorMessage, h, render } from './dom.js';
 import { callTree, flameGraph, matches, matching, seconds, shortName } from './flame.js';
 import { bytes } from './format.js';
 import { apiUrl, empty, link, navigate, poll, table, updateQuery } from './page.js';
-import { cpu, highest, period, plotData, processLink, processPicker, rangePicker, timeRange, withQuery } from './performance.js';
+import { cpu, highest, period, plotData, processLink, processName, processPicker, rangePicker, timeRange, withQuery } from './performance.js';
 import { Plot } from './plot.js';
 
 /** @typedef {{charts: Charts, process?: Process, profile?: Profile, baseline?: Profile, failure?: string, from: number, to: number}} Loaded */
@@ -70,16 +70,16 @@ function view(c, { charts, process, profile, baseline, failure, from, to }, acti
     h('a', { class: 'button', href: processLink(c, process) + query(range) }, 'Charts'),
     process.kind === 'broker' ? h('a', { class: 'button', href: link(c, 'requests') + query({ process: process.id, ...range }) }, 'Requests') : null,
     profile?.stacks.length ? h('a', { class: 'button', download: true, title: 'For go tool pprof', href: apiUrl(c, '/profile/download' + query({ process: process.id, kind, from: profile.from, to: profile.to })) }, 'Download') : null);
-  if (!process.profiled) return [tools, empty(`${process.name} keeps no profiles. Set moldau.profiling.enable=true, and restart it.`)];
+  if (!process.profiled) return [tools, empty(`${processName(process)} keeps no profiles. Set moldau.profiling.enable=true, and restart it.`)];
   const chart = charts.charts.find(({ id }) => id === (kind === 'cpu' ? 'cpu' : 'memory'));
   const timeline = chart && charts.times.length > 1 ? h('div', { class: 'card chart' }, h('h2', null, chart.title, ' ', h('small', { class: 'hide-s' }, '· drag to select another time')), new Plot({
     ...plotData(c, charts, chart, false), highlight: range.from ? [from, to] : undefined, select: (from, to) => navigate(withQuery({ from, to, last: '' })),
   })) : null;
-  const others = charts.processes.filter((p) => p.profiled && p.kind === process.kind && p.id !== process.id).map((p) => [p.id, p.name]);
+  const others = charts.processes.filter((p) => p.profiled && p.kind === process.kind && p.id !== process.id).map((p) => [p.id, processName(p)]);
   const comparison = h('select', { 'aria-label': 'Compare with', onchange: () => navigate(withQuery({ compare: comparison.value })) },
     h('option', { value: '' }, 'No comparison'), [...shifts, ...others].map(([value, name]) => h('option', { value, selected: value === compare }, 'Compare with ' + name)));
   if (!profile?.stacks.length) {
-    const text = failure?.replace(/^./, (first) => first.toUpperCase()) ?? `${process.name} has no samples in this time range. It keeps the last hour since its start.`;
+    const text = failure?.replace(/^./, (first) => first.toUpperCase()) ?? `${processName(process)} has no samples in this time range. It keeps the last hour since its start.`;
     return [tools, h('div', { class: 'profile' }, timeline, empty(text, compare ? comparison : null))];
   }
   return [tools, explorer(c, profile, baseline, timeline, comparison)];
@@ -167,7 +167,7 @@ function functionTable(root, search, compared, format) {
     frames.push(...children.values());
   }
   const size = (/** @type {{self: number, base: number}} */ f) => Math.abs(f.self - f.base);
-  const top = [...all.values()].filter((f) => size(f) > 0 && (!search || matches(f.name, search))).sort((a, b) => size(b) - size(a)).slice(0, functionsMax);
+  const top = [...all.values()].filter((f) => size(f) > 0 && f.name !== root.name && (!search || matches(f.name, search))).sort((a, b) => size(b) - size(a)).slice(0, functionsMax);
   if (!top.length) return null;
   return table(['Function, without its callees', { text: 'Share', class: 'num' }, { text: compared ? 'Change' : 'Rate', class: 'num' }], top.map((f) => [
     h('code', { class: 'wrap', title: f.name }, shortName(f.name)), percent(f.self / root.value), (compared ? (f.self > f.base ? '+' : '−') : '') + format(size(f)),

@@ -5,11 +5,13 @@ import { query, stream } from './api.js';
 import { button, dialog, errorMessage, field, h, render } from './dom.js';
 import { number } from './format.js';
 import { apiUrl } from './page.js';
+import { topicWriteCheck } from './permissions.js';
 import { zoneOf } from './zone.js';
 
 /** @typedef {{name: string, topics: string[]}} Sink A connector that writes its dead letters to the topic. */
 
 const typingPauseMs = 400;
+const destinationsMax = 10; // With more destinations, only the preview checks the permissions.
 
 /** Returns the formats of keys and values that the page displays, and that its filter uses. */
 export function pageFormats() {
@@ -18,30 +20,56 @@ export function pageFormats() {
 }
 
 /**
+ * Returns the topics that the error headers of a message name.
+ * @param {Message} m
+ */
+const originsOf = (m) => (m.deadLetter ? (m.headers ?? []).flatMap(([name, value]) => (/[.-]topic$/.test(name) ? [value] : [])) : []);
+
+/**
  * Decides where to offer a redrive: for messages with the headers of dead letters, and in a topic that
- * a connector or its own name marks as a dead letter queue.
+ * a connector or its own name marks as a dead letter queue. There is no offer if the user may write to
+ * none of the known destinations.
  * @param {Context} c @param {string} topic @param {string} path
  */
 export function redriveOffer(c, topic, path) {
   /** @type {Sink[]} */
   let sinks = [];
-  let problem = '', isQueue = /(^|[._-])(dead[._-]?letters?|dlq|dlt)($|[._-])/i.test(topic);
+  let problem = '', isQueue = /(^|[._-])(dead[._-]?letters?|dlq|dlt)($|[._-])/i.test(topic), hasLetters = false, latest = 0;
+  /** @type {Set<string>} */
+  const origins = new Set(), mayWrite = topicWriteCheck(c);
   const open = (/** @type {Message | null} */ m) => redrive(c, path, sinks, problem, m);
-  const all = button('Redrive dead letters', () => open(null), { hidden: !isQueue });
+  const all = button('Redrive dead letters', () => open(null), { hidden: true });
+  /** @param {string[]} named The destinations besides the topics of the sinks. */
+  const mayRedrive = async (named) => {
+    const known = [...named, ...sinks.flatMap((sink) => sink.topics)];
+    return c.may('all-topics:write') || !known.length || known.length > destinationsMax || (await Promise.all(known.map(mayWrite))).includes(true);
+  };
+  const update = async () => {
+    const id = ++latest, offered = (isQueue || hasLetters) && await mayRedrive([...origins]);
+    if (id === latest) all.hidden = !offered;
+  };
   const loadSinks = async () => {
     sinks = await c.get(path + '/dead-letter-sinks');
     isQueue ||= sinks.length > 0;
-    if (isQueue) all.hidden = false;
+    update();
   };
+  update();
   if (!c.readOnly) loadSinks().catch((/** @type {unknown} */ err) => (problem = errorMessage(err)));
   return {
     button: c.readOnly ? null : all,
     /** @param {Message[]} messages */
     observe(messages) {
-      if (messages.some((m) => m.deadLetter)) all.hidden = false;
+      hasLetters ||= messages.some((m) => m.deadLetter);
+      for (const origin of messages.flatMap(originsOf)) if (origins.size <= destinationsMax) origins.add(origin);
+      update();
     },
     /** @param {Message} m */
-    buttonFor: (m) => (c.readOnly || m.transaction || !(m.deadLetter || isQueue) ? null : button('Redrive message', () => open(m))),
+    buttonFor(m) {
+      if (c.readOnly || m.transaction || !(m.deadLetter || isQueue)) return null;
+      const one = button('Redrive message', () => open(m), { hidden: true });
+      mayRedrive(originsOf(m)).then((allowed) => (one.hidden = !allowed));
+      return one;
+    },
   };
 }
 
@@ -130,7 +158,7 @@ function redrive(c, path, sinks, problem, message) {
     field('Target topic', target),
     message ? null : [
       field('Filter', filter, 'Uses the same syntax as the message search.'), field('Rate limit (messages/s)', rate),
-      h('label', { class: 'check' }, remove, 'Delete the messages from this topic after all are sent'),
+      c.may('topic:delete') && h('label', { class: 'check' }, remove, 'Delete the messages from this topic after all are sent'),
     ],
     h('div', { class: 'buttons' }, button('Close', close), preview, send),
   )).addEventListener('close', cancel); // Also fires for Escape, so a redrive never continues unseen.

@@ -2,7 +2,7 @@
 /** @import { Context } from './page.js' */
 /** @import { Process } from './performance.js' */
 import { query } from './api.js';
-import { h, render } from './dom.js';
+import { breakable, h, render } from './dom.js';
 import { bytes, rate } from './format.js';
 import { empty, link, poll, table } from './page.js';
 import { clock, latency, processPicker, rangePicker, timeRange } from './performance.js';
@@ -45,7 +45,7 @@ export function show(c) {
   const { box } = poll(c, () => c.get('/requests' + query({ process, ...timeRange(c) })), (/** @type {Requests} */ { clients, topics, slow }) => [
     h('div', { class: 'grid wide' },
       busiest('Busiest clients', 'Client', clients, client),
-      busiest('Busiest topics', 'Topic', topics, ({ name }) => h('a', { href: link(c, 'topics', name) }, h('b', null, name)))),
+      busiest('Busiest topics', 'Topic', topics, ({ name }) => h('a', { href: link(c, 'topics', name) }, h('b', null, breakable(name))))),
     h('h2', { class: 'section' }, 'Slow requests ', h('small', null, 'Each broker keeps the last 100 that took at least 250 ms.')),
     slow.length ? slowTable(c, slow) : empty('No request was slow in this time range.'),
   ], 3000);

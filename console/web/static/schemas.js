@@ -54,8 +54,12 @@ export function show(c) {
       subjects.length ? rows : empty('No schemas yet. By default, serializers register their schema when they produce the first message.'),
     ];
   });
+  const create = () => register(c, '', ''), createsAny = !c.readOnly && c.may('schemas:write');
+  // The cluster does not reveal which subjects an ACL allows.
+  const createsSome = !createsAny && !c.readOnly && h('p', { class: 'muted note-below' },
+    'Your ACLs limit the subjects that you can see and change. ', button('Try a new subject name', create, { class: 'plain' }));
   return [h('div', { class: 'page' }, h('h1', null, 'Schema Registry'),
-    h('div', { class: 'actions' }, filter, c.readOnly ? null : button('Create schema', () => register(c, '', ''), { class: 'main' }))), box];
+    h('div', { class: 'actions' }, filter, createsAny && button('Create schema', create, { class: 'main' }))), box, createsSome];
 }
 
 /**
@@ -149,11 +153,11 @@ function showSubject(c, subject) {
       render(content,
         h('p', { class: 'muted summary' }, `Schema ID ${b.id}, ${b.schemaType ?? 'AVRO'}`,
           b.references?.map((r, i) => [i ? ', ' : ', references ', h('a', { class: 'link', href: link(c, 'schemas', r.subject) }, r.subject)]), '. ', same ? null : legend),
-        versionViews(c, subject, a, b),
         c.readOnly ? null : h('div', { class: 'tools' },
           button('Create new version', () => register(c, subject, pretty(b), b.schemaType)),
           button(`Delete version ${b.version}`, () => deleteVersion(b.version, versions.length === 1), { class: 'danger' }),
-          button('Delete subject', deleteSubject, { class: 'danger' })));
+          button('Delete subject', deleteSubject, { class: 'danger' })),
+        versionViews(c, subject, a, b));
     };
     const compare = () => showVersions().catch((err) => render(content, h('div', { class: 'note bad' }, errorMessage(err))));
     const left = versionSelect('Compare with', 'from', versions.at(-2) ?? latest), right = versionSelect('Version', 'to', latest);
@@ -191,7 +195,7 @@ function reasons(messages) {
 function register(c, subject, text, initialType = 'AVRO') {
   dialog(subject ? 'New version of ' + subject : 'Create schema', (close) => {
     const name = h('input', { value: subject, required: true, readonly: !!subject, placeholder: 'orders-value', autofocus: !subject });
-    const schema = h('textarea', { rows: 16, class: 'mono', value: text, required: true, spellcheck: 'false' });
+    const schema = h('textarea', { rows: 16, class: 'mono', value: text, required: true, autofocus: !!subject, spellcheck: 'false' });
     const type = h('select', null, ['AVRO', 'JSON', 'PROTOBUF'].map((t) => h('option', { selected: t === initialType }, t)));
     const result = h('ul', { class: 'checks', 'aria-live': 'polite' });
     const body = () => ({ schema: schema.value, schemaType: type.value });

@@ -65,7 +65,7 @@ export function globalSearch(cluster, services) {
     hits.replaceChildren();
     lists.clear();
   };
-  const input = h('input', { class: 'find', type: 'search', 'aria-label': 'Search by name', placeholder: 'Search topics, groups, connectors and subjects (press /)', autocomplete: 'off' });
+  const input = h('input', { class: 'find', type: 'search', 'aria-label': 'Search by name', placeholder: 'Search topics, groups and more (press /)', autocomplete: 'off' });
   input.addEventListener('input', () => {
     clearTimeout(debounce);
     debounce = setTimeout(search, 120);

@@ -4,15 +4,10 @@
 import { h } from './dom.js';
 import { bytes, duration } from './format.js';
 import { empty, link, poll, table } from './page.js';
-import { cpu, performanceCharts, processLink } from './performance.js';
+import { cpu, performanceCharts, processLink, serviceName } from './performance.js';
 import { figure } from './summary.js';
 
-/** @type {Record<string, string | undefined>} */
-const names = { registry: 'Schema Registry', connect: 'Connect', sql: 'SQL', console: 'Console', rest: 'REST Proxy', mirror: 'Mirror', balancer: 'Balancer' };
 const states = { ready: ['good', 'Ready'], unready: ['warn', 'Not ready'], down: ['bad', 'Down'], stopped: ['unknown', 'Stopped'] };
-
-/** @param {Process} p */
-const nameOf = (p) => (Object.hasOwn(names, p.kind) && names[p.kind]) || p.kind;
 
 /** @param {Process} p */
 const state = (p) => h('span', { class: 'nowrap' }, h('span', { class: 'dot ' + states[p.state][0] }), ' ', states[p.state][1]);
@@ -28,7 +23,7 @@ export function show(c) {
     if (!services.length) return empty('No service has reported to the brokers yet. This page requires brokers of Moldau 0.5.0 or later.');
     const head = ['Service', 'State', { text: 'Address', class: 'hide-s' }, { text: 'Uptime', class: 'num hide-s' }, { text: 'CPU', class: 'num' }, { text: 'Memory', class: 'num' }, { text: 'Profile', class: 'hide-s' }];
     return table(head, services.map((p) => [
-      [h('a', { href: processLink(c, p) }, h('b', null, nameOf(p))), ' ', p.node === undefined ? null : h('small', null, `on node ${p.node}`)],
+      [h('a', { href: processLink(c, p) }, h('b', null, serviceName(p))), ' ', p.node === undefined ? null : h('small', null, `on node ${p.node}`)],
       [state(p), p.reason ? h('div', { class: 'muted wrap' }, p.reason) : null], h('code', { class: 'wrap' }, p.url), uptime(p), cpu(p.cores), bytes(p.memory),
       p.profiled ? h('a', { class: 'link', href: `${link(c, 'profiles')}?process=${encodeURIComponent(p.id)}` }, 'Flame graph') : h('span', { class: 'muted' }, 'Off'),
     ]), { label: 'Services' });
@@ -42,7 +37,7 @@ function showService(c, id) {
   const { box } = poll(c, () => c.get('/processes'), (/** @type {{processes: Process[]}} */ { processes }) => {
     const p = processes.find((other) => other.id === id);
     if (!p) return h('p', { class: 'note bad' }, 'No service with this ID has reported in the last day.');
-    heading.textContent = nameOf(p) + (p.node === undefined ? '' : ` on node ${p.node}`);
+    heading.textContent = serviceName(p) + (p.node === undefined ? '' : ` on node ${p.node}`);
     c.title(heading.textContent);
     return h('div', { class: 'grid' },
       figure('State', states[p.state][1], p.reason ?? p.url), figure('Uptime', uptime(p) || '–', 'since the last start'),

@@ -5,7 +5,7 @@
 import { resourceAcls } from './acls.js';
 import { chart } from './charts.js';
 import { configTable } from './configs.js';
-import { asyncButton, button, confirmByName, dialog, errorMessage, field, foldButton, form, h, render, toast } from './dom.js';
+import { asyncButton, breakable, button, confirmByName, dialog, errorMessage, field, foldButton, form, h, render, toast } from './dom.js';
 import { ago, bytes, count, messageCount, number, rate, timeLag } from './format.js';
 import { importFile } from './import.js';
 import { empty, link, navigate, poll, table } from './page.js';
@@ -147,7 +147,7 @@ function consumers(c, path) {
   return poll(c, () => c.get(path), (/** @type {Topic} */ { groups }) => {
     if (!groups.length) return empty('No consumer group has committed offsets for this topic.');
     return table(['Group ID', { text: 'State', class: 'hide-s' }, { text: 'Members', class: 'num hide-s' }, { text: 'Lag (messages)', class: 'num' }, { text: 'Lag (time)', class: 'num' }],
-      groups.map((g) => [h('a', { href: link(c, 'groups', g.name) }, h('b', { class: 'wrap' }, g.name)), g.state, number(g.members), number(g.lag), g.lag < 0 ? '' : timeLag(g.behind)]),
+      groups.map((g) => [h('a', { href: link(c, 'groups', g.name) }, h('b', { class: 'wrap' }, breakable(g.name))), g.state, number(g.members), number(g.lag), g.lag < 0 ? '' : timeLag(g.behind)]),
       { label: 'Consumer groups' });
   }).box;
 }

@@ -2,7 +2,7 @@
 /** @import { Context } from './page.js' */
 /** @import { TopicList, TopicRow } from './types.js' */
 import { sparkline } from './charts.js';
-import { button, h } from './dom.js';
+import { breakable, button, h } from './dom.js';
 import { bytes, count, messageCount, number, rate, retention, timeLag } from './format.js';
 import { empty, link, list, pager, table } from './page.js';
 import { createTopic } from './topic-create.js';
@@ -21,7 +21,7 @@ export function show(c) {
     total.textContent = count(data.total, 'topic') + (data.hidden ? ` (${number(data.hidden)} internal hidden)` : '');
     if (!data.total) return state.filter ? empty(`No topics match “${state.filter}”.${data.hidden ? ' Select Internal to include internal topics.' : ''}`) : empty('No topics yet.', createButton());
     return [table([
-      'Name', { text: 'Partitions', class: 'num hide-s', sort: 'partitions' }, { text: 'Messages', class: 'num hide-s', sort: 'records' },
+      { text: 'Name', class: 'name' }, { text: 'Partitions', class: 'num hide-s', sort: 'partitions' }, { text: 'Messages', class: 'num hide-s', sort: 'records' },
       { text: 'Size', class: 'num hide-s', sort: 'bytes' }, { text: 'Messages in', class: 'num', sort: 'rate' }, { text: 'Last hour', class: 'hide-s' },
       { text: 'Retention', class: 'hide-s nowrap' }, { text: 'Consumers', sort: 'behind' },
     ], data.topics.map((t) => topicRow(c, t, data.counting)), { ...state, label: 'Topics' }), pager(state.from, data.topics.length, data.total, state.seek)];
@@ -33,7 +33,7 @@ export function show(c) {
 
 /** @param {Context} c @param {TopicRow} t @param {boolean} counting */
 const topicRow = (c, t, counting) => [
-  [h('a', { href: link(c, 'topics', t.name) }, h('b', null, t.name)), t.internal ? [' ', h('span', { class: 'tag' }, 'internal')] : null, t.trouble ? [' ', h('span', { class: 'tag bad' }, t.trouble)] : null],
+  [h('a', { href: link(c, 'topics', t.name) }, h('b', null, breakable(t.name))), t.internal ? [' ', h('span', { class: 'tag' }, 'internal')] : null, t.trouble ? [' ', h('span', { class: 'tag bad' }, t.trouble)] : null],
   number(t.partitions), messageCount(t.records, t.atMost),
   [bytes(t.bytes), t.remoteBytes ? h('div', { class: 'muted' }, `${bytes(t.remoteBytes)} in the store`) : null],
   rate(t.rate) + '/s', sparkline(t.line, t.rate ? 'accent' : 'muted'),
