@@ -37,7 +37,7 @@ var layers = [...]struct {
 	}},
 	{"Shards and storage", []string{
 		"broker/shard", "broker/cleaner", "broker/seglog/logdir", "broker/raftmeta", "broker/identity",
-		"broker/metaimage/published", "broker/internal/keyring", "broker/internal/reseal", "broker/internal/tail",
+		"broker/metaimage/published", "broker/internal/keyring", "broker/internal/reseal", "broker/internal/tail", "broker/internal/witness",
 	}},
 	{"State machines", []string{
 		"broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/quota",
