@@ -60,7 +60,7 @@ func TestSchemasAndConnectors(t *testing.T) {
 	b.see("2 properties are invalid.")
 	b.fill("Configuration", `{"connector.class":"file-source","topic":"lines","file":"`+lines+`"}`)
 	b.press("Create")
-	b.see("position 4")        // the connector has read the file
+	b.see("position 4")     // the connector has read the file
 	b.see("Messages · max") // the chart has two samples
 	b.screenshot("connector")
 	b.press("Stop")
