@@ -180,8 +180,8 @@ func (x *bisection) most() int {
 
 func (x *bisection) did(t *engine.Task, n int) {
 	if n > 0 {
-		topic, offset, row := t.Last()
-		x.done, x.last = x.done+n, position{topic, t.Partition, offset, row}
+		topic, offset := t.Last()
+		x.done, x.last = x.done+n, position{topic, t.Partition, offset, engine.LastRow(t)}
 	}
 }
 

@@ -291,16 +291,24 @@ func (t *Task) unfit(in *input, m *Message) *Failure {
 	return nil
 }
 
-// Last returns the position of the last processed record. row is as in RowOf.
-func (t *Task) Last() (topic string, offset int64, row int32) {
+// Last returns the position of the last processed record.
+func (t *Task) Last() (topic string, offset int64) {
 	switch in := t.last; {
 	case in == nil:
-		return "", -1, 0
+		return "", -1
 	case in.rows > 0:
-		return in.topic, in.next, in.lastRow
+		return in.topic, in.next
 	default:
-		return in.topic, in.next - 1, in.lastRow
+		return in.topic, in.next - 1
 	}
+}
+
+// LastRow returns the position of the last processed record of a task in its pack, or 0.
+func LastRow(t *Task) int32 {
+	if t.last == nil {
+		return 0
+	}
+	return t.last.lastRow
 }
 
 // Output returns the messages emitted since the last call. The slice is valid until the task does
