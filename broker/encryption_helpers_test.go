@@ -16,6 +16,7 @@ import (
 	"github.com/moldau/moldau/broker"
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/disk/memfs"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/protocol/encryption"
 )
@@ -92,17 +93,27 @@ func (c *cluster) failsToStart(id int32, want string) {
 	delete(c.nodes, id)
 }
 
-// filesWith returns the files below dir that contain text.
-func filesWith(t *testing.T, fsys vfs.FS, dir, text string) (found []string) {
+// filesWith returns the files below dir that contain text. It reads a copy, because a running node extends
+// its journal with direct writes, during which a read is forbidden.
+func filesWith(t *testing.T, disk *memfs.FS, dir, text string) (found []string) {
 	t.Helper()
-	infos, _ := fsys.List(dir) // a running node may remove files
-	for _, info := range infos {
-		if path := dir + "/" + info.Name; info.Dir {
-			found = append(found, filesWith(t, fsys, path, text)...)
-		} else if data, _ := vfs.ReadFile(fsys, path, 1<<30); bytes.Contains(data, []byte(text)) {
-			found = append(found, path)
+	snapshot := disk.Clone()
+	var search func(dir string)
+	search = func(dir string) {
+		infos, _ := snapshot.List(dir)
+		for _, info := range infos {
+			path := dir + "/" + info.Name
+			if info.Dir {
+				search(path)
+				continue
+			}
+			data, _ := vfs.ReadFile(snapshot, path, 1<<30)
+			if bytes.Contains(data, []byte(text)) {
+				found = append(found, path)
+			}
 		}
 	}
+	search(dir)
 	return found
 }
 
