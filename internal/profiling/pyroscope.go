@@ -162,9 +162,9 @@ func (l *pushLog) Errorf(format string, args ...any) {
 }
 
 func (l *pushLog) isWarningDue() bool {
+	now := l.clock.Mono()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	now := l.clock.Mono()
 	if l.warned && now.Sub(l.warnedAt) < warningInterval {
 		return false
 	}
