@@ -79,7 +79,7 @@ func TestFiguresPaint(t *testing.T) {
 	fillCluster(t, n.Kafka)
 	b := open(t, node.Service(t, "console", n.Kafka, "schema.registry.url=", "connect.url="))
 	b.visit("overview")
-	b.see("Healthy.")
+	b.see("Free disk space")
 	b.paints("overview", "overview")
 }
 

@@ -9,7 +9,6 @@ import { asyncButton, h, render, svg } from './dom.js';
 import { errorView, navigate, updateQuery } from './page.js';
 import { loadPermissions, probe } from './permissions.js';
 import { globalSearch } from './search.js';
-import { signIn } from './signin.js';
 import { preferZone, selectZone, zone, zoneChoices, zoneOf } from './zone.js';
 
 /**
@@ -199,7 +198,7 @@ async function start() {
     session = /** @type {Session} */ (await request('GET', apiRoot + '/clusters'));
     setClusters(session.clusters.map((c) => c.name));
   } catch (err) {
-    if (err instanceof ApiError && err.status === 401) return signIn(logo());
+    if (err instanceof ApiError && err.status === 401) return (await import('./signin.js')).signIn(logo());
     document.body.replaceChildren(errorView(err, () => location.reload()));
     return;
   }
