@@ -39,7 +39,7 @@ func keepProducing(t *testing.T, brokers, clientID, topic string, partitions int
 		running.Go(func() {
 			for ctx.Err() == nil {
 				client.ProduceSync(ctx, &kgo.Record{Topic: topic, Partition: partition, Value: value})
-				time.Sleep(pause) // sets the rate
+				time.Sleep(pause) // paces the load; no assertion depends on it
 			}
 		})
 	}

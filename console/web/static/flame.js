@@ -57,7 +57,7 @@ export const matches = (name, search) => !!search && name.toLowerCase().includes
 export const matching = (frame, search) => [...frame.children.values()].reduce((sum, child) => sum + (matches(child.name, search) ? child.value : matching(child, search)), 0);
 
 /** Returns the class that colors a frame by the origin of its code. @param {string} name */
-const origin = (name) => (name.startsWith('github.com/moldau/') || name.startsWith('main.') ? 'own' : /^[^/]+\.[^/]+\//.test(name) ? 'library' : 'runtime');
+const origin = (name) => (name.startsWith('github.com/moldau/') || name.startsWith('main.') ? 'own' : /^[^/]+\.[^/]+\//.test(name) ? 'dependency' : 'runtime');
 
 /** Returns the class that colors a frame by its change. @param {Frame} frame */
 function change({ value, base }) {

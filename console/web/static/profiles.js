@@ -141,7 +141,7 @@ function explorer(c, profile, requested, timeline, comparison) {
     find();
   };
   draw(rates.find(({ id }) => id === c.query.get('label'))?.id ?? '');
-  const key = baseline ? [['more much', 'More'], ['same', 'Similar'], ['less much', 'Less']] : [['own', 'Moldau'], ['library', 'Libraries'], ['runtime', 'Go']];
+  const key = baseline ? [['more much', 'More'], ['same', 'Similar'], ['less much', 'Less']] : [['own', 'Moldau'], ['dependency', 'Libraries'], ['runtime', 'Go']];
   const labeled = kindOf(c) === 'cpu'; // Go does not label allocations.
   return h('div', { class: 'profile' },
     h('div', { class: 'profile-top' }, timeline, labeled ? h('div', { class: 'card' }, h('h2', null, 'Share of the CPU time'), labelBox) : null),
