@@ -200,6 +200,7 @@ func TestConsumedJSONCanBeProduced(t *testing.T) {
 		`{"value":{"base64":null}}`:                          "base64 must be a string",
 		"{\"value\":\"caf\xe9\"}":                            "not valid UTF-8",
 		`{"value":"a","timestamp":1700000000000000}`:         "too large",
+		`{"value":"a","timestamp":-1}`:                       "negative timestamp",
 		`{"value":"a","headers":[{"name":"h","value":"b"}]}`: `without a valid field "key"`,
 		`{"value":"***","masked":true}`:                      "masked fields",
 		`{"value":"a","transaction":"aborted"}`:              "aborted transaction",

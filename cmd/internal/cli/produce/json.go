@@ -66,7 +66,7 @@ func (p *producer) recordFromJSON(text []byte) (r *kgo.Record, err error) {
 	if p.keepPartition {
 		r.Partition = *line.Partition
 	}
-	if line.Timestamp != nil && *line.Timestamp >= 0 {
+	if line.Timestamp != nil {
 		r.Timestamp = time.UnixMilli(*line.Timestamp)
 	}
 	r.Key, err = bytesOf(line.Key, line.KeyBase64, p.encodeKey)
@@ -101,6 +101,8 @@ func (p *producer) checkLine(line *recordLine) error {
 		return errors.New(`has no valid field "partition"`)
 	case line.Timestamp != nil && *line.Timestamp > timestampMsMax:
 		return fmt.Errorf("has the timestamp %d, which is too large for a time in milliseconds", *line.Timestamp)
+	case line.Timestamp != nil && *line.Timestamp < 0: // the client library would set the current time
+		return errors.New(`has a negative timestamp, which cannot be copied: remove the field "timestamp" to use the current time`)
 	case line.Masked:
 		return errors.New("was exported with masked fields, so it cannot be produced again")
 	case line.Transaction != "":
