@@ -54,7 +54,7 @@ type Budget struct {
 	large      int64 // the part of used that large frames hold
 	stuck      int64 // the part of used that waiting frames hold
 	waiters    queue // ordered by declared size, smallest first
-	waking     bool  // a waiter was granted memory and has not run yet
+	waking     bool  // a large frame was granted memory and has not run yet
 	incomplete map[*arrival]struct{}
 	evicted    uint64
 
@@ -161,7 +161,10 @@ func (b *Budget) charge(a *arrival, n int64) bool {
 	a.progress.Store(int64(now))
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	a.waiting, b.waking = false, false
+	a.waiting = false
+	if a.large() {
+		b.waking = false
+	}
 	if n > chunkBytesMax {
 		a.began = now // time spent waiting does not make it late
 	}
@@ -248,26 +251,29 @@ func (b *Budget) keep(buf []byte) {
 	b.grant()
 }
 
-// grant gives memory to the first waiter, small frames before large ones. That waiter calls grant
-// for the next one when it runs. Freeing memory for a thousand waiters therefore does not flood the
-// scheduler with runnable goroutines.
+// grant gives memory to all small frames that fit, and then to the first large one.
+//
+// A large frame calls grant for the next one when it runs, so that freeing memory for a thousand of them does
+// not flood the scheduler. Small frames must not wake each other: on a busy node, they arrive faster than
+// such a chain advances, and their queue would grow although memory is free.
 func (b *Budget) grant() {
-	if b.waking {
-		return
-	}
 	small, large := b.waiting()
-	for _, kind := range [...]queue{small, large} {
-		if len(kind) == 0 || !b.fits(kind[0].arr, kind[0].n) {
-			continue
-		}
-		w := kind[0]
-		b.waking = true
-		b.stuck -= w.arr.held
-		b.add(w.arr, w.n)
-		b.waiters.remove(w)
-		w.ready <- true
-		return
+	for len(small) > 0 && b.fits(small[0].arr, small[0].n) {
+		b.wake(small[0])
+		small, large = b.waiting()
 	}
+	if !b.waking && len(large) > 0 && b.fits(large[0].arr, large[0].n) {
+		b.waking = true
+		b.wake(large[0])
+	}
+}
+
+// wake charges the memory that w waits for, and ends its wait.
+func (b *Budget) wake(w *waiter) {
+	b.stuck -= w.arr.held
+	b.add(w.arr, w.n)
+	b.waiters.remove(w)
+	w.ready <- true
 }
 
 // abandon cancels the wait of a frame whose connection is closing.

@@ -516,13 +516,13 @@ func TestClosedConnectionWaitsForNoMemory(t *testing.T) {
 	}
 }
 
-// Freeing memory for many waiters wakes one, which wakes the next.
+// Freeing memory for many large frames wakes one, which wakes the next.
 func TestBudgetWakesOneAfterTheOther(t *testing.T) {
 	b := NewBudget(manual.New(), 16<<20)
 	fill := crowd(t, b, 2, 1<<20, 8<<20)
 	b.mu.Lock()
 	for range 3 {
-		w := &waiter{arr: &arrival{declared: 1}, size: 1, n: 1 << 10, ready: make(chan bool, 1)}
+		w := &waiter{arr: &arrival{declared: 90 << 20}, size: 90 << 20, n: 1 << 10, ready: make(chan bool, 1)}
 		b.waiters.add(w)
 	}
 	waiters := slices.Clone(b.waiters)
@@ -539,6 +539,19 @@ func TestBudgetWakesOneAfterTheOther(t *testing.T) {
 	b.mu.Unlock()
 	if len(waiters[1].ready) != 1 || len(waiters[2].ready) != 0 {
 		t.Fatal("want the second waiter awake, and no other")
+	}
+}
+
+// Small frames get free memory even if the frames that were woken before them have not run yet.
+func TestBudgetWakesSmallFramesTogether(t *testing.T) {
+	b := NewBudget(manual.New(), 16<<20)
+	fill := crowd(t, b, 1, 1<<20, 16<<20)[0]
+	for _, declared := range []int64{1, 100, 1 << 10, 90 << 20} {
+		b.waiters.add(&waiter{arr: &arrival{declared: declared}, size: declared, n: 1 << 10, ready: make(chan bool, 1)})
+	}
+	fill.conn.giveBack(fill, make([]byte, 16<<20))
+	if len(b.waiters) > 0 {
+		t.Fatalf("%d frames wait although the budget is free", len(b.waiters))
 	}
 }
 
