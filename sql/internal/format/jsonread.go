@@ -25,6 +25,7 @@ type jsonNode struct {
 	// members lists the members of the previous object in order. Most producers write the same
 	// members in every record, so comparing bytes usually replaces parsing and looking up a name.
 	members []jsonMember
+	lookups int // counts the names that were not among members
 	state   []fieldState
 }
 
@@ -74,32 +75,45 @@ func entryType(m *types.Type) *types.Type {
 
 type jsonReader struct {
 	jsonScanner
+	root          *jsonNode
+	registry      bool      // the format is JSON_SR
 	exact         bool      // a value that its type would change is an error
 	exactIntegers bool      // see Target
 	exactDoubles  bool      // a number that a DOUBLE would round is an error
 	sampledRoot   *jsonNode // nil unless the fields come from a sample
 }
 
-// newJSONReader returns a function that reads JSON in one pass. For JSON_SR, it also accepts the
+// newJSONReader returns a reader that reads JSON in one pass. For JSON_SR, it also accepts the
 // forms that Confluent's JSON Schema converter writes for maps and unions.
-func newJSONReader(root *types.Type, used []bool, a *arena, t Target) readFunc {
-	registry := t.Spec.Name.UsesRegistry()
-	node, r := newJSONNode(root, true, used, registry), &jsonReader{exact: t.Spec.Sampled, exactIntegers: t.ExactIntegers}
+func newJSONReader(root *types.Type, used []bool, a *arena, t Target) *jsonReader {
+	r := &jsonReader{registry: t.Spec.Name.UsesRegistry(), exact: t.Spec.Sampled, exactIntegers: t.ExactIntegers}
+	r.arena = a
+	r.root = newJSONNode(root, true, used, r.registry)
 	r.exactDoubles = r.exact || t.Inferred && t.ExactIntegers
-	if r.exact && !registry {
-		r.sampledRoot = node
+	if r.exact && !r.registry {
+		r.sampledRoot = r.root
 	}
-	return func(data []byte) (row.Value, error) {
-		r.jsonScanner = jsonScanner{data: bytes.TrimPrefix(data, []byte(byteOrderMark)), arena: a}
-		v := r.value(node)
-		if r.peek(); r.pos < len(r.data) {
-			r.malformed("the end of the data")
+	return r
+}
+
+// read is a readFunc for a whole key or value.
+func (r *jsonReader) read(data []byte) (row.Value, error) {
+	if r.registry {
+		_, err := schemaID(data)
+		if err != nil {
+			return row.Null, err
 		}
-		if r.err != nil && !registry && len(data) > headerSize && data[0] == 0 {
-			return row.Null, fmt.Errorf("%w; the data starts with a schema id, so use the format %s", r.err, registryFormats)
-		}
-		return v, r.err
+		data = data[headerSize:]
 	}
+	r.jsonScanner = jsonScanner{data: bytes.TrimPrefix(data, []byte(byteOrderMark)), arena: r.arena}
+	v := r.value(r.root)
+	if r.peek(); r.pos < len(r.data) {
+		r.malformed("the end of the data")
+	}
+	if r.err != nil && !r.registry && len(data) > headerSize && data[0] == 0 {
+		return row.Null, fmt.Errorf("%w; the data starts with a schema id, so use the format %s", r.err, registryFormats)
+	}
+	return v, r.err
 }
 
 func (r *jsonReader) value(n *jsonNode) row.Value {
@@ -348,6 +362,7 @@ func (r *jsonReader) loses(n *jsonNode, field int) bool {
 
 // member consumes the name of the member at index i, looks up its fields, and remembers the result.
 func (r *jsonReader) member(n *jsonNode, i int) (exact, upper int) {
+	n.lookups++
 	start := r.pos
 	name := row.Borrow(r.name()).Str()
 	if r.err != nil {

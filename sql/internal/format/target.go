@@ -141,15 +141,11 @@ func (t Target) NewDecoder(used []bool) (Decoder, error) {
 	}
 	root := t.Spec.root(t.Columns)
 	switch t.Spec.Name {
-	case JSON:
-		d.read = newJSONReader(root, used, &d.arena, t)
-	case JSONSchema:
-		read := newJSONReader(root, used, &d.arena, t)
-		d.read = func(data []byte) (row.Value, error) {
-			if _, err := schemaID(data); err != nil {
-				return row.Null, err
-			}
-			return read(data[headerSize:])
+	case JSON, JSONSchema:
+		r := newJSONReader(root, used, &d.arena, t)
+		d.read = r.read
+		if !d.unwrapped && !r.root.union {
+			return &compactDecoder{general: d, reader: r}, nil
 		}
 	case ProtobufNoSR:
 		s, err := t.generatedSchema()
