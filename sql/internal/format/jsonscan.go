@@ -84,21 +84,38 @@ func (s *jsonScanner) word(word string) {
 	}
 }
 
+// ones repeats a byte in each byte of a word when it is multiplied by that byte.
+const ones = 0x0101010101010101
+
 // plainEnd returns the index of the first quote, backslash, control character or non-ASCII byte at
 // or after i. It tests eight bytes at a time.
 func plainEnd(data []byte, i int) int {
-	const ones, highs = 0x0101010101010101, 0x8080808080808080
 	for ; i+8 <= len(data); i += 8 {
-		w := binary.LittleEndian.Uint64(data[i:])
-		// A subtraction sets the high bit of a byte that is too small. Borrows affect only later bytes.
-		if found := (w | (w - ones*' ') | ((w ^ ones*'"') - ones) | ((w ^ ones*'\\') - ones)) & highs; found != 0 {
+		found := specialBytes(binary.LittleEndian.Uint64(data[i : i+8]))
+		if found != 0 {
 			return i + bits.TrailingZeros64(found)/8
 		}
 	}
-	for i < len(data) && ' ' <= data[i] && data[i] < utf8.RuneSelf && data[i] != '"' && data[i] != '\\' {
-		i++
+	return i + bits.TrailingZeros64(specialBytes(lastWord(data, i)))/8
+}
+
+// specialBytes sets the high bit of the first byte of w at which plainEnd stops, and of no earlier byte.
+//
+// A subtraction sets the high bit of a byte that is too small, and its borrow affects only later bytes. The first
+// XOR moves the quote next to the control characters. A non-ASCII byte keeps its high bit in one of the terms.
+func specialBytes(w uint64) uint64 {
+	return (((w ^ ones*('"'^' ')) - ones*(' '+1)) | ((w ^ ones*'\\') - ones)) & (ones * 0x80)
+}
+
+// lastWord returns data[i:], which must have fewer than eight bytes, as a little-endian word.
+func lastWord(data []byte, i int) (w uint64) {
+	if len(data) >= 8 {
+		return binary.LittleEndian.Uint64(data[len(data)-8:]) >> uint(8*(i+8-len(data)))
 	}
-	return i
+	for k, c := range data[i:] {
+		w |= uint64(c) << (8 * k)
+	}
+	return w
 }
 
 // str consumes a string and returns its contents, which point into the data unless they have escapes.

@@ -2,9 +2,11 @@ package format
 
 import (
 	"encoding/base64"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
+	"math/bits"
 	"strconv"
 
 	"github.com/moldau/moldau/serde/schema/tree"
@@ -55,9 +57,32 @@ func jsonValueWriter(t *types.Type, shape *jsonShape) (writeFunc, error) {
 	case types.KindBoolean, types.KindDecimal:
 		write = func(dst []byte, v row.Value) ([]byte, error) { return appendField(dst, v, t), nil }
 	default:
-		write = func(dst []byte, v row.Value) ([]byte, error) { return strconv.AppendInt(dst, v.Int(), 10), nil }
+		write = func(dst []byte, v row.Value) ([]byte, error) { return appendInteger(dst, v.Int()), nil }
 	}
 	return write, nil
+}
+
+// appendInteger is like strconv.AppendInt with base 10, but converts eight digits at a time.
+func appendInteger(dst []byte, n int64) []byte {
+	switch {
+	case n <= 0:
+		return strconv.AppendInt(dst, n, 10)
+	case n >= 1e8:
+		return binary.LittleEndian.AppendUint64(appendInteger(dst, n/1e8), eightDigits(uint64(n%1e8))+ones*'0')
+	}
+	digits := eightDigits(uint64(n))
+	zeros := bits.TrailingZeros64(digits) / 8
+	return binary.LittleEndian.AppendUint64(dst, (digits+ones*'0')>>(8*zeros))[:len(dst)+8-zeros]
+}
+
+// eightDigits returns one byte for each digit of n < 1e8, with the first digit in the lowest byte. Each step
+// splits all parts of the word in two. A multiplication and a shift divide these small parts exactly.
+func eightDigits(n uint64) uint64 {
+	fours := n/1e4 | n%1e4<<32
+	hundreds := fours * 10486 >> 20 & 0x0000007f0000007f
+	pairs := hundreds | (fours-100*hundreds)<<16
+	tens := pairs * 103 >> 10 & 0x000f000f000f000f
+	return tens | (pairs-10*tens)<<8
 }
 
 func appendJSONString(dst []byte, v row.Value) []byte {
