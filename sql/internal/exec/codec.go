@@ -125,12 +125,11 @@ func (b *builder) keyCodec(s *plan.Shape) rowCodec {
 func (rowCodec) Immutable() {}
 
 func (c rowCodec) append(dst []byte, r row.Row) []byte {
+	if !c.key {
+		return row.AppendAt(dst, r, c.positions)
+	}
 	for _, i := range c.positions {
-		if c.key {
-			dst = row.AppendKey(dst, r[i])
-		} else {
-			dst = row.AppendValue(dst, r[i])
-		}
+		dst = row.AppendKey(dst, r[i])
 	}
 	return dst
 }
@@ -145,13 +144,9 @@ func (c rowCodec) Encode(r row.Row) ([]byte, error) {
 // repair a store.
 func (c rowCodec) Decode(b []byte) (r row.Row, err error) {
 	r = c.arena.row(c.width)
-	for _, i := range c.positions {
-		if len(b) == 0 {
-			break
-		}
-		if r[i], b, err = row.DecodeValue(b); err != nil {
-			return nil, stopError{err}
-		}
+	err = row.DecodeAt(r, b, c.positions)
+	if err != nil {
+		return nil, stopError{err}
 	}
 	return r, nil
 }

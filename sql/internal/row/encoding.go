@@ -22,6 +22,9 @@ const (
 	tagSmall    = 16 // this tag and the higher ones are the integers from 0
 )
 
+// smallMax is the largest integer that is encoded in its tag.
+const smallMax = math.MaxUint8 - tagSmall
+
 // maxDepth is the maximum nesting of a decoded value.
 const maxDepth = 1000
 
@@ -37,12 +40,11 @@ func AppendValue(dst []byte, v Value) []byte { return appendValue(dst, v, false)
 func AppendKey(dst []byte, v Value) []byte { return appendValue(dst, v, true) }
 
 func appendValue(dst []byte, v Value, sorted bool) []byte {
-	tag, elems := byte(tagList), v.Elems()
 	switch v.class() {
 	case classNull:
 		return append(dst, tagNull)
 	case classInt:
-		if v.n <= math.MaxUint8-tagSmall {
+		if v.n <= smallMax {
 			return append(dst, tagSmall+byte(v.n))
 		}
 		return binary.AppendVarint(append(dst, tagInt), v.Int())
@@ -61,10 +63,15 @@ func appendValue(dst []byte, v Value, sorted bool) []byte {
 	case classBytes:
 		return appendSized(dst, tagBytes, v.Bytes())
 	case classMap:
-		if tag = tagMap; sorted {
-			elems = sortedPairs(v)
+		if sorted {
+			return appendElems(dst, tagMap, sortedPairs(v), sorted)
 		}
+		return appendElems(dst, tagMap, v.Elems(), sorted)
 	}
+	return appendElems(dst, tagList, v.Elems(), sorted)
+}
+
+func appendElems(dst []byte, tag byte, elems []Value, sorted bool) []byte {
 	dst = binary.AppendUvarint(append(dst, tag), uint64(len(elems)))
 	for _, elem := range elems {
 		dst = appendValue(dst, elem, sorted)
@@ -82,6 +89,46 @@ func Append(dst []byte, r Row) []byte {
 		dst = appendValue(dst, v, false)
 	}
 	return dst
+}
+
+// AppendAt is like Append for the values at the given positions of r. It encodes integers without a call.
+func AppendAt(dst []byte, r Row, positions []int) []byte {
+	for _, i := range positions {
+		switch v := r[i]; {
+		case v.p != marker(markInt):
+			dst = appendValue(dst, v, false)
+		case v.n <= smallMax:
+			dst = append(dst, tagSmall+byte(v.n))
+		default:
+			dst = binary.AppendVarint(append(dst, tagInt), v.Int())
+		}
+	}
+	return dst
+}
+
+// DecodeAt is the inverse of AppendAt. It ignores the positions for which data has no value, and the values
+// for which there is no position. Strings and bytes point into data.
+func DecodeAt(r Row, data []byte, positions []int) (err error) {
+	for _, i := range positions {
+		switch {
+		case len(data) == 0:
+			return nil
+		case data[0] >= tagSmall:
+			r[i], data = Int(int64(data[0]-tagSmall)), data[1:]
+		case data[0] == tagInt:
+			n, size := binary.Varint(data[1:])
+			if size <= 0 {
+				return ErrCorrupt
+			}
+			r[i], data = Int(n), data[1+size:]
+		default:
+			r[i], data, err = decodeValue(data, 0)
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // Decode appends all values in data to dst. Strings and bytes point into data.

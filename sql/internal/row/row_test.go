@@ -1,9 +1,12 @@
 package row
 
 import (
+	"bytes"
 	"cmp"
+	"errors"
 	"math"
 	"math/big"
+	"slices"
 	"testing"
 )
 
@@ -41,6 +44,34 @@ func TestOrderAndEncoding(t *testing.T) {
 				t.Errorf("list %d: the truncated value %d is accepted", k, i)
 			}
 		}
+	}
+}
+
+func TestPositions(t *testing.T) {
+	values := Row(slices.Concat(ascending()...))
+	var positions []int
+	var reversed Row
+	for i, v := range slices.Backward(values) {
+		positions = append(positions, i)
+		reversed = append(reversed, v)
+	}
+	data := AppendAt(nil, values, positions)
+	if !bytes.Equal(data, Append(nil, reversed)) {
+		t.Errorf("the encoding is %x", data)
+	}
+	for size := range len(data) + 1 {
+		want, wantErr := Decode(nil, data[:size])
+		got := make(Row, len(values))
+		err := DecodeAt(got, data[:size], positions)
+		slices.Reverse(got)
+		if !errors.Is(err, wantErr) || err == nil && !got.Equal(append(want, make(Row, len(got)-len(want))...)) {
+			t.Errorf("%d bytes give other values, or the error %v instead of %v", size, err, wantErr)
+		}
+	}
+	first := make(Row, 1)
+	err := DecodeAt(first, data, []int{0})
+	if err != nil || !Equal(first[0], reversed[0]) {
+		t.Errorf("the values without a position are not ignored: %v", err)
 	}
 }
 
