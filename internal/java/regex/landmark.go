@@ -40,6 +40,9 @@ func longest(re *syntax.Regexp) (n int) {
 	case syntax.OpStar, syntax.OpPlus, syntax.OpRepeat:
 		return unbounded
 	case syntax.OpLiteral:
+		if re.Flags&syntax.FoldCase == 0 {
+			return len(string(re.Rune))
+		}
 		return utf8.UTFMax * len(re.Rune)
 	case syntax.OpCharClass, syntax.OpAnyChar, syntax.OpAnyCharNotNL:
 		return utf8.UTFMax
@@ -68,7 +71,15 @@ func (re *Regexp) findLinear(text string, limit int) [][]int {
 	if !possible {
 		return nil
 	}
-	matches := re.linear.FindAllStringSubmatchIndex(text[at:], limit)
+	var matches [][]int
+	if limit == 1 { // a search for all matches would allocate a list for ten
+		m := re.linear.FindStringSubmatchIndex(text[at:])
+		if m != nil {
+			matches = [][]int{m}
+		}
+	} else {
+		matches = re.linear.FindAllStringSubmatchIndex(text[at:], limit)
+	}
 	for _, m := range matches {
 		for i := range m {
 			if m[i] >= 0 {

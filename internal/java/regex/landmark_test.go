@@ -17,15 +17,18 @@ func TestLandmarks(t *testing.T) {
 	}
 	skipped := 0
 	for range 1000 {
-		pattern := join(1+rng.IntN(4), "ab", "é", "(&|^)", `\b`, `\B`, "[^a]", "(a|bb)?", ".", "x*", "(?i:k)", "(b{2})", "^", "😀")
+		pattern := join(1+rng.IntN(4), "ab", "é", "(&|^)", "(é😀|b)", "((?i)kk)", `\b`, `\B`, "[^a]", "(a|bb)?", ".", "x*", "(?i:k)", "(b{2})", "^", "😀")
 		re, err := Compile(pattern)
 		if err != nil || re.linear == nil {
 			continue
 		}
 		for range 20 {
 			text := join(rng.IntN(16), "ab", "a", "b", "&", "é", "😀", "😀", "x", " ", "\u212a", "\x80")
-			if got, want := re.findLinear(text, -1), re.linear.FindAllStringSubmatchIndex(text, -1); !reflect.DeepEqual(got, want) {
-				t.Fatalf("%q in %q: got %v, want %v", pattern, text, got, want)
+			for _, limit := range []int{1, -1} {
+				got, want := re.findLinear(text, limit), re.linear.FindAllStringSubmatchIndex(text, limit)
+				if !reflect.DeepEqual(got, want) {
+					t.Fatalf("%q in %q with limit %d: got %v, want %v", pattern, text, limit, got, want)
+				}
 			}
 			if at, _ := re.landmark.start(text); at > 0 {
 				skipped++
