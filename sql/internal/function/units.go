@@ -1,6 +1,8 @@
 package function
 
 import (
+	"encoding/binary"
+	"slices"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -32,13 +34,14 @@ func (u units) value(s string) row.Value {
 	return row.String(s)
 }
 
+// isASCII tests eight bytes at a time.
 func isASCII(s string) bool {
-	for i := range len(s) {
-		if s[i] >= utf8.RuneSelf {
-			return false
-		}
+	const highs = 0x8080808080808080
+	b := row.String(s).Bytes()
+	for len(b) >= 8 && binary.LittleEndian.Uint64(b)&highs == 0 {
+		b = b[8:]
 	}
-	return true
+	return !slices.ContainsFunc(b, func(c byte) bool { return c >= utf8.RuneSelf })
 }
 
 func (u units) length(s string) (n int) {
