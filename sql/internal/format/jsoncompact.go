@@ -19,7 +19,7 @@ type compactDecoder struct {
 
 // compactMember is an expected member. It sets at most one column, which no earlier member sets.
 type compactMember struct {
-	prefix     []byte    // see jsonMember
+	prefix     []byte    // shared with a jsonMember, which a lookup can overwrite
 	node       *jsonNode // nil if the member has no column
 	column     int       // -1 if the value is only checked
 	text       bool      // any string is valid
@@ -77,7 +77,7 @@ func integerMax(kind types.Kind) int64 {
 	return -1
 }
 
-// read reports whether it has decoded the record. The last of the expected members may be missing.
+// read reports whether it has decoded the record. The record may end after any of the expected members.
 func (d *compactDecoder) read(data []byte, into row.Row) bool {
 	r, pos := d.reader, 0
 	if r.registry {
