@@ -1,7 +1,6 @@
 package streams
 
 import (
-	"slices"
 	"unsafe"
 
 	"github.com/moldau/moldau/streams/internal/engine"
@@ -29,57 +28,126 @@ func (x *windower[K, V, A]) slice(r rec[K, V]) bool {
 // emitSliced emits the results of the windows with from <= start < to.
 func (x *windower[K, V, A]) emitSliced(from, to int64) {
 	step := x.w.advance
-	for start := floor(from+step-1, step); start < to; start += step {
+	for first := floor(from+step-1, step); first < to; first += x.w.span {
 		next := to
-		for key := range x.store.s.Until(start, to+x.w.span) { // skips the windows without records
-			next = timeAt(key[len(key)-12:]) - x.w.span + step
+		for key := range x.store.s.Until(first, to+x.w.span) { // skips the windows without records
+			next = sliceStart(key) - x.w.span + step
 			break
 		}
-		start = max(start, next)
-		if start < to {
-			x.emitWindow(start)
+		first = max(first, next)
+		if first >= to {
+			return
+		}
+		last := floor(min(to, first+x.w.span)-1, step) // so at most two windows of slices are in memory
+		queues := readSlices(x.store.s, first, last+x.w.span)
+		for start := first; start <= last; start += step {
+			for i := range queues {
+				x.emitWindow(&queues[i], start, start < last)
+			}
 		}
 	}
 }
 
-// emitWindow emits the results of all keys in one window.
-func (x *windower[K, V, A]) emitWindow(start int64) {
+func sliceStart(key []byte) int64 { return timeAt(key[len(key)-12:]) }
+
+// sliceQueue holds the slices of one key while consecutive windows close. It reuses merged slices, so that the
+// number of merges does not grow with the size of a window. No commit can interrupt the closing of windows.
+//
+//	first          middle         merged      end
+//	| suffixes ... | rest ...     |           |     the window has the slices from first to end
+type sliceQueue struct {
+	slices                     []storedSlice
+	first, middle, merged, end int
+	rest                       []byte // the slices from middle to merged as one value, or nil
+}
+
+type storedSlice struct {
+	engine.Entry
+	suffix []byte // the slices from this one to sliceQueue.middle as one value
+}
+
+// readSlices returns the slices with from <= start < to, by key.
+func readSlices(s *engine.Store, from, to int64) []sliceQueue {
 	type part struct {
 		engine.Entry
-		previous int // the position of the preceding slice of the key, or -1
-		last     bool
+		queue int
 	}
 	var parts []part
-	latest := map[string]int{}
-	for full := range x.store.s.Until(start, start+x.w.span) {
+	var lengths []int
+	positions := map[string]int{}
+	for full := range s.Until(from, to) {
 		key := unsafe.String(unsafe.SliceData(full), len(full)-12) // the key of an entry never changes
-		previous, ok := latest[key]
-		if ok {
-			parts[previous].last = false
-		} else {
-			previous = -1
+		queue, ok := positions[key]
+		if !ok {
+			queue = len(lengths)
+			positions[key], lengths = queue, append(lengths, 0)
 		}
-		latest[key] = len(parts)
-		parts = append(parts, part{engine.Entry{Key: full, Value: x.store.s.Get(full)}, previous, true})
+		lengths[queue]++
+		parts = append(parts, part{engine.Entry{Key: full, Value: s.Get(full)}, queue})
 	}
-	var values [][]byte // latest first
-	for i, p := range parts {
-		if !p.last {
-			continue
-		}
-		values = values[:0]
-		for at := i; at >= 0; at = parts[at].previous {
-			values = append(values, parts[at].Value)
-		}
-		key := versionKey(p.Key[:len(p.Key)-12], start)
-		x.task.Release(engine.Message{Key: key, Value: p.Value[8:], Time: timeAt(p.Value), Headers: x.store.s.Headers(p.Key)}, func() {
-			w := decode(x.task, x.keyCodec, key)
-			a, at, _ := x.store.read(values[len(values)-1])
-			for _, value := range slices.Backward(values[:len(values)-1]) {
-				later, when, _ := x.store.read(value)
-				a, at = x.fold.Merge(w.Key, a, later), max(at, when)
+	queues, free := make([]sliceQueue, len(lengths)), make([]storedSlice, len(parts))
+	for i, n := range lengths {
+		queues[i].slices, free = free[:0:n], free[n:]
+	}
+	for _, p := range parts {
+		queues[p.queue].slices = append(queues[p.queue].slices, storedSlice{Entry: p.Entry})
+	}
+	return queues
+}
+
+// emitWindow emits the result of one key in a window, if it has one. more reports that the next window follows.
+func (x *windower[K, V, A]) emitWindow(q *sliceQueue, start int64, more bool) {
+	for q.end < len(q.slices) && sliceStart(q.slices[q.end].Key) < start+x.w.span {
+		q.end++
+	}
+	for q.first < q.end && sliceStart(q.slices[q.first].Key) < start {
+		q.first++
+	}
+	if q.first == q.end {
+		return
+	}
+	latest := q.slices[q.end-1]
+	key := versionKey(latest.Key[:len(latest.Key)-12], start)
+	x.task.Release(engine.Message{Key: key, Value: latest.Value[8:], Time: timeAt(latest.Value), Headers: x.store.s.Headers(latest.Key)}, func() {
+		w := decode(x.task, x.keyCodec, key)
+		a, at := x.mergeSlices(w.Key, q, more)
+		x.out(rec[Windowed[K], change[A]]{key: w, value: change[A]{new: a, has: true}, time: at})
+	})
+}
+
+// mergeSlices returns the aggregate and the time of a window. The queue stays valid if a merge fails. It holds
+// encoded values, because Fold.Merge may modify its arguments.
+func (x *windower[K, V, A]) mergeSlices(key K, q *sliceQueue, more bool) (a A, at int64) {
+	prepend := func(value []byte) {
+		earlier, when, _ := x.store.read(value)
+		a, at = x.fold.Merge(key, earlier, a), max(at, when)
+	}
+	encoded := func() []byte { return stamped(at, encode(x.task, x.store.value, a)) }
+	if q.first >= q.middle {
+		a, at, _ = x.store.read(q.slices[q.end-1].Value)
+		for i := q.end - 1; i >= q.first; i-- {
+			if i < q.end-1 {
+				prepend(q.slices[i].Value)
 			}
-			x.out(rec[Windowed[K], change[A]]{key: w, value: change[A]{new: a, has: true}, time: at})
-		})
+			if more {
+				q.slices[i].suffix = encoded()
+			}
+		}
+		q.middle, q.merged, q.rest = q.end, q.end, nil
+		return a, at
 	}
+	for ; q.merged < q.end; q.merged++ {
+		a, at, _ = x.store.read(q.slices[q.merged].Value)
+		if q.rest != nil {
+			prepend(q.rest)
+		}
+		q.rest = encoded()
+	}
+	if q.rest == nil {
+		a, at, _ = x.store.read(q.slices[q.first].suffix)
+		return a, at
+	}
+	a, at, _ = x.store.read(q.rest)
+	prepend(q.slices[q.first].suffix)
+	return a, at
 }
