@@ -20,10 +20,11 @@ type Runs struct {
 // Gather is like Transform, but passes several records with the same key in one call. The records of a key
 // keep their order. Those of different keys do not. Gather drops records without a key or a value.
 //
-// A task holds records until its next commit, or until they take 8 MiB. Operators that use event time must
-// therefore not follow in the same task, except as Runs describes. The results have the headers of the last
-// record. If a call fails, its effects are rolled back, and each of its records is passed alone. Records are
-// also passed alone in a Transient run, and while the application looks for a record that the cluster rejects.
+// A task holds records until its next commit, until they take 8 MiB, or until it expects them to write 16 MiB of
+// state. Operators that use event time must therefore not follow in the same task, except as Runs describes. The
+// results have the headers of the last record. If a call fails, its effects are rolled back, and each of its
+// records is passed alone. Records are also passed alone in a Transient run, and while the application looks for
+// a record that the cluster rejects.
 func Gather[K, V, K2, V2 any](s Stream[K, V], by Runs, make func(task Task, emit func(Item[K2, V2])) func([]Item[K, V]), stores ...RawStore) Stream[K2, V2] {
 	b := s.b
 	n := b.node("Gather", "", s.p.n)

@@ -162,3 +162,28 @@ func TestRejectedRowOfAPack(t *testing.T) {
 		})
 	}
 }
+
+// TestGatherLimitsTheWritesOfADrain gathers small records that each write 1 MiB. No commit can interrupt a drain.
+func TestGatherLimitsTheWritesOfADrain(t *testing.T) {
+	b, store := streams.New("app"), streams.RawStore{Name: "large"}
+	held, heldMax, state := 0, 0, make([]byte, 1<<20)
+	in := streams.From(b, "in", text{}, text{}).Peek(func(streams.Record[string, string]) {
+		held++
+		heldMax = max(heldMax, held)
+	})
+	streams.Gather(in, streams.Runs{}, func(task streams.Task, _ func(textItem)) func([]textItem) {
+		return func(run []textItem) {
+			held -= len(run)
+			task.Open(store).Put([]byte("k"), state)
+		}
+	}, store)
+	d := streamstest.New(t, build(t, b))
+	d.Backlog(func() {
+		for i := range 100 {
+			streamstest.Input(d, "in", text{}, text{}).SendBytes(fmt.Append(nil, i), []byte("v"), at(i))
+		}
+	})
+	if held != 0 || heldMax < 2 || heldMax > 16 {
+		t.Errorf("the task held up to %d records, and still holds %d", heldMax, held)
+	}
+}

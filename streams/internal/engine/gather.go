@@ -19,6 +19,11 @@ const (
 	gatheredBytesMax = 8 << 20
 	// runLenMax limits the records that an operator decodes at once.
 	runLenMax = 1024
+	// drainBytesMax limits what one drain writes, because no commit can interrupt it. A small record can update
+	// thousands of windows. A gatherer estimates the bytes for each run from its earlier drains.
+	drainBytesMax = 16 << 20
+	// runsInitial is the limit on the runs of the first drain.
+	runsInitial = 16
 )
 
 // Gathered is a record that a Gatherer holds.
@@ -51,7 +56,10 @@ type Gatherer struct {
 
 	graceMs, closed int64 // see Precede; closed counts slices
 
-	// These are empty except during drain.
+	runsMax int // see drainBytesMax
+	written int // by the current drain, in bytes
+
+	linked  int            // the number of records that runs covers
 	open    map[string]int // the position in runs of the last run of each key
 	runs    []run
 	members []*Gathered
@@ -60,7 +68,7 @@ type Gatherer struct {
 // Gather returns a Gatherer whose runs do not cross a multiple of sliceMs. operator is the position of the
 // operator in its topology.
 func (t *Task) Gather(operator int, sliceMs int64, forward func(run []*Gathered)) *Gatherer {
-	g := &Gatherer{task: t, operator: operator, at: t.At, sliceMs: sliceMs, forward: forward, closed: math.MinInt64, open: map[string]int{}}
+	g := &Gatherer{task: t, operator: operator, at: t.At, sliceMs: sliceMs, forward: forward, closed: math.MinInt64, runsMax: runsInitial, open: map[string]int{}}
 	t.gatherers = append(t.gatherers, g)
 	slices.SortStableFunc(t.gatherers, func(a, b *Gatherer) int { return cmp.Compare(a.operator, b.operator) })
 	return g
@@ -106,6 +114,19 @@ func (g *Gatherer) removeLast() {
 	g.records = g.records[:last]
 }
 
+// full reports whether a task must drain before its next record.
+func (t *Task) full() bool {
+	return t.gathered > gatheredBytesMax || t.gathered > 0 && slices.ContainsFunc(t.gatherers, (*Gatherer).full)
+}
+
+func (g *Gatherer) full() bool {
+	if len(g.runs)+len(g.records)-g.linked < g.runsMax {
+		return false
+	}
+	g.findRuns()
+	return len(g.runs) >= g.runsMax
+}
+
 // Drain forwards all gathered records.
 func (t *Task) Drain() error {
 	for _, g := range t.gatherers { // from the sources downstream
@@ -134,18 +155,21 @@ func (g *Gatherer) drain() error {
 		}
 	}
 	t.Now, t.origin = now, origin
-	if cap(g.records) > runLenMax+8*len(g.records) { // a backlog has ended
+	g.runsMax = max(1, min(2*g.runsMax, drainBytesMax/(1+g.written/len(g.runs)))) // it rises slowly, because late records write nothing
+	if cap(g.records) > runLenMax+8*len(g.records) {                              // a backlog has ended
 		g.records, g.runs, g.members, g.open = nil, nil, nil, map[string]int{}
 	}
 	clear(g.records)
 	clear(g.open)
-	g.records, g.runs = g.records[:0], g.runs[:0]
+	g.records, g.runs, g.linked, g.written = g.records[:0], g.runs[:0], 0, 0
 	return nil
 }
 
-// findRuns links the records of each run. The runs are in the order of their first records.
+// findRuns links the records of each run. The runs are in the order of their first records. No operator
+// may be running, because a linked record cannot be rolled back.
 func (g *Gatherer) findRuns() {
-	for i := range g.records {
+	for ; g.linked < len(g.records); g.linked++ {
+		i := g.linked
 		r := &g.records[i]
 		key, slice := unsafe.String(unsafe.SliceData(r.Key), len(r.Key)), r.Time/g.sliceMs // a key never changes
 		at, ok := g.open[key]
@@ -164,7 +188,9 @@ func (g *Gatherer) findRuns() {
 func (g *Gatherer) deliver(run []*Gathered) error {
 	t, last := g.task, run[len(run)-1]
 	t.Now, t.origin, t.At, t.flagged = last.cause, last.origin, g.at, false
+	outputs := len(t.out)
 	failure, err := t.try(func() { g.forward(run) })
+	g.written += (len(t.out)-outputs)*messageBytes + t.putBytes()
 	t.settle()
 	if failure == nil {
 		return err
@@ -177,6 +203,16 @@ func (g *Gatherer) deliver(run []*Gathered) error {
 		err = g.deliver(run[i : i+1])
 	}
 	return err
+}
+
+// putBytes returns the size of the entries that have been written since the last settle.
+func (t *Task) putBytes() (n int) {
+	for i := range t.undo {
+		if c := t.undo[i].cell; c != nil {
+			n += c.bytes()
+		}
+	}
+	return n
 }
 
 // checkDrained protects a commit, which would lose the gathered records.

@@ -185,7 +185,7 @@ func (t *Task) admit(topic string, bytes int) {
 // a record.
 func (t *Task) Work(limit int) (int, error) {
 	for n := 0; ; n++ {
-		if t.gathered > gatheredBytesMax {
+		if t.full() {
 			if err := t.Drain(); err != nil {
 				return n, err
 			}
