@@ -46,6 +46,7 @@ type segments struct {
 	spanMs   int64
 	sequence *int64
 	commits  int64 // engine.Task.Commits at the last call
+	bytesMax int   // of a segment with its key
 	key      []byte
 	// found saves the range reads for the keys that are probed repeatedly. It is empty after a commit.
 	found      map[string]foundSegments
@@ -62,7 +63,7 @@ type foundSegments struct {
 // follow starts new segments after a commit, so that the changelog gets each record once.
 func (s *segments) follow() {
 	if s.commits != s.task.Commits {
-		s.commits = s.task.Commits
+		s.commits, s.bytesMax = s.task.Commits, min(segmentBytesMax, s.task.Room(s.store.Spec.Topic))
 		*s.sequence++
 		s.found, s.foundBytes = nil, 0
 	}
@@ -70,13 +71,13 @@ func (s *segments) follow() {
 
 func (s *segments) add(key []byte, at int64, value []byte) {
 	s.follow()
-	start := floor(at, s.spanMs)
+	start, size := floor(at, s.spanMs), 8+2*binary.MaxVarintLen64+len(value)
 	var segment []byte
 	for ; ; *s.sequence++ {
 		s.key = binary.BigEndian.AppendUint64(append(s.key[:0], key...), uint64(start))
 		s.key = binary.BigEndian.AppendUint32(s.key, uint32(*s.sequence))
 		segment = s.store.Get(s.key)
-		if segment == nil || len(segment)+len(value) <= segmentBytesMax && !s.task.Separate() {
+		if segment == nil || len(s.key)+len(segment)+size <= s.bytesMax && !s.task.Separate() {
 			break
 		}
 	}
@@ -84,7 +85,6 @@ func (s *segments) add(key []byte, at int64, value []byte) {
 		delete(s.found, string(key))
 		segment = slices.Clip(segment) // its memory belongs to the committed state
 	}
-	size := 8 + 2*binary.MaxVarintLen64 + len(value)
 	if len(segment)+size > cap(segment) {
 		segment = slices.Grow(segment, len(segment)+size)
 	}

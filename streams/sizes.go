@@ -156,3 +156,6 @@ func (s *session) batchBytes(topic string) int32 {
 	}
 	return batchBytesDefault
 }
+
+// recordBytes is the value for engine.Task.RecordBytes.
+func (s *session) recordBytes(topic string) int { return int(s.batchBytes(topic)) - batchOverheadBytes }

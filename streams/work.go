@@ -48,6 +48,7 @@ func (s *session) process(ctx context.Context, fetches kgo.Fetches) error {
 	progress := s.progress.Load()
 	for _, t := range tasks {
 		s.bisection.configure(t)
+		t.RecordBytes = s.recordBytes
 		t.Wall, t.PairWaitMs, t.Drained = now, s.pairWait().Milliseconds(), true
 		if t.IdleMs() > 0 {
 			t.CaughtUp = s.caughtUp(ctx, t)

@@ -3,6 +3,7 @@ package engine
 import (
 	"encoding/binary"
 	"errors"
+	"math"
 	"slices"
 )
 
@@ -30,6 +31,7 @@ type packer struct {
 	topic  string
 	signed bool
 	open   []openPack // by partition; the last one is for rows without a key
+	room   int        // see Task.Room
 }
 
 type openPack struct {
@@ -43,7 +45,7 @@ func newPackers(plan *Plan, writer *Sub) (packers []packer) {
 	for _, sub := range plan.Subs {
 		for _, s := range sub.Sources {
 			if s.Packed && slices.Contains(writer.Sinks, s.Topic) {
-				packers = append(packers, packer{s.Topic, s.Signed, make([]openPack, plan.Counts[s.Topic]+1)})
+				packers = append(packers, packer{s.Topic, s.Signed, make([]openPack, plan.Counts[s.Topic]+1), 0})
 			}
 		}
 	}
@@ -54,10 +56,22 @@ func newPackers(plan *Plan, writer *Sub) (packers []packer) {
 // rejection must be attributed to one record.
 func (t *Task) Separate() bool { return t.Traced || t.Closed != nil }
 
+// Room returns the size of key and value up to which a record for a topic may combine rows. A rejection would
+// repeat the work since the last commit, which duplicates results without transactions.
+func (t *Task) Room(topic string) int {
+	if t.RecordBytes == nil {
+		return math.MaxInt
+	}
+	return t.RecordBytes(topic)
+}
+
 // pack replaces the rows for Packed topics by packs. It keeps the order within each partition.
 func (t *Task) pack(out []Message) []Message {
-	if len(t.packers) == 0 {
+	if len(t.packers) == 0 || len(out) == 0 {
 		return out
+	}
+	for i := range t.packers {
+		t.packers[i].room = t.Room(t.packers[i].topic)
 	}
 	packed := out[:0]
 	for i := range out {
@@ -85,7 +99,14 @@ func (p *packer) add(out []Message, m *Message, alone bool) []Message {
 	size := 4*binary.MaxVarintLen64 + len(m.Key) + len(m.Value) + len(headers)
 	paired := open.removal && hasSign(m, Addition) // the reader finds a pair only within a pack
 	open.removal = p.signed && hasSign(m, Removal)
-	if open.position == 0 || alone || !paired && len(out[open.position-1].Value)+size > packBytesMax {
+	limit := min(packBytesMax, p.room)
+	switch {
+	case paired:
+		limit = p.room
+	case open.removal:
+		limit -= size // leaves room for an addition of the same size
+	}
+	if open.position == 0 || alone || len(out[open.position-1].Key)+len(out[open.position-1].Value)+size > limit {
 		value := binary.AppendVarint(make([]byte, 0, size), m.Time)
 		value = appendField(appendField(value, m.Value), headers)
 		open.position, open.time = len(out)+1, m.Time

@@ -7,7 +7,7 @@ import (
 
 // FuzzUnpack checks that any record of a Packed source ends after a finite number of rows.
 func FuzzUnpack(f *testing.F) {
-	p := packer{open: make([]openPack, 2)}
+	p := packer{open: make([]openPack, 2), room: packBytesMax}
 	var out []Message
 	for _, m := range []Message{{Key: []byte("a"), Time: 9}, {Key: []byte{}, Value: []byte("v"), Time: 3, Headers: []Header{{"h", nil}}}} {
 		out = p.add(out, &m, false)
@@ -58,5 +58,20 @@ func TestInsertDoesNotRead(t *testing.T) {
 	s.Expire(old)
 	if out := task.Flush(); len(out) != 2 || !bytes.Equal(out[0].Key, old) || out[0].Value != nil {
 		t.Errorf("the changelog lacks the tombstone of the key that was not new: %v", out)
+	}
+}
+
+// TestPairsFitTheirTopic checks that a pair shares a pack unless the topic would reject that pack.
+func TestPairsFitTheirTopic(t *testing.T) {
+	const room = 1 << 20
+	for size, want := range map[int]int{packBytesMax: 1, room * 2 / 3: 2} {
+		p := packer{signed: true, open: make([]openPack, 2), room: room}
+		var out []Message
+		for _, sign := range []byte{Removal, Addition} {
+			out = p.add(out, &Message{Key: []byte("k"), Value: append(make([]byte, size), sign)}, false)
+		}
+		if len(out) != want {
+			t.Errorf("a pair of rows with %d bytes has %d packs, want %d", size, len(out), want)
+		}
 	}
 }

@@ -53,6 +53,8 @@ type Task struct {
 	Traced bool
 	// Closed returns an error if the cluster is known to reject a record of that size for a topic.
 	Closed func(topic string, bytes int) error
+	// RecordBytes returns the size of key and value that a topic is known to accept. It may be nil.
+	RecordBytes func(topic string) int
 	// Drained means that the caller calls Drain before each commit. Otherwise no Gatherer holds records.
 	Drained bool
 	// Commits counts the commits, and Steps the pieces of work that can no longer be rolled back.
