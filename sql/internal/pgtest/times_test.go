@@ -34,16 +34,17 @@ func TestTimeLiterals(t *testing.T) {
 			p.agree(true, "'%s'::timestamptz, '%[1]s'::timestamp, '%[1]s'::date", date+rest)
 		}
 	}
-	for _, text := range each("Fri Jan 5 10:30:00 2024 PST|2024-01-05T10:30:00Z|2024-01-05t10:30:00.5-03|20240105T103000Z|10:30 2024-01-05|2024-01-05 24:00|2024-01-05 10:30:00 +16") {
+	for _, text := range each("Fri Jan 5 10:30:00 2024 PST|2024-01-05T10:30:00Z|2024-01-05t10:30:00.5-03|20240105T103000Z|10:30 2024-01-05|2024-01-05 24:00|2024-01-05 10:30:00 +16|" +
+		"2024-01-05 10:30:00.0000005|2024-01-05T10:30:00.1234565Z|2024-01-05 10:30:59.9999995") {
 		p.agree(true, "'%s'::timestamptz", text)
 	}
-	for _, text := range each("240105|2024.005|2024-01-05 10:305|Jan 2024 5|5 2024 Jan|2024 1 5|1 2 3|99-Jan-08|Jan 5 024|2024-01-05 10:30 UTC+2|2024-01-05 10:30.5|Jan 5 2024 BC|2024-01-05 10 PM|2024-001-05") {
+	for _, text := range each("240105|2024.005|2024-01-05 10:305|Jan 2024 5|5 2024 Jan|2024 1 5|1 2 3|99-Jan-08|Jan 5 024|2024-01-05 10:30 UTC+2|2024-01-05 10:30.5|Jan 5 2024 BC|2024-01-05 10 PM|2024-001-05|Jan 5 2024 12:00 AM-08") {
 		p.agree(false, "'%s'::timestamptz", text)
 	}
 	for _, text := range each("4:05 PM|04:05:06 PST|12:00 AM|2024-01-05 10:30|25:00|noon") {
 		p.agree(true, "'%s'::time", text)
 	}
-	for _, text := range each("P1Y2M3DT4H5M6.5S|PT36H|P2W|P0.5Y|P-1DT1.5H|P") {
+	for _, text := range each("P1Y2M3DT4H5M6.5S|PT36H|P2W|P0.5Y|P-1DT1.5H|P|00:00:01.0000005") {
 		p.agree(true, "'%s'::interval", text)
 	}
 	for _, zone := range each("UTC|Z|CET|cest|BST|EST|EDT|PST|PDT|IST|JST|AEST|NZDT|NST|HST|BRT") {
@@ -54,7 +55,7 @@ func TestTimeLiterals(t *testing.T) {
 func TestTemplates(t *testing.T) {
 	p := newPair(t)
 	fields := `HH24 HH12 HH MI SS SSSS SSSSS MS US FF1 FF3 FF6 AM pm A.M. p.m. Y,YYY YYYY YYY YY Y IYYY IYY IY I IDDD ID IW BC a.d. MONTH Month mon MM Day DY dy ` +
-		`DDD DD D WW W CC J Q RM rm TZ tz TZH TZM OF DDth DDTH FMDDth FMMonth FMHH12 FMMI FMMS FMRM FMYYYY "of\"" \" T`
+		`DDD DD D WW W CC J Q RM rm TZ tz TZH TZM OF DDth DDTH FMDDth FMMonth FMHH12 FMMI FMMS FMRM FMYYYY FF3th DDSP "of\"" \" T`
 	for _, zone := range each("UTC|America/St_Johns") {
 		for _, conn := range []*pgconn.PgConn{p.ours, p.theirs} {
 			_, err := p.run(conn, "SET timezone = '"+zone+"'")
@@ -75,13 +76,17 @@ func TestTemplates(t *testing.T) {
 			p.agree(true, "to_char(%s, '%s')", value, template)
 		}
 	}
+	for _, arguments := range each("12, '999.S'|111, 'FM9.'|1234.5::real, '9999.999'|12.5::real, '99.99'") {
+		p.agree(false, "to_char(%s)", arguments)
+	}
 	for _, c := range each("05 Jan 2024 03:04 PM=DD Mon YYYY HH12:MI AM|1/5/24 12:00 am=MM/DD/YY HH:MI am|2024-01-05T10:30:00.25=YYYY-MM-DD\"T\"HH24:MI:SS.MS|" +
 		"2024-01-05 10:30:00.000123 -03:30=YYYY-MM-DD HH24:MI:SS.US TZH:TZM|Friday, January 5th 2024=Day, Month DDth YYYY|2024/01/05=YYYY-MM-DD|20240105103000=YYYYMMDDHH24MISS|" +
 		"2024-01-05=YYYY-MM-DD HH24:MI|2024 060=YYYY DDD|2024-01-05 13:00=YYYY-MM-DD HH:MI|2024-02-30=YYYY-MM-DD|2024-01-05 1 p.m.=YYYY-MM-DD HH12 p.m.|2024-01-05 10+02=YYYY-MM-DD HH24TZH") {
 		text, template, _ := strings.Cut(c, "=")
 		p.agree(true, "to_timestamp('%s', '%s'), to_date('%[1]s', '%[2]s')", text, template)
 	}
-	for _, c := range each("2024-01-05=YY-MM-DD|10:30=HH24:MI|20241-01-05=YYYY-MM-DD|2024--01=YYYY-MM|202415=YYYYMMDD|2024-01-05 x=YYYY-MM-DD|2024-00-00=YYYY-MM-DD|2024 5=YYYY TZH") {
+	for _, c := range each("2024-01-05=YY-MM-DD|10:30=HH24:MI|20241-01-05=YYYY-MM-DD|2024--01=YYYY-MM|202415=YYYYMMDD|2024-01-05 x=YYYY-MM-DD|2024-00-00=YYYY-MM-DD|2024 5=YYYY TZH|" +
+		"20241=YYYYMMDD|20240105 125=YYYYMMDD HH24MISS|2024 -+05=YYYY TZH") {
 		text, template, _ := strings.Cut(c, "=")
 		p.agree(false, "to_timestamp('%s', '%s')", text, template)
 	}

@@ -26,7 +26,8 @@ type numberTemplate struct {
 
 func parseNumberTemplate(template string) numberTemplate {
 	part := numberPattern().FindStringSubmatch(template)
-	if part == nil || part[3] != "" && part[7] != "" || strings.EqualFold(part[7], "th") && part[5]+part[6] != "" {
+	endsWithPoint := part != nil && part[5]+part[6] == "" && strings.ContainsAny(template, ".D") // PostgreSQL then omits the rest
+	if part == nil || part[3] != "" && part[7] != "" || strings.EqualFold(part[7], "th") && part[5]+part[6] != "" || endsWithPoint {
 		unsupportedTemplate(template)
 	}
 	return numberTemplate{
@@ -34,11 +35,13 @@ func parseNumberTemplate(template string) numberTemplate {
 	}
 }
 
-// formatDouble rounds the binary value, as PostgreSQL does.
-func formatDouble(f float64, template string) string {
-	const significantMax = 15
-	t := parseNumberTemplate(template)
-	require(!math.IsNaN(f) && len(strconv.FormatFloat(math.Abs(f), 'f', 0, 64))+t.scale <= significantMax, "the template shows more than 15 digits of a double: cast it to numeric")
+// formatFloat rounds the binary value, as PostgreSQL does.
+func formatFloat(f float64, of pg.Type, template string) string {
+	t, significantMax := parseNumberTemplate(template), 15
+	if of == pg.Float4 && t.scale > 0 {
+		significantMax = 6
+	}
+	require(!math.IsNaN(f) && len(strconv.FormatFloat(math.Abs(f), 'f', 0, 64))+t.scale <= significantMax, "the template shows more digits than the float has: cast it to numeric")
 	return t.signed(pg.ParseDecimal(strconv.FormatFloat(f, 'f', t.scale, 64)), math.Signbit(f))
 }
 

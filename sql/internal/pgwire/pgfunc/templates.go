@@ -12,9 +12,9 @@ import (
 )
 
 // templatePart matches a field of a template for times, a quoted text or one other character. It knows
-// more fields than the functions support, so that none is taken for text.
+// more fields than the functions support, so that none is taken for text. PostgreSQL ignores the suffix SP.
 var templatePart = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?s)^(?:(FM|fm)?(Month|Mon|Day|Dy|` + timeFields + `|` + strings.ToLower(timeFields) + `)(TH|th)?|"((?:[^"\\]|\\.)*)"|\\"|.)`)
+	return regexp.MustCompile(`(?s)^(?:(FM|fm)?(Month|Mon|Day|Dy|` + timeFields + `|` + strings.ToLower(timeFields) + `)(?:(TH|th)|SP)?|"((?:[^"\\]|\\.)*)"|\\"|.)`)
 })
 
 const timeFields = `HH24|HH12|HH|MI|SSSSS|SSSS|SS|MS|US|FF[1-6]|AM|PM|A\.M\.|P\.M\.|Y,YYY|YYYY|YYY|YY|Y|IYYY|IYY|IY|IDDD|ID|IW|I|BC|AD|B\.C\.|A\.D\.|MONTH|MON|MM|` +
@@ -31,9 +31,9 @@ func defineTemplates(l Library) {
 		return formatTime(moment{pg.Civil(a[0].(int64)).In(c.Env.Location()), true}, a[1].(string))
 	})
 	l.Define("to_char(interval, text) text", of2(formatSpan))
-	l.Define("to_char($, text) text; numeric int4 int8 float8", func(c *Call, a []any) any {
+	l.Define("to_char($, text) text; numeric int4 int8 float4 float8", func(c *Call, a []any) any {
 		if f, ok := a[0].(float64); ok {
-			return formatDouble(f, a[1].(string))
+			return formatFloat(f, c.Args[0], a[1].(string))
 		}
 		return parseNumberTemplate(a[1].(string)).format(c.Env.Cast(c.Args[0], pg.Numeric)(a[0]).(pg.Decimal))
 	})
@@ -129,7 +129,9 @@ func (f field) fractionDigits() int {
 func (f field) clock(micros int64) string {
 	hours := micros / pg.Hour
 	if digits := f.fractionDigits(); digits > 0 && micros >= 0 {
-		return fmt.Sprintf("%06d", micros%pg.Second)[:digits]
+		text := fmt.Sprintf("%06d", micros%pg.Second)[:digits]
+		n, _, _ := cutNumber(text, digits)
+		return text + ordinal(n, f.ordinal)
 	}
 	switch f.name {
 	case "AM", "PM":

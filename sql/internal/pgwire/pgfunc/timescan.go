@@ -1,6 +1,7 @@
 package pgfunc
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -57,16 +58,18 @@ func (s scanned) read(f field, text, template string) (rest string, ok bool) {
 		if strings.HasPrefix(text, "-") {
 			s["sign"] = -1
 		}
-		n, rest, ok = cutNumber(strings.TrimLeft(text, "+-"), 2)
+		unsigned := strings.TrimLeft(text, "+-")
+		n, rest, ok = cutNumber(unsigned, 2)
+		ok = ok && len(text)-len(unsigned) <= 1
 	case "YY":
 		name = "YYYY"
-		n, rest, ok = cutNumber(text, 2)
+		n, rest, ok = f.cutDigits(text, 2, template)
 		n = pg.FullYear(n)
 	case "HH", "HH12":
 		name = "HH12"
-		n, rest, ok = cutNumber(text, 2)
+		n, rest, ok = f.cutDigits(text, 2, template)
 	case "YYYY", "MM", "DDD", "DD", "HH24", "MI", "SS", "TZM":
-		n, rest, ok = cutNumber(text, map[string]int{"YYYY": 2, "DDD": 1}[name]+2)
+		n, rest, ok = f.cutDigits(text, map[string]int{"YYYY": 2, "DDD": 1}[name]+2, template)
 	default:
 		if width == 0 {
 			unsupportedTemplate(f.written)
@@ -84,6 +87,20 @@ func (s scanned) read(f field, text, template string) (rest string, ok bool) {
 	s[name] = n
 	return rest, ok && !splits && (!repeated || earlier == n)
 }
+
+// cutDigits reads a number. It must have all its digits if the template continues with another number, because
+// nothing else shows where it ends.
+func (f field) cutDigits(text string, digits int, template string) (n int64, rest string, ok bool) {
+	n, rest, ok = cutNumber(text, digits)
+	if template == "" || f.compact || f.ordinal != "" || len(text)-len(rest) == digits {
+		return n, rest, ok
+	}
+	next, _ := cutField(template)
+	return n, rest, ok && (next.name == "" || slices.Contains(wordFields, next.name))
+}
+
+// wordFields holds the fields for parsing that do not start with a digit.
+var wordFields = []string{"MON", "MONTH", "DY", "DAY", "AM", "PM", "A.M.", "P.M.", "TZH"}
 
 func cutNumber(text string, digitsMax int) (n int64, rest string, ok bool) {
 	digits := min(len(text)-len(strings.TrimLeft(text, "0123456789")), digitsMax)

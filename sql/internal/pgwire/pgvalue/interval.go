@@ -179,7 +179,7 @@ func parseSpan(text string) (total Span) {
 		}
 		rest = rest[len(part[0]):]
 		if part[2] != "" {
-			micros := number(part[2])*Hour + number(part[3])*Minute + ParseDecimal("0"+part[4]).Round(6).Unscaled.Int64()
+			micros := number(part[2])*Hour + number(part[3])*Minute + secondsInMicros(part[4])
 			total = total.Add(Span{Micros: number(part[1]+"1") * micros})
 			continue
 		}

@@ -2,8 +2,10 @@ package pgvalue
 
 import (
 	"cmp"
+	"math"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -61,9 +63,12 @@ func splitTime(text string) (f timeText, ok bool) {
 		} else if half != "" {
 			hour = hour%12 + map[string]int64{"p": 12}[half]
 		}
-		f.clock = new(MakeTime(hour, number(clock[3]+clock[7]), ParseDecimal("0"+clock[4]+clock[8]).Round(6).Unscaled.Int64()))
+		f.clock = new(MakeTime(hour, number(clock[3]+clock[7]), secondsInMicros(clock[4]+clock[8])))
 		before, after, _ := strings.Cut(text, clock[0])
 		if after != "" && '0' <= after[0] && after[0] <= '9' {
+			return f, false
+		}
+		if half != "" && strings.IndexAny(after, "+-") == 0 { // PostgreSQL takes PM-08 for the name of a zone
 			return f, false
 		}
 		startsWithClock = before == ""
@@ -89,6 +94,13 @@ func splitTime(text string) (f timeText, ok bool) {
 		}
 	}
 	return f, f.date == nil || !startsWithClock
+}
+
+// secondsInMicros converts seconds, which may be "". As in PostgreSQL, the fraction is rounded as a double.
+func secondsInMicros(text string) int64 {
+	whole, digits, _ := strings.Cut(text, ".")
+	fraction, _ := strconv.ParseFloat("0."+digits, 64) // the caller has checked the digits
+	return number(whole)*Second + int64(math.RoundToEven(fraction*float64(Second)))
 }
 
 func isWeekday(word string) bool {
