@@ -334,6 +334,8 @@ func (a *App) partitioner() kgo.Partitioner {
 			switch {
 			case log:
 				return int(r.Partition)
+			case n == 1:
+				return 0
 			case r.Key == nil:
 				next++
 				return next % n

@@ -2,6 +2,9 @@ package engine
 
 // PartitionOf returns the partition that Kafka's clients choose for a key.
 func PartitionOf(key []byte, partitions int32) int32 {
+	if partitions == 1 {
+		return 0
+	}
 	return int32(murmur2(key)&0x7fffffff) % partitions
 }
 

@@ -86,6 +86,9 @@ func (p *packer) add(out []Message, m *Message, alone bool) []Message {
 	paired := open.removal && hasSign(m, Addition) // the reader finds a pair only within a pack
 	open.removal = p.signed && hasSign(m, Removal)
 	if open.position == 0 || alone || !paired && len(out[open.position-1].Value)+size > packBytesMax {
+		if open.position != 0 && !alone { // after a full pack, this one will probably fill too
+			size = max(size, packBytesMax)
+		}
 		value := binary.AppendVarint(make([]byte, 0, size), m.Time)
 		value = appendField(appendField(value, m.Value), headers)
 		open.position, open.time = len(out)+1, m.Time

@@ -37,7 +37,7 @@ type page struct {
 // but a key that is added then may be omitted.
 func (s *Store) Range(from, to []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
-		if s.whole && len(s.cells) == 0 {
+		if s.whole && s.cells.len == 0 {
 			return
 		}
 		bounds := append(append(make([]byte, 0, 2+len(from)+len(to)), dataPrefix), from...)
@@ -53,7 +53,8 @@ func (s *Store) Range(from, to []byte) iter.Seq2[[]byte, []byte] {
 			}
 		}
 		merge(start, end, &r.byKey, s.read, func(e Entry) bool {
-			if c := s.cells[string(e.Key[1:])]; c != nil {
+			c, _ := s.lookUp(e.Key[1:])
+			if c != nil {
 				e.Value = c.value
 			}
 			return e.Value == nil || yield(e.Key[1:], e.Value)
@@ -93,7 +94,7 @@ func (s *Store) Until(from, to int64) iter.Seq[[]byte] {
 		}
 		s.orderByTime(to)
 		merge(indexFrom(from), indexFrom(to), &s.ranges.byTime, s.readIndex, func(e Entry) bool {
-			c := s.cells[string(e.Key[9:])]
+			c, _ := s.lookUp(e.Key[9:])
 			if c != nil {
 				s.last = c // the caller reads or deletes the window
 			}

@@ -46,7 +46,7 @@ func (t *Task) Stage(to *Stages) {
 			switch {
 			case m.Value != nil || spec.Kind == Versioned: // in a versioned store, a deletion is a version
 				to.add(values, m)
-			case s.cells[string(m.Key)].expired:
+			case s.cell(m.Key).expired:
 				to.After = append(to.After, m)
 			default:
 				to.add(deletions, m)

@@ -3,8 +3,8 @@ package engine
 import (
 	"bytes"
 	"encoding/binary"
+	"hash/maphash"
 	"slices"
-	"unsafe"
 )
 
 const (
@@ -29,11 +29,12 @@ type cell struct {
 	expired bool     // its last change was Expire
 	cause   Cause    // cause of its last change
 	headers []Header // of its last change, until the commit; see StoreSpec.Headers
-	short   [40]byte // holds local if it fits, which saves an allocation and a cache miss
+	hash    keyHash
+	short   [36]byte // holds local if it fits, which saves an allocation and a cache miss
 }
 
-func newCell(key []byte) *cell {
-	c := &cell{}
+func newCell(key []byte, hash keyHash) *cell {
+	c := &cell{hash: hash}
 	c.local = slices.Clip(append(append(c.short[:0], dataPrefix), key...))
 	return c
 }
@@ -53,10 +54,11 @@ type Store struct {
 	base KV
 	task *Task
 
-	cells  map[string]*cell // all changed keys, and some keys that were read
-	cached int              // size of cells in bytes
-	whole  bool             // cells has every key of the committed state
-	last   *cell            // a Put usually follows a Get of the same key
+	seed   maphash.Seed
+	cells  table[*cell] // all changed keys, and some keys that were read
+	cached int          // size of cells in bytes
+	whole  bool         // cells has every key of the committed state
+	last   *cell        // a Put usually follows a Get of the same key
 
 	touched []*cell // since the last commit
 	dirty   int     // size of touched in bytes
@@ -66,7 +68,7 @@ type Store struct {
 }
 
 func openStore(spec *StoreSpec, base KV, task *Task) (*Store, error) {
-	s := &Store{Spec: spec, base: base, task: task, cells: map[string]*cell{}}
+	s := &Store{Spec: spec, base: base, task: task, seed: maphash.MakeSeed()}
 	if base.Offset() > 0 {
 		return s, nil
 	}
@@ -83,9 +85,9 @@ func (s *Store) cell(key []byte) *cell {
 	if s.last != nil && bytes.Equal(s.last.key(), key) {
 		return s.last
 	}
-	c := s.cells[string(key)]
+	c, hash := s.lookUp(key)
 	if c == nil {
-		c = newCell(key)
+		c = newCell(key, hash)
 		if !s.whole {
 			value, err := s.base.Get(c.local)
 			s.task.must(err)
@@ -99,9 +101,19 @@ func (s *Store) cell(key []byte) *cell {
 	return c
 }
 
+// lookUp returns the cached cell of a key, or nil, and the hash of the key.
+func (s *Store) lookUp(key []byte) (*cell, keyHash) {
+	hash := shortHash(maphash.Bytes(s.seed, key))
+	at := s.cells.find(hash, func(c *cell) bool { return bytes.Equal(c.key(), key) })
+	if at < 0 {
+		return nil, hash
+	}
+	return s.cells.slots[at].value, hash
+}
+
 func (s *Store) keep(c *cell) {
 	c.inCache = true
-	s.cells[unsafe.String(unsafe.SliceData(c.key()), len(c.key()))] = c // a key never changes
+	s.cells.insert(c.hash, c)
 	s.cached += c.bytes()
 }
 
@@ -135,11 +147,13 @@ func (s *Store) Put(key, value []byte) {
 // Insert is like Put for a key with a new sequence number. It does not read the committed state, which has such a
 // key only if a commit without a transaction was interrupted.
 func (s *Store) Insert(key, value []byte) {
-	if !s.whole && s.cells[string(key)] == nil {
-		s.last = newCell(key)
-		s.last.unread = true
+	c, hash := s.lookUp(key)
+	if c == nil {
+		c = newCell(key, hash)
+		c.unread = !s.whole
 		defer func() { s.last = nil }() // if Put fails, Get must read the key
 	}
+	s.last = c
 	s.Put(key, value)
 }
 
@@ -147,7 +161,7 @@ func (s *Store) Insert(key, value []byte) {
 func (s *Store) Changed(key []byte) bool {
 	c := s.last
 	if c == nil || !bytes.Equal(c.key(), key) {
-		c = s.cells[string(key)]
+		c, _ = s.lookUp(key)
 	}
 	return c != nil && c.changed
 }
@@ -207,7 +221,11 @@ func (s *Store) changes(out []Message, partition int32) []Message {
 // committed moves the changes into the committed state.
 func (s *Store) committed(offset int64) error {
 	changed := s.changed()
-	entries := make([]Entry, 0, 2*len(changed)) // a window also has an entry in the index
+	size := len(changed)
+	if s.Spec.Kind != KeyValue { // a window also has an entry in the index
+		size *= 2
+	}
+	entries := make([]Entry, 0, size)
 	for _, c := range changed {
 		entries = append(entries, Entry{c.local, c.value})
 	}
@@ -237,11 +255,11 @@ func (s *Store) clean() {
 		s.cached, s.whole = 0, false
 	}
 	if s.cached == 0 {
-		s.cells = make(map[string]*cell, len(s.cells)) // it would grow to that size again
+		s.cells.reset()
 	}
 	for _, c := range s.touched {
-		if !c.stored && len(s.cells) > 0 {
-			delete(s.cells, string(c.key()))
+		if !c.stored && s.cells.len > 0 {
+			s.cells.remove(s.cells.find(c.hash, func(other *cell) bool { return other == c }))
 		}
 	}
 	clear(s.touched)
