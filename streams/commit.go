@@ -39,22 +39,18 @@ func (s *session) produce(messages []engine.Message) error {
 		}
 		s.inTxn = true
 	}
-	records, logged, written := make([]kgo.Record, len(messages)), s.logged, s.written
 	for i := range messages {
-		m, r := &messages[i], &records[i]
-		s.fitDeadLetter(m)
-		r.Topic, r.Partition, r.Key, r.Value, r.Timestamp = m.Topic, m.Partition, m.Key, m.Value, time.UnixMilli(m.Time)
-		for _, h := range m.Headers {
-			r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value})
-		}
-		done := written
+		m, box := &messages[i], &s.results
 		if m.Partition >= 0 { // only changelog records specify a partition
-			done = logged
+			box = &s.changes
 		}
+		s.fitDeadLetter(m)
+		if s.bisection.limit > 0 && !s.awaitCut() {
+			return nil
+		}
+		r, done := box.next(m)
 		if s.bisection.limit > 0 {
-			if done = s.trace(m, done); done == nil {
-				return nil
-			}
+			done = s.trace(m, done)
 		}
 		s.cl.Produce(context.Background(), r, done)
 	}
@@ -208,7 +204,7 @@ func (s *session) writeAll(ctx context.Context, messages []engine.Message) error
 
 // await waits until all produced records are acknowledged, and returns the first error.
 func (s *session) await(ctx context.Context) error {
-	if err := s.cl.Flush(ctx); err != nil {
+	if err := s.flush(ctx); err != nil {
 		return err
 	}
 	s.mu.Lock()

@@ -133,18 +133,24 @@ type suspect struct {
 	cause engine.Cause
 }
 
-// trace returns the produce callback for a message during a bisection. It returns nil if an earlier
-// message failed before a cut; nothing more must be sent then.
-func (s *session) trace(m *engine.Message, done func(*kgo.Record, error)) func(*kgo.Record, error) {
-	x := &s.bisection
-	if slices.Contains(x.cuts, x.sent) {
-		ctx, cancel := context.WithTimeout(context.Background(), endTimeout)
-		defer cancel()
-		if err := s.await(ctx); err != nil {
-			s.fail(err)
-			return nil
-		}
+// awaitCut waits for the earlier messages if a cut precedes the next one. It returns false if one of them has failed;
+// nothing more must be sent then.
+func (s *session) awaitCut() bool {
+	if !slices.Contains(s.bisection.cuts, s.bisection.sent) {
+		return true
 	}
+	ctx, cancel := context.WithTimeout(context.Background(), endTimeout)
+	defer cancel()
+	err := s.await(ctx)
+	if err != nil {
+		s.fail(err)
+	}
+	return err == nil
+}
+
+// trace returns the produce callback for a message during a bisection.
+func (s *session) trace(m *engine.Message, done promise) promise {
+	x := &s.bisection
 	one := suspect{x.sent, m.Cause()}
 	x.sent++
 	return func(r *kgo.Record, err error) {

@@ -45,7 +45,7 @@ func (s *session) retry(ctx context.Context, cause error) error {
 	s.a.cfg.Logger.Warn("temporary failure: the instance backs off and retries from its last commit", "cause", cause, "pause", x.pause)
 	end, cancel := context.WithTimeout(ctx, endTimeout)
 	defer cancel()
-	if err := s.cl.Flush(end); err != nil { // no produce response for an old record may arrive after the abort
+	if err := s.flush(end); err != nil { // no produce response for an old record may arrive after the abort
 		return fmt.Errorf("after a temporary failure: %w", err)
 	}
 	if err := s.abort(end); err != nil {

@@ -76,7 +76,10 @@ type session struct {
 	starting   map[string][]int32              // partitions of running tasks that are still paused; see fetchStarted
 	startedAt  time.Time                       // when the first of those tasks started
 	progress   atomic.Pointer[engine.Progress] // see track
-	didCommit  chan struct{}                   // wakes track
+	results    outbox
+	changes    outbox        // for changelogs
+	recycles   bool          // see mayRecycle
+	didCommit  chan struct{} // wakes track
 	// ending is held during a commit. A rebalance need not wait for a slow commit, but the tasks
 	// stay open until the commit finishes.
 	ending sync.Mutex
@@ -104,6 +107,7 @@ func (a *App) session(ctx context.Context) error {
 	}
 	s := &session{a: a, made: make(chan struct{}), ready: make(chan ready, len(a.taskNames(false))), ends: map[string]map[int32]int64{}, fresh: map[string]bool{}, caughtUpAt: map[*engine.Sub]*atomic.Int64{}}
 	s.topics, s.didCommit = topics, make(chan struct{}, 1)
+	s.results.done, s.changes.done = s.written, s.logged
 	a.pacer.Store(&s.pacer)
 	work, stop := context.WithCancel(ctx)
 	fresh := map[string][]int32{} // partitions added since the last completed rebalance; only the callbacks use it
@@ -115,7 +119,7 @@ func (a *App) session(ctx context.Context) error {
 		kgo.ConsumerGroup(a.plan().App), kgo.ConsumeTopics(topics...), kgo.Balancers(&balancer{a, &s.pacer}), kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		wake.Option(), kgo.KeepControlRecords(), kgo.RecordPartitioner(a.partitioner()), kgo.HeartbeatInterval(max(heartbeat, 2*a.cfg.IdleEvery)), kgo.SessionTimeout(sessionTimeout), kgo.MetadataMinAge(metadataAge), kgo.RebalanceTimeout(endTimeout), kgo.ProducerLinger(linger),
-		kgo.ProducerBatchMaxBytesFn(maps.Clone(a.sizes).of),
+		kgo.ProducerBatchMaxBytesFn(maps.Clone(a.sizes).of), kgo.WithPools(&fetchPool{}),
 		kgo.FetchMaxWait(max(min(max(a.cfg.CommitEvery, fetchWaitMin), fetchWaitMax), a.cfg.IdleEvery)),
 		kgo.AdjustFetchOffsetsFn(a.adjustStart),
 		kgo.OnPartitionsCallbackBlocked(func(context.Context, *kgo.Client) { s.pacer.requestCommit() }),
@@ -154,6 +158,7 @@ func (a *App) session(ctx context.Context) error {
 		stop()
 		return permanent{fmt.Errorf("the options in Config.Client conflict with the application's options: %w", err)}
 	}
+	s.recycles = mayRecycle(s.cl)
 	close(s.made)
 	if s.txn != nil {
 		s.wg.Go(func() { _, _, _ = s.cl.ProducerID(work) }) // overlaps with joining the group; the first transaction retries

@@ -40,6 +40,9 @@ func (s *session) process(ctx context.Context, fetches kgo.Fetches) error {
 		return err
 	}
 	s.reached(fetches)
+	if s.recycles {
+		recycle(fetches)
+	}
 	began := time.Now()
 	if s.worked {
 		began = s.lastCommit

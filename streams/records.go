@@ -1,0 +1,120 @@
+package streams
+
+import (
+	"context"
+	"math/bits"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/streams/internal/engine"
+)
+
+// The client needs a kgo.Record for each record that it fetches or produces. This file reuses their memory. It never
+// reuses keys, values or headers, because tasks, stores and user functions keep them.
+
+// fetchPool provides the records of fetched batches. It implements kgo.PoolRecords. The capacities are powers of two,
+// and each has its own pool, so that small batches do not occupy large slices.
+type fetchPool struct{ byCapacity [32]sync.Pool } // of *[]kgo.Record
+
+func (p *fetchPool) GetRecords(n int) []kgo.Record {
+	class := bits.Len(uint(max(1, n) - 1))
+	if records, ok := p.byCapacity[class].Get().(*[]kgo.Record); ok {
+		return *records
+	}
+	return make([]kgo.Record, 1<<class)
+}
+
+func (p *fetchPool) PutRecords(records []kgo.Record) {
+	p.byCapacity[bits.Len(uint(cap(records)))-1].Put(&records)
+}
+
+// mayRecycle reports whether the polled records of a client can return to its fetchPool. Config.Client may add a
+// pool that would reuse their bytes, or a hook that the client can call after the poll.
+func mayRecycle(cl *kgo.Client) bool {
+	pools, _ := cl.OptValue(kgo.WithPools).([]kgo.Pool)
+	hooks, known := cl.OptValue(kgo.WithHooks).([]kgo.Hook)
+	return len(pools) == 1 && known && !slices.ContainsFunc(hooks, seesRecords)
+}
+
+func seesRecords(h kgo.Hook) bool {
+	switch h.(type) {
+	case kgo.HookFetchRecordBuffered, kgo.HookFetchRecordUnbuffered:
+		return true
+	}
+	return false
+}
+
+// recycle releases polled records. The caller must not use them afterwards.
+func recycle(fetches kgo.Fetches) {
+	fetches.EachRecord((*kgo.Record).Recycle)
+}
+
+// blockLen is the number of records in a recordBlock.
+const blockLen = 128
+
+// promise is the callback of a produced record.
+type promise = func(*kgo.Record, error)
+
+// outbox provides the records that a session produces, and passes their outcomes to done.
+type outbox struct {
+	done       promise
+	block      *recordBlock
+	used       int       // the records of block that were provided
+	free       sync.Pool // of *recordBlock
+	unanswered sync.WaitGroup
+}
+
+// recordBlock is free again when the client has called the promises of all its records. The client calls promises
+// serially, and does not use a record after its promise.
+type recordBlock struct {
+	records  [blockLen]kgo.Record
+	answered int
+	promise  promise
+}
+
+// next returns the record for a message. The caller must produce it with the returned promise.
+func (o *outbox) next(m *engine.Message) (*kgo.Record, promise) {
+	if o.block == nil || o.used == blockLen {
+		o.block, o.used = o.freeBlock(), 0
+	}
+	r := &o.block.records[o.used]
+	o.used++
+	o.unanswered.Add(1)
+	r.Topic, r.Partition, r.Key, r.Value, r.Timestamp = m.Topic, m.Partition, m.Key, m.Value, time.UnixMilli(m.Time)
+	for _, h := range m.Headers {
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value})
+	}
+	return r, o.block.promise
+}
+
+func (o *outbox) freeBlock() *recordBlock {
+	if b, ok := o.free.Get().(*recordBlock); ok {
+		return b
+	}
+	b := &recordBlock{}
+	b.promise = func(r *kgo.Record, err error) {
+		o.done(r, err)
+		*r = kgo.Record{}
+		b.answered++
+		if b.answered == blockLen {
+			b.answered = 0
+			o.free.Put(b)
+		}
+		o.unanswered.Done()
+	}
+	return b
+}
+
+// flush waits for the promises of all produced records. The client's Flush omits the records that it rejects without
+// buffering them, such as those above its limits.
+func (s *session) flush(ctx context.Context) error {
+	if err := s.cl.Flush(ctx); err != nil {
+		return err
+	}
+	s.results.unanswered.Wait()
+	s.changes.unanswered.Wait()
+	return nil
+}
