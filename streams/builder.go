@@ -31,6 +31,7 @@ type Builder struct {
 	idleMs          int64           // Watermarks.Idle, or 0 without watermarks
 	frozen          bool            // Watermarks.Frozen
 	inexactJoins    bool            // Watermarks.InexactJoins
+	segmented       bool            // Watermarks.Segmented
 	origins         bool            // see KeepOrigins
 	current         **engine.Task   // see Current
 }

@@ -82,21 +82,20 @@ func (b *Builder) holdsBack(n *node) bool {
 	return n.lagMs > 0 || n.sequences || slices.ContainsFunc(n.parents, b.holdsBack)
 }
 
-// orderedLookup is the state of such a join in a task. The keys of both stores end with a time and a
-// sequence number.
+// orderedLookup is the state of such a join in a task. The keys of replaced end with a time and a sequence
+// number.
 type orderedLookup struct {
-	task              *engine.Task
-	clock, sequence   *int64
-	forgotten         *int64 // no record needs the rows that were replaced until this time
-	waiting, replaced *engine.Store
-	join              func(held engine.Message)
+	task            *engine.Task
+	clock, sequence *int64
+	forgotten       *int64 // no record needs the rows that were replaced until this time
+	waiting         waitingRecords
+	replaced        *engine.Store
+	changedUntil    int64 // no row in replaced has a later time; see unread
+	join            func(held engine.Message)
 }
 
-// What the first byte of a key in orderedLookup.waiting says about the key of the record.
-const (
-	withoutKey = iota
-	withKey
-)
+// unread is the value of orderedLookup.changedUntil until the task has read the store.
+const unread = latest
 
 func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joiner[L, R, O]) Stream[K, O] {
 	b, waiting, replaced := s.b, n.name+"-waiting", n.name+"-replaced"
@@ -106,6 +105,9 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 	b.store(n, replaced, engine.Window, 0)
 	key, left, right := requireCodec(b, n, "keys", s.key), requireCodec(b, n, "values", s.value), requireCodec(b, n, "table values", t.value)
 	b.addLayout(waiting, formats(key, left))
+	if b.segmented {
+		b.addLayout(waiting, "segments")
+	}
 	b.addLayout(replaced, formats(key, right))
 	p, null, detachLeft, detachRight := &port[K, O]{n: n}, nullable[O](), detach(left), detach(right)
 	type side struct {
@@ -116,15 +118,20 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 		if x, ok := task.Opened[n]; ok {
 			return x.(side)
 		}
-		x, get := &orderedLookup{task: task, sequence: task.Clock(waiting + "-sequence"), waiting: task.Store(waiting), replaced: task.Store(replaced)}, t.get(task)
+		x, get := &orderedLookup{task: task, sequence: task.Clock(waiting + "-sequence"), replaced: task.Store(replaced), changedUntil: unread}, t.get(task)
+		x.waiting = &waitingEntries{task.Store(waiting), x.keyOf}
+		if b.segmented {
+			x.waiting = &waitingSegments{segments: newSegments(task, task.Store(waiting), waitingSpanMs, task.Clock(waiting+"-segment"))}
+		}
 		lookUp := func(r rec[K, L], encoded []byte) {
 			var row R
 			var found bool
 			if !r.nokey {
-				if old, changed := x.rowAt(encoded, r.time); !changed {
+				old, changed := x.firstChange(encoded, r.time+1)
+				if !changed {
 					row, _, found = get(r.key, r.time)
-				} else if found = old != nil; found {
-					row = decode(task, right, detachRight(old))
+				} else if old.Value != nil {
+					row, found = decode(task, right, detachRight(old.Value)), true
 				}
 			}
 			if o, ok := j.of(r.value, true, row, found); ok {
@@ -160,7 +167,7 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 				x.lookUp(r, encoded)
 				return
 			}
-			x.hold(engine.Message{Key: encoded, Value: encode(task, left, r.value), Time: r.time, Headers: b.heldHeaders(task)})
+			x.waiting.hold(engine.Message{Key: encoded, Value: encodeBriefly(task, left, r.value), Time: r.time, Headers: b.heldHeaders(task)})
 		}
 	})
 	then(t.p, p, func(task *engine.Task, out func(rec[K, O])) func(rec[K, change[R]]) {
@@ -169,11 +176,11 @@ func joinInOrder[K, L, R, O any](s Stream[K, L], n *node, t Table[K, R], j Joine
 			if c.time <= *x.forgotten {
 				return
 			}
-			old := engine.Message{Time: c.time}
+			var old []byte
 			if c.value.had {
-				old.Value = encode(task, right, c.value.old)
+				old = encode(task, right, c.value.old)
 			}
-			x.replaced.Insert(x.keyOf(frame(encode(task, key, c.key), nil), c.time), pack(old))
+			x.replace(encode(task, key, c.key), old, c.time)
 		}
 	})
 	return Stream[K, O]{b: b, p: p, key: s.key, rekeyed: s.rekeyed}
@@ -184,33 +191,47 @@ func (x *orderedLookup) keyOf(prefix []byte, at int64) []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(prefix, uint64(at)), uint32(*x.sequence))
 }
 
-func (x *orderedLookup) hold(m engine.Message) {
-	prefix := []byte{withoutKey}
-	if m.Key != nil {
-		prefix = append([]byte{withKey}, m.Key...)
+// replace remembers the row that a key had before an update. A nil row is a missing one. Only the first update with
+// a time counts. After an interrupted commit without a transaction, the table can already have a later row when that
+// update is repeated.
+func (x *orderedLookup) replace(key, row []byte, at int64) {
+	next, changed := x.firstChange(key, at)
+	if changed && next.Time == at {
+		return
 	}
-	x.waiting.Insert(x.keyOf(prefix, m.Time), pack(m))
+	x.changedUntil = max(x.changedUntil, at)
+	x.replaced.Insert(x.keyOf(frame(key, nil), at), pack(engine.Message{Time: at, Value: row}))
 }
 
-// rowAt returns the row that a key had at a time, or nil, if the key has changed since.
-func (x *orderedLookup) rowAt(key []byte, at int64) (row []byte, changed bool) {
-	prefix := frame(key, nil)
-	for _, value := range x.replaced.Range(versionKey(prefix, at+1), after(prefix)) {
-		return unpack(value).Value, true
+// firstChange returns the time of the first update of a key at or after from, and the row that it has replaced.
+func (x *orderedLookup) firstChange(key []byte, from int64) (old engine.Message, changed bool) {
+	if x.changedUntil == unread {
+		x.changedUntil = x.lastChange()
 	}
-	return nil, false
+	if from > x.changedUntil {
+		return old, false
+	}
+	prefix := frame(key, nil)
+	for _, value := range x.replaced.Range(versionKey(prefix, from), after(prefix)) {
+		return unpack(value), true
+	}
+	return old, false
+}
+
+// lastChange returns the latest time in replaced, or -1.
+func (x *orderedLookup) lastChange() int64 {
+	last := int64(-1)
+	for full := range x.replaced.Until(0, latest) {
+		last = timeAt(full[len(full)-12:])
+	}
+	return last
 }
 
 // release joins the records with before < time <= now.
 func (x *orderedLookup) release(before, now int64) {
-	for full := range x.waiting.Until(before+1, now+1) {
-		held := unpack(x.waiting.Get(full))
-		if full[0] == withKey {
-			held.Key = full[1 : len(full)-12]
-		}
-		x.waiting.Expire(full)
+	x.waiting.release(before, now, func(held engine.Message) {
 		x.task.Release(held, func() { x.join(held) })
-	}
+	})
 }
 
 // forget deletes the rows that were replaced until now.

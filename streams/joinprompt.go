@@ -34,10 +34,10 @@ func (x *joinState) addPrompt(i int, key []byte, at int64, value []byte, from, t
 	}
 	kept, oldest := at >= *own.clock-x.retention, max(from, *other.clock-x.retention)
 	if own.segments != nil {
-		other.segments.probe(key, oldest, to, match)
 		if kept {
 			own.segments.add(key, at, value)
 		}
+		other.segments.probe(key, oldest, to, match)
 	} else {
 		*x.sequence++
 		full := binary.BigEndian.AppendUint64(append(make([]byte, 0, len(key)+12), key...), uint64(at))

@@ -59,6 +59,10 @@ type foundSegments struct {
 	entries     []engine.Entry
 }
 
+func newSegments(task *engine.Task, store *engine.Store, spanMs int64, sequence *int64) segments {
+	return segments{task: task, store: store, spanMs: spanMs, sequence: sequence, commits: -1}
+}
+
 // follow starts new segments after a commit, so that the changelog gets each record once.
 func (s *segments) follow() {
 	if s.commits != s.task.Commits {

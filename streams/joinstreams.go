@@ -44,6 +44,10 @@ func JoinStreamsIf[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, 
 	b.addLayout(sides[1], formats(key, right))
 	p := &port[K, O]{n: n}
 	null, detachLeft, detachRight := nullable[O](), detach(left), detach(right)
+	encodeLeft, encodeRight := encode[L], encode[R]
+	if w.segmented { // a segment copies a record before the join probes
+		encodeLeft, encodeRight = encodeBriefly[L], encodeBriefly[R]
+	}
 	emit := func(out func(rec[K, O]), k K, at int64, o O, ok bool) {
 		if ok {
 			out(rec[K, O]{key: k, value: o, time: at, null: null(o)})
@@ -78,7 +82,7 @@ func JoinStreamsIf[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, 
 				x.keyless(ok, func() { out(rec[K, O]{value: o, time: r.time, nokey: true, null: null(o)}) })
 				return
 			}
-			k, value := encode(task, key, r.key), encode(task, left, r.value)
+			k, value := encode(task, key, r.key), encodeLeft(task, left, r.value)
 			if x.add(0, k, r.time, value, r.time-w.before, r.time+w.after, func(at int64, v []byte) bool {
 				partner := decode(task, right, detachRight(v))
 				if !matches(r.value, partner) {
@@ -101,7 +105,7 @@ func JoinStreamsIf[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, 
 				x.keyless(ok, func() { out(rec[K, O]{value: o, time: r.time, nokey: true, null: null(o)}) })
 				return
 			}
-			k, value := encode(task, key, r.key), encode(task, right, r.value)
+			k, value := encode(task, key, r.key), encodeRight(task, right, r.value)
 			if x.add(1, k, r.time, value, r.time-w.after, r.time+w.before, func(at int64, v []byte) bool {
 				partner := decode(task, left, detachLeft(v))
 				if !matches(partner, r.value) {
@@ -170,7 +174,7 @@ func (x *joinState) init(n *node, stores [2]string, w JoinWindow) {
 		}
 		if s := &x.sides[i]; w.segmented {
 			s.spanMs += (w.before + w.after) / spansPerWindow
-			s.segments = &segments{task: x.task, store: s.store, spanMs: s.spanMs, sequence: x.sequence, commits: -1}
+			s.segments = new(newSegments(x.task, s.store, s.spanMs, x.sequence))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"slices"
 	"time"
 
 	"github.com/moldau/moldau/streams/internal/engine"
@@ -29,6 +30,9 @@ type port[K, V any] struct {
 	n        *node
 	children []func(*engine.Task) func(rec[K, V])
 	peek     func(*engine.Message) (K, V) // for a source: decodes a record that is still queued
+	// intercept may be set by an operator that needs the records of a source only as bytes. Its result reports
+	// whether it has taken a record.
+	intercept func(*engine.Task) func(*engine.Message) bool
 }
 
 // open instantiates the operators downstream of a port for a task. Repeated calls return the same
@@ -115,6 +119,22 @@ func encode[T any](t *engine.Task, codec Codec[T], v T) []byte {
 		b = []byte{}
 	}
 	return b
+}
+
+// appender is an optional interface of the codecs of the SQL service, whose encoding cannot fail.
+type appender[T any] interface {
+	ImmutableCodec
+	AppendEncoded(dst []byte, v T) []byte
+}
+
+// encodeBriefly is like encode, for a caller that copies the result before it calls anything else.
+func encodeBriefly[T any](t *engine.Task, codec Codec[T], v T) []byte {
+	a, ok := codec.(appender[T])
+	if !ok {
+		return encode(t, codec, v)
+	}
+	t.Scratch = a.AppendEncoded(slices.Grow(t.Scratch[:0], 1), v) // it must not be nil
+	return t.Scratch
 }
 
 func decode[T any](t *engine.Task, codec Codec[T], b []byte) T {

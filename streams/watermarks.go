@@ -23,6 +23,9 @@ type Watermarks struct {
 	// InexactJoins turns off the warning that an application logs if a stream joins the result of JoinForeign,
 	// or of JoinTables behind a repartition topic. Such a stream can see other rows after a backlog.
 	InexactJoins bool
+	// Segmented makes a stream-table join store many of the records that wait for the watermark in one entry. The
+	// store then has another format, so an application cannot change the option while it has state.
+	Segmented bool
 }
 
 // UseWatermarks makes results independent of backlogs, restarts and the speed of tasks. Call it
@@ -38,7 +41,7 @@ func (b *Builder) UseWatermarks(w Watermarks) *Builder {
 		b.fail(&node{op: "UseWatermarks", where: where()}, "call it before the first operator")
 	}
 	b.idleMs, b.frozen = cmp.Or(idleMs(w.Idle), defaultIdle.Milliseconds()), w.Frozen
-	b.inexactJoins = w.InexactJoins
+	b.inexactJoins, b.segmented = w.InexactJoins, w.Segmented
 	return b
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/moldau/moldau/streams/streamstest"
 )
 
-// TestNexmarkCounts asserts the allocations and the internal records per event for two queries of the Nexmark
+// TestNexmarkCounts asserts the allocations and the internal records per event for three queries of the Nexmark
 // benchmark. Unlike CPU time, these counts depend little on the host. With -v, it prints them.
 func TestNexmarkCounts(t *testing.T) {
 	const (
@@ -29,10 +29,12 @@ func TestNexmarkCounts(t *testing.T) {
 			SELECT c.auction, c.num FROM counts c JOIN (
 			SELECT starttime, MAX(num) AS maxn FROM counts WINDOW SESSION (10 SECONDS, GRACE PERIOD 4 SECONDS) GROUP BY starttime EMIT FINAL
 			) m WITHIN 1 DAY ON c.starttime = m.starttime AND c.num >= m.maxn;`,
+		"q13": `CREATE STREAM out AS SELECT b.auction, b.price, s.val FROM bid b LEFT JOIN side s ON b.auction % 10000 = s.id;`,
 	} {
 		s := newBatchSession(t)
 		s.line("CREATE STREAM auction (id BIGINT, at BIGINT, expires BIGINT, category BIGINT) WITH (kafka_topic='auction', value_format='JSON');")
 		s.line("CREATE STREAM bid (auction BIGINT, price BIGINT, at BIGINT) WITH (kafka_topic='bid', value_format='JSON');")
+		s.line("CREATE TABLE side (id BIGINT PRIMARY KEY, val STRING) WITH (kafka_topic='side', value_format='JSON');")
 		s.line(statement)
 		var allocations uint64
 		rng := rand.New(rand.NewPCG(1, 1))

@@ -28,9 +28,9 @@ type replayCase struct {
 }
 
 // run returns the results of a live run (seed 0), a backlog (seed 1), or a backlog with faults.
-func (c replayCase) run(t *testing.T, seed uint64) (results []string) {
+func (c replayCase) run(t *testing.T, seed uint64, batches bool) (results []string) {
 	s := newSession(t, streamstest.Partitions(partitions))
-	s.rules = exec.Rules{Watermarks: true, Ordered: true, Tombstones: true, Multisets: true}
+	s.rules = exec.Rules{Watermarks: true, Ordered: true, Tombstones: true, Multisets: true, Batches: batches}
 	if seed > 1 {
 		s.options = append(s.options, streamstest.Faults(seed))
 	}
@@ -64,8 +64,11 @@ func (c replayCase) run(t *testing.T, seed uint64) (results []string) {
 func (c replayCase) check(t *testing.T) {
 	t.Run(c.name, func(t *testing.T) {
 		for seed := range uint64(4) {
-			if got := c.run(t, seed); !slices.Equal(got, slices.Sorted(slices.Values(c.want))) {
-				t.Errorf("seed %d:\ngot  %q\nwant %q", seed, got, c.want)
+			for _, batches := range []bool{false, true} {
+				got := c.run(t, seed, batches)
+				if !slices.Equal(got, slices.Sorted(slices.Values(c.want))) {
+					t.Errorf("seed %d, batches %t:\ngot  %q\nwant %q", seed, batches, got, c.want)
+				}
 			}
 		}
 	})

@@ -21,7 +21,7 @@ type Rules struct {
 	// Origins makes the dead letters behind a repartition topic hold the records of the sources.
 	Origins bool
 	// Batches selects the formats that make the commit the unit of work: packs in repartition topics, partial
-	// states, slices of hopping windows, and segments in inner joins. It needs Ordered. See batch.go.
+	// states, slices of hopping windows, and segments in joins. It needs Ordered. See batch.go.
 	Batches bool
 }
 
@@ -37,6 +37,7 @@ func (b *builder) applyRules() {
 		b.b.UseWatermarks(streams.Watermarks{
 			Idle: millis(b.env.Rules.IdleMs), Frozen: b.q.Mode == plan.PullStream && mayWithhold(b.q.Root),
 			InexactJoins: true, // WithoutHistory checks new queries, and the stored ones must keep running
+			Segmented:    b.env.Rules.Batches,
 		})
 	}
 }

@@ -87,17 +87,22 @@ func (t *Task) attempt(f func()) (failure *Failure, err error) {
 // Release runs f, which forwards a record that an operator buffered. The results have the headers
 // of the buffered record. If f fails, the handler decides about the buffered record, and the current
 // record continues.
-func (t *Task) Release(held Message, f func()) {
+func (t *Task) Release(buffered Message, f func()) {
+	held := &t.outermost // saves an allocation
+	if t.held != nil {
+		held = new(Message)
+	}
+	*held = buffered
 	at, cause, headers, outer, flagged := t.At, t.cause, t.Now.Headers, t.held, t.flagged
 	held.Topic, held.Partition, held.Offset = t.Now.Topic, t.Partition, -1
 	origin := t.origin
 	held.Headers, t.origin = cutOrigin(held.Headers)
-	t.cause, t.Now.Headers, t.held, t.flagged = t.heldCause(&held), held.Headers, &held, false
+	t.cause, t.Now.Headers, t.held, t.flagged = t.heldCause(held), held.Headers, held, false
 	defer func() { t.cause, t.Now.Headers, t.held, t.flagged, t.origin = cause, headers, outer, flagged, origin }()
 	failure, err := t.tryCaused(f)
 	t.At = at
 	if failure != nil {
-		failure.Message = t.original(held)
+		failure.Message = t.original(*held)
 		err = t.decide(*failure)
 	}
 	t.must(err)

@@ -57,6 +57,7 @@ type Task struct {
 	Drained bool
 	// Commits counts the commits, and Steps the pieces of work that can no longer be rolled back.
 	Commits, Steps int64
+	Scratch        []byte // a buffer for operators; its contents are valid until they call another operator
 	plan           *Plan
 	stores         map[string]*Store
 	globals        map[string]KV
@@ -76,6 +77,7 @@ type Task struct {
 	cause          Cause         // cause of the current work
 	duplicates     map[Cause]int // number of equal buffered records released during the current record
 	held           *Message      // the buffered record that is being released, or nil
+	outermost      Message       // holds *held, unless its release has caused another one
 	origin         []byte        // see originHeader
 	flagged        bool          // the current or released record has a dead letter
 	watchers       []*watcher    // by operator
