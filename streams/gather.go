@@ -54,6 +54,7 @@ func Gather[K, V, K2, V2 any](s Stream[K, V], by Runs, make func(task Task, emit
 			f(items)
 		})
 		g.Precede(n.follows, by.GraceMs)
+		task.Opened[n] = g
 		return func(r rec[K, V]) {
 			switch {
 			case r.nokey || r.null:
@@ -66,5 +67,21 @@ func Gather[K, V, K2, V2 any](s Stream[K, V], by Runs, make func(task Task, emit
 			}
 		}
 	})
+	if from := s.p.n.source; from != nil && from.Internal && !from.Signed && !s.recoded {
+		s.p.intercept = func(task *engine.Task) func(*engine.Message) bool {
+			return gatherBytes(task.Opened[n].(*engine.Gatherer))
+		}
+	}
 	return Stream[K2, V2]{b: b, p: p}
+}
+
+// gatherBytes holds the records of a repartition topic without decoding and encoding them.
+func gatherBytes(g *engine.Gatherer) func(*engine.Message) bool {
+	return func(m *engine.Message) bool {
+		if m.Key == nil || m.Value == nil || !g.Holds() {
+			return false
+		}
+		g.Add(m.Key, m.Value, m.Time)
+		return true
+	}
 }

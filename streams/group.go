@@ -161,7 +161,7 @@ func aggregate[K, V, A any](op string, g Grouped[K, V], name string, fold Fold[K
 			}
 			at = max(at, r.time)
 			if c.new, c.has = a, !null(a); c.has {
-				store.s.Put(key, stamped(at, encode(task, t.value, a)))
+				store.s.Put(key, stamped(at, encodeBriefly(task, t.value, a)))
 			} else {
 				store.s.Put(key, nil)
 			}

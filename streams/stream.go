@@ -15,6 +15,7 @@ type Stream[K, V any] struct {
 	key     Codec[K]
 	value   Codec[V]
 	rekeyed bool // the records may not be partitioned by key
+	recoded bool // With has replaced its codecs
 	packed  bool // its next repartition topic holds packs
 	signed  bool // records are added to or removed from a group; in topics, a trailing byte marks which
 }
@@ -74,7 +75,14 @@ func source[K, V any](b *Builder, n *node, s *engine.Source, key Codec[K], value
 	}
 	s.Open = func(t *engine.Task) func(*engine.Message) {
 		out, at := p.open(t), n.String()
+		var taken func(*engine.Message) bool
+		if p.intercept != nil && len(p.children) == 1 {
+			taken = p.intercept(t)
+		}
 		return func(m *engine.Message) {
+			if taken != nil && taken(m) {
+				return
+			}
 			t.At = at
 			r := rec[K, V]{time: m.Time, nokey: m.Key == nil, null: m.Value == nil}
 			if !r.nokey {
@@ -197,7 +205,7 @@ func (s Stream[K, V]) Branch(conditions ...func(K, V) bool) []Stream[K, V] {
 
 // With sets the key and value codecs of the stream.
 func (s Stream[K, V]) With(key Codec[K], value Codec[V]) Stream[K, V] {
-	s.key, s.value = key, value
+	s.key, s.value, s.recoded = key, value, true
 	return s
 }
 

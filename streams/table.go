@@ -146,7 +146,7 @@ func (s typedStore[K, V]) set(key K, value V, at int64, has bool) (c change[V], 
 	if !has {
 		s.s.Put(k, nil)
 	} else {
-		s.s.Put(k, stamped(at, encode(s.t, s.value, value)))
+		s.s.Put(k, stamped(at, encodeBriefly(s.t, s.value, value)))
 	}
 	return c, true
 }

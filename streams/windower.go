@@ -70,7 +70,7 @@ func (x *windower[K, V, A]) add(r rec[K, V], encoded []byte, start int64) {
 // set stores an aggregate, and emits it unless results are suppressed.
 func (x *windower[K, V, A]) set(w Windowed[K], key []byte, c change[A], at int64) {
 	if c.has = !x.null(c.new); c.has {
-		x.store.s.Put(key, stamped(at, encode(x.task, x.store.value, c.new)))
+		x.store.s.Put(key, stamped(at, encodeBriefly(x.task, x.store.value, c.new)))
 	} else {
 		x.store.s.Put(key, nil)
 	}
@@ -131,7 +131,7 @@ func (x *windower[K, V, A]) slide(r rec[K, V]) bool {
 	if taken = taken || before >= 0 && x.open(before+1); taken {
 		*x.sequence++
 		at := binary.BigEndian.AppendUint64(append([]byte(nil), key...), uint64(r.time))
-		x.buffer.Insert(binary.BigEndian.AppendUint32(at, uint32(*x.sequence)), stamped(r.time, encode(x.task, x.value, r.value)))
+		x.buffer.Insert(binary.BigEndian.AppendUint32(at, uint32(*x.sequence)), stamped(r.time, encodeBriefly(x.task, x.value, r.value)))
 	}
 	for _, window := range [...]struct {
 		start int64

@@ -135,6 +135,9 @@ func (c rowCodec) append(dst []byte, r row.Row) []byte {
 	return dst
 }
 
+// AppendEncoded lets package streams omit the copy that Encode makes.
+func (c rowCodec) AppendEncoded(dst []byte, r row.Row) []byte { return c.append(dst, r) }
+
 // Encode implements streams.Codec.
 func (c rowCodec) Encode(r row.Row) ([]byte, error) {
 	c.arena.scratch = c.append(c.arena.scratch[:0], r)

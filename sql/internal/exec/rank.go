@@ -49,16 +49,18 @@ func (b *builder) rankCodec(n *plan.Rank) rowCodec {
 
 func (b *builder) rankMessages(n *plan.Rank) stream {
 	in, partition, sorter, codec := n.Input.Out(), b.compile(n.PartitionBy), b.sorter(n.OrderBy), b.rankCodec(n)
-	var scratch []byte
+	fields := [rankWidth][]byte{{}, {}, {}} // never nil; a message is valid until the next one for its position
 	message := func(r row.Row, position int) item {
 		it := item{Key: b.arena.row(len(partition)), Value: b.arena.row(rankWidth)}
 		evaluate(it.Key, partition, r)
-		if scratch = sorter.append(scratch[:0], r); in.Table {
-			scratch = appendKey(scratch, r[:in.Prefix()])
+		fields[position] = sorter.append(fields[position][:0], r)
+		if in.Table {
+			fields[position] = appendKey(fields[position], r[:in.Prefix()])
 		}
-		if it.Value[position] = row.Bytes(b.arena.keep(scratch)); position == addedSort {
-			scratch = codec.append(scratch[:0], r)
-			it.Value[addedRow] = row.Bytes(b.arena.keep(scratch))
+		it.Value[position] = row.Bytes(fields[position])
+		if position == addedSort {
+			fields[addedRow] = codec.append(fields[addedRow][:0], r)
+			it.Value[addedRow] = row.Bytes(fields[addedRow])
 		}
 		return it
 	}
