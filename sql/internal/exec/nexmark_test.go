@@ -29,7 +29,7 @@ func TestNexmarkCounts(t *testing.T) {
 			SELECT c.auction, c.num FROM counts c JOIN (
 			SELECT starttime, MAX(num) AS maxn FROM counts WINDOW SESSION (10 SECONDS, GRACE PERIOD 4 SECONDS) GROUP BY starttime EMIT FINAL
 			) m WITHIN 1 DAY ON c.starttime = m.starttime AND c.num >= m.maxn;`,
-		"q13": `CREATE STREAM out AS SELECT b.auction, b.price, s.val FROM bid b LEFT JOIN side s ON b.auction % 10000 = s.id;`,
+		"q13": `CREATE STREAM out AS SELECT s.id, b.auction, b.price, s.val FROM bid b LEFT JOIN side s ON b.auction % 10000 = s.id;`,
 	} {
 		s := newBatchSession(t)
 		s.line("CREATE STREAM auction (id BIGINT, at BIGINT, expires BIGINT, category BIGINT) WITH (kafka_topic='auction', value_format='JSON');")
