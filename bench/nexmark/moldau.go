@@ -100,8 +100,9 @@ func (m *moldau) run(ctx context.Context, query int, input, output string) error
 		}
 	}
 	var last kadm.OffsetResponses
-	// The watermark that closes the last windows follows the records by a few commits.
-	confirmed, closed := 0, !strings.Contains(queries[query].text, "EMIT FINAL")
+	// The watermark that closes the last windows, or releases the last lookups, follows the records by a few commits.
+	text := queries[query].text
+	confirmed, closed := 0, !strings.Contains(text, "EMIT FINAL") && !strings.Contains(text, "JOIN side")
 	return m.Await(jobTimeout, progressEvery, func() error {
 		committed, err := m.caughtUp(ctx, "_"+name+"_", input)
 		if ctx.Err() != nil {
@@ -115,7 +116,7 @@ func (m *moldau) run(ctx context.Context, query int, input, output string) error
 		}
 		if !closed {
 			_, closed, err = readDigest(ctx, m.broker, output, false)
-			return errors.Join(err, errors.New("the last windows are open"))
+			return errors.Join(err, errors.New("the last results wait for the watermark"))
 		}
 		confirmed++
 		if confirmed < settledPolls {
