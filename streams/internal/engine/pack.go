@@ -107,6 +107,9 @@ func (p *packer) add(out []Message, m *Message, alone bool) []Message {
 		limit -= size // leaves room for an addition of the same size
 	}
 	if open.position == 0 || alone || len(out[open.position-1].Key)+len(out[open.position-1].Value)+size > limit {
+		if open.position != 0 && !alone { // after a full pack, this one will probably fill too
+			size = max(size, min(packBytesMax, p.room))
+		}
 		value := binary.AppendVarint(make([]byte, 0, size), m.Time)
 		value = appendField(appendField(value, m.Value), headers)
 		open.position, open.time = len(out)+1, m.Time
