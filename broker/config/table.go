@@ -26,7 +26,7 @@ func newIndex() index {
 	t := index{byBroker: map[string]*Entry{}, byTopic: map[string]*Entry{}, byGroup: map[string]*Entry{}}
 	for _, part := range [][]Entry{
 		nodeEntries(), networkEntries(), logEntries(), replicaEntries(), groupEntries(), perGroupEntries(),
-		transactionEntries(), securityEntries(), remoteEntries(), topicEntries(), moldauEntries(), backupEntries(), scrubEntries(), mirrorEntries(), schemaEntries(), extraEntries(),
+		transactionEntries(), securityEntries(), remoteEntries(), topicEntries(), moldauEntries(), backupEntries(), scrubEntries(), mirrorEntries(), schemaEntries(), zoneEntries(), extraEntries(),
 	} {
 		for i := range part {
 			e := &part[i]

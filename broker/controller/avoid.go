@@ -209,7 +209,7 @@ func (x *decisionBuilder) reachableSuccessor(c *change) (successor int32, found 
 		followers = p.ISR
 	}
 	most := c.policy.minInsync - 1
-	for _, b := range p.Replicas {
+	for _, b := range c.electionOrder() {
 		if !x.maySucceed(c, b) {
 			continue
 		}

@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"github.com/moldau/moldau/broker/internal/leaderracks"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
@@ -11,9 +12,10 @@ import (
 
 // policy holds the topic settings that govern a partition's elections and ISR.
 type policy struct {
-	minInsync  int
-	unclean    bool
-	durability kafka.Durability
+	minInsync   int
+	unclean     bool
+	durability  kafka.Durability
+	leaderRacks leaderracks.Racks
 }
 
 // change computes the next state of one partition. Callers first remove and mark members, and call
@@ -33,6 +35,8 @@ type change struct {
 	endOf func(broker int32) (metarecord.PartitionEnd, bool)
 
 	replicas, adding, removing []int32
+	// favored lists the replicas that the topic's leader racks prefer, in replica order.
+	favored []int32
 
 	isr, elr, lastKnown []int32
 	doubtful            []metarecord.DoubtfulReplica
@@ -48,8 +52,9 @@ type change struct {
 }
 
 func (x *decisionBuilder) newChange(topic *metaimage.Topic, p *metaimage.Partition) *change {
+	pol := x.policyOf(topic, p)
 	return &change{
-		topic: topic.ID, p: p, policy: x.policyOf(topic, p),
+		topic: topic.ID, p: p, policy: pol, favored: x.favoredReplicas(pol.leaderRacks, topic.ID, p),
 		live: x.live, shunned: x.shunned, out: x.m.cfg.Out, dirsOf: x.dirsOf,
 		endOf:    func(b int32) (metarecord.PartitionEnd, bool) { return x.endOf(b, topic.ID, p.ID) },
 		replicas: p.Replicas, adding: p.Adding, removing: p.Removing,

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/internal/leaderracks"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
@@ -100,7 +101,8 @@ func (c *creation) create(requested *kmsg.CreateTopicsRequestTopic, res *kmsg.Cr
 	if err != nil {
 		return err
 	}
-	replicas, err := c.replicas(requested)
+	racks := leaderRacksIn(explicit)
+	replicas, err := c.replicas(requested, racks)
 	if err != nil {
 		return err
 	}
@@ -117,6 +119,9 @@ func (c *creation) create(requested *kmsg.CreateTopicsRequestTopic, res *kmsg.Cr
 		return rejected
 	}
 	if rejected := c.x.checkSchemaValidation(values); rejected != nil {
+		return rejected
+	}
+	if rejected := c.x.checkLeaderRacks(noSettings{}, values); rejected != nil {
 		return rejected
 	}
 	if rejected := c.x.checkNewMirror(requested.Topic, values); rejected != nil {
@@ -144,7 +149,7 @@ func (c *creation) create(requested *kmsg.CreateTopicsRequestTopic, res *kmsg.Cr
 		records = append(records, topicConfig(requested.Topic, derived[0], true))
 	}
 	for id, set := range replicas {
-		p, err := newPartition(c.x.img, topic.TopicID, int32(id), set)
+		p, err := newPartition(c.x.img, topic.TopicID, int32(id), set, racks)
 		if err != nil {
 			return err
 		}
@@ -214,7 +219,7 @@ func (c *creation) settings(requested *kmsg.CreateTopicsRequestTopic) (namedSett
 }
 
 // replicas chooses the replicas of every partition, or validates a manual assignment.
-func (c *creation) replicas(requested *kmsg.CreateTopicsRequestTopic) ([][]int32, *apiError) {
+func (c *creation) replicas(requested *kmsg.CreateTopicsRequestTopic, racks leaderracks.Racks) ([][]int32, *apiError) {
 	if len(requested.ReplicaAssignment) > 0 {
 		return c.manualReplicas(requested)
 	}
@@ -231,7 +236,7 @@ func (c *creation) replicas(requested *kmsg.CreateTopicsRequestTopic) ([][]int32
 	if factor == -1 {
 		factor = c.x.m.defaultReplicationFactor()
 	}
-	return c.x.autoReplicas(c.placer, int(partitions), int(factor))
+	return c.x.autoReplicas(c.placer, int(partitions), int(factor), racks)
 }
 
 func (m *Machine) defaultReplicationFactor() int16 {
@@ -241,7 +246,7 @@ func (m *Machine) defaultReplicationFactor() int16 {
 	return int16(max(min(3, m.img.NumBrokers()), 1))
 }
 
-func (x *decisionBuilder) autoReplicas(p *placer, partitions, factor int) ([][]int32, *apiError) {
+func (x *decisionBuilder) autoReplicas(p *placer, partitions, factor int, racks leaderracks.Racks) ([][]int32, *apiError) {
 	usable := p.unfenced + len(p.fenced)
 	switch {
 	case p.unfenced == 0:
@@ -255,6 +260,7 @@ func (x *decisionBuilder) autoReplicas(p *placer, partitions, factor int) ([][]i
 			all[i] = append(all[i], b.BrokerID)
 		}
 	}
+	leadFromRacks(x.img, racks, all)
 	return all, nil
 }
 
@@ -304,9 +310,8 @@ func checkManual(img *metaimage.Image, replicas []int32, factor int) *apiError {
 	return nil
 }
 
-// newPartition returns the record for a new partition. The live replicas form the ISR, and the
-// first of them leads.
-func newPartition(img *metaimage.Image, topic kafka.UUID, id int32, replicas []int32) (*metarecord.Partition, *apiError) {
+// newPartition returns the record for a new partition. The live replicas form the ISR.
+func newPartition(img *metaimage.Image, topic kafka.UUID, id int32, replicas []int32, racks leaderracks.Racks) (*metarecord.Partition, *apiError) {
 	p := metarecord.NewPartition()
 	p.PartitionID, p.TopicID, p.Replicas, p.LeaderEpoch, p.PartitionEpoch = id, topic, replicas, 0, 0
 	p.LeaderEpoch = bound.Raise("controller.leader-epoch", p.LeaderEpoch, 1<<15, 1<<16, 1<<30+RestoredEpochStep/2)
@@ -321,7 +326,7 @@ func newPartition(img *metaimage.Image, topic kafka.UUID, id int32, replicas []i
 	if len(p.ISR) == 0 {
 		return nil, apiErrorf(kafka.ErrInvalidReplicaAssignment, "All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", id)
 	}
-	p.Leader = p.ISR[0]
+	p.Leader = firstLeader(img, racks, p.ISR)
 	return p, nil
 }
 

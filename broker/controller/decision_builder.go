@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/moldau/moldau/broker/internal/leaderracks"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
@@ -110,7 +111,7 @@ func (x *decisionBuilder) policyOf(t *metaimage.Topic, p *metaimage.Partition) p
 	pol, ok := x.m.policies[t.ID]
 	if !ok {
 		r := x.m.cfg.Configs.TopicPolicy(topicSettings(x.img, t.Name))
-		pol = policy{minInsync: r.MinInsync, unclean: r.Unclean, durability: r.Durability}
+		pol = policy{minInsync: r.MinInsync, unclean: r.Unclean, durability: r.Durability, leaderRacks: leaderracks.Of(x.img, t.Name)}
 		x.m.policies[t.ID] = pol
 	}
 	pol.minInsync = effectiveMinInsync(pol.minInsync, p)

@@ -13,7 +13,7 @@ import (
 
 // electAny elects a leader according to C1. It tries these candidates in order:
 //
-//  1. The ISR, and then the ELR, in replica order.
+//  1. The ISR, and then the ELR, in replica order. The replicas in the topic's leader racks come first.
 //  2. The replica with the longest log, if the topic has durability os, there is no clean
 //     candidate, and the last known leader is back. The election waits for that replica.
 //  3. The live replica with the longest log, if unclean is true.
@@ -65,7 +65,7 @@ func (c *change) electAny(unclean bool) {
 
 // candidate returns the first electable replica that is in members. A shunned one comes last.
 func (c *change) candidate(members []int32) (best int32, found bool) {
-	for _, b := range c.replicas {
+	for _, b := range c.electionOrder() {
 		if !slices.Contains(members, b) || !c.electable(b) {
 			continue
 		}
@@ -165,15 +165,17 @@ func (c *change) prefer(b, other int32) bool {
 	return c.live(b) && !c.live(other)
 }
 
-// electPreferred moves leadership to the first replica if it is electable and not shunned.
+// electPreferred moves leadership to the preferred replica if it can take over.
 func (c *change) electPreferred() bool {
-	b := c.replicas[0]
-	if c.leader == b || !slices.Contains(c.isr, b) || !c.electable(b) {
-		return false
-	}
-	if c.shunned(b) {
+	b := c.preferred()
+	if c.leader == b || !c.mayTakeOver(b) {
 		return false
 	}
 	c.lead(b)
 	return true
+}
+
+// mayTakeOver reports whether a preferred leader election may choose a replica.
+func (c *change) mayTakeOver(b int32) bool {
+	return slices.Contains(c.isr, b) && c.electable(b) && !c.shunned(b)
 }

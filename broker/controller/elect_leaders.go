@@ -96,10 +96,11 @@ func (x *decisionBuilder) electOne(election int8, name string, topic *metaimage.
 	const notNeeded = "Leader election not needed for topic partition."
 	c := x.newChange(topic, p)
 	if election == electionPreferred {
-		if p.Leader == p.Replicas[0] {
+		preferred := c.preferred()
+		if p.Leader == preferred {
 			return reject(kafka.ErrElectionNotNeeded, notNeeded)
 		}
-		if c.shunned(p.Replicas[0]) {
+		if c.shunned(preferred) {
 			return reject(kafka.ErrPreferredLeaderNotAvailable, "The preferred leader is slow, or a link to it or from it is broken. Run moldau doctor.")
 		}
 		if !c.electPreferred() {

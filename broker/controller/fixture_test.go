@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
+	"github.com/moldau/moldau/internal/protocol/zones"
 )
 
 // The epochs of a fixture's brokers and partitions.
@@ -205,7 +206,7 @@ const (
 type fullTable struct{ retentionTable }
 
 func (v fullTable) ValidateTopic(name, value string) error {
-	if name == configTiered || name == configDeleteOnDisable || schemaapi.IsProperty(name) || strings.HasPrefix(name, mirrorapi.ConfigPrefix) {
+	if name == configTiered || name == configDeleteOnDisable || schemaapi.IsProperty(name) || zones.IsProperty(name) || strings.HasPrefix(name, mirrorapi.ConfigPrefix) {
 		return nil
 	}
 	return v.table.ValidateTopic(name, value)

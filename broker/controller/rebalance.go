@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"github.com/moldau/moldau/broker/internal/leaderracks"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
@@ -21,17 +22,22 @@ func (m *Machine) rebalance(t Times) []metarecord.Record {
 	m.nextRebalance = t.Mono.Add(m.cfg.RebalanceInterval)
 	x := m.newBuilder()
 	for _, topic := range m.img.Topics() {
+		racks := leaderracks.Of(m.img, topic.Name)
 		for _, p := range topic.Partitions() {
 			if len(x.records) >= bound.Of("controller.rebalance-changes", rebalanceChangesMax, 1, 2) {
 				return x.records
 			}
-			if p.Leader == p.Replicas[0] || m.stalledReplica(p, p.Replicas[0]) {
-				continue
-			}
-			if i, ok := m.sessions.find(p.Replicas[0]); ok && m.sessions.list[i].isCorrupt(kafka.TopicPartition{Topic: topic.ID, Partition: p.ID}, t.Mono) {
+			if p.Leader == racks.Preferred(m.img, p.Replicas) {
 				continue
 			}
 			c := x.newChange(topic, p)
+			preferred := c.preferred()
+			if m.stalledReplica(p, preferred) {
+				continue
+			}
+			if i, ok := m.sessions.find(preferred); ok && m.sessions.list[i].isCorrupt(kafka.TopicPartition{Topic: topic.ID, Partition: p.ID}, t.Mono) {
+				continue
+			}
 			if c.electPreferred() {
 				x.records = append(x.records, c.record(false))
 			}

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/broker/internal/keystate"
+	"github.com/moldau/moldau/broker/internal/leaderracks"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
@@ -166,6 +167,7 @@ func (x *decisionBuilder) growTopic(p *placer, requested *kmsg.CreatePartitionsR
 		return rejected
 	}
 	factor := topic.Partition(0).Factor()
+	racks := leaderracks.Of(x.img, topic.Name)
 	var replicas [][]int32
 	for i := range requested.Assignment {
 		if err := checkManual(x.img, requested.Assignment[i].Replicas, factor); err != nil {
@@ -175,13 +177,13 @@ func (x *decisionBuilder) growTopic(p *placer, requested *kmsg.CreatePartitionsR
 	}
 	if replicas == nil {
 		var rejected *apiError
-		if replicas, rejected = x.autoReplicas(p, add, factor); rejected != nil {
+		if replicas, rejected = x.autoReplicas(p, add, factor, racks); rejected != nil {
 			return rejected
 		}
 	}
 	records := make([]metarecord.Record, 0, add)
 	for i, set := range replicas {
-		r, rejected := newPartition(x.img, topic.ID, int32(now+i), set)
+		r, rejected := newPartition(x.img, topic.ID, int32(now+i), set, racks)
 		if rejected != nil {
 			return rejected
 		}

@@ -86,6 +86,8 @@ const (
 	LevelHistoryID = version05
 	// LevelDemotion allows the demotion of a slow broker, which an older leader would add to the ISR again.
 	LevelDemotion = version05
+	// LevelZones allows the topic properties that reduce the traffic between racks, which an older node ignores.
+	LevelZones = version05
 )
 
 // LevelNewest is the highest level that this binary supports.

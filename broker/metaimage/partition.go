@@ -31,7 +31,7 @@ type Partition struct {
 	PartitionEpoch int32
 	Recovery       int8
 
-	Replicas     []int32 // the first is the preferred leader
+	Replicas     []int32 // the first is the preferred leader, unless moldau.leader.racks selects another
 	ISR          []int32
 	ELR          []int32 // eligible leader replicas (KIP-966)
 	LastKnownELR []int32 // evicted as damaged, or the last known leader

@@ -8,16 +8,18 @@ import (
 	"github.com/moldau/moldau/internal/admin"
 	"github.com/moldau/moldau/internal/mirroring/mirrorinfo"
 	"github.com/moldau/moldau/internal/protocol/mirrorapi"
+	"github.com/moldau/moldau/internal/protocol/zones"
 )
 
 // topicFeatures lists the features that apply to a topic.
 type topicFeatures struct {
-	Tiered    bool   `json:"tiered,omitempty"`
-	Mirror    string `json:"mirror,omitempty"` // the state of a read-only mirror topic
-	Restoring bool   `json:"restoring,omitempty"`
-	Flow      string `json:"flow,omitempty"` // the MirrorMaker flow that writes the topic
-	Tenant    string `json:"tenant,omitempty"`
-	Error     string `json:"error,omitempty"` // the reason why the other fields are incomplete
+	Tiered      bool     `json:"tiered,omitempty"`
+	Mirror      string   `json:"mirror,omitempty"` // the state of a read-only mirror topic
+	Restoring   bool     `json:"restoring,omitempty"`
+	Flow        string   `json:"flow,omitempty"` // the MirrorMaker flow that writes the topic
+	Tenant      string   `json:"tenant,omitempty"`
+	LeaderRacks []string `json:"leaderRacks,omitempty"`
+	Error       string   `json:"error,omitempty"` // the reason why the other fields are incomplete
 }
 
 // featuresOfTopic returns the features of a topic. It omits those that the caller may not see.
@@ -27,7 +29,7 @@ func featuresOfTopic(r *request) (any, error) {
 		return nil, err
 	}
 	configs, configErr := r.configValues(admin.TopicResource(t.Name))
-	f := topicFeatures{Tiered: configs["remote.storage.enable"] == "true"}
+	f := topicFeatures{Tiered: configs["remote.storage.enable"] == "true", LeaderRacks: zones.ParseRacks(configs[zones.LeaderRacksProperty])}
 	var flowErr, tenantErr error
 	switch state := mirrorapi.State(configs[mirrorapi.StateConfig]); {
 	case mirrorapi.Restoring(state, configs[mirrorapi.SourceConfig]):

@@ -12,14 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/balance/moves"
+	"github.com/moldau/moldau/internal/protocol/ownership"
 )
 
-const (
-	cordonedConfig = "cordoned.log.dirs"
-	// maintenanceConfig marks a broker that must receive no leaderships. Brokers
-	// store it as a custom config and do not interpret it.
-	maintenanceConfig = "moldau.maintenance"
-)
+const cordonedConfig = "cordoned.log.dirs"
 
 // BrokerResource returns the config resource of a broker.
 func BrokerResource(id int32) ConfigResource {
@@ -57,7 +53,7 @@ func (c *Client) SetMaintenance(ctx context.Context, id int32, on bool) error {
 	if on {
 		value = "true"
 	}
-	return c.setBrokerConfig(ctx, id, maintenanceConfig, value)
+	return c.setBrokerConfig(ctx, id, ownership.MaintenanceProperty, value)
 }
 
 // setBrokerConfig sets a dynamic config of a broker, or deletes it if value is empty.
@@ -85,7 +81,7 @@ func (c *Client) BrokersInMaintenance(ctx context.Context) ([]int32, error) {
 		if err != nil {
 			return nil, err
 		}
-		if _, ok := configs[maintenanceConfig]; ok { // brokers hide the values of custom configs
+		if _, ok := configs[ownership.MaintenanceProperty]; ok { // brokers hide the values of custom configs
 			marked = append(marked, id)
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/internal/protocol/zones"
 )
 
 // ErrDataLoss matches the errors of an unclean election that was skipped because
@@ -70,6 +72,24 @@ func (c *Client) ElectLeaders(ctx context.Context, partitions kadm.TopicsSet, op
 		results[r.Topic][r.Partition] = r
 	}
 	return sortedElections(results)
+}
+
+// LeaderRacks returns the racks that the given topics prefer for their leaders. It omits the topics without a
+// preference, and those whose configs the client may not read.
+func (c *Client) LeaderRacks(ctx context.Context, topics []string) (map[string][]string, error) {
+	configs, err := c.TopicConfigs(ctx, topics, zones.LeaderRacksProperty)
+	if err != nil && !IsPartial(err) {
+		return nil, err
+	}
+	racks := map[string][]string{}
+	for _, topic := range topics {
+		for _, e := range configs[topic] {
+			if e.Name == zones.LeaderRacksProperty && orEmpty(e.Value) != "" {
+				racks[topic] = zones.ParseRacks(*e.Value)
+			}
+		}
+	}
+	return racks, nil
 }
 
 func sortedElections(results kadm.ElectLeadersResults) ([]Election, error) {

@@ -47,6 +47,8 @@ type Partition struct {
 	// in bytes per second.
 	BytesIn, BytesOut float64
 	RecordsIn         float64 // records per second; no goal uses it
+	// LeaderRacks is moldau.leader.racks. The controller elects a replica in those racks if one can lead.
+	LeaderRacks []string
 	// Fixed means that the partition must not change. Its load still counts.
 	Fixed bool
 }

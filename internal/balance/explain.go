@@ -57,7 +57,7 @@ func (m *model) needsElection(p *part) bool {
 		return false
 	}
 	wanted := !m.options.HardOnly && m.scale[leaders]+m.scale[outbound] > 0
-	return current.Demoted || current.Drain || wanted && p.firstLeader == p.origin[0]
+	return current.Demoted || current.Drain || wanted && (p.pinned || p.firstLeader == p.origin[0])
 }
 
 // reason explains a move. Each element of on replaces the element of p.origin at the same position.

@@ -53,6 +53,7 @@ type part struct {
 	rackLimit int32   // the number of replicas that one rack may hold
 	rackBound bool
 	fixed     bool
+	pinned    bool // a replica in the leader racks can lead, so no other may
 	load      vector
 	lagging   []int32 // the nodes whose replica is not in the ISR
 
@@ -126,8 +127,23 @@ func (m *model) initPart(p *part) {
 			p.leader = at
 		}
 	}
+	m.pin(p)
 	copy(p.origin, p.on)
 	p.firstLeader, p.fixed = p.leader, source.Fixed || p.leader < 0
+}
+
+// pin gives the leadership to the first replica in the partition's leader racks that can lead, as the
+// controller does.
+func (m *model) pin(p *part) {
+	for _, at := range p.on {
+		n := &m.nodes[at]
+		healthy := !n.Offline && !n.Demoted && !n.Impaired && !slices.Contains(p.lagging, at)
+		if p.leader >= 0 && healthy && slices.Contains(p.source.LeaderRacks, n.Rack) {
+			p.leader = at
+			p.pinned = true
+			return
+		}
+	}
 }
 
 // whole rounds a load to a whole number. An invalid load counts as zero.
@@ -230,6 +246,9 @@ func (m *model) elect(p *part, to *node) {
 
 // canLead reports whether a node that holds a replica may become its leader.
 func (p *part) canLead(n *node) bool {
+	if p.pinned && !slices.Contains(p.source.LeaderRacks, n.Rack) {
+		return false
+	}
 	return !n.Offline && !n.Demoted && !n.Impaired && !n.Drain && !slices.Contains(p.lagging, n.index)
 }
 

@@ -84,3 +84,25 @@ func TestUnequalRacksAreEvenWithinEachRack(t *testing.T) {
 		t.Errorf("the plan does not mention the racks: %v", plan.Unmet)
 	}
 }
+
+func TestLeadersStayInTheirRacks(t *testing.T) {
+	c := uniform([]string{"a", "b", "c"}, 30, 1, 2, 3)
+	for i := range c.Partitions {
+		c.Partitions[i].LeaderRacks = []string{"b", "c"}
+	}
+	plan := Compute(c, Options{})
+	if plan.After[0].Leaders != 0 || plan.After[1].Leaders < 12 || plan.After[2].Leaders < 12 {
+		t.Errorf("the loads after the plan are %+v", plan.After)
+	}
+	c = c.Apply(plan.Moves)
+	again := Compute(c, Options{})
+	if len(again.Moves) > 0 {
+		t.Errorf("a second plan has the moves %+v", again.Moves)
+	}
+	c.Brokers[1].Demoted = true
+	c.Brokers[2].Demoted = true
+	plan = Compute(c, Options{HardOnly: true})
+	if plan.After[0].Leaders != 30 {
+		t.Errorf("with both racks in maintenance, the loads are %+v", plan.After)
+	}
+}

@@ -47,7 +47,7 @@ var layers = [...]struct {
 	{"Broker data", []string{
 		"broker/seglog", "broker/batch", "broker/metaimage", "broker/metarecord", "broker/config",
 		"broker/internal/groupconfig", "broker/internal/tier/format", "broker/internal/seal", "broker/internal/responsemem", "broker/sasl",
-		"broker/event", "broker/buffer", "broker/kafka", "broker/internal/historyid",
+		"broker/event", "broker/buffer", "broker/kafka", "broker/internal/historyid", "broker/internal/leaderracks",
 	}},
 	{"I/O and protocols", []string{
 		"disk", "net", "clock/sysclock", "clock/simclock", "clock/manual", "clock/clocktest", "acl", "audit",

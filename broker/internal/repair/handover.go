@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/internal/leaderracks"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/seglog/logdir"
@@ -28,7 +29,7 @@ func (a *attempt) handOver() {
 	switch {
 	case p.Leader == a.s.cfg.NodeID:
 		successors = a.intact(slices.DeleteFunc(a.peers(), func(b int32) bool { return !p.InISR(b) }))
-	case p.Leader != metaimage.NoLeader && p.Replicas[0] == a.s.cfg.NodeID:
+	case p.Leader != metaimage.NoLeader && a.mayBePreferred(p):
 		successors = []int32{p.Leader}
 	}
 	if len(successors) == 0 {
@@ -41,6 +42,12 @@ func (a *attempt) handOver() {
 			a.s.cfg.Events.Emit(HandedOver{Replica: a.replica(), Leader: result.LeaderID})
 		}
 	}
+}
+
+// mayBePreferred reports whether a preferred leader election can choose this replica.
+func (a *attempt) mayBePreferred(p *metaimage.Partition) bool {
+	img := a.s.cfg.Manager.Image()
+	return p.Replicas[0] == a.s.cfg.NodeID || leaderracks.Of(img, a.h.Topic).Includes(img, a.s.cfg.NodeID)
 }
 
 // handOverUntil repeats the handovers of all replicas with holes until done is closed. A rewrite can take

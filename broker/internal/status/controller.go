@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/internal/leaderracks"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/observe"
 	"github.com/moldau/moldau/broker/quorum"
@@ -42,10 +43,11 @@ func Controller(s *observe.Snapshot, node int32, local *quorum.Quorum, img *meta
 		}
 	}
 	for _, t := range img.Topics() {
+		racks := leaderracks.Of(img, t.Name)
 		for _, p := range t.Partitions() {
 			if p.Leader < 0 {
 				c.OfflinePartitions++
-			} else if len(p.Replicas) > 0 && p.Leader != p.Replicas[0] {
+			} else if len(p.Replicas) > 0 && p.Leader != racks.Preferred(img, p.Replicas) {
 				c.PreferredAway++
 			}
 		}

@@ -37,11 +37,15 @@ export function show(c) {
       t.trouble ? h('span', { class: 'tag bad' }, t.trouble) : null,
     ];
   }, 5000, () => null); // The tab shows the error.
-  const features = poll(c, () => c.get(path + '/features'), (/** @type {TopicFeatures} */ f) => featureTags(c, f), 60_000, () => null);
+  let hasLeaderRacks = false;
+  const features = poll(c, () => c.get(path + '/features'), (/** @type {TopicFeatures} */ f) => {
+    hasLeaderRacks = Boolean(f.leaderRacks);
+    return featureTags(c, f);
+  }, 60_000, () => null);
   /** @type {Record<string, [Child, () => Child, string?]>} */
   const views = {
     records: ['Messages', () => messages(c, name), 'topic:read'],
-    partitions: [['Partitions ', counts.partitions], () => partitions(c, path)],
+    partitions: [['Partitions ', counts.partitions], () => partitions(c, path, () => hasLeaderRacks)],
     groups: [['Consumer groups ', counts.groups], () => consumers(c, path)],
     producers: ['Producers', () => producers(c, path), 'topic:read'],
     validation: ['Validation', () => validation(c, path), 'topic:read'],
@@ -62,6 +66,7 @@ function featureTags(c, f) {
   const mark = (text, ...page) => [h('a', { class: 'tag on', href: link(c, ...page) }, text), ' '];
   return [
     f.tiered && mark('tiered', 'topics', c.parts[0], 'partitions'),
+    f.leaderRacks && mark(`leaders in ${f.leaderRacks.join(', ')}`, 'topics', c.parts[0], 'settings'),
     f.mirror && mark(`read-only mirror: ${f.mirror}`, 'mirrors'),
     f.flow && mark(`mirrored by ${f.flow}`, 'mirrors'),
     f.restoring && mark('being restored', 'backups'),
@@ -100,14 +105,14 @@ function reassignmentProgress(c, path) {
   return reassignments.box;
 }
 
-/** @param {Context} c @param {string} path */
-function partitions(c, path) {
+/** @param {Context} c @param {string} path @param {() => boolean} hasLeaderRacks */
+function partitions(c, path, hasLeaderRacks) {
   const { box } = poll(c, () => c.get(path), (/** @type {Topic} */ t) => [
     chart('Messages in, last 24 hours', t.written, (v) => `${rate(v)}/s`),
     table([
       { text: 'Partition', class: 'num' }, 'Leader', { text: 'Replicas', class: 'hide-s' }, 'In-sync replicas',
       { text: 'Start offset', class: 'num hide-s' }, { text: 'End offset', class: 'num hide-s' }, { text: 'Messages', class: 'num' }, { text: 'Size on the leader', class: 'num hide-s' },
-    ], t.partitions.map((p) => partitionRow(p, t.atMost)), { label: 'Partitions' }),
+    ], t.partitions.map((p) => partitionRow(p, t.atMost, hasLeaderRacks())), { label: 'Partitions' }),
     tiers(t.partitions),
   ]);
   return [c.may('cluster:describe') && reassignmentProgress(c, path), h('div', { class: 'stack' }, box)];
@@ -130,12 +135,12 @@ function tiers(all) {
   ], rows, { label: 'Tiered storage' })];
 }
 
-/** @param {Partition} p @param {boolean} atMost */
-function partitionRow(p, atMost) {
+/** @param {Partition} p @param {boolean} atMost @param {boolean} hasLeaderRacks The first replica need not be the preferred one. */
+function partitionRow(p, atMost, hasLeaderRacks) {
   const isr = p.isr ?? [];
   return [
     number(p.partition),
-    p.leader < 0 ? h('span', { class: 'tag bad' }, 'none') : [String(p.leader), p.leader === p.replicas[0] ? null : [' ', h('small', null, 'not preferred')]],
+    p.leader < 0 ? h('span', { class: 'tag bad' }, 'none') : [String(p.leader), hasLeaderRacks || p.leader === p.replicas[0] ? null : [' ', h('small', null, 'not preferred')]],
     p.replicas.join(', '),
     isr.length < p.replicas.length ? h('span', { class: 'tag warn' }, isr.join(', ') || 'none') : isr.join(', '),
     number(p.start), number(p.end), messageCount(p.end - p.start, atMost), bytes(p.bytes),

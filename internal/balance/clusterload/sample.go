@@ -58,12 +58,15 @@ func Read(ctx context.Context, client *admin.Client, on clock.Clock) (*Sample, e
 	if err := s.readMaintenance(ctx, client); err != nil {
 		return nil, err
 	}
+	if err := s.readLeaderRacks(ctx, client); err != nil {
+		return nil, err
+	}
 	s.readImpaired(ctx, client)
 	s.sortBrokers()
 	return s, ctx.Err()
 }
 
-// ReadPlacement is like Read, but omits the offsets, the groups, and whether brokers are in maintenance or impaired.
+// ReadPlacement is like Read, but omits the offsets, the groups, the leader racks, and whether brokers are in maintenance or impaired.
 func ReadPlacement(ctx context.Context, client *admin.Client) (*Sample, error) {
 	s := &Sample{index: map[key]int{}}
 	raw := client.Kafka()
@@ -245,6 +248,26 @@ func (s *Sample) readMaintenance(ctx context.Context, client *admin.Client) erro
 	}
 	for _, id := range ids {
 		s.broker(id).Demoted = true
+	}
+	return nil
+}
+
+// readLeaderRacks adds the racks that the topics prefer for their leaders, if any broker has a rack.
+func (s *Sample) readLeaderRacks(ctx context.Context, client *admin.Client) error {
+	if !slices.ContainsFunc(s.Cluster.Brokers, func(b balance.Broker) bool { return b.Rack != "" }) {
+		return nil
+	}
+	var topics []string
+	for _, p := range s.Cluster.Partitions {
+		topics = append(topics, p.Topic)
+	}
+	racks, err := client.LeaderRacks(ctx, slices.Compact(topics))
+	if err != nil {
+		return failure("the configs of the topics", err)
+	}
+	for i := range s.Cluster.Partitions {
+		p := &s.Cluster.Partitions[i]
+		p.LeaderRacks = racks[p.Topic]
 	}
 	return nil
 }

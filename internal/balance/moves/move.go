@@ -13,8 +13,9 @@ type Move struct {
 	// From is the replica list that the plan is based on. If it is set, the move
 	// fails when the partition has neither these replicas nor the replicas in To.
 	From []int32 `json:"from,omitempty"`
-	// To is the target replica list. Its first broker becomes the leader. If To
-	// has the same brokers as the partition, no data moves between brokers. If To
+	// To is the target replica list. Its first broker becomes the leader, unless the
+	// topic's leader racks select another. If To has
+	// the same brokers as the partition, no data moves between brokers. If To
 	// is nil, only Dirs applies.
 	To []int32 `json:"to,omitempty"`
 	// Dirs maps a broker to the log directory that must hold its replica.

@@ -119,6 +119,14 @@ func (s *Scheduler) Accepted(key Key) {
 	}
 }
 
+// Pinned reports that the controller keeps a partition's leader because of the topic's leader racks.
+func (s *Scheduler) Pinned(key Key) {
+	t := s.byKey[key]
+	if t != nil {
+		t.pinned = true
+	}
+}
+
 // AcceptedDir reports that a broker has accepted a DirRequest.
 func (s *Scheduler) AcceptedDir(r DirRequest) { s.byKey[r.Key].dirsAccepted[r.Broker] = true }
 

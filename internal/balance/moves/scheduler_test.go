@@ -208,3 +208,22 @@ func TestMoveDoesNotWaitForAnImpairedLeader(t *testing.T) {
 		t.Errorf("got %+v, want a complete move", got)
 	}
 }
+
+func TestMoveOfAPinnedPartitionDoesNotWaitForItsFirstReplica(t *testing.T) {
+	move := Move{Topic: "t", From: []int32{1, 2}, To: []int32{2, 1}}
+	m := newModel(t, []Move{move}, Limits{})
+	for range 5 {
+		m.step()
+		p := m.Partitions[move.Key()]
+		p.Leader = 1
+		m.Partitions[move.Key()] = p
+	}
+	if m.s.Progress().Finished() {
+		t.Fatal("the move has finished without its election")
+	}
+	m.s.Pinned(move.Key())
+	m.step()
+	if m.s.Progress().Done != 1 {
+		t.Errorf("got %+v", m.s.Progress())
+	}
+}

@@ -19,6 +19,7 @@ type task struct {
 	added        []int32 // brokers that receive a replica
 	reassigned   bool    // the cluster has accepted the reassignment
 	dirsAccepted map[int32]bool
+	pinned       bool // the topic's leader racks choose the leader
 
 	remaining  int64 // the fewest bytes that were left to copy
 	advancedAt time.Duration
@@ -149,7 +150,7 @@ func (t *task) complete(p Partition, o *Observation) bool {
 			return false
 		}
 	}
-	return t.placed(p) && (t.To == nil || p.Leader == t.To[0] || !o.inService(t.To[0]) || slices.Contains(o.Impaired, t.To[0]))
+	return t.placed(p) && (t.To == nil || t.pinned || p.Leader == t.To[0] || !o.inService(t.To[0]) || slices.Contains(o.Impaired, t.To[0]))
 }
 
 // step adds the requests that bring the partition closer to its target.

@@ -12,6 +12,8 @@ const (
 	// ReplicasProperty is the topic property that gives the controller the topic's replication factor. The
 	// controller adds replicas up to its value, and rejects their removal.
 	ReplicasProperty = "moldau.replication.factor.target"
+	// MaintenanceProperty is the custom broker config that is set while a broker must receive no leaderships.
+	MaintenanceProperty = "moldau.maintenance"
 	// ThrottlePrefix starts a custom broker config that is set while replica moves own the broker's rates.
 	ThrottlePrefix = "moldau.throttle.saved."
 	// OperatorPrefix starts a custom cluster-wide config. The name of a property that the Kubernetes

@@ -20,12 +20,15 @@ import (
 	"github.com/moldau/moldau/internal/protocol/ownership"
 	"github.com/moldau/moldau/internal/protocol/schemaapi"
 	"github.com/moldau/moldau/internal/protocol/usergroups"
+	"github.com/moldau/moldau/internal/protocol/zones"
 	"github.com/moldau/moldau/mirror/internal/mm2/link"
 )
 
 // copyable reports whether a flow may copy a topic property. Schema validation would reject the flow's own
-// records, because the remote topic has another name and another registry.
-func copyable(name string) bool { return !ownership.IsLocal(name) && !schemaapi.IsProperty(name) }
+// records, because the remote topic has another name and another registry. The target also has other racks.
+func copyable(name string) bool {
+	return !ownership.IsLocal(name) && !schemaapi.IsProperty(name) && !zones.IsProperty(name)
+}
 
 // copiedConfigs returns the properties of a topic that the flow copies. If defaults is true, the
 // result includes those that the topic inherits from its brokers.

@@ -109,6 +109,11 @@ func planDemotion(c balance.Cluster, id int32) (plan []moves.Move, stuck error) 
 	return plan, stuck
 }
 
+// inLeaderRacks reports whether a partition has no leader racks, or a broker is in one of them.
+func inLeaderRacks(c balance.Cluster, p *balance.Partition, id int32) bool {
+	return len(p.LeaderRacks) == 0 || slices.ContainsFunc(c.Brokers, func(b balance.Broker) bool { return b.ID == id && slices.Contains(p.LeaderRacks, b.Rack) })
+}
+
 // planPromotion returns the moves that give a broker its share of the leaderships. It takes them
 // from the brokers that lead the most partitions, and from all topics in turn.
 func planPromotion(c balance.Cluster, id int32) (plan []moves.Move, stuck error) {
@@ -118,7 +123,7 @@ func planPromotion(c balance.Cluster, id int32) (plan []moves.Move, stuck error)
 	led, share := leaderships(c), 0.0
 	var candidates []balance.Partition
 	for _, p := range c.Partitions {
-		if !slices.Contains(p.Replicas, id) || p.Fixed {
+		if !slices.Contains(p.Replicas, id) || p.Fixed || !inLeaderRacks(c, &p, id) {
 			continue
 		}
 		if !slices.Contains(p.ISR, id) {

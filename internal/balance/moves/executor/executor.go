@@ -211,9 +211,25 @@ func (r *run) elect(ctx context.Context, keys []moves.Key) error {
 	}
 	ctx, cancel := r.client.Bound(ctx)
 	defer cancel()
-	_, err := r.client.ElectLeaders(ctx, set, admin.ElectionOptions{})
-	if admin.IsPartial(err) && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		return nil
+	elections, err := r.client.ElectLeaders(ctx, set, admin.ElectionOptions{})
+	if err != nil && (!admin.IsPartial(err) || errors.Is(err, kerr.ClusterAuthorizationFailed)) {
+		return err
+	}
+	return r.acceptPinned(ctx, slices.DeleteFunc(elections, func(e admin.Election) bool { return e.Elected || e.Error != "" }))
+}
+
+// acceptPinned examines elections that were not needed. If the topic has leader racks, the controller may
+// prefer another replica than the first, and the move must not wait for the first.
+func (r *run) acceptPinned(ctx context.Context, needless []admin.Election) error {
+	var topics []string
+	for _, e := range needless {
+		topics = append(topics, e.Topic)
+	}
+	racks, err := r.client.LeaderRacks(ctx, slices.Compact(topics))
+	for _, e := range needless {
+		if len(racks[e.Topic]) > 0 {
+			r.scheduler.Pinned(moves.Key{Topic: e.Topic, Partition: e.Partition})
+		}
 	}
 	return err
 }
