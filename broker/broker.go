@@ -21,6 +21,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/bootstrap"
 	"github.com/moldau/moldau/broker/internal/convert"
 	"github.com/moldau/moldau/broker/internal/prober"
+	"github.com/moldau/moldau/broker/internal/relay"
 	"github.com/moldau/moldau/broker/internal/repair"
 	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/internal/status"
@@ -121,6 +122,7 @@ type Broker struct {
 	repair       atomic.Pointer[repair.Service]
 	corrupt      chan struct{} // wakes repair; capacity 1
 	tier         *tier.Service
+	relay        *relay.Service // nil without a rack
 	handler      *api.Handler
 	validation   *validation.Service
 	inside       atomic.Pointer[api.Handler] // serves the requests that this broker sends to itself

@@ -18,6 +18,7 @@ func (b *Broker) startFetcher() error {
 		MinBytes: int32(set.ReplicaFetchMinBytes), PartitionBytes: int32(set.ReplicaFetchMaxBytes),
 		AnswerBytes: int32(set.ReplicaFetchResponseMaxBytes), BackoffMax: set.ReplicaFetchBackoff,
 		WindowBytes: int32(set.ReplicaStreamWindowBytes), Timeout: set.ReplicaSocketTimeout, Throttle: b.newThrottle(quota.Follower), ArrivalMax: b.unthrottledLag(), Life: b.life,
+		Relay: b.relay,
 	})
 	if err != nil {
 		return fmt.Errorf("start the replica fetcher: %w", err)

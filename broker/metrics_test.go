@@ -87,6 +87,9 @@ func TestEveryMetricMoves(t *testing.T) {
 		if strings.HasPrefix(name, "moldau_schema_") { // these need a registry, and are covered by tests/validation
 			continue
 		}
+		if strings.HasPrefix(name, "moldau_replication_store_") || name == "moldau_replication_cross_rack_bytes_total" { // see withZones
+			continue
+		}
 		if name == "moldau_wait_seconds" { // covered by the callers of awaitWaits
 			continue
 		}

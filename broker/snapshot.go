@@ -66,6 +66,7 @@ func (b *Broker) snapshotBroker(s *observe.Snapshot, manager *shard.Manager, img
 	b.snapshotRepair(&s.Repair)
 	status.Tenants(s, &b.tenants, img)
 	status.Tier(s, b.tier)
+	s.StorePath = status.StorePath(b.relay, b.handler.Stats(), manager.Image)
 	s.Schemas = b.validation.Reports()
 	status.Clients(&s.Clients, b.handler.WithClientMetrics, b.cfg.Clock.Mono())
 	s.FetchSessions = b.handler.FetchSessions()

@@ -67,6 +67,9 @@ func (b *Broker) close(clean bool) error {
 		keep("close connections", b.server.Load().Close())
 		b.validation.Close()
 	}
+	if b.relay != nil {
+		b.relay.Close()
+	}
 	cleanDirs := clean // an offline or full directory does not prevent a clean shutdown of the others
 	for _, d := range b.dirs {
 		keep("log directory "+d.Path(), d.Close(cleanDirs && (b.manager.Load() != nil || untouched(d)), b.stopEpoch(d)))

@@ -69,7 +69,7 @@ func (b *Broker) topicConfig(img *metaimage.Image, topic string) shard.TopicConf
 			FileDeleteDelay: t.FileDeleteDelay,
 			IndexBytes:      t.SegmentIndexBytes,
 		},
-		Settings: shard.Settings{Policy: policy(&t), Schema: schema, Tiered: t.Tier.Enable, Compacted: t.Compact, Compaction: compact.Config{
+		Settings: shard.Settings{Policy: policy(&t), Schema: schema, Tiered: t.Tier.Enable, StorePath: b.useStorePath(img, topic), Compacted: t.Compact, Compaction: compact.Config{
 			On: t.Compact, DirtyRatio: t.MinCleanableDirtyRatio, LagMin: t.MinCompactionLagMs, LagMax: t.MaxCompactionLagMs,
 			DeleteRetention: t.DeleteRetentionMs, SegmentBytes: t.SegmentBytes, IndexBytes: t.SegmentIndexBytes, IndexInterval: t.IndexIntervalBytes,
 		}},

@@ -49,6 +49,8 @@ type Tuning struct {
 	GroupsEvery time.Duration
 	// Tier overrides the sizes and intervals of tiered storage.
 	Tier TierTuning
+	// BundleLifetime is how long a broker keeps the objects that carry records to its followers.
+	BundleLifetime time.Duration
 	// Coordinators are additional kinds of coordinators to run alongside the built-in ones.
 	Coordinators []*coord.Kind
 	// Probe observes the replicas and coordinators.

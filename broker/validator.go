@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/controller"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/internal/protocol/zones"
 )
 
 // validator validates configuration for the controller, which must not depend on the property
@@ -87,6 +88,9 @@ func (v validator) CreationSettings(s controller.TopicSettings) []controller.Set
 	var out []controller.Setting
 	for _, p := range config.CreationConfigs(v.layers(s)) {
 		out = append(out, controller.Setting{Name: p.Name, Value: p.Value})
+	}
+	if config.DefaultsToStorePath(v.layers(s)) {
+		out = append(out, controller.Setting{Name: zones.PathProperty, Value: zones.PathStore})
 	}
 	return out
 }

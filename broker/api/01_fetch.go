@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/acl"
 	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/internal/fetchsession"
+	"github.com/moldau/moldau/broker/internal/relay"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/replica"
@@ -93,6 +94,8 @@ type fetchPartition struct {
 	// For a follower: the response's place in a stream, and the position that it continues.
 	step replica.StreamStep
 	from fetchsession.Cursor
+	// referred replaces extent if the records reach the follower through the object store.
+	referred *relay.Referred
 }
 
 // fetchCallOf returns the connection's fetchCall, creating it on the first fetch.

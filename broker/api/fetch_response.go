@@ -271,8 +271,8 @@ func (e *fetchEncoder) codeForVersion(code kafka.ErrorCode) kafka.ErrorCode {
 }
 
 // partitionTags ends a partition. Tag 0 is the diverging epoch and tag 1 is the current leader.
-// Followers also get the state of the producers that wrote below the log start offset, and the
-// response's place in a stream.
+// Followers also get the state of the producers that wrote below the log start offset, the
+// response's place in a stream, and the reference that replaces its records.
 func (e *fetchEncoder) partitionTags(p *fetchPartition) {
 	w := &e.w
 	if !w.flexible {
@@ -290,6 +290,9 @@ func (e *fetchEncoder) partitionTags(p *fetchPartition) {
 		n++
 	}
 	if p.step != replica.StreamNone {
+		n++
+	}
+	if p.referred != nil {
 		n++
 	}
 	w.uvarint(n)
@@ -319,6 +322,9 @@ func (e *fetchEncoder) partitionTags(p *fetchPartition) {
 		w.raw([]byte{byte(p.step)})
 		w.int64(p.from.Offset)
 		w.int32(p.from.LastEpoch)
+	}
+	if p.referred != nil {
+		w.taggedField(extension.TagStoreReference, p.referred.AppendTo(nil))
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/moldau/moldau/broker/internal/access"
 	"github.com/moldau/moldau/broker/internal/errorresponse"
 	"github.com/moldau/moldau/broker/internal/fetchsession"
+	"github.com/moldau/moldau/broker/internal/relay"
 	"github.com/moldau/moldau/broker/internal/responsemem"
 	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/internal/share/leader"
@@ -88,6 +89,8 @@ type Config struct {
 	Encryption Encryption
 	// Tier reads from the object store. It may be nil if no partition is tiered.
 	Tier *tier.Service
+	// Relay sends records to followers through the object store. It is nil if the broker has no rack.
+	Relay *relay.Service
 	// LogLevel is the minimum level of the node's log. Clients can change it.
 	LogLevel *slog.LevelVar
 	// Throttle limits replication to followers that are not in the ISR. If it is nil, replication

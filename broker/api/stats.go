@@ -16,6 +16,8 @@ const topicsCountedMax = 10_000
 type TopicStats struct {
 	MessagesIn, BytesIn, BytesOut atomic.Uint64
 	ProduceRequests, Fetches      atomic.Uint64
+	// These count the record bytes sent to followers in other racks, by their path.
+	CrossRackNetworkBytes, CrossRackStoreBytes atomic.Uint64
 }
 
 // Stats holds the request counters. All counters are monotonic.
@@ -80,10 +82,19 @@ func (s *Stats) fetchDone(parts []fetchPartition) {
 	}
 }
 
-func (s *Stats) followerFetchDone(parts []fetchPartition) {
+func (s *Stats) followerFetchDone(parts []fetchPartition, crossesRack bool) {
 	for i := range parts {
-		if x := parts[i].extent; x != nil {
-			s.ReplicationBytesOut.Add(uint64(x.Len))
+		p := &parts[i]
+		bytes, _ := p.records()
+		if bytes == 0 {
+			continue
+		}
+		s.ReplicationBytesOut.Add(uint64(bytes))
+		switch {
+		case p.referred != nil:
+			s.topic(p.handle.Topic).CrossRackStoreBytes.Add(uint64(bytes))
+		case crossesRack:
+			s.topic(p.handle.Topic).CrossRackNetworkBytes.Add(uint64(bytes))
 		}
 	}
 }

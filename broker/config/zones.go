@@ -4,7 +4,12 @@ import "github.com/moldau/moldau/internal/protocol/zones"
 
 // zoneEntries returns the properties that reduce the traffic between racks.
 func zoneEntries() []Entry {
+	paths := oneOf{zones.PathNetwork, zones.PathStore}
 	return []Entry{
+		{Name: zones.PathProperty, Type: String, Scope: ScopeTopic, Default: value(zones.PathNetwork), Valid: paths, Dynamic: Cluster, Importance: Medium,
+			Doc: "How records reach the followers in other racks. With store, they pass through the object store, and writes with acks=all take a few hundred milliseconds. They use the network while the store fails. It requires moldau.store.url, broker.rack and cluster level 4."},
+		{Name: zones.PathProperty, Type: String, Scope: ScopeBroker, Default: value(zones.PathNetwork), Valid: paths, Dynamic: Cluster, Importance: Medium,
+			Doc: "The moldau.replication.path of new topics, except internal topics, the topics of services, and topics whose names start with an underscore. A change does not affect existing topics."},
 		{Name: zones.LeaderRacksProperty, Type: List, Scope: ScopeTopic, Default: value(""), Dynamic: Cluster, Importance: Medium,
 			Doc: "The racks in which the topic's leaders should be, in any order. If no replica in those racks can lead, another replica does. It requires cluster level 4."},
 	}
@@ -13,5 +18,14 @@ func zoneEntries() []Entry {
 // unsetZoneEntry reports whether e is a topic property of package zones that the topic does not have. Such a
 // property is described only by name, because tools copy whole descriptions to other clusters.
 func (l *Layers) unsetZoneEntry(e *Entry) bool {
-	return e.Scope == ScopeTopic && zones.IsProperty(e.Name) && len(l.synonyms(e)) == 0
+	if e.Scope != ScopeTopic || !zones.IsProperty(e.Name) {
+		return false
+	}
+	_, inherited := get(l.Derived, e.Name)
+	return !inherited && len(l.synonyms(e)) == 0
+}
+
+// DefaultsToStorePath reports whether the brokers' moldau.replication.path makes new topics use the store.
+func DefaultsToStorePath(l Layers) bool {
+	return zones.IsStore(l.effective(table.byBroker[zones.PathProperty]).Text)
 }

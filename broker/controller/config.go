@@ -192,7 +192,7 @@ type ConfigValidator interface {
 	// set the value.
 	Merge(typ metaimage.ResourceType, name string, current *string, op kmsg.IncrementalAlterConfigOp, operand string) (string, error)
 	// CreationSettings returns the settings that are fixed when a topic is created, whichever layer
-	// they come from. They are written with the topic.
+	// they come from, and the defaults that apply only to new topics. They are written with the topic.
 	CreationSettings(s TopicSettings) []Setting
 	// TopicPolicy resolves the settings that the state machine uses.
 	TopicPolicy(s TopicSettings) TopicPolicy

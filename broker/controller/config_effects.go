@@ -47,12 +47,18 @@ func (x *decisionBuilder) configConsequences(r metaimage.Resource, after namedSe
 		if rejected := x.checkLeaderRacks(before.Topic, after); rejected != nil {
 			return nil, rejected
 		}
+		if rejected := x.checkTopicPath(r.Name, before.Topic, after); rejected != nil {
+			return nil, rejected
+		}
 		rewinds, rejected := x.mirrorConsequences(x.img.TopicByName(r.Name), before.Topic, after)
 		if rejected != nil {
 			return nil, rejected
 		}
 		records, rejected := x.topicConsequences(x.img.TopicByName(r.Name), next)
 		return append(records, rewinds...), rejected
+	}
+	if rejected := x.checkDefaultPath(r, after); rejected != nil {
+		return nil, rejected
 	}
 	if rejected := x.checkBrokers(r, after); rejected != nil || r.Name != "" {
 		return nil, rejected

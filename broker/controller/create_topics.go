@@ -124,6 +124,13 @@ func (c *creation) create(requested *kmsg.CreateTopicsRequestTopic, res *kmsg.Cr
 	if rejected := c.x.checkLeaderRacks(noSettings{}, values); rejected != nil {
 		return rejected
 	}
+	if rejected := c.x.checkTopicPath(requested.Topic, noSettings{}, values); rejected != nil {
+		return rejected
+	}
+	inherited, err := c.x.inheritedSettings(requested, layers)
+	if err != nil {
+		return err
+	}
 	if rejected := c.x.checkNewMirror(requested.Topic, values); rejected != nil {
 		return rejected
 	}
@@ -138,10 +145,8 @@ func (c *creation) create(requested *kmsg.CreateTopicsRequestTopic, res *kmsg.Cr
 	for _, s := range explicit {
 		records = append(records, topicConfig(requested.Topic, s, false))
 	}
-	for _, s := range c.x.m.cfg.Configs.CreationSettings(layers) {
-		if _, ok := values.Get(s.Name); !ok {
-			records = append(records, topicConfig(requested.Topic, s, true))
-		}
+	for _, s := range inherited {
+		records = append(records, topicConfig(requested.Topic, s, true))
 	}
 	derived := namedSettings(nil)
 	if _, ok := values.Get(configMinInsync); !ok {

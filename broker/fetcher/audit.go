@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/moldau/moldau/broker/internal/relay/receive"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/broker/shard"
@@ -216,6 +217,10 @@ func (t *responseParser) audit(body []byte) {
 	parts := t.parts
 	for _, topic := range resp.Topics {
 		for i := range topic.Partitions {
+			id := kafka.TopicPartition{Topic: topic.TopicID, Partition: topic.Partitions[i].Partition}
+			if slices.ContainsFunc(t.held, func(r receive.Response[held]) bool { return r.Partition == id }) {
+				continue
+			}
 			auditPartition(&topic.Partitions[i], parts[0], answers)
 			parts = parts[1:]
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/buffer"
 	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/internal/relay"
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/life"
@@ -46,7 +47,7 @@ const (
 	clientID   = "moldau-follower"
 )
 
-// Config configures a Fetcher. All fields except WindowBytes, Throttle, ArrivalMax and Life must be set.
+// Config configures a Fetcher. All fields except WindowBytes, Relay, Throttle, ArrivalMax and Life must be set.
 type Config struct {
 	NodeID  int32
 	Clock   clock.Clock
@@ -65,6 +66,8 @@ type Config struct {
 	PartitionBytes, AnswerBytes int32
 	// WindowBytes is moldau.replica.stream.window.bytes. If it is 0, the leaders do not stream.
 	WindowBytes int32
+	// Relay receives records through the object store. If it is nil, all records use the network.
+	Relay *relay.Service
 	// BackoffMax is replica.fetch.backoff.ms.
 	BackoffMax time.Duration
 	// Timeout is replica.socket.timeout.ms.

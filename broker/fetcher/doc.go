@@ -18,6 +18,9 @@
 // several responses to one Fetch. Such a replica costs only a DurableReport for each sync. It is
 // requested again when the leader, the replica or the loss of the connection ends the stream.
 //
+// A stream can carry references to the object store instead of records (package relay). The link's receiver, a
+// third goroutine, holds a partition's responses from such a reference on, and passes them on in order.
+//
 // This package makes no replication decisions. The replica state machine decides what to request
 // and whether a response still applies (package replica, rules F1 to F5). Each response carries the
 // Ask that it belongs to.

@@ -70,6 +70,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	e.tenants(s.Tenants)
 	e.encryption(&s.Encryption)
 	e.tier(s.Tier)
+	e.storePath(s.StorePath)
 	e.backup(&s.Backup)
 	e.repair(&s.Repair)
 	e.schemas(s.Schemas)

@@ -58,6 +58,10 @@ func sample() *source {
 			{[]string{"metric", "b", "client_id", "c", "client_instance_id", "i", "principal", "User:u"}, 2, true},
 		}},
 		Backup: Backup{Enabled: true, Age: 4 * time.Second, Interval: 10 * time.Second, UploadedBytes: 500, RetentionPaused: true},
+		StorePath: &StorePath{
+			Topics: []CrossRackTopic{{Name: "orders", NetworkBytes: 10, StoreBytes: 990}}, Active: true, PendingBytes: 64, Failures: 2,
+			Requests: []StoreRequests{{Operation: "put", Requests: 8, Errors: 1}}, Fallbacks: []Fallback{{Leader: 2, Seconds: 3}},
+		},
 		Tier: &Tier{
 			Up: true, CacheHits: 9, CacheMisses: 1, CacheBytes: 4096, Requests: []StoreRequests{{Operation: "put", Requests: 3, Errors: 1, Bytes: 700}},
 			Topics: []TierTopic{{Name: "orders", LocalBytes: 100, RemoteBytes: 600, BacklogBytes: 50, BacklogSegments: 1, LagSeconds: 2, SetAsideObjects: 1}},

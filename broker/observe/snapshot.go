@@ -46,7 +46,8 @@ type Snapshot struct {
 	Groups        []Group
 	Tenants       []Tenant
 	Encryption    Encryption
-	Tier          *Tier // nil if the node does not use an object store
+	Tier          *Tier      // nil if the node does not use an object store
+	StorePath     *StorePath // nil if the node has no rack
 	Shares        Shares
 	Backup        Backup
 	Repair        Repair

@@ -69,6 +69,8 @@ type Settings struct {
 	Compaction compact.Config
 	// Tiered is remote.storage.enable.
 	Tiered bool
+	// StorePath reports that records reach the followers in other racks through the object store.
+	StorePath bool
 }
 
 // Settings returns the topic's settings as of the latest image.

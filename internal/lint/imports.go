@@ -19,7 +19,7 @@ var (
 	servers             = []string{"registry", "connect", "console", "sql", "mirror", "balancer", "rest"}
 	handlers            = []string{"broker/api", "broker/internal/access", "broker/internal/fetchsession"}
 	stateMachines       = []string{"broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window"}
-	purePackages        = []string{"broker/batch", "broker/seglog", "broker/metarecord", "broker/metaimage", "broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window", "broker/quota", "broker/internal/tenancy", "broker/internal/peerhealth", "broker/internal/telemetry", "broker/internal/tier/format", "broker/internal/tier/policy"}
+	purePackages        = []string{"broker/batch", "broker/seglog", "broker/metarecord", "broker/metaimage", "broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/internal/share/state", "broker/internal/share/window", "broker/quota", "broker/internal/tenancy", "broker/internal/peerhealth", "broker/internal/telemetry", "broker/internal/tier/format", "broker/internal/tier/policy", "broker/internal/relay/bundle", "broker/internal/relay/receive"}
 	realImplementations = []string{"disk/osfs", "net/tcp", "clock/sysclock", "disk/object/s3store", "disk/object/storeurl", "internal/base/sleep"}
 	doubles             = []string{"disk/simfs", "net/simnet", "clock/simclock", "disk/memfs", "disk/faultfs", "clock/manual", "disk/vfs/vfstest", "net/transport/transporttest", "clock/clocktest", "broker/quorum/quorumtest", "disk/object/simstore", "disk/object/objecttest"}
 )

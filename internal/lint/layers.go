@@ -32,7 +32,7 @@ var layers = [...]struct {
 	}},
 	{"Requests", []string{
 		"broker/api", "broker/internal/access", "broker/internal/fetchsession", "broker/internal/consumerread", "broker/server", "broker/quorum",
-		"broker/uplink", "broker/fetcher", "broker/internal/share/leader", "broker/internal/repair",
+		"broker/uplink", "broker/fetcher", "broker/internal/relay", "broker/internal/share/leader", "broker/internal/repair",
 		"broker/internal/tier", "broker/internal/validation", "broker/internal/errorresponse", "broker/observe", "broker/dump",
 	}},
 	{"Shards and storage", []string{
@@ -42,7 +42,7 @@ var layers = [...]struct {
 	{"State machines", []string{
 		"broker/replica", "broker/controller", "broker/coord", "broker/group", "broker/txn", "broker/quota",
 		"broker/internal/share", "broker/internal/tier/policy", "broker/internal/tenancy",
-		"broker/internal/telemetry", "broker/internal/keystate", "broker/internal/peerhealth",
+		"broker/internal/telemetry", "broker/internal/keystate", "broker/internal/peerhealth", "broker/internal/relay/bundle", "broker/internal/relay/receive",
 	}},
 	{"Broker data", []string{
 		"broker/seglog", "broker/batch", "broker/metaimage", "broker/metarecord", "broker/config",

@@ -37,9 +37,10 @@ type Follower struct {
 	held   []int      // indices of partitions that are throttled
 	heldTo clock.Mono // when to recheck the throttled partitions
 
-	granted bool     // see AcceptsStreams
-	streams uint64   // the number of streams that have started
-	windows []window // by Grant.Directory
+	granted     bool     // see AcceptsStreams
+	streams     uint64   // the number of streams that have started
+	windows     []window // by Grant.Directory
+	storeWindow window
 }
 
 // Wait returns the handle through which the shards notify the current session.
@@ -75,6 +76,7 @@ func (s *Follower) Begin(r *Request, broker int32, brokerEpoch int64) kafka.Erro
 		s.dirty = s.dirty[:0]
 		s.granted = false
 		s.windows = nil
+		s.storeWindow = window{}
 		return kafka.ErrNone
 	case s.id == 0 || r.SessionID != s.id:
 		return kafka.ErrFetchSessionIDNotFound

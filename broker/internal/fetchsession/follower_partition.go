@@ -31,6 +31,10 @@ type FollowerPart struct {
 	Handle *shard.Handle
 	Code   kafka.ErrorCode
 	Result replica.FetchAnswer
+
+	// UsesStore reports that the follower may wait for the object store before it writes the partition's
+	// records. The caller sets it before it calls Respond with records.
+	UsesStore bool
 }
 
 // hasUpdate reports whether the response must include the partition, and whether the response must
@@ -41,7 +45,7 @@ func (p *FollowerPart) hasUpdate() (some, urgent bool) {
 		return false, false // wait until this broker learns of the leader epoch
 	case p.Code != kafka.ErrNone, p.Result.Available > 0, p.Result.Diverging.Epoch >= 0:
 		return true, true
-	case p.streaming() && !p.Result.Streams:
+	case p.Streaming() && !p.Result.Streams:
 		return true, true // the follower must learn that it has to send requests
 	}
 	return p.hw != p.Result.HighWatermark || p.logStart != p.Result.LogStart, false
@@ -52,7 +56,7 @@ func (p *FollowerPart) hasUpdate() (some, urgent bool) {
 // records twice and discarded one of the responses. In each case it may have dropped the high
 // watermark and log start offset, and no later response may be due.
 func (p *FollowerPart) setRequest(a *Requested) {
-	dropped := p.streaming() // the follower has given up its stream
+	dropped := p.Streaming() // the follower has given up its stream
 	p.stream = stream{}
 	if dropped || !p.sent || p.again || a.Epoch != p.Request.Epoch {
 		p.hw, p.logStart = -1, -1

@@ -30,7 +30,7 @@ func (s *Follower) ShardQuery(at int, broker int32, brokerEpoch int64) shard.Fol
 	position.Broker = broker
 	position.BrokerEpoch = brokerEpoch
 	return shard.FollowerPart{
-		Handle: p.Handle, Index: at, Position: position, MayStream: p.mayStream(), Streaming: p.streaming(),
+		Handle: p.Handle, Index: at, Position: position, MayStream: p.mayStream(), Streaming: p.Streaming(),
 		Ask: replica.Fetch{
 			Offset: from.Offset, CurrentLeaderEpoch: p.Request.Epoch, LastFetchedEpoch: from.LastEpoch,
 			MaxBytes: int(p.Request.MaxBytes), AtLeastOne: true,
@@ -56,7 +56,7 @@ func (s *Follower) position(p *FollowerPart) replica.Position {
 		position.Durable = d.Durable
 		position.DurableEpoch = d.DurableEpoch
 	}
-	if p.streaming() { // otherwise a new log start offset causes a request
+	if p.Streaming() { // otherwise a new log start offset causes a request
 		position.LogStart = max(position.LogStart, d.LogStart)
 	}
 	return position

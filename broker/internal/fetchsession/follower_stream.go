@@ -3,11 +3,16 @@ package fetchsession
 import (
 	"github.com/moldau/moldau/broker/replica"
 	"github.com/moldau/moldau/internal/base/ring"
+	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/internal/simhook/mark"
 )
 
 // directoriesMax limits the windows of a session. A partition in a further log directory gets no stream.
 const directoriesMax = 256
+
+// storeWindowBytes is the window of the partitions that use the object store. It covers two seconds of
+// traffic at 128 MiB per second to one follower.
+const storeWindowBytes = 256 << 20
 
 // Cursor is the position from which a response continues a follower's log.
 type Cursor struct {
@@ -36,7 +41,8 @@ type send struct {
 	bytes  int64
 }
 
-func (p *FollowerPart) streaming() bool { return p.stream.id != 0 }
+// Streaming reports whether the partition's next response continues a stream.
+func (p *FollowerPart) Streaming() bool { return p.stream.id != 0 }
 
 func (p *FollowerPart) mayStream() bool {
 	grant := p.Request.Follows.Grant
@@ -45,7 +51,7 @@ func (p *FollowerPart) mayStream() bool {
 
 // Cursor returns where the partition's next response begins.
 func (p *FollowerPart) Cursor() Cursor {
-	if p.streaming() {
+	if p.Streaming() {
 		return p.stream.cursor
 	}
 	return Cursor{Offset: p.Request.Offset, LastEpoch: p.Request.LastEpoch}
@@ -72,7 +78,7 @@ const (
 // a stream, and whether the partition is omitted until the follower requests it again.
 func (s *Follower) Respond(at int, sent Sent, bytes int64) (step replica.StreamStep, suspended bool) {
 	p := &s.parts[at]
-	streamed := p.streaming()
+	streamed := p.Streaming()
 	switch {
 	case sent == SentOffsets && !streamed:
 		return replica.StreamNone, false
@@ -103,34 +109,38 @@ func (p *FollowerPart) endStream() {
 // extendStream starts or continues a stream after the records of the partition's result.
 func (s *Follower) extendStream(at int, bytes int64) {
 	p := &s.parts[at]
-	if !p.streaming() {
+	if !p.Streaming() {
 		s.streams++
 		p.stream.id = s.streams
 	}
 	p.stream.cursor = Cursor{Offset: p.Result.Plan.UpTo, LastEpoch: p.Result.EndEpoch}
-	w := s.window(p)
+	w, _ := s.window(p)
 	*w.sends.Push() = send{at: at, stream: p.stream.id, end: p.Result.Plan.UpTo, bytes: bytes}
 	w.bytes += bytes
 }
 
-// window returns the window of the partition's log directory.
-func (s *Follower) window(p *FollowerPart) *window {
+// window returns the window of the partition's log directory, and its size. Records that wait for the object
+// store have their own window, because they would fill that of the other partitions.
+func (s *Follower) window(p *FollowerPart) (*window, int64) {
+	if p.UsesStore {
+		return &s.storeWindow, bound.Of[int64]("session.store-window-bytes", storeWindowBytes, 256, 65536)
+	}
 	directory := int(p.Request.Follows.Grant.Directory)
 	for len(s.windows) <= directory {
 		s.windows = append(s.windows, window{})
 	}
-	return &s.windows[directory]
+	return &s.windows[directory], int64(p.Request.Follows.Grant.Window)
 }
 
 // hasWindow reports whether the partition's log directory can take more. Otherwise a slow disk would fill
 // the connection, and delay the partitions on the other disks.
 func (s *Follower) hasWindow(p *FollowerPart) bool {
-	w := s.window(p)
+	w, size := s.window(p)
 	for w.sends.Len() > 0 && s.isSettled(w.sends.Front()) {
 		w.bytes -= w.sends.Front().bytes
 		w.sends.PopFront()
 	}
-	if w.bytes >= int64(p.Request.Follows.Grant.Window) {
+	if w.bytes >= size {
 		mark.Hit("session.stream-window-full")
 		return false
 	}

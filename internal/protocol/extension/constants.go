@@ -15,6 +15,10 @@ const (
 	TagStreamWindow       = 10001
 	TagStreamStep         = 10002
 	TagMoreResponses      = 10000
+	TagStoreGrant         = 10001
+	TagStoreReference     = 10003
+	TagStoreProbe         = 10001
+	TagStoreUploads       = 10002
 	TagProducers          = 10001
 	TagExactFetch         = 10201
 	TagConfirmedFetch     = 10000

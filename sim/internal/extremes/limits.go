@@ -30,7 +30,7 @@ func limits() []limit {
 		{names: "cleanup.policy retention.* delete.retention.ms min.compaction.lag.ms message.timestamp.type min.insync.replicas unclean.* *.durability"},
 		// A feature of the generator, or another scenario, switches these together with what they require.
 		{names: "remote.storage.enable remote.log.copy.disable remote.log.delete.on.disable remote.log.storage.system.enable local.retention.* moldau.store.*"},
-		{names: "moldau.backup.enable moldau.drill moldau.mirror.* confluent.* moldau.schema.* moldau.replication.factor.target moldau.leader.racks allow.everyone.*"},
+		{names: "moldau.backup.enable moldau.drill moldau.mirror.* confluent.* moldau.schema.* moldau.replication.factor.target moldau.leader.racks moldau.replication.path allow.everyone.*"},
 		// These define the cluster and its listeners.
 		{names: "node.id broker.id process.roles *.replication.factor *.min.isr moldau.controller.plaintext security.* ssl.* sasl.* *.reauth.ms *.rebalance.protocols"},
 		// The clients need these operations, and the checkers need this work.
