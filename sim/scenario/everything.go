@@ -50,6 +50,7 @@ func allFeatures() []feature {
 		{"quotas", 25, (*combination).addQuotas},
 		{"acls", 15, (*combination).addACLs},
 		{"cluster-level", 25, (*combination).addClusterLevel},
+		{"zones", 20, (*combination).addZones},
 		{"settings", 75, (*combination).addSettings},
 	}
 }

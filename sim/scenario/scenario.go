@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/internal/simhook/simcore"
 	"github.com/moldau/moldau/linearizability/history"
@@ -111,6 +112,8 @@ type Plan struct {
 	restartsIdle bool
 	// undo, if not nil, reverts the changes of the script before a calm phase.
 	undo func(*workload.Env)
+	// emitted, if not nil, receives the events of all nodes. It must not block.
+	emitted func(*world.Node, event.Event)
 	// driller is set if the nodes take backups.
 	driller *driller
 	// generated is set if the seed has chosen the features.
@@ -205,6 +208,7 @@ func Clusters() []Scenario {
 		encrypted(),
 		selfRepair(),
 		tiered(), tieredTransactions(), tieredUnclean(),
+		storePath(), storeOutage(),
 		uncleanTransactions(), compactedDiskLost(),
 		together(), idExpiry(),
 		quorumChanges(),

@@ -17,6 +17,9 @@ func (r *run) attachTrials() {
 	r.world.Emitted = func(n *world.Node, e event.Event) {
 		r.checkEvent(n, e)
 		r.checkAlarm(n, e)
+		if r.plan.emitted != nil {
+			r.plan.emitted(n, e)
+		}
 		if aimed != nil {
 			aimed(n, e)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/internal/protocol/zones"
 )
 
 // This file has the causes that are in the metadata.
@@ -202,6 +203,15 @@ func partitionIs(holds func(*metaimage.Partition) bool) cause {
 	return func(f *failure) bool {
 		return f.seesPartition(f.part, func(_ *metaimage.Image, p *metaimage.Partition) bool { return holds(p) })
 	}
+}
+
+// leadsInLeaderRacks holds if the leader is in one of the racks that its topic prefers.
+func leadsInLeaderRacks(f *failure) bool {
+	return f.seesPartition(f.part, func(m *metaimage.Image, p *metaimage.Partition) bool {
+		racks, _ := m.Config(metaimage.Resource{Type: metaimage.ResourceTopic, Name: f.part.topicIn(m).Name}, zones.LeaderRacksProperty)
+		leader := m.Broker(p.Leader)
+		return leader != nil && leader.Rack != nil && slices.Contains(zones.ParseRacks(racks.Value), *leader.Rack)
+	})
 }
 
 func preferredDemoted(f *failure) bool {

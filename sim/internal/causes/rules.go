@@ -180,7 +180,7 @@ func rules() []rule {
 		{codes{kafka.ErrTopicAlreadyExists}, apis{kmsg.CreateTopics}, exists},
 		{codes{kafka.ErrInvalidPartitions}, apis{kmsg.CreatePartitions}, enoughPartitions},
 		{codes{kafka.ErrInvalidReplicationFactor, kafka.ErrInvalidReplicaAssignment}, forwarded, brokerFenced},
-		{codes{kafka.ErrElectionNotNeeded}, apis{kmsg.ElectLeaders}, partitionIs(preferredLeads)},
+		{codes{kafka.ErrElectionNotNeeded}, apis{kmsg.ElectLeaders}, anyOf(partitionIs(preferredLeads), leadsInLeaderRacks)},
 		{codes{kafka.ErrPreferredLeaderNotAvailable}, apis{kmsg.ElectLeaders}, anyOf(partitionIs(preferredOutOfSync), brokerFenced, brokerAvoided, preferredDemoted)},
 		{codes{kafka.ErrNoReassignmentInProgress}, apis{kmsg.AlterPartitionAssignments}, partitionIs(notMoving)},
 		{codes{kafka.ErrReplicaNotAvailable}, apis{kmsg.AlterReplicaLogDirs}, anyOf(notReplica, storage, changingDirectory)},
