@@ -145,6 +145,7 @@ type Broker struct {
 	lag *status.Lag // consumer group lag
 
 	configChanges status.ConfigChanges
+	smallBatches  status.SmallBatches
 
 	waits        *waits.Board
 	tenants      api.Tenants

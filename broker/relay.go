@@ -3,7 +3,6 @@ package broker
 import (
 	"github.com/moldau/moldau/broker/internal/relay"
 	"github.com/moldau/moldau/broker/metaimage"
-	"github.com/moldau/moldau/internal/protocol/zones"
 )
 
 // startRelay creates the store path of a broker that has a rack. Without a store, its probes fail with the
@@ -25,11 +24,7 @@ func (b *Broker) startRelay() {
 
 // useStorePath reports whether a local topic replicates through the store, and if so activates that path.
 func (b *Broker) useStorePath(img *metaimage.Image, topic string) bool {
-	if b.relay == nil {
-		return false
-	}
-	path, _ := img.Config(metaimage.Resource{Type: metaimage.ResourceTopic, Name: topic}, zones.PathProperty)
-	if !zones.IsStore(path.Value) {
+	if b.relay == nil || !relay.Selected(img, topic) {
 		return false
 	}
 	b.relay.Activate()

@@ -66,7 +66,7 @@ func (b *Broker) snapshotBroker(s *observe.Snapshot, manager *shard.Manager, img
 	b.snapshotRepair(&s.Repair)
 	status.Tenants(s, &b.tenants, img)
 	status.Tier(s, b.tier)
-	s.StorePath = status.StorePath(b.relay, b.handler.Stats(), manager.Image)
+	s.StorePath = status.StorePath(b.relay, b.handler.Stats(), manager.Image, &b.smallBatches, b.cfg.Clock.Mono())
 	s.Schemas = b.validation.Reports()
 	status.Clients(&s.Clients, b.handler.WithClientMetrics, b.cfg.Clock.Mono())
 	s.FetchSessions = b.handler.FetchSessions()
@@ -88,6 +88,9 @@ func (b *Broker) Usage() healthapi.Usage {
 	}
 	u := status.Usage(b.server.Load(), b.handler.Stats(), b.allDirs(), manager.Image, b.cfg.Clock.Mono())
 	u.LagRecords = float64(b.fetcher.Stats().MaxLag)
+	if b.relay != nil {
+		u.Broker.StoreRequests = b.relay.Requests()
+	}
 	u.Broker.Changes = b.configChanges.Update(manager.Image())
 	return u
 }

@@ -133,6 +133,8 @@ func (t *TopicStats) add(o *TopicStats) {
 	t.BytesOut.Add(o.BytesOut.Load())
 	t.ProduceRequests.Add(o.ProduceRequests.Load())
 	t.Fetches.Add(o.Fetches.Load())
+	t.CrossRackNetworkBytes.Add(o.CrossRackNetworkBytes.Load())
+	t.CrossRackStoreBytes.Add(o.CrossRackStoreBytes.Load())
 }
 
 // Stats returns the handler's counters.

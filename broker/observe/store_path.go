@@ -17,6 +17,8 @@ type StorePath struct {
 type CrossRackTopic struct {
 	Name                     string
 	NetworkBytes, StoreBytes uint64
+	// SmallBatchRate is the recent number of batches per second, if they are too small for the store path.
+	SmallBatchRate float64
 }
 
 // Fallback describes a leader whose records reach this broker over the network, because the store fails.
@@ -34,6 +36,9 @@ func (e emitter) storePath(s *StorePath) {
 		const help = "Record bytes that this broker has sent to followers in other racks. The path is network or store."
 		e.counter(name, help, t.NetworkBytes, "topic", t.Name, "path", "network")
 		e.counter(name, help, t.StoreBytes, "topic", t.Name, "path", "store")
+		if t.SmallBatchRate > 0 {
+			e.gauge("moldau_replication_store_small_batch_rate", "Recent batches per second of a topic that replicates through the store, if their average size is below 32 KiB.", t.SmallBatchRate, "topic", t.Name)
+		}
 	}
 	if !s.Active {
 		return

@@ -19,6 +19,7 @@ type topicFeatures struct {
 	Flow        string   `json:"flow,omitempty"` // the MirrorMaker flow that writes the topic
 	Tenant      string   `json:"tenant,omitempty"`
 	LeaderRacks []string `json:"leaderRacks,omitempty"`
+	StorePath   bool     `json:"storePath,omitempty"`
 	Error       string   `json:"error,omitempty"` // the reason why the other fields are incomplete
 }
 
@@ -30,6 +31,7 @@ func featuresOfTopic(r *request) (any, error) {
 	}
 	configs, configErr := r.configValues(admin.TopicResource(t.Name))
 	f := topicFeatures{Tiered: configs["remote.storage.enable"] == "true", LeaderRacks: zones.ParseRacks(configs[zones.LeaderRacksProperty])}
+	f.StorePath = zones.IsStore(configs[zones.PathProperty])
 	var flowErr, tenantErr error
 	switch state := mirrorapi.State(configs[mirrorapi.StateConfig]); {
 	case mirrorapi.Restoring(state, configs[mirrorapi.SourceConfig]):

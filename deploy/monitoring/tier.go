@@ -23,6 +23,11 @@ func tierAlerts() []alert {
 			"The object store had records beyond the end of the log, after a restore, a recovery of the quorum or an unclean election. Consumers do not receive them.",
 			"Produce the records that you need again, and then delete their objects. See the section Records that are set aside in docs/how-to/tiered-storage.md.",
 			`moldau_tier_set_aside_objects{instance="a",topic="t"}`, `topic="t"`},
+		{"MoldauStorePathFallback", `max by (instance) (moldau_replication_store_fallback_seconds) > 60`, "5m", "warning",
+			"{{ $labels.instance }} replicates over the network instead of the object store",
+			"The object store fails or is too slow for the topics with moldau.replication.path=store. Their records are safe, but their traffic between zones is billed.",
+			"The log event store-path-fallback shows the cause. See the section Troubleshooting in docs/how-to/reduce-traffic-between-zones.md.",
+			`moldau_replication_store_fallback_seconds{instance="a",leader="2"}`, `instance="a"`},
 	}
 }
 
@@ -44,6 +49,10 @@ func tierDashboard() dashboard {
 			{title: "Store errors", unit: "reqps", queries: []query{{rate("moldau_store_errors_total", "operation"), "{{operation}}"}}},
 			{title: "Store throughput", unit: "Bps", queries: []query{{rate("moldau_store_bytes_total", "operation"), "{{operation}}"}}},
 			{title: "Cache", unit: "ops", queries: []query{{rate("moldau_tier_cache_hits_total", "instance"), "{{instance}} hits"}, {rate("moldau_tier_cache_misses_total", "instance"), "{{instance}} misses"}}},
+		}},
+		{"Replication between racks", []panel{
+			{title: "Cross-rack replication", unit: "Bps", queries: []query{{`topk(10, ` + rate("moldau_replication_cross_rack_bytes_total", "topic, path") + `)`, "{{topic}} {{path}}"}}},
+			{title: "Requests of replication", unit: "reqps", queries: []query{{rate("moldau_replication_store_requests_total", "operation"), "{{operation}}"}}},
 		}},
 	}}
 }

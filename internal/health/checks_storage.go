@@ -92,6 +92,20 @@ func storageChecks() []check {
 			each:   recordsSetAside,
 		},
 		{
+			id: "store-path-fallback", severity: Warning, alerts: "MoldauStorePathFallback", page: "nodes", manual: "reduce-traffic-between-zones.md#troubleshooting",
+			when:   "Topics that should replicate through the object store have used the network for a minute.",
+			remedy: "Fix the cause in the log event store-path-fallback. Until then, the traffic between zones is billed. The command shows the racks.",
+			metric: "moldau_replication_store_fallback_seconds",
+			each:   storePathFallback,
+		},
+		{
+			id: "store-path-small-batches", severity: Warning, page: "topics", manual: "reduce-traffic-between-zones.md#configure-the-producers",
+			when:   "A topic that replicates through the object store gets more than ten batches per second, with an average below 32 KiB. This needs two checks that are a minute apart.",
+			remedy: "Raise batch.size and linger.ms of its producers, because small batches limit their throughput on this path. The command shows the topic.",
+			metric: "moldau_replication_store_small_batch_rate",
+			each:   smallBatches,
+		},
+		{
 			id: "backup-failing", severity: Warning, page: "backups", manual: "restore-a-cluster.md",
 			when:   "The last backup failed or was partial.",
 			remedy: "Start the offline brokers, or restore the access to the store. Then take a backup.",
@@ -210,6 +224,14 @@ func recordsSetAside(e *evaluation, s sample) {
 		return
 	}
 	e.addTopics([]string{topic}, "topic storage", "Topic %s has lost records, which are set aside in the object store.")
+}
+
+func storePathFallback(e *evaluation, s sample) {
+	e.add(s.broker, e.command("cluster status"), "Broker %s gets the records of broker %s over the network, because the object store fails.", s.broker, s.Labels["leader"])
+}
+
+func smallBatches(e *evaluation, s sample) {
+	e.addTopics([]string{s.Labels["topic"]}, "topic describe", "The batches of topic %s are too small for replication through the object store.")
 }
 
 func backupFailing(e *evaluation) {

@@ -180,6 +180,22 @@ func TestRecordsSetAside(t *testing.T) {
 	}
 }
 
+func TestStorePath(t *testing.T) {
+	samples := []healthapi.Sample{
+		{Name: "moldau_replication_store_fallback_seconds", Labels: map[string]string{"leader": "2"}, Value: 61},
+		{Name: "moldau_replication_store_small_batch_rate", Labels: map[string]string{"topic": "t"}, Value: 11},
+	}
+	got := ""
+	for _, f := range Evaluate(withReport(healthapi.Node{Metrics: healthapi.Metrics{Samples: samples}}), false).Findings {
+		got += f.Cause
+	}
+	want := "Broker 1 gets the records of broker 2 over the network, because the object store fails." +
+		"The batches of topic t are too small for replication through the object store."
+	if got != want {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestDedicatedControllersPassAStrictCheck(t *testing.T) {
 	f := withReport(healthapi.Node{})
 	f.Quorum = &admin.Quorum{LeaderID: 9, Voters: []admin.QuorumReplica{{ReplicaID: 9}}}

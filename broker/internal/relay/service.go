@@ -17,6 +17,7 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
 	"github.com/moldau/moldau/internal/base/life"
+	"github.com/moldau/moldau/internal/protocol/zones"
 )
 
 const (
@@ -100,6 +101,12 @@ func (s *Service) Activate() {
 // Active reports whether Activate has been called.
 func (s *Service) Active() bool { return s.active.Load() }
 
+// Selected reports whether a topic replicates through the store.
+func Selected(img *metaimage.Image, topic string) bool {
+	path, _ := img.Config(metaimage.Resource{Type: metaimage.ResourceTopic, Name: topic}, zones.PathProperty)
+	return zones.IsStore(path.Value)
+}
+
 // InOtherRack reports whether a broker has a rack, and not that of this broker.
 func (s *Service) InOtherRack(img *metaimage.Image, broker int32) bool {
 	b := img.Broker(broker)
@@ -157,6 +164,11 @@ type Outage struct {
 type path struct {
 	leader   int32
 	fallback receive.Fallback
+}
+
+// Requests returns the number of all requests to the store.
+func (s *Service) Requests() uint64 {
+	return s.puts.requests.Load() + s.gets.requests.Load() + s.deletes.requests.Load() + s.lists.requests.Load()
 }
 
 // Stats returns the current statistics.

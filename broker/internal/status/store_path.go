@@ -8,10 +8,11 @@ import (
 	"github.com/moldau/moldau/broker/internal/relay"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/observe"
+	"github.com/moldau/moldau/clock"
 )
 
 // StorePath returns the metrics of replication between racks, or nil if the broker has no rack.
-func StorePath(service *relay.Service, traffic *api.Stats, image func() *metaimage.Image) *observe.StorePath {
+func StorePath(service *relay.Service, traffic *api.Stats, image func() *metaimage.Image, small *SmallBatches, now clock.Mono) *observe.StorePath {
 	if service == nil {
 		return nil
 	}
@@ -26,12 +27,27 @@ func StorePath(service *relay.Service, traffic *api.Stats, image func() *metaima
 	// A closed connection can overlap with its successor, and a scrape must not repeat a series.
 	slices.SortStableFunc(s.Fallbacks, func(a, b observe.Fallback) int { return cmp.Compare(a.Leader, b.Leader) })
 	s.Fallbacks = slices.CompactFunc(s.Fallbacks, func(a, b observe.Fallback) bool { return a.Leader == b.Leader })
+	s.Topics = crossRackTopics(traffic, image, small, now)
+	return s
+}
+
+// crossRackTopics returns the topics that this broker has replicated to other racks, sorted by name.
+func crossRackTopics(traffic *api.Stats, image func() *metaimage.Image, small *SmallBatches, now clock.Mono) (topics []observe.CrossRackTopic) {
+	img := image()
+	produced := map[string]batchTotals{}
 	traffic.Topics(image, func(name string, t *api.TopicStats) {
 		topic := observe.CrossRackTopic{Name: name, NetworkBytes: t.CrossRackNetworkBytes.Load(), StoreBytes: t.CrossRackStoreBytes.Load()}
 		if topic.NetworkBytes > 0 || topic.StoreBytes > 0 {
-			s.Topics = append(s.Topics, topic)
+			topics = append(topics, topic)
+		}
+		if relay.Selected(img, name) {
+			produced[name] = batchTotals{batches: t.ProduceRequests.Load(), bytes: t.BytesIn.Load()}
 		}
 	})
-	slices.SortFunc(s.Topics, func(a, b observe.CrossRackTopic) int { return cmp.Compare(a.Name, b.Name) })
-	return s
+	rates := small.rates(now, produced)
+	for i := range topics {
+		topics[i].SmallBatchRate = rates[topics[i].Name]
+	}
+	slices.SortFunc(topics, func(a, b observe.CrossRackTopic) int { return cmp.Compare(a.Name, b.Name) })
+	return topics
 }

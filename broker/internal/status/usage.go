@@ -21,6 +21,9 @@ func Usage(clients *server.Server, stats *api.Stats, dirs []Dir, image func() *m
 	u := healthapi.Usage{Broker: b}
 	count := func(t *api.TopicStats) (traffic healthapi.Traffic) {
 		traffic.BytesIn, traffic.BytesOut, traffic.Requests = t.BytesIn.Load(), t.BytesOut.Load(), t.ProduceRequests.Load()+t.Fetches.Load()
+		traffic.CrossRack = healthapi.CrossRack{Network: t.CrossRackNetworkBytes.Load(), Store: t.CrossRackStoreBytes.Load()}
+		b.CrossRack.Network += traffic.CrossRack.Network
+		b.CrossRack.Store += traffic.CrossRack.Store
 		u.BytesIn += traffic.BytesIn
 		u.BytesOut += traffic.BytesOut
 		u.RecordsIn += t.MessagesIn.Load()

@@ -160,6 +160,17 @@ func (p plotter) brokerCharts() []Chart {
 	}
 }
 
+// rackCharts returns the charts of replication between racks, except for those that would show only zeros.
+func (p plotter) rackCharts() []Chart {
+	charts := []Chart{
+		{"racks", "Replication between racks", "bytes/s", []Line{p.sum("Network", crossRackNetwork), p.sum("Object store", crossRackStore)}},
+		{"store", "Store requests of replication", "count/s", []Line{p.sum("Requests", storeRequests)}},
+	}
+	return slices.DeleteFunc(charts, func(c Chart) bool {
+		return !slices.ContainsFunc(c.Lines, func(l Line) bool { return l.Values.peak() > 0 })
+	})
+}
+
 func (p plotter) serviceCharts() []Chart {
 	charts := []Chart{
 		{"bytes", "Throughput", "bytes/s", []Line{p.sum("Consumed", bytesIn), p.sum("Produced", bytesOut)}},
@@ -189,7 +200,7 @@ func (h *History) Charts(process string, fromMs, toMs int64) Charts {
 	}
 	brokers := plotter{all.frames, slices.DeleteFunc(slices.Clone(all.processes), func(p Process) bool { return p.Kind != BrokerKind })}
 	if len(brokers.processes) > 0 {
-		c.Charts = brokers.brokerCharts()
+		c.Charts = append(brokers.brokerCharts(), brokers.rackCharts()...)
 	} else {
 		c.Charts = all.serviceCharts()
 	}

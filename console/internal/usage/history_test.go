@@ -94,3 +94,16 @@ func TestHistoryIsBounded(t *testing.T) {
 		t.Errorf("%d points have the peaks %v", len(c.Times), peaks)
 	}
 }
+
+func TestReplicationBetweenRacks(t *testing.T) {
+	var h History
+	for _, now := range []int64{1000, 2000} {
+		r := report(1, 0, now)
+		r.Usage.Broker.CrossRack = healthapi.CrossRack{Network: uint64(now / 100), Store: uint64(now)}
+		r.Usage.Broker.Topics[0].CrossRack = r.Usage.Broker.CrossRack
+		r.Usage.Broker.StoreRequests = uint64(now / 250)
+		h.Add(now, &watch.Picture{At: now}, []healthapi.Node{r}, rowsMax)
+	}
+	expect(t, h.Charts("", 0, 3000), `"Network","values":[10]`, `"Object store","values":[1000]`, `"Requests","values":[4]`)
+	expect(t, h.Requests("", 0, 3000), `"crossRackNetwork":10,"crossRackStore":1000`)
+}

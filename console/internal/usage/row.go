@@ -24,6 +24,9 @@ const (
 	requestMs
 	produces
 	fetches
+	crossRackNetwork
+	crossRackStore
+	storeRequests
 	produceMs // one for each phase
 	fetchMs   = produceMs + measure(phases)
 
@@ -55,6 +58,9 @@ type Load struct {
 	BytesIn  float32 `json:"bytesIn"`
 	BytesOut float32 `json:"bytesOut"`
 	Requests float32 `json:"requests"`
+	// A topic's replication to other racks, by its path.
+	CrossRackNetwork float32 `json:"crossRackNetwork,omitempty"`
+	CrossRackStore   float32 `json:"crossRackStore,omitempty"`
 }
 
 // requestWeightBytes is the weight of a request relative to a byte. A flood can consist of tiny requests.
@@ -67,6 +73,9 @@ func totals(u *healthapi.Usage) (t [firstLevel]float64) {
 	t[bytesIn], t[bytesOut], t[recordsIn], t[recordsOut] = float64(u.BytesIn), float64(u.BytesOut), float64(u.RecordsIn), float64(u.RecordsOut)
 	if b := u.Broker; b != nil {
 		t[produces], t[fetches] = float64(b.Produce.Count), float64(b.Fetch.Count)
+		t[crossRackNetwork] = float64(b.CrossRack.Network)
+		t[crossRackStore] = float64(b.CrossRack.Store)
+		t[storeRequests] = float64(b.StoreRequests)
 		copy(t[produceMs:], b.Produce.Ms[:])
 		copy(t[fetchMs:], b.Fetch.Ms[:])
 	}
@@ -115,12 +124,15 @@ func busiest(before, after []healthapi.Traffic, seconds float64) []Load {
 		if !known && len(before) == healthapi.TrafficMax { // its totals may be old
 			continue
 		}
-		if t.BytesIn < old.BytesIn || t.BytesOut < old.BytesOut || t.Requests < old.Requests {
+		if t.BytesIn < old.BytesIn || t.BytesOut < old.BytesOut || t.Requests < old.Requests || t.CrossRack.Network < old.CrossRack.Network || t.CrossRack.Store < old.CrossRack.Store {
 			old = healthapi.Traffic{}
 		}
 		rate := func(total, earlier uint64) float32 { return float32(float64(total-earlier) / seconds) }
 		if t != old {
-			loads = append(loads, Load{new(t.Party), rate(t.BytesIn, old.BytesIn), rate(t.BytesOut, old.BytesOut), rate(t.Requests, old.Requests)})
+			loads = append(loads, Load{
+				new(t.Party), rate(t.BytesIn, old.BytesIn), rate(t.BytesOut, old.BytesOut), rate(t.Requests, old.Requests),
+				rate(t.CrossRack.Network, old.CrossRack.Network), rate(t.CrossRack.Store, old.CrossRack.Store),
+			})
 		}
 	}
 	return heaviest(loads, busiestMax)
@@ -150,6 +162,8 @@ func (s *loadSum) add(loads []Load, share float32) {
 		s.loads[i].BytesIn += share * l.BytesIn
 		s.loads[i].BytesOut += share * l.BytesOut
 		s.loads[i].Requests += share * l.Requests
+		s.loads[i].CrossRackNetwork += share * l.CrossRackNetwork
+		s.loads[i].CrossRackStore += share * l.CrossRackStore
 	}
 }
 

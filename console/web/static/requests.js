@@ -8,7 +8,7 @@ import { empty, link, poll, table } from './page.js';
 import { clock, latency, processPicker, rangePicker, timeRange } from './performance.js';
 
 /** @typedef {{name: string, principal?: string, host?: string}} Party */
-/** @typedef {Party & {bytesIn: number, bytesOut: number, requests: number}} Load */
+/** @typedef {Party & {bytesIn: number, bytesOut: number, requests: number, crossRackNetwork?: number, crossRackStore?: number}} Load */
 /** @typedef {{at: number, broker: number, request: string, client: Party, ms: number[]}} Slow */
 /** @typedef {{clients: Load[], topics: Load[], slow: Slow[]}} Requests */
 
@@ -25,6 +25,16 @@ const busiest = (title, heading, loads, name) => h('div', null, h('h2', { class:
   ? table([heading, { text: 'In', class: 'num' }, { text: 'Out', class: 'num' }, { text: 'Requests', class: 'num' }],
     loads.slice(0, busiestMax).map((load) => [name(load), bytes(load.bytesIn) + '/s', bytes(load.bytesOut) + '/s', rate(load.requests) + '/s']), { label: title })
   : empty('No traffic in this time range.'));
+
+/** @param {Context} c @param {Load[]} topics */
+function crossRack(c, topics) {
+  const rows = topics.filter((t) => t.crossRackNetwork || t.crossRackStore).slice(0, busiestMax).map((t) => [
+    h('a', { href: link(c, 'topics', t.name) }, h('b', null, breakable(t.name))), bytes(t.crossRackNetwork ?? 0) + '/s', bytes(t.crossRackStore ?? 0) + '/s',
+  ]);
+  if (!rows.length) return null;
+  const label = 'Replication between racks';
+  return [h('h2', { class: 'section' }, label), table(['Topic', { text: 'Network', class: 'num' }, { text: 'Object store', class: 'num' }], rows, { label })];
+}
 
 /** @param {Context} c @param {Slow[]} slow */
 const slowTable = (c, slow) => table([{ text: 'Time', class: 'hide-s' }, 'Request', 'Client', { text: 'Total', class: 'num' }, 'Longest phase'], slow.map((r) => {
@@ -46,6 +56,7 @@ export function show(c) {
     h('div', { class: 'grid wide' },
       busiest('Busiest clients', 'Client', clients, client),
       busiest('Busiest topics', 'Topic', topics, ({ name }) => h('a', { href: link(c, 'topics', name) }, h('b', null, breakable(name))))),
+    crossRack(c, topics),
     h('h2', { class: 'section' }, 'Slow requests ', h('small', null, 'Each broker keeps the last 100 that took at least 250 ms.')),
     slow.length ? slowTable(c, slow) : empty('No request was slow in this time range.'),
   ], 3000);

@@ -67,6 +67,7 @@ function featureTags(c, f) {
   return [
     f.tiered && mark('tiered', 'topics', c.parts[0], 'partitions'),
     f.leaderRacks && mark(`leaders in ${f.leaderRacks.join(', ')}`, 'topics', c.parts[0], 'settings'),
+    f.storePath && mark('replicated through the store', 'topics', c.parts[0], 'settings'),
     f.mirror && mark(`read-only mirror: ${f.mirror}`, 'mirrors'),
     f.flow && mark(`mirrored by ${f.flow}`, 'mirrors'),
     f.restoring && mark('being restored', 'backups'),

@@ -362,6 +362,14 @@ groups:
         annotations:
           summary: "Topic {{ $labels.topic }} has lost records, which are set aside"
           description: "The object store had records beyond the end of the log, after a restore, a recovery of the quorum or an unclean election. Consumers do not receive them. Produce the records that you need again, and then delete their objects. See the section Records that are set aside in docs/how-to/tiered-storage.md."
+      - alert: MoldauStorePathFallback
+        expr: max by (instance) (moldau_replication_store_fallback_seconds) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} replicates over the network instead of the object store"
+          description: "The object store fails or is too slow for the topics with moldau.replication.path=store. Their records are safe, but their traffic between zones is billed. The log event store-path-fallback shows the cause. See the section Troubleshooting in docs/how-to/reduce-traffic-between-zones.md."
       - alert: MoldauCredentialFailing
         expr: moldau_credential_failing > 0
         for: 5m

@@ -729,6 +729,22 @@ tests:
               description: "The object store had records beyond the end of the log, after a restore, a recovery of the quorum or an unclean election. Consumers do not receive them. Produce the records that you need again, and then delete their objects. See the section Records that are set aside in docs/how-to/tiered-storage.md."
   - interval: 30s
     input_series:
+      - series: "moldau_replication_store_fallback_seconds{instance=\"a\",leader=\"2\"}"
+        values: "9999x60"
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: MoldauStorePathFallback
+      - eval_time: 20m
+        alertname: MoldauStorePathFallback
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: "a"
+            exp_annotations:
+              summary: "a replicates over the network instead of the object store"
+              description: "The object store fails or is too slow for the topics with moldau.replication.path=store. Their records are safe, but their traffic between zones is billed. The log event store-path-fallback shows the cause. See the section Troubleshooting in docs/how-to/reduce-traffic-between-zones.md."
+  - interval: 30s
+    input_series:
       - series: "moldau_credential_failing{instance=\"a\",owner=\"store\"}"
         values: "9999x60"
     alert_rule_test:

@@ -39,6 +39,8 @@ var thresholds = map[string]float64{
 	"moldau_group_behind_seconds":                 LagSeconds,
 	"moldau_move_remaining_bytes":                 0,
 	"moldau_partition_oldest_transaction_seconds": TransactionSeconds,
+	"moldau_replication_store_fallback_seconds":   60,
+	"moldau_replication_store_small_batch_rate":   10,
 	"moldau_schema_lookups_failing":               0,
 	"moldau_schema_violations_total":              0,
 	"moldau_share_records":                        0,

@@ -39,6 +39,9 @@ type BrokerUsage struct {
 	Topics  []Traffic     `json:"topics"`
 	Clients []Traffic     `json:"clients"`
 	Slow    []SlowRequest `json:"slow"`
+	// CrossRack is the total of all topics. StoreRequests counts the requests of replication to the object store.
+	CrossRack     CrossRack `json:"crossRack,omitzero"`
+	StoreRequests uint64    `json:"storeRequests,omitempty"`
 	// Changes lists the latest changes of dynamic configurations that the broker has noticed, oldest first.
 	Changes []ConfigChange `json:"changes,omitempty"`
 }
@@ -77,6 +80,14 @@ type Traffic struct {
 	BytesIn  uint64 `json:"bytesIn"`
 	BytesOut uint64 `json:"bytesOut"`
 	Requests uint64 `json:"requests"`
+	// CrossRack is zero for a client.
+	CrossRack CrossRack `json:"crossRack,omitzero"`
+}
+
+// CrossRack counts the record bytes that a leader has sent to followers in other racks, by their path.
+type CrossRack struct {
+	Network uint64 `json:"network"`
+	Store   uint64 `json:"store"`
 }
 
 // SlowRequest is a request that /debug/slow lists.
