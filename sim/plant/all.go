@@ -6,7 +6,7 @@ import "slices"
 func All() []Plant {
 	return slices.Concat(
 		single(), replicated(), replication(), aimed(), quorum(), consumerGroups(), compaction(), bounds(), dirMoves(), writePath(), streamsGroups(), transactions(), shares(), backups(), deadlines(),
-		encryption(), selfRepair(), tiers(), services(), processors(), sqlServers(), mirrors(), mirrorMakers(), balancers(), beliefs(), causes(), Histories(), fixes(),
+		encryption(), selfRepair(), tiers(), zones(), services(), processors(), sqlServers(), mirrors(), mirrorMakers(), balancers(), beliefs(), causes(), Histories(), fixes(),
 	)
 }
 

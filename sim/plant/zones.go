@@ -1,0 +1,39 @@
+package plant
+
+import "time"
+
+// zones returns the bugs in replication through the object store.
+func zones() []Plant {
+	const relay = "broker/internal/relay/"
+	plants := []Plant{
+		{
+			Name: "bundle-for-each-append", About: "a bundle is uploaded without waiting for more records",
+			Edits: []Edit{{relay + "upload.go", "Service.upload", "s.timeout/delayShare", "0"}},
+		},
+		{
+			Name: "bundle-not-verified", About: "a follower does not compare downloaded records with the checksum of their reference",
+			Edits: []Edit{{relay + "receive/machine.go", "Machine.take", "bundle.Checksum(records...) != ref.Checksum", "len(records) == 0"}},
+		},
+		{
+			Name: "lost-reference-keeps-stream", About: "a follower does not request the records of a lost reference",
+			Edits: []Edit{{"broker/fetcher/store.go", "link.deliver", "a.Step = replica.StreamLast", "a.Step = replica.StreamNext"}},
+		},
+		{
+			Name: "store-awaited-too-long", About: "a follower waits for a bundle for longer than it may lag",
+			Edits: []Edit{{relay + "service.go", "New", "min(longestTimeout, cfg.LagMax/lagShare)", "cfg.LagMax*3/2"}},
+		},
+		{
+			Name: "one-probe-only", About: "a leader sends only one probe on a connection, so a fallback never ends", Duration: 45 * time.Second,
+			Edits: []Edit{{relay + "sender.go", "Sender.Probe", "x.grant.Attempt == x.probed", "x.probed > 0"}},
+		},
+		{
+			Name: "bundles-swept-once", About: "a broker forgets the bundles that it has uploaded since it found none",
+			Edits: []Edit{{relay + "upload.go", "Service.upload", "s.unswept.Store(true)", "s.unswept.Store(false)"}},
+		},
+	}
+	for i := range plants {
+		plants[i].Scenario = "store-outage"
+		plants[i].By = []string{"beliefs", "liveness"}
+	}
+	return plants
+}
