@@ -81,7 +81,7 @@ func export(t *testing.T) string {
 }
 
 // TestDashboardsShowSomething checks that every dashboard expression returns data for a node under
-// load, a console and a Connect worker.
+// load, a console, a Connect worker and a cluster with racks.
 func TestDashboardsShowSomething(t *testing.T) {
 	prometheus := peer.Program(t, "prometheus")
 	n := node.Start(t, node.Options{Flags: node.SetFlags("moldau.store.url=file://"+t.TempDir(), "group.initial.rebalance.delay.ms=0")})
@@ -91,8 +91,8 @@ func TestDashboardsShowSomething(t *testing.T) {
 	load(t, n.Kafka)
 	console := node.Service(t, "console", n.Kafka, "moldau.console.refresh.ms=200", "schema.registry.url=", "connect.url=")
 	dir, address := t.TempDir(), ports.Address(t)
-	config := fmt.Sprintf("global: {scrape_interval: 1s}\nscrape_configs:\n- job_name: moldau\n  static_configs: [{targets: [%q]}]\n- job_name: console\n  static_configs: [{targets: [%q]}]\n- job_name: connect\n  static_configs: [{targets: [%q]}]\n",
-		n.HTTP, strings.TrimPrefix(console, "http://"), strings.TrimPrefix(pipeline(t, n.Kafka), "http://"))
+	config := fmt.Sprintf("global: {scrape_interval: 1s}\nscrape_configs:\n- job_name: moldau\n  static_configs: [{targets: [%q, %q]}]\n- job_name: console\n  static_configs: [{targets: [%q]}]\n- job_name: connect\n  static_configs: [{targets: [%q]}]\n",
+		n.HTTP, leaderAcrossRacks(t), strings.TrimPrefix(console, "http://"), strings.TrimPrefix(pipeline(t, n.Kafka), "http://"))
 	if err := os.WriteFile(filepath.Join(dir, "p.yml"), []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -115,6 +115,19 @@ func TestDashboardsShowSomething(t *testing.T) {
 	for name, exprs := range missing {
 		t.Errorf("%s shows nothing: %v", name, exprs)
 	}
+}
+
+// leaderAcrossRacks starts a cluster whose load replicates through the store. It returns the HTTP address of
+// the load's leader.
+func leaderAcrossRacks(t *testing.T) string {
+	t.Helper()
+	leader := node.StartRacked(t, node.SetFlags("moldau.store.url=file://"+t.TempDir(), "group.initial.rebalance.delay.ms=0")...).Node(1)
+	out, err := exec.Command(node.Binary(t), "topic", "create", "load", "-c", "moldau.replication.path=store", "-c", "moldau.leader.racks=zone-1", "--brokers", leader.Kafka).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	load(t, leader.Kafka)
+	return leader.HTTP
 }
 
 // needsAllServices reports whether TestSecuredCluster checks a panel.

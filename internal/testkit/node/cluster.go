@@ -79,6 +79,17 @@ func StartWrapped(t testing.TB, wrap func(id int32) []string, flags ...string) *
 	return startCluster(t, &Cluster{t: t, wrap: wrap, flags: flags})
 }
 
+// StartRacked is like StartCluster, but puts each node into its own rack.
+func StartRacked(t testing.TB, flags ...string) *Cluster {
+	t.Helper()
+	c := &Cluster{t: t, flags: flags}
+	c.prepare()
+	for _, id := range c.ids() {
+		c.Set(id, SetFlags(fmt.Sprint("broker.rack=zone-", id))...)
+	}
+	return c.startAll()
+}
+
 // ids returns the IDs of all nodes.
 func (c *Cluster) ids() []int32 {
 	all := []int32{1, 2, 3, 4, 5, 6}
