@@ -21,6 +21,9 @@ func (b *Broker) close(clean bool) error {
 			clean = false
 		}
 	}
+	if b.server.Load() != nil {
+		b.validation.Leave()
+	}
 	if clean && b.manager.Load() != nil && b.uplink.BrokerEpoch() >= 0 && b.cfg.Settings.ControlledShutdown {
 		if err := b.leave(); err != nil { // its leaderships move when its session expires
 			b.cfg.Events.Emit(NotLetGo{Err: err})

@@ -3,6 +3,9 @@ package validation
 import "log/slog"
 
 func (s *Service) emit(t *topic, failure error) {
+	if s.leaving.Load() {
+		return
+	}
 	if failure != nil {
 		s.cfg.Events.Emit(LookupsFailing{t.name, failure})
 		return

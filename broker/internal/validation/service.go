@@ -44,6 +44,8 @@ type Service struct {
 	// held and copied are the bytes of the waiting batches that may be rejected, and that are only counted.
 	held, copied *fair.Pool[kafka.UUID]
 
+	leaving atomic.Bool // see Leave
+
 	mu         sync.RWMutex // also guards the topics and their entries
 	topics     map[kafka.UUID]*topic
 	refreshing bool
@@ -61,6 +63,9 @@ func New(cfg Config) *Service {
 	cfg.Life.OnEnd(s.cancel)
 	return s
 }
+
+// Leave stops the reports of failed lookups. A broker's own shutdown can leave the registry's topic without a leader.
+func (s *Service) Leave() { s.leaving.Store(true) }
 
 // Cancel ends all lookups and payload checks, for which the connections may be waiting.
 func (s *Service) Cancel() { s.cancel() }
