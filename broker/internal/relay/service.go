@@ -26,8 +26,8 @@ const (
 	// lagShare divides the allowed lag to give the timeout. A follower's measured lag can be twice its wait,
 	// and it must still have the time to request the records.
 	lagShare = 3
-	// delayShare divides the timeout to give the time for which a bundle collects records.
-	delayShare = 6
+	// intervalShare divides the timeout to give the time between two uploads.
+	intervalShare = 6
 )
 
 // Config configures a Service. All fields except Lifetime and Life must be set.
@@ -66,6 +66,7 @@ type Service struct {
 
 	mu      sync.Mutex
 	packer  *bundle.Packer
+	cadence bundle.Cadence
 	uploads map[bundle.ID]*upload // the packer's pending bundles
 	paths   []*path               // of the open receivers
 }
@@ -78,6 +79,7 @@ func New(cfg Config) *Service {
 		cfg: cfg, timeout: min(longestTimeout, cfg.LagMax/lagShare), ctx: ctx,
 		packer: bundle.NewPacker(binary.BigEndian.Uint64(cfg.Incarnation[8:])), uploads: map[bundle.ID]*upload{},
 	}
+	s.cadence.Interval = s.timeout / intervalShare
 	s.cancel = func() {
 		cancel()
 		forget()

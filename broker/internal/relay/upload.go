@@ -3,14 +3,17 @@ package relay
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/moldau/moldau/broker/internal/relay/bundle"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/base/integrity"
 )
 
 // upload is a pending bundle. It is guarded by Service.mu.
 type upload struct {
 	id      bundle.ID
+	wait    time.Duration // for more records
 	full    chan struct{} // closed when the bundle takes no more records
 	isFull  bool
 	senders []*Sender // those that have sent references to the bundle
@@ -46,7 +49,7 @@ func (s *Service) watch(from *Sender, pieces []bundle.Piece) (opened []*upload) 
 	for _, p := range pieces {
 		u := s.uploads[p.Bundle]
 		if u == nil {
-			u = &upload{id: p.Bundle, full: make(chan struct{})}
+			u = &upload{id: p.Bundle, wait: s.cadence.Open(s.cfg.Clock.Mono()), full: make(chan struct{})}
 			s.uploads[u.id] = u
 			opened = append(opened, u)
 		}
@@ -69,12 +72,12 @@ func (s *Service) start(opened []*upload) {
 
 // upload lets a bundle fill, and makes one attempt to store it. The network is faster than a second attempt.
 func (s *Service) upload(u *upload) {
-	s.cfg.Clock.Sleep(s.timeout/delayShare, u.full)
+	s.cfg.Clock.Sleep(u.wait, u.full)
 	s.mu.Lock()
 	parts, size := s.packer.Cut(u.id)
 	s.mu.Unlock()
 	err := s.call(&s.puts, s.timeout, func(ctx context.Context) error {
-		return s.cfg.Store.Put(ctx, u.id.Name(s.cfg.ClusterID, s.cfg.NodeID), parts...)
+		return s.cfg.Store.Put(integrity.ByReader(ctx), u.id.Name(s.cfg.ClusterID, s.cfg.NodeID), parts...)
 	})
 	s.unswept.Store(true) // even a failed request may have taken effect
 	result := bundle.Upload{Bundle: u.id}

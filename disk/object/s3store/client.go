@@ -21,6 +21,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/moldau/moldau/disk/object"
+	"github.com/moldau/moldau/internal/base/integrity"
 	"github.com/moldau/moldau/internal/httpclient/awsconfig"
 	"github.com/moldau/moldau/internal/httpclient/blob"
 	"github.com/moldau/moldau/internal/httpclient/s3client"
@@ -35,7 +36,9 @@ type client struct {
 	signer      *v4.Signer
 	credentials aws.CredentialsProvider
 	encryption  s3client.Encryption
-	// needsMD5 is set for Object Lock, and for compatible servers, which may not verify the SHA-256.
+	// compatible is set for servers other than Amazon's, which may not verify the SHA-256.
+	compatible bool
+	// needsMD5 is set once the bucket has required it, as it does with Object Lock.
 	needsMD5 atomic.Bool
 }
 
@@ -69,7 +72,7 @@ func newClient(ctx context.Context, o Options) (*client, error) {
 	c := &client{bucket: resolved.URI, region: cfg.Region, http: *cfg.HTTPClient.(*http.Client), credentials: cfg.Credentials, encryption: encryption}
 	c.http.CheckRedirect = c.checkRedirect
 	c.signer = v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
-	c.needsMD5.Store(where.Endpoint != nil && !isAmazon(&c.bucket))
+	c.compatible = where.Endpoint != nil && !isAmazon(&c.bucket)
 	return c, nil
 }
 
@@ -153,11 +156,15 @@ func (c *client) sendTo(ctx context.Context, u *url.URL, r request, credentials 
 	if r.byteRange != "" {
 		req.Header.Set("Range", r.byteRange)
 	}
-	if r.method == http.MethodPut && c.needsMD5.Load() {
+	hashed := !integrity.IsByReader(ctx)
+	if r.method == http.MethodPut && (c.needsMD5.Load() || (hashed && c.compatible)) {
 		req.Header.Set("Content-MD5", base64.StdEncoding.EncodeToString(blob.Digest(md5.New(), r.body...)))
 	}
-	// Amazon S3 verifies this hash, so a body that is corrupted on the way is not stored.
-	sum := hex.EncodeToString(blob.Digest(sha256.New(), r.body...))
+	sum := "UNSIGNED-PAYLOAD"
+	if hashed {
+		// Amazon S3 verifies this hash, so a body that is corrupted on the way is not stored.
+		sum = hex.EncodeToString(blob.Digest(sha256.New(), r.body...))
+	}
 	req.Header.Set("X-Amz-Content-Sha256", sum)
 	if err := c.signer.SignHTTP(ctx, credentials, req, sum, "s3", c.region, time.Now()); err != nil {
 		return nil, err

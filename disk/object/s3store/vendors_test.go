@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/moldau/moldau/disk/object"
+	"github.com/moldau/moldau/internal/base/integrity"
 	"github.com/moldau/moldau/internal/testkit/fakes/fakeidentity"
 )
 
@@ -77,5 +78,27 @@ func TestUploadHeaders(t *testing.T) {
 	}
 	if err != nil {
 		t.Error(err)
+	}
+}
+
+func TestUploadThatReadersVerifyHasNoHashes(t *testing.T) {
+	isolate(t)
+	var hashes []string
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		hashes = append(hashes, r.Header.Get("X-Amz-Content-Sha256")+r.Header.Get("Content-MD5"))
+		if strings.HasSuffix(r.URL.Path, "locked") && r.Header.Get("Content-MD5") == "" {
+			fail(w, http.StatusBadRequest, "InvalidRequest", "<Message>Content-MD5 is required</Message>")
+		}
+		w.Header().Set("ETag", "1")
+	}))
+	defer server.Close()
+	s, err := Open(t.Context(), Options{Bucket: "logs", Endpoint: server.URL})
+	if err == nil {
+		ctx := integrity.ByReader(t.Context())
+		err = errors.Join(s.Put(ctx, "a"), s.Put(ctx, "locked"))
+	}
+	const want = "UNSIGNED-PAYLOAD UNSIGNED-PAYLOAD UNSIGNED-PAYLOAD1B2M2Y8AsgTpgAmY7PhCfg=="
+	if err != nil || strings.Join(hashes, " ") != want {
+		t.Errorf("got %v and the hashes %q", err, hashes)
 	}
 }

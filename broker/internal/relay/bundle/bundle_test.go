@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/disk/object"
 )
 
@@ -154,4 +155,24 @@ func FuzzWire(f *testing.F) {
 			t.Errorf("the uploads %+v have another encoding", uploads)
 		}
 	})
+}
+
+func TestCadenceSpacesUploads(t *testing.T) {
+	c := Cadence{Interval: 250 * time.Millisecond}
+	for _, bundle := range []struct {
+		about            string
+		openedMs, waitMs int64
+	}{
+		{"the first", 1000, 25},
+		{"soon after an upload", 1030, 245},
+		{"late in the interval", 1450, 75},
+		{"after a full bundle", 1460, 250},
+		{"after another full bundle", 1470, 250},
+		{"after a pause", 3000, 25},
+	} {
+		wait := c.Open(clock.Mono(bundle.openedMs) * clock.Mono(time.Millisecond))
+		if wait.Milliseconds() != bundle.waitMs {
+			t.Errorf("%s: waits %v, want %d ms", bundle.about, wait, bundle.waitMs)
+		}
+	}
 }
