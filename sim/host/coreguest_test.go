@@ -19,7 +19,7 @@ func TestCoreGuestOmitsLibraries(t *testing.T) {
 	}
 	for _, library := range []string{"franz-go/pkg/kgo", "aws-sdk-go", "wazero", "moldau/moldau/service"} {
 		if strings.Contains(string(packages), library) {
-			t.Errorf("the core guest imports %s: omit the scenario's files as sim/scenario/core.go shows", library)
+			t.Errorf("the core guest imports %s: list the scenario in sim/scenario/libraries.go", library)
 		}
 	}
 }

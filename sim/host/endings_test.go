@@ -84,8 +84,8 @@ func TestBudgets(t *testing.T) {
 		status  int
 		message []string
 	}{
-		{"-events 300", exitBroken, []string{"more than 300 events after ", "world.(*Meter).Event(", "scenario.Run("}},
-		{"-reads 1000", exitBroken, []string{"more than 1000 clock reads after ", "world.(*Meter).Now(", "scenario.Run("}},
+		{"-events 300", exitBroken, []string{"more than 300 events after ", "world.(*Meter).Event(", "harness.Run("}},
+		{"-reads 1000", exitBroken, []string{"more than 1000 clock reads after ", "world.(*Meter).Now(", "harness.Run("}},
 		{"", exitOK, []string{"cluster   1 node (1 broker, 1 controller)\n", "checks    log-order, ", "skipped   deadlines: off", "TIMELINE=1", "verdict=ok"}},
 	} {
 		var out, errs bytes.Buffer

@@ -1,11 +1,5 @@
-// Package scenario defines the simulator's scenarios and the runner that executes them.
+// Package scenario lists the simulator's scenarios, and runs them.
 //
-//	Scenario.Plan(Draw) ─► Plan: nodes, topics, clients, faults, script
-//	Run: start ► topics ► clients + faults for the duration ► heal ► progress
-//	     ► quiet ► final reads ► clean stop ► leftovers ► done line
-//
-// This package does not check results. The checkers run outside the guest, on the history that a
-// run writes. A run only reports whether it could be executed (ErrBroken).
-//
-// All random choices of a plan come from the seed's streams.
+// The scenarios are defined below sim/internal/scenarios, in one package for each area. Package
+// sim/internal/harness executes them.
 package scenario

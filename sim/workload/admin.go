@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 const (
@@ -38,16 +39,16 @@ type Admin struct {
 
 // Run implements Actor.
 func (a Admin) Run(env *Env) {
-	client := newClient(env, a.Timeout)
-	client.byID = a.SameName
-	d := &admin{Admin: a, env: env, fetcher: newFetcher(client), maker: newBatchMaker(env)}
+	client := actor.NewClient(env, a.Timeout)
+	client.ByID = a.SameName
+	d := &admin{Admin: a, env: env, fetcher: actor.NewFetcher(client), maker: actor.NewBatchMaker(env)}
 	d.works = d.choose()
-	defer client.close()
-	for !env.stopping() {
-		if client.refresh(d.activeTopics()) {
+	defer client.Close()
+	for !env.Stopping() {
+		if client.Refresh(d.activeTopics()) {
 			d.works[env.Rand.IntN(len(d.works))]()
 		}
-		client.pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
+		client.Pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
 	}
 }
 
@@ -55,12 +56,12 @@ func (a Admin) Run(env *Env) {
 type admin struct {
 	Admin
 	env     *Env
-	fetcher *fetcher
-	maker   *batchMaker
+	fetcher *actor.Fetcher
+	maker   *actor.BatchMaker
 	works   []func()
 	churned int
 	living  *Topic // the current churn topic
-	at      *cursor
+	at      *actor.Cursor
 }
 
 // choose returns the actions to draw from. An action that appears more often is more likely.
@@ -100,96 +101,96 @@ func (d *admin) topic() *Topic { return d.Topics[d.env.Rand.IntN(len(d.Topics))]
 // deleteRecords deletes the records before a random offset, or all records.
 func (d *admin) deleteRecords() {
 	topic := d.topic()
-	at := &cursor{topic: topic, number: d.env.Rand.Int32N(max(1, topic.Partitions()))}
+	at := &actor.Cursor{Topic: topic, Number: d.env.Rand.Int32N(max(1, topic.Partitions()))}
 	before := history.Latest
 	if d.env.Rand.IntN(4) > 0 {
-		low, ok := d.fetcher.listOffset(at, history.Earliest)
-		high, ok2 := d.fetcher.listOffset(at, history.Latest)
+		low, ok := d.fetcher.ListOffset(at, history.Earliest)
+		high, ok2 := d.fetcher.ListOffset(at, history.Latest)
 		if !ok || !ok2 || high < low {
 			return
 		}
 		before = low + d.env.Rand.Int64N(high-low+1)
 	}
-	d.fetcher.deleteRecords(at, before)
+	deleteRecords(d.fetcher, at, before)
 }
 
 // deleteRecords sends one request to delete the records before an offset. Latest deletes all
 // records.
-func (f *fetcher) deleteRecords(at *cursor, before int64) (low int64, ok bool) {
-	_, l := f.lead(at.topic, at.number)
+func deleteRecords(f *actor.Fetcher, at *actor.Cursor, before int64) (low int64, ok bool) {
+	_, l := f.Lead(at.Topic, at.Number)
 	if l == nil {
 		return 0, false
 	}
 	req := kmsg.NewPtrDeleteRecordsRequest()
-	f.setVersion(req, anyVersion)
-	req.TimeoutMillis = int32(f.limit.Milliseconds())
+	f.SetVersion(req, actor.AnyVersion)
+	req.TimeoutMillis = int32(f.CallTimeout.Milliseconds())
 	t := kmsg.NewDeleteRecordsRequestTopic()
-	t.Topic = at.topic.Spec.Name
+	t.Topic = at.Topic.Spec.Name
 	p := kmsg.NewDeleteRecordsRequestTopicPartition()
-	p.Partition, p.Offset = at.number, before
+	p.Partition, p.Offset = at.Number, before
 	t.Partitions = append(t.Partitions, p)
 	req.Topics = append(req.Topics, t)
 	op := &history.Op{
-		Client: f.env.Name, Node: l.node, Kind: history.KindDeleteRecords, Topic: at.topic.Text(), Partition: at.number,
+		Client: f.Env.Name, Node: l.Node, Kind: history.KindDeleteRecords, Topic: at.Topic.Text(), Partition: at.Number,
 		Delete: &history.Delete{Before: before, LowWatermark: history.Unknown},
 	}
-	call := f.record(l, req, op)
-	if call.err != nil {
+	call := f.Record(l, req, op)
+	if call.Err != nil {
 		return 0, false
 	}
-	resp := call.resp.(*kmsg.DeleteRecordsResponse)
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 || resp.Topics[0].Partitions[0].Partition != at.number {
-		f.mismatch(op, call)
+	resp := call.Resp.(*kmsg.DeleteRecordsResponse)
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 || resp.Topics[0].Partitions[0].Partition != at.Number {
+		f.Mismatch(op, call)
 		return 0, false
 	}
 	response := &resp.Topics[0].Partitions[0]
-	f.moved(response.ErrorCode)
+	f.Moved(response.ErrorCode)
 	if response.ErrorCode == 0 {
 		op.Delete.LowWatermark = response.LowWatermark
 	}
-	f.env.Recorder.Answered(op, response.ErrorCode, call.at)
+	f.Env.Recorder.Answered(op, response.ErrorCode, call.At)
 	return response.LowWatermark, response.ErrorCode == 0
 }
 
 // addPartition adds a partition to a topic.
 func (d *admin) addPartition() {
 	topic := d.topic()
-	if topic.Partitions() >= d.AddPartitions || d.env.calm() { // let groups converge
+	if topic.Partitions() >= d.AddPartitions || d.env.IsCalm() { // let groups converge
 		return
 	}
-	l := d.fetcher.link(anyNode)
+	l := d.fetcher.Link(actor.AnyNode)
 	if l == nil {
 		return
 	}
 	req := kmsg.NewPtrCreatePartitionsRequest()
-	d.fetcher.setVersion(req, anyVersion)
+	d.fetcher.SetVersion(req, actor.AnyVersion)
 	req.TimeoutMillis = int32(d.Timeout.Milliseconds())
 	t := kmsg.NewCreatePartitionsRequestTopic()
 	t.Topic, t.Count = topic.Spec.Name, topic.Partitions()+1
 	req.Topics = append(req.Topics, t)
 	op := &history.Op{
-		Client: d.env.Name, Node: l.node, Kind: history.KindAddPartitions, Topic: topic.Text(), Layout: &history.Layout{Partitions: t.Count},
+		Client: d.env.Name, Node: l.Node, Kind: history.KindAddPartitions, Topic: topic.Text(), Layout: &history.Layout{Partitions: t.Count},
 	}
-	call := d.fetcher.record(l, req, op)
-	if call.err != nil {
+	call := d.fetcher.Record(l, req, op)
+	if call.Err != nil {
 		return
 	}
-	resp := call.resp.(*kmsg.CreatePartitionsResponse)
+	resp := call.Resp.(*kmsg.CreatePartitionsResponse)
 	if len(resp.Topics) != 1 {
-		d.fetcher.mismatch(op, call)
+		d.fetcher.Mismatch(op, call)
 		return
 	}
-	d.env.Recorder.Answered(op, resp.Topics[0].ErrorCode, call.at)
-	d.env.trace(fmt.Sprintf("partition %d of %s: code %d", t.Count-1, topic.Spec.Name, resp.Topics[0].ErrorCode))
-	d.fetcher.stale = true
+	d.env.Recorder.Answered(op, resp.Topics[0].ErrorCode, call.At)
+	d.env.Trace(fmt.Sprintf("partition %d of %s: code %d", t.Count-1, topic.Spec.Name, resp.Topics[0].ErrorCode))
+	d.fetcher.Stale = true
 }
 
 // readOffsets reads a group's committed offsets as a non-member.
 func (d *admin) readOffsets() {
-	m := outside(d.fetcher.client, d.Groups[d.env.Rand.IntN(len(d.Groups))], d.Topics)
+	m := outside(d.fetcher.Client, d.Groups[d.env.Rand.IntN(len(d.Groups))], d.Topics)
 	if m.findCoordinator() {
 		topic := d.topic()
-		m.fetchOffsets([]*cursor{{topic: topic, number: d.env.Rand.Int32N(max(1, topic.Partitions()))}})
+		m.fetchOffsets([]*actor.Cursor{{Topic: topic, Number: d.env.Rand.Int32N(max(1, topic.Partitions()))}})
 	}
 }
 
@@ -198,11 +199,11 @@ func (d *admin) churn() {
 	switch {
 	case d.living == nil:
 		d.createNext()
-	case !d.living.Gone() && (d.env.calm() || d.env.Rand.IntN(cmp.Or(d.Steps, churnSteps)) > 0):
+	case !d.living.Gone() && (d.env.IsCalm() || d.env.Rand.IntN(cmp.Or(d.Steps, churnSteps)) > 0):
 		d.use()
-	case d.env.calm() && !d.living.Gone():
+	case d.env.IsCalm() && !d.living.Gone():
 	default:
-		if d.fetcher.deleteTopic(d.living) {
+		if deleteTopic(d.fetcher.Client, d.living) {
 			d.living, d.at = nil, nil
 		}
 	}
@@ -214,55 +215,55 @@ func (d *admin) createNext() {
 	if !d.SameName {
 		spec.Name = fmt.Sprintf("%s-%d", spec.Name, d.churned)
 	}
-	topic, code := d.fetcher.createTopic(spec)
+	topic, code := createTopic(d.fetcher.Client, spec)
 	if topic == nil && kafka.ErrorCode(code) == kafka.ErrTopicAlreadyExists {
-		topic = d.fetcher.findTopic(spec)
+		topic = findTopic(d.fetcher.Client, spec)
 	}
 	if topic == nil || topic.Gone() {
 		return
 	}
 	d.churned++
 	d.living = topic
-	d.at = &cursor{topic: topic, number: d.env.Rand.Int32N(max(1, spec.Partitions))}
+	d.at = &actor.Cursor{Topic: topic, Number: d.env.Rand.Int32N(max(1, spec.Partitions))}
 }
 
 // use appends to the churn topic and reads from it.
 func (d *admin) use() {
-	key := part{d.living.ID, d.at.number}
-	if _, known := d.fetcher.leaders[key]; !known {
-		d.fetcher.stale = true
-		d.fetcher.refresh(d.activeTopics())
+	key := actor.Part{Topic: d.living.ID, Number: d.at.Number}
+	if _, known := d.fetcher.Leaders[key]; !known {
+		d.fetcher.Stale = true
+		d.fetcher.Refresh(d.activeTopics())
 	}
 	if d.env.Rand.IntN(2) == 0 {
 		d.append()
 		return
 	}
-	_, l := d.fetcher.lead(d.living, d.at.number)
+	_, l := d.fetcher.Lead(d.living, d.at.Number)
 	if l == nil {
 		return
 	}
-	results, _ := d.fetcher.fetch(l, []*cursor{d.at}, fetchLimits{maxBytes: memberFetchBytes, partBytes: memberFetchBytes}, nil)
-	d.fetcher.advance(results)
-	if d.at.position < 0 { // retention has passed the position
-		d.at.position = 0
-		if offset, ok := d.fetcher.listOffset(d.at, history.Earliest); ok {
-			d.fetcher.seek(d.at, offset)
+	results, _ := d.fetcher.Fetch(l, []*actor.Cursor{d.at}, actor.FetchLimits{MaxBytes: memberFetchBytes, PartBytes: memberFetchBytes}, nil)
+	advance(d.fetcher, results)
+	if d.at.Position < 0 { // retention has passed the position
+		d.at.Position = 0
+		if offset, ok := d.fetcher.ListOffset(d.at, history.Earliest); ok {
+			d.fetcher.Seek(d.at, offset)
 		}
 	}
 }
 
 // append appends one batch.
 func (d *admin) append() {
-	known, l := d.fetcher.lead(d.living, d.at.number)
+	known, l := d.fetcher.Lead(d.living, d.at.Number)
 	if l == nil {
 		return
 	}
 	p := newProducer(Producer{
 		Acks: -1, RecordsMax: churnRecords, ValueBytes: churnValueBytes, Timeout: d.Timeout,
-	}, d.env, d.fetcher.client, d.maker)
+	}, d.env, d.fetcher.Client, d.maker)
 	defer p.timer.Stop()
-	if b := p.nextBatch(p.lane(d.living, d.at.number)); b != nil {
-		p.request(known.node, []*outBatch{b})
+	if b := p.nextBatch(p.lane(d.living, d.at.Number)); b != nil {
+		p.request(known.Node, []*outBatch{b})
 	}
 	for len(p.flights) > 0 {
 		p.await(p.flights[0].deadline, nil)

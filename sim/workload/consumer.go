@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // shadowPartBytes is the per-partition limit of a session fetch and of its shadows, the sessionless
@@ -35,16 +36,16 @@ type Consumer struct {
 
 // Run implements Actor.
 func (a Consumer) Run(env *Env) {
-	client := newClient(env, a.Timeout)
-	c := &consumer{Consumer: a, env: env, fetcher: newFetcher(client)}
+	client := actor.NewClient(env, a.Timeout)
+	c := &consumer{Consumer: a, env: env, fetcher: actor.NewFetcher(client)}
 	if a.Sessions {
-		c.fetcher.least = fetchSession
+		c.fetcher.Least = actor.FetchSession
 	}
-	defer client.close()
-	for !env.stopping() {
-		env.rest(a.Rests)
+	defer client.Close()
+	for !env.Stopping() {
+		env.Rest(a.Rests)
 		c.step()
-		client.pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
+		client.Pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
 	}
 }
 
@@ -52,13 +53,13 @@ func (a Consumer) Run(env *Env) {
 type consumer struct {
 	Consumer
 	env      *Env
-	fetcher  *fetcher
-	cursors  []*cursor
-	sessions []*session // one per node
+	fetcher  *actor.Fetcher
+	cursors  []*actor.Cursor
+	sessions []*actor.Session // one per node
 }
 
 func (c *consumer) step() {
-	if !c.fetcher.refresh(c.Topics) {
+	if !c.fetcher.Refresh(c.Topics) {
 		return
 	}
 	c.assign()
@@ -66,10 +67,10 @@ func (c *consumer) step() {
 		return
 	}
 	at := c.cursors[c.env.Rand.IntN(len(c.cursors))]
-	switch draw := c.env.Rand.IntN(perMille); {
+	switch draw := c.env.Rand.IntN(actor.PerMille); {
 	case draw < c.Lookups:
 		c.lookUp(at)
-	case draw < c.Lookups+c.Seeks && !at.stalled():
+	case draw < c.Lookups+c.Seeks && !at.Stalled():
 		c.move(at)
 	}
 	c.read()
@@ -79,120 +80,120 @@ func (c *consumer) step() {
 func (c *consumer) assign() {
 	for _, topic := range c.Topics {
 		if topic.Gone() {
-			c.cursors = slices.DeleteFunc(c.cursors, func(s *cursor) bool { return s.topic == topic })
+			c.cursors = slices.DeleteFunc(c.cursors, func(s *actor.Cursor) bool { return s.Topic == topic })
 			continue
 		}
 		for number := range topic.Partitions() {
-			if !slices.ContainsFunc(c.cursors, func(s *cursor) bool { return s.topic == topic && s.number == number }) {
-				c.cursors = append(c.cursors, &cursor{topic: topic, number: number, position: history.Unknown})
+			if !slices.ContainsFunc(c.cursors, func(s *actor.Cursor) bool { return s.Topic == topic && s.Number == number }) {
+				c.cursors = append(c.cursors, &actor.Cursor{Topic: topic, Number: number, Position: history.Unknown})
 			}
 		}
 	}
 }
 
 // lookUp looks up one offset and sometimes seeks to it.
-func (c *consumer) lookUp(at *cursor) {
+func (c *consumer) lookUp(at *actor.Cursor) {
 	switch special := [...]int64{history.Latest, history.Earliest, history.MaxTimestamp, history.EarliestLocal, history.LatestTiered}; c.env.Rand.IntN(6) {
 	case 0, 1, 2:
-		c.fetcher.listOffset(at, special[c.env.Rand.IntN(len(special))])
+		c.fetcher.ListOffset(at, special[c.env.Rand.IntN(len(special))])
 	case 3:
-		if known := c.fetcher.leaders[part{at.topic.ID, at.number}]; known.epoch >= 0 {
-			c.fetcher.epochEnd(at, c.env.Rand.Int32N(known.epoch+1))
+		if known := c.fetcher.Leaders[actor.Part{Topic: at.Topic.ID, Number: at.Number}]; known.Epoch >= 0 {
+			c.fetcher.EpochEnd(at, c.env.Rand.Int32N(known.Epoch+1))
 		}
 	default:
 		now := c.env.Clock.Wall()
-		if spreadMs := at.topic.Spec.TimeSpread.Milliseconds(); spreadMs > 0 && c.env.Rand.IntN(2) == 0 {
+		if spreadMs := at.Topic.Spec.TimeSpread.Milliseconds(); spreadMs > 0 && c.env.Rand.IntN(2) == 0 {
 			now += c.env.Rand.Int64N(2*spreadMs) - spreadMs
 		}
-		offset, ok := c.fetcher.listOffset(at, now-c.env.Rand.Int64N(pick[int64](c.env.Rand, timesBackMs, 3*timesBackMs, lookbackMs)))
-		if ok && offset >= 0 && !at.stalled() && c.env.Rand.IntN(4) == 0 {
-			c.fetcher.seek(at, offset)
+		offset, ok := c.fetcher.ListOffset(at, now-c.env.Rand.Int64N(actor.Pick[int64](c.env.Rand, actor.TimesBackMs, 3*actor.TimesBackMs, lookbackMs)))
+		if ok && offset >= 0 && !at.Stalled() && c.env.Rand.IntN(4) == 0 {
+			c.fetcher.Seek(at, offset)
 		}
 	}
 }
 
 // move seeks to the start, to the end, or a little backward.
-func (c *consumer) move(at *cursor) {
+func (c *consumer) move(at *actor.Cursor) {
 	target := history.Earliest
 	switch c.env.Rand.IntN(3) {
 	case 0:
 		target = history.Latest
 	case 1:
-		if at.position > 0 {
-			c.fetcher.seek(at, at.position-c.env.Rand.Int64N(min(at.position, 100)+1))
+		if at.Position > 0 {
+			c.fetcher.Seek(at, at.Position-c.env.Rand.Int64N(min(at.Position, 100)+1))
 		}
 		return
 	}
-	if offset, ok := c.fetcher.listOffset(at, target); ok {
-		c.fetcher.seek(at, offset)
+	if offset, ok := c.fetcher.ListOffset(at, target); ok {
+		c.fetcher.Seek(at, offset)
 	}
 }
 
 // read fetches once from every leader.
 func (c *consumer) read() {
-	ready := make([]*cursor, 0, len(c.cursors))
+	ready := make([]*actor.Cursor, 0, len(c.cursors))
 	from := c.env.Rand.IntN(len(c.cursors)) // the first partition gets the most data
 	for i := range c.cursors {
 		at := c.cursors[(from+i)%len(c.cursors)]
-		if at.position < 0 {
-			if offset, ok := c.fetcher.listOffset(at, history.Earliest); ok {
-				c.fetcher.seek(at, offset)
+		if at.Position < 0 {
+			if offset, ok := c.fetcher.ListOffset(at, history.Earliest); ok {
+				c.fetcher.Seek(at, offset)
 			}
 		}
-		if at.position >= 0 {
+		if at.Position >= 0 {
 			ready = append(ready, at)
 		}
 	}
-	links, groups := c.fetcher.groupByLeader(ready)
+	links, groups := c.fetcher.GroupByLeader(ready)
 	for i, l := range links {
-		if l.isDead() || c.env.stopping() {
+		if l.IsDead() || c.env.Stopping() {
 			continue
 		}
-		var results []fetched
+		var results []actor.Fetched
 		if c.Sessions {
-			results = c.fetcher.sessionFetch(l, groups[i], c.limits(), c.session(l.node))
+			results = c.fetcher.SessionFetch(l, groups[i], c.limits(), c.session(l.Node))
 		} else {
-			results, _ = c.fetcher.fetch(l, c.fetcher.rotated(groups[i]), c.limits(), nil)
+			results, _ = c.fetcher.Fetch(l, c.fetcher.Rotated(groups[i]), c.limits(), nil)
 		}
-		c.fetcher.advance(results)
+		advance(c.fetcher, results)
 	}
 }
 
 // advance moves each cursor past the fetched records. It resets a cursor that is out of range.
-func (f *fetcher) advance(results []fetched) {
+func advance(f *actor.Fetcher, results []actor.Fetched) {
 	for i := range results {
 		a := &results[i]
-		a.cursor.misses++
-		if a.code == 0 && (a.next() > a.cursor.position || a.next() >= a.high) {
-			a.cursor.misses = 0
+		a.Cursor.Misses++
+		if a.Code == 0 && (a.Next() > a.Cursor.Position || a.Next() >= a.High) {
+			a.Cursor.Misses = 0
 		}
 		switch {
-		case a.code == 0:
-			a.cursor.position = a.next()
-		case kafka.ErrorCode(a.code) == kafka.ErrOffsetOutOfRange:
-			a.cursor.position = history.Unknown
+		case a.Code == 0:
+			a.Cursor.Position = a.Next()
+		case kafka.ErrorCode(a.Code) == kafka.ErrOffsetOutOfRange:
+			a.Cursor.Position = history.Unknown
 		}
 	}
 }
 
-func (c *consumer) limits() fetchLimits {
-	o := fetchLimits{
-		minBytes: c.MinBytes, maxBytes: c.MaxBytes, partBytes: max(1, c.MaxBytes/2), maxWait: c.MaxWait, committed: c.Committed, poll: c.Polls,
+func (c *consumer) limits() actor.FetchLimits {
+	o := actor.FetchLimits{
+		MinBytes: c.MinBytes, MaxBytes: c.MaxBytes, PartBytes: max(1, c.MaxBytes/2), MaxWait: c.MaxWait, Committed: c.Committed, Poll: c.Polls,
 	}
 	if c.Sessions {
-		o.maxBytes, o.partBytes = shadowMaxBytes, shadowPartBytes
+		o.MaxBytes, o.PartBytes = shadowMaxBytes, shadowPartBytes
 	}
 	return o
 }
 
 // session returns the fetch session for a node.
-func (c *consumer) session(node int32) *session {
+func (c *consumer) session(node int32) *actor.Session {
 	for _, s := range c.sessions {
-		if s.node == node {
+		if s.Node == node {
 			return s
 		}
 	}
-	s := &session{env: c.env, node: node}
+	s := &actor.Session{Env: c.env, Node: node}
 	c.sessions = append(c.sessions, s)
 	return s
 }

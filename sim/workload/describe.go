@@ -4,21 +4,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // describe sends a random request that describes the cluster. It only checks that a decodable
 // response arrives.
 func (d *admin) describe() {
-	l := d.fetcher.link(anyNode)
+	l := d.fetcher.Link(actor.AnyNode)
 	if l == nil {
 		return
 	}
 	req, code := d.drawRequest()
-	d.fetcher.setVersion(req, anyVersion)
-	op := &history.Op{Client: d.env.Name, Node: l.node, Kind: history.KindMetadata}
-	call := d.fetcher.record(l, req, op)
-	if call.err == nil {
-		d.env.Recorder.Answered(op, code(call.resp), call.at)
+	d.fetcher.SetVersion(req, actor.AnyVersion)
+	op := &history.Op{Client: d.env.Name, Node: l.Node, Kind: history.KindMetadata}
+	call := d.fetcher.Record(l, req, op)
+	if call.Err == nil {
+		d.env.Recorder.Answered(op, code(call.Resp), call.At)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // describeTopicsMax is the maximum number of topics that an admin client describes in one request.
@@ -17,55 +18,55 @@ func (d *admin) describeSome() {
 		return
 	}
 	from := d.env.Rand.IntN(len(known))
-	d.fetcher.describeTopics(d.fetcher.anyBroker(), known[from:min(len(known), from+describeTopicsMax)], false)
+	describeTopics(d.fetcher.Client, anyBroker(d.fetcher.Client), known[from:min(len(known), from+describeTopicsMax)], false)
 }
 
-// anyBroker draws a known broker. It returns anyNode if there is none.
-func (c *client) anyBroker() int32 {
-	if len(c.brokers) == 0 {
-		return anyNode
+// anyBroker draws a known broker. It returns AnyNode if there is none.
+func anyBroker(c *actor.Client) int32 {
+	if len(c.Brokers) == 0 {
+		return actor.AnyNode
 	}
-	return c.brokers[c.env.Rand.IntN(len(c.brokers))].node
+	return c.Brokers[c.Env.Rand.IntN(len(c.Brokers))].Node
 }
 
 // describeTopics queries a node for the existence and partition counts of topics, with one
 // operation per topic. final is true if the topics no longer change.
-func (c *client) describeTopics(node int32, topics []*Topic, final bool) {
-	l := c.link(node)
+func describeTopics(c *actor.Client, node int32, topics []*Topic, final bool) {
+	l := c.Link(node)
 	if l == nil || len(topics) == 0 {
 		return
 	}
 	req := kmsg.NewPtrMetadataRequest()
-	c.setVersion(req, metadataByID)
-	travel := c.env.Recorder.NewRequest()
+	c.SetVersion(req, actor.MetadataByID)
+	travel := c.Env.Recorder.NewRequest()
 	ops := make([]*history.Op, len(topics))
 	for i, t := range topics {
 		one := kmsg.NewMetadataRequestTopic()
 		one.TopicID = t.ID
 		req.Topics = append(req.Topics, one)
 		ops[i] = &history.Op{
-			Request: travel, Client: c.env.Name, Node: l.node, Kind: history.KindDescribeTopic, Topic: t.Text(), Layout: &history.Layout{Final: final},
+			Request: travel, Client: c.Env.Name, Node: l.Node, Kind: history.KindDescribeTopic, Topic: t.Text(), Layout: &history.Layout{Final: final},
 		}
-		c.env.Recorder.Begin(ops[i])
+		c.Env.Recorder.Begin(ops[i])
 	}
-	call := l.roundTrip(req, c.limit)
-	if call.err != nil {
+	call := l.RoundTrip(req, c.CallTimeout)
+	if call.Err != nil {
 		for _, op := range ops {
-			c.env.Recorder.End(op, history.OutcomeFailed, 0, call.at)
+			c.Env.Recorder.End(op, history.OutcomeFailed, 0, call.At)
 		}
-		c.failed(call.err)
+		c.Failed(call.Err)
 		return
 	}
-	c.succeeded()
-	resp := call.resp.(*kmsg.MetadataResponse)
+	c.Succeeded()
+	resp := call.Resp.(*kmsg.MetadataResponse)
 	for i, t := range topics {
-		c.described(resp, t, ops[i], call)
+		described(c, resp, t, ops[i], call)
 	}
 }
 
 // described processes the response for one topic. A topic exists even if its partitions have no
 // leaders.
-func (c *client) described(resp *kmsg.MetadataResponse, t *Topic, op *history.Op, call *call) {
+func described(c *actor.Client, resp *kmsg.MetadataResponse, t *Topic, op *history.Op, call *actor.Call) {
 	for i := range resp.Topics {
 		response := &resp.Topics[i]
 		if response.TopicID != t.ID {
@@ -78,8 +79,8 @@ func (c *client) described(resp *kmsg.MetadataResponse, t *Topic, op *history.Op
 		case kafka.ErrUnknownTopicID:
 			code = 0
 		}
-		c.env.Recorder.Answered(op, code, call.at)
+		c.Env.Recorder.Answered(op, code, call.At)
 		return
 	}
-	c.mismatch(op, call)
+	c.Mismatch(op, call)
 }

@@ -4,12 +4,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // evict removes some members from a group with one request, as an operator does.
 func (d *admin) evict() {
-	m := outside(d.fetcher.client, d.Groups[d.env.Rand.IntN(len(d.Groups))], d.Topics)
-	if d.env.calm() || !m.findCoordinator() {
+	m := outside(d.fetcher.Client, d.Groups[d.env.Rand.IntN(len(d.Groups))], d.Topics)
+	if d.env.IsCalm() || !m.findCoordinator() {
 		return
 	}
 	members := m.describe()
@@ -20,7 +21,7 @@ func (d *admin) evict() {
 	}
 	members = members[:1+d.env.Rand.IntN(len(members))]
 	req := kmsg.NewPtrLeaveGroupRequest()
-	d.fetcher.setVersion(req, leaveMembers)
+	d.fetcher.SetVersion(req, actor.LeaveMembers)
 	req.Group = m.Group
 	travel := d.env.Recorder.NewRequest()
 	ops := make([]*history.Op, len(members))
@@ -28,22 +29,22 @@ func (d *admin) evict() {
 		one := kmsg.NewLeaveGroupRequestMember()
 		one.MemberID, one.InstanceID = gone.MemberID, gone.InstanceID
 		req.Members = append(req.Members, one)
-		ops[i] = m.op(history.KindLeaveGroup, l.node)
+		ops[i] = m.op(history.KindLeaveGroup, l.Node)
 		ops[i].Request, ops[i].Group.Member = travel, gone.MemberID
 	}
 	call := m.submit(l, req, ops)
-	if call.err != nil {
+	if call.Err != nil {
 		return
 	}
-	resp := call.resp.(*kmsg.LeaveGroupResponse)
+	resp := call.Resp.(*kmsg.LeaveGroupResponse)
 	for i, op := range ops {
 		switch {
 		case resp.ErrorCode != 0:
-			d.env.Recorder.Answered(op, resp.ErrorCode, call.at)
+			d.env.Recorder.Answered(op, resp.ErrorCode, call.At)
 		case len(resp.Members) != len(ops) || resp.Members[i].MemberID != members[i].MemberID:
-			d.fetcher.mismatch(op, call)
+			d.fetcher.Mismatch(op, call)
 		default:
-			d.env.Recorder.Answered(op, resp.Members[i].ErrorCode, call.at)
+			d.env.Recorder.Answered(op, resp.Members[i].ErrorCode, call.At)
 		}
 	}
 }
@@ -55,13 +56,13 @@ func (m *member) describe() []kmsg.DescribeGroupsResponseGroupMember {
 		return nil
 	}
 	req := kmsg.NewPtrDescribeGroupsRequest()
-	m.fetcher.setVersion(req, anyVersion)
+	m.fetcher.SetVersion(req, actor.AnyVersion)
 	req.Groups = []string{m.Group}
 	call := m.submit(l, req, nil)
-	if call.err != nil {
+	if call.Err != nil {
 		return nil
 	}
-	resp := call.resp.(*kmsg.DescribeGroupsResponse)
+	resp := call.Resp.(*kmsg.DescribeGroupsResponse)
 	if len(resp.Groups) != 1 || resp.Groups[0].ErrorCode != 0 {
 		return nil
 	}

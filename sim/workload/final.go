@@ -10,6 +10,7 @@ import (
 
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 const finalPartBytes = 1 << 20 // size limit of one final fetch
@@ -33,24 +34,24 @@ func FinalReads(env *Env, topics []*Topic, limit time.Duration, repair func() bo
 			}
 		}
 	}
-	client := newClient(env, callLimit)
-	defer client.close()
-	client.byID = true
-	f := newFetcher(client)
-	f.least = fetchLeaderEpoch // this version also has log start offsets
+	client := actor.NewClient(env, callLimit)
+	defer client.Close()
+	client.ByID = true
+	f := actor.NewFetcher(client)
+	f.Least = actor.FetchLeaderEpoch // this version also has log start offsets
 	until := env.Clock.Mono().Add(limit)
-	for len(topics) > 0 && !f.complete(topics) && env.Clock.Mono() < until {
-		client.stale = true
-		client.refresh(topics)
-		client.pause(retryLater)
+	for len(topics) > 0 && !complete(f, topics) && env.Clock.Mono() < until {
+		client.Stale = true
+		client.Refresh(topics)
+		client.Pause(actor.RetryLater)
 	}
 	if everything {
-		for _, b := range slices.Clone(client.brokers) {
-			client.describeTopics(b.node, env.Recorder.Topics(), true)
+		for _, b := range slices.Clone(client.Brokers) {
+			describeTopics(client, b.Node, env.Recorder.Topics(), true)
 			for _, t := range topics {
 				for _, name := range env.Recorder.Altered(t) {
 					if !strings.HasPrefix(name, "internal.") { // DescribeConfigs hides these
-						client.describeSetting(b.node, t, name, true)
+						describeSetting(client, b.Node, t, name, true)
 					}
 				}
 			}
@@ -58,48 +59,48 @@ func FinalReads(env *Env, topics []*Topic, limit time.Duration, repair func() bo
 	}
 	for _, topic := range topics { // open transactions end by their timeout
 		for number := int32(0); topic.Spec.Transactional && number < topic.Partitions(); number++ {
-			f.readFinally(topics, &cursor{topic: topic, number: number, position: history.Unknown}, true, until, repair)
-			f.describeProducers(topic, number)
+			readFinally(f, topics, &actor.Cursor{Topic: topic, Number: number, Position: history.Unknown}, true, until, repair)
+			describeProducers(f.Client, topic, number)
 		}
 	}
 	for _, topic := range topics {
 		for number := range topic.Partitions() {
-			f.readFinally(topics, &cursor{topic: topic, number: number, position: history.Unknown}, false, until, repair)
+			readFinally(f, topics, &actor.Cursor{Topic: topic, Number: number, Position: history.Unknown}, false, until, repair)
 		}
 	}
 }
 
 // readFinally reads a partition from its log start offset to the high watermark. If committed is
 // true, it reads only committed records.
-func (f *fetcher) readFinally(topics []*Topic, at *cursor, committed bool, until clock.Mono, repair func() bool) {
-	for !f.readOut(at, committed, repair) {
-		if f.env.Clock.Mono() >= until {
-			f.unserved(at)
+func readFinally(f *actor.Fetcher, topics []*Topic, at *actor.Cursor, committed bool, until clock.Mono, repair func() bool) {
+	for !readOut(f, at, committed, repair) {
+		if f.Env.Clock.Mono() >= until {
+			unserved(f, at)
 			return
 		}
-		f.refresh(topics)
-		f.pause(retryLater)
+		f.Refresh(topics)
+		f.Pause(actor.RetryLater)
 	}
 }
 
 // describeProducers records the producer epochs that a partition's leader reports, if it responds.
-func (c *client) describeProducers(topic *Topic, number int32) {
-	_, l := c.lead(topic, number)
+func describeProducers(c *actor.Client, topic *Topic, number int32) {
+	_, l := c.Lead(topic, number)
 	if l == nil {
 		return
 	}
 	req := kmsg.NewPtrDescribeProducersRequest()
 	req.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: topic.Spec.Name, Partitions: []int32{number}}}
-	call := l.roundTrip(req, c.limit)
-	if call.err != nil {
-		c.failed(call.err)
+	call := l.RoundTrip(req, c.CallTimeout)
+	if call.Err != nil {
+		c.Failed(call.Err)
 		return
 	}
-	for _, t := range call.resp.(*kmsg.DescribeProducersResponse).Topics {
+	for _, t := range call.Resp.(*kmsg.DescribeProducersResponse).Topics {
 		for _, p := range t.Partitions {
 			for _, known := range p.ActiveProducers {
-				c.env.Recorder.Event(history.Event{
-					Kind: history.EventProducer, Node: l.node, Topic: topic.Text(), Partition: number,
+				c.Env.Recorder.Event(history.Event{
+					Kind: history.EventProducer, Node: l.Node, Topic: topic.Text(), Partition: number,
 					Producer: &history.Producer{ID: known.ProducerID, Epoch: int16(known.ProducerEpoch)},
 				})
 			}
@@ -108,59 +109,59 @@ func (c *client) describeProducers(topic *Topic, number int32) {
 }
 
 // unserved reports a partition that could not be read to its end.
-func (f *fetcher) unserved(at *cursor) {
-	if f.env.Recorder.damagedAt(at.key()) {
-		f.env.trace(fmt.Sprintf("%s is damaged and stays unread from offset %d on", at, at.position))
+func unserved(f *actor.Fetcher, at *actor.Cursor) {
+	if f.Env.Recorder.DamagedAt(at.Key()) {
+		f.Env.Trace(fmt.Sprintf("%s is damaged and stays unread from offset %d on", at, at.Position))
 		return
 	}
-	why := fmt.Sprintf("is not read beyond offset %d", at.position)
-	if _, led := f.leaders[part{at.topic.ID, at.number}]; !led {
+	why := fmt.Sprintf("is not read beyond offset %d", at.Position)
+	if _, led := f.Leaders[actor.Part{Topic: at.Topic.ID, Number: at.Number}]; !led {
 		why = "has no leader"
 	}
-	f.env.Recorder.Event(history.Event{Kind: history.EventUnserved, Node: history.Unknown, Topic: at.topic.Text(), Partition: at.number, Name: why})
+	f.Env.Recorder.Event(history.Event{Kind: history.EventUnserved, Node: history.Unknown, Topic: at.Topic.Text(), Partition: at.Number, Name: why})
 }
 
 // complete reports whether all leaders are known.
-func (f *fetcher) complete(topics []*Topic) bool {
+func complete(f *actor.Fetcher, topics []*Topic) bool {
 	for _, t := range topics {
 		for number := range t.Partitions() {
-			if _, ok := f.leaders[part{t.ID, number}]; !ok {
+			if _, ok := f.Leaders[actor.Part{Topic: t.ID, Number: number}]; !ok {
 				return false
 			}
 		}
 	}
-	return !f.stale
+	return !f.Stale
 }
 
 // readOut reads a partition from the cursor to the high watermark and reports whether it got there.
 // It starts again if the log start offset passes the cursor.
-func (f *fetcher) readOut(at *cursor, committed bool, repair func() bool) bool {
-	if at.position < 0 {
-		offset, ok := f.listOffset(at, history.Earliest)
+func readOut(f *actor.Fetcher, at *actor.Cursor, committed bool, repair func() bool) bool {
+	if at.Position < 0 {
+		offset, ok := f.ListOffset(at, history.Earliest)
 		if !ok {
 			return false
 		}
-		at.position = offset
+		at.Position = offset
 	}
 	for {
-		_, l := f.lead(at.topic, at.number)
+		_, l := f.Lead(at.Topic, at.Number)
 		if l == nil {
 			return false
 		}
-		results, ok := f.fetch(l, []*cursor{at}, fetchLimits{maxBytes: finalPartBytes, partBytes: finalPartBytes, final: true, committed: committed}, nil)
+		results, ok := f.Fetch(l, []*actor.Cursor{at}, actor.FetchLimits{MaxBytes: finalPartBytes, PartBytes: finalPartBytes, Final: true, Committed: committed}, nil)
 		if !ok || len(results) == 0 {
 			return false
 		}
-		before := at.position
-		f.advance(results)
+		before := at.Position
+		advance(f, results)
 		switch {
-		case results[0].corrupt:
+		case results[0].Corrupt:
 			return repair == nil || !repair() // without a repair, no more can be read
-		case results[0].code != 0:
+		case results[0].Code != 0:
 			return false
-		case at.position >= results[0].high:
+		case at.Position >= results[0].High:
 			return true
-		case at.position == before:
+		case at.Position == before:
 			return false
 		}
 	}

@@ -1,6 +1,10 @@
 package workload
 
-import "time"
+import (
+	"time"
+
+	"github.com/moldau/moldau/sim/internal/actor"
+)
 
 // Jobs is an actor that runs short-lived producers in sequence. Each has its own transactional ID,
 // writes one or two transactions, and never returns. No later transaction or successor cleans up
@@ -20,12 +24,12 @@ type Jobs struct {
 
 // Run implements Actor.
 func (a Jobs) Run(env *Env) {
-	c := newClient(env, a.Timeout)
-	defer c.close()
+	c := actor.NewClient(env, a.Timeout)
+	defer c.Close()
 	x := newTransactor(a.Transactions, env, c)
-	for !env.stopping() {
-		c.pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
-		if !c.refresh(a.Outputs) || !x.ready() {
+	for !env.Stopping() {
+		c.Pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
+		if !c.Refresh(a.Outputs) || !x.ready() {
 			continue
 		}
 		a.transact(x)
@@ -33,7 +37,7 @@ func (a Jobs) Run(env *Env) {
 		case a.Single, a.Sleep == 0 && leaves:
 			x.reset()
 		case a.Sleep > 0 && !leaves:
-			env.sleepIdle(a.Sleep)
+			env.SleepIdle(a.Sleep)
 		}
 	}
 }
@@ -48,7 +52,7 @@ func (a Jobs) transact(x *transactor) {
 	}
 	switch f := x.write(a.Outputs); {
 	case f == stepOK:
-		x.end(x.env.calm() || draw.IntN(perMille) >= x.Aborts)
+		x.end(x.env.IsCalm() || draw.IntN(actor.PerMille) >= x.Aborts)
 	case f == stepAbort && x.race.tainted:
 		x.end(false)
 	default:

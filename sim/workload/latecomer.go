@@ -6,6 +6,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 const (
@@ -32,17 +33,17 @@ func (a Latecomer) Run(env *Env) {
 	p := newProducer(Producer{
 		Topics: []*Topic{a.Topic}, Acks: -1, Idempotent: true, KeepsID: true, RecordsMax: 4, ValueBytes: 100, PartsMax: 1, InFlight: 1,
 		Every: a.Every, Timeout: a.Timeout,
-	}, env, newClient(env, a.Timeout), newBatchMaker(env))
-	defer p.client.close()
+	}, env, actor.NewClient(env, a.Timeout), actor.NewBatchMaker(env))
+	defer p.client.Close()
 	defer p.timer.Stop()
 	q := newProducer(Producer{ // its values average half of this size
 		Topics: p.Topics, Acks: -1, RecordsMax: 1, ValueBytes: 2 * a.Push / latecomerPushes, PartsMax: 1, InFlight: 1, Every: a.Every, Timeout: a.Timeout,
 	}, env, p.client, p.maker)
 	defer q.timer.Stop()
-	l := &latecomer{Latecomer: a, p: p, pusher: q, fetcher: newFetcher(p.client), at: &cursor{topic: a.Topic}}
-	for !env.stopping() {
+	l := &latecomer{Latecomer: a, p: p, pusher: q, fetcher: actor.NewFetcher(p.client), at: &actor.Cursor{Topic: a.Topic}}
+	for !env.Stopping() {
 		l.round()
-		p.client.pause(a.Every)
+		p.client.Pause(a.Every)
 	}
 }
 
@@ -51,8 +52,8 @@ type latecomer struct {
 	Latecomer
 	p       *producer
 	pusher  *producer
-	fetcher *fetcher
-	at      *cursor
+	fetcher *actor.Fetcher
+	at      *actor.Cursor
 }
 
 // round appends batches, loses a response, deletes the records and retries.
@@ -62,19 +63,19 @@ func (l *latecomer) round() {
 			return
 		}
 	}
-	if l.Before != nil && !l.p.env.calm() {
+	if l.Before != nil && !l.p.env.IsCalm() {
 		l.Before()
 	}
 	if !l.lose() {
 		return
 	}
-	if l.p.env.calm() {
+	if l.p.env.IsCalm() {
 		l.through()
 		return
 	}
 	l.push()
 	l.read()
-	if !l.until(func() bool { _, ok := l.fetcher.deleteRecords(l.at, history.Latest); return ok }) {
+	if !l.until(func() bool { _, ok := deleteRecords(l.fetcher, l.at, history.Latest); return ok }) {
 		return
 	}
 	if l.Between != nil {
@@ -87,15 +88,15 @@ func (l *latecomer) round() {
 // until retries a function until it succeeds.
 func (l *latecomer) until(what func() bool) bool {
 	for range latecomerTries {
-		if l.p.env.stopping() {
+		if l.p.env.Stopping() {
 			return false
 		}
-		if l.p.client.refresh(l.p.Topics) && what() {
+		if l.p.client.Refresh(l.p.Topics) && what() {
 			return true
 		}
-		l.p.client.pause(retryLater)
+		l.p.client.Pause(actor.RetryLater)
 	}
-	l.p.env.trace("gives up")
+	l.p.env.Trace("gives up")
 	return false
 }
 
@@ -117,7 +118,7 @@ func (l *latecomer) through() bool {
 
 // push appends the filler batches.
 func (l *latecomer) push() {
-	for n, bytes := 0, 0; bytes < l.Push && n < latecomerPushes && !l.p.env.stopping(); n++ {
+	for n, bytes := 0, 0; bytes < l.Push && n < latecomerPushes && !l.p.env.Stopping(); n++ {
 		if b := l.pusher.once(l.Topic); b != nil {
 			bytes += len(b.raw)
 		}
@@ -130,7 +131,7 @@ func (l *latecomer) once() bool { return l.p.once(l.Topic) != nil }
 // once sends one batch to partition 0 and waits for the result. It returns nil if no batch was
 // sent.
 func (p *producer) once(topic *Topic) *outBatch {
-	to, link := p.client.lead(topic, 0)
+	to, link := p.client.Lead(topic, 0)
 	if link == nil {
 		return nil
 	}
@@ -138,7 +139,7 @@ func (p *producer) once(topic *Topic) *outBatch {
 	if b == nil {
 		return nil
 	}
-	p.request(to.node, []*outBatch{b})
+	p.request(to.Node, []*outBatch{b})
 	for len(p.flights) > 0 {
 		p.await(p.flights[0].deadline, nil)
 		p.reap()
@@ -149,7 +150,7 @@ func (p *producer) once(topic *Topic) *outBatch {
 // lose sends a batch and discards the response. It reports whether the broker accepted the batch.
 func (l *latecomer) lose() (took bool) {
 	return l.until(func() bool {
-		to, link := l.p.client.lead(l.Topic, 0)
+		to, link := l.p.client.Lead(l.Topic, 0)
 		if link == nil || l.p.id < 0 {
 			return false
 		}
@@ -157,7 +158,7 @@ func (l *latecomer) lose() (took bool) {
 		if b == nil {
 			return false
 		}
-		l.p.request(to.node, []*outBatch{b})
+		l.p.request(to.Node, []*outBatch{b})
 		if len(l.p.flights) == 0 {
 			return false
 		}
@@ -166,31 +167,31 @@ func (l *latecomer) lose() (took bool) {
 		timer := l.p.env.Clock.NewTimer(l.Timeout)
 		defer timer.Stop()
 		select {
-		case <-f.call.done:
+		case <-f.call.Done:
 		case <-timer.C():
-			f.link.close(errTimeout)
-			<-f.call.done
+			f.link.Close(actor.ErrTimeout)
+			<-f.call.Done
 		}
-		l.p.env.Recorder.End(f.ops[0], history.OutcomeMaybe, 0, f.call.at)
+		l.p.env.Recorder.End(f.ops[0], history.OutcomeMaybe, 0, f.call.At)
 		l.p.retry(b)
-		return f.call.err == nil
+		return f.call.Err == nil
 	})
 }
 
 // read reads the partition, so the history shows the offset of each record.
 func (l *latecomer) read() {
 	l.until(func() bool {
-		offset, ok := l.fetcher.listOffset(l.at, history.Earliest)
+		offset, ok := l.fetcher.ListOffset(l.at, history.Earliest)
 		if !ok {
 			return false
 		}
-		l.at.position = offset
-		_, link := l.fetcher.lead(l.Topic, 0)
+		l.at.Position = offset
+		_, link := l.fetcher.Lead(l.Topic, 0)
 		if link == nil {
 			return false
 		}
-		results, ok := l.fetcher.fetch(link, []*cursor{l.at}, fetchLimits{maxBytes: memberFetchBytes, partBytes: memberFetchBytes}, nil)
-		return ok && len(results) == 1 && results[0].code == int16(kafka.ErrNone)
+		results, ok := l.fetcher.Fetch(link, []*actor.Cursor{l.at}, actor.FetchLimits{MaxBytes: memberFetchBytes, PartBytes: memberFetchBytes}, nil)
+		return ok && len(results) == 1 && results[0].Code == int16(kafka.ErrNone)
 	})
-	l.p.env.trace(fmt.Sprintf("batch of sequence %d waits", l.p.lane(l.Topic, 0).sequence))
+	l.p.env.Trace(fmt.Sprintf("batch of sequence %d waits", l.p.lane(l.Topic, 0).sequence))
 }

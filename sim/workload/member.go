@@ -9,6 +9,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 const (
@@ -48,21 +49,21 @@ type Member struct {
 func (a Member) Run(env *Env) { newMember(a, env).run() }
 
 func newMember(a Member, env *Env) *member {
-	return &member{Member: a, env: env, fetcher: newFetcher(newClient(env, a.Timeout)), coordinator: anyNode, generation: history.Unknown}
+	return &member{Member: a, env: env, fetcher: actor.NewFetcher(actor.NewClient(env, a.Timeout)), coordinator: actor.AnyNode, generation: history.Unknown}
 }
 
 // run runs the member until it is stopped.
 func (m *member) run() {
 	env := m.env
-	defer m.fetcher.close()
-	for !env.stopping() {
-		env.rest(m.Rests)
+	defer m.fetcher.Close()
+	for !env.Stopping() {
+		env.Rest(m.Rests)
 		if m.out {
 			m.outside()
 		} else {
 			m.step()
 		}
-		m.fetcher.pause(m.Every/2 + time.Duration(env.Rand.Int64N(int64(m.Every)+1)))
+		m.fetcher.Pause(m.Every/2 + time.Duration(env.Rand.Int64N(int64(m.Every)+1)))
 	}
 }
 
@@ -71,7 +72,7 @@ type member struct {
 	Member
 	work        func() // replaces the default of reading and committing
 	env         *Env
-	fetcher     *fetcher
+	fetcher     *actor.Fetcher
 	coordinator int32
 	code        int16 // error code of the coordinator's last response
 	id          string
@@ -81,29 +82,29 @@ type member struct {
 	out         bool       // a mute member was removed
 	back        clock.Mono // when the removed member returns
 	planned     int32
-	cursors     []*cursor
+	cursors     []*actor.Cursor
 	beat        clock.Mono // when the next heartbeat is due
 	confirmedAt clock.Mono // send time of the last request that confirmed membership
 	checkedAt   clock.Mono // when the leader last checked for new partitions
 }
 
 func (m *member) step() {
-	if !m.fetcher.refresh(m.Topics) {
+	if !m.fetcher.Refresh(m.Topics) {
 		return
 	}
-	if m.coordinator == anyNode && !m.findCoordinator() {
+	if m.coordinator == actor.AnyNode && !m.findCoordinator() {
 		return
 	}
 	if !m.joined {
 		m.join()
 		return
 	}
-	if m.Mortal && m.env.calm() {
+	if m.Mortal && m.env.IsCalm() {
 		m.end()
 		return
 	}
-	if !m.env.calm() {
-		switch draw := m.env.Rand.IntN(perMille); {
+	if !m.env.IsCalm() {
+		switch draw := m.env.Rand.IntN(actor.PerMille); {
 		case draw < m.Deaths:
 			m.die()
 			return
@@ -128,7 +129,7 @@ func (m *member) live() {
 		m.work()
 	} else if m.joined && len(m.cursors) > 0 {
 		m.read()
-		if m.env.Rand.IntN(perMille) < commitOne {
+		if m.env.Rand.IntN(actor.PerMille) < commitOne {
 			m.commit()
 		}
 	}
@@ -141,8 +142,8 @@ func (m *member) checkPartitions() {
 		return
 	}
 	m.checkedAt = now
-	m.fetcher.stale = true
-	if m.fetcher.refresh(m.Topics) && m.known() != m.planned {
+	m.fetcher.Stale = true
+	if m.fetcher.Refresh(m.Topics) && m.known() != m.planned {
 		m.joined = false
 	}
 }
@@ -157,29 +158,29 @@ func (m *member) known() (n int32) {
 
 // read fetches once from every assigned partition.
 func (m *member) read() {
-	ready := make([]*cursor, 0, len(m.cursors))
+	ready := make([]*actor.Cursor, 0, len(m.cursors))
 	for _, at := range m.cursors {
-		if at.position >= 0 {
+		if at.Position >= 0 {
 			ready = append(ready, at)
 		}
 	}
-	links, groups := m.fetcher.groupByLeader(ready)
+	links, groups := m.fetcher.GroupByLeader(ready)
 	for i, l := range links {
-		if l.isDead() || m.env.stopping() {
+		if l.IsDead() || m.env.Stopping() {
 			continue
 		}
-		results, _ := m.fetcher.fetch(l, m.fetcher.rotated(groups[i]), fetchLimits{
-			minBytes: 1, maxBytes: memberFetchBytes, partBytes: memberFetchBytes, maxWait: min(memberFetchWait, m.Every), poll: true,
+		results, _ := m.fetcher.Fetch(l, m.fetcher.Rotated(groups[i]), actor.FetchLimits{
+			MinBytes: 1, MaxBytes: memberFetchBytes, PartBytes: memberFetchBytes, MaxWait: min(memberFetchWait, m.Every), Poll: true,
 		}, nil)
-		m.fetcher.advance(results)
+		advance(m.fetcher, results)
 	}
 }
 
 // find determines the start positions: the committed offsets, or else the log start offsets.
 func (m *member) find() {
-	var asking []*cursor
+	var asking []*actor.Cursor
 	for _, at := range m.cursors {
-		if !at.asked {
+		if !at.Asked {
 			asking = append(asking, at)
 		}
 	}
@@ -187,9 +188,9 @@ func (m *member) find() {
 		m.fetchOffsets(asking)
 	}
 	for _, at := range m.cursors {
-		if at.asked && at.position < 0 {
-			if offset, ok := m.fetcher.listOffset(at, history.Earliest); ok {
-				m.fetcher.seek(at, offset)
+		if at.Asked && at.Position < 0 {
+			if offset, ok := m.fetcher.ListOffset(at, history.Earliest); ok {
+				m.fetcher.Seek(at, offset)
 			}
 		}
 	}
@@ -197,15 +198,15 @@ func (m *member) find() {
 
 // die makes the member disappear silently for a while.
 func (m *member) die() {
-	m.env.trace("dies, member " + m.id)
+	m.env.Trace("dies, member " + m.id)
 	m.forget()
-	m.env.sleepIdle(m.Away)
+	m.env.SleepIdle(m.Away)
 }
 
 // end makes the member disappear silently and permanently. The history records a leave, but no
 // request is sent.
 func (m *member) end() {
-	m.env.trace("dies permanently, member " + m.id)
+	m.env.Trace("dies permanently, member " + m.id)
 	op := m.op(history.KindLeaveGroup, history.Unknown)
 	m.env.Recorder.Begin(op)
 	m.env.Recorder.End(op, history.OutcomeMaybe, 0, m.env.Recorder.Now())
@@ -215,15 +216,15 @@ func (m *member) end() {
 
 // forget discards the state that a process loses when it exits.
 func (m *member) forget() {
-	m.fetcher.close()
-	m.id, m.generation, m.joined, m.leads, m.cursors, m.coordinator = "", history.Unknown, false, false, nil, anyNode
+	m.fetcher.Close()
+	m.id, m.generation, m.joined, m.leads, m.cursors, m.coordinator = "", history.Unknown, false, false, nil, actor.AnyNode
 }
 
 // handleCode reacts to an error code from the coordinator and reports whether it indicates success.
 func (m *member) handleCode(code int16) bool {
 	if code != m.code {
 		m.code = code
-		m.env.trace(fmt.Sprintf("node %d returns %s", m.coordinator, kafka.ErrorCode(code).Name()))
+		m.env.Trace(fmt.Sprintf("node %d returns %s", m.coordinator, kafka.ErrorCode(code).Name()))
 	}
 	switch kafka.ErrorCode(code) {
 	case kafka.ErrNone:
@@ -236,7 +237,7 @@ func (m *member) handleCode(code int16) bool {
 		m.id, m.joined = "", false
 	case kafka.ErrCoordinatorLoadInProgress, kafka.ErrUnstableOffsetCommit:
 	default:
-		m.coordinator = anyNode
+		m.coordinator = actor.AnyNode
 	}
 	return false
 }
@@ -266,16 +267,16 @@ func (m *member) outside() {
 	if m.back == 0 {
 		m.back = now.Add(m.Away)
 	}
-	if m.back <= now && !m.env.calm() {
+	if m.back <= now && !m.env.IsCalm() {
 		m.out, m.back = false, 0
 		return
 	}
-	if l := m.fetcher.link(anyNode); l != nil {
+	if l := m.fetcher.Link(actor.AnyNode); l != nil {
 		req := kmsg.NewPtrListGroupsRequest()
-		m.fetcher.setVersion(req, anyVersion)
-		op := &history.Op{Client: m.env.Name, Node: l.node, Kind: history.KindMetadata}
-		if call := m.fetcher.record(l, req, op); call.err == nil {
-			m.env.Recorder.Answered(op, call.resp.(*kmsg.ListGroupsResponse).ErrorCode, call.at)
+		m.fetcher.SetVersion(req, actor.AnyVersion)
+		op := &history.Op{Client: m.env.Name, Node: l.Node, Kind: history.KindMetadata}
+		if call := m.fetcher.Record(l, req, op); call.Err == nil {
+			m.env.Recorder.Answered(op, call.Resp.(*kmsg.ListGroupsResponse).ErrorCode, call.At)
 		}
 	}
 }

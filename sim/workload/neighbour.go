@@ -5,6 +5,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // Neighbour is a rack-aware consumer that fetches from the replica that the leader recommends
@@ -22,19 +23,19 @@ type Neighbour struct {
 // Run implements Actor.
 func (a Neighbour) Run(env *Env) {
 	n := &neighbour{
-		Neighbour: a, near: map[part]int32{},
-		consumer: consumer{Consumer: Consumer{Topics: a.Topics}, env: env, fetcher: newFetcher(newClient(env, a.Timeout))},
+		Neighbour: a, near: map[actor.Part]int32{},
+		consumer: consumer{Consumer: Consumer{Topics: a.Topics}, env: env, fetcher: actor.NewFetcher(actor.NewClient(env, a.Timeout))},
 	}
-	n.fetcher.least = fetchRack
-	defer n.fetcher.close()
-	for !env.stopping() {
-		if n.fetcher.refresh(a.Topics) {
+	n.fetcher.Least = actor.FetchRack
+	defer n.fetcher.Close()
+	for !env.Stopping() {
+		if n.fetcher.Refresh(a.Topics) {
 			n.assign()
 			for _, at := range n.cursors {
 				n.read(at)
 			}
 		}
-		n.fetcher.pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
+		n.fetcher.Pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
 	}
 }
 
@@ -42,46 +43,46 @@ func (a Neighbour) Run(env *Env) {
 type neighbour struct {
 	Neighbour
 	consumer
-	near map[part]int32 // the preferred read replica of each partition
+	near map[actor.Part]int32 // the preferred read replica of each partition
 }
 
 // read fetches one partition from its preferred replica or its leader.
-func (n *neighbour) read(at *cursor) {
-	if n.env.stopping() {
+func (n *neighbour) read(at *actor.Cursor) {
+	if n.env.Stopping() {
 		return
 	}
-	if at.position < 0 {
-		if offset, ok := n.fetcher.listOffset(at, history.Earliest); ok {
-			n.fetcher.seek(at, offset)
+	if at.Position < 0 {
+		if offset, ok := n.fetcher.ListOffset(at, history.Earliest); ok {
+			n.fetcher.Seek(at, offset)
 		}
 		return
 	}
-	key := part{at.topic.ID, at.number}
+	key := actor.Part{Topic: at.Topic.ID, Number: at.Number}
 	node, there := n.near[key]
 	if !there {
-		known, ok := n.fetcher.leaders[key]
+		known, ok := n.fetcher.Leaders[key]
 		if !ok {
-			n.fetcher.stale = true
+			n.fetcher.Stale = true
 			return
 		}
-		node = known.node
+		node = known.Node
 	}
-	l := n.fetcher.link(node)
+	l := n.fetcher.Link(node)
 	if l == nil {
 		delete(n.near, key)
 		return
 	}
-	results, ok := n.fetcher.fetch(l, []*cursor{at}, fetchLimits{minBytes: 1, maxBytes: n.MaxBytes, partBytes: n.MaxBytes, maxWait: n.MaxWait, rack: n.Rack}, nil)
+	results, ok := n.fetcher.Fetch(l, []*actor.Cursor{at}, actor.FetchLimits{MinBytes: 1, MaxBytes: n.MaxBytes, PartBytes: n.MaxBytes, MaxWait: n.MaxWait, Rack: n.Rack}, nil)
 	if !ok || len(results) == 0 {
 		delete(n.near, key)
 		return
 	}
 	switch a := &results[0]; {
-	case a.preferred >= 0:
-		n.near[key] = a.preferred
-	case !there || a.code == 0:
-		n.fetcher.advance(results)
-	case kafka.ErrorCode(a.code) != kafka.ErrFencedLeaderEpoch && kafka.ErrorCode(a.code) != kafka.ErrUnknownLeaderEpoch && a.code != codeDoubted:
+	case a.Preferred >= 0:
+		n.near[key] = a.Preferred
+	case !there || a.Code == 0:
+		advance(n.fetcher, results)
+	case kafka.ErrorCode(a.Code) != kafka.ErrFencedLeaderEpoch && kafka.ErrorCode(a.Code) != kafka.ErrUnknownLeaderEpoch && a.Code != actor.CodeDoubted:
 		delete(n.near, key) // return to the leader
 	}
 }

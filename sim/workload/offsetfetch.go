@@ -7,18 +7,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // offsetQuery is a query for one group's committed offsets at some cursors.
 type offsetQuery struct {
 	of      *member
-	cursors []*cursor
+	cursors []*actor.Cursor
 	all     bool // request all committed offsets instead of listing partitions
 	ops     []*history.Op
 }
 
 // fetchOffsets requests the committed offsets for some cursors.
-func (m *member) fetchOffsets(asking []*cursor) {
+func (m *member) fetchOffsets(asking []*actor.Cursor) {
 	m.queryOffsets([]*offsetQuery{{of: m, cursors: asking}})
 }
 
@@ -28,30 +29,30 @@ func (m *member) queryOffsets(about []*offsetQuery) {
 	if l == nil {
 		return
 	}
-	req := m.offsetFetchRequest(about, l.node)
+	req := m.offsetFetchRequest(about, l.Node)
 	for _, q := range about {
 		for _, op := range q.ops {
 			m.env.Recorder.Begin(op)
 		}
 	}
-	call := l.roundTrip(req, m.Timeout)
-	if call.err != nil {
+	call := l.RoundTrip(req, m.Timeout)
+	if call.Err != nil {
 		for _, q := range about {
 			for _, op := range q.ops {
-				m.env.Recorder.End(op, history.OutcomeFailed, 0, call.at)
+				m.env.Recorder.End(op, history.OutcomeFailed, 0, call.At)
 			}
 		}
-		m.fetcher.failed(call.err)
-		m.coordinator = anyNode
+		m.fetcher.Failed(call.Err)
+		m.coordinator = actor.AnyNode
 		return
 	}
-	m.fetcher.succeeded()
-	groups := groupsIn(call.resp.(*kmsg.OffsetFetchResponse), m.Group)
+	m.fetcher.Succeeded()
+	groups := groupsIn(call.Resp.(*kmsg.OffsetFetchResponse), m.Group)
 	for _, q := range about {
 		i := slices.IndexFunc(groups, func(g kmsg.OffsetFetchResponseGroup) bool { return g.Group == q.of.Group })
 		for j, at := range q.cursors {
 			if i < 0 {
-				m.fetcher.mismatch(q.ops[j], call)
+				m.fetcher.Mismatch(q.ops[j], call)
 				continue
 			}
 			q.take(&groups[i], at, q.ops[j], call)
@@ -62,17 +63,17 @@ func (m *member) queryOffsets(about []*offsetQuery) {
 // offsetFetchRequest builds the request and its operations.
 func (m *member) offsetFetchRequest(about []*offsetQuery, node int32) *kmsg.OffsetFetchRequest {
 	req := kmsg.NewPtrOffsetFetchRequest()
-	least := int16(anyVersion)
+	least := int16(actor.AnyVersion)
 	if slices.ContainsFunc(about, func(q *offsetQuery) bool { return q.all }) {
-		least = offsetFetchAll
+		least = actor.OffsetFetchAll
 	}
 	if len(about) > 1 {
-		least = offsetFetchGroups
+		least = actor.OffsetFetchGroups
 	}
 	if m.work != nil {
-		least = max(least, offsetFetchStable) // do not resume from an offset that an open transaction may change
+		least = max(least, actor.OffsetFetchStable) // do not resume from an offset that an open transaction may change
 	}
-	m.fetcher.setVersion(req, least)
+	m.fetcher.SetVersion(req, least)
 	req.RequireStable = m.work != nil || m.env.Rand.IntN(2) == 0
 	travel := m.env.Recorder.NewRequest()
 	for _, q := range about {
@@ -80,19 +81,19 @@ func (m *member) offsetFetchRequest(about []*offsetQuery, node int32) *kmsg.Offs
 		group.Group = q.of.Group
 		for _, at := range q.cursors {
 			op := q.of.offsetOp(history.KindFetchOffset, at, node, travel)
-			op.Offset.Stable = req.RequireStable && req.Version >= offsetFetchStable
+			op.Offset.Stable = req.RequireStable && req.Version >= actor.OffsetFetchStable
 			q.ops = append(q.ops, op)
 			if q.all {
 				continue
 			}
-			i := slices.IndexFunc(group.Topics, func(t kmsg.OffsetFetchRequestGroupTopic) bool { return t.TopicID == at.topic.ID })
+			i := slices.IndexFunc(group.Topics, func(t kmsg.OffsetFetchRequestGroupTopic) bool { return t.TopicID == at.Topic.ID })
 			if i < 0 {
 				t := kmsg.NewOffsetFetchRequestGroupTopic()
-				t.Topic, t.TopicID = at.topic.Spec.Name, at.topic.ID
+				t.Topic, t.TopicID = at.Topic.Spec.Name, at.Topic.ID
 				i = len(group.Topics)
 				group.Topics = append(group.Topics, t)
 			}
-			group.Topics[i].Partitions = append(group.Topics[i].Partitions, at.number)
+			group.Topics[i].Partitions = append(group.Topics[i].Partitions, at.Number)
 		}
 		req.Groups = append(req.Groups, group)
 	}
@@ -108,7 +109,7 @@ func (m *member) offsetFetchRequest(about []*offsetQuery, node int32) *kmsg.Offs
 // groupsIn returns the groups in a response. Older versions contain only the requested group,
 // without its name.
 func groupsIn(resp *kmsg.OffsetFetchResponse, asked string) []kmsg.OffsetFetchResponseGroup {
-	if resp.Version >= offsetFetchGroups {
+	if resp.Version >= actor.OffsetFetchGroups {
 		return resp.Groups
 	}
 	group := kmsg.NewOffsetFetchResponseGroup()
@@ -128,9 +129,9 @@ func groupsIn(resp *kmsg.OffsetFetchResponse, asked string) []kmsg.OffsetFetchRe
 
 // take processes the response for one cursor. If all offsets were requested, a missing partition
 // has no committed offset.
-func (q *offsetQuery) take(group *kmsg.OffsetFetchResponseGroup, at *cursor, op *history.Op, call *call) {
+func (q *offsetQuery) take(group *kmsg.OffsetFetchResponseGroup, at *actor.Cursor, op *history.Op, call *actor.Call) {
 	m := q.of
-	p := committedAt(group, at, call.resp.GetVersion() >= offsetFetchByID)
+	p := committedAt(group, at, call.Resp.GetVersion() >= actor.OffsetFetchByID)
 	code := group.ErrorCode
 	switch {
 	case code != 0:
@@ -138,33 +139,33 @@ func (q *offsetQuery) take(group *kmsg.OffsetFetchResponseGroup, at *cursor, op 
 		code = p.ErrorCode
 	case !q.all:
 		m.env.Recorder.Fail(m.env.Name, fmt.Sprintf("the OffsetFetch response omits %s", at))
-		m.env.Recorder.End(op, history.OutcomeFailed, 0, call.at)
+		m.env.Recorder.End(op, history.OutcomeFailed, 0, call.At)
 		return
 	}
 	if code == 0 {
-		at.asked, at.position = true, history.Unknown
+		at.Asked, at.Position = true, history.Unknown
 		if p != nil {
-			at.position = p.Offset
+			at.Position = p.Offset
 			if p.Metadata != nil {
-				op.Offset.Metadata = withEpoch(call.resp.GetVersion(), p.LeaderEpoch, *p.Metadata)
+				op.Offset.Metadata = withEpoch(call.Resp.GetVersion(), p.LeaderEpoch, *p.Metadata)
 			}
 		}
-		op.Offset.Value = at.position
+		op.Offset.Value = at.Position
 	}
-	m.fetcher.noteCoordinator(op)
-	m.env.Recorder.Answered(op, code, call.at)
+	m.fetcher.NoteCoordinator(op)
+	m.env.Recorder.Answered(op, code, call.At)
 	m.handleCode(code)
 }
 
 // committedAt returns a cursor's entry in a response, or nil.
-func committedAt(group *kmsg.OffsetFetchResponseGroup, at *cursor, byID bool) *kmsg.OffsetFetchResponseGroupTopicPartition {
+func committedAt(group *kmsg.OffsetFetchResponseGroup, at *actor.Cursor, byID bool) *kmsg.OffsetFetchResponseGroupTopicPartition {
 	for i := range group.Topics {
 		t := &group.Topics[i]
-		if byID && t.TopicID != at.topic.ID || !byID && t.Topic != at.topic.Spec.Name {
+		if byID && t.TopicID != at.Topic.ID || !byID && t.Topic != at.Topic.Spec.Name {
 			continue
 		}
 		for j := range t.Partitions {
-			if t.Partitions[j].Partition == at.number {
+			if t.Partitions[j].Partition == at.Number {
 				return &t.Partitions[j]
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // A commit carries a leader epoch, which the broker stores without validation. Some commits repeat
@@ -21,7 +22,7 @@ const (
 // withEpoch returns the fetched metadata of a commit, with the embedded epoch replaced by the
 // fetched leader epoch.
 func withEpoch(version int16, epoch int32, metadata string) string {
-	if value, _, marked := strings.Cut(metadata, epochMark); marked && version >= offsetFetchEpoch {
+	if value, _, marked := strings.Cut(metadata, epochMark); marked && version >= actor.OffsetFetchEpoch {
 		return value + epochMark + strconv.Itoa(int(epoch))
 	}
 	return metadata
@@ -34,50 +35,50 @@ func (m *member) commit() {
 		return
 	}
 	req := kmsg.NewPtrOffsetCommitRequest()
-	m.fetcher.setVersion(req, m.leastStatic(commitStatic))
+	m.fetcher.SetVersion(req, m.leastStatic(actor.CommitStatic))
 	req.Group, req.Generation, req.MemberID, req.InstanceID = m.Group, m.generation, m.id, m.instance()
 	travel := m.env.Recorder.NewRequest()
 	var ops []*history.Op
 	for _, at := range m.cursors {
-		if at.position < 0 {
+		if at.Position < 0 {
 			continue
 		}
 		value := m.env.Recorder.NewValue()
 		metadata := "m" + strconv.FormatUint(value, 10)
-		i := slices.IndexFunc(req.Topics, func(t kmsg.OffsetCommitRequestTopic) bool { return t.TopicID == at.topic.ID })
+		i := slices.IndexFunc(req.Topics, func(t kmsg.OffsetCommitRequestTopic) bool { return t.TopicID == at.Topic.ID })
 		if i < 0 {
 			t := kmsg.NewOffsetCommitRequestTopic()
-			t.Topic, t.TopicID = at.topic.Spec.Name, at.topic.ID
+			t.Topic, t.TopicID = at.Topic.Spec.Name, at.Topic.ID
 			i = len(req.Topics)
 			req.Topics = append(req.Topics, t)
 		}
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
-		p.Partition, p.Offset, p.Metadata = at.number, at.position, &metadata
-		if req.Version >= commitEpoch && value%2 == 0 {
+		p.Partition, p.Offset, p.Metadata = at.Number, at.Position, &metadata
+		if req.Version >= actor.CommitEpoch && value%2 == 0 {
 			p.LeaderEpoch = int32(value % epochRange)
 			metadata += epochMark + strconv.Itoa(int(p.LeaderEpoch))
 		}
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
-		op := m.offsetOp(history.KindCommitOffset, at, l.node, travel)
-		op.Offset.Value, op.Offset.Metadata = at.position, metadata
+		op := m.offsetOp(history.KindCommitOffset, at, l.Node, travel)
+		op.Offset.Value, op.Offset.Metadata = at.Position, metadata
 		ops = append(ops, op)
 	}
 	if len(ops) == 0 {
 		return
 	}
-	if call := m.submit(l, req, ops); call.err == nil {
+	if call := m.submit(l, req, ops); call.Err == nil {
 		m.committed(call, ops)
 	}
 }
 
 // committed processes an OffsetCommit response.
-func (m *member) committed(call *call, ops []*history.Op) {
-	resp := call.resp.(*kmsg.OffsetCommitResponse)
+func (m *member) committed(call *actor.Call, ops []*history.Op) {
+	resp := call.Resp.(*kmsg.OffsetCommitResponse)
 	for _, op := range ops {
 		code, found := int16(0), false
 		for i := range resp.Topics {
 			t := &resp.Topics[i]
-			if m.topicText(resp.Version >= commitByID, t.Topic, t.TopicID) != op.Topic {
+			if m.topicText(resp.Version >= actor.CommitByID, t.Topic, t.TopicID) != op.Topic {
 				continue
 			}
 			for j := range t.Partitions {
@@ -88,11 +89,11 @@ func (m *member) committed(call *call, ops []*history.Op) {
 		}
 		if !found {
 			m.env.Recorder.Fail(m.env.Name, fmt.Sprintf("the OffsetCommit response omits partition %d", op.Partition))
-			m.env.Recorder.End(op, history.OutcomeMaybe, 0, call.at)
+			m.env.Recorder.End(op, history.OutcomeMaybe, 0, call.At)
 			continue
 		}
-		m.fetcher.noteCoordinator(op)
-		m.env.Recorder.Answered(op, code, call.at)
+		m.fetcher.NoteCoordinator(op)
+		m.env.Recorder.Answered(op, code, call.At)
 		m.handleCode(code)
 	}
 }
@@ -107,11 +108,11 @@ func (m *member) topicText(byID bool, name string, id [16]byte) string {
 	return ""
 }
 
-func (m *member) offsetOp(kind history.Kind, at *cursor, node int32, travel int64) *history.Op {
+func (m *member) offsetOp(kind history.Kind, at *actor.Cursor, node int32, travel int64) *history.Op {
 	return &history.Op{
-		Request: travel, Client: m.env.Name, Node: node, Kind: kind, Topic: at.topic.Text(), Partition: at.number,
+		Request: travel, Client: m.env.Name, Node: node, Kind: kind, Topic: at.Topic.Text(), Partition: at.Number,
 		Offset: &history.Offset{
-			Group: m.Group, Member: m.historyID(), Generation: m.generation, Value: history.Unknown, CoordinatorEpoch: m.fetcher.epochOf(node, m.Group),
+			Group: m.Group, Member: m.historyID(), Generation: m.generation, Value: history.Unknown, CoordinatorEpoch: m.fetcher.EpochOf(node, m.Group),
 		},
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // Frequencies per 1000 steps of an Outsider.
@@ -33,24 +34,24 @@ type Outsider struct {
 
 // Run implements Actor.
 func (a Outsider) Run(env *Env) {
-	client := newClient(env, a.Timeout)
-	defer client.close()
+	client := actor.NewClient(env, a.Timeout)
+	defer client.Close()
 	o := &outsider{Outsider: a, env: env, client: client}
 	for _, group := range a.Groups {
 		o.perGroup = append(o.perGroup, outside(client, group, a.Topics))
 	}
-	for !env.stopping() {
-		if client.refresh(a.Topics) {
+	for !env.Stopping() {
+		if client.Refresh(a.Topics) {
 			o.step()
 		}
-		client.pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
+		client.Pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
 	}
 }
 
 // outside returns a member value for sending requests to a group's coordinator as a non-member.
-func outside(c *client, group string, topics []*Topic) *member {
+func outside(c *actor.Client, group string, topics []*Topic) *member {
 	return &member{
-		Member: Member{Group: group, Topics: topics, Timeout: c.limit}, env: c.env, fetcher: newFetcher(c), coordinator: anyNode, generation: history.Unknown,
+		Member: Member{Group: group, Topics: topics, Timeout: c.CallTimeout}, env: c.Env, fetcher: actor.NewFetcher(c), coordinator: actor.AnyNode, generation: history.Unknown,
 	}
 }
 
@@ -58,31 +59,31 @@ func outside(c *client, group string, topics []*Topic) *member {
 type outsider struct {
 	Outsider
 	env      *Env
-	client   *client
+	client   *actor.Client
 	perGroup []*member // one per group
 }
 
 func (o *outsider) step() {
 	at := o.perGroup[o.env.Rand.IntN(len(o.perGroup))]
-	if o.Node > 0 && o.client.groupLogs > 0 && !o.env.calm() { // the history needs the coordinator's epoch
+	if o.Node > 0 && o.client.GroupLogs > 0 && !o.env.IsCalm() { // the history needs the coordinator's epoch
 		at.coordinator = o.Node
 		o.read(at)
 		return
 	}
-	if at.coordinator == anyNode && !at.findCoordinator() {
+	if at.coordinator == actor.AnyNode && !at.findCoordinator() {
 		return
 	}
-	draw := o.env.Rand.IntN(perMille)
+	draw := o.env.Rand.IntN(actor.PerMille)
 	switch {
 	case draw < outsiderCommits:
 		at.cursors = o.some()
 		for _, s := range at.cursors {
-			s.position = o.env.Rand.Int64N(outsiderOffsetMax)
+			s.Position = o.env.Rand.Int64N(outsiderOffsetMax)
 		}
 		at.commit()
-	case draw < outsiderCommits+outsiderDeletes && !o.env.calm():
+	case draw < outsiderCommits+outsiderDeletes && !o.env.IsCalm():
 		at.deleteOffsets(o.some())
-	case draw < outsiderCommits+outsiderDeletes+outsiderDissolve && !o.env.calm():
+	case draw < outsiderCommits+outsiderDeletes+outsiderDissolve && !o.env.IsCalm():
 		at.deleteGroups(o.groups(at))
 	default:
 		o.read(at)
@@ -105,17 +106,17 @@ func (o *outsider) read(at *member) {
 }
 
 // all returns cursors for all known partitions.
-func (o *outsider) all() (cursors []*cursor) {
+func (o *outsider) all() (cursors []*actor.Cursor) {
 	for _, t := range o.Topics {
 		for number := range t.Partitions() {
-			cursors = append(cursors, &cursor{topic: t, number: number, position: history.Unknown})
+			cursors = append(cursors, &actor.Cursor{Topic: t, Number: number, Position: history.Unknown})
 		}
 	}
 	return cursors
 }
 
 // some returns cursors for a few random partitions.
-func (o *outsider) some() []*cursor {
+func (o *outsider) some() []*actor.Cursor {
 	cursors := o.all()
 	o.env.Rand.Shuffle(len(cursors), func(i, j int) { cursors[i], cursors[j] = cursors[j], cursors[i] })
 	return cursors[:1+o.env.Rand.IntN(min(3, len(cursors)))]
@@ -131,45 +132,45 @@ func (o *outsider) groups(at *member) []string {
 
 // deleteOffsets deletes the committed offsets of some partitions (KIP-496). The history records
 // that as a write of "no offset".
-func (m *member) deleteOffsets(cursors []*cursor) {
+func (m *member) deleteOffsets(cursors []*actor.Cursor) {
 	l := m.toCoordinator()
 	if l == nil {
 		return
 	}
 	req := kmsg.NewPtrOffsetDeleteRequest()
-	m.fetcher.setVersion(req, anyVersion)
+	m.fetcher.SetVersion(req, actor.AnyVersion)
 	req.Group = m.Group
 	travel := m.env.Recorder.NewRequest()
 	ops := make([]*history.Op, len(cursors))
 	for i, at := range cursors {
-		j := slices.IndexFunc(req.Topics, func(t kmsg.OffsetDeleteRequestTopic) bool { return t.Topic == at.topic.Spec.Name })
+		j := slices.IndexFunc(req.Topics, func(t kmsg.OffsetDeleteRequestTopic) bool { return t.Topic == at.Topic.Spec.Name })
 		if j < 0 {
 			j = len(req.Topics)
-			req.Topics = append(req.Topics, kmsg.OffsetDeleteRequestTopic{Topic: at.topic.Spec.Name})
+			req.Topics = append(req.Topics, kmsg.OffsetDeleteRequestTopic{Topic: at.Topic.Spec.Name})
 		}
-		req.Topics[j].Partitions = append(req.Topics[j].Partitions, kmsg.OffsetDeleteRequestTopicPartition{Partition: at.number})
-		ops[i] = m.offsetOp(history.KindCommitOffset, at, l.node, travel)
+		req.Topics[j].Partitions = append(req.Topics[j].Partitions, kmsg.OffsetDeleteRequestTopicPartition{Partition: at.Number})
+		ops[i] = m.offsetOp(history.KindCommitOffset, at, l.Node, travel)
 	}
 	call := m.submit(l, req, ops)
-	if call.err != nil {
+	if call.Err != nil {
 		return
 	}
-	resp := call.resp.(*kmsg.OffsetDeleteResponse)
+	resp := call.Resp.(*kmsg.OffsetDeleteResponse)
 	for i, at := range cursors {
 		code, found := resp.ErrorCode, resp.ErrorCode != 0
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
-				if !found && t.Topic == at.topic.Spec.Name && p.Partition == at.number {
+				if !found && t.Topic == at.Topic.Spec.Name && p.Partition == at.Number {
 					code, found = p.ErrorCode, true
 				}
 			}
 		}
 		if !found {
-			m.fetcher.mismatch(ops[i], call)
+			m.fetcher.Mismatch(ops[i], call)
 			continue
 		}
-		m.fetcher.noteCoordinator(ops[i])
-		m.env.Recorder.Answered(ops[i], code, call.at)
+		m.fetcher.NoteCoordinator(ops[i])
+		m.env.Recorder.Answered(ops[i], code, call.At)
 	}
 	m.checkCoordinator(resp.ErrorCode)
 }
@@ -181,27 +182,27 @@ func (m *member) deleteGroups(groups []string) {
 		return
 	}
 	req := kmsg.NewPtrDeleteGroupsRequest()
-	m.fetcher.setVersion(req, anyVersion)
+	m.fetcher.SetVersion(req, actor.AnyVersion)
 	req.Groups = groups
 	travel := m.env.Recorder.NewRequest()
 	ops := make([]*history.Op, len(groups))
 	for i, group := range groups {
 		ops[i] = &history.Op{
-			Request: travel, Client: m.env.Name, Node: l.node, Kind: history.KindDeleteGroup, Group: &history.Group{Group: group, Generation: history.Unknown},
+			Request: travel, Client: m.env.Name, Node: l.Node, Kind: history.KindDeleteGroup, Group: &history.Group{Group: group, Generation: history.Unknown},
 		}
 	}
 	call := m.submit(l, req, ops)
-	if call.err != nil {
+	if call.Err != nil {
 		return
 	}
-	resp := call.resp.(*kmsg.DeleteGroupsResponse)
+	resp := call.Resp.(*kmsg.DeleteGroupsResponse)
 	for i, group := range groups {
 		j := slices.IndexFunc(resp.Groups, func(g kmsg.DeleteGroupsResponseGroup) bool { return g.Group == group })
 		if j < 0 {
-			m.fetcher.mismatch(ops[i], call)
+			m.fetcher.Mismatch(ops[i], call)
 			continue
 		}
-		m.env.Recorder.Answered(ops[i], resp.Groups[j].ErrorCode, call.at)
+		m.env.Recorder.Answered(ops[i], resp.Groups[j].ErrorCode, call.At)
 		if group == m.Group {
 			m.checkCoordinator(resp.Groups[j].ErrorCode)
 		}
@@ -210,20 +211,20 @@ func (m *member) deleteGroups(groups []string) {
 
 // submit starts the operations and sends their request to the coordinator. It ends them if there is
 // no response.
-func (m *member) submit(l *link, req kmsg.Request, ops []*history.Op) *call {
+func (m *member) submit(l *actor.Link, req kmsg.Request, ops []*history.Op) *actor.Call {
 	for _, op := range ops {
 		m.env.Recorder.Begin(op)
 	}
-	call := l.roundTrip(req, m.Timeout)
-	if call.err == nil {
-		m.fetcher.succeeded()
+	call := l.RoundTrip(req, m.Timeout)
+	if call.Err == nil {
+		m.fetcher.Succeeded()
 		return call
 	}
 	for _, op := range ops {
-		m.env.Recorder.End(op, call.unknown(), 0, call.at)
+		m.env.Recorder.End(op, call.Unknown(), 0, call.At)
 	}
-	m.fetcher.failed(call.err)
-	m.coordinator = anyNode
+	m.fetcher.Failed(call.Err)
+	m.coordinator = actor.AnyNode
 	return call
 }
 
@@ -231,6 +232,6 @@ func (m *member) submit(l *link, req kmsg.Request, ops []*history.Op) *call {
 func (m *member) checkCoordinator(code int16) {
 	switch kafka.ErrorCode(code) {
 	case kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable:
-		m.coordinator = anyNode
+		m.coordinator = actor.AnyNode
 	}
 }

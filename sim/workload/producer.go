@@ -12,14 +12,13 @@ import (
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/simhook/bound"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/records"
 )
 
 const (
-	inFlightMax       = 5   // requests in flight per node; brokers deduplicate that many batches per producer
-	producersTries    = 200 // attempts per batch before the producer starts over with a new ID
-	retryLater        = 40 * time.Millisecond
-	perMille          = 1000
+	inFlightMax       = 5           // requests in flight per node; brokers deduplicate that many batches per producer
+	producersTries    = 200         // attempts per batch before the producer starts over with a new ID
 	produceTimeoutMin = time.Second // minimum time that a broker may wait for replicas
 )
 
@@ -46,16 +45,16 @@ type Producer struct {
 
 // Run implements Actor.
 func (a Producer) Run(env *Env) {
-	p := newProducer(a, env, newClient(env, a.Timeout), newBatchMaker(env))
-	p.client.hasty = a.Hasty
+	p := newProducer(a, env, actor.NewClient(env, a.Timeout), actor.NewBatchMaker(env))
+	p.client.Hasty = a.Hasty
 	p.InFlight = min(max(1, p.InFlight), inFlightMax)
 	if p.Idempotent {
 		p.Acks = -1
 	}
-	defer p.client.close()
+	defer p.client.Close()
 	defer p.timer.Stop()
 	p.next = env.Clock.Mono()
-	for !env.stopping() {
+	for !env.Stopping() {
 		p.step()
 	}
 	for len(p.flights) > 0 {
@@ -68,14 +67,14 @@ func (a Producer) Run(env *Env) {
 type producer struct {
 	Producer
 	env        *Env
-	client     *client
-	maker      *batchMaker
+	client     *actor.Client
+	maker      *actor.BatchMaker
 	timer      clock.Timer
-	next       clock.Mono // when the next request is due
-	flights    []*flight  // in order of sending
-	lanes      []*lane    // in order of first use
-	lastFailed *link      // the last connection whose failure was handled
-	id         int64      // producer ID, or Unknown
+	next       clock.Mono  // when the next request is due
+	flights    []*flight   // in order of sending
+	lanes      []*lane     // in order of first use
+	lastFailed *actor.Link // the last connection whose failure was handled
+	id         int64       // producer ID, or Unknown
 	epoch      int16
 	spent      int64 // the previous producer ID
 	first      int32 // the first sequence of each lane in this epoch
@@ -83,7 +82,7 @@ type producer struct {
 
 // newProducer returns a producer without an ID. It may share its client and maker with other
 // producers of the same actor. The caller must stop its timer.
-func newProducer(a Producer, env *Env, c *client, m *batchMaker) *producer {
+func newProducer(a Producer, env *Env, c *actor.Client, m *actor.BatchMaker) *producer {
 	return &producer{
 		Producer: a, env: env, client: c, maker: m, timer: env.Clock.NewTimer(0),
 		id: history.Unknown, epoch: history.Unknown, spent: history.Unknown,
@@ -115,8 +114,8 @@ type outBatch struct {
 
 // flight is a request in flight.
 type flight struct {
-	link     *link
-	call     *call
+	link     *actor.Link
+	call     *actor.Call
 	batches  []*outBatch
 	ops      []*history.Op
 	deadline clock.Mono
@@ -135,11 +134,11 @@ func (p *producer) step() {
 		return
 	}
 	if p.Rests > 0 && p.idle() {
-		p.env.rest(p.Rests)
+		p.env.Rest(p.Rests)
 		now = p.env.Clock.Mono()
 	}
 	p.next = now.Add(p.spread())
-	if !p.client.refresh(p.Topics) {
+	if !p.client.Refresh(p.Topics) {
 		return
 	}
 	if p.Idempotent && p.id < 0 {
@@ -171,7 +170,7 @@ func (p *producer) await(until clock.Mono, stop <-chan struct{}) {
 	p.timer.Reset(until.Sub(p.env.Clock.Mono()))
 	var done chan struct{}
 	if len(p.flights) > 0 {
-		done = p.flights[0].call.done
+		done = p.flights[0].call.Done
 	}
 	select {
 	case <-done:
@@ -184,11 +183,11 @@ func (p *producer) await(until clock.Mono, stop <-chan struct{}) {
 func (p *producer) reap() {
 	for len(p.flights) > 0 {
 		f := p.flights[0]
-		if !closed(f.call.done) {
+		if !actor.Closed(f.call.Done) {
 			if p.env.Clock.Mono() < f.deadline {
 				return
 			}
-			f.link.close(errTimeout)
+			f.link.Close(actor.ErrTimeout)
 		}
 		p.flights = p.flights[1:]
 		p.complete(f)
@@ -224,10 +223,10 @@ func (p *producer) send() {
 	for range 1 + p.env.Rand.IntN(max(1, p.PartsMax)) {
 		topic := p.Topics[p.env.Rand.IntN(len(p.Topics))]
 		l := p.lane(topic, p.env.Rand.Int32N(max(1, topic.Partitions())))
-		if slices.ContainsFunc(byNode[p.client.leaders[part{topic.ID, l.number}].node], func(b *outBatch) bool { return b.lane == l }) {
+		if slices.ContainsFunc(byNode[p.client.Leaders[actor.Part{Topic: topic.ID, Number: l.number}].Node], func(b *outBatch) bool { return b.lane == l }) {
 			continue
 		}
-		to, link := p.client.lead(topic, l.number)
+		to, link := p.client.Lead(topic, l.number)
 		if link == nil || p.inFlight(link) >= p.InFlight {
 			continue
 		}
@@ -235,17 +234,17 @@ func (p *producer) send() {
 		if b == nil {
 			continue
 		}
-		if byNode[to.node] == nil {
-			nodes = append(nodes, to.node)
+		if byNode[to.Node] == nil {
+			nodes = append(nodes, to.Node)
 		}
-		byNode[to.node] = append(byNode[to.node], b)
+		byNode[to.Node] = append(byNode[to.Node], b)
 	}
 	for _, node := range nodes {
 		p.request(node, byNode[node])
 	}
 }
 
-func (p *producer) inFlight(l *link) (n int) {
+func (p *producer) inFlight(l *actor.Link) (n int) {
 	for _, f := range p.flights {
 		if f.link == l {
 			n++
@@ -290,9 +289,9 @@ func (p *producer) nextBatch(l *lane) *outBatch {
 	}
 	n := 1 + p.env.Rand.IntN(max(1, p.RecordsMax))
 	var err error
-	p.maker.suit(&l.topic.Spec)
+	p.maker.Suit(&l.topic.Spec)
 	as := records.Batch{Codec: p.Codec, ProducerID: b.id, ProducerEpoch: b.epoch, BaseSequence: b.base}
-	if b.raw, b.records, err = p.maker.fill(n, p.ValueBytes, as); err != nil {
+	if b.raw, b.records, err = p.maker.Fill(n, p.ValueBytes, as); err != nil {
 		p.env.Recorder.Fail(p.env.Name, fmt.Sprintf("make a batch: %v", err))
 		return nil
 	}
@@ -307,7 +306,7 @@ func (p *producer) nextBatch(l *lane) *outBatch {
 
 // request sends one request with batches to one node.
 func (p *producer) request(node int32, batches []*outBatch) {
-	link := p.client.link(node)
+	link := p.client.Link(node)
 	if link == nil {
 		return
 	}
@@ -317,7 +316,7 @@ func (p *producer) request(node int32, batches []*outBatch) {
 		b.tries++
 		b.flying = true
 		op := &history.Op{
-			Request: travel, Client: p.env.Name, Node: link.node, Kind: history.KindProduce, Topic: b.lane.topic.Text(), Partition: b.lane.number,
+			Request: travel, Client: p.env.Name, Node: link.Node, Kind: history.KindProduce, Topic: b.lane.topic.Text(), Partition: b.lane.number,
 			Produce: &history.Produce{
 				Acks: p.Acks, ProducerID: b.id, ProducerEpoch: b.epoch, BaseSequence: b.base, Repeats: p.Repeats && !p.Idempotent,
 				Bytes: int64(len(b.raw)), BaseOffset: history.Unknown, LogStart: history.Unknown, Records: b.records,
@@ -331,16 +330,16 @@ func (p *producer) request(node int32, batches []*outBatch) {
 		p.post(f, req)
 		return
 	}
-	f.call = link.send(req, p.Timeout)
+	f.call = link.Send(req, p.Timeout)
 	p.flights = append(p.flights, f)
-	if p.env.Rand.IntN(perMille) < p.GiveUp {
-		link.close(errGivenUp)
+	if p.env.Rand.IntN(actor.PerMille) < p.GiveUp {
+		link.Close(actor.ErrGivenUp)
 	}
 }
 
 // post sends a request with acks=0, which has no response.
 func (p *producer) post(f *flight, req *kmsg.ProduceRequest) {
-	whole, part := f.link.post(req, p.Timeout)
+	whole, part := f.link.Post(req, p.Timeout)
 	outcome := history.OutcomeOK
 	switch {
 	case !part:
@@ -357,11 +356,11 @@ func (p *producer) post(f *flight, req *kmsg.ProduceRequest) {
 
 func (p *producer) build(batches []*outBatch) *kmsg.ProduceRequest {
 	req := kmsg.NewPtrProduceRequest()
-	least := max(produceLeast, p.client.leastByID(produceByID))
+	least := max(actor.ProduceLeast, p.client.LeastByID(actor.ProduceByID))
 	if p.Codec == records.Zstd {
-		least = max(least, produceZstd)
+		least = max(least, actor.ProduceZstd)
 	}
-	p.client.setVersion(req, least)
+	p.client.SetVersion(req, least)
 	req.Acks = p.Acks
 	req.TimeoutMillis = int32(max(p.Timeout/2, produceTimeoutMin).Milliseconds())
 	for _, b := range batches {
@@ -381,27 +380,27 @@ func (p *producer) build(batches []*outBatch) *kmsg.ProduceRequest {
 
 // complete processes the result of a request.
 func (p *producer) complete(f *flight) {
-	if f.call.err != nil {
+	if f.call.Err != nil {
 		for i, b := range f.batches {
-			p.env.Recorder.End(f.ops[i], f.call.unknown(), 0, f.call.at)
-			if p.env.Rand.IntN(perMille) < p.Expires {
+			p.env.Recorder.End(f.ops[i], f.call.Unknown(), 0, f.call.At)
+			if p.env.Rand.IntN(actor.PerMille) < p.Expires {
 				p.expire(b)
 			}
 			p.retry(b)
 		}
 		if f.link != p.lastFailed { // count one failure per connection, not per request
 			p.lastFailed = f.link
-			p.client.failed(f.call.err)
+			p.client.Failed(f.call.Err)
 		}
 		return
 	}
-	p.client.succeeded()
-	resp := f.call.resp.(*kmsg.ProduceResponse)
+	p.client.Succeeded()
+	resp := f.call.Resp.(*kmsg.ProduceResponse)
 	for i, b := range f.batches {
 		response := p.partitionResponse(resp, b)
 		if response == nil {
 			p.env.Recorder.Fail(p.env.Name, fmt.Sprintf("the Produce response omits %s/%d", b.lane.topic.Spec.Name, b.lane.number))
-			p.env.Recorder.End(f.ops[i], history.OutcomeMaybe, 0, f.call.at)
+			p.env.Recorder.End(f.ops[i], history.OutcomeMaybe, 0, f.call.At)
 			p.retry(b)
 			continue
 		}
@@ -413,7 +412,7 @@ func (p *producer) complete(f *flight) {
 		if kafka.ErrorCode(code) == kafka.ErrDuplicateSequenceNumber {
 			code = 0 // clients treat it as success without an offset
 		}
-		p.env.Recorder.Answered(op, code, f.call.at)
+		p.env.Recorder.Answered(op, code, f.call.At)
 		p.handleCode(b, code, op.Node)
 	}
 }
@@ -421,7 +420,7 @@ func (p *producer) complete(f *flight) {
 func (p *producer) partitionResponse(resp *kmsg.ProduceResponse, b *outBatch) *kmsg.ProduceResponseTopicPartition {
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
-		if resp.Version >= produceByID && t.TopicID != b.lane.topic.ID || resp.Version < produceByID && t.Topic != b.lane.topic.Spec.Name {
+		if resp.Version >= actor.ProduceByID && t.TopicID != b.lane.topic.ID || resp.Version < actor.ProduceByID && t.Topic != b.lane.topic.Spec.Name {
 			continue
 		}
 		for j := range t.Partitions {
@@ -435,7 +434,7 @@ func (p *producer) partitionResponse(resp *kmsg.ProduceResponse, b *outBatch) *k
 
 // handleCode decides what to do with a batch after a node's response.
 func (p *producer) handleCode(b *outBatch, code int16, node int32) {
-	p.client.moved(code)
+	p.client.Moved(code)
 	switch e := kafka.ErrorCode(code); {
 	case b.over:
 	case code == 0:
@@ -453,7 +452,7 @@ func (p *producer) handleCode(b *outBatch, code int16, node int32) {
 // rejected ends a batch that the broker will never accept. An idempotent producer also abandons its
 // other pending batches, because its sequence now has a gap.
 func (p *producer) rejected(b *outBatch, e kafka.ErrorCode, node int32) {
-	p.env.trace(fmt.Sprintf("%s/%d sequence %d rejected: %s", b.lane.topic.Spec.Name, b.lane.number, b.base, e.Name()))
+	p.env.Trace(fmt.Sprintf("%s/%d sequence %d rejected: %s", b.lane.topic.Spec.Name, b.lane.number, b.base, e.Name()))
 	lost := e == kafka.ErrOutOfOrderSequenceNumber || e == kafka.ErrUnknownProducerID || e == kafka.ErrInvalidProducerEpoch
 	if lost && p.KeepsID {
 		p.env.Recorder.Event(history.Event{
@@ -461,7 +460,7 @@ func (p *producer) rejected(b *outBatch, e kafka.ErrorCode, node int32) {
 			Name: fmt.Sprintf("sequence %d of producer %d/%d with %s", b.base, b.id, b.epoch, e.Name()),
 		})
 	}
-	if e == kafka.ErrRecordListTooLarge && p.env.calm() { // otherwise no batch may ever fit into a tiny segment
+	if e == kafka.ErrRecordListTooLarge && p.env.IsCalm() { // otherwise no batch may ever fit into a tiny segment
 		p.ValueBytes = min(p.ValueBytes, max(p.ValueBytes/2, 16))
 	}
 	p.drop(b)
@@ -486,7 +485,7 @@ func (p *producer) expire(b *outBatch) {
 func (p *producer) renew() {
 	if p.epoch < math.MaxInt16 && p.env.Rand.IntN(2) == 0 {
 		p.epoch++
-		p.env.trace(fmt.Sprintf("producer %d begins epoch %d", p.id, p.epoch))
+		p.env.Trace(fmt.Sprintf("producer %d begins epoch %d", p.id, p.epoch))
 	} else {
 		p.spent, p.id = p.id, history.Unknown
 	}
@@ -515,6 +514,6 @@ func (p *producer) retry(b *outBatch) {
 	case b.tries >= producersTries:
 		p.expire(b)
 	default:
-		p.next = min(p.next, p.env.Clock.Mono().Add(retryLater))
+		p.next = min(p.next, p.env.Clock.Mono().Add(actor.RetryLater))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // This file makes a transactional producer race with its own requests. The brokers must keep every
@@ -56,16 +57,16 @@ type echo struct {
 
 // draws reports whether an event with the given rate occurs.
 func (x *transactor) draws(rate int) bool {
-	return rate > 0 && !x.env.calm() && x.env.Rand.IntN(perMille) < rate
+	return rate > 0 && !x.env.IsCalm() && x.env.Rand.IntN(actor.PerMille) < rate
 }
 
 // outwaits waits for the calls for a log-uniform time, and reports whether all have completed.
-func (x *transactor) outwaits(calls ...*call) bool {
+func (x *transactor) outwaits(calls ...*actor.Call) bool {
 	timer := x.env.Clock.NewTimer(time.Duration(float64(patienceLeast) * math.Pow(float64(patienceMost/patienceLeast), x.env.Rand.Float64())))
 	defer timer.Stop()
 	for _, c := range calls {
 		select {
-		case <-c.done:
+		case <-c.Done:
 		case <-timer.C():
 			return false
 		}
@@ -75,12 +76,12 @@ func (x *transactor) outwaits(calls ...*call) bool {
 
 // hurry is like client.record, but may leave the request in flight. It returns nil if there is no
 // response.
-func (x *transactor) hurry(l *link, req kmsg.Request, op *history.Op) kmsg.Response {
+func (x *transactor) hurry(l *actor.Link, req kmsg.Request, op *history.Op) kmsg.Response {
 	x.env.Recorder.Begin(op)
-	c := l.send(req, x.client.limit)
-	if x.outwaits(c) && c.err == nil {
-		x.client.succeeded()
-		return c.resp
+	c := l.Send(req, x.client.CallTimeout)
+	if x.outwaits(c) && c.Err == nil {
+		x.client.Succeeded()
+		return c.Resp
 	}
 	x.leave(l, c, op)
 	return nil
@@ -89,7 +90,7 @@ func (x *transactor) hurry(l *link, req kmsg.Request, op *history.Op) kmsg.Respo
 // hurryBatches may leave the batches that were just sent in flight.
 func (x *transactor) hurryBatches() {
 	var sent []*txnBatch
-	var calls []*call
+	var calls []*actor.Call
 	for _, l := range x.lanes {
 		for _, b := range l.batches {
 			if b.call != nil {
@@ -101,24 +102,24 @@ func (x *transactor) hurryBatches() {
 		return
 	}
 	for _, b := range sent {
-		if !closed(b.call.done) {
+		if !actor.Closed(b.call.Done) {
 			x.leave(b.link, b.call, b.op)
-			x.remember(b.link.node, b.call.req)
+			x.remember(b.link.Node, b.call.Req)
 			b.call = nil
 		}
 	}
 }
 
 // leave ends an operation as if it had timed out, but keeps its connection open.
-func (x *transactor) leave(l *link, c *call, op *history.Op) {
-	outcome := c.unknown()
+func (x *transactor) leave(l *actor.Link, c *actor.Call, op *history.Op) {
+	outcome := c.Unknown()
 	if op.Kind == history.KindMetadata {
 		outcome = history.OutcomeFailed // the checkers know no effect of the operation
 	}
 	x.env.Recorder.End(op, outcome, 0, x.env.Recorder.Now())
-	x.env.trace(fmt.Sprintf("leaves its %s request to node %d in flight", kmsg.NameForKey(c.req.Key()), l.node))
-	x.client.park(l)
-	x.race.inFlight, x.race.left = c.req, true
+	x.env.Trace(fmt.Sprintf("leaves its %s request to node %d in flight", kmsg.NameForKey(c.Req.Key()), l.Node))
+	park(x.client, l)
+	x.race.inFlight, x.race.left = c.Req, true
 }
 
 // react returns the result of an attempt whose result would be f if it had left nothing in flight.
@@ -161,8 +162,8 @@ func (x *transactor) echo() {
 		return
 	}
 	e := x.race.former[x.env.Rand.IntN(len(x.race.former))]
-	if x.client.sendAside(e.node, e.req) {
-		x.env.trace(fmt.Sprintf("repeats an old %s request of %s to node %d", kmsg.NameForKey(e.req.Key()), e.id, e.node))
+	if sendAside(x.client, e.node, e.req) {
+		x.env.Trace(fmt.Sprintf("repeats an old %s request of %s to node %d", kmsg.NameForKey(e.req.Key()), e.id, e.node))
 	}
 }
 
@@ -175,7 +176,7 @@ func (x *transactor) stray(topics []*Topic) {
 	}
 	topic := topics[x.env.Rand.IntN(len(topics))]
 	number, n := x.env.Rand.Int32N(max(1, topic.Partitions())), len(x.lanes)
-	at, known := x.client.leaders[part{topic.ID, number}]
+	at, known := x.client.Leaders[actor.Part{Topic: topic.ID, Number: number}]
 	if !known || slices.ContainsFunc(x.lanes, func(l *txnLane) bool { return l.topic == topic && l.number == number }) {
 		return
 	}
@@ -183,35 +184,35 @@ func (x *transactor) stray(topics []*Topic) {
 	batches := x.lanes[n].batches
 	x.lanes, x.race.tainted = x.lanes[:n], true
 	for _, b := range batches {
-		op := x.produceOp(b, at.node)
+		op := x.produceOp(b, at.Node)
 		op.Produce.Txn += ", stray"
 		x.env.Recorder.Begin(op)
-		x.client.sendAside(at.node, x.produce(b))
+		sendAside(x.client, at.Node, x.produce(b))
 		x.env.Recorder.End(op, history.OutcomeMaybe, 0, x.env.Recorder.Now())
-		x.env.trace(fmt.Sprintf("writes to %s/%d, which is not in %s", topic.Spec.Name, number, x.txn))
+		x.env.Trace(fmt.Sprintf("writes to %s/%d, which is not in %s", topic.Spec.Name, number, x.txn))
 	}
 }
 
 // sendAside sends a request on the connection to a node, and parks that connection. It reports
 // whether there was a connection.
-func (c *client) sendAside(node int32, req kmsg.Request) bool {
-	i := slices.IndexFunc(c.links, func(l *link) bool { return l.node == node })
+func sendAside(c *actor.Client, node int32, req kmsg.Request) bool {
+	i := slices.IndexFunc(c.Links, func(l *actor.Link) bool { return l.Node == node })
 	if i >= 0 {
-		c.links[i].send(req, c.limit)
-		c.park(c.links[i])
+		c.Links[i].Send(req, c.CallTimeout)
+		park(c, c.Links[i])
 	}
 	return i >= 0
 }
 
 // park stops using a connection, but leaves it open, so that the broker completes its requests.
-func (c *client) park(l *link) {
-	i := slices.Index(c.links, l)
+func park(c *actor.Client, l *actor.Link) {
+	i := slices.Index(c.Links, l)
 	if i < 0 {
 		return
 	}
-	c.links, c.parked = slices.Delete(c.links, i, i+1), append(c.parked, l)
-	if len(c.parked) > parkedMax {
-		c.parked[0].close(errGivenUp)
-		c.parked = c.parked[1:]
+	c.Links, c.Parked = slices.Delete(c.Links, i, i+1), append(c.Parked, l)
+	if len(c.Parked) > parkedMax {
+		c.Parked[0].Close(actor.ErrGivenUp)
+		c.Parked = c.Parked[1:]
 	}
 }

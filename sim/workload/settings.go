@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 const (
@@ -31,12 +32,7 @@ var alterable = [...]struct {
 	{"retention.bytes", 100_000},
 }
 
-const (
-	codecSetting      = "compression.type"
-	durabilitySetting = "moldau.durability"
-)
-
-// codecSettings lists the values of compression.type. With most of them, brokers recompress
+// CodecSettings lists the values of compression.type. With most of them, brokers recompress
 // incoming batches.
 var codecSettings = [...]string{"producer", "zstd", "lz4", "snappy", "gzip", "uncompressed"}
 
@@ -49,24 +45,24 @@ type Setting struct {
 
 // Run implements Actor.
 func (a Setting) Run(env *Env) {
-	client := newClient(env, a.Timeout)
-	defer client.close()
-	for !env.stopping() {
+	client := actor.NewClient(env, a.Timeout)
+	defer client.Close()
+	for !env.Stopping() {
 		if env.Rand.IntN(2) == 0 {
-			client.alterSetting(a.Topic, alterable[0].name, client.drawSetting(0))
+			alterSetting(client, a.Topic, alterable[0].name, drawSetting(client, 0))
 		} else {
-			client.describeSetting(anyNode, a.Topic, alterable[0].name, false)
+			describeSetting(client, actor.AnyNode, a.Topic, alterable[0].name, false)
 		}
-		client.pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
+		client.Pause(a.Every/2 + time.Duration(env.Rand.Int64N(int64(a.Every)+1)))
 	}
 }
 
 // drawSetting draws a unique value, or nil to delete the setting.
-func (c *client) drawSetting(which int) *string {
-	if c.env.Rand.IntN(unsetOne) == 0 {
+func drawSetting(c *actor.Client, which int) *string {
+	if c.Env.Rand.IntN(unsetOne) == 0 {
 		return nil
 	}
-	value := strconv.FormatUint(alterable[which].least+c.env.Recorder.NewValue(), 10)
+	value := strconv.FormatUint(alterable[which].least+c.Env.Recorder.NewValue(), 10)
 	return &value
 }
 
@@ -75,51 +71,51 @@ func (d *admin) alter() {
 	topic := d.topic()
 	which := d.env.Rand.IntN(len(alterable) + 1)
 	if which < len(alterable) {
-		d.fetcher.alterSetting(topic, alterable[which].name, d.fetcher.drawSetting(which))
+		alterSetting(d.fetcher.Client, topic, alterable[which].name, drawSetting(d.fetcher.Client, which))
 		return
 	}
 	if least := topic.Spec.MinInsync; least > 0 && d.env.Rand.IntN(2) == 0 {
 		value := strconv.Itoa(1 + d.env.Rand.IntN(least))
-		d.fetcher.alterSetting(topic, "min.insync.replicas", &value)
+		alterSetting(d.fetcher.Client, topic, "min.insync.replicas", &value)
 		return
 	}
 	value := codecSettings[d.env.Rand.IntN(len(codecSettings))]
-	d.fetcher.alterSetting(topic, codecSetting, &value)
+	alterSetting(d.fetcher.Client, topic, actor.CodecSetting, &value)
 }
 
 // replace replaces all settings of one topic with a non-incremental request, which deletes the
 // settings that it does not list.
 func (d *admin) replace() {
 	topic := d.topic()
-	values := map[string]*string{codecSetting: nil}
+	values := map[string]*string{actor.CodecSetting: nil}
 	for i := range alterable {
 		values[alterable[i].name] = nil
 	}
-	for _, setting := range topic.Spec.settings() {
+	for _, setting := range settings(&topic.Spec) {
 		values[setting[0]] = &setting[1]
 	}
-	delete(values, durabilitySetting) // this setting is retained and must not be listed
+	delete(values, actor.DurabilitySetting) // this setting is retained and must not be listed
 	for i := range alterable {
 		if d.env.Rand.IntN(3) == 0 {
-			values[alterable[i].name] = d.fetcher.drawSetting(i)
+			values[alterable[i].name] = drawSetting(d.fetcher.Client, i)
 		}
 	}
-	d.fetcher.replaceSettings(topic, values)
+	replaceSettings(d.fetcher.Client, topic, values)
 }
 
 // readBack reads one setting of one topic.
 func (d *admin) readBack() {
-	d.fetcher.describeSetting(anyNode, d.topic(), alterable[d.env.Rand.IntN(len(alterable))].name, false)
+	describeSetting(d.fetcher.Client, actor.AnyNode, d.topic(), alterable[d.env.Rand.IntN(len(alterable))].name, false)
 }
 
 // alterSetting sends one request to change a topic's setting. Nil deletes the setting.
-func (c *client) alterSetting(topic *Topic, name string, value *string) {
-	l := c.link(anyNode)
+func alterSetting(c *actor.Client, topic *Topic, name string, value *string) {
+	l := c.Link(actor.AnyNode)
 	if l == nil {
 		return
 	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	c.setVersion(req, anyVersion)
+	c.SetVersion(req, actor.AnyVersion)
 	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
 	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeTopic, topic.Spec.Name
 	one := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
@@ -129,32 +125,32 @@ func (c *client) alterSetting(topic *Topic, name string, value *string) {
 	}
 	resource.Configs = append(resource.Configs, one)
 	req.Resources = append(req.Resources, resource)
-	op := settingOp(c, l, topic, name, history.KindAlterConfig)
+	op := actor.SettingOp(c, l, topic, name, history.KindAlterConfig)
 	op.Config.Unset = value == nil
 	if value != nil {
 		op.Config.Value = *value
 	}
-	call := c.record(l, req, op)
-	if call.err != nil {
+	call := c.Record(l, req, op)
+	if call.Err != nil {
 		return
 	}
-	resp := call.resp.(*kmsg.IncrementalAlterConfigsResponse)
+	resp := call.Resp.(*kmsg.IncrementalAlterConfigsResponse)
 	if len(resp.Resources) != 1 || resp.Resources[0].ResourceName != topic.Spec.Name {
-		c.mismatch(op, call)
+		c.Mismatch(op, call)
 		return
 	}
-	c.env.Recorder.Answered(op, resp.Resources[0].ErrorCode, call.at)
+	c.Env.Recorder.Answered(op, resp.Resources[0].ErrorCode, call.At)
 }
 
 // replaceSettings replaces all settings of a topic and records one operation per entry in values. A
 // nil value stands for a setting that may exist and is deleted.
-func (c *client) replaceSettings(topic *Topic, values map[string]*string) {
-	l := c.link(anyNode)
+func replaceSettings(c *actor.Client, topic *Topic, values map[string]*string) {
+	l := c.Link(actor.AnyNode)
 	if l == nil {
 		return
 	}
 	req := kmsg.NewPtrAlterConfigsRequest()
-	c.setVersion(req, anyVersion)
+	c.SetVersion(req, actor.AnyVersion)
 	resource := kmsg.NewAlterConfigsRequestResource()
 	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeTopic, topic.Spec.Name
 	names := slices.Sorted(maps.Keys(values))
@@ -166,66 +162,59 @@ func (c *client) replaceSettings(topic *Topic, values map[string]*string) {
 		}
 	}
 	req.Resources = append(req.Resources, resource)
-	travel := c.env.Recorder.NewRequest()
+	travel := c.Env.Recorder.NewRequest()
 	ops := make([]*history.Op, len(names))
 	for i, name := range names {
-		ops[i] = settingOp(c, l, topic, name, history.KindAlterConfig)
+		ops[i] = actor.SettingOp(c, l, topic, name, history.KindAlterConfig)
 		ops[i].Request = travel
 		if value := values[name]; value != nil {
 			ops[i].Config.Value = *value
 		} else {
 			ops[i].Config.Unset = true
 		}
-		c.env.Recorder.Begin(ops[i])
+		c.Env.Recorder.Begin(ops[i])
 	}
-	call := l.roundTrip(req, c.limit)
-	if call.err != nil {
+	call := l.RoundTrip(req, c.CallTimeout)
+	if call.Err != nil {
 		for _, op := range ops {
-			c.env.Recorder.End(op, call.unknown(), 0, call.at)
+			c.Env.Recorder.End(op, call.Unknown(), 0, call.At)
 		}
-		c.failed(call.err)
+		c.Failed(call.Err)
 		return
 	}
-	c.succeeded()
-	resp := call.resp.(*kmsg.AlterConfigsResponse)
+	c.Succeeded()
+	resp := call.Resp.(*kmsg.AlterConfigsResponse)
 	for _, op := range ops {
 		if len(resp.Resources) != 1 || resp.Resources[0].ResourceName != topic.Spec.Name {
-			c.mismatch(op, call)
+			c.Mismatch(op, call)
 			continue
 		}
-		c.env.Recorder.Answered(op, resp.Resources[0].ErrorCode, call.at)
-	}
-}
-
-func settingOp(c *client, l *link, topic *Topic, name string, kind history.Kind) *history.Op {
-	return &history.Op{
-		Client: c.env.Name, Node: l.node, Kind: kind, Topic: topic.Text(),
-		Config: &history.Config{Resource: "topic/" + topic.Text(), Name: name},
+		c.Env.Recorder.Answered(op, resp.Resources[0].ErrorCode, call.At)
 	}
 }
 
 // describeSetting reads a topic's setting from a node once. final is true if the setting no longer
 // changes.
-func (c *client) describeSetting(node int32, topic *Topic, name string, final bool) {
-	l := c.link(node)
+func describeSetting(c *actor.Client, node int32, topic *Topic, name string, final bool) {
+	l := c.Link(node)
 	if l == nil {
 		return
 	}
 	req := kmsg.NewPtrDescribeConfigsRequest()
-	c.setVersion(req, anyVersion)
+	c.SetVersion(req, actor.AnyVersion)
 	resource := kmsg.NewDescribeConfigsRequestResource()
 	resource.ResourceType, resource.ResourceName, resource.ConfigNames = kmsg.ConfigResourceTypeTopic, topic.Spec.Name, []string{name}
 	req.Resources = append(req.Resources, resource)
-	op := settingOp(c, l, topic, name, history.KindDescribeConfig)
+	op := actor.SettingOp(c, l, topic, name, history.KindDescribeConfig)
 	op.Config.Final = final
-	call := c.record(l, req, op)
-	if call.err != nil {
+	call := c.Record(l, req, op)
+	if call.Err != nil {
 		return
 	}
-	resp := call.resp.(*kmsg.DescribeConfigsResponse)
+	resp := call.Resp.(*kmsg.DescribeConfigsResponse)
 	if len(resp.Resources) != 1 || resp.Resources[0].ResourceName != topic.Spec.Name ||
 		resp.Resources[0].ErrorCode == 0 && (len(resp.Resources[0].Configs) != 1 || resp.Resources[0].Configs[0].Name != name) {
-		c.mismatch(op, call)
+		c.Mismatch(op, call)
 		return
 	}
 	response := &resp.Resources[0]
@@ -236,5 +225,5 @@ func (c *client) describeSetting(node int32, topic *Topic, name string, final bo
 			op.Config.Value = *got.Value
 		}
 	}
-	c.env.Recorder.Answered(op, response.ErrorCode, call.at)
+	c.Env.Recorder.Answered(op, response.ErrorCode, call.At)
 }

@@ -9,64 +9,65 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // shareExchange is one ShareFetch request and the operations that it carries.
 type shareExchange struct {
 	req           *kmsg.ShareFetchRequest
-	parts         []part
-	fetches, acks map[part]*history.Op
+	parts         []actor.Part
+	fetches, acks map[actor.Part]*history.Op
 }
 
 // exchange sends one ShareFetch request to a node, if the member reads from it or holds its records.
 // It reports whether the node responded.
 func (m *sharer) exchange(node int32) bool {
-	wanted := slices.DeleteFunc(slices.Clone(m.assigned), func(p part) bool {
-		l, known := m.leaders[p]
-		m.stale = m.stale || !known
-		return !known || l.node != node
+	wanted := slices.DeleteFunc(slices.Clone(m.assigned), func(p actor.Part) bool {
+		l, known := m.Leaders[p]
+		m.Stale = m.Stale || !known
+		return !known || l.Node != node
 	})
 	s := m.sessions[node]
 	if len(wanted) == 0 && (s == nil || len(s.parts) == 0) {
 		return false
 	}
-	l := m.link(node)
+	l := m.Link(node)
 	if l == nil {
 		delete(m.sessions, node)
 		return false
 	}
 	if s == nil || s.link != l {
-		s = &shareSession{link: l, held: map[part][]history.ShareRecord{}, gaps: map[part][]int64{}}
+		s = &shareSession{link: l, held: map[actor.Part][]history.ShareRecord{}, gaps: map[actor.Part][]int64{}}
 		m.sessions[node] = s
 	}
 	x := m.prepare(s, wanted)
-	call := l.roundTrip(x.req, m.limit+shareWait)
-	resp, _ := call.resp.(*kmsg.ShareFetchResponse)
+	call := l.RoundTrip(x.req, m.CallTimeout+shareWait)
+	resp, _ := call.Resp.(*kmsg.ShareFetchResponse)
 	if s.epoch++; resp == nil || resp.ErrorCode != 0 {
 		delete(m.sessions, node)
-		l.close(errGivenUp)
-		m.finish(x, call.unknown(), call.at)
-		m.failed(cmp.Or(call.err, errGivenUp))
+		l.Close(actor.ErrGivenUp)
+		m.finish(x, call.Unknown(), call.At)
+		m.Failed(cmp.Or(call.Err, actor.ErrGivenUp))
 		return false
 	}
-	m.succeeded()
+	m.Succeeded()
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
-			m.take(s, x, part{t.TopicID, t.Partitions[i].Partition}, &t.Partitions[i], call.at)
+			m.take(s, x, actor.Part{Topic: t.TopicID, Number: t.Partitions[i].Partition}, &t.Partitions[i], call.At)
 		}
 	}
 	if len(x.acks) > 0 {
-		m.env.Recorder.Fail(m.env.Name, "a ShareFetch response omits the result of acknowledgements")
+		m.Env.Recorder.Fail(m.Env.Name, "a ShareFetch response omits the result of acknowledgements")
 	}
-	m.finish(x, history.OutcomeOK, call.at)
+	m.finish(x, history.OutcomeOK, call.At)
 	return true
 }
 
 // prepare builds a request and begins its operations.
-func (m *sharer) prepare(s *shareSession, wanted []part) *shareExchange {
-	x := &shareExchange{fetches: map[part]*history.Op{}, acks: map[part]*history.Op{}, req: &kmsg.ShareFetchRequest{
+func (m *sharer) prepare(s *shareSession, wanted []actor.Part) *shareExchange {
+	x := &shareExchange{fetches: map[actor.Part]*history.Op{}, acks: map[actor.Part]*history.Op{}, req: &kmsg.ShareFetchRequest{
 		Version: 2, GroupID: &m.Group, MemberID: &m.id, ShareSessionEpoch: s.epoch, MaxWaitMillis: int32(shareWait.Milliseconds()),
-		MinBytes: 1, MaxBytes: 1 << (8 + m.env.Rand.IntN(12)), MaxRecords: m.MaxRecords, BatchSize: m.MaxRecords,
+		MinBytes: 1, MaxBytes: 1 << (8 + m.Env.Rand.IntN(12)), MaxRecords: m.MaxRecords, BatchSize: m.MaxRecords,
 	}}
 	if m.Exact {
 		x.req.ShareAcquireMode = 1
@@ -78,11 +79,11 @@ func (m *sharer) prepare(s *shareSession, wanted []part) *shareExchange {
 	for _, p := range s.parts {
 		if !slices.Contains(wanted, p) {
 			x.parts = append(x.parts, p)
-			x.req.ForgottenTopicsData = append(x.req.ForgottenTopicsData, kmsg.ShareFetchRequestForgottenTopicsData{TopicID: p.topic, Partitions: []int32{p.number}})
+			x.req.ForgottenTopicsData = append(x.req.ForgottenTopicsData, kmsg.ShareFetchRequestForgottenTopicsData{TopicID: p.Topic, Partitions: []int32{p.Number}})
 		}
 	}
 	for _, p := range x.parts {
-		reads, out := slices.Contains(wanted, p), kmsg.ShareFetchRequestTopicPartition{Partition: p.number}
+		reads, out := slices.Contains(wanted, p), kmsg.ShareFetchRequestTopicPartition{Partition: p.Number}
 		if records := m.decide(s, p, x.req.IsRenewAck, reads); len(records)+len(s.gaps[p]) > 0 {
 			x.acks[p] = m.begin(history.KindShareAck, s.link, p, records)
 			for _, r := range s.withGaps(p, records) {
@@ -94,7 +95,7 @@ func (m *sharer) prepare(s *shareSession, wanted []part) *shareExchange {
 			x.fetches[p] = m.begin(history.KindShareFetch, s.link, p, nil)
 		}
 		if x.acks[p] != nil || reads && !slices.Contains(s.parts, p) {
-			x.req.Topics = append(x.req.Topics, kmsg.ShareFetchRequestTopic{TopicID: p.topic, Partitions: []kmsg.ShareFetchRequestTopicPartition{out}})
+			x.req.Topics = append(x.req.Topics, kmsg.ShareFetchRequestTopic{TopicID: p.Topic, Partitions: []kmsg.ShareFetchRequestTopicPartition{out}})
 		}
 	}
 	s.parts = wanted
@@ -102,7 +103,7 @@ func (m *sharer) prepare(s *shareSession, wanted []part) *shareExchange {
 }
 
 // withGaps adds the acknowledgements for the acquired offsets that have no record.
-func (s *shareSession) withGaps(p part, records []history.ShareRecord) []history.ShareRecord {
+func (s *shareSession) withGaps(p actor.Part, records []history.ShareRecord) []history.ShareRecord {
 	all := slices.Clone(records)
 	for _, offset := range s.gaps[p] {
 		all = append(all, history.ShareRecord{Offset: offset})
@@ -113,7 +114,7 @@ func (s *shareSession) withGaps(p part, records []history.ShareRecord) []history
 }
 
 // decide returns the acknowledgements for the held records of a partition.
-func (m *sharer) decide(s *shareSession, p part, renews, reads bool) (acks []history.ShareRecord) {
+func (m *sharer) decide(s *shareSession, p actor.Part, renews, reads bool) (acks []history.ShareRecord) {
 	held := s.held[p]
 	if reads && !renews && m.chance(300) {
 		return nil // the member is still working
@@ -135,37 +136,37 @@ func (m *sharer) decide(s *shareSession, p part, renews, reads bool) (acks []his
 	return acks
 }
 
-func (m *sharer) begin(kind history.Kind, l *link, p part, records []history.ShareRecord) *history.Op {
+func (m *sharer) begin(kind history.Kind, l *actor.Link, p actor.Part, records []history.ShareRecord) *history.Op {
 	op := &history.Op{
-		Client: m.env.Name, Node: l.node, Kind: kind, Topic: hex.EncodeToString(p.topic[:]), Partition: p.number,
+		Client: m.Env.Name, Node: l.Node, Kind: kind, Topic: hex.EncodeToString(p.Topic[:]), Partition: p.Number,
 		Share: &history.Share{Group: m.Group, Member: m.id, Limit: m.Limit, Records: records},
 	}
-	m.env.Recorder.Begin(op)
+	m.Env.Recorder.Begin(op)
 	return op
 }
 
 // take records the response for one partition.
-func (m *sharer) take(s *shareSession, x *shareExchange, p part, got *kmsg.ShareFetchResponseTopicPartition, at int64) {
+func (m *sharer) take(s *shareSession, x *shareExchange, p actor.Part, got *kmsg.ShareFetchResponseTopicPartition, at int64) {
 	if op := x.acks[p]; op != nil {
-		m.env.Recorder.Answered(op, got.AcknowledgeErrorCode, at)
+		m.Env.Recorder.Answered(op, got.AcknowledgeErrorCode, at)
 		delete(x.acks, p)
 	}
-	m.moved(got.ErrorCode)
+	m.Moved(got.ErrorCode)
 	op := x.fetches[p]
 	if op == nil {
 		return
 	}
 	delete(x.fetches, p)
-	records, end, err := m.reader.read(got.Records, 0)
+	records, end, err := m.reader.Read(got.Records, 0)
 	for _, a := range got.AcquiredRecords {
 		for offset := a.FirstOffset; offset <= a.LastOffset; offset++ {
 			i := slices.IndexFunc(records, func(r history.Record) bool { return r.Offset == offset })
-			if i < 0 && offset < end && slices.ContainsFunc(m.Topics, func(t *Topic) bool { return t.ID == p.topic && t.Spec.sparse() }) {
+			if i < 0 && offset < end && slices.ContainsFunc(m.Topics, func(t *Topic) bool { return t.ID == p.Topic && t.Spec.Sparse() }) {
 				s.gaps[p] = append(s.gaps[p], offset)
 				continue
 			}
 			if i < 0 {
-				m.env.Recorder.Fail(m.env.Name, fmt.Sprintf("a ShareFetch response omits the acquired offset %d: %v", offset, err))
+				m.Env.Recorder.Fail(m.Env.Name, fmt.Sprintf("a ShareFetch response omits the acquired offset %d: %v", offset, err))
 				break
 			}
 			r := history.ShareRecord{Offset: offset, Value: records[i].Value, Count: a.DeliveryCount}
@@ -175,9 +176,9 @@ func (m *sharer) take(s *shareSession, x *shareExchange, p part, got *kmsg.Share
 		}
 	}
 	slices.SortFunc(s.held[p], func(a, b history.ShareRecord) int { return cmp.Compare(a.Offset, b.Offset) })
-	m.env.Recorder.Answered(op, got.ErrorCode, at)
+	m.Env.Recorder.Answered(op, got.ErrorCode, at)
 	if got.ErrorCode != 0 {
-		m.pause(retryLater)
+		m.Pause(actor.RetryLater)
 	}
 }
 
@@ -186,7 +187,7 @@ func (m *sharer) finish(x *shareExchange, outcome history.Outcome, at int64) {
 	for _, p := range x.parts {
 		for _, op := range [...]*history.Op{x.acks[p], x.fetches[p]} {
 			if op != nil {
-				m.env.Recorder.End(op, outcome, 0, at)
+				m.Env.Recorder.End(op, outcome, 0, at)
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // Sharer is a member of a share group. It holds records for a while, and then accepts, releases,
@@ -37,37 +38,37 @@ const (
 // sharer is one incarnation of a Sharer.
 type sharer struct {
 	Sharer
-	*client
+	*actor.Client
 	id          string
 	epoch       int32
 	coordinator int32
 	beatAt      clock.Mono
-	assigned    []part
+	assigned    []actor.Part
 	sessions    map[int32]*shareSession // by node
-	reader      *batchReader
+	reader      *actor.BatchReader
 }
 
 // shareSession is a session with one broker, which ends with its connection.
 type shareSession struct {
-	link  *link
+	link  *actor.Link
 	epoch int32
-	parts []part
-	held  map[part][]history.ShareRecord
-	gaps  map[part][]int64 // acquired offsets of markers and compacted records
+	parts []actor.Part
+	held  map[actor.Part][]history.ShareRecord
+	gaps  map[actor.Part][]int64 // acquired offsets of markers and compacted records
 }
 
 // Run implements Actor.
 func (s Sharer) Run(env *Env) {
-	for life, configured := 1, false; !env.stopping(); life++ {
+	for life, configured := 1, false; !env.Stopping(); life++ {
 		m := &sharer{
-			Sharer: s, client: newClient(env, s.Timeout), id: fmt.Sprintf("%s-%d", env.Name, life),
-			coordinator: anyNode, sessions: map[int32]*shareSession{}, reader: newBatchReader(),
+			Sharer: s, Client: actor.NewClient(env, s.Timeout), id: fmt.Sprintf("%s-%d", env.Name, life),
+			coordinator: actor.AnyNode, sessions: map[int32]*shareSession{}, reader: actor.NewBatchReader(),
 		}
-		for !configured && !env.stopping() {
+		for !configured && !env.Stopping() {
 			configured = m.configure()
 		}
 		m.live()
-		m.close()
+		m.Close()
 	}
 }
 
@@ -77,54 +78,54 @@ func (m *sharer) configure() bool {
 	for _, c := range m.Configs {
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: c[0], Value: &c[1]})
 	}
-	if l := m.link(anyNode); l != nil {
-		call := l.roundTrip(&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}, m.limit)
-		if call.err == nil && call.resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode == 0 {
+	if l := m.Link(actor.AnyNode); l != nil {
+		call := l.RoundTrip(&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}, m.CallTimeout)
+		if call.Err == nil && call.Resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode == 0 {
 			return true
 		}
-		m.close()
-		m.pause(retryLater)
+		m.Close()
+		m.Pause(actor.RetryLater)
 	}
 	return false
 }
 
 func (m *sharer) chance(perThousand int) bool {
-	return !m.env.calm() && m.env.Rand.IntN(1000) < perThousand
+	return !m.Env.IsCalm() && m.Env.Rand.IntN(1000) < perThousand
 }
 
 // live consumes until the incarnation ends.
 func (m *sharer) live() {
-	for !m.env.stopping() {
+	for !m.Env.Stopping() {
 		switch {
 		case m.chance(m.Deaths):
-			m.env.trace(m.id + " vanishes")
+			m.Env.Trace(m.id + " vanishes")
 			return
 		case m.chance(m.Leaves):
 			m.leave()
 			return
 		case m.chance(m.Naps):
-			m.env.sleepIdle(shareNap)
+			m.Env.SleepIdle(shareNap)
 		}
-		m.refresh(m.Topics)
+		m.Refresh(m.Topics)
 		m.heartbeat()
 		served := false
-		for _, b := range slices.Clone(m.brokers) {
-			served = m.exchange(b.node) || served
+		for _, b := range slices.Clone(m.Brokers) {
+			served = m.exchange(b.Node) || served
 		}
 		if !served {
-			m.stale = true
-			m.pause(shareWait)
+			m.Stale = true
+			m.Pause(shareWait)
 		}
 	}
 }
 
 // heartbeat sends a heartbeat if one is due.
 func (m *sharer) heartbeat() {
-	if m.env.Clock.Mono() < m.beatAt {
+	if m.Env.Clock.Mono() < m.beatAt {
 		return
 	}
-	if m.coordinator == anyNode {
-		if m.coordinator, _ = m.findCoordinator(m.Group); m.coordinator == anyNode {
+	if m.coordinator == actor.AnyNode {
+		if m.coordinator, _ = m.FindCoordinator(m.Group); m.coordinator == actor.AnyNode {
 			return
 		}
 	}
@@ -133,24 +134,24 @@ func (m *sharer) heartbeat() {
 		req.SubscribedTopicNames = append(req.SubscribedTopicNames, m.Topics[i].Spec.Name)
 	}
 	node := m.coordinator
-	m.coordinator, m.beatAt = anyNode, m.env.Clock.Mono().Add(time.Second)
-	l := m.link(node)
+	m.coordinator, m.beatAt = actor.AnyNode, m.Env.Clock.Mono().Add(time.Second)
+	l := m.Link(node)
 	if l == nil {
 		return
 	}
-	call := l.roundTrip(req, m.limit)
-	if call.err != nil {
-		m.failed(call.err)
+	call := l.RoundTrip(req, m.CallTimeout)
+	if call.Err != nil {
+		m.Failed(call.Err)
 		return
 	}
-	switch resp := call.resp.(*kmsg.ShareGroupHeartbeatResponse); kafka.ErrorCode(resp.ErrorCode) {
+	switch resp := call.Resp.(*kmsg.ShareGroupHeartbeatResponse); kafka.ErrorCode(resp.ErrorCode) {
 	case kafka.ErrNone:
-		m.coordinator, m.epoch, m.beatAt = node, resp.MemberEpoch, m.env.Clock.Mono().Add(time.Duration(resp.HeartbeatIntervalMillis)*time.Millisecond)
+		m.coordinator, m.epoch, m.beatAt = node, resp.MemberEpoch, m.Env.Clock.Mono().Add(time.Duration(resp.HeartbeatIntervalMillis)*time.Millisecond)
 		if resp.Assignment != nil {
 			m.assigned = nil
 			for _, t := range resp.Assignment.TopicPartitions {
 				for _, p := range t.Partitions {
-					m.assigned = append(m.assigned, part{t.TopicID, p})
+					m.assigned = append(m.assigned, actor.Part{Topic: t.TopicID, Number: p})
 				}
 			}
 		}
@@ -161,13 +162,13 @@ func (m *sharer) heartbeat() {
 
 // leave closes the sessions, which releases the records, and leaves the group.
 func (m *sharer) leave() {
-	m.env.trace(m.id + " leaves")
-	for _, l := range m.links {
-		if s := m.sessions[l.node]; s != nil && s.link == l {
-			l.roundTrip(&kmsg.ShareAcknowledgeRequest{Version: 2, GroupID: &m.Group, MemberID: &m.id, ShareSessionEpoch: -1}, m.limit)
+	m.Env.Trace(m.id + " leaves")
+	for _, l := range m.Links {
+		if s := m.sessions[l.Node]; s != nil && s.link == l {
+			l.RoundTrip(&kmsg.ShareAcknowledgeRequest{Version: 2, GroupID: &m.Group, MemberID: &m.id, ShareSessionEpoch: -1}, m.CallTimeout)
 		}
 	}
-	if l := m.link(m.coordinator); l != nil {
-		l.roundTrip(&kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: m.Group, MemberID: m.id, MemberEpoch: -1}, m.limit)
+	if l := m.Link(m.coordinator); l != nil {
+		l.RoundTrip(&kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: m.Group, MemberID: m.id, MemberEpoch: -1}, m.CallTimeout)
 	}
 }

@@ -3,6 +3,8 @@ package workload
 import (
 	"fmt"
 	"time"
+
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // sleeperBatchesMax is the maximum number of acknowledged batches between two sleeps.
@@ -21,21 +23,21 @@ type Sleeper struct {
 func (a Sleeper) Run(env *Env) {
 	p := newProducer(Producer{
 		Topics: []*Topic{a.Topic}, Acks: -1, Idempotent: true, RecordsMax: 3, ValueBytes: 40, PartsMax: 1, InFlight: 1, Timeout: a.Timeout,
-	}, env, newClient(env, a.Timeout), newBatchMaker(env))
-	defer p.client.close()
+	}, env, actor.NewClient(env, a.Timeout), actor.NewBatchMaker(env))
+	defer p.client.Close()
 	defer p.timer.Stop()
 	l := &latecomer{Latecomer: Latecomer{Topic: a.Topic, Timeout: a.Timeout}, p: p}
-	for !env.stopping() {
+	for !env.Stopping() {
 		for range 1 + env.Rand.IntN(sleeperBatchesMax) {
 			l.through()
 		}
-		if !env.calm() && p.id >= 0 && env.Rand.IntN(2) == 0 {
+		if !env.IsCalm() && p.id >= 0 && env.Rand.IntN(2) == 0 {
 			l.lose()
 		}
-		if !env.calm() {
-			env.trace(fmt.Sprintf("producer %d/%d sleeps", p.id, p.epoch))
-			env.sleepIdle(a.Sleep)
+		if !env.IsCalm() {
+			env.Trace(fmt.Sprintf("producer %d/%d sleeps", p.id, p.epoch))
+			env.SleepIdle(a.Sleep)
 		}
-		p.client.pause(a.Timeout / 3)
+		p.client.Pause(a.Timeout / 3)
 	}
 }

@@ -9,13 +9,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
-)
-
-// The subtopologies of a StreamThread's application. The first repartitions the input topic for the
-// second, which has a state store.
-const (
-	statelessSubtopology = "0"
-	statefulSubtopology  = "1"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // Frequencies per 1000 heartbeats of a StreamThread, until the run is calm.
@@ -42,7 +36,7 @@ type StreamThread struct {
 type streamThread struct {
 	StreamThread
 	env         *Env
-	client      *client
+	client      *actor.Client
 	coordinator int32
 
 	joins int
@@ -63,43 +57,43 @@ type streamThread struct {
 
 // Run implements Actor.
 func (a StreamThread) Run(env *Env) {
-	t := &streamThread{StreamThread: a, env: env, client: newClient(env, a.Timeout), coordinator: anyNode, lag: map[history.Task]int64{}}
-	defer t.client.close()
-	for !env.stopping() {
-		if t.coordinator == anyNode {
-			t.coordinator, _ = t.client.findCoordinator(a.Group)
+	t := &streamThread{StreamThread: a, env: env, client: actor.NewClient(env, a.Timeout), coordinator: actor.AnyNode, lag: map[history.Task]int64{}}
+	defer t.client.Close()
+	for !env.Stopping() {
+		if t.coordinator == actor.AnyNode {
+			t.coordinator, _ = t.client.FindCoordinator(a.Group)
 			continue
 		}
-		l := t.client.link(t.coordinator)
+		l := t.client.Link(t.coordinator)
 		if l == nil {
-			t.coordinator = anyNode
+			t.coordinator = actor.AnyNode
 			continue
 		}
 		t.step(l)
-		t.client.pause(a.Session/12 + time.Duration(env.Rand.Int64N(int64(a.Session/12))))
+		t.client.Pause(a.Session/12 + time.Duration(env.Rand.Int64N(int64(a.Session/12))))
 	}
 	t.endPeriod()
 	final := t.tasksOp(history.KindHoldTasks, t.held)
 	final.Tasks.Final = &history.Application{
-		Stateless: []string{statelessSubtopology}, Stateful: []string{statefulSubtopology}, Partitions: a.Input.Spec.Partitions, Standbys: a.Standbys,
+		Stateless: []string{actor.StatelessSubtopology}, Stateful: []string{actor.StatefulSubtopology}, Partitions: a.Input.Spec.Partitions, Standbys: a.Standbys,
 	}
 	env.Recorder.Begin(final)
 	env.Recorder.Answered(final, 0, env.Recorder.Now())
 }
 
-func (t *streamThread) step(l *link) {
-	switch draw := t.env.Rand.IntN(perMille); {
-	case t.env.calm() || t.epoch == 0:
+func (t *streamThread) step(l *actor.Link) {
+	switch draw := t.env.Rand.IntN(actor.PerMille); {
+	case t.env.IsCalm() || t.epoch == 0:
 	case draw < threadDeaths+threadLeaves:
 		t.quit(l, draw >= threadDeaths)
 		return
 	case draw < threadDeaths+threadLeaves+threadPauses:
-		t.env.trace("pauses")
-		t.env.sleepIdle(2 * t.Session)
+		t.env.Trace("pauses")
+		t.env.SleepIdle(2 * t.Session)
 		t.commit(l, t.epoch, t.active())
 		return
 	}
-	if t.releaseAt <= t.env.Recorder.Now() || t.env.calm() {
+	if t.releaseAt <= t.env.Recorder.Now() || t.env.IsCalm() {
 		t.adopt()
 	}
 	sent := t.env.Recorder.Now()
@@ -118,17 +112,17 @@ func (t *streamThread) step(l *link) {
 }
 
 // quit gives up all tasks, with or without notice, and stays away for a while.
-func (t *streamThread) quit(l *link, notice bool) {
+func (t *streamThread) quit(l *actor.Link, notice bool) {
 	req := t.request()
-	t.env.trace(fmt.Sprintf("quits, member %s, notice %v", t.id, notice))
+	t.env.Trace(fmt.Sprintf("quits, member %s, notice %v", t.id, notice))
 	t.loseTasks()
 	if notice {
 		if req.MemberEpoch = -1; t.InstanceID != "" {
 			req.MemberEpoch = -2
 		}
-		t.failed(l.roundTrip(req, t.Timeout))
+		t.failed(l.RoundTrip(req, t.Timeout))
 	}
-	t.env.sleepIdle(t.Session / 2)
+	t.env.SleepIdle(t.Session / 2)
 }
 
 func (t *streamThread) loseTasks() {
@@ -153,41 +147,41 @@ func (t *streamThread) adopt() {
 	t.startPeriod()
 }
 
-func (t *streamThread) failed(call *call) bool {
-	if call.err == nil {
-		t.client.succeeded()
+func (t *streamThread) failed(call *actor.Call) bool {
+	if call.Err == nil {
+		t.client.Succeeded()
 		return false
 	}
-	t.client.failed(call.err)
-	t.coordinator, t.reported = anyNode, false
+	t.client.Failed(call.Err)
+	t.coordinator, t.reported = actor.AnyNode, false
 	return true
 }
 
 // heartbeat sends one heartbeat and reports whether it succeeded.
-func (t *streamThread) heartbeat(l *link) bool {
+func (t *streamThread) heartbeat(l *actor.Link) bool {
 	req := t.fullRequest()
-	op := &history.Op{Client: t.env.Name, Node: l.node, Kind: history.KindMetadata}
+	op := &history.Op{Client: t.env.Name, Node: l.Node, Kind: history.KindMetadata}
 	t.env.Recorder.Begin(op)
-	call := l.roundTrip(req, t.Timeout)
-	if call.err != nil {
-		t.env.Recorder.End(op, history.OutcomeFailed, 0, call.at)
+	call := l.RoundTrip(req, t.Timeout)
+	if call.Err != nil {
+		t.env.Recorder.End(op, history.OutcomeFailed, 0, call.At)
 	}
 	if t.failed(call) {
 		return false
 	}
-	resp := call.resp.(*kmsg.StreamsGroupHeartbeatResponse)
-	t.env.Recorder.Answered(op, resp.ErrorCode, call.at)
+	resp := call.Resp.(*kmsg.StreamsGroupHeartbeatResponse)
+	t.env.Recorder.Answered(op, resp.ErrorCode, call.At)
 	switch code := kafka.ErrorCode(resp.ErrorCode); code {
 	case kafka.ErrNone:
 		t.accept(req, resp, op.Invoke)
 		return true
 	case kafka.ErrUnknownMemberID, kafka.ErrFencedMemberEpoch, kafka.ErrFencedInstanceID, kafka.ErrUnreleasedInstanceID, kafka.ErrGroupIDNotFound:
-		t.env.trace(fmt.Sprintf("member %s: %v", t.id, code))
+		t.env.Trace(fmt.Sprintf("member %s: %v", t.id, code))
 		t.loseTasks()
 	case kafka.ErrInvalidRequest, kafka.ErrStreamsInvalidTopology:
 		t.env.Recorder.Fail(t.env.Name, fmt.Sprintf("a valid StreamsGroupHeartbeat request was rejected: %v", code))
 	default:
-		t.coordinator, t.reported = anyNode, false
+		t.coordinator, t.reported = actor.AnyNode, false
 	}
 	return false
 }
@@ -204,7 +198,7 @@ func (t *streamThread) accept(req *kmsg.StreamsGroupHeartbeatRequest, resp *kmsg
 	}
 	releasing := !slices.Equal(t.held, t.given)
 	t.given = tasksOf(resp)
-	t.env.trace(fmt.Sprintf("member %s epoch %d is given %v", t.id, t.epoch, t.given))
+	t.env.Trace(fmt.Sprintf("member %s epoch %d is given %v", t.id, t.epoch, t.given))
 	keeps := func(task history.Task) bool {
 		return slices.ContainsFunc(t.given, func(g history.Task) bool {
 			return g == task || task.Role != history.RoleActive && g.Subtopology == task.Subtopology && g.Partition == task.Partition
@@ -222,14 +216,14 @@ func (t *streamThread) accept(req *kmsg.StreamsGroupHeartbeatRequest, resp *kmsg
 
 // commit commits offsets for tasks and reports whether the coordinator accepted them. A thread without
 // tasks commits for an arbitrary partition, which a member may do with its current epoch.
-func (t *streamThread) commit(l *link, epoch int32, tasks []history.Task) bool {
+func (t *streamThread) commit(l *actor.Link, epoch int32, tasks []history.Task) bool {
 	req := kmsg.NewPtrOffsetCommitRequest()
 	req.Version, req.Group, req.MemberID, req.Generation = 9, t.Group, t.id, epoch
 	add := func(topic string, partition int32) {
 		req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: partition, LeaderEpoch: -1}}})
 	}
 	for _, task := range tasks {
-		if task.Subtopology == statelessSubtopology {
+		if task.Subtopology == actor.StatelessSubtopology {
 			add(t.Input.Spec.Name, task.Partition)
 		} else {
 			add(t.Group+"-repartition", task.Partition)
@@ -240,11 +234,11 @@ func (t *streamThread) commit(l *link, epoch int32, tasks []history.Task) bool {
 	}
 	op := t.tasksOp(history.KindCommitTasks, tasks)
 	t.env.Recorder.Begin(op)
-	call := l.roundTrip(req, t.Timeout)
-	if t.failed(call) || slices.ContainsFunc(call.resp.(*kmsg.OffsetCommitResponse).Topics, func(r kmsg.OffsetCommitResponseTopic) bool { return r.Partitions[0].ErrorCode != 0 }) {
+	call := l.RoundTrip(req, t.Timeout)
+	if t.failed(call) || slices.ContainsFunc(call.Resp.(*kmsg.OffsetCommitResponse).Topics, func(r kmsg.OffsetCommitResponseTopic) bool { return r.Partitions[0].ErrorCode != 0 }) {
 		t.env.Recorder.Drop(op)
 		return false
 	}
-	t.env.Recorder.Answered(op, 0, call.at)
+	t.env.Recorder.Answered(op, 0, call.At)
 	return true
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // changelogEnd is the end offset that a StreamThread reports for every changelog. It is far above the
@@ -15,7 +16,7 @@ const changelogEnd = 1_000_000
 // request returns a heartbeat that only identifies the member.
 func (t *streamThread) request() *kmsg.StreamsGroupHeartbeatRequest {
 	req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
-	t.client.setVersion(req, anyVersion)
+	t.client.SetVersion(req, actor.AnyVersion)
 	req.Group, req.MemberID, req.MemberEpoch = t.Group, t.id, t.epoch
 	if t.InstanceID != "" {
 		req.InstanceID = &t.InstanceID
@@ -47,8 +48,8 @@ func (t *streamThread) fullRequest() *kmsg.StreamsGroupHeartbeatRequest {
 func (t *streamThread) topology() *kmsg.StreamsGroupHeartbeatRequestTopology {
 	repartition := t.Group + "-repartition"
 	return &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{
-		{SubtopologyID: statelessSubtopology, SourceTopics: []string{t.Input.Spec.Name}, RepartitionSinkTopics: []string{repartition}},
-		{SubtopologyID: statefulSubtopology, RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: repartition}}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: t.Group + "-changelog"}}},
+		{SubtopologyID: actor.StatelessSubtopology, SourceTopics: []string{t.Input.Spec.Name}, RepartitionSinkTopics: []string{repartition}},
+		{SubtopologyID: actor.StatefulSubtopology, RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: repartition}}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: t.Group + "-changelog"}}},
 	}}
 }
 

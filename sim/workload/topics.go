@@ -12,6 +12,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 const callLimit = 10 * time.Second // timeout of each call in CreateTopics and FinalReads
@@ -19,33 +20,33 @@ const callLimit = 10 * time.Second // timeout of each call in CreateTopics and F
 // CreateTopics creates and declares topics. It retries rejected requests until limit has passed. It
 // accepts an existing topic as it is.
 func CreateTopics(env *Env, specs []TopicSpec, limit time.Duration) ([]*Topic, error) {
-	c := newClient(env, callLimit)
-	defer c.close()
+	c := actor.NewClient(env, callLimit)
+	defer c.Close()
 	until := env.Clock.Mono().Add(limit)
 	var topics []*Topic
 	for _, spec := range specs {
 		for {
-			topic, code := c.createTopic(spec)
+			topic, code := createTopic(c, spec)
 			if topic == nil && kafka.ErrorCode(code) == kafka.ErrTopicAlreadyExists {
-				topic = c.findTopic(spec)
+				topic = findTopic(c, spec)
 			}
 			if topic != nil {
 				topics = append(topics, topic)
 				break
 			}
-			if env.Clock.Mono() >= until || env.stopping() {
+			if env.Clock.Mono() >= until || env.Stopping() {
 				return nil, fmt.Errorf("workload: cannot create topic %s within %s: the last error code was %s", spec.Name, limit, kafka.ErrorCode(code).Name())
 			}
-			c.pause(retryLater)
+			c.Pause(actor.RetryLater)
 		}
 	}
 	return topics, nil
 }
 
 // settings returns the spec's topic settings, sorted by name.
-func (s *TopicSpec) settings() (all [][2]string) {
+func settings(s *TopicSpec) (all [][2]string) {
 	configs := map[string]string{
-		durabilitySetting: string(s.Durability), "retention.ms": strconv.FormatInt(s.RetentionMs, 10), "retention.bytes": strconv.FormatInt(s.RetentionBytes, 10),
+		actor.DurabilitySetting: string(s.Durability), "retention.ms": strconv.FormatInt(s.RetentionMs, 10), "retention.bytes": strconv.FormatInt(s.RetentionBytes, 10),
 	}
 	if s.AppendTime {
 		configs["message.timestamp.type"] = "LogAppendTime"
@@ -72,103 +73,103 @@ func (s *TopicSpec) settings() (all [][2]string) {
 
 // createTopic sends one request to create a topic. It returns nil unless the topic is known to have
 // been created. The error code is 0 if there was no response.
-func (c *client) createTopic(spec TopicSpec) (*Topic, int16) {
-	l := c.link(anyNode)
+func createTopic(c *actor.Client, spec TopicSpec) (*Topic, int16) {
+	l := c.Link(actor.AnyNode)
 	if l == nil {
 		return nil, 0
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
-	least := c.leastByID(createTopicID)
+	least := c.LeastByID(actor.CreateTopicID)
 	if spec.Replicas == 0 {
-		least = max(least, createTopicDefaults)
+		least = max(least, actor.CreateTopicDefaults)
 	}
-	c.setVersion(req, least)
-	req.TimeoutMillis = int32(c.limit.Milliseconds())
+	c.SetVersion(req, least)
+	req.TimeoutMillis = int32(c.CallTimeout.Milliseconds())
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic, t.NumPartitions, t.ReplicationFactor = spec.Name, spec.Partitions, cmp.Or(spec.Replicas, -1)
-	for _, setting := range spec.settings() {
+	for _, setting := range settings(&spec) {
 		one := kmsg.NewCreateTopicsRequestTopicConfig()
 		one.Name, one.Value = setting[0], kmsg.StringPtr(setting[1])
 		t.Configs = append(t.Configs, one)
 	}
 	req.Topics = append(req.Topics, t)
-	op := &history.Op{Client: c.env.Name, Node: l.node, Kind: history.KindCreateTopic, Layout: &history.Layout{Partitions: spec.Partitions}}
-	call := c.record(l, req, op)
-	if call.err != nil {
+	op := &history.Op{Client: c.Env.Name, Node: l.Node, Kind: history.KindCreateTopic, Layout: &history.Layout{Partitions: spec.Partitions}}
+	call := c.Record(l, req, op)
+	if call.Err != nil {
 		return nil, 0
 	}
-	resp := call.resp.(*kmsg.CreateTopicsResponse)
+	resp := call.Resp.(*kmsg.CreateTopicsResponse)
 	if len(resp.Topics) != 1 || resp.Topics[0].Topic != spec.Name {
-		c.mismatch(op, call)
+		c.Mismatch(op, call)
 		return nil, 0
 	}
 	response := &resp.Topics[0]
 	var topic *Topic
-	if response.ErrorCode == 0 && resp.Version >= createTopicID {
-		topic = c.env.Recorder.Declare(spec, response.TopicID)
+	if response.ErrorCode == 0 && resp.Version >= actor.CreateTopicID {
+		topic = c.Env.Recorder.Declare(spec, response.TopicID)
 	} else if response.ErrorCode == 0 {
-		topic = c.findTopic(spec)
+		topic = findTopic(c, spec)
 	} else if response.ErrorMessage != nil {
-		c.env.trace(fmt.Sprintf("create %s: %s", spec.Name, *response.ErrorMessage))
+		c.Env.Trace(fmt.Sprintf("create %s: %s", spec.Name, *response.ErrorMessage))
 	}
 	if topic != nil {
 		op.Topic = topic.Text()
 	}
-	c.env.Recorder.Answered(op, response.ErrorCode, call.at)
-	c.stale = true
+	c.Env.Recorder.Answered(op, response.ErrorCode, call.At)
+	c.Stale = true
 	return topic, response.ErrorCode
 }
 
 // findTopic declares a topic that was created by a request without a response. It returns nil if
 // the topic is not visible yet.
-func (c *client) findTopic(spec TopicSpec) *Topic {
-	l := c.link(anyNode)
+func findTopic(c *actor.Client, spec TopicSpec) *Topic {
+	l := c.Link(actor.AnyNode)
 	if l == nil {
 		return nil
 	}
 	req := kmsg.NewPtrMetadataRequest()
-	c.setVersion(req, metadataNamesID)
+	c.SetVersion(req, actor.MetadataNamesID)
 	one := kmsg.NewMetadataRequestTopic()
 	one.Topic = kmsg.StringPtr(spec.Name)
 	req.Topics = append(req.Topics, one)
-	call := l.roundTrip(req, c.limit)
-	if call.err != nil {
-		c.failed(call.err)
+	call := l.RoundTrip(req, c.CallTimeout)
+	if call.Err != nil {
+		c.Failed(call.Err)
 		return nil
 	}
-	c.succeeded()
-	resp := call.resp.(*kmsg.MetadataResponse)
+	c.Succeeded()
+	resp := call.Resp.(*kmsg.MetadataResponse)
 	if len(resp.Topics) != 1 || resp.Topics[0].ErrorCode != 0 {
 		return nil
 	}
-	return c.env.Recorder.Declare(spec, resp.Topics[0].TopicID)
+	return c.Env.Recorder.Declare(spec, resp.Topics[0].TopicID)
 }
 
 // deleteTopic sends one request to delete a topic.
-func (c *client) deleteTopic(topic *Topic) (gone bool) {
-	l := c.link(anyNode)
+func deleteTopic(c *actor.Client, topic *Topic) (gone bool) {
+	l := c.Link(actor.AnyNode)
 	if l == nil {
 		return false
 	}
 	req := kmsg.NewPtrDeleteTopicsRequest()
-	c.setVersion(req, c.leastByID(deleteTopicByID))
+	c.SetVersion(req, c.LeastByID(actor.DeleteTopicByID))
 	one := kmsg.NewDeleteTopicsRequestTopic()
 	one.TopicID = topic.ID
-	req.TimeoutMillis, req.Topics, req.TopicNames = int32(c.limit.Milliseconds()), append(req.Topics, one), []string{topic.Spec.Name}
-	topic.deleting()
-	op := &history.Op{Client: c.env.Name, Node: l.node, Kind: history.KindDeleteTopic, Topic: topic.Text()}
-	call := c.record(l, req, op)
-	defer func() { topic.deleted(op.Outcome) }()
-	if call.err != nil {
+	req.TimeoutMillis, req.Topics, req.TopicNames = int32(c.CallTimeout.Milliseconds()), append(req.Topics, one), []string{topic.Spec.Name}
+	topic.Deleting()
+	op := &history.Op{Client: c.Env.Name, Node: l.Node, Kind: history.KindDeleteTopic, Topic: topic.Text()}
+	call := c.Record(l, req, op)
+	defer func() { topic.Deleted(op.Outcome) }()
+	if call.Err != nil {
 		return false
 	}
-	resp := call.resp.(*kmsg.DeleteTopicsResponse)
-	if len(resp.Topics) != 1 || resp.Version >= deleteTopicByID && resp.Topics[0].TopicID != topic.ID ||
-		resp.Version < deleteTopicByID && (resp.Topics[0].Topic == nil || *resp.Topics[0].Topic != topic.Spec.Name) {
-		c.mismatch(op, call)
+	resp := call.Resp.(*kmsg.DeleteTopicsResponse)
+	if len(resp.Topics) != 1 || resp.Version >= actor.DeleteTopicByID && resp.Topics[0].TopicID != topic.ID ||
+		resp.Version < actor.DeleteTopicByID && (resp.Topics[0].Topic == nil || *resp.Topics[0].Topic != topic.Spec.Name) {
+		c.Mismatch(op, call)
 		return false
 	}
 	code := resp.Topics[0].ErrorCode
-	c.env.Recorder.Answered(op, code, call.at)
+	c.Env.Recorder.Answered(op, code, call.At)
 	return code == 0 || kafka.ErrorCode(code) == kafka.ErrUnknownTopicID || kafka.ErrorCode(code) == kafka.ErrUnknownTopicOrPartition
 }

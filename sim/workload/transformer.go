@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 )
 
 // transformBytes is the number of bytes read per partition for one transaction.
@@ -27,8 +28,8 @@ type Transformer struct {
 
 // Run implements Actor.
 func (a Transformer) Run(env *Env) {
-	t := &transformer{member: newMember(a.Member, env), outputs: a.Outputs, quits: a.Quits, from: map[*cursor]int64{}}
-	t.producer = newTransactor(a.Transactions, env, t.member.fetcher.client)
+	t := &transformer{member: newMember(a.Member, env), outputs: a.Outputs, quits: a.Quits, from: map[*actor.Cursor]int64{}}
+	t.producer = newTransactor(a.Transactions, env, t.member.fetcher.Client)
 	t.member.work = t.transform
 	t.member.run()
 	t.producer.settle(history.OutcomeMaybe)
@@ -40,7 +41,7 @@ type transformer struct {
 	producer *transactor
 	outputs  []*Topic
 	quits    int
-	from     map[*cursor]int64 // the first uncommitted offset
+	from     map[*actor.Cursor]int64 // the first uncommitted offset
 }
 
 // transform runs one transaction, from reading to commit or abort.
@@ -61,7 +62,7 @@ func (t *transformer) transform() {
 	if f == stepOK {
 		f = x.step()
 	}
-	as, quits := t.membership(), !x.env.calm() && x.env.Rand.IntN(perMille) < t.quits
+	as, quits := t.membership(), !x.env.IsCalm() && x.env.Rand.IntN(actor.PerMille) < t.quits
 	if early := quits && x.env.Rand.IntN(2) == 0; f == stepOK && early {
 		t.member.leave()
 		quits = false
@@ -73,9 +74,9 @@ func (t *transformer) transform() {
 		t.member.leave()
 	}
 	switch {
-	case f == stepOK && x.end(x.env.calm() || x.env.Rand.IntN(perMille) >= x.Aborts):
+	case f == stepOK && x.end(x.env.IsCalm() || x.env.Rand.IntN(actor.PerMille) >= x.Aborts):
 		for _, at := range read {
-			t.from[at] = at.position
+			t.from[at] = at.Position
 		}
 		return
 	case f == stepAbort:
@@ -86,39 +87,39 @@ func (t *transformer) transform() {
 		x.abandon(f)
 	}
 	for _, at := range read { // restart from the committed offsets
-		at.position, at.asked = history.Unknown, false
+		at.Position, at.Asked = history.Unknown, false
 		delete(t.from, at)
 	}
 }
 
 // read reads a few records from some partitions and queues their output.
-func (t *transformer) read() (read []*cursor) {
+func (t *transformer) read() (read []*actor.Cursor) {
 	m := t.member
-	var ready []*cursor
+	var ready []*actor.Cursor
 	for _, at := range m.cursors {
-		if at.position >= 0 && m.env.Rand.IntN(3) > 0 {
+		if at.Position >= 0 && m.env.Rand.IntN(3) > 0 {
 			ready = append(ready, at)
 		}
 	}
-	links, groups := m.fetcher.groupByLeader(ready)
+	links, groups := m.fetcher.GroupByLeader(ready)
 	for i, l := range links {
-		if l.isDead() || m.env.stopping() {
+		if l.IsDead() || m.env.Stopping() {
 			continue
 		}
-		results, _ := m.fetcher.fetch(l, groups[i], fetchLimits{
-			minBytes: 1, maxBytes: transformBytes * int32(len(groups[i])), partBytes: transformBytes, maxWait: min(memberFetchWait, m.Every), committed: true,
+		results, _ := m.fetcher.Fetch(l, groups[i], actor.FetchLimits{
+			MinBytes: 1, MaxBytes: transformBytes * int32(len(groups[i])), PartBytes: transformBytes, MaxWait: min(memberFetchWait, m.Every), Committed: true,
 		}, nil)
 		for i := range results {
-			at := results[i].cursor
+			at := results[i].Cursor
 			if _, known := t.from[at]; !known {
-				t.from[at] = at.position
+				t.from[at] = at.Position
 			}
-			if n := len(results[i].records); results[i].code == 0 && n > 0 {
+			if n := len(results[i].Records); results[i].Code == 0 && n > 0 {
 				t.compute(n)
 				read = append(read, at)
 			}
 		}
-		m.fetcher.advance(results)
+		advance(m.fetcher, results)
 	}
 	return read
 }
@@ -145,12 +146,12 @@ func (t *transformer) membership() membership {
 }
 
 // commitOffsets adds the offsets after the consumed records to the transaction.
-func (t *transformer) commitOffsets(read []*cursor, as membership) stepResult {
+func (t *transformer) commitOffsets(read []*actor.Cursor, as membership) stepResult {
 	m, x := t.member, t.producer
 	if x.Shared {
 		f := x.persist(func() stepResult {
 			req := kmsg.NewPtrAddOffsetsToTxnRequest()
-			m.fetcher.setVersion(req, anyVersion)
+			m.fetcher.SetVersion(req, actor.AnyVersion)
 			req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = x.id, x.by, x.epoch, m.Group
 			op := &history.Op{Kind: history.KindMetadata}
 			if resp, ok := x.roundTrip(req, op).(*kmsg.AddOffsetsToTxnResponse); ok {
@@ -164,27 +165,27 @@ func (t *transformer) commitOffsets(read []*cursor, as membership) stepResult {
 	}
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
 	if x.Shared {
-		m.fetcher.setVersionBelow(req, txnMember, offsetsAdd)
+		m.fetcher.SetVersionBelow(req, actor.TxnMember, actor.OffsetsAdd)
 	} else {
-		m.fetcher.setVersion(req, offsetsAdd)
+		m.fetcher.SetVersion(req, actor.OffsetsAdd)
 	}
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch = x.id, x.by, x.epoch
 	req.Group, req.Generation, req.MemberID, req.InstanceID = m.Group, as.generation, as.id, as.instance
 	for _, at := range read {
-		i := slices.IndexFunc(req.Topics, func(t kmsg.TxnOffsetCommitRequestTopic) bool { return t.TopicID == at.topic.ID })
+		i := slices.IndexFunc(req.Topics, func(t kmsg.TxnOffsetCommitRequestTopic) bool { return t.TopicID == at.Topic.ID })
 		if i < 0 {
 			i = len(req.Topics)
 			one := kmsg.NewTxnOffsetCommitRequestTopic()
-			one.Topic, one.TopicID = at.topic.Spec.Name, at.topic.ID
+			one.Topic, one.TopicID = at.Topic.Spec.Name, at.Topic.ID
 			req.Topics = append(req.Topics, one)
 		}
 		metadata := "m" + strconv.FormatUint(m.env.Recorder.NewValue(), 10)
 		p := kmsg.NewTxnOffsetCommitRequestTopicPartition()
-		p.Partition, p.Offset, p.Metadata = at.number, at.position, &metadata
+		p.Partition, p.Offset, p.Metadata = at.Number, at.Position, &metadata
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
 		op := m.offsetOp(history.KindCommitOffset, at, history.Unknown, 0)
 		op.Offset.Member, op.Offset.Generation = as.who, as.generation
-		op.Offset.Value, op.Offset.Metadata, op.Offset.Txn, op.Offset.From, op.Offset.CoordinatorEpoch = at.position, metadata, x.txn, t.from[at], history.Unknown
+		op.Offset.Value, op.Offset.Metadata, op.Offset.Txn, op.Offset.From, op.Offset.CoordinatorEpoch = at.Position, metadata, x.txn, t.from[at], history.Unknown
 		m.env.Recorder.Begin(op)
 		x.offsets = append(x.offsets, op)
 	}
@@ -193,7 +194,7 @@ func (t *transformer) commitOffsets(read []*cursor, as membership) stepResult {
 
 func (t *transformer) tryCommit(req *kmsg.TxnOffsetCommitRequest) stepResult {
 	m, x := t.member, t.producer
-	if m.coordinator == anyNode && !m.findCoordinator() {
+	if m.coordinator == actor.AnyNode && !m.findCoordinator() {
 		return stepRetry
 	}
 	op := &history.Op{Kind: history.KindMetadata}
@@ -214,7 +215,7 @@ func (t *transformer) tryCommit(req *kmsg.TxnOffsetCommitRequest) stepResult {
 	}
 	switch kafka.ErrorCode(worst) {
 	case kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable:
-		m.coordinator = anyNode
+		m.coordinator = actor.AnyNode
 	case kafka.ErrIllegalGeneration, kafka.ErrRebalanceInProgress, kafka.ErrUnknownMemberID, kafka.ErrFencedInstanceID:
 		m.handleCode(worst)
 	}

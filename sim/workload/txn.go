@@ -9,6 +9,7 @@ import (
 
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/actor"
 	"github.com/moldau/moldau/sim/records"
 )
 
@@ -69,8 +70,8 @@ type Ending struct {
 type transactor struct {
 	Transactions
 	env    *Env
-	client *client
-	maker  *batchMaker
+	client *actor.Client
+	maker  *actor.BatchMaker
 	id     string // transactional ID, or ""
 	at     int32  // the coordinator
 	by     int64  // producer ID, or Unknown
@@ -78,7 +79,7 @@ type transactor struct {
 	lanes  []*txnLane
 	txn    string                      // the open transaction, or ""
 	count  int                         // number of transactions so far
-	added  []part                      // partitions that were added explicitly, as older clients do
+	added  []actor.Part                // partitions that were added explicitly, as older clients do
 	renews bool                        // a new epoch is needed before continuing
 	late   *kmsg.InitProducerIDRequest // the request that obtained the epoch, of which a duplicate is in flight
 	// offsets holds the offset commits of the transaction. They remain open until the transaction
@@ -102,13 +103,13 @@ type txnBatch struct {
 	raw     []byte
 	records []history.Record
 	op      *history.Op
-	link    *link
-	call    *call
+	link    *actor.Link
+	call    *actor.Call
 }
 
-func newTransactor(a Transactions, env *Env, c *client) *transactor {
+func newTransactor(a Transactions, env *Env, c *actor.Client) *transactor {
 	return &transactor{
-		Transactions: a, env: env, client: c, maker: newBatchMaker(env), at: anyNode, by: history.Unknown, epoch: history.Unknown,
+		Transactions: a, env: env, client: c, maker: actor.NewBatchMaker(env), at: actor.AnyNode, by: history.Unknown, epoch: history.Unknown,
 	}
 }
 
@@ -122,11 +123,11 @@ func (x *transactor) ready() bool {
 		x.id = x.nextID()
 	}
 	req := kmsg.NewPtrInitProducerIDRequest()
-	least := int16(anyVersion)
+	least := int16(actor.AnyVersion)
 	if x.renews {
-		least = initNames
+		least = actor.InitNames
 	}
-	x.client.setVersion(req, least)
+	x.client.SetVersion(req, least)
 	req.TransactionalID, req.TransactionTimeoutMillis = kmsg.StringPtr(x.id), int32(x.Expires.Milliseconds())
 	req.ProducerID, req.ProducerEpoch = history.Unknown, history.Unknown
 	if x.renews {
@@ -161,7 +162,7 @@ func (x *transactor) nextID() string {
 
 // becomes sets the producer ID and epoch.
 func (x *transactor) becomes(by int64, epoch int16) {
-	x.env.trace(fmt.Sprintf("%s is producer %d/%d", x.id, by, epoch))
+	x.env.Trace(fmt.Sprintf("%s is producer %d/%d", x.id, by, epoch))
 	x.by, x.epoch, x.lanes = by, epoch, nil
 	x.race.beginEpoch(x.id)
 }
@@ -169,14 +170,16 @@ func (x *transactor) becomes(by int64, epoch int16) {
 // reset starts a new incarnation. It discards all state, except sometimes the transactional ID.
 func (x *transactor) reset() {
 	x.settle(history.OutcomeMaybe)
-	x.by, x.lanes, x.at, x.renews = history.Unknown, nil, anyNode, false
+	x.by, x.lanes, x.at, x.renews = history.Unknown, nil, actor.AnyNode, false
 	if len(x.IDs) == 0 || x.env.Rand.IntN(2) == 0 {
 		x.id = ""
 	}
 }
 
 // errs draws whether the producer responds to an error by requesting a new epoch.
-func (x *transactor) errs() bool { return !x.env.calm() && x.env.Rand.IntN(perMille) < x.Renews }
+func (x *transactor) errs() bool {
+	return !x.env.IsCalm() && x.env.Rand.IntN(actor.PerMille) < x.Renews
+}
 
 // abandon abandons a transaction that did not complete.
 func (x *transactor) abandon(f stepResult) {
@@ -190,7 +193,7 @@ func (x *transactor) abandon(f stepResult) {
 
 // renew makes the next transaction start with a new epoch.
 func (x *transactor) renew() {
-	x.env.trace(fmt.Sprintf("%s wants another epoch after %d/%d", x.id, x.by, x.epoch))
+	x.env.Trace(fmt.Sprintf("%s wants another epoch after %d/%d", x.id, x.by, x.epoch))
 	x.renews, x.lanes = true, nil
 }
 
@@ -210,17 +213,17 @@ func (x *transactor) step() stepResult {
 		x.repeat()
 	}
 	x.echo()
-	if x.env.calm() {
+	if x.env.IsCalm() {
 		return stepOK
 	}
-	switch draw := x.env.Rand.IntN(perMille); {
+	switch draw := x.env.Rand.IntN(actor.PerMille); {
 	case draw < x.Naps:
-		x.env.trace("stalls in " + x.txn)
-		x.env.sleepIdle(x.Expires * time.Duration(2-x.env.Rand.IntN(2)))
+		x.env.Trace("stalls in " + x.txn)
+		x.env.SleepIdle(x.Expires * time.Duration(2-x.env.Rand.IntN(2)))
 	case draw < x.Naps+x.Lapses:
-		x.env.trace("dies in " + x.txn)
-		x.client.close()
-		x.env.sleepIdle(x.Expires / 2)
+		x.env.Trace("dies in " + x.txn)
+		x.client.Close()
+		x.env.SleepIdle(x.Expires / 2)
 		return replaced
 	}
 	return stepOK
@@ -235,8 +238,8 @@ func (x *transactor) open() {
 // roundTrip sends one request to the transaction coordinator as operation op. If there is no
 // response, it ends op and returns nil.
 func (x *transactor) roundTrip(req kmsg.Request, op *history.Op) kmsg.Response {
-	if x.at == anyNode {
-		node, ok := x.client.findCoordinatorOf(txnKind, x.id)
+	if x.at == actor.AnyNode {
+		node, ok := x.client.FindCoordinatorOf(actor.TxnKind, x.id)
 		if !ok {
 			return nil
 		}
@@ -248,22 +251,22 @@ func (x *transactor) roundTrip(req kmsg.Request, op *history.Op) kmsg.Response {
 // roundTripAt sends a request to a coordinator, and forgets that coordinator if it does not
 // respond.
 func (x *transactor) roundTripAt(at *int32, req kmsg.Request, op *history.Op) kmsg.Response {
-	l := x.client.link(*at)
+	l := x.client.Link(*at)
 	if l == nil {
-		*at = anyNode
+		*at = actor.AnyNode
 		return nil
 	}
-	op.Client, op.Node = x.env.Name, l.node
-	x.remember(l.node, req)
+	op.Client, op.Node = x.env.Name, l.Node
+	x.remember(l.Node, req)
 	if x.draws(x.Impatience) {
 		return x.hurry(l, req, op)
 	}
-	call := x.client.record(l, req, op)
-	if call.err != nil {
-		*at = anyNode
+	call := x.client.Record(l, req, op)
+	if call.Err != nil {
+		*at = actor.AnyNode
 		return nil
 	}
-	return call.resp
+	return call.Resp
 }
 
 // handleCode completes an operation with an error code and returns the step's result.
@@ -277,16 +280,16 @@ func (x *transactor) classify(code int16) stepResult {
 	case e == kafka.ErrNone:
 		return stepOK
 	case e == kafka.ErrNotCoordinator, e == kafka.ErrCoordinatorNotAvailable:
-		x.at = anyNode
+		x.at = actor.AnyNode
 		return stepRetry
 	case e == kafka.ErrTransactionAbortable, e == kafka.ErrIllegalGeneration, e == kafka.ErrUnknownMemberID, e == kafka.ErrRebalanceInProgress,
 		e == kafka.ErrFencedInstanceID, e == kafka.ErrOutOfOrderSequenceNumber, e == kafka.ErrUnknownProducerID, e == kafka.ErrGroupIDNotFound:
-		x.env.trace(fmt.Sprintf("%s must abort: %s", x.txn, e.Name()))
+		x.env.Trace(fmt.Sprintf("%s must abort: %s", x.txn, e.Name()))
 		return stepAbort
 	case e.Retriable():
 		return stepRetry
 	default:
-		x.env.trace(fmt.Sprintf("%s, producer %d/%d, is lost: %s", x.txn, x.by, x.epoch, e.Name()))
+		x.env.Trace(fmt.Sprintf("%s, producer %d/%d, is lost: %s", x.txn, x.by, x.epoch, e.Name()))
 		return replaced
 	}
 }
@@ -298,14 +301,14 @@ func (x *transactor) persist(try func() stepResult) stepResult {
 		if f := x.react(try()); f != stepRetry {
 			return f
 		}
-		if x.env.stopping() || x.env.Clock.Mono() >= until || x.errs() {
+		if x.env.Stopping() || x.env.Clock.Mono() >= until || x.errs() {
 			return stepRetry
 		}
-		if x.Despairs > 0 && !x.env.calm() && x.env.Rand.IntN(perMille) < x.Despairs {
-			x.env.trace("abandons " + x.txn)
+		if x.Despairs > 0 && !x.env.IsCalm() && x.env.Rand.IntN(actor.PerMille) < x.Despairs {
+			x.env.Trace("abandons " + x.txn)
 			return replaced
 		}
-		x.client.pause(retryLater)
+		x.client.Pause(actor.RetryLater)
 	}
 }
 
@@ -335,8 +338,8 @@ func (x *transactor) end(commit bool) bool {
 func (x *transactor) announce() {
 	ending := Ending{Txn: x.txn, Coordinator: x.at}
 	for _, l := range x.lanes {
-		if known, ok := x.client.leaders[part{l.topic.ID, l.number}]; ok {
-			ending.Leaders = append(ending.Leaders, known.node)
+		if known, ok := x.client.Leaders[actor.Part{Topic: l.topic.ID, Number: l.number}]; ok {
+			ending.Leaders = append(ending.Leaders, known.Node)
 		}
 	}
 	select {
@@ -348,9 +351,9 @@ func (x *transactor) announce() {
 func (x *transactor) tryEnd(commit bool) stepResult {
 	req := kmsg.NewPtrEndTxnRequest()
 	if x.Shared {
-		x.client.setVersionBelow(req, anyVersion, endBumps)
+		x.client.SetVersionBelow(req, actor.AnyVersion, actor.EndBumps)
 	} else {
-		x.client.setVersion(req, endBumps)
+		x.client.SetVersion(req, actor.EndBumps)
 	}
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = x.id, x.by, x.epoch, commit
 	op := &history.Op{Kind: history.KindEndTxn, Txn: &history.Txn{Txn: x.txn, Commit: commit, ProducerID: x.by, ProducerEpoch: x.epoch}}
@@ -388,9 +391,9 @@ func (x *transactor) put(topic *Topic, number int32, n int) {
 	l := x.lanes[i]
 	b := &txnBatch{lane: l, base: l.sequence}
 	var err error
-	x.maker.suit(&topic.Spec)
+	x.maker.Suit(&topic.Spec)
 	as := records.Batch{Codec: x.Codec, ProducerID: x.by, ProducerEpoch: x.epoch, BaseSequence: b.base, Transactional: true}
-	if b.raw, b.records, err = x.maker.fill(n, x.ValueBytes, as); err != nil {
+	if b.raw, b.records, err = x.maker.Fill(n, x.ValueBytes, as); err != nil {
 		x.env.Recorder.Fail(x.env.Name, fmt.Sprintf("make a batch: %v", err))
 		return
 	}
@@ -405,7 +408,7 @@ func (x *transactor) write(topics []*Topic) stepResult {
 	}
 	x.stray(topics)
 	return x.persist(func() stepResult {
-		if x.client.refresh(topics); x.client.stale {
+		if x.client.Refresh(topics); x.client.Stale {
 			return stepRetry // refresh the leaders first, because an offline node costs seconds
 		}
 		if x.send(); x.draws(x.Impatience) {
@@ -420,13 +423,13 @@ func (x *transactor) write(topics []*Topic) stepResult {
 func (x *transactor) send() {
 	for _, l := range x.lanes {
 		for _, b := range l.batches {
-			_, link := x.client.lead(l.topic, l.number)
+			_, link := x.client.Lead(l.topic, l.number)
 			if link == nil {
 				return
 			}
-			b.op = x.produceOp(b, link.node)
+			b.op = x.produceOp(b, link.Node)
 			x.env.Recorder.Begin(b.op)
-			b.link, b.call = link, link.send(x.produce(b), x.client.limit)
+			b.link, b.call = link, link.Send(x.produce(b), x.client.CallTimeout)
 		}
 	}
 }
@@ -444,16 +447,16 @@ func (x *transactor) produceOp(b *txnBatch, node int32) *history.Op {
 
 func (x *transactor) produce(b *txnBatch) *kmsg.ProduceRequest {
 	req := kmsg.NewPtrProduceRequest()
-	least := int16(produceLeast)
+	least := int16(actor.ProduceLeast)
 	if x.Codec == records.Zstd {
-		least = produceZstd
+		least = actor.ProduceZstd
 	}
 	if x.Shared {
-		x.client.setVersionBelow(req, least, produceAdds)
+		x.client.SetVersionBelow(req, least, actor.ProduceAdds)
 	} else {
-		x.client.setVersion(req, produceAdds)
+		x.client.SetVersion(req, actor.ProduceAdds)
 	}
-	req.TransactionID, req.Acks, req.TimeoutMillis = kmsg.StringPtr(x.id), -1, int32(max(x.client.limit/2, produceTimeoutMin).Milliseconds())
+	req.TransactionID, req.Acks, req.TimeoutMillis = kmsg.StringPtr(x.id), -1, int32(max(x.client.CallTimeout/2, produceTimeoutMin).Milliseconds())
 	t := kmsg.NewProduceRequestTopic()
 	t.Topic, t.TopicID = b.lane.topic.Spec.Name, b.lane.topic.ID
 	p := kmsg.NewProduceRequestTopicPartition()
@@ -466,7 +469,7 @@ func (x *transactor) produce(b *txnBatch) *kmsg.ProduceRequest {
 // awaitAll waits for the responses to all sent batches and returns the worst result.
 func (x *transactor) awaitAll() stepResult {
 	worst := stepOK
-	until := x.env.Clock.Mono().Add(x.client.limit)
+	until := x.env.Clock.Mono().Add(x.client.CallTimeout)
 	for _, l := range x.lanes {
 		left := l.batches[:0:0]
 		for _, b := range l.batches {
@@ -486,38 +489,38 @@ func (x *transactor) awaitAll() stepResult {
 
 // awaitOne waits for one response. behind is true if an earlier batch was not accepted.
 func (x *transactor) awaitOne(b *txnBatch, within time.Duration, behind bool) stepResult {
-	if !closed(b.call.done) {
+	if !actor.Closed(b.call.Done) {
 		timer := x.env.Clock.NewTimer(max(within, 0))
 		select {
-		case <-b.call.done:
+		case <-b.call.Done:
 		case <-timer.C():
-			b.link.close(errTimeout)
+			b.link.Close(actor.ErrTimeout)
 		}
 		timer.Stop()
 	}
-	<-b.call.done
-	if b.call.err != nil {
-		x.env.Recorder.End(b.op, b.call.unknown(), 0, b.call.at)
-		x.client.stale = true
+	<-b.call.Done
+	if b.call.Err != nil {
+		x.env.Recorder.End(b.op, b.call.Unknown(), 0, b.call.At)
+		x.client.Stale = true
 		return stepRetry
 	}
-	x.client.succeeded()
-	resp := b.call.resp.(*kmsg.ProduceResponse)
+	x.client.Succeeded()
+	resp := b.call.Resp.(*kmsg.ProduceResponse)
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		x.client.mismatch(b.op, b.call)
+		x.client.Mismatch(b.op, b.call)
 		return stepRetry
 	}
 	response := &resp.Topics[0].Partitions[0]
 	code := response.ErrorCode
 	if code == 0 {
 		b.op.Produce.BaseOffset, b.op.Produce.LogStart = response.BaseOffset, response.LogStartOffset
-		x.remember(b.link.node, b.call.req)
+		x.remember(b.link.Node, b.call.Req)
 	}
 	if kafka.ErrorCode(code) == kafka.ErrDuplicateSequenceNumber {
 		code = 0
 	}
-	x.env.Recorder.Answered(b.op, code, b.call.at)
-	if x.client.moved(code) || behind && kafka.ErrorCode(code) == kafka.ErrOutOfOrderSequenceNumber {
+	x.env.Recorder.Answered(b.op, code, b.call.At)
+	if x.client.Moved(code) || behind && kafka.ErrorCode(code) == kafka.ErrOutOfOrderSequenceNumber {
 		return stepRetry
 	}
 	return x.classify(code)
@@ -529,10 +532,10 @@ func (x *transactor) addPartitions() stepResult {
 		return stepOK
 	}
 	req := kmsg.NewPtrAddPartitionsToTxnRequest()
-	x.client.setVersionBelow(req, anyVersion, addMost+1)
+	x.client.SetVersionBelow(req, actor.AnyVersion, actor.AddMost+1)
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch = x.id, x.by, x.epoch
 	for _, l := range x.lanes {
-		if len(l.batches) == 0 || slices.Contains(x.added, part{l.topic.ID, l.number}) {
+		if len(l.batches) == 0 || slices.Contains(x.added, actor.Part{Topic: l.topic.ID, Number: l.number}) {
 			continue
 		}
 		i := slices.IndexFunc(req.Topics, func(t kmsg.AddPartitionsToTxnRequestTopic) bool { return t.Topic == l.topic.Spec.Name })
@@ -543,7 +546,7 @@ func (x *transactor) addPartitions() stepResult {
 			req.Topics = append(req.Topics, t)
 		}
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, l.number)
-		x.added = append(x.added, part{l.topic.ID, l.number})
+		x.added = append(x.added, actor.Part{Topic: l.topic.ID, Number: l.number})
 	}
 	return x.persist(func() stepResult {
 		op := &history.Op{Kind: history.KindMetadata, Txn: &history.Txn{Txn: x.txn, ProducerID: x.by, ProducerEpoch: x.epoch}}

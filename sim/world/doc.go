@@ -7,7 +7,7 @@
 //	       └─ incarnation (one process: fence, Broker) ── ended ─► the next process
 //
 // This package does not decide when faults happen and has no clients. See sim/fault and
-// sim/scenario.
+// sim/internal/harness.
 //
 // All actions on a node go through its fence and its simulated devices. Nothing calls into a
 // crashed incarnation. A process that exits on its own, for example after its metadata disk fails,

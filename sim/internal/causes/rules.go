@@ -187,12 +187,12 @@ func rules() []rule {
 		{codes{kafka.ErrKafkaStorageError}, apis{kmsg.AlterReplicaLogDirs, kmsg.DescribeLogDirs}, nodeDiskFailed},
 
 		// Clients that provoke errors. They compare the codes with their own models, or rely on audits.
-		{nil, nil, allOf(by("Blunderer", "Prober", "QuorumProbe", "StateWriter"), responded)},
+		{nil, nil, allOf(by("InvalidRequester", "Prober", "QuorumProbe", "StateWriter"), responded)},
 		{codes{kafka.ErrInvalidRecord}, produce, allOf(by("Scratch"), compacted)},
-		{codes{kafka.ErrProducerFenced, kafka.ErrInvalidProducerEpoch, kafka.ErrInvalidProducerIDMapping, kafka.ErrInvalidTxnState}, txnAPIs, by("Fumbler")},
-		{codes{kafka.ErrUnknownTopicOrPartition}, apis{kmsg.DeleteShareGroupOffsets}, by("RandomAdmin", "Janitor")},
+		{codes{kafka.ErrProducerFenced, kafka.ErrInvalidProducerEpoch, kafka.ErrInvalidProducerIDMapping, kafka.ErrInvalidTxnState}, txnAPIs, by("RandomTxnClient")},
+		{codes{kafka.ErrUnknownTopicOrPartition}, apis{kmsg.DeleteShareGroupOffsets}, by("RandomAdmin", "GroupAdmin")},
 		{codes{kafka.ErrInvalidProducerEpoch}, apis{kmsg.WriteTxnMarkers}, by("aborts")}, // the coordinator's marker came first
-		{codes{kafka.ErrInvalidTransactionTimeout}, txnAPIs, by("Fumbler")},
+		{codes{kafka.ErrInvalidTransactionTimeout}, txnAPIs, by("RandomTxnClient")},
 		{codes{kafka.ErrInvalidRequest, kafka.ErrInvalidCommitOffsetSize, kafka.ErrOffsetMetadataTooLarge}, nil, by("RandomAdmin", "RandomMember")},
 		{codes{kafka.ErrInconsistentGroupProtocol, kafka.ErrUnknownServerError}, classicAPIs, by("RandomMember")},
 		{codes{kafka.ErrInvalidConfig, kafka.ErrInvalidRequest, kafka.ErrInvalidUpdateVersion}, forwarded, by("switches")},

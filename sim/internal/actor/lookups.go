@@ -1,0 +1,140 @@
+package actor
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/linearizability/history"
+)
+
+// ListOffset looks up an offset by a time in milliseconds or by a special timestamp. The offset is
+// Unknown if the broker found none.
+func (f *Fetcher) ListOffset(at *Cursor, target int64) (offset int64, ok bool) {
+	known, l := f.Lead(at.Topic, at.Number)
+	if l == nil {
+		return 0, false
+	}
+	req := kmsg.NewPtrListOffsetsRequest()
+	f.SetVersion(req, LeastFor(target))
+	req.ReplicaID, req.TimeoutMillis = -1, int32(f.CallTimeout.Milliseconds())
+	if req.Version >= ListCommitted && f.Env.Rand.IntN(2) == 0 {
+		req.IsolationLevel = 1
+	}
+	t := kmsg.NewListOffsetsRequestTopic()
+	t.Topic = at.Topic.Spec.Name
+	p := kmsg.NewListOffsetsRequestTopicPartition()
+	p.Partition, p.CurrentLeaderEpoch, p.Timestamp = at.Number, known.Epoch, target
+	t.Partitions = append(t.Partitions, p)
+	req.Topics = append(req.Topics, t)
+
+	op := &history.Op{Client: f.Env.Name, Node: l.Node, Kind: history.KindListOffsets, Topic: at.Topic.Text(), Partition: at.Number}
+	call := f.Record(l, req, op)
+	if call.Err != nil {
+		return 0, false
+	}
+	resp := call.Resp.(*kmsg.ListOffsetsResponse)
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 || resp.Topics[0].Partitions[0].Partition != at.Number {
+		f.Mismatch(op, call)
+		return 0, false
+	}
+	response := &resp.Topics[0].Partitions[0]
+	f.Moved(response.ErrorCode)
+	if f.Env.Recorder.flips(op) {
+		f.Env.Recorder.End(op, history.OutcomeFailed, 0, call.At)
+		return 0, false
+	}
+	if response.ErrorCode == 0 {
+		op.ListOffsets = &history.ListOffsets{Target: target, Committed: req.IsolationLevel == 1, Offset: response.Offset, TimestampMs: response.Timestamp}
+		op.ListOffsets.Tiered = at.Topic.Spec.Tiered()
+	}
+	f.Env.Recorder.Answered(op, response.ErrorCode, call.At)
+	return response.Offset, response.ErrorCode == 0
+}
+
+// LeastFor returns the first ListOffsets version that supports a timestamp.
+func LeastFor(target int64) int16 {
+	switch target {
+	case history.MaxTimestamp:
+		return ListMaxTimestamp
+	case history.EarliestLocal:
+		return listEarliestLocal
+	case history.LatestTiered:
+		return ListLatestTiered
+	}
+	return AnyVersion
+}
+
+// EpochEnd requests the end offset of a leader epoch.
+func (f *Fetcher) EpochEnd(at *Cursor, epoch int32) {
+	known, l := f.Lead(at.Topic, at.Number)
+	if l == nil {
+		return
+	}
+	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	f.SetVersion(req, AnyVersion)
+	req.ReplicaID = -1
+	t := kmsg.NewOffsetForLeaderEpochRequestTopic()
+	t.Topic = at.Topic.Spec.Name
+	p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
+	p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = at.Number, known.Epoch, epoch
+	t.Partitions = append(t.Partitions, p)
+	req.Topics = append(req.Topics, t)
+
+	op := &history.Op{Client: f.Env.Name, Node: l.Node, Kind: history.KindEpochEnd, Topic: at.Topic.Text(), Partition: at.Number}
+	call := f.Record(l, req, op)
+	if call.Err != nil {
+		return
+	}
+	resp := call.Resp.(*kmsg.OffsetForLeaderEpochResponse)
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 || resp.Topics[0].Partitions[0].Partition != at.Number {
+		f.Mismatch(op, call)
+		return
+	}
+	response := &resp.Topics[0].Partitions[0]
+	f.Moved(response.ErrorCode)
+	if response.ErrorCode == 0 {
+		op.EpochEnd = &history.EpochEnd{Asked: epoch, Epoch: response.LeaderEpoch, EndOffset: response.EndOffset}
+	}
+	f.Env.Recorder.Answered(op, response.ErrorCode, call.At)
+}
+
+// Record starts an operation and sends its request. It ends the operation if there is no response.
+func (c *Client) Record(l *Link, req kmsg.Request, op *history.Op) *Call {
+	return c.RecordUntil(l, req, op, c.CallTimeout, nil)
+}
+
+// RecordUntil is like record, but has its own timeout and abandons the call when stop is closed.
+func (c *Client) RecordUntil(l *Link, req kmsg.Request, op *history.Op, limit time.Duration, stop <-chan struct{}) *Call {
+	c.Env.Recorder.Begin(op)
+	call := l.RoundTripUntil(req, limit, stop)
+	if call.Err == nil {
+		c.Succeeded()
+		return call
+	}
+	outcome := call.Unknown()
+	if history.Classify(op.Kind, int16(kafka.ErrUnknownServerError)) == history.OutcomeFailed {
+		outcome = history.OutcomeFailed // the operation has no effect
+	}
+	c.Env.Recorder.End(op, outcome, 0, call.At)
+	c.Failed(call.Err)
+	return call
+}
+
+// Mismatch ends an operation whose response does not match the request.
+func (c *Client) Mismatch(op *history.Op, call *Call) {
+	c.Env.Recorder.Fail(c.Env.Name, "the response to "+kmsg.NameForKey(call.Req.Key())+" does not match the request")
+	outcome := history.OutcomeMaybe
+	if history.Classify(op.Kind, int16(kafka.ErrUnknownServerError)) == history.OutcomeFailed {
+		outcome = history.OutcomeFailed
+	}
+	c.Env.Recorder.End(op, outcome, 0, call.At)
+}
+
+func SettingOp(c *Client, l *Link, topic *Topic, name string, kind history.Kind) *history.Op {
+	return &history.Op{
+		Client: c.Env.Name, Node: l.Node, Kind: kind, Topic: topic.Text(),
+		Config: &history.Config{Resource: "topic/" + topic.Text(), Name: name},
+	}
+}

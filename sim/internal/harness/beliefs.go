@@ -1,0 +1,170 @@
+package harness
+
+import (
+	"errors"
+	"path"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/moldau/moldau/broker/cleaner"
+	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/group"
+	"github.com/moldau/moldau/broker/replica"
+	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/disk/simfs"
+	"github.com/moldau/moldau/internal/simhook/probe"
+	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/truth"
+	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/world"
+)
+
+// filesEvery is the interval at which the files of the next node are compared with the truth.
+const filesEvery = 1500 * time.Millisecond
+
+// newLedger returns the ledger that checks the nodes' beliefs and derived state.
+func (r *run) newLedger() *truth.Ledger {
+	return truth.New(truth.Config{
+		Decrypt: r.decrypt, Groups: r.plan.Groups, Report: r.falseBelief, CompactedLater: workload.ScratchTopic,
+		Moment:       func(node int32, kind string) { r.trials.Offer(node, kind) },
+		Deleted:      func(id [16]byte) bool { return r.newestImage().Topic(id) == nil },
+		TierStart:    r.tierStart,
+		IDExpiration: r.plan.IdExpiration,
+		GroupSizeMax: r.plan.GroupSizeMax,
+		Expired: func(id string) {
+			r.recorder.Event(history.Event{Kind: history.EventIDExpired, Node: history.Unknown, Name: id})
+		},
+		MayHaveLost: func(p probe.Partition, synced bool) bool {
+			deleted := slices.ContainsFunc(r.recorder.Topics(), func(t *workload.Topic) bool { return t.ID == p.TopicID && t.Gone() })
+			intact := r.losses.noneOf(PartitionKey{p.Topic, p.Index}, !synced, r.world.Nodes())
+			return deleted || !intact || r.newestImage().Topic(p.TopicID) == nil
+		},
+	})
+}
+
+// decrypt implements truth.Config.Decrypt. A leader that is not ready yet has shown its rings to granted.
+func (r *run) decrypt(batch []byte, p probe.Partition) []byte {
+	if plain := r.keys.Open(batch, p.TopicID, p.Index); plain != nil {
+		return plain
+	}
+	for _, n := range r.world.Nodes() {
+		r.keys.Learn(n.Image())
+	}
+	return r.keys.Open(batch, p.TopicID, p.Index)
+}
+
+// falseBelief reports a violation to the checker beliefs.
+func (r *run) falseBelief(anomaly, text string) {
+	if r.o.Checks.NoBeliefs {
+		return
+	}
+	r.recorder.Trace("truth", anomaly+": "+text)
+	r.recorder.Event(history.Event{Kind: history.EventFalseBelief, Node: history.Unknown, Name: anomaly + ": " + text})
+}
+
+// observe returns the observer of a process, or nil if the option beliefs is off. If transactional IDs
+// expire, the other checkers need the observer to record that. Deadlines need it too.
+func (r *run) observe(n *world.Node, process int, alive func() bool) probe.Open {
+	if r.o.Checks.NoBeliefs && r.plan.IdExpiration == 0 && !r.plan.deadlines {
+		return nil
+	}
+	r.trials.Watch(n)
+	return r.ledger.Observe(truth.Process{Node: n.ID, Number: process, Alive: alive})
+}
+
+// checkEvent passes the events of a node that the ledger checks.
+func (r *run) checkEvent(n *world.Node, e event.Event) {
+	switch e := e.(type) {
+	case replica.AnswerRefused:
+		r.ledger.Rejected(n.ID, e.Topic, e.Partition, e.Reason)
+	case group.GroupDeleted:
+		if strings.HasSuffix(e.Reason, "has no offsets") { // clients record their own deletions
+			r.recorder.Event(history.Event{Kind: history.EventGroupGone, Node: n.ID, Name: e.Group})
+		}
+	case shard.ReplicaNotOpened:
+		if errors.Is(e.Err, logdir.ErrOffline) { // directoryGone has found no copy of a new replica
+			r.partitionEvent(history.EventOffline, n.ID, PartitionKey{e.Topic, e.ID.Partition})
+		}
+	case shard.StrayReplica:
+		r.surveyor.noteStray(n, e)
+	case cleaner.CleaningWaits:
+		r.surveyor.retries.Store(ReplicaKey{n.ID, PartitionKey{e.Topic, e.Partition}}, e.RetryIn)
+	case cleaner.LogCleaned:
+		r.surveyor.retries.Delete(ReplicaKey{n.ID, PartitionKey{e.Topic, e.Partition}})
+		r.ledger.Cleaned(n.ID, n.Disk.Peek(), truth.Pass{
+			TopicID: e.TopicID, Partition: e.Partition, Dir: e.Dir, End: e.End, Partial: e.Tail, NowMs: e.NowMs, DeleteRetentionMs: e.DeleteRetentionMs, Held: e.Away,
+			HeldAt: e.HeldAt,
+		})
+	}
+}
+
+// cleanerPauses returns a function that makes a cleaner sleep after many passes. With a tiny key map and an
+// instant disk, it may run a thousand checked passes in a row, but the guest collects garbage only while all
+// goroutines sleep.
+func (r *run) cleanerPauses() func(event.Event) {
+	const every, pause = 256, 50 * time.Millisecond
+	var passes atomic.Int64
+	return func(e event.Event) {
+		if _, cleaned := e.(cleaner.LogCleaned); cleaned && passes.Add(1)%every == 0 {
+			r.world.Sleep(pause, nil)
+		}
+	}
+}
+
+// noteCorruption excuses the partition whose file a fault has silently changed. A fault in a shared
+// file, such as the journal, excuses all partitions. A missing file is no excuse.
+func (r *run) noteCorruption(kind simfs.Kind, file string) {
+	if kind == simfs.ReadError || kind == simfs.Gone {
+		return
+	}
+	name := path.Base(path.Dir(file))
+	if _, ok := parsePartitionDir(name); !ok {
+		name = ""
+	}
+	r.ledger.Corrupted(name)
+}
+
+// checkFilesWhile compares the files of one node after another with the truth, until stop is closed.
+// It then checks all nodes.
+func (r *run) checkFilesWhile(stop <-chan struct{}) {
+	nodes := r.world.Nodes()
+	for i := 0; r.world.Sleep(filesEvery, stop); i++ {
+		n := nodes[i%len(nodes)]
+		r.ledger.CheckFiles(n.ID, n.Disk.Peek(), r.mayFillDisks())
+	}
+	for _, n := range nodes {
+		r.ledger.CheckFiles(n.ID, n.Disk.Peek(), r.mayFillDisks())
+	}
+}
+
+// watermarksEvery is the interval at which the timeline gets the high watermarks.
+const watermarksEvery = 50 * time.Millisecond
+
+// recordWatermarks records the changes of the high watermarks until stop is closed.
+func (r *run) recordWatermarks(stop <-chan struct{}) {
+	for r.world.Sleep(watermarksEvery, stop) {
+		for _, w := range r.ledger.Watermarks() {
+			r.recorder.Event(history.Event{
+				Kind: history.EventWatermark, Node: w.Node, Partition: w.Index, Lead: &history.Lead{Topic: w.Topic, Epoch: w.Epoch, HighWatermark: w.Offset},
+			})
+		}
+	}
+}
+
+// mayFillDisks reports whether a disk may become full.
+func (r *run) mayFillDisks() bool {
+	return r.filledDisks() || slices.Contains(r.plan.Faults.Names(), "disk-full")
+}
+
+// filledDisks reports whether a disk has been full, or is so small that it fills without a fault.
+func (r *run) filledDisks() bool {
+	for _, m := range r.world.Marks.All() {
+		if m.Name == "disk.full" && m.Fired > 0 { // an aimed fault need not be one of the plan's
+			return true
+		}
+	}
+	return slices.ContainsFunc(r.plan.Nodes, func(n world.NodeConfig) bool { return n.CapacityBytes > 0 })
+}

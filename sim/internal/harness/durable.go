@@ -1,0 +1,164 @@
+package harness
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/seglog/logdir"
+	"github.com/moldau/moldau/clock/simclock"
+	"github.com/moldau/moldau/disk/memfs"
+	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/world"
+)
+
+// pollEvery is the interval between polls of the nodes' metadata.
+const pollEvery = 50 * time.Millisecond
+
+// pollMetadata records the partition states in the metadata until stop is closed.
+func (r *run) pollMetadata(stop <-chan struct{}) {
+	for r.world.Sleep(pollEvery, stop) {
+		for _, n := range r.world.Nodes() {
+			if img := n.Image(); img != nil {
+				r.states.Scan(n.ID, img)
+			}
+		}
+	}
+}
+
+// granted records the partition state that a new leader sees, because it may change before the next
+// poll.
+func (r *run) granted(n *world.Node, img *metaimage.Image, topic string, partition int32) {
+	r.keys.Learn(img)
+	if img != nil && len(r.world.Nodes()) > 1 {
+		r.states.Look(n.ID, img, topic, partition)
+	}
+}
+
+// inSync is a replica that its leader considers in sync or has proposed for the ISR.
+type inSync struct {
+	topic  *workload.Topic
+	number int32
+	leader int32
+	epoch  int32 // of the leader
+}
+
+// durableEnds records the log end offsets that a power loss would leave on the node's in-sync
+// replicas. A replica counts as in sync according to its leader's metadata or the latest metadata.
+// A proposed ISR member counts too, because the leader waits for it. Replicas that a fault has ever
+// damaged are skipped.
+func (r *run) durableEnds(n *world.Node) error {
+	at := r.recorder.Now()
+	held := r.heldInSync(n)
+	if len(held) == 0 {
+		return nil
+	}
+	ends, err := r.afterPowerLoss(n)
+	if err != nil {
+		return err
+	}
+	newest := r.newestImage()
+	for _, h := range held {
+		id := kafka.TopicPartition{Topic: h.topic.ID, Partition: h.number}
+		if p := newest.Partition(id); p == nil || !p.HasReplica(n.ID) || p.LeaderEpoch > h.epoch && slices.Contains(p.Adding, n.ID) && !p.InISR(n.ID) {
+			continue // the replica was removed, and may be returning, but its leader does not know yet
+		}
+		op := &history.Op{
+			Client: "power", Node: n.ID, Kind: history.KindDurableEnd, Topic: h.topic.Text(), Partition: h.number,
+			Durable: &history.Durable{End: ends[id], Leader: h.leader},
+		}
+		r.recorder.Begin(op)
+		op.Invoke = at
+		r.recorder.End(op, history.OutcomeOK, 0, r.recorder.Now())
+	}
+	return nil
+}
+
+// heldInSync returns the node's in-sync replicas of topics that must survive a power loss.
+func (r *run) heldInSync(n *world.Node) (held []inSync) {
+	newest := r.newestImage()
+	joined := func(t *workload.Topic, number, epoch int32) bool {
+		p := newest.Partition(kafka.TopicPartition{Topic: t.ID, Partition: number})
+		return p != nil && p.LeaderEpoch == epoch && p.InISR(n.ID)
+	}
+	for _, leader := range r.world.Nodes() {
+		img := leader.Image()
+		if img == nil {
+			continue
+		}
+		for _, t := range r.recorder.Topics() {
+			topic := img.Topic(t.ID)
+			if topic == nil || t.Gone() || t.Spec.Durability != history.DurabilitySync {
+				continue
+			}
+			for number, p := range topic.Partitions() {
+				if p.Leader != leader.ID {
+					continue
+				}
+				member := p.InISR(n.ID) || joined(t, number, p.LeaderEpoch) || leader.AsksFor(n, t.Spec.Name, number, p.PartitionEpoch)
+				if member && !r.losses.isAffected(n.ID, PartitionKey{t.Spec.Name, number}) {
+					held = append(held, inSync{t, number, leader.ID, p.LeaderEpoch})
+				}
+			}
+		}
+	}
+	return held
+}
+
+// newestImage returns the most recent metadata that any node has.
+func (r *run) newestImage() *metaimage.Image {
+	newest := metaimage.New("")
+	for _, n := range r.world.Nodes() {
+		if img := n.Image(); img != nil && img.Offset() > newest.Offset() {
+			newest = img
+		}
+	}
+	return newest
+}
+
+// afterPowerLoss recovers a copy of the node's disk that has only synced data, and returns the log
+// end offsets.
+func (r *run) afterPowerLoss(n *world.Node) (ends map[kafka.TopicPartition]int64, err error) {
+	disk := n.Disk.Peek().CrashClone(rand.New(nothingSurvives{}))
+	disk.SetCapacity(math.MaxInt64) // the disk may be full
+	ends = map[kafka.TopicPartition]int64{}
+	settled := map[kafka.TopicPartition]int64{}
+	for _, path := range n.LogDirs() {
+		dir, err := logdir.Open(r.recoveryOf(disk, path))
+		if err != nil {
+			return nil, fmt.Errorf("recover what %s would have after a power loss: %w", n.Host, err)
+		}
+		for _, log := range dir.Recovered() {
+			if slices.Contains(dir.Arrivals(), log.ID) {
+				ends[log.ID] = log.State.End
+			} else {
+				settled[log.ID] = max(settled[log.ID], log.State.End) // a stray copy is outdated
+			}
+		}
+		if err := dir.Close(false, 0); err != nil {
+			return nil, err
+		}
+	}
+	maps.Copy(ends, settled) // the copy of a move counts only if it is committed
+	return ends, nil
+}
+
+func (r *run) recoveryOf(disk *memfs.FS, path string) logdir.Config {
+	return logdir.Config{
+		FS: disk, Path: path, Clock: simclock.New(r.meter, nil).Boot(nil), Entropy: simclock.NewEntropy(nil, r.streams.Stream("power")), Events: event.Discard{}, OnOffline: func(error) {},
+		JournalBytes: 128 << 10, JournalBlockBytes: 64 << 10,
+	}
+}
+
+// nothingSurvives is a random source with which memfs draws a crash that loses all unsynced data.
+type nothingSurvives struct{}
+
+// Uint64 implements rand.Source.
+func (nothingSurvives) Uint64() uint64 { return 1 << 32 }

@@ -1,0 +1,43 @@
+package harness
+
+import (
+	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/workload"
+)
+
+// promiseRecords announces to the checkers which records the history will contain. Without the
+// announcement, an incomplete history would pass.
+func (r *run) promiseRecords() {
+	r.promises(string(history.EventHealed), history.Unknown)
+	if len(r.plan.Nodes) > 1 {
+		r.promises(string(history.EventReplica), history.Unknown)
+		r.promises(string(history.KindRaftLog), history.Unknown) // a snapshot may have replaced all entries on one node
+		r.promises(string(history.KindPartitionState), history.Unknown)
+	}
+	for _, n := range r.plan.Nodes {
+		r.promises(string(history.EventCleanStop), n.ID)
+		if len(r.plan.Nodes) > 1 {
+			r.promises(string(history.KindMetadataImage), n.ID)
+		}
+	}
+	if by := r.o.Scenario.Strikes; by > 0 && r.o.Duration > by && !r.o.Reduction.Fixed {
+		r.promises(string(history.EventAvailable), history.Unknown)
+	}
+}
+
+// promiseSessions does the same for clients with fetch sessions.
+func (r *run) promiseSessions() {
+	var with []string
+	for i, actor := range r.actors {
+		if c, ok := actor.(workload.Consumer); ok && c.Sessions && !r.idle(r.hosts[i]) {
+			with = append(with, r.hosts[i])
+		}
+	}
+	if len(with) > 0 {
+		r.promises(string(history.KindSessionFetch), history.Unknown, with...)
+	}
+}
+
+func (r *run) promises(kind string, node int32, clients ...string) {
+	r.recorder.Event(history.Event{Kind: history.EventPromised, Node: node, Name: kind, Clients: clients})
+}

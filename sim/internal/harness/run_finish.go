@@ -1,0 +1,123 @@
+package harness
+
+import (
+	"errors"
+	"sync"
+
+	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/internal/causes"
+	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/world"
+)
+
+// This file has the phases in which the clients and the nodes stop.
+
+// quiet stops the clients.
+func (r *run) quiet() error {
+	r.recorder.Event(history.Event{Kind: history.EventClientsEnd, Node: history.Unknown})
+	r.endStop()
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		r.wg.Wait()
+	}()
+	if !r.world.Await(ended, returnMax) {
+		return broken("clients did not stop within %v", returnMax)
+	}
+	if r.plan.Violations != nil {
+		r.leftovers = append(r.leftovers, r.plan.Violations()...)
+	}
+	r.ledger.Rest()
+	r.world.Sleep(quietFor, nil)
+	r.ledger.CheckRested()
+	if c := r.plan.Generated; c != nil && c.Has("quotas") {
+		r.world.Sleep(causes.UnmutedAfter-quietFor, nil) // abandoned requests must precede the final reads
+	}
+	for _, e := range r.expected {
+		if !e.holds(r.newestImage()) {
+			r.falseBelief("change-lost", "the controller has confirmed that "+e.what+", but the metadata differs")
+		}
+	}
+	return nil
+}
+
+// expectation is a condition on the final metadata.
+type expectation struct {
+	what  string
+	holds func(*metaimage.Image) bool
+}
+
+// finish reads all partitions, stops the nodes and counts leaked resources.
+func (r *run) finish() error {
+	workload.FinalReads(r.env(adminName, nil), nil, finalMax, r.replaceReported)
+	r.drain()
+	if r.plan.Driller != nil {
+		r.requireBackup(r.plan.Driller)
+	}
+	if r.plan.RestartsIdle && r.plan.deadlines {
+		err := r.restartIdle()
+		if err != nil {
+			return err
+		}
+	}
+	var homes map[ReplicaKey]bool
+	if len(r.world.Nodes()) > 1 {
+		homes = r.assignments()
+		r.findStrays()
+		r.images()
+	}
+	if r.tiers != nil {
+		r.inspectDisks(false) // loads the newest ring, with which objects may have been rewritten
+		r.tiers.finish(homes)
+	}
+	if err := r.stopAll(); err != nil {
+		return broken("clean stop: %w", err)
+	}
+	r.trials.Finish(r.losses.none(true))
+	if homes != nil {
+		r.reportReplicas(homes)
+		r.scan(homes)
+	}
+	r.world.Sleep(settleFor, nil)
+	if int64(r.o.Goroutines()) > int64(r.goroutines)+r.world.Spared() {
+		r.traceWaiting("left")
+	}
+	for _, n := range r.world.Nodes() {
+		r.recorder.Event(history.Event{Kind: history.EventCleanStop, Node: n.ID, Left: r.left(n)})
+	}
+	return nil
+}
+
+// stopAll stops all nodes concurrently and waits for them. If they stopped sequentially, the last
+// node would find no controller.
+func (r *run) stopAll() error {
+	nodes := r.world.Nodes()
+	errs := make([]error, len(nodes))
+	var wg sync.WaitGroup
+	for i, n := range nodes {
+		wg.Add(1)
+		go func() {
+			defer wg.Done()
+			errs[i] = n.Stop(stopMax)
+		}()
+	}
+	wg.Wait()
+	return errors.Join(errs...)
+}
+
+// traceWaiting writes to a lane of the trace where each goroutine is waiting.
+func (r *run) traceWaiting(lane string) {
+	for _, name := range waiting() {
+		r.trace(lane, name)
+	}
+}
+
+// left counts the resources that should have been released after all nodes stopped.
+func (r *run) left(n *world.Node) []history.Leftover {
+	return append([]history.Leftover{
+		{What: "goroutines", Count: int64(r.o.Goroutines()), Allowed: int64(r.goroutines) + r.world.Spared()},
+		{What: "connections", Count: int64(r.world.Fabric.Open())},
+		{What: "files", Count: int64(n.Disk.LeftOpen())},
+	}, r.leftovers...)
+}

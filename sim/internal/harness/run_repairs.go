@@ -1,0 +1,134 @@
+package harness
+
+import (
+	"bytes"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/seglog"
+	"github.com/moldau/moldau/disk/vfs"
+	"github.com/moldau/moldau/internal/simhook/probe"
+	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/sim/world"
+)
+
+const (
+	// repairMax is the time after the clients have stopped by which all corruption must be repaired.
+	repairMax = 60 * time.Second
+	// repairPoll is the interval at which the run checks that.
+	repairPoll = time.Second
+)
+
+// RottenBatch is a batch as a fault has left it.
+type RottenBatch struct {
+	ReplicaKey
+	Batch FileBatch
+}
+
+// rotted records corruption that the brokers must repair. It excuses no loss and no unclean election.
+func (r *run) rotted(b RottenBatch) {
+	r.rots = append(r.rots, b)
+	r.losses.rot(b.ReplicaKey)
+	r.ledger.Rotted(b.Node, b.Name(), b.Batch.LeaderEpoch, b.Batch.Raw)
+	r.recordPartitionEvent(history.Event{Kind: history.EventDamage, Node: b.Node, Name: history.SparedCopies}, b.PartitionKey)
+}
+
+// repaired waits until no rotten replica has a corrupt batch, and reports the remaining corruption to
+// the checkers. The final scan then requires these replicas to be complete and identical to the others.
+func (r *run) repaired() error {
+	rotten := r.losses.takeRotten()
+	for until := r.recorder.Now() + int64(repairMax); len(rotten) > 0; r.world.Sleep(repairPoll, nil) {
+		var left int64
+		var unused []ReplicaKey
+		for _, c := range rotten {
+			corrupt, inUse := r.corruption(c)
+			if inUse {
+				left += corrupt
+			} else if corrupt > 0 {
+				unused = append(unused, c)
+			}
+		}
+		if left == 0 || r.recorder.Now() >= until {
+			r.leftovers = append(r.leftovers, history.Leftover{What: "corrupt segments", Count: left})
+			for _, c := range unused {
+				r.losses.rot(c) // the final scan would read the corrupt batches
+			}
+			break
+		}
+	}
+	return nil
+}
+
+// corruptNow reports whether a replica has corrupt data that the brokers have not repaired yet, or cannot repair.
+func (r *run) corruptNow(c ReplicaKey) bool {
+	if !slices.Contains(r.losses.rottenReplicas(), c) {
+		return r.losses.isDamaged(c.Node, c.PartitionKey)
+	}
+	corrupt, _ := r.corruption(c)
+	return corrupt > 0
+}
+
+// awaitRepairs gives the brokers time to repair all replicas, because corrupt partitions have no deadlines.
+func (r *run) awaitRepairs() {
+	for waited := time.Duration(0); waited < 2*gradualFor && slices.ContainsFunc(r.losses.rottenReplicas(), r.corruptNow); waited += repairPoll {
+		r.world.Sleep(repairPoll, nil)
+	}
+}
+
+// corruption counts the corrupt places of a replica. They are not in use, and are not repaired, if the copy
+// is a stray or if they are below its local start.
+func (r *run) corruption(c ReplicaKey) (corrupt int64, inUse bool) {
+	n := r.world.Node(c.Node)
+	_, corrupt = ValidBatches(n, c.PartitionKey)
+	remaining := slices.DeleteFunc(slices.Clone(r.rots), func(b RottenBatch) bool { // no checksum covers the leader epoch
+		if b.ReplicaKey != c {
+			return true
+		}
+		raw, _ := vfs.ReadFile(n.Disk.Peek(), b.Batch.File, scanBytesMax) // the segment may be gone
+		return !bytes.HasPrefix(raw[min(b.Batch.Position, int64(len(raw))):], b.Batch.Raw)
+	})
+	corrupt = max(corrupt, int64(len(remaining)))
+	topic := r.newestImage().TopicByName(c.Topic)
+	if topic == nil || !topic.Partition(c.Partition).HasReplica(c.Node) {
+		return corrupt, false
+	}
+	log, _ := r.ledger.Replica(c.Node, probe.Partition{Topic: c.Topic, TopicID: topic.ID, Index: c.Partition})
+	return corrupt, len(remaining) == 0 || slices.ContainsFunc(remaining, func(b RottenBatch) bool { return b.Batch.LastOffset() >= log.Start })
+}
+
+// FileBatch is a batch in a segment file.
+type FileBatch struct {
+	batch.Header
+	File     string
+	Position int64
+	Raw      []byte
+}
+
+// ValidBatches returns the batches of a node's replica that precede the first corrupt batch of their
+// segments. It also returns the number of segments with such a batch.
+func ValidBatches(n *world.Node, f PartitionKey) (list []FileBatch, corrupt int64) {
+	for _, dir := range n.LogDirs() {
+		at := path.Join(dir, f.Name())
+		infos, _ := n.Disk.Peek().List(at) // the replica may be in another directory
+		for _, info := range infos {
+			next, suffix, ok := seglog.ParseFileName(info.Name)
+			if !ok || suffix != seglog.LogSuffix {
+				continue
+			}
+			file := path.Join(at, info.Name)
+			raw, _ := vfs.ReadFile(n.Disk.Peek(), file, scanBytesMax) // the cleaner may have removed it
+			for position := 0; position < len(raw); {
+				h, b, _, err := batch.Next(raw[position:])
+				if err != nil || batch.CheckCRC(b) != nil || h.BaseOffset != next {
+					corrupt++
+					break
+				}
+				list = append(list, FileBatch{h, file, int64(position), b})
+				position, next = position+len(b), h.NextOffset()
+			}
+		}
+	}
+	return list, corrupt
+}

@@ -1,0 +1,2 @@
+// Package backup defines the scenario of backup and restore. The core guest omits it.
+package backup

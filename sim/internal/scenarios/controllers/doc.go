@@ -1,0 +1,2 @@
+// Package controllers defines the scenarios of the controller quorum.
+package controllers

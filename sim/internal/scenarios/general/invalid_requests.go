@@ -1,0 +1,51 @@
+package general
+
+import (
+	"slices"
+	"time"
+
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/sim/internal/actor/unrecorded"
+	"github.com/moldau/moldau/sim/internal/draws"
+	"github.com/moldau/moldau/sim/internal/harness"
+	"github.com/moldau/moldau/sim/rejections"
+	"github.com/moldau/moldau/sim/workload"
+)
+
+// Blunders sends invalid requests, which no other client does.
+func Blunders() harness.Scenario {
+	return harness.Scenario{
+		Name:  "invalid-requests",
+		About: "invalid requests of all types and many versions go to all nodes while roles move: each receives its specified error, or the node reports that it is unavailable",
+		Plan: func(d *harness.Draw) harness.Plan {
+			nodes := draws.ThreeNodes.NodeConfigs(d.Rand)
+			resettle := draws.Coordinated(d.Rand, nodes)
+			for i := range nodes {
+				nodes[i].Own = append(nodes[i].Own,
+					config.Property{Name: "auto.create.topics.enable", Value: "false"},
+					config.Property{Name: "share.coordinator.state.topic.num.partitions", Value: "1"},
+				)
+			}
+			topics := draws.ReplicatedTopics(d.Rand, 2, 3, 2)
+			topics[1] = workload.TopicSpec{
+				Name: rejections.Topic, Partitions: rejections.Partitions, Durability: topics[0].Durability, RetentionMs: -1, RetentionBytes: -1, Replicas: 3, MinInsync: 2,
+			}
+			return harness.Plan{
+				Nodes: nodes, Topics: topics, Net: draws.LAN(d.Rand), Resettle: resettle,
+				Faults: d.Swarm(slices.Concat(draws.ProcessFaults[:], draws.NetworkFaults[:])...),
+				Clients: func(topics []*workload.Topic) []workload.Actor {
+					producer := draws.IdempotentProducer(d.Rand, topics[:1])
+					producer.Every = 500 * time.Millisecond
+					return []workload.Actor{producer}
+				},
+				Unrecorded: func([]*workload.Topic) (actors []workload.Actor) {
+					const parts = 6
+					for i := range parts {
+						actors = append(actors, unrecorded.InvalidRequester{Part: i, Parts: parts, Every: 20 * time.Millisecond, Timeout: time.Second})
+					}
+					return actors
+				},
+			}
+		},
+	}
+}

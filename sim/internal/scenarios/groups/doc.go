@@ -1,0 +1,2 @@
+// Package groups defines the scenarios of consumer groups, share groups and streams groups.
+package groups

@@ -1,0 +1,2 @@
+// Package producers defines the scenarios of idempotent and transactional producers.
+package producers

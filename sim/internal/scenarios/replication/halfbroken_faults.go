@@ -1,0 +1,130 @@
+package replication
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/moldau/moldau/disk/simfs"
+	"github.com/moldau/moldau/net/simnet"
+	"github.com/moldau/moldau/sim/internal/draws"
+	"github.com/moldau/moldau/sim/internal/harness"
+	"github.com/moldau/moldau/sim/world"
+)
+
+// This file has the faults of the scenario half-broken. They last until the run heals all faults.
+
+// badNode is a node outside the healthy majority.
+type badNode struct {
+	*harness.Stage
+	node *world.Node
+	// background runs the faults that repeat, until ended is closed.
+	background *sync.WaitGroup
+	ended      <-chan struct{}
+}
+
+type lastingFault struct {
+	name   string
+	strike func(*badNode)
+}
+
+// lastingFaults lists closed ports several times, because they have the most variants.
+var lastingFaults = []lastingFault{
+	{"closed-port", (*badNode).closeOwnPorts},
+	{"closed-port", (*badNode).closeOwnPorts},
+	{"closed-port", (*badNode).closeOwnPorts},
+	{"cannot-call", (*badNode).closePeersPorts},
+	{"cut", (*badNode).cut},
+	{"loss", (*badNode).losePackets},
+	{"slow-disk", (*badNode).slowDisk},
+	{"hung-disk", (*badNode).hangDisk},
+	{"pauses", (*badNode).pause},
+}
+
+// peers draws one other node, or all of them.
+func (b *badNode) peers() []*world.Node {
+	all := slices.DeleteFunc(slices.Clone(b.World.Nodes()), func(n *world.Node) bool { return n == b.node })
+	return draws.OneOf(b.Rand, all, all, []*world.Node{draws.OneOf(b.Rand, all...)})
+}
+
+func (b *badNode) closeOwnPorts() {
+	closePorts := b.firewall()
+	for _, peer := range b.peers() {
+		closePorts(peer, b.node)
+	}
+}
+
+func (b *badNode) closePeersPorts() {
+	closePorts := b.firewall()
+	for _, peer := range b.peers() {
+		closePorts(b.node, peer)
+	}
+}
+
+// firewall draws the ports that are closed, and whether established connections survive.
+func (b *badNode) firewall() (closePorts func(from, to *world.Node)) {
+	ports := draws.OneOf(b.Rand, []int{world.ClientPort}, []int{world.ControllerPort}, []int{world.ClientPort, world.ControllerPort})
+	onlyNew := b.Rand.IntN(4) == 0
+	return func(from, to *world.Node) {
+		b.World.Trace("inject", fmt.Sprintf("half-broken: %s cannot call %s at %v; only new connections: %t", from.Host, to.Host, ports, onlyNew))
+		for _, port := range ports {
+			b.World.Fabric.ClosePort(from.Host, to.Host, port)
+			if !onlyNew {
+				b.World.Fabric.HalfOpenPort(from.Host, to.Host, port)
+			}
+		}
+	}
+}
+
+// cut drops all traffic in one direction or in both.
+func (b *badNode) cut() {
+	direction := draws.OneOf(b.Rand, "in", "out", "both")
+	for _, peer := range b.peers() {
+		b.World.Trace("inject", fmt.Sprintf("half-broken: %s, %s", peer.Host, direction))
+		if direction != "out" {
+			b.World.Fabric.PartitionOneWay(peer.Host, b.node.Host)
+		}
+		if direction != "in" {
+			b.World.Fabric.PartitionOneWay(b.node.Host, peer.Host)
+		}
+	}
+}
+
+// losePackets delays some writes, as TCP's retransmissions do.
+func (b *badNode) losePackets() {
+	share := draws.OneOf(b.Rand, 0.01, 0.05, 0.3)
+	longest := draws.OneOf(b.Rand, 400*time.Millisecond, 2*time.Second)
+	lose := func(l *simnet.Link) {
+		l.SpikeShare = share
+		l.SpikeMax = longest
+	}
+	for _, peer := range b.peers() {
+		b.World.Trace("inject", fmt.Sprintf("half-broken: %s, a share of %v for up to %v", peer.Host, share, longest))
+		b.Link(peer, b.node, lose)
+		b.Link(b.node, peer, lose)
+	}
+}
+
+func (b *badNode) slowDisk() {
+	latency := draws.OneOf(b.Rand, 200*time.Millisecond, 700*time.Millisecond, 3*time.Second)
+	b.World.Trace("inject", fmt.Sprintf("half-broken: syncs take %v", latency))
+	b.Injector.Site("script", b.node).Disk(func(f *simfs.Faults) { f.SyncLatency = latency })
+}
+
+func (b *badNode) hangDisk() { b.node.Disk.Hang(func(string) bool { return true }) }
+
+// pause stops the process for good, or again and again.
+func (b *badNode) pause() {
+	stopped := draws.OneOf(b.Rand, 400*time.Millisecond, 2*time.Second, time.Hour)
+	running := draws.OneOf(b.Rand, 600*time.Millisecond, 2*time.Second)
+	b.World.Trace("inject", fmt.Sprintf("half-broken: stopped for %v, running for %v", stopped, running))
+	b.background.Go(func() {
+		for b.node.Pause() && b.World.Sleep(stopped, b.ended) {
+			b.node.Resume()
+			if !b.World.Sleep(running, b.ended) {
+				return
+			}
+		}
+	})
+}

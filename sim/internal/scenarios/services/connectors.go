@@ -1,0 +1,344 @@
+package services
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/moldau/moldau/connect/distributed"
+	"github.com/moldau/moldau/connect/sdk"
+	"github.com/moldau/moldau/connect/worker"
+	"github.com/moldau/moldau/internal/java/properties"
+	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/service"
+	"github.com/moldau/moldau/sim/internal/draws"
+	"github.com/moldau/moldau/sim/internal/harness"
+	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/world"
+)
+
+// Connectors runs two Connect workers with a cluster. The sources emit counters, and the sinks
+// write to external systems.
+func Connectors() harness.Scenario {
+	return harness.Scenario{
+		Name: "connectors", Libraries: true,
+		About: "two Connect workers and the brokers are killed, lose power and are paused: sources and sinks skip no record, and with exactly-once they repeat none",
+		Plan: func(d *harness.Draw) harness.Plan {
+			return harness.Plan{
+				Nodes: draws.ThreeNodes.NodeConfigs(d.Rand), Topics: draws.ReplicatedTopics(d.Rand, 1, 3, 2), Net: draws.LAN(d.Rand), Faults: d.Swarm(draws.ClusterFaults...), Resettle: draws.ClusterSettings,
+				Clients: func(topics []*workload.Topic) []workload.Actor {
+					return []workload.Actor{draws.IdempotentProducer(d.Rand, topics)}
+				},
+				Script: disruptWorkers,
+			}
+		},
+	}
+}
+
+const (
+	workerPort = 8083
+	// counters is the number of sources. Each has its own topic.
+	counters = 3
+)
+
+// disruptWorkers runs the connectors and injects faults into their workers.
+func disruptWorkers(s *harness.Stage) {
+	exactlyOnce := s.Rand.IntN(2) == 0
+	var seeds, urls []string
+	for _, n := range s.World.Nodes() {
+		seeds = append(seeds, n.Address())
+	}
+	picky := newPickySystem()
+	sinks := []*externalSystem{newExternalSystem("rows"), newExternalSystem("lots"), picky.externalSystem}
+	stored := &storedCounts{counts: map[string]int64{}}
+	all := worker.Connectors{counter(stored), rowSink(sinks[0]), lotSink(sinks[1]), picky.connector()}
+	var hosts []*world.Host
+	for _, name := range []string{"c1", "c2"} {
+		hosts = append(hosts, s.World.AddHost(name, func(ctx context.Context, on world.Seams) error { return runWorker(ctx, on, all, seeds, exactlyOnce) }))
+		urls = append(urls, fmt.Sprintf("http://%s:%d", name, workerPort))
+	}
+	reader := &countReader{urls: urls, seeds: seeds, sinks: sinks, picky: picky, stored: stored, exactlyOnce: exactlyOnce, records: map[sdk.TopicPartition][]int64{}}
+	desk := s.World.AddHost("u1", reader.run)
+	for _, h := range append(hosts, desk) {
+		if err := h.Start(); err != nil {
+			panic(err)
+		}
+	}
+	for s.Next(s.Between(4*time.Second, 15*time.Second)) {
+		disruptHost(s, draws.OneOf(s.Rand, hosts...))
+	}
+	for _, o := range sinks {
+		if !o.awaitWrite(s.World) {
+			s.Leave(history.Leftover{What: "sinks that stopped writing: " + o.sink, Count: 1})
+		}
+	}
+	for _, h := range append(hosts, desk) {
+		if err := h.Stop(3 * time.Minute); err != nil {
+			s.World.Trace(h.Name, err.Error())
+		}
+	}
+	s.World.Trace("u1", fmt.Sprintf("exactly once: %v, %d records, %d of them duplicates", exactlyOnce, reader.read, reader.again))
+	s.Leave(history.Leftover{What: "records that sources skipped", Count: reader.skipped})
+	s.Leave(history.Leftover{What: "rejected records that were committed without a dead letter", Count: reader.lostLetters})
+	if exactlyOnce {
+		s.Leave(history.Leftover{What: "records that sources repeated with exactly once", Count: reader.again})
+	}
+	if reader.read == 0 { // the sinks have written all available records
+		s.Leave(history.Leftover{What: "topics of connectors that cannot be read", Count: counters})
+	}
+	for _, o := range sinks {
+		ahead, twice := o.check(reader.records)
+		s.World.Trace("u1", o.String())
+		s.Leave(history.Leftover{What: "commits of a sink ahead of what it had written: " + o.sink, Count: ahead})
+		s.Leave(history.Leftover{What: "records that a sink with exactly once repeated: " + o.sink, Count: twice})
+	}
+}
+
+// disruptHost pauses a service's host, or crashes and restarts it.
+func disruptHost(s *harness.Stage, victim *world.Host) {
+	if s.Rand.IntN(3) == 0 {
+		victim.Pause()
+		s.World.Sleep(s.Between(time.Second, 15*time.Second), s.Stop)
+		victim.Resume()
+		return
+	}
+	if s.Rand.IntN(2) == 0 {
+		victim.Kill()
+	} else {
+		victim.PowerLoss()
+	}
+	s.World.Sleep(s.Between(0, 3*time.Second), nil)
+	if err := victim.Start(); err != nil {
+		panic(err)
+	}
+}
+
+// runWorker runs a Connect worker as the binary does, with simulated I/O.
+func runWorker(ctx context.Context, on world.Seams, all worker.Connectors, seeds []string, exactlyOnce bool) error {
+	def := distributed.Service(all)
+	support := "disabled"
+	if exactlyOnce {
+		support = "enabled"
+	}
+	settings, _, err := service.Load(&def, []properties.Property{
+		{Name: "bootstrap.servers", Value: strings.Join(seeds, ",")}, {Name: "listeners", Value: fmt.Sprintf("http://:%d", workerPort)},
+		{Name: "session.timeout.ms", Value: "6000"}, {Name: "heartbeat.interval.ms", Value: "1000"}, {Name: "rebalance.timeout.ms", Value: "10000"},
+		{Name: "exactly.once.source.support", Value: support}, {Name: "offset.flush.interval.ms", Value: "500"}, {Name: "offset.storage.partitions", Value: "1"}, {Name: "status.storage.partitions", Value: "1"},
+	})
+	if err != nil {
+		return err
+	}
+	return service.Run(ctx, &def, settings, service.Edges{
+		Life: on.Life, Clock: on.Clock, Entropy: on.Entropy, Dial: on.Net.Dial, Listen: on.Net.Listen, Hostname: on.Name,
+		ReadFile: func(name string) ([]byte, error) { return nil, errors.New("no file " + name) }, Logger: slog.New(slog.DiscardHandler),
+	})
+}
+
+// storedCounts holds, by topic, the highest offset that a worker has reported as stored. A source
+// that resumes from it never emits the records up to it again.
+type storedCounts struct {
+	mu     sync.Mutex
+	counts map[string]int64
+}
+
+func (s *storedCounts) add(topic string, offset map[string]any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	last, _ := offset["last"].(int64)
+	s.counts[topic] = max(s.counts[topic], last)
+}
+
+func (s *storedCounts) get(topic string) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.counts[topic]
+}
+
+// counter is a source whose records are 1, 2, 3 and so on.
+func counter(stored *storedCounts) *sdk.Connector {
+	return &sdk.Connector{
+		Name: "counter", Kind: sdk.Source, Config: []sdk.Key{{Name: "topic", Need: true}},
+		OpenSource: func(_ context.Context, t *sdk.Task) (sdk.SourceTask, error) {
+			c := &counting{Task: t, stored: stored}
+			if at := t.Offset(counterPartition()); at != nil {
+				stored.add(t.Config.Text("topic"), at)
+				c.last, _ = at["last"].(int64)
+			}
+			return c, nil
+		},
+	}
+}
+
+func counterPartition() map[string]any { return map[string]any{"counter": "all"} }
+
+type counting struct {
+	*sdk.Task
+	stored *storedCounts
+	last   int64
+}
+
+func (c *counting) Poll(ctx context.Context) (out []sdk.Record, err error) {
+	if !c.Sleep(ctx, 20*time.Millisecond) {
+		return nil, nil
+	}
+	for range 5 {
+		c.last++
+		out = append(out, sdk.Record{
+			Topic: c.Config.Text("topic"), Partition: -1, Value: sdk.Data{Value: strconv.FormatInt(c.last, 10)},
+			SourcePartition: counterPartition(), SourceOffset: map[string]any{"last": c.last},
+		})
+	}
+	return out, nil
+}
+
+func (c *counting) Commit(_ context.Context, offsets map[string]map[string]any) error {
+	for _, partition := range sdk.SortedKeys(offsets) {
+		c.stored.add(c.Config.Text("topic"), offsets[partition])
+	}
+	return nil
+}
+
+func (c *counting) Close() error { return nil }
+
+// countReader creates the connectors and reads their output at the end.
+type countReader struct {
+	urls, seeds          []string
+	sinks                []*externalSystem
+	picky                *pickySystem
+	stored               *storedCounts
+	exactlyOnce          bool
+	records              map[sdk.TopicPartition][]int64 // offsets of the records that were read
+	read, again, skipped int64
+	lostLetters          int64
+}
+
+func (r *countReader) run(ctx context.Context, on world.Seams) error {
+	client := &http.Client{Transport: &http.Transport{DialContext: on.Net.Dial}, Timeout: 30 * time.Second}
+	defer client.CloseIdleConnections()
+	connectors, topics := map[string]map[string]string{}, ""
+	for i := range counters {
+		topic := fmt.Sprint("counted-", i)
+		topics += "," + topic
+		connectors[fmt.Sprint("counter-", i)] = map[string]string{
+			"connector.class": "counter", "topic": topic, "producer.override.transaction.timeout.ms": "10000",
+			"topic.creation.default.partitions": "1", "topic.creation.default.replication.factor": "3", "topic.creation.default.min.insync.replicas": "2",
+		}
+	}
+	for _, o := range r.sinks {
+		connectors[o.sink] = map[string]string{"connector.class": o.sink, "topics": topics[1:], "tasks.max": "2", "consumer.override.session.timeout.ms": "6000"}
+	}
+	r.picky.configure(connectors[r.picky.sink])
+	if err := createDeadLetterTopic(ctx, on, r.seeds); err != nil {
+		return err
+	}
+	for _, name := range sdk.SortedKeys(connectors) {
+		for try := 0; ctx.Err() == nil && !create(ctx, client, r.urls[try%2], name, connectors[name]); try++ {
+			on.Clock.Sleep(500*time.Millisecond, ctx.Done())
+		}
+	}
+	if err := r.watch(ctx, on); err != nil {
+		return err
+	}
+	for i := range counters {
+		if err := r.check(on, fmt.Sprint("counted-", i)); err != nil {
+			return err
+		}
+	}
+	lost, err := r.picky.missing(on, r.seeds)
+	r.lostLetters = lost
+	return err
+}
+
+// watch samples the sinks' committed offsets periodically, and once more after the sinks have
+// stopped.
+func (r *countReader) watch(ctx context.Context, on world.Seams) error {
+	client, err := kgo.NewClient(kgo.SeedBrokers(r.seeds...), kgo.Dialer(on.Net.Dial), kgo.WithContext(on.Life))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	for on.Clock.Sleep(time.Second, ctx.Done()) {
+		for _, o := range r.sinks {
+			if err := o.sampleCommits(ctx, client); err != nil {
+				on.Trace(err.Error())
+			}
+		}
+	}
+	for _, o := range r.sinks {
+		err := o.sampleCommits(on.Life, client)
+		for try := 0; err != nil && try < 5 && on.Clock.Sleep(time.Second, on.Life.Done()); try++ { // a broker may just have failed
+			err = o.sampleCommits(on.Life, client)
+		}
+		if err != nil {
+			return fmt.Errorf("the last offsets of %s: %w", o.sink, err)
+		}
+	}
+	return nil
+}
+
+func create(ctx context.Context, client *http.Client, url, name string, config map[string]string) bool {
+	config["value.converter"], config["restart.delay.max.ms"] = "string", "2000"
+	body, err := json.Marshal(config)
+	if err != nil {
+		return false
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPut, url+"/connectors/"+name+"/config", bytes.NewReader(body))
+	if err != nil {
+		return false
+	}
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := client.Do(req)
+	if err != nil {
+		return false
+	}
+	defer resp.Body.Close()
+	return resp.StatusCode < 300
+}
+
+// idleTimeout is the time without records after which a topic counts as fully read.
+const idleTimeout = 30 * time.Second
+
+// check reads a topic to its end. No record up to the stored offset may be missing, and with
+// exactly-once no record before the last. Without it, late records of a failed task instance may
+// follow a gap that its successor was still filling when the workers stopped.
+func (r *countReader) check(on world.Seams, topic string) error {
+	last, seen := int64(0), map[int64]bool{}
+	err := readTopic(on, r.seeds, topic, func(record *kgo.Record) {
+		n, err := strconv.ParseInt(string(record.Value), 10, 64)
+		switch {
+		case err != nil:
+			on.Trace(fmt.Sprintf("%s: unexpected record %q", topic, record.Value))
+			r.skipped++
+		case n <= last:
+			r.again++
+		case n > last+1:
+			on.Trace(fmt.Sprintf("%s: %d comes after %d", topic, n, last))
+		}
+		seen[n] = true
+		r.read++
+		at := sdk.TopicPartition{Topic: topic, Partition: record.Partition}
+		r.records[at] = append(r.records[at], record.Offset)
+		last = max(last, n)
+	})
+	due := r.stored.get(topic)
+	on.Trace(fmt.Sprintf("%s: the last record is %d, and the stored offset is %d", topic, last, due))
+	if r.exactlyOnce {
+		due = max(due, last)
+	}
+	for n := range due {
+		if !seen[n+1] {
+			r.skipped++
+		}
+	}
+	return err
+}

@@ -1,0 +1,43 @@
+package storage
+
+import (
+	"slices"
+	"time"
+
+	"github.com/moldau/moldau/sim/fault"
+	"github.com/moldau/moldau/sim/internal/draws"
+	"github.com/moldau/moldau/sim/internal/harness"
+	"github.com/moldau/moldau/sim/workload"
+	"github.com/moldau/moldau/sim/world"
+)
+
+// beyondFaults silently destroy the only copy of durable data.
+var beyondFaults = [...]string{"disk-rot", "disk-lost-write", "disk-misdirect", "disk-replaced"}
+
+// Beyond injects disk faults that the guarantees of a single node do not cover. Weaker guarantees
+// still apply: corrupt data is never accepted as valid, unaffected partitions lose nothing, and the
+// node keeps serving.
+func Beyond() harness.Scenario {
+	return harness.Scenario{
+		Name:  "beyond",
+		About: "the disk of the only replica corrupts, loses or misdirects writes, or is replaced with an empty one: the damage is detected, and nothing else is affected",
+		Plan: func(d *harness.Draw) harness.Plan {
+			topics := draws.Topics(d.Rand, 2)
+			for i := range topics {
+				topics[i].Partitions += 2
+			}
+			must := beyondFaults[d.Rand.IntN(len(beyondFaults))]
+			faults := fault.Draw(d.Streams.Stream("faults"), draws.Faults(slices.Concat(beyondFaults[:], []string{"kill", "power", "stop", "kill-at"})...), true)
+			return harness.Plan{
+				Nodes:  []world.NodeConfig{{ID: 1, LogDirs: []string{"d1", "d2"}, Settings: draws.Settings(d.Rand)}},
+				Topics: topics, Net: draws.AnyNet(d.Rand), Resettle: draws.Settings, CopiesLostMax: 1,
+				Faults: faults.With(draws.FrequentFaults(10*time.Second, must)...).With(draws.Faults("kill")...),
+				Clients: func(topics []*workload.Topic) []workload.Actor {
+					return []workload.Actor{
+						draws.IdempotentProducer(d.Rand, topics), draws.PlainProducer(d.Rand, topics), draws.Consumer(d.Rand, topics), draws.SessionConsumer(d.Rand, topics), draws.Member(d.Rand, "g", topics),
+					}
+				},
+			}
+		},
+	}
+}
