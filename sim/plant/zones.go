@@ -7,12 +7,20 @@ func zones() []Plant {
 	const relay = "broker/internal/relay/"
 	plants := []Plant{
 		{
+			Name: "path-property-ignored", About: "a topic continues to use the store after its path has changed to the network",
+			Edits: []Edit{{"broker/api/follower_store.go", "followerConn.refer", "!fp.handle.Settings().StorePath", "fp.handle == nil"}},
+		},
+		{
 			Name: "bundle-for-each-append", About: "a bundle is uploaded without waiting for more records",
-			Edits: []Edit{{relay + "upload.go", "Service.upload", "s.timeout/delayShare", "0"}},
+			Edits: []Edit{{relay + "upload.go", "Service.upload", "u.wait", "0"}},
 		},
 		{
 			Name: "bundle-not-verified", About: "a follower does not compare downloaded records with the checksum of their reference",
 			Edits: []Edit{{relay + "receive/machine.go", "Machine.take", "bundle.Checksum(records...) != ref.Checksum", "len(records) == 0"}},
+		},
+		{
+			Name: "inline-overtakes-reference", About: "a follower applies a small batch before the earlier ones that wait for their bundle",
+			Edits: []Edit{{relay + "receiver.go", "Receiver.Holds", "r.held[id] > 0", "r.held[id] < 0"}},
 		},
 		{
 			Name: "lost-reference-keeps-stream", About: "a follower does not request the records of a lost reference",
@@ -29,6 +37,10 @@ func zones() []Plant {
 		{
 			Name: "bundles-swept-once", About: "a broker forgets the bundles that it has uploaded since it found none",
 			Edits: []Edit{{relay + "upload.go", "Service.upload", "s.unswept.Store(true)", "s.unswept.Store(false)"}},
+		},
+		{
+			Name: "leader-racks-not-restored", About: "the check for preferred leaders ignores the leader racks",
+			Edits: []Edit{{"broker/controller/leader_racks.go", "change.preferred", "b == c.leader || c.mayTakeOver(b)", "b == c.leader"}},
 		},
 	}
 	for i := range plants {

@@ -3,6 +3,7 @@ package objectstore
 import (
 	"fmt"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -26,12 +27,14 @@ const (
 	bundleLifetime = 2 * time.Second
 	// bundlesGoneWithin is how long a bundle may exist while the store works.
 	bundlesGoneWithin = 3 * bundleLifetime
-	// bundlesApart is the shortest time between two of a broker's bundles that are not full.
+	// bundlesApart is the shortest time between two of a broker's uploads, if its bundles are not full.
 	bundlesApart = 240 * time.Millisecond
 	// outageWaitMax is the longest wait for an acknowledgement that the store may cause.
 	outageWaitMax = 3 * time.Second
 	// storeUsedWithin is the time after an outage within which the followers must use the store again.
 	storeUsedWithin = 30 * time.Second
+	// pathChangesWithin is the time after which a new path applies, and the last bundle's upload has ended.
+	pathChangesWithin = 2 * time.Second
 )
 
 func isBundle(name string) bool { return strings.Contains(name, "/bundles/") }
@@ -162,6 +165,7 @@ func StoreOutage() harness.Scenario {
 			g.Topics = g.Topics[:1]
 			store := addBundleStore(g, 3)
 			g.Emitted = store.observe
+			g.Set("leader.imbalance.check.interval.seconds", 1)
 			g.Clients = func(topics []*workload.Topic) []workload.Actor {
 				steady := draws.Prober(topics...) // it sends nothing after a batch that waits
 				steady.ValueBytes = 2048
@@ -187,7 +191,7 @@ func (b *bundleStore) observe(n *world.Node, e event.Event) {
 	case "store-path-used":
 		b.used = true
 		b.fallen = slices.DeleteFunc(b.fallen, func(pair string) bool { return pair == fmt.Sprint(n.Host, " ", e.Attrs()[0]) })
-	case "corrupt-answer":
+	case "corrupt-answer", "fetch-answer-refused":
 		b.corrupt = fmt.Sprint(n.Host, " ", e.Attrs())
 	}
 }
@@ -202,14 +206,12 @@ func (b *bundleStore) state() (written []string, inUse bool, corrupt string) {
 // outages alternates between faults of the store and its recovery, and checks the guarantees of both.
 func (b *bundleStore) outages(s *harness.Stage) {
 	defer b.SetFaults(world.StoreFaults{})
-	violation := func(anomaly, format string, args ...any) {
-		s.World.Event(history.Event{Kind: history.EventFalseBelief, Node: history.Unknown, Name: anomaly + ": " + fmt.Sprintf(format, args...)})
-	}
-	partition := func() *metaimage.Partition { return s.Image().Topic(s.Topics[0].ID).Partition(0) }
+	operator := workload.NewOperator(s.Env("operator"), draws.ClientTimeout)
+	defer operator.Close()
 	normal := world.StoreFaults{Delay: 100 * time.Millisecond}
 	b.SetFaults(normal)
-	s.World.Sleep(harness.ApartFirst, s.Stop)
-	before := partition()
+	pinLeader(s, operator)
+	before := onlyPartition(s)
 	for running := true; running; {
 		s.Available(s.Topics[0], 0, "only the store failed", outageWaitMax)
 		running = b.disrupt(s, normal)
@@ -217,21 +219,24 @@ func (b *bundleStore) outages(s *harness.Stage) {
 		running = running && s.World.Sleep(bundlesGoneWithin, s.Stop)
 		left := slices.DeleteFunc(b.Bucket.Names(), func(name string) bool { return !slices.Contains(earlier, name) })
 		if running && len(left) > 0 {
-			violation("bundle-remains", "%s exists %v after the store has returned", left[0], bundlesGoneWithin)
+			violation(s, "bundle-remains", "%s exists %v after the store has returned", left[0], bundlesGoneWithin)
 		}
 		if running && !b.awaitUse(s) {
-			violation("store-unused", "a follower does not use the store %v after its return", storeUsedWithin)
+			violation(s, "store-unused", "a follower does not use the store %v after its return", storeUsedWithin)
+		}
+		if running && s.Rand.IntN(2) == 0 {
+			b.visitNetwork(s, operator)
 		}
 	}
 	written, _, corrupt := b.state()
-	if partition().PartitionEpoch != before.PartitionEpoch {
-		violation("store-changes-partition", "the partition has changed from %+v to %+v", before, partition())
+	if onlyPartition(s).PartitionEpoch != before.PartitionEpoch {
+		violation(s, "store-changes-partition", "the partition has changed from %+v to %+v", before, onlyPartition(s))
 	}
 	if corrupt != "" {
-		violation("bundle-not-verified", "the store's corruption is blamed on the leader: %s", corrupt)
+		violation(s, "invalid-response", "a follower has applied corrupt or reordered records: %s", corrupt)
 	}
 	if closestBundles(written) < bundlesApart {
-		violation("too-many-bundles", "two bundles were started within %v", closestBundles(written))
+		violation(s, "too-many-bundles", "a broker started three bundles within %v", closestBundles(written))
 	}
 }
 
@@ -247,18 +252,59 @@ func (b *bundleStore) awaitUse(s *harness.Stage) bool {
 	return false
 }
 
-// closestBundles returns the shortest time between the starts of two bundles of the only leader.
-func closestBundles(names []string) time.Duration {
-	var times []int64
-	for _, name := range names {
-		var ms int64
-		_, _ = fmt.Sscanf(name[strings.LastIndexByte(name, '/')+1:], "%d", &ms) // another format yields equal times
-		times = append(times, ms)
+func violation(s *harness.Stage, anomaly, format string, args ...any) {
+	s.World.Event(history.Event{Kind: history.EventFalseBelief, Node: history.Unknown, Name: anomaly + ": " + fmt.Sprintf(format, args...)})
+}
+
+func onlyPartition(s *harness.Stage) *metaimage.Partition {
+	return s.Image().Topic(s.Topics[0].ID).Partition(0)
+}
+
+// pinLeader makes the topic prefer a rack, and expects its leader there.
+func pinLeader(s *harness.Stage, operator *workload.Operator) {
+	rack := draws.Rack(s.Rand.IntN(len(s.World.Nodes())))
+	s.Retry(func() error { return operator.Apply(s.TopicChange(0, zones.LeaderRacksProperty, rack)) })
+	if !s.World.Sleep(harness.ApartFirst, s.Stop) {
+		return
 	}
-	slices.Sort(times)
+	leader := s.Image().Broker(onlyPartition(s).Leader)
+	if leader == nil || *leader.Rack != rack {
+		violation(s, "leader-outside-racks", "the leader of %+v is not in %s", onlyPartition(s), rack)
+	}
+}
+
+// visitNetwork switches the topic to the network for a while, and expects no bundles then.
+func (b *bundleStore) visitNetwork(s *harness.Stage, operator *workload.Operator) {
+	setPath := func(value string) {
+		s.Retry(func() error { return operator.Apply(s.TopicChange(0, zones.PathProperty, value)) })
+	}
+	setPath(zones.PathNetwork)
+	defer setPath(zones.PathStore)
+	s.World.Sleep(pathChangesWithin, s.Stop)
+	earlier, _, _ := b.state()
+	running := s.World.Sleep(time.Second, s.Stop)
+	later, _, _ := b.state()
+	if running && len(later) > len(earlier) {
+		violation(s, "path-ignored", "%s was uploaded for a topic that uses the network", later[len(earlier)])
+	}
+}
+
+// closestBundles returns the shortest time between the starts of a broker's bundle and its next but one. The
+// uploads of the first two lie in that time.
+func closestBundles(names []string) time.Duration {
+	starts := map[string][]int64{}
+	for _, name := range names {
+		broker, file := path.Split(name)
+		var ms int64
+		_, _ = fmt.Sscanf(file, "%d", &ms) // another format yields equal times
+		starts[broker] = append(starts[broker], ms)
+	}
 	closest := time.Hour
-	for i := 1; i < len(times); i++ {
-		closest = min(closest, time.Duration(times[i]-times[i-1])*time.Millisecond)
+	for _, times := range starts {
+		slices.Sort(times)
+		for i := 2; i < len(times); i++ {
+			closest = min(closest, time.Duration(times[i]-times[i-2])*time.Millisecond)
+		}
 	}
 	return closest
 }
