@@ -113,6 +113,9 @@ power-loss: ## cut the power of real ext4 and XFS under load; needs root (ROUNDS
 half-broken: ## break one of three hosts partly, and time the writes; needs root (DURATION=30s for each fault, OVERLOAD=10m, ONLY=Fault/one-link)
 	@cd tests/halfbroken && go test -vet=off -run '$(ONLY)' -count=1 -v -timeout 0 -fault-duration $(or $(DURATION),30s) -overload-duration $(or $(OVERLOAD),10m)
 
+cross-zone: ## measure replication through MinIO on three hosts, and its outages; needs root and 8 GB of memory (DURATION=20s, ONLY=Saving)
+	@cd tests/crosszone && go test -vet=off -run '$(ONLY)' -count=1 -v -timeout 0 -figures -period $(or $(DURATION),20s)
+
 round-trip: ## copy generated tables through Connect and compare the databases (SEEDS=1-500, ONLY=postgres|mysql|binlog, BINARY=path)
 	@cd tests && $(if $(BINARY),MOLDAU_BINARY=$(abspath $(BINARY))) nice go test ./connect -run '^TestRoundTrip$$/$(ONLY)' -count=1 -timeout 0 -seeds $(or $(SEEDS),$(SEED),1-500)
 

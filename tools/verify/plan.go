@@ -105,6 +105,7 @@ func singleSteps() []step {
 			goTest+"-run=^TestFault$ ./tests/halfbroken -fault-duration=30s",
 			goTest+"-run=^TestLatencyWithSlowDisk$ ./tests/halfbroken -fault-duration=30s",
 			goTest+"-run=^TestNoDemotion$ ./tests/halfbroken -overload-duration=10m")},
+		{name: "cluster/cross-zone", programs: []string{"ip", "nft"}, commands: commands(goTest + "./tests/crosszone -figures")},
 		{name: "cluster/soak", commands: commands(goTest + "-run=^TestSoak$ ./tests/soak -seed=1 -duration=15m")},
 		{name: "cluster/soak-upgrade", commands: commands(goTest + "-run=^TestSoak$ ./tests/soak -seed=1 -duration=15m -upgrade")},
 		{name: "install/cross", commands: commands("make cross")},

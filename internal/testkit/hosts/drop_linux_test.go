@@ -89,7 +89,30 @@ func TestDrop(t *testing.T) {
 		dropByDirectionAndPort(t, network, a, b)
 		dropNewConnections(t, network, a, b)
 		dropByRate(t, network, a, b)
+		countByDirection(t, network, network.AddHost(), network.AddHost())
 	})
+}
+
+func countByDirection(t *testing.T, network *Network, a, b *Host) {
+	const headers = 28 // of IP and UDP
+	client := network.AddClientAddress()
+	forward := newFlow(a, b, 20)
+	toClient := newFlow(a, client, 21)
+	counters := []func() int64{network.Count(a, b), network.Count(b, a), network.Count(a, client), network.Count(a, network.Clients)}
+	forward.send(2, 100)
+	toClient.send(1, 500)
+	for _, f := range []flow{forward, toClient} {
+		_, err := f.receiver.Read(make([]byte, 500))
+		check(t, err)
+	}
+	_, err := forward.receiver.Read(make([]byte, 500))
+	check(t, err)
+	for i, want := range []int64{2 * (100 + headers), 0, 500 + headers, 0} {
+		got := counters[i]()
+		if got != want {
+			t.Errorf("counter %d has %d bytes, want %d", i, got, want)
+		}
+	}
 }
 
 func dropByDirectionAndPort(t *testing.T, network *Network, a, b *Host) {
