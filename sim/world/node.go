@@ -166,11 +166,11 @@ type process struct {
 	static  config.Map
 	tuning  broker.Tuning
 
-	mu    sync.Mutex
-	err   error                   // the error with which it exited
-	clean bool                    // it exited without an error
-	lost  bool                    // dirLost is closed
-	image func() *metaimage.Image // returns the broker's image; nil once the process has ended
+	mu     sync.Mutex
+	err    error          // the error with which it exited
+	clean  bool           // it exited without an error
+	lost   bool           // dirLost is closed
+	broker *broker.Broker // nil once the process has ended
 }
 
 // outcome returns the result of the broker's Run method, if it has returned.
@@ -182,20 +182,24 @@ func (p *process) outcome() (clean bool, err error) {
 
 // metadata returns the process's metadata image, or nil once the process has ended.
 func (p *process) metadata() *metaimage.Image {
-	p.mu.Lock()
-	image := p.image
-	p.mu.Unlock()
-	if image == nil {
+	b := p.running()
+	if b == nil {
 		return nil
 	}
-	return image()
+	return b.Image()
+}
+
+func (p *process) running() *broker.Broker {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.broker
 }
 
 // forget drops the reference to the broker.
 func (p *process) forget() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.image = nil
+	p.broker = nil
 }
 
 // lose records that the process has lost a log directory.
@@ -246,7 +250,7 @@ func (n *Node) Start() error {
 		return fmt.Errorf("broker of %s: %w", n.Host, err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	p.stop, p.ready, p.image = cancel, b.Ready(), b.Image
+	p.stop, p.ready, p.broker = cancel, b.Ready(), b
 	p.static, p.tuning = set.Static, n.cfg.Tuning
 	n.current = p
 	p.fence.OnCrash(func(how simcore.Ending) { n.crashed(p, b, how) })
@@ -343,6 +347,16 @@ func (n *Node) Metadata() *metaimage.Image {
 		return p.metadata()
 	}
 	return nil
+}
+
+// CrossRackBytes returns the bytes of records that the running process has sent to other racks, by their path.
+func (n *Node) CrossRackBytes() (network, store uint64) {
+	b := n.process().running()
+	if b == nil {
+		return 0, 0
+	}
+	sent := b.Usage().Broker.CrossRack
+	return sent.Network, sent.Store
 }
 
 // Ended returns a channel that is closed when the latest process has ended for any reason.

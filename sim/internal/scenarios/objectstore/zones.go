@@ -33,6 +33,8 @@ const (
 	outageWaitMax = 3 * time.Second
 	// storeUsedWithin is the time after an outage within which the followers must use the store again.
 	storeUsedWithin = 30 * time.Second
+	// savingTime is the time over which the paths of the records are compared.
+	savingTime = 2 * time.Second
 	// pathChangesWithin is the time after which a new path applies, and the last bundle's upload has ended.
 	pathChangesWithin = 2 * time.Second
 )
@@ -63,10 +65,20 @@ func ChangeZones(s *harness.Stage, operator *workload.Operator, topic, racks int
 	_ = operator.Apply(change) // every value is safe
 }
 
+// company is what other producers write beside the one with large batches.
+type company int
+
+const (
+	noBatches company = iota
+	tinyBatches
+	anyBatches
+)
+
 // bundleStore is a store that only replication uses.
 type bundleStore struct {
 	world.Store
-	loses atomic.Bool
+	company company
+	loses   atomic.Bool
 
 	mu      sync.Mutex
 	written []string
@@ -164,14 +176,20 @@ func StoreOutage() harness.Scenario {
 			g := &harness.Generator{Draw: d, Plan: harness.CalmCluster(d, nil)}
 			g.Topics = g.Topics[:1]
 			store := addBundleStore(g, 3)
+			store.company = draws.OneOf(d.Rand, noBatches, tinyBatches, anyBatches)
 			g.Emitted = store.observe
 			g.Set("leader.imbalance.check.interval.seconds", 1)
 			g.Clients = func(topics []*workload.Topic) []workload.Actor {
 				steady := draws.Prober(topics...) // it sends nothing after a batch that waits
-				steady.ValueBytes = 2048
+				steady.ValueBytes = 8192
 				steady.Timeout = 2 * outageWaitMax
 				clients := []workload.Actor{steady, draws.Consumer(d.Rand, topics)}
-				if d.Rand.IntN(2) == 0 {
+				switch store.company {
+				case tinyBatches:
+					tiny := draws.Prober(topics...)
+					tiny.Timeout = steady.Timeout
+					clients = append(clients, tiny)
+				case anyBatches:
 					clients = append(clients, bulky(d.Rand, topics), draws.PlainProducer(d.Rand, topics))
 				}
 				return clients
@@ -212,6 +230,9 @@ func (b *bundleStore) outages(s *harness.Stage) {
 	b.SetFaults(normal)
 	pinLeader(s, operator)
 	before := onlyPartition(s)
+	if b.company == tinyBatches {
+		expectSaving(s)
+	}
 	for running := true; running; {
 		s.Available(s.Topics[0], 0, "only the store failed", outageWaitMax)
 		running = b.disrupt(s, normal)
@@ -270,6 +291,24 @@ func pinLeader(s *harness.Stage, operator *workload.Operator) {
 	leader := s.Image().Broker(onlyPartition(s).Leader)
 	if leader == nil || *leader.Rack != rack {
 		violation(s, "leader-outside-racks", "the leader of %+v is not in %s", onlyPartition(s), rack)
+	}
+}
+
+// expectSaving expects that tiny batches do not take the large ones with them to the network.
+func expectSaving(s *harness.Stage) {
+	sent := func() (network, store uint64) {
+		for _, n := range s.World.Nodes() {
+			byNetwork, byStore := n.CrossRackBytes()
+			network += byNetwork
+			store += byStore
+		}
+		return network, store
+	}
+	networkBefore, storeBefore := sent()
+	running := s.World.Sleep(savingTime, s.Stop)
+	network, store := sent()
+	if running && 4*(network-networkBefore) > store-storeBefore {
+		violation(s, "no-saving", "%d bytes have used the network, and %d the working store", network-networkBefore, store-storeBefore)
 	}
 }
 
