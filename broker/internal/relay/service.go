@@ -28,6 +28,9 @@ const (
 	lagShare = 3
 	// intervalShare divides the timeout to give the time between two uploads.
 	intervalShare = 6
+	// blockedMax limits the requests that continue after their timeout. A request to a hung file system cannot be
+	// canceled and occupies a thread, and each probe would add one.
+	blockedMax = 16
 )
 
 // Config configures a Service. All fields except Lifetime and Life must be set.
@@ -60,6 +63,8 @@ type Service struct {
 	unswept atomic.Bool
 	// uploadsFail is set if the last upload has failed.
 	uploadsFail atomic.Bool
+	// blocked counts the requests that have timed out, and have not returned.
+	blocked atomic.Int32
 
 	puts, gets, deletes, lists counters
 	failures                   atomic.Uint64
@@ -87,10 +92,16 @@ func New(cfg Config) *Service {
 	return s
 }
 
-// Close cancels all requests to the store and waits for them. Senders and receivers must no longer be in use.
+// Close cancels all requests to the store. It waits for them only briefly, because a hung file system must not
+// prevent a clean shutdown. Senders and receivers must no longer be in use.
 func (s *Service) Close() {
 	s.cancel()
-	s.wg.Wait()
+	returned := make(chan struct{})
+	go func() {
+		s.wg.Wait()
+		close(returned)
+	}()
+	s.cfg.Clock.Sleep(s.timeout, returned)
 }
 
 // Activate reports that the broker has a replica of a topic that uses the store.
@@ -117,18 +128,30 @@ func (s *Service) InOtherRack(img *metaimage.Image, broker int32) bool {
 
 type counters struct{ requests, errors atomic.Uint64 }
 
-var errTimeout = errors.New("the object store did not respond in time")
+var (
+	errTimeout = errors.New("the object store did not respond in time")
+	errBlocked = errors.New("earlier requests to the object store are still blocked")
+)
 
 // call makes one request to the store.
 func (s *Service) call(n *counters, timeout time.Duration, request func(context.Context) error) error {
+	n.requests.Add(1)
+	if s.blocked.Load() >= blockedMax {
+		n.errors.Add(1)
+		return fmt.Errorf("%w (%s)", errBlocked, s.cfg.Store)
+	}
 	ctx, cancel := context.WithCancelCause(s.ctx)
 	defer cancel(nil)
+	returned := make(chan struct{})
+	defer close(returned)
 	s.wg.Go(func() {
 		if s.cfg.Clock.Sleep(timeout, ctx.Done()) {
+			s.blocked.Add(1)
 			cancel(errTimeout)
+			<-returned
+			s.blocked.Add(-1)
 		}
 	})
-	n.requests.Add(1)
 	err := request(ctx)
 	if err == nil {
 		return nil

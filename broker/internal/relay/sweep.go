@@ -17,6 +17,8 @@ const (
 	sweepsPerLifetime = 2
 	// concurrentDeletions lets the deletions keep up with overlapping uploads.
 	concurrentDeletions = 8
+	// listPage is the number of names in one listing. Any number of bundles can accumulate while deletions fail.
+	listPage = 1000
 )
 
 // StartSweeps starts to delete expired bundles. A broker that has never used the path lists the store once,
@@ -38,28 +40,33 @@ func (s *Service) StartSweeps() {
 // sweep deletes the expired bundles with a prefix. It reports whether another sweep is needed. That ends only
 // with a listing that has no bundles.
 func (s *Service) sweep(expiry bundle.Expiry, prefix string) (again bool) {
-	var objects []object.Info
 	timeout := expiry.Lifetime / sweepsPerLifetime
-	err := s.call(&s.lists, timeout, func(ctx context.Context) (err error) {
-		objects, err = object.ListAll(ctx, s.cfg.Store, prefix)
-		return err
-	})
-	nowMs := s.cfg.Clock.Wall()
-	var names []string
-	for _, o := range objects {
-		isBundle, expired := expiry.Check(o.Name, nowMs)
-		again = again || isBundle
-		if expired {
-			names = append(names, o.Name)
+	for after := ""; ; {
+		var page []object.Info
+		err := s.call(&s.lists, timeout, func(ctx context.Context) (err error) {
+			page, err = s.cfg.Store.List(ctx, prefix, after, listPage)
+			return err
+		})
+		nowMs := s.cfg.Clock.Wall()
+		var names []string
+		for _, o := range page {
+			isBundle, expired := expiry.Check(o.Name, nowMs)
+			again = again || isBundle
+			if expired {
+				names = append(names, o.Name)
+			}
 		}
+		if err == nil {
+			err = s.delete(names, timeout)
+		}
+		if err != nil && s.ctx.Err() == nil {
+			s.cfg.Events.Emit(SweepFailed{Err: err})
+		}
+		if err != nil || len(page) < listPage {
+			return again || err != nil
+		}
+		after = page[len(page)-1].Name
 	}
-	if err == nil {
-		err = s.delete(names, timeout)
-	}
-	if err != nil && s.ctx.Err() == nil {
-		s.cfg.Events.Emit(SweepFailed{Err: err})
-	}
-	return again || err != nil
 }
 
 // delete deletes objects until a deletion fails.
