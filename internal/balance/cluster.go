@@ -61,6 +61,19 @@ func (p *Partition) leaderBytesOut() float64 {
 	return p.BytesOut + p.BytesIn*float64(max(len(p.Replicas)-1, 0))
 }
 
+// InLeaderRacks returns the replicas of a partition that are in its leader racks.
+func (c Cluster) InLeaderRacks(p *Partition) (replicas []int32) {
+	if len(p.LeaderRacks) == 0 {
+		return nil
+	}
+	for _, b := range c.Brokers {
+		if slices.Contains(p.Replicas, b.ID) && slices.Contains(p.LeaderRacks, b.Rack) {
+			replicas = append(replicas, b.ID)
+		}
+	}
+	return replicas
+}
+
 // Mark calls mark for each of the given brokers. It fails if a broker does not exist.
 func (c Cluster) Mark(ids []int32, mark func(*Broker)) (Cluster, error) {
 	c.Brokers = slices.Clone(c.Brokers)

@@ -109,13 +109,9 @@ func planDemotion(c balance.Cluster, id int32) (plan []moves.Move, stuck error) 
 	return plan, stuck
 }
 
-// inLeaderRacks reports whether a partition has no leader racks, or a broker is in one of them.
-func inLeaderRacks(c balance.Cluster, p *balance.Partition, id int32) bool {
-	return len(p.LeaderRacks) == 0 || slices.ContainsFunc(c.Brokers, func(b balance.Broker) bool { return b.ID == id && slices.Contains(p.LeaderRacks, b.Rack) })
-}
-
 // planPromotion returns the moves that give a broker its share of the leaderships. It takes them
-// from the brokers that lead the most partitions, and from all topics in turn.
+// from the brokers that lead the most partitions, and from all topics in turn. If the broker is in a
+// partition's leader racks and the leader is not, it takes that partition in any case.
 func planPromotion(c balance.Cluster, id int32) (plan []moves.Move, stuck error) {
 	if slices.ContainsFunc(c.Brokers, func(b balance.Broker) bool { return b.ID == id && b.Offline }) {
 		return nil, fmt.Errorf("broker %d is not in service: start it first", id)
@@ -123,13 +119,24 @@ func planPromotion(c balance.Cluster, id int32) (plan []moves.Move, stuck error)
 	led, share := leaderships(c), 0.0
 	var candidates []balance.Partition
 	for _, p := range c.Partitions {
-		if !slices.Contains(p.Replicas, id) || p.Fixed || !inLeaderRacks(c, &p, id) {
+		eligible := c.InLeaderRacks(&p)
+		if len(eligible) == 0 {
+			eligible = p.Replicas
+		}
+		if !slices.Contains(eligible, id) || p.Fixed {
 			continue
 		}
 		if !slices.Contains(p.ISR, id) {
 			return nil, fmt.Errorf("broker %d is not in sync for %s-%d yet: run the command again when it has caught up", id, p.Topic, p.Partition)
 		}
-		if share += 1 / float64(len(p.Replicas)); p.Leader != id {
+		share += 1 / float64(len(eligible))
+		switch {
+		case p.Leader == id:
+		case len(eligible) < len(p.Replicas) && !slices.Contains(eligible, p.Leader):
+			led[p.Leader]--
+			led[id]++
+			plan = append(plan, reorder(p, id, -1))
+		default:
 			candidates = append(candidates, p)
 		}
 	}
