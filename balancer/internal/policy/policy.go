@@ -3,6 +3,7 @@
 package policy
 
 import (
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -108,6 +109,20 @@ func Restrict(c balance.Cluster, excluded *regexp.Regexp, removed, demoted []int
 		return c
 	}
 	return c.Fix(func(p *balance.Partition) bool { return excluded.MatchString(p.Topic) })
+}
+
+// CheckDemotion returns an error if only the given brokers are in the leader racks of a partition. A demotion
+// reorders the replicas, which the controller would ignore for that partition.
+func CheckDemotion(c balance.Cluster, ids []int32) error {
+	for i := range c.Partitions {
+		p := &c.Partitions[i]
+		favored := c.InLeaderRacks(p)
+		hasSuccessor := slices.ContainsFunc(favored, func(id int32) bool { return !slices.Contains(ids, id) })
+		if !p.Fixed && !hasSuccessor && slices.Contains(favored, p.Leader) {
+			return fmt.Errorf("the leader racks of topic %s keep partition %d on broker %d: run moldau broker maintenance %[3]d instead", p.Topic, p.Partition, p.Leader)
+		}
+	}
+	return nil
 }
 
 // Restricted returns the cluster on which automatic tasks are planned.

@@ -172,3 +172,27 @@ func TestTasksDoNotWaitForDeadBrokers(t *testing.T) {
 		t.Errorf("brokers that may return are dead: %v", got)
 	}
 }
+
+func TestCheckDemotion(t *testing.T) {
+	for _, x := range []struct {
+		racks           []string
+		ids             []int32
+		fixed, rejected bool
+	}{
+		{ids: []int32{1}},
+		{racks: []string{"a"}, ids: []int32{1}, rejected: true},
+		{racks: []string{"a"}, ids: []int32{1}, fixed: true},
+		{racks: []string{"a"}, ids: []int32{2}},
+		{racks: []string{"a", "b"}, ids: []int32{1}},
+		{racks: []string{"a", "b"}, ids: []int32{1, 2}, rejected: true},
+	} {
+		c := balance.Cluster{
+			Brokers:    []balance.Broker{{ID: 1, Rack: "a"}, {ID: 2, Rack: "b"}, {ID: 3, Rack: "c"}},
+			Partitions: []balance.Partition{{Topic: "t", Replicas: []int32{1, 2, 3}, Leader: 1, LeaderRacks: x.racks, Fixed: x.fixed}},
+		}
+		err := CheckDemotion(c, x.ids)
+		if (err != nil) != x.rejected {
+			t.Errorf("%+v: got %v", x, err)
+		}
+	}
+}

@@ -57,6 +57,12 @@ func (s *server) plan(r *request, op operation) (response, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r.task.Kind == policy.DemoteBroker && !lenient {
+		err = policy.CheckDemotion(c, r.task.Brokers)
+		if err != nil {
+			return nil, fmt.Errorf("%w; skip_hard_goal_check=true allows a partial plan", err)
+		}
+	}
 	began := s.engine.NowMs()
 	plan := balance.Compute(c, o)
 	if err := plan.Err(op.required...); err != nil && !lenient {
