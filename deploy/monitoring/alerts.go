@@ -123,6 +123,8 @@ func ruleTests() string {
 			value = "0x60"
 		case "MoldauMirrorDown":
 			value = "0 stale"
+		case "MoldauStorePathFallback":
+			value = "9999x35 stale 9999x23"
 		case "MoldauNodeDown":
 			series, value = `up{job="moldau",instance="a"}`, "0x60"
 			a.labels = `instance="a" job="moldau"`

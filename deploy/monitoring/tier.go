@@ -23,7 +23,8 @@ func tierAlerts() []alert {
 			"The object store had records beyond the end of the log, after a restore, a recovery of the quorum or an unclean election. Consumers do not receive them.",
 			"Produce the records that you need again, and then delete their objects. See the section Records that are set aside in docs/how-to/tiered-storage.md.",
 			`moldau_tier_set_aside_objects{instance="a",topic="t"}`, `topic="t"`},
-		{"MoldauStorePathFallback", `max by (instance) (moldau_replication_store_fallback_seconds) > 60`, "5m", "warning",
+		// A slow store passes each probe, which removes the gauge until the next bundle is late.
+		{"MoldauStorePathFallback", `max by (instance) (max_over_time(moldau_replication_store_fallback_seconds[2m])) > 60`, "5m", "warning",
 			"{{ $labels.instance }} replicates over the network instead of the object store",
 			"The object store fails or is too slow for the topics with moldau.replication.path=store. Their records are safe, but their traffic between zones is billed.",
 			"The log event store-path-fallback shows the cause. See the section Troubleshooting in docs/how-to/reduce-traffic-between-zones.md.",

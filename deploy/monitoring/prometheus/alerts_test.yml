@@ -730,7 +730,7 @@ tests:
   - interval: 30s
     input_series:
       - series: "moldau_replication_store_fallback_seconds{instance=\"a\",leader=\"2\"}"
-        values: "9999x60"
+        values: "9999x35 stale 9999x23"
     alert_rule_test:
       - eval_time: 0m
         alertname: MoldauStorePathFallback

@@ -363,7 +363,7 @@ groups:
           summary: "Topic {{ $labels.topic }} has lost records, which are set aside"
           description: "The object store had records beyond the end of the log, after a restore, a recovery of the quorum or an unclean election. Consumers do not receive them. Produce the records that you need again, and then delete their objects. See the section Records that are set aside in docs/how-to/tiered-storage.md."
       - alert: MoldauStorePathFallback
-        expr: max by (instance) (moldau_replication_store_fallback_seconds) > 60
+        expr: max by (instance) (max_over_time(moldau_replication_store_fallback_seconds[2m])) > 60
         for: 5m
         labels:
           severity: warning
