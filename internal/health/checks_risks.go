@@ -28,6 +28,12 @@ func riskChecks() []check {
 			run:    singleRack,
 		},
 		{
+			id: "missing-rack", severity: Risk, page: "nodes", manual: "set-up-a-cluster.md#enable-rack-awareness",
+			when:   "A broker has no rack, although other brokers have one.",
+			remedy: "Set broker.rack, and restart the broker. Until then, it never replicates through the object store. The command shows the racks.",
+			run:    missingRacks,
+		},
+		{
 			id: "settings-differ", severity: Risk, page: "nodes", manual: "configure-a-broker.md",
 			when:   "The release, or a property that does not describe a host, differs between brokers.",
 			remedy: "Use the same value on all nodes. The command shows where a broker's values come from.",
@@ -70,6 +76,17 @@ func singleRack(e *evaluation) {
 	})
 	if len(racks) > 1 && len(topics) > 0 {
 		e.add(only(topics), e.command("cluster rebalance --execute"), "Partitions of %s have all their replicas in one rack.", Abbreviate(topics))
+	}
+}
+
+func missingRacks(e *evaluation) {
+	if !slices.ContainsFunc(e.Brokers, func(b Broker) bool { return b.Rack != "" }) {
+		return
+	}
+	for _, b := range e.Brokers {
+		if b.Rack == "" {
+			e.add(fmt.Sprint(b.ID), e.command("cluster status"), "Broker %d has no rack, although other brokers have one.", b.ID)
+		}
 	}
 }
 

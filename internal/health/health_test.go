@@ -118,6 +118,20 @@ func TestShellReadsNamesUnchanged(t *testing.T) {
 	}
 }
 
+func TestMissingRack(t *testing.T) {
+	for racks, want := range map[string]bool{",": false, "a,b": false, "a,": true} {
+		f := &Facts{}
+		for i, rack := range strings.Split(racks, ",") {
+			f.Brokers = append(f.Brokers, Broker{ID: int32(i), Rack: rack, Report: &healthapi.Node{}})
+		}
+		findings := Evaluate(f, true).Findings
+		got := slices.ContainsFunc(findings, func(f Finding) bool { return f.Check == "missing-rack" && f.Subject == "1" })
+		if got != want {
+			t.Errorf("racks %q: %+v", racks, findings)
+		}
+	}
+}
+
 func TestOverdueBackups(t *testing.T) {
 	for _, c := range []struct {
 		ageMs, intervalMs int64
