@@ -56,6 +56,7 @@ func load(properties []Property, votes bool) (*Broker, *Report, error) {
 		return nil, l.report, errors.New(strings.Join(all, "; "))
 	}
 	l.warnStandalone(b)
+	l.warnDefaultPath(b)
 	l.exposure(b)
 	l.unadvertised(b)
 	l.temporary()

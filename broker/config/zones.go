@@ -9,7 +9,7 @@ func zoneEntries() []Entry {
 		{Name: zones.PathProperty, Type: String, Scope: ScopeTopic, Default: value(zones.PathNetwork), Valid: paths, Dynamic: Cluster, Importance: Medium,
 			Doc: "How records reach the followers in other racks. With store, they pass through the object store, and writes with acks=all take a few hundred milliseconds. They use the network while the store fails. It requires moldau.store.url, broker.rack and cluster level 4."},
 		{Name: zones.PathProperty, Type: String, Scope: ScopeBroker, Default: value(zones.PathNetwork), Valid: paths, Dynamic: Cluster, Importance: Medium,
-			Doc: "The moldau.replication.path of new topics, except internal topics, the topics of services, and topics whose names start with an underscore. A change does not affect existing topics."},
+			Doc: "The moldau.replication.path of new topics, except internal topics, the topics of services, and topics whose names start with an underscore. A change does not affect existing topics. In a properties file, it takes effect only on the controllers."},
 		{Name: zones.LeaderRacksProperty, Type: List, Scope: ScopeTopic, Default: value(""), Dynamic: Cluster, Importance: Medium,
 			Doc: "The racks in which the topic's leaders should be, in any order. If no replica in those racks can lead, another replica does. It requires cluster level 4."},
 	}
@@ -28,4 +28,11 @@ func (l *Layers) unsetZoneEntry(e *Entry) bool {
 // DefaultsToStorePath reports whether the brokers' moldau.replication.path makes new topics use the store.
 func DefaultsToStorePath(l Layers) bool {
 	return zones.IsStore(l.effective(table.byBroker[zones.PathProperty]).Text)
+}
+
+// warnDefaultPath warns about the default path in the properties of a node that never creates a topic.
+func (l *loader) warnDefaultPath(b *Broker) {
+	if !b.IsController && DefaultsToStorePath(b.Layers()) {
+		l.warn("%s%s takes effect only on the controllers: set it in their properties too, or with moldau config alter broker", l.at(zones.PathProperty), zones.PathProperty)
+	}
 }
