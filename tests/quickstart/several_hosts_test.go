@@ -43,7 +43,7 @@ func TestTrialOnOneMachine(t *testing.T) {
 	hosts.Run(t, func(*hosts.Network) {
 		p := newMachine(t)
 		out, err := p.try(`moldau cert init && moldau cluster init --dir 'my trial' --hosts 127.0.0.1,127.0.0.2 --controllers 127.0.0.3 --racks 127.0.0.1=a,127.0.0.2=b \
-			--with all,rest,balancer --store "file://$PWD/store" --ca-cert certs/ca.pem --ca-key certs/ca-key.pem`)
+			--with all,rest,balancer --store "file://$PWD/store" --replication-path store --ca-cert certs/ca.pem --ca-key certs/ca-key.pem`)
 		_, commands, _ := strings.Cut(out, "terminal:\n")
 		if err != nil || strings.Count(commands, "moldau start") != 3 {
 			t.Fatalf("%v:\n%s", err, out)
@@ -60,6 +60,11 @@ func TestTrialOnOneMachine(t *testing.T) {
 		p.expect(`echo '"string"' >s.avsc && moldau schema register a s.avsc && moldau schema register b s.avsc --registry https://127.0.0.2:8081`, true, "")
 		p.await("moldau backup now", "stored a whole backup")
 		p.await("moldau doctor --strict", "")
+		p.expect("moldau topic create events -r 2 && moldau config describe topic events --all | grep 'moldau.replication.path.*store'", true, "")
+		wait.Contains(t, productionTimeout, "store-path-used", func() string {
+			p.expect("seq 1000 | moldau produce events", true, "")
+			return nodes[1].Output() + nodes[2].Output()
+		})
 	})
 }
 

@@ -1,6 +1,7 @@
 package clusterinit
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -24,7 +25,7 @@ type options struct {
 	hosts, controllers           []string
 	addHosts, removeHosts        []string
 	racks, with                  []string
-	store                        string
+	store, replicationPath       string
 	caCert, caKey, caKeyPassword string
 	days                         int
 	renew, repair                bool
@@ -61,6 +62,7 @@ but writes the new version beside it, with the suffix .new.`,
 	f.StringArrayVar(&o.racks, "racks", nil, "`list` with the rack or zone of each broker, as HOST=RACK,...")
 	f.StringArrayVar(&o.with, "with", []string{"all"}, "`list` of the services on each broker: their names, all (registry, connect, console and sql), or none")
 	f.StringVar(&o.store, "store", "", "URL of an object store, such as s3://BUCKET/PREFIX; enables backups")
+	f.StringVar(&o.replicationPath, "replication-path", "", "how new topics replicate between racks: network, or store, which requires --racks and --store")
 	f.StringVar(&o.caCert, "ca-cert", "", "PEM `file` with the certificate of your own CA, followed by those of its issuers")
 	f.StringVar(&o.caKey, "ca-key", "", "PEM `file` with the key of that CA; it is never copied")
 	f.StringVar(&o.caKeyPassword, "ca-key-password-file", "", "file that contains the password of --ca-key")
@@ -128,6 +130,7 @@ func (o *options) describe(old *layout) (l *layout, err error) {
 		}
 		l.Store = o.store
 	}
+	l.ReplicationPath = cmp.Or(o.replicationPath, l.ReplicationPath)
 	if o.caCert != "" {
 		var keyErr error
 		l.CACert, err = filepath.Abs(o.caCert)

@@ -210,6 +210,29 @@ func TestRolesAndRacks(t *testing.T) {
 	}
 }
 
+func TestReplicationPath(t *testing.T) {
+	w := newWorkspace(t)
+	const racks, store, storePath = "--racks=a=x,b=y", "--store=s3://bucket/prefix", "--replication-path=store"
+	w.changesNothing("must be network or store", "--hosts=a,b", racks, store, "--replication-path=s3")
+	w.changesNothing("requires --store", "--hosts=a,b", racks, storePath)
+	w.changesNothing("requires --racks", "--hosts=a,b", store, storePath)
+	want := func(path string, hosts ...string) {
+		t.Helper()
+		for _, name := range hosts {
+			w.node(name)
+			text := w.files()["cluster/hosts/"+name+"/server.properties"].text
+			if !strings.Contains(text, "\nmoldau.replication.path="+path+"\n") {
+				t.Errorf("%s does not have the path %s:\n%s", name, path, text)
+			}
+		}
+	}
+	w.run("wrote the cluster", "--hosts=a,b", "--controllers=c", racks, store, storePath)
+	w.run("", "--add-hosts=d", "--racks=d=z")
+	want("store", "a", "b", "c", "d")
+	w.run("", "--replication-path=network")
+	want("network", "a", "b", "c", "d")
+}
+
 func TestLaterRuns(t *testing.T) {
 	w := newWorkspace(t)
 	w.run("", "--hosts=a,b,c")

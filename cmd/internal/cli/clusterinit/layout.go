@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/internal/admin"
+	"github.com/moldau/moldau/internal/protocol/zones"
 )
 
 // votersDefault is the size of the metadata quorum, and the replication factor, if there are enough hosts.
@@ -24,6 +25,8 @@ type layout struct {
 	Hosts     []host   `json:"hosts"`
 	Services  []string `json:"services"`
 	Store     string   `json:"store,omitempty"`
+	// ReplicationPath is the default of new topics. It is empty if the brokers' own default applies.
+	ReplicationPath string `json:"replicationPath,omitempty"`
 	// Replicas is the default replication factor. It is 0 if the cluster started with too few brokers.
 	Replicas int `json:"replicas,omitempty"`
 	// RemovedID is the highest ID of a removed host. No new host gets it, because the old node may return.
@@ -187,6 +190,21 @@ func (l *layout) check() error {
 		return fmt.Errorf("a properties file cannot refer to the directory %q: choose another --dir", l.Directory)
 	case l.isTrial() && strings.ContainsAny(l.Directory, `,:${}\`):
 		return fmt.Errorf("the directory of a trial, %q, must not contain any of , : $ { } \\: choose another --dir", l.Directory)
+	}
+	return l.checkReplicationPath()
+}
+
+// checkReplicationPath rejects a default with which the cluster could create no topic.
+func (l *layout) checkReplicationPath() error {
+	switch {
+	case l.ReplicationPath == "" || l.ReplicationPath == zones.PathNetwork:
+		return nil
+	case l.ReplicationPath != zones.PathStore:
+		return fmt.Errorf("invalid value %q for --replication-path: must be %s or %s", l.ReplicationPath, zones.PathNetwork, zones.PathStore)
+	case l.Store == "":
+		return errors.New("--replication-path store requires --store")
+	case l.seeds()[0].Rack == "": // either all brokers have a rack, or none
+		return errors.New("--replication-path store requires --racks")
 	}
 	return nil
 }

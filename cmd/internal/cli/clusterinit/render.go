@@ -14,6 +14,7 @@ import (
 	"github.com/moldau/moldau/cmd/internal/node/systemd"
 	"github.com/moldau/moldau/internal/clikit"
 	"github.com/moldau/moldau/internal/health/scrape"
+	"github.com/moldau/moldau/internal/protocol/zones"
 )
 
 const (
@@ -275,6 +276,10 @@ func (r renderer) serverProperties(h host) string {
 		t.line("\n# The object store holds the backups, and the topics with remote.storage.enable=true.")
 		t.line("moldau.store.url=%s", strings.ReplaceAll(r.Store, `\`, `\\`))
 		t.line("moldau.backup.enable=true")
+	}
+	if r.ReplicationPath != "" { // also on dedicated controllers, which create the topics
+		t.line("\n# The path on which new topics replicate to other racks.")
+		t.line("%s=%s", zones.PathProperty, r.ReplicationPath)
 	}
 	return t.String()
 }
