@@ -142,15 +142,29 @@ services:
 	}
 }
 
-func TestChartLetsEveryServiceReportItsHealth(t *testing.T) {
+// chartManifests renders the chart without a cluster.
+func chartManifests(t *testing.T, values, set string) []byte {
+	t.Helper()
 	peer.Heavy(t) // Helm is installed with Kubernetes
 	helm := exec.CommandContext(t.Context(), Program(t, "helm"), "template", "moldau", chartDir, "--values=-", "--kube-version=1.34.0",
-		"--set=auth.enabled=true,image.repository=example.com/moldau,image.tag=v1")
-	helm.Stdin = strings.NewReader(chartServices)
+		"--set=image.repository=example.com/moldau,image.tag=v1,"+set)
+	helm.Stdin = strings.NewReader(values)
 	manifests, err := helm.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %s", err, manifests)
 	}
+	return manifests
+}
+
+func TestChartGivesEachNodeTheReplicationPath(t *testing.T) {
+	manifests := string(chartManifests(t, "config: {moldau.store.url: 's3://bucket'}", "replicas=4,config.moldau.replication.path=store"))
+	if strings.Count(manifests, " moldau.replication.path=store\n") != 4 || !strings.Contains(manifests, "MOLDAU_KUBERNETES_RACK_LABEL") {
+		t.Errorf("want the path and a rack for four nodes in:\n%s", manifests)
+	}
+}
+
+func TestChartLetsEveryServiceReportItsHealth(t *testing.T) {
+	manifests := chartManifests(t, chartServices, "auth.enabled=true")
 	for _, service := range []string{"registry", "connect", "console", "sql", "rest", "balancer", "mirror"} {
 		// Alter implies Describe.
 		if !regexp.MustCompile(`"--allow=moldau-` + service + `","--operation=(describe|alter)(,[a-z-]+)?","--cluster"`).Match(manifests) {

@@ -87,6 +87,17 @@ func TestRestarts(t *testing.T) {
 	}
 }
 
+func TestDefaultReplicationPath(t *testing.T) {
+	dynamic := valid(t, base+"config: {moldau.replication.path: store, moldau.store.url: 's3://bucket'}").Dynamic()
+	if len(dynamic) != 1 || dynamic["moldau.replication.path"] != "store" {
+		t.Errorf("the dynamic properties are %v", dynamic)
+	}
+	_, err := parse(t, base+"config: {moldau.replication.path: s3}")
+	if err == nil || !strings.Contains(err.Error(), "moldau.replication.path") {
+		t.Errorf("an invalid path has the error %v", err)
+	}
+}
+
 func TestFormedClusterIsOnlyJoined(t *testing.T) {
 	c := valid(t, base)
 	args := strings.Join(c.Pod(c.Wanted[1], Discovery{[]int32{1, 2}, true}, "a").Spec.Containers[0].Args, " ")
