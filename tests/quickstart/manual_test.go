@@ -22,13 +22,18 @@ import (
 // pipelinePage needs OpenSearch and S3. TestPipeline in tests/connect runs it.
 const pipelinePage = "build-a-pipeline.md"
 
+// zonesPage needs a node in each of three racks.
+const zonesPage = "reduce-traffic-between-zones.md"
+
 // nodeFlags holds the configuration that a page lists as a prerequisite.
 var nodeFlags = map[string][]string{
 	"manage-acls.md":       withAuthorizer,
 	"manage-tenants.md":    withAuthorizer,
+	"manage-topics.md":     {"--set", "broker.rack=eu-west-1a"},
 	"restore-a-cluster.md": {"--set", "moldau.store.url=file://$PWD/backups", "--set", "moldau.backup.enable=true"},
 	"restore-a-topic.md":   {"--set", "moldau.store.url=file://$PWD/backups", "--set", "moldau.backup.enable=true"},
 	"tiered-storage.md":    {"--set", "moldau.store.url=file://$PWD/store"},
+	zonesPage:              {"--set", "moldau.store.url=file://$PWD/store"},
 }
 
 var withAuthorizer = []string{
@@ -120,7 +125,12 @@ func newSession(t *testing.T, root, name, text string) *session {
 		writeFile(t, key, strings.Repeat("5a", 32))
 		flags = append(flags, "--set", "moldau.encryption.key=file://"+key)
 	}
-	n := node.Start(t, node.Options{Data: filepath.Join(dir, "data"), Flags: flags})
+	var n *node.Node
+	if name == zonesPage {
+		n = node.StartRacked(t, flags...).Node(1)
+	} else {
+		n = node.Start(t, node.Options{Data: filepath.Join(dir, "data"), Flags: flags})
+	}
 	s := &session{
 		dir: dir,
 		env: append(goEnv(), "PATH="+bin+string(filepath.ListSeparator)+os.Getenv("PATH"),

@@ -34,6 +34,7 @@ type Cluster struct {
 	more    [nodesMax + 1][]string // additional flags, by node
 	program string                 // binary to start; empty for the binary of this source tree
 	apart   bool                   // each node is either a controller or a broker
+	racked  bool                   // each node is in its own rack
 	at      [nodesMax + 1]location
 	nodes   [nodesMax + 1]*Node // nil while the node is down
 	logs    [nodesMax + 1]*logBuffer
@@ -82,13 +83,19 @@ func StartWrapped(t testing.TB, wrap func(id int32) []string, flags ...string) *
 // StartRacked is like StartCluster, but puts each node into its own rack.
 func StartRacked(t testing.TB, flags ...string) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, flags: flags}
-	c.prepare()
-	for _, id := range c.ids() {
-		c.Set(id, SetFlags(fmt.Sprint("broker.rack=zone-", id))...)
-	}
-	return c.startAll()
+	return NewRacked(t, flags...).startAll()
 }
+
+// NewRacked is like StartRacked, but starts no node.
+func NewRacked(t testing.TB, flags ...string) *Cluster {
+	t.Helper()
+	c := &Cluster{t: t, flags: flags, racked: true}
+	c.prepare()
+	return c
+}
+
+// Rack returns the rack that StartRacked gives a node.
+func Rack(id int32) string { return fmt.Sprint("zone-", id) }
 
 // ids returns the IDs of all nodes.
 func (c *Cluster) ids() []int32 {
@@ -200,6 +207,9 @@ func (c *Cluster) Launch(ids ...int32) error {
 		own, err := c.identityFlags(id)
 		if err != nil {
 			return err
+		}
+		if c.racked {
+			own = append(own, SetFlags("broker.rack="+Rack(id))...)
 		}
 		at := c.at[id]
 		o := Options{Data: at.data, Flags: slices.Concat(own, c.flags, c.more[id]), Listens: true, http: at.http, log: c.log(id), pid: &c.pids[id]}
