@@ -26,6 +26,7 @@ type member struct {
 	id                        int
 	roles                     string
 	plain, secure, controller string // listener addresses; empty without the role
+	http                      string // Moldau's HTTP listener; empty for none
 	process                   *exec.Cmd
 	exited                    chan struct{}
 }
@@ -145,7 +146,7 @@ func (c *cluster) startKafka(jars kafkajvm.Jars) {
 // startMoldau starts all nodes with a session timeout for a busy host.
 func (c *cluster) startMoldau() {
 	for _, m := range c.members {
-		args := []string{"start", "--config", m.config(), "--http", "", "--set", "broker.session.timeout.ms=3000"}
+		args := []string{"start", "--config", m.config(), "--http", m.http, "--set", "broker.session.timeout.ms=3000"}
 		c.run(m, exec.Command(node.Binary(c.t), append(args, c.flags...)...))
 	}
 }
