@@ -88,7 +88,7 @@ func TestRestarts(t *testing.T) {
 }
 
 func TestDefaultReplicationPath(t *testing.T) {
-	dynamic := valid(t, base+"config: {moldau.replication.path: store, moldau.store.url: 's3://bucket'}").Dynamic()
+	dynamic := valid(t, base+"config: {moldau.replication.path: store}").Dynamic()
 	if len(dynamic) != 1 || dynamic["moldau.replication.path"] != "store" {
 		t.Errorf("the dynamic properties are %v", dynamic)
 	}
