@@ -14,7 +14,7 @@ const (
 
 	cpuMetric      = "process_cpu_seconds_total"
 	memoryMetric   = "process_resident_memory_bytes"
-	uploadsMetric  = `moldau_replication_store_requests_total{operation="put"}`
+	requestsMetric = "moldau_replication_store_requests_total"
 	failuresMetric = "moldau_replication_store_failures_total"
 	fallbackMetric = "moldau_replication_store_fallback_seconds"
 	shrinksMetric  = "kafka_server_replicamanager_isrshrinks_total"
@@ -52,7 +52,7 @@ func (s *site) measureTopic(name string, partitions int, each rate, path string)
 	bulk.finish()
 	r := result{i, bulk.latency(i), ordinary.latency(i)}
 	cpu, _ := i.rates(cpuMetric)
-	_, uploads := i.rates(uploadsMetric)
+	_, uploads := i.rates(requestsMetric, `operation="put"`)
 	s.t.Logf("%s: %.2f MB/s between the brokers, at most %.1f uploads/s for each, %.2f CPUs for all", name, i.megabytes(betweenBrokers), uploads, cpu)
 	s.t.Logf("%s: %v; the ordinary topic: %v", name, r.bulk, r.ordinary)
 	if uploads > uploadRateMax {
@@ -175,7 +175,7 @@ func (s *site) survive(name string, inject, repair func()) {
 
 func (s *site) expectNoFallback() error {
 	for _, id := range s.cluster.Up() {
-		if total(s.scrape(id), fallbackMetric) > 0 {
+		if s.scrape(id).Sum(fallbackMetric) > 0 {
 			return fmt.Errorf("node %d still uses the network", id)
 		}
 	}

@@ -2,13 +2,9 @@ package crosszone
 
 import (
 	"flag"
-	"fmt"
-	"io"
 	"net"
-	"net/http"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -79,8 +75,8 @@ func run(t *testing.T, body func(*site)) {
 		s3peer.Setenv(t)
 		s := &site{t: t, store: startStore(t, network.Clients.Address())}
 		var members []node.Member
-		for id := 1; id <= node.Nodes; id++ {
-			r := rack{name: fmt.Sprint("zone-", id), broker: network.AddHost(), clients: network.AddClientAddress()}
+		for id := int32(1); id <= node.Nodes; id++ {
+			r := rack{name: node.Rack(id), broker: network.AddHost(), clients: network.AddClientAddress()}
 			s.racks = append(s.racks, r)
 			members = append(members, node.Member{Host: r.broker})
 		}
@@ -154,7 +150,7 @@ func (s *site) createTopic(name string, partitions int32, properties ...string) 
 type reading struct {
 	at    time.Time
 	bytes [linkKinds]int64
-	nodes []string // their metrics
+	nodes []node.Metrics
 }
 
 func (s *site) read() reading {
@@ -168,26 +164,7 @@ func (s *site) read() reading {
 	return r
 }
 
-func (s *site) scrape(id int32) string {
-	resp, err := http.Get("http://" + s.cluster.Node(id).HTTP + "/metrics")
-	must(s.t, err)
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	must(s.t, err)
-	return string(text)
-}
-
-// total returns the sum of the series that start with a prefix.
-func total(metrics, prefix string) (sum float64) {
-	for line := range strings.Lines(metrics) {
-		if strings.HasPrefix(line, prefix) {
-			fields := strings.Fields(line)
-			value, _ := strconv.ParseFloat(fields[len(fields)-1], 64) // the format allows only numbers
-			sum += value
-		}
-	}
-	return sum
-}
+func (s *site) scrape(id int32) node.Metrics { return node.Scrape(s.t, s.cluster.Node(id).HTTP) }
 
 // interval is the time between two readings.
 type interval struct{ first, last reading }
@@ -207,9 +184,9 @@ func (i interval) megabytes(kind linkKind) float64 {
 }
 
 // rates returns the growth per second of a counter, summed over the nodes and for the busiest node.
-func (i interval) rates(prefix string) (sum, highest float64) {
+func (i interval) rates(metric string, labels ...string) (sum, highest float64) {
 	for n := range i.last.nodes {
-		rate := (total(i.last.nodes[n], prefix) - total(i.first.nodes[n], prefix)) / i.seconds()
+		rate := (i.last.nodes[n].Sum(metric, labels...) - i.first.nodes[n].Sum(metric, labels...)) / i.seconds()
 		sum += rate
 		highest = max(highest, rate)
 	}
@@ -217,10 +194,10 @@ func (i interval) rates(prefix string) (sum, highest float64) {
 }
 
 // highest returns the highest value of a gauge among the nodes.
-func (r reading) highest(prefix string) float64 {
+func (r reading) highest(metric string) float64 {
 	var values []float64
 	for _, metrics := range r.nodes {
-		values = append(values, total(metrics, prefix))
+		values = append(values, metrics.Sum(metric))
 	}
 	return slices.Max(values)
 }

@@ -210,6 +210,29 @@ func TestRolesAndRacks(t *testing.T) {
 	}
 }
 
+func TestReplicationPath(t *testing.T) {
+	w := newWorkspace(t)
+	const racks, store, storePath = "--racks=a=x,b=y", "--store=s3://bucket/prefix", "--replication-path=store"
+	w.changesNothing("must be network or store", "--hosts=a,b", racks, store, "--replication-path=s3")
+	w.changesNothing("requires --store", "--hosts=a,b", racks, storePath)
+	w.changesNothing("requires --racks", "--hosts=a,b", store, storePath)
+	want := func(path string) {
+		t.Helper()
+		for name, isController := range map[string]bool{"a": false, "b": false, "c": true, "d": false} {
+			w.node(name)
+			text := w.files()["cluster/hosts/"+name+"/server.properties"].text
+			if strings.Contains(text, "\nmoldau.replication.path="+path+"\n") != isController {
+				t.Errorf("only the controller must have the path %s, and %s has:\n%s", path, name, text)
+			}
+		}
+	}
+	w.run("wrote the cluster", "--hosts=a,b", "--controllers=c", racks, store, storePath)
+	w.run("", "--add-hosts=d", "--racks=d=z")
+	want("store")
+	w.run("", "--replication-path=network")
+	want("network")
+}
+
 func TestLaterRuns(t *testing.T) {
 	w := newWorkspace(t)
 	w.run("", "--hosts=a,b,c")
