@@ -178,6 +178,11 @@ func StoreOutage() harness.Scenario {
 			store := addBundleStore(g, 3)
 			store.company = draws.OneOf(d.Rand, noBatches, tinyBatches, anyBatches)
 			g.Emitted = store.observe
+			g.Tune(func(set *world.Settings) { // a follower without a window has no streams, and never uses the store
+				set.Properties = slices.DeleteFunc(set.Properties, func(p config.Property) bool {
+					return p.Name == "moldau.replica.stream.window.bytes" && p.Value == "0"
+				})
+			})
 			g.Set("leader.imbalance.check.interval.seconds", 1)
 			g.Clients = func(topics []*workload.Topic) []workload.Actor {
 				steady := draws.Prober(topics...) // it sends nothing after a batch that waits
