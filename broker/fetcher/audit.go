@@ -140,9 +140,11 @@ func (p *peer) auditAdopted(m *shard.Move) {
 
 // auditResponse checks that each replica in a response waits for its shard or backs off, as the response requires.
 func (p *peer) auditResponse(m *response) {
-	for _, a := range m.parts {
+	for i, a := range m.parts {
 		x := p.byKey[a.h]
-		if x == nil {
+		// A bundle can release several responses of one replica, and the last one determines its state.
+		superseded := m.delayed && slices.ContainsFunc(m.parts[i+1:], func(later responsePart) bool { return later.h == a.h })
+		if x == nil || superseded {
 			continue
 		}
 		current := m.l != nil && x.ask == a.ask
