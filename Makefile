@@ -192,6 +192,9 @@ sim-determinism: bin/sim ## check that seeds repeat exactly, on both engines
 sim-coverage: bin/sim ## list the lines of the broker that no seed reaches
 	@bin/sim coverage -scenario all -spread $(SIM)
 
+sim-scenarios: bin/sim ## list the planted bugs, past bugs and rare states that only one scenario has
+	@bin/sim scenarios $(SIM)
+
 hunt: bin/sim ## sweep seeds over all scenarios, resuming after the previous sweep
 	@bin/sim hunt -scenario all -spread $(SIM)
 

@@ -41,7 +41,7 @@ func TestHundredsOfCrashes(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer r.close()
-			done, err := r.run(t.Context(), job{seed: 1, scenario: "attrition", duration: c.duration})
+			done, err := r.run(t.Context(), job{seed: 1, scenario: "repeated-crashes", duration: c.duration})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -6,8 +6,8 @@
 //	                                                        ├─ history ─► checkers
 //	                                                        └─ trace ──► text and a timeline, for people
 //
-// The commands are run, ci, determinism, corpus, hunt, coverage, plants, mutants and explore. A run
-// is reported in one line:
+// The commands are run, ci, determinism, corpus, hunt, coverage, scenarios, plants, mutants and
+// explore. A run is reported in one line:
 //
 //	seed=7 scenario=mixed virtual=60s events=12345 faults=17 ops=890 acked=801 trace=<16 hex> verdict=ok
 //

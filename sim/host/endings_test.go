@@ -89,7 +89,7 @@ func TestBudgets(t *testing.T) {
 		{"", exitOK, []string{"cluster   1 node (1 broker, 1 controller)\n", "checks    log-order, ", "skipped   deadlines: off", "TIMELINE=1", "verdict=ok"}},
 	} {
 		var out, errs bytes.Buffer
-		args := append([]string{"run", "-seeds", "1", "-scenario", "late-repeat", "-duration", "10s", "-out", dir, "-options", "faults=none"}, strings.Fields(c.args)...)
+		args := append([]string{"run", "-seeds", "1", "-scenario", "retry-after-deletion", "-duration", "10s", "-out", dir, "-options", "faults=none"}, strings.Fields(c.args)...)
 		if status := host(t.Context(), args, &out, &errs); status != c.status {
 			t.Errorf("%s: status %d, want %d\n%s", c.args, status, c.status, errs.String())
 		}

@@ -26,6 +26,7 @@ var commands = map[string]func(ctx context.Context, o *options, out io.Writer) (
 	"determinism": runDeterminism,
 	"hunt":        runHunt,
 	"coverage":    runCoverage,
+	"scenarios":   runScenarios,
 	"plants":      runPlants,
 	"mutants":     runMutants,
 	"explore":     runExplore,

@@ -132,7 +132,7 @@ func (o *options) applyPlant(names *string) error {
 	if p.Scenario == "" {
 		return fmt.Errorf("plant %s has no scenario: choose one with -scenario", p.Name)
 	}
-	if *names != "" && *names != p.Scenario {
+	if *names != "" && currentName(*names) != currentName(p.Scenario) {
 		return fmt.Errorf("-scenario %s: the scenario of plant %s is %s", *names, p.Name, p.Scenario)
 	}
 	if *names = p.Scenario; !strings.Contains(o.guest, p.Options("")) { // a scenario file already has them

@@ -24,7 +24,7 @@ func TestResumed(t *testing.T) {
 		{"few", map[string][]time.Duration{"leader-isolated": all(outagesMin-1, time.Minute)}, 0, false},
 		{"soon", map[string][]time.Duration{"leader-isolated": all(60, time.Second), "rolling-kills": all(60, time.Second)}, 1, false},
 		{"one in sixty is late", map[string][]time.Duration{"leader-isolated": append(all(118, time.Second), all(2, time.Minute)...)}, 1, true},
-		{"nothing promised", map[string][]time.Duration{"growth": all(500, time.Minute)}, 0, false},
+		{"nothing promised", map[string][]time.Duration{"cluster-grows": all(500, time.Minute)}, 0, false},
 	} {
 		y := newTally()
 		y.outages = c.outages

@@ -72,7 +72,7 @@ func TestMistakeMadeBothWays(t *testing.T) {
 		t.Fatalf("the replay command is missing:\n%s", &out)
 	}
 	for name, want := range map[string]int{"format-of-its-own": exitViolation, plant.None: exitOK} {
-		args := []string{"run", "-plant", name, "-seeds", replay[1], "-scenario", "configs", "-duration", "10s", "-out", t.TempDir()}
+		args := []string{"run", "-plant", name, "-seeds", replay[1], "-scenario", "topic-config-changes", "-duration", "10s", "-out", t.TempDir()}
 		status = host(t.Context(), args, &out, &errs)
 		if status != want {
 			t.Errorf("%v: status %d, want %d\n%s%s", args, status, want, &out, &errs)

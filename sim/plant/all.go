@@ -78,7 +78,7 @@ func single() []Plant {
 			Edits: []Edit{{"broker/seglog/producers.go", "ProducerTable.Check", "c.Verdict = InvalidEpoch", "c.Verdict = Accept"}},
 		},
 		{
-			Name: "format-of-its-own", Scenario: "configs", By: []string{"log-order", "liveness"},
+			Name: "format-of-its-own", Scenario: "topic-config-changes", By: []string{"log-order", "liveness"},
 			About: "snappy block lengths are both written and read in the wrong byte order",
 			Edits: []Edit{
 				{"broker/batch/snappy.go", "Codecs.decompressSnappy", "n := binary.BigEndian.Uint32(src)", "n := binary.LittleEndian.Uint32(src)"},

@@ -7,7 +7,7 @@ func beliefs() []Plant {
 	by := []string{"beliefs"}
 	return []Plant{
 		{
-			Name: "follower-commits-ahead", Scenario: "together", By: by,
+			Name: "follower-commits-ahead", Scenario: "compacted-transactions", By: by,
 			About: "a follower's high watermark runs one offset ahead of its leader's",
 			Edits: []Edit{{"broker/replica/watermark.go", "Replica.committedEnd", "min(r.leaderHW, r.leo)", "min(r.leaderHW+1, r.leo)"}},
 		},

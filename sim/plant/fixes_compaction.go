@@ -64,7 +64,7 @@ func compactionFixes() []Plant {
 		{
 			// The cleaner keeps a producer's last marker as an empty batch. The next cleaning, a recovery
 			// and a follower that copies the batch all fail on it.
-			Name: "kafka-7467", Scenario: "together",
+			Name: "kafka-7467", Scenario: "compacted-transactions",
 			About: "a control batch that the cleaner has emptied cannot be read",
 			Edits: []Edit{{
 				"broker/seglog/batch.go", "ReadBatch", "if !ok {\nreturn d, nil",

@@ -25,7 +25,7 @@ func replicationFixes() []Plant {
 			Edits: []Edit{{"broker/replica/follower.go", "Replica.takeResponse", "!r.beginBelow(now, &a, ready)", "true"}},
 		},
 		{
-			Name: "kafka-13091", Scenario: "seldom", Conditions: "laggards=all faults=none,pause:3s,net-one-way:2s", Duration: 30 * time.Second,
+			Name: "kafka-13091", Scenario: "idle-clients", Conditions: "laggards=all faults=none,pause:3s,net-one-way:2s", Duration: 30 * time.Second,
 			About: "after a leader has shrunk the ISR, the high watermark waits for the next append or follower fetch",
 			Edits: []Edit{
 				{"broker/replica/replica.go", "Replica", "type Replica struct {", "type Replica struct {\nshrunk bool\n"},
@@ -76,7 +76,7 @@ func replicationFixes() []Plant {
 		{
 			// A follower has not reported its position recently because the partition is idle. The leader
 			// removes it from the ISR, so the partition is under-replicated and can reject acks=all.
-			Name: "kafka-7152", Scenario: "seldom",
+			Name: "kafka-7152", Scenario: "idle-clients",
 			About: "a follower that has the leader's whole log is removed from the ISR of an idle partition",
 			Edits: []Edit{{"broker/replica/positions.go", "Replica.lags", "return f.durable < r.leo && now.Mono.Sub(f.caughtUp) >", "return now.Mono.Sub(f.caughtUp) >"}},
 		},

@@ -16,7 +16,7 @@ func Histories() []Plant {
 			About: "a follower keeps records that differ from its leader's",
 		},
 		{
-			Name: "history-kip-279", Scenario: "unclean-in-quick-turns", By: order, Without: []guard.Rule{guard.L2Diverging},
+			Name: "history-kip-279", Scenario: "alternating-unclean-leaders", By: order, Without: []guard.Rule{guard.L2Diverging},
 			About: "a follower whose last epoch the leader never saw receives no diverging epoch",
 		},
 		{
@@ -32,15 +32,15 @@ func Histories() []Plant {
 			About: "a new leader returns its lagging high watermark as the latest offset",
 		},
 		{
-			Name: "history-kip-903", Scenario: "emptied-before-it-joins", By: order, Without: []guard.Rule{guard.C2BrokerEpoch, guard.C2PartitionEpoch},
+			Name: "history-kip-903", Scenario: "emptied-before-isr-expansion", By: order, Without: []guard.Rule{guard.C2BrokerEpoch, guard.C2PartitionEpoch},
 			About: "an ISR change is accepted although a member has a new incarnation",
 		},
 		{
-			Name: "history-kip-903-memory", Scenario: "emptied-under-its-name", By: order, Without: []guard.Rule{guard.L4Forget},
+			Name: "history-kip-903-memory", Scenario: "follower-returns-empty", By: order, Without: []guard.Rule{guard.L4Forget},
 			About: "a follower's progress still counts after it returns as a new incarnation",
 		},
 		{
-			Name: "history-kip-966-list", Scenario: "eligible-no-more", By: order, Without: []guard.Rule{guard.C3Empty},
+			Name: "history-kip-966-list", Scenario: "outdated-elr-member", By: order, Without: []guard.Rule{guard.C3Empty},
 			About: "a replica stays in the ELR while records are committed without it",
 		},
 		{
@@ -95,22 +95,22 @@ func Histories() []Plant {
 			},
 		},
 		{
-			Name: "history-kip-360", Scenario: "late-repeat", By: []string{"log-order", "idempotence"},
+			Name: "history-kip-360", Scenario: "retry-after-deletion", By: []string{"log-order", "idempotence"},
 			About: "a producer's state is deleted with its last records",
 			Edits: []Edit{{"broker/seglog/log.go", "Log.SetLogStart", "l.below = l.epochs.EpochOf(offset - 1)", "l.below = l.epochs.EpochOf(offset - 1)\nfor id, p := range l.producers.producers {\nif p.lastOffset() < offset {\ndelete(l.producers.producers, id)\n}\n}"}},
 		},
 		{
-			Name: "history-kip-360-elsewhere", Scenario: "late-repeat-elsewhere", By: []string{"log-order", "idempotence"},
+			Name: "history-kip-360-elsewhere", Scenario: "retry-on-new-leader", By: []string{"log-order", "idempotence"},
 			About: "a follower deletes a producer's state with its last records, and accepts a duplicate batch as the leader",
 			Edits: []Edit{{"broker/replica/follower.go", "Replica.applyResponse", "r.raiseLogStart(min(a.LogStart, r.leo), 0, ready)", "r.raiseLogStart(min(a.LogStart, r.leo), 0, ready)\nr.log.Producers().Expire(math.MaxInt64, r.log.LogStart())"}},
 		},
 		{
-			Name: "history-kafka-12890", Scenario: "silent-member", By: []string{"liveness", "groups"},
+			Name: "history-kafka-12890", Scenario: "member-never-syncs", By: []string{"liveness", "groups"},
 			About: "a group waits indefinitely for a member that joined and does not sync",
 			Edits: []Edit{{"broker/group/internal/classic/rebalance.go", "Type.completeJoin", "m.startPhase(g, timerSync, g.rebalanceTimeout())", ""}},
 		},
 		{
-			Name: "history-kafka-3968", Scenario: "roll-power", By: []string{"log-order", "liveness"},
+			Name: "history-kafka-3968", Scenario: "power-loss-after-roll", By: []string{"log-order", "liveness"},
 			About: "a new segment's data is synced, but its directory entry is not",
 			Edits: []Edit{{"broker/seglog/logdir/committer.go", "Dir.syncSegment", "if err = d.disk.SyncDir(s.p.path(), entry); err == nil {", "if err == nil {"}},
 		},

@@ -109,12 +109,12 @@ func quorum() []Plant {
 			Edits: []Edit{{"broker/replica/role.go", "Replica.Apply", "r.offline() || r.foreign(&role) {", "r.offline() || r.foreign(&role) || r.leading() && role.Leader >= 0 && role.Leader != r.cfg.NodeID {"}},
 		},
 		{
-			Name: "settings-unheard", Scenario: "reconfigured", By: []string{"registers", "quorum"},
+			Name: "settings-unheard", Scenario: "reconfigure-and-reassign", By: []string{"registers", "quorum"},
 			About: "a broker that follows the metadata log ignores changes to topic settings",
 			Edits: []Edit{{"broker/uplink/follow.go", "Uplink.take", "img, err := raftmeta.ApplyMissing(", "for i, r := range batch.Records {\nif c, is := r.(*metarecord.Config); is && u.cfg.Holder.Load().TopicByName(c.ResourceName) != nil {\nbatch.Records[i] = metarecord.NewNoOp()\n}\n}\nimg, err := raftmeta.ApplyMissing("}},
 		},
 		{
-			Name: "moves-for-show", Scenario: "reconfigured", By: []string{"liveness"},
+			Name: "moves-for-show", Scenario: "reconfigure-and-reassign", By: []string{"liveness"},
 			About: "a reassignment is accepted but never executed",
 			Edits: []Edit{{"broker/controller/reassign.go", "decisionBuilder.reassign", "x.addRecord(c)", ""}},
 		},

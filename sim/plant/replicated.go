@@ -31,7 +31,7 @@ func replicated() []Plant {
 			Edits: []Edit{{"broker/replica/follower.go", "Replica.NextAsk", "if !r.mayRequest() {", "if !r.mayRequest() || r.cfg.NodeID == 3 && r.leo >= 20 {"}},
 		},
 		{
-			Name: "begins-anew-without-producers", Scenario: "late-repeat-begun-anew", By: []string{"log-order", "idempotence"},
+			Name: "begins-anew-without-producers", Scenario: "retry-on-restarted-log", By: []string{"log-order", "idempotence"},
 			About: "a follower whose log restarts above deleted records loses their producer state",
 			Edits: []Edit{{"broker/replica/follower.go", "Replica.takeResponse", "r.restart(now, a.LogStart, a.Producers, ready)", "r.restart(now, a.LogStart, nil, ready)"}},
 		},
@@ -56,7 +56,7 @@ func replicated() []Plant {
 			Edits: []Edit{{"broker/replica/isr.go", "Replica.mayJoin", "r.enforces(guard.L5HighWatermark)", "r.leo < 0"}, {"broker/replica/isr.go", "Replica.mayJoin", "r.enforces(guard.L5EpochStart)", "r.leo < 0"}},
 		},
 		{
-			Name: "positions-outlive-restarts", Scenario: "emptied-under-its-name", By: []string{"log-order"},
+			Name: "positions-outlive-restarts", Scenario: "follower-returns-empty", By: []string{"log-order"},
 			About: "a follower's progress still counts after it registers again",
 			Edits: []Edit{{"broker/replica/positions.go", "Replica.renewFollower", "r.enforces(guard.L4Forget)", "r.leo < 0"}},
 		},
@@ -81,17 +81,17 @@ func replicated() []Plant {
 			Edits: []Edit{{"broker/replica/positions.go", "Replica.lags", "now.Mono.Sub(f.caughtUp) > r.cfg.LagMax", "now.Mono.Sub(f.caughtUp) > 100*r.cfg.LagMax"}},
 		},
 		{
-			Name: "deaf-controller-stays", Scenario: "half-broken", By: []string{"liveness"},
+			Name: "deaf-controller-stays", Scenario: "degraded-minority", By: []string{"liveness"},
 			About: "an active controller whose port is closed fences the healthy brokers instead of stepping back",
 			Edits: []Edit{{"broker/quorum/survey.go", "loop.surveyVoters", "case l.cfg.Call == nil:", "case true:"}},
 		},
 		{
-			Name: "unreachable-leader-stays", Scenario: "half-broken", By: []string{"liveness"},
+			Name: "unreachable-leader-stays", Scenario: "degraded-minority", By: []string{"liveness"},
 			About: "a leader that its followers cannot reach is not replaced",
 			Edits: []Edit{{"broker/controller/avoid.go", "decisionBuilder.replaceAvoided", "if !a.settled(t) {", "if !a.settled(t) || true {"}},
 		},
 		{
-			Name: "deaf-voter-deposes", Scenario: "deaf-voter", By: []string{"liveness"},
+			Name: "deaf-voter-deposes", Scenario: "voter-cannot-receive", By: []string{"liveness"},
 			About: "a voter agrees that the active controller is lost although it receives its heartbeats",
 			Edits: []Edit{{"broker/raftmeta/vigil/watch.go", "Watch.Asked", "if w.Silence(now) < w.limit() || now < w.asking && by > w.cfg.Self {", "if now < w.asking && by > w.cfg.Self {"}},
 		},
@@ -116,7 +116,7 @@ func replicated() []Plant {
 			Edits: epochOutlivesLeader(),
 		},
 		{
-			Name: "elr-never-emptied", Scenario: "eligible-no-more", By: []string{"log-order"},
+			Name: "elr-never-emptied", Scenario: "outdated-elr-member", By: []string{"log-order"},
 			About: "a replica stays in the ELR while the high watermark advances without it",
 			Edits: []Edit{{"broker/controller/change.go", "change.updateELR", "if !c.out.Out(guard.C3Empty) {", "if c.out.Out(guard.C3Empty) {"}},
 		},
@@ -126,12 +126,12 @@ func replicated() []Plant {
 			Edits: []Edit{{"clock/middle/watch.go", "Watch.Ahead", "apart(ahead, 0) > w.differenceMaxMs", "apart(ahead, 0) < 0"}},
 		},
 		{
-			Name: "rules-reach-some", Scenario: "rights", By: []string{"liveness"},
+			Name: "rules-reach-some", Scenario: "acls", By: []string{"liveness"},
 			About: "a change of ACLs or passwords is acknowledged before all brokers have it",
 			Edits: []Edit{{"broker/quorum/propagation.go", "loop.releasePropagated", "if w.after < least {", "if least >= 0 {"}},
 		},
 		{
-			Name: "token-revoked-on-some", Scenario: "rights", By: []string{"liveness"},
+			Name: "token-revoked-on-some", Scenario: "acls", By: []string{"liveness"},
 			About: "the revocation of a delegation token is acknowledged before all brokers have it",
 			Edits: []Edit{{"broker/quorum/propagation.go", "waitsForBrokers", ", *kmsg.ExpireDelegationTokenRequest:", ":"}},
 		},

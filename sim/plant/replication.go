@@ -17,11 +17,11 @@ func replication() []Plant {
 			About: "unsynced data of ISR members counts as committed, in a run without power loss",
 		},
 		{
-			Name: "rule-pending", Scenario: "joins-unheard", By: by, Without: []guard.Rule{guard.L3Pending},
+			Name: "rule-pending", Scenario: "isr-expansion-unconfirmed", By: by, Without: []guard.Rule{guard.L3Pending},
 			About: "a leader commits without a replica that it has proposed for the ISR",
 		},
 		{
-			Name: "rule-asked-for", Scenario: "joins-unheard", By: by,
+			Name: "rule-asked-for", Scenario: "isr-expansion-unconfirmed", By: by,
 			About: "a leader waits for a joining replica only after the controller has responded",
 			Edits: []Edit{{"broker/replica/watermark.go", "Replica.inMaximalISR", "r.enforces(guard.L3Pending)", "!r.isr.inFlight"}},
 		},
@@ -34,7 +34,7 @@ func replication() []Plant {
 			About: "a live replica outside the ISR and ELR is elected as if it had all committed records",
 		},
 		{
-			Name: "rule-eligible", Scenario: "eligible-no-more", By: by, Without: []guard.Rule{guard.C3Enter},
+			Name: "rule-eligible", Scenario: "outdated-elr-member", By: by, Without: []guard.Rule{guard.C3Enter},
 			About: "a replica that leaves an ISR below min.insync.replicas does not enter the ELR",
 		},
 		{

@@ -56,7 +56,7 @@ func services() []Plant {
 			Edits: []Edit{{"broker/internal/tenancy/storage.go", "storage.settle", "fits := s.local.Cover+others.Cover == s.local.Whole", "fits := true"}},
 		},
 		{
-			Name: "readers-may-write", Scenario: "rights", By: by,
+			Name: "readers-may-write", Scenario: "acls", By: by,
 			About: "any principal that may describe a topic may write to it",
 			Edits: []Edit{{"broker/api/00_produce.go", "produceCall.readAll", "c.may.May(acl.Write, acl.Topic, t.nameOr(topic))", "c.may.May(acl.Describe, acl.Topic, t.nameOr(topic))"}},
 		},

@@ -31,7 +31,7 @@ func TestEveryFaultHits(t *testing.T) {
 	for _, f := range fault.All() {
 		plan := "mixed"
 		if f.Beyond {
-			plan = "beyond"
+			plan = "only-replica-corrupt"
 		}
 		if calm[plan] == nil {
 			calm[plan] = marksOf(t, 1, plan)

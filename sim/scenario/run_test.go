@@ -38,8 +38,16 @@ const shortStride = 8
 // violations with aimed faults, beliefs and causes is left to the guests.
 func TestSeeds(t *testing.T) {
 	sampled := testing.Short() && *scenarioFlag == ""
-	for position, s := range scenario.All() {
-		if *scenarioFlag != "" && s.Name != *scenarioFlag || s.Libraries {
+	scenarios := scenario.All()
+	if *scenarioFlag != "" {
+		s, err := scenario.Find(*scenarioFlag)
+		if err != nil {
+			t.Fatal(err)
+		}
+		scenarios = []scenario.Scenario{s}
+	}
+	for position, s := range scenarios {
+		if s.Libraries {
 			continue
 		}
 		if sampled && position%shortStride != 0 {

@@ -6,6 +6,9 @@
 //	   │          └ metadata: leaders, ids
 //	   └────> Recorder ──> history lines and trace lines, one writer
 //
+// The code that all clients share is in sim/internal/actor. Its subpackages have the operators and the
+// clients whose requests are not recorded. This package has aliases for their names.
+//
 // This package is not a client library. It retries as little as the checkers allow. It deliberately
 // does what libraries avoid: it abandons and repeats requests, forgets sessions, and dies silently.
 // It encodes batches with package records, not with the broker's code. Package linearizability

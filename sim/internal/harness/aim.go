@@ -39,7 +39,7 @@ func overlapPercent(scenario string) int {
 		return 100
 	case "tiered", "tiered-transactions", "compaction", "compacted-replicas", "retention", "backup", "encryption", "self-repair", "dir-moves", "dir-moves-replicated":
 		return 50
-	case "together":
+	case "compacted-transactions":
 		return 25
 	}
 	return 0

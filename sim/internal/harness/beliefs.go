@@ -32,7 +32,7 @@ func (r *run) newLedger() *truth.Ledger {
 		Moment:       func(node int32, kind string) { r.trials.Offer(node, kind) },
 		Deleted:      func(id [16]byte) bool { return r.newestImage().Topic(id) == nil },
 		TierStart:    r.tierStart,
-		IDExpiration: r.plan.IdExpiration,
+		IDExpiration: r.plan.IDExpiration,
 		GroupSizeMax: r.plan.GroupSizeMax,
 		Expired: func(id string) {
 			r.recorder.Event(history.Event{Kind: history.EventIDExpired, Node: history.Unknown, Name: id})
@@ -68,7 +68,7 @@ func (r *run) falseBelief(anomaly, text string) {
 // observe returns the observer of a process, or nil if the option beliefs is off. If transactional IDs
 // expire, the other checkers need the observer to record that. Deadlines need it too.
 func (r *run) observe(n *world.Node, process int, alive func() bool) probe.Open {
-	if r.o.Checks.NoBeliefs && r.plan.IdExpiration == 0 && !r.plan.deadlines {
+	if r.o.Checks.NoBeliefs && r.plan.IDExpiration == 0 && !r.plan.deadlines {
 		return nil
 	}
 	r.trials.Watch(n)

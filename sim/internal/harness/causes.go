@@ -11,9 +11,9 @@ import (
 
 // withCauses lists the scenarios in which every error needs a cause.
 var withCauses = []string{
-	"everything", "mixed", "groups", "idempotent", "retention", "configs", "cluster", "impolite",
+	"everything", "mixed", "groups", "idempotent", "retention", "topic-config-changes", "cluster", "bursts-during-failover",
 	"tiered", "tiered-transactions", "tiered-unclean", "shares", "queues", "consumer-groups", "group-migration", "streams-groups",
-	"transactions", "unclean-transactions", "together", "id-expiry", "encryption", "self-repair", "compacted-replicas", "records-deleted", "replicas-move",
+	"transactions", "unclean-transactions", "compacted-transactions", "id-expiry", "encryption", "self-repair", "compacted-replicas", "records-deleted", "replicas-move",
 }
 
 // newCauses returns the log for the checker of errors, or nil if that checker is off.

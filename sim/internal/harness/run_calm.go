@@ -15,7 +15,7 @@ import (
 
 // deadlineScenarios lists the scenarios that get Plan.deadlines.
 var deadlineScenarios = [...]string{
-	"everything", "together", "cluster", "transactions", "id-expiry", "retention", "records-deleted", "reconfigured", "topic-deletion",
+	"everything", "compacted-transactions", "cluster", "transactions", "id-expiry", "retention", "records-deleted", "reconfigure-and-reassign", "topic-deletion",
 	"compaction", "compacted-replicas", "tiered", "tiered-transactions", "tiered-unclean",
 	"groups", "consumer-groups", "group-migration", "group-lifecycles", "streams-groups", "shares",
 }

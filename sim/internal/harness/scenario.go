@@ -123,8 +123,8 @@ type Plan struct {
 	ModelOnly bool
 	// KeepsRecords is set if no client may be added that deletes records.
 	KeepsRecords bool
-	// IdExpiration is transactional.id.expiration.ms, if IDs expire during the run.
-	IdExpiration time.Duration
+	// IDExpiration is transactional.id.expiration.ms, if IDs expire during the run.
+	IDExpiration time.Duration
 	GroupSizeMax int // see truth.Config.GroupSizeMax
 }
 

@@ -15,7 +15,7 @@ import (
 // scratchOneIn holds, by scenario, the inverse probability that a run has the scratch topic. The faults
 // of these scenarios destroy no data, and their scripts do not depend on the set of topics.
 var scratchOneIn = map[string]int{
-	"together": 3, "cluster": 1, "compaction": 1, "compacted-replicas": 1, "records-deleted": 1, "reconfigured": 1, "topic-deletion": 1,
+	"compacted-transactions": 3, "cluster": 1, "compaction": 1, "compacted-replicas": 1, "records-deleted": 1, "reconfigure-and-reassign": 1, "topic-deletion": 1,
 }
 
 const scratchRacks = 2

@@ -20,6 +20,7 @@ func (s *Stage) Spawn(name string, script func(*Stage)) (wait func()) {
 	return wg.Wait
 }
 
+// TopicChange returns a change of the properties of a topic. pairs has alternating names and values.
 func (s *Stage) TopicChange(topic int, pairs ...string) workload.Change {
 	return workload.Change{Topic: s.Topics[topic], Values: Values(pairs...)}
 }
@@ -110,6 +111,7 @@ func (s *Stage) Repeat(do func()) {
 	}
 }
 
+// Between draws a duration between least and most, inclusive.
 func (s *Stage) Between(least, most time.Duration) time.Duration {
 	return least + time.Duration(s.Rand.Int64N(int64(most-least)+1))
 }

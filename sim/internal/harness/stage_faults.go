@@ -10,8 +10,8 @@ import (
 	"github.com/moldau/moldau/sim/world"
 )
 
-// Ending a transaction takes only milliseconds, so faults at random times rarely interrupt it. The
-// script in this file targets that window.
+// Ending a transaction takes only milliseconds, so faults at random times rarely interrupt it.
+// DisruptSoon targets that window.
 const (
 	endingLeast = 100 * time.Microsecond // after the request has left the producer
 	endingMost  = 50 * time.Millisecond

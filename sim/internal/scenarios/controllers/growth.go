@@ -13,10 +13,10 @@ import (
 // grown is the final number of nodes.
 const grown = 3
 
-// Growth grows a cluster from one node to three.
-func Growth() harness.Scenario {
+// ClusterGrows grows a cluster from one node to three.
+func ClusterGrows() harness.Scenario {
 	return harness.Scenario{
-		Name:  "growth",
+		Name:  "cluster-grows",
 		About: "one node grows to three under load: two nodes join, become voters and receive replicas, and then any node may fail",
 		Plan: func(d *harness.Draw) harness.Plan {
 			topics := draws.ReplicatedTopics(d.Rand, 2, 1, 0) // min.insync.replicas follows the number of replicas
@@ -52,7 +52,7 @@ func grow(s *harness.Stage) {
 	nodes := s.World.Nodes()
 	for i, n := range nodes[1:] {
 		s.SleepAbout(harness.SceneFirst)
-		s.World.Trace("inject", "growth: "+n.Host+" joins")
+		s.World.Trace("inject", "cluster-grows: "+n.Host+" joins")
 		s.Start(n)
 		if s.Rand.IntN(2) == 0 {
 			s.RestartOne(nodes[:i+2])

@@ -14,11 +14,11 @@ import (
 	"github.com/moldau/moldau/sim/world"
 )
 
-// Impolite combines clients that send bursts with background work that takes seconds, so roles
+// BurstsDuringFailover combines clients that send bursts with background work that takes seconds, so roles
 // change twice during that work.
-func Impolite() harness.Scenario {
+func BurstsDuringFailover() harness.Scenario {
 	return harness.Scenario{
-		Name: "impolite",
+		Name: "bursts-during-failover",
 		About: "producers send bursts of batches; coordinator loading, compaction and snapshots take seconds while faults repeatedly hit the nodes involved: " +
 			"no producer is permanently rejected, and no member is removed from its group, without a reason",
 		Plan: func(d *harness.Draw) harness.Plan {
@@ -80,14 +80,14 @@ func slowChanges(s *harness.Stage) {
 				}))
 			}
 		}
-		s.World.Trace("inject", "impolite: "+files[0]+" hangs, and "+first.Host+" goes")
+		s.World.Trace("inject", "bursts-during-failover: "+files[0]+" hangs, and "+first.Host+" goes")
 		if s.Rand.IntN(3) == 0 { // the write of the term or vote fails, and a second candidate appears
 			defer first.Disk.Once(simfs.WriteError, func(name string) bool { return strings.Contains(name, "__cluster_metadata") })()
 		}
 		first.Kill()
 		s.World.Sleep(s.Between(100*time.Millisecond, 3*time.Second), s.Stop)
 		if next := whom(); next != nil && next != first && s.Rand.IntN(2) == 0 {
-			s.World.Trace("inject", "impolite: so does "+next.Host)
+			s.World.Trace("inject", "bursts-during-failover: so does "+next.Host)
 			next.Kill()
 		}
 		s.World.Sleep(s.Between(0, 2*time.Second), s.Stop)

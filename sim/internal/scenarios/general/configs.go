@@ -10,10 +10,10 @@ import (
 	"github.com/moldau/moldau/sim/workload"
 )
 
-// Configs changes settings under load.
-func Configs() harness.Scenario {
+// TopicConfigChanges changes settings under load.
+func TopicConfigChanges() harness.Scenario {
 	return harness.Scenario{
-		Name:  "configs",
+		Name:  "topic-config-changes",
 		About: "topic settings change repeatedly while clients produce and consume and the node crashes",
 		Plan: func(d *harness.Draw) harness.Plan {
 			return harness.Plan{

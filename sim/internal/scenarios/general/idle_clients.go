@@ -17,11 +17,11 @@ const (
 	restMost  = 8 * time.Second
 )
 
-// Seldom is like cluster, but with clients that are often idle. Their state, and the state that
+// IdleClients is like cluster, but with clients that are often idle. Their state, and the state that
 // nodes keep for them, is stale when they return.
-func Seldom() harness.Scenario {
+func IdleClients() harness.Scenario {
 	return harness.Scenario{
-		Name:  "seldom",
+		Name:  "idle-clients",
 		About: "like cluster, but clients are idle for seconds: idle connections are closed, fetches wait long, members expire, and leaders change between a producer's requests",
 		Plan: func(d *harness.Draw) harness.Plan {
 			p := Cluster().Plan(d)

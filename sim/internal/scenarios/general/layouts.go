@@ -34,10 +34,10 @@ func brokers(s draws.Shape) int {
 	return s.Nodes
 }
 
-// Worlds draws the numbers of nodes, replicas and racks, and the roles of the nodes.
-func Worlds() harness.Scenario {
+// ClusterLayouts draws the numbers of nodes, replicas and racks, and the roles of the nodes.
+func ClusterLayouts() harness.Scenario {
 	return harness.Scenario{
-		Name:  "worlds",
+		Name:  "cluster-layouts",
 		About: "three to seven nodes, with or without dedicated controllers and rack-aware consumers, one to five replicas, and random faults",
 		Plan: func(d *harness.Draw) harness.Plan {
 			s := anyShape(d.Rand)

@@ -36,11 +36,11 @@ func Groups() harness.Scenario {
 	}
 }
 
-// SilentMember makes members join and never sync. They must not block the other members for longer
+// MemberNeverSyncs makes members join and never sync. They must not block the other members for longer
 // than the rebalance timeout.
-func SilentMember() harness.Scenario {
+func MemberNeverSyncs() harness.Scenario {
 	return harness.Scenario{
-		Name:  "silent-member",
+		Name:  "member-never-syncs",
 		About: "a group member joins and sends heartbeats but never syncs: the other members continue without it",
 		Plan: func(d *harness.Draw) harness.Plan {
 			return harness.Plan{

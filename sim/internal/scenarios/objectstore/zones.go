@@ -20,7 +20,7 @@ import (
 	"github.com/moldau/moldau/sim/world"
 )
 
-// This file has the scenarios and the feature in which replication uses the object store.
+// This file has the scenarios in which replication uses the object store.
 
 const (
 	bundleLifetime = 2 * time.Second

@@ -49,7 +49,7 @@ func IDExpiry() harness.Scenario {
 			}
 			endings := make(chan workload.Ending)
 			return WithIdleLoads(d, harness.Plan{
-				Nodes: nodes, Topics: topics, Net: draws.LAN(d.Rand), Faults: faults, IdExpiration: expiration,
+				Nodes: nodes, Topics: topics, Net: draws.LAN(d.Rand), Faults: faults, IDExpiration: expiration,
 				Resettle: func(draw *rand.Rand) world.Settings {
 					set := resettle(draw)
 					set.Tuning.ProducerCheck = producerCheck

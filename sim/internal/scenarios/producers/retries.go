@@ -15,11 +15,11 @@ import (
 // deleted with the batch.
 const lateSegmentBytes = 4 << 10
 
-// LateRepeat makes producers retry a batch after all records of its partition were deleted and the
+// RetryAfterDeletion makes producers retry a batch after all records of its partition were deleted and the
 // node was restarted.
-func LateRepeat() harness.Scenario {
+func RetryAfterDeletion() harness.Scenario {
 	return harness.Scenario{
-		Name:  "late-repeat",
+		Name:  "retry-after-deletion",
 		About: "a batch is retried after its records were deleted and the node restarted: it is not appended twice, and its producer continues",
 		Plan: func(d *harness.Draw) harness.Plan {
 			restart := newScriptQueue()
@@ -43,11 +43,11 @@ func LateRepeat() harness.Scenario {
 	}
 }
 
-// LateRepeatElsewhere makes a producer retry a batch on a new leader, after all records of its
+// RetryOnNewLeader makes a producer retry a batch on a new leader, after all records of its
 // partition were deleted.
-func LateRepeatElsewhere() harness.Scenario {
+func RetryOnNewLeader() harness.Scenario {
 	return harness.Scenario{
-		Name:  "late-repeat-elsewhere",
+		Name:  "retry-on-new-leader",
 		About: "a batch is retried on a new leader after its records were deleted: it is not appended twice, and its producer continues (KIP-360, KAFKA-7190)",
 		Plan: func(d *harness.Draw) harness.Plan {
 			move := newScriptQueue()
@@ -65,11 +65,11 @@ func LateRepeatElsewhere() harness.Scenario {
 	}
 }
 
-// LateRepeatRestartedLog makes a producer retry a batch on a node that was offline while the batch
+// RetryOnRestartedLog makes a producer retry a batch on a node that was offline while the batch
 // was appended and all records were deleted. That node's log restarted after the deleted records.
-func LateRepeatRestartedLog() harness.Scenario {
+func RetryOnRestartedLog() harness.Scenario {
 	return harness.Scenario{
-		Name:  "late-repeat-begun-anew",
+		Name:  "retry-on-restarted-log",
 		About: "a batch is retried on a node that was offline while it was appended and deleted: it is not appended twice, and its producer continues",
 		Plan: func(d *harness.Draw) harness.Plan {
 			errands, behind := newScriptQueue(), new(leftBehind)

@@ -49,10 +49,10 @@ func LatestGoesBack() harness.Scenario {
 		})
 }
 
-// EmptiedBeforeJoin reproduces the case of KIP-903.
-func EmptiedBeforeJoin() harness.Scenario {
+// EmptiedBeforeISRExpansion reproduces the case of KIP-903.
+func EmptiedBeforeISRExpansion() harness.Scenario {
 	long := []config.Property{{Name: "broker.session.timeout.ms", Value: "8000"}}
-	return incident{brokers: 2, minInsync: 1, copiesLost: 1, own: long}.scenario("emptied-before-it-joins",
+	return incident{brokers: 2, minInsync: 1, copiesLost: 1, own: long}.scenario("emptied-before-isr-expansion",
 		"a request to add a replica to the ISR is delayed until that replica has restarted without its log (KIP-903, KAFKA-14139)",
 		func(s *harness.Stage, leader *world.Node, others []*world.Node) {
 			follower := others[0]
@@ -71,11 +71,11 @@ func EmptiedBeforeJoin() harness.Scenario {
 		})
 }
 
-// JoinsUnconfirmed tests that a leader waits for a replica that it has proposed for the ISR (KIP-497).
+// ISRExpansionUnconfirmed tests that a leader waits for a replica that it has proposed for the ISR (KIP-497).
 // Either the request or its response is delayed.
-func JoinsUnconfirmed() harness.Scenario {
+func ISRExpansionUnconfirmed() harness.Scenario {
 	long := []config.Property{{Name: "broker.session.timeout.ms", Value: "8000"}}
-	return incident{brokers: 2, minInsync: 1, own: long}.scenario("joins-unheard",
+	return incident{brokers: 2, minInsync: 1, own: long}.scenario("isr-expansion-unconfirmed",
 		"a replica rejoins the ISR, and its leader learns of that late: no record is committed without the replica in that time (KIP-497)",
 		func(s *harness.Stage, leader *world.Node, others []*world.Node) {
 			follower := others[0]
@@ -120,10 +120,10 @@ func askedFor(s *harness.Stage, leader, follower *world.Node) bool {
 	return p != nil && leader.AsksFor(follower, s.Topics[0].Spec.Name, 0, p.PartitionEpoch)
 }
 
-// EmptiedUnderItsName tests that a leader discards its state about a follower when the follower's
+// FollowerReturnsEmpty tests that a leader discards its state about a follower when the follower's
 // incarnation changes (KIP-903).
-func EmptiedUnderItsName() harness.Scenario {
-	return incident{brokers: 2, minInsync: 2, copiesLost: 1}.scenario("emptied-under-its-name",
+func FollowerReturnsEmpty() harness.Scenario {
+	return incident{brokers: 2, minInsync: 2, copiesLost: 1}.scenario("follower-returns-empty",
 		"a follower returns with an empty disk: the progress of its previous incarnation is discarded, and it does not become leader (KIP-903)",
 		func(s *harness.Stage, leader *world.Node, others []*world.Node) {
 			follower := others[0]
@@ -164,9 +164,9 @@ func LastBackIsEmpty() harness.Scenario {
 		})
 }
 
-// EligibleNoMore tests the reason why KIP-966 clears the ELR.
-func EligibleNoMore() harness.Scenario {
-	return incident{brokers: 3, minInsync: 2}.scenario("eligible-no-more",
+// OutdatedELRMember tests the reason why KIP-966 clears the ELR.
+func OutdatedELRMember() harness.Scenario {
+	return incident{brokers: 3, minInsync: 2}.scenario("outdated-elr-member",
 		"a replica is in the ELR, the others commit records without it and then die: it is not elected (KIP-966)",
 		func(s *harness.Stage, leader *world.Node, others []*world.Node) {
 			back, away := others[0], others[1]

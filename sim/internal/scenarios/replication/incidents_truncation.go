@@ -44,9 +44,9 @@ func ShorterLeads() harness.Scenario {
 		})
 }
 
-// QuickUnclean reproduces the case of KIP-279.
-func QuickUnclean() harness.Scenario {
-	return incident{brokers: 2, minInsync: 1, unclean: true}.scenario("unclean-in-quick-turns",
+// AlternatingUncleanLeaders reproduces the case of KIP-279.
+func AlternatingUncleanLeaders() harness.Scenario {
+	return incident{brokers: 2, minInsync: 1, unclean: true}.scenario("alternating-unclean-leaders",
 		"two replicas lead alternately, each without the other's records: both converge on the last leader's log (KIP-279, KAFKA-6361)",
 		func(s *harness.Stage, leader *world.Node, others []*world.Node) {
 			other := others[0]

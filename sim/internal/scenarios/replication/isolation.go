@@ -144,10 +144,10 @@ func eachPair(s *harness.Stage, groups [2][]string, do func(a, b string)) {
 	}
 }
 
-// Asymmetric blocks links between nodes in only one direction.
-func Asymmetric() harness.Scenario {
+// OneWayPartitions blocks links between nodes in only one direction.
+func OneWayPartitions() harness.Scenario {
 	return harness.Scenario{
-		Name:  "asymmetric",
+		Name:  "one-way-partitions",
 		About: "links between nodes are blocked in one direction: leaders and controllers can send but not receive",
 		Plan: func(d *harness.Draw) harness.Plan {
 			return harness.CalmCluster(d, func(s *harness.Stage) {
@@ -158,7 +158,7 @@ func Asymmetric() harness.Scenario {
 					if s.Rand.IntN(2) == 0 {
 						to = to[:1]
 					}
-					s.World.Trace("inject", "asymmetric: "+from.Host)
+					s.World.Trace("inject", "one-way-partitions: "+from.Host)
 					back := s.Rand.IntN(2) == 0
 					for _, other := range to {
 						if back {

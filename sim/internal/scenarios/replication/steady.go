@@ -16,18 +16,18 @@ const (
 	stallsApart  = 500 * time.Millisecond // maximum time between the starts of two stalls
 )
 
-// DeafVoter blocks the link from the active controller to one other voter. The voters are no brokers, because
+// VoterCannotReceive blocks the link from the active controller to one other voter. The voters are no brokers, because
 // the controller steps back if it loses a broker that the third voter hears.
-func DeafVoter() harness.Scenario {
+func VoterCannotReceive() harness.Scenario {
 	return harness.Scenario{
-		Name:  "deaf-voter",
+		Name:  "voter-cannot-receive",
 		About: "one voter cannot receive from the active controller, and sometimes cannot send to it: the active controller does not change",
 		Plan: func(d *harness.Draw) harness.Plan {
 			p := harness.CalmCluster(d, func(s *harness.Stage) {
 				s.Repeat(func() {
 					controller := s.Controller()
 					deaf := s.Others(controller)[s.Rand.IntN(2)]
-					s.World.Trace("inject", "deaf-voter: "+deaf)
+					s.World.Trace("inject", "voter-cannot-receive: "+deaf)
 					s.Kept(deaf+" could not receive from "+controller.Host, harness.ApartLeast)
 					if s.Rand.IntN(2) == 0 {
 						s.World.Fabric.Partition(controller.Host, deaf)

@@ -25,7 +25,7 @@ import (
 // ACLs creates and deletes users and changes their ACLs.
 func ACLs() harness.Scenario {
 	return harness.Scenario{
-		Name: "rights", Libraries: true,
+		Name: "acls", Libraries: true,
 		About: "users, ACLs and delegation tokens are created and deleted while nodes are killed: an acknowledged change applies on every broker in service, and a denied write is never stored",
 		Plan: harness.Preset(func(g *harness.Generator) {
 			g.Topics, g.Faults = draws.ReplicatedTopics(g.Rand, 1, 3, 2), g.Swarm("kill", "kill-at", "stop", "power")

@@ -14,12 +14,12 @@ import (
 // beyondFaults silently destroy the only copy of durable data.
 var beyondFaults = [...]string{"disk-rot", "disk-lost-write", "disk-misdirect", "disk-replaced"}
 
-// Beyond injects disk faults that the guarantees of a single node do not cover. Weaker guarantees
+// OnlyReplicaCorrupt injects disk faults that the guarantees of a single node do not cover. Weaker guarantees
 // still apply: corrupt data is never accepted as valid, unaffected partitions lose nothing, and the
 // node keeps serving.
-func Beyond() harness.Scenario {
+func OnlyReplicaCorrupt() harness.Scenario {
 	return harness.Scenario{
-		Name:  "beyond",
+		Name:  "only-replica-corrupt",
 		About: "the disk of the only replica corrupts, loses or misdirects writes, or is replaced with an empty one: the damage is detected, and nothing else is affected",
 		Plan: func(d *harness.Draw) harness.Plan {
 			topics := draws.Topics(d.Rand, 2)

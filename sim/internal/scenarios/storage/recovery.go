@@ -73,11 +73,11 @@ func JournalHang() harness.Scenario {
 	}
 }
 
-// RollPower cuts the power soon after a segment roll. A file whose data is durable must also have a
+// PowerLossAfterRoll cuts the power soon after a segment roll. A file whose data is durable must also have a
 // durable directory entry.
-func RollPower() harness.Scenario {
+func PowerLossAfterRoll() harness.Scenario {
 	return harness.Scenario{
-		Name:  "roll-power",
+		Name:  "power-loss-after-roll",
 		About: "power is lost soon after a segment roll, and unsynced directory entries are lost",
 		Plan: func(d *harness.Draw) harness.Plan {
 			nodes := draws.OneNode(d.Rand)

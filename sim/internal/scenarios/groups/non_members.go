@@ -8,10 +8,10 @@ import (
 	"github.com/moldau/moldau/sim/workload"
 )
 
-// CommittedOutside commits and deletes offsets from clients that are not group members.
-func CommittedOutside() harness.Scenario {
+// NonMemberCommits commits and deletes offsets from clients that are not group members.
+func NonMemberCommits() harness.Scenario {
 	return harness.Scenario{
-		Name:  "committed-outside",
+		Name:  "non-member-commits",
 		About: "non-members commit offsets and delete offsets and groups, on one or three nodes that crash",
 		Plan: func(d *harness.Draw) harness.Plan {
 			readers := int32(0) // one for each node of a cluster
@@ -45,7 +45,7 @@ func strandReaders(s *harness.Stage) {
 	s.Repeat(func() {
 		n := draws.OneOf(s.Rand, s.World.Nodes()...)
 		hosts := slices.Concat(s.Others(n), s.Clients[:writingClients])
-		s.World.Trace("inject", "committed-outside: only readers reach "+n.Host)
+		s.World.Trace("inject", "non-member-commits: only readers reach "+n.Host)
 		for _, host := range hosts {
 			s.World.Fabric.Partition(n.Host, host)
 		}

@@ -32,10 +32,10 @@ const (
 	impatientTimeout = time.Second
 )
 
-// HalfBroken leaves faults on a minority of the nodes, and demands progress from the others.
-func HalfBroken() harness.Scenario {
+// DegradedMinority leaves faults on a minority of the nodes, and demands progress from the others.
+func DegradedMinority() harness.Scenario {
 	return harness.Scenario{
-		Name:   "half-broken",
+		Name:   "degraded-minority",
 		Weight: 3,
 		About: "a minority of the nodes has closed ports, broken or lossy links, slow or hung disks, or pauses, until the end: " +
 			"producers, groups, transactions and admin requests keep making progress",
@@ -100,7 +100,7 @@ func breakMinority(s *harness.Stage, layout draws.Shape, duration time.Duration)
 	for _, n := range bad {
 		for range draws.OneOf(s.Rand, 1, 1, 1, 2) {
 			f := draws.OneOf(s.Rand, lastingFaults...)
-			s.World.Trace("inject", fmt.Sprintf("half-broken: %s %s", f.name, n.Host))
+			s.World.Trace("inject", fmt.Sprintf("degraded-minority: %s %s", f.name, n.Host))
 			f.strike(&badNode{Stage: s, node: n, background: &background, ended: ended})
 		}
 	}
@@ -144,7 +144,7 @@ func disturbHealthy(s *harness.Stage, bad []*world.Node) {
 	healthy := slices.DeleteFunc(slices.Clone(s.World.Nodes()), func(n *world.Node) bool { return slices.Contains(bad, n) })
 	n := draws.OneOf(s.Rand, healthy...)
 	s.World.Sleep(s.Between(0, harness.ApartMost), s.Stop)
-	s.World.Trace("inject", "half-broken: disturbing "+n.Host)
+	s.World.Trace("inject", "degraded-minority: disturbing "+n.Host)
 	switch s.Rand.IntN(3) {
 	case 0:
 		for _, other := range s.Others(n) {

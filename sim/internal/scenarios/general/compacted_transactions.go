@@ -14,11 +14,11 @@ import (
 	"github.com/moldau/moldau/sim/workload"
 )
 
-// Together combines transactions, compaction and groups under failovers, because bugs hide in their
+// CompactedTransactions combines transactions, compaction and groups under failovers, because bugs hide in their
 // combinations.
-func Together() harness.Scenario {
+func CompactedTransactions() harness.Scenario {
 	return harness.Scenario{
-		Name:   "together",
+		Name:   "compacted-transactions",
 		Weight: 20,
 		About: "transactions with offsets, idempotent producers and read_committed consumers share compacted topics whose tombstones and markers expire, " +
 			"while the coordinators' logs are compacted too, and leaders and coordinators fail",

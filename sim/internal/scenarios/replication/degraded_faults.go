@@ -13,7 +13,7 @@ import (
 	"github.com/moldau/moldau/sim/world"
 )
 
-// This file has the faults of the scenario half-broken. They last until the run heals all faults.
+// This file has the faults of the scenario degraded-minority. They last until the final heal.
 
 // badNode is a node outside the healthy majority.
 type badNode struct {
@@ -67,7 +67,7 @@ func (b *badNode) firewall() (closePorts func(from, to *world.Node)) {
 	ports := draws.OneOf(b.Rand, []int{world.ClientPort}, []int{world.ControllerPort}, []int{world.ClientPort, world.ControllerPort})
 	onlyNew := b.Rand.IntN(4) == 0
 	return func(from, to *world.Node) {
-		b.World.Trace("inject", fmt.Sprintf("half-broken: %s cannot call %s at %v; only new connections: %t", from.Host, to.Host, ports, onlyNew))
+		b.World.Trace("inject", fmt.Sprintf("degraded-minority: %s cannot call %s at %v; only new connections: %t", from.Host, to.Host, ports, onlyNew))
 		for _, port := range ports {
 			b.World.Fabric.ClosePort(from.Host, to.Host, port)
 			if !onlyNew {
@@ -81,7 +81,7 @@ func (b *badNode) firewall() (closePorts func(from, to *world.Node)) {
 func (b *badNode) cut() {
 	direction := draws.OneOf(b.Rand, "in", "out", "both")
 	for _, peer := range b.peers() {
-		b.World.Trace("inject", fmt.Sprintf("half-broken: %s, %s", peer.Host, direction))
+		b.World.Trace("inject", fmt.Sprintf("degraded-minority: %s, %s", peer.Host, direction))
 		if direction != "out" {
 			b.World.Fabric.PartitionOneWay(peer.Host, b.node.Host)
 		}
@@ -100,7 +100,7 @@ func (b *badNode) losePackets() {
 		l.SpikeMax = longest
 	}
 	for _, peer := range b.peers() {
-		b.World.Trace("inject", fmt.Sprintf("half-broken: %s, a share of %v for up to %v", peer.Host, share, longest))
+		b.World.Trace("inject", fmt.Sprintf("degraded-minority: %s, a share of %v for up to %v", peer.Host, share, longest))
 		b.Link(peer, b.node, lose)
 		b.Link(b.node, peer, lose)
 	}
@@ -108,7 +108,7 @@ func (b *badNode) losePackets() {
 
 func (b *badNode) slowDisk() {
 	latency := draws.OneOf(b.Rand, 200*time.Millisecond, 700*time.Millisecond, 3*time.Second)
-	b.World.Trace("inject", fmt.Sprintf("half-broken: syncs take %v", latency))
+	b.World.Trace("inject", fmt.Sprintf("degraded-minority: syncs take %v", latency))
 	b.Injector.Site("script", b.node).Disk(func(f *simfs.Faults) { f.SyncLatency = latency })
 }
 
@@ -118,7 +118,7 @@ func (b *badNode) hangDisk() { b.node.Disk.Hang(func(string) bool { return true 
 func (b *badNode) pause() {
 	stopped := draws.OneOf(b.Rand, 400*time.Millisecond, 2*time.Second, time.Hour)
 	running := draws.OneOf(b.Rand, 600*time.Millisecond, 2*time.Second)
-	b.World.Trace("inject", fmt.Sprintf("half-broken: stopped for %v, running for %v", stopped, running))
+	b.World.Trace("inject", fmt.Sprintf("degraded-minority: stopped for %v, running for %v", stopped, running))
 	b.background.Go(func() {
 		for b.node.Pause() && b.World.Sleep(stopped, b.ended) {
 			b.node.Resume()

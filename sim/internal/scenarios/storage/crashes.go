@@ -33,11 +33,11 @@ const (
 	attritionGrowthBytes = 4 << 20
 )
 
-// Attrition crashes processes one after another under load, thousands in a long run, and measures
+// RepeatedCrashes crashes processes one after another under load, thousands in a long run, and measures
 // the memory that they leave behind.
-func Attrition() harness.Scenario {
+func RepeatedCrashes() harness.Scenario {
 	return harness.Scenario{
-		Name:  "attrition",
+		Name:  "repeated-crashes",
 		About: "processes crash one after another, at any call, under load: memory use must not grow",
 		Plan: func(d *harness.Draw) harness.Plan {
 			topics := draws.Topics(d.Rand, 3)

@@ -11,10 +11,10 @@ import (
 	"github.com/moldau/moldau/sim/workload"
 )
 
-// Reconfigured makes an operator change everything that can be changed under load.
-func Reconfigured() harness.Scenario {
+// ReconfigureAndReassign makes an operator change everything that can be changed under load.
+func ReconfigureAndReassign() harness.Scenario {
 	return harness.Scenario{
-		Name:  "reconfigured",
+		Name:  "reconfigure-and-reassign",
 		About: "an operator changes settings, starts and cancels reassignments, and elects preferred leaders, under load and while nodes fail",
 		Plan: func(d *harness.Draw) harness.Plan {
 			nodes := draws.FiveNodes.NodeConfigs(d.Rand)
@@ -58,11 +58,11 @@ func reconfigure(s *harness.Stage) {
 			err = operator.ElectPreferred(topic)
 		default:
 			partition, replicas := s.Rand.Int32N(topic.Partitions()), s.AnyReplicas(3)
-			s.World.Trace("inject", fmt.Sprintf("reconfigured: %s/%d to %v", topic.Spec.Name, partition, replicas))
+			s.World.Trace("inject", fmt.Sprintf("reconfigure-and-reassign: %s/%d to %v", topic.Spec.Name, partition, replicas))
 			err = operator.Reassign(topic, partition, replicas)
 			if err == nil && s.Rand.IntN(2) == 0 {
 				if err = operator.Reassign(topic, partition, nil); err == nil {
-					s.World.Trace("inject", "reconfigured: reassignment canceled")
+					s.World.Trace("inject", "reconfigure-and-reassign: reassignment canceled")
 				}
 			}
 		}
