@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/moldau/moldau/sim/fault"
 )
 
 func TestFormerNames(t *testing.T) {
@@ -42,7 +44,7 @@ func TestHarnessHasNoFormerName(t *testing.T) {
 			}
 			text := strings.Trim(literal.Value, `"`)
 			current := currentName(text)
-			if current != text {
+			if current != text && !slices.Contains(fault.Names(), text) {
 				t.Errorf("%s: %s is a former name of the scenario %s", files.Position(literal.Pos()), literal.Value, current)
 			}
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/workload"
-	"github.com/moldau/moldau/sim/world"
 )
 
 // RollingKills stops the nodes one at a time, each after the previous node is back.
@@ -57,15 +56,16 @@ func PowerLossAll() harness.Scenario {
 	}
 }
 
-// pauses returns a scenario that repeatedly pauses a process, as SIGSTOP does.
-func pauses(name, about string, whom func(*harness.Stage) *world.Node) harness.Scenario {
+// PauseLeader pauses the leader, briefly or until another replica has taken over.
+func PauseLeader() harness.Scenario {
 	return harness.Scenario{
-		Name: name, About: about,
+		Name:  "pause-leader",
+		About: "the leader's process is paused and resumes with a stale view: its stale actions have no effect",
 		Plan: func(d *harness.Draw) harness.Plan {
 			return harness.CalmCluster(d, func(s *harness.Stage) {
 				s.Repeat(func() {
-					n := whom(s)
-					s.World.Trace("inject", name+": "+n.Host)
+					n := s.Leader(s.Topics[0], 0)
+					s.World.Trace("inject", "pause-leader: "+n.Host)
 					long := s.Rand.IntN(2) == 0
 					if long {
 						s.Available(s.Topics[0], 0, n.Host+" was paused", harness.AvailableMax)
@@ -83,16 +83,6 @@ func pauses(name, about string, whom func(*harness.Stage) *world.Node) harness.S
 			})
 		},
 	}
-}
-
-func PauseLeader() harness.Scenario {
-	return pauses("pause-leader", "the leader's process is paused and resumes with a stale view: its stale actions have no effect",
-		func(s *harness.Stage) *world.Node { return s.Leader(s.Topics[0], 0) })
-}
-
-func PauseController() harness.Scenario {
-	return pauses("pause-controller", "the active controller's process is paused: another controller takes over, and the old one steps down",
-		func(s *harness.Stage) *world.Node { return s.Controller() })
 }
 
 // ClockJumps gives three nodes different clock errors. One clock at a time is off by years.

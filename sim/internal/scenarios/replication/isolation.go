@@ -111,39 +111,6 @@ func ControllerMinority() harness.Scenario {
 	}
 }
 
-// SplitBrain repeatedly splits the nodes and clients into two groups.
-func SplitBrain() harness.Scenario {
-	return harness.Scenario{
-		Name:  "split-brain",
-		About: "the nodes and clients are partitioned into two groups: the replicas converge on one log",
-		Plan: func(d *harness.Draw) harness.Plan {
-			return harness.CalmCluster(d, func(s *harness.Stage) {
-				s.Repeat(func() {
-					alone := s.World.Nodes()[s.Rand.IntN(len(s.World.Nodes()))]
-					groups := [2][]string{{alone.Host}, s.Others(alone)}
-					for _, client := range s.Clients {
-						side := s.Rand.IntN(2)
-						groups[side] = append(groups[side], client)
-					}
-					s.World.Trace("inject", "split-brain: "+alone.Host)
-					eachPair(s, groups, s.World.Fabric.Partition)
-					s.Apart()
-					eachPair(s, groups, s.World.Fabric.Heal)
-				})
-			})
-		},
-	}
-}
-
-// eachPair calls do for each pair of hosts from different groups.
-func eachPair(s *harness.Stage, groups [2][]string, do func(a, b string)) {
-	for _, a := range groups[0] {
-		for _, b := range groups[1] {
-			do(a, b)
-		}
-	}
-}
-
 // OneWayPartitions blocks links between nodes in only one direction.
 func OneWayPartitions() harness.Scenario {
 	return harness.Scenario{

@@ -53,35 +53,6 @@ func UncleanForbidden() harness.Scenario {
 	return uncleanly("unclean-forbidden", "all brokers fail except one that is out of sync, and unclean election is disabled: nothing is lost", false)
 }
 
-// wiped has six brokers, three of which return with empty disks, one after another.
-var wiped = draws.Shape{Nodes: 6, Voters: 3}
-
-// DiskLost permanently destroys the disk of one broker at a time.
-func DiskLost() harness.Scenario {
-	return harness.Scenario{
-		Name:  "disk-lost",
-		About: "a broker's disk is replaced with an empty one: the broker replicates everything again, and nothing is lost",
-		Plan: func(d *harness.Draw) harness.Plan {
-			return harness.Plan{
-				Nodes: wiped.NodeConfigs(d.Rand), Topics: draws.ReplicatedTopics(d.Rand, 2, 3, 2), Net: draws.LAN(d.Rand), Faults: d.Swarm("net-delay", "disk-slow"),
-				CopiesLostMax: 1,
-				Clients:       func(topics []*workload.Topic) []workload.Actor { return draws.ClusterClients(d.Rand, topics) },
-				Script: func(s *harness.Stage) {
-					for s.Next(s.Between(5*time.Second, 10*time.Second)) {
-						n := s.World.Nodes()[wiped.Voters+s.Rand.IntN(wiped.Nodes-wiped.Voters)]
-						s.World.Trace("inject", "disk-lost: "+n.Host)
-						n.PowerLoss()
-						s.Wipe(n)
-						s.World.Sleep(s.Between(0, 2*time.Second), s.Stop)
-						s.StartAll()
-						s.World.Await(n.Ready(), harness.RestartWait)
-					}
-				},
-			}
-		},
-	}
-}
-
 // BitRotOneReplica corrupts the logs of one node.
 func BitRotOneReplica() harness.Scenario {
 	return harness.Scenario{
