@@ -6,7 +6,8 @@ import "slices"
 func All() []Plant {
 	return slices.Concat(
 		single(), replicated(), replication(), aimed(), quorum(), consumerGroups(), compaction(), bounds(), dirMoves(), writePath(), streamsGroups(), transactions(), shares(), backups(), deadlines(),
-		encryption(), selfRepair(), tiers(), zones(), services(), processors(), sqlServers(), mirrors(), mirrorMakers(), balancers(), beliefs(), causes(), Histories(), fixes(),
+		encryption(), selfRepair(), tiers(), zones(), services(), processors(), sqlServers(), mirrors(), mirrorMakers(), balancers(), beliefs(), causes(), durableState(), narrowedAllowances(),
+		Histories(), fixes(),
 	)
 }
 
@@ -14,7 +15,7 @@ func All() []Plant {
 // the scenarios and checkers, so they measure how well the simulator finds unknown bugs. A name has
 // the number of Kafka's issue or the hash of Redpanda's fix.
 func fixes() []Plant {
-	return slices.Concat(transactionFixes(), groupFixes(), compactionFixes(), storageFixes(), replicationFixes(), tierFixes(), controllerFixes())
+	return slices.Concat(transactionFixes(), groupFixes(), compactionFixes(), storageFixes(), replicationFixes(), tierFixes(), controllerFixes(), otherFixes())
 }
 
 // single returns the bugs that can be found with one node.

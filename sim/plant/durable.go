@@ -1,0 +1,75 @@
+package plant
+
+// durableState returns the bugs in snapshots, restore points and assignments that only a comparison with the
+// truth finds.
+func durableState() []Plant {
+	by := []string{"beliefs"}
+	return []Plant{
+		{
+			Name: "snapshot-omits-producer-ids", Scenario: "cluster", By: by,
+			About: "a metadata snapshot omits the blocks of producer IDs",
+			Edits: []Edit{{
+				"broker/raftmeta/checkpoint.go", "imageSnapshot.write",
+				"for r := range s.img.Records() {", "for r := range s.img.Records() {\nif _, omitted := r.(*metarecord.ProducerIDs); omitted {\ncontinue\n}\n",
+			}},
+		},
+		{
+			Name: "backup-ends-at-previous-cut", Scenario: "backup", By: by,
+			About: "a restore point has only the records of the previous cut, if a log has grown by one offset",
+			Edits: []Edit{{
+				"broker/internal/backup/coordinator.go", "coordinator.copyLogs",
+				"have, drafted := b.drafts[id]", "if old := b.logs[id]; old.End > n.Start && old.End+1 == n.End {\nn.End = old.End\nx.notes[id] = n\n}\nhave, drafted := b.drafts[id]",
+			}},
+		},
+		{
+			Name: "assigned-without-subscription", Scenario: "group-protocols", By: by,
+			About: "a member of a consumer group keeps receiving a topic from which it has unsubscribed",
+			Edits: []Edit{{"broker/group/internal/consumer/classic_members.go", "profile.mergeClassic", "sortedSet(subscription.Topics)", "sortedSet(append(slices.Clone(p.topics), subscription.Topics...))"}},
+		},
+		{
+			Name: "first-partition-unassigned", Scenario: "consumer-groups", By: by,
+			About: "a member of a consumer group never receives the first partition of a topic",
+			Edits: []Edit{{"broker/group/internal/consumer/reconcile.go", "Group.nextProgress", "case kept.contains(p):", "case kept.contains(p), p.Index == 0:"}},
+		},
+	}
+}
+
+// narrowedAllowances returns bugs that look like a case that a checker allows. See docs/simulation-allowances.md.
+func narrowedAllowances() []Plant {
+	causes, beliefs := []string{"causes"}, []string{"beliefs"}
+	return []Plant{
+		{
+			Name: "concurrent-after-completion", Scenario: "transactions", By: beliefs,
+			About: "EndTxn gets CONCURRENT_TRANSACTIONS in the first 50 ms of a transaction",
+			Edits: []Edit{{
+				"broker/txn/end.go", "Machine.handleEnd",
+				"code, again := m.checkEnd(x, r)", "if x.state == Ongoing && m.now.Wall-x.startMs < 50 && m.now.Wall >= x.startMs {\nm.reply(req, Refuse(r, kafka.ErrConcurrentTransactions))\nreturn\n}\ncode, again := m.checkEnd(x, r)",
+			}},
+		},
+		{
+			Name: "unstable-for-other-partitions", Scenario: "group-protocols", By: beliefs,
+			About: "a pending offset of one partition makes all offsets of its group unstable",
+			Edits: []Edit{{"broker/group/transactions.go", "group.stable", "o.topic == topic && o.partition == partition", "o.topic != \"\""}},
+		},
+		{
+			Name: "verified-batch-rejected", Scenario: "transactions", By: causes,
+			About: "a leader rejects some batches with NOT_ENOUGH_REPLICAS, although the coordinator has verified them",
+			Edits: []Edit{{"broker/shard/admission.go", "admitted.on", "delete(a.h.admissions, a.of.Producer)", "if code == kafka.ErrNone && int64(s.now.Mono)/1e6%4 == 0 {\ncode = kafka.ErrNotEnoughReplicas\n}\ndelete(a.h.admissions, a.of.Producer)"}},
+		},
+		{
+			Name: "revocation-without-timeout", Scenario: "consumer-groups", By: []string{"deadlines"},
+			About: "a member of a consumer group that never confirms a revocation is not removed",
+			Edits: []Edit{{"broker/group/internal/consumer/reconcile.go", "Group.reconcile", "core.Millis(mb.rebalanceTimeout)", "1000*core.Millis(mb.rebalanceTimeout)"}},
+		},
+		{
+			Name: "occupied-group-not-found", Scenario: "group-protocols", By: beliefs,
+			About: "DeleteGroups returns GROUP_ID_NOT_FOUND for a group with members",
+			Edits: []Edit{{"broker/group/delete.go", "deleteJob.step", "code = g.CheckDelete()", "code = kafka.ErrGroupIDNotFound"}},
+		},
+		{
+			Name: "min-insync-of-two-at-least", Scenario: "cluster", By: causes,
+			About: "a leader that is alone in the ISR rejects acks=all, although min.insync.replicas is 1",
+			Edits: []Edit{{"broker/replica/produce.go", "Replica.checkAppend", "p.Acks == AcksAll && r.belowMinISR()", "p.Acks == AcksAll && (r.belowMinISR() || len(r.role.ISR) < min(2, len(r.role.Replicas)))"}},
+		},
+	}
+}
