@@ -1,11 +1,13 @@
 package secrets
 
 import (
+	"hash/crc32"
 	"path"
 	"slices"
 	"sync"
 
 	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/disk/vfs"
 )
 
 // Keys decrypts batches with every ring that it has seen, even after the cluster has dropped their
@@ -55,4 +57,30 @@ func (k *Keys) Open(b []byte, topic [16]byte, partition int32) []byte {
 		}
 	}
 	return nil
+}
+
+// sealedChunkBytes is the size of each blob of an encrypted snapshot but the last.
+const sealedChunkBytes = 256<<10 + len(blobMagic) + 4 + nonceLen + tagLen + crc32.Size
+
+// OpenMetadata returns the plain form of a Raft entry's data or of a snapshot, or nil if no ring decrypts it. It
+// learns the ring of the node whose metadata log is in dir.
+func (k *Keys) OpenMetadata(data []byte, disk vfs.FS, dir string) (plain []byte) {
+	if !isBlob(data) {
+		return data
+	}
+	file, _ := vfs.ReadFile(disk, dir+"/moldau.keys", fileBytesMax) // without it, no ring decrypts the data
+	k.add(string(file))
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for blob := range slices.Chunk(data, sealedChunkBytes) {
+		opened := slices.ContainsFunc(k.rings, func(r *ring) bool {
+			part, ok := r.openBlob(blob)
+			plain = append(plain, part...)
+			return ok
+		})
+		if !opened {
+			return nil
+		}
+	}
+	return plain
 }

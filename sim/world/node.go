@@ -228,6 +228,7 @@ func (n *Node) Start() error {
 	if observe := n.world.cfg.Observe; observe != nil {
 		tuning.Probe = observe(n, p.number, p.fence.Alive)
 	}
+	n.watchDisk()
 	var store object.Store
 	if n.cfg.Store != nil {
 		store = n.cfg.Store(n, p.fence, clk)

@@ -64,6 +64,7 @@ type World struct {
 	// starts, and must not block or act on a node.
 	Emitted func(n *Node, e event.Event)
 
+	watchers   []DiskWatcher
 	cfg        Config
 	nodes      []*Node
 	faults     atomic.Int64

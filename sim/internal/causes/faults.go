@@ -22,6 +22,8 @@ const (
 	recovery = 4 * time.Second
 	// stallMax is the longest time for which an aimed fault holds a goroutine.
 	stallMax = 4 * time.Second
+	// transitMax is the longest time for which a message between nodes travels without a fault.
+	transitMax = 10 * time.Millisecond
 	// storeDelayMax is the longest call of a healthy object store.
 	storeDelayMax = 50 * time.Millisecond
 )

@@ -5,6 +5,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -210,16 +211,34 @@ func unsynced(f *failure) bool {
 	return x == nil || x.key == kmsg.JoinGroup
 }
 
-// mixedTypes holds if clients have used the group ID with another protocol than that of the request.
+// mixedTypes holds if clients have used the group ID with another protocol than that of the request. A downgrade
+// ends that for the members that join afterwards.
 func mixedTypes(f *failure) bool {
 	own := f.exchange
 	if !f.is(heartbeats...) && f.key != kmsg.JoinGroup {
 		own = f.lastOfMember((*exchange).joins)
 	}
-	return f.since(0, f.byGroup[f.group], func(x *exchange) bool {
+	return f.since(f.downgradedBefore(own), f.byGroup[f.group], func(x *exchange) bool {
 		return x.joins() && (own == nil || x.key != own.key) || own != nil && own.key == kmsg.ShareGroupHeartbeat && x.is(commits...) ||
 			x.key == kmsg.AlterShareGroupOffsets && (own == nil || own.key != kmsg.ShareGroupHeartbeat)
 	})
+}
+
+// downgradedBefore returns when the failure's coordinator last made the group a classic group before a JoinGroup
+// request, or 0. A later load may have undone that change.
+func (f *failure) downgradedBefore(join *exchange) (at time.Duration) {
+	if join == nil || join.key != kmsg.JoinGroup {
+		return 0
+	}
+	for _, l := range f.events["group-migrated"] {
+		if l.At < join.sent && nodeOf(l.Lane) == f.node && strings.Contains(l.Text, "group="+f.group+" from=consumer ") {
+			at = l.At
+		}
+	}
+	if f.loadedSince(f.log(), at) {
+		return 0
+	}
+	return at
 }
 
 // joinedWith returns the cause that a member has joined the group with one of the APIs.
@@ -251,15 +270,22 @@ func instanceShared(f *failure) bool {
 	})
 }
 
-// occupied returns the cause that a matching member may have joined, and has not left since.
+// occupied returns the cause that a matching member may have joined, and has neither left nor been removed since.
 func occupied(match func(f *failure, join *exchange) bool) cause {
 	return func(f *failure) bool {
 		return f.since(0, f.byGroup[f.group], func(join *exchange) bool {
-			return join.joins() && match(f, join) && (join.open() || f.last(f.byGroup[f.group], func(x *exchange) bool {
+			return join.joins() && match(f, join) && !f.expelled(join) && (join.open() || f.last(f.byGroup[f.group], func(x *exchange) bool {
 				return x.sent >= join.at && x.got.member == join.got.member && x.ok() && x.leaves() && (x.epoch() == -1 || f.code == kafka.ErrUnreleasedInstanceID)
 			}) == nil)
 		})
 	}
+}
+
+// expelled reports whether the failure's coordinator has removed a member after its join, and has not loaded since.
+func (f *failure) expelled(join *exchange) bool {
+	return join.ok() && join.node == f.node && !f.loadedSince(f.log(), join.sent) && slices.ContainsFunc(f.events["group-member-removed"], func(l line) bool {
+		return join.at < l.At && l.At < f.sent && nodeOf(l.Lane) == f.node && strings.Contains(l.Text, "member="+join.got.member+" ")
+	})
 }
 
 func byAnyone(*failure, *exchange) bool { return true }

@@ -45,6 +45,7 @@ type evidence struct {
 	Lines      []line
 	Spans      []span
 	Replicas   []*replica
+	Completing []line            // the transactional ID of each CONCURRENT_TRANSACTIONS from a coordinator
 	Properties []config.Property // of any process
 	views      map[int32][]view
 }

@@ -276,18 +276,28 @@ func epochNewer(f *failure) bool {
 	return partitionIs(func(p *metaimage.Partition) bool { return epoch > int64(p.LeaderEpoch) })(f)
 }
 
-// underMinISR holds if the ISR is smaller than a value that min.insync.replicas has had.
+// underMinISR holds if the ISR is smaller than min.insync.replicas.
 func underMinISR(f *failure) bool {
-	most := 2 // the default
-	for _, value := range f.values("min.insync.replicas", "transaction.state.log.min.isr", "share.coordinator.state.topic.min.isr") {
-		if n, err := strconv.Atoi(value); err == nil {
-			most = max(most, n)
+	return f.seesPartition(f.part, func(m *metaimage.Image, p *metaimage.Partition) bool {
+		need := min(f.minISR(m, p), len(p.Replicas))
+		return len(p.ISR) < need || f.replicaWas(func(s state) bool { return int(s.ISR) < need })
+	})
+}
+
+// minISR returns min.insync.replicas of the failure's topic in an image. The default is a majority of the
+// replicas, or 1 for two replicas.
+func (f *failure) minISR(m *metaimage.Image, p *metaimage.Partition) int {
+	for _, of := range []metaimage.Resource{{Type: metaimage.ResourceTopic, Name: f.topicIn(m).Name}, {Type: metaimage.ResourceBroker}} {
+		set, _ := m.Config(of, "min.insync.replicas")
+		n, err := strconv.Atoi(set.Value)
+		if err == nil {
+			return n
 		}
 	}
-	return partitionIs(func(p *metaimage.Partition) bool {
-		need := min(most, len(p.Replicas))
-		return len(p.ISR) < need || f.replicaWas(func(s state) bool { return int(s.ISR) < need })
-	})(f)
+	if len(p.Replicas) <= 2 {
+		return 1
+	}
+	return len(p.Replicas)/2 + 1
 }
 
 // UnmutedAfter is the time in which a broker notices the end of a quota. It then handles the requests that

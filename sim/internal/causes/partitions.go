@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -109,8 +110,19 @@ func neverCommitted(f *failure) bool {
 
 // mayHaveLost holds if the partition has had an unclean election, or a replica has had to start again.
 func mayHaveLost(f *failure) bool {
+	_, lost := f.latestLoss()
+	return lost
+}
+
+// latestLoss returns the time of the latest event before the failure for which mayHaveLost holds.
+func (f *failure) latestLoss() (at time.Duration, lost bool) {
 	name := fmt.Sprintf("topic=%s partition=%d ", f.topic, f.index)
-	return f.logged(0, "unclean-leader-elected", name) || f.logged(0, "unclean-leader", name) || f.logged(0, "lost-log-begun-anew", name)
+	for _, l := range slices.Concat(f.events["unclean-leader-elected"], f.events["unclean-leader"], f.events["lost-log-begun-anew"]) {
+		if l.At <= f.at && strings.Contains(l.Text+" ", name) {
+			at, lost = max(at, l.At), true
+		}
+	}
+	return at, lost
 }
 
 // epochUnsettled holds if the leader's high watermark is below the start of its epoch (KIP-207).

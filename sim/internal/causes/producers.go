@@ -67,27 +67,40 @@ func sequenceGap(f *failure) bool { return f.gapUnlessAckedBy(noNode) }
 // gapOnDeposed holds if a replaced leader may be missing the preceding batch, because it has not acknowledged it.
 func gapOnDeposed(f *failure) bool { return deposed(f) && f.gapUnlessAckedBy(f.node) }
 
+// batchesLost holds if an election may have removed batches of the producer. It ends when the leader acknowledges
+// a batch of the producer that was sent after the election.
+func batchesLost(f *failure) bool {
+	at, lost := f.latestLoss()
+	before := f.acknowledgedBefore(f.node)
+	return lost && (before == nil || before.sent < at+settle || f.movedSince(f.part, before.sent))
+}
+
 // gapUnlessAckedBy is like sequenceGap, for the acknowledgements of one node. For noNode, any node counts.
 func (f *failure) gapUnlessAckedBy(node int32) bool {
 	if f.producer().id < 0 {
 		return false
 	}
-	precedes := func(_ *exchange, other, own *kmsg.RecordBatch) bool {
-		return other.ProducerEpoch == own.ProducerEpoch && (other.FirstSequence+other.NumRecords)&math.MaxInt32 == own.FirstSequence
-	}
 	if own, _ := f.batchFor(f.part); own.FirstSequence == 0 && !f.since(0, f.byKey[kmsg.Produce], f.ownBatch(precedes)) {
 		return false // otherwise the sequence number has wrapped
 	}
-	before := f.last(f.byKey[kmsg.Produce], f.ownBatch(func(x *exchange, other, own *kmsg.RecordBatch) bool {
+	return f.acknowledgedBefore(node) == nil
+}
+
+func precedes(_ *exchange, other, own *kmsg.RecordBatch) bool {
+	return other.ProducerEpoch == own.ProducerEpoch && (other.FirstSequence+other.NumRecords)&math.MaxInt32 == own.FirstSequence
+}
+
+// acknowledgedBefore returns the exchange in which a node has acknowledged the preceding batch with acks=all, or nil.
+func (f *failure) acknowledgedBefore(node int32) *exchange {
+	return f.last(f.byKey[kmsg.Produce], f.ownBatch(func(x *exchange, other, own *kmsg.RecordBatch) bool {
 		return precedes(x, other, own) && x.okFor(f.part) && x.asked.number("Acks") == -1 && (node == noNode || x.node == node)
 	}))
-	return before == nil
 }
 
 // producerLost holds if a partition that may have lost records says that it does not know the producer.
 // A response below version 8 has no message.
 func producerLost(f *failure) bool {
-	return mayHaveLost(f) && (f.version < 8 || strings.Contains(f.message, "is unknown: retry"))
+	return batchesLost(f) && (f.version < 8 || strings.Contains(f.message, "is unknown: retry"))
 }
 
 // retried holds if an idempotent producer has sent the batch before.
@@ -195,21 +208,18 @@ func notInTransaction(f *failure) bool {
 
 func endsTransaction(x *exchange) bool { return x.is(kmsg.EndTxn, kmsg.InitProducerID) }
 
-// completing holds if the markers of a transaction of the ID may still be in flight.
+// completing holds if a coordinator has reported during the request that the ID's transaction is being completed.
+// The checker beliefs compares that report with the coordinator's log.
 func completing(f *failure) bool {
-	from := f.sent - recovery
-	return f.txn != "" && (endsTransaction(f.exchange) || f.since(from, f.byTxn[f.txn], endsTransaction) || f.timedOutSince(from) || anyUnavailable(f))
+	return slices.ContainsFunc(f.Completing, func(l line) bool { return l.Text == f.txn && f.sent-transitMax <= l.At && l.At <= f.at })
 }
 
-// offsetPending holds if a transaction that has not completed may have an offset for the partition.
+// offsetPending holds if a transaction has tried to commit an offset for the partition. The checker beliefs requires
+// that the transaction is still open in the coordinator's log.
 func offsetPending(f *failure) bool {
 	return f.since(0, f.byGroup[f.group], func(commit *exchange) bool {
-		if _, named := commit.itemOf(f.part); commit.key != kmsg.TxnOffsetCommit || !named {
-			return false
-		}
-		return commit.open() || !slices.ContainsFunc(f.byTxn[commit.asked.txn], func(x *exchange) bool {
-			return endsTransaction(x) && x.ok() && x.sent >= commit.at && x.at < f.sent-recovery
-		}) || anyUnavailable(f)
+		_, named := commit.itemOf(f.part)
+		return commit.key == kmsg.TxnOffsetCommit && named
 	})
 }
 

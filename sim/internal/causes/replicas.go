@@ -1,11 +1,13 @@
 package causes
 
 import (
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/moldau/moldau/internal/simhook/probe"
+	"github.com/moldau/moldau/sim/internal/truth"
 )
 
 // replica is the record of a replica in one process.
@@ -80,6 +82,13 @@ func (o *observer) Serving(loaded bool) {
 		o.record(func() { o.replica.Loads = append(o.replica.Loads, o.log.stamp()) })
 	}
 	o.Observer.Serving(loaded)
+}
+
+func (o *observer) Responding(req kmsg.Request, resp kmsg.Response) {
+	for _, id := range truth.Concurrent(req, resp) {
+		o.record(func() { o.log.Completing = append(o.log.Completing, line{At: o.log.stamp(), Text: strings.Clone(id)}) })
+	}
+	o.Observer.Responding(req, resp)
 }
 
 func (o *observer) Close() {

@@ -59,7 +59,9 @@ type Member struct {
 	// Topics is the subscription in a consumer group or a share group.
 	Topics   []string
 	Assigned []Partition
-	Revoking bool
+	// Revoking holds the partitions or tasks that the member must release within RebalanceMs.
+	Revoking    []Partition
+	RebalanceMs float64
 }
 
 // Offset is a committed offset.
@@ -92,18 +94,19 @@ func (t *Tasks) Group(g *Group, set Settings, c Clock, partitions func(topic str
 	}
 }
 
-// assignment requires that each subscribed partition gets an owner, unless the group waits for a revocation.
+// assignment requires that each revocation ends, and that each subscribed partition gets an owner. A member
+// receives no partition until it has revoked the others.
 func (t *Tasks) assignment(g *Group, waitMs float64, partitions func(topic string) []Partition) {
 	var topics []string
 	var owned []Partition
+	revocationMs := 0.0
 	for _, m := range g.Members {
-		if m.Revoking {
-			return
-		}
-		topics, owned = append(topics, m.Topics...), append(owned, m.Assigned...)
-	}
-	for _, m := range g.Members {
-		if m.Epoch < g.Epoch {
+		topics, owned = append(topics, m.Topics...), slices.Concat(owned, m.Assigned, m.Revoking)
+		switch {
+		case len(m.Revoking) > 0:
+			revocationMs = max(revocationMs, m.RebalanceMs)
+			t.add(Assignment, m.RebalanceMs, "member %q of group %q outlasts its rebalance timeout while it revokes %d partitions in epoch %d", m.ID, g.ID, len(m.Revoking), m.Epoch)
+		case m.Epoch < g.Epoch:
 			t.add(Assignment, waitMs, "member %q does not reach epoch %d of group %q", m.ID, g.Epoch, g.ID)
 		}
 	}
@@ -111,7 +114,7 @@ func (t *Tasks) assignment(g *Group, waitMs float64, partitions func(topic strin
 	for _, topic := range slices.Compact(topics) {
 		for _, p := range partitions(topic) {
 			if !slices.Contains(owned, p) {
-				t.add(Assignment, waitMs, "%s-%d has no owner in epoch %d of group %q", topic, p.Index, g.Epoch, g.ID)
+				t.add(Assignment, waitMs+revocationMs, "%s-%d has no owner in epoch %d of group %q", topic, p.Index, g.Epoch, g.ID)
 			}
 		}
 	}

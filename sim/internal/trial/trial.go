@@ -73,28 +73,26 @@ type moment struct {
 	delay time.Duration
 }
 
-// New returns the Trials of a run.
+// New returns the Trials of a run whose nodes have not started.
 func New(cfg Config) *Trials {
-	return &Trials{cfg: cfg, moments: make(chan moment, 4), due: map[string]time.Time{}}
+	t := &Trials{cfg: cfg, moments: make(chan moment, 4), due: map[string]time.Time{}}
+	cfg.World.WatchDisks(t)
+	return t
 }
 
-// Watch observes the syncs and the removals of a process that is starting.
-func (t *Trials) Watch(n *world.Node) {
-	if t == nil {
-		return
+// Synced implements world.DiskWatcher.
+func (t *Trials) Synced(n *world.Node, name string, writes [][]byte) {
+	t.cfg.Ledger.Synced(n.ID, writes)
+	if !strings.Contains(name, "__cluster_metadata") {
+		t.offer(n.ID, "sync of "+strings.Trim(path.Base(name), "0123456789-"), syncEvery, delayMax)
 	}
-	n.Disk.Peek().OnSync(func(name string, writes [][]byte) {
-		t.cfg.Ledger.Synced(n.ID, writes)
-		if !strings.Contains(name, "__cluster_metadata") {
-			t.offer(n.ID, "sync of "+strings.Trim(path.Base(name), "0123456789-"), syncEvery, delayMax)
-		}
-	})
-	n.Disk.Peek().OnCall(func(c memfs.Call) error {
-		if c.Op == memfs.OpRemove && path.Ext(c.Name) == seglog.LogSuffix {
-			t.offer(n.ID, removal, removalEvery, 0)
-		}
-		return nil
-	})
+}
+
+// Calling implements world.DiskWatcher.
+func (t *Trials) Calling(n *world.Node, c memfs.Call) {
+	if c.Op == memfs.OpRemove && path.Ext(c.Name) == seglog.LogSuffix {
+		t.offer(n.ID, removal, removalEvery, 0)
+	}
 }
 
 // Offer proposes a trial at one of the moments of package truth. It does not block.

@@ -10,8 +10,9 @@ type allowances struct {
 	forgotten map[int64]int64
 	// uncached is like forgotten for a producer that must be known, but may have no cached batch.
 	uncached map[int64]int64
-	// shortened holds the producers that may have fewer than five cached batches.
-	shortened map[int64]bool
+	// shortened holds, by producer, the serial number of the latest batch when a replica may have kept only
+	// the producer's last batch. Each later batch must be cached again.
+	shortened map[int64]int64
 	// settled holds, by node, the offset from which the replica's state must be exact. A replica that
 	// is copying a compacted log has not seen each producer's last batch yet.
 	settled map[int32]int64
@@ -25,12 +26,11 @@ type allowances struct {
 }
 
 func (p *partition) allowForgetting(producer int64) {
-	p.forgotten[producer], p.shortened[producer] = p.ledger.serial, true
+	p.forgotten[producer], p.shortened[producer] = p.ledger.serial, p.ledger.serial
 }
 
 func (p *partition) allowUncached(producer int64) {
-	p.uncached[producer] = p.ledger.serial
-	p.shortened[producer] = true
+	p.uncached[producer], p.shortened[producer] = p.ledger.serial, p.ledger.serial
 }
 
 // allowTruncation allows for a replica that restores the producers of its truncated batches from a
@@ -45,7 +45,7 @@ func (r *replica) allowTruncation(to, hw int64) {
 		if b.producer < 0 {
 			continue
 		}
-		p.shortened[b.producer] = true
+		p.shortened[b.producer] = p.ledger.serial
 		x := below[b.producer]
 		if rotted {
 			p.allowUncached(b.producer)
@@ -118,12 +118,12 @@ func (p *partition) allowWithout(tip *batch, offset int64, allow func(producer i
 			continue
 		}
 		later[b.producer]++
-		if b.control || b.lastSequence < int32(b.end-b.base) || later[b.producer] >= cachedBatches || p.shortened[b.producer] {
+		if b.control || b.lastSequence < int32(b.end-b.base) || later[b.producer] >= cachedBatches || p.shortened[b.producer] > 0 {
 			allow(b.producer) // a marker or the sequence number 0 may start an epoch
 		}
 	}
 	for producer := range later { //det:ok fills a map
-		p.shortened[producer] = true
+		p.shortened[producer] = p.ledger.serial
 	}
 }
 
@@ -131,7 +131,7 @@ func (p *partition) allowWithout(tip *batch, offset int64, allow func(producer i
 func (r *replica) allowExpiry(offset, wallMs int64) {
 	for id, x := range r.derived.at(r.tip) { //det:ok fills a map
 		latest := x.latest
-		if n := len(x.batches); n > 0 && r.p.shortened[id] {
+		if n := len(x.batches); n > 0 && r.p.shortened[id] > 0 {
 			latest = x.batches[n-1] // a truncation restores the time of the last cached batch, not that of a later marker
 		}
 		if min(x.latest.timestamp, latest.timestamp) <= wallMs && (len(x.batches) == 0 || x.batches[len(x.batches)-1].end <= offset) || r.p.compacted || r.p.forgotten[id] > 0 || r.p.uncached[id] > 0 {

@@ -92,6 +92,9 @@ func (r *replica) lead(before *probe.State, joining []int32) {
 	}
 	p.commits[s.LeaderEpoch], p.startMax = hw, max(p.startMax, s.Start)
 	if s.LeaderEpoch >= p.unclean && (hw.end > p.committed.end || hw.end == p.committed.end && hw.tip != nil) {
+		if p.ledger.cfg.NowMs != nil && hw.end > p.committed.end {
+			p.rises = append(p.rises, commit{hw, p.ledger.serial, p.ledger.cfg.NowMs()})
+		}
 		p.committed = hw
 	}
 }

@@ -34,6 +34,7 @@ type coordination struct {
 	probe.Coordinator
 	written map[probe.OffsetKey]int64 // the position of each pending offset's record
 	traits  map[string]traits         // by group
+	details map[named]details         // by member
 }
 
 // advance moves the state to a tip. It continues from the previous call if possible.
@@ -43,7 +44,7 @@ func (c *coordination) advance(topic string, tip *batch) {
 		from = c.tip.end
 	} else {
 		c.Offsets, c.Transactions, c.written = map[probe.OffsetKey]probe.Offset{}, map[string]probe.Transaction{}, map[probe.OffsetKey]int64{}
-		c.Groups, c.traits = map[string]probe.Group{}, map[string]traits{}
+		c.Groups, c.traits, c.details = map[string]probe.Group{}, map[string]traits{}, map[named]details{}
 	}
 	for _, b := range tip.since(from) {
 		if b.marker != undecided {
@@ -150,6 +151,7 @@ func (r *replica) readable() bool {
 // the records that are not committed yet.
 func (r *observer) Serving(loaded bool) {
 	if loaded {
+		r.audience = newAudience()
 		r.startTenure()
 	}
 	r.servedBelow.Store(r.state.LeaderEpoch + 1)

@@ -1,9 +1,11 @@
 package truth
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -50,13 +52,12 @@ func (r *replica) checkWrite(b *batch) {
 	}
 }
 
+const longerThanAnyRun = 24 * time.Hour
+
 // checkExpiry checks that a coordinator removes only a transactional ID that has been idle for long
 // enough, and whose transaction has ended.
 func (r *replica) checkExpiry(id string, tombstone *batch) {
 	cfg := &r.p.ledger.cfg
-	if cfg.IDExpiration == 0 {
-		return
-	}
 	r.p.ledger.checks["expiries"]++
 	cfg.Expired(id)
 	last := findTransaction(tombstone.previous(), id, func(*probe.Transaction) bool { return true })
@@ -72,7 +73,7 @@ func (r *replica) checkExpiry(id string, tombstone *batch) {
 	switch idle := tombstone.timestamp - last.timestamp; {
 	case state == stateOngoing, state == statePrepareCommit, state == statePrepareAbort:
 		r.p.violation("id-removed", "n%d removes the transactional ID %q, whose transaction has not ended", r.Node, id)
-	case idle < cfg.IDExpiration.Milliseconds():
+	case idle < cmp.Or(cfg.IDExpiration, longerThanAnyRun).Milliseconds():
 		r.p.violation("id-removed", "n%d removes the transactional ID %q after only %d ms without a change", r.Node, id, idle)
 	}
 }
@@ -149,7 +150,7 @@ func findRecord(tip *batch, matches func(*batch, *record) bool) *batch {
 
 // Responding implements probe.Observer. It checks that the record that a successful response stands
 // for is committed.
-func (r *replica) Responding(req kmsg.Request, resp kmsg.Response) {
+func (r *observer) Responding(req kmsg.Request, resp kmsg.Response) {
 	p := r.p
 	p.ledger.mu.Lock()
 	defer p.ledger.mu.Unlock()
@@ -157,6 +158,7 @@ func (r *replica) Responding(req kmsg.Request, resp kmsg.Response) {
 		return
 	}
 	r.checkResponse(req, resp)
+	r.checkAudience(req, resp)
 	tip := r.tip.at(max(r.state.HighWatermark, p.commits[r.state.LeaderEpoch].end) - 1)
 	missing := missingOffset(tip, req, resp) + missingTransaction(tip, req, resp)
 	p.ledger.checks["responses"]++

@@ -109,7 +109,7 @@ func (l *Ledger) Coordinators() (list []Coordinator) {
 func (c *coordination) dueGroups(seen *contacts) (list []*due.Group) {
 	groups := map[string]*due.Group{}
 	for id, g := range c.Groups { //det:ok fills a map
-		groups[id] = &due.Group{Type: g.Type, Epoch: g.Epoch, Members: dueMembers(id, g, seen)}
+		groups[id] = &due.Group{Type: g.Type, Epoch: g.Epoch, Members: c.dueMembers(id, g, seen)}
 	}
 	for key, o := range c.Offsets { //det:ok sorted below
 		g := cmp.Or(groups[key.Group], &due.Group{})
@@ -128,17 +128,22 @@ func (c *coordination) dueGroups(seen *contacts) (list []*due.Group) {
 	return list
 }
 
-func dueMembers(group string, g probe.Group, seen *contacts) (list []due.Member) {
+func (c *coordination) dueMembers(group string, g probe.Group, seen *contacts) (list []due.Member) {
 	for _, id := range slices.Sorted(maps.Keys(g.Members)) {
 		m := g.Members[id]
-		one := due.Member{ID: id, Epoch: m.Epoch, Contacts: seen.members[named{group, id}], Revoking: len(m.Revoking) > 0}
+		one := due.Member{ID: id, Epoch: m.Epoch, Contacts: seen.members[named{group, id}], RebalanceMs: float64(c.details[named{group, id}].rebalanceMs)}
 		if g.Type == consumerGroup || g.Type == shareGroup {
 			one.Topics = strings.Split(m.Subscription, ",")
 		}
-		for _, p := range m.Assigned {
-			one.Assigned = append(one.Assigned, due.Partition{Topic: p.TopicID, Index: p.Index})
-		}
+		one.Assigned, one.Revoking = duePartitions(m.Assigned), duePartitions(m.Revoking)
 		list = append(list, one)
+	}
+	return list
+}
+
+func duePartitions(partitions []probe.Partition) (list []due.Partition) {
+	for _, p := range partitions {
+		list = append(list, due.Partition{Topic: p.TopicID, Index: p.Index})
 	}
 	return list
 }

@@ -43,6 +43,13 @@ type traits struct {
 	sources      []string // the source topics of a streams group's first subtopology
 }
 
+// details holds the logged properties of a member that a probe.Member omits.
+type details struct {
+	pattern     bool // it subscribes with a regular expression
+	reconciling bool // it must revoke partitions, or waits for those that others revoke
+	rebalanceMs int32
+}
+
 // groupKeyOf decodes the record type and the group of a record. key is positioned after them.
 func groupKeyOf(r *record) (kind int16, group string, key kbin.Reader) {
 	key.Src = []byte(r.key)
@@ -131,20 +138,23 @@ func (c *coordination) applyMember(kind int16, group, id string, value *kbin.Rea
 	if old, known := members[id]; known {
 		m = old
 	}
+	more := c.details[named{group, id}]
 	switch kind {
 	case recordStreamsMember:
 		m.Instance = text(value.CompactNullableString())
+		skipClient(value)
+		more.rebalanceMs = value.Int32()
 	case recordConsumerMember:
 		m.Instance = text(value.CompactNullableString())
-		fallthrough
+		skipClient(value)
+		m.Subscription = strings.Join(readStrings(value), ",")
+		more.pattern, more.rebalanceMs = text(value.CompactNullableString()) != "", value.Int32()
 	case recordShareMember:
-		value.CompactNullableString() // the rack
-		value.CompactString()         // the client ID
-		value.CompactString()         // the host
+		skipClient(value)
 		m.Subscription = strings.Join(readStrings(value), ",")
 	default:
 		m.Epoch, m.PreviousEpoch = value.Int32(), value.Int32()
-		value.Int8() // the state
+		more.reconciling = value.Int8() != 0
 		switch typ {
 		case consumerGroup:
 			m.Assigned, m.Revoking = readPartitions(value), readPartitions(value)
@@ -154,7 +164,14 @@ func (c *coordination) applyMember(kind int16, group, id string, value *kbin.Rea
 			m.Assigned, m.Revoking = readTasks(value), readTasks(value)
 		}
 	}
-	members[id] = m
+	members[id], c.details[named{group, id}] = m, more
+}
+
+// skipClient skips the rack, the client ID and the host of a member.
+func skipClient(value *kbin.Reader) {
+	value.CompactNullableString()
+	value.CompactString()
+	value.CompactString()
 }
 
 func text(s *string) string {

@@ -39,10 +39,14 @@ type Config struct {
 	Expired      func(id string)
 	// Groups, if not nil, enables the checks of removals and of the coordinators' responses.
 	Groups *GroupRules
-	// Deleted reports whether the topic with the given ID no longer exists. Groups requires it.
+	// Deleted reports whether the topic with the given ID no longer exists.
 	Deleted func(id [16]byte) bool
 	// TierStart returns the log start offset that the metadata has for a tiered partition.
 	TierStart func(id [16]byte, partition int32) int64
+	// ProducerEpochLast is the highest epoch that a transactional producer may receive.
+	ProducerEpochLast int16
+	// NowMs returns the true time. It may be nil if the run has no restore points.
+	NowMs func() int64
 }
 
 // Ledger holds the true history of a cluster's partitions. It is safe for concurrent use.
@@ -52,6 +56,7 @@ type Ledger struct {
 	mu         sync.Mutex
 	partitions []*partition
 	serial     int64
+	opened     int // the number of replicas that were opened
 	reader     records.Reader
 	processes  map[registration]int // the process that had each broker epoch
 	corrupt    map[string]bool      // by the name of the partition; "" means all
@@ -113,7 +118,7 @@ type partition struct {
 	compactedTo int64 // the highest end of any replica's pass
 
 	synced, compacted, mirrored bool
-	transactional               bool
+	transactional, tiered       bool
 	opaque                      bool // the records of some batch are unknown
 	imported                    bool // some batch was not appended in this cluster
 	misled                      bool // a replica has accepted a corrupt base offset or leader epoch
@@ -122,12 +127,14 @@ type partition struct {
 	leaders   map[int32]*prefix // the leader's log in each epoch
 	commits   map[int32]prefix  // the leader's high watermark in each epoch
 	committed prefix            // the longest of them since the latest unclean election
+	rises     []commit          // of committed
 	unclean   int32             // the epoch of the latest unclean election, or -1
 	startMax  int64             // the highest log start offset of any leader
 	reached   map[following][]reach
-	groups    coordination // at the latest batch that changed a group
-	decided   coordination // at the latest call of Coordinators
-	sampled   Watermark    // the latest result of Watermarks
+	groups    coordination        // at the latest batch that changed a group
+	byLeader  map[groupEpoch]bool // the generations whose assignment a classic leader has made
+	decided   coordination        // at the latest call of Coordinators
+	sampled   Watermark           // the latest result of Watermarks
 
 	allowances
 }
@@ -147,9 +154,9 @@ func (l *Ledger) partition(id probe.Partition) *partition {
 		}
 	}
 	p := &partition{
-		Partition: id, name: id.Topic + "-" + strconv.Itoa(int(id.Index)), ledger: l, batches: map[position]*batch{}, reported: map[string]bool{},
+		Partition: id, name: id.Topic + "-" + strconv.Itoa(int(id.Index)), ledger: l, batches: map[position]*batch{}, reported: map[string]bool{}, byLeader: map[groupEpoch]bool{},
 		leaders: map[int32]*prefix{}, commits: map[int32]prefix{}, unclean: -1, reached: map[following][]reach{},
-		allowances: allowances{forgotten: map[int64]int64{}, uncached: map[int64]int64{}, shortened: map[int64]bool{}, settled: map[int32]int64{}, producersMax: math.MaxInt},
+		allowances: allowances{forgotten: map[int64]int64{}, uncached: map[int64]int64{}, shortened: map[int64]int64{}, settled: map[int32]int64{}, producersMax: math.MaxInt},
 	}
 	p.newest.PartitionEpoch, p.compacted = -1, id.Topic == l.cfg.CompactedLater
 	l.partitions = append(l.partitions, p)

@@ -38,6 +38,7 @@ func (r *replica) checkGroups(b *batch) {
 	c.advance(offsetsTopic, b)
 	p.ledger.checks["groups"]++
 	for _, id := range changed {
+		r.noteEpoch(id, before[id], c.Groups[id])
 		if why := flawOf(before[id], c.Groups[id]); why != "" {
 			p.violation("group-state", "n%d logs at offset %d that in the %s group %q, %s", r.Node, b.base, c.Groups[id].Type, id, why)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 
 	"github.com/moldau/moldau/internal/simhook/probe"
 )
@@ -24,6 +25,11 @@ func (x *producer) defining() *batch {
 		return x.batches[len(x.batches)-1]
 	}
 	return x.latest
+}
+
+// batchesAfter returns the number of the producer's batches that follow the batch with a serial number.
+func (x *producer) batchesAfter(serial int64) int {
+	return len(x.batches) - sort.Search(len(x.batches), func(i int) bool { return x.batches[i].serial > serial })
 }
 
 // derivation holds the producer state at a tip.
@@ -133,13 +139,13 @@ func (p *partition) producerError(want *producer, got *probe.Producer, cached in
 		return "it has too many batches"
 	}
 	compared := len(got.Batches)
-	if p.compacted || p.outdated { // the cleaner removes or extends all batches but the last
-		compared = min(compared, 1)
+	if p.compacted { // the cleaner removes or extends all batches but the last
+		compared, cached = min(compared, 1), 1
 	}
-	if p.compacted || p.shortened[got.ID] {
-		cached = 1
+	if p.outdated {
+		compared = min(compared, max(1, want.batchesAfter(forgotten)))
 	}
-	cached = min(cached, len(want.batches))
+	cached = min(cached, len(want.batches), max(1, want.batchesAfter(p.shortened[got.ID])))
 	for cached > 1 && want.batches[len(want.batches)-cached].base < p.startMax {
 		cached-- // as in Kafka, a snapshot has only the last of the deleted batches
 	}

@@ -32,7 +32,8 @@ type observer struct {
 // replica is a replica in one process.
 type replica struct {
 	Process
-	p *partition
+	p       *partition
+	ordinal int // the value of Ledger.opened after the replica was opened
 
 	state   probe.State // after the latest step
 	tip     *batch      // nil if the log is empty or unknown
@@ -57,7 +58,8 @@ type replica struct {
 	servings    int
 	servedBelow atomic.Int32 // the latest leader epoch in which the coordinator has served, plus one
 	coordinated coordination
-	tenure      *tenure // nil unless Config.Groups is set and the coordinator has loaded
+	audience    *audience // nil until the coordinator has loaded
+	tenure      *tenure   // nil unless Config.Groups is set and the coordinator has loaded
 }
 
 // Observe returns the function that observes the replicas of a process.
@@ -65,7 +67,8 @@ func (l *Ledger) Observe(process Process) probe.Open {
 	return func(id probe.Partition, source probe.Source) probe.Observer {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		return &observer{&replica{Process: process, p: l.partition(id)}, source}
+		l.opened++
+		return &observer{&replica{Process: process, p: l.partition(id), ordinal: l.opened}, source}
 	}
 }
 
@@ -115,6 +118,7 @@ func (r *observer) Step(s probe.State, ops []probe.Op, joining []int32) {
 func (p *partition) learn(r *replica) {
 	s := &r.state
 	p.synced, p.compacted, p.mirrored = s.Synced, p.compacted || s.Compacted, p.mirrored || s.Mirrored
+	p.tiered = p.tiered || s.Tiered
 	p.producersMax = min(p.producersMax, s.ProducersMax)
 	p.ledger.processes[registration{r.Node, s.BrokerEpoch}] = r.Number
 	if s.PartitionEpoch > p.newest.PartitionEpoch {

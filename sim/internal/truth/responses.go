@@ -63,6 +63,7 @@ func beatOf(req kmsg.Request) (b beat, ok bool) {
 // Handling implements probe.Observer.
 func (r *observer) Handling(req kmsg.Request) {
 	r.p.ledger.noteContact(req)
+	r.noteRequest(req)
 	t := r.tenure
 	if t == nil || !r.Alive() {
 		return

@@ -1,0 +1,165 @@
+// Package snapshots compares each metadata snapshot, and the metadata in each node's memory, with the metadata log
+// up to the same offset.
+//
+// A Log records the batches that any node syncs to its Raft log, so it outlasts the deletion of segments. A snapshot
+// is correct if a node that loads it has the same metadata as a node that has applied all those batches.
+package snapshots
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"sync"
+
+	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/raftmeta"
+)
+
+// Sizes and positions in a segment of the Raft log. Package raftmeta describes the format.
+const (
+	segmentMagic                        = "MOLDRAFT"
+	headerLen, prefixLen, fixedLen      = 24, 8, 37
+	termAt, kindAt                      = 8, 32
+	kindCommand                    byte = 0
+)
+
+// Log holds the metadata batches of a run, including those that were never committed and those of other clusters.
+// It is safe for concurrent use.
+type Log struct {
+	mu      sync.Mutex
+	codecs  *batch.Codecs
+	entries map[raftmeta.SnapshotID][]*entry
+	written map[place]*entry // the latest
+	checked int64
+}
+
+// place is an end offset in the log of a node.
+type place struct {
+	node int32
+	end  int64
+}
+
+// entry is a batch of the metadata log.
+type entry struct {
+	metarecord.Batch
+	raw []byte
+	// parents holds the batches that have preceded it on any node. A node that has installed a snapshot may have a
+	// wrong one. The majorities that commit two batches overlap, so a committed batch has its true parent too.
+	parents []*entry
+	// images holds the metadata after the batch, for each path from offset 0. It is valid if replayed is set.
+	images   []*metaimage.Image
+	replayed bool
+}
+
+// NewLog returns an empty Log.
+func NewLog() *Log {
+	return &Log{codecs: metarecord.NewCodecs(), entries: map[raftmeta.SnapshotID][]*entry{}, written: map[place]*entry{}}
+}
+
+// Synced records a write to a segment of a node's Raft log. decrypt returns the plain form of an entry's data.
+func (l *Log) Synced(node int32, write []byte, decrypt func([]byte) []byte) {
+	if bytes.HasPrefix(write, []byte(segmentMagic)) {
+		write = write[min(headerLen, len(write)):]
+	}
+	for len(write) >= prefixLen+fixedLen {
+		size := prefixLen + int(binary.BigEndian.Uint32(write))
+		if size < prefixLen+fixedLen || size > len(write) {
+			return
+		}
+		body := write[prefixLen:size]
+		if crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)) != binary.BigEndian.Uint32(write[4:]) {
+			return
+		}
+		if body[kindAt] == kindCommand {
+			l.add(node, binary.BigEndian.Uint64(body[termAt:]), decrypt(body[fixedLen:]))
+		}
+		write = write[size:]
+	}
+}
+
+// add records the data of a Raft entry. Only an entry that was proposed in its own term is part of the metadata log.
+func (l *Log) add(node int32, term uint64, data []byte) {
+	parsed, err := raftmeta.ParseEntry(bytes.Clone(data))
+	if err != nil || parsed.Term != term {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	b, _, err := metarecord.DecodeBatch(parsed.Batch, l.codecs)
+	if err != nil {
+		return
+	}
+	id := raftmeta.SnapshotID{EndOffset: b.BaseOffset + int64(len(b.Records)), Epoch: b.Epoch}
+	i := slices.IndexFunc(l.entries[id], func(e *entry) bool { return bytes.Equal(e.raw, parsed.Batch) })
+	if i < 0 {
+		i, l.entries[id] = len(l.entries[id]), append(l.entries[id], &entry{Batch: b, raw: parsed.Batch})
+	}
+	e := l.entries[id][i]
+	if parent := l.written[place{node, b.BaseOffset}]; parent != nil && !slices.Contains(e.parents, parent) {
+		e.parents = append(e.parents, parent)
+	}
+	l.written[place{node, id.EndOffset}] = e
+}
+
+// replay returns the possible metadata after a committed batch.
+func (e *entry) replay() []*metaimage.Image {
+	if e.replayed {
+		return e.images
+	}
+	var before []*metaimage.Image
+	if e.BaseOffset == 0 {
+		before = append(before, metaimage.New(""))
+	}
+	for _, parent := range e.parents {
+		before = append(before, parent.replay()...)
+	}
+	for _, img := range before {
+		after, _, err := img.Apply(e.Records, e.BaseOffset, e.Epoch)
+		if err == nil { // otherwise the path is not the committed one
+			e.images = append(e.images, after)
+		}
+	}
+	e.replayed = true
+	return e.images
+}
+
+// CheckFile returns an error unless a checkpoint file has the metadata at the position in its name.
+func (l *Log) CheckFile(name string, contents []byte) error {
+	id, err := raftmeta.ParseSnapshotID(name)
+	if err != nil {
+		return err
+	}
+	img, _, err := raftmeta.LoadCheckpoint("", id, contents)
+	if err != nil {
+		return err
+	}
+	return l.Check(img)
+}
+
+// Check returns an error unless an image has the metadata at its position. The image must not be in a transaction.
+func (l *Log) Check(img *metaimage.Image) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.checked++
+	err := fmt.Errorf("no metadata log that starts at offset 0 has a batch that ends with offset %d in epoch %d", img.Offset(), img.Epoch())
+	for _, e := range l.entries[raftmeta.SnapshotID{EndOffset: img.Offset() + 1, Epoch: img.Epoch()}] {
+		for _, want := range e.replay() {
+			err = compare(img, want)
+			if err == nil {
+				return nil
+			}
+		}
+	}
+	return err
+}
+
+// Checked returns the number of snapshots and images that were compared.
+func (l *Log) Checked() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.checked
+}

@@ -1,0 +1,105 @@
+package truth
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/moldau/moldau/sim/records"
+)
+
+// This file compares restore points with the history.
+
+// RestorePoint is the contents of a restore point.
+type RestorePoint struct {
+	Name string
+	// TimeMs is the time at which the backup began, by the clock of one node.
+	TimeMs int64
+	Whole  bool
+	Logs   []SavedLog
+}
+
+// SavedLog is a partition in a restore point. It has the offsets from Start to End-1, and the object store has
+// the earlier offsets of a tiered log.
+type SavedLog struct {
+	TopicID    [16]byte
+	Index      int32
+	Start, End int64
+	// Stale is set if the log is from an earlier restore point.
+	Stale   bool
+	Batches []*records.Batch
+}
+
+// commit is a rise of a partition's high watermark.
+type commit struct {
+	prefix
+	serial int64 // of the latest batch of any partition
+	atMs   int64 // true time
+}
+
+// CheckRestorePoint checks that each log of a restore point is a log that a leader had. Unless a log is stale, it must
+// have all records that were committed before the backup began, or before any record of the point was appended.
+func (l *Ledger) CheckRestorePoint(point *RestorePoint) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.checks["restore-points"]++
+	saved, stale, newest := map[*partition]prefix{}, map[*partition]bool{}, int64(0)
+	for _, p := range l.partitions {
+		i := slices.IndexFunc(point.Logs, func(log SavedLog) bool { return log.TopicID == p.TopicID && log.Index == p.Index })
+		if i < 0 || p.imported || p.mirrored {
+			continue
+		}
+		log := &point.Logs[i]
+		tip, why := p.tipOf(log)
+		if why != "" {
+			p.violation("wrong-restore-point", "the restore point %s %s", point.Name, why)
+		}
+		saved[p], stale[p] = prefix{tip, log.End}, log.Stale && !point.Whole
+		if tip != nil && !log.Stale {
+			newest = max(newest, tip.serial)
+		}
+	}
+	for _, p := range l.partitions {
+		due := p.committedBefore(newest, point.TimeMs)
+		if !stale[p] && !saved[p].covers(due) && !p.imported && !p.mayHaveLost() {
+			p.violation("incomplete-restore-point", "the restore point %s ends at offset %d, but it must have the committed records below offset %d", point.Name, saved[p].end, due.end)
+		}
+	}
+}
+
+// tipOf returns the last batch of a saved log, which is nil for an empty log. why describes a difference from every
+// log that a leader had.
+func (p *partition) tipOf(log *SavedLog) (tip *batch, why string) {
+	if log.Start > p.startMax && !p.tiered {
+		return nil, fmt.Sprintf("starts at offset %d, but no leader has deleted records above offset %d", log.Start, p.startMax)
+	}
+	next := log.Start
+	for _, h := range log.Batches {
+		b := p.batches[position{h.LeaderEpoch, h.LastOffset() + 1}]
+		switch {
+		case h.LastOffset() < log.Start:
+			continue
+		case h.BaseOffset > next:
+			return nil, fmt.Sprintf("has no batch at offset %d", next)
+		case b == nil, b.crc != h.CRC && !p.compacted && h.Codec != sealedCodec: // the cleaner and a new key rewrite batches
+			return nil, fmt.Sprintf("has a batch at offset %d in epoch %d that no leader has appended", h.BaseOffset, h.LeaderEpoch)
+		case tip != nil && (b.end <= tip.end || b.at(tip.base) != nil && !b.has(tip)):
+			return nil, fmt.Sprintf("has offset %d of epoch %d after offset %d of epoch %d, which that leader never had", h.BaseOffset, h.LeaderEpoch, tip.base, tip.branch.epoch)
+		}
+		tip, next = b, b.end
+	}
+	if next != log.End {
+		return nil, fmt.Sprintf("has batches up to offset %d, but claims to end at %d", next, log.End)
+	}
+	return tip, ""
+}
+
+// committedBefore returns the records that were committed before the batch with a serial number was appended, or
+// before a time. The time counts only if all clocks are true.
+func (p *partition) committedBefore(serial, atMs int64) prefix {
+	for _, c := range slices.Backward(p.rises) {
+		if c.serial < serial || c.atMs < atMs && len(p.ledger.jumps) == 0 {
+			return c.prefix
+		}
+	}
+	return prefix{}
+}
