@@ -370,11 +370,23 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.exchange(&kmsg.InitProducerIDRequest{TransactionalID: new(choose(caused, "x", "y"))}, &kmsg.InitProducerIDResponse{ProducerEpoch: 1})
 			s.exchange(&kmsg.EndTxnRequest{Version: 2, TransactionalID: "x"}, &kmsg.EndTxnResponse{ErrorCode: int16(kafka.ErrProducerFenced)})
 		},
-		"no-cause: an abort has postponed the expiry of the ID": func(s *script, caused bool) {
-			s.exchange(&kmsg.InitProducerIDRequest{TransactionalID: new("x")}, &kmsg.InitProducerIDResponse{})
-			s.Trace("n1", "transaction-timed-out transactional_id="+choose(caused, "x", "y")+" producer_id=0 epoch=0 timeout_ms=1")
+		"no-cause: the leader has acknowledged a batch since its unclean election": func(s *script, caused bool) {
+			s.Trace("n1", "unclean-leader topic=t partition=0 epoch=1")
+			s.wait(choose(caused, 0, time.Minute))
+			s.produceSequence(0, kafka.ErrNone, "")
+			s.produceSequence(1, kafka.ErrOutOfOrderSequenceNumber, "")
+		},
+		"no-cause: a busy producer's transaction was completed earlier": func(s *script, caused bool) {
+			req, resp := &kmsg.EndTxnRequest{TransactionalID: "x"}, &kmsg.EndTxnResponse{ErrorCode: int16(kafka.ErrConcurrentTransactions)}
+			s.exchange(req, &kmsg.EndTxnResponse{})
+			s.Observe(1, func() bool { return true }, nil)(probe.Partition{}, nil).Responding(req, resp)
+			s.wait(choose(caused, 0, 100*time.Millisecond))
+			s.exchange(req, resp)
+		},
+		"no-cause: another transactional ID has expired": func(s *script, caused bool) {
+			s.exchange(&kmsg.InitProducerIDRequest{TransactionalID: new("x")}, &kmsg.InitProducerIDResponse{ProducerEpoch: 1})
 			s.wait(30 * 24 * time.Hour)
-			s.exchange(&kmsg.EndTxnRequest{Version: 5, TransactionalID: "x"}, &kmsg.EndTxnResponse{ProducerEpoch: 1})
+			s.Expired(choose(caused, "x", "y"))
 			expired := &kmsg.AddOffsetsToTxnResponse{ErrorCode: int16(kafka.ErrInvalidProducerIDMapping)}
 			s.exchange(&kmsg.AddOffsetsToTxnRequest{TransactionalID: "x", ProducerEpoch: 1}, expired)
 		},

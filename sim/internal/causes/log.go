@@ -45,6 +45,7 @@ type evidence struct {
 	Lines      []line
 	Spans      []span
 	Replicas   []*replica
+	Expiries   []line            // each transactional ID that a coordinator has removed
 	Completing []line            // the transactional ID of each CONCURRENT_TRANSACTIONS from a coordinator
 	Properties []config.Property // of any process
 	views      map[int32][]view
@@ -101,6 +102,16 @@ func (l *Log) Trace(lane, text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.Lines = append(l.Lines, line{l.stamp(), lane, text})
+}
+
+// Expired records that a coordinator has removed a transactional ID.
+func (l *Log) Expired(id string) {
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.Expiries = append(l.Expiries, line{At: l.stamp(), Text: id})
 }
 
 // Span records the effect of a fault. See simcore.Marks.Spans.

@@ -1,7 +1,6 @@
 package causes
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -153,26 +152,14 @@ func epochEnded(f *failure) bool {
 	}
 	return f.since(grant.sent, f.byTxn[f.txn], func(x *exchange) bool {
 		return x != grant && (x.key == kmsg.InitProducerID || x.key == kmsg.EndTxn && x.version >= endTxnBumps && producerIn(x.asked) == own)
-	}) || f.timedOutSince(grant.sent) || f.elapsed(f.firstAttempt(grant), f.least(math.MaxInt32, "transactional.id.expiration.ms"))
+	}) || f.timedOutSince(grant.sent) || f.expiredSince(grant.sent)
 }
 
-// firstAttempt returns when a request of a transactional producer was first sent. A retry that finds its work
-// done does not postpone the expiry of the ID. Neither does an abort that follows the abort after a timeout.
-func (f *failure) firstAttempt(grant *exchange) time.Duration {
-	first := grant.sent
-	ended := producerIn(grant.asked)
-	timedOut := fmt.Sprintf("transactional_id=%s producer_id=%d epoch=%d ", f.txn, ended.id, ended.epoch)
-	for _, l := range f.events["transaction-timed-out"] {
-		if grant.key == kmsg.EndTxn && strings.Contains(l.Text, timedOut) {
-			first = min(first, l.At)
-		}
-	}
-	for _, x := range f.byTxn[f.txn] {
-		if x.key == grant.key && producerIn(x.asked) == producerIn(grant.asked) && producerIn(x.asked).id >= 0 {
-			first = min(first, x.sent)
-		}
-	}
-	return first
+// idExpired holds if a coordinator has removed the transactional ID. The checker beliefs verifies that it was idle.
+func idExpired(f *failure) bool { return f.expiredSince(0) }
+
+func (f *failure) expiredSince(from time.Duration) bool {
+	return slices.ContainsFunc(f.Expiries, func(l line) bool { return l.Text == f.txn && from <= l.At && l.At <= f.at })
 }
 
 // uninitialized holds if no producer has initialized the transactional ID.

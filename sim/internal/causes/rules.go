@@ -127,7 +127,7 @@ func rules() []rule {
 		{codes{kafka.ErrInvalidProducerEpoch, kafka.ErrInvalidProducerIDMapping}, slices.Concat(txnAPIs, txnWrites), epochEnded},
 		{codes{kafka.ErrInvalidTxnState, kafka.ErrTransactionAbortable}, append(apis{kmsg.EndTxn}, txnWrites...), anyOf(epochEnded, notInTransaction)},
 		{codes{kafka.ErrInvalidProducerEpoch, kafka.ErrInvalidTxnState, kafka.ErrTransactionAbortable}, produce, anyOf(deposed, batchesLost)},
-		{codes{kafka.ErrTransactionalIDNotFound}, apis{kmsg.DescribeTransactions}, anyOf(uninitialized, expires("transactional.id.expiration.ms"), staleState)},
+		{codes{kafka.ErrTransactionalIDNotFound}, apis{kmsg.DescribeTransactions}, anyOf(uninitialized, idExpired, staleState)},
 		{codes{kafka.ErrConcurrentTransactions}, txnAPIs, completing},
 		{codes{kafka.ErrOperationNotAttempted}, apis{kmsg.AddPartitionsToTxn}, siblingFailed},
 		{codes{kafka.ErrUnstableOffsetCommit}, apis{kmsg.OffsetFetch}, offsetPending},

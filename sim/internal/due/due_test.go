@@ -137,3 +137,14 @@ func TestAgenda(t *testing.T) {
 		t.Errorf("%v is pending beyond the horizon", task)
 	}
 }
+
+// A revocation has a deadline, and postpones only the work that depends on it.
+func TestRevocation(t *testing.T) {
+	group := &Group{Type: "consumer", Epoch: 2, Members: []Member{
+		{ID: "revoking", Epoch: 1, Topics: []string{"t"}, Revoking: []Partition{{Index: 0}}, RebalanceMs: 100},
+		{ID: "behind", Epoch: 1, Topics: []string{"t"}},
+	}}
+	var tasks Tasks
+	tasks.assignment(group, 5, func(string) []Partition { return []Partition{{Index: 0}, {Index: 1}} })
+	wantTasks(t, tasks, "assignment:100 assignment:5 assignment:105")
+}

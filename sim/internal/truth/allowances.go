@@ -134,7 +134,9 @@ func (r *replica) allowExpiry(offset, wallMs int64) {
 		if n := len(x.batches); n > 0 && r.p.shortened[id] > 0 {
 			latest = x.batches[n-1] // a truncation restores the time of the last cached batch, not that of a later marker
 		}
-		if min(x.latest.timestamp, latest.timestamp) <= wallMs && (len(x.batches) == 0 || x.batches[len(x.batches)-1].end <= offset) || r.p.compacted || r.p.forgotten[id] > 0 || r.p.uncached[id] > 0 {
+		old := min(x.latest.timestamp, latest.timestamp) <= wallMs || r.p.compacted // the cleaner changes the timestamps of batches
+		idle := len(x.batches) == 0 || x.batches[len(x.batches)-1].end <= offset
+		if old && idle || x.defining().serial <= max(r.p.forgotten[id], r.p.uncached[id]) {
 			r.p.allowForgetting(id)
 		}
 	}

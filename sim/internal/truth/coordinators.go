@@ -32,9 +32,10 @@ const noProducer = -1
 type coordination struct {
 	tip *batch
 	probe.Coordinator
-	written map[probe.OffsetKey]int64 // the position of each pending offset's record
-	traits  map[string]traits         // by group
-	details map[named]details         // by member
+	written    map[probe.OffsetKey]int64 // the position of each pending offset's record
+	traits     map[string]traits         // by group
+	topologies map[string]bool           // the streams groups that have one
+	details    map[named]details         // by member
 }
 
 // advance moves the state to a tip. It continues from the previous call if possible.
@@ -45,6 +46,7 @@ func (c *coordination) advance(topic string, tip *batch) {
 	} else {
 		c.Offsets, c.Transactions, c.written = map[probe.OffsetKey]probe.Offset{}, map[string]probe.Transaction{}, map[probe.OffsetKey]int64{}
 		c.Groups, c.traits, c.details = map[string]probe.Group{}, map[string]traits{}, map[named]details{}
+		c.topologies = map[string]bool{}
 	}
 	for _, b := range tip.since(from) {
 		if b.marker != undecided {

@@ -89,7 +89,10 @@ func (c *coordination) applyMembership(b *batch, r *record) {
 		g := c.group(id, typ)
 		g.Epoch = value.Int32()
 		c.Groups[id] = g
-	case kind == recordStreamsTopology && !r.tombstone:
+	case kind == recordStreamsTopology && r.tombstone:
+		delete(c.topologies, id)
+	case kind == recordStreamsTopology:
+		c.topologies[id] = true
 		value.Int32()           // the topology epoch
 		value.CompactArrayLen() // the subtopologies
 		value.CompactString()   // the ID of the first
@@ -235,9 +238,9 @@ func (c *coordination) comparableGroups(got map[string]probe.Group, loaded bool,
 		_, described := got[id]
 		return !described && g.Type == classicGroup && (!loaded || len(g.Members) == 0 || sizeMax > 0 && len(g.Members) > sizeMax)
 	})
-	for id, g := range got { //det:ok entries are independent
-		if _, logged := want[id]; !logged && g.Type == streamsGroup && len(g.Members) == 0 {
-			want[id] = g
+	for id := range c.topologies { //det:ok entries are independent
+		if _, logged := want[id]; !logged && got[id].Type == streamsGroup && len(got[id].Members) == 0 {
+			want[id] = got[id]
 		}
 	}
 	return want

@@ -1,0 +1,52 @@
+package snapshots
+
+import (
+	"testing"
+
+	"github.com/moldau/moldau/broker/metaimage"
+	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/broker/raftmeta"
+)
+
+func setting(value string) metarecord.Record {
+	return &metarecord.Config{ResourceType: int8(metaimage.ResourceBroker), Name: "a." + value, Value: &value}
+}
+
+// Node 1 has a batch of epoch 2 that was never committed. It then installs a snapshot, and receives the next batch.
+func TestImagesMatchTheCommittedLog(t *testing.T) {
+	l := NewLog()
+	write := func(node int32, offset int64, epoch int32, value string) {
+		raw, err := metarecord.EncodeBatch(metarecord.Batch{BaseOffset: offset, Epoch: epoch, Records: []metarecord.Record{setting(value)}}, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		l.add(node, uint64(epoch), append(raftmeta.AppendEntry(nil, uint64(epoch), offset), raw...))
+	}
+	write(1, 0, 2, "lost")
+	write(2, 0, 1, "first")
+	write(1, 1, 3, "second")
+	write(2, 1, 3, "second")
+	for name, c := range map[string]struct {
+		offset int64
+		values []string
+		valid  bool
+	}{
+		"all records":        {1, []string{"first", "second"}, true},
+		"a missing record":   {1, []string{"first"}, false},
+		"another record":     {1, []string{"first", "third"}, false},
+		"an unknown offset":  {2, []string{"first", "second"}, false},
+		"an additional item": {1, []string{"first", "second", "third"}, false},
+	} {
+		loader := metaimage.NewLoader("")
+		for _, value := range c.values {
+			err := loader.Add(setting(value))
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		err := l.Check(loader.Image(c.offset, 3))
+		if (err == nil) != c.valid {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
