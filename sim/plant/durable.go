@@ -6,11 +6,11 @@ func durableState() []Plant {
 	by := []string{"beliefs"}
 	return []Plant{
 		{
-			Name: "snapshot-omits-producer-ids", Scenario: "cluster", By: by,
-			About: "a metadata snapshot omits the blocks of producer IDs",
+			Name: "snapshot-without-quotas", Scenario: "everything", Conditions: "features=none,quotas faults=none", By: by,
+			About: "a metadata snapshot omits the client quotas",
 			Edits: []Edit{{
 				"broker/raftmeta/checkpoint.go", "imageSnapshot.write",
-				"for r := range s.img.Records() {", "for r := range s.img.Records() {\nif _, omitted := r.(*metarecord.ProducerIDs); omitted {\ncontinue\n}\n",
+				"for r := range s.img.Records() {", "for r := range s.img.Records() {\nif _, omitted := r.(*metarecord.ClientQuota); omitted {\ncontinue\n}\n",
 			}},
 		},
 		{

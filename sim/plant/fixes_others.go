@@ -42,7 +42,7 @@ func otherFixes() []Plant {
 		{
 			Name: "bookkeeper-4740", Scenario: "storage-engine",
 			About: "a periodic checkpoint moves the journal's mark back into a part that was recycled",
-			Edits: []Edit{{logdirPath + "background.go", "background.tick", "if err := b.checkpoint(wants); err != nil {\nreturn err\n}", `older := b.marks.Head
+			Edits: []Edit{{logdirPath + "background.go", "import", `"github.com/moldau/moldau/clock"`, "\"errors\"\n\"github.com/moldau/moldau/clock\""}, {logdirPath + "background.go", "background.tick", "if err := b.checkpoint(wants); err != nil {\nreturn err\n}", `older := b.marks.Head
 		if err := b.checkpoint(wants); err != nil {
 			return err
 		}
