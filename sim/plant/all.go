@@ -11,7 +11,7 @@ func All() []Plant {
 	)
 }
 
-// fixes returns bugs that Apache Kafka and Redpanda have fixed. They were chosen without regard to
+// fixes returns bugs that other systems, mostly Kafka and Redpanda, have fixed. They were chosen without regard to
 // the scenarios and checkers, so they measure how well the simulator finds unknown bugs. A name has
 // the number of Kafka's issue or the hash of Redpanda's fix.
 func fixes() []Plant {
