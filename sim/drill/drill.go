@@ -1,7 +1,6 @@
 package drill
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,7 +64,7 @@ func (d *Driller) Drill(ctx context.Context, on world.Seams) {
 	if d.Keys != nil {
 		key = d.Keys.Clone()
 	}
-	bucket := cmp.Or(d.Store.watched, &d.Store.Bucket).Clone()
+	bucket := d.Store.Points().Clone()
 	cluster, point, ok := d.choose(ctx, bucket, on.Clock.Wall())
 	if !ok {
 		return

@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -107,6 +108,9 @@ func (s *Store) ResetStreak() { s.streak.Store(0) }
 
 // EndsWhole reports whether a restore point was written since ResetStreak, and the latest one is whole.
 func (s *Store) EndsWhole() bool { return s.streak.Load() > 0 }
+
+// Points returns the bucket that has the restore points.
+func (s *Store) Points() *simstore.Bucket { return cmp.Or(s.watched, &s.Bucket) }
 
 // Watch makes the drills restore from another store, which the cluster uses instead of Client.
 func (s *Store) Watch(other *world.Store) { s.watched, other.Writing = &other.Bucket, s.writing }

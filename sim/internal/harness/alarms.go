@@ -25,7 +25,7 @@ func (r *run) checkAlarm(n *world.Node, e event.Event) {
 	if !slices.Contains(diskAlarms[:], e.Kind()) {
 		return
 	}
-	if !r.drewFaults || r.plan.CopiesLostMax > 0 { // a script may damage disks without the injector
+	if r.plan.CopiesLostMax > 0 { // a script may damage disks without the injector
 		return
 	}
 	attrs := fmt.Sprint(e.Attrs())

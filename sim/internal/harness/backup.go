@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/drill"
 	"github.com/moldau/moldau/sim/world"
@@ -24,6 +25,9 @@ const (
 type driller = drill.Driller
 
 func resetStreak(d *driller) { d.Store.ResetStreak() }
+
+// pointsOf returns the bucket of the restore points, and whether the newest point may expire.
+func pointsOf(d *driller) (bucket *simstore.Bucket, lapses bool) { return d.Store.Points(), d.Lapses }
 
 // requireBackup requires that the newest restore point is whole and was written after the heal, and
 // that the run has had a drill. If both hold already, it does not affect the schedule.

@@ -1,7 +1,9 @@
 package harness
 
 import (
+	"cmp"
 	"errors"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -29,12 +31,15 @@ const filesEvery = 1500 * time.Millisecond
 func (r *run) newLedger() *truth.Ledger {
 	return truth.New(truth.Config{
 		Decrypt: r.decrypt, Groups: r.plan.Groups, Report: r.falseBelief, CompactedLater: workload.ScratchTopic,
-		Moment:       func(node int32, kind string) { r.trials.Offer(node, kind) },
-		Deleted:      func(id [16]byte) bool { return r.newestImage().Topic(id) == nil },
-		TierStart:    r.tierStart,
-		IDExpiration: r.plan.IdExpiration,
-		GroupSizeMax: r.plan.GroupSizeMax,
+		Moment:            func(node int32, kind string) { r.trials.Offer(node, kind) },
+		Deleted:           func(id [16]byte) bool { return r.newestImage().Topic(id) == nil },
+		TierStart:         r.tierStart,
+		IDExpiration:      r.plan.IdExpiration,
+		ProducerEpochLast: cmp.Or(r.plan.Nodes[0].Tuning.ProducerEpochLast, math.MaxInt16-1),
+		NowMs:             func() int64 { return r.watch.Latest().UnixMilli() },
+		GroupSizeMax:      r.plan.GroupSizeMax,
 		Expired: func(id string) {
+			r.causes.Expired(id)
 			r.recorder.Event(history.Event{Kind: history.EventIDExpired, Node: history.Unknown, Name: id})
 		},
 		MayHaveLost: func(p probe.Partition, synced bool) bool {
@@ -71,7 +76,6 @@ func (r *run) observe(n *world.Node, process int, alive func() bool) probe.Open 
 	if r.o.Checks.NoBeliefs && r.plan.IdExpiration == 0 && !r.plan.deadlines {
 		return nil
 	}
-	r.trials.Watch(n)
 	return r.ledger.Observe(truth.Process{Node: n.ID, Number: process, Alive: alive})
 }
 
@@ -133,10 +137,10 @@ func (r *run) checkFilesWhile(stop <-chan struct{}) {
 	nodes := r.world.Nodes()
 	for i := 0; r.world.Sleep(filesEvery, stop); i++ {
 		n := nodes[i%len(nodes)]
-		r.ledger.CheckFiles(n.ID, n.Disk.Peek(), r.mayFillDisks())
+		r.ledger.CheckFiles(n.ID, n.Disk.Peek(), r.filledDisks())
 	}
 	for _, n := range nodes {
-		r.ledger.CheckFiles(n.ID, n.Disk.Peek(), r.mayFillDisks())
+		r.ledger.CheckFiles(n.ID, n.Disk.Peek(), r.filledDisks())
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock/simclock"
+	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/simhook/guard"
 	"github.com/moldau/moldau/internal/simhook/simcore"
@@ -21,6 +22,7 @@ import (
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/replay"
 	"github.com/moldau/moldau/sim/internal/setup"
+	"github.com/moldau/moldau/sim/internal/snapshots"
 	"github.com/moldau/moldau/sim/internal/trial"
 	"github.com/moldau/moldau/sim/internal/truth"
 	"github.com/moldau/moldau/sim/schedule"
@@ -123,7 +125,9 @@ type run struct {
 	doubts   *doubts
 	ledger   *truth.Ledger
 	keys     secrets.Keys
-	trials   *trial.Trials // nil if they are off
+	metadata *snapshots.Watcher // nil if beliefs are off
+	backups  *simstore.Bucket   // nil unless planBackups has added backups
+	trials   *trial.Trials      // nil if they are off
 	aimer    *aim.Aimer
 	causes   *causes.Log // nil if the checker is off
 	surveyor *surveyor
@@ -236,8 +240,12 @@ func (r *run) build() (err error) {
 	r.world.Marks.Spans = r.causes.Span
 	r.attachAim()
 	r.attachTrials()
+	if !r.o.Checks.NoBeliefs {
+		r.metadata = snapshots.Watch(r.world, r.ledger.Intact, r.falseBelief)
+	}
 	r.shortenLag()
 	r.planScratch()
+	r.planBackups()
 	r.planDeadlines()
 	speeds := r.streams.Stream("disk-speed")
 	if r.plan.Store != nil {
@@ -307,6 +315,7 @@ func (r *run) done() Done {
 		Marks: map[string]int64{}, Reads: r.meter.Reads(), Setup: r.summary(), Record: r.record,
 	}
 	r.ledger.Checks(d.Marks)
+	r.metadata.Checks(d.Marks)
 	maps.Copy(d.Marks, r.surveyor.required)
 	for _, m := range r.world.Marks.All() {
 		d.Marks[m.Name] = m.Fired

@@ -90,6 +90,7 @@ func (r *run) work() error {
 	})
 	var faults sync.WaitGroup
 	r.wg.Go(func() { r.checkFilesWhile(r.stop) })
+	r.wg.Go(func() { r.checkPointsWhile(r.stop) })
 	r.wg.Go(func() { r.recordWatermarks(r.stop) })
 	r.wg.Go(func() { r.trials.Run(r.stop) })
 	if len(r.world.Nodes()) > 1 {

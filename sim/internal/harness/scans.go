@@ -184,6 +184,7 @@ func (r *run) images() {
 		if img := n.Image(); img != nil {
 			workload.ScanImage(r.recorder, n.ID, img)
 		}
+		r.metadata.CheckImage(n)
 	}
 }
 

@@ -113,6 +113,9 @@ type Plan struct {
 	Undo func(*workload.Env)
 	// Emitted, if not nil, receives the events of all nodes. It must not block.
 	Emitted func(*world.Node, event.Event)
+	// Diverges is set if the script often makes a leader lose records that it has appended. The nodes then take
+	// backups, which may have such records.
+	Diverges bool
 	// Driller is set if the nodes take backups.
 	Driller *driller
 	// Generated is set if the seed has chosen the features.

@@ -62,6 +62,8 @@ type episode struct {
 	over      bool // the model is no longer valid
 	// rolls is set if the topic has the nodes' small segments. A client cannot see when they roll.
 	rolls bool
+	// sips is set if the members take only a few records at a time. A batch then outlasts many fetches and loads.
+	sips bool
 }
 
 // Run implements Actor.
@@ -74,6 +76,7 @@ func (q Queuer) Run(env *actor.Env) {
 			limit: actor.Pick[int16](draw, 2, 3, 5, 7), backoff: actor.Pick(draw, 0, 0, 200*time.Millisecond), committed: draw.IntN(2) == 0,
 			delays: draw.IntN(2) == 0, renewals: draw.IntN(4) > 0, letters: draw.IntN(3) > 0, copies: draw.IntN(3) > 0,
 		}}
+		e.sips = draw.IntN(3) == 0
 		for i := range e.members {
 			e.members[i] = queueMember{id: fmt.Sprint("m", i), Client: actor.NewClient(env, q.Timeout)}
 		}
@@ -247,7 +250,7 @@ func (e *episode) play() {
 			e.transact(draw.IntN(len(e.logs)), func() { e.fetch(m, e.anyFetch(), nil) })
 		case n < 34 && draw.IntN(2) == 0:
 			e.deleteRecords(draw.IntN(len(e.logs)))
-		case n < 35: // the broker unloads the partitions
+		case n < 35, n < 38 && e.sips: // the broker unloads the partitions
 			for i := range e.members {
 				e.leave(&e.members[i])
 			}

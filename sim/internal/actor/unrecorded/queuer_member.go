@@ -34,11 +34,15 @@ type queueFetch struct {
 
 func (e *episode) anyFetch() queueFetch {
 	draw := e.Env.Rand
-	return queueFetch{
+	f := queueFetch{
 		wait: actor.Pick(draw, 0, 20*time.Millisecond, 20*time.Millisecond, queuePrompt+50*time.Millisecond), minBytes: actor.Pick[int32](draw, 0, 1, 1, 1, 1, 1, 1<<20),
 		maxBytes: actor.Pick[int32](draw, 1, 500, 3000, 1<<20, 1<<20), maxRecords: actor.Pick[int32](draw, 1, 3, 10, 40, 200), batchSize: actor.Pick[int32](draw, 1, 4, 200),
 		mode: int8(draw.IntN(2)), reopens: draw.IntN(12) == 0, forgets: draw.IntN(6) == 0, acks: draw.IntN(2) == 0,
 	}
+	if e.sips {
+		f.maxRecords, f.mode, f.acks = 1+draw.Int32N(3), 1, true
+	}
+	return f
 }
 
 // connect reports whether a member has a connection to the leader. A new connection has no session.

@@ -104,6 +104,8 @@ func (c *randomClient) nextStint(last *membership, id string) *membership {
 			m.group = actor.Pick(draw, c.member.Others...)
 		}
 		m.subscribe()
+	} else if c.oneIn(3) {
+		m.subscribe()
 	}
 	if c.oneIn(8) && last.id != "" {
 		m.id = last.id

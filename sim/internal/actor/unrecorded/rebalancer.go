@@ -13,7 +13,7 @@ import (
 )
 
 // Rebalancer is a group member that reports the partitions that it owns to an Ownership. Until Calm,
-// it leaves, dies, pauses for longer than its session, and restarts with another protocol. It consumes
+// it leaves, dies, pauses for longer than its session, gets stuck in a revocation, and restarts with another protocol. It consumes
 // no records and is not recorded in the history.
 type Rebalancer struct {
 	Group  string
@@ -32,6 +32,9 @@ type Rebalancer struct {
 	Ownership      *Ownership
 }
 
+// stuckOneIn is the inverse probability that a process never confirms a revocation.
+const stuckOneIn = 6
+
 // rebalancer is a running Rebalancer.
 type rebalancer struct {
 	Rebalancer
@@ -45,6 +48,7 @@ type rebalancer struct {
 	assigned []actor.Part
 	owned    []actor.Part // assigned, and the partitions that are not yet revoked
 	revokeIn int          // heartbeats until the revocation completes
+	stuck    bool         // it never confirms a revocation
 	full     bool         // the next heartbeat must have all fields
 	regex    bool
 	assignor *string
@@ -96,12 +100,16 @@ func (m *rebalancer) step() {
 	if m.classic {
 		beat = m.classicHeartbeat
 	}
-	if beat() && len(m.owned) > 0 && m.commit(m.owned, m.epoch) {
+	if beat() && !m.stalls() && len(m.owned) > 0 && m.commit(m.owned, m.epoch) {
 		m.Ownership.claim(m.Env, m.owned, sent+int64(m.Session)*4/5) // the margin covers clock drift
 		m.commitAsZombie()
 	}
 	m.Pause(m.Every)
 }
+
+// stalls reports whether the member is stuck in a revocation. It then renews no lease, because the coordinator
+// removes it after its rebalance timeout, which equals its session timeout.
+func (m *rebalancer) stalls() bool { return m.stuck && len(m.owned) > len(m.assigned) && !m.classic }
 
 // call sends a request to the coordinator. It returns nil if there is no response.
 func (m *rebalancer) call(req kmsg.Request, least int16, limit time.Duration) kmsg.Response {
@@ -153,6 +161,7 @@ func (m *rebalancer) restart() {
 	m.restarts++
 	m.id, m.classic, m.regex = fmt.Sprint(m.Env.Name, "-", m.restarts), m.Env.Rand.Float64() < m.Classic, m.Env.Rand.IntN(3) == 0
 	m.assignor = []*string{nil, new("uniform"), new("range")}[m.Env.Rand.IntN(3)]
+	m.stuck = !m.Env.IsCalm() && m.Env.Rand.IntN(stuckOneIn) == 0
 	if m.classic {
 		m.id = ""
 	}
@@ -201,7 +210,7 @@ func (m *rebalancer) leave() {
 // heartbeats.
 func (m *rebalancer) heartbeat() bool {
 	req := m.newHeartbeat()
-	if m.revokeIn--; m.revokeIn < 0 && len(m.owned) > len(m.assigned) {
+	if m.revokeIn--; m.revokeIn < 0 && !m.stuck && len(m.owned) > len(m.assigned) {
 		m.former, m.formerEpoch = without(m.owned, m.assigned), m.epoch
 		m.Ownership.release(m.Env, m.former)
 		m.owned, m.full = m.assigned, true
@@ -232,6 +241,9 @@ func (m *rebalancer) heartbeat() bool {
 // describeSelf sets the fields that a member omits while they do not change.
 func (m *rebalancer) describeSelf(req *kmsg.ConsumerGroupHeartbeatRequest) {
 	req.RebalanceTimeoutMillis, req.ServerAssignor = int32(3*m.Session.Milliseconds()), m.assignor
+	if m.stuck {
+		req.RebalanceTimeoutMillis = int32(m.Session.Milliseconds())
+	}
 	for _, t := range m.Topics {
 		req.SubscribedTopicNames = append(req.SubscribedTopicNames, t.Spec.Name)
 	}

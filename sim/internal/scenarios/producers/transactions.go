@@ -105,15 +105,12 @@ func TransactionClients(draw *rand.Rand, topics []*workload.Topic, endings chan<
 }
 
 // probingClients draws the clients that send requests which a correct producer rarely sends. Like
-// audits, they could fail a run before a checker sees a planted bug, so they run only with the audits.
+// an audit, a Prober could fail a run before a checker sees a planted bug, so it runs only with the audits.
 func probingClients(draw *rand.Rand, outputs []*workload.Topic) (clients []workload.Actor) {
-	if !invariant.Enabled {
-		return nil
-	}
-	if draw.IntN(3) > 0 {
+	if draw.IntN(3) > 0 && invariant.Enabled {
 		clients = append(clients, unrecorded.Prober{Every: draws.OneOf(draw, 30*time.Millisecond, 150*time.Millisecond), Timeout: draws.ClientTimeout})
 	}
-	if draw.IntN(3) == 0 {
+	if draw.IntN(2) == 0 {
 		clients = append(clients, unrecorded.RandomTxnClient{ID: "fumbled", Topics: outputs, Timeout: draws.ClientTimeout})
 	}
 	return clients

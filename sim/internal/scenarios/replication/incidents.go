@@ -56,8 +56,8 @@ func (p incident) scenario(name, about string, scene func(s *harness.Stage, lead
 				faults = faults.With(draws.FrequentFaults(2*time.Second, "disk-slow")...)
 			}
 			return harness.Plan{
-				FullSize: true,
-				Nodes:    p.nodeConfigs(d), Topics: topics, Net: draws.LAN(d.Rand), Faults: faults, CopiesLostMax: p.copiesLost,
+				FullSize: true, Diverges: true,
+				Nodes: p.nodeConfigs(d), Topics: topics, Net: draws.LAN(d.Rand), Faults: faults, CopiesLostMax: p.copiesLost,
 				Clients: func(topics []*workload.Topic) []workload.Actor {
 					steady := workload.Producer{
 						Topics: topics, Acks: -1, RecordsMax: 3, ValueBytes: 64, PartsMax: 1, InFlight: inFlightMax, Every: 30 * time.Millisecond, Timeout: draws.ClientTimeout,

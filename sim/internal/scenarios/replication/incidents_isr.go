@@ -128,8 +128,12 @@ func EmptiedUnderItsName() harness.Scenario {
 		func(s *harness.Stage, leader *world.Node, others []*world.Node) {
 			follower := others[0]
 			follower.Kill()
-			s.Wipe(follower)
 			s.BlockOneWay(leader, follower)
+			if s.Rand.IntN(4) == 0 {
+				s.Wipe(follower)
+			} else { // it returns while its last position is still recent
+				emptyAndStart(s, follower)
+			}
 			s.Start(follower)
 			s.SleepAbout(harness.WithinSession)
 			leader.Kill()

@@ -2,10 +2,12 @@ package replication
 
 import (
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/net/simnet"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
+	"strings"
 )
 
 // BareMajority stops two of five nodes, the most that the cluster tolerates.
@@ -197,7 +199,18 @@ func SlowFollower() harness.Scenario {
 					}
 					s.World.Trace("inject", "slow-follower: "+leader.Host+" "+follower)
 					s.Available(s.Topics[0], 0, follower+" was cut off from "+leader.Host+", the leader", harness.LaggingMax)
-					s.World.Fabric.Partition(leader.Host, follower)
+					switch s.Rand.IntN(2) {
+					case 0:
+						s.World.Trace("inject", "VARIANT trickle")
+						defer s.Injector.Site("script", leader).Link(leader.Host, follower, func(l *simnet.Link) { l.BytesPerSecond = 1000 })()
+					case 1:
+						s.World.Trace("inject", "VARIANT hang")
+						for _, n := range s.World.Nodes() {
+							if n.Host == follower {
+								defer n.Disk.Hang(func(name string) bool { return strings.Contains(name, "/t0-0/") })()
+							}
+						}
+					}
 					s.World.Sleep(s.Between(harness.LaggingMax, 2*harness.LaggingMax), s.Stop)
 					s.World.Fabric.Heal(leader.Host, follower)
 				})

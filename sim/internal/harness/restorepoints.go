@@ -1,0 +1,63 @@
+package harness
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/moldau/moldau/broker/config"
+	"github.com/moldau/moldau/sim/internal/draws"
+	"github.com/moldau/moldau/sim/internal/restorepoint"
+	"github.com/moldau/moldau/sim/world"
+)
+
+// This file adds backups to clusters, and compares each restore point with the history.
+
+const (
+	// backupsOneIn is the inverse probability that a cluster with random faults takes backups.
+	backupsOneIn = 4
+	// pointsEvery is the interval at which new restore points are checked. It is shorter than any retention.
+	pointsEvery = 400 * time.Millisecond
+)
+
+// planBackups draws whether a cluster without an object store takes backups. Scenarios that measure time take none,
+// because a backup delays acknowledgements.
+func (r *run) planBackups() {
+	s, p := &r.o.Scenario, &r.plan
+	stored := p.Store != nil || slices.ContainsFunc(p.Nodes, func(n world.NodeConfig) bool { return n.Store != nil })
+	if stored || len(p.Nodes) < 2 || s.Libraries || s.Resumes > 0 || s.Strikes > 0 || p.Prompt > 0 || r.o.Checks.NoBeliefs {
+		return
+	}
+	draw := r.streams.Stream("backups")
+	if !p.Diverges && (!r.drewFaults || p.FullSize || draw.IntN(backupsOneIn) > 0) {
+		return
+	}
+	store, interval := &world.Store{}, draws.OneOf(draw, 200, 500)
+	r.trace("run", fmt.Sprint("moldau.backup.interval.ms=", interval))
+	for i := range p.Nodes {
+		n := &p.Nodes[i]
+		n.Store = store.Open
+		n.Own = append(slices.Clip(n.Own),
+			config.Property{Name: "moldau.store.url", Value: "s3://simulated"},
+			config.Property{Name: "moldau.backup.enable", Value: "true"},
+			config.Property{Name: "moldau.backup.interval.ms", Value: fmt.Sprint(interval)},
+			config.Property{Name: "moldau.backup.retention.ms", Value: "2000"},
+		)
+	}
+	r.backups = &store.Bucket
+}
+
+// checkPointsWhile checks the restore points until stop is closed.
+func (r *run) checkPointsWhile(stop <-chan struct{}) {
+	reader, lapses := restorepoint.Reader{Bucket: r.backups}, false
+	if r.plan.Driller != nil {
+		reader.Bucket, lapses = pointsOf(r.plan.Driller)
+	}
+	for reader.Bucket != nil && !r.o.Checks.NoBeliefs && r.world.Sleep(pointsEvery, stop) {
+		err := reader.Check(r.ledger, !lapses)
+		if err != nil {
+			r.falseBelief("wrong-restore-point", err.Error())
+			return
+		}
+	}
+}
