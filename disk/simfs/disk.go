@@ -42,6 +42,8 @@ type Config struct {
 	SyncLatency time.Duration
 	// Direct states whether mounts support direct writes and reservations.
 	Direct Availability
+	// CreatesWait makes the creation of a file take as long as a sync, as on a file system that commits its journal.
+	CreatesWait bool
 }
 
 // Availability states whether mounts have a feature.

@@ -51,6 +51,9 @@ func (d *Disk) waits(op simcore.Op, name string) (delay time.Duration, held chan
 	if op == OpSync || op == OpSyncDir {
 		delay = d.config.SyncLatency
 	}
+	if op == OpCreate && d.config.CreatesWait {
+		delay = d.config.SyncLatency
+	}
 	if fits(d.faults.Match, name) {
 		switch op {
 		case OpRead, OpWrite:

@@ -176,9 +176,10 @@ func length(bufs [][]byte) (n int64) {
 
 // fault describes the fault that is injected into one write.
 type fault struct {
-	part  int64 // number of bytes that are delivered
-	reset bool  // the connection is reset after them
-	lost  bool  // nothing is delivered, but the write appears to succeed
+	part     int64 // number of bytes that are delivered
+	reset    bool  // the connection is reset after them
+	lost     bool  // nothing is delivered, but the write appears to succeed
+	tooLarge bool  // see Link.WriteBytesMax
 }
 
 // fault draws the fault for a write of all bytes.
@@ -188,6 +189,9 @@ func (c *conn) fault(all int64) fault {
 	defer f.mu.Unlock()
 	if all <= 0 || c.out.link.from == c.out.link.to || c.writeError(f.now()) != nil {
 		return fault{part: all}
+	}
+	if limit := c.out.link.props.WriteBytesMax; limit > 0 && all > limit {
+		return fault{tooLarge: true}
 	}
 	if c.accepted && c.losesReply() {
 		return fault{lost: true}
@@ -215,6 +219,10 @@ func (c *conn) finish(fault fault, done, all int64) (int64, error) {
 	c.pair.awaitsResponse = !c.accepted
 	now := f.now()
 	switch {
+	case fault.tooLarge:
+		f.marks.halfOpen.Hit(c.local + "-" + c.remote)
+		c.silence(now)
+		return all, nil
 	case fault.lost:
 		f.marks.loseReply.Hit(c.local + ">" + c.remote)
 		if f.draw.lose.IntN(2) == 0 {

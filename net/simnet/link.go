@@ -37,6 +37,9 @@ type Link struct {
 	// LoseReplyShare is the share of writes by the accepting end that appear to succeed but never
 	// arrive. The connection is then reset or becomes half-open.
 	LoseReplyShare float64
+	// WriteBytesMax is the size above which a write is lost and leaves its connection half-open, as with a wrong
+	// MTU. Zero means no limit.
+	WriteBytesMax int64
 	// RefuseShare is the share of connection attempts that fail with "connection refused".
 	RefuseShare float64
 }

@@ -50,6 +50,8 @@ type NodeConfig struct {
 	CapacityBytes int64
 	// SyncLatency is the duration of a sync in the absence of faults.
 	SyncLatency time.Duration
+	// CreatesWait is simfs.Config.CreatesWait.
+	CreatesWait bool
 }
 
 // Roles is a value of process.roles.
@@ -92,7 +94,7 @@ func (w *World) AddNode(cfg NodeConfig) *Node {
 	n.Disk = simfs.New(simfs.Config{
 		Node: host, Timebase: w.cfg.Timebase, Streams: n.streams.Sub("disk"), Marks: w.Marks, Atlas: w.Atlas,
 		Clock: n.clock.Boot(nil), CapacityBytes: cfg.CapacityBytes,
-		SyncLatency: cfg.SyncLatency,
+		SyncLatency: cfg.SyncLatency, CreatesWait: cfg.CreatesWait,
 	})
 	w.nodes = append(w.nodes, n)
 	return n

@@ -23,16 +23,17 @@ const (
 // planBackups draws whether a cluster without an object store takes backups. Scenarios that measure time take none,
 // because a backup delays acknowledgements.
 func (r *run) planBackups() {
-	s, p := &r.o.Scenario, &r.plan
+	p := &r.plan
 	stored := p.Store != nil || slices.ContainsFunc(p.Nodes, func(n world.NodeConfig) bool { return n.Store != nil })
-	if stored || len(p.Nodes) < 2 || s.Libraries || s.Resumes > 0 || s.Strikes > 0 || p.Prompt > 0 || r.o.Checks.NoBeliefs {
+	if stored || len(p.Nodes) < 2 || r.o.Scenario.Libraries || r.measuresTime() || r.o.Checks.NoBeliefs {
 		return
 	}
 	draw := r.streams.Stream("backups")
 	if !p.Diverges && (!r.drewFaults || p.FullSize || draw.IntN(backupsOneIn) > 0) {
 		return
 	}
-	store, interval := &world.Store{}, draws.OneOf(draw, 200, 500)
+	store, interval := &world.Store{}, draws.OneOf(draw, 200, 500, 1500)
+	store.SetFaults(world.StoreFaults{Delay: draws.OneOf(draw, 0, 100*time.Millisecond, 300*time.Millisecond)}) // logs change during a slow backup
 	r.trace("run", fmt.Sprint("moldau.backup.interval.ms=", interval))
 	for i := range p.Nodes {
 		n := &p.Nodes[i]

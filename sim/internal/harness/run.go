@@ -256,9 +256,15 @@ func (r *run) build() (err error) {
 			n.Store = r.plan.Store.Open
 		}
 		n.SyncLatency = draws.SyncTime(speeds)
+		n.CreatesWait = r.drewFaults && !r.measuresTime() // otherwise no job is overtaken before its first sync
 		r.world.AddNode(n)
 	}
 	return nil
+}
+
+// measuresTime reports whether the scenario guarantees how long a response or a failover takes.
+func (r *run) measuresTime() bool {
+	return r.o.Scenario.Resumes > 0 || r.o.Scenario.Strikes > 0 || r.plan.Prompt > 0
 }
 
 // over aborts a run that exceeded a limit.

@@ -58,6 +58,8 @@ func (t *transition) upgrade() {
 	}
 	if t.epoch, t.target.Epoch = t.generation, t.generation; t.generation == 0 {
 		t.epoch, t.target.Epoch = 2, 1
+	} else if t.rebalancing {
+		t.epoch++
 	}
 	for _, from := range t.upgraded {
 		target := t.partitionsIn(from.Assignment)

@@ -19,9 +19,10 @@ import (
 type transition struct {
 	*Group
 	view core.View
-	// upgraded and generation describe the classic group that has the ID.
-	upgraded   []classic.Member
-	generation int32
+	// upgraded, generation and rebalancing describe the classic group that has the ID.
+	upgraded    []classic.Member
+	generation  int32
+	rebalancing bool
 }
 
 // AuditStep implements core.AuditedType.
@@ -35,7 +36,7 @@ func (m *Type) AuditStep(id string, req *coord.Request) func(kmsg.Response) {
 	}
 	t := &transition{Group: m.snapshot(id, g), view: m.ViewOf(id)}
 	if old, ok := m.Groups.Find(id).(*classic.Group); ok {
-		t.upgraded, t.generation = old.Members(), old.Generation()
+		t.upgraded, t.generation, t.rebalancing = old.Members(), old.Generation(), old.State() != classic.Stable
 	}
 	check := t.checkOf(req)
 	if check == nil {

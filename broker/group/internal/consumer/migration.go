@@ -18,9 +18,12 @@ import (
 func (m *Type) upgrade(id string, old *classic.Group) (g *Group, create func(), f *failure) {
 	g = m.newGroup(id)
 	g.epoch, g.target.Epoch = old.Generation(), old.Generation()
-	if g.epoch == 0 { // the first rebalance is not complete, and a member with epoch 0 would be joining
+	switch {
+	case g.epoch == 0: // the first rebalance is not complete, and a member with epoch 0 would be joining
 		mark.Hit("group.upgraded-in-first-rebalance")
 		g.epoch, g.target.Epoch = modern.EpochInitial+1, modern.EpochInitial
+	case old.State() != classic.Stable: // the rebalance must continue, even if the joining member only replaces a static member
+		g.epoch++
 	}
 	members := old.Members()
 	var obstacle string

@@ -58,6 +58,15 @@ func TestStaticMemberChangesItsProtocol(t *testing.T) {
 	w.wantListed("consumer Stable")
 }
 
+// TestUpgradeDuringRebalance checks that an upgrade does not cancel the rebalance of a classic group. A static member
+// that replaces itself starts no epoch of its own.
+func TestUpgradeDuringRebalance(t *testing.T) {
+	w := newWorld(t)
+	w.join("", staticJoin)
+	w.wantListed("classic CompletingRebalance")
+	w.want(w.beat("a", 0, nil, static), "2 t[0 1 2 3]")
+}
+
 // TestReplacementWithOutdatedTarget checks that the classic group rebalances if the static member that
 // causes the downgrade has another subscription.
 func TestReplacementWithOutdatedTarget(t *testing.T) {

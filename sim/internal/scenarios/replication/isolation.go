@@ -7,7 +7,6 @@ import (
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/workload"
 	"github.com/moldau/moldau/sim/world"
-	"strings"
 )
 
 // BareMajority stops two of five nodes, the most that the cluster tolerates.
@@ -179,7 +178,10 @@ func Asymmetric() harness.Scenario {
 	}
 }
 
-// SlowFollower blocks only the link between the leader and one follower.
+// packetBytes is more than a probe needs, and less than a fetch response with the records of a few seconds.
+const packetBytes = 1400
+
+// SlowFollower blocks only the link between the leader and one follower, or only its large writes.
 func SlowFollower() harness.Scenario {
 	return harness.Scenario{
 		Name:    "slow-follower",
@@ -199,17 +201,11 @@ func SlowFollower() harness.Scenario {
 					}
 					s.World.Trace("inject", "slow-follower: "+leader.Host+" "+follower)
 					s.Available(s.Topics[0], 0, follower+" was cut off from "+leader.Host+", the leader", harness.LaggingMax)
-					switch s.Rand.IntN(2) {
-					case 0:
-						s.World.Trace("inject", "VARIANT trickle")
-						defer s.Injector.Site("script", leader).Link(leader.Host, follower, func(l *simnet.Link) { l.BytesPerSecond = 1000 })()
-					case 1:
-						s.World.Trace("inject", "VARIANT hang")
-						for _, n := range s.World.Nodes() {
-							if n.Host == follower {
-								defer n.Disk.Hang(func(name string) bool { return strings.Contains(name, "/t0-0/") })()
-							}
-						}
+					if s.Rand.IntN(2) == 0 {
+						s.World.Fabric.Partition(leader.Host, follower)
+					} else { // probes pass, so the controller does not know that the link is broken
+						defer s.Injector.Site("script", leader).Link(leader.Host, follower, func(l *simnet.Link) { l.WriteBytesMax = packetBytes })()
+						s.World.Fabric.HalfOpen(leader.Host, follower)
 					}
 					s.World.Sleep(s.Between(harness.LaggingMax, 2*harness.LaggingMax), s.Stop)
 					s.World.Fabric.Heal(leader.Host, follower)

@@ -19,7 +19,7 @@ func uncleanly(name, about string, allowed bool) harness.Scenario {
 				topics[i].Unclean, topics[i].Partitions = allowed, 1
 			}
 			return harness.Plan{
-				Nodes: draws.FourNodes.NodeConfigs(d.Rand), Topics: topics, Net: draws.LAN(d.Rand), Faults: d.Swarm("net-delay", "disk-slow"),
+				Nodes: draws.FourNodes.NodeConfigs(d.Rand), Topics: topics, Net: draws.LAN(d.Rand), Faults: d.Swarm("net-delay", "disk-slow"), Diverges: allowed,
 				Clients: func(topics []*workload.Topic) []workload.Actor { return draws.ClusterClients(d.Rand, topics) },
 				Script:  func(s *harness.Stage) { s.Repeat(func() { leaveBehind(s) }) },
 			}
