@@ -349,6 +349,20 @@ func TestHalfOpen(t *testing.T) {
 	})
 }
 
+func TestLargeWriteIsLost(t *testing.T) {
+	bubble(t, func(w *world) {
+		w.SetLink("a", "b", simnet.Link{WriteBytesMax: 1})
+		client, server := w.pair()
+		w.must(server.SetReadTimeout(time.Hour))
+		w.write(client, "a")
+		_, err := server.Read(make([]byte, 1))
+		w.must(err)
+		w.write(client, "large")
+		_, err = server.Read(make([]byte, 1))
+		w.mustBe("read", err, transport.ErrTimeout)
+	})
+}
+
 func TestClosedPort(t *testing.T) {
 	bubble(t, func(w *world) {
 		client, server := w.pair()

@@ -28,7 +28,7 @@ func Settings(draw *rand.Rand) world.Settings {
 			number("moldau.disk.tail.bytes", 16<<10, 64<<10, 1<<20),
 			{Name: "moldau.disk.direct", Value: strconv.FormatBool(draw.IntN(10) > 0)},
 			number("moldau.replica.stream.window.bytes", 0, 1, 4<<10, 16<<20, 16<<20),
-			number("metadata.log.max.record.bytes.between.snapshots", 200, 1000, 20000, 20971520),
+			number("metadata.log.max.record.bytes.between.snapshots", 1000, 20000, 20971520),
 		},
 		Tuning: tuning(draw),
 	}
