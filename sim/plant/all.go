@@ -6,15 +6,16 @@ import "slices"
 func All() []Plant {
 	return slices.Concat(
 		single(), replicated(), replication(), aimed(), quorum(), consumerGroups(), compaction(), bounds(), dirMoves(), writePath(), streamsGroups(), transactions(), shares(), backups(), deadlines(),
-		encryption(), selfRepair(), tiers(), zones(), services(), processors(), sqlServers(), mirrors(), mirrorMakers(), balancers(), beliefs(), causes(), Histories(), fixes(),
+		encryption(), selfRepair(), tiers(), zones(), services(), processors(), sqlServers(), mirrors(), mirrorMakers(), balancers(), beliefs(), causes(), durableState(), narrowedAllowances(),
+		Histories(), fixes(),
 	)
 }
 
-// fixes returns bugs that Apache Kafka and Redpanda have fixed. They were chosen without regard to
+// fixes returns bugs that other systems, mostly Kafka and Redpanda, have fixed. They were chosen without regard to
 // the scenarios and checkers, so they measure how well the simulator finds unknown bugs. A name has
 // the number of Kafka's issue or the hash of Redpanda's fix.
 func fixes() []Plant {
-	return slices.Concat(transactionFixes(), groupFixes(), compactionFixes(), storageFixes(), replicationFixes(), tierFixes(), controllerFixes())
+	return slices.Concat(transactionFixes(), groupFixes(), compactionFixes(), storageFixes(), replicationFixes(), tierFixes(), controllerFixes(), otherFixes())
 }
 
 // single returns the bugs that can be found with one node.

@@ -43,6 +43,13 @@ type traits struct {
 	sources      []string // the source topics of a streams group's first subtopology
 }
 
+// details holds the logged properties of a member that a probe.Member omits.
+type details struct {
+	pattern     bool // it subscribes with a regular expression
+	reconciling bool // it must revoke partitions, or waits for those that others revoke
+	rebalanceMs int32
+}
+
 // groupKeyOf decodes the record type and the group of a record. key is positioned after them.
 func groupKeyOf(r *record) (kind int16, group string, key kbin.Reader) {
 	key.Src = []byte(r.key)
@@ -82,7 +89,10 @@ func (c *coordination) applyMembership(b *batch, r *record) {
 		g := c.group(id, typ)
 		g.Epoch = value.Int32()
 		c.Groups[id] = g
-	case kind == recordStreamsTopology && !r.tombstone:
+	case kind == recordStreamsTopology && r.tombstone:
+		delete(c.topologies, id)
+	case kind == recordStreamsTopology:
+		c.topologies[id] = true
 		value.Int32()           // the topology epoch
 		value.CompactArrayLen() // the subtopologies
 		value.CompactString()   // the ID of the first
@@ -131,20 +141,23 @@ func (c *coordination) applyMember(kind int16, group, id string, value *kbin.Rea
 	if old, known := members[id]; known {
 		m = old
 	}
+	more := c.details[named{group, id}]
 	switch kind {
 	case recordStreamsMember:
 		m.Instance = text(value.CompactNullableString())
+		skipClient(value)
+		more.rebalanceMs = value.Int32()
 	case recordConsumerMember:
 		m.Instance = text(value.CompactNullableString())
-		fallthrough
+		skipClient(value)
+		m.Subscription = strings.Join(readStrings(value), ",")
+		more.pattern, more.rebalanceMs = text(value.CompactNullableString()) != "", value.Int32()
 	case recordShareMember:
-		value.CompactNullableString() // the rack
-		value.CompactString()         // the client ID
-		value.CompactString()         // the host
+		skipClient(value)
 		m.Subscription = strings.Join(readStrings(value), ",")
 	default:
 		m.Epoch, m.PreviousEpoch = value.Int32(), value.Int32()
-		value.Int8() // the state
+		more.reconciling = value.Int8() != 0
 		switch typ {
 		case consumerGroup:
 			m.Assigned, m.Revoking = readPartitions(value), readPartitions(value)
@@ -154,7 +167,14 @@ func (c *coordination) applyMember(kind int16, group, id string, value *kbin.Rea
 			m.Assigned, m.Revoking = readTasks(value), readTasks(value)
 		}
 	}
-	members[id] = m
+	members[id], c.details[named{group, id}] = m, more
+}
+
+// skipClient skips the rack, the client ID and the host of a member.
+func skipClient(value *kbin.Reader) {
+	value.CompactNullableString()
+	value.CompactString()
+	value.CompactString()
 }
 
 func text(s *string) string {
@@ -218,9 +238,9 @@ func (c *coordination) comparableGroups(got map[string]probe.Group, loaded bool,
 		_, described := got[id]
 		return !described && g.Type == classicGroup && (!loaded || len(g.Members) == 0 || sizeMax > 0 && len(g.Members) > sizeMax)
 	})
-	for id, g := range got { //det:ok entries are independent
-		if _, logged := want[id]; !logged && g.Type == streamsGroup && len(g.Members) == 0 {
-			want[id] = g
+	for id := range c.topologies { //det:ok entries are independent
+		if _, logged := want[id]; !logged && got[id].Type == streamsGroup && len(got[id].Members) == 0 {
+			want[id] = got[id]
 		}
 	}
 	return want

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"github.com/moldau/moldau/linearizability/history"
+	"github.com/moldau/moldau/net/simnet"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/workload"
@@ -144,7 +145,10 @@ func OneWayPartitions() harness.Scenario {
 	}
 }
 
-// SlowFollower blocks only the link between the leader and one follower.
+// packetBytes is more than a probe needs, and less than a fetch response with the records of a few seconds.
+const packetBytes = 1400
+
+// SlowFollower blocks only the link between the leader and one follower, or only its large writes.
 func SlowFollower() harness.Scenario {
 	return harness.Scenario{
 		Name:    "slow-follower",
@@ -164,7 +168,12 @@ func SlowFollower() harness.Scenario {
 					}
 					s.World.Trace("inject", "slow-follower: "+leader.Host+" "+follower)
 					s.Available(s.Topics[0], 0, follower+" was cut off from "+leader.Host+", the leader", harness.LaggingMax)
-					s.World.Fabric.Partition(leader.Host, follower)
+					if s.Rand.IntN(2) == 0 {
+						s.World.Fabric.Partition(leader.Host, follower)
+					} else { // probes pass, so the controller does not know that the link is broken
+						defer s.Injector.Site("script", leader).Link(leader.Host, follower, func(l *simnet.Link) { l.WriteBytesMax = packetBytes })()
+						s.World.Fabric.HalfOpen(leader.Host, follower)
+					}
 					s.World.Sleep(s.Between(harness.LaggingMax, 2*harness.LaggingMax), s.Stop)
 					s.World.Fabric.Heal(leader.Host, follower)
 				})
