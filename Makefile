@@ -180,7 +180,7 @@ bin/sim:
 sim: bin/sim ## simulate a cluster, its clients and faults from a seed (SHRINK=1, TIMELINE=1, PLANT=name, FILE=scenario.json)
 	@bin/sim run $(SIM)
 
-sim-ci: bin/sim ## 600 seeds spread over all scenarios, and the seeds of past bugs; without ENGINE, also a few on wasm
+sim-ci: bin/sim ## 600 seeds spread over all scenarios; without ENGINE, also a few on wasm
 	@bin/sim ci $(SIM)
 
 sim-race: ## one seed of each scenario without third-party libraries, with the race detector (needs a C compiler)
@@ -192,11 +192,17 @@ sim-determinism: bin/sim ## check that seeds repeat exactly, on both engines
 sim-coverage: bin/sim ## list the lines of the broker that no seed reaches
 	@bin/sim coverage -scenario all -spread $(SIM)
 
-hunt: bin/sim ## sweep seeds over all scenarios, resuming after the previous sweep
-	@bin/sim hunt -scenario all -spread $(SIM)
+hunt: bin/sim ## search for bugs, guided by what earlier runs have reached (BUDGET=30m of CPU; SEEDS=1-20000 sweeps those seeds blindly)
+	@bin/sim hunt -scenario all -spread $(if $(BUDGET),-budget $(BUDGET)) $(SIM)
 
-plants: bin/sim ## check that the simulator finds each planted bug (PLANTS=a,b; BUDGET=3m of CPU each; BLIND=1 searches all scenarios; SHRINK=1 also shrinks each failure)
-	@bin/sim plants $(if $(PLANTS),-only $(PLANTS)) $(if $(filter-out 0,$(BLIND)),-blind) $(if $(BUDGET),-budget $(BUDGET)) $(SIM)
+hunt-compare: bin/sim ## count how often a guided and a blind sweep reach the rarest states (BUDGET=30m of CPU for each of three sweeps)
+	@bin/sim compare $(if $(BUDGET),-budget $(BUDGET)) $(SIM)
+
+regressions: bin/sim ## check that the stored run of each past bug fails without its fix and passes with it (PLANTS=a,b; SAMPLE=5 SEED=1; OPTIONS=nudge=1)
+	@bin/sim regressions $(if $(PLANTS),-only $(PLANTS)) $(if $(SAMPLE),-sample $(SAMPLE)) $(SIM)
+
+plants: bin/sim ## check that the simulator finds each planted bug (PLANTS=a,b; BUDGET=3m of CPU each; BLIND=1 searches all scenarios; SHRINK=1 also shrinks each failure; STORE=1 stores it as a regression)
+	@bin/sim plants $(if $(PLANTS),-only $(PLANTS)) $(if $(filter-out 0,$(BLIND)),-blind) $(if $(filter-out 0,$(STORE)),-store) $(if $(BUDGET),-budget $(BUDGET)) $(SIM)
 
 mutants: bin/sim ## count the mutants that the simulator and the tests catch (SAMPLE=100, SEED=1, BUDGET=60s, ONLY=id,id or @file, TESTS=none|own|broker|all)
 	@bin/sim mutants $(if $(SAMPLE),-sample $(SAMPLE)) $(if $(BUDGET),-budget $(BUDGET)) $(if $(ONLY),-only "$(ONLY)") $(if $(TESTS),-tests $(TESTS)) $(SIM) $(ARGS)

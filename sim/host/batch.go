@@ -150,7 +150,7 @@ func (r *runner) close() {
 
 // stdout returns the path of a job's output file.
 func (r *runner) stdout(j job, attempt int) string {
-	return filepath.Join(r.work, fmt.Sprintf("%s-%d-%d.jsonl", j.scenario, j.seed, attempt))
+	return filepath.Join(r.work, fmt.Sprintf("%s-%d%s-%d.jsonl", j.scenario, j.seed, j.suffix, attempt))
 }
 
 // params returns the engine parameters for a job.
@@ -284,26 +284,38 @@ func (r *runner) check(out *outcome) {
 // each runs jobs in parallel and passes the outcomes to take sequentially, in order of completion.
 // It stops when take returns false.
 func (r *runner) each(ctx context.Context, jobs []job, take func(*outcome) bool) error {
+	return r.draw(ctx, func() (j job, ok bool) {
+		if len(jobs) == 0 {
+			return j, false
+		}
+		j, jobs = jobs[0], jobs[1:]
+		return j, true
+	}, take)
+}
+
+// draw is like each, but gets the jobs from next until that returns false. It never calls next and
+// take concurrently.
+func (r *runner) draw(ctx context.Context, next func() (job, bool), take func(*outcome) bool) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var (
 		wg    sync.WaitGroup
 		mu    sync.Mutex
-		next  int
 		ended bool
 		first error
 	)
-	for range min(r.o.jobs, max(runtime.NumCPU(), 1)*4, len(jobs)) {
+	for range min(r.o.jobs, max(runtime.NumCPU(), 1)*4) {
 		wg.Go(func() {
 			for {
 				mu.Lock()
-				if ended || next == len(jobs) {
-					mu.Unlock()
+				j, ok := job{}, false
+				if !ended {
+					j, ok = next()
+				}
+				mu.Unlock()
+				if !ok {
 					return
 				}
-				j := jobs[next]
-				next++
-				mu.Unlock()
 				out, err := r.run(ctx, j)
 				mu.Lock()
 				switch {

@@ -6,8 +6,10 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/moldau/moldau/sim/internal/replay"
 	"github.com/moldau/moldau/sim/plant"
 	"github.com/moldau/moldau/sim/scenario"
 )
@@ -45,12 +47,21 @@ func splitBlind(o *options, plants []plant.Plant) (s *blindSweep, known []plant.
 		s.o.scenarios = scenario.All()
 	}
 	if len(o.seeds) == 0 {
-		first := 1 + rand.Uint64N(blindSeedMax)
-		for i := range uint64(blindSeeds) {
-			s.o.seeds = append(s.o.seeds, first+i)
-		}
+		s.o.seeds = randomSeeds(blindSeeds)
+	}
+	if !strings.Contains(o.guest, "ending=") {
+		s.o.guest = strings.TrimSpace(o.guest + " " + replay.Reduction{Ending: replay.Mixed}.String())
 	}
 	return s, known
+}
+
+// randomSeeds returns n consecutive seeds.
+func randomSeeds(n int) (seeds []uint64) {
+	first := 1 + rand.Uint64N(blindSeedMax)
+	for i := range uint64(n) {
+		seeds = append(seeds, first+i)
+	}
+	return seeds
 }
 
 // run searches for each bug, prints the results and returns the number of bugs that it missed.
@@ -88,8 +99,8 @@ func (s *blindSweep) run(ctx context.Context, sound *runner, out io.Writer) (mis
 // same run passes without the bug.
 type blindHunt struct {
 	plant     plant.Plant
-	without   func(context.Context, job) (*outcome, error) // runs the guest without the bug
-	options   string                                       // guest options
+	without   runFunc // runs the guest without the bug
+	options   string  // guest options
 	budget    time.Duration
 	*cpuMeter // includes the runs that also fail without the bug
 

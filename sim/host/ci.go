@@ -17,8 +17,7 @@ import (
 const (
 	ciSeeds     = 600
 	ciWasmSeeds = 8
-	// ciDuration is the mean duration of these runs. Corpus entries keep the duration with which
-	// their bugs were found.
+	// ciDuration is the mean duration of these runs.
 	ciDuration = 30 * time.Second
 )
 
@@ -46,25 +45,30 @@ func runCI(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if note != "" {
 		fmt.Fprintln(out, note)
 	}
-	corpus, err := o.corpusJobs(first.String())
-	if err != nil {
-		return exitBroken, err
-	}
-	again, err := o.corpusJobs(engine.Wasm.String())
-	if err != nil {
-		return exitBroken, err
-	}
 	o.durations = ciDurations()
 	jobs := firstAgain(o.jobsOf())
-	status, err := runOn(ctx, o, first.String(), append(corpus, jobs...), out)
+	status, err := runOn(ctx, o, first.String(), jobs, out)
 	if err != nil || status != exitOK || first == engine.Wasm || o.engine != "" {
 		return status, err
 	}
+	var again []job
 	for _, j := range jobs[:min(ciWasmSeeds, len(jobs))] {
 		j.again = false // sim/selftest tests the determinism of this engine
 		again = append(again, j)
 	}
 	return runOn(ctx, o, engine.Wasm.String(), again, out)
+}
+
+// runOn runs jobs on one engine.
+func runOn(ctx context.Context, o *options, engine string, jobs []job, out io.Writer) (int, error) {
+	own := *o
+	own.scenarios = scenariosOf(jobs)
+	r, err := newRunner(ctx, &own, engine, out)
+	if err != nil {
+		return exitBroken, err
+	}
+	defer r.close()
+	return r.batch(ctx, jobs, o.keepGoing, out)
 }
 
 // firstAgain marks the first job of each scenario to be run twice.

@@ -168,7 +168,7 @@ func (r *runner) replay(o *outcome) string {
 	program, options := "bin/sim run", j.options
 	if p, err := plant.Find(r.o.plant); err == nil { // the plant adds its own options
 		command, program = command+" PLANT="+p.Name, program+" -plant "+p.Name
-		options = strings.TrimSpace(strings.Replace(options, p.Options(""), "", 1))
+		options = optionsWithout(p, options)
 	}
 	blind := r.o.plant != "" && r.o.blind
 	budgets := r.o.events != eventsMaxDefault || r.o.reads != readsMaxDefault

@@ -66,7 +66,12 @@ func TestUsageErrors(t *testing.T) {
 		{"run -file doc.go", "not a scenario file"},
 		{"hunt -seeds 1 -shrink", "only by run and plants"},
 		{"ci -timeline", "only by run"},
-		{"hunt", "SEEDS=1-20000"},
+		{"run -seeds 1 -options ending=happy", "safety"},
+		{"run -seeds 1 -options branch=soon", "3120.14"},
+		{"compare -seeds 1", "its own seeds"},
+		{"plants -store", "with -only"},
+		{"plants -store -blind -only ack-before-sync", "not blind"},
+		{"regressions -only weed", "weed.json"},
 	} {
 		var out, errs bytes.Buffer
 		if status := host(t.Context(), strings.Fields(c.args), &out, &errs); status != exitBroken || !strings.Contains(errs.String(), c.message) {
@@ -224,23 +229,6 @@ func TestFirstDifference(t *testing.T) {
 		got, err := firstDifference(a, b)
 		if err != nil || (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%q and %q: %q, %v", c.a, c.b, got, err)
-		}
-	}
-}
-
-// The corpus names only existing scenarios and engines.
-func TestCorpus(t *testing.T) {
-	f, err := os.Open("../../" + corpusFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	if _, err := readCorpus(f); err != nil {
-		t.Error(err)
-	}
-	for _, bad := range []string{"mixed", "mixed x native", "nothing 1 native", "mixed 1 steam", "mixed 1 native faults=soon"} {
-		if _, err := readCorpus(strings.NewReader(bad)); err == nil {
-			t.Errorf("%q passes", bad)
 		}
 	}
 }

@@ -42,16 +42,21 @@ type huntRun struct {
 	CPU      float64 `json:"cpuSeconds"`
 }
 
+// huntDurations returns the durations that each scenario gets in a blind sweep.
+func huntDurations() []time.Duration {
+	return []time.Duration{durationDefault, durationDefault / 2, durationDefault * 2, durationDefault / 4}
+}
+
 // runHunt runs the seeds that no earlier sweep has run on any commit, and continues after
-// violations. It may be interrupted at any time.
+// violations. It may be interrupted at any time. Without seeds, it runs a guided search.
 func runHunt(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if len(o.seeds) == 0 {
-		return exitBroken, errors.New("no seeds: make hunt SEEDS=1-20000")
+		return runGuided(ctx, o, out)
 	}
 	if err := os.MkdirAll(o.out, 0o755); err != nil {
 		return exitBroken, err
 	}
-	o.durations = []time.Duration{durationDefault, durationDefault / 2, durationDefault * 2, durationDefault / 4}
+	o.durations = huntDurations()
 	before, err := readHunts(o.out)
 	if err != nil {
 		return exitBroken, err

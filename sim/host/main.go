@@ -22,7 +22,9 @@ const (
 var commands = map[string]func(ctx context.Context, o *options, out io.Writer) (int, error){
 	"run":         runSeeds,
 	"ci":          runCI,
-	"corpus":      runCorpus,
+	"regressions": runRegressions,
+	"corpus":      runRegressions, // the former name
+	"compare":     runCompare,
 	"determinism": runDeterminism,
 	"hunt":        runHunt,
 	"coverage":    runCoverage,

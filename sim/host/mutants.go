@@ -35,7 +35,7 @@ type mutantOptions struct {
 }
 
 func (m *mutantOptions) register(f *flag.FlagSet) {
-	f.IntVar(&m.sample, "sample", 100, "mutants: number of mutants, which -seeds chooses")
+	f.IntVar(&m.sample, "sample", 100, "mutants, regressions: how many to run; -seeds chooses them")
 	f.IntVar(&m.baseline, "baseline", 3, "mutants: number of runs of each scenario that find the mutants that it reaches")
 	f.IntVar(&m.together, "together", 10, "mutants: maximum number of surviving mutants that share a run")
 	f.StringVar(&m.tests, "tests", "broker", "mutants: the package tests to run: none; own (those of the mutated package, for the simulator's survivors); broker (also those of package broker); or all (also the own tests of caught mutants)")

@@ -46,6 +46,8 @@ type options struct {
 	file      string // the scenario file
 	shrink    bool
 	timeline  bool
+	store     bool          // plants: store each bug as a regression
+	sampled   bool          // -sample was given
 	names     bool          // plants: only print the names
 	blind     bool          // plants: ignore the bugs' scenarios and checkers
 	budget    time.Duration // plants: CPU time per bug
@@ -77,18 +79,19 @@ func parseOptions(args []string, errs io.Writer) (*options, error) {
 	f.BoolVar(&o.twice, "twice", false, "run every seed twice and compare")
 	f.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of parallel runs")
 	f.StringVar(&o.out, "out", "out/sim", "directory in which failures are saved")
-	f.StringVar(&o.guest, "options", "", "space-separated guest options: faults=none,name,name:2s,-name changes the faults; without=rule,rule disables replication rules; schedule=uniform:8 or schedule=priorities:10000 sets the goroutine schedule; rounds, idle, nodes and heal describe a shrunk run")
+	f.StringVar(&o.guest, "options", "", "space-separated guest options: faults=none,name,name:2s,-name changes the faults; without=rule,rule disables replication rules; schedule=uniform:8 or schedule=priorities:10000 sets the goroutine schedule; rounds, idle, nodes and heal describe a shrunk run; ending=safety skips the checks of progress; branch and nudge vary a run")
 	f.Uint64Var(&o.events, "events", eventsMaxDefault, "maximum number of trace events per run")
 	f.Uint64Var(&o.reads, "reads", readsMaxDefault, "maximum number of clock reads per run")
 	f.IntVar(&o.times, "times", 0, "determinism: number of runs per seed")
-	f.StringVar(&o.only, "only", "", "select plants (a,b), mutants (a,b or @FILE), or worlds or rules (a;b)")
+	f.StringVar(&o.only, "only", "", "select plants or regressions (a,b), mutants (a,b or @FILE), or worlds or rules (a;b)")
 	f.StringVar(&o.plant, "plant", "", "run: plant this bug, and use its scenario")
 	f.StringVar(&o.file, "file", "", "run: replay a scenario file that -shrink saved")
 	f.BoolVar(&o.shrink, "shrink", false, "run, plants: remove faults, operations, clients and nodes while a violation remains")
 	f.BoolVar(&o.timeline, "timeline", false, "run: write timeline.html even if the run does not fail")
+	f.BoolVar(&o.store, "store", false, "plants: shrink a failure of each bug that -only names, and store it as a regression in "+regressionsDir)
 	f.BoolVar(&o.names, "names", false, "plants: print the names of the bugs and exit")
 	f.BoolVar(&o.blind, "blind", false, "plants: search all scenarios, and accept any failure that the bug causes")
-	f.DurationVar(&o.budget, "budget", blindBudgetDefault, "plants: CPU time per bug, unlimited by default unless the search is blind; mutants: CPU time of the simulator per mutant, one minute by default")
+	f.DurationVar(&o.budget, "budget", blindBudgetDefault, "plants: CPU time per bug, unlimited by default unless the search is blind; mutants: CPU time of the simulator per mutant, one minute by default; hunt: CPU time of a guided search, unlimited by default; compare: CPU time of each sweep, 30 minutes by default")
 	f.BoolVar(&o.guards, "guards", false, "explore: disable each rule of the replication contract in turn")
 	f.IntVar(&o.states, "states", 60_000_000, "explore: maximum number of states per world")
 	f.DurationVar(&o.limit, "limit", 0, "explore: time limit per world, 0 for no limit; -shrink: time limit per failure, 0 for "+shrinkLimitDefault.String())
@@ -103,6 +106,7 @@ func parseOptions(args []string, errs io.Writer) (*options, error) {
 		}
 	}
 	o.timed = given(f, "duration")
+	o.sampled = given(f, "sample")
 	o.budgeted = given(f, "budget")
 	o.mutants.budget = time.Minute
 	if o.budgeted {
@@ -146,6 +150,8 @@ func (o *options) supportedBy(command string) error {
 	switch {
 	case o.blind && (command != "plants" || o.shrink):
 		return errors.New("-blind is supported only by plants, without -shrink")
+	case o.store && (command != "plants" || o.only == ""):
+		return errors.New("-store is supported only by plants, with -only")
 	case o.names && command != "plants":
 		return errors.New("-names is supported only by plants")
 	case command == "run" && o.plant == "" && o.ignoresFeatures():

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"strings"
 
 	"github.com/moldau/moldau/sim/engine"
 	"github.com/moldau/moldau/sim/plant"
@@ -37,6 +38,11 @@ func (o *options) withPlant(name string) *options {
 	own.out, own.plant = filepath.Join(o.out, "plants", name), name
 	own.blind = o.blind && name != plant.None
 	return &own
+}
+
+// optionsWithout returns guest options without those that a plant adds.
+func optionsWithout(p plant.Plant, options string) string {
+	return strings.TrimSpace(strings.Replace(options, p.Options(""), "", 1))
 }
 
 // runnerOf returns a runner for the bug that o names. It shares the combined guest of r if it can.

@@ -53,6 +53,9 @@ func runPlants(ctx context.Context, o *options, out io.Writer) (int, error) {
 		return exitOK, nil
 	}
 	blind, plants := splitBlind(o, plants)
+	if o.store && len(blind.plants) > 0 {
+		return exitBroken, fmt.Errorf("-store: plant %s needs a scenario, and a search that is not blind", blind.plants[0].Name)
+	}
 	if len(o.seeds) == 0 {
 		for seed := range uint64(plantSeeds) {
 			o.seeds = append(o.seeds, seed+1)
@@ -82,14 +85,17 @@ func runPlants(ctx context.Context, o *options, out io.Writer) (int, error) {
 		if err == nil && h.found != nil {
 			fmt.Fprintln(out, indent(r.replay(h.found)))
 		}
-		if err == nil && h.found != nil && o.shrink {
+		ok := h.found != nil
+		if err == nil && ok && o.store {
+			ok, err = h.store(ctx, r, out)
+		} else if err == nil && ok && o.shrink {
 			all, err = h.shrink(ctx, r, all, out)
 		}
 		r.close()
 		if err != nil {
 			return exitBroken, err
 		}
-		if h.found == nil {
+		if !ok {
 			missed++
 		}
 	}
@@ -109,8 +115,8 @@ func runPlants(ctx context.Context, o *options, out io.Writer) (int, error) {
 // If the bug has no expected checkers, any failure counts, as in a blind search.
 type plantHunt struct {
 	plant   plant.Plant
-	without func(context.Context, job) (*outcome, error) // runs the guest without the bug
-	options string                                       // guest options, with or without the bug
+	without runFunc // runs the guest without the bug
+	options string  // guest options, with or without the bug
 
 	runs   int
 	found  *outcome

@@ -42,7 +42,7 @@ func (r *runner) batch(ctx context.Context, jobs []job, keepGoing bool, out io.W
 			} else {
 				fmt.Fprintln(out, r.explain(o))
 			}
-			failures = append(failures, fmt.Sprintf("not ok: %s: %s", r.replay(o), firstLine(o)))
+			failures = append(failures, r.notOK(o))
 		} else if r.o.timeline {
 			fmt.Fprintln(out, "timeline:", filepath.Join(r.failureDir(o), timelineFile))
 		}
@@ -66,6 +66,11 @@ func (r *runner) batch(ctx context.Context, jobs []job, keepGoing bool, out io.W
 		fmt.Fprintln(out, "no violation to shrink")
 	}
 	return t.status, err
+}
+
+// notOK returns the line that repeats a failure before a summary.
+func (r *runner) notOK(o *outcome) string {
+	return fmt.Sprintf("not ok: %s: %s", r.replay(o), firstLine(o))
 }
 
 // reportOutages prints the durations of append outages and whether they are within the scenarios'

@@ -36,18 +36,27 @@ func (r *runner) writeScenario(path string, j job) error {
 	return os.WriteFile(path, append(text, '\n'), 0o644)
 }
 
-// applyScenario sets flags from a scenario file. It returns an error if one of those flags was given.
-func applyScenario(f *flag.FlagSet, path string) error {
+// readScenario reads a scenario file.
+func readScenario(path string) (saved savedRun, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return err
+		return saved, err
 	}
-	var saved savedRun
-	if err := json.Unmarshal(bytes.TrimPrefix(text, []byte("\ufeff")), &saved, json.RejectUnknownMembers(true)); err != nil {
-		return fmt.Errorf("%s is not a scenario file: %w", path, err)
+	err = json.Unmarshal(bytes.TrimPrefix(text, []byte("\ufeff")), &saved, json.RejectUnknownMembers(true))
+	if err != nil {
+		return saved, fmt.Errorf("%s is not a scenario file: %w", path, err)
 	}
 	if saved.Scenario == "" {
-		return fmt.Errorf("%s is not a scenario file: the scenario is missing", path)
+		return saved, fmt.Errorf("%s is not a scenario file: the scenario is missing", path)
+	}
+	return saved, nil
+}
+
+// applyScenario sets flags from a scenario file. It returns an error if one of those flags was given.
+func applyScenario(f *flag.FlagSet, path string) error {
+	saved, err := readScenario(path)
+	if err != nil {
+		return err
 	}
 	for _, set := range [][2]string{
 		{"scenario", saved.Scenario}, {"seeds", strconv.FormatUint(saved.Seed, 10)}, {"duration", saved.Duration},

@@ -38,6 +38,8 @@ type shrinker struct {
 	runs    int
 	cpu     time.Duration // CPU time of the guests
 	err     error         // ends the search
+	// confirmations counts the calls of confirms, each of which uses another schedule.
+	confirmations int
 }
 
 // shrunk is the result of shrinking.
@@ -92,7 +94,7 @@ func (s *shrinker) first(ctx context.Context, cases []shrink.Case) int {
 		outcomes, errs := make([]*outcome, len(batch)), make([]error, len(batch))
 		var wg sync.WaitGroup
 		for i, c := range batch {
-			if j := s.jobOf(c); len(s.r.guestOptions(j)) <= engine.OptionsBytesMax { // a guest cannot receive a longer schedule
+			if j := s.jobOf(c); len(s.r.guestOptions(nudged(j, replay.NudgeMax))) <= engine.OptionsBytesMax { // a guest cannot receive a longer schedule
 				wg.Go(func() { outcomes[i], errs[i] = s.r.checked(ctx, j, i+1) })
 			}
 		}
@@ -104,11 +106,29 @@ func (s *shrinker) first(ctx context.Context, cases []shrink.Case) int {
 				_ = os.Remove(o.result.Stdout)
 			}
 		}
-		if i := slices.IndexFunc(outcomes, func(o *outcome) bool { return o != nil && s.violationIn(o) >= 0 }); i >= 0 {
+		i := slices.IndexFunc(outcomes, func(o *outcome) bool { return o != nil && s.violationIn(o) >= 0 && s.confirms(ctx, o.job) })
+		if i >= 0 {
 			return from + i
 		}
 	}
 	return -1
+}
+
+// confirms reports whether a failed case is good enough. A case that will be stored must also fail in
+// another schedule. Otherwise the search would cut it down to what only one schedule needs.
+func (s *shrinker) confirms(ctx context.Context, j job) bool {
+	if !s.r.o.store {
+		return true
+	}
+	s.confirmations++
+	o, err := s.r.checked(ctx, nudged(j, storeSchedules+s.confirmations), 1)
+	if err != nil {
+		s.err = err
+		return false
+	}
+	s.runs, s.cpu = s.runs+1, s.cpu+o.result.CPU
+	_ = os.Remove(o.result.Stdout)
+	return s.violationIn(o) >= 0
 }
 
 // checked runs a job once and checks its history. The caller removes the output file.

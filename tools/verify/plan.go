@@ -111,7 +111,7 @@ func singleSteps() []step {
 		{name: "install/compat", noPeers: true, commands: commands("make compat")},
 		{name: "kubernetes/operator", noPeers: true, commands: commands("make operator-ci")},
 		{name: "all/cover", commands: commands("make cover ONLY=")},
-		{name: "sim/seeds", commands: commands("make sim-ci")},
+		{name: "sim/seeds", commands: commands("make sim-ci", "make regressions")},
 		{name: "sim/determinism", commands: commands("go run ./sim/host determinism -scenario all")},
 		{name: "sim/plants", list: plants},
 	}

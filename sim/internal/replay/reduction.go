@@ -5,10 +5,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
-// Reduction removes parts of a run. The zero value removes nothing.
+// Reduction removes or varies parts of a run. The zero value changes nothing.
 type Reduction struct {
 	// Fixed is true if only Rounds are played, instead of the rounds that the seed chooses.
 	Fixed  bool
@@ -19,6 +18,12 @@ type Reduction struct {
 	Nodes int
 	// HealAll is true if no node stays down after the heal.
 	HealAll bool
+	// Ending selects the checks after the faults.
+	Ending Ending
+	// Branches are in the order of their times. A fixed schedule ignores them.
+	Branches []Branch
+	// Nudge shifts the random numbers of the runtime by so many values, as an edit of the code would.
+	Nudge int
 }
 
 // The keys of the options that describe a Reduction.
@@ -27,6 +32,9 @@ const (
 	idleKey   = "idle"
 	nodesKey  = "nodes"
 	healKey   = "heal"
+	endingKey = "ending"
+	branchKey = "branch"
+	nudgeKey  = "nudge"
 )
 
 // drawsBits limits a position in a stream, because seeking takes linear time.
@@ -41,6 +49,8 @@ func (r Reduction) String() string {
 	var options []string
 	if r.Fixed {
 		options = append(options, roundsKey+"="+formatRounds(r.Rounds))
+	} else if len(r.Branches) > 0 {
+		options = append(options, branchKey+"="+formatBranches(r.Branches))
 	}
 	if len(r.Idle) > 0 {
 		options = append(options, idleKey+"="+strings.Join(r.Idle, ","))
@@ -50,6 +60,12 @@ func (r Reduction) String() string {
 	}
 	if r.HealAll {
 		options = append(options, healKey+"=all")
+	}
+	if r.Ending != "" {
+		options = append(options, endingKey+"="+string(r.Ending))
+	}
+	if r.Nudge > 0 {
+		options = append(options, nudgeKey+"="+strconv.Itoa(r.Nudge))
 	}
 	return strings.Join(options, " ")
 }
@@ -96,6 +112,12 @@ func (r *Reduction) Set(key, value string) (known bool, err error) {
 		if r.HealAll = value == "all"; !r.HealAll {
 			err = fmt.Errorf("invalid value %q for %s: must be all", value, key)
 		}
+	case endingKey:
+		r.Ending, err = parseEnding(value)
+	case branchKey:
+		r.Branches, err = parseBranches(value)
+	case nudgeKey:
+		r.Nudge, err = parseNudge(value)
 	default:
 		return false, nil
 	}
@@ -109,13 +131,10 @@ func parseRounds(text string) (rounds []Round, err error) {
 	for track := range strings.SplitSeq(text, ",") {
 		name, starts, _ := strings.Cut(track, "@")
 		for start := range strings.SplitSeq(starts, "+") {
-			atText, drawsText, _ := strings.Cut(start, ".")
-			ms, atErr := strconv.ParseUint(atText, 10, 32)
-			draws, drawsErr := strconv.ParseUint(drawsText, 10, drawsBits)
-			if atErr != nil || drawsErr != nil {
+			at, draws, ok := parsePosition(start, drawsBits)
+			if !ok {
 				return nil, fmt.Errorf("invalid value %q for %s: must be none, or a list such as kill@3120.14+9000.31,script@4000.2", track, roundsKey)
 			}
-			at := time.Duration(ms) * time.Millisecond
 			rounds = append(rounds, Round{Track: name, At: at, End: at, Draws: draws})
 		}
 	}

@@ -68,7 +68,7 @@ func TestSplit(t *testing.T) {
 	if err != nil || r.String() != reduction || rest != "faults=kill schedule=uniform:8" || !r.Rounds[1].Scripted() {
 		t.Errorf("got %+v, %q, %v", r, rest, err)
 	}
-	for _, text := range []string{"rounds=", "rounds=kill", "rounds=kill@1", "rounds=kill@-1.0", "rounds=kill@1.99999999999", "nodes=0", "nodes=x", "heal=some"} {
+	for _, text := range []string{"rounds=", "rounds=kill", "rounds=kill@1", "rounds=kill@-1.0", "rounds=kill@1.99999999999", "nodes=0", "nodes=x", "heal=some", "ending=", "nudge=-1", "branch=1", "branch=2.1+1.1", "branch=1.65536"} {
 		if _, _, err := Split(text); err == nil || !strings.Contains(err.Error(), "must be") {
 			t.Errorf("%s: %v", text, err)
 		}
@@ -111,5 +111,28 @@ func TestJournal(t *testing.T) {
 	}
 	if got.Finish(want.Began + now); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+// A branch changes only the later rounds, and a fixed schedule repeats them without the branch.
+func TestBranch(t *testing.T) {
+	const options = "branch=20000.500+40000.7 ending=safety nudge=3"
+	r, _, err := Split(options)
+	if err != nil || r.String() != options {
+		t.Fatalf("got %s, %v", r, err)
+	}
+	previous, _ := play(Reduction{})
+	for n, b := range r.Branches {
+		got, _ := play(Reduction{Branches: r.Branches[:n+1]})
+		i := slices.IndexFunc(previous, func(a action) bool { return a.at >= b.At })
+		if !slices.Equal(got[:i], previous[:i]) || got[i].value == previous[i].value {
+			t.Errorf("branch at %v: got %v after %v", b.At, got, previous)
+		}
+		previous = got
+	}
+	_, r.Rounds = play(r)
+	r.Fixed = true
+	if got, _ := play(r); !slices.Equal(got, previous) || strings.Contains(r.String(), branchKey) {
+		t.Errorf("%s: got %v, want %v", r, got, previous)
 	}
 }

@@ -75,6 +75,9 @@ func (s *Schedule) Idle() bool { return s.playing.Load() == 0 }
 func (s *Schedule) Track(name string, open func() *rand.Rand) *Track {
 	t := &Track{schedule: s, name: name, source: source{open: open, stream: open()}}
 	t.Rand = rand.New(&t.source)
+	if !s.Reduction.Fixed {
+		t.branches = s.Reduction.Branches
+	}
 	for _, r := range s.Reduction.Rounds {
 		if r.Track == name {
 			t.pending = append(t.pending, r)
@@ -108,7 +111,8 @@ type Track struct {
 	schedule *Schedule
 	name     string
 	source   source
-	pending  []Round // the rounds of a fixed schedule that have not started
+	pending  []Round  // the rounds of a fixed schedule that have not started
+	branches []Branch // those that the track has not taken yet
 	played   []Round
 	playing  bool
 	older    *Track
@@ -140,6 +144,7 @@ func (t *Track) Next(wait time.Duration) bool {
 	}
 	s.playing.Add(1)
 	at := max(s.Now(), now+wait) // Now may lag behind the clock
+	t.branch(at)
 	t.played, t.playing = append(t.played, Round{Track: t.name, At: at, End: at, Draws: t.source.draws}), true
 	t.journal()
 	return true

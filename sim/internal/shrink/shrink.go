@@ -54,6 +54,7 @@ const (
 // result is f.Case.
 func Search(f Failure, oracle Oracle) Case {
 	s := &search{failure: f, best: f.Case, oracle: oracle, effort: 1, passed: map[key]bool{}}
+	s.endEarly()
 	for range passes {
 		before := keyOf(s.best)
 		s.shorten()
@@ -139,6 +140,16 @@ func delayed(c Case, from int, d time.Duration) Case {
 // startedBy returns the rounds that start before the end of a run.
 func startedBy(rounds []replay.Round, end time.Duration) []replay.Round {
 	return slices.DeleteFunc(slices.Clone(rounds), func(r replay.Round) bool { return r.At >= end })
+}
+
+// endEarly tries the cheap ending, which makes all later steps faster. The faults stay the same, so
+// variants are not needed.
+func (s *search) endEarly() {
+	if s.best.Ending != replay.Safety {
+		c := s.best
+		c.Ending = replay.Safety
+		s.tryVariants(1, c)
+	}
 }
 
 // shorten ends the run as early as possible, by bisection. A shorter run is identical to the longer

@@ -65,7 +65,7 @@ func oracleOf(fails func(Case) bool, runs *int) Oracle {
 func TestSearchRemovesEveryKindOfPart(t *testing.T) {
 	runs := 0
 	got := Search(failure(), oracleOf(fails, &runs))
-	const want = "rounds=pause@2000.41,power@1000.19 idle=c1,c3,c4 nodes=3 heal=all"
+	const want = "rounds=pause@2000.41,power@1000.19 idle=c1,c3,c4 nodes=3 heal=all ending=safety"
 	if got.String() != want || got.Duration > 3*time.Second || runs > 200 {
 		t.Errorf("got %s for %v after %d runs, want %s", got, got.Duration, runs, want)
 	}
@@ -87,6 +87,7 @@ func roundsLeft(t *testing.T, oneIn int) []int {
 	var counts []int
 	for seed := range byte(21) {
 		sometimes := func(c Case) bool {
+			c.Ending = "" // it does not perturb the faults
 			h := fnv.New64a()
 			_, _ = h.Write(append([]byte{seed}, c.String()...)) // never fails
 			return fails(c) && (!c.Fixed || rand.New(rand.NewPCG(h.Sum64(), 0)).IntN(oneIn) == 0)
@@ -108,8 +109,9 @@ func TestSearchReturnsTheFailureIfNothingElseFails(t *testing.T) {
 	}
 }
 
+// The failure needs no fault, but it needs the full ending.
 func TestSearchRemovesAllFaults(t *testing.T) {
-	got := Search(failure(), oracleOf(func(c Case) bool { return !slices.Contains(c.Idle, "c1") }, new(int)))
+	got := Search(failure(), oracleOf(func(c Case) bool { return !slices.Contains(c.Idle, "c1") && c.Ending != replay.Safety }, new(int)))
 	if want := "rounds=none idle=c2,c3,c4 nodes=1 heal=all"; got.String() != want || got.Duration < durationMin || got.Duration >= durationMin+resolution {
 		t.Errorf("got %s for %v, want %s", got, got.Duration, want)
 	}

@@ -1,0 +1,163 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/moldau/moldau/sim/internal/inventory"
+	"github.com/moldau/moldau/sim/internal/search"
+	"github.com/moldau/moldau/sim/scenario"
+)
+
+// compareBudgetDefault is the CPU time of each of the three sweeps of a comparison.
+const compareBudgetDefault = 30 * time.Minute
+
+// comparison measures how often a blind and a guided sweep reach the rarest marks. A third sweep
+// selects those marks, so that the selection depends on neither.
+type comparison struct {
+	r      *runner
+	out    io.Writer
+	budget time.Duration
+	status int
+}
+
+// stepTally counts the runs of one step of the guided search.
+type stepTally struct {
+	search.Tally
+	pairs int
+}
+
+// runCompare implements `make hunt-compare`. Only failed runs affect the exit status.
+func runCompare(ctx context.Context, o *options, out io.Writer) (int, error) {
+	if len(o.seeds) > 0 {
+		return exitBroken, errors.New("-seeds is not supported: this command chooses its own seeds")
+	}
+	source, err := inventory.Read(".")
+	if err != nil {
+		return exitBroken, err
+	}
+	r, err := newSweepRunner(ctx, o, out)
+	if err != nil {
+		return exitBroken, err
+	}
+	defer r.close()
+	c := &comparison{r: r, out: out, budget: compareBudgetDefault}
+	if o.budgeted {
+		c.budget = o.budget
+	}
+	sample, err := c.blind(ctx, "sample")
+	if err != nil {
+		return exitBroken, err
+	}
+	blind, err := c.blind(ctx, "blind")
+	if err != nil {
+		return exitBroken, err
+	}
+	guided, steps, err := c.guided(ctx)
+	if err != nil {
+		return exitBroken, err
+	}
+	var marks []string
+	for _, m := range source.Marks {
+		marks = append(marks, scenario.StatePrefix+m.Name)
+	}
+	slices.Sort(marks)
+	writeComparison(out, slices.Compact(marks), sample, blind, guided, steps)
+	return c.status, nil
+}
+
+// blind returns the tally of a blind sweep. It reuses the tally of an earlier comparison of the same
+// broker, so that a comparison can be resumed, or repeated after a change of the search.
+func (c *comparison) blind(ctx context.Context, name string) (*search.Tally, error) {
+	o, t, broker := *c.r.o, &search.Tally{}, brokerCommit()
+	path := filepath.Join(o.out, fmt.Sprintf("compare-%s-%s-%s.json", broker, c.budget, name))
+	reusable := !strings.HasSuffix(broker, changedMark) && !o.timed && o.guest == "" && o.engine == "" && len(o.scenarios) == len(scenario.All())
+	if reusable {
+		err := readJSON(path, t)
+		if !errors.Is(err, os.ErrNotExist) {
+			fmt.Fprintf(c.out, "%s: reusing %s\n", name, path)
+			return t, err
+		}
+	}
+	// The order is random, because a budget may end before the sweep has run each scenario with each duration.
+	o.spread, o.durations = true, huntDurations()
+	var jobs []job
+	w := newSweep(c.r, c.budget, c.out)
+	err := w.run(ctx, func() job {
+		if len(jobs) == 0 {
+			o.seeds = randomSeeds(len(o.durations) * len(rotation(o.scenarios)))
+			jobs = o.jobsOf()
+			rand.Shuffle(len(jobs), func(i, k int) { jobs[i], jobs[k] = jobs[k], jobs[i] })
+		}
+		j := jobs[0]
+		jobs = jobs[1:]
+		return j
+	}, func(_ job, result search.Result) error {
+		t.Add(result.CPU.Seconds(), slices.Collect(maps.Keys(result.States)))
+		return nil
+	})
+	c.finish(name, w)
+	if err == nil && reusable {
+		err = writeJSON(path, t)
+	}
+	return t, err
+}
+
+// guided returns the tallies of a guided sweep that starts with an empty corpus.
+func (c *comparison) guided(ctx context.Context) (*search.Tally, map[search.Step]*stepTally, error) {
+	all, steps := &search.Tally{}, map[search.Step]*stepTally{}
+	w := newSweep(c.r, c.budget, c.out)
+	err := w.guide(ctx, &search.Corpus{}, func(p search.Proposal, result search.Result, l search.Lesson) error {
+		if steps[p.Step] == nil {
+			steps[p.Step] = &stepTally{}
+		}
+		reached := p.Reached(result)
+		all.Add(result.CPU.Seconds(), reached)
+		steps[p.Step].Add(result.CPU.Seconds(), reached)
+		steps[p.Step].pairs += l.Pairs
+		return nil
+	})
+	c.finish("guided", w)
+	return all, steps, err
+}
+
+func (c *comparison) finish(name string, w *sweep) {
+	fmt.Fprintf(c.out, "%s:\n", name)
+	w.report()
+	c.status = max(c.status, w.status)
+}
+
+// writeComparison writes a row for each sweep, each step of the guided sweep, and each of the rarest marks.
+func writeComparison(out io.Writer, marks []string, sample, blind, guided *search.Tally, steps map[search.Step]*stepTally) {
+	rarest, unreached := sample.RarestTenth(marks)
+	fmt.Fprintf(out, "the sample reached %d of %d marks; the rarest tenth has %d, including ties\n", len(marks)-len(unreached), len(marks), len(rarest))
+	row := func(name string, t *search.Tally, more string) {
+		times, distinct := t.Count(rarest)
+		otherTimes, others := t.Count(unreached)
+		fmt.Fprintf(out, "%-9s runs=%d cpu=%.0fs rarest tenth: %d marks %d times; missed by the sample: %d marks %d times%s\n",
+			name, t.Runs, t.CPUSeconds, distinct, times, others, otherTimes, more)
+	}
+	row("blind", blind, "")
+	row("guided", guided, "")
+	for _, step := range slices.Sorted(maps.Keys(steps)) {
+		row("  "+string(step), &steps[step].Tally, fmt.Sprintf("; new pairs: %d", steps[step].pairs))
+	}
+	for _, name := range rarest {
+		fmt.Fprintf(out, "  %s: blind %d, guided %d\n", strings.TrimPrefix(name, scenario.StatePrefix), blind.Reached[name], guided.Reached[name])
+	}
+	blindTimes, _ := blind.Count(rarest)
+	guidedTimes, _ := guided.Count(rarest)
+	if blindTimes > 0 {
+		ratio := float64(guidedTimes) / guided.CPUSeconds / (float64(blindTimes) / blind.CPUSeconds)
+		fmt.Fprintf(out, "per CPU minute, the guided sweep reached the rarest tenth %.1f times as often\n", ratio)
+	}
+}
