@@ -20,7 +20,6 @@ import (
 	"sync"
 
 	"github.com/moldau/moldau/sim/scenario"
-	"github.com/moldau/moldau/sim/schedule"
 )
 
 // exitBroken is the exit status of a broken run.
@@ -36,7 +35,7 @@ func main() {
 	options.Abort = func(reason string) {
 		once.Do(func() { abort(reason + "\n\n" + stacks()) })
 	}
-	schedule.Nudge(options.Reduction.Nudge)
+	nudge(options.Reduction.Nudge)
 	done, err := scenario.Run(options)
 	if lines := json.NewEncoder(os.Stdout); err == nil {
 		err = errors.Join(lines.Encode(map[string]any{"record": done.Record}), lines.Encode(map[string]any{"done": done}))

@@ -54,15 +54,15 @@ func runCompare(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if o.budgeted {
 		c.budget = o.budget
 	}
+	guided, steps, err := c.guided(ctx)
+	if err != nil {
+		return exitBroken, err
+	}
 	sample, err := c.blind(ctx, "sample")
 	if err != nil {
 		return exitBroken, err
 	}
 	blind, err := c.blind(ctx, "blind")
-	if err != nil {
-		return exitBroken, err
-	}
-	guided, steps, err := c.guided(ctx)
 	if err != nil {
 		return exitBroken, err
 	}
@@ -76,10 +76,10 @@ func runCompare(ctx context.Context, o *options, out io.Writer) (int, error) {
 }
 
 // blind returns the tally of a blind sweep. It reuses the tally of an earlier comparison of the same
-// broker, so that a comparison can be resumed, or repeated after a change of the search.
+// broker, so that a comparison can be repeated cheaply after a change of the search.
 func (c *comparison) blind(ctx context.Context, name string) (*search.Tally, error) {
 	o, t, broker := *c.r.o, &search.Tally{}, brokerCommit()
-	path := filepath.Join(o.out, fmt.Sprintf("compare-%s-%s-%s.json", broker, c.budget, name))
+	path := filepath.Join(o.out, fmt.Sprintf("compare-%s-%s-%s.json", broker, c.budget, strings.TrimSuffix(name+"-"+o.plant, "-")))
 	reusable := !strings.HasSuffix(broker, changedMark) && !o.timed && o.guest == "" && o.engine == "" && len(o.scenarios) == len(scenario.All())
 	if reusable {
 		err := readJSON(path, t)

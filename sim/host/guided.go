@@ -74,7 +74,7 @@ func newSweepRunner(ctx context.Context, o *options, out io.Writer) (*runner, er
 
 // version identifies what determines a run in addition to its plan.
 func (r *runner) version() string {
-	return strings.TrimSpace(r.guest.Hash + " " + r.o.guest)
+	return strings.TrimSpace(r.guest.Hash + " " + r.o.plant + " " + r.o.guest)
 }
 
 // isValidPlan reports whether a scenario and a feature of an earlier sweep still exist.
@@ -148,16 +148,14 @@ func (w *sweep) report() {
 
 // resultOf returns what a run has reached: the marks in the broker, and the kinds of the nodes' events.
 func resultOf(x *outcome, cpu time.Duration) search.Result {
-	result := search.Result{CPU: cpu, Failed: x.status() != exitOK, States: map[string]search.Span{}}
+	result := search.Result{CPU: cpu, Failed: x.status() != exitOK}
 	if x.output == nil || x.output.done == nil {
 		return result
 	}
-	began, done := x.output.record.Began, x.output.done
-	for name, times := range done.States {
-		result.States[name] = search.Span{First: times[0] - began, Last: times[1] - began}
-	}
-	if len(done.Setup.Offered) > 0 {
-		result.Features = done.Setup.Features
+	result.States = x.output.record.States
+	setup := &x.output.done.Setup
+	if len(setup.Offered) > 0 {
+		result.Features = setup.Features
 	}
 	return result
 }

@@ -84,7 +84,7 @@ func parseOptions(args []string, errs io.Writer) (*options, error) {
 	f.Uint64Var(&o.reads, "reads", readsMaxDefault, "maximum number of clock reads per run")
 	f.IntVar(&o.times, "times", 0, "determinism: number of runs per seed")
 	f.StringVar(&o.only, "only", "", "select plants or regressions (a,b), mutants (a,b or @FILE), or worlds or rules (a;b)")
-	f.StringVar(&o.plant, "plant", "", "run: plant this bug, and use its scenario")
+	f.StringVar(&o.plant, "plant", "", "run, hunt, compare: plant this bug, and use its scenario")
 	f.StringVar(&o.file, "file", "", "run: replay a scenario file that -shrink saved")
 	f.BoolVar(&o.shrink, "shrink", false, "run, plants: remove faults, operations, clients and nodes while a violation remains")
 	f.BoolVar(&o.timeline, "timeline", false, "run: write timeline.html even if the run does not fail")
@@ -157,8 +157,10 @@ func (o *options) supportedBy(command string) error {
 	case command == "run" && o.plant == "" && o.ignoresFeatures():
 		return errors.New("the option features is supported only by the scenario everything")
 	case command == "run":
-	case o.plant != "" || o.file != "" || o.timeline:
-		return errors.New("-plant, -file and -timeline are supported only by run")
+	case o.file != "" || o.timeline:
+		return errors.New("-file and -timeline are supported only by run")
+	case o.plant != "" && command != "compare" && (command != "hunt" || len(o.seeds) > 0):
+		return errors.New("-plant is supported only by run, compare, and hunt without -seeds")
 	case o.shrink && command != "plants":
 		return errors.New("-shrink is supported only by run and plants")
 	}

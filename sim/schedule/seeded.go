@@ -2,22 +2,7 @@
 
 package schedule
 
-import (
-	"hash/maphash"
-	_ "unsafe" // for go:linkname
-)
-
-// Nudge draws n values from the scheduler's stream and from the runtime's, as an edit that adds n locks and
-// n maps would. The rest of the run then takes another course.
-func Nudge(n int) {
-	for range n {
-		yieldPoint()
-		maphash.MakeSeed()
-	}
-}
-
-//go:linkname yieldPoint runtime.simYieldPoint
-func yieldPoint()
+import _ "unsafe" // for go:linkname
 
 // Set sets the policy and reports whether the runtime supports policies.
 func Set(p Policy) bool {

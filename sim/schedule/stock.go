@@ -4,6 +4,3 @@ package schedule
 
 // Set sets the policy and reports whether the runtime supports policies.
 func Set(Policy) bool { return false }
-
-// Nudge changes the schedule of a guest, and does nothing in this build.
-func Nudge(int) {}

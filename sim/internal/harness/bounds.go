@@ -6,9 +6,6 @@ import (
 	"github.com/moldau/moldau/sim/internal/bounds"
 )
 
-// StatePrefix precedes the names of rare states in Done.Marks.
-const StatePrefix = "state."
-
 // setBounds lets the seed shrink bounds and raise counters, and starts counting rare states. It
 // has an effect only in a guest.
 func (r *run) setBounds() {
@@ -23,16 +20,5 @@ func (r *run) setBounds() {
 		cfg.Kept = append(cfg.Kept, "session.consumer-epoch") // a real client's session starts at epoch 1
 	}
 	bound.Set(bounds.New(cfg))
-	r.reached = map[string]int64{}
-	mark.Observe(func(name, _ string) { r.reached[name]++ })
-}
-
-// addReached adds the hits of rare states to marks.
-func (r *run) addReached(marks map[string]int64) {
-	if r.plan.ModelOnly {
-		return
-	}
-	for name, hits := range r.reached { //det:ok entries are independent
-		marks[StatePrefix+name] = hits
-	}
+	mark.Observe(func(name, _ string) { r.marks.add(name, r.watch.Latest()) })
 }

@@ -53,7 +53,7 @@ func ParseOptions(text string, checkFeatures func(string) error) (c Changes, err
 		default:
 			var known bool
 			if known, err = c.Reduction.Set(key, value); !known {
-				err = fmt.Errorf("unknown key %q; valid options are faults=none,name,name:2s,-name, features=none,all,name,-name, aim=hold,stall, without=rule,rule, bounds=none,all,name,name:3,-name, schedule=uniform:8, beliefs=none, causes=all, audits=none, trials=none, sleepers=all, races=all, laggards=all, deadlines=all, rounds=kill@3120.14, idle=c1,c2, nodes=1 and heal=all", key)
+				err = fmt.Errorf("unknown key %q; valid options are faults=none,name,name:2s,-name, features=none,all,name,-name, aim=hold,stall, without=rule,rule, bounds=none,all,name,name:3,-name, schedule=uniform:8, beliefs=none, causes=all, audits=none, trials=none, sleepers=all, races=all, laggards=all, deadlines=all, rounds=kill@3120.14, idle=c1,c2, nodes=1, heal=all, ending=safety, branch=12000.7 and nudge=1", key)
 			}
 		}
 		if err != nil {

@@ -10,7 +10,6 @@ import (
 func (r *run) promiseRecords() {
 	r.promises(string(history.EventHealed), history.Unknown)
 	if len(r.plan.Nodes) > 1 {
-		r.promises(string(history.EventReplica), history.Unknown)
 		r.promises(string(history.KindRaftLog), history.Unknown) // a snapshot may have replaced all entries on one node
 		r.promises(string(history.KindPartitionState), history.Unknown)
 	}
@@ -25,8 +24,12 @@ func (r *run) promiseRecords() {
 	}
 }
 
-// promiseSessions does the same for clients with fetch sessions.
-func (r *run) promiseSessions() {
+// promiseFullEnding announces the records that only the full ending guarantees. It follows the faults, so
+// that a seed has the same faults with each ending.
+func (r *run) promiseFullEnding() error {
+	if len(r.plan.Nodes) > 1 {
+		r.promises(string(history.EventReplica), history.Unknown)
+	}
 	var with []string
 	for i, actor := range r.actors {
 		if c, ok := actor.(workload.Consumer); ok && c.Sessions && !r.idle(r.hosts[i]) {
@@ -36,6 +39,7 @@ func (r *run) promiseSessions() {
 	if len(with) > 0 {
 		r.promises(string(history.KindSessionFetch), history.Unknown, with...)
 	}
+	return nil
 }
 
 func (r *run) promises(kind string, node int32, clients ...string) {

@@ -14,7 +14,7 @@ const leftDeadOneIn = 2
 // heals, and the remaining nodes must recover without them.
 func (r *run) leaveDead() (dead []*world.Node) {
 	draw, nodes := r.streams.Stream("quorum"), r.world.Nodes()
-	if draw.IntN(leftDeadOneIn) != 0 || !r.quorumSuffices() || r.o.Reduction.HealAll {
+	if draw.IntN(leftDeadOneIn) != 0 || !r.quorumSuffices() || r.o.Reduction.HealAll || r.safetyOnly() {
 		return nil
 	}
 	count := len(nodes) - majority(len(nodes))

@@ -133,7 +133,9 @@ type run struct {
 	tiers    *tierAudit      // nil without a store
 	strays   map[string]bool // directories of former replicas at the end, by host and path
 	topics   []*workload.Topic
-	reached  map[string]int64 // hits of rare states
+	marks    hits // of rare states; only a guest has them, and it has one thread
+	events   hits // of the nodes' events, by kind
+	eventsMu sync.Mutex
 
 	actors []workload.Actor
 	hosts  []string
@@ -162,6 +164,7 @@ func Run(o Options) (Done, error) {
 		r.o.Goroutines = runtime.NumGoroutine
 	}
 	r.goroutines = r.o.Goroutines()
+	r.o.Reduction.Ending = o.Reduction.Ending.Resolve(r.streams.Stream("ending"))
 	if o.Checks.NoAudits || o.Without != 0 { // audits assume all replication rules
 		invariant.DisableAudits()
 	}
@@ -284,7 +287,8 @@ func (r *run) env(name string, stop <-chan struct{}) *workload.Env {
 
 // runPhases executes the phases of the run in order.
 func (r *run) runPhases() error {
-	for _, phase := range []func() error{r.start, r.create, r.work, r.heal, r.progress, r.rejoin, r.served, r.quiet, r.repaired, r.finish, r.checkCauses} {
+	phases := append([]func() error{r.start, r.create, r.work}, r.ending()...)
+	for _, phase := range append(phases, r.checkCauses) {
 		if err := phase(); err != nil {
 			return err
 		}
@@ -311,6 +315,6 @@ func (r *run) done() Done {
 	for _, m := range r.world.Marks.All() {
 		d.Marks[m.Name] = m.Fired
 	}
-	r.addReached(d.Marks)
+	r.addReached(&d)
 	return d
 }

@@ -13,8 +13,8 @@ import (
 
 // This file has the phases in which the clients and the nodes stop.
 
-// quiet stops the clients.
-func (r *run) quiet() error {
+// stopClients stops the clients and waits for them.
+func (r *run) stopClients() error {
 	r.recorder.Event(history.Event{Kind: history.EventClientsEnd, Node: history.Unknown})
 	r.endStop()
 	ended := make(chan struct{})
@@ -25,12 +25,28 @@ func (r *run) quiet() error {
 	if !r.world.Await(ended, returnMax) {
 		return broken("clients did not stop within %v", returnMax)
 	}
+	return nil
+}
+
+// checkIdleCluster runs the checks that require a cluster that has settled, and then rests.
+func (r *run) checkIdleCluster() error {
 	if r.plan.Violations != nil {
 		r.leftovers = append(r.leftovers, r.plan.Violations()...)
 	}
 	r.ledger.Rest()
 	r.world.Sleep(quietFor, nil)
 	r.ledger.CheckRested()
+	return r.checkChanges()
+}
+
+// rest waits until abandoned requests have had their effects.
+func (r *run) rest() error {
+	r.world.Sleep(quietFor, nil)
+	return r.checkChanges()
+}
+
+// checkChanges checks that the metadata has all confirmed changes. The clients must have stopped quietFor ago.
+func (r *run) checkChanges() error {
 	if c := r.plan.Generated; c != nil && c.Has("quotas") {
 		r.world.Sleep(causes.UnmutedAfter-quietFor, nil) // abandoned requests must precede the final reads
 	}

@@ -55,7 +55,6 @@ func (r *run) work() error {
 	if err := r.checkIdle(); err != nil {
 		return err
 	}
-	r.promiseSessions()
 	actors, hosts := slices.Clone(r.actors), slices.Clone(r.hosts)
 	if r.plan.Unrecorded != nil {
 		for i, actor := range r.plan.Unrecorded(r.topics) {

@@ -23,6 +23,7 @@ func (r *run) attachTrials() {
 		if aimed != nil {
 			aimed(n, e)
 		}
+		r.countEvent(e.Kind())
 		pause(e)
 	}
 	if r.o.Checks.NoBeliefs || r.o.Checks.Trials == "none" {

@@ -46,6 +46,15 @@ type Record struct {
 	Nodes   int           `json:"nodes"`
 	// LeftDead lists the nodes that stayed down after the heal.
 	LeftDead []string `json:"leftDead"`
+	// States holds the rare states and the kinds of events that a completed run has reached. A Branch can
+	// start at one of them.
+	States map[string]Span `json:"states,omitzero"`
+}
+
+// Span holds the first and the last time at which a run reached a state, relative to the start of the clients.
+type Span struct {
+	First time.Duration `json:"first"`
+	Last  time.Duration `json:"last"`
 }
 
 // Schedule holds the tracks of a run.

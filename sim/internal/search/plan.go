@@ -50,16 +50,10 @@ type Proposal struct {
 	repeats time.Duration
 }
 
-// Span holds the first and the last time at which a run reached a state, relative to the start of
-// the clients.
-type Span struct {
-	First, Last time.Duration
-}
-
 // Result is what a run has reached.
 type Result struct {
 	CPU    time.Duration
-	States map[string]Span
+	States map[string]replay.Span
 	// Features lists the features that took effect, if the seed chose them.
 	Features []string
 	Failed   bool

@@ -25,11 +25,11 @@ func model(p Plan) Result {
 	h := fnv.New64a()
 	fmt.Fprint(h, p.Options())
 	settings, course := rand.New(rand.NewPCG(p.Seed, 0)), rand.New(rand.NewPCG(p.Seed, h.Sum64()))
-	r := Result{CPU: p.Duration / 20, States: map[string]Span{"common": {0, p.Duration}}}
+	r := Result{CPU: p.Duration / 20, States: map[string]replay.Span{"common": {Last: p.Duration}}}
 	reach := func(state string, possible bool, oneIn int) {
 		if possible && course.IntN(oneIn) == 0 {
 			at := time.Duration(course.Int64N(int64(p.Duration)))
-			r.States[state] = Span{at, at}
+			r.States[state] = replay.Span{First: at, Last: at}
 		}
 	}
 	reach("bound", settings.IntN(50) == 0, 2)
@@ -117,7 +117,7 @@ func TestVariationsRepeatTheirParent(t *testing.T) {
 			!slices.Equal(p.Branches[:n], parent.Branches[:n]) || at > parent.Duration || at >= p.Duration {
 			t.Fatalf("%s: %+v does not continue %+v", p.Step, p.Plan, parent)
 		}
-		got := p.Reached(Result{States: map[string]Span{"before": {-1, at - 1}, "again": {-1, at + 1}}})
+		got := p.Reached(Result{States: map[string]replay.Span{"before": {First: -1, Last: at - 1}, "again": {First: -1, Last: at + 1}}})
 		if !slices.Contains(got, "again") || slices.Contains(got, "before") != (at == 0) {
 			t.Fatalf("%s at %v: credit for %v", p.Step, at, got)
 		}
@@ -130,9 +130,9 @@ func TestVariationsRepeatTheirParent(t *testing.T) {
 func TestWhichPlansAreKept(t *testing.T) {
 	s := newSearch(1, &Corpus{})
 	learn := func(failed bool, states ...string) Lesson {
-		r := Result{CPU: time.Second, Failed: failed, States: map[string]Span{}}
+		r := Result{CPU: time.Second, Failed: failed, States: map[string]replay.Span{}}
 		for _, name := range states {
-			r.States[name] = Span{}
+			r.States[name] = replay.Span{}
 		}
 		return s.Learn(s.rotate(), r)
 	}
