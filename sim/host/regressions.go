@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -173,22 +172,10 @@ func nudged(j job, schedule int) job {
 // schedules. Otherwise it searches the following seeds for another failure.
 func (h *plantHunt) store(ctx context.Context, r *runner, out io.Writer) (stored bool, err error) {
 	for attempt := 1; h.found != nil; attempt++ {
-		result, err := r.shrink(ctx, h.found, out)
-		if err != nil {
-			return false, err
+		stored, err = h.storeFound(ctx, r, out)
+		if stored || err != nil {
+			return stored, err
 		}
-		g := regression{plant: h.plant, job: result.job}
-		g.job.options, g.job.suffix = optionsWithout(h.plant, g.job.options), ""
-		shows, err := g.count(ctx, h.without, r.run)
-		if err != nil {
-			return false, err
-		}
-		if shows >= storeShowsMin {
-			path := regressionPath(regressionsDir, h.plant.Name)
-			fmt.Fprintf(out, "stored %s\n", path)
-			return true, errors.Join(os.MkdirAll(regressionsDir, 0o755), r.writeScenario(path, result.job))
-		}
-		fmt.Fprintf(out, "the shrunk run shows the bug in only %d of %d other schedules\n", shows, storeSchedules)
 		if attempt == storeAttempts {
 			break
 		}
@@ -201,6 +188,30 @@ func (h *plantHunt) store(ctx context.Context, r *runner, out io.Writer) (stored
 	}
 	fmt.Fprintf(out, "NOT STORED: plant %s needs conditions or a duration with which its bug appears more often\n", h.plant.Name)
 	return false, nil
+}
+
+// storeFound stores one failure if it is reliable enough. It stores a run that cannot be shrunk as it is.
+func (h *plantHunt) storeFound(ctx context.Context, r *runner, out io.Writer) (stored bool, err error) {
+	result := shrunk{job: h.found.job}
+	if h.found.shrinkable() {
+		result, err = r.shrink(ctx, h.found, out)
+		if err != nil {
+			return false, err
+		}
+	}
+	g := regression{plant: h.plant, job: result.job}
+	g.job.options, g.job.suffix = optionsWithout(h.plant, g.job.options), ""
+	shows, err := g.count(ctx, h.without, r.run)
+	if err != nil {
+		return false, err
+	}
+	if shows < storeShowsMin {
+		fmt.Fprintf(out, "the run shows the bug in only %d of %d other schedules\n", shows, storeSchedules)
+		return false, nil
+	}
+	path := regressionPath(regressionsDir, h.plant.Name)
+	fmt.Fprintf(out, "stored %s\n", path)
+	return true, r.writeScenario(path, result.job)
 }
 
 // count returns the number of other schedules that show the bug, up to storeShowsMin.

@@ -25,10 +25,15 @@ const pollEvery = 50 * time.Millisecond
 // pollMetadata records the partition states in the metadata until stop is closed.
 func (r *run) pollMetadata(stop <-chan struct{}) {
 	for r.world.Sleep(pollEvery, stop) {
-		for _, n := range r.world.Nodes() {
-			if img := n.Image(); img != nil {
-				r.states.Scan(n.ID, img)
-			}
+		r.scanMetadata()
+	}
+}
+
+func (r *run) scanMetadata() {
+	for _, n := range r.world.Nodes() {
+		img := n.Image()
+		if img != nil {
+			r.states.Scan(n.ID, img)
 		}
 	}
 }

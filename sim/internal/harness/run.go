@@ -171,7 +171,7 @@ func Run(o Options) (Done, error) {
 	if err := r.build(); err != nil {
 		return Done{}, err
 	}
-	err := r.runPhases()
+	err := inOrder(r.start, r.create, r.work, r.end, r.checkCauses)
 	if err != nil {
 		r.abandon()
 	}
@@ -285,10 +285,9 @@ func (r *run) env(name string, stop <-chan struct{}) *workload.Env {
 	}
 }
 
-// runPhases executes the phases of the run in order.
-func (r *run) runPhases() error {
-	phases := append([]func() error{r.start, r.create, r.work}, r.ending()...)
-	for _, phase := range append(phases, r.checkCauses) {
+// inOrder executes phases of a run until one fails.
+func inOrder(phases ...func() error) error {
+	for _, phase := range phases {
 		if err := phase(); err != nil {
 			return err
 		}

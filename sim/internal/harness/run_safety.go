@@ -1,6 +1,8 @@
 package harness
 
 import (
+	"slices"
+
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/replay"
 	"github.com/moldau/moldau/sim/workload"
@@ -10,12 +12,22 @@ import (
 
 func (r *run) safetyOnly() bool { return r.o.Reduction.Ending == replay.Safety }
 
-// ending returns the phases that follow the faults.
-func (r *run) ending() []func() error {
-	if r.safetyOnly() {
-		return []func() error{r.healIdle, r.stopClients, r.rest, r.repaired, r.readAndKill}
+// end runs the phases that follow the faults.
+func (r *run) end() error {
+	if r.safetyOnly() && slices.ContainsFunc(r.actors, mustConverge) {
+		r.trace("run", "the run gets the full ending, because a streams group must converge")
+		r.o.Reduction.Ending = replay.Full
 	}
-	return []func() error{r.promiseFullEnding, r.heal, r.progress, r.rejoin, r.served, r.stopClients, r.checkIdleCluster, r.repaired, r.finish}
+	if r.safetyOnly() {
+		return inOrder(r.healIdle, r.stopClients, r.rest, r.repaired, r.readAndKill)
+	}
+	return inOrder(r.promiseFullEnding, r.heal, r.progress, r.rejoin, r.served, r.stopClients, r.checkIdleCluster, r.repaired, r.finish)
+}
+
+// mustConverge reports whether the checkers take the state in which a client stops as its group's final assignment.
+func mustConverge(client workload.Actor) bool {
+	_, ok := client.(workload.StreamThread)
+	return ok
 }
 
 // healIdle heals the cluster, and gives the replicas time to catch up, so that the final reads see all committed
@@ -42,6 +54,7 @@ func (r *run) healIdle() error {
 func (r *run) readAndKill() error {
 	workload.FinalReads(r.env(adminName, nil), nil, finalMax, r.replaceReported)
 	if len(r.world.Nodes()) > 1 {
+		r.scanMetadata() // the polls ended before the heal, and the checkers take a partition's last state as final
 		r.scan(nil)
 		r.inspectDisks(true)
 	}
