@@ -30,12 +30,6 @@ type comparison struct {
 	status int
 }
 
-// stepTally counts the runs of one step of the guided search.
-type stepTally struct {
-	search.Tally
-	pairs int
-}
-
 // runCompare implements `make hunt-compare`. Only failed runs affect the exit status.
 func runCompare(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if len(o.seeds) > 0 {
@@ -54,7 +48,7 @@ func runCompare(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if o.budgeted {
 		c.budget = o.budget
 	}
-	guided, steps, err := c.guided(ctx)
+	guided, err := c.guided(ctx)
 	if err != nil {
 		return exitBroken, err
 	}
@@ -71,7 +65,7 @@ func runCompare(ctx context.Context, o *options, out io.Writer) (int, error) {
 		marks = append(marks, scenario.StatePrefix+m.Name)
 	}
 	slices.Sort(marks)
-	writeComparison(out, slices.Compact(marks), sample, blind, guided, steps)
+	writeComparison(out, slices.Compact(marks), sample, blind, guided)
 	return c.status, nil
 }
 
@@ -112,22 +106,15 @@ func (c *comparison) blind(ctx context.Context, name string) (*search.Tally, err
 	return t, err
 }
 
-// guided returns the tallies of a guided sweep that starts with an empty corpus.
-func (c *comparison) guided(ctx context.Context) (*search.Tally, map[search.Step]*stepTally, error) {
-	all, steps := &search.Tally{}, map[search.Step]*stepTally{}
-	w := newSweep(c.r, c.budget, c.out)
-	err := w.guide(ctx, &search.Corpus{}, func(p search.Proposal, result search.Result, l search.Lesson) error {
-		if steps[p.Step] == nil {
-			steps[p.Step] = &stepTally{}
-		}
-		reached := p.Reached(result)
-		all.Add(result.CPU.Seconds(), reached)
-		steps[p.Step].Add(result.CPU.Seconds(), reached)
-		steps[p.Step].pairs += l.Pairs
+// guided returns the tally of a guided sweep that starts with an empty corpus.
+func (c *comparison) guided(ctx context.Context) (*search.Tally, error) {
+	t, w := &search.Tally{}, newSweep(c.r, c.budget, c.out)
+	err := w.guide(ctx, &search.Corpus{}, func(p search.Proposal, result search.Result, _ search.Lesson) error {
+		t.Add(result.CPU.Seconds(), p.Reached(result))
 		return nil
 	})
 	c.finish("guided", w)
-	return all, steps, err
+	return t, err
 }
 
 func (c *comparison) finish(name string, w *sweep) {
@@ -136,21 +123,18 @@ func (c *comparison) finish(name string, w *sweep) {
 	c.status = max(c.status, w.status)
 }
 
-// writeComparison writes a row for each sweep, each step of the guided sweep, and each of the rarest marks.
-func writeComparison(out io.Writer, marks []string, sample, blind, guided *search.Tally, steps map[search.Step]*stepTally) {
+// writeComparison writes a row for each sweep, and for each of the rarest marks.
+func writeComparison(out io.Writer, marks []string, sample, blind, guided *search.Tally) {
 	rarest, unreached := sample.RarestTenth(marks)
 	fmt.Fprintf(out, "the sample reached %d of %d marks; the rarest tenth has %d, including ties\n", len(marks)-len(unreached), len(marks), len(rarest))
-	row := func(name string, t *search.Tally, more string) {
+	row := func(name string, t *search.Tally) {
 		times, distinct := t.Count(rarest)
 		otherTimes, others := t.Count(unreached)
-		fmt.Fprintf(out, "%-9s runs=%d cpu=%.0fs rarest tenth: %d marks %d times; missed by the sample: %d marks %d times%s\n",
-			name, t.Runs, t.CPUSeconds, distinct, times, others, otherTimes, more)
+		fmt.Fprintf(out, "%-6s runs=%d cpu=%.0fs rarest tenth: %d marks %d times; missed by the sample: %d marks %d times\n",
+			name, t.Runs, t.CPUSeconds, distinct, times, others, otherTimes)
 	}
-	row("blind", blind, "")
-	row("guided", guided, "")
-	for _, step := range slices.Sorted(maps.Keys(steps)) {
-		row("  "+string(step), &steps[step].Tally, fmt.Sprintf("; new pairs: %d", steps[step].pairs))
-	}
+	row("blind", blind)
+	row("guided", guided)
 	for _, name := range rarest {
 		fmt.Fprintf(out, "  %s: blind %d, guided %d\n", strings.TrimPrefix(name, scenario.StatePrefix), blind.Reached[name], guided.Reached[name])
 	}

@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -94,10 +96,17 @@ type sweep struct {
 	budget   time.Duration
 	meter    *cpuMeter
 	failures []string
+	steps    map[search.Step]stepGain
+}
+
+// stepGain sums up the lessons of one step of a guided search.
+type stepGain struct {
+	cpu                       time.Duration
+	runs, states, rare, pairs int
 }
 
 func newSweep(r *runner, budget time.Duration, out io.Writer) *sweep {
-	return &sweep{tally: newTally(), r: r, out: out, budget: budget, meter: newCPUMeter(ownCPU)}
+	return &sweep{tally: newTally(), r: r, out: out, budget: budget, meter: newCPUMeter(ownCPU), steps: map[search.Step]stepGain{}}
 }
 
 // run passes the result of each job from next to take. It never calls both concurrently.
@@ -134,12 +143,18 @@ func (w *sweep) guide(ctx context.Context, corpus *search.Corpus, learned func(s
 	}, func(j job, result search.Result) error {
 		p := running[j]
 		delete(running, j)
-		return learned(p, result, s.Learn(p, result))
+		l, g := s.Learn(p, result), w.steps[p.Step]
+		w.steps[p.Step] = stepGain{g.cpu + result.CPU, g.runs + 1, g.states + len(l.States), g.rare + l.Rare, g.pairs + l.Pairs}
+		return learned(p, result, l)
 	})
 }
 
-// report prints the failures and the summary.
+// report prints the gain of each step, the failures and the summary.
 func (w *sweep) report() {
+	for _, step := range slices.Sorted(maps.Keys(w.steps)) {
+		g := w.steps[step]
+		fmt.Fprintf(w.out, "step %s: %d runs in %.0fs of CPU reached %d new states, %d new pairs, and rare states %d times\n", step, g.runs, g.cpu.Seconds(), g.states, g.pairs, g.rare)
+	}
 	for _, line := range w.failures {
 		fmt.Fprintln(w.out, line)
 	}

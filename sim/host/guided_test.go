@@ -44,7 +44,7 @@ func TestComparison(t *testing.T) {
 	blind := &search.Tally{CPUSeconds: 60, Reached: map[string]int{rare: 2, common: 1}}
 	guided := &search.Tally{CPUSeconds: 120, Reached: map[string]int{rare: 14, common: 99, never: 5}}
 	var out strings.Builder
-	writeComparison(&out, []string{common, never, rare}, sample, blind, guided, nil)
+	writeComparison(&out, []string{common, never, rare}, sample, blind, guided)
 	for _, want := range []string{"rare: blind 2, guided 14", "missed by the sample: 1 marks 5 times", "3.5 times as often"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("want %q in\n%s", want, &out)

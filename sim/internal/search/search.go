@@ -196,6 +196,7 @@ func choose[T any](draw *rand.Rand, items []T, value func(T) float64) (chosen T,
 // Lesson is what a run has added to the corpus.
 type Lesson struct {
 	States []string // reached for the first time
+	Rare   int      // rare states that the run reached after the part that it repeated
 	Pairs  int      // pairs of rare states that were reached for the first time
 	Kept   bool
 }
@@ -214,7 +215,7 @@ func (s *Search) Learn(p Proposal, r Result) (l Lesson) {
 	c.Total.add(r.CPU, reached, 1)
 	s.credit(p, r, reached)
 	rare := c.rare(sorted(r.States))
-	l.Pairs = c.addPairs(rare)
+	l.Rare, l.Pairs = len(c.rare(reached)), c.addPairs(rare)
 	l.Kept = !r.Failed && (l.Pairs > 0 || slices.ContainsFunc(reached, func(name string) bool { return c.Total.Reached[name] <= fewRuns }))
 	if l.Kept {
 		e := &entry{Plan: p.Plan, Moments: map[string]time.Duration{}}

@@ -144,11 +144,11 @@ func TestWhichPlansAreKept(t *testing.T) {
 		lesson Lesson
 		want   Lesson
 	}{
-		{"known", learn(false, "common", "rare1"), Lesson{}},
-		{"new pair", learn(false, "rare1", "rare2"), Lesson{Pairs: 1, Kept: true}},
-		{"known pair", learn(false, "rare1", "rare2"), Lesson{}},
-		{"new state", learn(false, "common", "new"), Lesson{States: []string{"new"}, Kept: true}},
-		{"failure", learn(true, "fatal"), Lesson{States: []string{"fatal"}}},
+		{"known", learn(false, "common", "rare1"), Lesson{Rare: 1}},
+		{"new pair", learn(false, "rare1", "rare2"), Lesson{Rare: 2, Pairs: 1, Kept: true}},
+		{"known pair", learn(false, "rare1", "rare2"), Lesson{Rare: 2}},
+		{"new state", learn(false, "common", "new"), Lesson{States: []string{"new"}, Rare: 1, Kept: true}},
+		{"failure", learn(true, "fatal"), Lesson{States: []string{"fatal"}, Rare: 1}},
 	} {
 		if !reflect.DeepEqual(c.lesson, c.want) {
 			t.Errorf("%s: got %+v, want %+v", c.name, c.lesson, c.want)
