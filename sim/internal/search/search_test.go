@@ -137,7 +137,7 @@ func TestWhichPlansAreKept(t *testing.T) {
 		return s.Learn(s.rotate(), r)
 	}
 	for i := range 200 {
-		learn(false, "common", fmt.Sprint("rare", i%20))
+		learn(false, "common", fmt.Sprint("rare", i%40))
 	}
 	for _, c := range []struct {
 		name   string
