@@ -30,6 +30,9 @@ func (r *run) promiseFullEnding() error {
 	if len(r.plan.Nodes) > 1 {
 		r.promises(string(history.EventReplica), history.Unknown)
 	}
+	if r.tiers != nil && r.o.Duration >= uploadsWithin && r.plan.Generated == nil { // a sweep reports the generated runs that upload
+		r.promises(string(history.EventTierAudited), history.Unknown)
+	}
 	var with []string
 	for i, actor := range r.actors {
 		if c, ok := actor.(workload.Consumer); ok && c.Sessions && !r.idle(r.hosts[i]) {

@@ -71,9 +71,6 @@ func newTierAudit(r *run) *tierAudit {
 		defer a.mu.Unlock()
 		a.written[name] = data
 	}
-	if r.o.Duration >= uploadsWithin && r.plan.Generated == nil { // a sweep reports the generated runs that upload
-		r.recorder.Event(history.Event{Kind: history.EventPromised, Node: history.Unknown, Name: string(history.EventTierAudited)})
-	}
 	return a
 }
 
