@@ -35,6 +35,7 @@ func main() {
 	options.Abort = func(reason string) {
 		once.Do(func() { abort(reason + "\n\n" + stacks()) })
 	}
+	nudge(options.Reduction.Nudge)
 	done, err := scenario.Run(options)
 	if lines := json.NewEncoder(os.Stdout); err == nil {
 		err = errors.Join(lines.Encode(map[string]any{"record": done.Record}), lines.Encode(map[string]any{"done": done}))

@@ -46,6 +46,15 @@ type Record struct {
 	Nodes   int           `json:"nodes"`
 	// LeftDead lists the nodes that stayed down after the heal.
 	LeftDead []string `json:"leftDead"`
+	// States holds the rare states and the kinds of events that a completed run has reached. A Branch can
+	// start at one of them.
+	States map[string]Span `json:"states,omitzero"`
+}
+
+// Span holds the first and the last time at which a run reached a state, relative to the start of the clients.
+type Span struct {
+	First time.Duration `json:"first"`
+	Last  time.Duration `json:"last"`
 }
 
 // Schedule holds the tracks of a run.
@@ -75,6 +84,9 @@ func (s *Schedule) Idle() bool { return s.playing.Load() == 0 }
 func (s *Schedule) Track(name string, open func() *rand.Rand) *Track {
 	t := &Track{schedule: s, name: name, source: source{open: open, stream: open()}}
 	t.Rand = rand.New(&t.source)
+	if !s.Reduction.Fixed {
+		t.branches = s.Reduction.Branches
+	}
 	for _, r := range s.Reduction.Rounds {
 		if r.Track == name {
 			t.pending = append(t.pending, r)
@@ -108,7 +120,8 @@ type Track struct {
 	schedule *Schedule
 	name     string
 	source   source
-	pending  []Round // the rounds of a fixed schedule that have not started
+	pending  []Round  // the rounds of a fixed schedule that have not started
+	branches []Branch // those that the track has not taken yet
 	played   []Round
 	playing  bool
 	older    *Track
@@ -140,6 +153,7 @@ func (t *Track) Next(wait time.Duration) bool {
 	}
 	s.playing.Add(1)
 	at := max(s.Now(), now+wait) // Now may lag behind the clock
+	t.branch(at)
 	t.played, t.playing = append(t.played, Round{Track: t.name, At: at, End: at, Draws: t.source.draws}), true
 	t.journal()
 	return true
