@@ -195,7 +195,7 @@ sim-determinism: bin/sim ## check that seeds repeat exactly, on both engines
 sim-coverage: bin/sim ## list the lines of the broker that no seed reaches
 	@bin/sim coverage -scenario all -spread $(SIM)
 
-sim-scenarios: bin/sim ## list the planted bugs, past bugs and rare states that only one scenario has
+sim-scenarios: bin/sim ## list the planted bugs and rare states that only one scenario has
 	@bin/sim scenarios $(SIM)
 
 hunt: bin/sim ## search for bugs, guided by what earlier runs have reached (BUDGET=30m of CPU; SEEDS=1-20000 sweeps those seeds blindly)

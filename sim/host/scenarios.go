@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -31,21 +30,12 @@ func runScenarios(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if !o.named {
 		o.scenarios = scenario.All()
 	}
-	f, err := os.Open(corpusFile)
-	if err != nil {
-		return exitBroken, err
-	}
-	defer f.Close()
-	corpus, err := readCorpus(f)
-	if err != nil {
-		return exitBroken, err
-	}
 	r, err := newRunner(ctx, o, o.engine, out)
 	if err != nil {
 		return exitBroken, err
 	}
 	defer r.close()
-	c := newContributions(plant.All(), corpus)
+	c := newContributions(plant.All())
 	status := exitOK
 	err = r.each(ctx, o.jobsOf(), func(x *outcome) bool {
 		if x.status() != exitOK {
@@ -66,17 +56,13 @@ func runScenarios(ctx context.Context, o *options, out io.Writer) (int, error) {
 // contributions records what each scenario adds to the others.
 type contributions struct {
 	plants    map[string]int             // planted bugs that are searched for in a scenario
-	pastBugs  map[string]int             // seeds of a scenario in the corpus
 	reachedBy map[string]map[string]bool // scenarios by mark
 }
 
-func newContributions(plants []plant.Plant, corpus []corpusEntry) *contributions {
-	c := &contributions{plants: map[string]int{}, pastBugs: map[string]int{}, reachedBy: map[string]map[string]bool{}}
+func newContributions(plants []plant.Plant) *contributions {
+	c := &contributions{plants: map[string]int{}, reachedBy: map[string]map[string]bool{}}
 	for _, p := range plants {
 		c.plants[currentName(p.Scenario)]++
-	}
-	for _, e := range corpus {
-		c.pastBugs[e.scenario]++
 	}
 	return c
 }
@@ -106,8 +92,8 @@ func (c *contributions) report(out io.Writer, scenarios []scenario.Scenario) {
 	var redundant []string
 	for _, s := range scenarios {
 		own := c.ownMarks(s.Name)
-		fmt.Fprintf(out, "scenario=%s plants=%d past-bugs=%d own-marks=%s\n", s.Name, c.plants[s.Name], c.pastBugs[s.Name], strings.Join(own, ","))
-		if c.plants[s.Name]+c.pastBugs[s.Name]+len(own) == 0 {
+		fmt.Fprintf(out, "scenario=%s plants=%d own-marks=%s\n", s.Name, c.plants[s.Name], strings.Join(own, ","))
+		if c.plants[s.Name]+len(own) == 0 {
 			redundant = append(redundant, s.Name)
 		}
 	}

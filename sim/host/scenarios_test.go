@@ -35,10 +35,6 @@ func TestFormerNamesSelectScenarios(t *testing.T) {
 			t.Errorf("%v selects %+v", args, jobs)
 		}
 	}
-	entries, err := readCorpus(strings.NewReader("configs 1 native\n"))
-	if err != nil || entries[0].scenario != "topic-config-changes" {
-		t.Errorf("the corpus selects %+v, %v", entries, err)
-	}
 }
 
 func TestScenariosOfPlantsExist(t *testing.T) {
@@ -51,16 +47,16 @@ func TestScenariosOfPlantsExist(t *testing.T) {
 }
 
 func TestContributions(t *testing.T) {
-	c := newContributions([]plant.Plant{{Scenario: "seldom"}, {}}, []corpusEntry{{scenario: "cluster"}})
+	c := newContributions([]plant.Plant{{Scenario: "seldom"}, {}, {Scenario: "cluster"}})
 	c.addRun("mixed", map[string]int64{"shared": 1, "rare": 1, "missed": 0})
 	c.addRun("mixed", map[string]int64{"rare": 2})
 	c.addRun("groups", map[string]int64{"shared": 1, "rare": 0})
 	var out strings.Builder
 	c.report(&out, []scenario.Scenario{{Name: "idle-clients"}, {Name: "cluster"}, {Name: "mixed"}, {Name: "groups"}})
-	want := `scenario=idle-clients plants=1 past-bugs=0 own-marks=
-scenario=cluster plants=0 past-bugs=1 own-marks=
-scenario=mixed plants=0 past-bugs=0 own-marks=rare
-scenario=groups plants=0 past-bugs=0 own-marks=
+	want := `scenario=idle-clients plants=1 own-marks=
+scenario=cluster plants=1 own-marks=
+scenario=mixed plants=0 own-marks=rare
+scenario=groups plants=0 own-marks=
 1 scenarios have nothing of their own: groups
 `
 	if out.String() != want {

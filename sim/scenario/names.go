@@ -1,7 +1,7 @@
 package scenario
 
 // formerNames pairs the names of scenarios that were renamed or deleted with the scenarios that replace them.
-// Saved runs, lists of seeds and users' commands have these names, so none is ever removed or reused.
+// Saved runs, stored regressions and users' commands have these names, so none is ever removed or reused.
 var formerNames = [...]struct{ former, current string }{
 	{"asymmetric", "one-way-partitions"},
 	{"attrition", "repeated-crashes"},
