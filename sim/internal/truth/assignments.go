@@ -262,7 +262,7 @@ func (r *replica) wrongAssignment(id string, g probe.Group, opened int) string {
 		}
 		// A share group assigns a partition only after its state is initialized, which has a deadline.
 		if wanted && !owned && g.Type != shareGroup && !r.p.ledger.cfg.Deleted(other.TopicID) {
-			return fmt.Sprintf("no member has %s", other.name)
+			return fmt.Sprintf("no member has %s: the members %q see %v, and the log has %v", other.name, members, views, g.Members)
 		}
 	}
 	return ""
