@@ -19,13 +19,19 @@ import (
 // audience is what the clients of a coordinator have sent and received since its load.
 type audience struct {
 	members map[named]*view
-	// waiting holds the requests without a response, with the tip of the log before each.
-	waiting map[kmsg.Request]*batch
+	waiting map[kmsg.Request]arrival // the requests without a response
 	// opened is Ledger.opened before the latest request. The coordinator knows the partitions that its
 	// own process had opened by then.
 	opened int
 	// epochs holds the value of opened at the start of each group's epoch.
 	epochs map[string]int
+}
+
+// arrival is a request before the coordinator handles it. The coordinator may then fill in a new member ID.
+type arrival struct {
+	tip      *batch
+	sender   named
+	ofMember bool
 }
 
 // view is a member as its client knows it. A part is nil if it is unknown, and the log then stands in for it.
@@ -42,7 +48,7 @@ type groupEpoch struct {
 }
 
 func newAudience() *audience {
-	return &audience{members: map[named]*view{}, waiting: map[kmsg.Request]*batch{}, epochs: map[string]int{}}
+	return &audience{members: map[named]*view{}, waiting: map[kmsg.Request]arrival{}, epochs: map[string]int{}}
 }
 
 // viewOf returns the view of a member, which it creates if necessary.
@@ -70,8 +76,9 @@ func (r *replica) noteRequest(req kmsg.Request) {
 	}
 	r.p.ledger.mu.Lock()
 	defer r.p.ledger.mu.Unlock()
-	a.waiting[req], a.opened = r.tip, r.p.ledger.opened
-	if who, ok := senderOf(req); ok {
+	who, ok := senderOf(req)
+	a.waiting[req], a.opened = arrival{r.tip, who, ok}, r.p.ledger.opened
+	if ok {
 		a.viewOf(who).waiting++
 	}
 }
@@ -86,12 +93,12 @@ func (r *observer) checkAudience(req kmsg.Request, resp kmsg.Response) {
 		return
 	}
 	delete(r.audience.waiting, req)
-	if why := cmp.Or(r.wrongRejection(before, req, resp), r.p.ledger.wrongGrant(resp)); why != "" {
+	if why := cmp.Or(r.wrongRejection(before.tip, req, resp), r.p.ledger.wrongGrant(resp)); why != "" {
 		r.p.violation("wrong-response", "n%d responds to %s v%d, but %s", r.Node, kmsg.NameForKey(req.Key()), req.GetVersion(), why)
 	}
-	if who, ok := senderOf(req); ok {
-		r.audience.noteResponse(who, req, resp)
-		r.checkAssignment(who.group)
+	if before.ofMember {
+		r.audience.noteResponse(before.sender, req, resp)
+		r.checkAssignment(before.sender.group)
 	}
 }
 
