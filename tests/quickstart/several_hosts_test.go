@@ -52,7 +52,7 @@ func TestTrialOnOneMachine(t *testing.T) {
 		for line := range strings.Lines(commands) {
 			nodes = append(nodes, p.start(line))
 		}
-		for _, broker := range nodes[1:] {
+		for _, broker := range nodes[:2] { // the dedicated controller is last
 			for _, service := range []string{"registry", "connect", "sql", "console", "rest", "balancer"} {
 				wait.Contains(t, productionTimeout, "\nready "+service+"=https://127.0.0.", broker.Output)
 			}
@@ -63,7 +63,7 @@ func TestTrialOnOneMachine(t *testing.T) {
 		p.expect("moldau topic create events -r 2 && moldau config describe topic events --all | grep 'moldau.replication.path.*store'", true, "")
 		wait.Contains(t, productionTimeout, "store-path-used", func() string {
 			p.expect("seq 1000 | moldau produce events", true, "")
-			return nodes[1].Output() + nodes[2].Output()
+			return nodes[0].Output() + nodes[1].Output()
 		})
 	})
 }
