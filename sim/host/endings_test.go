@@ -94,7 +94,7 @@ func TestBudgets(t *testing.T) {
 			t.Errorf("%s: status %d, want %d\n%s", c.args, status, c.status, errs.String())
 		}
 		if c.status == exitBroken { // the guest ended without flushing anything
-			if trace, err := os.ReadFile(filepath.Join(dir, "late-repeat-1", traceFile)); !bytes.Contains(trace, []byte("faults: ")) {
+			if trace, err := os.ReadFile(filepath.Join(dir, "retry-after-deletion-1", traceFile)); !bytes.Contains(trace, []byte("faults: ")) {
 				t.Errorf("%s: the saved trace is %q, %v", c.args, trace, err)
 			}
 		}

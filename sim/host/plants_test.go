@@ -67,7 +67,7 @@ func TestMistakeMadeBothWays(t *testing.T) {
 		t.Fatalf("status %d\n%s%s", status, out.String(), errs.String())
 	}
 	// The printed command replays the failure, and the same run passes without the bug.
-	replay := regexp.MustCompile(`make sim SEED=(\d+) SCENARIO=configs ENGINE=native PLANT=format-of-its-own DURATION=10s`).FindStringSubmatch(out.String())
+	replay := regexp.MustCompile(`make sim SEED=(\d+) SCENARIO=topic-config-changes ENGINE=native PLANT=format-of-its-own DURATION=10s`).FindStringSubmatch(out.String())
 	if replay == nil {
 		t.Fatalf("the replay command is missing:\n%s", &out)
 	}

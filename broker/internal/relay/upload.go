@@ -7,6 +7,7 @@ import (
 
 	"github.com/moldau/moldau/broker/internal/relay/bundle"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/clock"
 	"github.com/moldau/moldau/internal/base/integrity"
 )
 
@@ -21,10 +22,11 @@ type upload struct {
 
 // add returns the pieces that hold a partition's records, or nil. The sender learns how their uploads end.
 func (s *Service) add(from *Sender, partition kafka.TopicPartition, records []byte) []bundle.Piece {
+	now := s.cfg.Clock.Mono()
 	nowMs := s.cfg.Clock.Wall()
 	s.mu.Lock()
 	pieces := s.packer.Add(nowMs, partition, records)
-	opened := s.watch(from, pieces)
+	opened := s.watch(now, from, pieces)
 	s.mu.Unlock()
 	s.start(opened)
 	return pieces
@@ -32,12 +34,13 @@ func (s *Service) add(from *Sender, partition kafka.TopicPartition, records []by
 
 // addProbe is like add for a probe.
 func (s *Service) addProbe(from *Sender) *bundle.Reference {
+	now := s.cfg.Clock.Mono()
 	nowMs := s.cfg.Clock.Wall()
 	var opened []*upload
 	s.mu.Lock()
 	probe := s.packer.AddProbe(nowMs)
 	if probe != nil {
-		opened = s.watch(from, probe.Pieces)
+		opened = s.watch(now, from, probe.Pieces)
 	}
 	s.mu.Unlock()
 	s.start(opened)
@@ -45,11 +48,11 @@ func (s *Service) addProbe(from *Sender) *bundle.Reference {
 }
 
 // watch subscribes a sender to the bundles of some pieces, and returns the new bundles. The caller holds mu.
-func (s *Service) watch(from *Sender, pieces []bundle.Piece) (opened []*upload) {
+func (s *Service) watch(now clock.Mono, from *Sender, pieces []bundle.Piece) (opened []*upload) {
 	for _, p := range pieces {
 		u := s.uploads[p.Bundle]
 		if u == nil {
-			u = &upload{id: p.Bundle, wait: s.cadence.Open(s.cfg.Clock.Mono()), full: make(chan struct{})}
+			u = &upload{id: p.Bundle, wait: s.cadence.Open(now), full: make(chan struct{})}
 			s.uploads[u.id] = u
 			opened = append(opened, u)
 		}

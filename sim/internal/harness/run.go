@@ -125,7 +125,7 @@ type run struct {
 	doubts   *doubts
 	ledger   *truth.Ledger
 	keys     secrets.Keys
-	metadata *snapshots.Watcher // nil if beliefs are off
+	metadata *snapshots.Watcher // nil if beliefs are off, or the plan measures memory
 	backups  *simstore.Bucket   // nil unless planBackups has added backups
 	trials   *trial.Trials      // nil if they are off
 	aimer    *aim.Aimer
@@ -243,7 +243,7 @@ func (r *run) build() (err error) {
 	r.world.Marks.Spans = r.causes.Span
 	r.attachAim()
 	r.attachTrials()
-	if !r.o.Checks.NoBeliefs {
+	if !r.o.Checks.NoBeliefs && !r.plan.MeasuresMemory {
 		r.metadata = snapshots.Watch(r.world, r.ledger.Intact, r.falseBelief)
 	}
 	r.shortenLag()
