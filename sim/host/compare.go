@@ -48,15 +48,15 @@ func runCompare(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if o.budgeted {
 		c.budget = o.budget
 	}
-	guided, err := c.guided(ctx)
-	if err != nil {
-		return exitBroken, err
-	}
 	sample, err := c.blind(ctx, "sample")
 	if err != nil {
 		return exitBroken, err
 	}
 	blind, err := c.blind(ctx, "blind")
+	if err != nil {
+		return exitBroken, err
+	}
+	guided, err := c.guided(ctx)
 	if err != nil {
 		return exitBroken, err
 	}
