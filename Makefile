@@ -201,7 +201,7 @@ sim-scenarios: bin/sim ## list the planted bugs and rare states that only one sc
 hunt: bin/sim ## search for bugs, guided by what earlier runs have reached (BUDGET=30m of CPU; SEEDS=1-20000 sweeps those seeds blindly)
 	@bin/sim hunt -scenario all -spread $(if $(BUDGET),-budget $(BUDGET)) $(SIM)
 
-hunt-compare: bin/sim ## count how often a guided and a blind sweep reach the rarest states (BUDGET=30m of CPU for each of three sweeps)
+hunt-compare: bin/sim ## count how often a guided and a blind sweep reach the rarest states (BUDGET=30m of CPU for each, and half of that for a sample)
 	@bin/sim compare $(if $(BUDGET),-budget $(BUDGET)) $(SIM)
 
 regressions: bin/sim ## check that the stored run of each past bug fails without its fix and passes with it (PLANTS=a,b; SAMPLE=5 SEED=1; OPTIONS=nudge=1)

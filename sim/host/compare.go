@@ -18,11 +18,11 @@ import (
 	"github.com/moldau/moldau/sim/scenario"
 )
 
-// compareBudgetDefault is the CPU time of each of the three sweeps of a comparison.
+// compareBudgetDefault is the CPU time of each compared sweep.
 const compareBudgetDefault = 30 * time.Minute
 
 // comparison measures how often a blind and a guided sweep reach the rarest marks. A third sweep
-// selects those marks, so that the selection depends on neither.
+// of half the length selects those marks, so that the selection depends on neither.
 type comparison struct {
 	r      *runner
 	out    io.Writer
@@ -48,11 +48,11 @@ func runCompare(ctx context.Context, o *options, out io.Writer) (int, error) {
 	if o.budgeted {
 		c.budget = o.budget
 	}
-	sample, err := c.blind(ctx, "sample")
+	sample, err := c.blind(ctx, "sample", c.budget/2)
 	if err != nil {
 		return exitBroken, err
 	}
-	blind, err := c.blind(ctx, "blind")
+	blind, err := c.blind(ctx, "blind", c.budget)
 	if err != nil {
 		return exitBroken, err
 	}
@@ -71,9 +71,9 @@ func runCompare(ctx context.Context, o *options, out io.Writer) (int, error) {
 
 // blind returns the tally of a blind sweep. It reuses the tally of an earlier comparison of the same
 // broker, so that a comparison can be repeated cheaply after a change of the search.
-func (c *comparison) blind(ctx context.Context, name string) (*search.Tally, error) {
+func (c *comparison) blind(ctx context.Context, name string, budget time.Duration) (*search.Tally, error) {
 	o, t, broker := *c.r.o, &search.Tally{}, brokerCommit()
-	path := filepath.Join(o.out, fmt.Sprintf("compare-%s-%s-%s.json", broker, c.budget, strings.TrimSuffix(name+"-"+o.plant, "-")))
+	path := filepath.Join(o.out, fmt.Sprintf("compare-%s-%s-%s.json", broker, budget, strings.TrimSuffix(name+"-"+o.plant, "-")))
 	reusable := !strings.HasSuffix(broker, changedMark) && !o.timed && o.guest == "" && o.engine == "" && len(o.scenarios) == len(scenario.All())
 	if reusable {
 		err := readJSON(path, t)
@@ -85,7 +85,7 @@ func (c *comparison) blind(ctx context.Context, name string) (*search.Tally, err
 	// The order is random, because a budget may end before the sweep has run each scenario with each duration.
 	o.spread, o.durations = true, huntDurations()
 	var jobs []job
-	w := newSweep(c.r, c.budget, c.out)
+	w := newSweep(c.r, budget, c.out)
 	err := w.run(ctx, func() job {
 		if len(jobs) == 0 {
 			o.seeds = randomSeeds(len(o.durations) * len(rotation(o.scenarios)))
