@@ -7,7 +7,7 @@ func All() []Plant {
 	return slices.Concat(
 		single(), replicated(), replication(), aimed(), quorum(), consumerGroups(), compaction(), bounds(), dirMoves(), writePath(), streamsGroups(), transactions(), shares(), backups(), deadlines(),
 		encryption(), selfRepair(), tiers(), zones(), services(), processors(), sqlServers(), mirrors(), mirrorMakers(), balancers(), beliefs(), causes(), durableState(), narrowedAllowances(),
-		Histories(), fixes(),
+		Histories(), fixes(), reverted(),
 	)
 }
 
