@@ -69,8 +69,9 @@ test-long: ## the tests that make test shortens or omits: crash, upgrade, browse
 test-purego: ## the tests of the decompressors without assembly, as on arm64
 	go test -vet=off -tags purego ./broker/batch/...
 
-verify: bin/tools/verify ## everything that CI does not run; takes hours and resumes (ONLY=area,kind,area/kind)
-	@$(foreach name,$(OUTSIDE),$(if $($(name)),$(name)="$(abspath $($(name)))")) exec bin/tools/verify -only "$(ONLY)" -fuzztime $(FUZZTIME)
+verify: bin/tools/verify ## everything that CI does not run; samples the long steps by the commit (ONLY=area,kind,area/kind; SAMPLE=commit; FULL=1 runs all; PLAN=1 only prints)
+	@$(foreach name,$(OUTSIDE),$(if $($(name)),$(name)="$(abspath $($(name)))")) exec bin/tools/verify -only "$(ONLY)" -fuzztime $(FUZZTIME) \
+		-sample "$(SAMPLE)" -targets "$(TARGETS)" $(if $(filter-out 0,$(FULL)),-full) $(if $(filter-out 0,$(PLAN)),-plan)
 
 bin/tools/verify:
 	@cd tools && GOWORK=off go build -o ../$@ ./verify

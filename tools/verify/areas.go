@@ -3,14 +3,18 @@ package main
 import (
 	"context"
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 )
 
-// otherArea holds the packages that .ci/suites does not list. They have no heavy tests.
+const modulePrefix = "github.com/moldau/moldau/"
+
+// otherArea holds the packages that .ci/suites does not list.
 const otherArea = "other"
 
 // area is a line of .ci/suites.
@@ -20,12 +24,12 @@ type area struct {
 }
 
 type goPackage struct {
-	dir         string // starts with "./"
-	hasTests    bool
+	importPath  string
+	dir         string   // starts with "./"
+	tests       []string // includes the fuzz targets
+	heavyTests  []string
 	fuzzTargets []string
 }
-
-var testFunction = regexp.MustCompile(`(?m)^func (\w+)\(\w+ \*testing\.[TF]\)`)
 
 func loadAreas(ctx context.Context) (areas []area, err error) {
 	lines, err := readTable(".ci/suites")
@@ -51,6 +55,9 @@ func loadAreas(ctx context.Context) (areas []area, err error) {
 				}
 			}
 			others = slices.DeleteFunc(others, matches)
+			for i := range areas { // a package that two areas list runs only in the later one
+				areas[i].packages = slices.DeleteFunc(areas[i].packages, matches)
+			}
 		}
 		areas = append(areas, a)
 	}
@@ -63,29 +70,55 @@ func listPackages(ctx context.Context) (packages []goPackage, err error) {
 	if err != nil {
 		return nil, err
 	}
-	const format = "{{.Dir}}\t{{join .TestGoFiles ` `}} {{join .XTestGoFiles ` `}}"
+	const format = "{{.ImportPath}}\t{{.Dir}}\t{{join .GoFiles ` `}} {{join .TestGoFiles ` `}} {{join .XTestGoFiles ` `}}"
 	list, err := output(ctx, "go", "list", "-find", "-f", format, "work")
 	if err != nil {
 		return nil, err
 	}
+	finder := heavyFinder{map[string]*sourcePackage{}, map[string]map[string]bool{}}
 	for line := range strings.Lines(list) {
-		dir, files, _ := strings.Cut(line, "\t")
-		p := goPackage{dir: "." + strings.TrimPrefix(dir, root)}
-		for file := range strings.FieldsSeq(files) {
-			source, err := os.ReadFile(filepath.Join(dir, file))
-			if err != nil {
-				return nil, err
-			}
-			for _, match := range testFunction.FindAllStringSubmatch(string(source), -1) {
-				p.hasTests = true
-				if strings.HasPrefix(match[1], "Fuzz") {
-					p.fuzzTargets = append(p.fuzzTargets, match[1])
-				}
-			}
+		fields := strings.Split(line, "\t")
+		p := goPackage{importPath: fields[0], dir: "." + strings.TrimPrefix(fields[1], root)}
+		finder.packages[p.importPath], err = p.parse(strings.Fields(fields[2]))
+		if err != nil {
+			return nil, err
 		}
 		packages = append(packages, p)
 	}
+	for i, p := range packages {
+		packages[i].heavyTests = finder.heavyTests(p.importPath, p.tests)
+	}
 	return packages, nil
+}
+
+// parse reads the files of a package, and notes its tests and fuzz targets.
+func (p *goPackage) parse(files []string) (*sourcePackage, error) {
+	source := &sourcePackage{imports: map[string]bool{}}
+	for _, name := range files {
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.dir, name), nil, parser.SkipObjectResolution)
+		if err != nil {
+			return nil, err
+		}
+		inTest := strings.HasSuffix(name, "_test.go")
+		source.add(file, inTest)
+		for _, decl := range file.Decls {
+			f, ok := decl.(*ast.FuncDecl)
+			if ok && inTest && f.Recv == nil {
+				p.addFunction(f.Name.Name)
+			}
+		}
+	}
+	return source, nil
+}
+
+func (p *goPackage) addFunction(name string) {
+	isFuzz := strings.HasPrefix(name, "Fuzz")
+	if isFuzz {
+		p.fuzzTargets = append(p.fuzzTargets, name)
+	}
+	if isFuzz || strings.HasPrefix(name, "Test") && name != "TestMain" {
+		p.tests = append(p.tests, name)
+	}
 }
 
 // readTable returns the words of each line that is neither empty nor a comment.

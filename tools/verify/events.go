@@ -62,7 +62,7 @@ func (e *testEvents) parse(line []byte) string {
 	if json.Unmarshal(line, &event) != nil {
 		return string(line) + "\n" // a message of the go command
 	}
-	name := strings.TrimPrefix(event.Package, "github.com/moldau/moldau/") + " " + event.Test
+	name := strings.TrimPrefix(event.Package, modulePrefix) + " " + event.Test
 	switch {
 	case event.Test == "":
 		if strings.Contains(event.Output, "\t(cached)") {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -15,6 +16,7 @@ import (
 // journal is the file that lists the commands that passed. Each line has the hash of the source
 // tree, the command and its duration. The file is not synced, because a lost line only repeats a command.
 type journal struct {
+	mu     sync.Mutex // guards passed and changed
 	file   *os.File
 	tree   string
 	passed map[string]time.Duration // by command, for this tree
@@ -58,19 +60,40 @@ func (j *journal) load() error {
 	return err
 }
 
+// duration returns the duration of a command that has passed, and otherwise zero.
+func (j *journal) duration(c command) time.Duration {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.passed[c.String()]
+}
+
+func (j *journal) treeChanged() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.changed
+}
+
 // record adds a command that has passed, unless the tree has changed.
 func (j *journal) record(c command, duration time.Duration) error {
 	tree, err := hashTree()
 	if err != nil {
 		return err
 	}
-	j.changed = j.changed || tree != j.tree
-	if j.changed {
+	if !j.remember(c, duration, tree) {
 		return nil
 	}
-	j.passed[c.String()] = duration
 	_, err = fmt.Fprintf(j.file, journalLine, j.tree, c.String(), duration)
 	return err
+}
+
+func (j *journal) remember(c command, duration time.Duration, tree string) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.changed = j.changed || tree != j.tree
+	if !j.changed {
+		j.passed[c.String()] = duration
+	}
+	return !j.changed
 }
 
 // hashTree hashes the commit, the uncommitted changes, the untracked files and the Go configuration.

@@ -25,13 +25,16 @@ func changesSteps(assignment string) bool {
 		"MAKEFLAGS", "MAKEOVERRIDES", "MFLAGS", "ONLY", "REWRITE", "KSQL_FILES", "KSQL_CASES",
 		"SEED", "SEEDS", "SCENARIO", "DURATION", "ENGINE", "OPTIONS", "PLANT", "FILE",
 		"HEAVY_TESTS", "REQUIRE_PEERS", "PEER_SKIPS", "MOLDAU_CHAOS_DURATION", "MOLDAU_OPERATOR_BINARY",
+		"SAMPLE", "PLANTS", "LATEST", "KAFKA_TESTS_PART",
+		// Only the step of an outside suite gets its variable, so that no other step repeats the suite.
+		"KARAPACE_SOURCE", "KAFKA_REST_OPENAPI", "DEBEZIUM_EXAMPLES", "STRIMZI_EXAMPLES",
 	}, name)
 }
 
 // execute runs a command in its own process group. If ctx is canceled, it stops that group and the
 // descendants that have left the group.
 func execute(ctx context.Context, c command, out io.Writer) error {
-	path, err := filepath.Abs(binary)
+	path, err := filepath.Abs(moldauBinary)
 	if err != nil {
 		return err
 	}

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -19,12 +21,16 @@ const statusMissingPeer = 77
 const fuzzRaceRetries = 2
 
 type runner struct {
-	journal *journal
-	rules   []skipRule
+	journal  *journal
+	rules    []skipRule
+	history  history
+	commit   string
+	progress *log.Logger
 }
 
-// runSteps runs the steps in order, prints the report and returns the exit status.
-func runSteps(ctx context.Context, steps []step, out io.Writer) (status int, err error) {
+// runSteps runs the steps, prints the report and returns the exit status.
+func runSteps(ctx context.Context, steps []step, h history, out io.Writer) (status int, err error) {
+	began := time.Now()
 	rules, err := loadSkipRules()
 	if err != nil {
 		return exitError, err
@@ -34,45 +40,74 @@ func runSteps(ctx context.Context, steps []step, out io.Writer) (status int, err
 		return exitError, err
 	}
 	defer journal.file.Close()
-	r := runner{journal, rules}
-	results := make([]result, len(steps))
-	blocked := false
-	for i, s := range steps {
-		res := &results[i]
-		res.step = s.name
-		if blocked || ctx.Err() != nil {
-			res.stopped = true
-			continue
-		}
-		fmt.Fprintf(out, "[%d/%d] %s (%s) ... ", i+1, len(steps), s.name, logPath(s.name))
-		err := r.step(ctx, s, res)
-		if ctx.Err() != nil {
-			res.stopped = true
-		} else if err != nil {
-			res.failures = append(res.failures, err.Error())
-		}
-		fmt.Fprintln(out, res.verdict())
-		blocked = s.essential && res.verdict() != passed
+	commit, err := describeCommit(ctx)
+	if err != nil {
+		return exitError, err
 	}
-	return report(out, results, journal.changed), nil
+	r := runner{journal, rules, h, commit, log.New(out, "", log.Ltime)}
+	results := make([]result, len(steps))
+	for i, s := range steps {
+		results[i] = result{step: s.name, estimate: s.estimate, stopped: true}
+	}
+	if r.lane(ctx, alone, steps, results) {
+		var lanes sync.WaitGroup
+		lanes.Go(func() { r.lane(ctx, computing, steps, results) })
+		r.lane(ctx, waiting, steps, results)
+		lanes.Wait()
+	}
+	return report(out, results, h, journal.treeChanged(), time.Since(began)), nil
 }
 
-func logPath(step string) string { return outDir + "/" + strings.ReplaceAll(step, "/", "-") + ".log" }
+// lane runs the steps of one lane in order. It reports whether other steps can follow.
+func (r runner) lane(ctx context.Context, l lane, steps []step, results []result) bool {
+	for i, s := range steps {
+		if s.lane != l || ctx.Err() != nil {
+			continue
+		}
+		res := &results[i]
+		r.progress.Printf("[%d/%d] %s starts (%s)", i+1, len(steps), s.name, logPath(s.name))
+		err := r.step(ctx, s, res)
+		res.stopped = ctx.Err() != nil
+		if err != nil && !res.stopped {
+			res.failures = append(res.failures, err.Error())
+		}
+		res.commit = r.commit
+		if r.journal.treeChanged() {
+			res.commit = strings.TrimSuffix(r.commit, modified) + modified
+		}
+		err = r.history.save(res.row())
+		if err != nil {
+			res.failures = append(res.failures, err.Error())
+		}
+		r.progress.Printf("[%d/%d] %s: %s", i+1, len(steps), s.name, res.verdict())
+		if s.essential && res.verdict() != passed {
+			return false
+		}
+	}
+	return true
+}
+
+func fileName(step string) string { return strings.ReplaceAll(step, "/", "-") }
+
+func logPath(step string) string { return outDir + "/" + fileName(step) + ".log" }
 
 func (r runner) step(ctx context.Context, s step, res *result) (err error) {
 	if !s.canRun(res) {
 		return nil
 	}
-	if s.list != nil {
-		s.commands, err = s.list(ctx)
-		if err != nil {
-			return err
-		}
-	}
-	if len(s.commands) == 0 {
+	choosing, cancel := context.WithTimeout(ctx, s.limit)
+	defer cancel()
+	s.commands, res.share, err = s.resolve(choosing)
+	switch {
+	case err != nil:
+		return err
+	case len(s.commands) == 0 && res.share == wholeShare:
 		return errors.New("the step has no commands")
+	case len(s.commands) == 0:
+		res.unsampled = true
+		return nil
 	}
-	hasPassed := func(c command) bool { return !s.always && r.journal.passed[c.String()] > 0 }
+	hasPassed := func(c command) bool { return !s.always && r.journal.duration(c) > 0 }
 	flags := os.O_WRONLY | os.O_CREATE | os.O_APPEND
 	if !slices.ContainsFunc(s.commands, hasPassed) {
 		flags |= os.O_TRUNC
@@ -87,8 +122,8 @@ func (r runner) step(ctx context.Context, s step, res *result) (err error) {
 		if hasPassed(c) {
 			res.passed++
 			res.resumed++
-			res.duration += r.journal.passed[c.String()]
-		} else if err := r.command(ctx, c, log, res, fuzzRaceRetries); err != nil {
+			res.duration += r.journal.duration(c)
+		} else if err := r.command(ctx, s, c, log, res, fuzzRaceRetries); err != nil {
 			return err
 		}
 	}
@@ -118,25 +153,29 @@ func (s step) canRun(res *result) bool {
 }
 
 // command runs one command and adds its outcome to the result.
-func (r runner) command(ctx context.Context, c command, log io.Writer, res *result, retries int) error {
+func (r runner) command(ctx context.Context, s step, c command, log io.Writer, res *result, retries int) error {
 	fmt.Fprintf(log, "== %s\n", c)
-	before, failures := res.findings(), len(res.failures)
+	failures, missing, omitted := len(res.failures), len(res.missing), len(res.omitted)
 	events := &testEvents{log: log, rules: r.rules, result: res, messages: map[string]string{}}
 	out, isTest := log, slices.Contains(c, "-json")
 	if isTest {
 		out = events
 	}
 	start := time.Now()
-	err := execute(ctx, c, out)
+	limited, cancel := context.WithTimeout(ctx, s.limit)
+	defer cancel()
+	err := execute(limited, c.inLane(s.lane), out)
 	duration := time.Since(start)
 	res.duration += duration
 	switch exit, exited := errors.AsType[*exec.ExitError](err); {
 	case ctx.Err() != nil:
 		fmt.Fprintf(log, "== interrupted: %v\n", err)
 		return ctx.Err()
+	case limited.Err() != nil:
+		res.failures = append(res.failures, fmt.Sprintf("%s: stopped at the time limit of %s", c, s.limit))
 	case events.fuzzRace && retries > 0:
 		res.failures = res.failures[:failures]
-		return r.command(ctx, c, log, res, retries-1)
+		return r.command(ctx, s, c, log, res, retries-1)
 	case exited && exit.ExitCode() == statusMissingPeer:
 		res.missing = append(res.missing, c.String()+": a peer is missing")
 	case err != nil:
@@ -144,9 +183,20 @@ func (r runner) command(ctx context.Context, c command, log io.Writer, res *resu
 	case isTest && events.started == 0:
 		res.missing = append(res.missing, c.String()+": no test ran")
 	}
-	if res.findings() > before {
+	if len(res.failures) > failures || len(res.missing) > missing {
 		return nil
 	}
 	res.passed++
+	if len(res.omitted) > omitted {
+		return nil // a resumed run repeats the command, so that it also reports those tests
+	}
 	return r.journal.record(c, duration)
+}
+
+// inLane gives a command the priority of its lane.
+func (c command) inLane(l lane) command {
+	if l != computing {
+		return c
+	}
+	return append(command{"nice", "-n", "19", "env"}, c...)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 func must[T any](v T, err error) T {
@@ -65,8 +67,17 @@ func expectText(t *testing.T, text string, patterns ...string) {
 
 func expectRun(ctx context.Context, t *testing.T, steps []step, want int, patterns ...string) {
 	t.Helper()
+	expectHistory(ctx, t, steps, history{sample: sample{name: "12345678"}}, want, patterns...)
+}
+
+func expectHistory(ctx context.Context, t *testing.T, steps []step, h history, want int, patterns ...string) {
+	t.Helper()
+	for i := range steps {
+		steps[i].limit = cmp.Or(steps[i].limit, time.Hour)
+	}
 	var out strings.Builder
-	if status, err := runSteps(ctx, steps, &out); status != want {
+	status, err := runSteps(ctx, steps, h, &out)
+	if status != want {
 		t.Errorf("status %d, want %d: %v\n%s", status, want, err, &out)
 	}
 	expectText(t, out.String(), patterns...)
@@ -76,6 +87,8 @@ func TestResults(t *testing.T) {
 	enterRepository(t)
 	t.Setenv("ONLY", "a")
 	t.Setenv("SEED", "7")
+	t.Setenv("SAMPLE", "12345678")
+	t.Setenv("KARAPACE_SOURCE", "source")
 	t.Setenv("SUITE", "nowhere")
 	t.Setenv("SUITE_FILE", "source")
 	for _, c := range []struct {
@@ -83,9 +96,11 @@ func TestResults(t *testing.T) {
 		status  int
 		pattern string
 	}{
-		{fake("a", `[[ -z $ONLY$SEED && $MOLDAU_BINARY = /* ]]`), exitPassed, `a +passed +\w+s +1 of 1`},
+		{fake("a", `[[ -z $ONLY$SEED$SAMPLE$KARAPACE_SOURCE && $MOLDAU_BINARY = /* ]]`), exitPassed, `a +passed +[0-9a-f]{8} +\w+s .*share: all; 1 of 1`},
 		{fake("a/b", "echo out; echo err >&2; false", "echo next"), exitFailed, `a/b +FAILED .* 1 of 2.*\nlast +passed`},
 		{fake("a", "exit 77"), exitIncomplete, `a +not run`},
+		{step{name: "a", commands: commands("sleep 600"), limit: time.Millisecond}, exitFailed, `(?s)at the time limit.*last +passed`},
+		{step{name: "a", choose: takingTurns(1, "false"), share: share{parts: 2}}, exitPassed, `a +not sampled .*0 of 1 runs`},
 		{fake("a"), exitFailed, `no commands`},
 		{step{name: "a", commands: commands("true -json")}, exitIncomplete, `no test ran`},
 		{step{name: "a", commands: commands("false"), essential: true}, exitFailed, `last +not run`},
@@ -198,22 +213,35 @@ func TestModule(t *testing.T) {
 	write(t, "ab/a_test.go", "package a\nimport \"testing\"\nfunc FuzzOther(f *testing.F) {}")
 	write(t, "a/b/a_test.go", `package a
 import "testing"
-func TestBare(t *testing.T) { t.Run("sub", func(t *testing.T) { t.SkipNow() }) }
-func TestPeer(t *testing.T) { t.Log("generates a file"); t.Skip("no kcat\nat all") }
-func TestIgnored(t *testing.T) { t.Skip("generates a file") }
-func TestOptional(t *testing.T) { t.Skip("no account") }`)
+const heavy = "HEAVY_TESTS"
+func TestOrdinary(t *testing.T) { t.Fail() }
+func TestBare(t *testing.T) { _ = heavy; t.Run("sub", func(t *testing.T) { t.SkipNow() }) }
+func TestPeer(t *testing.T) { t.Log(heavy, "generates a file"); t.Skip("no kcat\nat all") }
+func TestIgnored(t *testing.T) { _ = heavy; t.Skip("generates a file") }
+func TestOptional(t *testing.T) { _ = heavy; t.Skip("no account") }`)
 	var out strings.Builder
-	if status, err := verify(t.Context(), "heavy", "1x", &out); status != exitIncomplete {
+	status, err := verify(t.Context(), options{only: "heavy", full: true}, &out)
+	if status != exitIncomplete {
 		t.Errorf("status %d: %v", status, err)
 	}
-	expectText(t, out.String(), `one/heavy +not run`, "2 passed, 0 failed, 1 not run",
+	expectText(t, out.String(), `one/heavy +not run`, "2 passed, 0 failed, 1 not run", "FULL=1 ONLY=one/heavy\n",
 		`not run\n.*TestBare/sub: \n.*TestPeer: no kcat\n\n`, `\(optional\)\n.*TestOptional: no account\n\n`)
+
+	out.Reset()
+	shell(t, "rm bin/moldau")
+	must(verify(t.Context(), options{only: "heavy", sample: "0123456789", planOnly: true}, &out))
+	expectText(t, out.String(), "Sample: 01234567\n", `one/heavy .*: all\n.*TestBare`)
+	shell(t, "[[ ! -e bin/moldau ]]")
+	status, _ = verify(t.Context(), options{only: "heavy", sample: "HEAD", full: true, planOnly: true}, &out)
+	if status != exitError {
+		t.Error("FULL is accepted with SAMPLE")
+	}
 
 	const cached = "go test -json -vet=off -run=Ignored ./a/b"
 	shell(t, cached)
 	expectRun(t.Context(), t, []step{{name: "a", commands: commands(cached)}}, exitIncomplete, "test cache")
 
-	steps := plan(must(loadAreas(t.Context())), "1x")
+	steps := planner{}.steps(must(loadAreas(t.Context())))
 	for only, want := range map[string]string{
 		"one": "one/heavy one/race", "race": "one/race other/race", "fuzz, one/race": "one/race other/fuzz",
 		"sql": "sql/ksql optional", "ksql": "sql/ksql", "one,typo": "", "one/fuzz": "",
@@ -229,6 +257,11 @@ func TestOptional(t *testing.T) { t.Skip("no account") }`)
 		if got := strings.Join(names, " "); got != want || (err != nil) != (want == "") {
 			t.Errorf("ONLY=%s selects %q, want %q: %v", only, got, want, err)
 		}
+	}
+	write(t, ".ci/suites", "one ./...\ntwo ./ab\n")
+	areas := must(loadAreas(t.Context()))
+	if len(areas[0].packages) != 1 || len(areas[1].packages) != 1 {
+		t.Errorf("a package is in two areas: %v", areas)
 	}
 	write(t, ".ci/suites", "one ./moved\n")
 	if _, err := loadAreas(t.Context()); err == nil {
@@ -254,9 +287,46 @@ func TestPeersAreInstalledOnlyIfAStepNeedsThem(t *testing.T) {
 	}
 }
 
-func TestThisRepository(t *testing.T) {
-	t.Chdir("../..")
-	t.Setenv("GOWORK", "")
-	must(loadSkipRules())
-	must(selectSteps(plan(must(loadAreas(t.Context())), "1x"), "cluster/heavy,sql/race,broker/fuzz"))
+func TestAccountsDoNotHideAResult(t *testing.T) {
+	enterRepository(t)
+	s := fake("a", `echo '{"Action":"run","Test":"TestA"}'
+		echo '{"Action":"output","Test":"TestA","Output":"    a_test.go:1: no account"}'
+		echo '{"Action":"skip","Test":"TestA"}'`)
+	s.commands[0] = append(s.commands[0], "-json")
+	for range 2 { // a resumed run lists the test again
+		expectRun(t.Context(), t, []step{s}, exitPassed, `a +passed .*1 of 1 commands passed, optional tests not run: 1`,
+			`account.*\n +a: +TestA: no account`)
+	}
+}
+
+// The two concurrent steps can only end together, because one reads the other's pipe.
+func TestLanes(t *testing.T) {
+	enterRepository(t)
+	shell(t, "mkfifo out/pipe; nice >out/priority")
+	steps := []step{
+		fake("waits", `[[ -e out/first && $(nice) = $(<out/priority) ]] && grep -x 19 out/pipe`),
+		fake("computes", "nice >out/pipe"),
+		fake("first", "touch out/first"),
+	}
+	steps[0].lane = waiting
+	steps[1].lane = computing
+	steps[0].limit = time.Minute
+	steps[1].limit = time.Minute
+	expectRun(t.Context(), t, steps, exitPassed)
+}
+
+func TestReportCombinesTheRunsOfASample(t *testing.T) {
+	enterRepository(t)
+	h := history{sample{name: "12345678"}, []string{"a", "b", "c"}}
+	first := must(describeCommit(t.Context()))
+	a, b := fake("a", "true"), fake("b", "grep 2 source")
+	expectHistory(t.Context(), t, []step{a, b}, h, exitFailed, "the rest did not",
+		"incomplete steps: make verify SAMPLE=12345678 ONLY=b\n", "no result: make verify SAMPLE=12345678 ONLY=c\n")
+	shell(t, "echo 2 >source")
+	expectHistory(t.Context(), t, []step{fake("c", ":")}, h, exitPassed, `b +FAILED +`+first+" ", `c +passed +`+first+`\+`, "ONLY=b\n")
+	shell(t, commit)
+	second := must(describeCommit(t.Context()))
+	expectHistory(t.Context(), t, []step{b}, h, exitPassed, `a +passed +`+first+" ", `b +passed +`+second+" ")
+	h.sample.name = "87654321"
+	expectHistory(t.Context(), t, []step{b}, h, exitPassed, "no result: .* ONLY=a,c\n")
 }
