@@ -34,7 +34,8 @@ type budget struct {
 // budgetOf returns the row of a step, or else the row of its kind.
 //
 // The report prints each estimate next to the measured duration. To shorten a step, raise its parts. The first step
-// that needs a variant of the build also compiles it, which more parts do not shorten.
+// that needs a variant of the build also compiles it, which more parts do not shorten. The measured duration of a
+// computing step includes its waits for the CPU.
 func budgetOf(step string) budget {
 	table := map[string]budget{
 		"peers": {1, alone, 5},
