@@ -39,6 +39,10 @@ func checkTasks(r *run) {
 			}
 		}
 	}
+	healed := r.healed()
+	if healed != nil && len(healed.Clients) == 0 {
+		return // the clients stopped with the faults, so they had no time to converge
+	}
 	for _, group := range groups {
 		r.convergedTasks(final[group])
 	}

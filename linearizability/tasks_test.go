@@ -45,3 +45,17 @@ func TestTasksChecker(t *testing.T) {
 		}
 	}
 }
+
+func TestTasksConvergeOnlyIfTheClientsOutlastTheFaults(t *testing.T) {
+	idle := history.Op{ID: 1, Client: "a", Kind: history.KindHoldTasks, Invoke: 90, Return: 90, Outcome: history.OutcomeOK, Tasks: &history.Tasks{
+		Group: "g", Process: "p", Final: &history.Application{Stateful: []string{"0"}, Partitions: 1},
+	}}
+	for want, clients := range map[Status][]string{StatusOK: nil, StatusViolation: {"a"}} {
+		healed := history.Event{Kind: history.EventHealed, At: 50, Node: history.Unknown, Clients: clients, DeadlineNs: 10}
+		report := Check(&history.History{Ops: []history.Op{idle}, Events: []history.Event{healed}, End: 100}, Options{Only: []string{"tasks"}})
+		got := report.Verdict()
+		if got.Status != want {
+			t.Errorf("with the clients %v: got %v, want %v", clients, got, want)
+		}
+	}
+}

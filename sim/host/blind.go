@@ -71,7 +71,7 @@ func (s *blindSweep) run(ctx context.Context, sound *runner, out io.Writer) (mis
 	}
 	fmt.Fprintf(out, "blind search: %d scenarios, seeds %s, duration %s, %s of CPU per bug\n",
 		len(s.o.scenarios), formatSeeds(slices.Sorted(slices.Values(s.o.seeds))), s.o.duration, s.o.budget)
-	jobs := s.o.jobsOf()
+	jobs := heaviestFirst(s.o.jobsOf(), s.o.scenarios)
 	var total time.Duration
 	for _, p := range s.plants {
 		r, err := sound.runnerOf(ctx, s.o.withPlant(p.Name), out)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/moldau/moldau/sim/scenario"
@@ -16,4 +17,18 @@ func rotation(scenarios []scenario.Scenario) []scenario.Scenario {
 		}
 	}
 	return list
+}
+
+// heaviestFirst sorts the jobs of a spread sweep for a search that may end before its first rotation does.
+// The scenarios of weight 1 come last in each rotation, because most of them replay one situation.
+func heaviestFirst(jobs []job, scenarios []scenario.Scenario) []job {
+	weights, runs, due := map[string]int{}, map[string]int{}, map[job]float64{}
+	for _, s := range scenarios {
+		weights[s.Name] = max(s.Weight, 1)
+	}
+	for _, j := range jobs {
+		runs[j.scenario]++
+		due[j] = float64(runs[j.scenario]) / float64(weights[j.scenario])
+	}
+	return slices.SortedStableFunc(slices.Values(jobs), func(a, b job) int { return cmp.Compare(due[a], due[b]) })
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/moldau/moldau/sim/scenario"
@@ -13,5 +14,16 @@ func TestRotationSpreadsWeightsEvenly(t *testing.T) {
 	}
 	if want := "abXcdXeX"; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestShortSearchStartsWithTheHeaviestScenarios(t *testing.T) {
+	o := options{spread: true, seeds: randomSeeds(12), scenarios: []scenario.Scenario{{Name: "a"}, {Name: "X", Weight: 3}, {Name: "Y", Weight: 2}}}
+	got := ""
+	for _, j := range heaviestFirst(o.jobsOf(), o.scenarios) {
+		got += j.scenario
+	}
+	if got[:3] != "XYX" || got[6:9] != "XYX" || strings.Count(got, "a") != 2 {
+		t.Errorf("got %s, want two rotations that start with XYX", got)
 	}
 }

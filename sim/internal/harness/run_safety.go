@@ -1,8 +1,6 @@
 package harness
 
 import (
-	"slices"
-
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/replay"
 	"github.com/moldau/moldau/sim/workload"
@@ -14,20 +12,10 @@ func (r *run) safetyOnly() bool { return r.o.Reduction.Ending == replay.Safety }
 
 // end runs the phases that follow the faults.
 func (r *run) end() error {
-	if r.safetyOnly() && slices.ContainsFunc(r.actors, mustConverge) {
-		r.trace("run", "the run gets the full ending, because a streams group must converge")
-		r.o.Reduction.Ending = replay.Full
-	}
 	if r.safetyOnly() {
 		return inOrder(r.healIdle, r.stopClients, r.rest, r.repaired, r.readAndKill)
 	}
 	return inOrder(r.promiseFullEnding, r.heal, r.progress, r.rejoin, r.served, r.stopClients, r.checkIdleCluster, r.repaired, r.finish)
-}
-
-// mustConverge reports whether the checkers take the state in which a client stops as its group's final assignment.
-func mustConverge(client workload.Actor) bool {
-	_, ok := client.(workload.StreamThread)
-	return ok
 }
 
 // healIdle heals the cluster, and gives the replicas time to catch up, so that the final reads see all committed

@@ -1,6 +1,7 @@
 package logmodel
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/moldau/moldau/clock"
@@ -14,9 +15,12 @@ type fastClock struct {
 	source clock.Clock
 	origin clock.Mono
 	wall   int64
+	frozen *atomic.Int64 // the total time for which the process was frozen, in nanoseconds
 }
 
-func (c fastClock) Mono() clock.Mono { return 1 + (c.source.Mono()-c.origin)*speed }
+func (c fastClock) Mono() clock.Mono {
+	return 1 + (c.source.Mono()-c.origin)*speed + clock.Mono(c.frozen.Load())
+}
 
 func (c fastClock) Wall() int64 { return c.wall + time.Duration(c.Mono()).Milliseconds() }
 

@@ -32,6 +32,15 @@ func (e *episode) pause(l *log) {
 	}
 }
 
+// freeze lets seconds pass in which nothing runs, as in a paused process. Each background job is then late.
+func (e *episode) freeze(l *log) {
+	e.appendBurst(l)
+	d := oneOf(e.rand, time.Second, 3*time.Second, 8*time.Second)
+	e.note("freeze for %v", d)
+	e.clock.frozen.Add(int64(d))
+	e.wait(interval)
+}
+
 // idle waits until all background work must be complete, and checks that it is.
 func (e *episode) idle(*log) {
 	e.note("idle")

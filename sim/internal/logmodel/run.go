@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/clock"
@@ -30,7 +31,7 @@ type Config struct {
 // shared is the state that all episodes of a run share.
 type shared struct {
 	rand   *rand.Rand
-	clock  clock.Clock
+	clock  fastClock
 	hits   map[site]int
 	writer records.Writer
 	reader records.Reader
@@ -67,14 +68,14 @@ func steps() []step {
 		{3, (*episode).deleteRecords}, {4, (*episode).applyRetention}, {1, (*episode).expireProducers}, {7, (*episode).clean},
 		{2, (*episode).corrupt}, {1, (*episode).rewrite}, {3, (*episode).move}, {1, (*episode).recreate},
 		{3, (*episode).idle}, {3, (*episode).pause}, {4, (*episode).reboot}, {4, (*episode).damageCopy},
-		{4, (*episode).readSlowly}, {2, (*episode).ageTails}, {1, (*episode).closeTails},
+		{4, (*episode).readSlowly}, {2, (*episode).ageTails}, {1, (*episode).closeTails}, {2, (*episode).freeze},
 	}
 }
 
 // Run runs episodes and returns the first violation, with the steps that led to it.
 func Run(cfg Config) (err error) {
 	s := &shared{
-		rand: rand.New(rand.NewPCG(cfg.Seed, 0)), clock: fastClock{cfg.Clock, cfg.Clock.Mono(), cfg.Clock.Wall()},
+		rand: rand.New(rand.NewPCG(cfg.Seed, 0)), clock: fastClock{cfg.Clock, cfg.Clock.Mono(), cfg.Clock.Wall(), new(atomic.Int64)},
 		hits: map[site]int{}, codecs: batch.NewCodecs(batch.Limits{}),
 	}
 	defer func() {
