@@ -126,7 +126,7 @@ karapace: ## run Karapace's integration tests against the Schema Registry and th
 
 ##@ Lint and generate
 
-lint: vet ## make vet, the policy tests, ESLint and tsc for the JavaScript, and mypy for the Python library
+lint: vet ## make vet, the policy tests, ESLint and tsc for the JavaScript, and mypy for the Python code
 	go test ./internal/lint
 	tools/js/lint
 	tools/python/lint
@@ -165,6 +165,9 @@ compat: ## compare the Go API, commands, flags, properties, metrics and routes w
 docs: ## regenerate the reference pages and all other generated files
 	go generate $(PACKAGES)
 	go test ./internal/lint -run TestModules -rewrite
+
+site: ## build the manual as a static site in out/site/html, and check its links
+	@tools/site/build
 
 tidy: ## run go mod tidy in every module, and complete go.work.sum
 	@for module in $(MODULES) tools deploy/operator; do (cd $$module && GOWORK=off go mod tidy); done
