@@ -7,8 +7,9 @@ from pathlib import Path
 
 from stage import stage
 
+# The paths are relative to the directory docs.
 FILES = {
-    "docs/README.md": """# Manual
+    "README.md": """# Manual
 ## Start
 | Page | Topics |
 |---|---|
@@ -19,21 +20,22 @@ FILES = {
 | [Records](adr/README.md) | |
 | [Contributing](../CONTRIBUTING.md) | |
 """,
-    "docs/more/details.md": "# Details\n## `acks=all` & more\n## Limits\n## Limits\n",
-    "docs/adr/README.md": "# Records\n| ADR |\n|---|\n| [0001](0001-a.md) |\n",
-    "docs/adr/0001-a.md": "# 0001. A\n",
-    "CONTRIBUTING.md": "# Contributing\n",
-    "main.go": "",
+    "more/details.md": "# Details\n## `acks=all` & more\n## Limits\n## Limits\n",
+    "adr/README.md": "# Records\n| ADR |\n|---|\n| [0001](0001-a.md) |\n",
+    "adr/0001-a.md": "# 0001. A\n",
+    "../CONTRIBUTING.md": "# Contributing\n",
+    "../main.go": "",
 }
 
 
 def staged(guide: str, file: str = "pages/guide.md") -> str:
-    """Stages the manual with a text in docs/guide.md, and returns one file of the result."""
+    """Stages the manual with a text in its guide, and returns one file of the result."""
     with tempfile.TemporaryDirectory() as directory:
         root = Path(directory)
-        for path, text in (FILES | {"docs/guide.md": "# Guide\n" + guide}).items():
-            (root / path).parent.mkdir(parents=True, exist_ok=True)
-            (root / path).write_text(text)
+        for path, text in (FILES | {"guide.md": "# Guide\n" + guide}).items():
+            page = root / "docs" / path
+            page.parent.mkdir(parents=True, exist_ok=True)
+            page.write_text(text)
         stage(root, root / "out", "https://example.com/blob/main")
         return (root / "out" / file).read_text()
 
@@ -50,7 +52,7 @@ class StageTest(unittest.TestCase):
 
     def test_broken_links_fail(self) -> None:
         for link in ["missing.md", "../missing.go", "#missing", "more/details.md#limits-2"]:
-            with self.assertRaisesRegex(SystemExit, "docs/guide.md links to"):
+            with self.assertRaisesRegex(SystemExit, "guide.md links to"):
                 staged(f"[text]({link})")
 
     def test_code_block_stays_in_its_list_item(self) -> None:
