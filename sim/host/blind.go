@@ -18,7 +18,7 @@ const (
 	// blindBudgetDefault is the CPU time that a blind search may use for one bug.
 	blindBudgetDefault = 3 * time.Minute
 	// blindDurationDefault is the duration of a run in a blind search.
-	blindDurationDefault = 20 * time.Second
+	blindDurationDefault = 10 * time.Second
 	// blindSeeds is the number of seeds that a blind search has. They last for hours of CPU time.
 	blindSeeds = 20_000
 	// blindSeedMax is the upper bound of the first seed.

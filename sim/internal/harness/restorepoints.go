@@ -33,7 +33,6 @@ func (r *run) planBackups() {
 		return
 	}
 	store, interval := &world.Store{}, draws.OneOf(draw, 200, 500, 1500)
-	store.SetFaults(world.StoreFaults{Delay: draws.OneOf(draw, 0, 100*time.Millisecond, 300*time.Millisecond)}) // logs change during a slow backup
 	r.trace("run", fmt.Sprint("moldau.backup.interval.ms=", interval))
 	for i := range p.Nodes {
 		n := &p.Nodes[i]
@@ -45,12 +44,27 @@ func (r *run) planBackups() {
 			config.Property{Name: "moldau.backup.retention.ms", Value: "2000"},
 		)
 	}
-	r.backups = &store.Bucket
+	r.backups = store
+}
+
+// interruptBackups makes the store of the backups fail for seconds, so that a backup must continue from an old
+// restore point whose logs have changed in the meantime.
+func (s *Stage) interruptBackups(store *world.Store) {
+	normal := world.StoreFaults{Delay: draws.OneOf(s.Rand, 0, 100*time.Millisecond, 300*time.Millisecond)} // logs change during a slow backup
+	store.SetFaults(normal)
+	for s.Next(s.Between(500*time.Millisecond, 3*time.Second)) {
+		store.SetFaults(world.StoreFaults{Errors: 100})
+		s.World.Sleep(s.Between(500*time.Millisecond, 4*time.Second), s.Stop)
+		store.SetFaults(normal)
+	}
 }
 
 // checkPointsWhile checks the restore points until stop is closed.
 func (r *run) checkPointsWhile(stop <-chan struct{}) {
-	reader, lapses := restorepoint.Reader{Bucket: r.backups}, false
+	reader, lapses := restorepoint.Reader{}, false
+	if r.backups != nil {
+		reader.Bucket = &r.backups.Bucket
+	}
 	if r.plan.Driller != nil {
 		reader.Bucket, lapses = pointsOf(r.plan.Driller)
 	}

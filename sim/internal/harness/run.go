@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/clock/simclock"
-	"github.com/moldau/moldau/disk/object/simstore"
 	"github.com/moldau/moldau/internal/base/invariant"
 	"github.com/moldau/moldau/internal/simhook/guard"
 	"github.com/moldau/moldau/internal/simhook/simcore"
@@ -126,7 +125,7 @@ type run struct {
 	ledger   *truth.Ledger
 	keys     secrets.Keys
 	metadata *snapshots.Watcher // nil if beliefs are off, or the plan measures memory
-	backups  *simstore.Bucket   // nil unless planBackups has added backups
+	backups  *world.Store       // nil unless planBackups has added backups
 	trials   *trial.Trials      // nil if they are off
 	aimer    *aim.Aimer
 	causes   *causes.Log // nil if the checker is off

@@ -1,6 +1,8 @@
 package harness
 
 import (
+	"strings"
+
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/replay"
 	"github.com/moldau/moldau/sim/workload"
@@ -38,9 +40,29 @@ func (r *run) healIdle() error {
 	return nil
 }
 
+// failsAtRest reports whether a node has recently reported a failure, although all faults have long ended.
+func (r *run) failsAtRest() bool {
+	r.eventsMu.Lock()
+	defer r.eventsMu.Unlock()
+	for kind, one := range r.events.byName { //det:ok any match
+		if strings.HasSuffix(kind, "-failed") && r.watch.Latest().Sub(one.last) < quietFor/2 {
+			return true
+		}
+	}
+	return false
+}
+
 // readAndKill reads all partitions and disks, kills the nodes, and reports the results of the scripts.
 func (r *run) readAndKill() error {
 	workload.FinalReads(r.env(adminName, nil), nil, finalMax, r.replaceReported)
+	if r.failsAtRest() {
+		r.trace("run", "all due work must finish, because a job still fails without faults")
+		err := r.rejoin()
+		if err != nil {
+			return err
+		}
+		r.drain()
+	}
 	if len(r.world.Nodes()) > 1 {
 		r.scanMetadata() // the polls ended before the heal, and the checkers take a partition's last state as final
 		r.scan(nil)

@@ -113,6 +113,9 @@ func (r *run) work() error {
 		r.wg.Go(func() { r.tiers.poll(r.stop) })
 		faults.Go(r.stage(injector, stop).Spawn("store", func(s *Stage) { s.disruptStore(r.plan.Store) }))
 	}
+	if r.backups != nil {
+		faults.Go(r.stage(injector, stop).Spawn("backups", func(s *Stage) { s.interruptBackups(r.backups) }))
+	}
 	if r.plan.deadlines {
 		r.wg.Go(func() { r.surveyor.watchTimers(r.stop) })
 		faults.Go(func() { r.calmWhile(stop) })

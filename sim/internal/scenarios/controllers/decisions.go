@@ -22,7 +22,7 @@ const (
 // ControllerDecisions runs package ctlmodel. The run's only node takes no part in that.
 func ControllerDecisions() harness.Scenario {
 	return harness.Scenario{
-		Name: "controller-decisions", Weight: 5,
+		Name: "controller-decisions", Weight: 3,
 		About: "simulated brokers and admin clients send thousands of valid, stale and invalid requests to two controller state machines that change roles: " +
 			"each response and each change of the metadata matches a model",
 		Plan: func(d *harness.Draw) harness.Plan {

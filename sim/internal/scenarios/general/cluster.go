@@ -10,7 +10,7 @@ import (
 func Cluster() harness.Scenario {
 	return harness.Scenario{
 		Name:   "cluster",
-		Weight: 3,
+		Weight: 6,
 		About:  "three nodes, each a broker and a controller, with three replicas, random settings, and process, network and clock faults",
 		Plan: func(d *harness.Draw) harness.Plan {
 			return harness.Plan{

@@ -19,7 +19,7 @@ import (
 func CompactedTransactions() harness.Scenario {
 	return harness.Scenario{
 		Name:   "compacted-transactions",
-		Weight: 20,
+		Weight: 8,
 		About: "transactions with offsets, idempotent producers and read_committed consumers share compacted topics whose tombstones and markers expire, " +
 			"while the coordinators' logs are compacted too, and leaders and coordinators fail",
 		Plan: func(d *harness.Draw) harness.Plan {

@@ -21,7 +21,7 @@ import (
 // in which offsets expire, so the checkers of the history need no excuse for a missing offset.
 func GroupLifecycles() harness.Scenario {
 	return harness.Scenario{
-		Name: "group-lifecycles", Weight: 10,
+		Name: "group-lifecycles", Weight: 6,
 		About: "static and dynamic members of all protocols share a few group IDs, offsets expire within seconds, and an admin client deletes groups, offsets and a topic, " +
 			"while coordinators move: each removal has a cause, each response is true, and unused groups expire",
 		Plan: func(d *harness.Draw) harness.Plan {

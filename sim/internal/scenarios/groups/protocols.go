@@ -19,7 +19,7 @@ import (
 func GroupProtocols() harness.Scenario {
 	const session, retention = 600 * time.Millisecond, 1500 * time.Millisecond
 	return harness.Scenario{
-		Name: "group-protocols", Weight: 7,
+		Name: "group-protocols", Weight: 6,
 		About: "members of all group protocols change their subscriptions, racks and topologies, lose responses and send stale epochs, " +
 			"while topics and group configurations change: each step of a coordinator follows its protocol, and a load reproduces its state",
 		Plan: func(d *harness.Draw) harness.Plan {

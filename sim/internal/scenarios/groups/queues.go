@@ -15,7 +15,7 @@ import (
 // response and its time.
 func Queues() harness.Scenario {
 	return harness.Scenario{
-		Name: "queues", Weight: 3,
+		Name: "queues", Weight: 8,
 		About: "share groups use dead letters, delays, backoffs, renewals, transactions, deleted records and all offset resets: " +
 			"each response matches a model of KIP-932, and none is early or late",
 		Plan: func(d *harness.Draw) harness.Plan {

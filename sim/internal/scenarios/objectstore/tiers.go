@@ -24,7 +24,7 @@ func AddStore(g *harness.Generator) {
 	g.Tune(func(set *world.Settings) { set.Tuning.SegmentBytesMax, set.Tuning.Tier = segment, tuning })
 	g.Set(draws.RetentionCheck, draws.OneOf(draw, 300, 2000))
 	g.Set("moldau.tier.upload.ms", draws.OneOf(draw, 1500, 3600000))
-	g.Set("moldau.tier.cache.bytes", draws.OneOf(draw, 40000, 1000000))
+	g.Set("moldau.tier.cache.bytes", draws.OneOf(draw, 8000, 40000, 1000000))
 	g.Set("follower.fetch.last.tiered.offset.enable", draws.OneOf(draw, true, true, false))
 	g.Store = &world.Store{}
 }
@@ -66,7 +66,7 @@ func Rereader(draw *rand.Rand, topics []*workload.Topic) workload.Consumer {
 
 func Tiered() harness.Scenario {
 	return harness.Scenario{
-		Name: "tiered", Weight: 5,
+		Name: "tiered", Weight: 9,
 		About: "tiered topics are written, read from the start, searched, trimmed and deleted while nodes and the object store fail: " +
 			"clients cannot tell where a record is stored, and no object is lost or left behind",
 		Plan: harness.Preset(func(g *harness.Generator) {
@@ -97,7 +97,7 @@ func Tiered() harness.Scenario {
 
 func TieredTransactions() harness.Scenario {
 	return harness.Scenario{
-		Name: "tiered-transactions", Weight: 2,
+		Name: "tiered-transactions", Weight: 7,
 		About: "transactions commit and abort across the boundaries of objects and tiers: read_committed consumers that start again see only committed records",
 		Plan: harness.Preset(func(g *harness.Generator) {
 			g.Resettle = draws.Coordinated(g.Rand, g.Nodes)

@@ -18,7 +18,7 @@ import (
 // producers that live for only one or two transactions.
 func Transactions() harness.Scenario {
 	return harness.Scenario{
-		Name: "transactions", Weight: 6,
+		Name: "transactions", Weight: 7,
 		About: "group members, including zombies, consume, transform and produce in transactions, and other producers vanish, " +
 			"while coordinators and leaders fail during commits: each record takes effect exactly once, and no transaction stays open",
 		Plan: harness.Preset(func(g *harness.Generator) {

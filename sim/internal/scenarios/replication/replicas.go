@@ -46,7 +46,9 @@ func leaveBehind(s *harness.Stage) {
 }
 
 func UncleanAllowed() harness.Scenario {
-	return uncleanly("unclean-allowed", "all brokers fail except one that is out of sync, and unclean election is enabled: the replicas still converge on one log", true)
+	s := uncleanly("unclean-allowed", "all brokers fail except one that is out of sync, and unclean election is enabled: the replicas still converge on one log", true)
+	s.Weight = 8 // its runs are cheap, and few others truncate committed records
+	return s
 }
 
 func UncleanForbidden() harness.Scenario {

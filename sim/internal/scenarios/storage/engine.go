@@ -11,7 +11,7 @@ import (
 // StorageEngine runs package logmodel. Its node and its client only give the run a history.
 func StorageEngine() harness.Scenario {
 	return harness.Scenario{
-		Name: "storage-engine", Weight: 9,
+		Name: "storage-engine", Weight: 7,
 		About: "the storage engine runs without a broker, under random operations, crashes, I/O errors and damaged files: " +
 			"its files, reads and recoveries match a model",
 		Plan: func(d *harness.Draw) harness.Plan {
