@@ -32,7 +32,7 @@ jobs:
         only: ${{ fromJSON(needs.plan.outputs.parts) }}
     uses: ./.github/workflows/debian.yml
     with:
-      command: make verify ONLY=${{ matrix.only }}
+      command: make verify FULL=1 ONLY=${{ matrix.only }}
       artifact: logs-${{ strategy.job-index }}
       files: out/verify/*.log
 
