@@ -19,12 +19,12 @@ func reverted() []Plant {
 			Edits: []Edit{{consumer + "migration.go", "Type.upgrade", "= modern.EpochInitial+1, modern.EpochInitial", "= 0, 0"}},
 		},
 		{
-			Name: "classic-deadlines-stay", Scenario: "group-protocols",
+			Name: "classic-deadlines-stay", Scenario: "group-protocols", Conditions: "faults=none",
 			About: "a member that switches to the consumer protocol keeps its classic deadlines",
 			Edits: []Edit{{consumer + "heartbeat.go", "Type.heartbeat", "g.dropClassicDeadlines(mb, u.profile.rebalanceTimeout)", ""}},
 		},
 		{
-			Name: "lost-promotion-fences", Scenario: "streams-groups", Conditions: "faults=none,net-lost-replies:1s",
+			Name: "lost-promotion-fences", Scenario: "group-protocols", Conditions: "faults=none",
 			About: "a member is fenced after it has missed the promotion of its standby task",
 			Edits: []Edit{{"broker/group/internal/streams/validate.go", "member.checkEpoch", "!slices.ContainsFunc(*owned, m.mustRelease)", "m.assigned.ContainsAll(*owned)"}},
 		},
@@ -34,7 +34,7 @@ func reverted() []Plant {
 			Edits: []Edit{{"broker/txn/end.go", "Machine.checkEnd", "x.state.ending() && current && !r.Commit", "false"}},
 		},
 		{
-			Name: "fenced-end-is-retry", Scenario: "transactions",
+			Name: "fenced-end-is-retry", Scenario: "transactions", Conditions: "faults=none races=all",
 			About: "the EndTxn request of a fenced producer counts as a retry if its successor uses the old protocol",
 			Edits: []Edit{{"broker/txn/end.go", "Machine.checkEnd", "again && x.version < 2", "false"}},
 		},
@@ -44,7 +44,7 @@ func reverted() []Plant {
 			Edits: []Edit{{"broker/internal/share/leader/read.go", "scan.run", "sc.reader.verified(position, h)", "0, error(nil)"}},
 		},
 		{
-			Name: "max-timestamp-before-settled", Scenario: "unclean-forbidden",
+			Name: "max-timestamp-before-settled", Scenario: "latest-offset-goes-back",
 			About: "a new leader returns the maximum timestamp before it knows the high watermark",
 			Edits: []Edit{{"broker/replica/listoffset.go", "Replica.searchTime", "timestamp == TimestampMax && unsettled != kafka.ErrNone", "false"}},
 		},
