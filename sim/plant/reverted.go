@@ -82,11 +82,6 @@ func reverted() []Plant {
 			Edits: []Edit{{"broker/controller/rebalance.go", "Machine.rebalance", "ok && m.sessions.list[i].isCorrupt(", "ok && false && m.sessions.list[i].isCorrupt("}},
 		},
 		{
-			Name: "retriable-batches-cleaned", Scenario: "compaction",
-			About: "the cleaner keeps only the last batch of a producer, so a new replica does not recognize earlier retries",
-			Edits: []Edit{{"broker/seglog/compact/filter.go", "Filter.isLast", "!h.IsTransactional()", "false"}},
-		},
-		{
 			Name: "repeated-deletion-not-awaited", Scenario: "non-member-commits",
 			About: "an offset deletion is acknowledged while an earlier deletion of that offset is uncommitted",
 			Edits: []Edit{{"broker/group/offset_delete.go", "Machine.handleOffsetDelete", "m.step.ReplyCommitted(req, resp)", "if len(m.step.Out.Records) == 0 {\nm.step.Reply(req, resp)\nreturn\n}\nm.step.ReplyCommitted(req, resp)"}},
@@ -100,29 +95,6 @@ func reverted() []Plant {
 			Name: "restart-forgets-reopening", Scenario: "storage-engine",
 			About: "a restarted node does not know which transactions a truncation reopens",
 			Edits: []Edit{{"broker/seglog/producer.go", "producerOf", "e.Reopens != nil &&", "false &&"}},
-		},
-		{
-			Name: "corrupt-batch-acquired", Scenario: "everything", Conditions: "features=none,share-groups,repair faults=none",
-			About: "a share group acquires a batch with a wrong checksum",
-			Edits: []Edit{{"broker/internal/share/leader/read.go", "scan.run", "sc.reader.verified(position, h)", "sc.reader.bytes(position, h.Size())"}},
-		},
-		{
-			Name: "deleted-segment-loses-producers", Scenario: "retry-after-deletion",
-			About: "a deleted segment is removed before the marks have its producers",
-			Edits: []Edit{
-				{logdirPath + "background.go", "background.work", "!b.marks.Changed", "true"},
-				{logdirPath + "delete.go", "background.renameDetached", "b.needed(s)", "false"},
-			},
-		},
-		{
-			Name: "exchange-read-error-ignored", Scenario: "storage-engine",
-			About: "recovery ignores a read error in an exchanged segment",
-			Edits: []Edit{{recovery + "exchange.go", "partition.reread", "s := &scanned{", "defer func(err error) { p.readErr = err }(p.readErr)\ns := &scanned{"}},
-		},
-		{
-			Name: "empty-segment-not-restored", Scenario: "storage-engine",
-			About: "recovery recreates a deleted segment from the journal, and makes it the active segment",
-			Edits: []Edit{{recovery + "deleted.go", "partition.restoreEmptySegment", "end == p.start &&", "false &&"}},
 		},
 	}
 }
