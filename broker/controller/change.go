@@ -252,6 +252,23 @@ func (c *change) record(force bool) *metarecord.PartitionChange {
 	return r
 }
 
+// records returns the record of a change, if any. If the partition would have no leader in an epoch that marks
+// a restore or a recovery, a second record skips that epoch. The partition would otherwise wait for that event's end.
+func (c *change) records() []metarecord.Record {
+	r := c.record(false)
+	if r == nil {
+		return nil
+	}
+	if r.Leader != metaimage.NoLeader || (c.p.LeaderEpoch+1)%recoveredEpochRest != 0 {
+		return []metarecord.Record{r}
+	}
+	skip := metarecord.NewPartitionChange()
+	skip.PartitionID = c.p.ID
+	skip.TopicID = c.topic
+	skip.Leader = metaimage.NoLeader
+	return []metarecord.Record{r, skip}
+}
+
 // drops reports whether the change removes a replica. As in Kafka, that bumps the leader epoch.
 // Otherwise the leader could apply its state for the deleted log to the empty log that the broker
 // creates if it gets the replica back.

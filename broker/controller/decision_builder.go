@@ -134,12 +134,8 @@ func (x *decisionBuilder) settle(c *change) {
 	x.addRecord(c)
 }
 
-// addRecord adds the record of a settled change, if any.
-func (x *decisionBuilder) addRecord(c *change) {
-	if r := c.record(false); r != nil {
-		x.records = append(x.records, r)
-	}
-}
+// addRecord adds the records of a settled change, if any.
+func (x *decisionBuilder) addRecord(c *change) { x.records = append(x.records, c.records()...) }
 
 // eachPartition visits all partitions that have a replica on the broker.
 func (x *decisionBuilder) eachPartition(broker int32, visit func(*metaimage.Topic, *metaimage.Partition)) {

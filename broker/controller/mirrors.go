@@ -103,7 +103,7 @@ func (x *decisionBuilder) rewind(topic *metaimage.Topic, before, after string) (
 		default:
 			c := x.newChange(topic, p)
 			c.elected = true
-			records = append(records, c.record(false))
+			records = append(records, c.records()...)
 		}
 	}
 	return records, nil

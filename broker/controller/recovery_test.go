@@ -8,6 +8,22 @@ import (
 	"github.com/moldau/moldau/broker/metarecord"
 )
 
+// An ordinary partition can reach the leader epochs that mark a restore and a recovery.
+func TestLeaderlessPartitionSkipsReservedEpochs(t *testing.T) {
+	for _, reserved := range []int32{recoveredEpochRest, RestoredEpochStep} {
+		p := partitionRecord(1, []int32{1, 2}, []int32{1})
+		p.LeaderEpoch = reserved - 1
+		f := newFixture(t, ordersTopic(p)...)
+		x := f.newBuilder()
+		x.fence(f.Image().Broker(1))
+		f.commit(x.records)
+		c := f.newBuilder().newChange(f.Image().Topic(ordersID), f.orders(0))
+		if c.leader != metaimage.NoLeader || len(c.elr) == 0 || c.awaitsLogEnds() || c.awaitsDownload() {
+			t.Errorf("near the epoch %d, the partition counts as restored or recovered: %+v", reserved, *f.orders(0))
+		}
+	}
+}
+
 // The survivor knows that a topic is tiered, but has not received its first root.
 func TestRecoveryAddsLostFirstRoot(t *testing.T) {
 	loader := metaimage.NewLoader("cluster")

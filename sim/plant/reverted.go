@@ -9,6 +9,11 @@ func reverted() []Plant {
 	)
 	return []Plant{
 		{
+			Name: "leaderless-in-reserved-epoch", Scenario: "controller-decisions", Conditions: "bounds=controller.leader-epoch:1074266110",
+			About: "a partition that loses its leader in the epoch that marks a recovery gets no unclean election",
+			Edits: []Edit{{"broker/controller/change.go", "change.records", "r.Leader != metaimage.NoLeader ||", "r.Leader != metaimage.NoLeader || c.p.LeaderEpoch > 0 ||"}},
+		},
+		{
 			Name: "upgrade-forgets-rebalance", Scenario: "group-protocols",
 			About: "a static member that upgrades a classic group ends its rebalance, so partitions have no owner",
 			Edits: []Edit{{consumer + "migration.go", "Type.upgrade", "g.epoch++", ""}},

@@ -136,6 +136,11 @@ func (w *world) elect(p *partition, unclean, forced bool) {
 	}
 }
 
+// skipsEpoch reports whether a partition would have no leader in an epoch that marks a restore or a recovery.
+func (p *partition) skipsEpoch() bool {
+	return p.newEpoch && p.leader == none && (p.was.LeaderEpoch+1)%(controller.RestoredEpochStep/2) == 0
+}
+
 // longestLog returns the candidate that reported the longest log, or none. The last known leader
 // wins a tie, and then a live broker.
 func (w *world) longestLog(p *partition, candidates set) int32 {

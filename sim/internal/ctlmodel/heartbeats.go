@@ -148,7 +148,7 @@ func (w *world) changeState(p *peer, s *session, req *kmsg.BrokerHeartbeatReques
 		if w.now.Mono.Sub(*s.stopRequested) >= shutdownDelayMax || !w.needed(p.id) {
 			b.stopping = true
 			w.withdraw(setOf(p.id))
-			s.stopOffset = w.last().before.Offset() + 1 + int64(count(w.partitions, (*partition).changed))
+			s.stopOffset = w.last().before.Offset() + 1 + int64(count(w.partitions, (*partition).changed)+count(w.partitions, (*partition).skipsEpoch))
 		}
 	case b.fenced && caughtUp:
 		b.fenced = false

@@ -31,6 +31,8 @@ const (
 	bundlesApart = 240 * time.Millisecond
 	// outageWaitMax is the longest wait for an acknowledgement that the store may cause.
 	outageWaitMax = 3 * time.Second
+	// proberPause is the longest time between two appends of the prober, during which nothing waits for the store.
+	proberPause = 150 * time.Millisecond
 	// storeUsedWithin is the time after an outage within which the followers must use the store again.
 	storeUsedWithin = 30 * time.Second
 	// savingTime is the time over which the paths of the records are compared.
@@ -239,7 +241,7 @@ func (b *bundleStore) outages(s *harness.Stage) {
 		expectSaving(s)
 	}
 	for running := true; running; {
-		s.Available(s.Topics[0], 0, "only the store failed", outageWaitMax)
+		s.Available(s.Topics[0], 0, "only the store failed", outageWaitMax+proberPause)
 		running = b.disrupt(s, normal)
 		earlier, _, _ := b.state()
 		running = running && s.World.Sleep(bundlesGoneWithin, s.Stop)
