@@ -165,6 +165,7 @@ JOIN (SELECT a.page AS page, COUNT(*) AS n FROM clicks a LEFT JOIN clicks b WITH
 	c.createTopic("JOINED")
 	c.write("_moldau-sql-default__commands", "earlier", string(stored)) // as version 0.4.0 writes it
 	s.awaitResponse("SHOW QUERIES EXTENDED;", reason)
+	s.run("SHOW QUERIES;", reason)
 	s.run(inexact+"CREATE STREAM accepted AS "+query, reason)
 	_, lines := s.push(inexact + "SET 'moldau.sql.warnings.inline'='true'; " + query)
 	lines.Scan()

@@ -63,8 +63,7 @@ const FourthRules = 1
 // OrderedRules adds exec.Rules.Ordered and Tombstones to FourthRules.
 const OrderedRules = 2
 
-// FifthRules adds plan.Revision05 and exec.Rules.Batches to OrderedRules. New queries have these rules from cluster level 4 on,
-// except in strict mode.
+// FifthRules adds plan.Revision05 and exec.Rules.Batches to OrderedRules. New queries have these rules from cluster level 4 on.
 const FifthRules = 3
 
 // ErrFenced reports that another command took the number first. The command has no effect.

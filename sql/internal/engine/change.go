@@ -59,7 +59,7 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 	if err := s.chooseRules(ctx, st, stmt.AST, settings); err != nil {
 		return c, status, err
 	}
-	rules, err := e.newRules(ctx, stmt.AST, settings)
+	rules, err := e.newRules(ctx, stmt.AST)
 	if err != nil {
 		return c, status, err
 	}
@@ -74,12 +74,13 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 	if cmd.Facts, err = json.Marshal(c.Facts); err != nil {
 		return c, status, err
 	}
-	var warnings [2]string
+	var warnings []string
 	if c.Query != nil {
-		if warnings[0], err = checkHazard(c.Query, c.Query.Hazard); err == nil && st.queries[c.Query.ID] == nil {
+		running := st.queries[c.Query.ID]
+		if running == nil {
 			cmd.Rules = rules
-			warnings[1], err = checkRules(rules, c.Query, settings)
 		}
+		warnings, err = checkQuery(c.Query, running, rules, settings)
 		if err != nil {
 			return c, status, err
 		}
@@ -101,9 +102,7 @@ func (s *Session) tryChange(ctx context.Context, stmt Statement) (c change, stat
 	}
 	status = c.status(st.next)
 	for _, warning := range warnings {
-		if warning != "" {
-			status.Warnings = append(status.Warnings, entity.Warning{Message: warning})
-		}
+		status.Warnings = append(status.Warnings, entity.Warning{Message: warning})
 	}
 	e.reconcile()
 	if c.DeleteTopic != "" {

@@ -61,7 +61,7 @@ func (e *Engine) showQueries(ctx context.Context, extended bool) (entity.Entity,
 	}
 	own := slices.DeleteFunc(e.ownTransients(ctx), func(t *transient) bool { return t.query == nil })
 	if extended {
-		list := &entity.QueryDescriptions{Head: entity.Head{Type: "query_descriptions"}}
+		list := &entity.QueryDescriptions{Head: entity.Head{Type: "query_descriptions", Warnings: st.warnings(queries)}}
 		for _, q := range queries {
 			list.Queries = append(list.Queries, e.describePersistent(ctx, st, q))
 		}
@@ -70,7 +70,7 @@ func (e *Engine) showQueries(ctx context.Context, extended bool) (entity.Entity,
 		}
 		return list, nil
 	}
-	list := &entity.Queries{Head: entity.Head{Type: "queries"}}
+	list := &entity.Queries{Head: entity.Head{Type: "queries", Warnings: st.warnings(queries)}}
 	for _, q := range queries {
 		list.Queries = append(list.Queries, e.runningQuery(st, q))
 	}
@@ -206,7 +206,7 @@ func (s *Session) explain(ctx context.Context, stmt *ast.Explain, text string) (
 
 // planOnly returns the query of a statement without executing the statement.
 func (s *Session) planOnly(ctx context.Context, st *state, stmt ast.Statement) (*plan.Query, error) {
-	rules, err := s.e.newRules(ctx, stmt, s.settings())
+	rules, err := s.e.newRules(ctx, stmt)
 	if err != nil {
 		return nil, err
 	}

@@ -38,7 +38,6 @@ type Query struct {
 	settings  setting.Values
 	overrides setting.Values
 	scalable  bool
-	hazard    string  // the warning of checkHazard
 	warner    *warner // set while the query runs
 	global    bool    // the query aggregates without GROUP BY
 	closed    bool    // the query was closed before its end
@@ -91,7 +90,8 @@ func (s *Session) StreamingQuery(ctx context.Context, stmt Statement) (*Query, e
 	if err := e.require(ctx, opRead, q.topics()...); err != nil {
 		return nil, err
 	}
-	if q.hazard, err = checkHazard(q.plan, cmp.Or(q.plan.Hazard, historyHazard(q.plan, rulesOf(command.FifthRules, q.settings)))); err != nil {
+	err = checkHazard(q.plan, cmp.Or(q.plan.Hazard, historyHazard(q.plan, rulesOf(command.FifthRules, q.settings))))
+	if err != nil {
 		return nil, err
 	}
 	q.global = len(node.GroupBy) == 0 && slices.ContainsFunc(node.Items, isAggregate)
@@ -221,8 +221,8 @@ func (q *Query) stream(ctx context.Context, sink Sink) error {
 			q.warner.add(p)
 		}
 	}}
-	if q.hazard != "" {
-		q.warner.relay(q.hazard)
+	for _, caveat := range caveats(q.plan, env.Rules) {
+		q.warner.relay(caveat)
 	}
 	t, err := exec.Transient(q.plan, env, func(out exec.Output) {
 		if ctx.Err() != nil {

@@ -41,7 +41,7 @@ func revisionOf(version int) plan.Revision {
 
 // newRules returns the version of the rules for the persistent query that a statement may create. Until the
 // upgrade of the cluster is finalized, the previous release must be able to continue the query.
-func (e *Engine) newRules(ctx context.Context, stmt ast.Statement, settings setting.Values) (version int, err error) {
+func (e *Engine) newRules(ctx context.Context, stmt ast.Statement) (version int, err error) {
 	switch stmt := stmt.(type) {
 	case *ast.CreateAs, *ast.InsertInto:
 	case *ast.CreateSource:
@@ -55,7 +55,7 @@ func (e *Engine) newRules(ctx context.Context, stmt ast.Statement, settings sett
 	switch {
 	case err != nil:
 		return 0, errorf(Unavailable, "%w", err)
-	case level.Allows(clusterlevel.Version05) && !settings.Truth(setting.Strict):
+	case level.Allows(clusterlevel.Version05):
 		return command.FifthRules, nil
 	case level.Allows(clusterlevel.Version04):
 		return command.OrderedRules, nil
@@ -63,29 +63,36 @@ func (e *Engine) newRules(ctx context.Context, stmt ast.Statement, settings sett
 	return 0, nil
 }
 
-// checkRules returns the warning or the error for a new query that needs more than its rules allow.
-func checkRules(version int, q *plan.Query, settings setting.Values) (warning string, err error) {
+// checkQuery returns the warnings or the error for a statement that starts a persistent query. running is the
+// query that it replaces, or nil. A new query gets the given version of the rules.
+func checkQuery(q *plan.Query, running *deployment, version int, settings setting.Values) (warnings []string, err error) {
+	err = checkHazard(q, q.Hazard)
+	if err != nil {
+		return nil, err
+	}
+	if running != nil {
+		return caveats(q, running.rules), nil
+	}
+	rules := rulesOf(version, settings)
+	warnings = caveats(q, rules)
 	switch {
 	case version >= command.OrderedRules:
-		return checkHazard(q, historyHazard(q, rulesOf(version, settings)))
+		return warnings, checkHazard(q, historyHazard(q, rules))
 	case settings.Truth(setting.Repartition):
-		return "", sqlerr.New(sqlerr.Property, nil, "%s needs a finalized upgrade", setting.Repartition).Suggest("run moldau cluster finalize")
+		return nil, sqlerr.New(sqlerr.Property, nil, "%s needs a finalized upgrade", setting.Repartition).Suggest("run moldau cluster finalize")
 	case rulesOf(command.OrderedRules, settings).Watermarks && usesTime(q):
-		return "the query has no watermarks, because the upgrade of the cluster is not finalized: after a backlog, records can be late", nil
+		warnings = append(warnings, "the query has no watermarks, because the upgrade of the cluster is not finalized: after a backlog, records can be late")
 	}
-	return "", nil
+	return warnings, nil
 }
 
 // checkHazard rejects a new statement whose results could be wrong, given the reason or nil. ksqlDB and version
-// 0.4.0 accept such statements, so the user can choose a warning instead.
-func checkHazard(q *plan.Query, hazard *sqlerr.Error) (warning string, err error) {
-	switch {
-	case hazard == nil:
-		return "", nil
-	case q.Inexact:
-		return hazard.Error(), nil
+// 0.4.0 accept such statements, so the user can choose a warning instead. See caveats.
+func checkHazard(q *plan.Query, hazard *sqlerr.Error) error {
+	if hazard == nil || q.Inexact || q.Strict {
+		return nil
 	}
-	return "", new(*hazard).Suggest("%s; to accept such results, set %s to false", hazard.Suggestion, setting.ExactResults)
+	return new(*hazard).Suggest("%s; to accept such results, set %s to false", hazard.Suggestion, setting.ExactResults)
 }
 
 // historyHazard returns the reason why watermarks cannot make the results of a query repeatable, or nil.
@@ -114,13 +121,12 @@ func usesTime(q *plan.Query) (uses bool) {
 }
 
 // describeRules returns the last lines of a query's execution plan, or "".
-func describeRules(q *plan.Query, r exec.Rules) string {
-	if !r.Watermarks || !usesTime(q) {
-		return ""
+func describeRules(q *plan.Query, r exec.Rules) (text string) {
+	if r.Watermarks && usesTime(q) {
+		text = fmt.Sprintf("Watermarks: a partition is idle after %d ms\n", r.IdleMs)
 	}
-	text := fmt.Sprintf("Watermarks: a partition is idle after %d ms\n", r.IdleMs)
-	if hazard := historyHazard(q, r); hazard != nil {
-		text += "Warning: " + hazard.Error() + "\n"
+	for _, caveat := range caveats(q, r) {
+		text += "Warning: " + caveat + "\n"
 	}
 	return text
 }

@@ -150,6 +150,9 @@ func (e *Engine) runner(app string) *runner {
 }
 
 func (r *runner) run(ctx context.Context) {
+	for _, caveat := range caveats(r.plan, r.rules) {
+		r.e.host.Logger.Warn("a query has a known defect", "query", r.id, "defect", caveat)
+	}
 	initial, limit := max(time.Millisecond, r.e.settings.Millis(setting.BackoffInitial)), r.e.settings.Millis(setting.BackoffMax)
 	for backoff := initial; ctx.Err() == nil; backoff = retry.Between(initial, max(initial, limit)).Next(backoff) {
 		began := r.e.host.Clock.Mono()

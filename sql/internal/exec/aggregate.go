@@ -292,7 +292,8 @@ func (b *builder) newAggregate(n *plan.Aggregate) aggregated {
 }
 
 func (b *builder) aggregateFailed(err error) {
-	if b.q.StopOnAggregateError || b.q.Mode != plan.Persistent && errors.Is(err, function.ErrOverflow) {
+	inKsqlDB := !errors.As(err, new(function.TooManyError)) // its collections have no default limit
+	if b.q.StopOnAggregateError && inKsqlDB || b.q.Mode != plan.Persistent && errors.Is(err, function.ErrOverflow) {
 		panic(stopError{err})
 	}
 	b.problem(err)

@@ -106,6 +106,16 @@ func withoutHistory(n plan.Node, needed need) (operator, remedy string) {
 	return "", ""
 }
 
+// JoinsRepartitionedTable reports whether a stream joins a table whose updates pass through a repartition
+// topic. Without watermarks, the stream can overtake them.
+func JoinsRepartitionedTable(q *plan.Query) (does bool) {
+	plan.Walk(q.Root, func(n plan.Node) {
+		join, ok := n.(*plan.Join)
+		does = does || ok && join.Method == plan.StreamTable && q.Mode != plan.PullStream && repartitions(join.Right)
+	})
+	return does
+}
+
 // repartitions reports whether any rows below an operator pass through a repartition topic.
 func repartitions(root plan.Node) (does bool) {
 	plan.Walk(root, func(n plan.Node) {

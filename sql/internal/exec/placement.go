@@ -24,9 +24,31 @@ const (
 // trackedKeysMax limits the keys whose partitions a scan remembers.
 const trackedKeysMax = 1 << 18
 
-// findRelied records what the query assumes about each scan. relied is what the operators above n assume.
-func (b *builder) findRelied(n plan.Node, relied reliance) {
-	if b.q.State != nil && b.q.State.Node == n {
+// reliedOn returns what a query assumes about each scan.
+func reliedOn(q *plan.Query) map[*plan.Scan]reliance {
+	found := map[*plan.Scan]reliance{}
+	if !q.Scattered {
+		findRelied(q, q.Root, anyPartition, found)
+	}
+	return found
+}
+
+// ScatteredSource returns the name of a source whose equal keys a query needs in one partition, although they
+// can be in several. It returns "" if there is none.
+func ScatteredSource(q *plan.Query) (name string) {
+	relied := reliedOn(q)
+	plan.Walk(q.Root, func(n plan.Node) {
+		scan, ok := n.(*plan.Scan)
+		if ok && scan.Scattered && relied[scan] != anyPartition {
+			name = scan.Source.Name
+		}
+	})
+	return name
+}
+
+// findRelied adds the scans below n to found. relied is what the operators above n assume.
+func findRelied(q *plan.Query, n plan.Node, relied reliance, found map[*plan.Scan]reliance) {
+	if q.State != nil && q.State.Node == n {
 		relied = hashedPartition
 	}
 	grouped := func(repartition bool) reliance {
@@ -40,8 +62,8 @@ func (b *builder) findRelied(n plan.Node, relied reliance) {
 		if n.Table {
 			relied = max(relied, onePartition)
 		}
-		if n.KeyLen > 0 && !n.Source.Windowed() && (relied == hashedPartition || !b.q.Strict) {
-			b.relied[n] = relied
+		if n.KeyLen > 0 {
+			found[n] = relied
 		}
 	case *plan.Join:
 		relied = hashedPartition
@@ -56,14 +78,14 @@ func (b *builder) findRelied(n plan.Node, relied reliance) {
 		relied = grouped(n.Repartition)
 	}
 	for _, input := range n.Inputs() {
-		b.findRelied(input, relied)
+		findRelied(q, input, relied, found)
 	}
 }
 
 // placementCheck returns a function that reports the first record of a scan that is not in the partition
 // in which the query expects it.
 func (b *builder) placementCheck(n *plan.Scan) func(streams.Task, *streams.Origin, row.Row) {
-	if b.relied[n] == anyPartition {
+	if b.relied[n] == anyPartition || n.Source.Windowed() || b.q.Strict && b.relied[n] == onePartition {
 		return func(streams.Task, *streams.Origin, row.Row) {}
 	}
 	hashed, reported := b.hashedKey(n), false

@@ -127,9 +127,13 @@ func asScanned(sink *plan.Sink, strict bool, env Env) (func(r row.Row, time int6
 		if dropsNull && out[0].IsNull() {
 			return nil, nil
 		}
-		if sink.Timestamp >= 0 && !strict {
-			if time, err = timeOf(r[sink.Timestamp]); err != nil {
+		if sink.Timestamp >= 0 {
+			written, err := timeOf(r[sink.Timestamp])
+			if err != nil {
 				return nil, nil //nolint:nilerr // the sink has reported the row, and has not written it
+			}
+			if !strict {
+				time = written
 			}
 		}
 		if ok, err := fits(r); !ok {

@@ -103,7 +103,7 @@ func (b *builder) sink(n *plan.Sink) {
 	})
 	keys, values := make(row.Row, len(n.Key)), make(row.Row, len(n.Value))
 	needsKey := n.Source.Kind == catalog.Table && len(n.Key) > 0
-	fits, deletes := schemaCheck(n, b.env), b.q.Revision >= plan.Revision05 && followsTable(n.Input)
+	fits, deletes := schemaCheck(n, b.env), followsTable(n.Input)
 	streams.Transform(s, func(task streams.Task, emit func(streams.Item[[]byte, []byte])) func(item) {
 		return func(it item) {
 			var key, value []byte
@@ -168,17 +168,30 @@ func schemaCheck(n *plan.Sink, env Env) func(row.Row) (bool, error) {
 	}
 }
 
-// withValidTimes drops the updates without a valid timestamp before a store of results. The topic and the
+// withValidTimes drops the updates without a valid timestamp before the store of the results. The topic and the
 // store then both keep the earlier row.
 func (b *builder) withValidTimes(f flow, store *plan.Materialize) flow {
 	n, ok := b.q.Root.(*plan.Sink)
-	if !ok || n.Input != store || n.Timestamp < 0 || b.q.Revision < plan.Revision05 {
+	if !ok || n.Timestamp < 0 || b.q.State == nil || b.q.State.Node != store {
 		return f
 	}
 	timeOf, _ := timestampOf(n.Source.TimestampColumn, n.TimestampFormat) // retime reports the error
+	view := stepsBetween(n.Input, store, nil)
+	check := func(r record) error {
+		if r.null {
+			return nil
+		}
+		result := view.apply(r.row)
+		if result == nil {
+			return nil
+		}
+		_, err := timeOf(result[n.Timestamp])
+		return err
+	}
 	return f.then(func(task streams.Task, next func(record)) func(record) {
 		return func(r record) {
-			if _, err := timeOf(r.row[n.Timestamp]); err != nil && !r.null {
+			err := check(r)
+			if err != nil {
 				b.problem(err)
 				task.Drop()
 				return
@@ -188,9 +201,8 @@ func (b *builder) withValidTimes(f flow, store *plan.Materialize) flow {
 	})
 }
 
-// retime sets the timestamps of the results. A record without a value gets the stream time. From Revision05
-// on, a row of a table without a valid timestamp is deleted, because the state no longer has the row that it
-// replaces.
+// retime sets the timestamps of the results. A record without a value gets the stream time. A row of a
+// table without a valid timestamp is deleted, because the state no longer has the row that it replaces.
 func (b *builder) retime(n *plan.Sink) stage {
 	timeOf, err := timestampOf(n.Source.TimestampColumn, n.TimestampFormat)
 	b.errs = append(b.errs, err)
@@ -203,7 +215,8 @@ func (b *builder) retime(n *plan.Sink) stage {
 					next(r)
 					return
 				}
-				if b.problem(err); !n.Table || b.q.Revision < plan.Revision05 {
+				b.problem(err)
+				if !n.Table {
 					task.Drop()
 					return
 				}

@@ -132,8 +132,8 @@ func (t *Topology) maySkip(f streams.Failure) bool {
 	return inSink && !followsTable(t.retracting.Input) // a row of a stream has caused the result
 }
 
-// retracts reports whether a query aggregates or ranks a table.
-func retracts(root plan.Node) (does bool) {
+// Retracts reports whether a query aggregates or ranks a table.
+func Retracts(root plan.Node) (does bool) {
 	plan.Walk(root, func(n plan.Node) {
 		switch n.(type) {
 		case *plan.Aggregate, *plan.Rank:
@@ -187,7 +187,7 @@ type builder struct {
 	topics map[string]streams.Stream[[]byte, []byte]
 	arena  *arena
 	task   func() (streams.Task, bool) // returns the task that is running
-	relied map[*plan.Scan]reliance     // see findRelied
+	relied map[*plan.Scan]reliance     // see reliedOn
 	errs   []error
 
 	memos   expr.Memos
@@ -208,13 +208,10 @@ func newBuilder(q *plan.Query, env Env) *builder {
 		Topology: &Topology{env: env, query: q.ID, DeadLetters: q.DeadLetters},
 		b:        streams.New(env.App).LikeKafkaStreams(), q: q, topics: map[string]streams.Stream[[]byte, []byte]{}, arena: &arena{},
 	}
-	b.task, b.relied = b.b.Current(), map[*plan.Scan]reliance{}
+	b.task, b.relied = b.b.Current(), reliedOn(q)
 	b.arena.task = b.task
 	b.memos, b.readers, b.shared = expr.Memos{}, map[*catalog.Source]*reader{}, map[sharedAggregate]aggregated{}
 	b.applyRules()
-	if !q.Scattered {
-		b.findRelied(q.Root, anyPartition)
-	}
 	for _, s := range q.Sources {
 		if s.Kind == catalog.Table && !slices.Contains(b.Earliest, s.Topic) {
 			b.Earliest = append(b.Earliest, s.Topic)
@@ -260,7 +257,7 @@ func Persistent(q *plan.Query, env Env) (*Topology, error) {
 	b := newBuilder(q, env)
 	if sink, ok := q.Root.(*plan.Sink); ok {
 		b.sink(sink)
-		if q.Revision >= plan.Revision05 && !q.Inexact && retracts(sink) {
+		if q.Revision >= plan.Revision05 && !q.Inexact && Retracts(sink) {
 			b.retracting = sink
 		}
 	} else {

@@ -33,6 +33,8 @@ type Aggregate struct {
 	Associative bool
 	// Collects reports whether a List of arguments is a valid second state for Merge, which then adds them all.
 	Collects bool
+	// Unlimited reports whether the state is a collection without a limit.
+	Unlimited bool
 	// Inner is the aggregate to which Distinct passes the arguments, or nil.
 	Inner *Aggregate
 	// Brief is an equivalent aggregate without Undo, whose state stops growing, or nil.

@@ -58,7 +58,7 @@ func newCollect(distinct bool) func(*Call) (*Aggregate, error) {
 		if overflows {
 			limit = collectedMax + 1
 		}
-		a := &Aggregate{Init: list(), Idempotent: distinct, Collects: true}
+		a := &Aggregate{Init: list(), Idempotent: distinct, Collects: true, Unlimited: limit >= math.MaxInt32}
 		a.Add = func(state row.Value, args []row.Value) (row.Value, error) {
 			if state.IsNull() || len(state.Elems()) >= limit || distinct && index(state.Elems(), args[0]) >= 0 {
 				return state, nil
@@ -114,7 +114,7 @@ func (c *Call) overflowing(a *Aggregate) {
 		if !c.registry.reversible {
 			state = row.Null
 		}
-		return state, overflowError(fmt.Sprintf("the collection has more than %d elements; set %s to keep more, or only the first ones", collectedMax, c.limitSetting()))
+		return state, TooManyError(fmt.Sprintf("the collection has more than %d elements; set %s to keep more, or only the first ones", collectedMax, c.limitSetting()))
 	}
 	add, merge := a.Add, a.Merge
 	a.Add = func(state row.Value, args []row.Value) (row.Value, error) {
@@ -140,12 +140,12 @@ func (c *Call) overflowing(a *Aggregate) {
 	}
 }
 
-// overflowError is an ErrOverflow with another text.
-type overflowError string
+// TooManyError is the ErrOverflow of a collection.
+type TooManyError string
 
-func (e overflowError) Error() string { return string(e) }
+func (e TooManyError) Error() string { return string(e) }
 
-func (overflowError) Unwrap() error { return ErrOverflow }
+func (TooManyError) Unwrap() error { return ErrOverflow }
 
 func removeLast(state row.Value, args []row.Value) (row.Value, error) {
 	values := state.Elems()

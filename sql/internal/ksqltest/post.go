@@ -70,7 +70,7 @@ func (r *trial) checkPost() (err error) {
 		}
 		want.check(s)
 	}
-	if pattern := r.Post.Topics.Blacklist; pattern != "" && r.env.Revision == plan.Revision04 { // later ones repartition keys by their values
+	if pattern := r.Post.Topics.Blacklist; pattern != "" && (r.env.Strict || r.env.Revision == plan.Revision04) { // other queries repartition keys by their values
 		forbidden := must(regexp.Compile("^(?:" + pattern + ")$"))
 		for _, topic := range slices.Sorted(maps.Keys(r.partitions)) {
 			if forbidden.MatchString(topic) {

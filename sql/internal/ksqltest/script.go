@@ -113,7 +113,7 @@ type runningQuery struct {
 func (s *script) run() (err error) {
 	defer catch(&err)
 	r := &trial{translation: &translation{}, registry: format.NewMemoryRegistry(), partitions: map[string]int32{}, written: map[string][]streams.Message{}}
-	r.env = plan.Env{Catalog: catalog.New(), World: r, Settings: map[string]string{}, Strict: true}
+	r.env = plan.Env{Catalog: catalog.New(), World: r, Settings: map[string]string{}, Strict: true, Revision: plan.Newest}
 	p := &playback{r, map[string]*runningQuery{}, map[string]int{}}
 	for _, piece := range s.pieces {
 		if err := p.play(piece); err != nil {

@@ -51,11 +51,16 @@ func LoadTranslations(path string) ([]Case, error) {
 // because they must not change the meaning of a statement that ksqlDB accepts. That holds for each
 // revision of the planner.
 func (t *translation) check() error {
-	if err := t.run(true, plan.Revision04); err != nil || t.ExpectedException != nil {
-		return err
-	}
 	for revision := range plan.Newest + 1 {
-		if err := t.run(false, revision); err != nil {
+		err := t.run(true, revision)
+		if err != nil {
+			return fmt.Errorf("in strict mode, in revision %d: %w", revision, err)
+		}
+		if t.ExpectedException != nil {
+			continue
+		}
+		err = t.run(false, revision)
+		if err != nil {
 			return fmt.Errorf("without strict mode, in revision %d: %w", revision, err)
 		}
 	}

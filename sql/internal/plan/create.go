@@ -74,7 +74,7 @@ func (p *planner) createSource(stmt *ast.CreateSource, text string) *Change {
 
 // startSourceTable adds the query that keeps the state of a read-only table.
 func (p *planner) startSourceTable(c *Change, stmt *ast.CreateSource, text string) {
-	r := p.scan(stmt, c.Source, c.Name)
+	r := p.scan(stmt, c.Source, c.Name, false)
 	p.materialize(r)
 	q := p.newQuery(nil, r.node)
 	q.ID, q.State, q.Columns = p.queryID("CST_"+c.Name), p.keepState(r), c.Source.Schema

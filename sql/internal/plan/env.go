@@ -32,7 +32,7 @@ type Revision uint8
 
 // The revisions, named after the versions 0.4.0 and 0.5.0.
 const (
-	Revision04 Revision = iota // also earlier releases, and strict mode
+	Revision04 Revision = iota // also earlier releases
 	Revision05
 	Newest = Revision05
 )
@@ -147,17 +147,15 @@ type planner struct {
 	relations  int               // the number of FROM items so far
 	idleMs     int64
 	standard   bool // PostgreSQL's rules apply
+	keepsView  bool // see Query
 }
 
 type rejection struct{ err error }
 
 func newPlanner(env Env) *planner {
 	env.Functions = env.Functions.WithSettings(env.Settings)
-	if env.Strict {
-		env.Revision = Revision04
-	}
 	standard := strings.EqualFold(env.Settings[settingRules], "standard") && !env.Strict
-	return &planner{Env: env, standard: standard, stateNames: map[string]int{}, facts: Facts{map[string]TopicInfo{}, map[string]SchemaInfo{}}}
+	return &planner{Env: env, standard: standard, keepsView: env.Strict, stateNames: map[string]int{}, facts: Facts{map[string]TopicInfo{}, map[string]SchemaInfo{}}}
 }
 
 // catch is deferred by each exported function.

@@ -45,7 +45,7 @@ func (p *planner) from(b *block, from ast.Relation, path []joinSide) *relation {
 	if p.mode == Persistent && s.Kind == catalog.Table && s.Windowed() {
 		reject(sqlerr.New(sqlerr.Window, t, "a persistent query cannot read the windowed table %s", s.Name).Suggest("declare a windowed stream on its topic"))
 	}
-	return p.scan(t, s, alias)
+	return p.scan(t, s, alias, len(path) > 0)
 }
 
 // source returns the stream or table with the given name.
@@ -57,8 +57,8 @@ func (p *planner) source(at ast.Node, name string) *catalog.Source {
 	return s
 }
 
-// scan returns the rows of a source.
-func (p *planner) scan(at ast.Node, s *catalog.Source, alias string) *relation {
+// scan returns the rows of a source. joined reports whether they are the input of a join.
+func (p *planner) scan(at ast.Node, s *catalog.Source, alias string, joined bool) *relation {
 	if !slices.Contains(p.sources, s) {
 		p.sources = append(p.sources, s)
 	}
@@ -86,17 +86,21 @@ func (p *planner) scan(at ast.Node, s *catalog.Source, alias string) *relation {
 	if p.mode != PullTable { // a lookup must not wait for the cluster's metadata
 		r.place.partitions = p.topic(at, s.Topic).Partitions
 		r.sourcePartitions = r.place.partitions
-		p.distrust(at, r)
+		n.Scattered = r.place.partitions > 1 && keyBytesVary(s) && p.enabled(at, settingVaryingKeys)
+		// ksqlDB joins keys without a schema id in place. Strict mode has no watermarks that would restore the
+		// order of the sides after a repartition.
+		inPlace := p.Strict && joined && !s.Key.Name.UsesRegistry()
+		p.distrust(at, r, n.Scattered && !inPlace)
 	}
 	return r
 }
 
 // distrust forgets how the keys of a source are partitioned, if the settings request it, or if equal keys can
 // be in several partitions.
-func (p *planner) distrust(at ast.Node, r *relation) {
+func (p *planner) distrust(at ast.Node, r *relation, scattered bool) {
 	on := p.flag(at, settingRepartition)
 	requested, revised := on != nil && *on, p.Revision >= Revision05
-	scattered := revised && r.place.partitions > 1 && keyBytesVary(r.first) && p.enabled(at, settingVaryingKeys)
+	scattered = scattered && revised
 	if !r.place.keyed || r.first.Windowed() && !revised || !requested && !scattered {
 		return
 	}

@@ -15,45 +15,68 @@ func keyBytesVary(s *catalog.Source) bool {
 	switch {
 	case s.Key.Name.UsesRegistry(): // the schema id is part of the bytes
 		return true
-	case slices.ContainsFunc(s.Schema.With(types.RoleKey), func(c types.Column) bool { return c.Type.Contains(types.KindDouble) }):
+	case hasDouble(s.Schema.With(types.RoleKey)):
 		return true // -0, and the payloads of NaN
 	}
 	return s.Key.Name != format.Kafka && !s.Derived() // spaces, quotes, escapes and the order of fields
 }
 
-// canonicalKeys makes the values that an operator groups or joins by equal if they compare as equal.
-func canonicalKeys(n Node) {
-	canonical := func(list []Expr) []Expr {
+// hasDoubleKeys reports whether a query groups, joins or stores rows by a value that contains a DOUBLE.
+func hasDoubleKeys(root Node) (has bool) {
+	mapKeys(root, func(e *expr.Expr) *expr.Expr {
+		has = has || e.Type.Contains(types.KindDouble)
+		return e
+	})
+	Walk(root, func(n Node) {
+		switch n.(type) {
+		case *Join, *Materialize:
+			has = has || hasDouble(n.Out().Columns[:n.Out().KeyLen])
+		}
+	})
+	return has
+}
+
+func hasDouble(columns types.Schema) bool {
+	return slices.ContainsFunc(columns, func(c types.Column) bool { return c.Type.Contains(types.KindDouble) })
+}
+
+// mapKeys replaces each expression that an operator groups or joins by with the result of f.
+func mapKeys(root Node, f func(*expr.Expr) *expr.Expr) {
+	Walk(root, func(n Node) { mapOwnKeys(n, f) })
+}
+
+func mapOwnKeys(n Node, f func(*expr.Expr) *expr.Expr) {
+	mapped := func(list []Expr) []Expr {
 		list = slices.Clone(list)
 		for i, e := range list {
-			list[i].Expr = expr.Canonical(e.Expr)
+			list[i].Expr = f(e.Expr)
 		}
 		return list
 	}
 	distinct := func(c *Call) {
 		for i, arg := range c.Args {
 			if c.Distinct || c.Inner != nil || c.Name == "COUNT_DISTINCT" {
-				c.Args[i] = expr.Canonical(arg)
+				c.Args[i] = f(arg)
 			}
 		}
 	}
 	switch n := n.(type) {
 	case *Project:
 		if n.Rekey {
-			n.Exprs = slices.Concat(canonical(n.Exprs[:n.KeyLen]), n.Exprs[n.KeyLen:])
+			n.Exprs = slices.Concat(mapped(n.Exprs[:n.KeyLen]), n.Exprs[n.KeyLen:])
 		}
 	case *Aggregate:
-		n.GroupBy = canonical(n.GroupBy)
+		n.GroupBy = mapped(n.GroupBy)
 		for i := range n.Calls {
 			distinct(&n.Calls[i])
 		}
 	case *Rank:
-		n.PartitionBy = canonical(n.PartitionBy)
+		n.PartitionBy = mapped(n.PartitionBy)
 	case *Join:
-		n.Foreign = canonical(n.Foreign)
+		n.Foreign = mapped(n.Foreign)
 	case *Over:
 		for i, c := range n.Calls {
-			if n.Calls[i].PartitionBy = canonical(c.PartitionBy); c.Kind == Running {
+			if n.Calls[i].PartitionBy = mapped(c.PartitionBy); c.Kind == Running {
 				distinct(&n.Calls[i].Call)
 			}
 		}

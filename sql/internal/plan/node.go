@@ -69,6 +69,8 @@ const PseudoColumns = 3
 type Scan struct {
 	Shape
 	Source *catalog.Source
+	// Scattered reports that equal keys can have different bytes, and can therefore be in several partitions.
+	Scattered bool
 }
 
 // Inputs implements Node.

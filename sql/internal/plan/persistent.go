@@ -132,7 +132,7 @@ func (p *planner) createAs(stmt *ast.CreateAs, text string) *Change {
 	}
 	writers := p.Catalog.Writers(s.Name)
 	if len(writers) > 0 {
-		p.Revision = Of(writers[0]).Revision
+		p.Revision, p.keepsView = Of(writers[0]).Revision, Of(writers[0]).keepsView
 	}
 	res := p.persistent(stmt.Query, w, s.Name)
 	if table := res.node.Out().Table; table != (s.Kind == catalog.Table) {

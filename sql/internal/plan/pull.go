@@ -80,12 +80,14 @@ func (p *planner) keepState(r *relation) *State {
 // keepResults is like keepState for a table that the query also writes to a topic. From Revision05 on, the
 // state determines what the topic has received. It is nil if pull queries must read the topic instead.
 func (p *planner) keepResults(w written) *State {
-	if p.Revision < Revision05 {
+	_, overTable := stateBelow(w.node).(*Materialize)
+	exprs, _ := viewExprs(w.node)
+	if p.Revision < Revision05 || p.keepsView && overTable && !slices.ContainsFunc(exprs, Expr.Varies) {
 		return p.keepState(w.relation)
 	}
 	w.keepValues()
 	aggregate, _ := stateBelow(w.node).(*Aggregate)
-	exprs, _ := viewExprs(w.node)
+	exprs, _ = viewExprs(w.node)
 	switch {
 	case aggregate != nil && !slices.ContainsFunc(exprs, Expr.Varies): // see Query.Earlier
 	case aggregate != nil && aggregate.Windows != nil: // a store of results would never expire

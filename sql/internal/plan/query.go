@@ -55,6 +55,8 @@ type Query struct {
 	Strict        bool // the query behaves as in ksqlDB
 	Inexact       bool // the user accepts results that could be wrong
 	Revision      Revision
+	// SplitsZeros reports that the query compares keys with a DOUBLE by their bits, so that -0 differs from 0.
+	SplitsZeros bool
 	// Direct reports that a query that ends only filters and projects a table. It can then read the topic once
 	// for each part of the keys. Scattered reports that it must apply LastRecord to its results.
 	Direct, Scattered bool
@@ -64,6 +66,10 @@ type Query struct {
 	// Hazard is the reason why the results could be wrong, or nil. It is not a rejection, because the
 	// statements that earlier releases have accepted must still have a plan.
 	Hazard *sqlerr.Error
+
+	// keepsView marks a query that was created in strict mode. It stores the input of a filter over a table
+	// instead of its results, because ksqlDB's tests expect no tombstone after a replacement of the filter.
+	keepsView bool
 }
 
 // Of returns the plan of a persistent query.
@@ -111,7 +117,7 @@ func Select(env Env, q *ast.Query) (_ *Query, err error) {
 func (p *planner) newQuery(q *ast.Query, root Node) *Query {
 	out := &Query{Mode: p.mode, Root: root, Sources: p.sources, Table: root.Out().Table, Limit: -1, StopOnAggregateError: p.Strict, StopOnFailure: p.standard && p.mode != Persistent}
 	out.ExactIntegers, out.Strict, out.Revision = p.exactIntegers(), p.Strict, p.Revision
-	out.Inexact = p.Strict || !p.enabled(nil, settingResults)
+	out.Inexact, out.keepsView = !p.enabled(nil, settingResults), p.keepsView
 	if q != nil && q.Limit != nil {
 		out.Limit = int64(*q.Limit)
 	}
@@ -124,9 +130,11 @@ func (p *planner) newQuery(q *ast.Query, root Node) *Query {
 // finish completes the operators of a query.
 func (p *planner) finish(at ast.Node, q *Query) {
 	if p.Revision >= Revision05 && q.Mode != PullTable {
-		Walk(q.Root, canonicalKeys)
+		mapKeys(q.Root, expr.Canonical)
 		p.settle(q)
 		share(q.Root)
+	} else if q.Mode == Persistent {
+		q.SplitsZeros = hasDoubleKeys(q.Root)
 	}
 	pruneAll(q.Root)
 	p.checkVarying(at, q)

@@ -255,10 +255,7 @@ func (p *planner) checkVarying(at ast.Node, q *Query) {
 		return
 	}
 	remedy := "compute it in a subquery, and compare that column"
-	switch {
-	case p.Strict:
-		remedy = "create the query without strict mode"
-	case p.Revision < Revision05:
+	if p.Revision < Revision05 {
 		remedy = "run moldau cluster finalize, and create the query again"
 	}
 	q.Hazard = sqlerr.New(sqlerr.Unsupported, at, "%s depends on the clock or on chance, so it has another value when a row of a table is read again, updated or deleted", list[i].Text).
