@@ -40,14 +40,20 @@ type Task struct {
 	Text string
 	// WaitMs is the time for which the settings allow the cluster to wait. It may be infinite.
 	WaitMs float64
+	// WorkMs is the time for which the task may occupy a worker that all tasks of its kind share.
+	WorkMs float64
 }
 
 // Tasks is a list of tasks.
 type Tasks []Task
 
 func (t *Tasks) add(kind Kind, waitMs float64, format string, args ...any) {
-	if waitMs < never() {
-		*t = append(*t, Task{kind, fmt.Sprintf(format, args...), waitMs})
+	t.queue(Task{Kind: kind, Text: fmt.Sprintf(format, args...), WaitMs: waitMs})
+}
+
+func (t *Tasks) queue(task Task) {
+	if task.WaitMs < never() {
+		*t = append(*t, task)
 	}
 }
 
@@ -57,6 +63,8 @@ type Agenda struct {
 	HorizonMs, SlackMs float64
 
 	pending []entry
+	// queuedMs holds the largest sum of WorkMs that a survey has had.
+	queuedMs map[Kind]float64
 }
 
 type entry struct {
@@ -72,6 +80,7 @@ func (a *Agenda) Update(nowMs float64, tasks Tasks, admit func(Kind) bool) {
 		since[e.Text] = e.sinceMs
 	}
 	a.pending = a.pending[:0]
+	a.measureQueues(tasks)
 	for _, t := range tasks {
 		switch sinceMs, known := since[t.Text]; {
 		case t.WaitMs > a.HorizonMs:
@@ -80,6 +89,17 @@ func (a *Agenda) Update(nowMs float64, tasks Tasks, admit func(Kind) bool) {
 		case admit(t.Kind):
 			a.pending = append(a.pending, entry{t, nowMs})
 		}
+	}
+}
+
+func (a *Agenda) measureQueues(tasks Tasks) {
+	if a.queuedMs == nil {
+		a.queuedMs = map[Kind]float64{}
+	}
+	sums := map[Kind]float64{}
+	for _, t := range tasks {
+		sums[t.Kind] += t.WorkMs
+		a.queuedMs[t.Kind] = max(a.queuedMs[t.Kind], sums[t.Kind])
 	}
 }
 
@@ -93,7 +113,7 @@ func (a *Agenda) Pending() (Task, bool) {
 
 // Overdue returns a task that has missed its deadline.
 func (a *Agenda) Overdue(nowMs float64) (Task, bool) {
-	i := slices.IndexFunc(a.pending, func(e entry) bool { return nowMs > e.sinceMs+e.WaitMs+a.SlackMs })
+	i := slices.IndexFunc(a.pending, func(e entry) bool { return nowMs > e.sinceMs+e.WaitMs+a.SlackMs+a.queuedMs[e.Kind] })
 	if i < 0 {
 		return Task{}, false
 	}

@@ -138,6 +138,28 @@ func TestAgenda(t *testing.T) {
 	}
 }
 
+// A log waits while the cleaner works on the segments of other logs, even after their tasks are done.
+func TestCompactionWaitsForOtherLogs(t *testing.T) {
+	var tasks Tasks
+	for _, name := range []string{"waiting", "first"} {
+		log := leader("cleanup.policy=compact log.cleaner.threads=1 min.cleanable.dirty.ratio=0.1 max.compaction.lag.ms=1e9", nowMs)
+		log.Name = name
+		tasks.Log(log, Clock{NowMs: nowMs})
+	}
+	a := Agenda{HorizonMs: 10}
+	a.Update(0, tasks, func(Kind) bool { return true })
+	a.Update(1, tasks[:1], func(Kind) bool { return false })
+	deadline := tasks[0].WaitMs + 6*segmentCleaningMs
+	task, missed := a.Overdue(deadline)
+	if missed {
+		t.Errorf("%v is overdue at the deadline", task)
+	}
+	_, missed = a.Overdue(deadline + 1)
+	if !missed {
+		t.Error("nothing is overdue after the deadline")
+	}
+}
+
 // A revocation has a deadline, and postpones only the work that depends on it.
 func TestRevocation(t *testing.T) {
 	group := &Group{Type: "consumer", Epoch: 2, Members: []Member{

@@ -1,6 +1,9 @@
 package due
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // Segment is a segment file or a data object, with the offsets from Base to End-1.
 type Segment struct {
@@ -57,6 +60,9 @@ const (
 	fetchedBytes = 48 << 10
 )
 
+// segmentCleaningMs is the time that the cleaner needs for one small segment on the slowest disk.
+const segmentCleaningMs = 50
+
 const retentionCheck = "log.retention.check.interval.ms"
 
 // Log adds the tasks of a replica.
@@ -73,7 +79,10 @@ func (t *Tasks) Log(l *Log, c Clock) {
 	if l.Cleanable && set.Policy("compact") && set.enabled("log.cleaner.enable") && set.Number("log.cleaner.threads") > 0 {
 		from := l.firstDirty()
 		pause := max(set.Number("log.cleaner.backoff.ms"), l.CleanerRetryMs) + set.paced(queuedBytes, "log.cleaner.io.max.bytes.per.second")
-		t.add(Compaction, pause+l.compactionWait(from, c), "%s must compact offset %d, and its latest pass has ended at %d", l.Name, from, l.CleanedTo)
+		t.queue(Task{
+			Kind: Compaction, Text: fmt.Sprintf("%s must compact offset %d, and its latest pass has ended at %d", l.Name, from, l.CleanedTo),
+			WaitMs: pause + l.compactionWait(from, c), WorkMs: segmentCleaningMs * float64(len(l.Segments)),
+		})
 	}
 	switch {
 	case !l.Leading:
