@@ -30,7 +30,7 @@ const (
 // runGuided implements `make hunt` without seeds. It continues after violations, until it has spent
 // its budget or is interrupted.
 func runGuided(ctx context.Context, o *options, out io.Writer) (int, error) {
-	path, corpus := filepath.Join(o.out, corpusName), &search.Corpus{}
+	path, corpus := o.corpusPath(), &search.Corpus{}
 	err := readJSON(path, corpus)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return exitBroken, fmt.Errorf("%w; delete the file to start with an empty corpus", err)
@@ -40,7 +40,7 @@ func runGuided(ctx context.Context, o *options, out io.Writer) (int, error) {
 		return exitBroken, err
 	}
 	defer r.close()
-	corpus.Update(r.version(), isValidPlan)
+	corpus.Update(r.guest.Hash, isValidPlan)
 	budget := time.Duration(math.MaxInt64)
 	if o.budgeted {
 		budget = o.budget
@@ -74,9 +74,12 @@ func newSweepRunner(ctx context.Context, o *options, out io.Writer) (*runner, er
 	return newRunner(ctx, o, o.engine, out)
 }
 
-// version identifies what determines a run in addition to its plan.
-func (r *runner) version() string {
-	return strings.TrimSpace(r.guest.Hash + " " + r.o.plant + " " + r.o.guest)
+// corpusPath returns the file of the corpus. A planted bug or an option changes all runs, so it gets its own file.
+func (o *options) corpusPath() string {
+	if o.plant == "" && o.guest == "" {
+		return filepath.Join(o.out, corpusName)
+	}
+	return filepath.Join(o.out, fmt.Sprintf("%08x-%s", crc32.ChecksumIEEE([]byte(o.plant+" "+o.guest)), corpusName))
 }
 
 // isValidPlan reports whether a scenario and a feature of an earlier sweep still exist.
@@ -193,9 +196,10 @@ func writeJSON(path string, value any) error {
 	if err != nil {
 		return err
 	}
-	err = os.WriteFile(path+".new", text, 0o644)
+	staged := fmt.Sprintf("%s.%d", path, os.Getpid())
+	err = os.WriteFile(staged, text, 0o644)
 	if err != nil {
 		return err
 	}
-	return os.Rename(path+".new", path)
+	return os.Rename(staged, path)
 }

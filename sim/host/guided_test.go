@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -31,9 +32,33 @@ func TestGuidedSearchResumes(t *testing.T) {
 			t.Errorf("want %q in\n%s", want, out)
 		}
 	}
-	err := os.WriteFile(filepath.Join(dir, corpusName), []byte("{"), 0o600)
+	_, err := os.Stat(filepath.Join(dir, corpusName))
+	if err == nil {
+		t.Error("a search with options has written the corpus of the searches without them")
+	}
+	err = os.WriteFile((&options{out: dir, guest: "faults=none"}).corpusPath(), []byte("{"), 0o600)
 	if out := hunt(exitBroken); err != nil || !strings.Contains(out, "delete the file") {
 		t.Errorf("a corrupt corpus: %v\n%s", err, out)
+	}
+}
+
+func TestSearchOptions(t *testing.T) {
+	t.Chdir(root)
+	o, err := parseOptions(strings.Fields("-scenario all -plant ack-before-sync"), io.Discard)
+	if err != nil || len(o.scenarios) != 1 {
+		t.Errorf("make hunt with a plant does not use the plant's scenario: %v", err)
+	}
+	for args, want := range map[string]string{
+		"hunt -budget 5": "with a unit",
+		"hunt -budget 1ns -scenario all -options features=-tiering": "only by the scenario everything",
+		"regressions -only kafka-13207 -options ending=safety":      "only nudge",
+		"regressions -only kafka-13207 -duration 30s":               "only nudge",
+	} {
+		var out bytes.Buffer
+		status := host(t.Context(), append(strings.Fields(args), "-out", t.TempDir()), &out, &out)
+		if status != exitBroken || !strings.Contains(out.String(), want) {
+			t.Errorf("%s: status %d, want %q in\n%s", args, status, want, &out)
+		}
 	}
 }
 

@@ -91,7 +91,14 @@ func parseOptions(args []string, errs io.Writer) (*options, error) {
 	f.BoolVar(&o.store, "store", false, "plants: shrink a failure of each bug that -only names, and store it as a regression in "+regressionsDir)
 	f.BoolVar(&o.names, "names", false, "plants: print the names of the bugs and exit")
 	f.BoolVar(&o.blind, "blind", false, "plants: search all scenarios, and accept any failure that the bug causes")
-	f.DurationVar(&o.budget, "budget", blindBudgetDefault, "plants: CPU time per bug, unlimited by default unless the search is blind; mutants: CPU time of the simulator per mutant, one minute by default; hunt: CPU time of a guided search, unlimited by default; compare: CPU time of each sweep, 30 minutes by default")
+	o.budget = blindBudgetDefault
+	f.Func("budget", "plants: CPU time per bug, unlimited by default, or 3 minutes in a blind search; mutants: CPU time of the simulator per mutant, one minute by default; hunt: CPU time of a guided search, unlimited by default; compare: CPU time of each sweep, 30 minutes by default", func(text string) (err error) {
+		o.budget, err = time.ParseDuration(text)
+		if err != nil {
+			return errors.New("must be a duration with a unit, such as 30s or 5m")
+		}
+		return nil
+	})
 	f.BoolVar(&o.guards, "guards", false, "explore: disable each rule of the replication contract in turn")
 	f.IntVar(&o.states, "states", 60_000_000, "explore: maximum number of states per world")
 	f.DurationVar(&o.limit, "limit", 0, "explore: time limit per world, 0 for no limit; -shrink: time limit per failure, 0 for "+shrinkLimitDefault.String())
@@ -136,7 +143,7 @@ func (o *options) applyPlant(names *string) error {
 	if p.Scenario == "" {
 		return fmt.Errorf("plant %s has no scenario: choose one with -scenario", p.Name)
 	}
-	if *names != "" && currentName(*names) != currentName(p.Scenario) {
+	if *names != "" && *names != "all" && currentName(*names) != currentName(p.Scenario) {
 		return fmt.Errorf("-scenario %s: the scenario of plant %s is %s", *names, p.Name, p.Scenario)
 	}
 	if *names = p.Scenario; !strings.Contains(o.guest, p.Options("")) { // a scenario file already has them
@@ -154,7 +161,7 @@ func (o *options) supportedBy(command string) error {
 		return errors.New("-store is supported only by plants, with -only")
 	case o.names && command != "plants":
 		return errors.New("-names is supported only by plants")
-	case command == "run" && o.plant == "" && o.ignoresFeatures():
+	case command == "run" && o.plant == "" && o.ignoresFeatures(), command == "hunt" && o.plant == "" && o.mixesFeatures():
 		return errors.New("the option features is supported only by the scenario everything")
 	case command == "run":
 	case o.file != "" || o.timeline:
@@ -170,6 +177,12 @@ func (o *options) supportedBy(command string) error {
 // ignoresFeatures reports whether the option features is set, and no selected scenario uses it.
 func (o *options) ignoresFeatures() bool {
 	return strings.Contains(o.guest, "features=") && !slices.ContainsFunc(o.scenarios, func(s scenario.Scenario) bool { return s.Name == "everything" })
+}
+
+// mixesFeatures reports whether the option features is set, and a selected scenario does not use it. The command
+// that replays a run of that scenario would be rejected.
+func (o *options) mixesFeatures() bool {
+	return strings.Contains(o.guest, "features=") && slices.ContainsFunc(o.scenarios, func(s scenario.Scenario) bool { return s.Name != "everything" })
 }
 
 // durationOf returns the duration for the seed with the given index. With -spread, the duration

@@ -90,6 +90,9 @@ func runRegressions(ctx context.Context, o *options, out io.Writer) (int, error)
 	if err != nil {
 		return exitBroken, err
 	}
+	if o.timed || edit.String() != (replay.Reduction{Nudge: edit.Nudge}).String() {
+		return exitBroken, errors.New("a stored regression has its own duration, ending, branches, rounds, clients and nodes: only nudge can vary it")
+	}
 	var all []regression
 	for _, path := range paths {
 		g, err := readRegression(path)

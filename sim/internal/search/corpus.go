@@ -21,7 +21,7 @@ const (
 
 // Corpus is what a search has learned. The zero value is empty, and its JSON encoding is complete.
 type Corpus struct {
-	// Version identifies the code and the options of the latest sweep.
+	// Version identifies the code of the latest sweep.
 	Version string `json:"version"`
 	// Total holds the runs of all scenarios.
 	Total     yield                        `json:"total"`
@@ -133,10 +133,10 @@ func (c *Corpus) keep(e *entry) {
 // After an edit, a seed still chooses much the same cluster, clients and bounds, but the run takes
 // another course. The plans therefore stay without their moments, and all earlier runs count half.
 func (c *Corpus) Update(version string, valid func(scenario, feature string) bool) {
-	c.Entries = slices.DeleteFunc(c.Entries, func(e *entry) bool { return !valid(e.Plan.Scenario, e.Plan.Feature) })
-	maps.DeleteFunc(c.Scenarios, func(name string, _ *yield) bool { return !valid(name, "") })
+	c.Entries = slices.DeleteFunc(c.Entries, func(e *entry) bool { return e == nil || !valid(e.Plan.Scenario, e.Plan.Feature) })
+	maps.DeleteFunc(c.Scenarios, func(name string, y *yield) bool { return y == nil || !valid(name, "") })
 	for _, scenario := range sorted(c.Features) {
-		maps.DeleteFunc(c.Features[scenario], func(name string, _ *yield) bool { return !valid(scenario, name) })
+		maps.DeleteFunc(c.Features[scenario], func(name string, y *yield) bool { return y == nil || !valid(scenario, name) })
 	}
 	if c.Version == version {
 		return
