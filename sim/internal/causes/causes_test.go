@@ -210,6 +210,26 @@ func (s *script) throttle(t *testing.T, kind, client string, wait time.Duration)
 	s.conn.End(TimedOut)
 }
 
+// rejectVerification makes n1 a healthy transaction coordinator, which then rejects the verification of a batch.
+func (s *script) rejectVerification(t *testing.T) {
+	id := kafka.UUID{3}
+	image, _, err := s.image.Apply([]metarecord.Record{
+		&metarecord.RegisterBroker{BrokerID: 1},
+		&metarecord.Topic{Name: kafka.TransactionsTopicName, TopicID: id},
+		&metarecord.Partition{TopicID: id, Leader: 1, Replicas: []int32{1}, ISR: []int32{1}, Directories: []kafka.UUID{{7}}},
+	}, s.image.Offset()+1, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.image, s.other.image = image, image
+	s.sample()
+	s.wait(time.Minute)
+	partitions := []kmsg.ProduceResponseTopicPartition{{ErrorCode: int16(kafka.ErrNotEnoughReplicas), ErrorMessage: new(kafka.ErrCoordinatorNotAvailable.Name())}}
+	s.exchange(
+		&kmsg.ProduceRequest{Version: 9, Acks: -1, TransactionID: new("x"), Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{}}}}},
+		&kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Topic: "t", Partitions: partitions}}})
+}
+
 // choose returns a if the error has a cause, and otherwise b.
 func choose[T any](caused bool, a, b T) T {
 	if caused {
@@ -353,6 +373,16 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.Trace("n1", "unclean-leader topic=t partition="+choose(caused, "0", "1")+" epoch=1")
 			s.wait(time.Minute)
 			s.produceSequence(1, kafka.ErrNotLeaderOrFollower, "producer 7 is unknown: retry")
+		},
+		"no-cause: member that has joined since the unclean election": func(s *script, caused bool) {
+			s.Trace("n1", "unclean-leader topic=__consumer_offsets partition=0 epoch=1")
+			s.wait(choose(caused, 0, time.Minute))
+			s.heartbeat("m", 0, kafka.ErrNone)
+			s.heartbeat("m", 5, kafka.ErrUnknownMemberID)
+		},
+		"no-cause: verification with an unlimited queue": func(s *script, caused bool) {
+			s.Trace("run", "bounds="+choose(caused, "replica.acks-waiting", "txn.wakes")+":4")
+			s.rejectVerification(t)
 		},
 		"no-cause: live session": func(s *script, caused bool) {
 			s.heartbeat("m", 0, kafka.ErrNone)

@@ -3,6 +3,7 @@ package causes
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -129,6 +130,11 @@ func anyUnavailable(f *failure) bool {
 // txnUnavailable holds if the node cannot verify a transaction with its coordinator.
 func txnUnavailable(f *failure) bool {
 	return f.txn != "" && unavailable(f.about(f.logOf(kafka.TransactionsTopicName, f.txn)))
+}
+
+// txnQueueFull holds if the transaction coordinator has rejected the verification because its log may have no room.
+func txnQueueFull(f *failure) bool {
+	return f.txn != "" && queueFull(f) && (f.key != kmsg.Produce || strings.HasSuffix(f.message, kafka.ErrCoordinatorNotAvailable.Name()))
 }
 
 // shareStateUnavailable holds if the share coordinator of the partition may be unable to respond.

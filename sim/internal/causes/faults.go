@@ -322,6 +322,11 @@ func shrunk(bound string) cause {
 	return func(f *failure) bool { return len(f.events["bounds="+bound]) > 0 }
 }
 
+// queueFull holds if the run has shrunk a queue of the replicas.
+func queueFull(f *failure) bool {
+	return shrunk("replica.acks-waiting")(f) || shrunk("replica.outstanding")(f)
+}
+
 // sentAway holds if the node has closed its connections, because a fault cut it off from the controller.
 func sentAway(f *failure) bool {
 	return slices.ContainsFunc(f.events["clients-sent-away"], func(l line) bool {

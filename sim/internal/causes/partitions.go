@@ -114,6 +114,20 @@ func mayHaveLost(f *failure) bool {
 	return lost
 }
 
+// stateLost holds if the coordinator's log may have lost the member or the producer. That ends for those that
+// this node has accepted since, once the nodes have recovered.
+func stateLost(f *failure) bool {
+	at, lost := f.about(f.log()).latestLoss()
+	if !lost {
+		return false
+	}
+	accepted := f.lastOfMember((*exchange).joins)
+	if accepted == nil && f.group == "" {
+		accepted = f.grant()
+	}
+	return accepted == nil || accepted.node != f.node || accepted.sent <= at+recovery
+}
+
 // latestLoss returns the time of the latest event before the failure for which mayHaveLost holds.
 func (f *failure) latestLoss() (at time.Duration, lost bool) {
 	name := fmt.Sprintf("topic=%s partition=%d ", f.topic, f.index)

@@ -73,9 +73,8 @@ var (
 // rules returns the table of all errors that a client may receive.
 func rules() []rule {
 	storage := anyOf(nodeDiskFailed, replicaCorrupted, unopened, allOf(remote, anyOf(storeReadFailed, nodeStalled, rootReplaced)), nodeDown, keyUnavailable)
-	queueFull := anyOf(shrunk("replica.acks-waiting"), shrunk("replica.outstanding"))
 	coordinatorFailed := ofLog(peersFailed, underMinISR, replicaCorrupted, queueFull)
-	staleState := ofLog(deposed, mayHaveLost)
+	staleState := anyOf(ofLog(deposed), stateLost)
 	producerExpiry := expires("producer.id.expiration.ms")
 	return []rule{
 		// Connections.
@@ -114,7 +113,7 @@ func rules() []rule {
 		{codes{kafka.ErrNotEnoughReplicas, kafka.ErrNotEnoughReplicasAfterAppend}, apis{kmsg.Produce, kmsg.WriteTxnMarkers}, underMinISR},
 		{codes{kafka.ErrKafkaStorageError}, produce, ringPending},
 		{codes{kafka.ErrKafkaStorageError}, apis{kmsg.Fetch}, allOf(ringPending, keyNotInRing)},
-		{codes{kafka.ErrNotEnoughReplicas}, produce, anyOf(txnUnavailable, completing)},
+		{codes{kafka.ErrNotEnoughReplicas}, produce, anyOf(txnUnavailable, txnQueueFull, completing)},
 		{codes{kafka.ErrNotLeaderOrFollower}, produce, anyOf(queueFull, nodeStalled, sequenceGap, gapOnDeposed, producerExpiry, producerLost)},
 		{codes{kafka.ErrOutOfOrderSequenceNumber}, produce, anyOf(sequenceGap, batchesLost, producerExpiry)},
 		{codes{kafka.ErrDuplicateSequenceNumber}, produce, retried},
@@ -140,7 +139,7 @@ func rules() []rule {
 		{codes{kafka.ErrCoordinatorLoadInProgress}, coordinatorAPIs, ofLog(loading, underMinISR, nodeDiskFailed, changingDirectory)}, // a rejected append causes a reload
 		{codes{kafka.ErrCoordinatorNotAvailable}, coordinatorAPIs, coordinatorFailed},
 		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.OffsetFetch, kmsg.InitProducerID}, coordinatorFailed},
-		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.TxnOffsetCommit}, anyOf(txnUnavailable, completing)},
+		{codes{kafka.ErrCoordinatorLoadInProgress}, apis{kmsg.TxnOffsetCommit}, anyOf(txnUnavailable, txnQueueFull, completing)},
 		{codes{kafka.ErrCoordinatorLoadInProgress, kafka.ErrCoordinatorNotAvailable}, apis{kmsg.ListGroups}, ofTopic(kafka.OffsetsTopicName, unavailable)},
 
 		// Groups.

@@ -12,8 +12,11 @@ import (
 // diskAlarms lists the events that ask an operator to repair a disk or a log.
 var diskAlarms = [...]string{
 	"journal-damaged", "damage-found", "no-good-copy", "log-directory-offline", "log-read-failed", "log-cleaning-failed",
-	"replica-offline", "coordinator-load-failed", "metadata-snapshot-failed", "tier-records-lost",
+	"replica-offline", "coordinator-load-failed", "metadata-snapshot-failed", recordsLost,
 }
+
+// recordsLost is the alarm that a leader raises for the loss of another node.
+const recordsLost = "tier-records-lost"
 
 // missingKey is the text of an error that blames a key and not the disk. A broker can receive a batch
 // before the key server has opened its ring.
@@ -29,7 +32,11 @@ func (r *run) checkAlarm(n *world.Node, e event.Event) {
 		return
 	}
 	attrs := fmt.Sprint(e.Attrs())
-	if !strings.Contains(attrs, missingKey) && !r.filledDisks() && r.disksSound() && !r.losses.anyPowerLoss() {
+	lostPower := r.losses.powerLossOf(n.ID)
+	if e.Kind() == recordsLost {
+		lostPower = r.losses.anyPowerLoss()
+	}
+	if !strings.Contains(attrs, missingKey) && !r.filledDisks() && r.disksSound() && !lostPower {
 		r.falseBelief("false-alarm", fmt.Sprintf("%s logs %s %s, although no disk has failed", n.Host, e.Kind(), attrs))
 	}
 }

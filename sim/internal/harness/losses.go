@@ -165,6 +165,14 @@ func (l *losses) anyPowerLoss() bool {
 	return len(l.power) > 0
 }
 
+// powerLossOf reports whether one node has lost power.
+func (l *losses) powerLossOf(node int32) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, lost := l.power[node]
+	return lost
+}
+
 // markReported records that an election was reported to the checkers.
 func (l *losses) markReported(f PartitionKey, at int64) {
 	l.mu.Lock()

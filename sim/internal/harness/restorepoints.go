@@ -59,7 +59,7 @@ func (s *Stage) interruptBackups(store *world.Store) {
 	}
 }
 
-// checkPointsWhile checks the restore points until stop is closed.
+// checkPointsWhile checks the restore points until stop is closed, and then once more.
 func (r *run) checkPointsWhile(stop <-chan struct{}) {
 	reader, lapses := restorepoint.Reader{}, false
 	if r.backups != nil {
@@ -68,7 +68,8 @@ func (r *run) checkPointsWhile(stop <-chan struct{}) {
 	if r.plan.Driller != nil {
 		reader.Bucket, lapses = pointsOf(r.plan.Driller)
 	}
-	for reader.Bucket != nil && !r.o.Checks.NoBeliefs && r.world.Sleep(pointsEvery, stop) {
+	for running := reader.Bucket != nil && !r.o.Checks.NoBeliefs; running; {
+		running = r.world.Sleep(pointsEvery, stop)
 		err := reader.Check(r.ledger, !lapses)
 		if err != nil {
 			r.falseBelief("wrong-restore-point", err.Error())

@@ -243,7 +243,7 @@ func (r *run) build() (err error) {
 	r.attachAim()
 	r.attachTrials()
 	if !r.o.Checks.NoBeliefs && !r.plan.MeasuresMemory {
-		r.metadata = snapshots.Watch(r.world, r.ledger.Intact, r.falseBelief)
+		r.metadata = snapshots.Watch(r.world, r.ledger.IsCorrupt, r.falseBelief)
 	}
 	r.shortenLag()
 	r.planScratch()

@@ -41,7 +41,7 @@ func contentsOf(img *metaimage.Image) []any {
 	list = appendPairs(list, img.Controllers())
 	list = appendPairs(list, img.Brokers())
 	for name, t := range img.Topics() {
-		list = appendPairs(append(list, [2]any{name, t.ID}), t.Partitions())
+		list = appendPairs(append(list, [2]any{name, t}), t.Partitions())
 	}
 	list = appendPairs(list, img.Configs())
 	list = appendPairs(list, img.AccessControlEntries())

@@ -3,6 +3,7 @@ package snapshots
 import (
 	"testing"
 
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
 	"github.com/moldau/moldau/broker/raftmeta"
@@ -47,6 +48,24 @@ func TestImagesMatchTheCommittedLog(t *testing.T) {
 		err := l.Check(loader.Image(c.offset, 3))
 		if (err == nil) != c.valid {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// The flag decides which partition coordinates each group.
+func TestTopicsDifferInTheirHash(t *testing.T) {
+	image := func(kafkaHash bool) *metaimage.Image {
+		loader := metaimage.NewLoader("")
+		err := loader.Add(&metarecord.Topic{Name: kafka.OffsetsTopicName, TopicID: kafka.UUID{1}, KafkaHash: kafkaHash})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return loader.Image(0, 1)
+	}
+	for _, kafkaHash := range []bool{false, true} {
+		err := compare(image(kafkaHash), image(true))
+		if (err == nil) != kafkaHash {
+			t.Errorf("KafkaHash %t: %v", kafkaHash, err)
 		}
 	}
 }

@@ -20,16 +20,16 @@ const (
 
 // Watcher checks the snapshots that the nodes of a world write or receive. The methods of a nil Watcher do nothing.
 type Watcher struct {
-	log    *Log
-	keys   secrets.Keys
-	intact func() bool
-	report func(anomaly, text string)
+	log     *Log
+	keys    secrets.Keys
+	corrupt func(folder string) bool
+	report  func(anomaly, text string)
 }
 
-// Watch returns the Watcher of a world whose nodes have not started. intact reports whether no fault has silently
-// changed any file, and report receives each violation.
-func Watch(w *world.World, intact func() bool, report func(anomaly, text string)) *Watcher {
-	watcher := &Watcher{log: NewLog(), intact: intact, report: report}
+// Watch returns the Watcher of a world whose nodes have not started. corrupt reports whether a fault may have silently
+// changed a file in a folder, and report receives each violation.
+func Watch(w *world.World, corrupt func(folder string) bool, report func(anomaly, text string)) *Watcher {
+	watcher := &Watcher{log: NewLog(), corrupt: corrupt, report: report}
 	w.WatchDisks(watcher)
 	return watcher
 }
@@ -55,7 +55,7 @@ func (w *Watcher) Calling(n *world.Node, c memfs.Call) {
 		return // the rename fails too
 	}
 	err = w.log.CheckFile(path.Base(name), w.keys.OpenMetadata(contents, n.Disk.Peek(), path.Dir(name)))
-	if err != nil && w.intact() {
+	if err != nil && !w.corrupt(raftmeta.Folder) {
 		w.report("wrong-snapshot", fmt.Sprintf("%s stores the snapshot %s: %v", n.Host, path.Base(name), err))
 	}
 }

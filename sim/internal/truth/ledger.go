@@ -97,6 +97,13 @@ func (l *Ledger) Corrupted(name string) {
 	l.corrupt[name] = true
 }
 
+// IsCorrupt reports whether Corrupted has excused the partition with the given directory name.
+func (l *Ledger) IsCorrupt(name string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.corrupt[name] || l.corrupt[""]
+}
+
 // Checks adds to counts how often each kind of check was made.
 func (l *Ledger) Checks(counts map[string]int64) {
 	l.mu.Lock()
