@@ -33,11 +33,12 @@ type Step string
 
 // The steps.
 const (
-	Rotate Step = "rotate" // a new seed of the next scenario, as in a blind sweep
-	Favor  Step = "favor"  // a new seed of a valuable scenario and feature
-	Vary   Step = "vary"   // the cluster and clients of a kept plan, with other faults and another schedule
-	Branch Step = "branch" // a kept plan until it has reached a rare state, and then other faults
-	Extend Step = "extend" // a kept plan whose faults continue for longer
+	Rotate   Step = "rotate"   // a new seed of the next scenario, as in a blind sweep
+	Favor    Step = "favor"    // a new seed of a valuable scenario and feature
+	Vary     Step = "vary"     // the cluster and clients of a kept plan, with other faults and another schedule
+	Branch   Step = "branch"   // a kept plan until it has reached a rare state, and then other faults
+	Approach Step = "approach" // a kept plan until shortly before a rare state, and then other faults
+	Extend   Step = "extend"   // a kept plan whose faults continue for longer
 )
 
 // Proposal is a plan and its origin.

@@ -14,7 +14,7 @@ import (
 var shares = [...]struct {
 	step  Step
 	share float64
-}{{Rotate, 0.2}, {Favor, 0.25}, {Vary, 0.25}, {Branch, 0.2}, {Extend, 0.1}}
+}{{Rotate, 0.2}, {Favor, 0.25}, {Vary, 0.15}, {Branch, 0.15}, {Approach, 0.2}, {Extend, 0.05}}
 
 // durations holds the durations of new seeds. Many short runs reach more than a few long ones.
 var durations = [...]time.Duration{10 * time.Second, 10 * time.Second, 20 * time.Second, 20 * time.Second, 40 * time.Second}
@@ -22,6 +22,9 @@ var durations = [...]time.Duration{10 * time.Second, 10 * time.Second, 20 * time
 const (
 	// A branch continues for branchFor, and an extension doubles the duration, up to durationMax.
 	branchFor, durationMax = 10 * time.Second, 2 * time.Minute
+	// An approach leaves its parent between leadMin and leadMax before a rare state. A shorter lead would change
+	// no fault before the state, and a longer one would rarely reach it.
+	leadMin, leadMax = 500 * time.Millisecond, 3 * time.Second
 	// branchesMax limits the length of a plan's options.
 	branchesMax = 8
 	// seedMax keeps seeds short enough to read.
@@ -94,7 +97,9 @@ func (s *Search) propose(step Step) Proposal {
 	case Vary:
 		p, ok = s.vary()
 	case Branch:
-		p, ok = s.branch()
+		p, ok = s.branch(0)
+	case Approach:
+		p, ok = s.branch(leadMin + time.Duration(s.cfg.Rand.Int64N(int64(leadMax-leadMin))))
 	case Extend:
 		p, ok = s.extend()
 	}
@@ -160,13 +165,14 @@ func (s *Search) vary() (Proposal, bool) {
 	return p, ok
 }
 
-func (s *Search) branch() (Proposal, bool) {
+// branch repeats a plan until lead before a rare state.
+func (s *Search) branch(lead time.Duration) (Proposal, bool) {
 	p, ok := s.child(func(e *entry) bool { return len(e.Moments) > 0 && len(e.Plan.Branches) < branchesMax })
 	if !ok {
 		return p, false
 	}
 	state, ok := choose(s.cfg.Rand, sorted(p.parent.Moments), s.corpus.worth)
-	at := p.parent.Moments[state].Truncate(time.Millisecond) + time.Millisecond
+	at := max(p.parent.Moments[state]-lead, 0).Truncate(time.Millisecond) + time.Millisecond
 	p.Duration = min(at+branchFor, max(p.Duration, durationMax))
 	s.branchAt(&p, at)
 	return p, ok

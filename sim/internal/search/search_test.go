@@ -43,11 +43,28 @@ func model(p Plan) Result {
 	return r
 }
 
+// inertia is the time before a state from which other faults no longer prevent it.
+const inertia = 1500 * time.Millisecond
+
+// repeat adds the states that a variation reaches because it has left its parent so late.
+func repeat(p Proposal, r Result) {
+	if p.parent == nil || p.repeats == 0 {
+		return
+	}
+	for _, state := range sorted(p.parent.Moments) {
+		at := p.parent.Moments[state]
+		if p.repeats <= at && at < p.repeats+inertia {
+			r.States[state] = replay.Span{First: at, Last: at}
+		}
+	}
+}
+
 // sweep runs a search for a CPU time, and passes each proposal to visit before the search learns from it.
 func sweep(s *Search, budget time.Duration, visit func(Proposal, Result)) {
 	for budget > 0 {
 		p := s.Next()
 		r := model(p.Plan)
+		repeat(p, r)
 		visit(p, r)
 		s.Learn(p, r)
 		budget -= r.CPU
@@ -74,14 +91,11 @@ func TestSearchReachesRareStatesMoreOften(t *testing.T) {
 func TestTimeIsShared(t *testing.T) {
 	const budget = 20 * time.Minute
 	var first []string
-	spent, favored, endings := map[Step]time.Duration{}, map[string]int{}, map[replay.Ending]int{}
+	spent, endings := map[Step]time.Duration{}, map[replay.Ending]int{}
 	sweep(newSearch(1, &Corpus{}), budget, func(p Proposal, r Result) {
 		first = append(first, p.Scenario)
 		spent[p.Step] += r.CPU
 		endings[p.Ending]++
-		if p.Step == Favor {
-			favored[p.Scenario+p.Feature]++
-		}
 	})
 	if first = first[:len(scenarios())]; !slices.Equal(first, scenarios()) {
 		t.Errorf("the first runs are %v, want each scenario once", first)
@@ -91,11 +105,23 @@ func TestTimeIsShared(t *testing.T) {
 			t.Errorf("%s has a share of %.2f, want %.2f", s.step, got, s.share)
 		}
 	}
-	if favored["b"] < 2*favored["a"] || favored["mixx"] < 2*favored["mixu"] {
-		t.Errorf("favored %v, want mostly b, and mix with x", favored)
-	}
 	if full, safety := endings[replay.Full], endings[replay.Safety]; len(endings) != 2 || safety < 2*full || safety > 4*full {
 		t.Errorf("endings %v, want about one full ending in four", endings)
+	}
+}
+
+// One search also favors the scenarios that were lucky, so the test adds up several.
+func TestRareScenariosAndFeaturesAreFavored(t *testing.T) {
+	favored := map[string]int{}
+	for seed := range uint64(8) {
+		sweep(newSearch(seed, &Corpus{}), 20*time.Minute, func(p Proposal, _ Result) {
+			if p.Step == Favor {
+				favored[p.Scenario+p.Feature]++
+			}
+		})
+	}
+	if favored["b"] < 2*favored["a"] || favored["mixx"] < 2*favored["mixu"] {
+		t.Errorf("favored %v, want mostly b, and mix with x", favored)
 	}
 }
 
@@ -124,6 +150,19 @@ func TestVariationsRepeatTheirParent(t *testing.T) {
 	})
 	if len(steps) != len(shares)-2 {
 		t.Errorf("variations came only from %v", steps)
+	}
+}
+
+func TestBranchesFollowAStateAndApproachesPrecedeIt(t *testing.T) {
+	const moment = 7 * time.Second
+	s := newSearch(1, &Corpus{})
+	p := s.rotate()
+	s.Learn(p, Result{CPU: time.Second, States: map[string]replay.Span{"rare": {First: moment, Last: moment}}})
+	for range 20 {
+		after, before := s.propose(Branch).repeats, s.propose(Approach).repeats
+		if after != moment+time.Millisecond || before < moment-leadMax || before > moment-leadMin+time.Millisecond {
+			t.Fatalf("a branch starts at %v and an approach at %v, for a state at %v", after, before, moment)
+		}
 	}
 }
 
