@@ -20,7 +20,13 @@ func (c *producerCut) salvage(before []seglog.ProducerEntry) ([]seglog.ProducerE
 	table := seglog.NewProducerTable(0, snapshot)
 	table.HighWatermark(math.MaxInt64)
 	firstRemoved := map[int64]seglog.Batch{} // by producer
+	next := c.v.Segments[i].Base
+	lastGap := int64(-1) // the first offset of the last gap that starts below the new log end offset
 	err = c.readIntact(i, func(b *seglog.Batch) {
+		if next < min(b.BaseOffset, c.end) {
+			lastGap = next
+		}
+		next = b.LastOffset() + 1
 		_, seen := firstRemoved[b.ProducerID]
 		if b.BaseOffset < c.end {
 			table.Append(b)
@@ -37,7 +43,7 @@ func (c *producerCut) salvage(before []seglog.ProducerEntry) ([]seglog.ProducerE
 		e := &entries[n]
 		first, removed := firstRemoved[e.ProducerID]
 		if removed && e.LastOffset < 0 {
-			restoreSequence(e, entryOf(replayed, e.ProducerID), &first)
+			restoreSequence(e, entryOf(replayed, e.ProducerID), &first, lastGap)
 		}
 	}
 	return c.reopenAborted(entries)
@@ -46,13 +52,15 @@ func (c *producerCut) salvage(before []seglog.ProducerEntry) ([]seglog.ProducerE
 // restoreSequence sets the epoch and the batches of e to those of replayed, which may be nil. first is the
 // producer's first truncated batch. If it does not continue replayed, a hole may hide the batches between
 // them. Only first may then follow, so that a retry of a hidden batch is rejected and not appended again.
-func restoreSequence(e, replayed *seglog.ProducerEntry, first *seglog.Batch) {
+// A new epoch has no sequence number that would show such a hole, so it continues replayed only if that has a
+// batch after lastGap.
+func restoreSequence(e, replayed *seglog.ProducerEntry, first *seglog.Batch, lastGap int64) {
 	e.Epoch = first.ProducerEpoch
 	e.LastSequence = max(first.BaseSequence, 0) - 1
 	if replayed == nil {
 		return
 	}
-	newEpoch := replayed.Epoch < e.Epoch && first.BaseSequence == 0
+	newEpoch := replayed.Epoch < e.Epoch && first.BaseSequence == 0 && replayed.LastOffset >= lastGap
 	continues := replayed.Epoch == e.Epoch && replayed.LastSequence == e.LastSequence
 	if newEpoch || continues {
 		e.Epoch = replayed.Epoch

@@ -214,6 +214,31 @@ func TestTruncationOfACorruptLogRecognizesARetry(t *testing.T) {
 	}
 }
 
+// TestTruncationOfANewEpochInACorruptLogRepeatsNoBatch truncates the first batch of a producer's new epoch. The
+// last batch of its old epoch is at offset 2, and a hole precedes or hides it.
+func TestTruncationOfANewEpochInACorruptLogRepeatsNoBatch(t *testing.T) {
+	for _, hole := range []int64{0, 2} {
+		l := newWorld(t, memfs.New(), nil).openWith(0, 0, 0)
+		for sequence := range int32(3) {
+			l.write(batch.Producer{ID: 2, BaseSequence: sequence}, seglog.NoMarker)
+		}
+		last := l.write(batch.Producer{ID: 2, Epoch: 1}, seglog.NoMarker)
+		l.awaitDurable()
+		f, err := l.w.fs.Open(l.p.segments()[0].Name(seglog.LogSuffix))
+		must(t, err)
+		_, err = f.WriteAt([]byte{0xff}, hole*last.Size+100)
+		must(t, err)
+		must(t, f.Close())
+		l.truncate(3)
+		retry := l.log.Producers().Check(&seglog.Batch{ProducerID: 2, BaseSequence: 2}, true)
+		next := l.log.Producers().Check(&seglog.Batch{ProducerID: 2, ProducerEpoch: 1}, true)
+		if retry.Verdict == seglog.Accept || (retry.Verdict == seglog.Duplicate) != (hole == 0) || next.Verdict != seglog.Accept {
+			t.Errorf("with a hole at offset %d, the retry gets %+v and the next batch gets %+v", hole, retry, next)
+		}
+		must(t, l.w.d.Close(false, 0))
+	}
+}
+
 // TestReplayIgnoresATransactionThatWasCleaned starts a replay at a snapshot with an open transaction whose
 // records and marker the cleaner has removed.
 func TestReplayIgnoresATransactionThatWasCleaned(t *testing.T) {
