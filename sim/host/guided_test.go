@@ -50,9 +50,8 @@ func TestSearchOptions(t *testing.T) {
 	}
 	for args, want := range map[string]string{
 		"hunt -budget 5": "with a unit",
-		"hunt -budget 1ns -scenario all -options features=-tiering": "only by the scenario everything",
-		"regressions -only kafka-13207 -options ending=safety":      "only nudge",
-		"regressions -only kafka-13207 -duration 30s":               "only nudge",
+		"regressions -only kafka-13207 -options ending=safety": "only nudge",
+		"regressions -only kafka-13207 -duration 30s":          "only nudge",
 	} {
 		var out bytes.Buffer
 		status := host(t.Context(), append(strings.Fields(args), "-out", t.TempDir()), &out, &out)

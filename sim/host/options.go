@@ -161,7 +161,7 @@ func (o *options) supportedBy(command string) error {
 		return errors.New("-store is supported only by plants, with -only")
 	case o.names && command != "plants":
 		return errors.New("-names is supported only by plants")
-	case command == "run" && o.plant == "" && o.ignoresFeatures(), command == "hunt" && o.plant == "" && o.mixesFeatures():
+	case command == "run" && o.plant == "" && o.ignoresFeatures():
 		return errors.New("the option features is supported only by the scenario everything")
 	case command == "run":
 	case o.file != "" || o.timeline:
@@ -177,12 +177,6 @@ func (o *options) supportedBy(command string) error {
 // ignoresFeatures reports whether the option features is set, and no selected scenario uses it.
 func (o *options) ignoresFeatures() bool {
 	return strings.Contains(o.guest, "features=") && !slices.ContainsFunc(o.scenarios, func(s scenario.Scenario) bool { return s.Name == "everything" })
-}
-
-// mixesFeatures reports whether the option features is set, and a selected scenario does not use it. The command
-// that replays a run of that scenario would be rejected.
-func (o *options) mixesFeatures() bool {
-	return strings.Contains(o.guest, "features=") && slices.ContainsFunc(o.scenarios, func(s scenario.Scenario) bool { return s.Name != "everything" })
 }
 
 // durationOf returns the duration for the seed with the given index. With -spread, the duration
