@@ -90,7 +90,7 @@ func python(t *testing.T, root, requirements string) string {
 	venv := filepath.Join(root, "bin", "peers", "karapace-python")
 	program := filepath.Join(venv, "bin", "python")
 	if _, err := os.Stat(program); err != nil {
-		for _, name := range []string{"python3.12", "python3.13", "python3.14"} {
+		for _, name := range []string{"/usr/local/lib/python-3.12/bin/python3.12", "python3.12", "python3.13", "python3.14"} {
 			if err = exec.Command(name, "-m", "venv", venv).Run(); err == nil {
 				break
 			}
