@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/moldau/moldau/broker/config"
 	"github.com/moldau/moldau/broker/replica"
@@ -80,6 +81,31 @@ func TestOnlyALossSuspendsLocalRetention(t *testing.T) {
 	}
 }
 
+// awaitRemovalOfEarlierSegments waits until the segments below offset 20 are gone. It may keep the disk nearly full.
+func (w *tierWorld) awaitRemovalOfEarlierSegments(full bool) {
+	w.t.Helper()
+	w.eventually("the removal of the earlier segments", func() bool {
+		now, err := w.disks[1].Usage("data")
+		if full && err == nil {
+			w.disks[1].SetCapacity((now.Total - now.Free) * 11 / 10)
+		}
+		return w.lookUp(0, replica.TimestampEarliestLocal).Offset >= 20
+	})
+}
+
+// The tiering service is so fast here that it frees space before the shard's first tick of the replica.
+func TestLostObjectKeepsItsSegmentBeforeTheFirstTick(t *testing.T) {
+	onVirtualClock(t, func(t *testing.T) {
+		w := newSerialTierCluster(t)
+		w.tuning.Tier.Interval = time.Millisecond
+		w.restart()
+		w.fillBothTiers()
+		w.loseObjects("-20.data")
+		w.awaitRemovalOfEarlierSegments(true)
+		w.wantOffset(replica.TimestampEarliestLocal, 20)
+	})
+}
+
 // The store keeps its marker, so only the check before a removal can notice the loss.
 func TestLostObjectKeepsItsSegment(t *testing.T) {
 	for _, full := range []bool{false, true} {
@@ -94,12 +120,7 @@ func TestLostObjectKeepsItsSegment(t *testing.T) {
 			if !full {
 				w.alterTopic("local.retention.bytes=0")
 			}
-			w.eventually("the removal of the earlier segments", func() bool {
-				if now, err := w.disks[1].Usage("data"); full && err == nil {
-					w.disks[1].SetCapacity((now.Total - now.Free) * 11 / 10)
-				}
-				return w.lookUp(0, replica.TimestampEarliestLocal).Offset >= 20
-			})
+			w.awaitRemovalOfEarlierSegments(full)
 			w.disks[1].SetCapacity(usage.Total)
 			w.wantOffset(replica.TimestampEarliestLocal, 20)
 			w.eventually("the advice", func() bool { return w.nodes[1].events.has("moldau store rebuild t:0") })

@@ -267,9 +267,7 @@ func (s *Shard) tick() {
 		}
 		h := s.replicas[s.sweep]
 		s.sweep++
-		if s.keepsUploaded != nil {
-			h.machine.KeepUploaded(s.keepsUploaded(h))
-		}
+		s.updateKept(h)
 		h.machine.Tick(s.now, &s.ready)
 		s.execute(h)
 		if h.machine.AwaitsPositions(s.now) {

@@ -58,7 +58,18 @@ func (m *step) on(s *Shard) {
 
 // FreeSpace makes a tiered replica remove its closed segments that are in the object store.
 func (h *Handle) FreeSpace() {
-	h.shard.in.Put(&step{h, func(s *Shard) { h.machine.FreeSpace(&s.ready) }})
+	h.shard.in.Put(&step{h, func(s *Shard) {
+		s.updateKept(h)
+		h.machine.FreeSpace(&s.ready)
+	}})
+}
+
+// updateKept tells a replica which uploaded segments it must keep. It must precede each step that removes
+// segments, because an earlier limit may allow the removal of the only copy.
+func (s *Shard) updateKept(h *Handle) {
+	if s.keepsUploaded != nil {
+		h.machine.KeepUploaded(s.keepsUploaded(h))
+	}
 }
 
 // RestartAtRoot restarts the log of an elected replica at the end of root; see
