@@ -178,7 +178,7 @@ func (a *anomalies) fetches() {
 // step checks a consumer's step from one offset to the next offset that it received.
 func (a *anomalies) step(prefix string, from, to int64, before, op *history.Op) {
 	first := max(from+1, op.Read.LogStart)
-	if op.Kind == history.KindPoll || a.maybeCorrupt(a.p.key, 0, op.Return) {
+	if op.Kind == history.KindPoll || a.during(history.EventDamage, a.p.key, 0, op.Return) || a.maybeCorrupt(a.p.key, op) {
 		first = max(first, a.p.final.start) // a consumer resets its position, and a repair drops deleted records
 	}
 	skipped := a.known(first, to)

@@ -10,7 +10,7 @@ import (
 // This requires that the record was old enough and that a newer record with its key may have
 // existed.
 func (r *run) compacted(p *partition, a *appended, offset, by int64) bool {
-	if !p.topic.Compacted || a == nil || a.sent.Key == "" || a.first.Invoke > p.uncompactedAt {
+	if !p.topic.Compacted || a == nil || a.sent.Key == "" || !p.mayCompact(a.first.Invoke, by) {
 		return false
 	}
 	if r.maybeAborted(a) {
@@ -31,19 +31,17 @@ func (r *run) compacted(p *partition, a *appended, offset, by int64) bool {
 	})
 }
 
-// uncompactedAt returns the time from which no broker compacts a partition, or never. It considers
-// only a topic whose cleanup policy changes to delete and stays so.
-func (x *index) uncompactedAt(p *partition) int64 {
-	at := never
-	for _, op := range x.settings(p, "cleanup.policy") {
-		if op.Config.Value != "delete" {
-			return never
+// mayCompact reports whether the cleanup policy may have included compaction between two times. It has not if a
+// change to delete was in effect before the first time, and no other change can have followed it by the second.
+func (p *partition) mayCompact(from, to int64) bool {
+	return !slices.ContainsFunc(p.policies, func(off *history.Op) bool {
+		if off.Config.Value != "delete" || !off.OK() || off.Return+lateMax >= from {
+			return false
 		}
-		if op.OK() {
-			at = min(at, op.Return+lateMax)
-		}
-	}
-	return at
+		return !slices.ContainsFunc(p.policies, func(on *history.Op) bool {
+			return on.Config.Value != "delete" && on.Invoke <= to && (!on.OK() || on.Return >= off.Invoke)
+		})
+	})
 }
 
 // tombstoneExpired reports whether a record is a tombstone whose delete horizon may have passed by

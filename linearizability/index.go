@@ -46,10 +46,9 @@ type partition struct {
 	deletes   []*history.Op // with any outcome
 	appends   []*appended   // sorted by first invocation
 	deletedAt int64         // earliest time at which the topic may have been deleted, or never
-	// uncompactedAt is the time after which new records are safe from compaction, or never.
-	uncompactedAt int64
-	final         finalLog
-	ends          logEnds
+	policies  []*history.Op // the changes of cleanup.policy
+	final     finalLog
+	ends      logEnds
 }
 
 // appended is a record that clients tried to append, in one or more attempts.
@@ -129,7 +128,7 @@ func newIndex(h *history.History) (*index, error) {
 	for _, p := range x.parts {
 		p.final = newFinalLog(p)
 		p.ends = x.logEnds(p)
-		p.uncompactedAt = x.uncompactedAt(p)
+		p.policies = x.settings(p, "cleanup.policy")
 		x.markVisible(p)
 	}
 	return x, nil
@@ -343,6 +342,28 @@ func (x *index) during(kind history.EventKind, part history.TopicPartition, from
 		}
 	}
 	return false
+}
+
+// unrepaired reports whether a replica of a partition may have had corrupt data between two times.
+func (x *index) unrepaired(part history.TopicPartition, from, to int64) (corrupt bool) {
+	for _, event := range x.events {
+		switch {
+		case event.At > to:
+			return corrupt
+		case event.Topic != part.Topic || event.Partition != part.Partition:
+		case event.Kind == history.EventDamage:
+			corrupt = true
+		case event.Kind == history.EventRepaired && event.At < from:
+			corrupt = false
+		}
+	}
+	return corrupt
+}
+
+// maybeCorrupt reports whether a read may have returned a corrupt offset or leader epoch, which no checksum
+// covers. A flipped read counts from then on, because a follower may have stored its result.
+func (x *index) maybeCorrupt(part history.TopicPartition, op *history.Op) bool {
+	return x.during(history.EventFlip, part, 0, op.Return) || x.unrepaired(part, op.Invoke, op.Return)
 }
 
 // affects reports whether an event applies to p, either specifically or because it applies to all

@@ -74,7 +74,7 @@ func (c *logOrder) scan(op *history.Op) {
 	for i := range op.Read.Records {
 		record := &op.Read.Records[i]
 		a := c.appends[record.Value]
-		if (a == nil || a.part != c.p) && !c.maybeCorrupt(c.p.key, 0, op.Return) {
+		if (a == nil || a.part != c.p) && !c.maybeCorrupt(c.p.key, op) {
 			c.violation("phantom", []*history.Op{op}, "%s offset %d: the log of node %d has value %x, which was never sent to it", c.p, record.Offset, op.Node, record.Value)
 			return
 		}
@@ -187,7 +187,8 @@ func (c *logOrder) underEpoch(record *history.Record, op *history.Op) {
 	switch {
 	case !there:
 		c.under[key] = s
-	case *before.record == *record, c.maybeCorrupt(c.p.key, 0, c.h.End), c.lossExcused(before.observation, s.observation, c.p.committed()):
+	case *before.record == *record, c.lossExcused(before.observation, s.observation, c.p.committed()):
+	case c.maybeCorrupt(c.p.key, before.op), c.maybeCorrupt(c.p.key, op):
 	case before.record.Epoch != record.Epoch:
 		c.violation("two-epochs", []*history.Op{before.op, op}, "%s offset %d: value %x has two leader epochs, %d and %d", c.p, record.Offset, record.Value, before.record.Epoch, record.Epoch)
 	default:

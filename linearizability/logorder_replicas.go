@@ -46,7 +46,7 @@ func (c *logOrder) differs(op *history.Op) bool {
 		case there.Value != record.Value && !c.excused(c.p, c.damage(), 0, c.h.End):
 			c.violation("replica-differs", []*history.Op{op, by}, "%s offset %d: the final log of node %d has value %x, but the leader returned %x", c.p, record.Offset, op.Node, record.Value, there.Value)
 			return true
-		case there.Value == record.Value && there.Epoch != record.Epoch && min(there.Epoch, record.Epoch) >= 0 && !c.maybeCorrupt(c.p.key, 0, c.h.End):
+		case there.Value == record.Value && there.Epoch != record.Epoch && min(there.Epoch, record.Epoch) >= 0 && !c.maybeCorrupt(c.p.key, op) && !c.maybeCorrupt(c.p.key, by):
 			c.violation("replica-differs", []*history.Op{op, by}, "%s offset %d: the final log of node %d has leader epoch %d, but the leader returned %d", c.p, record.Offset, op.Node, record.Epoch, there.Epoch)
 			return true
 		}

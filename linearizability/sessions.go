@@ -101,7 +101,8 @@ func (r *run) sessionPart(op *history.Op, previous history.SessionPart, current,
 			return // a read error or a leader change may affect only one of the three fetches
 		}
 	}
-	if r.maybeCorrupt(previous.TopicPartition, op.Session.Since, op.Session.Until) {
+	if r.during(history.EventFlip, previous.TopicPartition, op.Session.Since, op.Session.Until) ||
+		r.unrepaired(previous.TopicPartition, op.Session.Since, op.Session.Until) {
 		return
 	}
 	empty := func(p *history.SessionPart) bool { return p == nil || p.Code == 0 && p.First < 0 }
@@ -162,10 +163,4 @@ func (r *run) fetchFailed(code int16, part history.TopicPartition, since, until 
 // hasCode reports whether any non-nil response has the given error code.
 func hasCode(code int16, responses ...*history.SessionPart) bool {
 	return slices.ContainsFunc(responses, func(a *history.SessionPart) bool { return a != nil && a.Code == code })
-}
-
-// maybeCorrupt reports whether responses for a partition between two times may differ because its
-// log bytes were corrupted.
-func (r *run) maybeCorrupt(part history.TopicPartition, since, until int64) bool {
-	return r.during(history.EventFlip, part, since, until) || r.during(history.EventDamage, part, 0, until)
 }

@@ -43,7 +43,7 @@
 //     survive. It excuses loss, and it names the partition if possible. EventUnclean also excuses
 //     loss. Depending on durability and acks, so do EventLeader and, unless Header.Elections is
 //     set, EventPowerLoss. After EventReplaced, an earlier EventDamage of that node's replica no
-//     longer explains the node's responses.
+//     longer explains the node's responses. After EventRepaired, it explains no node's responses.
 //  10. EventReadError and EventFlip describe single reads. They excuse concurrent responses, but
 //     never data loss.
 //  11. EventReplica is recorded at the end for each replica that no fault affected, after all

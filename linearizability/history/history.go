@@ -111,6 +111,8 @@ const (
 	// EventBehind means that a replica of the partition is out of sync or not yet reassigned at the
 	// end, although it had enough time. Name is the reason.
 	EventBehind EventKind = "behind"
+	// EventRepaired means that no replica of the partition has corrupt data any longer.
+	EventRepaired EventKind = "repaired"
 	// EventOffline means that Node took the log directory with its replica of the partition
 	// offline.
 	EventOffline EventKind = "offline"
