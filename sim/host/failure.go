@@ -170,6 +170,9 @@ func (r *runner) replay(o *outcome) string {
 		command, program = command+" PLANT="+p.Name, program+" -plant "+p.Name
 		options = optionsWithout(p, options)
 	}
+	if j.scenario != "everything" && r.o.plant == "" { // a search passes the option to all scenarios, but a run rejects it
+		options = strings.Join(slices.DeleteFunc(strings.Fields(options), func(o string) bool { return strings.HasPrefix(o, "features=") }), " ")
+	}
 	blind := r.o.plant != "" && r.o.blind
 	budgets := r.o.events != eventsMaxDefault || r.o.reads != readsMaxDefault
 	if !blind && !budgets && !o.differs {

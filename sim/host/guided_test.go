@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/moldau/moldau/sim/engine"
 	"github.com/moldau/moldau/sim/internal/search"
 	"github.com/moldau/moldau/sim/scenario"
 )
@@ -57,6 +58,16 @@ func TestSearchOptions(t *testing.T) {
 		status := host(t.Context(), append(strings.Fields(args), "-out", t.TempDir()), &out, &out)
 		if status != exitBroken || !strings.Contains(out.String(), want) {
 			t.Errorf("%s: status %d, want %q in\n%s", args, status, want, &out)
+		}
+	}
+}
+
+func TestReplayHasFeaturesOnlyWhereTheyApply(t *testing.T) {
+	r := runner{o: &options{events: eventsMaxDefault, reads: readsMaxDefault}, guest: &engine.Guest{}}
+	for name, want := range map[string]string{"everything": `OPTIONS="features=-tiering faults=none"`, "cluster": `OPTIONS="faults=none"`} {
+		got := r.replay(&outcome{job: job{scenario: name, duration: durationDefault, options: "features=-tiering faults=none"}})
+		if !strings.HasSuffix(got, want) {
+			t.Errorf("%s does not end with %s", got, want)
 		}
 	}
 }
