@@ -26,6 +26,7 @@ type script struct {
 	other peer // n2
 	conn  *Conn
 	steps []func(leaderEpoch int32) // report the state of each replica
+	end   int64                     // the high watermark and log end offset that the steps report
 }
 
 // peer is a node with its own metadata. It has stopped if the image is nil.
@@ -43,7 +44,7 @@ func (s *script) wait(d time.Duration)          { s.now = s.now.Add(d) }
 var topicID = kafka.UUID{1}
 
 func newScript(t *testing.T) *script {
-	s := &script{}
+	s := &script{end: 20}
 	s.Log = NewLog(s, func(visit func(int32, Node)) {
 		visit(1, s)
 		visit(2, s.other)
@@ -54,7 +55,7 @@ func newScript(t *testing.T) *script {
 		records = append(records, &metarecord.Topic{Name: name, TopicID: id}, &metarecord.Partition{TopicID: id, Leader: 1, Replicas: []int32{1}, ISR: []int32{1}, Directories: []kafka.UUID{{7}}})
 		o := s.Observe(1, func() bool { return true }, nil)(probe.Partition{Topic: name, TopicID: id}, nil)
 		s.steps = append(s.steps, func(epoch int32) {
-			o.Step(probe.State{ISR: []int32{1}, Marks: probe.Marks{Leading: true, LeaderEpoch: epoch, Start: 10, HighWatermark: 20, Written: 20}}, nil, nil)
+			o.Step(probe.State{ISR: []int32{1}, Marks: probe.Marks{Leading: true, LeaderEpoch: epoch, Start: 10, HighWatermark: s.end, Written: s.end}}, nil, nil)
 		})
 		s.steps[i](0)
 		o.Serving(true)
@@ -67,6 +68,13 @@ func newScript(t *testing.T) *script {
 	s.conn = s.Dial("c1", "n1:9092")
 	s.wait(time.Minute)
 	return s
+}
+
+// commitUpTo reports a new end of t-0.
+func (s *script) commitUpTo(leaderEpoch int32, end int64) {
+	s.wait(time.Millisecond)
+	s.end = end
+	s.steps[0](leaderEpoch)
 }
 
 func (s *script) exchange(req kmsg.Request, resp kmsg.Response) {
@@ -277,6 +285,13 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.Span("net.reset", choose(caused, "c1", "c2"), "n1", s.now, s.now)
 			s.conn.End(Closed)
 		},
+		"no-cause: acks=0 before the last response": func(s *script, caused bool) {
+			s.conn.Request(1, &kmsg.ProduceRequest{Version: 9})
+			if !caused {
+				s.produce(kafka.ErrNone)
+			}
+			s.conn.End(Closed)
+		},
 		"no-cause: sequence of a producer without idempotence": func(s *script, caused bool) {
 			s.produceAs(choose[int64](caused, 7, -1), choose[int32](caused, 3, -1), kafka.ErrOutOfOrderSequenceNumber, "")
 		},
@@ -332,7 +347,7 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.writeMarker(choose(caused, "aborts", "c1"), kafka.ErrInvalidProducerEpoch)
 		},
 		"no-rule: another error for an operator's marker": func(s *script, caused bool) {
-			s.writeMarker("aborts", choose(caused, kafka.ErrInvalidProducerEpoch, kafka.ErrTransactionCoordinatorFenced))
+			s.writeMarker("aborts", choose(caused, kafka.ErrTransactionCoordinatorFenced, kafka.ErrCorruptMessage))
 		},
 		"no-cause: exit without a failed disk":  func(s *script, caused bool) { s.exit(choose(caused, "n1", "n2"), time.Second) },
 		"no-cause: failed disk without an exit": func(s *script, caused bool) { s.exit("n1", choose(caused, recovery-settle, recovery+settle)) },
@@ -373,6 +388,15 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.Trace("n1", "unclean-leader topic=t partition="+choose(caused, "0", "1")+" epoch=1")
 			s.wait(time.Minute)
 			s.produceSequence(1, kafka.ErrNotLeaderOrFollower, "producer 7 is unknown: retry")
+		},
+		"no-cause: offset that was committed since the unclean election": func(s *script, caused bool) {
+			s.Trace("n1", "unclean-leader topic=t partition=0 epoch=1")
+			s.commitUpTo(1, 20)
+			s.wait(time.Minute)
+			s.commitUpTo(1, choose[int64](caused, 24, 25))
+			s.commitUpTo(1, 20)
+			s.wait(time.Millisecond)
+			s.fetch(11, 25, kafka.ErrOffsetOutOfRange)
 		},
 		"no-cause: member that has joined since the unclean election": func(s *script, caused bool) {
 			s.Trace("n1", "unclean-leader topic=__consumer_offsets partition=0 epoch=1")

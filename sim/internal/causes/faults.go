@@ -368,10 +368,10 @@ func (f *failure) elapsed(start time.Duration, timeoutMs int64) bool {
 	return (f.at-start).Milliseconds()*9/8+coarseMs >= timeoutMs
 }
 
-// afterUnacknowledged holds if the connection has carried a Produce request with acks=0. A node
-// reports the error of such a request by closing the connection.
+// afterUnacknowledged holds if the connection has carried a Produce request with acks=0 since its last response.
+// A node reports the error of such a request by closing the connection.
 func afterUnacknowledged(f *failure) bool {
-	for x := f.previous; x != nil; x = x.previous {
+	for x := f.previous; x != nil && x.resp == nil; x = x.previous {
 		if x.unacknowledged() {
 			return true
 		}

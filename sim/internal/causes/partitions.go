@@ -102,16 +102,22 @@ func aboveHighWatermark(f *failure) bool {
 	return f.replicaWas(func(s state) bool { return offset > s.HighWatermark })
 }
 
-// neverCommitted holds if no consumer can have reached the offset by reading.
+// neverCommitted holds if no consumer can have reached the offset by reading the current log. A loss of records
+// starts a new log, in the latest leader epoch that any replica has reached once the nodes have recovered.
 func neverCommitted(f *failure) bool {
-	offset := f.offset()
-	return !f.hadState(noNode, f.incarnation(), 0, f.sent, func(s state) bool { return s.Leading && s.HighWatermark >= offset })
-}
-
-// mayHaveLost holds if the partition has had an unclean election, or a replica has had to start again.
-func mayHaveLost(f *failure) bool {
-	_, lost := f.latestLoss()
-	return lost
+	offset, p := f.offset(), f.incarnation()
+	var since time.Duration
+	var epoch int32
+	if at, lost := f.latestLoss(); lost {
+		since = at + recovery
+		f.hadState(noNode, p, at, since, func(s state) bool {
+			epoch = max(epoch, s.LeaderEpoch)
+			return false
+		})
+	}
+	return f.sent < since || !f.hadState(noNode, p, since, f.sent, func(s state) bool {
+		return s.Leading && s.LeaderEpoch >= epoch && s.HighWatermark >= offset
+	})
 }
 
 // stateLost holds if the coordinator's log may have lost the member or the producer. That ends for those that
@@ -128,7 +134,7 @@ func stateLost(f *failure) bool {
 	return accepted == nil || accepted.node != f.node || accepted.sent <= at+recovery
 }
 
-// latestLoss returns the time of the latest event before the failure for which mayHaveLost holds.
+// latestLoss returns when the partition last had an unclean election, or a replica had to start again.
 func (f *failure) latestLoss() (at time.Duration, lost bool) {
 	name := fmt.Sprintf("topic=%s partition=%d ", f.topic, f.index)
 	for _, l := range slices.Concat(f.events["unclean-leader-elected"], f.events["unclean-leader"], f.events["lost-log-begun-anew"]) {

@@ -102,6 +102,11 @@ func producerLost(f *failure) bool {
 	return batchesLost(f) && (f.version < 8 || strings.Contains(f.message, "is unknown: retry"))
 }
 
+// awaitsMarkers holds if a transactional batch may have to wait for the markers that an unclean election has removed.
+func awaitsMarkers(f *failure) bool {
+	return tiered(f) && batchesLost(f) && (f.version < 8 || strings.Contains(f.message, "outcomes of transactions"))
+}
+
 // retried holds if an idempotent producer has sent the batch before.
 func retried(f *failure) bool {
 	return f.producer().id >= 0 && f.since(0, f.byKey[kmsg.Produce], f.ownBatch(func(_ *exchange, other, own *kmsg.RecordBatch) bool {
