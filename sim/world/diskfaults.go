@@ -1,6 +1,7 @@
 package world
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/moldau/moldau/disk/simfs"
@@ -10,20 +11,18 @@ import (
 // "<node>:<path>".
 func (w *World) noteDisk(mark, detail string) {
 	kind, ok := strings.CutPrefix(mark, "disk.")
-	if !ok || w.cfg.DiskStruck == nil {
+	host, path, _ := strings.Cut(detail, ":")
+	i := slices.IndexFunc(w.nodes, func(n *Node) bool { return n.Host == host })
+	if !ok || i < 0 {
 		return
 	}
+	if w.cfg.DiskMarked != nil {
+		w.cfg.DiskMarked(w.nodes[i], kind)
+	}
 	for _, k := range [...]simfs.Kind{simfs.ReadError, simfs.FlipOnRead, simfs.Rot, simfs.LostWrite, simfs.Misdirect} {
-		if k.String() != kind {
-			continue
+		if k.String() == kind && w.cfg.DiskStruck != nil {
+			w.cfg.DiskStruck(w.nodes[i], k, path)
 		}
-		host, path, _ := strings.Cut(detail, ":")
-		for _, n := range w.nodes {
-			if n.Host == host {
-				w.cfg.DiskStruck(n, k, path)
-			}
-		}
-		return
 	}
 }
 

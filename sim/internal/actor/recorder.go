@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strconv"
 	"sync"
@@ -50,7 +51,7 @@ type Recorder struct {
 	groups            []string            // sorted
 	altered           map[string][]string // settings by topic id, sorted
 	counts            Counts
-	damaged           map[history.TopicPartition]bool
+	damaged           map[history.TopicPartition]int64 // when the corruption was repaired, or math.MaxInt64
 	flipped           map[history.TopicPartition]int64 // time of the last flipped read
 	reported          []Copy                           // replicas that served corrupt data, until TakeReported
 	coordinatorEpochs map[coordinatorKey]int32         // the latest epoch of each coordinator
@@ -74,7 +75,7 @@ func NewRecorder(out io.Writer, base simcore.Timebase, header history.Header) (*
 	r := &Recorder{
 		base: base, begin: base.Now(), buffer: bufio.NewWriterSize(out, recorderBufferBytes),
 		open: map[int64]*history.Op{}, progress: map[string]*history.Progress{}, altered: map[string][]string{},
-		damaged: map[history.TopicPartition]bool{}, flipped: map[history.TopicPartition]int64{},
+		damaged: map[history.TopicPartition]int64{}, flipped: map[history.TopicPartition]int64{},
 		coordinatorEpochs: map[coordinatorKey]int32{},
 	}
 	w, err := history.NewWriter(r.buffer, header) // reuses a buffer of this size instead of adding its own
@@ -165,14 +166,16 @@ func (r *Recorder) Fail(lane, what string) {
 }
 
 // noteDamage records when clients may legitimately receive corrupt data. After a log is damaged,
-// that applies to all later reads of the partition. After a flipped read, it applies to the
+// that applies to the reads of the partition until its repair. After a flipped read, it applies to the
 // requests that were pending. The caller holds the lock.
 func (r *Recorder) noteDamage(e *history.Event) {
 	at := history.TopicPartition{Topic: e.Topic, Partition: e.Partition}
 	switch {
 	case e.Topic == "":
 	case e.Kind == history.EventDamage:
-		r.damaged[at] = true
+		r.damaged[at] = math.MaxInt64
+	case e.Kind == history.EventRepaired:
+		r.damaged[at] = e.At
 	case e.Kind == history.EventFlip:
 		r.flipped[at] = e.At
 	}
@@ -192,14 +195,17 @@ func (r *Recorder) doubted(op *history.Op) bool {
 	if r.flips(op) {
 		return true
 	}
-	return r.DamagedAt(history.TopicPartition{Topic: op.Topic, Partition: op.Partition})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	until, damaged := r.damaged[history.TopicPartition{Topic: op.Topic, Partition: op.Partition}]
+	return damaged && until >= op.Invoke
 }
 
-// DamagedAt reports whether the log of a partition was damaged.
+// DamagedAt reports whether the log of a partition is corrupt and has not been repaired.
 func (r *Recorder) DamagedAt(at history.TopicPartition) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.damaged[at]
+	return r.damaged[at] == math.MaxInt64
 }
 
 // Copy identifies a node's replica of a partition.
@@ -212,7 +218,7 @@ type Copy struct {
 func (r *Recorder) Report(c Copy) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.damaged[c.At] && !slices.Contains(r.reported, c) {
+	if r.damaged[c.At] == math.MaxInt64 && !slices.Contains(r.reported, c) {
 		r.reported = append(r.reported, c)
 	}
 }

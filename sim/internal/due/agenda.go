@@ -40,9 +40,18 @@ type Task struct {
 	Text string
 	// WaitMs is the time for which the settings allow the cluster to wait. It may be infinite.
 	WaitMs float64
-	// WorkMs is the time for which the task may occupy a worker that all tasks of its kind share.
+	// WorkMs is the time for which the task may occupy a worker that all tasks of its kind on Node share.
 	WorkMs float64
+	Node   int32
 }
+
+// worker identifies the tasks that wait for each other.
+type worker struct {
+	kind Kind
+	node int32
+}
+
+func (t Task) worker() worker { return worker{t.Kind, t.Node} }
 
 // Tasks is a list of tasks.
 type Tasks []Task
@@ -64,7 +73,7 @@ type Agenda struct {
 
 	pending []entry
 	// queuedMs holds the largest sum of WorkMs that a survey has had.
-	queuedMs map[Kind]float64
+	queuedMs map[worker]float64
 }
 
 type entry struct {
@@ -94,12 +103,13 @@ func (a *Agenda) Update(nowMs float64, tasks Tasks, admit func(Kind) bool) {
 
 func (a *Agenda) measureQueues(tasks Tasks) {
 	if a.queuedMs == nil {
-		a.queuedMs = map[Kind]float64{}
+		a.queuedMs = map[worker]float64{}
 	}
-	sums := map[Kind]float64{}
+	sums := map[worker]float64{}
 	for _, t := range tasks {
-		sums[t.Kind] += t.WorkMs
-		a.queuedMs[t.Kind] = max(a.queuedMs[t.Kind], sums[t.Kind])
+		w := t.worker()
+		sums[w] += t.WorkMs
+		a.queuedMs[w] = max(a.queuedMs[w], sums[w])
 	}
 }
 
@@ -113,7 +123,7 @@ func (a *Agenda) Pending() (Task, bool) {
 
 // Overdue returns a task that has missed its deadline.
 func (a *Agenda) Overdue(nowMs float64) (Task, bool) {
-	i := slices.IndexFunc(a.pending, func(e entry) bool { return nowMs > e.sinceMs+e.WaitMs+a.SlackMs+a.queuedMs[e.Kind] })
+	i := slices.IndexFunc(a.pending, func(e entry) bool { return nowMs > e.sinceMs+e.WaitMs+a.SlackMs+a.queuedMs[e.worker()] })
 	if i < 0 {
 		return Task{}, false
 	}

@@ -138,12 +138,13 @@ func TestAgenda(t *testing.T) {
 	}
 }
 
-// A log waits while the cleaner works on the segments of other logs, even after their tasks are done.
+// A log waits while the cleaner works on the segments of its broker's other logs, even after their tasks are done.
 func TestCompactionWaitsForOtherLogs(t *testing.T) {
 	var tasks Tasks
-	for _, name := range []string{"waiting", "first"} {
+	for i, name := range []string{"waiting", "first", "on another broker"} {
 		log := leader("cleanup.policy=compact log.cleaner.threads=1 min.cleanable.dirty.ratio=0.1 max.compaction.lag.ms=1e9", nowMs)
 		log.Name = name
+		log.Node = int32(i / 2)
 		tasks.Log(log, Clock{NowMs: nowMs})
 	}
 	a := Agenda{HorizonMs: 10}

@@ -33,6 +33,7 @@ type Offsets struct{ Start, LastStable, HighWatermark, End int64 }
 // Log is a replica.
 type Log struct {
 	Name     string
+	Node     int32
 	Settings Settings
 	Offsets
 	Leading, InSync, Mirrored bool
@@ -81,7 +82,7 @@ func (t *Tasks) Log(l *Log, c Clock) {
 		pause := max(set.Number("log.cleaner.backoff.ms"), l.CleanerRetryMs) + set.paced(queuedBytes, "log.cleaner.io.max.bytes.per.second")
 		t.queue(Task{
 			Kind: Compaction, Text: fmt.Sprintf("%s must compact offset %d, and its latest pass has ended at %d", l.Name, from, l.CleanedTo),
-			WaitMs: pause + l.compactionWait(from, c), WorkMs: segmentCleaningMs * float64(len(l.Segments)),
+			WaitMs: pause + l.compactionWait(from, c), WorkMs: segmentCleaningMs * float64(len(l.Segments)), Node: l.Node,
 		})
 	}
 	switch {

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -22,7 +24,47 @@ const recordsLost = "tier-records-lost"
 // before the key server has opened its ring.
 const missingKey = "encryption key is not available"
 
-// checkAlarm reports a disk alarm in a run whose disks have kept all data. Such an alarm shows a
+// fullAlarmsFor is how long a node may report a write that has found no space.
+const fullAlarmsFor = 8 * time.Second
+
+// harmlessMarks lists the marks of a disk that change no data and fail no call, or only for lack of space.
+var harmlessMarks = [...]string{simfs.Slow.String(), "hang", "full", "direct", "nodirect"}
+
+// diskRecord is what has happened to a node's disk.
+type diskRecord struct {
+	// unsound means that the disk may have kept a part of a write, which can be found at any later time.
+	unsound bool
+	// fullUntil is the time until which a lack of space explains an alarm.
+	fullUntil int64
+}
+
+func (d diskRecord) after(mark string, at int64) diskRecord {
+	if mark == "full" {
+		d.fullUntil = at + int64(fullAlarmsFor)
+	}
+	d.unsound = d.unsound || !slices.Contains(harmlessMarks[:], mark)
+	return d
+}
+
+func (r *run) onDiskMark(n *world.Node, mark string) {
+	r.losses.markDisk(n.ID, mark, r.recorder.Now())
+}
+
+func (l *losses) markDisk(node int32, mark string, at int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.disks[node] = l.disks[node].after(mark, at)
+}
+
+// explainsAlarm reports whether a fault of a node's own disk may cause an alarm at a time.
+func (l *losses) explainsAlarm(node int32, at int64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, lostPower := l.power[node]
+	return lostPower || l.gaveUp[node] || l.disks[node].unsound || at < l.disks[node].fullUntil
+}
+
+// checkAlarm reports a disk alarm of a node whose disk has kept all data. Such an alarm shows a
 // failure that the replicas would otherwise hide from clients.
 func (r *run) checkAlarm(n *world.Node, e event.Event) {
 	if !slices.Contains(diskAlarms[:], e.Kind()) {
@@ -31,12 +73,16 @@ func (r *run) checkAlarm(n *world.Node, e event.Event) {
 	if r.plan.CopiesLostMax > 0 { // a script may damage disks without the injector
 		return
 	}
-	attrs := fmt.Sprint(e.Attrs())
-	lostPower := r.losses.powerLossOf(n.ID)
-	if e.Kind() == recordsLost {
-		lostPower = r.losses.anyPowerLoss()
+	if !r.ledger.Intact() { // replicas can copy corruption from each other
+		return
 	}
-	if !strings.Contains(attrs, missingKey) && !r.filledDisks() && r.disksSound() && !lostPower {
-		r.falseBelief("false-alarm", fmt.Sprintf("%s logs %s %s, although no disk has failed", n.Host, e.Kind(), attrs))
+	suspects := []*world.Node{n}
+	if e.Kind() == recordsLost {
+		suspects = r.world.Nodes()
+	}
+	explained := slices.ContainsFunc(suspects, func(n *world.Node) bool { return r.losses.explainsAlarm(n.ID, r.recorder.Now()) })
+	attrs := fmt.Sprint(e.Attrs())
+	if !explained && !strings.Contains(attrs, missingKey) {
+		r.falseBelief("false-alarm", fmt.Sprintf("%s logs %s %s, although its disk has not failed", n.Host, e.Kind(), attrs))
 	}
 }

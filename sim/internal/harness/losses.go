@@ -37,13 +37,15 @@ type losses struct {
 	power    map[int32]int64        // when a node last lost power
 	damaged  map[ReplicaKey]bool    // the replica has corrupt data, which may be detected at any later time
 	rotten   []ReplicaKey           // the replicas have corrupt data that the brokers must repair
+	batches  []RottenBatch          // all such data of the run
 	reported map[PartitionKey]int64 // when the last election was reported to the checkers
 	gaveUp   map[int32]bool         // nodes on which a directory has ever gone offline
-	killed   bool                   // a process was killed
+	disks    map[int32]diskRecord
+	killed   bool // a process was killed
 }
 
 func newLosses() *losses {
-	return &losses{lost: map[ReplicaKey]int64{}, power: map[int32]int64{}, damaged: map[ReplicaKey]bool{}, reported: map[PartitionKey]int64{}, gaveUp: map[int32]bool{}}
+	return &losses{lost: map[ReplicaKey]int64{}, power: map[int32]int64{}, damaged: map[ReplicaKey]bool{}, reported: map[PartitionKey]int64{}, gaveUp: map[int32]bool{}, disks: map[int32]diskRecord{}}
 }
 
 // powerLoss records that a node lost power.
@@ -98,6 +100,20 @@ func (l *losses) rot(c ReplicaKey) {
 	if !slices.Contains(l.rotten, c) {
 		l.rotten = append(l.rotten, c)
 	}
+}
+
+// rotBatch is like rot, and also records the corrupt batch.
+func (l *losses) rotBatch(b RottenBatch) {
+	l.rot(b.ReplicaKey)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.batches = append(l.batches, b)
+}
+
+func (l *losses) rottenBatches() []RottenBatch {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.batches)
 }
 
 func (l *losses) rottenReplicas() []ReplicaKey {
@@ -163,14 +179,6 @@ func (l *losses) anyPowerLoss() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.power) > 0
-}
-
-// powerLossOf reports whether one node has lost power.
-func (l *losses) powerLossOf(node int32) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	_, lost := l.power[node]
-	return lost
 }
 
 // markReported records that an election was reported to the checkers.

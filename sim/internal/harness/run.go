@@ -119,7 +119,6 @@ type run struct {
 	recorder *workload.Recorder
 	world    *world.World
 	losses   *losses
-	rots     []RottenBatch
 	leads    *leadership
 	doubts   *doubts
 	ledger   *truth.Ledger
@@ -236,7 +235,7 @@ func (r *run) build() (err error) {
 	r.world = world.New(world.Config{
 		Timebase: r.meter, Streams: r.streams.Sub("world"), Trace: r.trace, Event: r.event, CopiesLostMax: r.plan.CopiesLostMax, Out: r.o.Without,
 		DiskStruck: r.onDiskFault, DirectoryGone: r.directoryGone, Elected: r.elected, Unsound: r.unsound, Leads: r.led, Controls: r.controls, Granted: r.granted,
-		LogCut: r.doubts.cutAt, Leaderless: r.doubts.withoutLeader, Observe: r.observeReplicas,
+		LogCut: r.doubts.cutAt, Leaderless: r.doubts.withoutLeader, Observe: r.observeReplicas, DiskMarked: r.onDiskMark,
 	})
 	r.world.Fabric.SetNormal(r.plan.Net)
 	r.world.Marks.Spans = r.causes.Span

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/moldau/moldau/broker/batch"
+	"github.com/moldau/moldau/broker/event"
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/disk/vfs"
 	"github.com/moldau/moldau/internal/simhook/probe"
@@ -29,10 +30,38 @@ type RottenBatch struct {
 
 // rotted records corruption that the brokers must repair. It excuses no loss and no unclean election.
 func (r *run) rotted(b RottenBatch) {
-	r.rots = append(r.rots, b)
-	r.losses.rot(b.ReplicaKey)
+	r.losses.rotBatch(b)
 	r.ledger.Rotted(b.Node, b.Name(), b.Batch.LeaderEpoch, b.Batch.Raw)
 	r.recordPartitionEvent(history.Event{Kind: history.EventDamage, Node: b.Node, Name: history.SparedCopies}, b.PartitionKey)
+}
+
+// noteRepair tells the checkers if a repair has removed the last corruption of a partition. Corruption that no
+// checksum covers never ends, because a follower or the object store may have copied it.
+func (r *run) noteRepair(e event.Event) {
+	if e.Kind() != "corruption-repaired" {
+		return
+	}
+	var f PartitionKey
+	for _, attr := range e.Attrs() {
+		switch attr.Key {
+		case "topic":
+			f.Topic = attr.Value.String()
+		case "partition":
+			f.Partition = int32(attr.Value.Int64())
+		}
+	}
+	for _, n := range r.world.Nodes() {
+		if r.corruptNow(ReplicaKey{n.ID, f}) {
+			return
+		}
+	}
+	undetectable := slices.ContainsFunc(r.losses.rottenBatches(), func(b RottenBatch) bool {
+		_, raw, _, err := batch.Next(b.Batch.Raw)
+		return b.PartitionKey == f && err == nil && batch.CheckCRC(raw) == nil
+	})
+	if !undetectable && !r.ledger.IsCorrupt(f.Name()) {
+		r.partitionEvent(history.EventRepaired, history.Unknown, f)
+	}
 }
 
 // repaired waits until no rotten replica has a corrupt batch, and reports the remaining corruption to
@@ -82,7 +111,7 @@ func (r *run) awaitRepairs() {
 func (r *run) corruption(c ReplicaKey) (corrupt int64, inUse bool) {
 	n := r.world.Node(c.Node)
 	_, corrupt = ValidBatches(n, c.PartitionKey)
-	remaining := slices.DeleteFunc(slices.Clone(r.rots), func(b RottenBatch) bool { // no checksum covers the leader epoch
+	remaining := slices.DeleteFunc(r.losses.rottenBatches(), func(b RottenBatch) bool { // no checksum covers the leader epoch
 		if b.ReplicaKey != c {
 			return true
 		}

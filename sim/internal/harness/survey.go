@@ -119,6 +119,7 @@ func (s *surveyor) replica(n *world.Node, id probe.Partition, p *metaimage.Parti
 	name := PartitionKey{id.Topic, id.Index}.Name()
 	log, dir := s.r.ledger.Replica(n.ID, id)
 	log.Name = fmt.Sprintf("%s on %s", name, n.Host)
+	log.Node = n.ID
 	log.Settings = s.settings(n, metaimage.Resource{Type: metaimage.ResourceTopic, Name: id.Topic})
 	log.InSync, log.Moved = p.InISR(n.ID), len(p.Adding)+len(p.Removing) > 0 && len(p.ISR) == len(p.Replicas)
 	log.Cleanable = s.img.Level() >= metaimage.LevelCompaction

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/moldau/moldau/broker/event"
-	"github.com/moldau/moldau/disk/simfs"
 	"github.com/moldau/moldau/sim/internal/trial"
 	"github.com/moldau/moldau/sim/world"
 )
@@ -17,6 +16,7 @@ func (r *run) attachTrials() {
 	r.world.Emitted = func(n *world.Node, e event.Event) {
 		r.checkEvent(n, e)
 		r.checkAlarm(n, e)
+		r.noteRepair(e)
 		if r.plan.Emitted != nil {
 			r.plan.Emitted(n, e)
 		}
@@ -37,9 +37,8 @@ func (r *run) attachTrials() {
 
 // disksSound reports whether the disks have had no faults other than delays and missing space.
 func (r *run) disksSound() bool {
-	harmless := []string{simfs.Slow.String(), "hang", "full", "direct", "nodirect"}
 	for _, m := range r.world.Marks.All() {
-		if kind, ok := strings.CutPrefix(m.Name, "disk."); ok && m.Fired > 0 && !slices.Contains(harmless, kind) {
+		if kind, ok := strings.CutPrefix(m.Name, "disk."); ok && m.Fired > 0 && !slices.Contains(harmlessMarks[:], kind) {
 			return false
 		}
 	}
