@@ -101,5 +101,10 @@ func reverted() []Plant {
 			About: "a restarted node does not know which transactions a truncation reopens",
 			Edits: []Edit{{"broker/seglog/producer.go", "producerOf", "e.Reopens != nil &&", "false &&"}},
 		},
+		{
+			Name: "hidden-batch-appended-again", Scenario: "storage-engine",
+			About: "after a truncation of a new producer epoch, the retry of a batch that corruption hides is appended again",
+			Edits: []Edit{{"broker/seglog/logdir/salvageproducers.go", "restoreSequence", "&& replayed.LastOffset >= lastGap", ""}},
+		},
 	}
 }

@@ -16,12 +16,17 @@ func (e *episode) truncate(l *log) {
 	if b.BaseOffset <= l.start {
 		return
 	}
-	e.note("%v: truncate to %d", l, b.BaseOffset)
-	l.beginTruncation(b.BaseOffset)
-	e.submit(l, seglog.Op{Kind: seglog.OpTruncate, Offset: e.between(b.BaseOffset, b.end-1)})
+	e.truncateTo(l, b.BaseOffset, e.between(b.BaseOffset, b.end-1))
+	e.verify(l)
+}
+
+// truncateTo requests a truncation at an offset of the batch that starts at base, and waits for it.
+func (e *episode) truncateTo(l *log, base, offset int64) {
+	e.note("%v: truncate to %d", l, base)
+	l.beginTruncation(base)
+	e.submit(l, seglog.Op{Kind: seglog.OpTruncate, Offset: offset})
 	e.await("a truncation", func() bool { return l.truncateTo < 0 })
 	l.epoch++
-	e.verify(l)
 }
 
 // beginTruncation records a truncation that may or may not take effect.

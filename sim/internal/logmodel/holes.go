@@ -23,24 +23,65 @@ func (e *episode) flip(disk *memfs.FS, name string, position int64) {
 	e.note("flip a bit at position %d of %s", position, name)
 }
 
-// corrupt corrupts a batch. The engine must isolate exactly that batch, remember it, and repair it.
-func (e *episode) corrupt(l *log) {
+// corruptible returns the batches of a log, and those of them whose corruption a reader would notice.
+// Readers get the batches of a tail from memory.
+func (e *episode) corruptible(l *log) (batches, candidates []stored) {
 	e.flush(l)
-	batches := e.verify(l)
+	batches = e.verify(l)
 	if e.tailMemory() == 0 {
 		l.cold = l.end()
 	}
-	// Readers get the batches of a tail from memory, and would not notice.
-	candidates := slices.DeleteFunc(slices.Clone(batches), func(b stored) bool { return b.BaseOffset < l.start || b.end > l.cold })
+	return batches, slices.DeleteFunc(slices.Clone(batches), func(b stored) bool { return b.BaseOffset < l.start || b.end > l.cold })
+}
+
+// makeHole flips a bit of a batch, and ends the step's fault, because a failed read is corruption too.
+func (e *episode) makeHole(l *log, b stored) logdir.Hole {
+	size := int64(len(b.raw))
+	l.corrupt = true
+	e.flip(e.disk.FS, e.fileName(l, b.segment, seglog.LogSuffix), b.position+e.rand.Int64N(oneOf(e.rand, 17, 61, size)))
+	e.disk.arm(noFault)
+	return logdir.Hole{From: b.BaseOffset, To: b.end, Position: b.position, Size: size}
+}
+
+// truncateCorrupt truncates a log above a hole, and then deletes it. The producers may lose details, but the log
+// may not append the retry of a batch that it still has.
+func (e *episode) truncateCorrupt(l *log) {
+	_, candidates := e.corruptible(l)
+	above := l.from(max(l.hw, l.start))
+	if len(above) == 0 {
+		return
+	}
+	// The cache has no earlier batch of a producer that starts an epoch, so its truncation needs the log.
+	starts := slices.DeleteFunc(slices.Clone(above), func(b *entry) bool { return b.ProducerEpoch <= 0 || b.BaseSequence != 0 })
+	if len(starts) > 0 && e.rand.IntN(4) > 0 {
+		above = starts
+	}
+	first := oneOf(e.rand, above...)
+	own := e.rand.IntN(4) > 0
+	candidates = slices.DeleteFunc(candidates, func(b stored) bool { return b.end > first.BaseOffset || own && b.ProducerID != first.ProducerID })
+	if len(candidates) == 0 {
+		return
+	}
+	e.makeHole(l, oneOf(e.rand, *last(candidates), oneOf(e.rand, candidates...)))
+	e.truncateTo(l, first.BaseOffset, first.BaseOffset)
+	for _, p := range l.producers() {
+		if len(p.batches) > 0 && !l.vague[p.id] {
+			retry := e.describe((*last(p.batches)).raw)
+			c := l.machine.Producers().Check(&retry, true)
+			e.require(c.Verdict != seglog.Accept, "%v: the retry of offset %d would be appended again", l, retry.BaseOffset)
+		}
+	}
+	e.delete(l, l.part)
+}
+
+// corrupt corrupts a batch. The engine must isolate exactly that batch, remember it, and repair it.
+func (e *episode) corrupt(l *log) {
+	batches, candidates := e.corruptible(l)
 	if len(candidates) == 0 {
 		return
 	}
 	b, aborted := oneOf(e.rand, candidates...), e.allAborted(l)
-	size := int64(len(b.raw))
-	l.corrupt = true
-	e.flip(e.disk.FS, e.fileName(l, b.segment, seglog.LogSuffix), b.position+e.rand.Int64N(oneOf(e.rand, 17, 61, size)))
-	hole := logdir.Hole{From: b.BaseOffset, To: b.end, Position: b.position, Size: size}
-	e.disk.arm(noFault) // a failed read is corruption too
+	hole := e.makeHole(l, b)
 	v := e.isolate(l, hole)
 	i := slices.IndexFunc(v.Segments, func(s seglog.Segment) bool { return s.Base == b.segment })
 	if e.disk.relieve() || e.short {

@@ -66,7 +66,7 @@ func steps() []step {
 	return []step{
 		{30, (*episode).appendBurst}, {14, (*episode).commit}, {6, (*episode).truncate}, {1, (*episode).restartLog},
 		{3, (*episode).deleteRecords}, {4, (*episode).applyRetention}, {1, (*episode).expireProducers}, {7, (*episode).clean},
-		{2, (*episode).corrupt}, {1, (*episode).rewrite}, {3, (*episode).move}, {1, (*episode).recreate},
+		{2, (*episode).corrupt}, {2, (*episode).truncateCorrupt}, {1, (*episode).rewrite}, {3, (*episode).move}, {1, (*episode).recreate},
 		{3, (*episode).idle}, {3, (*episode).pause}, {4, (*episode).reboot}, {4, (*episode).damageCopy},
 		{4, (*episode).readSlowly}, {2, (*episode).ageTails}, {1, (*episode).closeTails}, {2, (*episode).freeze},
 	}
