@@ -182,7 +182,7 @@ type sent struct {`},
 		{
 			// A leader's disk fails while it writes a marker. The transaction stays in its prepare state until
 			// the coordinator reloads.
-			Name: "kafka-9749", Scenario: "transactions",
+			Name: "kafka-9749", Scenario: "transactions", Conditions: "faults=none,disk-full:1s",
 			About: "the transaction coordinator does not retry a marker after KAFKA_STORAGE_ERROR",
 			Edits: []Edit{{"broker/txn/markers.go", "Machine.Answered", "if !confirmed(codes, p) {", `if codes[p] == kafka.ErrKafkaStorageError {
 			x.marking++

@@ -11,12 +11,12 @@ func replicated() []Plant {
 			Edits: []Edit{{"broker/replica/watermark.go", "Replica.commitLimit", "if !r.inMaximalISR(f.broker) {", "if f.broker >= 0 {"}},
 		},
 		{
-			Name: "fetched-is-durable", Scenario: "power-loss-all", By: []string{"log-order"},
+			Name: "fetched-is-durable", Scenario: "power-loss-all", Conditions: "faults=none,disk-slow:500ms", By: []string{"log-order"},
 			About: "the leader counts data that a follower has written but not synced",
 			Edits: []Edit{{"broker/replica/positions.go", "Replica.storedBy", "r.enforces(guard.L4Durable)", "r.leo < 0"}},
 		},
 		{
-			Name: "report-before-sync", Scenario: "power-loss-all", By: []string{"log-order"},
+			Name: "report-before-sync", Scenario: "power-loss-all", Conditions: "faults=none,disk-slow:500ms", By: []string{"log-order"},
 			About: "a follower reports written data as durable",
 			Edits: []Edit{{"broker/replica/follower.go", "Replica.reportable", "return r.committable(), r.startDurable", "return r.leo, r.startDurable"}},
 		},

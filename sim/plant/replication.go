@@ -13,7 +13,7 @@ func replication() []Plant {
 			Edits: epochOutlivesLeader(),
 		},
 		{
-			Name: "rule-durable", Scenario: "controller-minority", By: by, Without: []guard.Rule{guard.L4Durable},
+			Name: "rule-durable", Scenario: "controller-minority", Conditions: "faults=none,disk-slow:500ms", By: by, Without: []guard.Rule{guard.L4Durable},
 			About: "unsynced data of ISR members counts as committed, in a run without power loss",
 		},
 		{
