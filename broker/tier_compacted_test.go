@@ -93,3 +93,31 @@ func TestTierReplacesACleanedMarker(t *testing.T) {
 		t.Errorf("got the markers %s, want %s", got, want)
 	}
 }
+
+// Offset 1 is removed, and the next record is in another object, which needs the whole cache. A fetch does not
+// wait for a second load while another partition has records.
+func TestGapInTheStoreWithAFullCache(t *testing.T) {
+	onVirtualClock(t, func(t *testing.T) {
+		w := newSerialTierCluster(t, config.Property{Name: "log.cleaner.backoff.ms", Value: "100"}, config.Property{Name: "moldau.tier.cache.bytes", Value: "1024"})
+		w.restart()
+		w.createTopic("t", 2, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0", "internal.segment.bytes=1750")
+		write := func(partition int32, key string, size int) {
+			r := w.produce("t", partition, -1, encoded(t, batch.BuilderOptions{}, batch.NewRecord{Timestamp: w.base, Key: []byte(key), Value: make([]byte, size)}))
+			if r.ErrorCode != 0 {
+				t.Fatal(r)
+			}
+		}
+		write(1, "local", 1)
+		write(0, "a", 100)
+		write(0, "b", 100)
+		write(0, "b", 1600)
+		write(0, "c", 1600)
+		w.eventually("the compaction", func() bool { return w.nodes[1].events.has("log-cleaned topic=t partition=0 end=3") })
+		w.alterTopic("cleanup.policy=delete", "remote.storage.enable=true", "local.retention.bytes=0")
+		w.awaitOffset(replica.TimestampEarliestLocal, 3)
+		w.eventually("the record after the gap", func() bool {
+			h, _, _, err := batch.Next(w.fetchPartitions(1<<20, 100, 1, 0)[0].RecordBatches)
+			return err == nil && h.BaseOffset == 2
+		})
+	})
+}

@@ -57,21 +57,20 @@ func (p *fetchPartition) isLocal() bool {
 // readPartition sets the extent and the aborted transactions of a partition, or its error.
 func (c *fetchCall) readPartition(p *fetchPartition, budget *responseBudget) {
 	c.log.p = p
+	c.log.prepared = p.offset
 	plan := p.plan(budget)
 	var resp consumerread.Response
 	var err error
 	if p.isRemote() { // the next record may be on disk
-		plan.UpTo = p.result.HighWatermark
-		if c.req.committed {
-			plan.UpTo = p.result.LastStable
-		}
+		plan.UpTo = c.upperBound(p)
+		c.log.prepared = c.remoteStart(p)
 		plan.Start = seglog.Unknown()
 		plan.End = seglog.Unknown()
 	}
 	if c.req.exact {
 		resp, err = consumerread.ReadExact(&c.log, plan)
 	} else {
-		fetch := consumerread.Fetch{Version: c.req.Version, LogStart: p.result.LogStart}
+		fetch := consumerread.Fetch{Version: c.req.Version, LogStart: p.result.LogStart, SkippedTo: c.log.prepared}
 		resp, err = consumerread.Read(&c.log, plan, fetch, &c.h.fetchMemory)
 	}
 	if err != nil {
@@ -120,6 +119,7 @@ func (p *fetchPartition) inTier(offset int64) bool {
 type consumerLog struct {
 	c         *fetchCall
 	p         *fetchPartition
+	prepared  int64      // the offset for which gather has waited
 	tierBytes int        // size of the tiered records in the response so far
 	deadline  clock.Mono // for loads from the object store; 0 until the first is needed
 }
@@ -146,12 +146,15 @@ func (l *consumerLog) readTier(root *metarecord.Root, plan seglog.ReadPlan) (*ex
 	reader := l.c.h.cfg.Tier.Reader()
 	plan.UpTo = min(plan.UpTo, root.End)
 	plan.MaxBytes = min(plan.MaxBytes, reader.ResponseBytesMax()-l.tierBytes)
-	if plan.From == l.p.offset { // gather has waited for this offset
+	if plan.From == l.prepared {
 		return reader.Read(root, plan), nil
 	}
 	ext, err := reader.ReadWithin(root, plan, l.loadWait())
 	if err != nil {
 		return nil, errTierRead
+	}
+	if ext == nil && plan.From > l.prepared {
+		reader.NoteSkipped(root, l.p.offset, plan.From)
 	}
 	return ext, nil
 }

@@ -28,7 +28,7 @@ func (c *fetchCall) prepareRemote() (ready, loading bool) {
 		if left < 0 {
 			left = max(c.h.responseBudget(c.req.maxBytes).left, 1)
 		}
-		cached, err := c.h.cfg.Tier.Reader().Prepare(p.result.Remote, p.offset, c.loaded)
+		cached, err := c.h.cfg.Tier.Reader().Prepare(p.result.Remote, c.remoteStart(p), c.loaded)
 		if err != nil { // never OFFSET_OUT_OF_RANGE, on which consumers skip records
 			p.code, ready = kafka.ErrKafkaStorageError, true
 			continue
@@ -39,6 +39,22 @@ func (c *fetchCall) prepareRemote() (ready, loading bool) {
 		}
 	}
 	return ready, loading
+}
+
+// remoteStart returns the first offset that the fetch reads from the object store.
+func (c *fetchCall) remoteStart(p *fetchPartition) int64 {
+	if c.req.exact {
+		return p.offset
+	}
+	return c.h.cfg.Tier.Reader().Resume(p.result.Remote, p.offset, c.upperBound(p))
+}
+
+// upperBound returns the offset after the last one that the fetch may return.
+func (c *fetchCall) upperBound(p *fetchPartition) int64 {
+	if c.req.committed {
+		return p.result.LastStable
+	}
+	return p.result.HighWatermark
 }
 
 func (p *fetchPartition) isRemote() bool {

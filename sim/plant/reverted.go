@@ -1,5 +1,7 @@
 package plant
 
+import "time"
+
 // reverted returns bugs that the simulator has found in Moldau. Each plant reverts a fix, and has a stored
 // regression in sim/corpus.
 func reverted() []Plant {
@@ -105,6 +107,11 @@ func reverted() []Plant {
 			Name: "hidden-batch-appended-again", Scenario: "storage-engine",
 			About: "after a truncation of a new producer epoch, the retry of a batch that corruption hides is appended again",
 			Edits: []Edit{{"broker/seglog/logdir/salvageproducers.go", "restoreSequence", "&& replayed.LastOffset >= lastGap", ""}},
+		},
+		{
+			Name: "tiered-gap-searched-again", Scenario: "tiered", By: []string{"deadlines"}, Duration: 30 * time.Second,
+			About: "each fetch of a removed offset needs all blocks up to the next record, which a full cache never has together",
+			Edits: []Edit{{tierDir + "remote/skips.go", "Reader.Resume", "!noted ||", "noted || !noted ||"}},
 		},
 	}
 }

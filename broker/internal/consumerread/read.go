@@ -41,12 +41,16 @@ type Response struct {
 type Fetch struct {
 	Version  int16 // of the request
 	LogStart int64
+	// SkippedTo is the offset up to which an earlier read from the same offset has skipped all batches, or 0.
+	// It must be below the upper bound.
+	SkippedTo int64
 }
 
 // Read returns the response to a consumer's fetch. It reads no batch if the log knows that the range
 // is dense. memory provides the buffers for other ranges.
 func Read(log Log, plan seglog.ReadPlan, f Fetch, memory *responsemem.Pool) (Response, error) {
 	r := read{log: log, plan: plan, fetch: f, memory: memory, from: plan.From}
+	r.plan.From = max(plan.From, f.SkippedTo)
 	return r.run()
 }
 

@@ -58,6 +58,7 @@ type Reader struct {
 	blocks   blocks
 	locating map[position]*waiters // offsets whose block is not known yet
 	failures []failure             // oldest first
+	skips    map[position]int64    // see NoteSkipped
 }
 
 type position struct {
@@ -70,7 +71,7 @@ func NewReader(cfg ReaderConfig) *Reader {
 	client := cfg.Catalog.client
 	return &Reader{
 		cfg: cfg, clock: client.Clock, stop: client.Context.Done(), searches: make(chan struct{}, searchesMax),
-		blocks: blocks{capacity: cfg.CacheBytes, logs: map[logID]*cachedLog{}}, locating: map[position]*waiters{},
+		blocks: blocks{capacity: cfg.CacheBytes, logs: map[logID]*cachedLog{}}, locating: map[position]*waiters{}, skips: map[position]int64{},
 	}
 }
 
