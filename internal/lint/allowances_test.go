@@ -16,7 +16,7 @@ const (
 	allowancesMax  = 100
 	// unprovenFile lists the allowances that are older than the rule that each names a plant. It may only shrink.
 	unprovenFile = "testdata/unproven-allowances.txt"
-	unprovenMax  = 17
+	unprovenMax  = 16
 )
 
 // Each allowance can hide a bug. A planted bug shows that the checker still fires next to a new or widened one.

@@ -20,6 +20,11 @@ func deadlines() []Plant {
 			Edits: []Edit{{tierDir + "job.go", "job.changesRoot", "(oldest == nil || policy.NewRetention(j.log, j.set).Drop(oldest))", "oldest == nil"}},
 		},
 		{
+			Name: "tiered-partition-starves", Scenario: "tiered", By: by,
+			About: "a fetch of several partitions returns no records from the object store",
+			Edits: []Edit{{"broker/api/fetch_read.go", "fetchCall.read", "p.isRemote())", "p.isRemote() && len(c.parts) == 1)"}},
+		},
+		{
 			Name: "moved-replica-stays", Scenario: "cluster", By: by,
 			About: "a broker closes a replica that has moved away, but keeps its directory",
 			Edits: []Edit{{"broker/shard/apply.go", "Manager.applyPartitions", "m.remove(toRemove)", "m.closeHandles(toRemove)"}},

@@ -121,6 +121,20 @@ func TestReaders(t *testing.T) {
 	after(history.Op{Kind: history.KindShareAck, Share: share(history.ShareAccept)}, "")
 }
 
+func TestOnlyANewResetCountsAsProgress(t *testing.T) {
+	var c consumer
+	for _, step := range []struct {
+		position int64
+		code     int16
+		want     int
+	}{{0, 1, 1}, {0, 1, 1}, {5, 0, 1}, {5, 1, 2}, {3, 1, 2}} {
+		c.take(&history.Op{Code: step.code, Read: &history.Read{Position: step.position}})
+		if c.advances != step.want {
+			t.Errorf("%d advances after %+v", c.advances, step)
+		}
+	}
+}
+
 func TestAgenda(t *testing.T) {
 	a := Agenda{HorizonMs: 10, SlackMs: 5}
 	stuck, distant := Task{Text: "stuck", WaitMs: 10}, Task{Text: "distant", WaitMs: 11}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/linearizability/history"
 )
 
@@ -28,6 +29,7 @@ type consumer struct {
 	position  int64
 	committed bool // read_committed
 	advances  int
+	resetAt   int64 // the offset after the highest position that was out of range
 }
 
 // queue is a share group.
@@ -85,7 +87,12 @@ func (c *consumer) take(op *history.Op) {
 	if n := len(read.Records); n > 0 {
 		c.position = max(c.position, read.Records[n-1].Offset+1)
 	}
-	if c.position > read.Position {
+	// Retention can overtake a consumer that waits for room in its responses, or in the cache of tiered records.
+	overtaken := op.Code == int16(kafka.ErrOffsetOutOfRange) && read.Position >= c.resetAt
+	if overtaken {
+		c.resetAt = read.Position + 1
+	}
+	if overtaken || c.position > read.Position {
 		c.advances++
 	}
 }
