@@ -1,7 +1,9 @@
 package quorum
 
 import (
+	"errors"
 	"log/slog"
+	"net"
 	"strings"
 
 	"github.com/moldau/moldau/broker/controller"
@@ -209,7 +211,13 @@ func (RaftRefused) Level() slog.Level { return slog.LevelWarn }
 func (e RaftRefused) Attrs() []slog.Attr { return []slog.Attr{slog.String("error", e.Err.Error())} }
 
 // Lasts implements event.Lasting, because a rejected peer retries.
-func (e RaftRefused) Lasts() (string, bool) { return "rejected: " + e.Err.Error(), true }
+func (e RaftRefused) Lasts() (string, bool) {
+	cause := e.Err
+	if broken, ok := errors.AsType[*net.OpError](cause); ok {
+		cause = broken.Err // the addresses differ in each retry
+	}
+	return "rejected: " + cause.Error(), true
+}
 
 var (
 	_ event.Event   = OfficeWon{}
