@@ -19,7 +19,7 @@ const delayMax = 300 * time.Millisecond
 func TestChaosOfWires(t *testing.T) {
 	peer.Heavy(t)
 	if runtime.GOOS != "linux" {
-		peer.Skip(t, "Linux", "the test identifies peers through /proc/net/tcp")
+		peer.Skip(t, "Linux", "the test identifies peers through the socket table")
 	}
 	o := otherClients(t)
 	c := newChaos(t, "wires", true)

@@ -1,13 +1,10 @@
 package node
 
 import (
-	"bytes"
-	"fmt"
 	"net"
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 )
@@ -237,31 +234,6 @@ func (w *Wires) peerNode(c net.Conn) int32 {
 		}
 	}
 	return Client
-}
-
-// socketInode returns the inode of the socket that connects two addresses.
-func socketInode(from, to *net.TCPAddr) string {
-	table, err := os.ReadFile("/proc/net/tcp")
-	if err != nil {
-		return ""
-	}
-	want := hexAddr(from) + " " + hexAddr(to)
-	for line := range bytes.Lines(table) {
-		fields := strings.Fields(string(line))
-		if len(fields) > 9 && fields[1]+" "+fields[2] == want {
-			return fields[9]
-		}
-	}
-	return ""
-}
-
-// hexAddr formats an IPv4 address as in /proc/net/tcp.
-func hexAddr(a *net.TCPAddr) string {
-	ip := a.IP.To4()
-	if ip == nil {
-		return ""
-	}
-	return fmt.Sprintf("%02X%02X%02X%02X:%04X", ip[3], ip[2], ip[1], ip[0], a.Port)
 }
 
 func hasSocket(pid int, inode string) bool {
