@@ -21,7 +21,7 @@ var (
 	variableName = regexp.MustCompile(`^(KAFKA|MOLDAU)_[A-Z0-9_]+$`)
 	jsonField    = regexp.MustCompile(`\bjson:"([^",-][^",]*)`)
 	// boundName looks like a property, but only the simulator knows it.
-	boundName = regexp.MustCompile(`\bbound\.Of\("[^"]*"`)
+	boundName = regexp.MustCompile(`\bbound\.Of(\[[^]]*\])?\("[^"]*"`)
 )
 
 // compareNames compares the names that the services, the connectors and the command line define in
