@@ -3,13 +3,12 @@ package quorum
 import (
 	"bytes"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"
 
 	"github.com/moldau/moldau/broker/raftmeta"
-	"github.com/moldau/moldau/clock/manual"
 )
 
 // TestFeedProperty compares the feed with a plain list of records. For every log end, the feed must
@@ -100,23 +99,13 @@ func TestFeedTrim(t *testing.T) {
 
 // TestFetchExpires checks that a long poll times out.
 func TestFetchExpires(t *testing.T) {
-	clk := manual.New()
-	n := mustStart(t, newFS(), 1, func(c *Config) { c.Clock = clk })
-	defer n.q.Kill()
-	n.register()
-	img := n.holder.Load()
-	response := make(chan kmsg.Response, 1)
-	n.q.Dispatch(fetchRequest(img.Offset()+1, img.Epoch(), 10*time.Second), func(r kmsg.Response) { response <- r })
-	n.call(kmsgDescribe()) // the loop has parked the fetch
-	clk.Advance(9 * time.Second)
-	n.call(kmsgDescribe())
-	select {
-	case <-response:
-		t.Fatal("the fetch returned early")
-	default:
-	}
-	clk.Advance(time.Second)
-	if r := (<-response).(*kmsg.FetchResponse); r.ErrorCode != 0 {
-		t.Fatal(r.ErrorCode)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := startCluster(t).nodes[1]
+		img := n.holder.Load()
+		began := time.Now() // virtual time
+		p := n.fetch(img.Offset()+1, img.Epoch(), 10*time.Second)
+		if waited := time.Since(began); waited != 10*time.Second || p.ErrorCode != 0 {
+			t.Fatalf("the fetch returned after %s with error code %d", waited, p.ErrorCode)
+		}
+	})
 }
