@@ -3,6 +3,7 @@ package broker_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -94,30 +95,81 @@ func TestTierReplacesACleanedMarker(t *testing.T) {
 	}
 }
 
-// Offset 1 is removed, and the next record is in another object, which needs the whole cache. A fetch does not
-// wait for a second load while another partition has records.
+// sparseTopic is the compacted topic "t" on a node whose read cache holds one object.
+type sparseTopic struct{ *tierWorld }
+
+func newSparseTopic(t *testing.T, settings ...string) sparseTopic {
+	w := sparseTopic{newSerialTierCluster(t, config.Property{Name: "log.cleaner.backoff.ms", Value: "100"}, config.Property{Name: "moldau.tier.cache.bytes", Value: "1024"})}
+	w.tuning.DeadBytesMin = 1
+	w.restart()
+	w.createTopic("t", 2, append(settings, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0", "internal.segment.bytes=1700")...)
+	return w
+}
+
+// upload enables tiering, and waits until partition 0 starts at localStart on disk. Partition 1 gets a record
+// that stays on disk, so that a fetch of both partitions does not wait for a second load.
+func (w sparseTopic) upload(localBytes int, localStart int64) {
+	w.alterTopic("cleanup.policy=delete", "remote.storage.enable=true", fmt.Sprint("local.retention.bytes=", localBytes))
+	w.awaitOffset(replica.TimestampEarliestLocal, localStart)
+	w.write(1, "local", []byte{0})
+}
+
+func (w sparseTopic) write(partition int32, key string, value []byte) {
+	r := w.produce("t", partition, -1, encoded(w.t, batch.BuilderOptions{}, batch.NewRecord{Timestamp: w.base, Key: []byte(key), Value: value}))
+	if r.ErrorCode != 0 {
+		w.t.Fatal(r)
+	}
+}
+
+// firstBatch fetches partition 0 from an offset, together with partition 1.
+func (w sparseTopic) firstBatch(offset int64) (batch.Header, error) {
+	h, _, _, err := batch.Next(w.fetchPartitions(1<<20, 100, offset, 0)[0].RecordBatches)
+	return h, err
+}
+
+// Offset 1 is removed, and the next record is in another object.
 func TestGapInTheStoreWithAFullCache(t *testing.T) {
 	onVirtualClock(t, func(t *testing.T) {
-		w := newSerialTierCluster(t, config.Property{Name: "log.cleaner.backoff.ms", Value: "100"}, config.Property{Name: "moldau.tier.cache.bytes", Value: "1024"})
-		w.restart()
-		w.createTopic("t", 2, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0", "internal.segment.bytes=1750")
-		write := func(partition int32, key string, size int) {
-			r := w.produce("t", partition, -1, encoded(t, batch.BuilderOptions{}, batch.NewRecord{Timestamp: w.base, Key: []byte(key), Value: make([]byte, size)}))
-			if r.ErrorCode != 0 {
-				t.Fatal(r)
-			}
-		}
-		write(1, "local", 1)
-		write(0, "a", 100)
-		write(0, "b", 100)
-		write(0, "b", 1600)
-		write(0, "c", 1600)
+		w := newSparseTopic(t)
+		w.write(0, "a", make([]byte, 100))
+		w.write(0, "b", make([]byte, 100))
+		w.write(0, "b", make([]byte, 1600))
+		w.write(0, "c", make([]byte, 1600))
 		w.eventually("the compaction", func() bool { return w.nodes[1].events.has("log-cleaned topic=t partition=0 end=3") })
-		w.alterTopic("cleanup.policy=delete", "remote.storage.enable=true", "local.retention.bytes=0")
-		w.awaitOffset(replica.TimestampEarliestLocal, 3)
+		w.upload(0, 3)
 		w.eventually("the record after the gap", func() bool {
-			h, _, _, err := batch.Next(w.fetchPartitions(1<<20, 100, 1, 0)[0].RecordBatches)
+			h, err := w.firstBatch(1)
 			return err == nil && h.BaseOffset == 2
 		})
 	})
+}
+
+// Offsets 1 and 2 are removed, and each offset has its own segment.
+func TestEndOfTheStoreWithAFullCache(t *testing.T) {
+	for _, c := range []struct {
+		name               string
+		localBytes         int
+		localStart, offset int64
+	}{
+		{"after the last record", 0, 3, 1},
+		{"at the last offset", 0, 3, 2},
+		{"before the disk", batch.HeaderSize, 2, 1},
+		{"on the disk", batch.HeaderSize, 2, 2},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			onVirtualClock(t, func(t *testing.T) {
+				w := newSparseTopic(t, "delete.retention.ms=5000", "max.compaction.lag.ms=1000")
+				w.write(0, "a", make([]byte, 1600))
+				w.write(0, strings.Repeat("b", 1600), nil)
+				w.write(0, strings.Repeat("c", 1600), nil)
+				ends := func() bool {
+					h, err := w.firstBatch(c.offset)
+					return err == nil && h.BaseOffset == 0 && h.NextOffset() == 3 && h.Count == 1 && h.LeaderEpoch == 0
+				}
+				w.eventually("the removal of the tombstones", ends)
+				w.upload(c.localBytes, c.localStart)
+				w.eventually("the last record, extended to the end", ends)
+			})
+		})
+	}
 }

@@ -58,20 +58,27 @@ func (p *fetchPartition) isLocal() bool {
 func (c *fetchCall) readPartition(p *fetchPartition, budget *responseBudget) {
 	c.log.p = p
 	c.log.prepared = p.offset
+	root, progress := c.resume(p)
 	plan := p.plan(budget)
 	var resp consumerread.Response
 	var err error
 	if p.isRemote() { // the next record may be on disk
 		plan.UpTo = c.upperBound(p)
-		c.log.prepared = c.remoteStart(p)
+		c.log.prepared = c.remoteStart(p, progress)
 		plan.Start = seglog.Unknown()
 		plan.End = seglog.Unknown()
 	}
 	if c.req.exact {
 		resp, err = consumerread.ReadExact(&c.log, plan)
 	} else {
-		fetch := consumerread.Fetch{Version: c.req.Version, LogStart: p.result.LogStart, SkippedTo: c.log.prepared}
+		fetch := consumerread.Fetch{Version: c.req.Version, LogStart: p.result.LogStart, Progress: progress}
+		if p.isRemote() {
+			fetch.FinalTo = root.End
+		}
 		resp, err = consumerread.Read(&c.log, plan, fetch, &c.h.fetchMemory)
+		if resp.Extent == nil && root != nil && resp.Progress != progress {
+			c.h.cfg.Tier.Reader().NoteProgress(root, p.offset, resp.Progress)
+		}
 	}
 	if err != nil {
 		p.code = readError(err)
@@ -152,9 +159,6 @@ func (l *consumerLog) readTier(root *metarecord.Root, plan seglog.ReadPlan) (*ex
 	ext, err := reader.ReadWithin(root, plan, l.loadWait())
 	if err != nil {
 		return nil, errTierRead
-	}
-	if ext == nil && plan.From > l.prepared {
-		reader.NoteSkipped(root, l.p.offset, plan.From)
 	}
 	return ext, nil
 }

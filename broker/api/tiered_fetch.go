@@ -4,8 +4,10 @@ import (
 	"errors"
 	"time"
 
+	"github.com/moldau/moldau/broker/internal/consumerread"
 	"github.com/moldau/moldau/broker/internal/tier/remote"
 	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/broker/metarecord"
 )
 
 // This file serves the partitions of a fetch whose offsets are only in the object store.
@@ -28,7 +30,8 @@ func (c *fetchCall) prepareRemote() (ready, loading bool) {
 		if left < 0 {
 			left = max(c.h.responseBudget(c.req.maxBytes).left, 1)
 		}
-		cached, err := c.h.cfg.Tier.Reader().Prepare(p.result.Remote, c.remoteStart(p), c.loaded)
+		root, progress := c.resume(p)
+		cached, err := c.h.cfg.Tier.Reader().Prepare(root, c.remoteStart(p, progress), c.loaded)
 		if err != nil { // never OFFSET_OUT_OF_RANGE, on which consumers skip records
 			p.code, ready = kafka.ErrKafkaStorageError, true
 			continue
@@ -41,12 +44,25 @@ func (c *fetchCall) prepareRemote() (ready, loading bool) {
 	return ready, loading
 }
 
-// remoteStart returns the first offset that the fetch reads from the object store.
-func (c *fetchCall) remoteStart(p *fetchPartition) int64 {
-	if c.req.exact {
-		return p.offset
+// resume returns the root of a partition, or nil, and the progress of earlier fetches from the same offset.
+// A fetch from disk can have progress too, because the last record before its offset may be in the object store.
+func (c *fetchCall) resume(p *fetchPartition) (*metarecord.Root, consumerread.Progress) {
+	root := p.result.Remote
+	if root == nil {
+		if state := c.img.Partition(p.handle.ID); state != nil {
+			root = state.Root
+		}
 	}
-	return c.h.cfg.Tier.Reader().Resume(p.result.Remote, p.offset, c.upperBound(p))
+	if root == nil || c.req.exact {
+		return root, consumerread.Progress{}
+	}
+	return root, c.h.cfg.Tier.Reader().Resume(root, p.offset, c.upperBound(p))
+}
+
+// remoteStart returns the first offset that the fetch reads from the object store.
+func (c *fetchCall) remoteStart(p *fetchPartition, progress consumerread.Progress) int64 {
+	root := p.result.Remote
+	return progress.Needs(p.offset, root.Start, min(root.End, c.upperBound(p)))
 }
 
 // upperBound returns the offset after the last one that the fetch may return.
@@ -74,7 +90,7 @@ func (c *fetchCall) awaitsRebuild(p *fetchPartition) bool {
 	if p.code != kafka.ErrNone || answer.Available > 0 || answer.Remote != nil || answer.Diverging.Epoch >= 0 {
 		return false
 	}
-	if p.offset >= answer.HighWatermark || (c.req.committed && p.offset >= answer.LastStable) {
+	if p.offset >= c.upperBound(p) {
 		return false
 	}
 	state := c.img.Partition(p.handle.ID)

@@ -64,7 +64,7 @@ func (h *Handle) FreeSpace() {
 	}})
 }
 
-// updateKept tells a replica which uploaded segments it must keep. It must precede each step that removes
+// updateKept sets the uploaded segments that a replica must keep. It must precede each step that removes
 // segments, because an earlier limit may allow the removal of the only copy.
 func (s *Shard) updateKept(h *Handle) {
 	if s.keepsUploaded != nil {

@@ -111,7 +111,7 @@ func reverted() []Plant {
 		{
 			Name: "tiered-gap-searched-again", Scenario: "tiered", By: []string{"deadlines"}, Duration: 30 * time.Second,
 			About: "each fetch of a removed offset needs all blocks up to the next record, which a full cache never has together",
-			Edits: []Edit{{tierDir + "remote/skips.go", "Reader.Resume", "!noted ||", "noted || !noted ||"}},
+			Edits: []Edit{{tierDir + "remote/progress.go", "Reader.Resume", "!noted ||", "noted || !noted ||"}},
 		},
 	}
 }

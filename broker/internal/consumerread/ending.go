@@ -22,7 +22,7 @@ const (
 // batch has the leader epoch of the last offset, with which consumers validate their position (KIP-320).
 func (r *read) ending() (Response, error) {
 	plan := r.plan
-	plan.From = r.from
+	plan.From = r.from - r.progress.Back
 	plan.Start = seglog.Unknown()
 	plan.MaxBytes = 0
 	plan.AtLeastOne = true
@@ -32,6 +32,7 @@ func (r *read) ending() (Response, error) {
 			break
 		}
 		if ext == nil {
+			r.progress.Back = r.from - plan.From
 			return Response{}, nil
 		}
 		last, err := r.describe(ext)

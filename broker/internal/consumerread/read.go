@@ -35,23 +35,31 @@ type Response struct {
 	Extent *logdir.Extent
 	// From and To delimit the offsets whose aborted transactions the response must list. To is exclusive.
 	From, To int64
+	// Progress lets another read continue if there is no extent.
+	Progress Progress
 }
 
 // Fetch holds the inputs of a read other than its range.
 type Fetch struct {
 	Version  int16 // of the request
 	LogStart int64
-	// SkippedTo is the offset up to which an earlier read from the same offset has skipped all batches, or 0.
-	// It must be below the upper bound.
-	SkippedTo int64
+	// FinalTo is the offset below which the log cannot be truncated. No progress is kept beyond it, because a
+	// later read would skip the records that replace the truncated ones.
+	FinalTo  int64
+	Progress Progress // of an earlier read from the same offset
 }
 
 // Read returns the response to a consumer's fetch. It reads no batch if the log knows that the range
 // is dense. memory provides the buffers for other ranges.
 func Read(log Log, plan seglog.ReadPlan, f Fetch, memory *responsemem.Pool) (Response, error) {
-	r := read{log: log, plan: plan, fetch: f, memory: memory, from: plan.From}
-	r.plan.From = max(plan.From, f.SkippedTo)
-	return r.run()
+	r := read{log: log, plan: plan, fetch: f, memory: memory, from: plan.From, epoch: f.Progress.Epoch, progress: f.Progress}
+	if f.Progress.SkippedTo > plan.From {
+		r.plan.From = f.Progress.SkippedTo
+		r.plan.Start = seglog.Unknown()
+	}
+	resp, err := r.run()
+	resp.Progress = r.progress
+	return resp, err
 }
 
 // ReadExact is like Read, but returns the batches as they are stored.
@@ -72,6 +80,8 @@ type read struct {
 	memory *responsemem.Pool
 	from   int64 // the fetch offset
 	epoch  int32 // leader epoch of the last skipped batch
+
+	progress Progress
 }
 
 func (r *read) run() (Response, error) {
@@ -97,6 +107,10 @@ func (r *read) run() (Response, error) {
 		ext.Release()
 		if err != nil {
 			return Response{}, err
+		}
+		if r.plan.From <= r.fetch.FinalTo {
+			r.progress.SkippedTo = r.plan.From
+			r.progress.Epoch = r.epoch
 		}
 		seeking = !found
 	}

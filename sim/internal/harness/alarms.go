@@ -27,14 +27,14 @@ const missingKey = "encryption key is not available"
 // fullAlarmsFor is how long a node may report a write that has found no space.
 const fullAlarmsFor = 8 * time.Second
 
-// harmlessMarks lists the marks of a disk that change no data and fail no call, or only for lack of space.
+// harmlessMarks lists the marks of a disk that change no data and fail no call, or only on a full disk.
 var harmlessMarks = [...]string{simfs.Slow.String(), "hang", "full", "direct", "nodirect"}
 
 // diskRecord is what has happened to a node's disk.
 type diskRecord struct {
 	// unsound means that the disk may have kept a part of a write, which can be found at any later time.
 	unsound bool
-	// fullUntil is the time until which a lack of space explains an alarm.
+	// fullUntil is the time until which a full disk explains an alarm.
 	fullUntil int64
 }
 

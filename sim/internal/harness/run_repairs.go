@@ -35,7 +35,7 @@ func (r *run) rotted(b RottenBatch) {
 	r.recordPartitionEvent(history.Event{Kind: history.EventDamage, Node: b.Node, Name: history.SparedCopies}, b.PartitionKey)
 }
 
-// noteRepair tells the checkers if a repair has removed the last corruption of a partition. Corruption that no
+// noteRepair informs the checkers if a repair has removed the last corruption of a partition. Corruption that no
 // checksum covers never ends, because a follower or the object store may have copied it.
 func (r *run) noteRepair(e event.Event) {
 	if e.Kind() != "corruption-repaired" {

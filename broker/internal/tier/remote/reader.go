@@ -8,6 +8,7 @@ import (
 
 	"github.com/moldau/moldau/broker/batch"
 	"github.com/moldau/moldau/broker/event"
+	"github.com/moldau/moldau/broker/internal/consumerread"
 	"github.com/moldau/moldau/broker/internal/seal"
 	"github.com/moldau/moldau/broker/internal/tier/format"
 	"github.com/moldau/moldau/broker/metaimage"
@@ -58,7 +59,7 @@ type Reader struct {
 	blocks   blocks
 	locating map[position]*waiters // offsets whose block is not known yet
 	failures []failure             // oldest first
-	skips    map[position]int64    // see NoteSkipped
+	progress map[position]consumerread.Progress
 }
 
 type position struct {
@@ -71,7 +72,8 @@ func NewReader(cfg ReaderConfig) *Reader {
 	client := cfg.Catalog.client
 	return &Reader{
 		cfg: cfg, clock: client.Clock, stop: client.Context.Done(), searches: make(chan struct{}, searchesMax),
-		blocks: blocks{capacity: cfg.CacheBytes, logs: map[logID]*cachedLog{}}, locating: map[position]*waiters{}, skips: map[position]int64{},
+		blocks: blocks{capacity: cfg.CacheBytes, logs: map[logID]*cachedLog{}}, locating: map[position]*waiters{},
+		progress: map[position]consumerread.Progress{},
 	}
 }
 
