@@ -98,6 +98,9 @@ func (c *client) do(ctx context.Context, r request) (*http.Response, error) {
 	case errors.Is(err, errNeedsMD5):
 		c.needsMD5.Store(true)
 		return c.send(ctx, r, used)
+	case errors.Is(err, object.ErrDenied) && r.method == http.MethodPut && c.compatible:
+		// MinIO denies an upload if a concurrent deletion removes the empty directory of its prefix.
+		return c.send(ctx, r, used)
 	case errors.Is(err, object.ErrCredentials):
 		// The credentials may have been revoked early, or replaced in a file.
 		awsconfig.Expire(c.credentials)

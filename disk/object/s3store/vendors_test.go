@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/moldau/moldau/disk/object"
@@ -100,5 +101,22 @@ func TestUploadThatReadersVerifyHasNoHashes(t *testing.T) {
 	const want = "UNSIGNED-PAYLOAD UNSIGNED-PAYLOAD UNSIGNED-PAYLOAD1B2M2Y8AsgTpgAmY7PhCfg=="
 	if err != nil || strings.Join(hashes, " ") != want {
 		t.Errorf("got %v and the hashes %q", err, hashes)
+	}
+}
+
+func TestDeniedUploadIsRepeatedOnce(t *testing.T) {
+	isolate(t)
+	for _, denials := range []int32{1, 2} {
+		var requests atomic.Int32
+		s := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("ETag", "1")
+			if requests.Add(1) <= denials {
+				fail(w, http.StatusForbidden, "AccessDenied", "")
+			}
+		})
+		err := s.Put(t.Context(), "a", []byte("x"))
+		if denied := errors.Is(err, object.ErrDenied); denied != (denials == 2) || !denied && err != nil || requests.Load() != 2 {
+			t.Errorf("%d denials: got %v after %d requests", denials, err, requests.Load())
+		}
 	}
 }
