@@ -139,3 +139,11 @@ func TestExceptionsMatchWholeLines(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestNamesOfBoundsAreNotProperties(t *testing.T) {
+	items := set{}
+	addNames([]byte(`f(bound.Of("fetch.first", 1), bound.Of[int32]("fetch.second", 1), "fetch.max.bytes")`), items)
+	if want := (set{"property or file fetch.max.bytes": true}); !maps.Equal(items, want) {
+		t.Errorf("got %v, want %v", items, want)
+	}
+}
