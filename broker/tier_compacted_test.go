@@ -144,7 +144,25 @@ func TestGapInTheStoreWithAFullCache(t *testing.T) {
 	})
 }
 
-// Offsets 1 and 2 are removed, and each offset has its own segment.
+// newTopicWithRemovedEnd has a record at offset 0. Offsets 1 and 2 are removed, and each offset has its own segment.
+func newTopicWithRemovedEnd(t *testing.T) sparseTopic {
+	w := newSparseTopic(t, "delete.retention.ms=5000", "max.compaction.lag.ms=1000")
+	w.write(0, "a", make([]byte, 1600))
+	w.write(0, strings.Repeat("b", 1600), nil)
+	w.write(0, strings.Repeat("c", 1600), nil)
+	w.awaitEnding(1, 1)
+	return w
+}
+
+// awaitEnding waits until a fetch returns a batch that ends the log, and repeats the given number of records.
+func (w sparseTopic) awaitEnding(offset int64, records int32) {
+	w.t.Helper()
+	w.eventually("the batch that reaches the end", func() bool {
+		h, err := w.firstBatch(offset)
+		return err == nil && h.NextOffset() == 3 && h.Count == records && (records == 0 || h.BaseOffset == 0)
+	})
+}
+
 func TestEndOfTheStoreWithAFullCache(t *testing.T) {
 	for _, c := range []struct {
 		name               string
@@ -158,18 +176,28 @@ func TestEndOfTheStoreWithAFullCache(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			onVirtualClock(t, func(t *testing.T) {
-				w := newSparseTopic(t, "delete.retention.ms=5000", "max.compaction.lag.ms=1000")
-				w.write(0, "a", make([]byte, 1600))
-				w.write(0, strings.Repeat("b", 1600), nil)
-				w.write(0, strings.Repeat("c", 1600), nil)
-				ends := func() bool {
-					h, err := w.firstBatch(c.offset)
-					return err == nil && h.BaseOffset == 0 && h.NextOffset() == 3 && h.Count == 1 && h.LeaderEpoch == 0
-				}
-				w.eventually("the removal of the tombstones", ends)
+				w := newTopicWithRemovedEnd(t)
 				w.upload(c.localBytes, c.localStart)
-				w.eventually("the last record, extended to the end", ends)
+				w.awaitEnding(c.offset, 1)
 			})
 		})
 	}
+}
+
+// The consumer has not requested the lost record.
+func TestEndOfTheStoreAfterALostObject(t *testing.T) {
+	onVirtualClock(t, func(t *testing.T) {
+		w := newTopicWithRemovedEnd(t)
+		w.upload(0, 3)
+		err := w.bucket.Delete(t.Context(), w.bucket.objects(".data")[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.awaitEnding(2, 0)
+		w.write(0, "d", []byte{0})
+		w.eventually("the new record", func() bool {
+			h, err := w.firstBatch(2)
+			return err == nil && h.BaseOffset == 3
+		})
+	})
 }

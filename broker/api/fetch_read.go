@@ -64,7 +64,7 @@ func (c *fetchCall) readPartition(p *fetchPartition, budget *responseBudget) {
 	var err error
 	if p.isRemote() { // the next record may be on disk
 		plan.UpTo = c.upperBound(p)
-		c.log.prepared = c.remoteStart(p, progress)
+		c.log.prepared = max(p.offset, progress.SkippedTo)
 		plan.Start = seglog.Unknown()
 		plan.End = seglog.Unknown()
 	}

@@ -31,7 +31,11 @@ func (c *fetchCall) prepareRemote() (ready, loading bool) {
 			left = max(c.h.responseBudget(c.req.maxBytes).left, 1)
 		}
 		root, progress := c.resume(p)
-		cached, err := c.h.cfg.Tier.Reader().Prepare(root, c.remoteStart(p, progress), c.loaded)
+		if progress.SkippedTo >= min(root.End, c.upperBound(p)) { // the store has no record for this consumer
+			ready = true
+			continue
+		}
+		cached, err := c.h.cfg.Tier.Reader().Prepare(root, max(p.offset, progress.SkippedTo), c.loaded)
 		if err != nil { // never OFFSET_OUT_OF_RANGE, on which consumers skip records
 			p.code, ready = kafka.ErrKafkaStorageError, true
 			continue
@@ -57,12 +61,6 @@ func (c *fetchCall) resume(p *fetchPartition) (*metarecord.Root, consumerread.Pr
 		return root, consumerread.Progress{}
 	}
 	return root, c.h.cfg.Tier.Reader().Resume(root, p.offset, c.upperBound(p))
-}
-
-// remoteStart returns the first offset that the fetch reads from the object store.
-func (c *fetchCall) remoteStart(p *fetchPartition, progress consumerread.Progress) int64 {
-	root := p.result.Remote
-	return progress.Needs(p.offset, root.Start, min(root.End, c.upperBound(p)))
 }
 
 // upperBound returns the offset after the last one that the fetch may return.

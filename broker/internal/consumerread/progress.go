@@ -10,11 +10,3 @@ type Progress struct {
 	// Back is the distance from the fetch offset at which the backward search for the last record continues.
 	Back int64
 }
-
-// Needs returns the offset in [start, end) that a read from the offset from needs next.
-func (p Progress) Needs(from, start, end int64) int64 {
-	if p.SkippedTo < end {
-		return max(from, p.SkippedTo)
-	}
-	return max(from-p.Back, start)
-}
