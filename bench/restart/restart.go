@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/moldau/moldau/bench/load"
@@ -68,15 +69,17 @@ func (c *Config) start(data string, ready func(*peer.Server) error) (*peer.Serve
 	if err != nil {
 		return nil, r, err
 	}
+	finished := childrenCPU()
 	server, err := c.Start(data)
 	if err != nil {
 		return nil, r, err
 	}
+	formatting := childrenCPU() - finished
 	if err = server.Await(serveTimeout, pollEvery, func() error { return metadata(server) }); err == nil {
 		r.MetadataMs = ms(time.Since(server.Exec))
 		if err = ready(server); err == nil {
 			r.ServedMs = ms(time.Since(server.Exec))
-			err = c.account(server, before, &r)
+			err = c.account(server, before, formatting, &r)
 		}
 	}
 	if err != nil {
@@ -86,9 +89,16 @@ func (c *Config) start(data string, ready func(*peer.Server) error) (*peer.Serve
 	return server, r, nil
 }
 
+// childrenCPU returns the CPU time of this process's finished children.
+func childrenCPU() time.Duration {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_CHILDREN, &usage) // fails only for invalid arguments
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
+
 // account fills in memory usage and the background CPU share. The server started after the first
-// reading, so all of its CPU time falls into the interval.
-func (c *Config) account(server *peer.Server, before proc.Reading, r *Result) error {
+// reading, so all of its CPU time falls into the interval. So does that of Kafka's format step.
+func (c *Config) account(server *peer.Server, before proc.Reading, formatting time.Duration, r *Result) error {
 	after, err := proc.Real().Read(time.Now, 0, os.Getpid())
 	if err != nil {
 		return err
@@ -102,7 +112,7 @@ func (c *Config) account(server *peer.Server, before proc.Reading, r *Result) er
 		return err
 	}
 	r.RSSBytes = m.RSS
-	r.OthersShare = after.Since(before).Without(p.CPU).OthersShare
+	r.OthersShare = after.Since(before).Without(p.CPU + formatting).OthersShare
 	r.TooBusy = r.OthersShare > c.OthersMax
 	return nil
 }
