@@ -287,7 +287,14 @@ func TestConsumerGroupOfAllClients(t *testing.T) {
 
 // checkRecordsWithKafka decodes __consumer_offsets with kafka-dump-log.
 func (r *groupRun) checkRecordsWithKafka(o others) {
+	r.until("all replicas are in sync", func() bool {
+		lagging, err := node.Whole(r.ctx, r.client, "__consumer_offsets")
+		return err == nil && lagging == ""
+	})
 	segment := filepath.Join(r.cluster.Node(1).Data, "__consumer_offsets-0", "00000000000000000000.log")
+	if err := r.cluster.Stop(1); err != nil { // a running node's segment can end with an unfinished batch
+		r.t.Fatal(err)
+	}
 	out := o.jars.DumpLogSegments(r.t, "--offsets-decoder", "--files", segment)
 	if _, problem, failed := strings.Cut(out, "Error at offset"); failed {
 		r.t.Fatalf("Kafka cannot decode the record at offset%.500s", problem)
