@@ -159,7 +159,7 @@ func (w sparseTopic) awaitEnding(offset int64, records int32) {
 	w.t.Helper()
 	w.eventually("the batch that reaches the end", func() bool {
 		h, err := w.firstBatch(offset)
-		return err == nil && h.NextOffset() == 3 && h.Count == records && (records == 0 || h.BaseOffset == 0)
+		return err == nil && h.NextOffset() == 3 && h.LeaderEpoch == 0 && h.Count == records && (records == 0 || h.BaseOffset == 0)
 	})
 }
 
