@@ -22,7 +22,7 @@ func (b *Broker) newProber() *prober.Prober {
 		CutOff:        set.CutOff,
 		Image:         b.holder.Load,
 		Answered:      func() clock.Mono { return b.uplink.Contact().Answered },
-		Silent:        func() []int32 { return b.fetcher.Silent() },
+		Silent:        func() []int32 { return append(b.fetcher.Silent(), b.courier.Silent()...) },
 		Disks:         b.disks,
 		Demotable:     func(img *metaimage.Image) bool { return config.ResolveDemotion(b.layers(img, "")) },
 		OnUnreachable: func(broker int32) { b.courier.Abort(broker) },

@@ -63,6 +63,7 @@ type Courier struct {
 	closed bool
 	queues map[route]*queue
 	conns  []brokerConn
+	sent   []sentRequest    // those without a response
 	image  *metaimage.Image // of the last call to Apply
 
 	removeOnEnd func()
@@ -143,9 +144,11 @@ func (c *Courier) work(to int32, l *queue) {
 			e.done(resp)
 			continue
 		}
+		sent := c.noteSent(to)
 		resp, client, err := c.roundTrip(to, c.reuse(l), e.req)
 		now := c.now()
 		c.mu.Lock()
+		c.noteEnded(sent)
 		if err == nil {
 			l.idle = append(l.idle, idleConn{client, now})
 		} else if client != nil {

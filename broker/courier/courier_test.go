@@ -3,6 +3,7 @@ package courier
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -58,16 +59,21 @@ func (c *peerConn) Read(b []byte) (int, error) {
 	return c.responses.Read(b)
 }
 
-// An idle connection that the network has dropped delays a request by one second, but the request
-// still succeeds. A working connection is reused.
-func TestSilentConnection(t *testing.T) {
-	registered := metarecord.NewRegisterBroker()
-	registered.BrokerID, registered.EndPoints = 2, []metarecord.BrokerEndpoint{{Name: "IN", Host: "two", Port: 9092}}
-	registered.Fenced = false
-	image, _, err := metaimage.New("cluster").Apply([]metarecord.Record{registered}, 0, 1)
+// imageOf returns the metadata of a cluster that has broker 2.
+func imageOf(t *testing.T, fenced bool) *metaimage.Image {
+	b := metarecord.NewRegisterBroker()
+	b.BrokerID, b.Fenced, b.EndPoints = 2, fenced, []metarecord.BrokerEndpoint{{Name: "IN", Host: "two", Port: 9092}}
+	image, _, err := metaimage.New("cluster").Apply([]metarecord.Record{b}, 0, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return image
+}
+
+// An idle connection that the network has dropped delays a request by one second, but the request
+// still succeeds. A working connection is reused.
+func TestSilentConnection(t *testing.T) {
+	image := imageOf(t, false)
 	p := &peer{clock: manual.New()}
 	c := New(Config{NodeID: 1, Network: p, Clock: p.clock, Listener: "IN", Timeout: 30 * time.Second, Image: func() *metaimage.Image { return image }})
 	defer c.Close()
@@ -90,16 +96,7 @@ func TestSilentConnection(t *testing.T) {
 // A request to a broker that never responds fails as soon as that broker is fenced.
 func TestFencedBrokerEndsItsRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		imageOf := func(fenced bool) *metaimage.Image {
-			b := metarecord.NewRegisterBroker()
-			b.BrokerID, b.Fenced, b.EndPoints = 2, fenced, []metarecord.BrokerEndpoint{{Name: "IN", Host: "two", Port: 9092}}
-			image, _, err := metaimage.New("cluster").Apply([]metarecord.Record{b}, 0, 1)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return image
-		}
-		network, serving := memnet.New(sysclock.New()), imageOf(false)
+		network, serving := memnet.New(sysclock.New()), imageOf(t, false)
 		silent, err := network.Listen("two:9092")
 		if err != nil {
 			t.Fatal(err)
@@ -117,7 +114,7 @@ func TestFencedBrokerEndsItsRequests(t *testing.T) {
 		defer conn.Close()
 		for _, fenced := range []bool{false, true} {
 			synctest.Wait()
-			c.Apply(imageOf(fenced))
+			c.Apply(imageOf(t, fenced))
 			if synctest.Wait(); (len(done) == 1) != fenced {
 				t.Fatalf("fenced=%t: %d requests have ended", fenced, len(done))
 			}
@@ -125,11 +122,40 @@ func TestFencedBrokerEndsItsRequests(t *testing.T) {
 
 		// A paused broker still accepts connections.
 		<-done
-		serving = imageOf(true)
+		serving = imageOf(t, true)
 		c.Send(2, kmsg.NewPtrWriteTxnMarkersRequest(), func(resp kmsg.Response) { done <- resp })
 		synctest.Wait()
 		if len(done) == 0 {
 			t.Error("a later request waits for the fenced broker")
 		}
+	})
+}
+
+func TestBrokerIsSilentWhileAResponseIsOverdue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network, image, now := memnet.New(sysclock.New()), imageOf(t, false), manual.New()
+		listener, err := network.Listen("two:9092")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer listener.Close()
+		c := New(Config{NodeID: 1, Network: network, Clock: now, Listener: "IN", Timeout: time.Hour, Image: func() *metaimage.Image { return image }})
+		defer c.Close()
+		want := func(when string, brokers ...int32) {
+			t.Helper()
+			synctest.Wait()
+			got := c.Silent()
+			if !slices.Equal(got, brokers) {
+				t.Errorf("%s: the silent brokers are %v, want %v", when, got, brokers)
+			}
+		}
+		for range 2 {
+			c.Send(2, kmsg.NewPtrAddPartitionsToTxnRequest(), func(kmsg.Response) {})
+		}
+		want("after the requests")
+		now.Advance(overdueAfter + 1)
+		want("after a second", 2)
+		c.Abort(2)
+		want("after the requests have ended")
 	})
 }

@@ -113,5 +113,10 @@ func reverted() []Plant {
 			About: "each fetch of a removed offset needs all blocks up to the next record, which a full cache never has together",
 			Edits: []Edit{{tierDir + "remote/progress.go", "Reader.Resume", "!noted ||", "noted || !noted ||"}},
 		},
+		{
+			Name: "former-coordinator-not-probed", Scenario: "degraded-minority", By: []string{"liveness"}, Duration: 30 * time.Second,
+			About: "a verification waits for the full timeout if its former coordinator is unreachable and leads no partition",
+			Edits: []Edit{{"broker/prober.go", "Broker.newProber", "append(b.fetcher.Silent(), b.courier.Silent()...)", "b.fetcher.Silent()"}},
+		},
 	}
 }

@@ -39,7 +39,7 @@ type Config struct {
 	Image func() *metaimage.Image
 	// Answered returns the time of the last response from an active controller.
 	Answered func() clock.Mono
-	// Silent returns the leaders that do not respond to this broker's fetches.
+	// Silent returns the brokers that do not respond to this broker's fetches or other requests.
 	Silent func() []int32
 	// Disks returns the open log directories, always in the same order.
 	Disks func() []Disk
