@@ -26,5 +26,26 @@ func consumerReads() []Plant {
 			About: "a response lists the aborted transactions of the offsets that it has skipped",
 			Edits: []Edit{{dir + "read.go", "read.respond", "From: r.plan.From", "From: r.from"}},
 		},
+		{
+			Name: "tiered-end-searched-again", By: []string{"TestEndOfTheStoreWithAFullCache"},
+			About: "each fetch at the end of a tiered log searches for the last record again, in blocks that a full cache never has together",
+			Edits: []Edit{{dir + "ending.go", "read.ending", "r.from - r.progress.Back", "r.from"}},
+		},
+		{
+			Name: "earlier-lost-object-fails-fetch", By: []string{"TestEndOfTheStoreAfterALostObject"},
+			About: "a fetch at the end of a tiered log fails if an object before its offset is lost",
+			Edits: []Edit{
+				{"broker/api/tiered_fetch.go", "fetchCall.prepareRemote", "progress.SkippedTo >= min(root.End, c.upperBound(p))", "false"},
+				{"broker/api/tiered_fetch.go", "fetchCall.prepareRemote", "max(p.offset, progress.SkippedTo)", "c.remoteStart(p, progress)"},
+				{"broker/api/fetch_read.go", "fetchCall.readPartition", "max(p.offset, progress.SkippedTo)", "c.remoteStart(p, progress)"},
+				{"broker/api/tiered_fetch.go", "fetchCall.upperBound", "func (c *fetchCall) upperBound(", `func (c *fetchCall) remoteStart(p *fetchPartition, progress consumerread.Progress) int64 {
+	if progress.SkippedTo < min(p.result.Remote.End, c.upperBound(p)) {
+		return max(p.offset, progress.SkippedTo)
+	}
+	return max(p.offset-progress.Back, p.result.Remote.Start)
+}
+func (c *fetchCall) upperBound(`},
+			},
+		},
 	}
 }

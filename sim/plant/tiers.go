@@ -87,6 +87,11 @@ func Directed() []Plant {
 			Edits: []Edit{{tierDir + "policy/retention.go", "StartWithoutStore", "if l.Segments[i].Size == 0 ||", "if l.Segments[i].Size >= 0 ||"}},
 		},
 		{
+			Name: "full-disk-removes-only-copy", By: []string{"TestLostObjectKeepsItsSegmentBeforeTheFirstTick"},
+			About: "a full disk removes the segment of a lost object before the shard has limited such removals",
+			Edits: []Edit{{"broker/shard/tier.go", "Handle.FreeSpace", "s.updateKept(h)", ""}},
+		},
+		{
 			Name: "tier-load-ends-with-fetch", By: []string{"TestTierLoadOutlivesItsFetch"},
 			About: "a download is abandoned with its fetch, and the next fetch starts it again (Aiven's plugin #404)",
 			Edits: []Edit{{
