@@ -17,7 +17,7 @@
 //	                  ├─> liveness     progress after healing, leaked resources
 //	                  ├─> quorum       one metadata log, and one image at each offset
 //	                  ├─> replication  leaders, ISR, ELR, truncation, durability
-//	                  ├─> shares       queues: no loss, one holder, final acknowledgements
+//	                  ├─> shares       queues: no loss, final acknowledgements
 //	                  ├─> tiers        objects exist, join, and are removed in the end
 //	                  ├─> beliefs      the nodes' memory and files against the truth
 //	                  ├─> causes       each error that a client receives has a cause
@@ -106,12 +106,10 @@
 //
 // This checker detects:
 //   - a partition with two owners in one generation, and generations that decrease;
-//   - accepted commits from older generations or from non-members (classic protocol only, because
-//     KIP-848 epochs are per member and are compared only within a member);
+//   - accepted commits from non-members, or from older generations of the classic protocol;
 //   - fetched offsets that were never committed or were already overwritten;
 //   - a response from a coordinator that is older than a coordinator that has already responded;
-//   - groups that do not converge after healing, in runs whose clients continue until the progress
-//     deadline.
+//   - groups that have not converged when their clients end after healing.
 //
 // As in Kafka, a coordinator that does not yet know of its successor may respond to a fetch from
 // its own state. The checker cannot detect ownership that overlaps in time between two generations,
@@ -193,18 +191,19 @@
 //   - partitions that end with a producer epoch that a completed transaction has closed.
 //
 // The anomalies checker detects reads of aborted or open transactions. The checker assumes that
-// clients compute correct results. It adds the skew of the clocks to the age of a transaction.
+// clients compute correct results. The history must have each timeout (history.EventTxnTimedOut).
 //
 // # shares
 //
 // For a share group that starts at the earliest offset, this checker detects:
 //
 //   - a record that is delivered to a request that started after its acknowledgement was confirmed;
-//   - a record that is delivered to a member while another member provably holds it;
-//   - a record that is neither acknowledged nor at the delivery limit long after healing.
+//   - a record below the group's start offset that is neither acknowledged nor at the delivery limit.
 //
 // A delivery whose response was lost counts toward the limit. Each such fetch may therefore hide
-// one missing delivery.
+// one missing delivery. The checker deadlines requires that the group advances. A history cannot show
+// who holds a lock, because an acknowledgement below the start offset always succeeds. The audits of
+// share partitions and the model of the scenario queues check the locks.
 //
 // # tiers
 //

@@ -32,7 +32,6 @@ func checkTransactions(r *run) {
 // transaction holds the operations of one transaction.
 type transaction struct {
 	name             string
-	began            int64
 	writes           []*history.Op
 	ends             []*history.Op // operations that may have ended it
 	commit           *history.Op   // the acknowledged commit
@@ -56,7 +55,7 @@ type exactlyOnce struct {
 func (x *exactlyOnce) get(name string) *transaction {
 	t := x.txns[name]
 	if t == nil {
-		t = &transaction{name: name, began: never}
+		t = &transaction{name: name}
 		x.txns[name], x.names = t, append(x.names, name)
 	}
 	return t
@@ -66,11 +65,8 @@ func (x *exactlyOnce) add(op *history.Op) {
 	switch {
 	case op.Produce != nil && op.Produce.Txn != "":
 		t := x.get(op.Produce.Txn)
-		t.writes, t.began = append(t.writes, op), min(t.began, op.Invoke)
-	case op.Txn != nil && op.Kind != history.KindEndTxn:
-		t := x.get(op.Txn.Txn)
-		t.began = min(t.began, op.Invoke)
-	case op.Txn != nil:
+		t.writes = append(t.writes, op)
+	case op.Kind == history.KindEndTxn:
 		t := x.get(op.Txn.Txn)
 		if op.Outcome != history.OutcomeFailed {
 			t.ends = append(t.ends, op)
@@ -244,17 +240,16 @@ func (x *exactlyOnce) skipped() {
 }
 
 // closed checks transactions whose end bumped the producer's epoch. Each partition of such a
-// transaction must have moved past the old epoch, so that it rejects late batches. Compacted topics
-// are exempt, because compaction may have removed the marker.
+// transaction must have moved past the old epoch, so that it rejects late batches.
 func (x *exactlyOnce) closed() {
 	type producerAt struct {
 		part history.TopicPartition
 		id   int64
 	}
-	known := map[producerAt]int16{}
+	known := map[producerAt]*history.Event{}
 	for _, e := range x.events {
 		if e.Kind == history.EventProducer && e.Producer != nil {
-			known[producerAt{history.TopicPartition{Topic: e.Topic, Partition: e.Partition}, e.Producer.ID}] = e.Producer.Epoch
+			known[producerAt{history.TopicPartition{Topic: e.Topic, Partition: e.Partition}, e.Producer.ID}] = e
 		}
 	}
 	for _, name := range x.names {
@@ -265,13 +260,20 @@ func (x *exactlyOnce) closed() {
 		}
 		for _, op := range t.writes {
 			key := history.TopicPartition{Topic: op.Topic, Partition: op.Partition}
-			epoch, there := known[producerAt{key, op.Produce.ProducerID}]
-			if p := x.byKey[key]; there && op.OK() && epoch <= op.Produce.ProducerEpoch && x.visible[p] != nil && !p.topic.Compacted {
-				x.violation("epoch-not-closed", []*history.Op{op, t.ends[i]}, "%s ends with producer %d at epoch %d, although transaction %s closed that epoch", p, op.Produce.ProducerID, epoch, name)
+			p, state := x.byKey[key], known[producerAt{key, op.Produce.ProducerID}]
+			if state != nil && op.OK() && state.Producer.Epoch <= op.Produce.ProducerEpoch && x.visible[p] != nil && !p.markerMayBeGone(op, state.Node) {
+				x.violation("epoch-not-closed", []*history.Op{op, t.ends[i]}, "%s ends with producer %d at epoch %d, although transaction %s closed that epoch", p, op.Produce.ProducerID, state.Producer.Epoch, name)
 				return
 			}
 		}
 	}
+}
+
+// markerMayBeGone reports whether a node may have compacted the marker that follows a write. A marker
+// remains for as long as any record of its transaction does.
+func (p *partition) markerMayBeGone(write *history.Op, node int32) bool {
+	_, read := p.final.at(write.Produce.BaseOffset)
+	return p.topic.Compacted && (read == nil || read.Node != node)
 }
 
 // fatalCodes are the errors that are fatal for a transactional producer: INVALID_PRODUCER_EPOCH,
@@ -310,15 +312,15 @@ func (x *exactlyOnce) fenced() {
 			if !slices.Contains(fatalCodes, op.Code) {
 				continue
 			}
-			id := x.producerOf(op)
-			by := owner[id]
+			producer := producerOf(op)
+			by := owner[producer.id]
 			if by == nil {
 				continue
 			}
 			if x.byFormerLeader(op) || x.forgotten(op, inits[by.Producer.TransactionalID]) {
 				continue
 			}
-			if !x.replaced(op, inits[by.Producer.TransactionalID]) && !x.expired(op, t.began, inits[by.Producer.TransactionalID]) {
+			if !x.replaced(op, inits[by.Producer.TransactionalID]) && !x.timedOut(producer, op.Return) {
 				x.violation("fenced-for-nothing", append([]*history.Op{op}, t.ends...), "%s rejected transaction %s with code %d, although its producer was neither replaced nor timed out", x.target(op), name, op.Code)
 			}
 		}
@@ -341,11 +343,11 @@ func (x *exactlyOnce) rejectedEnds(name string) (ops []*history.Op) {
 	return ops
 }
 
-func (x *exactlyOnce) producerOf(op *history.Op) int64 {
+func producerOf(op *history.Op) producerEpoch {
 	if op.Produce != nil {
-		return op.Produce.ProducerID
+		return producerEpoch{op.Produce.ProducerID, op.Produce.ProducerEpoch}
 	}
-	return op.Txn.ProducerID
+	return producerEpoch{op.Txn.ProducerID, op.Txn.ProducerEpoch}
 }
 
 // byFormerLeader reports whether a batch was rejected by a replaced leader, which may have missed a
@@ -355,7 +357,7 @@ func (x *exactlyOnce) byFormerLeader(op *history.Op) bool {
 }
 
 // replaced reports whether another producer may have initialized the transactional ID after the
-// operation's client did.
+// operation's client did. A request without a response may arrive at any later time.
 func (x *exactlyOnce) replaced(op *history.Op, inits []*history.Op) bool {
 	own := -1
 	for i, init := range inits {
@@ -364,7 +366,8 @@ func (x *exactlyOnce) replaced(op *history.Op, inits []*history.Op) bool {
 		}
 	}
 	for i, init := range inits {
-		if i != own && init.Invoke <= op.Return && (own < 0 || !init.OK() || init.Return >= inits[own].Invoke) {
+		unanswered := !init.OK() && init.Code == 0
+		if i != own && init.Invoke <= op.Return && (own < 0 || unanswered || init.Return >= inits[own].Invoke) {
 			return true
 		}
 	}
@@ -384,17 +387,10 @@ func (x *exactlyOnce) forgotten(op *history.Op, inits []*history.Op) bool {
 	return false
 }
 
-// expired reports whether a transaction may have timed out. Clocks may run fast, and a new
-// coordinator measures the timeout from a timestamp that another clock produced.
-func (x *exactlyOnce) expired(op *history.Op, began int64, inits []*history.Op) bool {
-	var behindMs, aheadMs int64
-	for _, e := range x.events {
-		if e.Kind == history.EventClock && e.At <= op.Return {
-			behindMs, aheadMs = max(behindMs, -e.SkewMs), max(aheadMs, e.SkewMs)
-		}
-	}
-	ageMs := (op.Return-began)/1e6 + behindMs + aheadMs
-	return slices.ContainsFunc(inits, func(init *history.Op) bool {
-		return init.Producer.ExpiresNs > 0 && ageMs*10 >= init.Producer.ExpiresNs/1e6*8
+// timedOut reports whether a coordinator has aborted a transaction of a producer's epoch by the given
+// time. The coordinator's audit checks the age of that transaction by the clock that measures it.
+func (x *exactlyOnce) timedOut(by producerEpoch, at int64) bool {
+	return slices.ContainsFunc(x.events, func(e *history.Event) bool {
+		return e.Kind == history.EventTxnTimedOut && e.At <= at && by == producerEpoch{e.Producer.ID, e.Producer.Epoch}
 	})
 }

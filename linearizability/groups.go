@@ -41,8 +41,8 @@ func checkGroups(r *run) {
 		g.owners()
 		g.generations()
 		g.committed()
-		g.converged()
 	}
+	r.converged()
 }
 
 // groupCheck is the checker state for one group. ops is sorted by invocation time.
@@ -159,8 +159,7 @@ func (g *groupCheck) generations() {
 }
 
 // nonMemberCheck returns a function that reports whether a commit's member cannot have belonged to
-// the commit's generation. Under KIP-848 epochs change without an assignment, so the function
-// always returns false.
+// the commit's generation or member epoch.
 func (g *groupCheck) nonMemberCheck() func(commit *history.Op) bool {
 	type membership struct {
 		member     string
@@ -170,9 +169,6 @@ func (g *groupCheck) nonMemberCheck() func(commit *history.Op) bool {
 	for _, op := range g.ops {
 		if op.Kind != history.KindAssign {
 			continue
-		}
-		if op.Group.Consumer {
-			return func(*history.Op) bool { return false }
 		}
 		if at := (membership{op.Group.Member, op.Group.Generation}); taken[at] == nil {
 			taken[at] = op
@@ -308,60 +304,28 @@ func (g *groupCheck) coordinators(part history.TopicPartition, ops []*history.Op
 	})
 }
 
-// converged checks that, after healing and the deadline, the remaining members agree on a
-// generation and own every subscribed partition. It is skipped if the clients were stopped before
-// the deadline, because they may have stopped during a rebalance.
-func (g *groupCheck) converged() {
-	healed := g.healed()
-	if healed == nil || g.h.End < healed.At+healed.DeadlineNs {
+// converged checks that the groups of the healed mark's clients have converged when the clients end.
+func (r *run) converged() {
+	healed := r.healed()
+	if healed == nil {
 		return
 	}
-	if slices.ContainsFunc(g.events, func(e *history.Event) bool {
-		return e.Kind == history.EventClientsEnd && e.At < healed.At+healed.DeadlineNs
-	}) {
-		return
-	}
-	last := map[string]*history.Op{}
-	for _, op := range g.ops {
-		if op.Group == nil || op.Outcome == history.OutcomeFailed || op.Kind == history.KindDeleteGroup {
-			continue
-		}
-		last[op.Client] = op // a client is one member at a time
-	}
-	var members []*history.Op
-	for _, op := range last {
-		if op.Kind == history.KindAssign && op.OK() && slices.Contains(healed.Clients, op.Client) {
-			members = append(members, op)
+	end := r.h.End
+	for _, event := range r.events {
+		if event.Kind == history.EventClientsEnd {
+			end = event.At
 		}
 	}
-	sortOps(members)
-	g.agreed(members)
-}
-
-func (g *groupCheck) agreed(members []*history.Op) {
-	owned := map[history.TopicPartition]bool{}
-	for _, op := range members {
-		if first := members[0]; op.Group.Generation != first.Group.Generation && !op.Group.Consumer {
-			g.violation("not-converged", []*history.Op{first, op}, "group %s: at the end %q is in generation %d, but %q is in generation %d", g.name, first.Group.Member, first.Group.Generation, op.Group.Member, op.Group.Generation)
-			return
-		}
-		for _, part := range op.Group.Partitions {
-			owned[part] = true
+	var members history.Members
+	for _, op := range r.ops {
+		if op.Return != history.Never && op.Return <= end {
+			members.Take(op)
 		}
 	}
-	for _, op := range members {
-		for _, id := range op.Group.Topics {
-			topic := g.topics[id]
-			if topic == nil || g.topicGone(id) {
-				continue
-			}
-			for number := range topic.Partitions {
-				if part := (history.TopicPartition{Topic: id, Partition: number}); !owned[part] {
-					g.violation("not-converged", []*history.Op{op}, "group %s: %s has no owner at the end", g.name, g.index.name(part))
-					return
-				}
-			}
-		}
+	topics := slices.DeleteFunc(slices.Clone(r.h.Topics), func(t history.Topic) bool { return r.topicGone(t.ID) })
+	ops, why := members.Unconverged(healed.Clients, topics)
+	if why != "" {
+		r.violation("not-converged", ops, "%s", why)
 	}
 }
 

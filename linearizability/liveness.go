@@ -93,7 +93,7 @@ func (r *run) progress(healed *history.Event) {
 }
 
 // late checks that every response arrives in time, including any requested wait, in runs where no
-// fault delays responses. Group joins are exempt, because they wait for other members.
+// fault delays responses.
 func (r *run) late() {
 	i := slices.IndexFunc(r.events, func(e *history.Event) bool { return e.Kind == history.EventPrompt })
 	if i < 0 {
@@ -105,7 +105,7 @@ func (r *run) late() {
 		if end == history.Never {
 			end = r.h.End
 		}
-		if op.Invoke >= mark.At && op.Kind != history.KindAssign && end-op.Invoke > mark.DeadlineNs {
+		if op.Invoke >= mark.At && end-op.Invoke > mark.DeadlineNs {
 			r.violation("late", []*history.Op{op}, "client %s got no response within %s, although no fault delayed it", op.Client, seconds(mark.DeadlineNs))
 		}
 	}

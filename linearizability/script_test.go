@@ -116,7 +116,7 @@ func (s *script) event(a args, kind history.EventKind) {
 	} else if a.has("part") {
 		e.Topic, e.Partition = "id-t", int32(a.num("part", 0))
 	}
-	if kind == history.EventProducer {
+	if kind == history.EventProducer || kind == history.EventTxnTimedOut {
 		e.Producer = &history.Producer{ID: a.num("pid", -1), Epoch: int16(a.num("epoch", 0))}
 	}
 	for _, left := range a.list("left") {
@@ -181,8 +181,8 @@ func (s *script) body(op *history.Op, a args) {
 		for _, part := range a.list("parts") {
 			op.Group.Partitions = append(op.Group.Partitions, history.TopicPartition{Topic: "id-t", Partition: int32(atoi(s.t, part))})
 		}
-	case history.KindShareFetch, history.KindShareAck:
-		op.Share = &history.Share{Group: "g", Member: op.Client, Limit: 5}
+	case history.KindShareFetch, history.KindShareAck, history.KindShareStart:
+		op.Share = &history.Share{Group: "g", Member: op.Client, Limit: 5, Start: a.num("start", 0)}
 		for _, text := range a.list("got") {
 			r := s.got(text)
 			op.Share.Records = append(op.Share.Records, history.ShareRecord{

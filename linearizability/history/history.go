@@ -125,8 +125,8 @@ const (
 	EventWatermark EventKind = "watermark"
 	// EventVoted means that Node cast Vote in a controller election.
 	EventVoted EventKind = "voted"
-	// EventClientsEnd means that the clients of the healed mark start no more operations. The final
-	// reads may continue for a long time.
+	// EventClientsEnd means that the clients of the healed mark start no more operations. Their groups
+	// must have converged. The final reads may continue for a long time.
 	EventClientsEnd EventKind = "clients-end"
 	// EventProducer reports the ID and epoch, in Producer, that the partition leader Node has for a
 	// producer at the end, after all committed records were read.
@@ -150,6 +150,8 @@ const (
 	// EventUnjustified reports an error without a cause that a client received. Name is as for
 	// EventTierBreach.
 	EventUnjustified EventKind = "unjustified"
+	// EventTxnTimedOut means that the coordinator Node has aborted the transaction of Producer after its timeout.
+	EventTxnTimedOut EventKind = "txn-timed-out"
 	// EventIDExpired means that a coordinator has removed the idle transactional ID Name.
 	EventIDExpired   EventKind = "id-expired"
 	EventNetworkCut  EventKind = "network-cut"

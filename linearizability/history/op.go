@@ -20,7 +20,7 @@ const (
 	KindSessionFetch   Kind = "session-fetch"    // Session
 	KindCommitOffset   Kind = "commit-offset"    // Offset; Value Unknown deletes it
 	KindFetchOffset    Kind = "fetch-offset"     // Offset
-	KindAssign         Kind = "assign"           // Group: a join, sync or heartbeat that returned an assignment
+	KindAssign         Kind = "assign"           // Group: a sync or heartbeat that returned an assignment or a new member epoch
 	KindLeaveGroup     Kind = "leave-group"      // Group
 	KindDeleteGroup    Kind = "delete-group"     // Group
 	KindSeek           Kind = "seek"             // none: the client changed its own position in this partition
@@ -245,8 +245,7 @@ type Delete struct {
 	LowWatermark int64 `json:"lowWatermark"`
 }
 
-// Txn describes the end of a producer's transaction. In an operation of any other kind, it marks
-// the start of the transaction.
+// Txn describes the end of a producer's transaction.
 type Txn struct {
 	Txn           string `json:"txn"`
 	Commit        bool   `json:"commit"`

@@ -4,6 +4,7 @@ package history
 const (
 	KindShareFetch Kind = "share-fetch" // Share: the records that a member acquired from one partition
 	KindShareAck   Kind = "share-ack"   // Share: a member's acknowledgements for one partition
+	KindShareStart Kind = "share-start" // Share: the group's start offset in one partition
 )
 
 // Share describes records that a member of a share group acquired or acknowledged.
@@ -13,6 +14,8 @@ type Share struct {
 	// Limit is the group's delivery limit.
 	Limit   int16         `json:"limit"`
 	Records []ShareRecord `json:"records,omitempty"`
+	// Start is the offset below which the group delivers no record. Only KindShareStart has it.
+	Start int64 `json:"start,omitzero"`
 }
 
 // ShareRecord is one delivery of a record.

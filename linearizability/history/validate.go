@@ -124,7 +124,7 @@ func (o *Op) bodyOf() (there, known bool) {
 		return o.State != nil, true
 	case KindHoldTasks, KindCommitTasks:
 		return o.Tasks != nil, true
-	case KindShareFetch, KindShareAck:
+	case KindShareFetch, KindShareAck, KindShareStart:
 		return o.Share != nil, true
 	case KindDurableEnd:
 		return o.Durable != nil, true
@@ -137,7 +137,7 @@ func (o *Op) bodyOf() (there, known bool) {
 func needsTopic(kind Kind) bool {
 	switch kind {
 	case KindProduce, KindFetch, KindPoll, KindScan, KindListOffsets, KindEpochEnd, KindSeek, KindDeleteRecords, KindAddPartitions, KindDescribeTopic, KindDurableEnd,
-		KindShareFetch, KindShareAck:
+		KindShareFetch, KindShareAck, KindShareStart:
 		return true
 	}
 	return false
