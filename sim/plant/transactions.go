@@ -21,6 +21,11 @@ func transactions() []Plant {
 			Edits: []Edit{{txn + "init.go", "Machine.fence", "x.epoch = min(x.epoch, m.cfg.EpochLast) + 1", "x.epoch = min(x.epoch, m.cfg.EpochLast)"}},
 		},
 		{
+			Name: "timeout-comes-early", Scenario: "transactions",
+			About: "a transaction times out after nine tenths of its timeout",
+			Edits: []Edit{{txn + "partitions.go", "Machine.add", "millis(int64(x.timeout))", "millis(int64(x.timeout) * 9 / 10)"}},
+		},
+		{
 			Name: "next-producer-has-the-same-epoch", Scenario: "transactions", By: append(by, "idempotence"),
 			About: "a producer that takes over a transactional ID gets its predecessor's epoch",
 			Edits: []Edit{{txn + "init.go", "Machine.handleInit", "default:\nx.epoch++", "default:\nx.epoch = max(x.epoch, 0)"}},

@@ -68,6 +68,9 @@ func (s Sharer) Run(env *Env) {
 			configured = m.configure()
 		}
 		m.live()
+		if env.Stopping() {
+			m.describeStarts()
+		}
 		m.Close()
 	}
 }
@@ -157,6 +160,27 @@ func (m *sharer) heartbeat() {
 		}
 	case kafka.ErrUnknownMemberID, kafka.ErrFencedMemberEpoch, kafka.ErrGroupIDNotFound:
 		m.epoch, m.assigned = 0, nil
+	}
+}
+
+// describeStarts records the group's start offsets, if the coordinator responds.
+func (m *sharer) describeStarts() {
+	l := m.Link(m.coordinator)
+	if l == nil {
+		return
+	}
+	call := l.RoundTrip(&kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: m.Group}}}, m.CallTimeout)
+	if call.Err != nil {
+		return
+	}
+	for _, t := range call.Resp.(*kmsg.DescribeShareGroupOffsetsResponse).Groups[0].Topics {
+		for _, p := range t.Partitions {
+			if p.StartOffset > 0 {
+				op := m.begin(history.KindShareStart, l, actor.Part{Topic: t.TopicID, Number: p.Partition}, nil)
+				op.Share.Start = p.StartOffset
+				m.Env.Recorder.End(op, history.OutcomeOK, 0, call.At)
+			}
+		}
 	}
 }
 

@@ -30,36 +30,14 @@ type endedProcess struct {
 
 // leakChecks holds the ended processes that have not been checked for leaks yet, oldest first.
 type leakChecks struct {
-	mu     sync.Mutex
-	list   []endedProcess
-	spared int64 // exempt goroutines of checked processes; see orphan
+	mu   sync.Mutex
+	list []endedProcess
 }
 
-// orphan is a Raft goroutine that exits only when its parent stops it. A simulated crash may end
-// the parent in an I/O call during a snapshot restore. This is not a real leak: a real kill ends
-// both goroutines, and without a kill both exit.
-const orphan = "raft.(*snapshotRestoreMonitor).run"
-
-// Spared returns the number of goroutines of ended processes that remain permanently because of the
-// simulation and not because of a bug.
-func (w *World) Spared() int64 {
-	w.leakChecks.mu.Lock()
-	defer w.leakChecks.mu.Unlock()
-	return w.leakChecks.spared
-}
-
-// spare removes the exempt goroutines from a list of leaked goroutines.
-func (w *World) spare(living []stackGroup) []stackGroup {
-	w.leakChecks.mu.Lock()
-	defer w.leakChecks.mu.Unlock()
-	return slices.DeleteFunc(living, func(a stackGroup) bool {
-		if !strings.Contains(a.stack, orphan) {
-			return false
-		}
-		w.leakChecks.spared += a.count
-		return true
-	})
-}
+// Spared returns 0.
+//
+// Deprecated: No goroutine may outlive its process.
+func (w *World) Spared() int64 { return 0 }
 
 // label assigns the calling goroutine and its future descendants to a process.
 func label(name string) {
@@ -96,7 +74,7 @@ func (w *World) checkLeaks() {
 	}
 	living := processesLiving()
 	for _, g := range due {
-		w.reportLeaks(g, w.spare(living[g.name]))
+		w.reportLeaks(g, living[g.name])
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/moldau/moldau/broker/seglog"
 	"github.com/moldau/moldau/broker/seglog/logdir/recovery"
 	"github.com/moldau/moldau/broker/shard"
+	"github.com/moldau/moldau/broker/txn"
 	"github.com/moldau/moldau/linearizability/history"
 )
 
@@ -96,6 +97,8 @@ func (s sink) forward(e event.Event) {
 		if cfg.Leads != nil {
 			cfg.Leads(s.node, e.Topic, e.Partition, e.Epoch, false)
 		}
+	case txn.TransactionTimedOut:
+		s.node.world.Event(history.Event{Kind: history.EventTxnTimedOut, Node: s.node.ID, Producer: &history.Producer{ID: e.ProducerID, Epoch: e.Epoch}})
 	case replica.ISRProposed:
 		s.process.joins.proposed(e)
 	case replica.ISRRefused:

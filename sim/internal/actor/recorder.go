@@ -48,6 +48,7 @@ type Recorder struct {
 	open              map[int64]*history.Op
 	topics            []*Topic
 	progress          map[string]*history.Progress
+	members           history.Members
 	groups            []string            // sorted
 	altered           map[string][]string // settings by topic id, sorted
 	counts            Counts
@@ -271,6 +272,20 @@ func (r *Recorder) Progressed(client string, since int64) bool {
 	return p != nil && p.Since(since)
 }
 
+// Converged reports whether the groups of the clients have converged, as the checker of groups defines it.
+func (r *Recorder) Converged(clients []string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var topics []history.Topic
+	for _, t := range r.topics {
+		if !t.Gone() {
+			topics = append(topics, t.declared())
+		}
+	}
+	_, why := r.members.Unconverged(clients, topics)
+	return why == ""
+}
+
 // NewRequest returns a new request number, which all operations of one request share.
 func (r *Recorder) NewRequest() int64 {
 	r.mu.Lock()
@@ -323,6 +338,7 @@ func (r *Recorder) End(op *history.Op, outcome history.Outcome, code int16, at i
 		r.progress[op.Client] = new(history.Progress)
 	}
 	r.progress[op.Client].Take(op)
+	r.members.Take(op)
 	if r.Ended != nil {
 		r.Ended(op)
 	}

@@ -96,7 +96,7 @@ func (r *run) finish() error {
 		r.scan(homes)
 	}
 	r.world.Sleep(settleFor, nil)
-	if int64(r.o.Goroutines()) > int64(r.goroutines)+r.world.Spared() {
+	if r.o.Goroutines() > r.goroutines {
 		r.traceWaiting("left")
 	}
 	for _, n := range r.world.Nodes() {
@@ -132,7 +132,7 @@ func (r *run) traceWaiting(lane string) {
 // left counts the resources that should have been released after all nodes stopped.
 func (r *run) left(n *world.Node) []history.Leftover {
 	return append([]history.Leftover{
-		{What: "goroutines", Count: int64(r.o.Goroutines()), Allowed: int64(r.goroutines) + r.world.Spared()},
+		{What: "goroutines", Count: int64(r.o.Goroutines()), Allowed: int64(r.goroutines)},
 		{What: "connections", Count: int64(r.world.Fabric.Open())},
 		{What: "files", Count: int64(n.Disk.LeftOpen())},
 	}, r.leftovers...)

@@ -89,6 +89,15 @@ func (r *run) progress() error {
 	return nil // the checkers report the clients without progress
 }
 
+// converge waits until the groups have converged. The clients must stop immediately afterwards.
+func (r *run) converge() error {
+	for waited := time.Duration(0); waited < ProgressMax && !r.recorder.Converged(r.running()); waited += progressEvery {
+		r.world.Sleep(progressEvery, nil)
+		r.tend()
+	}
+	return nil // the checkers report a group that has not converged
+}
+
 // tend performs an operator's ongoing repairs. It restarts a node that was still shutting down after
 // an injected disk error when the faults ended. In some scenarios corruption may be detected at any
 // time. There it deletes a replica that clients or followers report as corrupt if other replicas exist,

@@ -17,7 +17,7 @@ func (r *run) end() error {
 	if r.safetyOnly() {
 		return inOrder(r.healIdle, r.stopClients, r.rest, r.repaired, r.readAndKill)
 	}
-	return inOrder(r.promiseFullEnding, r.heal, r.progress, r.rejoin, r.served, r.stopClients, r.checkIdleCluster, r.repaired, r.finish)
+	return inOrder(r.promiseFullEnding, r.heal, r.progress, r.rejoin, r.served, r.converge, r.stopClients, r.checkIdleCluster, r.repaired, r.finish)
 }
 
 // healIdle heals the cluster, and gives the replicas time to catch up, so that the final reads see all committed

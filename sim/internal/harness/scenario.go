@@ -87,8 +87,8 @@ type Plan struct {
 	Store *world.Store
 	// Evicts allows aimed faults to move the replicas of any partition to other brokers.
 	Evicts bool
-	// Settle continues the run until the progress deadline after the heal, so the checkers can
-	// require that groups have converged.
+	// Settle continues the run until the progress deadline after the heal, so that sessions
+	// expire before the checkers require that groups have converged.
 	Settle bool
 	// FullSize keeps the production values of all bounds and counters. A plan sets it if its script
 	// depends on timing, or calls Stage.Available or Stage.Kept.

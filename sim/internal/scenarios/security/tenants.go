@@ -118,8 +118,7 @@ func (g *greedyTenant) write(ctx context.Context, client *kgo.Client, topic stri
 	case err == nil:
 		g.stored += tenantRecord
 	case errors.Is(err, kerr.PolicyViolation):
-		// A broker counts a batch twice if it arrives during a measurement, until the next one.
-		if g.rejected++; g.sent < tenantBytes*9/10 {
+		if g.rejected++; g.sent < tenantBytes {
 			g.rejectedEarly++
 			g.on.Trace(fmt.Sprintf("a write was rejected after only %d bytes", g.sent))
 		}

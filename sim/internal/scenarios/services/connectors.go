@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -60,14 +61,14 @@ func disruptWorkers(s *harness.Stage) {
 	}
 	picky := newPickySystem()
 	sinks := []*externalSystem{newExternalSystem("rows"), newExternalSystem("lots"), picky.externalSystem}
-	stored := &storedCounts{counts: map[string]int64{}}
-	all := worker.Connectors{counter(stored), rowSink(sinks[0]), lotSink(sinks[1]), picky.connector()}
+	counts := &sourceCounts{emitted: map[string]int64{}, stored: map[string]int64{}}
+	all := worker.Connectors{counter(counts), rowSink(sinks[0]), lotSink(sinks[1]), picky.connector()}
 	var hosts []*world.Host
 	for _, name := range []string{"c1", "c2"} {
 		hosts = append(hosts, s.World.AddHost(name, func(ctx context.Context, on world.Seams) error { return runWorker(ctx, on, all, seeds, exactlyOnce) }))
 		urls = append(urls, fmt.Sprintf("http://%s:%d", name, workerPort))
 	}
-	reader := &countReader{urls: urls, seeds: seeds, sinks: sinks, picky: picky, stored: stored, exactlyOnce: exactlyOnce, records: map[sdk.TopicPartition][]int64{}}
+	reader := &countReader{urls: urls, seeds: seeds, sinks: sinks, picky: picky, counts: counts, records: map[sdk.TopicPartition][]int64{}}
 	desk := s.World.AddHost("u1", reader.run)
 	for _, h := range append(hosts, desk) {
 		if err := h.Start(); err != nil {
@@ -81,6 +82,9 @@ func disruptWorkers(s *harness.Stage) {
 		if !o.awaitWrite(s.World) {
 			s.Leave(history.Leftover{What: "sinks that stopped writing: " + o.sink, Count: 1})
 		}
+	}
+	if !counts.drain(s.World) {
+		s.Leave(history.Leftover{What: "sources that did not store the offset of their last record", Count: 1})
 	}
 	for _, h := range append(hosts, desk) {
 		if err := h.Stop(3 * time.Minute); err != nil {
@@ -144,34 +148,50 @@ func runWorker(ctx context.Context, on world.Seams, all worker.Connectors, seeds
 	})
 }
 
-// storedCounts holds, by topic, the highest offset that a worker has reported as stored. A source
-// that resumes from it never emits the records up to it again.
-type storedCounts struct {
-	mu     sync.Mutex
-	counts map[string]int64
+// sourceCounts holds, by topic, the highest record that any task has emitted, and the highest offset that
+// a worker has reported as stored.
+type sourceCounts struct {
+	mu              sync.Mutex
+	emitted, stored map[string]int64
+	closed          bool // the sources have no further records
 }
 
-func (s *storedCounts) add(topic string, offset map[string]any) {
+// emit reports whether a source has the record n.
+func (s *sourceCounts) emit(topic string, n int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.closed {
+		s.emitted[topic] = max(s.emitted[topic], n)
+	}
+	return n <= s.emitted[topic]
+}
+
+func (s *sourceCounts) store(topic string, offset map[string]any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	last, _ := offset["last"].(int64)
-	s.counts[topic] = max(s.counts[topic], last)
+	s.stored[topic] = max(s.stored[topic], last)
 }
 
-func (s *storedCounts) get(topic string) int64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.counts[topic]
+// drain closes the sources, and reports whether they store their last offsets in time.
+func (s *sourceCounts) drain(w *world.World) (done bool) {
+	for waited := 0; !done && waited < 180; waited++ {
+		w.Sleep(time.Second, nil)
+		s.mu.Lock()
+		s.closed, done = true, maps.Equal(s.emitted, s.stored)
+		s.mu.Unlock()
+	}
+	return done
 }
 
 // counter is a source whose records are 1, 2, 3 and so on.
-func counter(stored *storedCounts) *sdk.Connector {
+func counter(counts *sourceCounts) *sdk.Connector {
 	return &sdk.Connector{
 		Name: "counter", Kind: sdk.Source, Config: []sdk.Key{{Name: "topic", Need: true}},
 		OpenSource: func(_ context.Context, t *sdk.Task) (sdk.SourceTask, error) {
-			c := &counting{Task: t, stored: stored}
+			c := &counting{Task: t, counts: counts}
 			if at := t.Offset(counterPartition()); at != nil {
-				stored.add(t.Config.Text("topic"), at)
+				counts.store(t.Config.Text("topic"), at)
 				c.last, _ = at["last"].(int64)
 			}
 			return c, nil
@@ -183,7 +203,7 @@ func counterPartition() map[string]any { return map[string]any{"counter": "all"}
 
 type counting struct {
 	*sdk.Task
-	stored *storedCounts
+	counts *sourceCounts
 	last   int64
 }
 
@@ -191,7 +211,7 @@ func (c *counting) Poll(ctx context.Context) (out []sdk.Record, err error) {
 	if !c.Sleep(ctx, 20*time.Millisecond) {
 		return nil, nil
 	}
-	for range 5 {
+	for len(out) < 5 && c.counts.emit(c.Config.Text("topic"), c.last+1) {
 		c.last++
 		out = append(out, sdk.Record{
 			Topic: c.Config.Text("topic"), Partition: -1, Value: sdk.Data{Value: strconv.FormatInt(c.last, 10)},
@@ -203,7 +223,7 @@ func (c *counting) Poll(ctx context.Context) (out []sdk.Record, err error) {
 
 func (c *counting) Commit(_ context.Context, offsets map[string]map[string]any) error {
 	for _, partition := range sdk.SortedKeys(offsets) {
-		c.stored.add(c.Config.Text("topic"), offsets[partition])
+		c.counts.store(c.Config.Text("topic"), offsets[partition])
 	}
 	return nil
 }
@@ -215,8 +235,7 @@ type countReader struct {
 	urls, seeds          []string
 	sinks                []*externalSystem
 	picky                *pickySystem
-	stored               *storedCounts
-	exactlyOnce          bool
+	counts               *sourceCounts
 	records              map[sdk.TopicPartition][]int64 // offsets of the records that were read
 	read, again, skipped int64
 	lostLetters          int64
@@ -308,9 +327,7 @@ func create(ctx context.Context, client *http.Client, url, name string, config m
 // idleTimeout is the time without records after which a topic counts as fully read.
 const idleTimeout = 30 * time.Second
 
-// check reads a topic to its end. No record up to the stored offset may be missing, and with
-// exactly-once no record before the last. Without it, late records of a failed task instance may
-// follow a gap that its successor was still filling when the workers stopped.
+// check reads a topic to its end. No record of its drained source may be missing.
 func (r *countReader) check(on world.Seams, topic string) error {
 	last, seen := int64(0), map[int64]bool{}
 	err := readTopic(on, r.seeds, topic, func(record *kgo.Record) {
@@ -330,11 +347,8 @@ func (r *countReader) check(on world.Seams, topic string) error {
 		r.records[at] = append(r.records[at], record.Offset)
 		last = max(last, n)
 	})
-	due := r.stored.get(topic)
-	on.Trace(fmt.Sprintf("%s: the last record is %d, and the stored offset is %d", topic, last, due))
-	if r.exactlyOnce {
-		due = max(due, last)
-	}
+	due := r.counts.emitted[topic]
+	on.Trace(fmt.Sprintf("%s: the last record is %d, and the source has emitted %d", topic, last, due))
 	for n := range due {
 		if !seen[n+1] {
 			r.skipped++
