@@ -9,6 +9,8 @@
 //   - A compacted topic has the values that it had at that write.
 //   - Each transaction is complete or absent, and none stays open.
 //
+// A partial restore point must restore and accept writes. The checker beliefs compares its logs with the truth.
+//
 // The Store also tells a run whether whole restore points have resumed after its faults.
 //
 // The checks use only Kafka's protocol and the names of the restore points.

@@ -46,7 +46,7 @@ type Driller struct {
 	Keys *secrets.Server
 	// ProducerEpochLast is the cluster's broker.Tuning.ProducerEpochLast. Its transaction log depends on it.
 	ProducerEpochLast int16
-	// Passed and Failed count the drills.
+	// Passed counts the correct drills of whole restore points, and Failed counts all wrong drills.
 	Passed, Failed int64
 }
 
@@ -58,7 +58,7 @@ func (d *Driller) Run(ctx context.Context, on world.Seams) error {
 	return nil
 }
 
-// Drill restores and checks one whole restore point, if there is one.
+// Drill restores and checks one restore point, if there is one.
 func (d *Driller) Drill(ctx context.Context, on world.Seams) {
 	var key broker.MasterKey
 	if d.Keys != nil {
@@ -69,8 +69,8 @@ func (d *Driller) Drill(ctx context.Context, on world.Seams) {
 	if !ok {
 		return
 	}
-	c, err := d.restore(on, key, &broker.Restore{Store: d.Store.client(bucket, drillHost, on.Clock), AtMs: point.TimeMs})
-	if err == nil {
+	c, err := d.restore(on, key, &broker.Restore{Store: d.Store.client(bucket, drillHost, on.Clock), AtMs: point.TimeMs, AllowPartial: point.Partial})
+	if err == nil && !point.Partial {
 		err = d.Ledger.check(c, point.TimeMs, d.Store.storedAt(point.Name(cluster)))
 	}
 	if err != nil {
@@ -78,19 +78,26 @@ func (d *Driller) Drill(ctx context.Context, on world.Seams) {
 		on.Trace(fmt.Sprintf("restore point %d at %s is wrong: %v", point.Sequence, point.Time(), err))
 		return
 	}
+	if point.Partial {
+		on.Trace(fmt.Sprintf("partial restore point %d accepts writes", point.Sequence))
+		return
+	}
 	d.Passed++
 	on.Trace(fmt.Sprintf("restore point %d has %d records and %d transactions", point.Sequence, len(c.chain), len(c.pairs)))
 }
 
-// choose draws one of the whole restore points that the cluster must keep.
+// choose draws one of the restore points that the cluster must keep.
 func (d *Driller) choose(ctx context.Context, bucket *simstore.Bucket, nowMs int64) (cluster string, p backupapi.Point, ok bool) {
 	store := &simstore.Client{Bucket: bucket}
 	cluster, _ = backupapi.FindCluster(ctx, store) // without a cluster there are no points
 	points, _ := backupapi.Points(ctx, store, cluster)
-	points = slices.DeleteFunc(points, func(p backupapi.Point) bool { return p.Partial })
-	for (len(points) > 1 || len(points) == 1 && d.Lapses) && points[0].TimeMs < nowMs-d.RetentionMs {
-		points = points[1:]
+	var newestWhole backupapi.Point
+	for _, p := range points {
+		if !p.Partial && !d.Lapses {
+			newestWhole = p
+		}
 	}
+	points = slices.DeleteFunc(points, func(p backupapi.Point) bool { return p.TimeMs < nowMs-d.RetentionMs && p != newestWhole })
 	if len(points) == 0 {
 		return "", p, false
 	}
@@ -139,11 +146,12 @@ func (d *Driller) restore(on world.Seams, key broker.MasterKey, r *broker.Restor
 		return nil, err
 	}
 	defer closeWith(ctx, client)()
-	return read(ctx, client)
+	return read(ctx, client, r.AllowPartial)
 }
 
-// read appends a last record to each partition of the Ledger's topics, and consumes up to those.
-func read(ctx context.Context, client *kgo.Client) (*contents, error) {
+// read appends a last record to each partition of the Ledger's topics, and consumes up to those. A partial
+// restore point may have hanging transactions, so it is not consumed.
+func read(ctx context.Context, client *kgo.Client, partial bool) (*contents, error) {
 	const last = "last"
 	topics, err := kadm.NewClient(client).ListTopics(ctx)
 	if err != nil {
@@ -157,6 +165,9 @@ func read(ctx context.Context, client *kgo.Client) (*contents, error) {
 			}
 			left++
 		}
+	}
+	if partial {
+		return nil, nil
 	}
 	client.AddConsumeTopics(chainTopic, soloTopic, tableTopic, pairsTopic)
 	c := &contents{chain: map[int]int{}, table: map[string]int{}, pairs: map[int]int{}}

@@ -37,8 +37,6 @@ type Group struct {
 	Epoch   int32
 	Members []Member
 	Offsets []Offset
-	// Pending is set if an open transaction has offsets of the group.
-	Pending bool
 	Requests
 }
 
@@ -64,11 +62,13 @@ type Member struct {
 	RebalanceMs float64
 }
 
-// Offset is a committed offset.
+// Offset is a committed or pending offset.
 type Offset struct {
 	Topic     string
 	Partition int32
 	CommitMs  int64
+	// InUse is set if a member consumes the topic, or an open transaction has an offset for the partition.
+	InUse bool
 }
 
 // Group adds the tasks of a group. partitions returns the partitions of a topic, or nil if it does not exist.
@@ -81,15 +81,17 @@ func (t *Tasks) Group(g *Group, set Settings, c Clock, partitions func(topic str
 	for _, m := range g.Members {
 		t.add(MemberExpiry, session, "group %q keeps the silent member %q (after %d of its requests and %d joins)", g.ID, m.ID, m.Contacts, g.Joins)
 	}
-	if g.Pending || len(g.Members) > 0 || g.Type == "share" {
+	if g.Type == "share" { // it has no offsets, and does not expire
 		return
 	}
 	check := g.SessionMs + set.Number("offsets.retention.check.interval.ms")
 	retention := max(g.RetentionMs, set.Number(OffsetsRetentionMs)) + c.AheadMs
 	for _, o := range g.Offsets {
-		t.add(OffsetExpiry, retention+check, "the empty group %q keeps the offset %+v (in epoch %d, after %d joins)", g.ID, o, g.Epoch, g.Joins)
+		if !o.InUse {
+			t.add(OffsetExpiry, retention+check, "group %q keeps the offset %+v (in epoch %d, after %d joins)", g.ID, o, g.Epoch, g.Joins)
+		}
 	}
-	if len(g.Offsets) == 0 {
+	if len(g.Members)+len(g.Offsets) == 0 {
 		t.add(GroupExpiry, check, "group %q has no members and no offsets (in epoch %d, after %d joins)", g.ID, g.Epoch, g.Joins)
 	}
 }

@@ -116,9 +116,26 @@ func TestReaders(t *testing.T) {
 	}
 	after(history.Op{Kind: history.KindFetch, Read: &history.Read{Position: 29}}, "delivery:0")
 	after(history.Op{Kind: history.KindFetch, Read: &history.Read{Position: 29, Next: 30}}, "")
-	after(history.Op{Kind: history.KindShareFetch, Share: share(0)}, "redelivery:4")
-	after(history.Op{Kind: history.KindShareAck, Share: share(history.ShareRelease)}, "redelivery:4")
-	after(history.Op{Kind: history.KindShareAck, Share: share(history.ShareAccept)}, "")
+	after(history.Op{Kind: history.KindShareFetch, Share: share(0)}, "delivery:4 redelivery:4")
+	after(history.Op{Kind: history.KindShareAck, Share: share(history.ShareRelease)}, "delivery:4 redelivery:4")
+	after(history.Op{Kind: history.KindShareAck, Share: share(history.ShareAccept)}, "delivery:4")
+}
+
+func TestLogStoresRecordsInBothTiers(t *testing.T) {
+	l := leader("", 0)
+	l.Start, l.Remote, l.Segments = 20, &Remote{Objects: l.Segments[:2]}, l.Segments[2:]
+	for offset := range l.End {
+		if got := l.stores(offset, offset+1); got != (offset%10 == 0) {
+			t.Errorf("offset %d is stored: %t", offset, got)
+		}
+	}
+}
+
+func TestUnusedOffsetsOfAGroupWithMembersExpire(t *testing.T) {
+	var tasks Tasks
+	g := &Group{Type: "classic", Members: []Member{{}}, Offsets: []Offset{{InUse: true}, {}}}
+	tasks.Group(g, func(string) string { return "2" }, Clock{}, nil)
+	wantTasks(t, tasks, "member-expiry:0 offset-expiry:4")
 }
 
 func TestOnlyANewResetCountsAsProgress(t *testing.T) {

@@ -13,7 +13,7 @@ type Segment struct {
 	// FirstMs is the timestamp of the first batch, and NewestMs is the largest timestamp. Each is -1 if
 	// there is none.
 	FirstMs, NewestMs int64
-	// Records is set for a compacted topic.
+	// Records is set for a compacted topic, and for a leader that a share group may read.
 	Records []Record
 }
 
@@ -46,8 +46,6 @@ type Log struct {
 	// Cleanable is set if the cluster level allows compaction. CleanedTo is the end of the latest pass.
 	Cleanable bool
 	CleanedTo int64
-	// CompactedTo is the highest end of any replica's pass.
-	CompactedTo int64
 	// CleanerRetryMs is the pause after a pass that has found no space.
 	CleanerRetryMs float64
 	Producers      []Producer

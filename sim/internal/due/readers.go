@@ -21,7 +21,6 @@ type Readers struct {
 type audience struct {
 	consumers map[string]*consumer
 	groups    map[string]*queue
-	appended  int64 // the offset after the highest acknowledged record outside transactions
 }
 
 type consumer struct {
@@ -50,11 +49,6 @@ type delivery struct {
 // Take records a completed operation.
 func (r *Readers) Take(op *history.Op) {
 	switch op.Kind {
-	case history.KindProduce:
-		if p := op.Produce; op.OK() && p.Acks == -1 && p.Txn == "" && p.BaseOffset >= 0 {
-			a := r.audienceOf(op)
-			a.appended = max(a.appended, p.BaseOffset+1)
-		}
 	case history.KindFetch, history.KindPoll:
 		a := r.audienceOf(op)
 		if a.consumers[op.Client] == nil {
@@ -153,21 +147,25 @@ func (t *Tasks) Readers(r *Readers, key history.TopicPartition, l *Log, now int6
 		if backoff := set.Number("moldau.share.redelivery.backoff.ms"); backoff > 0 {
 			wait += max(backoff, set.Number("moldau.share.redelivery.backoff.max.ms"))
 		}
-		if max(q.end, start) < a.appended && a.appended <= l.LastStable {
+		if l.stores(max(q.end, start), l.LastStable) {
 			t.add(Delivery, wait, "%s has records for share group %q, which has received only %d", l.Name, name, q.deliveries)
 		}
 		for _, offset := range slices.Sorted(maps.Keys(q.unfinished)) {
-			if d := q.unfinished[offset]; d.left > 0 && offset >= start && l.stores(offset) {
+			if d := q.unfinished[offset]; d.left > 0 && offset >= start && l.stores(offset, offset+1) {
 				t.add(Redelivery, wait, "%s must deliver offset %d to share group %q again after op %d", l.Name, offset, name, d.op)
 			}
 		}
 	}
 }
 
-// stores reports whether compaction has left the record at an offset. That is unknown if the log is no
-// longer compacted, because its records are not scanned then.
-func (l *Log) stores(offset int64) bool {
-	return !l.Settings.Policy("compact") && offset >= l.CompactedTo || slices.ContainsFunc(l.Segments, func(s Segment) bool {
-		return slices.ContainsFunc(s.Records, func(r Record) bool { return r.Offset == offset })
+// stores reports whether a read finds a record with an offset from from to end-1. The objects serve the offsets
+// below the start of the local log.
+func (l *Log) stores(from, end int64) bool {
+	return hasRecord(l.Segments, max(from, l.Start), end) || l.Remote != nil && hasRecord(l.Remote.Objects, from, min(end, l.Start))
+}
+
+func hasRecord(segments []Segment, from, end int64) bool {
+	return slices.ContainsFunc(segments, func(s Segment) bool {
+		return slices.ContainsFunc(s.Records, func(r Record) bool { return from <= r.Offset && r.Offset < end })
 	})
 }

@@ -16,8 +16,8 @@ func (r *run) planAim() {
 	if r.streams.Stream("aim/overlap").IntN(100) < overlapPercent(r.o.Scenario.Name) {
 		set |= aim.Overlap
 	}
-	switch s := r.o.Scenario; {
-	case s.Resumes > 0 || s.Strikes > 0 || r.plan.Prompt > 0:
+	switch {
+	case r.measuresTime():
 		set = 0
 	case r.o.Aim != nil:
 		set = *r.o.Aim

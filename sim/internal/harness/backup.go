@@ -33,7 +33,7 @@ func pointsOf(d *driller) (bucket *simstore.Bucket, lapses bool) { return d.Stor
 // that the run has had a drill. If both hold already, it does not affect the schedule.
 func (r *run) requireBackup(d *drill.Driller) {
 	for waited := time.Duration(0); !d.Store.EndsWhole(); waited += surveyEvery {
-		if !r.backsUp() || !r.disksSound() { // after a disk fault, a partition with one replica may stay offline
+		if !r.backsUp() || r.lostPartition() {
 			r.trace("run", "no whole restore point is required after the heal")
 			break
 		}
@@ -48,6 +48,18 @@ func (r *run) requireBackup(d *drill.Driller) {
 	if d.Passed+d.Failed == 0 {
 		r.drillOnce(d)
 	}
+}
+
+// lostPartition reports whether a disk fault has left a partition without a leader. All restore points are partial then.
+func (r *run) lostPartition() bool {
+	for _, topic := range r.newestImage().Topics() {
+		for _, p := range topic.Partitions() {
+			if p.Leader < 0 {
+				return !r.disksSound()
+			}
+		}
+	}
+	return false
 }
 
 // backsUp reports whether a running broker has backups enabled.

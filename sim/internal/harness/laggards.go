@@ -13,11 +13,14 @@ import (
 // This file adds conditions under which a short fault leaves a follower behind: outside the ISR, or
 // below its leader's log start offset.
 
+// transactionsTrimmedOneIn makes deletions rarer in transactional topics, whose checks need the final log.
+const transactionsTrimmedOneIn = 4
+
 // mayLag draws whether a condition applies. It applies to half of the runs of clusters with random
 // faults, except for those that depend on timing or may lose replicas.
 func (r *run) mayLag(stream string) bool {
-	s, p := &r.o.Scenario, &r.plan
-	if r.o.Checks.Laggards == "none" || !r.drewFaults || len(p.Nodes) < 2 || p.FullSize || s.Resumes > 0 || s.Strikes > 0 || p.Prompt > 0 || s.Libraries || p.CopiesLostMax > 0 {
+	p := &r.plan
+	if r.o.Checks.Laggards == "none" || !r.drewFaults || len(p.Nodes) < 2 || p.FullSize || r.measuresTime() || p.CopiesLostMax > 0 {
 		return false
 	}
 	return r.streams.Stream(stream).IntN(2) == 0 || r.o.Checks.Laggards == "all"
@@ -38,27 +41,25 @@ func (r *run) shortenLag() {
 	}
 }
 
-// trimmers returns a client that deletes records of one topic, often up to the middle of a batch. It
-// returns none unless all clients of the plan tolerate deletions.
+// trimmers returns a client that deletes records of the last topic, often up to the middle of a batch. Brokers
+// reject that for a compacted topic.
 func (r *run) trimmers() []workload.Actor {
-	if !r.mayLag("laggards/trim") || r.plan.Unrecorded != nil || r.plan.Store != nil || r.plan.KeepsRecords || len(r.topics) == 0 {
+	if !r.mayLag("laggards/trim") || len(r.topics) == 0 || r.plan.Generated != nil { // see the feature retention
 		return nil
 	}
-	for _, actor := range r.actors {
-		switch actor := actor.(type) {
-		case workload.Consumer:
-			if actor.MinBytes > 1 && actor.MaxWait >= time.Second {
-				return nil // its position would be deleted during each fetch
-			}
-		case workload.Producer, workload.Member, workload.Neighbour, workload.MetadataReader, workload.Sleeper:
-		default:
-			return nil
-		}
-	}
 	topic := r.topics[len(r.topics)-1]
-	if topic.Spec.Compacted || topic.Spec.Transactional {
+	if topic.Spec.Compacted || slices.ContainsFunc(r.actors, waitsForBytes) {
+		return nil
+	}
+	if topic.Spec.Transactional && r.o.Checks.Laggards != "all" && r.streams.Stream("laggards/transactions").IntN(transactionsTrimmedOneIn) > 0 {
 		return nil
 	}
 	r.trace("run", fmt.Sprintf("c%d deletes records of %s", len(r.actors)+1, topic.Spec.Name))
 	return []workload.Actor{workload.Admin{Topics: []*workload.Topic{topic}, Every: 100 * time.Millisecond, Timeout: time.Second, DeleteRecords: true}}
+}
+
+// waitsForBytes reports whether a client fetches so slowly that its position would be deleted during each fetch.
+func waitsForBytes(actor workload.Actor) bool {
+	c, ok := actor.(workload.Consumer)
+	return ok && c.MinBytes > 1 && c.MaxWait >= time.Second
 }

@@ -74,7 +74,7 @@ type Checks struct {
 	Causes string
 	// Trials selects the trial recoveries.
 	Trials string
-	// Deadlines selects the calm phases and the model of due work. If it is empty, the scenario decides.
+	// Deadlines selects the calm phases and the model of due work. If it is empty, the scenario decides on calm phases.
 	Deadlines string
 	// Sleepers selects the clients that stay idle for seconds.
 	Sleepers string

@@ -13,8 +13,8 @@ import (
 
 // This file has the phases without faults, in which the cluster must do all work that is due.
 
-// deadlineScenarios lists the scenarios that get Plan.deadlines.
-var deadlineScenarios = [...]string{
+// calmScenarios lists the scenarios whose faults are interrupted by calm phases. All runs end with such phases.
+var calmScenarios = [...]string{
 	"everything", "compacted-transactions", "cluster", "transactions", "id-expiry", "retention", "records-deleted", "reconfigure-and-reassign", "topic-deletion",
 	"compaction", "compacted-replicas", "tiered", "tiered-transactions", "tiered-unclean",
 	"groups", "consumer-groups", "group-migration", "group-lifecycles", "streams-groups", "shares",
@@ -43,13 +43,10 @@ const (
 	idleFor = 4 * time.Second
 )
 
-// planDeadlines decides whether the run has calm phases.
+// planDeadlines decides whether the run requires the due work.
 func (r *run) planDeadlines() {
-	r.plan.deadlines = r.plan.deadlines || slices.Contains(deadlineScenarios[:], r.o.Scenario.Name)
 	// The model needs the costly observers of the beliefs. The final audit of a store needs finished uploads.
-	if r.o.Checks.NoBeliefs && r.plan.Store == nil {
-		r.plan.deadlines = false
-	}
+	r.plan.deadlines = !r.o.Checks.NoBeliefs || r.plan.Store != nil
 	if option := r.o.Checks.Deadlines; option != "" {
 		r.plan.deadlines = option == "all"
 	}
@@ -58,6 +55,9 @@ func (r *run) planDeadlines() {
 
 // calmWhile interrupts the faults with calm phases until stop is closed.
 func (r *run) calmWhile(stop <-chan struct{}) {
+	if !slices.Contains(calmScenarios[:], r.o.Scenario.Name) && r.o.Checks.Deadlines != "all" {
+		return
+	}
 	draw := r.streams.Stream("calm")
 	for r.world.Sleep(stormLeast+time.Duration(draw.Int64N(int64(stormMost-stormLeast))), stop) {
 		r.schedule.Suspended.Store(true)
@@ -117,7 +117,6 @@ func (r *run) served() error {
 
 // requireStep waits for the tasks that are due now. If kinds are given, it ignores the other tasks.
 func (r *run) requireStep(kinds ...due.Kind) {
-	r.awaitRepairs()
 	for waited := time.Duration(0); waited < gradualFor && !allInSync(r.newestImage()); waited += progressEvery {
 		r.world.Sleep(progressEvery, nil)
 	}
@@ -126,17 +125,16 @@ func (r *run) requireStep(kinds ...due.Kind) {
 	})
 }
 
-// drain waits until a cluster without clients has no due work. Without Plan.deadlines, it requires only that
-// decided transactions complete.
+// drain waits until a cluster without clients has no due work.
 func (r *run) drain() {
+	if !r.plan.deadlines {
+		return
+	}
 	horizon := finalHorizon
 	if r.streams.Stream("horizon").IntN(longHorizonOneIn) == 0 {
 		horizon = longHorizon
 	}
 	r.require(horizon, true, func(kind due.Kind, waited time.Duration) bool {
-		if !r.plan.deadlines {
-			return kind == due.Completion && r.plan.CopiesLostMax == 0 && r.disksSound() // otherwise a partition may stay offline
-		}
 		return waited < gradualFor || kind != due.Compaction
 	})
 }

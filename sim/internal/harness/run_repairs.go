@@ -99,13 +99,6 @@ func (r *run) corruptNow(c ReplicaKey) bool {
 	return corrupt > 0
 }
 
-// awaitRepairs gives the brokers time to repair all replicas, because corrupt partitions have no deadlines.
-func (r *run) awaitRepairs() {
-	for waited := time.Duration(0); waited < 2*gradualFor && slices.ContainsFunc(r.losses.rottenReplicas(), r.corruptNow); waited += repairPoll {
-		r.world.Sleep(repairPoll, nil)
-	}
-}
-
 // corruption counts the corrupt places of a replica. They are not in use, and are not repaired, if the copy
 // is a stray or if they are below its local start.
 func (r *run) corruption(c ReplicaKey) (corrupt int64, inUse bool) {

@@ -93,8 +93,6 @@ type Plan struct {
 	// FullSize keeps the production values of all bounds and counters. A plan sets it if its script
 	// depends on timing, or calls Stage.Available or Stage.Kept.
 	FullSize bool
-	// KeptBounds names single bounds that keep their production values.
-	KeptBounds []string
 	// HeededMax is the maximum error of any wall clock that a node acts on. Zero means no
 	// guarantee.
 	HeededMax time.Duration
@@ -103,7 +101,7 @@ type Plan struct {
 	Prompt time.Duration
 
 	Groups *truth.GroupRules // see truth.Config.Groups
-	// deadlines gives the run calm phases, and requires all due work in them and at its end.
+	// deadlines requires all due work in the calm phases and at the end of the run.
 	deadlines bool
 	// FailingDisk, if not nil, is the ID of the only node that has I/O errors.
 	FailingDisk *int32
@@ -127,8 +125,6 @@ type Plan struct {
 	CrashesOne bool
 	// ModelOnly is set if the run drives state machines outside its nodes. Its rare states do not count.
 	ModelOnly bool
-	// KeepsRecords is set if no client may be added that deletes records.
-	KeepsRecords bool
 	// IDExpiration is transactional.id.expiration.ms, if IDs expire during the run.
 	IDExpiration time.Duration
 	GroupSizeMax int // see truth.Config.GroupSizeMax

@@ -34,10 +34,9 @@ type surveyor struct {
 	retries    sync.Map                           // the pause after a failed cleaning, by ReplicaKey
 
 	// The state of the current survey.
-	img    *metaimage.Image
-	clock  due.Clock
-	inSync bool
-	tasks  due.Tasks
+	img   *metaimage.Image
+	clock due.Clock
+	tasks due.Tasks
 
 	mu      sync.Mutex
 	readers due.Readers
@@ -62,14 +61,13 @@ func newSurveyor(r *run) *surveyor {
 // survey returns the tasks that are due.
 func (s *surveyor) survey(clock due.Clock) due.Tasks {
 	s.img, s.clock, s.tasks = s.r.newestImage(), clock, nil
-	s.inSync = allInSync(s.img)
-	if !s.r.plan.deadlines || s.storage() && s.inSync {
+	if s.storage() {
 		s.coordinators()
 	}
 	return s.tasks
 }
 
-// allInSync reports whether all replicas that coordinators and readers may depend on are in sync.
+// allInSync reports whether all replicas are in sync, except for those of the scratch topic.
 func allInSync(img *metaimage.Image) bool {
 	for name, topic := range img.Topics() {
 		for _, p := range topic.Partitions() {
@@ -110,9 +108,10 @@ func (s *surveyor) storage() (complete bool) {
 	return complete
 }
 
-// damaged reports whether a partition may need a repair before any other work.
+// damaged reports whether a disk fault has left a partition offline, or has destroyed data that no broker must repair.
 func (s *surveyor) damaged(key PartitionKey, p *metaimage.Partition) bool {
-	return p.Leader < 0 && !s.r.disksSound() || slices.ContainsFunc(p.Replicas, func(node int32) bool { return s.r.corruptNow(ReplicaKey{node, key}) })
+	destroyed := func(node int32) bool { return s.r.plan.CopiesLostMax > 0 && s.r.losses.isDamaged(node, key) }
+	return p.Leader < 0 && !s.r.disksSound() || slices.ContainsFunc(p.Replicas, destroyed)
 }
 
 func (s *surveyor) replica(n *world.Node, id probe.Partition, p *metaimage.Partition) {
@@ -126,17 +125,20 @@ func (s *surveyor) replica(n *world.Node, id probe.Partition, p *metaimage.Parti
 	if pause, waits := s.retries.Load(ReplicaKey{n.ID, PartitionKey{id.Topic, id.Index}}); waits {
 		log.CleanerRetryMs = float64(pause.(time.Duration).Milliseconds())
 	}
+	shared := log.Leading && slices.ContainsFunc(s.r.actors, isSharer)
 	if dir != "" {
-		log.Segments = s.files(n, path.Join(dir, name), id, log.Settings)
+		log.Segments = s.files(n, path.Join(dir, name), id, log.Settings, shared || log.Settings.Policy("compact"))
 	}
 	if p.Root != nil && p.Root.Tiered {
 		log.Remote = &due.Remote{Start: p.Root.Start, Next: max(p.Root.Start, p.Root.End)}
 	}
 	if log.Remote != nil && log.Leading && s.r.tiers != nil {
-		log.Remote.Objects = s.r.tiers.objects(kafka.TopicPartition{Topic: id.TopicID, Partition: id.Index})
+		log.Remote.Objects = s.r.tiers.objects(kafka.TopicPartition{Topic: id.TopicID, Partition: id.Index}, func(raw []byte) due.Segment {
+			return s.describe(raw, id, shared)
+		})
 	}
 	s.tasks.Log(&log, s.clock)
-	if !log.Leading || s.clock.Idle || !s.inSync {
+	if !log.Leading || s.clock.Idle {
 		return
 	}
 	key := history.TopicPartition{Topic: hex.EncodeToString(id.TopicID[:]), Partition: id.Index}
@@ -144,6 +146,11 @@ func (s *surveyor) replica(n *world.Node, id probe.Partition, p *metaimage.Parti
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.tasks.Readers(&s.readers, key, &log, now, settings)
+}
+
+func isSharer(a workload.Actor) bool {
+	_, ok := a.(workload.Sharer)
+	return ok
 }
 
 // garbage adds the deletions of objects. All brokers have the same settings for the store.

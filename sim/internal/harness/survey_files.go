@@ -67,11 +67,10 @@ func (s *surveyor) directories(n *world.Node) {
 	}
 }
 
-// files returns the segments of a replica, and adds the removals of its deleted files.
-func (s *surveyor) files(n *world.Node, dir string, id probe.Partition, set due.Settings) (list []due.Segment) {
+// files returns the segments of a replica, with their records if keys is set. It adds the removals of deleted files.
+func (s *surveyor) files(n *world.Node, dir string, id probe.Partition, set due.Settings, keys bool) (list []due.Segment) {
 	infos, _ := n.Disk.Peek().List(dir) // it may have just been deleted
 	slices.SortFunc(infos, func(a, b vfs.Info) int { return strings.Compare(a.Name, b.Name) })
-	keys := set.Policy("compact")
 	for _, info := range infos {
 		if strings.HasSuffix(info.Name, ".log.deleted") {
 			s.tasks.Discarded(n.Host+":"+dir+"/"+info.Name, set)
@@ -98,29 +97,29 @@ func (s *surveyor) segment(n *world.Node, dir string, info vfs.Info, id probe.Pa
 		return known.Segment
 	}
 	raw, err := vfs.ReadFile(n.Disk.Peek(), file, scanBytesMax)
-	segment := describeSegment(raw)
-	if keys {
-		segment.Records = s.recordKeys(s.keys.PlainLog(raw, id.TopicID, id.Index))
-	}
+	segment := s.describe(raw, id, keys)
 	if err == nil && segment.Bytes == float64(info.Size) { // a padded file can change without growing
 		s.segments[n.Host+file] = scannedSegment{segment, info, keys}
 	}
 	return segment
 }
 
-// describeSegment reads the headers of all complete batches.
-func describeSegment(raw []byte) due.Segment {
-	s := due.Segment{FirstMs: -1, NewestMs: -1}
+// describe reads the headers of all complete batches, and their records if keys is set.
+func (s *surveyor) describe(raw []byte, id probe.Partition, keys bool) due.Segment {
+	segment := due.Segment{FirstMs: -1, NewestMs: -1}
 	for b, rest, err := records.Next(raw); err == nil; b, rest, err = records.Next(rest) {
 		if !b.Empty() {
-			s.NewestMs = max(s.NewestMs, b.MaxTimestamp())
+			segment.NewestMs = max(segment.NewestMs, b.MaxTimestamp())
 		}
-		if s.Bytes == 0 {
-			s.Base, s.FirstMs = b.BaseOffset, s.NewestMs
+		if segment.Bytes == 0 {
+			segment.Base, segment.FirstMs = b.BaseOffset, segment.NewestMs
 		}
-		s.End, s.Bytes = b.LastOffset()+1, float64(len(raw)-len(rest))
+		segment.End, segment.Bytes = b.LastOffset()+1, float64(len(raw)-len(rest))
 	}
-	return s
+	if keys {
+		segment.Records = s.recordKeys(s.keys.PlainLog(raw, id.TopicID, id.Index))
+	}
+	return segment
 }
 
 // recordKeys returns the keys of all valid batches. Other checkers report invalid batches.

@@ -330,13 +330,13 @@ func (a *tierAudit) logsMayDiffer() bool {
 }
 
 // objects describes the data objects of a partition by their contents.
-func (a *tierAudit) objects(id kafka.TopicPartition) (list []due.Segment) {
+func (a *tierAudit) objects(id kafka.TopicPartition, describe func(raw []byte) due.Segment) (list []due.Segment) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, o := range cmp.Or(a.roots[id], &auditedRoot{}).data {
 		if _, known := a.contents[o.name]; !known {
 			data := a.written[o.name]
-			a.contents[o.name] = describeSegment(data[:min(int(o.bytes), len(data))])
+			a.contents[o.name] = describe(data[:min(int(o.bytes), len(data))])
 		}
 		list = append(list, a.contents[o.name])
 	}

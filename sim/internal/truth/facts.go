@@ -26,7 +26,7 @@ func (l *Ledger) Replica(node int32, id probe.Partition) (log due.Log, dir strin
 			coordinates := id.Topic == offsetsTopic || id.Topic == transactionsTopic || id.Topic == shareStateTopic
 			return due.Log{
 				Offsets: due.Offsets{Start: s.Start, LastStable: s.LastStable, HighWatermark: s.HighWatermark, End: s.Next},
-				Leading: s.Leading, Mirrored: s.Mirrored, CleanedTo: r.cleanedTo, CompactedTo: p.compactedTo, Producers: r.idleProducers(),
+				Leading: s.Leading, Mirrored: s.Mirrored, CleanedTo: r.cleanedTo, Producers: r.idleProducers(),
 				Loading: s.Leading && coordinates && r.servedBelow.Load() <= s.LeaderEpoch,
 			}, s.Dir
 		}
@@ -113,8 +113,7 @@ func (c *coordination) dueGroups(seen *contacts) (list []*due.Group) {
 	}
 	for key, o := range c.Offsets { //det:ok sorted below
 		g := cmp.Or(groups[key.Group], &due.Group{})
-		g.Pending = g.Pending || key.Producer != noProducer
-		g.Offsets = append(g.Offsets, due.Offset{Topic: key.Topic, Partition: key.Partition, CommitMs: o.CommitMs})
+		g.Offsets = append(g.Offsets, due.Offset{Topic: key.Topic, Partition: key.Partition, CommitMs: o.CommitMs, InUse: c.inUse(key)})
 		groups[key.Group] = g
 	}
 	for _, id := range slices.Sorted(maps.Keys(groups)) {
@@ -126,6 +125,23 @@ func (c *coordination) dueGroups(seen *contacts) (list []*due.Group) {
 		list = append(list, g)
 	}
 	return list
+}
+
+// inUse reports whether an offset is exempt from expiry (KIP-211, KIP-496).
+func (c *coordination) inUse(key probe.OffsetKey) bool {
+	for pending := range c.written { //det:ok any match
+		if pending.Group == key.Group && pending.Topic == key.Topic && pending.Partition == key.Partition {
+			return true
+		}
+	}
+	g, traits := c.Groups[key.Group], c.traits[key.Group]
+	for id := range g.Members { //det:ok any match
+		if c.details[named{key.Group, id}].pattern { // the coordinator's audit checks the expiry for regular expressions
+			return true
+		}
+	}
+	notConsumers := g.Type == classicGroup && traits.protocolType != consumerGroup
+	return len(g.Members) > 0 && (notConsumers || subscribes(g, key.Topic) || slices.Contains(traits.sources, key.Topic))
 }
 
 func (c *coordination) dueMembers(group string, g probe.Group, seen *contacts) (list []due.Member) {

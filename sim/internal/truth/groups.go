@@ -40,7 +40,7 @@ type traits struct {
 	protocolType string   // of a classic group
 	writtenMs    int64    // the time of a classic group's record
 	sinceMs      int64    // the time of the group's last change of state, according to that record
-	sources      []string // the source topics of a streams group's first subtopology
+	sources      []string // the topics that a streams group reads
 }
 
 // details holds the logged properties of a member that a probe.Member omits.
@@ -93,10 +93,8 @@ func (c *coordination) applyMembership(b *batch, r *record) {
 		delete(c.topologies, id)
 	case kind == recordStreamsTopology:
 		c.topologies[id] = true
-		value.Int32()           // the topology epoch
-		value.CompactArrayLen() // the subtopologies
-		value.CompactString()   // the ID of the first
-		c.traits[id] = traits{sources: readStrings(&value)}
+		value.Int32() // the topology epoch
+		c.traits[id] = traits{sources: readSources(&value)}
 	case kind == recordConsumerMember, kind == recordShareMember, kind == recordStreamsMember:
 		if r.tombstone {
 			delete(c.Groups[id].Members, key.String())
@@ -189,6 +187,42 @@ func readStrings(r *kbin.Reader) (list []string) {
 		list = append(list, r.CompactString())
 	}
 	return list
+}
+
+// readSources decodes an array of subtopologies, and returns the topics that they read.
+func readSources(r *kbin.Reader) (topics []string) {
+	for range r.CompactArrayLen() {
+		r.CompactString() // the ID
+		topics = append(topics, readStrings(r)...)
+		readStrings(r)        // the patterns
+		readInternalTopics(r) // the changelogs
+		readStrings(r)        // the sinks
+		topics = append(topics, readInternalTopics(r)...)
+		for range r.CompactArrayLen() { // each group of copartitioned topics has three arrays of 16-bit indexes
+			for range 3 {
+				r.Span(2 * int(r.CompactArrayLen()))
+			}
+			kmsg.SkipTags(r)
+		}
+		kmsg.SkipTags(r)
+	}
+	return topics
+}
+
+// readInternalTopics decodes an array of topics that a streams group creates, and returns their names.
+func readInternalTopics(r *kbin.Reader) (names []string) {
+	for range r.CompactArrayLen() {
+		names = append(names, r.CompactString())
+		r.Int32()                       // the partitions
+		r.Int16()                       // the replicas
+		for range r.CompactArrayLen() { // the properties
+			r.CompactString()
+			r.CompactString()
+			kmsg.SkipTags(r)
+		}
+		kmsg.SkipTags(r)
+	}
+	return names
 }
 
 // readPartitions decodes an array of topic IDs with partitions.

@@ -101,7 +101,7 @@ func combine(d *harness.Draw) harness.Plan {
 	if c.Rand.IntN(4) == 0 {
 		c.Faults = c.Faults.With(draws.FrequentFaults(draws.DiskFaultEvery, "disk-full")...)
 	}
-	if c.Rand.IntN(4) == 0 && !c.Has("repair") { // see addRepair
+	if c.Rand.IntN(4) == 0 {
 		c.FailDisk()
 	}
 	for i := range c.Topics {

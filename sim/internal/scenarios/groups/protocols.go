@@ -52,8 +52,6 @@ func GroupProtocols() harness.Scenario {
 				Unrecorded: func(topics []*workload.Topic) []workload.Actor {
 					return protocolClients(d.Rand, unrecorded.SharedGroups{Topics: topics, Session: session, Timeout: 2 * time.Second})
 				},
-				// With a tiny key map, the cleaner would copy a thousand records for every three new ones.
-				KeptBounds: []string{"cleaner.key-slots"},
 				Script: func(s *harness.Stage) {
 					for s.Next(s.Between(2*time.Second, 6*time.Second)) {
 						switch n := s.Leader(&workload.Topic{Spec: workload.TopicSpec{Name: kafka.OffsetsTopicName}}, s.Rand.Int32N(partitions)); {
@@ -99,6 +97,7 @@ func protocolProperties(draw *rand.Rand, session time.Duration, sizeMax int) (li
 	add("offset.metadata.max.bytes", unrecorded.MetadataMax)
 	add("offsets.retention.check.interval.ms", 200, 500, 2000)
 	add("offsets.commit.timeout.ms", 200, 5000)
+	add("log.cleaner.io.max.bytes.per.second", 64<<10) // with a tiny key map, the cleaner copies a thousand records for every three new ones
 	add("message.max.bytes", unrecorded.MessageMax)
 	add("share.coordinator.state.topic.num.partitions", 1)
 	add("share.coordinator.state.topic.replication.factor", 3)

@@ -106,7 +106,7 @@ func TieredTransactions() harness.Scenario {
 			for i := range topics {
 				topics[i].Replicas, topics[i].MinInsync, topics[i].Transactional, topics[i].AppendTime = 3, 2, i > 0, false
 			}
-			g.Topics, g.Faults = topics, g.Swarm("kill", "power", "pause", "net-delay", "net-lost-replies", "disk-slow")
+			g.Topics, g.Faults = topics, g.Swarm("kill", "power", "pause", "net-delay", "net-lost-replies", "disk-slow", "clock-jump", "clock-drift")
 			g.CleanAll()
 			draws.Compacted(g.Rand, topics[2:])
 			TierAfterCompaction(g, 2)

@@ -46,7 +46,6 @@ func Scrub(g *harness.Generator) {
 		g.Nodes[i].Own = append(g.Nodes[i].Own, config.Property{Name: "moldau.scrub.interval.ms", Value: draws.OneOf(g.Rand, "1000", "4000")})
 	}
 	g.CrashesOne = true
-	g.KeepsRecords = true // brokers do not repair deleted batches, but the final scan reads them
 }
 
 // RotAndCrash corrupts replicas while one node crashes. If keepsOffsets is set, it spares the base offsets
@@ -54,6 +53,9 @@ func Scrub(g *harness.Generator) {
 func RotAndCrash(s *harness.Stage, keepsOffsets bool) {
 	nodes := s.World.Nodes()
 	first := s.Rand.IntN(len(nodes))
+	if s.FailingDisk != nil { // an I/O error ends the process too
+		first = slices.Index(nodes, s.World.Node(*s.FailingDisk))
+	}
 	crashing, spared := nodes[first], nodes[(first+1)%len(nodes)]
 	wait := s.Spawn("crashes", func(s *harness.Stage) {
 		for s.Next(s.Between(2*time.Second, 10*time.Second)) {
