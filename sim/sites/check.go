@@ -142,8 +142,9 @@ func (l *partitionLog) hasRecordFrom(offset int64) bool {
 }
 
 // checkPrefix returns an error unless each log of a promoted target is a prefix of its source up to its
-// entry in ends, and shows only records that the source shows. With whole, both must be equal.
-func (c *contents) checkPrefix(source *contents, ends map[string]int64, whole bool) error {
+// entry in ends, and shows only records that the source shows. With whole, both must be equal. deleted has the
+// offsets below which the operator has deleted records in either site.
+func (c *contents) checkPrefix(source *contents, ends, deleted map[string]int64, whole bool) error {
 	for _, name := range sorted(c.logs) {
 		to, from, end, compacted := c.logs[name], source.logs[name], ends[name], c.logs[name].compacted
 		offset, committed := c.offsets[name]
@@ -157,11 +158,13 @@ func (c *contents) checkPrefix(source *contents, ends map[string]int64, whole bo
 		case whole && compacted && !maps.Equal(to.table(), from.table()):
 			return fmt.Errorf("%s has the rows %v, but its source has %v", name, to.table(), from.table())
 		}
-		for _, offset := range offsetsOf(to, from, end) {
+		for _, offset := range offsetsOf(to, from, max(from.start, deleted[name]), end) {
 			a, b := to.all[offset], from.all[offset]
 			switch shown, wanted := to.visible[offset] != nil, from.visible[offset] != nil; {
-			case compacted && (a == nil || b == nil):
-			case (a != nil || b != nil) && !equal(a, b):
+			case compacted && b == nil && (!shown || from.supersedes(a)):
+			case compacted && a == nil && (!wanted || from.supersedes(b)):
+			case compacted && a == nil && b.Attrs.IsTransactional() && to.end > end: // a failover may have aborted it
+			case !equal(a, b):
 				return fmt.Errorf("%s differs from its source at offset %d", name, offset)
 			case shown && !wanted && offset < from.stable, whole && wanted && !shown:
 				return fmt.Errorf("the record at offset %d of %s is visible in only one site (in the target: %t)", offset, name, shown)
@@ -171,21 +174,16 @@ func (c *contents) checkPrefix(source *contents, ends map[string]int64, whole bo
 	return nil
 }
 
-// checkStarts returns an error if a target that is not compacted has deleted records that its source still has.
-func (c *contents) checkStarts(source *contents) error {
-	for _, name := range sorted(c.logs) {
-		if to, from := c.logs[name], source.logs[name]; !to.compacted && to.start > from.start {
-			return fmt.Errorf("%s starts at offset %d, but its source starts at %d", name, to.start, from.start)
-		}
-	}
-	return nil
+// supersedes reports whether the log shows a later record with the key of r.
+func (l *partitionLog) supersedes(r *kgo.Record) bool {
+	return slices.ContainsFunc(sorted(l.visible), func(at int64) bool { return at > r.Offset && bytes.Equal(l.visible[at].Key, r.Key) })
 }
 
-// offsetsOf returns the offsets below end that both logs cover and at which either has a record.
-func offsetsOf(a, b *partitionLog, end int64) []int64 {
+// offsetsOf returns the offsets in [start, end) at which either log has a record.
+func offsetsOf(a, b *partitionLog, start, end int64) []int64 {
 	offsets := slices.AppendSeq(slices.Collect(maps.Keys(a.all)), maps.Keys(b.all)) //det:ok sorted below
 	slices.Sort(offsets)
-	return slices.DeleteFunc(slices.Compact(offsets), func(o int64) bool { return o < max(a.start, b.start) || o >= end })
+	return slices.DeleteFunc(slices.Compact(offsets), func(o int64) bool { return o < start || o >= end })
 }
 
 func (l *partitionLog) table() map[string]string {

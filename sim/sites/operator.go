@@ -28,7 +28,8 @@ type Operator struct {
 	Duration time.Duration
 
 	instances int
-	mirrors   []*world.Host // all that run
+	mirrors   []*world.Host    // all that run
+	deleted   map[string]int64 // by partition, the highest offset of a DeleteRecords request
 }
 
 // Read implements clock.Entropy.
@@ -45,6 +46,7 @@ func (o *Operator) trace(format string, args ...any) {
 // Run runs rounds, each of which moves the writers to the other site. The first round ends with a failover
 // and the last with a promotion. Run returns the first violation.
 func (o *Operator) Run(first, second []world.NodeConfig) (err error) {
+	o.deleted = map[string]int64{}
 	from, to := o.newSite("a", first), o.newSite("b", second)
 	defer func(all ...*site) { err = errors.Join(err, o.shutDown(all)) }(from, to)
 	if err := o.retry("create the topics", func(ctx context.Context) error { return from.createTopics(ctx) }); err != nil {
@@ -109,7 +111,7 @@ func (o *Operator) round(n int, from, to *site, failover, last bool) error {
 		return err
 	}
 	o.trace("%d acknowledged events; promoted at %v", w.count(), ends)
-	if err := errors.Join(source.checkAborted(), target.checkAborted(), source.checkAcked(w.acked), target.checkPrefix(source, ends, !failover)); err != nil || last {
+	if err := errors.Join(source.checkAborted(), target.checkAborted(), source.checkAcked(w.acked), target.checkPrefix(source, ends, o.deleted, !failover)); err != nil || last {
 		return err
 	}
 	keep := o.Rand.IntN(2)

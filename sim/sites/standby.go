@@ -54,7 +54,7 @@ func (o *Operator) promoteStandby(from, to *site) error {
 		return err
 	}
 	o.trace("promoted at %v", ends)
-	return errors.Join(target.checkStarts(source), target.checkPrefix(source, ends, true))
+	return target.checkPrefix(source, ends, nil, true)
 }
 
 // checkStable returns an error if a transaction is open.

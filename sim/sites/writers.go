@@ -126,6 +126,10 @@ func (o *Operator) maintain(from, to *site, draw *rand.Rand) {
 		return
 	}
 	var starts kadm.Offsets
-	ends(to, mirroring.LastStable()).Each(func(end kadm.Offset) { starts.AddOffset(eventsTopic, end.Partition, draw.Int64N(end.At/2+1), -1) })
+	ends(to, mirroring.LastStable()).Each(func(end kadm.Offset) {
+		name, start := partitionName(eventsTopic, end.Partition), draw.Int64N(end.At/2+1)
+		starts.AddOffset(eventsTopic, end.Partition, start, -1)
+		o.deleted[name] = max(o.deleted[name], start)
+	})
 	_, _ = from.Admin().DeleteRecords(ctx, starts)
 }
