@@ -75,13 +75,9 @@ func changeACLs(s *harness.Stage, pause time.Duration) {
 		r.closed, r.nodes[at] = append(r.closed, at), n.ID
 	}
 	desk := s.World.AddHost("acls", r.run)
-	if err := desk.Start(); err != nil {
-		panic(err)
-	}
+	harness.StartHosts(desk)
 	<-s.Stop
-	if err := desk.Stop(2 * time.Minute); err != nil {
-		s.World.Trace(desk.Name, err.Error())
-	}
+	harness.StopHosts(s, 2*time.Minute, desk)
 	s.World.Trace(desk.Name, fmt.Sprintf("%d responses after ACL changes, %d writes denied, %d records read", r.seen, len(r.denied), r.read))
 	s.Leave(history.Leftover{What: "writes that were denied, or should have been, and are in the log", Count: r.landed})
 	s.Leave(history.Leftover{What: "acknowledged changes of users and ACLs that a node had not applied", Count: r.late})

@@ -74,23 +74,17 @@ func (o *KeyOperator) script(s *harness.Stage) {
 		s.World.Trace("inject", "encryption: nodes that start get the master key")
 		o.enabled.Store(true)
 	}
-	for _, n := range s.World.Nodes() {
-		o.seeds = append(o.seeds, n.Address())
-	}
+	o.seeds = harness.Seeds(s)
 	o.rand = s.World.Streams().Stream("keys")
 	desk := s.World.AddHost("keys", o.run)
-	if err := desk.Start(); err != nil {
-		panic(err)
-	}
+	harness.StartHosts(desk)
 	for s.Next(s.Between(5*time.Second, 30*time.Second)) {
 		s.World.Trace("inject", "encryption: the key server is down")
 		o.Server.SetDown(true)
 		s.World.Sleep(s.Between(100*time.Millisecond, 4*time.Second), s.Stop)
 		o.Server.SetDown(false)
 	}
-	if err := desk.Stop(2 * time.Minute); err != nil {
-		s.World.Trace(desk.Name, err.Error())
-	}
+	harness.StopHosts(s, 2*time.Minute, desk)
 }
 
 func (o *KeyOperator) run(ctx context.Context, on world.Seams) (err error) {

@@ -49,17 +49,11 @@ const (
 
 func exceedLimits(s *harness.Stage) {
 	g := &greedyTenant{}
-	for _, n := range s.World.Nodes() {
-		g.seeds = append(g.seeds, n.Address())
-	}
+	g.seeds = harness.Seeds(s)
 	desk := s.World.AddHost("u1", g.run)
-	if err := desk.Start(); err != nil {
-		panic(err)
-	}
+	harness.StartHosts(desk)
 	<-s.Stop
-	if err := desk.Stop(2 * time.Minute); err != nil {
-		s.World.Trace(desk.Name, err.Error())
-	}
+	harness.StopHosts(s, 2*time.Minute, desk)
 	s.World.Trace(desk.Name, fmt.Sprintf("%d partitions created, %d bytes stored, %d writes rejected", g.partitions, g.stored, g.rejected))
 	s.Leave(history.Leftover{What: "partitions of a tenant", Count: g.partitions, Allowed: tenantPartitions})
 	s.Leave(history.Leftover{What: "bytes of a tenant", Count: g.stored, Allowed: tenantBytes + tenantExcess})

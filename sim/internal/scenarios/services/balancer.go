@@ -18,7 +18,6 @@ import (
 	"github.com/moldau/moldau/balancer"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
@@ -68,11 +67,7 @@ func disruptBalancers(s *harness.Stage) {
 		user.urls = append(user.urls, fmt.Sprintf("http://%s:%d", name, balancerPort))
 	}
 	desk := s.World.AddHost("u1", user.run)
-	for _, h := range append(hosts, desk) {
-		if err := h.Start(); err != nil {
-			panic(err)
-		}
-	}
+	harness.StartHosts(append(hosts, desk)...)
 	s.World.Sleep(s.Between(time.Second, 5*time.Second), nil)
 	s.Start(s.World.Node(joiningBroker))
 	if user.dead {
@@ -87,11 +82,7 @@ func disruptBalancers(s *harness.Stage) {
 		}
 	}
 	fault.Heal(s.World)
-	for _, h := range append([]*world.Host{desk}, hosts...) {
-		if err := h.Stop(20 * time.Minute); err != nil {
-			s.World.Trace(h.Name, err.Error())
-		}
-	}
+	harness.StopHosts(s, 20*time.Minute, append([]*world.Host{desk}, hosts...)...)
 	if user.dead {
 		s.Start(s.World.Node(doomedBroker))
 	}
@@ -101,22 +92,13 @@ func disruptBalancers(s *harness.Stage) {
 	}
 }
 
-// runBalancer runs an instance as the binary does, with simulated I/O.
 func runBalancer(ctx context.Context, on world.Seams, seeds []string) error {
 	def := balancer.Service()
-	settings, _, err := service.Load(&def, []properties.Property{
+	return runService(ctx, on, &def, slog.NewTextHandler(traced(on.Trace), &slog.HandlerOptions{Level: slog.LevelInfo, ReplaceAttr: untimed}), []properties.Property{
 		{Name: "bootstrap.servers", Value: strings.Join(seeds, ",")}, {Name: "listeners", Value: fmt.Sprintf("http://:%d", balancerPort)},
 		{Name: "metric.sampling.interval.ms", Value: "2000"}, {Name: "broker.failure.self.healing.threshold.ms", Value: "6000"},
 		{Name: "moldau.balancer.new.broker.delay.ms", Value: "1000"}, {Name: "moldau.balancer.backoff.ms", Value: "5000"},
 		{Name: "moldau.balancer.session.timeout.ms", Value: "6000"}, {Name: "num.concurrent.partition.movements.per.broker", Value: "2"},
-	})
-	if err != nil {
-		return err
-	}
-	return service.Run(ctx, &def, settings, service.Edges{
-		Life: on.Life, Clock: on.Clock, Entropy: on.Entropy, Dial: on.Net.Dial, Listen: on.Net.Listen, Hostname: on.Name,
-		ReadFile: func(name string) ([]byte, error) { return nil, errors.New("no file " + name) },
-		Logger:   slog.New(slog.NewTextHandler(traced(on.Trace), &slog.HandlerOptions{Level: slog.LevelInfo, ReplaceAttr: untimed})),
 	})
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -21,7 +20,6 @@ import (
 	"github.com/moldau/moldau/connect/worker"
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/workload"
@@ -55,10 +53,8 @@ const (
 // disruptWorkers runs the connectors and injects faults into their workers.
 func disruptWorkers(s *harness.Stage) {
 	exactlyOnce := s.Rand.IntN(2) == 0
-	var seeds, urls []string
-	for _, n := range s.World.Nodes() {
-		seeds = append(seeds, n.Address())
-	}
+	var urls []string
+	seeds := harness.Seeds(s)
 	picky := newPickySystem()
 	sinks := []*externalSystem{newExternalSystem("rows"), newExternalSystem("lots"), picky.externalSystem}
 	counts := &sourceCounts{emitted: map[string]int64{}, stored: map[string]int64{}}
@@ -70,11 +66,7 @@ func disruptWorkers(s *harness.Stage) {
 	}
 	reader := &countReader{urls: urls, seeds: seeds, sinks: sinks, picky: picky, counts: counts, records: map[sdk.TopicPartition][]int64{}}
 	desk := s.World.AddHost("u1", reader.run)
-	for _, h := range append(hosts, desk) {
-		if err := h.Start(); err != nil {
-			panic(err)
-		}
-	}
+	harness.StartHosts(append(hosts, desk)...)
 	for s.Next(s.Between(4*time.Second, 15*time.Second)) {
 		disruptHost(s, draws.OneOf(s.Rand, hosts...))
 	}
@@ -86,11 +78,7 @@ func disruptWorkers(s *harness.Stage) {
 	if !counts.drain(s.World) {
 		s.Leave(history.Leftover{What: "sources that did not store the offset of their last record", Count: 1})
 	}
-	for _, h := range append(hosts, desk) {
-		if err := h.Stop(3 * time.Minute); err != nil {
-			s.World.Trace(h.Name, err.Error())
-		}
-	}
+	harness.StopHosts(s, 3*time.Minute, append(hosts, desk)...)
 	s.World.Trace("u1", fmt.Sprintf("exactly once: %v, %d records, %d of them duplicates", exactlyOnce, reader.read, reader.again))
 	s.Leave(history.Leftover{What: "records that sources skipped", Count: reader.skipped})
 	s.Leave(history.Leftover{What: "rejected records that were committed without a dead letter", Count: reader.lostLetters})
@@ -108,43 +96,16 @@ func disruptWorkers(s *harness.Stage) {
 	}
 }
 
-// disruptHost pauses a service's host, or crashes and restarts it.
-func disruptHost(s *harness.Stage, victim *world.Host) {
-	if s.Rand.IntN(3) == 0 {
-		victim.Pause()
-		s.World.Sleep(s.Between(time.Second, 15*time.Second), s.Stop)
-		victim.Resume()
-		return
-	}
-	if s.Rand.IntN(2) == 0 {
-		victim.Kill()
-	} else {
-		victim.PowerLoss()
-	}
-	s.World.Sleep(s.Between(0, 3*time.Second), nil)
-	if err := victim.Start(); err != nil {
-		panic(err)
-	}
-}
-
-// runWorker runs a Connect worker as the binary does, with simulated I/O.
 func runWorker(ctx context.Context, on world.Seams, all worker.Connectors, seeds []string, exactlyOnce bool) error {
 	def := distributed.Service(all)
 	support := "disabled"
 	if exactlyOnce {
 		support = "enabled"
 	}
-	settings, _, err := service.Load(&def, []properties.Property{
+	return runService(ctx, on, &def, slog.DiscardHandler, []properties.Property{
 		{Name: "bootstrap.servers", Value: strings.Join(seeds, ",")}, {Name: "listeners", Value: fmt.Sprintf("http://:%d", workerPort)},
 		{Name: "session.timeout.ms", Value: "6000"}, {Name: "heartbeat.interval.ms", Value: "1000"}, {Name: "rebalance.timeout.ms", Value: "10000"},
 		{Name: "exactly.once.source.support", Value: support}, {Name: "offset.flush.interval.ms", Value: "500"}, {Name: "offset.storage.partitions", Value: "1"}, {Name: "status.storage.partitions", Value: "1"},
-	})
-	if err != nil {
-		return err
-	}
-	return service.Run(ctx, &def, settings, service.Edges{
-		Life: on.Life, Clock: on.Clock, Entropy: on.Entropy, Dial: on.Net.Dial, Listen: on.Net.Listen, Hostname: on.Name,
-		ReadFile: func(name string) ([]byte, error) { return nil, errors.New("no file " + name) }, Logger: slog.New(slog.DiscardHandler),
 	})
 }
 

@@ -36,21 +36,14 @@ func MirrorMakers() harness.Scenario {
 }
 
 func disruptMakers(s *harness.Stage) {
-	var seeds []string
-	for _, n := range s.World.Nodes() {
-		seeds = append(seeds, n.Address())
-	}
+	seeds := harness.Seeds(s)
 	var makers []*world.Host
 	for _, name := range []string{"m1", "m2"} {
 		makers = append(makers, s.World.AddHost(name, func(ctx context.Context, on world.Seams) error { return runMaker(ctx, on, seeds) }))
 	}
 	user := &makerUser{seeds: seeds, loseAfter: 20 + s.Rand.IntN(60)}
 	desk := s.World.AddHost("u1", user.run)
-	for _, h := range append(makers, desk) {
-		if err := h.Start(); err != nil {
-			panic(err)
-		}
-	}
+	harness.StartHosts(append(makers, desk)...)
 	for s.Next(s.Between(time.Second, 6*time.Second)) {
 		victim, broker := draws.OneOf(s.Rand, makers...), draws.OneOf(s.Rand, s.World.Nodes()...).Host
 		switch s.Rand.IntN(4) {

@@ -3,7 +3,6 @@ package services
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -17,7 +16,6 @@ import (
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/rest"
-	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/workload"
@@ -42,28 +40,17 @@ func Proxies() harness.Scenario {
 }
 
 func disruptProxies(s *harness.Stage) {
-	var seeds []string
-	for _, n := range s.World.Nodes() {
-		seeds = append(seeds, n.Address())
-	}
+	seeds := harness.Seeds(s)
 	user := &proxyUser{urls: []string{"http://p1:8082", "http://p2:8082"}, acknowledged: map[int64]int64{}}
 	hosts := []*world.Host{s.World.AddHost("u1", user.run)}
 	for _, name := range []string{"p1", "p2"} {
 		hosts = append(hosts, s.World.AddHost(name, func(ctx context.Context, on world.Seams) error { return runProxy(ctx, on, seeds, user.urls) }))
 	}
-	for _, h := range hosts {
-		if err := h.Start(); err != nil {
-			panic(err)
-		}
-	}
+	harness.StartHosts(hosts...)
 	for s.Next(s.Between(4*time.Second, 12*time.Second)) {
 		disruptHost(s, draws.OneOf(s.Rand, hosts[1:]...))
 	}
-	for _, h := range hosts {
-		if err := h.Stop(5 * time.Minute); err != nil {
-			s.World.Trace(h.Name, err.Error())
-		}
-	}
+	harness.StopHosts(s, 5*time.Minute, hosts...)
 	s.World.Trace("u1", fmt.Sprintf("%d records acknowledged, %d read at the end", len(user.acknowledged), user.read))
 	s.Leave(history.Leftover{What: "records that a proxy acknowledged and that are not at their offsets", Count: user.lost})
 	s.Leave(history.Leftover{What: "records that a proxy wrote twice", Count: user.twice})
@@ -73,16 +60,9 @@ func disruptProxies(s *harness.Stage) {
 // runProxy runs a proxy. Its delivery timeout is short, so that it abandons batches whose outcome is unknown.
 func runProxy(ctx context.Context, on world.Seams, seeds, urls []string) error {
 	def := rest.Service()
-	settings, _, err := service.Load(&def, []properties.Property{
+	return runService(ctx, on, &def, slog.DiscardHandler, []properties.Property{
 		{Name: "bootstrap.servers", Value: strings.Join(seeds, ",")}, {Name: "listeners", Value: "http://:8082"},
 		{Name: "moldau.rest.peers", Value: strings.Join(urls, ",")}, {Name: "producer.delivery.timeout.ms", Value: "2000"},
-	})
-	if err != nil {
-		return err
-	}
-	return service.Run(ctx, &def, settings, service.Edges{
-		Life: on.Life, Clock: on.Clock, Entropy: on.Entropy, Dial: on.Net.Dial, Listen: on.Net.Listen, Hostname: on.Name,
-		ReadFile: func(name string) ([]byte, error) { return nil, errors.New("no file " + name) }, Logger: slog.New(slog.DiscardHandler),
 	})
 }
 

@@ -3,7 +3,6 @@ package services
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -18,7 +17,6 @@ import (
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/registry"
-	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
 	"github.com/moldau/moldau/sim/workload"
@@ -49,10 +47,7 @@ const registryPort = 8081
 
 // disruptRegistries runs a client that registers schemas, and injects faults into the registries.
 func disruptRegistries(s *harness.Stage) {
-	var seeds []string
-	for _, n := range s.World.Nodes() {
-		seeds = append(seeds, n.Address())
-	}
+	seeds := harness.Seeds(s)
 	var hosts []*world.Host
 	var urls []string
 	commits := newRequestTrap(kmsg.EndTxn)
@@ -63,11 +58,7 @@ func disruptRegistries(s *harness.Stage) {
 	user := &registrar{urls: urls, seed: s.Rand.Uint64(), texts: map[int32]string{}}
 	user.deleter = &deleter{registrar: user}
 	desk := s.World.AddHost("u1", user.run)
-	for _, h := range append(hosts, desk) {
-		if err := h.Start(); err != nil {
-			panic(err)
-		}
-	}
+	harness.StartHosts(append(hosts, desk)...)
 	for s.Next(s.Between(4*time.Second, 12*time.Second)) {
 		if s.Rand.IntN(2) == 0 {
 			commits.pauseNext(s, s.Between(7*time.Second, 12*time.Second)) // until the other instance has fenced it
@@ -75,11 +66,7 @@ func disruptRegistries(s *harness.Stage) {
 			disruptHost(s, draws.OneOf(s.Rand, hosts...))
 		}
 	}
-	for _, h := range append([]*world.Host{desk}, hosts...) {
-		if err := h.Stop(2 * time.Minute); err != nil {
-			s.World.Trace(h.Name, err.Error())
-		}
-	}
+	harness.StopHosts(s, 2*time.Minute, append([]*world.Host{desk}, hosts...)...)
 	s.World.Trace("u1", fmt.Sprintf("%d schemas acknowledged, %d read at the end; %d changes to subjects that are deleted", len(user.texts), user.found, user.deleter.changes))
 	s.Leave(history.Leftover{What: "ids that named two schemas", Count: user.twice})
 	s.Leave(history.Leftover{What: "schemas that were acknowledged and are lost", Count: user.lost})
@@ -87,20 +74,12 @@ func disruptRegistries(s *harness.Stage) {
 	s.Leave(history.Leftover{What: "final reads of a registry that did not finish", Count: user.unfinished})
 }
 
-// runRegistry runs the registry as the binary does, with simulated I/O.
 func runRegistry(ctx context.Context, on world.Seams, seeds []string) error {
 	def := registry.Service()
-	settings, _, err := service.Load(&def, []properties.Property{
+	return runService(ctx, on, &def, slog.DiscardHandler, []properties.Property{
 		{Name: "bootstrap.servers", Value: strings.Join(seeds, ",")}, {Name: "listeners", Value: fmt.Sprintf("http://:%d", registryPort)},
 		{Name: "kafkagroup.session.timeout.ms", Value: "6000"}, {Name: "kafkagroup.heartbeat.interval.ms", Value: "1000"},
 		{Name: "schema.compatibility.level", Value: "none"}, {Name: "kafkastore.init.timeout.ms", Value: "600000"},
-	})
-	if err != nil {
-		return err
-	}
-	return service.Run(ctx, &def, settings, service.Edges{
-		Life: on.Life, Clock: on.Clock, Entropy: on.Entropy, Dial: on.Net.Dial, Listen: on.Net.Listen, Hostname: on.Name,
-		ReadFile: func(name string) ([]byte, error) { return nil, errors.New("no file " + name) }, Logger: slog.New(slog.DiscardHandler),
 	})
 }
 

@@ -15,7 +15,6 @@ import (
 
 	"github.com/moldau/moldau/internal/java/properties"
 	"github.com/moldau/moldau/linearizability/history"
-	"github.com/moldau/moldau/service"
 	"github.com/moldau/moldau/sim/fault"
 	"github.com/moldau/moldau/sim/internal/draws"
 	"github.com/moldau/moldau/sim/internal/harness"
@@ -56,9 +55,7 @@ CREATE TABLE IF NOT EXISTS windows WITH (KAFKA_TOPIC = 'windows') AS
 // disruptSQLServers runs queries and conflicting statements, and injects faults into the servers.
 func disruptSQLServers(s *harness.Stage) {
 	user := &sqlUser{winners: map[string]string{}}
-	for _, n := range s.World.Nodes() {
-		user.seeds = append(user.seeds, n.Address())
-	}
+	user.seeds = harness.Seeds(s)
 	standbys := fmt.Sprint(s.Rand.IntN(2))
 	var hosts []*world.Host
 	for _, name := range []string{"q1", "q2"} {
@@ -66,11 +63,7 @@ func disruptSQLServers(s *harness.Stage) {
 		user.urls = append(user.urls, fmt.Sprintf("http://%s:%d", name, sqlPort))
 	}
 	desk := s.World.AddHost("u1", user.run)
-	for _, h := range append(hosts, desk) {
-		if err := h.Start(); err != nil {
-			panic(err)
-		}
-	}
+	harness.StartHosts(append(hosts, desk)...)
 	for s.Next(s.Between(3*time.Second, 12*time.Second)) {
 		disruptHost(s, draws.OneOf(s.Rand, hosts...))
 	}
@@ -78,11 +71,7 @@ func disruptSQLServers(s *harness.Stage) {
 	for _, n := range s.World.Nodes() {
 		fault.Renew(s.World, n)
 	}
-	for _, h := range append([]*world.Host{desk}, hosts...) {
-		if err := h.Stop(10 * time.Minute); err != nil {
-			s.World.Trace(h.Name, err.Error())
-		}
-	}
+	harness.StopHosts(s, 10*time.Minute, append([]*world.Host{desk}, hosts...)...)
 	s.World.Trace("u1", fmt.Sprintf("%d inputs counted, %d types created", user.inputs, len(user.winners)))
 	s.Leave(history.Leftover{What: "counts of a SQL query that are wrong", Count: user.wrong})
 	s.Leave(history.Leftover{What: "SQL statements that succeeded although they conflict", Count: user.twice})
@@ -92,21 +81,12 @@ func disruptSQLServers(s *harness.Stage) {
 	}
 }
 
-// runSQLServer runs a server as the binary does, with simulated I/O.
 func runSQLServer(ctx context.Context, on world.Seams, seeds []string, standbys string) error {
 	def := sql.Service()
-	settings, _, err := service.Load(&def, []properties.Property{
+	return runService(ctx, on, &def, slog.NewTextHandler(traced(on.Trace), &slog.HandlerOptions{Level: slog.LevelError, ReplaceAttr: untimed}), []properties.Property{
 		{Name: "bootstrap.servers", Value: strings.Join(seeds, ",")}, {Name: "listeners", Value: fmt.Sprintf("http://:%d", sqlPort)},
 		{Name: "ksql.streams.default.dsl.store", Value: "in_memory"}, {Name: "ksql.streams.num.standby.replicas", Value: standbys},
 		{Name: "ksql.internal.topic.replicas", Value: "3"}, {Name: "ksql.query.retry.backoff.max.ms", Value: "5000"},
-	})
-	if err != nil {
-		return err
-	}
-	return service.Run(ctx, &def, settings, service.Edges{
-		Life: on.Life, Clock: on.Clock, Entropy: on.Entropy, Dial: on.Net.Dial, Listen: on.Net.Listen, Hostname: on.Name,
-		ReadFile: func(name string) ([]byte, error) { return nil, errors.New("no file " + name) },
-		Logger:   slog.New(slog.NewTextHandler(traced(on.Trace), &slog.HandlerOptions{Level: slog.LevelError, ReplaceAttr: untimed})),
 	})
 }
 

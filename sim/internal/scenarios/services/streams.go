@@ -54,10 +54,7 @@ const (
 
 // disruptInstances runs the counting application and injects faults into its instances.
 func disruptInstances(s *harness.Stage) {
-	var seeds []string
-	for _, n := range s.World.Nodes() {
-		seeds = append(seeds, n.Address())
-	}
+	seeds := harness.Seeds(s)
 	config := streams.Config{
 		Brokers: seeds, Standbys: s.Rand.IntN(2), Replication: 3, CommitEvery: draws.OneOf(s.Rand, 100*time.Millisecond, time.Second),
 	}
@@ -73,11 +70,7 @@ func disruptInstances(s *harness.Stage) {
 	}
 	user := &countedInputs{seeds: seeds}
 	desk := s.World.AddHost("u1", user.run)
-	for _, h := range append(hosts, desk) {
-		if err := h.Start(); err != nil {
-			panic(err)
-		}
-	}
+	harness.StartHosts(append(hosts, desk)...)
 	for s.Next(s.Between(3*time.Second, 12*time.Second)) {
 		victim := draws.OneOf(s.Rand, hosts...)
 		if s.Rand.IntN(3) > 0 {
@@ -92,11 +85,7 @@ func disruptInstances(s *harness.Stage) {
 	for _, n := range s.World.Nodes() {
 		fault.Renew(s.World, n)
 	}
-	for _, h := range append([]*world.Host{desk}, hosts...) {
-		if err := h.Stop(5 * time.Minute); err != nil {
-			s.World.Trace(h.Name, err.Error())
-		}
-	}
+	harness.StopHosts(s, 5*time.Minute, append([]*world.Host{desk}, hosts...)...)
 	s.World.Trace("u1", fmt.Sprintf("%d inputs, %d keys and %d windows counted", user.inputs, user.keys, user.windows))
 	s.Leave(history.Leftover{What: "counts of a streams application that are wrong", Count: user.wrong})
 	if !user.compared {

@@ -49,26 +49,16 @@ func SchemaValidation() harness.Scenario {
 
 func produceWithSchemas(s *harness.Stage) {
 	user := &schemaUser{draw: rand.New(rand.NewPCG(s.Rand.Uint64(), 0))}
-	for _, n := range s.World.Nodes() {
-		user.seeds = append(user.seeds, n.Address())
-	}
+	user.seeds = harness.Seeds(s)
 	hosts := []*world.Host{
 		s.World.AddHost("u1", user.run),
 		s.World.AddHost("r1", func(ctx context.Context, on world.Seams) error { return runRegistry(ctx, on, user.seeds) }),
 	}
-	for _, h := range hosts {
-		if err := h.Start(); err != nil {
-			panic(err)
-		}
-	}
+	harness.StartHosts(hosts...)
 	for s.Next(s.Between(8*time.Second, 20*time.Second)) {
 		disruptHost(s, hosts[1])
 	}
-	for _, h := range hosts {
-		if err := h.Stop(5 * time.Minute); err != nil {
-			s.World.Trace(h.Name, err.Error())
-		}
-	}
+	harness.StopHosts(s, 5*time.Minute, hosts...)
 	s.World.Trace("u1", fmt.Sprintf("%d valid records acknowledged, %d invalid records rejected", user.acknowledged, user.rejected))
 	s.Leave(history.Leftover{What: "valid records that were rejected", Count: user.validRejected})
 	s.Leave(history.Leftover{What: "invalid records that were acknowledged", Count: user.invalidAccepted})
