@@ -43,10 +43,11 @@ type Keeper struct {
 	cfg Config
 
 	// work is held while the Keeper calls the master key or the controller. It guards these fields.
-	work     longlock.Lock
-	node     *nodeRing // nil unless the node is a controller
-	copied   string    // the contents of ClusterFile
-	followed int64     // the KeyVersion of the cluster ring for which node was last wrapped
+	work      longlock.Lock
+	node      *nodeRing // nil unless the node is a controller
+	copied    string    // the contents of ClusterFile
+	followed  int64     // the KeyVersion of the cluster ring for which node was last wrapped
+	announced int64     // the version in the latest RingInUse
 
 	mu            sync.Mutex
 	img           *metaimage.Image // the source of current and next, or nil

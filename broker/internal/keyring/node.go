@@ -130,6 +130,15 @@ func (k *Keeper) copyRing(current *ring) error {
 		return fmt.Errorf("cannot write %s: %w", ClusterFile, err)
 	}
 	k.copied = current.text
-	k.cfg.Events.Emit(RingInUse{Version: current.Version, Master: current.Master})
 	return nil
+}
+
+// announceRing logs the current ring once it is open. The broker encrypts nothing before that.
+func (k *Keeper) announceRing() {
+	_, current, _ := k.rings()
+	if current == nil || current.keys == nil || current.Version == k.announced {
+		return
+	}
+	k.announced = current.Version
+	k.cfg.Events.Emit(RingInUse{Version: current.Version, Master: current.Master})
 }

@@ -166,7 +166,9 @@ func (k *Keeper) brokerRound(ctx context.Context, img *metaimage.Image) error {
 		return err
 	}
 	_, current, next := k.rings()
-	if err := cmp.Or(k.unwrap(ctx, current), k.unwrap(ctx, next), k.copyRing(current)); err != nil || !k.isFirstBroker(img) {
+	err := cmp.Or(k.unwrap(ctx, current), k.unwrap(ctx, next), k.copyRing(current))
+	k.announceRing()
+	if err != nil || !k.isFirstBroker(img) {
 		return err
 	}
 	return k.dropShredded(ctx)
