@@ -228,6 +228,9 @@ func (n *Node) Start() error {
 	}
 	n.started++
 	p := &process{number: n.started, name: n.Host + "/" + strconv.Itoa(n.started), fence: simcore.NewFence(n.world.Marks), ended: make(chan struct{}), dirLost: make(chan struct{})}
+	p.fence.OnCrash(func(how simcore.Ending) { // the trace has the end before the network closes any connection
+		n.world.Trace(n.Host, fmt.Sprintf("end of process %d: %s", p.number, how))
+	})
 	clk := n.clock.Boot(p.fence)
 	tuning := n.cfg.Tuning
 	tuning.Out = n.world.cfg.Out
@@ -283,7 +286,6 @@ func (n *Node) run(ctx context.Context, p *process, b *broker.Broker) {
 // crashed is called when a process ends for any reason. The caller may hold any of the broker's
 // locks, so crashed only sends notifications.
 func (n *Node) crashed(p *process, b *broker.Broker, how simcore.Ending) {
-	n.world.Trace(n.Host, fmt.Sprintf("end of process %d: %s", p.number, how))
 	clean, _ := p.outcome()
 	switch {
 	case how == simcore.PowerLoss:

@@ -85,11 +85,18 @@ func (a *Aimer) observeJobs() {
 // pauseAt blocks a goroutine of a followed job if the job has reached the point of its pause.
 func (a *Aimer) pauseAt(p *pause, point string) {
 	if a.jobs.pass(p, point) {
-		select {
-		case <-p.resumed:
-		case <-p.job.node.Ended():
-		}
+		a.block(p.job.node, p.resumed)
 	}
+}
+
+// block blocks a goroutine of a node until it is released or its process ends, and reports that time.
+func (a *Aimer) block(n *world.Node, released <-chan struct{}) {
+	from := a.Now()
+	select {
+	case <-released:
+	case <-n.Ended():
+	}
+	a.World.Marks.Counter("aim.stall").Lasted(n.Host, "", from, a.Now())
 }
 
 // visit offers a goroutine at the named point to the lottery, and blocks it if a round takes it.
@@ -101,10 +108,7 @@ func (a *Aimer) visit(n *world.Node, name string) {
 		return moment{node: n, control: isControl(name), text: "on " + n.Host, release: sync.OnceFunc(func() { close(ch) })}
 	})
 	if released != nil {
-		select {
-		case <-released:
-		case <-n.Ended():
-		}
+		a.block(n, released)
 	}
 }
 
@@ -123,10 +127,7 @@ func (a *Aimer) observeMessages() {
 		})
 		if release != nil {
 			defer a.World.Timebase().AfterFunc(stallMax, release).Stop() // a graceful stop waits for the goroutine
-			select {
-			case <-released:
-			case <-n.Ended():
-			}
+			a.block(n, released)
 		}
 	}
 }

@@ -14,19 +14,21 @@ import (
 	"github.com/moldau/moldau/broker/kafka"
 	"github.com/moldau/moldau/broker/metaimage"
 	"github.com/moldau/moldau/broker/metarecord"
+	"github.com/moldau/moldau/internal/protocol/extension"
 	"github.com/moldau/moldau/internal/simhook/probe"
 )
 
 // script is a run in which c1 is connected to n1. That node leads t-0, with the offsets 10 to 20, and the
-// groups' log. It implements Clock and Node.
+// groups' log. It implements Clock, Node and probe.Source.
 type script struct {
 	*Log
-	now   time.Time
-	image *metaimage.Image
-	other peer // n2
-	conn  *Conn
-	steps []func(leaderEpoch int32) // report the state of each replica
-	end   int64                     // the high watermark and log end offset that the steps report
+	probe.Source
+	now       time.Time
+	image     *metaimage.Image
+	other     peer // n2
+	conn      *Conn
+	replicas  []probe.Observer // of t-0, the groups' log and the transactions' log
+	producers []probe.Producer
 }
 
 // peer is a node with its own metadata. It has stopped if the image is nil.
@@ -39,42 +41,63 @@ func (s *script) Now() time.Time                { return s.now }
 func (s *script) Latest() time.Time             { return s.now }
 func (s *script) Image() *metaimage.Image       { return s.image }
 func (s *script) Properties() []config.Property { return nil }
+func (s *script) Producers() []probe.Producer   { return s.producers }
 func (s *script) wait(d time.Duration)          { s.now = s.now.Add(d) }
 
 var topicID = kafka.UUID{1}
 
-func newScript(t *testing.T) *script {
-	s := &script{end: 20}
+func newScript() *script {
+	s := &script{image: metaimage.New("c")}
 	s.Log = NewLog(s, func(visit func(int32, Node)) {
 		visit(1, s)
 		visit(2, s.other)
 	})
-	var records []metarecord.Record
-	for i, name := range []string{"t", kafka.OffsetsTopicName} {
+	records := []metarecord.Record{&metarecord.RegisterBroker{BrokerID: 1}}
+	for i, name := range []string{"t", kafka.OffsetsTopicName, kafka.TransactionsTopicName} {
 		id := kafka.UUID{byte(i + 1)}
 		records = append(records, &metarecord.Topic{Name: name, TopicID: id}, &metarecord.Partition{TopicID: id, Leader: 1, Replicas: []int32{1}, ISR: []int32{1}, Directories: []kafka.UUID{{7}}})
-		o := s.Observe(1, func() bool { return true }, nil)(probe.Partition{Topic: name, TopicID: id}, nil)
-		s.steps = append(s.steps, func(epoch int32) {
-			o.Step(probe.State{ISR: []int32{1}, Marks: probe.Marks{Leading: true, LeaderEpoch: epoch, Start: 10, HighWatermark: s.end, Written: s.end}}, nil, nil)
-		})
-		s.steps[i](0)
-		o.Serving(true)
+		s.replicas = append(s.replicas, s.Observe(1, func() bool { return true }, nil)(probe.Partition{Topic: name, TopicID: id}, s))
+		s.step(i, probe.Marks{Start: 10, HighWatermark: 20}, 0)
+		s.replicas[i].Serving(true)
 	}
-	var err error
-	if s.image, _, err = metaimage.New("c").Apply(records, 0, 1); err != nil {
-		t.Fatal(err)
-	}
+	s.image = s.after(records...)
 	s.other.image = s.image
 	s.conn = s.Dial("c1", "n1:9092")
 	s.wait(time.Minute)
 	return s
 }
 
+// after returns the metadata of n1 after some records.
+func (s *script) after(records ...metarecord.Record) *metaimage.Image {
+	image, _, err := s.image.Apply(records, s.image.Offset()+1, 1)
+	if err != nil {
+		panic(err)
+	}
+	return image
+}
+
+// apply changes the metadata of n1.
+func (s *script) apply(records ...metarecord.Record) {
+	s.image = s.after(records...)
+	s.sample()
+}
+
+// step reports that a replica leads, and has some uncommitted appends above its high watermark.
+func (s *script) step(replica int, m probe.Marks, appends int) {
+	m.Leading, m.Written, m.Durable, m.Next = true, m.HighWatermark, m.HighWatermark, m.HighWatermark+int64(appends)
+	s.replicas[replica].Step(probe.State{ISR: []int32{1}, Marks: m}, slices.Repeat([]probe.Op{{Kind: probe.Append}}, appends), nil)
+}
+
 // commitUpTo reports a new end of t-0.
 func (s *script) commitUpTo(leaderEpoch int32, end int64) {
 	s.wait(time.Millisecond)
-	s.end = end
-	s.steps[0](leaderEpoch)
+	s.step(0, probe.Marks{LeaderEpoch: leaderEpoch, Start: 10, HighWatermark: end}, 0)
+}
+
+// know reports that t-0 has appended a batch of the producer 7.
+func (s *script) know(sequence int32) {
+	s.producers = []probe.Producer{{ID: 7, OpenSince: -1, Batches: []probe.Batch{{LastSequence: sequence}}}}
+	s.commitUpTo(0, 21)
 }
 
 func (s *script) exchange(req kmsg.Request, resp kmsg.Response) {
@@ -94,24 +117,18 @@ func (s *script) heartbeat(member string, epoch int32, code kafka.ErrorCode) {
 	s.exchange(&kmsg.ShareGroupHeartbeatRequest{GroupID: "g", MemberID: member, MemberEpoch: epoch}, &kmsg.ShareGroupHeartbeatResponse{ErrorCode: int16(code), MemberEpoch: 5})
 }
 
-func (s *script) produce(code kafka.ErrorCode) {
-	s.exchange(
-		&kmsg.ProduceRequest{Version: 9, Acks: -1, Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{}}}}},
-		&kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Topic: "t", Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: int16(code)}}}}})
-}
-
-// produceSequence sends one record of an idempotent producer.
-func (s *script) produceSequence(sequence int32, code kafka.ErrorCode, message string) {
-	s.produceAs(7, sequence, code, message)
-}
-
-func (s *script) produceAs(producer int64, sequence int32, code kafka.ErrorCode, message string) {
+// batch returns a request with one record of a producer, which may be -1.
+func batch(producer int64, sequence int32) *kmsg.ProduceRequest {
 	const headerBytes = 49 // after the length
 	b := kmsg.RecordBatch{Length: headerBytes, Magic: 2, ProducerID: producer, FirstSequence: sequence, NumRecords: 1}
-	s.exchange(
-		&kmsg.ProduceRequest{Version: 9, Acks: -1, Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b.AppendTo(nil)}}}}},
-		&kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Topic: "t", Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: int16(code), ErrorMessage: &message}}}}})
+	return &kmsg.ProduceRequest{Version: 9, Acks: -1, Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: b.AppendTo(nil)}}}}}
 }
+
+func (s *script) respond(req *kmsg.ProduceRequest, code kafka.ErrorCode) {
+	s.exchange(req, &kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Topic: "t", Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: int16(code)}}}}})
+}
+
+func (s *script) produce(code kafka.ErrorCode) { s.respond(batch(-1, -1), code) }
 
 func (s *script) writeMarker(client string, code kafka.ErrorCode) {
 	s.conn = s.Dial(client, "n1:9092")
@@ -124,43 +141,66 @@ func (s *script) writeMarker(client string, code kafka.ErrorCode) {
 // sameLeader is the leader in a change that starts no leader epoch.
 const sameLeader = -2
 
-// changed returns the metadata of n1 after one change of t-0 for each leader.
-func (s *script) changed(t *testing.T, leaders ...int32) *metaimage.Image {
-	var records []metarecord.Record
-	for _, leader := range leaders {
-		records = append(records, &metarecord.PartitionChange{TopicID: topicID, Leader: leader})
-	}
-	image, _, err := s.image.Apply(records, s.image.Offset()+1, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return image
+// elect returns a change of the leader of t-0.
+func elect(leader int32) metarecord.Record {
+	return &metarecord.PartitionChange{TopicID: topicID, Leader: leader}
 }
 
-// depose lets only n2 know a later leader epoch of t-0, and stops n2. After a wait, n1 rejects a batch.
-func (s *script) depose(t *testing.T, leader int32, wait time.Duration) {
-	s.other.image = s.changed(t, leader)
+// depose lets only n2 know a change of t-0, and stops n2.
+func (s *script) depose(leader int32) {
+	s.other.image = s.after(elect(leader))
 	s.sample()
 	s.other.image = nil
-	s.sample()
-	s.wait(wait)
-	s.produce(kafka.ErrInvalidTxnState)
+	s.wait(time.Minute)
 }
 
 // skipStates applies changes of t-0 between two samples. After a wait, n1 denies that it leads.
-func (s *script) skipStates(t *testing.T, changes int, wait time.Duration) {
-	s.image = s.changed(t, slices.Repeat([]int32{sameLeader}, changes)...)
-	s.sample()
+func (s *script) skipStates(changes int, wait time.Duration) {
+	s.apply(slices.Repeat([]metarecord.Record{elect(sameLeader)}, changes)...)
 	s.wait(wait)
 	s.fetch(11, 10, kafka.ErrNotLeaderOrFollower)
 }
 
-// failOpen stalls the disk of a host, and lets n1 fail to create a replica of t. After a wait, n1 reports a storage error.
-func (s *script) failOpen(stalled string, partition int, wait time.Duration) {
+// failOpen stalls the disk of a host, and lets n1 log events about replicas of t. n1 then reports a storage error.
+func (s *script) failOpen(stalled string, events ...string) {
+	s.replicas[0].Close()
 	s.Span("disk.slow", stalled, "data", s.now, s.now)
-	s.Trace("n1", fmt.Sprintf("replica-not-opened topic=t partition=%d error=timeout", partition))
-	s.wait(wait)
+	for _, e := range events {
+		s.Trace("n1", "replica-"+e)
+	}
+	s.wait(time.Minute)
 	s.fetch(11, 10, kafka.ErrKafkaStorageError)
+}
+
+// loseKey makes the ring 2 current, and lets n1 log events about keys. n1 then reports a storage error.
+func (s *script) loseKey(events ...string) {
+	s.apply(&metarecord.NoOp{Entries: []metarecord.Entry{{Key: extension.EntryKeyVersions, Version: 1, Value: []byte{7: 2, 15: 0}}}})
+	for _, e := range events {
+		s.Trace("n1", e)
+	}
+	s.fetch(11, 10, kafka.ErrKafkaStorageError)
+}
+
+// post sends a batch with acks=0, after which n1 closes the connection.
+func (s *script) post(req *kmsg.ProduceRequest) {
+	req.Acks = 0
+	s.conn.Request(1, req)
+	s.conn.End(Closed)
+}
+
+// acknowledge acquires records, lets something happen, and then acknowledges them.
+func (s *script) acknowledge(between func(), code kafka.ErrorCode) {
+	req := &kmsg.ShareFetchRequest{Version: 1, GroupID: new("g"), MemberID: new("m")}
+	respond := func(p kmsg.ShareFetchResponseTopicPartition) {
+		s.exchange(req, &kmsg.ShareFetchResponse{Topics: []kmsg.ShareFetchResponseTopic{{TopicID: topicID, Partitions: []kmsg.ShareFetchResponseTopicPartition{p}}}})
+	}
+	respond(kmsg.ShareFetchResponseTopicPartition{AcquiredRecords: []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord{{FirstOffset: 10, LastOffset: 12}}})
+	between()
+	req.ShareSessionEpoch = 1
+	req.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{
+		AcknowledgementBatches: []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{{FirstOffset: 11, LastOffset: 12}},
+	}}}}
+	respond(kmsg.ShareFetchResponseTopicPartition{AcknowledgeErrorCode: int16(code)})
 }
 
 // exit fails a disk call of a host. n1 then refuses a connection, and exits after a wait.
@@ -172,16 +212,10 @@ func (s *script) exit(failed string, wait time.Duration) {
 }
 
 // search times out after a wait in the object store, whose searches may take two seconds.
-func (s *script) search(t *testing.T, wait time.Duration) {
-	image, _, err := s.image.Apply([]metarecord.Record{
+func (s *script) search(wait time.Duration) {
+	s.apply(
 		&metarecord.NoOp{Roots: []metarecord.Root{{TopicID: topicID, Tiered: true, End: 10}}},
-		&metarecord.Config{ResourceType: int8(metaimage.ResourceBroker), Name: "remote.list.offsets.request.timeout.ms", Value: new("2000")},
-	}, s.image.Offset()+1, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.image = image
-	s.sample()
+		&metarecord.Config{ResourceType: int8(metaimage.ResourceBroker), Name: "remote.list.offsets.request.timeout.ms", Value: new("2000")})
 	s.conn.Request(0, &kmsg.ListOffsetsRequest{Version: 7, Topics: []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{}}}}})
 	s.wait(wait)
 	partitions := []kmsg.ListOffsetsResponseTopicPartition{{ErrorCode: int16(kafka.ErrRequestTimedOut)}}
@@ -199,43 +233,17 @@ func (s *script) rot(events ...string) {
 }
 
 // throttle gives a client a quota, and removes it. After a wait, c1 sends a fetch that times out.
-func (s *script) throttle(t *testing.T, kind, client string, wait time.Duration) {
+func (s *script) throttle(kind, client string, wait time.Duration) {
 	for _, remove := range []bool{false, true} {
-		quota := &metarecord.ClientQuota{
+		s.apply(&metarecord.ClientQuota{
 			Entity: []metarecord.QuotaEntity{{EntityType: kind, EntityName: &client}},
 			Key:    "consumer_byte_rate", Value: 1, Remove: remove,
-		}
-		image, _, err := s.image.Apply([]metarecord.Record{quota}, s.image.Offset()+1, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.image = image
-		s.sample()
+		})
 	}
 	s.wait(wait)
 	s.conn.Request(0, &kmsg.FetchRequest{Version: 11})
 	s.wait(3 * time.Second)
 	s.conn.End(TimedOut)
-}
-
-// rejectVerification makes n1 a healthy transaction coordinator, which then rejects the verification of a batch.
-func (s *script) rejectVerification(t *testing.T) {
-	id := kafka.UUID{3}
-	image, _, err := s.image.Apply([]metarecord.Record{
-		&metarecord.RegisterBroker{BrokerID: 1},
-		&metarecord.Topic{Name: kafka.TransactionsTopicName, TopicID: id},
-		&metarecord.Partition{TopicID: id, Leader: 1, Replicas: []int32{1}, ISR: []int32{1}, Directories: []kafka.UUID{{7}}},
-	}, s.image.Offset()+1, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.image, s.other.image = image, image
-	s.sample()
-	s.wait(time.Minute)
-	partitions := []kmsg.ProduceResponseTopicPartition{{ErrorCode: int16(kafka.ErrNotEnoughReplicas), ErrorMessage: new(kafka.ErrCoordinatorNotAvailable.Name())}}
-	s.exchange(
-		&kmsg.ProduceRequest{Version: 9, Acks: -1, TransactionID: new("x"), Topics: []kmsg.ProduceRequestTopic{{Topic: "t", Partitions: []kmsg.ProduceRequestTopicPartition{{}}}}},
-		&kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Topic: "t", Partitions: partitions}}})
 }
 
 // choose returns a if the error has a cause, and otherwise b.
@@ -269,11 +277,9 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.fetch(11, 10, kafka.ErrKafkaStorageError)
 		},
 		"no-cause: key that has returned": func(s *script, caused bool) {
-			s.Trace("n1", "encryption-key-unavailable")
-			s.Trace(choose(caused, "n2", "n1"), "key-ring-in-use")
-			s.wait(time.Minute)
-			s.fetch(11, 10, kafka.ErrKafkaStorageError)
+			s.loseKey("encryption-key-unavailable", "key-ring-in-use version="+choose(caused, "1", "2"))
 		},
+		"no-cause: new key ring without a fault": func(s *script, caused bool) { s.loseKey(choose(caused, "encryption-key-unavailable", "")) },
 		"no-cause: fetch beyond its wait for the store": func(s *script, caused bool) {
 			s.Log.Properties = []config.Property{{Name: "remote.fetch.max.wait.ms", Value: choose(caused, "30000", "2000")}}
 			s.conn.Request(0, &kmsg.FetchRequest{Version: 11})
@@ -285,22 +291,31 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.Span("net.reset", choose(caused, "c1", "c2"), "n1", s.now, s.now)
 			s.conn.End(Closed)
 		},
-		"no-cause: acks=0 before the last response": func(s *script, caused bool) {
-			s.conn.Request(1, &kmsg.ProduceRequest{Version: 9})
-			if !caused {
-				s.produce(kafka.ErrNone)
-			}
-			s.conn.End(Closed)
+		"no-cause: valid batch with acks=0": func(s *script, caused bool) {
+			s.know(4)
+			s.post(batch(7, choose[int32](caused, 6, 5)))
 		},
-		"no-cause: sequence of a producer without idempotence": func(s *script, caused bool) {
-			s.produceAs(choose[int64](caused, 7, -1), choose[int32](caused, 3, -1), kafka.ErrOutOfOrderSequenceNumber, "")
+		"no-cause: producer without idempotence": func(s *script, caused bool) {
+			s.respond(batch(choose[int64](caused, 7, -1), 3), kafka.ErrNotLeaderOrFollower)
+		},
+		"no-cause: predecessor that was appended without a response": func(s *script, caused bool) {
+			s.know(choose[int32](caused, 3, 4))
+			s.respond(batch(7, 5), kafka.ErrOutOfOrderSequenceNumber)
+		},
+		"no-cause: another producer has expired": func(s *script, caused bool) {
+			s.Log.Properties = []config.Property{{Name: "producer.id.expiration.ms", Value: "1"}}
+			s.know(0)
+			s.respond(batch(7, 0), kafka.ErrNone)
+			s.producers[0].ID = choose[int64](caused, 8, 7)
+			s.commitUpTo(0, 22)
+			s.respond(batch(7, 1), kafka.ErrNotLeaderOrFollower)
 		},
 		"no-cause: duplicate of a producer without idempotence": func(s *script, caused bool) {
 			for _, code := range []kafka.ErrorCode{kafka.ErrNone, kafka.ErrDuplicateSequenceNumber} {
-				s.produceAs(choose[int64](caused, 7, -1), choose[int32](caused, 0, -1), code, "")
+				s.respond(batch(choose[int64](caused, 7, -1), choose[int32](caused, 0, -1)), code)
 			}
 		},
-		"no-cause: quota of a user": func(s *script, caused bool) { s.throttle(t, choose(caused, "client-id", "user"), "c1", 0) },
+		"no-cause: quota of a user": func(s *script, caused bool) { s.throttle(choose(caused, "client-id", "user"), "c1", 0) },
 		"no-cause: unlimited timestamps": func(s *script, caused bool) {
 			s.Log.Properties = []config.Property{{Name: "log.message.timestamp.after.max.ms", Value: fmt.Sprint(choose[int64](caused, 1, math.MaxInt64))}}
 			s.produce(kafka.ErrInvalidTimestamp)
@@ -311,10 +326,9 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.wait(choose(caused, time.Second, time.Minute))
 			s.Trace("n1", "end of process 1: exit")
 		},
-		"no-cause: later kill": func(s *script, caused bool) {
+		"no-cause: kill of another node": func(s *script, caused bool) {
+			s.Trace(choose(caused, "n1", "n2"), "end of process 1: kill")
 			s.conn.End(Closed)
-			s.wait(choose(caused, time.Microsecond, 10*time.Millisecond))
-			s.Trace("n1", "end of process 1: kill")
 		},
 		"no-cause: pause that has ended": func(s *script, caused bool) {
 			s.Trace("n1", "paused")
@@ -324,25 +338,29 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.wait(3 * time.Second)
 			s.conn.End(TimedOut)
 		},
-		"no-cause: same leader epoch on a stopped node": func(s *script, caused bool) { s.depose(t, choose[int32](caused, 2, sameLeader), time.Second) },
-		"no-cause: leader epoch of a node that stopped long ago": func(s *script, caused bool) {
-			s.depose(t, 2, choose(caused, recovery-settle, recovery+settle))
+		"no-cause: same leader epoch on a stopped node": func(s *script, caused bool) {
+			s.depose(choose[int32](caused, 2, sameLeader))
+			s.produce(kafka.ErrInvalidTxnState)
 		},
-		"no-cause: no skipped state":                 func(s *script, caused bool) { s.skipStates(t, choose(caused, 2, 1), settle/2) },
-		"no-cause: state skipped before the horizon": func(s *script, caused bool) { s.skipStates(t, 2, choose(caused, settle/2, 2*settle)) },
-		"no-cause: another stalled disk":             func(s *script, caused bool) { s.failOpen(choose(caused, "n1", "n2"), 0, time.Second) },
-		"no-cause: another unopened replica":         func(s *script, caused bool) { s.failOpen("n1", choose(caused, 0, 1), time.Second) },
-		"no-cause: replica that was unopened long ago": func(s *script, caused bool) {
-			s.failOpen("n1", 0, choose(caused, recovery-settle, recovery+settle))
+		"no-cause: no skipped state":                 func(s *script, caused bool) { s.skipStates(choose(caused, 2, 1), settle/2) },
+		"no-cause: state skipped before the horizon": func(s *script, caused bool) { s.skipStates(2, choose(caused, settle/2, 2*settle)) },
+		"no-cause: another stalled disk":             func(s *script, caused bool) { s.failOpen(choose(caused, "n1", "n2"), "not-opened topic=t partition=0") },
+		"no-cause: replica that was created later": func(s *script, caused bool) {
+			s.failOpen("n1", "not-opened topic=t partition=0", "made topic=t partition="+choose(caused, "1", "0"))
 		},
-		"no-cause: replica that was unopened long before a stall": func(s *script, caused bool) {
-			s.Trace("n1", "replica-not-opened topic=t partition=0 error=timeout")
-			s.wait(choose(caused, recovery-settle, recovery+settle))
-			s.Span("disk.slow", "n1", "data", s.now, s.now.Add(recovery))
-			s.wait(recovery)
-			s.fetch(11, 10, kafka.ErrKafkaStorageError)
+		"no-cause: deletion below the fetch offset": func(s *script, caused bool) {
+			s.conn.Request(0, &kmsg.FetchRequest{Version: 11, Topics: []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{{FetchOffset: 15}}}}})
+			s.step(0, probe.Marks{Start: choose[int64](caused, 16, 15), HighWatermark: 20}, 0)
+			s.conn.End(Closed)
 		},
-		"no-cause: search within its timeout": func(s *script, caused bool) { s.search(t, choose(caused, 2*time.Second, time.Second)) },
+		"no-cause: follower that does not join": func(s *script, caused bool) {
+			s.conn.Request(0, batch(-1, -1))
+			s.replicas[0].Uncommitted(1, []probe.Follower{{Node: 2, Durable: 15, Joining: caused}})
+			s.conn.Response(0, &kmsg.ProduceResponse{Version: 9, Topics: []kmsg.ProduceResponseTopic{{
+				Topic: "t", Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: int16(kafka.ErrRequestTimedOut)}},
+			}}})
+		},
+		"no-cause: search within its timeout": func(s *script, caused bool) { s.search(choose(caused, 2*time.Second, time.Second)) },
 		"no-cause: marker of another client": func(s *script, caused bool) {
 			s.writeMarker(choose(caused, "aborts", "c1"), kafka.ErrInvalidProducerEpoch)
 		},
@@ -367,27 +385,24 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.Trace("n1", "corruption-repaired topic=t partition=0")
 			s.rot("corruption-repaired topic=t partition=" + choose(caused, "1", "0"))
 		},
-		"no-cause: quota of another client": func(s *script, caused bool) { s.throttle(t, "client-id", choose(caused, "c1", "c2"), time.Second) },
+		"no-cause: quota of another client": func(s *script, caused bool) { s.throttle("client-id", choose(caused, "c1", "c2"), time.Second) },
 		"no-cause: quota that has ended": func(s *script, caused bool) {
-			s.throttle(t, "client-id", "c1", choose(caused, UnmutedAfter-time.Second, UnmutedAfter+time.Second))
+			s.throttle("client-id", "c1", choose(caused, UnmutedAfter-time.Second, UnmutedAfter+time.Second))
 		},
-		"no-cause: replaced leader that has acknowledged the preceding batch": func(s *script, caused bool) {
-			s.conn = s.Dial("c1", choose(caused, "n2:9092", "n1:9092"))
-			s.produceSequence(0, kafka.ErrNone, "")
-			s.other.image = s.changed(t, 2)
-			s.sample()
-			s.conn = s.Dial("c1", "n1:9092")
-			s.produceSequence(1, kafka.ErrNotLeaderOrFollower, "")
+		"no-cause: current leader without an acknowledged batch": func(s *script, caused bool) {
+			s.respond(batch(7, 0), kafka.ErrNone)
+			s.depose(choose[int32](caused, 2, sameLeader))
+			s.respond(batch(7, 1), kafka.ErrNotLeaderOrFollower)
 		},
 		"no-cause: first sequence number without a wrap": func(s *script, caused bool) {
-			s.produceSequence(choose[int32](caused, math.MaxInt32, 5), kafka.ErrOutOfOrderSequenceNumber, "")
-			s.produceSequence(0, kafka.ErrOutOfOrderSequenceNumber, "")
+			s.respond(batch(7, choose[int32](caused, math.MaxInt32, 5)), kafka.ErrNotLeaderOrFollower)
+			s.respond(batch(7, 0), kafka.ErrNotLeaderOrFollower)
 		},
 		"no-cause: unknown producer in an intact partition": func(s *script, caused bool) {
-			s.produceSequence(0, kafka.ErrNone, "")
+			s.respond(batch(7, 0), kafka.ErrNone)
 			s.Trace("n1", "unclean-leader topic=t partition="+choose(caused, "0", "1")+" epoch=1")
 			s.wait(time.Minute)
-			s.produceSequence(1, kafka.ErrNotLeaderOrFollower, "producer 7 is unknown: retry")
+			s.respond(batch(7, 1), kafka.ErrNotLeaderOrFollower)
 		},
 		"no-cause: offset that was committed since the unclean election": func(s *script, caused bool) {
 			s.Trace("n1", "unclean-leader topic=t partition=0 epoch=1")
@@ -404,9 +419,17 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.heartbeat("m", 0, kafka.ErrNone)
 			s.heartbeat("m", 5, kafka.ErrUnknownMemberID)
 		},
-		"no-cause: verification with an unlimited queue": func(s *script, caused bool) {
-			s.Trace("run", "bounds="+choose(caused, "replica.acks-waiting", "txn.wakes")+":4")
-			s.rejectVerification(t)
+		"no-cause: verification with room in the queue": func(s *script, caused bool) {
+			s.Trace("run", "bounds=replica.acks-waiting:4")
+			s.step(2, probe.Marks{HighWatermark: 20}, choose(caused, 4, 3))
+			req := batch(7, 0)
+			req.TransactionID = new("x")
+			s.respond(req, kafka.ErrNotEnoughReplicas)
+		},
+		"no-cause: member of a deleted group": func(s *script, caused bool) {
+			s.heartbeat("m", 0, kafka.ErrNone)
+			s.Trace("n1", "group-deleted group="+choose(caused, "other", "g"))
+			s.exchange(&kmsg.JoinGroupRequest{Group: "g"}, &kmsg.JoinGroupResponse{ErrorCode: int16(kafka.ErrInconsistentGroupProtocol)})
 		},
 		"no-cause: live session": func(s *script, caused bool) {
 			s.heartbeat("m", 0, kafka.ErrNone)
@@ -427,15 +450,15 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 		"no-cause: the leader has acknowledged a batch since its unclean election": func(s *script, caused bool) {
 			s.Trace("n1", "unclean-leader topic=t partition=0 epoch=1")
 			s.wait(choose(caused, 0, time.Minute))
-			s.produceSequence(0, kafka.ErrNone, "")
-			s.produceSequence(1, kafka.ErrOutOfOrderSequenceNumber, "")
+			s.respond(batch(7, 0), kafka.ErrNone)
+			s.respond(batch(7, 1), kafka.ErrInvalidTxnState)
 		},
 		"no-cause: a busy producer's transaction was completed earlier": func(s *script, caused bool) {
 			req, resp := &kmsg.EndTxnRequest{TransactionalID: "x"}, &kmsg.EndTxnResponse{ErrorCode: int16(kafka.ErrConcurrentTransactions)}
-			s.exchange(req, &kmsg.EndTxnResponse{})
-			s.Observe(1, func() bool { return true }, nil)(probe.Partition{}, nil).Responding(req, resp)
-			s.wait(choose(caused, 0, 100*time.Millisecond))
-			s.exchange(req, resp)
+			s.replicas[2].Responding(req, resp)
+			s.conn.Request(0, req)
+			s.replicas[2].Responding(&kmsg.EndTxnRequest{TransactionalID: choose(caused, "x", "y")}, resp)
+			s.conn.Response(0, resp)
 		},
 		"no-cause: another transactional ID has expired": func(s *script, caused bool) {
 			s.exchange(&kmsg.InitProducerIDRequest{TransactionalID: new("x")}, &kmsg.InitProducerIDResponse{ProducerEpoch: 1})
@@ -445,36 +468,14 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.exchange(&kmsg.AddOffsetsToTxnRequest{TransactionalID: "x", ProducerEpoch: 1}, expired)
 		},
 		"no-cause: acknowledgement in the same leader epoch": func(s *script, caused bool) {
-			req := &kmsg.ShareFetchRequest{Version: 1, GroupID: new("g"), MemberID: new("m")}
-			s.exchange(req, &kmsg.ShareFetchResponse{})
-			s.image = s.changed(t, choose[int32](caused, 1, sameLeader))
-			s.other.image = s.image
-			s.sample()
-			s.steps[0](choose[int32](caused, 1, 0))
-			s.wait(2 * recovery)
-			req.ShareSessionEpoch = 1
-			req.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{
-				AcknowledgementBatches: []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{{FirstOffset: 11, LastOffset: 12}},
-			}}}}
-			partitions := []kmsg.ShareFetchResponseTopicPartition{{AcknowledgeErrorCode: int16(kafka.ErrNotLeaderOrFollower)}}
-			s.exchange(req, &kmsg.ShareFetchResponse{Topics: []kmsg.ShareFetchResponseTopic{{TopicID: topicID, Partitions: partitions}}})
+			s.acknowledge(func() { s.commitUpTo(choose[int32](caused, 1, 0), 20) }, kafka.ErrNotLeaderOrFollower)
 		},
 		"no-cause: live lock": func(s *script, caused bool) {
-			req := &kmsg.ShareFetchRequest{Version: 1, GroupID: new("g"), MemberID: new("m")}
-			respond := func(p kmsg.ShareFetchResponseTopicPartition) {
-				s.exchange(req, &kmsg.ShareFetchResponse{Topics: []kmsg.ShareFetchResponseTopic{{TopicID: topicID, Partitions: []kmsg.ShareFetchResponseTopicPartition{p}}}})
-			}
-			respond(kmsg.ShareFetchResponseTopicPartition{AcquiredRecords: []kmsg.ShareFetchResponseTopicPartitionAcquiredRecord{{FirstOffset: 10, LastOffset: 12}}})
-			s.wait(choose(caused, 30*time.Second, 20*time.Second))
-			req.ShareSessionEpoch = 1
-			req.Topics = []kmsg.ShareFetchRequestTopic{{TopicID: topicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{{
-				AcknowledgementBatches: []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{{FirstOffset: 11, LastOffset: 12}},
-			}}}}
-			respond(kmsg.ShareFetchResponseTopicPartition{AcknowledgeErrorCode: int16(kafka.ErrInvalidRecordState)})
+			s.acknowledge(func() { s.wait(choose(caused, 30*time.Second, 20*time.Second)) }, kafka.ErrInvalidRecordState)
 		},
 	} {
 		for _, caused := range []bool{true, false} {
-			s := newScript(t)
+			s := newScript()
 			run(s, caused)
 			got, err := s.Check()
 			if err != nil || len(got) != choose(caused, 0, 1) || !caused && !strings.HasPrefix(name, got[0].Anomaly) {

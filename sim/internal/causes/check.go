@@ -186,12 +186,13 @@ type checker struct {
 	topicNames     map[kafka.UUID]string
 	effects        map[effectKind][]effect
 	events         map[string][]line // by their first word
+	bounds         map[string]int    // the values that the run has changed
 }
 
 func newChecker(e *evidence) (*checker, error) {
 	c := &checker{
 		evidence: e, walker: walker{}, byKey: map[kmsg.Key][]*exchange{}, byGroup: map[string][]*exchange{}, byTxn: map[string][]*exchange{},
-		topicNames: map[kafka.UUID]string{}, effects: map[effectKind][]effect{}, events: map[string][]line{},
+		topicNames: map[kafka.UUID]string{}, effects: map[effectKind][]effect{}, events: map[string][]line{}, bounds: map[string]int{},
 	}
 	for _, r := range e.Replicas {
 		c.topicNames[r.TopicID] = r.Topic

@@ -3,7 +3,6 @@ package causes
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -93,7 +92,7 @@ func justMoved(f *failure) bool { return f.movedSince(f.part, f.sent-recovery) }
 // loadedSince reports whether any coordinator has loaded the partition since a time.
 func (f *failure) loadedSince(p part, from time.Duration) bool {
 	return slices.ContainsFunc(f.Replicas, func(r *replica) bool {
-		return r.of(p) && slices.ContainsFunc(r.Loads, func(at time.Duration) bool { return from <= at && at <= f.at })
+		return r.of(p) && anyWithin(r.Loads, from, f.at)
 	})
 }
 
@@ -132,9 +131,9 @@ func txnUnavailable(f *failure) bool {
 	return f.txn != "" && unavailable(f.about(f.logOf(kafka.TransactionsTopicName, f.txn)))
 }
 
-// txnQueueFull holds if the transaction coordinator has rejected the verification because its log may have no room.
+// txnQueueFull is like queueFull for the coordinator that verifies the request's transaction.
 func txnQueueFull(f *failure) bool {
-	return f.txn != "" && queueFull(f) && (f.key != kmsg.Produce || strings.HasSuffix(f.message, kafka.ErrCoordinatorNotAvailable.Name()))
+	return f.txn != "" && f.about(f.logOf(kafka.TransactionsTopicName, f.txn)).hadBacklog(noNode, f.verifiedFrom(), f.queueLen())
 }
 
 // shareStateUnavailable holds if the share coordinator of the partition may be unable to respond.

@@ -1,6 +1,7 @@
 package causes
 
 import (
+	"encoding/binary"
 	"fmt"
 	"math"
 	"path"
@@ -10,6 +11,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/moldau/moldau/broker/kafka"
+	"github.com/moldau/moldau/internal/protocol/extension"
 )
 
 // This file has the causes that are faults.
@@ -20,10 +24,6 @@ const (
 	settle = 500 * time.Millisecond
 	// recovery is the time that the nodes need to reconnect, elect and catch up after a fault.
 	recovery = 4 * time.Second
-	// stallMax is the longest time for which an aimed fault holds a goroutine.
-	stallMax = 4 * time.Second
-	// transitMax is the longest time for which a message between nodes travels without a fault.
-	transitMax = 10 * time.Millisecond
 	// storeDelayMax is the longest call of a healthy object store.
 	storeDelayMax = 50 * time.Millisecond
 )
@@ -42,7 +42,7 @@ const (
 	peerLink // any fault between two nodes
 )
 
-// effect is the effect of a fault on a node, or on any node if node is noNode.
+// effect is the effect of a fault on a node.
 type effect struct {
 	node     int32
 	target   string // the other host, the file or the call of the object store
@@ -50,7 +50,7 @@ type effect struct {
 }
 
 func (c *checker) addEffect(kind effectKind, e effect) {
-	if e.node != noNode && c.views[e.node] == nil {
+	if c.views[e.node] == nil {
 		return // a node of another cluster
 	}
 	list := c.effects[kind]
@@ -69,7 +69,8 @@ func (c *checker) indexFaults() {
 	for _, l := range c.Lines {
 		kind, _, _ := strings.Cut(l.Text, " ")
 		if strings.HasPrefix(kind, "bounds=") {
-			kind, _, _ = strings.Cut(kind, ":")
+			name, value, _ := strings.Cut(strings.TrimPrefix(kind, "bounds="), ":")
+			c.bounds[name], _ = strconv.Atoi(value)
 		}
 		c.events[kind] = append(c.events[kind], l)
 	}
@@ -102,24 +103,12 @@ func rotOf(l line) effect {
 // repair, or at its next corruption, whose effect then lasts for both.
 func (c *checker) repairedBy(rot effect) time.Duration {
 	replicaOf := func(e effect) string { return path.Base(path.Dir(e.target)) }
-	next := forever
-	for _, l := range c.events["rot:"] {
-		if e := rotOf(l); l.At > rot.from && e.node == rot.node && replicaOf(e) == replicaOf(rot) {
-			next = min(next, l.At)
-		}
-	}
+	next := c.next("rot:", noNode, rot.from+1, fmt.Sprintf("rot: n%d ", rot.node), "/"+replicaOf(rot)+"/")
 	name := replicaOf(rot)
 	dash := strings.LastIndexByte(name, '-')
 	attrs := fmt.Sprintf("topic=%s partition=%s ", name[:dash], name[dash+1:])
-	last := func(kind string) (at time.Duration) {
-		for _, l := range c.events[kind] {
-			if rot.from < l.At && l.At < next && nodeOf(l.Lane) == rot.node && strings.Contains(l.Text+" ", attrs) {
-				at = l.At
-			}
-		}
-		return at
-	}
-	if repaired := last("corruption-repaired"); repaired > last("corruption-found") {
+	repaired := c.latest("corruption-repaired", rot.node, next, attrs)
+	if repaired > max(rot.from, c.latest("corruption-found", rot.node, next, attrs)) {
 		return repaired + recovery
 	}
 	return min(next+recovery, forever)
@@ -132,7 +121,7 @@ func (c *checker) addSpan(s span) {
 	}
 	switch {
 	case e.node == noNode:
-	case s.Fault == "disk.slow":
+	case s.Fault == "disk.slow", s.Fault == "aim.stall":
 		c.addEffect(stalled, e)
 	case s.Fault == "store.slow":
 		if s.To-s.From > storeDelayMax {
@@ -147,16 +136,11 @@ func (c *checker) addSpan(s span) {
 	}
 }
 
-// addHit adds a line of the lane fault, such as "disk.full n1:FILE" or "aim.stall POINT on n1".
+// addHit adds a line of the lane fault, such as "disk.full n1:FILE" or "store.error n1 get OBJECT".
 func (c *checker) addHit(l line) {
 	mark, detail, _ := strings.Cut(l.Text, " ")
 	switch area, _, _ := strings.Cut(mark, "."); {
-	case mark == "aim.trigger", mark == "disk.hang":
-	case mark == "aim.dam" && strings.Contains(detail, "(within "):
-		c.addEffect(stalled, effect{noNode, "", l.At, l.At + stallMax})
-	case area == "aim" && (strings.Contains(detail, "(within ") || strings.Contains(detail, " on n")):
-		host := strings.TrimSuffix(detail[strings.LastIndexByte(detail, ' ')+1:], ")")
-		c.addEffect(stalled, effect{nodeOf(host), "", l.At, l.At + stallMax})
+	case mark == "disk.hang":
 	case area == "disk":
 		host, file, _ := strings.Cut(detail, ":")
 		e := effect{nodeOf(host), file, l.At, c.next("end", nodeOf(host), l.At)}
@@ -174,14 +158,32 @@ func (c *checker) addHit(l line) {
 	}
 }
 
-// next returns the time of a node's first event of a kind from a time on.
-func (c *checker) next(kind string, node int32, from time.Duration) time.Duration {
+// from reports whether a node has logged the line with all the texts. For noNode, any node counts.
+func (l line) from(node int32, texts ...string) bool {
+	return (node == noNode || nodeOf(l.Lane) == node) && !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(l.Text+" ", text) })
+}
+
+// attributes returns the text that identifies the partition in an event.
+func (p part) attributes() string { return fmt.Sprintf("topic=%s partition=%d ", p.topic, p.index) }
+
+// next returns the time of a node's first event of a kind with all the texts, from a time on.
+func (c *checker) next(kind string, node int32, from time.Duration, texts ...string) time.Duration {
 	for _, l := range c.events[kind] {
-		if l.At >= from && nodeOf(l.Lane) == node {
+		if l.At >= from && l.from(node, texts...) {
 			return l.At
 		}
 	}
 	return forever
+}
+
+// latest is like next for the last event up to a time. It returns 0 if there is none.
+func (c *checker) latest(kind string, node int32, to time.Duration, texts ...string) time.Duration {
+	for _, l := range slices.Backward(c.events[kind]) {
+		if l.At <= to && l.from(node, texts...) {
+			return l.At
+		}
+	}
+	return 0
 }
 
 // readyAfter returns when a node was first seen ready after a time.
@@ -205,7 +207,7 @@ func (c *checker) handledBy(x *exchange) time.Duration {
 		before = until
 		for _, kind := range []effectKind{linkDelayed, stalled} {
 			for _, e := range c.effects[kind] {
-				if e.from <= until && (e.node == x.node || e.node == noNode) && (kind == stalled || e.target == x.conn.Client) {
+				if e.from <= until && e.node == x.node && (kind == stalled || e.target == x.conn.Client) {
 					until = max(until, e.to+settle)
 				}
 			}
@@ -216,9 +218,7 @@ func (c *checker) handledBy(x *exchange) time.Duration {
 
 // logged reports whether any node has logged an event with all the texts between a time and the failure.
 func (f *failure) logged(from time.Duration, kind string, texts ...string) bool {
-	return slices.ContainsFunc(f.events[kind], func(l line) bool {
-		return from <= l.At && l.At <= f.at && !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(l.Text+" ", text) })
-	})
+	return f.next(kind, noNode, from, texts...) <= f.at
 }
 
 // found reports whether a matching effect lasted between a time and the failure.
@@ -229,7 +229,7 @@ func (f *failure) found(kind effectKind, from time.Duration, match func(effect) 
 // affected reports whether one of the effects was on a node, or on any node for noNode, since a time.
 func (f *failure) affected(node int32, from time.Duration, kinds ...effectKind) bool {
 	return slices.ContainsFunc(kinds, func(kind effectKind) bool {
-		return f.found(kind, from, func(e effect) bool { return node == noNode || e.node == noNode || e.node == node })
+		return f.found(kind, from, func(e effect) bool { return node == noNode || e.node == node })
 	})
 }
 
@@ -238,11 +238,8 @@ func (f *failure) onLink(e effect) bool { return e.node == f.node && e.target ==
 // nodeDown holds if the node was not ready at some time during the request.
 func nodeDown(f *failure) bool { return f.affected(f.node, f.sent, down) }
 
-// nodeEnded holds if the process that accepted the connection has ended or is stopping. A kill closes
-// connections just before the trace has the end.
-func nodeEnded(f *failure) bool {
-	return f.affected(f.node, f.conn.Dialed, down) || f.next("end", f.node, f.at) <= f.at+time.Millisecond
-}
+// nodeEnded holds if the process that accepted the connection has ended or is stopping.
+func nodeEnded(f *failure) bool { return f.affected(f.node, f.conn.Dialed, down) }
 
 func nodeStalled(f *failure) bool { return f.affected(f.node, f.sent-settle, stalled) }
 
@@ -275,8 +272,10 @@ func clientCutOff(f *failure) bool { return f.found(linkBroken, f.conn.Dialed, f
 
 // peersFailed holds if a fault has recently affected a node or a link between nodes. It is a cause only
 // for requests that wait for followers, coordinators or the quorum.
-func peersFailed(f *failure) bool {
-	return f.affected(noNode, f.sent-recovery, down, stalled, diskFailed, peerLink)
+func peersFailed(f *failure) bool { return f.faultSince(f.sent - recovery) }
+
+func (f *failure) faultSince(from time.Duration) bool {
+	return f.affected(noNode, from, down, stalled, diskFailed, peerLink)
 }
 
 // controllerSilent holds if the request has waited, and a fault may have kept the controller from responding.
@@ -300,37 +299,28 @@ func waitsForStore(f *failure) bool {
 	})
 }
 
-// ringPending holds if a fault has kept the node from opening a new key ring, which it does soon.
-func ringPending(f *failure) bool {
-	return peersFailed(f) && f.next("key-ring-in-use", f.node, f.sent) <= f.at+recovery
-}
-
-// keyNotInRing holds if the request has read a batch with an unknown key. A follower can receive a batch before its key.
-func keyNotInRing(f *failure) bool {
-	return f.logged(f.sent, "log-read-failed", fmt.Sprintf("topic=%s partition=%d ", f.topic, f.index), "is not in the key ring")
-}
-
-// keyUnavailable holds if the node's process has failed to get an encryption key, and has not opened a key ring since.
-func keyUnavailable(f *failure) bool {
-	return slices.ContainsFunc(f.events["encryption-key-unavailable"], func(l line) bool {
-		return nodeOf(l.Lane) == f.node && l.At <= f.at && min(f.next("end", f.node, l.At), f.next("key-ring-in-use", f.node, l.At)+settle) >= f.sent
-	})
+// ringOutdated holds if the node's process has not opened the cluster's current key ring. Unless the node has
+// failed to get a key, that needs a fault, because a ring becomes current only after all unfenced brokers have it.
+func ringOutdated(f *failure) bool {
+	versions := f.newestAt(f.at).Entry(extension.EntryKeyVersions)
+	if versions == nil {
+		return false
+	}
+	current := binary.BigEndian.Uint64(versions.Value)
+	started := f.latest("start", f.node, f.sent)
+	opened := f.next("key-ring-in-use", f.node, started, fmt.Sprintf("version=%d ", current))
+	return current > 0 && opened > f.sent && (peersFailed(f) || f.next("encryption-key-unavailable", f.node, started) < opened)
 }
 
 // shrunk returns the cause that the run has a tiny value for a bound.
 func shrunk(bound string) cause {
-	return func(f *failure) bool { return len(f.events["bounds="+bound]) > 0 }
-}
-
-// queueFull holds if the run has shrunk a queue of the replicas.
-func queueFull(f *failure) bool {
-	return shrunk("replica.acks-waiting")(f) || shrunk("replica.outstanding")(f)
+	return func(f *failure) bool { return f.bounds[bound] > 0 }
 }
 
 // sentAway holds if the node has closed its connections, because a fault cut it off from the controller.
 func sentAway(f *failure) bool {
 	return slices.ContainsFunc(f.events["clients-sent-away"], func(l line) bool {
-		return nodeOf(l.Lane) == f.node && f.conn.Dialed <= l.At && l.At <= f.at+settle && f.affected(noNode, l.At-recovery, down, stalled, diskFailed, peerLink)
+		return nodeOf(l.Lane) == f.node && f.conn.Dialed <= l.At && l.At <= f.at+settle && f.faultSince(l.At-recovery)
 	})
 }
 
@@ -343,7 +333,7 @@ func dismissed(f *failure) bool { return f.cutOffSince(f.conn.Dialed) }
 func (f *failure) cutOffSince(from time.Duration) bool {
 	return slices.ContainsFunc(f.events["broker-cut-off"], func(l line) bool {
 		ended := min(f.next("broker-cut-off-ended", f.node, l.At), f.next("end", f.node, l.At))
-		return nodeOf(l.Lane) == f.node && l.At <= f.at && from <= ended && f.affected(noNode, l.At-recovery, down, stalled, diskFailed, peerLink)
+		return nodeOf(l.Lane) == f.node && l.At <= f.at && from <= ended && f.faultSince(l.At-recovery)
 	})
 }
 
@@ -368,15 +358,24 @@ func (f *failure) elapsed(start time.Duration, timeoutMs int64) bool {
 	return (f.at-start).Milliseconds()*9/8+coarseMs >= timeoutMs
 }
 
-// afterUnacknowledged holds if the connection has carried a Produce request with acks=0 since its last response.
-// A node reports the error of such a request by closing the connection.
+// afterUnacknowledged holds if an error has a cause for a Produce request with acks=0 that the connection has
+// carried since its last response. A node reports such an error by closing the connection.
 func afterUnacknowledged(f *failure) bool {
 	for x := f.previous; x != nil && x.resp == nil; x = x.previous {
-		if x.unacknowledged() {
+		if x.unacknowledged() && slices.ContainsFunc(x.requested, func(it item) bool { return it.index != noIndex && f.mayReject(x, it.subject) }) {
 			return true
 		}
 	}
 	return false
+}
+
+// mayReject reports whether any error has a cause for a batch that waits for no replicas.
+func (c *checker) mayReject(x *exchange, batch subject) bool {
+	waits := codes{kafka.ErrRequestTimedOut, kafka.ErrNotEnoughReplicas, kafka.ErrNotEnoughReplicasAfterAppend, kafka.ErrDuplicateSequenceNumber}
+	return slices.ContainsFunc(rules(), func(r rule) bool {
+		rejects := slices.Contains(r.keys, kmsg.Produce) && !slices.Contains(waits, r.codes[0])
+		return rejects && r.cause(&failure{checker: c, exchange: x, subject: batch, code: r.codes[0]})
+	})
 }
 
 // impatient holds if the client gave up before the wait that it had requested was over.

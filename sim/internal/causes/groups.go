@@ -5,7 +5,6 @@ import (
 	"math"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -211,30 +210,35 @@ func unsynced(f *failure) bool {
 	return x == nil || x.key == kmsg.JoinGroup
 }
 
-// mixedTypes holds if clients have used the group ID with another protocol than that of the request. A downgrade
+// mixedTypes holds if clients have used the group with another protocol than that of the request. A downgrade
 // ends that for the members that join afterwards.
 func mixedTypes(f *failure) bool {
 	own := f.exchange
 	if !f.is(heartbeats...) && f.key != kmsg.JoinGroup {
 		own = f.lastOfMember((*exchange).joins)
 	}
-	return f.since(f.downgradedBefore(own), f.byGroup[f.group], func(x *exchange) bool {
+	return f.since(max(f.deletedAt(), f.downgradedBefore(own)), f.byGroup[f.group], func(x *exchange) bool {
 		return x.joins() && (own == nil || x.key != own.key) || own != nil && own.key == kmsg.ShareGroupHeartbeat && x.is(commits...) ||
 			x.key == kmsg.AlterShareGroupOffsets && (own == nil || own.key != kmsg.ShareGroupHeartbeat)
 	})
 }
 
-// downgradedBefore returns when the failure's coordinator last made the group a classic group before a JoinGroup
-// request, or 0. A later load may have undone that change.
-func (f *failure) downgradedBefore(join *exchange) (at time.Duration) {
+// downgradedBefore returns when the group last became a classic group before a JoinGroup request, or 0.
+func (f *failure) downgradedBefore(join *exchange) time.Duration {
 	if join == nil || join.key != kmsg.JoinGroup {
 		return 0
 	}
-	for _, l := range f.events["group-migrated"] {
-		if l.At < join.sent && nodeOf(l.Lane) == f.node && strings.Contains(l.Text, "group="+f.group+" from=consumer ") {
-			at = l.At
-		}
-	}
+	return f.changedAt("group-migrated", join.sent, "group="+f.group+" from=consumer ")
+}
+
+// deletedAt returns when the group was last deleted before the request, or 0.
+func (f *failure) deletedAt() time.Duration {
+	return f.changedAt("group-deleted", f.sent, "group="+f.group+" ")
+}
+
+// changedAt is like latest for a change by the failure's coordinator. It returns 0 if a later load may have undone the change.
+func (f *failure) changedAt(kind string, to time.Duration, text string) time.Duration {
+	at := f.latest(kind, f.node, to, text)
 	if f.loadedSince(f.log(), at) {
 		return 0
 	}
@@ -244,7 +248,7 @@ func (f *failure) downgradedBefore(join *exchange) (at time.Duration) {
 // joinedWith returns the cause that a member has joined the group with one of the APIs.
 func joinedWith(keys ...kmsg.Key) cause {
 	return func(f *failure) bool {
-		return f.since(0, f.byGroup[f.group], func(x *exchange) bool { return x.is(keys...) })
+		return f.since(f.deletedAt(), f.byGroup[f.group], func(x *exchange) bool { return x.is(keys...) })
 	}
 }
 
@@ -256,7 +260,7 @@ func predatesMemberEpochs(f *failure) bool { return f.version < 9 }
 // otherProtocols holds if a classic member has joined with another protocol type or other protocols.
 func otherProtocols(f *failure) bool {
 	own, ok := f.req.(*kmsg.JoinGroupRequest)
-	return ok && f.since(0, f.byGroup[f.group], func(x *exchange) bool {
+	return ok && f.since(f.deletedAt(), f.byGroup[f.group], func(x *exchange) bool {
 		other, ok := x.req.(*kmsg.JoinGroupRequest)
 		return ok && (other.ProtocolType != own.ProtocolType ||
 			!slices.EqualFunc(other.Protocols, own.Protocols, func(a, b kmsg.JoinGroupRequestProtocol) bool { return a.Name == b.Name }))
@@ -265,7 +269,7 @@ func otherProtocols(f *failure) bool {
 
 // instanceShared holds if another member ID may have joined with the instance ID.
 func instanceShared(f *failure) bool {
-	return f.instance != "" && f.since(0, f.byGroup[f.group], func(x *exchange) bool {
+	return f.instance != "" && f.since(f.deletedAt(), f.byGroup[f.group], func(x *exchange) bool {
 		return x.joins() && x.asked.instance == f.instance && (x.got.member != f.member || f.member == "")
 	})
 }
@@ -273,7 +277,7 @@ func instanceShared(f *failure) bool {
 // occupied returns the cause that a matching member may have joined, and has neither left nor been removed since.
 func occupied(match func(f *failure, join *exchange) bool) cause {
 	return func(f *failure) bool {
-		return f.since(0, f.byGroup[f.group], func(join *exchange) bool {
+		return f.since(f.deletedAt(), f.byGroup[f.group], func(join *exchange) bool {
 			return join.joins() && match(f, join) && !f.expelled(join) && (join.open() || f.last(f.byGroup[f.group], func(x *exchange) bool {
 				return x.sent >= join.at && x.got.member == join.got.member && x.ok() && x.leaves() && (x.epoch() == -1 || f.code == kafka.ErrUnreleasedInstanceID)
 			}) == nil)
@@ -283,9 +287,8 @@ func occupied(match func(f *failure, join *exchange) bool) cause {
 
 // expelled reports whether the failure's coordinator has removed a member after its join, and has not loaded since.
 func (f *failure) expelled(join *exchange) bool {
-	return join.ok() && join.node == f.node && !f.loadedSince(f.log(), join.sent) && slices.ContainsFunc(f.events["group-member-removed"], func(l line) bool {
-		return join.at < l.At && l.At < f.sent && nodeOf(l.Lane) == f.node && strings.Contains(l.Text, "member="+join.got.member+" ")
-	})
+	return join.ok() && join.node == f.node && !f.loadedSince(f.log(), join.sent) &&
+		f.next("group-member-removed", f.node, join.at, "member="+join.got.member+" ") < f.sent
 }
 
 func byAnyone(*failure, *exchange) bool { return true }

@@ -49,6 +49,7 @@ type evidence struct {
 	Completing []line            // the transactional ID of each CONCURRENT_TRANSACTIONS from a coordinator
 	Properties []config.Property // of any process
 	views      map[int32][]view
+	newest     []view // each image that was newer than all earlier images of any node
 }
 
 // line is a line of the trace.
@@ -71,7 +72,8 @@ type view struct {
 
 // NewLog returns a log that starts at the latest reading of the clock. nodes visits all nodes.
 func NewLog(clock Clock, nodes func(visit func(int32, Node))) *Log {
-	return &Log{clock: clock, origin: clock.Latest(), nodes: nodes, evidence: evidence{Actors: map[string]string{}, views: map[int32][]view{}}}
+	e := evidence{Actors: map[string]string{}, views: map[int32][]view{}, newest: []view{{0, metaimage.New("")}}}
+	return &Log{clock: clock, origin: clock.Latest(), nodes: nodes, evidence: e}
 }
 
 // stamp returns a unique time, so that entries keep their order while a test's clock stands still. The
@@ -84,44 +86,35 @@ func (l *Log) stamp() time.Duration {
 // stampLeadMax is the most by which a stamp is ahead of the clock.
 const stampLeadMax = time.Millisecond
 
+// record applies a change to the evidence, unless the log is nil.
+func (l *Log) record(change func()) {
+	if l != nil {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		change()
+	}
+}
+
 // Actor records the type of a client.
 func (l *Log) Actor(client string, actor any) {
-	if l == nil {
-		return
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.Actors[client] = reflect.Indirect(reflect.ValueOf(actor)).Type().Name()
+	l.record(func() { l.Actors[client] = reflect.Indirect(reflect.ValueOf(actor)).Type().Name() })
 }
 
 // Trace records a line of the trace.
 func (l *Log) Trace(lane, text string) {
-	if l == nil {
-		return
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.Lines = append(l.Lines, line{l.stamp(), lane, text})
+	l.record(func() { l.Lines = append(l.Lines, line{l.stamp(), lane, text}) })
 }
 
 // Expired records that a coordinator has removed a transactional ID.
 func (l *Log) Expired(id string) {
-	if l == nil {
-		return
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.Expiries = append(l.Expiries, line{At: l.stamp(), Text: id})
+	l.record(func() { l.Expiries = append(l.Expiries, line{At: l.stamp(), Text: id}) })
 }
 
 // Span records the effect of a fault. See simcore.Marks.Spans.
 func (l *Log) Span(fault, host, target string, from, to time.Time) {
-	if l == nil {
-		return
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.Spans = append(l.Spans, span{fault, host, target, from.Sub(l.origin), to.Sub(l.origin) + stampLeadMax})
+	l.record(func() {
+		l.Spans = append(l.Spans, span{fault, host, target, from.Sub(l.origin), to.Sub(l.origin) + stampLeadMax})
+	})
 }
 
 // sample records the metadata of all nodes, and returns the time. The caller must not hold the lock,
@@ -153,7 +146,11 @@ func (l *Log) addView(node int32, image *metaimage.Image) bool {
 	if len(views) > 0 && views[len(views)-1].image == image {
 		return false
 	}
-	l.views[node] = append(views, view{l.stamp(), image})
+	v := view{l.stamp(), image}
+	l.views[node] = append(views, v)
+	if image != nil && image.Offset() > l.newestAt(v.at).Offset() {
+		l.newest = append(l.newest, v)
+	}
 	return true
 }
 
@@ -194,9 +191,7 @@ func (l *Log) Dial(client, address string) *Conn {
 	}
 	host, _, _ := strings.Cut(address, ":")
 	c := &Conn{Client: client, Node: nodeOf(host), Dialed: l.sample(), log: l}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.Conns = append(l.Conns, c)
+	l.record(func() { l.Conns = append(l.Conns, c) })
 	return c
 }
 
@@ -205,11 +200,8 @@ const noNode = -1
 
 func nodeOf(host string) int32 {
 	digits, isNode := strings.CutPrefix(host, "n")
-	if !isNode {
-		return noNode
-	}
 	id, err := strconv.Atoi(digits)
-	if err != nil {
+	if !isNode || err != nil {
 		return noNode
 	}
 	return int32(id)
@@ -221,9 +213,7 @@ func (c *Conn) Request(id int32, req kmsg.Request) {
 		return
 	}
 	sent := &call{ID: id, Key: req.Key(), Version: req.GetVersion(), Request: req.AppendTo(nil), Sent: c.log.sample()}
-	c.log.mu.Lock()
-	defer c.log.mu.Unlock()
-	c.Calls = append(c.Calls, sent)
+	c.log.record(func() { c.Calls = append(c.Calls, sent) })
 }
 
 // Response records the response to a request.

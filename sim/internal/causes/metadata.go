@@ -39,6 +39,11 @@ func (c *checker) anySaw(from, to time.Duration, holds func(*metaimage.Image) bo
 	return false
 }
 
+// newestAt returns the newest metadata that any node has had up to a time.
+func (e *evidence) newestAt(at time.Duration) *metaimage.Image {
+	return e.newest[sort.Search(len(e.newest), func(i int) bool { return e.newest[i].at > at })-1].image
+}
+
 // horizon returns the time of the oldest metadata on which the node may have acted. A stalled node
 // applies its metadata late.
 func (f *failure) horizon() time.Duration {
@@ -46,7 +51,7 @@ func (f *failure) horizon() time.Duration {
 	for moved := true; moved; {
 		moved = false
 		for _, e := range slices.Backward(f.effects[stalled]) {
-			if (e.node == f.node || e.node == noNode) && e.from-settle < from && from <= e.to {
+			if e.node == f.node && e.from-settle < from && from <= e.to {
 				from, moved = e.from-settle, true
 			}
 		}
@@ -151,11 +156,6 @@ func limited(names ...string) cause {
 	return func(f *failure) bool { return f.least(math.MaxInt64, names...) < math.MaxInt64 }
 }
 
-// expires returns the cause that the run has lasted as long as an expiration time.
-func expires(name string) cause {
-	return func(f *failure) bool { return f.elapsed(0, f.least(math.MaxInt32, name)) }
-}
-
 // featureOff returns the cause that a feature has the level 0.
 func featureOff(name string) cause {
 	return func(f *failure) bool { return f.sees(func(m *metaimage.Image) bool { return m.Feature(name) == 0 }) }
@@ -215,15 +215,11 @@ func leadsInLeaderRacks(f *failure) bool {
 }
 
 func preferredDemoted(f *failure) bool {
-	return f.anySaw(f.sent-settle, f.at+settle, func(m *metaimage.Image) bool {
-		p := f.in(m)
-		return p != nil && m.Broker(p.Replicas[0]).Demoted()
-	})
+	return f.seesPartition(f.part, func(m *metaimage.Image, p *metaimage.Partition) bool { return m.Broker(p.Replicas[0]).Demoted() })
 }
 
 func preferredLeads(p *metaimage.Partition) bool     { return p.Leader == p.Replicas[0] }
 func preferredOutOfSync(p *metaimage.Partition) bool { return !p.InISR(p.Replicas[0]) }
-func catchingUp(p *metaimage.Partition) bool         { return len(p.ISR) < len(p.Replicas) }
 func notMoving(p *metaimage.Partition) bool          { return !p.Reassigned() }
 
 func leaderless(f *failure) bool {
@@ -249,20 +245,13 @@ func notReplica(f *failure) bool {
 	return absent(f) || f.seesPartition(f.part, func(_ *metaimage.Image, p *metaimage.Partition) bool { return f.unplaced(p) })
 }
 
-// deposed holds if another node has recently known a later leader epoch than this node. That node may
-// have stopped since.
-func deposed(f *failure) bool { return f.deposedIn(f.part, f.exchange) }
+// deposed holds if the partition has a later leader epoch than this node's replica had, or was deleted.
+func deposed(f *failure) bool { return f.deposedIn(f.incarnation(), f.exchange) }
 
 func (c *checker) deposedIn(of part, x *exchange) bool {
-	epoch := int32(-1)
-	c.hadState(x.node, of, x.sent, x.sent, func(s state) bool {
-		epoch = s.LeaderEpoch
-		return true
-	})
-	return c.anySaw(x.at-recovery, x.at, func(m *metaimage.Image) bool {
-		p := of.in(m)
-		return p != nil && p.LeaderEpoch > epoch
-	})
+	epoch := c.epochAt(x.node, of, x.sent)
+	p := of.in(c.newestAt(x.at))
+	return p == nil && epoch >= 0 || p != nil && p.LeaderEpoch > epoch
 }
 
 // epochOlder and epochNewer compare the leader epoch of the request with the node's.

@@ -1,10 +1,10 @@
 package causes
 
 import (
-	"fmt"
+	"cmp"
+	"math"
 	"slices"
 	"sort"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,11 +16,16 @@ import (
 
 func (r *replica) of(p part) bool { return p.same(part{r.Topic, r.TopicID, r.Index}) }
 
+// wasOpen reports whether a replica belongs to a partition, and was not closed before a time.
+func (c *checker) wasOpen(r *replica, p part, from time.Duration) bool {
+	return r.of(p) && len(r.States) > 0 && (r.Closed == 0 || r.Closed >= from) && c.next("end", r.Node, r.States[0].At) >= from
+}
+
 // hadState reports whether a condition holds for some state of a node's replica between two times. For
 // noNode, any replica counts.
 func (c *checker) hadState(node int32, p part, from, to time.Duration, holds func(state) bool) bool {
 	for _, r := range c.Replicas {
-		if node != noNode && r.Node != node || !r.of(p) || len(r.States) == 0 || r.Closed > 0 && r.Closed < from || c.next("end", r.Node, r.States[0].At) < from {
+		if node != noNode && r.Node != node || !c.wasOpen(r, p, from) {
 			continue
 		}
 		for i := sort.Search(len(r.States), func(i int) bool { return r.States[i].At > to }) - 1; i >= 0; i-- {
@@ -33,6 +38,16 @@ func (c *checker) hadState(node int32, p part, from, to time.Duration, holds fun
 		}
 	}
 	return false
+}
+
+// epochAt returns the leader epoch of a node's replica at a time, or -1.
+func (c *checker) epochAt(node int32, p part, at time.Duration) int32 {
+	epoch := int32(-1)
+	c.hadState(node, p, at, at, func(s state) bool {
+		epoch = s.LeaderEpoch
+		return true
+	})
+	return epoch
 }
 
 // replicaWas is like hadState for the replica that has handled the request.
@@ -136,13 +151,10 @@ func stateLost(f *failure) bool {
 
 // latestLoss returns when the partition last had an unclean election, or a replica had to start again.
 func (f *failure) latestLoss() (at time.Duration, lost bool) {
-	name := fmt.Sprintf("topic=%s partition=%d ", f.topic, f.index)
-	for _, l := range slices.Concat(f.events["unclean-leader-elected"], f.events["unclean-leader"], f.events["lost-log-begun-anew"]) {
-		if l.At <= f.at && strings.Contains(l.Text+" ", name) {
-			at, lost = max(at, l.At), true
-		}
+	for _, kind := range []string{"unclean-leader-elected", "unclean-leader", "lost-log-begun-anew"} {
+		at = max(at, f.latest(kind, noNode, f.at, f.attributes()))
 	}
-	return at, lost
+	return at, at > 0
 }
 
 // epochUnsettled holds if the leader's high watermark is below the start of its epoch (KIP-207).
@@ -151,6 +163,37 @@ func epochUnsettled(f *failure) bool {
 }
 
 func truncating(f *failure) bool { return f.replicaWas(func(s state) bool { return s.Truncating }) }
+
+// notLeading holds if the replica has not taken up a leadership. An elected replica of a tiered partition may
+// first have to read its state from the object store.
+func notLeading(f *failure) bool { return f.replicaWas(func(s state) bool { return !s.Leading }) }
+
+// hadBacklog reports whether a replica had a number of uncommitted appends since a time. For noNode, any replica counts.
+func (f *failure) hadBacklog(node int32, from time.Duration, appends int) bool {
+	return f.hadState(node, f.part, from, f.at, func(s state) bool { return s.Leading && s.Backlog >= appends })
+}
+
+// queueLen returns the number of uncommitted appends at which a replica may reject the next.
+func (c *checker) queueLen() int {
+	return min(cmp.Or(c.bounds["replica.acks-waiting"], math.MaxInt), cmp.Or(c.bounds["replica.outstanding"], math.MaxInt))
+}
+
+// queueFull holds if a coordinator's log has had as many uncommitted appends as its queue can hold.
+func queueFull(f *failure) bool { return f.hadBacklog(f.node, f.sent, f.queueLen()) }
+
+// queueBusy is like queueFull for the partitions of clients. Their retries and deletions also fill the queue.
+func queueBusy(f *failure) bool {
+	return f.queueLen() < math.MaxInt && (f.hadBacklog(f.node, f.sent, 1) || f.since(f.sent, f.byKey[kmsg.DeleteRecords], func(x *exchange) bool { return x.node == f.node }))
+}
+
+// awaitsJoin holds if the leader has waited during the request for a follower that joins the ISR.
+func awaitsJoin(f *failure) bool {
+	return slices.ContainsFunc(f.Replicas, func(r *replica) bool { return r.Node == f.node && r.of(f.part) && anyWithin(r.Joins, f.sent, f.at) })
+}
+
+func anyWithin(times []time.Duration, from, to time.Duration) bool {
+	return slices.ContainsFunc(times, func(at time.Duration) bool { return from <= at && at <= to })
+}
 
 // tiered holds if the partition has records in the object store.
 func tiered(f *failure) bool {
@@ -167,21 +210,20 @@ func remote(f *failure) bool {
 // outdated. The runs delete the objects of an old root within a millisecond.
 func rootReplaced(f *failure) bool {
 	return f.saw(f.node, f.sent, f.sent, func(own *metaimage.Image) bool {
-		return f.anySaw(f.at, f.at, func(m *metaimage.Image) bool {
-			p, other := f.in(own), f.in(m)
-			return p == nil || other == nil || p.Root != nil && other.Root != nil && other.Root.Sequence > p.Root.Sequence
-		})
+		p, newest := f.in(own), f.in(f.newestAt(f.at))
+		return p == nil || newest == nil || p.Root != nil && newest.Root != nil && newest.Root.Sequence > p.Root.Sequence
 	})
 }
 
-// shortened holds if the replica has removed records or segments during the request.
+// shortened holds if the replica has removed the request's offset, or has truncated or cleaned its log, during the request.
 func shortened(f *failure) bool {
+	offset := f.offset()
 	var later *state
 	return f.replicaWas(func(s state) bool {
-		changed := s.Truncating || later != nil && (s.Start < later.Start || s.End > later.End)
+		changed := s.Truncating || later != nil && (max(s.Start, offset) < later.Start || s.End > later.End)
 		later = &s
 		return changed
-	}) || f.logged(f.sent, "log-cleaned", fmt.Sprintf("topic=%s partition=%d ", f.topic, f.index))
+	}) || f.next("log-cleaned", f.node, f.sent, f.attributes()) <= f.at
 }
 
 // changingDirectory holds if the replica has just moved to another log directory.
@@ -194,13 +236,15 @@ func changingDirectory(f *failure) bool {
 	})
 }
 
-// unopened holds if a stalled disk has recently kept the node from creating the replica. The node logs only
-// its first attempt, which a later stall keeps it from repeating.
+// unopened holds if the node's process has stalled, has failed to create the replica, and has not created it since.
 func unopened(f *failure) bool {
-	return f.found(stalled, f.sent-recovery, func(e effect) bool {
-		return (e.node == noNode || e.node == f.node) &&
-			f.logged(min(e.from, f.sent)-recovery, "replica-not-opened", fmt.Sprintf("topic=%s partition=%d ", f.topic, f.index))
-	})
+	started := f.latest("start", f.node, f.sent)
+	failed := f.latest("replica-not-opened", f.node, f.at, f.attributes())
+	made := f.next("replica-made", f.node, failed, f.attributes())
+	if made == forever && f.hadState(f.node, f.part, f.sent, f.sent, func(state) bool { return true }) {
+		return false // a later assignment has created it
+	}
+	return failed > started && made > f.sent && f.affected(f.node, started, stalled)
 }
 
 // sessionUse returns the latest response of the node in the request's fetch session, or nil.

@@ -59,12 +59,60 @@ func (x *exchange) okFor(p part) bool {
 	return x.resp != nil && !slices.ContainsFunc(x.errors, func(e *failure) bool { return e.index == noIndex || e.same(p) })
 }
 
-// sequenceGap holds for an idempotent batch, unless it is the first of its epoch or follows a batch that
-// was acknowledged with acks=all.
-func sequenceGap(f *failure) bool { return f.gapUnlessAckedBy(noNode) }
+// producerWas reports whether a condition holds for some state that the leader had of the batch's producer during the request.
+func (f *failure) producerWas(holds func(p producerState, own *kmsg.RecordBatch) bool) bool {
+	own, ok := f.batchFor(f.part)
+	return ok && own.ProducerID >= 0 && slices.ContainsFunc(f.Replicas, func(r *replica) bool {
+		if r.Node != f.node || !f.wasOpen(r, f.part, f.sent) || r.States[0].At > f.at {
+			return false
+		}
+		for _, p := range slices.Backward(r.Producers[own.ProducerID]) {
+			if p.At <= f.at && holds(p, &own) {
+				return true
+			}
+			if p.At < f.sent {
+				return false
+			}
+		}
+		return holds(producerState{}, &own)
+	})
+}
 
-// gapOnDeposed holds if a replaced leader may be missing the preceding batch, because it has not acknowledged it.
-func gapOnDeposed(f *failure) bool { return deposed(f) && f.gapUnlessAckedBy(f.node) }
+// producerUnknown holds if the leader has no state for the producer.
+func producerUnknown(f *failure) bool {
+	return f.producerWas(func(p producerState, _ *kmsg.RecordBatch) bool { return !p.Known })
+}
+
+// outOfSequence holds if the batch does not follow the leader's last batch of the producer. A producer
+// without state may start at any sequence number, unless it continues a transaction.
+func outOfSequence(f *failure) bool {
+	return f.producerWas(func(p producerState, own *kmsg.RecordBatch) bool {
+		switch {
+		case !p.Known:
+			return f.txn != "" && own.FirstSequence != 0
+		case own.ProducerEpoch > p.Epoch:
+			return own.FirstSequence != 0
+		}
+		return own.ProducerEpoch == p.Epoch && own.FirstSequence != p.NextSequence
+	})
+}
+
+// markerLost holds if the producer's previous transaction is still open after an unclean election.
+func markerLost(f *failure) bool {
+	_, lost := f.latestLoss()
+	return lost && f.producerWas(func(p producerState, own *kmsg.RecordBatch) bool { return p.Open && own.ProducerEpoch > p.Epoch })
+}
+
+// predecessorInDoubt is a further requirement for the causes above. A batch must have a predecessor, and
+// the current leader of an intact log must know one that was acknowledged, unless producers expire.
+func predecessorInDoubt(f *failure) bool {
+	own, _ := f.batchFor(f.part)
+	if own.FirstSequence == 0 && !f.since(0, f.byKey[kmsg.Produce], f.ownBatch(precedes)) {
+		return false // otherwise the sequence number has wrapped
+	}
+	_, lost := f.latestLoss()
+	return lost || f.acknowledgedBefore(noNode) == nil || deposed(f) || configured("producer.id.expiration.ms")(f)
+}
 
 // batchesLost holds if an election may have removed batches of the producer. It ends when the leader acknowledges
 // a batch of the producer that was sent after the election.
@@ -72,17 +120,6 @@ func batchesLost(f *failure) bool {
 	at, lost := f.latestLoss()
 	before := f.acknowledgedBefore(f.node)
 	return lost && (before == nil || before.sent < at+settle || f.movedSince(f.part, before.sent))
-}
-
-// gapUnlessAckedBy is like sequenceGap, for the acknowledgements of one node. For noNode, any node counts.
-func (f *failure) gapUnlessAckedBy(node int32) bool {
-	if f.producer().id < 0 {
-		return false
-	}
-	if own, _ := f.batchFor(f.part); own.FirstSequence == 0 && !f.since(0, f.byKey[kmsg.Produce], f.ownBatch(precedes)) {
-		return false // otherwise the sequence number has wrapped
-	}
-	return f.acknowledgedBefore(node) == nil
 }
 
 func precedes(_ *exchange, other, own *kmsg.RecordBatch) bool {
@@ -94,12 +131,6 @@ func (f *failure) acknowledgedBefore(node int32) *exchange {
 	return f.last(f.byKey[kmsg.Produce], f.ownBatch(func(x *exchange, other, own *kmsg.RecordBatch) bool {
 		return precedes(x, other, own) && x.okFor(f.part) && x.asked.number("Acks") == -1 && (node == noNode || x.node == node)
 	}))
-}
-
-// producerLost holds if a partition that may have lost records says that it does not know the producer.
-// A response below version 8 has no message.
-func producerLost(f *failure) bool {
-	return batchesLost(f) && (f.version < 8 || strings.Contains(f.message, "is unknown: retry"))
 }
 
 // awaitsMarkers holds if a transactional batch may have to wait for the markers that an unclean election has removed.
@@ -150,6 +181,7 @@ func (f *failure) grant() *exchange {
 }
 
 // epochEnded holds if a request, a timeout or an expiry may have ended the epoch of a transactional producer.
+// The checker transactions verifies the age of a transaction that has timed out.
 func epochEnded(f *failure) bool {
 	grant, own := f.grant(), f.producer()
 	if grant == nil {
@@ -157,25 +189,18 @@ func epochEnded(f *failure) bool {
 	}
 	return f.since(grant.sent, f.byTxn[f.txn], func(x *exchange) bool {
 		return x != grant && (x.key == kmsg.InitProducerID || x.key == kmsg.EndTxn && x.version >= endTxnBumps && producerIn(x.asked) == own)
-	}) || f.timedOutSince(grant.sent) || f.expiredSince(grant.sent)
+	}) || f.logged(grant.sent, "transaction-timed-out", "transactional_id="+f.txn+" ") || f.expiredSince(grant.sent)
 }
 
-// idExpired holds if a coordinator has removed the transactional ID. The checker beliefs verifies that it was idle.
-func idExpired(f *failure) bool { return f.expiredSince(0) }
+// idAbsent holds if no producer has initialized the transactional ID, or a coordinator has removed it since.
+func idAbsent(f *failure) bool {
+	initialized := f.last(f.byTxn[f.txn], func(x *exchange) bool { return x.key == kmsg.InitProducerID && x.ok() })
+	return initialized == nil || f.expiredSince(initialized.sent)
+}
 
+// expiredSince reports whether a coordinator has removed the transactional ID. The checker beliefs verifies that it was idle.
 func (f *failure) expiredSince(from time.Duration) bool {
 	return slices.ContainsFunc(f.Expiries, func(l line) bool { return l.Text == f.txn && from <= l.At && l.At <= f.at })
-}
-
-// uninitialized holds if no producer has initialized the transactional ID.
-func uninitialized(f *failure) bool {
-	return f.last(f.byTxn[f.txn], func(x *exchange) bool { return x.key == kmsg.InitProducerID && x.ok() }) == nil
-}
-
-// timedOutSince reports whether a coordinator has aborted a transaction of the ID. The checker
-// transactions verifies the age of that transaction.
-func (f *failure) timedOutSince(from time.Duration) bool {
-	return f.logged(from, "transaction-timed-out", "transactional_id="+f.txn+" ")
 }
 
 // notInTransaction holds unless the producer has added the partition since it last tried to end a
@@ -203,7 +228,19 @@ func endsTransaction(x *exchange) bool { return x.is(kmsg.EndTxn, kmsg.InitProdu
 // completing holds if a coordinator has reported during the request that the ID's transaction is being completed.
 // The checker beliefs compares that report with the coordinator's log.
 func completing(f *failure) bool {
-	return slices.ContainsFunc(f.Completing, func(l line) bool { return l.Text == f.txn && f.sent-transitMax <= l.At && l.At <= f.at })
+	from := f.verifiedFrom()
+	return slices.ContainsFunc(f.Completing, func(l line) bool { return l.Text == f.txn && from <= l.At && l.At <= f.at })
+}
+
+// verifiedFrom returns the time from which the coordinator may have decided the request. A write shares the
+// verification of an earlier write that is still waiting on the same node.
+func (f *failure) verifiedFrom() time.Duration {
+	for _, x := range f.byTxn[f.txn] {
+		if f.is(txnWrites...) && x.key == f.key && x.node == f.node && x.sent < f.sent && x.until > f.sent {
+			return x.sent
+		}
+	}
+	return f.sent
 }
 
 // offsetPending holds if a transaction has tried to commit an offset for the partition. The checker beliefs requires

@@ -72,17 +72,16 @@ var (
 
 // rules returns the table of all errors that a client may receive.
 func rules() []rule {
-	storage := anyOf(nodeDiskFailed, replicaCorrupted, unopened, allOf(remote, anyOf(storeReadFailed, nodeStalled, rootReplaced)), nodeDown, keyUnavailable)
+	storage := anyOf(nodeDiskFailed, replicaCorrupted, unopened, allOf(remote, anyOf(storeReadFailed, nodeStalled, rootReplaced)), nodeDown, ringOutdated)
 	coordinatorFailed := ofLog(peersFailed, underMinISR, replicaCorrupted, queueFull)
 	staleState := anyOf(ofLog(deposed), stateLost)
-	producerExpiry := expires("producer.id.expiration.ms")
 	return []rule{
 		// Connections.
 		{codes{unreachable}, nil, anyOf(nodeDown, exiting, clientCutOff, clientDelayed, sentAway)},
 		{codes{closed}, nil, anyOf(nodeEnded, clientCutOff, sentAway, dismissed, idle, afterUnacknowledged, nodeDiskFailed)},
 		{codes{closed}, apis{kmsg.Fetch, kmsg.ShareFetch}, ofAnyPartition(shortened, notReplica, changingDirectory, replicaCorrupted)},
 		{codes{timedOut}, nil, anyOf(nodeEnded, nodeStalled, clientCutOff, clientDelayed, impatient, throttled, allOf(waitsForStore, storeReadFailed), allOf(waitsForPeers, anyUnavailable))},
-		{codes{timedOut}, fetch, allOf(controllerSilent, ofAnyPartition(allOf(notLeader, belowStart)))},
+		{codes{timedOut}, fetch, allOf(peersFailed, ofAnyPartition(allOf(notLeader, belowStart)))}, // a follower asks the controller
 		{codes{timedOut}, apis{kmsg.JoinGroup, kmsg.SyncGroup}, occupied(byAnyone)},
 		{codes{timedOut}, apis{kmsg.ListOffsets, kmsg.ShareFetch}, storeReadFailed},
 
@@ -92,7 +91,7 @@ func rules() []rule {
 		{codes{kafka.ErrLeaderNotAvailable, kafka.ErrNotLeaderOrFollower}, apis{kmsg.Metadata, kmsg.Produce}, cutOff},
 		{codes{kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable}, slices.Concat(coordinatorAPIs, apis{kmsg.FindCoordinator}), cutOff},
 		{codes{kafka.ErrReplicaNotAvailable}, apis{kmsg.Metadata}, brokerFenced},
-		{codes{kafka.ErrNotLeaderOrFollower}, leaderAPIs, anyOf(notLeader, storage, changingDirectory)},
+		{codes{kafka.ErrNotLeaderOrFollower}, leaderAPIs, anyOf(notLeader, storage, changingDirectory, allOf(tiered, notLeading, storeReadFailed))},
 		{codes{kafka.ErrNotLeaderOrFollower}, reads, shortened},
 		{codes{kafka.ErrKafkaStorageError}, leaderAPIs, storage},
 		{codes{kafka.ErrFencedLeaderEpoch}, reads, epochOlder},
@@ -102,7 +101,7 @@ func rules() []rule {
 		{codes{kafka.ErrOffsetNotAvailable}, fetch, anyOf(truncating, allOf(notLeader, anyOf(aboveHighWatermark, remote, allOf(belowStart, peersFailed))))},
 		{codes{kafka.ErrOffsetNotAvailable, kafka.ErrLeaderNotAvailable}, apis{kmsg.ListOffsets, kmsg.ShareFetch}, epochUnsettled},
 		{codes{kafka.ErrRequestTimedOut}, apis{kmsg.ListOffsets}, allOf(tiered, anyOf(storeReadFailed, nodeStalled, searchExpired))},
-		{codes{kafka.ErrRequestTimedOut}, apis{kmsg.Produce, kmsg.DeleteRecords}, anyOf(unavailable, partitionIs(catchingUp), partitionCorrupted, txnUnavailable)},
+		{codes{kafka.ErrRequestTimedOut}, apis{kmsg.Produce, kmsg.DeleteRecords}, anyOf(unavailable, awaitsJoin, partitionCorrupted, txnUnavailable)},
 		{codes{kafka.ErrRequestTimedOut}, apis{kmsg.DeleteRecords}, shrunk("replica.deletes-waiting")},
 		{codes{kafka.ErrCorruptMessage}, append(apis{kmsg.ShareFetch}, reads...), anyOf(nodeDiskFailed, replicaCorrupted)},
 		{codes{kafka.ErrUnsupportedCompressionType}, leaderAPIs, predatesZstd},
@@ -111,11 +110,9 @@ func rules() []rule {
 
 		// Producers and transactions.
 		{codes{kafka.ErrNotEnoughReplicas, kafka.ErrNotEnoughReplicasAfterAppend}, apis{kmsg.Produce, kmsg.WriteTxnMarkers}, underMinISR},
-		{codes{kafka.ErrKafkaStorageError}, produce, ringPending},
-		{codes{kafka.ErrKafkaStorageError}, apis{kmsg.Fetch}, allOf(ringPending, keyNotInRing)},
 		{codes{kafka.ErrNotEnoughReplicas}, produce, anyOf(txnUnavailable, txnQueueFull, completing)},
-		{codes{kafka.ErrNotLeaderOrFollower}, produce, anyOf(queueFull, nodeStalled, sequenceGap, gapOnDeposed, producerExpiry, producerLost, awaitsMarkers)},
-		{codes{kafka.ErrOutOfOrderSequenceNumber}, produce, anyOf(sequenceGap, batchesLost, producerExpiry)},
+		{codes{kafka.ErrNotLeaderOrFollower}, produce, anyOf(queueBusy, nodeStalled, allOf(producerUnknown, predecessorInDoubt), awaitsMarkers)},
+		{codes{kafka.ErrOutOfOrderSequenceNumber}, produce, anyOf(allOf(outOfSequence, predecessorInDoubt), markerLost)},
 		{codes{kafka.ErrDuplicateSequenceNumber}, produce, retried},
 		{codes{kafka.ErrInvalidProducerEpoch}, produce, epochSuperseded},
 		{codes{kafka.ErrMessageTooLarge}, produce, larger(1<<20, "max.message.bytes", "message.max.bytes")},
@@ -126,7 +123,7 @@ func rules() []rule {
 		{codes{kafka.ErrInvalidProducerEpoch, kafka.ErrInvalidProducerIDMapping}, slices.Concat(txnAPIs, txnWrites), epochEnded},
 		{codes{kafka.ErrInvalidTxnState, kafka.ErrTransactionAbortable}, append(apis{kmsg.EndTxn}, txnWrites...), anyOf(epochEnded, notInTransaction)},
 		{codes{kafka.ErrInvalidProducerEpoch, kafka.ErrInvalidTxnState, kafka.ErrTransactionAbortable}, produce, anyOf(deposed, batchesLost)},
-		{codes{kafka.ErrTransactionalIDNotFound}, apis{kmsg.DescribeTransactions}, anyOf(uninitialized, idExpired, staleState)},
+		{codes{kafka.ErrTransactionalIDNotFound}, apis{kmsg.DescribeTransactions}, anyOf(idAbsent, staleState)},
 		{codes{kafka.ErrConcurrentTransactions}, txnAPIs, completing},
 		{codes{kafka.ErrOperationNotAttempted}, apis{kmsg.AddPartitionsToTxn}, siblingFailed},
 		{codes{kafka.ErrUnstableOffsetCommit}, apis{kmsg.OffsetFetch}, offsetPending},

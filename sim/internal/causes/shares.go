@@ -35,11 +35,11 @@ func (f *failure) covering(items []item, offset int64) (item, bool) {
 	return item{}, false
 }
 
-// notHeld holds if the member may not hold one of the records that it acknowledges.
-func notHeld(f *failure) bool {
+// acknowledges reports whether a condition holds for an offset that the request acknowledges.
+func (f *failure) acknowledges(holds func(offset int64) bool) bool {
 	for _, it := range f.requested {
 		for offset := max(0, it.number("FirstOffset")); it.same(f.part) && offset <= it.number("LastOffset"); offset++ {
-			if !f.holds(offset) {
+			if holds(offset) {
 				return true
 			}
 		}
@@ -47,22 +47,33 @@ func notHeld(f *failure) bool {
 	return false
 }
 
-// acknowledgesOldEpoch holds if the request acknowledges records, and the leader epoch has changed since the
-// session's previous request.
-func acknowledgesOldEpoch(f *failure) bool {
-	before := f.last(f.byGroup[f.group], f.inShareSession)
-	return before != nil && notHeld(f) && f.movedSince(f.part, before.sent)
+// notHeld holds if the member may not hold one of the records that it acknowledges.
+func notHeld(f *failure) bool {
+	return f.acknowledges(func(offset int64) bool { return !f.holds(offset) })
 }
 
-// holds reports whether the member certainly has the lock of a record.
-func (f *failure) holds(offset int64) bool {
-	acquired := f.last(f.byGroup[f.group], func(x *exchange) bool {
-		if !f.inShareSession(x) {
+// acknowledgesOldEpoch holds if the member has acquired one of the records in an earlier leader epoch of the replica.
+func acknowledgesOldEpoch(f *failure) bool {
+	return f.acknowledges(func(offset int64) bool {
+		acquired := f.acquisition(offset)
+		return acquired != nil && f.epochAt(f.node, f.part, acquired.sent) < f.epochAt(f.node, f.part, f.at)
+	})
+}
+
+// acquisition returns the exchange in which the member has last acquired a record, or nil.
+func (f *failure) acquisition(offset int64) *exchange {
+	return f.last(f.byGroup[f.group], func(x *exchange) bool {
+		if x.key != kmsg.ShareFetch || x.asked.member != f.member {
 			return false
 		}
 		_, ok := f.covering(f.itemsOf(x.resp, x.asked.subject), offset)
 		return ok
 	})
+}
+
+// holds reports whether the member certainly has the lock of a record.
+func (f *failure) holds(offset int64) bool {
+	acquired := f.acquisition(offset)
 	if acquired == nil || acquired.conn != f.conn || f.movedSince(f.part, acquired.sent-settle) {
 		return false
 	}
