@@ -124,6 +124,11 @@ func HasProperty(list []config.Property, name string) bool {
 	return slices.ContainsFunc(list, func(p config.Property) bool { return p.Name == name })
 }
 
+// AddMissing adds the properties that a node does not have yet.
+func AddMissing(n *world.NodeConfig, properties ...config.Property) {
+	n.Own = slices.Concat(n.Own, slices.DeleteFunc(properties, func(p config.Property) bool { return HasProperty(n.Own, p.Name) }))
+}
+
 // WithSpareNode has one broker more than a partition has replicas.
 var WithSpareNode = Shape{Nodes: 4, Voters: 3}
 

@@ -35,9 +35,7 @@ func (r *run) shortenLag() {
 	lag := config.Property{Name: "replica.lag.time.max.ms", Value: "1000"}
 	r.trace("run", lag.Name+"="+lag.Value)
 	for i := range r.plan.Nodes {
-		if n := &r.plan.Nodes[i]; !draws.HasProperty(n.Own, lag.Name) {
-			n.Own = append(slices.Clip(n.Own), lag)
-		}
+		draws.AddMissing(&r.plan.Nodes[i], lag)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/moldau/moldau/broker/batch"
@@ -100,7 +101,7 @@ func (r *run) corruptNow(c ReplicaKey) bool {
 }
 
 // corruption counts the corrupt places of a replica. They are not in use, and are not repaired, if the copy
-// is a stray or if they are below its local start.
+// is a stray, also in another log directory, or if they are below its local start.
 func (r *run) corruption(c ReplicaKey) (corrupt int64, inUse bool) {
 	n := r.world.Node(c.Node)
 	_, corrupt = ValidBatches(n, c.PartitionKey)
@@ -116,8 +117,10 @@ func (r *run) corruption(c ReplicaKey) (corrupt int64, inUse bool) {
 	if topic == nil || !topic.Partition(c.Partition).HasReplica(c.Node) {
 		return corrupt, false
 	}
-	log, _ := r.ledger.Replica(c.Node, probe.Partition{Topic: c.Topic, TopicID: topic.ID, Index: c.Partition})
-	return corrupt, len(remaining) == 0 || slices.ContainsFunc(remaining, func(b RottenBatch) bool { return b.Batch.LastOffset() >= log.Start })
+	log, dir := r.ledger.Replica(c.Node, probe.Partition{Topic: c.Topic, TopicID: topic.ID, Index: c.Partition})
+	return corrupt, len(remaining) == 0 || slices.ContainsFunc(remaining, func(b RottenBatch) bool {
+		return strings.HasPrefix(b.Batch.File, dir) && b.Batch.LastOffset() >= log.Start
+	})
 }
 
 // FileBatch is a batch in a segment file.

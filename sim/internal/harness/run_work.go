@@ -57,12 +57,11 @@ func (r *run) work() error {
 	}
 	actors, hosts := slices.Clone(r.actors), slices.Clone(r.hosts)
 	if r.plan.Unrecorded != nil {
-		for i, actor := range r.plan.Unrecorded(r.topics) {
-			actors, hosts = append(actors, actor), append(hosts, fmt.Sprintf("u%d", i+1))
-		}
+		actors = append(actors, r.plan.Unrecorded(r.topics)...)
 	}
-	for _, actor := range r.scratchClients() {
-		actors, hosts = append(actors, actor), append(hosts, fmt.Sprintf("u%d", len(hosts)-len(r.hosts)+1))
+	actors = append(actors, r.scratchClients()...)
+	for i := range len(actors) - len(r.actors) {
+		hosts = append(hosts, fmt.Sprintf("u%d", i+1))
 	}
 	for i, actor := range actors {
 		env := r.env(hosts[i], r.stop)
@@ -70,11 +69,7 @@ func (r *run) work() error {
 		if r.idle(hosts[i]) {
 			continue // the host remains, so that faults draw the same peers
 		}
-		r.wg.Add(1)
-		go func() {
-			defer r.wg.Done()
-			actor.Run(env)
-		}()
+		r.wg.Go(func() { actor.Run(env) })
 	}
 	if r.plan.Prompt > 0 {
 		r.recorder.Event(history.Event{Kind: history.EventPrompt, At: r.recorder.Now(), Node: history.Unknown, DeadlineNs: int64(r.plan.Prompt)})
@@ -93,22 +88,10 @@ func (r *run) work() error {
 	r.wg.Go(func() { r.recordWatermarks(r.stop) })
 	r.wg.Go(func() { r.trials.Run(r.stop) })
 	if len(r.world.Nodes()) > 1 {
-		r.wg.Add(1)
-		go func() {
-			defer r.wg.Done()
-			r.pollMetadata(r.stop)
-		}()
-		faults.Add(1)
-		go func() {
-			defer faults.Done()
-			r.scanWhile(stop)
-		}()
+		r.wg.Go(func() { r.pollMetadata(r.stop) })
+		faults.Go(func() { r.scanWhile(stop) })
 	}
-	faults.Add(1)
-	go func() {
-		defer faults.Done()
-		injector.Run()
-	}()
+	faults.Go(injector.Run)
 	if r.tiers != nil {
 		r.wg.Go(func() { r.tiers.poll(r.stop) })
 		faults.Go(r.stage(injector, stop).Spawn("store", func(s *Stage) { s.disruptStore(r.plan.Store) }))

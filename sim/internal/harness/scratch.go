@@ -1,7 +1,6 @@
 package harness
 
 import (
-	"slices"
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
@@ -27,15 +26,10 @@ func (r *run) planScratch() {
 		return
 	}
 	for i := range r.plan.Nodes {
-		n := &r.plan.Nodes[i]
-		for _, p := range []config.Property{
-			{Name: "broker.rack", Value: draws.Rack(i % scratchRacks)}, {Name: "replica.selector.class", Value: config.RackAwareSelector},
-			{Name: "log.cleaner.backoff.ms", Value: "400"}, {Name: draws.RetentionCheck, Value: "1000"},
-		} {
-			if !draws.HasProperty(n.Own, p.Name) {
-				n.Own = append(slices.Clip(n.Own), p)
-			}
-		}
+		draws.AddMissing(&r.plan.Nodes[i],
+			config.Property{Name: "broker.rack", Value: draws.Rack(i % scratchRacks)}, config.Property{Name: "replica.selector.class", Value: config.RackAwareSelector},
+			config.Property{Name: "log.cleaner.backoff.ms", Value: "400"}, config.Property{Name: draws.RetentionCheck, Value: "1000"},
+		)
 	}
 	r.scratch = true
 }
