@@ -12,8 +12,8 @@ import (
 
 // This file checks that a group coordinator removes members, offsets and groups only with a cause.
 
-// GroupRules describes a run's groups. The wall clocks must not jump or drift, no member may use a
-// regular expression, and rebalance timeouts must be longer than the run.
+// GroupRules describes a run's groups. No member may use a regular expression, and
+// rebalance timeouts must be longer than the run.
 type GroupRules struct {
 	// Retention is the brokers' retention time for offsets, and the maximum that a commit requests.
 	Retention time.Duration

@@ -3,7 +3,6 @@ package groups
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/moldau/moldau/broker/config"
@@ -37,7 +36,7 @@ func GroupLifecycles() harness.Scenario {
 			}
 			topics := draws.ReplicatedTopics(d.Rand, 2, 3, 2)
 			topics[0].Partitions, topics[1].Partitions = 2, 2
-			faults := d.Swarm(slices.Concat(draws.ProcessFaults[:], draws.NetworkFaults[:], []string{"clock-coarse", "disk-slow", "disk-hang"})...)
+			faults := d.Swarm(draws.ClusterFaults...)
 			if d.Rand.IntN(3) > 0 { // only the script and aimed faults cause failovers, so that groups become stable
 				faults.Faults = d.Swarm("net-delay", "net-lost-replies", "disk-slow").With(draws.Faults("net-resets")...).Faults
 			}

@@ -19,7 +19,6 @@ func StreamsGroups() harness.Scenario {
 		Plan: harness.Preset(func(g *harness.Generator) {
 			g.Topics = draws.ReplicatedTopics(g.Rand, 1, 3, 2)
 			g.Topics[0].Partitions = int32(2 + g.Rand.IntN(5))
-			g.Faults = g.Faults.Without("disk-hang")
 			g.Set("leader.imbalance.check.interval.seconds", 2)
 			RunTasks(g, 3+g.Rand.IntN(3))
 		}),

@@ -43,7 +43,7 @@ func IDExpiry() harness.Scenario {
 			for i := range nodes {
 				nodes[i].Own, nodes[i].Settings.Tuning.ProducerCheck = append(nodes[i].Own, properties...), producerCheck
 			}
-			faults := d.Swarm(slices.Concat(draws.ProcessFaults[:], draws.NetworkFaults[:], []string{"disk-slow"})...)
+			faults := d.Swarm(slices.Concat(draws.ProcessFaults[:], draws.NetworkFaults[:], draws.ClockFaults[:], []string{"disk-slow"})...)
 			if d.Rand.IntN(2) == 0 { // only the script and aimed faults cause failovers, so that clients get more work done
 				faults.Faults = d.Swarm("net-delay", "net-lost-replies", "disk-slow").With(draws.Faults("net-resets")...).Faults
 			}
