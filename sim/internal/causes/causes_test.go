@@ -353,6 +353,12 @@ func TestErrorNeedsItsOwnCause(t *testing.T) {
 			s.step(0, probe.Marks{Start: choose[int64](caused, 16, 15), HighWatermark: 20}, 0)
 			s.conn.End(Closed)
 		},
+		"no-cause: elected replica that has all uploaded records": func(s *script, caused bool) {
+			s.apply(&metarecord.NoOp{Roots: []metarecord.Root{{TopicID: topicID, Tiered: true, End: choose[int64](caused, 21, 20)}}})
+			s.replicas[0].Step(probe.State{Marks: probe.Marks{Written: 20}}, nil, nil)
+			s.wait(time.Minute)
+			s.fetch(11, 10, kafka.ErrNotLeaderOrFollower)
+		},
 		"no-cause: follower that does not join": func(s *script, caused bool) {
 			s.conn.Request(0, batch(-1, -1))
 			s.replicas[0].Uncommitted(1, []probe.Follower{{Node: 2, Durable: 15, Joining: caused}})

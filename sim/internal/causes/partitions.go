@@ -164,9 +164,13 @@ func epochUnsettled(f *failure) bool {
 
 func truncating(f *failure) bool { return f.replicaWas(func(s state) bool { return s.Truncating }) }
 
-// notLeading holds if the replica has not taken up a leadership. An elected replica of a tiered partition may
-// first have to read its state from the object store.
-func notLeading(f *failure) bool { return f.replicaWas(func(s state) bool { return !s.Leading }) }
+// behindTier holds if an elected replica does not lead yet, because its log may not continue the objects of
+// its tiered partition. It must first read the state at their end from the object store.
+func behindTier(f *failure) bool {
+	return partitionIs(func(p *metaimage.Partition) bool {
+		return p.Root != nil && f.replicaWas(func(s state) bool { return !s.Leading && (s.Recovering || s.End < p.Root.Next()) })
+	})(f)
+}
 
 // hadBacklog reports whether a replica had a number of uncommitted appends since a time. For noNode, any replica counts.
 func (f *failure) hadBacklog(node int32, from time.Duration, appends int) bool {

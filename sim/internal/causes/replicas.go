@@ -29,6 +29,7 @@ type state struct {
 	Start, HighWatermark, End int64
 	LeaderEpoch, ISR          int32
 	Leading, Truncating       bool
+	Recovering                bool  // from an unclean election
 	EpochStart                int64 // it can exceed End, which counts only the written batches
 	Backlog                   int   // the number of appends that are not committed
 }
@@ -85,7 +86,7 @@ func (o *observer) Step(s probe.State, ops []probe.Op, joining []int32) {
 		}
 	}
 	o.backlog = slices.DeleteFunc(o.backlog, func(end int64) bool { return end <= min(s.HighWatermark, s.Durable) || end > s.Next })
-	now := state{o.last.At, s.Start, s.HighWatermark, s.Written, s.LeaderEpoch, int32(len(s.ISR)), s.Leading, s.Truncating, o.last.EpochStart, len(o.backlog)}
+	now := state{o.last.At, s.Start, s.HighWatermark, s.Written, s.LeaderEpoch, int32(len(s.ISR)), s.Leading, s.Truncating, s.Recovering, o.last.EpochStart, len(o.backlog)}
 	newRole := now.LeaderEpoch != o.last.LeaderEpoch || now.Leading != o.last.Leading
 	if newRole {
 		now.EpochStart = s.Next

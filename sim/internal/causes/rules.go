@@ -91,7 +91,7 @@ func rules() []rule {
 		{codes{kafka.ErrLeaderNotAvailable, kafka.ErrNotLeaderOrFollower}, apis{kmsg.Metadata, kmsg.Produce}, cutOff},
 		{codes{kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable}, slices.Concat(coordinatorAPIs, apis{kmsg.FindCoordinator}), cutOff},
 		{codes{kafka.ErrReplicaNotAvailable}, apis{kmsg.Metadata}, brokerFenced},
-		{codes{kafka.ErrNotLeaderOrFollower}, leaderAPIs, anyOf(notLeader, storage, changingDirectory, allOf(tiered, notLeading, storeReadFailed))},
+		{codes{kafka.ErrNotLeaderOrFollower}, leaderAPIs, anyOf(notLeader, storage, changingDirectory, behindTier)},
 		{codes{kafka.ErrNotLeaderOrFollower}, reads, shortened},
 		{codes{kafka.ErrKafkaStorageError}, leaderAPIs, storage},
 		{codes{kafka.ErrFencedLeaderEpoch}, reads, epochOlder},
