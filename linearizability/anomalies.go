@@ -1,6 +1,8 @@
 package linearizability
 
 import (
+	"slices"
+
 	"github.com/moldau/moldau/linearizability/history"
 )
 
@@ -8,7 +10,7 @@ import (
 // observations. It ignores high watermarks and leaders, and it uses faults only to excuse loss.
 func checkAnomalies(r *run) {
 	for _, p := range r.parts {
-		a := &anomalies{run: r, p: p, at: map[int64]observation{}, offsets: map[uint64]observation{}, highest: -1}
+		a := &anomalies{run: r, p: p, at: map[int64][]observation{}, offsets: map[uint64]observation{}, highest: -1}
 		a.collect()
 		a.sends()
 		a.polls()
@@ -22,10 +24,10 @@ func checkAnomalies(r *run) {
 type anomalies struct {
 	*run
 	p       *partition
-	at      map[int64]observation  // records that were read, by offset
-	offsets map[uint64]observation // records that were read, by value
-	highest int64                  // highest offset that was read
-	log     []int64                // offsets that were read, sorted
+	at      map[int64][]observation // the first read of each record, by offset
+	offsets map[uint64]observation  // records that were read, by value
+	highest int64                   // highest offset that was read
+	log     []int64                 // offsets that were read, sorted
 }
 
 // collect indexes all reads and reports inconsistent offsets, duplicates and reads of failed
@@ -35,11 +37,15 @@ func (a *anomalies) collect() {
 		for _, record := range op.Read.Records {
 			s := observation{value: record.Value, offset: record.Offset, op: op, read: true}
 			a.highest = max(a.highest, record.Offset)
-			if before, there := a.at[s.offset]; there && before.value != s.value && !a.allowed(before, s) {
-				a.violation("inconsistent-offsets", []*history.Op{before.op, op}, "%s offset %d was read as %x and as %x", a.p, s.offset, before.value, s.value)
-			} else if !there {
-				a.at[s.offset] = s
+			earlier := a.at[s.offset]
+			switch {
+			case len(earlier) == 0:
 				a.log = append(a.log, s.offset)
+			case earlier[0].value != s.value && !a.allowed(earlier[0], s):
+				a.violation("inconsistent-offsets", []*history.Op{earlier[0].op, op}, "%s offset %d was read as %x and as %x", a.p, s.offset, earlier[0].value, s.value)
+			}
+			if !slices.ContainsFunc(earlier, func(before observation) bool { return before.value == s.value }) {
+				a.at[s.offset] = append(earlier, s)
 			}
 			sent := a.appends[s.value]
 			if before, there := a.offsets[s.value]; there && before.offset != s.offset && !(sent != nil && sent.repeats) && !a.allowed(before, s) {
@@ -86,7 +92,7 @@ func (a *anomalies) missing() {
 			continue
 		}
 		if sent.offset < a.highest {
-			a.violation("lost-write", []*history.Op{sent.ack, a.at[a.highest].op}, "%s value %x was acknowledged at offset %d and never read, but offset %d was read", a.p, sent.sent.Value, sent.offset, a.highest)
+			a.violation("lost-write", []*history.Op{sent.ack, a.at[a.highest][0].op}, "%s value %x was acknowledged at offset %d and never read, but offset %d was read", a.p, sent.sent.Value, sent.offset, a.highest)
 		} else {
 			a.violation("unseen", []*history.Op{sent.ack}, "%s value %x was acknowledged at offset %d and never read; reading ended at offset %d", a.p, sent.sent.Value, sent.offset, a.highest)
 		}
@@ -177,38 +183,44 @@ func (a *anomalies) fetches() {
 
 // step checks a consumer's step from one offset to the next offset that it received.
 func (a *anomalies) step(prefix string, from, to int64, before, op *history.Op) {
-	first := max(from+1, op.Read.LogStart)
-	if op.Kind == history.KindPoll || a.during(history.EventDamage, a.p.key, 0, op.Return) || a.maybeCorrupt(a.p.key, op) {
-		first = max(first, a.p.final.start) // a consumer resets its position, and a repair drops deleted records
-	}
-	skipped := a.known(first, to)
-	for skipped >= 0 && (op.Read.Committed && a.maybeHidden(skipped) || a.compacted(a.p, a.appends[a.at[skipped].value], skipped, op.Return)) {
-		skipped = a.known(skipped+1, to)
-	}
-	if to > from && skipped < 0 {
-		return
-	}
-	by, since, until := a.at[skipped], before.Invoke, op.Return
-	if skipped >= 0 {
-		until = max(until, by.op.Return) // the offset may have been rewritten since
-	}
-	if skipped >= 0 && (a.transactional || a.p.topic.Compacted) {
-		since = min(since, by.op.Invoke) // a marker or a compacted record may have taken the offset of a lost record
-	}
-	if a.excused(a.p, a.p.committed(), since, until) {
-		return
-	}
-	if to <= from {
+	if to <= from && !a.excused(a.p, a.p.committed(), before.Invoke, op.Return) {
 		a.violation(prefix+"nonmonotonic-poll", []*history.Op{before, op}, "%s: %s got offset %d after %d", a.p, op.Client, to, from)
-		return
 	}
-	a.violation(prefix+"poll-skip", []*history.Op{before, op, by.op}, "%s: %s got offset %d after %d and skipped offset %d, which holds %x", a.p, op.Client, to, from, skipped, by.value)
+	for skipped := a.known(max(from+1, op.Read.LogStart), to); skipped >= 0; skipped = a.known(skipped+1, to) {
+		for _, s := range a.at[skipped] {
+			if !a.maySkip(s, before, op) {
+				a.violation(prefix+"poll-skip", []*history.Op{before, op, s.op}, "%s: %s got offset %d after %d and skipped offset %d, which holds %x", a.p, op.Client, to, from, skipped, s.value)
+				return
+			}
+		}
+	}
 }
 
-// maybeHidden reports whether a transaction wrote the record at an offset, and no read_committed read
-// has returned that record. The transactions checker verifies that it was aborted.
-func (a *anomalies) maybeHidden(offset int64) bool {
-	sent := a.appends[a.at[offset].value]
+// maySkip reports whether a consumer's reads from before to op need not return a record that was observed.
+func (a *anomalies) maySkip(s observation, before, op *history.Op) bool {
+	sent := a.appends[s.value]
+	switch {
+	case op.Read.Committed && maybeHidden(sent), a.compacted(a.p, sent, s.offset, op.Return):
+		return true
+	case s.offset < a.p.final.start && (a.during(history.EventDamage, a.p.key, 0, op.Return) || a.maybeCorrupt(a.p.key, op)):
+		return true // a repair drops deleted records
+	case a.excused(a.p, a.p.committed(), before.Invoke, max(op.Return, s.op.Return)):
+		return true // the offset may have been rewritten since
+	}
+	return a.p.tree != nil && a.excused(a.p, a.p.committed(), 0, op.Return) && a.inOtherLog(s, op)
+}
+
+// inOtherLog reports whether an election has put a record and the node of a read on different branches of the log.
+func (a *anomalies) inOtherLog(s observation, op *history.Op) bool {
+	if a.staleLeader(a.p, op.Node, op.Return) && len(a.p.tree.covering(s.offset, s.op.Return)) > 1 {
+		return true // the node may not have truncated its log yet
+	}
+	return a.p.removed(a.appends[s.value], s, op.Return)
+}
+
+// maybeHidden reports whether a transaction wrote a record, and no read_committed read has returned
+// that record. The transactions checker verifies that it was aborted.
+func maybeHidden(sent *appended) bool {
 	return sent != nil && sent.first.Produce.Txn != "" && (!sent.visible || sent.repeats)
 }
 

@@ -97,9 +97,6 @@ func (c *logOrder) revived() {
 		if !s.a.sent.Deletes || s.a.repeats || c.maybeAborted(s.a) || left == nil || left.Offset >= s.offset {
 			continue
 		}
-		if c.tombstoneExpired(c.p, s.a, c.h.End) && c.readAcrossCleaners(left, s.offset) {
-			continue
-		}
 		by := c.appends[left.Value].first
 		if s.a.ack != nil && c.ackedByStaleLeader(c.p, s.a.ack) || c.excused(c.p, c.p.committed(), min(by.Invoke, s.a.first.Invoke), c.h.End) ||
 			s.a.ack != nil && c.excused(c.p, Expect(c.p.topic.Durability, s.a.acks), s.a.first.Invoke, c.h.End) {
@@ -108,20 +105,4 @@ func (c *logOrder) revived() {
 		c.violation("revived", []*history.Op{s.a.first, by}, "%s: key %s was deleted at offset %d, but its record at offset %d still exists", c.p, left.Key, s.offset, left.Offset)
 		return
 	}
-}
-
-// readAcrossCleaners reports whether the final reads saw a record and the offset of its tombstone on
-// different nodes, and no replica has the record without the tombstone. Replicas compact independently.
-func (c *logOrder) readAcrossCleaners(record *history.Record, tombstone int64) bool {
-	_, first := c.p.final.at(record.Offset)
-	moved := slices.ContainsFunc(c.p.final.reads, func(op *history.Op) bool {
-		low, high := covered(op, true)
-		return op.Node != first.Node && low <= tombstone && tombstone < high
-	})
-	has := func(op *history.Op, offset int64) bool {
-		return op.Read.Final && slices.ContainsFunc(op.Read.Records, func(r history.Record) bool { return r.Offset == offset })
-	}
-	return moved && !slices.ContainsFunc(c.p.scans, func(a *history.Op) bool {
-		return has(a, record.Offset) && !slices.ContainsFunc(c.p.scans, func(b *history.Op) bool { return b.Node == a.Node && has(b, tombstone) })
-	})
 }

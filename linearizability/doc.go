@@ -28,6 +28,9 @@
 // operation is missing, the verdict is "broken", because a checker without input would pass
 // trivially.
 //
+// A simulated run also records what clients cannot see: each batch that a leader has appended, with its
+// size, the log of each leader, and the uploads (history.EventLog).
+//
 // docs/simulation-allowances.md lists what the checkers permit, and why.
 //
 // Several checkers deliberately detect the same fault in different ways, so they also check each
@@ -57,12 +60,12 @@
 //   - replicas that end with missing, different or extra records;
 //   - a high watermark that decreases within a node's leader epoch;
 //   - a "latest" offset below an offset that was already exposed (KIP-207);
-//   - a log end offset beyond all records that were sent.
+//   - a log end offset beyond all batches that were appended.
 //
 // It requires final reads. Without them, the verdict for a partition with appends is "broken". It
 // cannot check the order of two concurrent appends, or detect the loss of a record that no client
-// knew to be written. It allows missing offsets in a sparse topic. It also allows the first records
-// of a replica's log to be missing if retention may have deleted them.
+// knew to be written. It allows missing offsets in a sparse topic, but each missing record needs a reason.
+// The first records of a replica's log may be missing if retention may have deleted them.
 //
 // # registers
 //
@@ -123,9 +126,9 @@
 // within a leader epoch, and reads of records that DeleteRecords removed.
 //
 // It uses the smallest retention setting that was ever requested, or the header's default if the
-// setting was removed. It uses batch sizes as sent, plus 50% if the log cleaner may have rewritten
-// the batches, and ten times as much if the topic has had its own codec. It does not detect records
-// that are retained for too long, and it does not track changes to broker-level settings.
+// setting was removed. It uses the sizes that the leaders stored, plus 50% if the log cleaner may have
+// rewritten the batches. It does not detect records that are retained for too long, and it does not
+// track changes to broker-level settings.
 //
 // # lookups
 //
@@ -133,9 +136,8 @@
 // records. It detects bounds of the local and the uploaded records that leave a gap or lie beyond
 // the log. It also detects fetch sessions that differ from their shadow fetches.
 //
-// An epoch's end offset may be too high by the number of records that a lost log tail could have
-// held. The scan omits records that may have been below the log start offset. After a fault that
-// can lose records there is no single log to scan, and the report has a note instead.
+// The scan omits records that may have been below the log start offset. If a fault can have lost
+// records, only the lookups after that fault are checked, and the report has a note.
 //
 // # liveness
 //
@@ -176,8 +178,7 @@
 //
 // A replica counts as a member as soon as its leader asks the controller to add it. Elections,
 // drops and truncations are checked only between consecutive metadata states, so changes that come
-// and go between two observations are missed. The checker skips leadership and truncation events
-// for a topic whose name was reused, and drops around a change of min.insync.replicas.
+// and go between two observations are missed.
 //
 // # transactions
 //

@@ -8,7 +8,8 @@ import (
 )
 
 // finalLog is the content of a partition according to the final reads, which run when no operation
-// is in flight. It resolves every append with an unknown outcome.
+// is in flight. It resolves every append with an unknown outcome. It is the log of one node, because
+// replicas compact independently.
 type finalLog struct {
 	complete bool  // the reads cover start to end without a gap
 	start    int64 // log start offset
@@ -23,11 +24,17 @@ func newFinalLog(p *partition) finalLog {
 	var f finalLog
 	f.start, f.end = history.Unknown, history.Unknown
 	for _, op := range p.reads {
-		if op.Read.Final && !op.Read.Committed {
-			f.reads = append(f.reads, op)
-			f.start = max(f.start, op.Read.LogStart)
-			f.end = max(f.end, op.Read.HighWatermark)
+		if !op.Read.Final || op.Read.Committed {
+			continue
 		}
+		if len(f.reads) > 0 && f.reads[0].Node != op.Node {
+			f.reads = nil // the reads have started again
+		}
+		f.reads = append(f.reads, op)
+	}
+	for _, op := range f.reads {
+		f.start = max(f.start, op.Read.LogStart)
+		f.end = max(f.end, op.Read.HighWatermark)
 	}
 	slices.SortStableFunc(f.reads, func(a, b *history.Op) int { return cmp.Compare(a.Read.Position, b.Read.Position) })
 	type found struct {

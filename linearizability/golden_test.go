@@ -61,7 +61,7 @@ func anomalies(report linearizability.Report) (kinds []string) {
 
 // allAnomalies lists the anomalies that the package can report.
 const allAnomalies = `
-	above-high-watermark above-last-stable altered below-log-start committed-lost disorder divergence failed-write gap
+	above-high-watermark above-last-stable altered below-log-start beyond-end committed-lost disorder divergence failed-write gap
 	high-watermark-back inconsistent latest-back lost misplaced order phantom read-before-write read-then-lost torn epoch-falls
 	two-offsets unreadable broken
 	log-not-linearizable not-linearizable partitions-lost partitions-unasked topic-back topic-lost unwritten

@@ -144,25 +144,25 @@ func (r *run) finalSequences(p *partition) {
 		last[record.ProducerID] = i
 		if there {
 			r.follows(p, before, i)
-		} else if f.start == 0 && !p.mayBeFirst(&record) && !p.topic.Compacted && !r.excused(p, p.committed(), 0, r.h.End) {
+		} else if f.start == 0 && !r.mayBeFirst(p, &record) && !r.excused(p, p.committed(), 0, r.h.End) {
 			r.violation("sequence-gap", []*history.Op{f.from[i]}, "%s offset %d: producer %d/%d starts at sequence %d", p, record.Offset, record.ProducerID, record.ProducerEpoch, record.Sequence)
 		}
 	}
 }
 
 // mayBeFirst reports whether a record may be its producer's first record in the log. That is the
-// case if it has the first sequence, or if all earlier batches were rejected or got no response.
+// case if it has the first sequence, or if all earlier batches were rejected, got no response or were compacted.
 //
 // A broker that has no state for a producer accepts any sequence number (KIP-360). This includes a
 // batch that was sent before the client learned that the preceding batch was rejected, either by
 // another broker or by this broker before it knew of the partition. The record at offset 0 must
 // have the first sequence, because no earlier record can have been deleted.
-func (p *partition) mayBeFirst(record *history.Record) bool {
+func (r *run) mayBeFirst(p *partition, record *history.Record) bool {
 	want := p.firstSequence(record)
 	if record.Offset == 0 {
 		return record.Sequence == want
 	}
-	for again := true; again && want != record.Sequence; {
+	for again := true; again && !r.compactedFrom(p, want, record); {
 		again = false
 		for _, op := range p.produces {
 			sent := op.Produce
@@ -172,7 +172,19 @@ func (p *partition) mayBeFirst(record *history.Record) bool {
 			}
 		}
 	}
-	return want == record.Sequence
+	return r.compactedFrom(p, want, record)
+}
+
+// compactedFrom reports whether compaction may have removed all records that a producer has sent from a
+// sequence number up to a record of the final log.
+func (r *run) compactedFrom(p *partition, sequence int32, record *history.Record) bool {
+	for ; sequence != record.Sequence; sequence = wrap(sequence, 1) {
+		sent := p.bySequence[sequenced{producerEpoch{record.ProducerID, record.ProducerEpoch}, sequence}]
+		if !slices.ContainsFunc(sent, func(a *appended) bool { return r.compacted(p, a, a.offset, r.h.End) }) {
+			return false
+		}
+	}
+	return true
 }
 
 // firstSequence returns the sequence with which a record's producer began in the record's epoch.
@@ -201,7 +213,7 @@ func (r *run) follows(p *partition, before, i int) {
 	case b.ProducerEpoch < a.ProducerEpoch:
 		r.violation("epoch-order", ops, "%s: producer %d has epoch %d at offset %d and %d at offset %d", p, a.ProducerID, a.ProducerEpoch, a.Offset, b.ProducerEpoch, b.Offset)
 	case b.Sequence == want || b.Sequence == a.Sequence && a.Value == b.Value: // reported as a duplicate
-	case p.topic.Compacted || r.excused(p, p.committed(), 0, r.h.End):
+	case r.compactedFrom(p, want, b) || r.excused(p, p.committed(), 0, r.h.End):
 	case a.Offset < f.start && b.Offset-a.Offset > int64(i-before): // the records in between were deleted while the log was being read
 	default:
 		r.violation("sequence-gap", ops, "%s: producer %d/%d has sequence %d at offset %d and %d at offset %d, expected %d",

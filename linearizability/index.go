@@ -27,8 +27,6 @@ type index struct {
 	events  []*history.Event     // sorted by time
 	alters  []*history.Op        // config changes that may have taken effect, by invocation time
 
-	restarts []*history.Event // sorted by time
-
 	transactional bool            // the history contains transactions
 	mayCommit     map[string]bool // transactions that may have committed; true if the commit was acknowledged
 	nodes         int             // number of nodes to which clients are known to have sent requests
@@ -48,7 +46,10 @@ type partition struct {
 	deletedAt int64         // earliest time at which the topic may have been deleted, or never
 	policies  []*history.Op // the changes of cleanup.policy
 	final     finalLog
-	ends      logEnds
+	// bySequence holds the records that may have been appended with each sequence number.
+	bySequence map[sequenced][]*appended
+	tree       *appendTree // nil if the history has no EventLog
+	ends       logEnds     // nil if there is a tree, or if the clients' appends set no bound
 }
 
 // appended is a record that clients tried to append, in one or more attempts.
@@ -96,7 +97,6 @@ func newIndex(h *history.History) (*index, error) {
 		x.events = append(x.events, &h.Events[i])
 	}
 	slices.SortStableFunc(x.events, func(a, b *history.Event) int { return cmp.Compare(a.At, b.At) })
-	x.restarts = slices.DeleteFunc(slices.Clone(x.events), func(e *history.Event) bool { return e.Kind != history.EventRestart })
 	for _, op := range x.ops {
 		if err := x.add(op); err != nil {
 			return nil, err
@@ -123,6 +123,12 @@ func newIndex(h *history.History) (*index, error) {
 					p.deletedAt = min(p.deletedAt, op.Invoke)
 				}
 			}
+		}
+	}
+	for _, event := range x.events {
+		p := x.byKey[history.TopicPartition{Topic: event.Topic, Partition: event.Partition}]
+		if event.Kind == history.EventLog && p != nil {
+			p.tree = newAppendTree(event.Log, p.topic.OverheadBytes)
 		}
 	}
 	for _, p := range x.parts {
@@ -174,7 +180,7 @@ func (x *index) add(op *history.Op) error {
 	key := history.TopicPartition{Topic: op.Topic, Partition: op.Partition}
 	p := x.byKey[key]
 	if p == nil {
-		p = &partition{key: key, topic: topic}
+		p = &partition{key: key, topic: topic, bySequence: map[sequenced][]*appended{}}
 		x.byKey[key] = p
 		x.parts = append(x.parts, p)
 	}
@@ -219,6 +225,10 @@ func (x *index) addAppends(p *partition, op *history.Op) error {
 		}
 		if op.Outcome != history.OutcomeFailed {
 			a.attempts++
+		}
+		if op.Outcome != history.OutcomeFailed && op.Produce.BaseSequence >= 0 {
+			key := sequenced{producerEpoch{op.Produce.ProducerID, op.Produce.ProducerEpoch}, wrap(op.Produce.BaseSequence, i)}
+			p.bySequence[key] = append(p.bySequence[key], a)
 		}
 		a.repeats = a.repeats || op.Produce.Repeats || (a.attempts > 1 && !sameSequence(a.first.Produce, op.Produce))
 		if op.OK() && op.Produce.Acks != 0 && (a.ack == nil || op.Return < a.ack.Return) {

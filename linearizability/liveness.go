@@ -118,7 +118,7 @@ func (r *run) unserved() {
 		case history.EventUnserved:
 			r.violation("unserved", nil, "%s/%d %s at %s, long after all faults were healed", r.topics[event.Topic].Name, event.Partition, event.Name, seconds(event.At))
 		case history.EventBehind:
-			if r.during(history.EventDamage, history.TopicPartition{Topic: event.Topic, Partition: event.Partition}, 0, event.At) {
+			if r.unrepaired(history.TopicPartition{Topic: event.Topic, Partition: event.Partition}, event.At, event.At) {
 				continue // the corruption may be undetected, and followers cannot copy corrupt data
 			}
 			r.violation("not-in-sync", nil, "%s/%d %s at %s, long after all faults were healed", r.topics[event.Topic].Name, event.Partition, event.Name, seconds(event.At))

@@ -18,8 +18,16 @@ type logEnd struct {
 // logEnds holds the bounds of a partition, sorted by time.
 type logEnds []logEnd
 
-// most returns the highest log end offset that any replica may have had at the given time.
-func (ends logEnds) most(at int64) int64 {
+// endMax returns the highest log end offset that any replica may have had at the given time, or never if
+// the history sets no bound.
+func (p *partition) endMax(at int64) int64 {
+	switch {
+	case p.tree != nil:
+		return p.tree.end(at)
+	case p.ends == nil:
+		return never
+	}
+	ends := p.ends
 	i := sort.Search(len(ends), func(i int) bool { return ends[i].at > at })
 	if i == 0 {
 		return 0
@@ -27,10 +35,13 @@ func (ends logEnds) most(at int64) int64 {
 	return ends[i-1].stayed + ends[i-1].lost
 }
 
-// logEnds computes the bounds for p, which requires a complete final log. A record cannot have been
-// in a lost tail if it was acknowledged with acks -1, or if it was sent once and is in the final
-// log.
+// logEnds estimates the bounds for a history of a real cluster, which has no EventLog. That requires a
+// complete final log without markers. A record cannot have been in a lost tail if it was acknowledged
+// with acks -1, or if it was sent once and is in the final log.
 func (x *index) logEnds(p *partition) logEnds {
+	if p.tree != nil || p.topic.Sparse || !p.final.complete || x.excused(p, p.committed(), 0, x.h.End) {
+		return nil
+	}
 	stayed := make(map[uint64]int64, len(p.appends))
 	for _, s := range x.locatedRecords(p) {
 		if s.offset < p.final.start {

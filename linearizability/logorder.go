@@ -74,7 +74,7 @@ func (c *logOrder) scan(op *history.Op) {
 	for i := range op.Read.Records {
 		record := &op.Read.Records[i]
 		a := c.appends[record.Value]
-		if (a == nil || a.part != c.p) && !c.maybeCorrupt(c.p.key, op) {
+		if (a == nil || a.part != c.p) && !c.misdirected(op) {
 			c.violation("phantom", []*history.Op{op}, "%s offset %d: the log of node %d has value %x, which was never sent to it", c.p, record.Offset, op.Node, record.Value)
 			return
 		}
@@ -188,10 +188,9 @@ func (c *logOrder) underEpoch(record *history.Record, op *history.Op) {
 	case !there:
 		c.under[key] = s
 	case *before.record == *record, c.lossExcused(before.observation, s.observation, c.p.committed()):
-	case c.maybeCorrupt(c.p.key, before.op), c.maybeCorrupt(c.p.key, op):
-	case before.record.Epoch != record.Epoch:
+	case before.record.Epoch != record.Epoch && !c.maybeCorrupt(c.p.key, before.op) && !c.maybeCorrupt(c.p.key, op):
 		c.violation("two-epochs", []*history.Op{before.op, op}, "%s offset %d: value %x has two leader epochs, %d and %d", c.p, record.Offset, record.Value, before.record.Epoch, record.Epoch)
-	default:
+	case form(before.record) != form(record):
 		c.violation("two-forms", []*history.Op{before.op, op}, "%s offset %d: value %x appears with %s and with %s", c.p, record.Offset, record.Value, form(before.record), form(record))
 	}
 }

@@ -92,7 +92,7 @@ func (c *logOrder) lost() {
 		if c.compacted(c.p, a, a.offset, c.h.End) && c.newer(a, a.offset) {
 			continue
 		}
-		if !c.ackedByStaleLeader(c.p, a.ack) && !c.mayBeLost(Expect(c.p.topic.Durability, a.acks), a.first.Invoke, a.ack, a.offset) {
+		if !c.ackedByStaleLeader(c.p, a.ack) && !c.mayBeLost(Expect(c.p.topic.Durability, a.acks), a, observation{offset: a.offset, op: a.ack}) {
 			c.violation("lost", []*history.Op{a.ack}, "%s offset %d: value %x was acknowledged with acks %d but is missing; the log is %d..%d", c.p, a.offset, a.sent.Value, a.acks, f.start, f.end)
 		}
 	}
@@ -102,7 +102,7 @@ func (c *logOrder) lost() {
 			continue
 		}
 		a := c.appends[s.value]
-		if a == nil || c.mayBeLost(c.p.committed(), a.first.Invoke, s.op, s.offset) || c.compacted(c.p, a, s.offset, c.h.End) && c.newer(a, s.offset) {
+		if a == nil || c.mayBeLost(c.p.committed(), a, s) || c.compacted(c.p, a, s.offset, c.h.End) && c.newer(a, s.offset) {
 			continue
 		}
 		c.violation("read-then-lost", []*history.Op{s.op, by, a.first}, "%s offset %d: value %x was read but is missing; the log is %d..%d", c.p, s.offset, s.value, f.start, f.end)
@@ -143,11 +143,12 @@ func (c *logOrder) order() {
 
 // beyond checks that no response exposes more of a log than can have existed at that time.
 func (c *logOrder) beyond() {
-	if c.p.topic.Sparse || c.excused(c.p, c.p.committed(), 0, c.h.End) {
+	if c.excused(c.p, c.damage(), 0, c.h.End) {
 		return
 	}
 	for _, op := range c.p.showing() {
-		if end, most := shown(op), c.p.ends.most(op.Return); op.Produce == nil && end > most && end <= c.p.final.end {
+		end, most := shown(op), c.p.endMax(op.Return)
+		if op.Produce == nil && end > most {
 			c.violation("beyond-end", []*history.Op{op}, "%s: offsets up to %d were exposed, but no log can have ended beyond %d at that time", c.p, end, most)
 			return
 		}
@@ -156,30 +157,31 @@ func (c *logOrder) beyond() {
 
 // torn checks that a batch is either absent or complete, with consecutive offsets.
 func (c *logOrder) torn() {
-	f := &c.p.final
-	first := f.start
-	if len(f.records) > 0 {
-		first = min(first, f.records[0].Offset) // the log start offset may advance during the final reads
-	}
 	for _, op := range c.p.produces {
 		records := op.Produce.Records
-		if len(records) < 2 {
+		kept := slices.IndexFunc(records, func(r history.Record) bool { return c.finalOffset(r.Value) >= 0 })
+		if kept < 0 {
 			continue
 		}
-		prev := int64(history.Unknown)
+		base := c.finalOffset(records[kept].Value) - int64(kept)
 		for i := range records {
-			offset := int64(history.Unknown)
-			if s, there := c.offsets[records[i].Value]; there {
-				if record, _ := f.at(s.offset); record != nil && record.Value == s.value {
-					offset = s.offset
-				}
+			a, offset, want := c.appends[records[i].Value], c.finalOffset(records[i].Value), base+int64(i)
+			gone := offset < 0 && want >= 0 && (want < c.p.final.start || c.compacted(c.p, a, want, c.h.End))
+			if offset == want && want >= 0 || gone || a.repeats || c.excused(c.p, c.p.committed(), op.Invoke, c.h.End) {
+				continue
 			}
-			whole := i == 0 || offset == prev+1 || (offset < 0 && prev < 0) || (prev < 0 && (offset == f.start || offset == first))
-			if !whole && !c.p.topic.Compacted && !c.appends[records[i].Value].repeats && !c.excused(c.p, c.p.committed(), op.Invoke, c.h.End) {
-				c.violation("torn", []*history.Op{op}, "%s: value %x is at offset %d, but the next value of its batch, %x, is at offset %d", c.p, records[i-1].Value, prev, records[i].Value, offset)
-				break
-			}
-			prev = offset
+			c.violation("torn", []*history.Op{op}, "%s: value %x is at offset %d, but value %x of the same batch is at offset %d", c.p, records[kept].Value, base+int64(kept), records[i].Value, offset)
+			break
 		}
 	}
+}
+
+// finalOffset returns the offset at which a value was first observed if the final log has it there, or else Unknown.
+func (c *logOrder) finalOffset(value uint64) int64 {
+	s, observed := c.offsets[value]
+	record, _ := c.p.final.at(s.offset)
+	if !observed || record == nil || record.Value != value {
+		return history.Unknown
+	}
+	return s.offset
 }

@@ -1,7 +1,6 @@
 package linearizability
 
 import (
-	"math"
 	"slices"
 
 	"github.com/moldau/moldau/linearizability/history"
@@ -54,13 +53,13 @@ func (c *logOrder) differs(op *history.Op) bool {
 	return false
 }
 
-// checkComplete checks that a replica has every record that the leader returned. Only a prefix may
+// checkComplete checks that a replica has every record that the leader returned. A prefix may
 // be missing, because retention continues after the final reads, and a former leader may have
 // started a deletion that its successor never learned of. Each replica compacts independently.
 func (c *logOrder) checkComplete(node int32, scans []*history.Op) {
 	f := &c.p.final
 	switch {
-	case c.p.topic.Compacted || len(f.records) == 0:
+	case len(f.records) == 0:
 		return
 	case !c.scanned():
 		c.broken("%s: no replica was scanned", c.p)
@@ -80,7 +79,10 @@ func (c *logOrder) checkComplete(node int32, scans []*history.Op) {
 		a := c.appends[f.records[i].Value]
 		begun = begun || has[i]
 		s := locatedRecord{f.records[i].Offset, a}
-		if has[i] || a == nil || !begun && (retention.deleted(s, c.h.End) || retention.expired(s, c.h.End, math.MaxInt64)) {
+		if has[i] || a == nil || !begun && (retention.deleted(s, c.h.End) || retention.expired(s, c.h.End)) {
+			continue
+		}
+		if c.compacted(c.p, a, s.offset, c.h.End) && c.newer(a, s.offset) {
 			continue
 		}
 		if missing++; missing == 1 {

@@ -11,7 +11,7 @@ type epochNode struct {
 }
 
 // highWatermarks checks that a leader's high watermark never decreases in real time within an
-// epoch. Followers are exempt, because they relearn the high watermark after a restart.
+// epoch. The checker beliefs checks all replicas, because it knows when a follower opens or truncates its log.
 func (c *logOrder) highWatermarks() {
 	best := map[epochNode]*history.Op{}
 	key := func(op *history.Op) (epochNode, bool) {
@@ -104,7 +104,7 @@ func (c *logOrder) latest() {
 	if len(c.p.lists) == 0 {
 		return
 	}
-	seen := newExposed(c.index, c.p)
+	seen := newExposed(c.p)
 	sweep(c.p.showing(), seen.add, func(op *history.Op) {
 		if op.ListOffsets == nil || op.ListOffsets.Target != history.Latest {
 			return

@@ -12,14 +12,9 @@ import (
 // records. It also checks fetch sessions against their shadow fetches.
 func checkLookups(r *run) {
 	for _, p := range r.parts {
-		if len(p.lists)+len(p.epochEnds) == 0 {
-			continue
+		if len(p.lists)+len(p.epochEnds) > 0 {
+			newLookups(r, p).check()
 		}
-		if r.excused(p, p.committed(), 0, r.h.End) {
-			r.note("%s: a fault may have lost records, so there is no single log to scan", p)
-			continue
-		}
-		newLookups(r, p).check()
 	}
 	checkSessions(r)
 }
@@ -28,6 +23,7 @@ func checkLookups(r *run) {
 type lookups struct {
 	*run
 	p        *partition
+	ops      []*history.Op    // the operations on the final branch of the log, sorted by invocation time
 	records  []history.Record // records that any client read, sorted by offset
 	start    int64            // the highest log start offset
 	low      int              // index of the first record that was never below a log start offset
@@ -35,10 +31,19 @@ type lookups struct {
 }
 
 func newLookups(r *run, p *partition) *lookups {
-	l := &lookups{run: r, p: p}
-	seen := make(map[int64]struct{}, len(p.appends))
+	l := &lookups{run: r, p: p, ops: append(p.showing(), p.epochEnds...)}
+	sortOps(l.ops)
+	if r.excused(p, p.committed(), 0, r.h.End) {
+		r.note("%s: a fault may have lost records, so only the later lookups are checked", p)
+		l.ops = slices.DeleteFunc(l.ops, func(op *history.Op) bool {
+			return r.excused(p, p.committed(), op.Invoke, r.h.End) || r.staleLeader(p, op.Node, op.Invoke)
+		})
+	}
 	for _, op := range p.all() {
 		l.start = max(l.start, logStart(op))
+	}
+	seen := make(map[int64]struct{}, len(p.appends))
+	for _, op := range l.ops {
 		if op.Read == nil || !op.OK() || !op.Read.Final && l.misled(op) {
 			continue
 		}
@@ -109,10 +114,8 @@ func (l *lookups) firstSince(timestampMs int64) *history.Record {
 }
 
 func (l *lookups) check() {
-	ops := append(l.p.showing(), l.p.epochEnds...)
-	sortOps(ops)
-	seen := newExposed(l.index, l.p)
-	sweep(ops, seen.add, func(op *history.Op) {
+	seen := newExposed(l.p)
+	sweep(l.ops, seen.add, func(op *history.Op) {
 		switch {
 		case l.staleLeader(l.p, op.Node, op.Return): // it responds from its outdated log
 		case op.EpochEnd != nil:
@@ -143,8 +146,8 @@ func (l *lookups) tierBound(op *history.Op) {
 	if !uploaded {
 		return
 	}
-	for _, local := range l.p.lists {
-		if local.OK() && local.ListOffsets.Target == history.EarliestLocal && local.Return < op.Invoke && local.ListOffsets.Offset > max(bound, l.start) {
+	for _, local := range l.ops {
+		if local.ListOffsets != nil && local.ListOffsets.Target == history.EarliestLocal && local.Return < op.Invoke && local.ListOffsets.Offset > max(bound, l.start) {
 			l.violation("tier-gap", []*history.Op{local, op}, "%s: offset %d is neither local nor uploaded", l.p, local.ListOffsets.Offset-1)
 			return
 		}
@@ -215,8 +218,8 @@ func (l *lookups) epochEnd(op *history.Op, committed int64) {
 	case later < len(l.records) && l.records[later].Offset < min(committed, result.EndOffset):
 		l.violation("epoch-end-long", []*history.Op{op}, "%s: epoch %d was reported to end at %d, but offset %d already existed with epoch %d", l.p, result.Epoch, result.EndOffset, l.records[later].Offset, l.records[later].Epoch)
 		return
-	case l.p.final.complete && !l.p.topic.Sparse && result.EndOffset > l.p.ends.most(op.Return):
-		l.violation("epoch-end-beyond", []*history.Op{op}, "%s: epoch %d was reported to end at %d, but no log had more than %d records at that time", l.p, result.Epoch, result.EndOffset, l.p.ends.most(op.Return))
+	case result.EndOffset > l.p.endMax(op.Return):
+		l.violation("epoch-end-beyond", []*history.Op{op}, "%s: epoch %d was reported to end at %d, but no log had more than %d records at that time", l.p, result.Epoch, result.EndOffset, l.p.endMax(op.Return))
 		return
 	}
 	if l.excused(l.p, Expect(l.p.topic.Durability, 1), op.Invoke, l.h.End) {

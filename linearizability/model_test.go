@@ -62,7 +62,7 @@ func newModelHistory(d draw, clients, opsEach int) *history.History {
 // powerLoss discards a tail of the log and the latest committed offsets. The leader resumes in a
 // new epoch.
 func (m *model) powerLoss(at int64) {
-	m.h.Events = append(m.h.Events, history.Event{Kind: history.EventPowerLoss, At: at, Node: 1})
+	m.h.Events = append(m.h.Events, history.Event{Kind: history.EventPowerLoss, At: at, Node: 1}, history.Event{Kind: history.EventGroupReset, At: at, Name: "g"})
 	keep, offset := m.draw(100), m.draw(3)
 	m.effects = append(m.effects, effect{at, func() {
 		m.epoch++

@@ -144,32 +144,15 @@ func sorted(registers map[string]*register) []*register {
 	return all
 }
 
-// forgetting returns the times at which a group's committed offsets may legitimately revert to any
-// earlier value, because a fault affected their log or the group was reset.
-func (r *run) forgetting(group string) []int64 {
-	var times []int64
+// forgetting returns the times at which a group's partition of __consumer_offsets has lost records, so
+// that its committed offsets may revert to any earlier value.
+func (r *run) forgetting(group string) (times []int64) {
 	for _, event := range r.events {
-		switch {
-		case event.Kind == history.EventGroupReset && event.Name == group,
-			event.Topic == "" && (event.Kind == history.EventDamage || event.Kind == history.EventUnclean),
-			event.Topic == "" && event.Kind == history.EventPowerLoss && r.mayExcuse(event) && r.groupsForget():
+		if event.Kind == history.EventGroupReset && event.Name == group {
 			times = append(times, event.At)
 		}
 	}
-	slices.Sort(times)
 	return times
-}
-
-// groupsForget reports whether a power loss may lose committed offsets. The offsets topic has the
-// broker's durability. If the history does not declare that topic, the weakest durability of any
-// topic is assumed.
-func (x *index) groupsForget() bool {
-	for i := range x.h.Topics {
-		if x.h.Topics[i].Name == "__consumer_offsets" {
-			return x.h.Topics[i].Durability == history.DurabilityOS
-		}
-	}
-	return slices.ContainsFunc(x.h.Topics, func(t history.Topic) bool { return t.Durability == history.DurabilityOS })
 }
 
 // writtenOnly checks a register that allows stale reads. Every value that is read must have been

@@ -3,6 +3,7 @@ package linearizability
 import (
 	"cmp"
 	"slices"
+	"strconv"
 
 	"github.com/moldau/moldau/linearizability/history"
 )
@@ -10,7 +11,7 @@ import (
 // checkReplication checks the partition states in the metadata against the rules for the ISR, the
 // ELR and elections. It also checks the actions of nodes against those states.
 func checkReplication(r *run) {
-	c := &replication{run: r, byPart: map[history.TopicPartition][]*history.Op{}, byName: map[namedPartition][]*history.Op{}, shown: map[shownBy][]*history.Op{}}
+	c := &replication{run: r, byPart: map[history.TopicPartition][]*history.Op{}, shown: map[shownBy][]*history.Op{}}
 	for _, op := range r.ops {
 		switch {
 		case !op.OK():
@@ -46,20 +47,19 @@ type replication struct {
 	*run
 	parts  []history.TopicPartition                 // in order of first appearance
 	byPart map[history.TopicPartition][]*history.Op // partition states
-	byName map[namedPartition][]*history.Op
-	shown  map[shownBy][]*history.Op // increasing committed end offsets, by return time
+	shown  map[shownBy][]*history.Op                // increasing committed end offsets, by return time
 }
 
-// namedPartition identifies a partition by topic name, as nodes do. Successive topics may share a
-// name.
-type namedPartition struct {
-	topic     string
-	partition int32
-}
-
+// epochOf identifies a leader epoch of a partition. The metadata log has no topic ID.
 type epochOf struct {
-	namedPartition
+	history.TopicPartition
+	name  string
 	epoch int32
+}
+
+// epochIn returns the leader epoch of an event that has a Lead.
+func epochIn(event *history.Event) epochOf {
+	return epochOf{history.TopicPartition{Topic: event.Topic, Partition: event.Partition}, event.Lead.Topic, event.Lead.Epoch}
 }
 
 func (c *replication) add(op *history.Op) {
@@ -68,8 +68,6 @@ func (c *replication) add(op *history.Op) {
 		c.parts = append(c.parts, key)
 	}
 	c.byPart[key] = append(c.byPart[key], op)
-	name := namedPartition{op.State.Name, op.Partition}
-	c.byName[name] = append(c.byName[name], op)
 }
 
 // members checks that ISR and ELR members are replicas, that no replica is in both sets, and that
@@ -145,10 +143,18 @@ func doubtOf(s *history.State, node int32) (history.Doubt, bool) {
 func (c *replication) dropped(both []*history.Op) {
 	a, b := both[0].State, both[1].State
 	topic := c.topics[both[1].Topic]
-	if topic == nil || topic.Durability != history.DurabilitySync || len(b.ISR) >= b.MinInsync || b.Recovering && b.LeaderEpoch > a.LeaderEpoch || c.altered(both) {
+	if topic == nil || topic.Durability != history.DurabilitySync || b.Recovering && b.LeaderEpoch > a.LeaderEpoch {
 		return
 	}
-	for _, node := range slices.Concat(a.ISR, a.ELR) {
+	least, greatest := c.minInsync(both)
+	if len(b.ISR) >= least {
+		return
+	}
+	members := a.ISR
+	if least == greatest { // lowering the setting empties the ELR
+		members = slices.Concat(a.ISR, a.ELR)
+	}
+	for _, node := range members {
 		if member(both[1], node) || !slices.Contains(b.Replicas, node) || c.faulted(both[1], node) {
 			continue
 		}
@@ -157,14 +163,22 @@ func (c *replication) dropped(both []*history.Op) {
 	}
 }
 
-// altered reports whether min.insync.replicas may have changed between two states, in which case
-// the second state may report a later value. If the first state was observed after the second, its
-// end time is unknown and altered returns true.
-func (c *replication) altered(both []*history.Op) bool {
-	return both[0].Invoke > both[1].Invoke || slices.ContainsFunc(c.alters, func(op *history.Op) bool {
-		return op.Config.Resource == "topic/"+both[1].Topic && op.Config.Name == "min.insync.replicas" && op.Invoke <= both[1].Return &&
-			(op.Return == history.Never || op.Outcome == history.OutcomeMaybe || op.Return >= both[0].Invoke)
-	})
+// minInsync returns the range of the values that min.insync.replicas may have had between two states.
+// The value is 0 if the topic does not set it.
+func (c *replication) minInsync(both []*history.Op) (least, greatest int) {
+	a, b := both[0], both[1]
+	since := a.Invoke
+	if a.Invoke > b.Invoke {
+		since = 0 // a lagging node has shown the first state, which ended at an unknown time
+	}
+	values := []int{a.State.MinInsync, b.State.MinInsync}
+	for _, op := range c.alters {
+		if op.Config.Resource == "topic/"+b.Topic && op.Config.Name == "min.insync.replicas" && op.Invoke <= b.Return && effectiveBy(op) >= since {
+			value, _ := strconv.Atoi(op.Config.Value) // 0 if the request removes the setting
+			values = append(values, value)
+		}
+	}
+	return slices.Min(values), slices.Max(values)
 }
 
 // faulted reports whether a fault had affected a node's replica of a partition, or all of the
@@ -179,30 +193,21 @@ func (c *replication) faulted(op *history.Op, node int32) bool {
 // leads checks that a node leads only in the epochs that the metadata assigned to it. Its log may
 // be incomplete only if the metadata marks the leader as recovering.
 func (c *replication) leads(by map[epochOf]*history.Event, event *history.Event) {
-	name := namedPartition{event.Lead.Topic, event.Partition}
-	if c.renamed(name, event.At) {
-		return // it is unknown which topic the epoch belongs to
-	}
-	key := epochOf{name, event.Lead.Epoch}
+	key := epochIn(event)
 	given := c.under(key)
 	other, there := by[key]
 	by[key] = event
 	switch {
 	case there && other.Node != event.Node:
-		c.violation("two-leaders", given, "%s/%d: %d and %d both led in leader epoch %d", name.topic, name.partition, other.Node, event.Node, key.epoch)
-	case there && c.restartedBetween(other, event) && c.recorded(name.topic):
-		c.violation("two-leaders", given, "%s/%d: %d led in leader epoch %d before and after a restart", name.topic, name.partition, event.Node, key.epoch)
+		c.violation("two-leaders", given, "%s/%d: %d and %d both led in leader epoch %d", event.Lead.Topic, event.Partition, other.Node, event.Node, key.epoch)
+	case there && c.restartedBetween(other, event) && event.Topic != "":
+		c.violation("two-leaders", given, "%s/%d: %d led in leader epoch %d before and after a restart", event.Lead.Topic, event.Partition, event.Node, key.epoch)
 	case len(given) > 0 && given[0].State.Leader != event.Node:
-		c.violation("two-leaders", given, "%s/%d: %d led in leader epoch %d, which belongs to another node", name.topic, name.partition, event.Node, key.epoch)
+		c.violation("two-leaders", given, "%s/%d: %d led in leader epoch %d, which belongs to another node", event.Lead.Topic, event.Partition, event.Node, key.epoch)
 	case len(given) > 0 && !slices.ContainsFunc(given, recovering) && c.leaderIncomplete(given[0], event):
 	case len(given) > 0 && event.Lead.Damaged && !slices.ContainsFunc(given, recovering) && c.stayed(given[0], event):
-		c.violation("elected-damaged", given, "%s/%d: %d leads in leader epoch %d, but its log is damaged", name.topic, name.partition, event.Node, key.epoch)
+		c.violation("elected-damaged", given, "%s/%d: %d leads in leader epoch %d, but its log is damaged", event.Lead.Topic, event.Partition, event.Node, key.epoch)
 	}
-}
-
-// recorded reports whether the history has a topic, and would therefore show its recreation.
-func (c *replication) recorded(topic string) bool {
-	return slices.ContainsFunc(c.h.Topics, func(t history.Topic) bool { return t.Name == topic })
 }
 
 // restartedBetween reports whether two events of a node are from different processes.
@@ -266,30 +271,12 @@ func (c *replication) stayed(elected *history.Op, event *history.Event) bool {
 
 // under returns the partition states of a leader epoch.
 func (c *replication) under(key epochOf) (states []*history.Op) {
-	for _, op := range c.byName[key.namedPartition] {
+	for _, op := range c.byPart[key.TopicPartition] {
 		if op.State.LeaderEpoch == key.epoch {
 			states = append(states, op)
 		}
 	}
 	return states
-}
-
-// renamed reports whether more than one topic had this name, or may have had it by the given time.
-// Any client request can recreate a deleted topic.
-func (c *replication) renamed(name namedPartition, at int64) bool {
-	if slices.ContainsFunc(c.index.parts, func(p *partition) bool { return p.topic.Name == name.topic && p.deletedAt <= at }) {
-		return true
-	}
-	ids := map[string]bool{}
-	for _, op := range c.byName[name] {
-		ids[op.Topic] = true
-	}
-	for _, t := range c.h.Topics {
-		if t.Name == name.topic {
-			ids[t.ID] = true
-		}
-	}
-	return len(ids) > 1
 }
 
 // all reports whether given contains every state of its leader epoch, which is the case if those
@@ -311,11 +298,10 @@ func (c *replication) all(given []*history.Op) bool {
 // truncation checks that a follower truncates committed records only if its leader may be missing
 // them or the follower is outside the ISR and ELR.
 func (c *replication) truncation(event *history.Event) {
-	name := namedPartition{event.Lead.Topic, event.Partition}
-	if event.Lead.End >= event.Lead.HighWatermark || c.renamed(name, event.At) {
+	if event.Lead.End >= event.Lead.HighWatermark {
 		return
 	}
-	given := c.under(epochOf{name, event.Lead.Epoch})
+	given := c.under(epochIn(event))
 	may := func(op *history.Op) bool { return recovering(op) || !member(op, event.Node) }
 	if len(given) > 0 && !slices.ContainsFunc(given, may) && c.all(given) {
 		c.violation("cut-committed", given, "%s/%d: node %d truncated its log to %d, below its high watermark %d, although it was always a member and the leader of epoch %d had a complete log",

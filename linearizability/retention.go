@@ -26,8 +26,6 @@ type retention struct {
 	// times and sizes are sorted by value. They are valid if loaded is set.
 	times, sizes []limit
 	loaded       bool
-	// earlier holds the size of the log when each replaced size limit ended. It may be nil.
-	earlier logSizes
 }
 
 // logStart returns the log start offset that an operation returned, or Unknown. A follower's log
@@ -87,26 +85,16 @@ func (c *retention) justified() {
 	ops := c.p.all()
 	slices.SortStableFunc(ops, func(a, b *history.Op) int { return cmp.Compare(a.Return, b.Return) })
 	locatedRecords := c.locatedRecords(c.p)
-	next, produced, size := 0, 0, newLogSize(c.p.topic)
-	c.loadLimits()
-	c.earlier = newLogSizes(c.p.topic, c.sizes)
+	next := 0
 	for _, op := range ops {
 		start := logStart(op)
-		for ; produced < len(c.p.produces) && c.p.produces[produced].Invoke <= op.Return; produced++ {
-			size.send(c.p.produces[produced], c.appends)
-			c.earlier.send(c.p.produces[produced], c.appends)
-		}
-		if op.Read != nil && c.becameTiered(c.p, op.Return) && c.staleLeader(c.p, op.Node, op.Return) {
+		if op.Read != nil && c.becameTiered(c.p, op.Return) && c.staleLeader(c.p, op.Node, op.Return) && c.p.mayBeUploaded(start-1, op.Return) {
 			continue // a follower reports its local start until it has received the first root
 		}
 		reported := false
 		for ; next < len(locatedRecords) && locatedRecords[next].offset < start; next++ {
 			s := locatedRecords[next]
-			if s.a.first.Invoke <= op.Return { // otherwise it reuses the offset after an unclean election
-				size.remove(s.a)
-				c.earlier.remove(s.a)
-			}
-			if !reported && !c.mayBeGone(s, op, size.bytes) {
+			if !reported && !c.mayBeGone(s, op) {
 				c.violation("deleted-early", []*history.Op{op, s.a.first}, "%s offset %d: value %x was deleted (log start %d) without a request, before reaching the retention time of %d ms or the retention size of %d bytes",
 					c.p, s.offset, s.a.sent.Value, start, leastLimit(c.times, op.Return), leastLimit(c.sizes, op.Return))
 				reported = true
@@ -115,13 +103,12 @@ func (c *retention) justified() {
 	}
 }
 
-// mayBeGone reports whether a record may have been deleted by the time an operation returned. left
-// is an upper bound on the size in bytes of the records after it.
-func (c *retention) mayBeGone(s locatedRecord, op *history.Op, left int64) bool {
+// mayBeGone reports whether a record may have been deleted by the time an operation returned.
+func (c *retention) mayBeGone(s locatedRecord, op *history.Op) bool {
 	if s.a.returned() > op.Invoke && c.excused(c.p, c.p.committed(), op.Invoke, s.a.returned()) {
 		return true // an unclean election has lowered the log start offset before the record was appended
 	}
-	return c.deleted(s, op.Return) || c.untiered(s, op.Return) || c.expired(s, op.Return, left) || c.compacted(c.p, s.a, s.offset, op.Return) || c.excused(c.p, c.p.committed(), s.a.first.Invoke, op.Return) ||
+	return c.deleted(s, op.Return) || c.untiered(s, op.Return) || c.expired(s, op.Return) || c.compacted(c.p, s.a, s.offset, op.Return) || c.excused(c.p, c.p.committed(), s.a.first.Invoke, op.Return) ||
 		s.a.ack != nil && c.excused(c.p, Expect(c.p.topic.Durability, s.a.acks), s.a.first.Invoke, op.Return)
 }
 
@@ -137,29 +124,37 @@ func (c *retention) deleted(s locatedRecord, by int64) bool {
 		case d.OK():
 			return d.Delete.LowWatermark > s.offset
 		}
-		return mayPrecede(s.a, d)
+		return s.a.first.Invoke <= effectiveBy(d)
 	})
 }
 
 // untiered reports whether a client had turned off tiered storage by the given time, which deletes the
-// records that are only in the object store. The record must have been sent before that change.
+// records that are only in the object store. The record must have been uploaded before that change.
 func (c *retention) untiered(s locatedRecord, by int64) bool {
 	return slices.ContainsFunc(c.settings(c.p, "remote.storage.enable"), func(op *history.Op) bool {
-		return op.Config.Value == "false" && op.Invoke <= by && mayPrecede(s.a, op)
+		return op.Config.Value == "false" && op.Invoke <= by && c.p.mayBeUploaded(s.offset, min(by, effectiveBy(op)))
 	})
 }
 
-// mayPrecede reports whether a record may have been appended before a request took effect.
-func mayPrecede(a *appended, op *history.Op) bool {
-	if op.OK() {
-		return a.first.Invoke <= op.Return
+// mayBeUploaded reports whether the object store may have had an offset by the given time.
+func (p *partition) mayBeUploaded(offset, by int64) bool {
+	return p.tree == nil || offset < p.tree.uploaded(by)
+}
+
+// effectiveBy returns the time after which a request takes no effect, or never.
+func effectiveBy(op *history.Op) int64 {
+	switch {
+	case op.OK():
+		return op.Return
+	case op.Return == history.Never:
+		return never
 	}
-	return a.first.Invoke-lateMax <= op.Return
+	return op.Return + lateMax
 }
 
 // expired reports whether the record may have reached a retention time, or the log a retention
 // size, by the given time and while that limit may have applied.
-func (c *retention) expired(s locatedRecord, by, left int64) bool {
+func (c *retention) expired(s locatedRecord, by int64) bool {
 	c.loadLimits()
 	for _, l := range c.times {
 		if at, ok := l.lastChance(s.a, by); ok && c.ageMs(s.a, at) >= l.value {
@@ -167,11 +162,7 @@ func (c *retention) expired(s locatedRecord, by, left int64) bool {
 		}
 	}
 	for _, l := range c.sizes {
-		bytes := left
-		if size := c.earlier[l.until]; size != nil {
-			bytes = size.bytes
-		}
-		if at, ok := l.lastChance(s.a, by); ok && c.exceeds(s.a, at, bytes, l.value) {
+		if at, ok := l.lastChance(s.a, by); ok && c.exceeds(s.offset, at, l.value) {
 			return true
 		}
 	}
@@ -188,25 +179,16 @@ func (c *retention) ageMs(a *appended, by int64) int64 {
 	return now - stamped
 }
 
-// exceeds reports whether the records after a record, which were sent as left bytes, may have taken
-// keep bytes in the log by the given time.
-func (c *retention) exceeds(a *appended, by, left, keep int64) bool {
+// exceeds reports whether the batches after an offset may have taken keep bytes in the log by the given time.
+func (c *retention) exceeds(offset, by, keep int64) bool {
+	if c.p.tree == nil {
+		return true
+	}
+	left := c.p.tree.bytesAfter(offset, by)
 	if c.p.topic.Compacted { // the log cleaner recompresses and adds delete horizons, which can make a batch larger
 		left += left / 2
 	}
-	if left < keep && c.recompressed(by) {
-		left *= compressionRatioMax
-	}
-	return left >= keep || a.first.Produce.Bytes == 0
-}
-
-// compressionRatioMax limits the growth of a batch that a broker stores with another codec.
-const compressionRatioMax = 10
-
-// recompressed reports whether the topic may have had its own compression codec by the given time.
-// Its log may then be larger than the bytes that were sent.
-func (c *retention) recompressed(by int64) bool {
-	return slices.ContainsFunc(c.settings(c.p, "compression.type"), func(op *history.Op) bool { return op.Invoke <= by && !op.Config.Unset && op.Config.Value != "producer" })
+	return left >= keep
 }
 
 // limit is a value of retention.ms or retention.bytes, with the period in which a broker may apply it.

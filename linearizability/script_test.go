@@ -13,15 +13,19 @@ import (
 //
 //	topic t sync parts=2 retms=1000 retbytes=10 appendtime sparse
 //	event power-loss at=5 node=1 part=0 ...
+//	branch epoch=0 parent=-1 batches=<at>:<base>:<end>:<bytes>[:<stable>],...
+//	leader at=5 epoch=1 branch=0 end=2
+//	upload at=5 end=2
 //	<kind> <client> <invoke>-<return> key=value... ok|failed|maybe
 //
 // Times are in milliseconds. Values are hexadecimal. By default, a record is read with the key,
 // timestamp, producer and sequence with which it was sent. Unless the script declares topic t, it
-// exists from the start with durability "sync".
+// exists from the start with durability "sync". Branches, leaders and uploads describe the log of t/0.
 type script struct {
 	t    *testing.T
 	h    *history.History
 	sent map[uint64]history.Record
+	log  *history.Log
 }
 
 func parseScript(t *testing.T, text string) *history.History {
@@ -35,6 +39,8 @@ func parseScript(t *testing.T, text string) *history.History {
 			s.topic(fields)
 		case fields[0] == "event":
 			s.event(newArgs(t, fields[2:]), history.EventKind(fields[1]))
+		case fields[0] == "branch", fields[0] == "leader", fields[0] == "upload":
+			s.describeLog(fields[0], newArgs(t, fields[1:]))
 		case fields[0] == "header":
 			a := newArgs(t, fields[1:])
 			s.h.Header.SkewMaxMs, s.h.Header.HeededMaxMs, s.h.Header.Elections = a.num("skew", 0), a.num("heeded", 0), a.has("elections")
@@ -107,10 +113,40 @@ func (s *script) topic(fields []string) {
 	})
 }
 
+// describeLog adds a branch, a leader or an upload to the log of t/0.
+func (s *script) describeLog(kind string, a args) {
+	if s.log == nil {
+		s.log = &history.Log{}
+		s.h.Events = append(s.h.Events, history.Event{Kind: history.EventLog, Topic: "id-t", Log: s.log})
+	}
+	at, epoch := a.num("at", 0)*1e6, int32(a.num("epoch", 0))
+	switch kind {
+	case "leader":
+		s.log.Leaders = append(s.log.Leaders, history.Leader{At: at, Epoch: epoch, Branch: int(a.num("branch", -1)), End: a.num("end", 0)})
+	case "upload":
+		s.log.Uploads = append(s.log.Uploads, history.Upload{At: at, End: a.num("end", 0)})
+	default:
+		branch := history.Branch{Epoch: epoch, Parent: int(a.num("parent", -1))}
+		for _, text := range a.list("batches") {
+			f := strings.Split(text, ":")
+			b := history.Batch{At: atoi(s.t, f[0]) * 1e6, Base: atoi(s.t, f[1]), End: atoi(s.t, f[2]), Bytes: atoi(s.t, f[3])}
+			b.Stable = b.End
+			if len(f) > 4 {
+				b.Stable = atoi(s.t, f[4])
+			}
+			branch.Batches = append(branch.Batches, b)
+		}
+		s.log.Branches = append(s.log.Branches, branch)
+	}
+}
+
 func (s *script) event(a args, kind history.EventKind) {
 	e := history.Event{Kind: kind, At: a.num("at", 0) * 1e6, Node: int32(a.num("node", 1)), Name: a.str("name"), SkewMs: a.num("skew", 0), DeadlineNs: a.num("deadline", 0) * 1e6, Clients: a.list("clients")}
 	if kind == history.EventLeads || kind == history.EventCut {
 		e.Lead = &history.Lead{Topic: cmp.Or(a.str("of"), "t"), Epoch: int32(a.num("le", 0)), End: a.num("end", 0), HighWatermark: a.num("hw", 0), Damaged: a.has("damaged")}
+		if !strings.HasPrefix(e.Lead.Topic, "__") {
+			e.Topic = "id-" + cmp.Or(a.str("id"), e.Lead.Topic)
+		}
 	} else if kind == history.EventVoted {
 		e.Vote = &history.Vote{Voter: a.str("voter"), To: a.str("to"), Term: int32(a.num("term", 0))}
 	} else if a.has("part") {

@@ -36,8 +36,8 @@
 //  6. A read contains the records that were delivered to the client. Records of the first batch
 //     that are below the requested position are omitted.
 //  7. A run ends with reads marked Final, made when no operation is in flight. They cover every
-//     partition from its log start offset to its high watermark, and they state both offsets. A
-//     deleted topic needs no final reads.
+//     partition from its log start offset to its high watermark, and they state both offsets. If
+//     the leader changes, they start again. A deleted topic needs no final reads.
 //  8. A client is one member of one group at a time.
 //  9. EventDamage is recorded if and only if a fault destroyed more data than the guarantee must
 //     survive. It excuses loss, and it names the partition if possible. EventUnclean also excuses
@@ -53,4 +53,6 @@
 //     have no input. If a declared kind is missing, there is no verdict.
 //  13. A durable-end operation uses the metadata of the leader that it names. That leader was
 //     queried for its in-sync replicas at Invoke or later.
+//  14. EventLog is optional, because only a simulator sees all appends. Without it, the checkers know no
+//     sizes, markers and uploads, and they skip the checks that need them.
 package history

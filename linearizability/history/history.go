@@ -153,7 +153,9 @@ const (
 	// EventTxnTimedOut means that the coordinator Node has aborted the transaction of Producer after its timeout.
 	EventTxnTimedOut EventKind = "txn-timed-out"
 	// EventIDExpired means that a coordinator has removed the idle transactional ID Name.
-	EventIDExpired   EventKind = "id-expired"
+	EventIDExpired EventKind = "id-expired"
+	// EventLog describes, in Log, what the leaders of the partition have appended during the whole run.
+	EventLog         EventKind = "log"
 	EventNetworkCut  EventKind = "network-cut"
 	EventNetworkHeal EventKind = "network-heal"
 	EventFault       EventKind = "fault" // any other fault; Name describes it
@@ -184,6 +186,7 @@ type Event struct {
 	DeadlineNs int64      `json:"deadlineNs,omitzero"`
 	Left       []Leftover `json:"left,omitempty"`
 	Lead       *Lead      `json:"lead,omitzero"`
+	Log        *Log       `json:"log,omitzero"`
 	Vote       *Vote      `json:"vote,omitzero"`
 	Producer   *Producer  `json:"producer,omitzero"`
 }
@@ -196,8 +199,8 @@ type Vote struct {
 	Term  int32  `json:"term"`
 }
 
-// Lead describes a node's log of a partition in a leader epoch. Like the node, it identifies the
-// topic by name, and another topic may have reused that name since.
+// Lead describes a node's log of a partition in a leader epoch. Topic is the topic's name, which
+// another topic may have reused since. The events EventLeads and EventCut also have the topic's ID.
 type Lead struct {
 	Topic         string `json:"topic"`
 	Epoch         int32  `json:"epoch"`

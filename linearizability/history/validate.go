@@ -3,6 +3,7 @@ package history
 import (
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // Validate returns an error if the history violates the requirements for recorders. An invalid
@@ -38,7 +39,24 @@ func (h *History) Validate() error {
 			return fmt.Errorf("history: operation %d (%s): time %d is after the end time %d", op.ID, op.Kind, last, h.End)
 		}
 	}
+	for _, e := range h.Events {
+		if e.Kind == EventLog && !e.Log.valid() {
+			return fmt.Errorf("history: topic id %q partition %d: the log is missing, or has an empty or unknown branch", e.Topic, e.Partition)
+		}
+	}
 	return nil
+}
+
+func (l *Log) valid() bool {
+	if l == nil {
+		return false
+	}
+	for i, b := range l.Branches {
+		if len(b.Batches) == 0 || b.Parent < Unknown || b.Parent >= i {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(l.Leaders, func(x Leader) bool { return x.Branch < Unknown || x.Branch >= len(l.Branches) })
 }
 
 func (o *Op) validate() error {

@@ -73,7 +73,8 @@ func FinalReads(env *Env, topics []*Topic, limit time.Duration, repair func() bo
 // readFinally reads a partition from its log start offset to the high watermark. If committed is
 // true, it reads only committed records.
 func readFinally(f *actor.Fetcher, topics []*Topic, at *actor.Cursor, committed bool, until clock.Mono, repair func() bool) {
-	for !readOut(f, at, committed, repair) {
+	from := int32(history.Unknown)
+	for !readOut(f, at, &from, committed, repair) {
 		if f.Env.Clock.Mono() >= until {
 			unserved(f, at)
 			return
@@ -134,19 +135,19 @@ func complete(f *actor.Fetcher, topics []*Topic) bool {
 }
 
 // readOut reads a partition from the cursor to the high watermark and reports whether it got there.
-// It starts again if the log start offset passes the cursor.
-func readOut(f *actor.Fetcher, at *actor.Cursor, committed bool, repair func() bool) bool {
-	if at.Position < 0 {
-		offset, ok := f.ListOffset(at, history.Earliest)
-		if !ok {
-			return false
-		}
-		at.Position = offset
-	}
+// It starts again if the log start offset passes the cursor, or if the leader is no longer the node in from.
+func readOut(f *actor.Fetcher, at *actor.Cursor, from *int32, committed bool, repair func() bool) bool {
 	for {
 		_, l := f.Lead(at.Topic, at.Number)
 		if l == nil {
 			return false
+		}
+		if at.Position < 0 || l.Node != *from {
+			offset, ok := f.ListOffset(at, history.Earliest)
+			if !ok {
+				return false
+			}
+			at.Position, *from = offset, l.Node
 		}
 		results, ok := f.Fetch(l, []*actor.Cursor{at}, actor.FetchLimits{MaxBytes: finalPartBytes, PartBytes: finalPartBytes, Final: true, Committed: committed}, nil)
 		if !ok || len(results) == 0 {

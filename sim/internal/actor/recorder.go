@@ -50,6 +50,7 @@ type Recorder struct {
 	progress          map[string]*history.Progress
 	members           history.Members
 	groups            []string            // sorted
+	groupLogs         int32               // the number of partitions of __consumer_offsets, or 0 until a client learns it
 	altered           map[string][]string // settings by topic id, sorted
 	counts            Counts
 	damaged           map[history.TopicPartition]int64 // when the corruption was repaired, or math.MaxInt64

@@ -37,6 +37,7 @@ func (r *run) newLedger() *truth.Ledger {
 		IDExpiration:      r.plan.IDExpiration,
 		ProducerEpochLast: cmp.Or(r.plan.Nodes[0].Tuning.ProducerEpochLast, math.MaxInt16-1),
 		NowMs:             func() int64 { return r.watch.Latest().UnixMilli() },
+		Now:               r.elapsed,
 		GroupSizeMax:      r.plan.GroupSizeMax,
 		Expired: func(id string) {
 			r.causes.Expired(id)
@@ -70,13 +71,21 @@ func (r *run) falseBelief(anomaly, text string) {
 	r.recorder.Event(history.Event{Kind: history.EventFalseBelief, Node: history.Unknown, Name: anomaly + ": " + text})
 }
 
-// observe returns the observer of a process, or nil if the option beliefs is off. If transactional IDs
-// expire, the other checkers need the observer to record that. Deadlines need it too.
-func (r *run) observe(n *world.Node, process int, alive func() bool) probe.Open {
-	if r.o.Checks.NoBeliefs && r.plan.IDExpiration == 0 && !r.plan.deadlines {
-		return nil
+// elapsed returns the time of the history at the latest read of any clock.
+func (r *run) elapsed() int64 { return int64(r.watch.Latest().Sub(r.origin)) }
+
+// recordLogs gives the checkers the true log of each partition of the clients.
+func (r *run) recordLogs() error {
+	for _, t := range r.recorder.Topics() {
+		for number := range t.Partitions() {
+			log := r.ledger.Log(probe.Partition{Topic: t.Spec.Name, TopicID: t.ID, Index: number})
+			if log != nil {
+				log.Uploads = r.tiers.uploadsOf(t.ID, number)
+				r.recorder.Event(history.Event{Kind: history.EventLog, Node: history.Unknown, Topic: t.Text(), Partition: number, Log: log})
+			}
+		}
 	}
-	return r.ledger.Observe(truth.Process{Node: n.ID, Number: process, Alive: alive})
+	return nil
 }
 
 // checkEvent passes the events of a node that the ledger checks.

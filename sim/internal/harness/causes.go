@@ -6,6 +6,7 @@ import (
 	"github.com/moldau/moldau/internal/simhook/probe"
 	"github.com/moldau/moldau/linearizability/history"
 	"github.com/moldau/moldau/sim/internal/causes"
+	"github.com/moldau/moldau/sim/internal/truth"
 	"github.com/moldau/moldau/sim/world"
 )
 
@@ -30,7 +31,7 @@ func (r *run) newCauses() *causes.Log {
 
 // observeReplicas shows the replicas of a process to the checkers beliefs and causes.
 func (r *run) observeReplicas(n *world.Node, process int, alive func() bool) probe.Open {
-	return r.causes.Observe(n.ID, alive, r.observe(n, process, alive))
+	return r.causes.Observe(n.ID, alive, r.ledger.Observe(truth.Process{Node: n.ID, Number: process, Alive: alive}))
 }
 
 // checkCauses reports the errors without a cause. All faults and connections must have ended.

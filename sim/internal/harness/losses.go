@@ -2,6 +2,7 @@ package harness
 
 import (
 	"cmp"
+	"encoding/hex"
 	"path"
 	"slices"
 	"strconv"
@@ -301,6 +302,11 @@ func (r *run) event(e history.Event) {
 		r.processEnded(e.Node)
 	case history.EventClock:
 		r.ledger.ClockChanged(e.Node)
+	case history.EventLeads, history.EventCut:
+		id, ok := r.ledger.TopicID(e.Node, e.Lead.Topic, e.Partition, e.Lead.Epoch)
+		if ok {
+			e.Topic = hex.EncodeToString(id[:])
+		}
 	}
 	r.recorder.Event(e)
 }
@@ -327,7 +333,7 @@ func (r *run) onDiskFault(n *world.Node, kind simfs.Kind, name string) {
 		return
 	}
 	if f.Topic == GroupsTopic && what == history.EventDamage {
-		r.resetGroups()
+		r.resetGroups(f.Partition)
 	}
 	r.recordPartitionEvent(history.Event{Kind: what, Node: n.ID, Name: kind.String()}, f)
 }
@@ -367,7 +373,7 @@ func (r *run) maybeElected(f PartitionKey) bool {
 		return false
 	}
 	if f.Topic == GroupsTopic {
-		r.resetGroups()
+		r.resetGroups(f.Partition)
 	}
 	r.partitionEvent(history.EventUnclean, history.Unknown, f)
 	return true

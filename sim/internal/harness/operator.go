@@ -116,9 +116,9 @@ func roundTrip(conn transport.Conn, req *kmsg.ElectLeadersRequest) (*kmsg.ElectL
 	return resp, resp.ReadFrom(body[5:]) // correlation id, no tagged fields
 }
 
-// resetGroups reports to the checkers that group state may have been lost.
-func (r *run) resetGroups() {
-	for _, name := range r.recorder.Groups() {
+// resetGroups reports to the checkers that a partition of the offsets topic may have lost the state of its groups.
+func (r *run) resetGroups(partition int32) {
+	for _, name := range r.recorder.GroupsIn(partition) {
 		r.recorder.Event(history.Event{Kind: history.EventGroupReset, Node: history.Unknown, Name: name})
 	}
 }

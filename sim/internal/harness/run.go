@@ -173,7 +173,7 @@ func Run(o Options) (Done, error) {
 	if err := r.build(); err != nil {
 		return Done{}, err
 	}
-	err := inOrder(r.start, r.create, r.work, r.end, r.checkCauses)
+	err := inOrder(r.start, r.create, r.work, r.end, r.recordLogs, r.checkCauses)
 	if err != nil {
 		r.abandon()
 	}

@@ -33,8 +33,9 @@ type tierAudit struct {
 	r *run
 
 	mu      sync.Mutex
-	written map[string][]byte // all objects whose Put succeeded
-	deleted map[string]int64  // the sequence number that the deleting node had for the partition
+	written map[string][]byte           // all objects whose Put succeeded
+	uploads map[string][]history.Upload // by the topic ID and the partition in their names
+	deleted map[string]int64            // the sequence number that the deleting node had for the partition
 	// committed holds the objects that a root has named.
 	committed map[string]bool
 	contents  map[string]due.Segment
@@ -62,7 +63,7 @@ type auditedRoot struct {
 
 func newTierAudit(r *run) *tierAudit {
 	a := &tierAudit{
-		r: r, written: map[string][]byte{}, deleted: map[string]int64{}, committed: map[string]bool{}, contents: map[string]due.Segment{},
+		r: r, written: map[string][]byte{}, uploads: map[string][]history.Upload{}, deleted: map[string]int64{}, committed: map[string]bool{}, contents: map[string]due.Segment{},
 		newest: metaimage.New(""), roots: map[kafka.TopicPartition]*auditedRoot{}, reported: map[string]bool{},
 	}
 	r.plan.Store.Deleting = a.deleting
@@ -70,8 +71,20 @@ func newTierAudit(r *run) *tierAudit {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		a.written[name] = data
+		_, folder, _ := strings.Cut(path.Dir(name), "/")
+		a.uploads[folder] = append(a.uploads[folder], history.Upload{At: r.elapsed(), End: endOfBatches(data)})
 	}
 	return a
+}
+
+// uploadsOf returns the objects that were written for a partition. a may be nil.
+func (a *tierAudit) uploadsOf(topic kafka.UUID, partition int32) []history.Upload {
+	if a == nil {
+		return nil
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.uploads[fmt.Sprintf("%s/%d", topic, partition)]
 }
 
 // breach records the first violation of each kind. The caller holds the mutex.

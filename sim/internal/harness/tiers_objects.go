@@ -65,3 +65,14 @@ func (o *listedObject) checkBatches(data []byte) error {
 	}
 	return nil
 }
+
+// endOfBatches returns the offset after the batches with which an object begins, or 0.
+func endOfBatches(data []byte) (end int64) {
+	for {
+		b, rest, err := records.Next(data)
+		if err != nil || b.Check() != nil {
+			return end
+		}
+		end, data = b.LastOffset()+1, rest
+	}
+}

@@ -26,6 +26,9 @@ func (r *replica) checkBeliefs(before *probe.State, joining []int32) {
 	if !s.Truncating && !s.Offline && (s.Start > s.HighWatermark || s.HighWatermark > s.Next) {
 		r.p.violation("offset-order", "n%d has the log start offset %d, the high watermark %d and the log end offset %d", r.Node, s.Start, s.HighWatermark, s.Next)
 	}
+	if s.HighWatermark < before.HighWatermark && !before.Truncating && !s.Truncating {
+		r.p.violation("watermark-back", "n%d lowers its high watermark from %d to %d without a truncation", r.Node, before.HighWatermark, s.HighWatermark)
+	}
 	if !s.Leading {
 		r.follow(before)
 	} else {
@@ -73,7 +76,7 @@ func (r *replica) lead(before *probe.State, joining []int32) {
 	log := p.leaders[s.LeaderEpoch]
 	if log == nil {
 		log = &prefix{}
-		p.leaders[s.LeaderEpoch] = log
+		p.leaders[s.LeaderEpoch], p.electedAt[s.LeaderEpoch] = log, p.ledger.cfg.Now()
 		r.checkElection()
 	}
 	*log = prefix{r.tip, s.Next}

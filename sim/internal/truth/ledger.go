@@ -47,6 +47,8 @@ type Config struct {
 	ProducerEpochLast int16
 	// NowMs returns the true time. It may be nil if the run has no restore points.
 	NowMs func() int64
+	// Now returns the time of the history, in ns.
+	Now func() int64
 }
 
 // Ledger holds the true history of a cluster's partitions. It is safe for concurrent use.
@@ -119,6 +121,7 @@ type partition struct {
 	name     string
 	ledger   *Ledger
 	batches  map[position]*batch
+	branches []*branch
 	replicas []*replica // the latest incarnation on each node
 	reported map[string]bool
 
@@ -132,6 +135,7 @@ type partition struct {
 
 	newest    probe.State       // of the replica with the latest metadata
 	leaders   map[int32]*prefix // the leader's log in each epoch
+	electedAt map[int32]int64   // by epoch; see Config.Now
 	commits   map[int32]prefix  // the leader's high watermark in each epoch
 	committed prefix            // the longest of them since the latest unclean election
 	rises     []commit          // of committed
@@ -162,7 +166,7 @@ func (l *Ledger) partition(id probe.Partition) *partition {
 	}
 	p := &partition{
 		Partition: id, name: id.Topic + "-" + strconv.Itoa(int(id.Index)), ledger: l, batches: map[position]*batch{}, reported: map[string]bool{}, byLeader: map[groupEpoch]bool{},
-		leaders: map[int32]*prefix{}, commits: map[int32]prefix{}, unclean: -1, reached: map[following][]reach{},
+		leaders: map[int32]*prefix{}, electedAt: map[int32]int64{}, commits: map[int32]prefix{}, unclean: -1, reached: map[following][]reach{},
 		allowances: allowances{forgotten: map[int64]int64{}, uncached: map[int64]int64{}, shortened: map[int64]int64{}, settled: map[int32]int64{}, producersMax: math.MaxInt},
 	}
 	p.newest.PartitionEpoch, p.compacted = -1, id.Topic == l.cfg.CompactedLater

@@ -203,7 +203,7 @@ func (r *replica) write(h *records.Batch, raw []byte) {
 	p, l := r.p, r.p.ledger
 	b := newBatch(h, raw)
 	l.serial++
-	b.serial = l.serial
+	b.serial, b.appendedAt = l.serial, l.cfg.Now()
 	if !h.Control && !p.compacted || !r.takeRecords(b, h, raw) {
 		p.opaque = true
 	}
@@ -211,6 +211,9 @@ func (r *replica) write(h *records.Batch, raw []byte) {
 		r.tip = nil
 	}
 	b.link(r.tip, h.LeaderEpoch, h.Transactional)
+	if len(b.branch.batches) == 1 {
+		p.branches = append(p.branches, b.branch)
+	}
 	r.tip, p.batches[position{h.LeaderEpoch, b.end}] = b, b
 	p.transactional = p.transactional || h.Transactional
 	r.checkWrite(b)

@@ -28,6 +28,10 @@ type batch struct {
 	branch    *branch
 	format    format
 
+	appendedAt int64 // see Config.Now
+	bytes      int64
+	sealed     bool
+
 	producer         int64
 	producerEpoch    int16
 	lastSequence     int32
@@ -126,11 +130,11 @@ func (b *batch) link(parent *batch, epoch int32, transactional bool) {
 // maxTimestampAt is the position of the largest timestamp in a batch's header.
 const maxTimestampAt = 35
 
-// newBatch describes the header h of the batch at the start of raw.
+// newBatch describes the batch raw, whose header is h.
 func newBatch(h *records.Batch, raw []byte) *batch {
 	return &batch{
 		base: h.BaseOffset, end: h.LastOffset() + 1, crc: h.CRC, control: h.Control, timestamp: int64(binary.BigEndian.Uint64(raw[maxTimestampAt:])),
-		producer: h.ProducerID, producerEpoch: h.ProducerEpoch, lastSequence: lastSequence(h),
+		producer: h.ProducerID, producerEpoch: h.ProducerEpoch, lastSequence: lastSequence(h), bytes: int64(len(raw)), sealed: h.Codec == sealedCodec,
 	}
 }
 

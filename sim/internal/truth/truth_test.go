@@ -77,6 +77,14 @@ func TestAnomalies(t *testing.T) {
 			follower.append(t, 0)
 			follower.commit()
 		}},
+		{"watermark-back", func(t *testing.T, leader, follower *node) {
+			follower.append(t, 0)
+			follower.sync()
+			leader.commit()
+			follower.commit()
+			follower.state.HighWatermark = 0
+			follower.step()
+		}},
 		{"unknown-batch", func(t *testing.T, _, follower *node) { follower.append(t, 1) }},
 		{"needless-truncation", func(t *testing.T, _, follower *node) {
 			follower.append(t, 0)
@@ -154,7 +162,9 @@ func TestAnomalies(t *testing.T) {
 func expectAnomaly(t *testing.T, anomaly string, play func(t *testing.T, leader, follower *node)) {
 	t.Helper()
 	var got []string
-	l := New(Config{Report: func(name, _ string) { got = append(got, name) }, MayHaveLost: func(probe.Partition, bool) bool { return false }})
+	l := New(Config{
+		Report: func(name, _ string) { got = append(got, name) }, MayHaveLost: func(probe.Partition, bool) bool { return false }, Now: func() int64 { return 0 },
+	})
 	open := func(id int32) *node {
 		n := &node{producers: []probe.Producer{{ID: 7, OpenSince: -1}}, epochs: []probe.Epoch{{}}}
 		n.state = probe.State{Marks: probe.Marks{Leader: 1, Leading: id == 1, LastEpoch: -1}, ISR: []int32{1, 2}, ProducersMax: 10}
