@@ -24,8 +24,8 @@ func (r *run) compacted(p *partition, a *appended, offset, by int64) bool {
 		return false
 	}
 	return r.tombstoneExpired(p, a, by) || slices.ContainsFunc(p.appends, func(b *appended) bool {
-		if b == a { // a retry may have appended it again
-			return a.repeats
+		if b.first == a.first && b.position <= a.position { // only a retry can have appended it after the record
+			return b.sent.Key == a.sent.Key && b.repeats
 		}
 		return b.sent.Key == a.sent.Key && b.attempts > 0 && !r.aborted(b) && b.first.Invoke <= by && (b.offset < 0 || b.offset > offset)
 	})
