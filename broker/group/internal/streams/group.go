@@ -202,12 +202,13 @@ func (g *group) CheckDelete() kafka.ErrorCode {
 	return kafka.ErrNone
 }
 
-// Tombstones implements core.Group. The group has no members.
+// Tombstones implements core.Group. The group has no members. A failover may follow any tombstone, so the
+// group's own comes last. A topology that outlived it would recreate the group after compaction.
 func (g *group) Tombstones() (out []coord.Record) {
 	for _, id := range modern.SortedKeys(g.target.Members) {
 		out = append(out, targetFormat().MemberTombstone(g.id, id))
 	}
-	for _, recordType := range []int16{typeTargetMetadata, typeMetadata, typeTopology} {
+	for _, recordType := range []int16{typeTargetMetadata, typeTopology, typeMetadata} {
 		out = append(out, coord.Record{Key: codec.Key(recordType, g.id)})
 	}
 	return out

@@ -1,6 +1,7 @@
 package streams_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -57,6 +58,27 @@ func TestDeletion(t *testing.T) {
 	w.wantCode("offset of the empty group", deleteOffset("in"), kafka.ErrNone)
 	w.wantCode("empty group", deleteGroup(), kafka.ErrNone)
 	w.wantCode("deleted group", w.describe().ErrorCode, kafka.ErrGroupIDNotFound)
+}
+
+// TestInterruptedDeletion checks that a failover during a deletion leaves either a usable group or no record.
+func TestInterruptedDeletion(t *testing.T) {
+	w, a := newWorld(t, nil), &thread{id: "a"}
+	w.beat(a)
+	a.edit = leaving
+	w.beat(a)
+	begin := len(w.log)
+	w.call(&kmsg.DeleteGroupsRequest{Groups: []string{"g"}})
+	for end := begin; end <= len(w.log); end++ {
+		next := w.load(w.log[:end])
+		exists := next.describe().ErrorCode == 0
+		hasRecords := slices.ContainsFunc(compacted(next.log), func(rec coord.Record) bool { return rec.Value != nil })
+		if exists != hasRecords {
+			t.Errorf("after %d tombstones, the group exists: %t, but has records: %t", end-begin, exists, hasRecords)
+		}
+		if count(next.beat(&thread{id: "b"}).ActiveTasks) == 0 {
+			t.Errorf("after %d tombstones, a new member gets no tasks", end-begin)
+		}
+	}
 }
 
 // TestTransactionalCommits checks that TxnOffsetCommit needs no member, but validates a member that it
